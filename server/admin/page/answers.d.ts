@@ -1,0 +1,44 @@
+// What the page reads of the server's answers: docs/locks-api.md, and "The status" in docs/operations.md.
+
+interface AsOf { index: number; wall_ms: number; role: string }
+
+interface Member { node: number; address: string; role: string; leader: boolean }
+interface Peer { node: number; up: boolean; reason: string; changed_ago_ms: number | null; heard_ago_ms: number | null }
+interface Status {
+  version: string; name: string; role: string; uptime_ms: number; connections: number;
+  ready: boolean; not_ready: string; stopping: boolean;
+  // A single server has none of these.
+  node?: number; term?: number; members?: Member[]; peers?: Peer[];
+}
+
+interface Client { name: string | null; node: number | null }
+interface Holder extends Client {
+  token: string; held_ms: number | null; lease_ms: number | null; left_ms: number; renewed_ago_ms: number | null;
+}
+interface Waiter extends Client {
+  position: number; lease_ms: number; limit: number; waited_ms: number | null; wait_left_ms: number | null;
+}
+interface Counts { key: string; holders: number; limit: number | null; waiters: number }
+interface Listed extends Counts { holder: Holder }
+interface Listing { as_of: AsOf; keys: number; waiters: number; next: string | null; locks: Listed[] }
+interface OneLock extends Counts { as_of: AsOf; holding: Holder[]; queue: Waiter[] }
+
+interface LockEvent extends Client {
+  event: string; index: number; ago_ms: number; token: string | null; by: string | null; reason: string | null;
+  lease_ms: number | null; held_ms: number | null; renewed_before_ms: number | null; overdue_ms: number | null;
+  waited_ms: number | null;
+}
+interface LockHistory {
+  as_of: AsOf; enabled: boolean; more: boolean; reach_ms: number; loss_reach_ms: number;
+  gaps: { ago_ms: number; reason: string }[]; events: LockEvent[];
+}
+
+interface Histogram { counts: number[] }
+interface LeaderChange { ago_ms: number; term: number; leader: number | null }
+interface Activity {
+  as_of: AsOf; uptime_ms: number; keys: number; waiters: number;
+  counters: { acquires: number; grants: number; expiries: number; forced: number };
+  latency: { bounds_us: number[]; wait: Histogram; commit: Histogram | null; journal: Histogram | null };
+  hot: { window_ms: number; exact: boolean; keys: { key: string; acquires: number }[] };
+  leaders: LeaderChange[];
+}

@@ -1,0 +1,40 @@
+// The head of the page: who answers, and whether to believe what is shown.
+
+import { announce, byId, render } from "./dom.js";
+import { clock, foreign } from "./text.js";
+
+let answeredAt = 0;
+
+/** @param {string} state @param {string} tone @param {string} trouble */
+function tell(state, tone, trouble) {
+  announce("health", state, `state ${tone}`);
+  announce("trouble", trouble, tone);
+  document.body.classList.toggle("outdated", tone === "bad");
+  document.title = `${state} · Loquet at ${location.host}`;
+}
+
+/** @param {Status} status */
+export function showHealth(status) {
+  answeredAt = Date.now();
+  const single = status.role === "single";
+  const part = single ? "single server" : `node ${status.node}, ${status.role}`;
+  render("identity", status.name && [foreign(status.name), " · "], `${part} · version ${status.version}`);
+  byId("leaders-section").hidden = single;
+  if (status.ready) {
+    tell("Ready", "good", "");
+  } else {
+    const why = status.stopping ? "it is stopping" : status.not_ready;
+    const advice = single ? "" : " What you see may be outdated. Another node may know better.";
+    tell("Not ready", "warn", `This server is not ready: ${why}.${advice}`);
+  }
+}
+
+/** @param {string} detail what came in place of its answer, if anything */
+export function showSilence(detail) {
+  const age = answeredAt ? ` What you see is from ${clock(answeredAt)}.` : "";
+  tell("No answer", "bad", `This server does not answer${detail && ` (${detail})`}.${age} The page keeps trying.`);
+}
+
+export function showPause() {
+  tell("Paused", "warn", `Not refreshed since ${clock(answeredAt || Date.now())}.`);
+}

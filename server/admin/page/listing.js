@@ -1,0 +1,132 @@
+// The two lists of the overview: the longest queues, and the search over all locks.
+
+import { Feed } from "./api.js";
+import { announce, byId, el, field, render, replace, set } from "./dom.js";
+import { releaseButton } from "./release.js";
+import { count, duration, number } from "./text.js";
+import { asOf, client, failure, keyLink, leaseLeft, pager, table } from "./widgets.js";
+
+const QUEUES = 5;
+const PAGE = 20;
+const TYPING_MS = 300;
+// A search may have to look at every key. It is repeated so seldom that this many a second are looked at.
+const SEARCHED_PER_S = 50000;
+
+/** @type {Feed<Listing>} */
+const queues = new Feed("locks", showQueues, why => render("queues", failure(why)));
+/** @type {Feed<Listing>} */
+const locks = new Feed("locks", showLocks, why => render("locks", failure(why)));
+
+let search = { prefix: "", show: "" };
+// `after` of each page up to the present one.
+let cursors = [""];
+let size = { keys: 0, waiters: 0 };
+let announced = true;
+let typing = 0;
+
+/** @param {Listed} lock */
+function cellsOf(lock) {
+  return [
+    keyLink(lock.key),
+    [...client(lock.holder), lock.holders > 1 && el("small", `and ${count(lock.holders - 1, "other")}`)],
+    lock.waiters ? el("span.state.warn", number(lock.waiters)) : el("span.quiet", "0"),
+    duration(lock.holder.held_ms),
+  ];
+}
+
+/** @param {Listing} listing */
+function showQueues(listing) {
+  const columns = { Key: "lead", "Blocked by": "", Waiting: "count", "Held for": "time", Action: "action" };
+  const rows = listing.locks.map(lock => ({ id: lock.key, cells: [...cellsOf(lock), releaseButton(lock, lock.holder)] }));
+  render("queues", table("Longest queues", columns, rows) || el("p.quiet", "Nobody waits for a lock."),
+    listing.next !== null && el("p.note", "There are more: search for them below."));
+}
+
+function nothingFound() {
+  if (cursors.length > 1) {
+    return el("p.quiet", "No further locks.");
+  }
+  const text = search.show ? "Nobody waits for a lock" : "No lock is held";
+  return el("p.quiet", search.prefix ? [`${text} that begins so. See the history of `, keyLink(search.prefix)] : text, ".");
+}
+
+/** @param {Listing} listing */
+function showLocks(listing) {
+  size = listing;
+  const columns = { Key: "lead", "Held by": "", Waiting: "count", "Held for": "time", "Lease left": "time.last" };
+  const rows = listing.locks.map(lock => ({ id: lock.key, cells: [...cellsOf(lock), leaseLeft(lock.holder)] }));
+  const more = listing.next !== null;
+  const known = [...cursors, listing.next || ""];
+  render("locks", table("Locks", columns, rows) || nothingFound(), el("p.note", asOf(listing.as_of)));
+  render("locks-pages", pager("Pages of locks", { page: cursors.length - 1, more }, page => turn(known.slice(0, page + 1))));
+  if (!announced) {
+    announce("found", `${more ? "More than " : ""}${count(rows.length, "lock")} found.`, "spoken");
+    announced = true;
+  }
+}
+
+/** @param {number} searched how many keys the server may have to look at */
+const restMs = searched => 1000 * Math.floor(searched / SEARCHED_PER_S);
+
+function pollLocks() {
+  const { prefix, show } = search;
+  const after = cursors[cursors.length - 1];
+  const query = { prefix, waiting: show === "waiting", sort: show === "queues" && "waiters", limit: PAGE, after };
+  locks.poll(query, prefix || show || after ? restMs(size.keys) : 0);
+}
+
+/** @param {string[]} wanted */
+function turn(wanted) {
+  cursors = wanted;
+  pollLocks();
+}
+
+/** Makes what the form says the search, and the place to come back to. Returns its fragment. */
+function readForm() {
+  const wanted = { prefix: field("prefix").value, show: field("show").value };
+  if (wanted.prefix !== search.prefix || wanted.show !== search.show) {
+    search = wanted;
+    cursors = [""];
+    announced = false;
+    replace("locks-pages");
+  }
+  const href = `#${new URLSearchParams(Object.entries(search).filter(([, value]) => value))}`;
+  set(byId("back"), { href });
+  return href;
+}
+
+function submit() {
+  clearTimeout(typing);
+  history.replaceState(null, "", readForm());
+  pollLocks();
+}
+
+byId("search").addEventListener("input", () => {
+  clearTimeout(typing);
+  typing = setTimeout(submit, TYPING_MS);
+});
+byId("show").addEventListener("change", submit);
+byId("search").addEventListener("submit", event => {
+  event.preventDefault();
+  submit();
+});
+
+/** @type {import("./main.js").View} */
+export const overview = {
+  id: "overview",
+  open(place) {
+    const show = place.get("show");
+    field("prefix").value = place.get("prefix") || "";
+    field("show").value = show === "waiting" || show === "queues" ? show : "";
+    readForm();
+  },
+  poll() {
+    queues.poll({ sort: "waiters", limit: QUEUES }, restMs(size.waiters));
+    pollLocks();
+  },
+  reset() {
+    clearTimeout(typing);
+    queues.reset();
+    locks.reset();
+  },
+};

@@ -1,0 +1,116 @@
+// One key: its holders, its queue and its history.
+
+import { Feed } from "./api.js";
+import { el, field, render, replace } from "./dom.js";
+import { historyOf } from "./history.js";
+import { releaseButton } from "./release.js";
+import { count, duration, foreign, number } from "./text.js";
+import { asOf, client, failure, leaseLeft, pager, table } from "./widgets.js";
+
+const PAGE = 20;
+const HISTORY_REST_MS = 2000;
+// From docs/locks-api.md.
+const MAX_OFFSET = 20000;
+const MAX_EVENTS = 250;
+const READER_LIMIT = 65535;
+
+/** @type {Feed<OneLock>} */
+const lockFeed = new Feed("lock", showLock, why => ["holders", "queue"].forEach(id => render(id, failure(why))));
+/**
+ * An answer has one offset for both lists. This is for a queue on another page than the holders.
+ * @type {Feed<OneLock>}
+ */
+const queueFeed = new Feed("lock", showQueue, why => render("queue", failure(why)));
+/** @type {Feed<LockHistory>} */
+const historyFeed = new Feed("history", past => render("history", historyOf(past)), why => render("history", failure(why)));
+
+let key = "";
+let pages = { holders: 0, queue: 0 };
+
+/** @param {number | null} limit */
+function kindOf(limit) {
+  if (limit === READER_LIMIT) {
+    return "a shared lock";
+  }
+  return limit === 1 ? "an exclusive lock" : `a lock for up to ${limit}`;
+}
+
+/** @param {"holders" | "queue"} list @param {number} length */
+function showPager(list, length) {
+  const end = (pages[list] + 1) * PAGE;
+  render(`${list}-pages`, pager(`Pages of the ${list}`, { page: pages[list], more: end < length && end <= MAX_OFFSET }, page => {
+    pages[list] = page;
+    poll();
+  }));
+}
+
+/** @param {OneLock} lock */
+function showHolders(lock) {
+  const columns = { Holder: "lead", Token: "", "Held for": "time", "Lease left": "time", Renewed: "time", Action: "action" };
+  const rows = lock.holding.map(holder => {
+    const without = holder.held_ms === null ? "unknown" : "never";
+    const renewed = holder.renewed_ago_ms === null ? without : `${duration(holder.renewed_ago_ms)} ago`;
+    const left = [leaseLeft(holder), holder.lease_ms !== null && el("small", `of ${duration(holder.lease_ms)}`)];
+    return {
+      id: holder.token,
+      cells: [client(holder), el("code", holder.token), duration(holder.held_ms), left, renewed, releaseButton(lock, holder)],
+    };
+  });
+  render("holders", table("Holders", columns, rows) || el("p.quiet", lock.holders ? "Nobody on this page." : "Nobody."));
+  showPager("holders", lock.holders);
+}
+
+/** @param {OneLock} lock */
+function showQueue(lock) {
+  const columns = { Place: "count", Client: "lead", Wants: "", Waited: "time", "Gives up within": "time.last" };
+  const rows = lock.queue.map(waiter => ({
+    id: String(waiter.position),
+    cells: [number(waiter.position), client(waiter), `${kindOf(waiter.limit)}, lease ${duration(waiter.lease_ms)}`,
+      duration(waiter.waited_ms), duration(waiter.wait_left_ms)],
+  }));
+  render("queue", table("Queue", columns, rows) || el("p.quiet", lock.waiters ? "Nobody on this page." : "Nobody waits."));
+  showPager("queue", lock.waiters);
+}
+
+/** @param {OneLock} lock */
+function showLock(lock) {
+  const held = `Held as ${kindOf(lock.limit)} by ${count(lock.holders, "client")}, with ${number(lock.waiters)} waiting. `;
+  render("summary", lock.holders ? held : "This key is free. ", el("span.quiet", asOf(lock.as_of)));
+  showHolders(lock);
+  if (pages.queue === pages.holders) {
+    showQueue(lock);
+  }
+}
+
+function pollHistory() {
+  historyFeed.poll({ key, lost: field("lost").checked, limit: field("older").checked ? MAX_EVENTS : PAGE }, HISTORY_REST_MS);
+}
+
+function poll() {
+  lockFeed.poll({ key, limit: PAGE, offset: pages.holders * PAGE });
+  if (pages.queue === pages.holders) {
+    queueFeed.reset();
+  } else {
+    queueFeed.poll({ key, limit: PAGE, offset: pages.queue * PAGE });
+  }
+  pollHistory();
+}
+
+field("lost").addEventListener("change", pollHistory);
+field("older").addEventListener("change", pollHistory);
+
+/** @type {import("./main.js").View} */
+export const lockView = {
+  id: "lock",
+  open(place) {
+    key = place.get("key") || "";
+    pages = { holders: 0, queue: 0 };
+    replace("lock-title", el("code", foreign(key)));
+    ["summary", "holders-pages", "queue-pages"].forEach(id => replace(id));
+    ["holders", "queue", "history"].forEach(id => replace(id, el("p.quiet", "Loading…")));
+  },
+  poll,
+  reset() {
+    [lockFeed, queueFeed, historyFeed].forEach(feed => feed.reset());
+  },
+};

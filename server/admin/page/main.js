@@ -1,0 +1,87 @@
+// Chooses the view by the address's fragment, and keeps it fresh.
+//
+// A round asks for the status and, only if that came, for what the view shows. The next one begins a second later, unless
+// the page is hidden or paused. So a node in trouble gets one request at a time.
+
+import { showActivity } from "./activity.js";
+import { Feed, complaint, get } from "./api.js";
+import { byId, render, replace } from "./dom.js";
+import { showHealth, showPause, showSilence } from "./health.js";
+import { overview } from "./listing.js";
+import { lockView } from "./lock.js";
+import { showLeaders, showNodes } from "./nodes.js";
+import { failure } from "./widgets.js";
+
+/**
+ * @typedef {object} View
+ * @property {string} id of its element
+ * @property {(place: URLSearchParams) => void} open
+ * @property {() => void} poll
+ * @property {() => void} reset drops what is under way; the next poll asks for everything
+ */
+
+const ROUND_MS = 1000;
+const STATUS_PATIENCE_MS = 4000;
+
+/** @type {Feed<Activity>} */
+const activity = new Feed("activity", answer => {
+  showActivity(answer);
+  showLeaders(answer);
+}, why => render("hot", failure(why)));
+
+let view = overview;
+let paused = false;
+
+const isWatched = () => !paused && !document.hidden;
+const focusTitle = () => byId(`${view.id}-title`).focus();
+
+/** @param {import("./api.js").Answer} answer */
+function takeStatus(answer) {
+  if (answer.status !== 200 || !answer.body) {
+    showSilence(answer.status ? complaint(answer) : "");
+    return;
+  }
+  showHealth(answer.body);
+  showNodes(answer.body);
+  activity.poll({});
+  view.poll();
+}
+
+async function round() {
+  const answer = isWatched() && await get("status", STATUS_PATIENCE_MS);
+  setTimeout(round, ROUND_MS);
+  if (answer && isWatched()) {
+    takeStatus(answer);
+  }
+}
+
+function openView() {
+  const place = new URLSearchParams(location.hash.slice(1));
+  view.reset();
+  byId(view.id).hidden = true;
+  view = place.get("key") ? lockView : overview;
+  view.open(place);
+  byId(view.id).hidden = false;
+}
+
+addEventListener("hashchange", () => {
+  openView();
+  view.poll();
+  focusTitle();
+});
+byId("pause").addEventListener("click", () => {
+  paused = !paused;
+  replace("pause", paused ? "Resume" : "Pause");
+  if (paused) {
+    showPause();
+  }
+});
+byId("release").addEventListener("outcome", () => {
+  view.reset();
+  view.poll();
+});
+// The button that opened the dialog may be gone with its grant.
+byId("release").addEventListener("close", () => byId(view.id).contains(document.activeElement) || focusTitle());
+
+openView();
+round();

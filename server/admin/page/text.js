@@ -1,0 +1,46 @@
+// Numbers, times, and what clients wrote, in a form for people.
+
+import { el } from "./dom.js";
+
+// What can't be seen, passes for a blank, or turns the text around.
+const UNSEEN = /([\p{C}\p{Default_Ignorable_Code_Point}]|(?! )\p{Z}|^ | $)/u;
+const WHOLE = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
+const ROUGH = new Intl.NumberFormat("en", { maximumSignificantDigits: 2 });
+
+/** @param {string} character */
+const codePoint = character => `U+${Number(character.codePointAt(0)).toString(16).toUpperCase().padStart(4, "0")}`;
+
+/**
+ * A key, name or reason: all of it visible, and without effect on its neighbours.
+ * @param {string} text
+ */
+export function foreign(text) {
+  return el("bdi", text.split(UNSEEN).map((part, at) => at % 2 ? el("span.escape", codePoint(part)) : part));
+}
+
+/** @param {number} value */
+export const number = value => (value < 10 ? ROUGH : WHOLE).format(value);
+
+/** @param {number} n @param {string} noun */
+export const count = (n, noun) => `${number(n)} ${noun}${n === 1 ? "" : "s"}`;
+
+/** @param {number | null} ms */
+export function duration(ms) {
+  if (ms === null) {
+    return "unknown";
+  }
+  if (ms < 10000) {
+    return ms < 1000 ? `${number(ms)} ms` : `${number(ms / 1000)} s`;
+  }
+  const s = ms / 1000;
+  const values = [s / 86400, s / 3600 % 24, s / 60 % 60, s % 60].map(Math.floor);
+  const first = values.findIndex(Boolean);
+  const parts = ["d", "h", "min", "s"].map((unit, at) => values[at] ? `${values[at]} ${unit}` : "");
+  return parts.slice(first, first + 2).join(" ").trim();
+}
+
+/**
+ * The time of day in the reader's zone.
+ * @param {number} wallMs
+ */
+export const clock = wallMs => new Date(wallMs).toTimeString().slice(0, 8);

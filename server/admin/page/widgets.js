@@ -1,0 +1,65 @@
+// The pieces that several views are made of.
+
+import { el, set } from "./dom.js";
+import { clock, duration, foreign, number } from "./text.js";
+
+/** @typedef {import("./dom.js").Content} Content */
+
+/** @param {string} key */
+export const keyLink = key => set(el("a", el("code", foreign(key))), { href: `#${new URLSearchParams({ key })}` });
+
+/**
+ * What a client calls itself, and under it where it is.
+ * @param {Client} who
+ */
+export function client({ name, node }) {
+  const [address, ...words] = (name || "unknown").split(" ");
+  const called = words.join(" ");
+  return [foreign(called || address), el("small", called && foreign(address), node !== null && ` via node ${node}`)];
+}
+
+/** @param {Holder} holder */
+export const leaseLeft = holder => holder.left_ms === 0 ? "over" : duration(holder.left_ms);
+
+/** @param {AsOf} moment */
+export const asOf = moment => `As of ${clock(moment.wall_ms)}, index ${number(moment.index)}.`;
+
+/** @param {string} why */
+export const failure = why => el("p.quiet", `Could not be loaded: ${why}.`);
+
+/**
+ * @param {Content} label
+ * @param {(() => void) | false} action without one it is disabled, but can keep the focus
+ */
+export function button(label, action) {
+  return Object.assign(set(el("button", label), { "aria-disabled": !action }), { onclick: action || null });
+}
+
+/**
+ * Nothing if there are no rows.
+ * @param {string} label
+ * @param {Record<string, string>} columns the class of each, by its title
+ * @param {{id: string, cells: Content[]}[]} rows
+ */
+export function table(label, columns, rows) {
+  const kinds = Object.entries(columns);
+  const head = kinds.map(([title, kind]) => el(`th.${kind}`, kind === "action" ? el("span.spoken", title) : title));
+  const body = rows.map(({ id, cells }) => {
+    const row = el("tr", kinds.map(([title, kind], at) => set(el(`td.${kind}`, cells[at]), { "data-title": title })));
+    return set(row, { "data-id": id });
+  });
+  return rows.length > 0 && set(el("table", el("thead", el("tr", head)), el("tbody", body)), { "aria-label": label });
+}
+
+/**
+ * Nothing if there is a single page.
+ * @param {string} label
+ * @param {{page: number, more: boolean}} place pages count from 0
+ * @param {(page: number) => void} turn
+ */
+export function pager(label, { page, more }, turn) {
+  const previous = button("Previous", page > 0 && (() => turn(page - 1)));
+  const next = button("Next", more && (() => turn(page + 1)));
+  const made = el("nav.buttons", set(el("small", `Page ${page + 1}`), { role: "status" }), previous, next);
+  return (page > 0 || more) && set(made, { "aria-label": label });
+}
