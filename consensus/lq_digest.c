@@ -53,10 +53,10 @@ static void write_length(struct lq_writer *writer, uint16_t length)
 
 /* What level 2 added to holders and waiters, as one number: so the fields stay within 64 bytes, up to
  * which XXH3 is quicker. */
-static uint64_t mix_new_fields(const struct lq_table *table, uint64_t granted_ms, uint32_t name,
+static uint64_t mix_new_fields(const struct lq_table *table, uint64_t since_ms, uint32_t name,
                                uint16_t length, uint16_t limit)
 {
-    return lq_map_spread(granted_ms) ^ digest_of_name(table, name) ^
+    return lq_map_spread(since_ms) ^ digest_of_name(table, name) ^
            lq_map_spread(~((uint64_t)length << 16 | limit));
 }
 
@@ -112,8 +112,11 @@ uint64_t lq_digest_waiter(const struct lq_table *table, const struct lq_waiter *
     if (before != &waiter->lock->queue->waiters) {
         write_identity(writer, LQ_CONTAINER(before, const struct lq_waiter, in_queue));
     }
-    if (waiter->name != 0 || waiter->limit != 1 || waiter->length > LQ_SECONDS_MAX) {
-        lq_write_u64(writer, mix_new_fields(table, 0, waiter->name, waiter->length, waiter->limit));
+    if (waiter->queued_ms != LQ_NEVER || waiter->wait_ms != 0 || waiter->name != 0 ||
+        waiter->limit != 1 || waiter->length > LQ_SECONDS_MAX) {
+        lq_write_u32(writer, waiter->wait_ms);
+        lq_write_u64(writer, mix_new_fields(table, waiter->queued_ms, waiter->name, waiter->length,
+                                            waiter->limit));
     }
     return end(&hasher);
 }

@@ -18,7 +18,8 @@
  *   holder    token u64 | owner u64 | end_ms u64 | lease_ms u32 | limit u16
  *             | granted_ms u64 | node u32 | incarnation u64 | seq u64
  *             | name: len u8, bytes                                   by ascending token
- *   waiter    node u32 | seq u64 | owner u64 | lease_ms u32 | limit u16 | name: len u8, bytes
+ *   waiter    node u32 | seq u64 | owner u64 | lease_ms u32 | limit u16
+ *             | queued_ms u64 | wait_ms u32 | name: len u8, bytes
  *
  * A waiter's incarnation is that of its node's origin, which is open. The token of a lock is that of
  * its only holder, or of the first of those that share it, who may have left. */

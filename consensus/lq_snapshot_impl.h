@@ -24,6 +24,6 @@ static inline uint8_t lq_snapshot_version(uint8_t level)
 #define LQ_SNAPSHOT_WAITER   21
 #define LQ_SNAPSHOT_LOCK_2   16
 #define LQ_SNAPSHOT_HOLDER_2 59
-#define LQ_SNAPSHOT_WAITER_2 27
+#define LQ_SNAPSHOT_WAITER_2 39
 
 #endif

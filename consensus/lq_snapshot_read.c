@@ -234,6 +234,11 @@ static bool read_waiter(struct restore *restore, struct lq_lock *lock)
     fields.owner = lq_read_u64(reader);
     fields.length = read_length(restore);
     fields.limit = read_limit(restore);
+    fields.queued_ms = restore->version == 1 ? LQ_NEVER : lq_read_u64(reader);
+    fields.wait_ms = restore->version == 1 ? 0 : lq_read_u32(reader);
+    if (fields.queued_ms != LQ_NEVER && fields.queued_ms > restore->table->time_ms) {
+        return false;
+    }
     if (!read_name(restore, &fields.name) || origin == NULL || !origin->is_open ||
         fields.seq == 0 || fields.seq > origin->last_seq || fields.length == 0 ||
         fields.limit == 0 || lq_waiter_find(restore->table, origin, fields.seq) != NULL) {

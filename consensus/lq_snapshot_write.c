@@ -115,6 +115,8 @@ static void write_waiter_2(const struct lq_table *table, const struct lq_waiter 
     lq_write_u64(&writer, waiter->owner);
     lq_write_u32(&writer, lq_span_ms(waiter->length));
     lq_write_u16(&writer, waiter->limit);
+    lq_write_u64(&writer, waiter->queued_ms);
+    lq_write_u32(&writer, waiter->wait_ms);
     LQ_CHECK(!writer.failed && writer.left == 0);
     write_name(lq_name_of(table, waiter->name), out);
 }

@@ -99,10 +99,13 @@ static void enqueue(struct lq_apply *apply, struct lq_lock *lock, struct lq_orig
                     const struct lq_grantee *who)
 {
     struct lq_waiter *waiter = lq_malloc(sizeof *waiter);
+    bool has_times = apply->table->level > 1;
     *waiter = (struct lq_waiter){.lock = lock,
                                  .origin = origin,
                                  .seq = who->seq,
                                  .owner = who->owner,
+                                 .queued_ms = has_times ? apply->stamp->time_ms : LQ_NEVER,
+                                 .wait_ms = has_times ? apply->command->wait_ms : 0,
                                  .name = who->name,
                                  .length = who->length,
                                  .limit = who->limit};

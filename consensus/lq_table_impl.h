@@ -78,6 +78,8 @@ struct lq_waiter {
     struct lq_origin *origin; /* open: closing it removes its waiters */
     uint64_t seq;
     uint64_t owner;
+    uint64_t queued_ms; /* LQ_NEVER: unknown, it came at level 1 */
+    uint32_t wait_ms;   /* what it asked for; 0 if it came at level 1 */
     uint32_t name;
     uint16_t length;
     uint16_t limit;

@@ -46,6 +46,7 @@ enum lq_command_type {
 struct lq_command {
     uint8_t type;               /* enum lq_command_type */
     uint8_t name_len;           /* bytes at `name`, 0: nobody is named */
+    uint8_t reason_len;         /* bytes at `reason`, at most LQ_NAME_MAX */
     uint16_t key_len;           /* all but CANCEL and ORIGIN_*: 1 to LQ_KEY_MAX */
     uint16_t limit;             /* ACQUIRE: at most so many holders, itself included; 1 to 65535 */
     uint16_t index;             /* LOOK: which holder, from 0, the longest-standing first */
@@ -60,6 +61,7 @@ struct lq_command {
     const uint8_t *key;         /* not owned */
     const uint8_t *name;        /* ACQUIRE, RELEASE, RENEW, FORCE_RELEASE: who asks, see lq_name.h;
                                    not owned */
+    const uint8_t *reason;      /* FORCE_RELEASE: why, for people; not owned */
 };
 
 /* Whether a command comes from an origin, with a sequence number, rather than from the leader. */

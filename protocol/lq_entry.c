@@ -16,8 +16,8 @@
 #define SEGMENT_COMMANDS_AT 24
 #define SEGMENT_LEN_AT      28
 
-/* ---- Which fields a command has, in their order: w wait, l lease in seconds, L lease in
- * milliseconds, m limit, x index, o owner, t token, g target, n name, k key, i origin. */
+/* ---- Which fields a command has, in their order: w wait and l lease in seconds, W and L the same in
+ * milliseconds, m limit, x index, o owner, t token, g target, n name, r reason, k key, i origin. */
 
 static const char *fields_of(uint8_t type)
 {
@@ -47,10 +47,11 @@ static const char *long_fields_of(uint8_t type)
 {
     switch (type) {
     case LQ_COMMAND_ACQUIRE:
-        return "wLmonk";
+        return "WLmonk";
     case LQ_COMMAND_RELEASE:
-    case LQ_COMMAND_FORCE_RELEASE:
         return "tnk";
+    case LQ_COMMAND_FORCE_RELEASE:
+        return "tnrk";
     case LQ_COMMAND_RENEW:
         return "Ltnk";
     default:
@@ -58,10 +59,14 @@ static const char *long_fields_of(uint8_t type)
     }
 }
 
+static bool is_seconds(uint32_t ms)
+{
+    return ms % 1000 == 0 && ms <= LQ_SECONDS_MAX * 1000;
+}
+
 static bool has_short_lease(const struct lq_command *command)
 {
-    return command->lease_ms % 1000 == 0 && command->lease_ms >= 1000 &&
-           command->lease_ms <= LQ_SECONDS_MAX * 1000;
+    return command->lease_ms > 0 && is_seconds(command->lease_ms);
 }
 
 /* Whether only the long form can hold it. */
@@ -69,11 +74,12 @@ static bool needs_long_form(const struct lq_command *command)
 {
     switch (command->type) {
     case LQ_COMMAND_ACQUIRE:
-        return command->name_len > 0 || command->limit != 1 || !has_short_lease(command);
+        return command->name_len > 0 || command->limit != 1 || !has_short_lease(command) ||
+               !is_seconds(command->wait_ms);
     case LQ_COMMAND_RELEASE:
         return command->name_len > 0;
     case LQ_COMMAND_FORCE_RELEASE:
-        return command->name_len > 0 || command->token != 0;
+        return command->name_len > 0 || command->token != 0 || command->reason_len > 0;
     case LQ_COMMAND_RENEW:
         return command->name_len > 0 || !has_short_lease(command);
     default:
@@ -88,17 +94,14 @@ static bool fits_kind(uint8_t type, uint8_t kind)
 
 /* ---- Writing. */
 
-static uint8_t seconds_of(uint32_t wait_ms)
-{
-    uint32_t seconds = wait_ms / 1000 + (wait_ms % 1000 != 0);
-    return (uint8_t)(seconds < LQ_SECONDS_MAX ? seconds : LQ_SECONDS_MAX);
-}
-
 static void write_field(struct lq_writer *writer, char field, const struct lq_command *command)
 {
     switch (field) {
     case 'w':
-        lq_write_u8(writer, seconds_of(command->wait_ms));
+        lq_write_u8(writer, (uint8_t)(command->wait_ms / 1000));
+        break;
+    case 'W':
+        lq_write_u32(writer, command->wait_ms);
         break;
     case 'l':
         lq_write_u8(writer, (uint8_t)(command->lease_ms / 1000));
@@ -120,6 +123,12 @@ static void write_field(struct lq_writer *writer, char field, const struct lq_co
         break;
     case 'g':
         lq_write_u64(writer, command->target);
+        break;
+    case 'r':
+        lq_write_u8(writer, command->reason_len);
+        if (command->reason_len > 0) {
+            lq_write_bytes(writer, command->reason, command->reason_len);
+        }
         break;
     case 'k':
         lq_write_u16(writer, command->key_len);
@@ -339,6 +348,14 @@ static void read_name(struct lq_commands *commands, struct lq_reader *reader,
     }
 }
 
+static void read_reason(struct lq_reader *reader, struct lq_command *command)
+{
+    command->reason_len = lq_read_u8(reader);
+    command->reason = lq_read_bytes(reader, command->reason_len);
+    reader->failed = reader->failed || command->reason_len > LQ_NAME_MAX ||
+                     !lq_key_is_utf8(command->reason, command->reason_len);
+}
+
 /* A lease in milliseconds; a renewal's may be 0. */
 static void read_lease(struct lq_reader *reader, struct lq_command *command)
 {
@@ -355,6 +372,10 @@ static void read_field(struct lq_reader *reader, char field, struct lq_command *
     switch (field) {
     case 'w':
         command->wait_ms = 1000 * (uint32_t)lq_read_u8(reader);
+        break;
+    case 'W':
+        command->wait_ms = lq_read_u32(reader);
+        reader->failed = reader->failed || command->wait_ms > LQ_WAIT_MAX_MS;
         break;
     case 'l':
         command->lease_ms = 1000 * (uint32_t)lq_read_u8(reader);
@@ -378,6 +399,9 @@ static void read_field(struct lq_reader *reader, char field, struct lq_command *
         break;
     case 'g':
         command->target = lq_read_u64(reader);
+        break;
+    case 'r':
+        read_reason(reader, command);
         break;
     case 'k':
         read_key(reader, command);

@@ -16,13 +16,16 @@
  *               LOOK                        index u16, key
  *               ADMIT                       key
  *             or, with bit 7 of the type set, in its long form:
- *               ACQUIRE                     wait u8, lease_ms u32, limit u16, owner u64, name, key
- *               RELEASE, FORCE_RELEASE      token u64, name, key
+ *               ACQUIRE                     wait_ms u32, lease_ms u32, limit u16, owner u64,
+ *                                           name, key
+ *               RELEASE                     token u64, name, key
+ *               FORCE_RELEASE               token u64, name, reason, key
  *               RENEW                       lease_ms u32, token u64, name, key
  *   key       len u16 | bytes
  *   name      len u8 | bytes; len 255: the name before in this segment, again
+ *   reason    len u8 | bytes
  *
- * `wait` is in seconds, rounded up, at most 255, and only tells whether the acquire may be queued. Long
+ * `wait` and `lease` are seconds. A wait is ended by its origin; the table only shows it. Long
  * forms, LOOK, ADMIT and version 2 belong to level 2 (lq_level.h): they are written only once that is
  * active, and a command gets its long form only if the short one can't hold it.
  *
@@ -46,8 +49,8 @@
 #define LQ_ENTRY_HEADER_2 56
 #define LQ_SEGMENT_HEADER 32
 
-/* Largest encoded command: an ACQUIRE with the longest name and key. */
-#define LQ_COMMAND_MAX (19 + LQ_NAME_MAX + LQ_KEY_MAX)
+/* Largest encoded command: a FORCE_RELEASE with the longest name, reason and key. */
+#define LQ_COMMAND_MAX (13 + 2 * LQ_NAME_MAX + LQ_KEY_MAX)
 
 enum lq_segment_kind {
     LQ_SEGMENT_ORIGIN = 1,

@@ -3,7 +3,8 @@
  * which is part of the replicated state.
  *
  *   1   release 0.1.0
- *   2   clients' names, times in milliseconds, several holders of a key, questions about locks
+ *   2   clients' names, times in milliseconds, several holders of a key, questions about locks,
+ *       release of one grant by force
  *
  * An entry of the type LQ_ENTRY_LEVEL raises it, when an operator asks for that and all members know
  * the new level (docs/operations.md, "Upgrade"). It also lifts the last token, so that a cluster

@@ -124,6 +124,11 @@ size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim
     return len + 1 + text_len;
 }
 
+size_t lq_name_remark(const uint8_t *text, size_t len, uint8_t ret_remark[LQ_NAME_MAX])
+{
+    return put(text, len, ret_remark, LQ_NAME_MAX);
+}
+
 size_t lq_name_known_len(const uint8_t *name, size_t len)
 {
     const uint8_t *blank = len == 0 ? NULL : memchr(name, ' ', len);

@@ -48,7 +48,9 @@ static struct lq_command draw(struct lq_rand *rand, uint8_t type, uint8_t key[LQ
         command.key = key;
     }
     if (type == LQ_COMMAND_ACQUIRE) {
-        command.wait_ms = 1000 * (uint32_t)lq_rand_below(rand, 256);
+        command.wait_ms =
+            (uint32_t)(lq_rand_below(rand, 2) == 0 ? 1000 * lq_rand_below(rand, 256)
+                                                   : lq_rand_below(rand, LQ_WAIT_MAX_MS + 1));
         command.limit =
             (uint16_t)(lq_rand_below(rand, 2) == 0 ? 1 : 1 + lq_rand_below(rand, 65535));
         command.owner = lq_rand_next(rand);
@@ -69,6 +71,10 @@ static struct lq_command draw(struct lq_rand *rand, uint8_t type, uint8_t key[LQ
     if (is_named(type) && lq_rand_below(rand, 2) == 0) {
         command.name = names[lq_rand_below(rand, 3)];
         command.name_len = (uint8_t)strlen((const char *)command.name);
+    }
+    if (type == LQ_COMMAND_FORCE_RELEASE && lq_rand_below(rand, 2) == 0) {
+        command.reason = names[lq_rand_below(rand, 3)];
+        command.reason_len = (uint8_t)strlen((const char *)command.reason);
     }
     if (type == LQ_COMMAND_CANCEL) {
         command.target = lq_rand_next(rand);
@@ -96,6 +102,10 @@ static void assert_equal(const struct lq_command *got, const struct lq_command *
     ck_assert_uint_eq(got->key_len, wanted->key_len);
     if (wanted->key_len > 0) {
         ck_assert_mem_eq(got->key, wanted->key, wanted->key_len);
+    }
+    ck_assert_uint_eq(got->reason_len, wanted->reason_len);
+    if (wanted->reason_len > 0) {
+        ck_assert_mem_eq(got->reason, wanted->reason, wanted->reason_len);
     }
     ck_assert_uint_eq(got->name_len, wanted->name_len);
     if (wanted->name_len > 0) {
