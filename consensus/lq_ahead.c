@@ -26,8 +26,8 @@ static void fetch_neighbours(const struct lq_table *table, uint64_t key_hash)
     }
     lock = LQ_CONTAINER(node, const struct lq_lock, by_key);
     __builtin_prefetch(node->next);
-    __builtin_prefetch(lq_lock_link(lock)->next, 1);
-    __builtin_prefetch(lq_lock_link(lock)->prev, 1);
+    __builtin_prefetch(lock->in_order.next, 1);
+    __builtin_prefetch(lock->in_order.prev, 1);
     if (!lock->is_shared) {
         __builtin_prefetch(lock->grant.lease.in_length.next, 1);
         __builtin_prefetch(lock->grant.lease.in_length.prev, 1);

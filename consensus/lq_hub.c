@@ -227,6 +227,18 @@ uint64_t lq_hub_n_sessions(const struct lq_hub *hub)
     return hub->n_sessions;
 }
 
+bool lq_hub_was_pinged(const struct lq_hub *hub, uint64_t nonce)
+{
+    const struct lq_list *at = hub->sessions.prev;
+    for (int i = 0; i < LQ_TURN_SEARCHED && at != &hub->sessions; i++, at = at->prev) {
+        const struct lq_session *session = LQ_CONTAINER(at, struct lq_session, in_hub);
+        if (session->state == LQ_SESSION_OPEN && session->last_nonce == nonce) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct lq_hub_counters lq_hub_counters(const struct lq_hub *hub)
 {
     return hub->counters;

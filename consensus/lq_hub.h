@@ -5,6 +5,7 @@
 #define LQ_HUB_H
 
 #include "lq_backend.h"
+#include "lq_histogram.h"
 #include "lq_session.h"
 
 #include <stdbool.h>
@@ -19,6 +20,9 @@ struct lq_hub_options {
     uint8_t secret[16];         /* keys the hash map of owners */
     const char *name;           /* of this server, for people: at most LQ_KEY_MAX bytes, owned
                                    by the caller; NULL: none */
+    /* Called, unless NULL, when a bad frame ends a session: its client or NULL, and the code of its E. */
+    void (*on_bad_frame)(void *context, const struct lq_caller *caller, uint8_t error);
+    void *context;
 };
 
 /* What happened since the hub was made. */
@@ -29,6 +33,9 @@ struct lq_hub_counters {
     uint64_t busy;       /* answers B made, and F to an acquire */
     uint64_t errors;     /* frames E made for a bad frame */
     uint64_t taken_back; /* grants released because nothing of their A could be written */
+    uint64_t overdue;    /* requests whose outcome did not become known in time */
+    uint64_t lost;       /* others, whose outcome never will */
+    struct lq_histogram until_granted, until_not_granted; /* from an acquire to its outcome */
 };
 
 /* Makes a hub over a backend, which stays the caller's and must outlive it. */
@@ -67,6 +74,9 @@ bool lq_hub_is_empty(const struct lq_hub *hub);
 
 /* Sessions that are not gone. */
 uint64_t lq_hub_n_sessions(const struct lq_hub *hub);
+
+/* Whether this was the last ping of a session that is open. Looks at the newest LQ_TURN_SEARCHED. */
+bool lq_hub_was_pinged(const struct lq_hub *hub, uint64_t nonce);
 
 struct lq_hub_counters lq_hub_counters(const struct lq_hub *hub);
 

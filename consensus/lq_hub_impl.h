@@ -45,6 +45,7 @@ struct lq_session {
     size_t carry_len;
     struct lq_caller *caller; /* its client; NULL: unknown */
     struct lq_outbuf out;
+    uint64_t last_nonce; /* of its pings; 0 before the first */
 };
 
 struct lq_hub {
@@ -63,8 +64,9 @@ struct lq_hub {
     struct lq_list sessions; /* all, including those whose connection is gone */
     struct lq_list touched;
     struct lq_list progress;
-    struct lq_list fresh;   /* requests of the coming turn, in their order */
-    struct lq_list orphans; /* releases of grants that no client heard of; of no session */
+    struct lq_list fresh; /* requests of the coming turn, in their order */
+    struct lq_list
+        orphans; /* releases of no session: of grants that nobody heard of, or by force */
     uint64_t n_fresh;
     uint64_t n_taken_in; /* frames since the latest turn */
     struct lq_map by_owner;
@@ -102,6 +104,9 @@ uint64_t lq_request_owner_hash(const struct lq_map_node *node, const void *hub);
 /* Makes a request of a decoded frame and queues it for the coming turn. */
 void lq_requests_add(struct lq_hub *hub, struct lq_session *session, const struct lq_frame *frame);
 
+/* Queues a release that belongs to no session. */
+void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request);
+
 /* The same as lq_requests_submit, for the requests of sessions that their clients ended. */
 void lq_requests_submit_last(struct lq_hub *hub);
 
@@ -120,6 +125,11 @@ uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget);
 
 /* Releases the grant that an unsent A announced to this session; nobody gets an answer to that. */
 void lq_requests_take_back(struct lq_session *session, const struct lq_frame *grant);
+
+/* ---- lq_force.c */
+
+/* Its request has had its last answer. */
+void lq_force_answer(struct lq_force *force, enum lq_answer_kind kind);
 
 /* ---- lq_session.c */
 

@@ -25,6 +25,7 @@ enum request_state {
 struct lq_local {
     struct lq_backend backend;
     struct lq_table *table;
+    struct lq_monitor *monitor; /* may be NULL */
     struct lq_stamp stamp;
     struct lq_outcomes outcomes; /* of one command */
     uint64_t last_seq;
@@ -165,6 +166,9 @@ static size_t apply(struct lq_local *local, const struct lq_command *command,
 {
     size_t n;
     local->stamp.time_ms = local->backend.now_ms;
+    if (local->monitor != NULL) {
+        local->monitor->index++;
+    }
     lq_table_apply(local->table, command, &local->stamp, &local->outcomes);
     for (size_t i = 0; i < local->outcomes.count; i++) {
         on_outcome(local, &local->outcomes.items[i], submitted);
@@ -403,6 +407,11 @@ struct lq_backend *lq_local_new(const struct lq_local_options *options, uint64_t
         local->quarantine_end_ms = now_ms + options->quarantine_s * 1000 + 1;
     }
     (void)apply(local, &(struct lq_command){.type = LQ_COMMAND_ORIGIN_OPEN, .origin = self}, NULL);
+    local->monitor = options->monitor;
+    if (local->monitor != NULL) {
+        lq_monitor_attach(local->monitor, local->table,
+                          (struct lq_gap){.kind = LQ_GAP_START, .time_ms = now_ms});
+    }
     return &local->backend;
 }
 
@@ -432,7 +441,17 @@ void lq_local_allow(struct lq_backend *backend, uint64_t last_token)
     local->last_token = last_token;
 }
 
-const struct lq_table *lq_local_table(const struct lq_backend *backend)
+const char *lq_local_not_ready(const struct lq_backend *backend, uint64_t now_ms)
+{
+    const struct lq_local *local = LQ_CONTAINER(backend, const struct lq_local, backend);
+    if (now_ms < local->quarantine_end_ms) {
+        return "it is in quarantine: nothing is granted yet";
+    }
+    return tokens_of(local) >= local->last_token ? "it can't write down its tokens; see the log"
+                                                 : NULL;
+}
+
+struct lq_table *lq_local_table(const struct lq_backend *backend)
 {
     return LQ_CONTAINER(backend, const struct lq_local, backend)->table;
 }

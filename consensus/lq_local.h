@@ -5,17 +5,19 @@
 #define LQ_LOCAL_H
 
 #include "lq_backend.h"
+#include "lq_monitor.h"
 #include "lq_table.h"
 
 #include <stdint.h>
 
 struct lq_local_options {
     struct lq_caps caps;
-    uint64_t sweep_ms;     /* period of the sweep; at least 1 */
-    uint64_t quarantine_s; /* nothing is granted before this time has passed; 0: none */
-    uint64_t first_token;  /* at least 1; must be above every token given by an earlier run */
-    uint64_t last_token;   /* until lq_local_allow says more; 0: no bound */
-    uint8_t secret[16];    /* keys the hash map */
+    uint64_t sweep_ms;          /* period of the sweep; at least 1 */
+    uint64_t quarantine_s;      /* nothing is granted before this time has passed; 0: none */
+    uint64_t first_token;       /* at least 1; must be above every token given by an earlier run */
+    uint64_t last_token;        /* until lq_local_allow says more; 0: no bound */
+    uint8_t secret[16];         /* keys the hash map */
+    struct lq_monitor *monitor; /* the caller's; NULL: none */
 };
 
 /* Makes a backend whose time begins at `now_ms`. Free with lq_local_free, after all requests were
@@ -32,7 +34,10 @@ uint64_t lq_local_tokens(const struct lq_backend *backend);
 /* Tokens up to `last_token` may be given from now on. */
 void lq_local_allow(struct lq_backend *backend, uint64_t last_token);
 
-/* Its table, to be read. */
-const struct lq_table *lq_local_table(const struct lq_backend *backend);
+/* Why nothing could be granted at `now_ms`, in words; else NULL. */
+const char *lq_local_not_ready(const struct lq_backend *backend, uint64_t now_ms);
+
+/* Its table, to be read and listed. */
+struct lq_table *lq_local_table(const struct lq_backend *backend);
 
 #endif

@@ -70,6 +70,7 @@ static void begin_grant(struct lq_apply *apply, struct lq_grant *grant,
                                                          .seq = grantee->seq,
                                                          .token = grant->token,
                                                          .stamp_ms = now_ms});
+    lq_monitor_granted(apply, grant, grantee->queued_ms);
 }
 
 static void add_sharer(struct lq_apply *apply, struct lq_lock *lock,
@@ -99,19 +100,15 @@ static void occupy(struct lq_apply *apply, struct lq_lock *lock, const struct lq
         table->digest += lq_digest_crowd(lock);
         add_sharer(apply, lock, grantee);
     }
-    if (!table->is_alone) {
-        lq_list_append(&table->in_order, lq_lock_link(lock));
-    }
+    lq_list_append(&table->in_order, &lock->in_order);
 }
 
 /* Takes the last holder away. */
 static void vacate(struct lq_table *table, struct lq_lock *lock)
 {
-    if (!table->is_alone) {
-        lq_snapshot_preserve(table, lock);
-        lq_snapshot_skip(table, lock);
-        lq_list_remove(lq_lock_link(lock));
-    }
+    lq_lock_will_change(table, lock);
+    lq_lock_will_move(table, lock);
+    lq_list_remove(&lock->in_order);
     if (lock->is_shared) {
         remove_sharer(table, lq_grant_first(lock));
         table->digest -= lq_digest_crowd(lock);
@@ -132,27 +129,13 @@ static size_t lock_size(size_t key_len)
     return size < sizeof(struct lq_lock) ? sizeof(struct lq_lock) : size;
 }
 
-/* What stands before a lock in memory. */
-static size_t link_size(const struct lq_table *table)
-{
-    return table->is_alone ? 0 : sizeof(struct lq_list);
-}
-
-void lq_lock_free(const struct lq_table *table, struct lq_lock *lock)
-{
-    lq_free((uint8_t *)lock - link_size(table));
-}
-
 struct lq_lock *lq_lock_new(struct lq_table *table, const uint8_t *key, uint16_t key_len,
                             uint64_t key_hash)
 {
-    uint8_t *memory = lq_malloc(link_size(table) + lock_size(key_len));
-    struct lq_lock *lock = (struct lq_lock *)(void *)(memory + link_size(table));
+    struct lq_lock *lock = lq_malloc(lock_size(key_len));
     *lock = (struct lq_lock){.key_len = key_len};
     lq_span_init(&lock->grant.lease);
-    if (!table->is_alone) {
-        lq_list_init(lq_lock_link(lock));
-    }
+    lq_list_init(&lock->in_order);
     memcpy(lock->key, key, key_len);
     lq_map_insert(&table->locks, &lock->by_key, key_hash);
     table->state_bytes += lock_bytes(lock);
@@ -165,7 +148,7 @@ static void delete_lock(struct lq_table *table, struct lq_lock *lock)
     vacate(table, lock);
     table->state_bytes -= lock_bytes(lock);
     lq_map_remove(&table->locks, &lock->by_key);
-    lq_lock_free(table, lock);
+    lq_free(lock);
 }
 
 void lq_lock_register(struct lq_apply *apply, const struct lq_grantee *grantee)
@@ -184,7 +167,7 @@ bool lq_lock_fits(const struct lq_lock *lock, uint16_t limit)
 
 void lq_lock_join(struct lq_apply *apply, struct lq_lock *lock, const struct lq_grantee *grantee)
 {
-    lq_snapshot_preserve(apply->table, lock);
+    lq_lock_will_change(apply->table, lock);
     lq_name_hold(apply->table, grantee->name);
     add_sharer(apply, lock, grantee);
 }
@@ -212,8 +195,9 @@ void lq_lock_admit(struct lq_apply *apply, struct lq_lock *lock, uint32_t max)
 void lq_lock_pass_on(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant)
 {
     struct lq_table *table = apply->table;
+    lq_monitor_ending(apply, grant);
     if (lock->is_shared && lock->crowd->count > 1) {
-        lq_snapshot_preserve(table, lock);
+        lq_lock_will_change(table, lock);
         remove_sharer(table, grant);
         lq_lock_admit(apply, lock, LQ_ADMIT_WITH);
     } else if (lock->queue == NULL) {
@@ -229,8 +213,9 @@ void lq_lock_pass_on(struct lq_apply *apply, struct lq_lock *lock, struct lq_gra
 void lq_lock_expire_sharers(struct lq_apply *apply, struct lq_lock *lock)
 {
     struct lq_grant *grant = lq_crowd_ends_first(lock->crowd);
-    lq_snapshot_preserve(apply->table, lock);
+    lq_lock_will_change(apply->table, lock);
     while (lock->crowd->count > 1 && grant->lease.end_ms <= apply->stamp->time_ms) {
+        lq_monitor_ending(apply, grant);
         remove_sharer(apply->table, grant);
         grant = lq_crowd_ends_first(lock->crowd);
     }
@@ -245,7 +230,8 @@ void lq_lock_renew(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant
                    uint16_t length)
 {
     struct lq_table *table = apply->table;
-    lq_snapshot_preserve(table, lock);
+    lq_lock_will_change(table, lock);
+    lq_monitor_renewing(apply, grant, length);
     lq_digest_grant_leave(table, grant);
     lq_spans_remove(&table->leases, &grant->lease, grant->length);
     grant->length = length;

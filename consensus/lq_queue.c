@@ -40,7 +40,9 @@ static struct lq_waiter *first_of(const struct lq_queue *queue)
 static void make_queue(struct lq_table *table, struct lq_lock *lock)
 {
     struct lq_queue *queue = lq_malloc(sizeof *queue);
-    *queue = (struct lq_queue){.lock = lock, .by_deadline.place = LQ_HEAP_OUT};
+    *queue =
+        (struct lq_queue){.lock = lock, .by_deadline.place = LQ_HEAP_OUT, .census = table->census};
+    lq_list_append(&table->queues, &queue->in_queues);
     lq_list_init(&queue->waiters);
     lq_list_init(&queue->in_admits);
     lq_heap_insert(&table->contended, &queue->by_deadline, lq_grant_ends_first(lock)->lease.end_ms);
@@ -51,6 +53,7 @@ static void drop_queue(struct lq_table *table, struct lq_lock *lock)
 {
     lq_heap_remove(&table->contended, &lock->queue->by_deadline);
     lq_list_remove(&lock->queue->in_admits);
+    lq_list_remove(&lock->queue->in_queues);
     lq_free(lock->queue);
     lock->queue = NULL;
 }
@@ -58,7 +61,7 @@ static void drop_queue(struct lq_table *table, struct lq_lock *lock)
 void lq_queue_add(struct lq_table *table, struct lq_waiter *waiter)
 {
     struct lq_lock *lock = waiter->lock;
-    lq_snapshot_preserve(table, lock);
+    lq_lock_will_change(table, lock);
     if (lock->queue == NULL) {
         make_queue(table, lock);
     }
@@ -120,7 +123,7 @@ static void remove_neighbours(struct lq_table *table, struct lq_waiter *first,
     struct lq_lock *lock = first->lock;
     struct lq_list *before = first->in_queue.prev, *at = &last->in_queue;
     struct lq_waiter *next = successor(last);
-    lq_snapshot_preserve(table, lock);
+    lq_lock_will_change(table, lock);
     if (next != NULL) {
         lq_digest_waiter_leave(table, next);
     }
@@ -143,6 +146,7 @@ static void remove_neighbours(struct lq_table *table, struct lq_waiter *first,
 void lq_waiter_remove(struct lq_table *table, struct lq_waiter *waiter)
 {
     struct lq_lock *lock = waiter->lock;
+    lq_monitor_leaving(table, waiter, LQ_EVENT_CANCELLED);
     remove_neighbours(table, waiter, waiter);
     lq_queue_settle(table, lock);
 }
@@ -151,7 +155,9 @@ void lq_waiter_remove_run(struct lq_table *table, struct lq_waiter *first)
 {
     struct lq_lock *lock = first->lock;
     struct lq_waiter *last = first, *next;
+    lq_monitor_leaving(table, first, LQ_EVENT_DROPPED);
     while ((next = successor(last)) != NULL && next->origin == first->origin) {
+        lq_monitor_leaving(table, next, LQ_EVENT_DROPPED);
         last = next;
     }
     remove_neighbours(table, first, last);
@@ -164,6 +170,7 @@ struct lq_grantee lq_queue_take(struct lq_table *table, struct lq_lock *lock)
     struct lq_grantee grantee = {.origin = first->origin->id,
                                  .seq = first->seq,
                                  .owner = first->owner,
+                                 .queued_ms = first->queued_ms,
                                  .name = first->name,
                                  .length = first->length,
                                  .limit = first->limit};

@@ -85,6 +85,7 @@ void lq_request_free(struct lq_hub *hub, struct lq_request *request)
     if (request->found != NULL) {
         lq_free(request->found);
     }
+    lq_force_drop(request->force);
     lq_caller_drop(request->caller);
     lq_pool_put(pool_for(hub, request->key_len), request);
 }
@@ -99,7 +100,7 @@ static uint8_t command_type(const struct lq_request *request)
     case LQ_OP_ACQUIRE:
         return LQ_COMMAND_ACQUIRE;
     case LQ_OP_RELEASE:
-        return LQ_COMMAND_RELEASE;
+        return request->force == NULL ? LQ_COMMAND_RELEASE : LQ_COMMAND_FORCE_RELEASE;
     case LQ_OP_RENEW:
         return request->is_unfit ? LQ_COMMAND_LOOK : LQ_COMMAND_RENEW;
     case LQ_OP_WHO:
@@ -113,9 +114,12 @@ static uint8_t command_type(const struct lq_request *request)
 struct lq_command lq_request_command(const struct lq_request *request)
 {
     const struct lq_caller *caller = request->op == LQ_OP_WHO ? NULL : request->caller;
+    const struct lq_force *force = request->force;
     return (struct lq_command){.type = command_type(request),
                                .name_len = caller == NULL ? 0 : caller->len,
                                .name = caller == NULL ? NULL : caller->name,
+                               .reason_len = force == NULL ? 0 : force->reason_len,
+                               .reason = force == NULL ? NULL : force->reason,
                                .wait_ms = request->wait_ms,
                                .lease_ms = request->lease_ms,
                                .limit = request->op == LQ_OP_ACQUIRE ? request->limit : 0,
@@ -127,14 +131,6 @@ struct lq_command lq_request_command(const struct lq_request *request)
 }
 
 /* ---- What W found. */
-
-/* What is left of a lease that ends at `end_ms`, where a millisecond was added for the rounding of
- * clocks (lq_spans.h): 0 only if it is over. */
-static uint32_t left_ms(uint64_t end_ms, uint64_t now_ms)
-{
-    uint64_t left = end_ms > now_ms ? end_ms - now_ms : 0;
-    return (uint32_t)(left > 1 ? left - 1 : left);
-}
 
 void lq_request_look(struct lq_request *request, const struct lq_table *table)
 {
@@ -151,7 +147,7 @@ void lq_request_look(struct lq_request *request, const struct lq_table *table)
         bool is_known = holder.granted_ms != LQ_NEVER;
         found->limit = holder.limit;
         found->held_ms = is_known ? now_ms - holder.granted_ms : LQ_HELD_UNKNOWN;
-        found->left_ms = left_ms(holder.end_ms, now_ms);
+        found->left_ms = lq_span_left_ms(holder.end_ms, now_ms);
         found->name_len = holder.name_len;
         if (holder.name_len > 0) {
             memcpy(found->name, holder.name, holder.name_len);

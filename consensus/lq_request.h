@@ -6,6 +6,7 @@
 
 #include "lq_caller.h"
 #include "lq_command.h"
+#include "lq_force.h"
 #include "lq_frame.h"
 #include "lq_list.h"
 #include "lq_map.h"
@@ -48,6 +49,8 @@ struct lq_request {
     bool is_dismissed;          /* if that succeeds, it is told that the server stops */
     struct lq_session *session; /* NULL: nobody is told the answer */
     struct lq_caller *caller;   /* who asks; NULL: unknown, or the log can't hold it */
+    struct lq_force *force;     /* a release by force; else NULL */
+    uint64_t asked_ms;          /* when it was handed to the backend */
     struct lq_list in_session; /* the session's open or cancelling requests; or the hub's orphans */
     struct lq_list in_fresh;   /* decoded, not yet handed to the backend */
     union {

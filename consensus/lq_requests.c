@@ -99,14 +99,19 @@ void lq_requests_add(struct lq_hub *hub, struct lq_session *session, const struc
     queue(hub, request);
 }
 
+void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request)
+{
+    lq_list_append(&hub->orphans, &request->in_session);
+    queue(hub, request);
+}
+
 void lq_requests_take_back(struct lq_session *session, const struct lq_frame *grant)
 {
     struct lq_hub *hub = session->hub;
     struct lq_request *request = lq_request_new(hub, grant, caller_of(session));
     request->op = LQ_OP_RELEASE;
-    lq_list_append(&hub->orphans, &request->in_session);
     hub->counters.taken_back++;
-    queue(hub, request);
+    lq_requests_add_orphan(hub, request);
 }
 
 /* ---- Out. */
@@ -253,12 +258,27 @@ static bool is_for_nobody(const struct lq_request *request, const struct lq_answ
            (!is_heard(session) || (request->was_queued && lq_session_is_over(session)));
 }
 
+/* For those who are not its client. */
+static void note_outcome(struct lq_hub *hub, const struct lq_answer *answer)
+{
+    const struct lq_request *request = answer->request;
+    struct lq_hub_counters *counters = &hub->counters;
+    if (request->op == LQ_OP_ACQUIRE) {
+        lq_histogram_add(answer->kind == LQ_ANSWER_GRANTED ? &counters->until_granted
+                                                           : &counters->until_not_granted,
+                         1000 * (hub->now_ms - request->asked_ms));
+    } else if (request->force != NULL) {
+        lq_force_answer(request->force, answer->kind);
+    }
+}
+
 /* A grant for nobody becomes its own release; everything else ends here. */
 static void on_last(struct lq_hub *hub, const struct lq_answer *answer)
 {
     struct lq_request *request = answer->request;
     struct lq_session *session = request->session;
     bool is_lost = is_for_nobody(request, answer);
+    note_outcome(hub, answer);
     if (is_heard(session) && is_lost) {
         put_answer(request, &(struct lq_answer){.kind = LQ_ANSWER_TIMEOUT});
     } else if (is_heard(session) && !is_lost &&
@@ -269,9 +289,8 @@ static void on_last(struct lq_hub *hub, const struct lq_answer *answer)
     if (is_lost && !LQ_PLANTED(LQ_PLANT_KEEP_FOR_NOBODY)) {
         request->op = LQ_OP_RELEASE;
         request->token = answer->token;
-        lq_list_append(&hub->orphans, &request->in_session);
         hub->counters.taken_back++;
-        queue(hub, request);
+        lq_requests_add_orphan(hub, request);
         return;
     }
     lq_request_free(hub, request);
@@ -284,9 +303,11 @@ static void on_answer(struct lq_hub *hub, const struct lq_answer *answer)
         on_open(hub, answer->request);
         break;
     case LQ_ANSWER_OVERDUE:
+        hub->counters.overdue++;
         on_unknown(answer->request);
         break;
     case LQ_ANSWER_LOST:
+        hub->counters.lost += !answer->request->is_overdue;
         on_unknown(answer->request); /* from here on the session gets no answers */
         on_last(hub, answer);
         break;
@@ -353,6 +374,7 @@ static void submit(struct lq_hub *hub, struct lq_list *batch)
         if (request->op == LQ_OP_CANCEL) {
             execute_cancel(hub, request);
         } else {
+            request->asked_ms = hub->now_ms;
             hub->backend->ops->submit(hub->backend, request);
             lq_requests_take_answers(hub);
         }

@@ -189,6 +189,16 @@ static bool take_frame(struct lq_session *session, const struct lq_frame *frame)
     return true;
 }
 
+static void end_badly(struct lq_session *session, uint8_t error)
+{
+    struct lq_hub *hub = session->hub;
+    hub->counters.errors++;
+    if (hub->options.on_bad_frame != NULL) {
+        hub->options.on_bad_frame(hub->options.context, session->caller, error);
+    }
+    lq_session_end(session, error);
+}
+
 /* Decodes and takes whole frames; returns how many bytes they were. What comes after a bad frame is
  * never looked at. */
 static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size_t len)
@@ -200,8 +210,7 @@ static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size
         case LQ_DECODED_MORE:
             return at;
         case LQ_DECODED_BAD:
-            session->hub->counters.errors++;
-            lq_session_end(session, frame.code);
+            end_badly(session, frame.code);
             return len;
         case LQ_DECODED_FRAME:
             if (!take_frame(session, &frame)) {

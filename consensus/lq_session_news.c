@@ -38,6 +38,7 @@ void lq_session_greeted(struct lq_session *session, const struct lq_frame *frame
         take_name(session, frame);
         return;
     }
+    session->last_nonce = frame->owner;
     if (frame->owner == LQ_PROBE_NONCE) {
         session->has_probed = session->knows_f = true;
         tell_ready(session);

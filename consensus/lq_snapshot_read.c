@@ -221,7 +221,7 @@ static bool put_in_order(struct lq_table *table, struct lq_lock *lock)
     if (last != &table->in_order && lq_lock_token(lq_lock_of_link(last)) >= lq_lock_token(lock)) {
         return false;
     }
-    lq_list_append(&table->in_order, lq_lock_link(lock));
+    lq_list_append(&table->in_order, &lock->in_order);
     return true;
 }
 

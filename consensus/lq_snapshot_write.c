@@ -1,7 +1,7 @@
 /* Writing a snapshot while the table goes on. The locks stand in a list by ascending token, since
  * tokens only grow: a new grant goes to the end. A cursor walks the part of the list that existed
  * at the beginning. Whoever is about to change or remove a lock which the cursor has not reached
- * calls lq_snapshot_preserve: the lock is encoded as it was and kept aside until the cursor comes
+ * calls lq_lock_will_change: the lock is encoded as it was and kept aside until the cursor comes
  * to its token. So the cost of a snapshot is spread over slices, and a change costs one encoding at
  * most, once per lock and snapshot. */
 #include "lq_check.h"
@@ -235,7 +235,7 @@ void lq_snapshot_keep(struct lq_snapshot *snapshot, struct lq_lock *lock)
 
 void lq_snapshot_pass(struct lq_snapshot *snapshot, struct lq_lock *lock)
 {
-    if (snapshot->next == lq_lock_link(lock)) {
+    if (snapshot->next == &lock->in_order) {
         snapshot->next = snapshot->next->next;
     }
     lock->is_preserved = false;

@@ -74,6 +74,21 @@ static inline uint64_t lq_span_beginning(uint64_t end_ms, uint16_t length)
     return end_ms - lq_span_end(0, length);
 }
 
+/* What is left of a span, without that millisecond; but 0 only if it is over. */
+static inline uint32_t lq_span_left_ms(uint64_t end_ms, uint64_t now_ms)
+{
+    uint64_t left = end_ms > now_ms ? end_ms - now_ms : 0;
+    return (uint32_t)(left > 1 ? left - 1 : left);
+}
+
+/* When a lease was last renewed, or LQ_NEVER if it counts from its grant or the time of that is
+ * unknown. */
+static inline uint64_t lq_span_renewed_ms(uint64_t granted_ms, uint64_t end_ms, uint32_t lease_ms)
+{
+    uint64_t began_ms = end_ms - lease_ms - 1;
+    return began_ms > granted_ms ? began_ms : LQ_NEVER;
+}
+
 /* ---- Spans. */
 
 /* `spans` must not move in memory afterwards. */

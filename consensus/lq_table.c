@@ -43,6 +43,7 @@ struct lq_table *lq_table_new(const uint8_t secret[16], uint64_t first_token)
     lq_list_init(&table->in_order);
     lq_list_init(&table->origins);
     lq_list_init(&table->admits);
+    lq_list_init(&table->queues);
     table->last_token = first_token - 1;
     table->level = 1;
     return table;
@@ -162,6 +163,7 @@ static void acquire(struct lq_apply *apply, struct lq_origin *origin)
                               .name = lq_name_find(apply->table, command->name, command->name_len),
                               .length = lq_span_length(command->lease_ms),
                               .limit = command->limit};
+    lq_monitor_asked(apply);
     acquire_as(apply, origin, &who);
 }
 
@@ -200,6 +202,7 @@ static void renew(struct lq_apply *apply)
         return;
     }
     if (grant == NULL || grant->lease.end_ms <= apply->stamp->time_ms) {
+        lq_monitor_too_late(apply);
         answer(apply, LQ_OUTCOME_NOT_HELD);
         return;
     }

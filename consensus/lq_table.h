@@ -97,7 +97,7 @@ void lq_table_free(struct lq_table *table);
 
 /* Frees at most `budget` locks of a table that is no longer needed, with their waiters. Once none
  * is left, frees the table as well and returns true, as it does for NULL. Between the calls the
- * table must not be used. Not for tables of lq_table_new_alone. */
+ * table must not be used. */
 bool lq_table_free_part(struct lq_table *table, uint64_t budget);
 
 /* Applies one command and appends its outcomes, those of others (GRANTED to a waiter) after its
@@ -163,6 +163,9 @@ struct lq_holder {
     uint64_t token;
     uint64_t granted_ms; /* table time; LQ_NEVER: unknown, it was granted at level 1 */
     uint64_t end_ms;     /* of the lease */
+    uint32_t lease_ms;
+    uint32_t node; /* through which it asked */
+    uint16_t own_limit;
     uint8_t name_len;
     const uint8_t *name; /* the table's, valid until the next apply; NULL: unknown */
 };
@@ -171,6 +174,34 @@ struct lq_holder {
  * three counts are filled. */
 bool lq_table_holder(const struct lq_table *table, const uint8_t *key, size_t key_len, size_t index,
                      struct lq_holder *ret_holder);
+
+/* The same for the holder with this token; false: there is none, and nothing is filled. */
+bool lq_table_grant(const struct lq_table *table, const uint8_t *key, size_t key_len,
+                    uint64_t token, struct lq_holder *ret_holder);
+
+/* Who waits for a key. */
+struct lq_waiting {
+    uint64_t queued_ms; /* table time; LQ_NEVER: unknown as its wait, it came at level 1 */
+    uint32_t wait_ms, lease_ms;
+    uint32_t node;
+    uint16_t limit;
+    uint8_t name_len;
+    const uint8_t *name; /* as a holder's */
+};
+
+/* At most `max` of a list, without the first `offset`, which are walked. */
+struct lq_range {
+    size_t offset, max;
+};
+
+/* Fill in that part of the holders, or of the queue, and return how many these are. */
+size_t lq_table_holders(const struct lq_table *table, const uint8_t *key, size_t key_len,
+                        struct lq_range range, struct lq_holder *ret_holders);
+size_t lq_table_waiters(const struct lq_table *table, const uint8_t *key, size_t key_len,
+                        struct lq_range range, struct lq_waiting *ret_waiters);
+
+/* What this table, and every other with its secret, finds a key by. */
+uint64_t lq_key_hash(const struct lq_table *table, const uint8_t *key, size_t key_len);
 
 /* One command lets in a limited number of waiters. Fills `ret_admit` with the ADMIT of a key that has
  * room for more, or returns false. Its key stays valid until the next apply. */

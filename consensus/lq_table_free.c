@@ -4,7 +4,7 @@
 #include "lq_table_impl.h"
 
 /* Frees a lock with its holders, but without its waiters; returns how many holders there were. */
-static uint64_t free_lock(const struct lq_table *table, struct lq_lock *lock)
+static uint64_t free_lock(struct lq_lock *lock)
 {
     struct lq_list *member;
     uint64_t n = 1;
@@ -16,13 +16,14 @@ static uint64_t free_lock(const struct lq_table *table, struct lq_lock *lock)
         lq_crowd_end(lock);
     }
     lq_free(lock->queue);
-    lq_lock_free(table, lock);
+    lq_free(lock);
     return n;
 }
 
-static void visit_lock(struct lq_map_node *node, void *table)
+static void visit_lock(struct lq_map_node *node, void *argument)
 {
-    (void)free_lock(table, LQ_CONTAINER(node, struct lq_lock, by_key));
+    (void)argument;
+    (void)free_lock(LQ_CONTAINER(node, struct lq_lock, by_key));
 }
 
 static void visit_waiter(struct lq_map_node *node, void *argument)
@@ -45,6 +46,8 @@ static void free_frame(struct lq_table *table)
     lq_map_done(&table->locks);
     lq_spans_done(&table->leases);
     lq_heap_done(&table->contended);
+    lq_free(table->searches);
+    lq_free(table->lister);
     lq_free(table);
 }
 
@@ -55,7 +58,7 @@ void lq_table_free(struct lq_table *table)
     }
     LQ_CHECK(table->snapshot == NULL);
     lq_map_each(&table->waiters, visit_waiter, NULL);
-    lq_map_each(&table->locks, visit_lock, table);
+    lq_map_each(&table->locks, visit_lock, NULL);
     free_frame(table);
 }
 
@@ -65,14 +68,14 @@ bool lq_table_free_part(struct lq_table *table, uint64_t budget)
     if (table == NULL) {
         return true;
     }
-    LQ_CHECK(table->snapshot == NULL && !table->is_alone);
+    LQ_CHECK(table->snapshot == NULL);
     while (budget > 0 && (member = lq_list_take(&table->in_order)) != NULL) {
         struct lq_lock *lock = lq_lock_of_link(member);
         uint64_t n;
         while (lock->queue != NULL && (waiter = lq_list_take(&lock->queue->waiters)) != NULL) {
             lq_free(LQ_CONTAINER(waiter, struct lq_waiter, in_queue));
         }
-        n = free_lock(table, lock);
+        n = free_lock(lock);
         budget -= n < budget ? n : budget;
     }
     if (lq_names_free_part(&table->names, budget) == 0) {

@@ -4,6 +4,7 @@
 #define LQ_TABLE_IMPL_H
 
 #include "lq_heap.h"
+#include "lq_history.h"
 #include "lq_list.h"
 #include "lq_map.h"
 #include "lq_spans.h"
@@ -30,12 +31,13 @@ struct lq_queue {
     struct lq_lock *lock;
     struct lq_heap_node by_deadline; /* the lock's, among the contended ones */
     struct lq_list in_admits;        /* while there is room for the first waiter */
+    struct lq_list in_queues;
+    uint64_t census; /* the last that visited it, or in which it was made */
 };
 
-/* A registered key. Its fields are ordered for size: a million of these are held. Right before it in
- * memory stands its link among the locks in order of their tokens, which only tables have that are not
- * alone. */
+/* A registered key. Its fields are ordered for size: a million of these are held. */
 struct lq_lock {
+    struct lq_list in_order;
     struct lq_map_node by_key;
     struct lq_queue *queue; /* NULL: nobody waits */
     union {
@@ -45,7 +47,8 @@ struct lq_lock {
     uint32_t name; /* of the only holder, see lq_names.c */
     uint16_t key_len;
     bool is_shared;
-    bool is_preserved; /* by the snapshot that is being written */
+    bool is_preserved : 1; /* by the snapshot that is being written */
+    bool is_searched : 1;  /* a search may point to it */
     uint8_t key[];
 };
 
@@ -133,7 +136,7 @@ struct lq_table {
     struct lq_names names;
     struct lq_spans leases;   /* struct lq_grant, all */
     struct lq_heap contended; /* struct lq_queue, by the deadline of their locks */
-    struct lq_list in_order;  /* struct lq_lock, all, by lq_lock_token; not if the table is alone */
+    struct lq_list in_order;  /* struct lq_lock, all, by lq_lock_token */
     struct lq_list origins;   /* struct lq_origin, by ascending node */
     struct lq_list admits;    /* struct lq_queue, those with room for their first waiter */
     uint64_t last_token;
@@ -143,6 +146,13 @@ struct lq_table {
     bool is_alone;                /* see lq_table_new_alone */
     struct lq_snapshot *snapshot; /* being written, or NULL */
     uint64_t digest;              /* sum over locks and waiters, see lq_digest.c */
+
+    /* For those who look on; no part of the state. */
+    struct lq_monitor *monitor;   /* not owned; may be NULL, as the next two */
+    struct lq_searches *searches; /* see lq_search.c */
+    struct lq_lister *lister;     /* see lq_listing.c */
+    struct lq_list queues;        /* struct lq_queue, all */
+    uint64_t census;              /* the number of the latest */
 };
 
 /* The command being applied, as its steps hand it on. */
@@ -219,7 +229,6 @@ static inline const struct lq_name *lq_name_of(const struct lq_table *table, uin
 /* ---- lq_lock.c: registered keys and who holds them. */
 
 uint64_t lq_lock_hash(const struct lq_map_node *node, const void *table);
-uint64_t lq_key_hash(const struct lq_table *table, const uint8_t *key, size_t key_len);
 
 /* The hash of the command's key; 0 when it has none. */
 static inline uint64_t lq_command_hash(const struct lq_table *table,
@@ -231,15 +240,9 @@ static inline uint64_t lq_command_hash(const struct lq_table *table,
 struct lq_lock *lq_lock_find(const struct lq_table *table, const uint8_t *key, size_t key_len,
                              uint64_t key_hash);
 
-/* The link of a lock in the order of all locks, and the lock of a link. Not if the table is alone. */
-static inline struct lq_list *lq_lock_link(const struct lq_lock *lock)
-{
-    return (struct lq_list *)((uintptr_t)lock - sizeof(struct lq_list));
-}
-
 static inline struct lq_lock *lq_lock_of_link(const struct lq_list *link)
 {
-    return (struct lq_lock *)((uintptr_t)link + sizeof *link);
+    return LQ_CONTAINER(link, struct lq_lock, in_order);
 }
 
 /* What locks are ordered by: the token of the holder, or of the first that its crowd had. */
@@ -257,13 +260,11 @@ struct lq_grantee {
     struct lq_origin_id origin;
     uint64_t seq;
     uint64_t owner;
+    uint64_t queued_ms; /* of one that waited */
     uint32_t name;
     uint16_t length;
     uint16_t limit;
 };
-
-/* Gives back the memory of a lock, and nothing else. */
-void lq_lock_free(const struct lq_table *table, struct lq_lock *lock);
 
 /* Registers the key of an ACQUIRE and grants it; GRANTED. */
 void lq_lock_register(struct lq_apply *apply, const struct lq_grantee *grantee);
@@ -361,24 +362,51 @@ void lq_waiter_remove(struct lq_table *table, struct lq_waiter *waiter);
  * by one. */
 void lq_waiter_remove_run(struct lq_table *table, struct lq_waiter *first);
 
-/* ---- lq_snapshot_write.c */
+/* ---- lq_table_read.c */
+
+struct lq_holder lq_holder_of(const struct lq_table *table, const struct lq_grant *grant);
+
+/* ---- lq_monitor.c: each does nothing unless the table has a monitor. */
+
+/* An acquire came; a grant was made; a renewal is refused. */
+void lq_monitor_asked(const struct lq_apply *apply);
+void lq_monitor_granted(const struct lq_apply *apply, const struct lq_grant *grant,
+                        uint64_t queued_ms);
+void lq_monitor_too_late(const struct lq_apply *apply);
+
+/* To be called before a grant is renewed or ends, and before a waiter leaves without one. */
+void lq_monitor_renewing(const struct lq_apply *apply, const struct lq_grant *grant,
+                         uint16_t length);
+void lq_monitor_ending(const struct lq_apply *apply, const struct lq_grant *grant);
+void lq_monitor_leaving(const struct lq_table *table, const struct lq_waiter *waiter,
+                        enum lq_event_kind kind);
+
+/* ---- lq_snapshot_write.c, lq_listing.c, lq_search.c: those who read the table in slices. */
 
 void lq_snapshot_keep(struct lq_snapshot *snapshot, struct lq_lock *lock);
 void lq_snapshot_pass(struct lq_snapshot *snapshot, struct lq_lock *lock);
+void lq_census_visit(struct lq_table *table, struct lq_queue *queue);
+void lq_searches_forget(struct lq_table *table, struct lq_lock *lock);
 
 /* To be called before a lock, or anything of its queue, is changed. */
-static inline void lq_snapshot_preserve(struct lq_table *table, struct lq_lock *lock)
+static inline void lq_lock_will_change(struct lq_table *table, struct lq_lock *lock)
 {
     if (table->snapshot != NULL) {
         lq_snapshot_keep(table->snapshot, lock);
     }
+    if (lock->queue != NULL && lock->queue->census != table->census) {
+        lq_census_visit(table, lock->queue);
+    }
 }
 
 /* To be called, after that, before a lock leaves its place in the order. */
-static inline void lq_snapshot_skip(struct lq_table *table, struct lq_lock *lock)
+static inline void lq_lock_will_move(struct lq_table *table, struct lq_lock *lock)
 {
     if (table->snapshot != NULL) {
         lq_snapshot_pass(table->snapshot, lock);
+    }
+    if (lock->is_searched) {
+        lq_searches_forget(table, lock);
     }
 }
 

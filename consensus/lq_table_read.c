@@ -1,6 +1,11 @@
 /* What can be asked about a lock table: which leases have ended, who holds a key, how much there is. */
 #include "lq_table_impl.h"
 
+static struct lq_lock *lock_of(const struct lq_table *table, const uint8_t *key, size_t key_len)
+{
+    return lq_lock_find(table, key, key_len, lq_key_hash(table, key, key_len));
+}
+
 uint64_t lq_table_next_deadline(const struct lq_table *table, enum lq_which which)
 {
     return which == LQ_WHICH_ALL ? lq_spans_first_ms(&table->leases)
@@ -53,7 +58,7 @@ bool lq_table_key_due(const struct lq_table *table, const uint8_t *key, size_t k
     if (lq_table_next_deadline(table, LQ_WHICH_ALL) > time_ms) {
         return false; /* nothing at all is due: the usual case, without a look-up */
     }
-    lock = lq_lock_find(table, key, key_len, lq_key_hash(table, key, key_len));
+    lock = lock_of(table, key, key_len);
     return lock != NULL && due(lq_grant_ends_first(lock), time_ms, ret_expire);
 }
 
@@ -104,27 +109,101 @@ static struct lq_holder count_of(const struct lq_lock *lock)
         .n_waiters = lock->queue == NULL ? 0 : (uint32_t)lock->queue->count};
 }
 
+struct lq_holder lq_holder_of(const struct lq_table *table, const struct lq_grant *grant)
+{
+    const struct lq_name *name = lq_name_of(table, lq_grant_name(grant));
+    struct lq_holder holder = count_of(lq_grant_lock(grant));
+    holder.token = grant->token;
+    holder.granted_ms = grant->granted_ms;
+    holder.end_ms = grant->lease.end_ms;
+    holder.lease_ms = lq_span_ms(grant->length);
+    holder.node = grant->node;
+    holder.own_limit = grant->limit;
+    if (name != NULL) {
+        holder.name = name->text;
+        holder.name_len = name->len;
+    }
+    return holder;
+}
+
 bool lq_table_holder(const struct lq_table *table, const uint8_t *key, size_t key_len, size_t index,
                      struct lq_holder *ret_holder)
 {
-    const struct lq_lock *lock =
-        lq_lock_find(table, key, key_len, lq_key_hash(table, key, key_len));
-    const struct lq_grant *grant;
-    const struct lq_name *name;
-    *ret_holder = lock == NULL ? (struct lq_holder){0} : count_of(lock);
-    grant = lock == NULL ? NULL : grant_at(lock, index);
+    const struct lq_lock *lock = lock_of(table, key, key_len);
+    const struct lq_grant *grant = lock == NULL ? NULL : grant_at(lock, index);
     if (grant == NULL) {
+        *ret_holder = lock == NULL ? (struct lq_holder){0} : count_of(lock);
         return false;
     }
-    ret_holder->token = grant->token;
-    ret_holder->granted_ms = grant->granted_ms;
-    ret_holder->end_ms = grant->lease.end_ms;
-    name = lq_name_of(table, lq_grant_name(grant));
-    if (name != NULL) {
-        ret_holder->name = name->text;
-        ret_holder->name_len = name->len;
-    }
+    *ret_holder = lq_holder_of(table, grant);
     return true;
+}
+
+bool lq_table_grant(const struct lq_table *table, const uint8_t *key, size_t key_len,
+                    uint64_t token, struct lq_holder *ret_holder)
+{
+    struct lq_lock *lock = lock_of(table, key, key_len);
+    const struct lq_grant *grant = lock == NULL ? NULL : lq_grant_find(table, lock, token);
+    if (grant != NULL) {
+        *ret_holder = lq_holder_of(table, grant);
+    }
+    return grant != NULL;
+}
+
+/* The holder behind this one, or NULL. */
+static const struct lq_grant *grant_behind(const struct lq_lock *lock, const struct lq_grant *grant)
+{
+    const struct lq_list *next;
+    if (!lock->is_shared) {
+        return NULL;
+    }
+    next = LQ_CONTAINER(grant, const struct lq_sharer, grant)->in_crowd.next;
+    return next == &lock->crowd->sharers
+               ? NULL
+               : &LQ_CONTAINER(next, const struct lq_sharer, in_crowd)->grant;
+}
+
+size_t lq_table_holders(const struct lq_table *table, const uint8_t *key, size_t key_len,
+                        struct lq_range range, struct lq_holder *ret_holders)
+{
+    const struct lq_lock *lock = lock_of(table, key, key_len);
+    const struct lq_grant *grant = lock == NULL ? NULL : grant_at(lock, range.offset);
+    size_t n = 0;
+    for (; grant != NULL && n < range.max; grant = grant_behind(lock, grant)) {
+        ret_holders[n++] = lq_holder_of(table, grant);
+    }
+    return n;
+}
+
+/* ---- Waiters. */
+
+static struct lq_waiting waiting_of(const struct lq_table *table, const struct lq_waiter *waiter)
+{
+    const struct lq_name *name = lq_name_of(table, waiter->name);
+    return (struct lq_waiting){.queued_ms = waiter->queued_ms,
+                               .wait_ms = waiter->wait_ms,
+                               .lease_ms = lq_span_ms(waiter->length),
+                               .node = waiter->origin->id.node,
+                               .limit = waiter->limit,
+                               .name_len = name == NULL ? 0 : name->len,
+                               .name = name == NULL ? NULL : name->text};
+}
+
+size_t lq_table_waiters(const struct lq_table *table, const uint8_t *key, size_t key_len,
+                        struct lq_range range, struct lq_waiting *ret_waiters)
+{
+    const struct lq_lock *lock = lock_of(table, key, key_len);
+    size_t n = 0, position = 0;
+    if (lock == NULL || lock->queue == NULL) {
+        return 0;
+    }
+    for (const struct lq_list *at = lock->queue->waiters.next;
+         at != &lock->queue->waiters && n < range.max; at = at->next) {
+        if (position++ >= range.offset) {
+            ret_waiters[n++] = waiting_of(table, LQ_CONTAINER(at, struct lq_waiter, in_queue));
+        }
+    }
+    return n;
 }
 
 static const struct lq_queue *admitted(const struct lq_list *at)
@@ -167,8 +246,7 @@ enum lq_fate lq_table_fate(const struct lq_table *table, struct lq_origin_id ori
                            const uint8_t *key, size_t key_len, struct lq_outcome *ret)
 {
     const struct lq_origin *open = lq_origin_find_open(table, origin);
-    const struct lq_lock *lock =
-        lq_lock_find(table, key, key_len, lq_key_hash(table, key, key_len));
+    const struct lq_lock *lock = lock_of(table, key, key_len);
     const struct lq_grant *grant =
         lock == NULL ? NULL : lq_grant_of_command(table, lock, origin, seq);
     if (open != NULL && lq_waiter_find(table, open, seq) != NULL) {

@@ -94,6 +94,28 @@
  * half as many insertions as lead to the next. A bucket costs two cache misses, about 0.3 us. */
 #define LQ_MAP_STEP 2
 
+/* Locks, or events of the history, that a search looks at in one turn: up to two cache misses each. */
+#define LQ_TURN_SEARCHED 4096
+
+/* ---- Seeing locks (docs/locks-api.md). */
+
+/* Locks, waiters or events in one answer, and bytes of keys in it: it is made in one turn. */
+#define LQ_PAGE_DEFAULT   50
+#define LQ_PAGE_MAX       250
+#define LQ_PAGE_KEY_BYTES 32768
+
+/* Holders and waiters of one key that an answer may pass over: they are walked in one turn. */
+#define LQ_PAGE_OFFSET_MAX 20000
+
+/* Searches that are kept up, so that asking again costs little: a few people with a page each. */
+#define LQ_SEARCHES_KEPT 16
+
+/* The smallest history: its quarter for losses has room for several of the largest events. */
+#define LQ_HISTORY_BYTES_MIN 65536
+
+/* Lines of one kind about locks or clients that are logged in a second; the others are counted. */
+#define LQ_LOG_LINES_PER_S 20
+
 /* ---- Time. */
 
 /* Period of simple mode's sweep of expired keys (protocol, "Expiry"). */

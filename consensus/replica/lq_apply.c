@@ -133,6 +133,22 @@ void lq_apply_begin(struct lq_replica *replica)
     replica->replay.context = replica;
 }
 
+static void attach_monitor(struct lq_replica *replica, struct lq_gap gap)
+{
+    if (replica->monitor != NULL) {
+        replica->monitor->index = replica->applied;
+        lq_monitor_attach(replica->monitor, replica->table, gap);
+    }
+}
+
+void lq_replica_monitor(struct lq_replica *replica, struct lq_monitor *monitor)
+{
+    replica->monitor = monitor;
+    attach_monitor(replica, (struct lq_gap){.kind = LQ_GAP_START,
+                                            .index = lq_raftlog_last(&replica->log).index,
+                                            .time_ms = lq_replica_table_ms(replica)});
+}
+
 /* ---- Members. */
 
 static void note_members(struct lq_replica *replica)
@@ -160,6 +176,9 @@ void lq_apply_install(struct lq_replica *replica)
     bool was_member = lq_members_find(&replica->replay.members, replica->options.node) != NULL;
     note_members(replica);
     lq_apply_begin(replica);
+    attach_monitor(replica, (struct lq_gap){.kind = LQ_GAP_SNAPSHOT,
+                                            .index = replica->applied,
+                                            .time_ms = lq_table_counts(replica->table).time_ms});
     tell_members(replica, was_member);
 }
 
@@ -177,6 +196,9 @@ static void apply_entry(struct lq_replica *replica)
     }
     replica->applied = index;
     replica->applied_bytes += entry->len;
+    if (replica->monitor != NULL) {
+        replica->monitor->index = index;
+    }
     fault = lq_replay_entry(&replica->replay, index, entry);
     if (fault != LQ_REPLAY_OK) {
         lq_replica_stop(replica,

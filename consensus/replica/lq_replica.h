@@ -24,6 +24,7 @@
 #include "lq_journal.h"
 #include "lq_members.h"
 #include "lq_message.h"
+#include "lq_monitor.h"
 #include "lq_recovery.h"
 #include "lq_restored.h"
 #include "lq_table.h"
@@ -346,9 +347,13 @@ typedef void lq_replica_on_applied(void *context, uint64_t index, const struct l
 void lq_replica_observe(struct lq_replica *replica, lq_replica_on_applied *on_applied,
                         void *context);
 
+/* Tells a monitor, which stays the caller's, of all that is applied. Before the first turn. */
+void lq_replica_monitor(struct lq_replica *replica, struct lq_monitor *monitor);
+
 /* The sessions' backend. */
 struct lq_backend *lq_replica_backend(struct lq_replica *replica);
 
-const struct lq_table *lq_replica_table(const struct lq_replica *replica);
+/* To be read and listed. A snapshot may put another one in its place, in any turn. */
+struct lq_table *lq_replica_table(const struct lq_replica *replica);
 
 #endif

@@ -97,7 +97,7 @@ struct lq_backend *lq_replica_backend(struct lq_replica *replica)
     return &replica->backend;
 }
 
-const struct lq_table *lq_replica_table(const struct lq_replica *replica)
+struct lq_table *lq_replica_table(const struct lq_replica *replica)
 {
     return replica->table;
 }

@@ -312,6 +312,7 @@ struct lq_replica {
     bool is_leaving;
     uint64_t leaving_until_ms;
 
+    struct lq_monitor *monitor; /* may be NULL */
     lq_replica_on_applied *on_applied;
     void *on_applied_context;
 };

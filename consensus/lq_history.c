@@ -1,0 +1,247 @@
+/* Two rings of records, one for losses and one for all else. Adding is a copy and nothing more: no
+ * record is ever taken out. A record's position counts all bytes that came before it, so its position
+ * alone tells whether it was written over. Records whose keys hash alike are chained, the newest
+ * first, so that a look-up reads few besides those of its key. */
+#include "lq_history.h"
+
+#include "lq_check.h"
+#include "lq_limits.h"
+#include "lq_mem.h"
+
+#include <string.h>
+
+/* Chains of a ring: few enough for their heads to stay in the processor's cache. */
+#define CHAINS 512
+
+/* Places in a ring whose time is noted, to tell how far back it reaches. */
+#define MARKS 64
+
+/* So far ahead of the writing, memory is fetched. */
+#define FETCH_BYTES 512
+
+struct record {
+    uint64_t before; /* position of the next older one in its chain */
+    uint64_t number; /* orders the records of both rings */
+    struct lq_event_facts facts;
+    uint8_t texts[]; /* key, name, by, reason */
+};
+
+#define RECORD_MAX (sizeof(struct record) + LQ_KEY_MAX + 3 * UINT8_MAX + 8)
+
+struct mark {
+    uint64_t position, time_ms;
+};
+
+struct ring {
+    uint8_t *bytes; /* a record that begins within `size` may end behind it */
+    size_t size;
+    size_t at;     /* head % size */
+    uint64_t head; /* position of the next record; begins at 2 * size, so that 0 is long gone */
+    uint64_t next_mark, n_marks;
+    uint64_t chains[CHAINS];
+    struct mark marks[MARKS];
+};
+
+enum { USUAL, LOSSES };
+
+struct lq_history {
+    uint64_t n_records;
+    struct ring rings[2];
+};
+
+static void init_ring(struct ring *ring, size_t size)
+{
+    ring->size = size / 8 * 8;
+    ring->bytes = lq_malloc(ring->size + RECORD_MAX);
+    ring->head = 2 * (uint64_t)ring->size;
+}
+
+struct lq_history *lq_history_new(size_t bytes)
+{
+    struct lq_history *history = lq_calloc(1, sizeof *history);
+    LQ_CHECK(bytes >= LQ_HISTORY_BYTES_MIN);
+    init_ring(&history->rings[USUAL], bytes - bytes / 4);
+    init_ring(&history->rings[LOSSES], bytes / 4);
+    return history;
+}
+
+void lq_history_free(struct lq_history *history)
+{
+    if (history != NULL) {
+        lq_free(history->rings[USUAL].bytes);
+        lq_free(history->rings[LOSSES].bytes);
+        lq_free(history);
+    }
+}
+
+static size_t size_of(const struct lq_event_facts *facts)
+{
+    size_t texts = (size_t)facts->key_len + facts->name_len + facts->by_len + facts->reason_len;
+    return sizeof(struct record) + (texts + 7) / 8 * 8;
+}
+
+static bool is_kept(const struct ring *ring, uint64_t position)
+{
+    return ring->head - position <= ring->size;
+}
+
+/* ---- Adding. */
+
+/* In words, the last of which overlaps: for short texts of a bounded length, compilers turn memcpy
+ * into a string instruction that takes longer to start than this takes to end. */
+static inline uint8_t *put(uint8_t *to, const uint8_t *text, size_t len)
+{
+    if (len < 8) {
+        for (size_t i = 0; i < len; i++) {
+            to[i] = text[i];
+        }
+        return to + len;
+    }
+    for (size_t i = 0; i + 8 < len; i += 8) {
+        memcpy(to + i, text + i, 8);
+    }
+    memcpy(to + len - 8, text + len - 8, 8);
+    return to + len;
+}
+
+void lq_history_add(struct lq_history *history, const struct lq_event *event, uint64_t key_hash)
+{
+    const struct lq_event_facts *facts = &event->facts;
+    struct ring *ring = &history->rings[facts->kind >= LQ_EVENT_EXPIRED ? LOSSES : USUAL];
+    struct record *record = (struct record *)(void *)(ring->bytes + ring->at);
+    size_t size = size_of(facts);
+    uint8_t *to;
+    __builtin_prefetch(ring->bytes + ring->at + FETCH_BYTES, 1);
+    __builtin_prefetch(ring->bytes + ring->at + FETCH_BYTES + 64, 1);
+    to = put(record->texts, event->key, facts->key_len);
+    to = put(to, event->name, facts->name_len);
+    to = put(to, event->by, facts->by_len);
+    (void)put(to, event->reason, facts->reason_len);
+    record->before = ring->chains[key_hash % CHAINS];
+    record->number = ++history->n_records;
+    record->facts = *facts;
+    if (ring->head >= ring->next_mark) {
+        ring->marks[ring->n_marks++ % MARKS] = (struct mark){ring->head, facts->time_ms};
+        ring->next_mark = ring->head + ring->size / MARKS;
+    }
+    ring->chains[key_hash % CHAINS] = ring->head;
+    ring->head += size;
+    ring->at += size;
+    ring->at -= ring->at >= ring->size ? ring->size : 0;
+}
+
+/* ---- Reading. */
+
+static uint64_t reach_of(const struct ring *ring)
+{
+    uint64_t time_ms = UINT64_MAX;
+    if (is_kept(ring, 2 * (uint64_t)ring->size)) {
+        return 0;
+    }
+    for (size_t i = 0; i < MARKS; i++) {
+        if (is_kept(ring, ring->marks[i].position) && ring->marks[i].time_ms < time_ms) {
+            time_ms = ring->marks[i].time_ms;
+        }
+    }
+    return time_ms;
+}
+
+struct lq_history_reach lq_history_reach(const struct lq_history *history)
+{
+    uint64_t usual_ms = reach_of(&history->rings[USUAL]);
+    uint64_t losses_ms = reach_of(&history->rings[LOSSES]);
+    return (struct lq_history_reach){.all_ms = usual_ms > losses_ms ? usual_ms : losses_ms,
+                                     .losses_ms = losses_ms};
+}
+
+void lq_recall_begin(struct lq_recall *recall, const struct lq_history *history, uint64_t key_hash)
+{
+    recall->n = 0;
+    recall->has_more = false;
+    lq_buffer_init(&recall->found);
+    recall->next[USUAL] = recall->only_losses ? 0 : history->rings[USUAL].chains[key_hash % CHAINS];
+    recall->next[LOSSES] = history->rings[LOSSES].chains[key_hash % CHAINS];
+}
+
+bool lq_recall_next(const struct lq_recall *recall, size_t *at, struct lq_event *ret_event)
+{
+    const struct record *record;
+    if (*at == recall->found.len) {
+        return false;
+    }
+    record = (const struct record *)(const void *)(recall->found.bytes + *at);
+    *at += size_of(&record->facts);
+    ret_event->facts = record->facts;
+    ret_event->key = record->texts;
+    ret_event->name = ret_event->key + record->facts.key_len;
+    ret_event->by = ret_event->name + record->facts.name_len;
+    ret_event->reason = ret_event->by + record->facts.by_len;
+    return true;
+}
+
+/* NULL: it was written over. */
+static const struct record *record_at(const struct ring *ring, uint64_t position)
+{
+    return is_kept(ring, position)
+               ? (const struct record *)(const void *)(ring->bytes + position % ring->size)
+               : NULL;
+}
+
+/* The newer of the next records of both chains, or NULL at their ends. */
+static const struct record *take_next(struct lq_recall *recall, const struct lq_history *history)
+{
+    const struct record *usual = record_at(&history->rings[USUAL], recall->next[USUAL]);
+    const struct record *loss = record_at(&history->rings[LOSSES], recall->next[LOSSES]);
+    if (loss != NULL && (usual == NULL || loss->number > usual->number)) {
+        recall->next[LOSSES] = loss->before;
+        return loss;
+    }
+    if (usual != NULL) {
+        recall->next[USUAL] = usual->before;
+    }
+    return usual;
+}
+
+/* Whether it is a renewal, and a later one of its kind and token was found. */
+static bool is_outdated(const struct lq_recall *recall, const struct lq_event_facts *facts)
+{
+    struct lq_event later;
+    size_t at = 0;
+    if (facts->kind != LQ_EVENT_RENEWED && facts->kind != LQ_EVENT_LATE_RENEWAL) {
+        return false;
+    }
+    while (lq_recall_next(recall, &at, &later)) {
+        if (later.facts.kind == facts->kind && later.facts.token == facts->token) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_wanted(const struct lq_recall *recall, const struct record *record)
+{
+    return (recall->token == 0 || record->facts.token == recall->token) &&
+           record->facts.key_len == recall->key_len &&
+           memcmp(record->texts, recall->key, recall->key_len) == 0 &&
+           !is_outdated(recall, &record->facts);
+}
+
+bool lq_recall_step(struct lq_recall *recall, const struct lq_history *history, uint64_t budget)
+{
+    for (; budget > 0; budget--) {
+        const struct record *record = take_next(recall, history);
+        if (record == NULL) {
+            return true;
+        }
+        if (!is_wanted(recall, record)) {
+            continue;
+        }
+        if (recall->n == recall->limit) {
+            recall->has_more = true;
+            return true;
+        }
+        lq_buffer_add(&recall->found, record, size_of(&record->facts));
+        recall->n++;
+    }
+    return false;
+}

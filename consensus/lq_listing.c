@@ -1,0 +1,142 @@
+/* Listings of all locks come from a search (lq_search.c), and show the moment at which it ends.
+ *
+ * Queues come, go and change their length anywhere in that order. So for them a census visits every
+ * queue that there was at its beginning, and keeps copies of the best. Whoever is about to change a
+ * lock whose queue was not visited yet has it visited first: the listing shows the beginning. */
+#include "lq_listing.h"
+
+#include "lq_check.h"
+#include "lq_mem.h"
+#include "lq_search.h"
+
+#include <string.h>
+
+/* What a visit takes of the budget: it reads queue and lock, and may copy them. */
+#define VISIT_COST 4
+
+struct lq_lister {
+    struct lq_query query; /* of the census under way; its number is 0 without one */
+    struct lq_listing listing;
+    struct lq_row rows[LQ_PAGE_MAX + 1];
+};
+
+static void begin_listing(struct lq_table *table, struct lq_moment now)
+{
+    struct lq_listing *listing = &table->lister->listing;
+    listing->as_of = now;
+    listing->counts = lq_table_counts(table);
+    listing->n = 0;
+}
+
+static void copy(const struct lq_table *table, struct lq_lock *lock, struct lq_listing_place place,
+                 struct lq_row *ret_row)
+{
+    ret_row->place = place;
+    ret_row->holder = lq_holder_of(table, lq_grant_first(lock));
+    if (ret_row->holder.name != NULL) {
+        ret_row->holder.name =
+            memcpy(ret_row->name, ret_row->holder.name, ret_row->holder.name_len);
+    }
+    ret_row->key_len = lock->key_len;
+    memcpy(ret_row->key, lock->key, lock->key_len);
+}
+
+/* ---- Queues. */
+
+static bool is_before(struct lq_listing_place a, struct lq_listing_place b)
+{
+    return a.n_waiters != b.n_waiters ? a.n_waiters > b.n_waiters : a.token < b.token;
+}
+
+/* Puts a lock in its place, if that is on the page; the last row makes room. */
+static void offer(struct lq_table *table, struct lq_lock *lock, struct lq_listing_place place)
+{
+    struct lq_lister *lister = table->lister;
+    struct lq_listing *listing = &lister->listing;
+    struct lq_row *row;
+    size_t i;
+    if (listing->n <= lister->query.limit) {
+        row = &lister->rows[listing->n++];
+    } else if (is_before(place, listing->rows[listing->n - 1]->place)) {
+        row = listing->rows[listing->n - 1];
+    } else {
+        return;
+    }
+    for (i = listing->n - 1; i > 0 && is_before(place, listing->rows[i - 1]->place); i--) {
+        listing->rows[i] = listing->rows[i - 1];
+    }
+    listing->rows[i] = row;
+    copy(table, lock, place, row);
+}
+
+void lq_census_visit(struct lq_table *table, struct lq_queue *queue)
+{
+    const struct lq_query *query = &table->lister->query;
+    struct lq_listing_place place = {.n_waiters = query->kind == LQ_LIST_QUEUES ? queue->count : 0,
+                                     .token = lq_lock_token(queue->lock)};
+    queue->census = table->census;
+    lq_list_remove(&queue->in_queues);
+    lq_list_append(&table->queues, &queue->in_queues);
+    if (query->number != 0 && (query->after.token == 0 || is_before(query->after, place)) &&
+        lq_search_has_prefix(queue->lock, query)) {
+        offer(table, queue->lock, place);
+    }
+}
+
+/* Those that were visited, and new ones, stand at the end. NULL: no other is left. */
+static struct lq_queue *next_to_visit(const struct lq_table *table)
+{
+    struct lq_queue *first = LQ_CONTAINER(table->queues.next, struct lq_queue, in_queues);
+    return lq_list_is_empty(&table->queues) || first->census == table->census ? NULL : first;
+}
+
+static bool list_queues(struct lq_table *table, const struct lq_query *query, struct lq_moment now,
+                        uint64_t budget)
+{
+    struct lq_queue *queue;
+    if (table->lister->query.number != query->number) {
+        table->lister->query = *query;
+        table->census++;
+        begin_listing(table, now);
+    }
+    for (uint64_t spent = 0; (queue = next_to_visit(table)) != NULL; spent += VISIT_COST) {
+        if (spent >= budget) {
+            return false;
+        }
+        lq_census_visit(table, queue);
+    }
+    return true;
+}
+
+/* ---- All locks. */
+
+static bool list_all(struct lq_table *table, const struct lq_query *query, struct lq_moment now,
+                     uint64_t budget)
+{
+    struct lq_lister *lister = table->lister;
+    const struct lq_search *search = lq_search_step(table, query, budget);
+    lister->query.number = 0;
+    if (search == NULL) {
+        return false;
+    }
+    begin_listing(table, now);
+    for (size_t i = 0; i < search->n && i <= query->limit; i++) {
+        struct lq_listing_place place = {.token = lq_lock_token(search->found[i])};
+        copy(table, search->found[i], place, &lister->rows[i]);
+        lister->listing.rows[lister->listing.n++] = &lister->rows[i];
+    }
+    return true;
+}
+
+const struct lq_listing *lq_table_list(struct lq_table *table, const struct lq_query *query,
+                                       struct lq_moment now, uint64_t budget)
+{
+    bool is_done;
+    LQ_CHECK(query->number != 0 && query->limit >= 1 && query->limit <= LQ_PAGE_MAX);
+    if (table->lister == NULL) {
+        table->lister = lq_calloc(1, sizeof *table->lister);
+    }
+    is_done = query->kind == LQ_LIST_ALL ? list_all(table, query, now, budget)
+                                         : list_queues(table, query, now, budget);
+    return is_done ? &table->lister->listing : NULL;
+}
