@@ -32,7 +32,7 @@ void lq_client_conn_open(struct lq_server *server, int fd)
     lq_list_append(&server->links, &link->in_links);
     server->n_links++;
     link->session = lq_session_new(server->hub, link);
-    lq_stream_address(&link->stream, address);
+    lq_stream_address(fd, address);
     lq_session_set_client(link->session, address);
     lq_client_conn_serve(link);
     read_up_to(link, FIRST_READS); /* what it sent, or its end, may be older than other requests */

@@ -1,5 +1,6 @@
 /* Reading of all sources, in their order of precedence. */
 #include "lq_check.h"
+#include "lq_limits.h"
 #include "lq_option.h"
 
 #include <getopt.h>
@@ -77,6 +78,13 @@ static bool read_flags(struct lq_config *config, int argc, char *const argv[],
     return true;
 }
 
+static bool check_history(const struct lq_config *config, struct lq_config_error *ret_error)
+{
+    return config->history_bytes == 0 || config->history_bytes >= LQ_HISTORY_BYTES_MIN ||
+           lq_config_fail(ret_error, "--history-bytes: must be at least %dK, or 0 for no history",
+                          LQ_HISTORY_BYTES_MIN / 1024);
+}
+
 bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
                     char *const environment[], struct lq_config_error *ret_error)
 {
@@ -95,8 +103,17 @@ bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
         return false;
     }
     return lq_config_read_environment(ret_config, environment, ret_error) &&
-           read_flags(ret_config, argc, argv, ret_error) &&
+           read_flags(ret_config, argc, argv, ret_error) && check_history(ret_config, ret_error) &&
            lq_config_check_cluster(ret_config, ret_error);
+}
+
+struct lq_caps lq_config_caps(const struct lq_config *config)
+{
+    return (struct lq_caps){.keys = config->max_keys,
+                            .waiters_per_key = config->max_waiters_per_key,
+                            .waiters = config->max_waiters,
+                            .state_bytes = config->max_state_bytes,
+                            .lease_ms = 1000 * config->max_lease_s};
 }
 
 static void print_option(const struct lq_option *option)

@@ -4,6 +4,7 @@
 #ifndef LQ_CONFIG_H
 #define LQ_CONFIG_H
 
+#include "lq_command.h"
 #include "lq_members.h"
 
 #include <stdbool.h>
@@ -17,6 +18,8 @@
 struct lq_config {
     char listen[LQ_CONFIG_TEXT]; /* HOST:PORT */
     char config[LQ_CONFIG_TEXT]; /* the file, or empty */
+    char admin[LQ_CONFIG_TEXT];  /* empty: none */
+    char name[LQ_CONFIG_TEXT];
     char log_level[LQ_CONFIG_TEXT];
     uint64_t sweep_ms;
     uint64_t quarantine_s;
@@ -30,16 +33,15 @@ struct lq_config {
     uint64_t max_unread_total_bytes;
     uint64_t unread_timeout_s;
     uint64_t max_connections; /* 0: what the file descriptor limit allows */
+    uint64_t history_bytes;   /* 0: no history */
     bool turn_stats;
     char user[LQ_CONFIG_TEXT];     /* NAME[:GROUP] to become; empty: stay */
     char data_dir[LQ_CONFIG_TEXT]; /* empty: none, in simple mode */
 
     /* Cluster mode. */
-    uint64_t node_id; /* 0: simple mode */
-    char name[LQ_CONFIG_TEXT];
+    uint64_t node_id;                 /* 0: simple mode */
     char peer[LQ_CONFIG_TEXT];        /* as the others dial it */
     char peer_listen[LQ_CONFIG_TEXT]; /* empty: the same */
-    char admin[LQ_CONFIG_TEXT];       /* empty: none */
     char initial_cluster[LQ_CONFIG_LIST];
     char cluster_name[LQ_CONFIG_TEXT];
     char cluster_id[LQ_CONFIG_ID];
@@ -68,6 +70,11 @@ struct lq_config_error {
 /* Reads all sources. False: `ret_error` says why. `environment` looks like environ(7). */
 bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
                     char *const environment[], struct lq_config_error *ret_error);
+
+/* Whether the option with this key was set, wherever, and not left at its default. */
+bool lq_config_is_given(const struct lq_config *config, const char *key);
+
+struct lq_caps lq_config_caps(const struct lq_config *config);
 
 /* The text of --help. */
 void lq_config_print_help(void);

@@ -77,6 +77,14 @@ static void log_failure(const char *address, const char *setting, int error)
            LQ_TEXT("reason", strerror(error)), LQ_TEXT("advice", advice_for(error)));
 }
 
+static void log_doing_without(const char *address, const char *setting, int error)
+{
+    lq_log(LQ_LOG_WARN, "cannot listen on a default address, and goes on without it",
+           LQ_TEXT("address", address), LQ_TEXT("setting", setting),
+           LQ_TEXT("reason", strerror(error)),
+           LQ_TEXT("advice", "give that setting another address, or an empty one"));
+}
+
 static bool is_loopback(const struct sockaddr *address)
 {
     const struct sockaddr_in *v4 = (const struct sockaddr_in *)(const void *)address;
@@ -128,7 +136,8 @@ static int open_first(const struct addrinfo *infos, int backlog, const struct ad
     return fd;
 }
 
-static int open_socket(const char *address, const char *setting, int backlog)
+static int open_socket(const char *address, const char *setting, int backlog,
+                       void (*tell)(const char *address, const char *setting, int error))
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE}, *infos;
     const struct addrinfo *taken = NULL;
@@ -143,7 +152,7 @@ static int open_socket(const char *address, const char *setting, int backlog)
     }
     fd = open_first(infos, backlog, &taken);
     if (fd < 0) {
-        log_failure(address, setting, errno);
+        tell(address, setting, errno);
     } else if (!is_number(parsed.host)) {
         check_name(address, setting, infos, taken);
     }
@@ -153,7 +162,7 @@ static int open_socket(const char *address, const char *setting, int backlog)
 
 bool lq_listen_bind(const char *address, const char *setting)
 {
-    int fd = open_socket(address, setting, 0);
+    int fd = open_socket(address, setting, 0, log_failure);
     LQ_CHECK(n_bound < BOUND_MAX);
     if (fd >= 0) {
         bound[n_bound].address = address;
@@ -175,7 +184,12 @@ int lq_listen_open(const char *address, const char *setting, int backlog)
             return fd;
         }
     }
-    return open_socket(address, setting, backlog);
+    return open_socket(address, setting, backlog, log_failure);
+}
+
+int lq_listen_try(const char *address, const char *setting, int backlog)
+{
+    return open_socket(address, setting, backlog, log_doing_without);
 }
 
 void lq_listen_log(int fd, const char *msg)

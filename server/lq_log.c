@@ -12,7 +12,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#define LINE_MAX_BYTES 2048
+/* What a pipe takes in one piece; and a value, so that a key and three names fit however they are
+ * escaped. */
+#define LINE_MAX_BYTES  4096
+#define VALUE_MAX_BYTES 1280
 
 static enum lq_log_level lowest = LQ_LOG_INFO;
 
@@ -58,26 +61,24 @@ static bool is_plain(char c)
     return c > ' ' && c < 0x7f && c != '"' && c != '=' && c != '\\';
 }
 
-static bool needs_quotes(const char *text)
+static bool needs_quotes(const char *text, size_t len)
 {
-    if (*text == '\0') {
-        return true;
+    size_t i = 0;
+    while (i < len && is_plain(text[i])) {
+        i++;
     }
-    while (*text != '\0' && is_plain(*text)) {
-        text++;
-    }
-    return *text != '\0';
+    return len == 0 || i < len;
 }
 
-static void put_value(struct line *line, const char *text)
+/* `len` 0: up to its NUL. */
+static void put_value(struct line *line, const char *text, size_t len)
 {
+    const char *end = text + (len == 0 ? strlen(text) : len);
+    size_t full = line->len + VALUE_MAX_BYTES;
+    const char *quote = needs_quotes(text, (size_t)(end - text)) ? "\"" : "";
     char escaped[8];
-    if (!needs_quotes(text)) {
-        put(line, text);
-        return;
-    }
-    put_char(line, '"');
-    for (; *text != '\0'; text++) {
+    put(line, quote);
+    for (; text < end && line->len < full; text++) {
         if (*text == '"' || *text == '\\') {
             put_char(line, '\\');
             put_char(line, *text);
@@ -88,7 +89,8 @@ static void put_value(struct line *line, const char *text)
             put(line, escaped);
         }
     }
-    put_char(line, '"');
+    put(line, text < end ? "..." : "");
+    put(line, quote);
 }
 
 static void put_time(struct line *line, uint64_t wall_us)
@@ -112,13 +114,14 @@ unsigned lq_log_format(char *ret_line, unsigned cap, uint64_t wall_us, enum lq_l
     put(&line, " level=");
     put(&line, names[level]);
     put(&line, " msg=");
-    put_value(&line, msg);
+    put_value(&line, msg, 0);
     for (; fields->key != NULL; fields++) {
         put_char(&line, ' ');
         put(&line, fields->key);
         put_char(&line, '=');
         (void)snprintf(number, sizeof number, "%" PRIu64, fields->number);
-        put_value(&line, fields->text == NULL ? number : fields->text);
+        put_value(&line, fields->text == NULL ? number : fields->text,
+                  fields->text == NULL ? 0 : fields->number);
     }
     line.cap = cap;
     put_char(&line, '\n');

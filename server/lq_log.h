@@ -3,6 +3,7 @@
 #ifndef LQ_LOG_H
 #define LQ_LOG_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 enum lq_log_level {
@@ -16,7 +17,7 @@ enum lq_log_level {
 struct lq_log_field {
     const char *key;
     const char *text; /* NULL: `number` counts */
-    uint64_t number;
+    uint64_t number;  /* with a text: its length, or 0 if it ends with a NUL */
 };
 
 #define LQ_TEXT(name, value)                                                                       \
@@ -30,9 +31,16 @@ struct lq_log_field {
         .key = (name), .number = (value)                                                           \
     }
 
+/* A text that may hold any bytes, such as a key. */
+static inline struct lq_log_field lq_log_bytes(const char *name, const uint8_t *bytes, size_t len)
+{
+    return (struct lq_log_field){
+        .key = name, .text = len == 0 ? "" : (const char *)bytes, .number = len};
+}
+
 /* Logs `msg` with at least one field: lq_log(LQ_LOG_INFO, "listening", LQ_TEXT("address", a)).
- * Values with blanks, quotes or bytes outside printable ASCII are quoted and escaped; a line is cut
- * at 2 KiB. */
+ * Values with blanks, quotes or bytes outside printable ASCII are quoted and escaped; one that gets
+ * too long by that ends in "...", and a line is cut at 4 KiB. */
 #define lq_log(level, msg, ...)                                                                    \
     lq_log_write(level, msg, (const struct lq_log_field[]){__VA_ARGS__, {.key = NULL}})
 

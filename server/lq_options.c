@@ -37,6 +37,11 @@
 static const struct lq_option options[] = {
     TEXT("listen", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_BOTH, "127.0.0.1:7311", listen,
          "address for clients; port 0 takes a free one and logs it"),
+    TEXT("admin", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_BOTH, "127.0.0.1:7313", admin,
+         "address of the admin interface, its page and its metrics, which ask for no password; "
+         "empty: none"),
+    TEXT("name", "TEXT", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", name,
+         "what people call this server; shown in its status"),
     FLAG("config", "FILE", LQ_GROUP_BOTH, config, "read options from this file, too"),
     NUMBER("max-keys", "N", LQ_GROUP_BOTH, TEXT_OF(LQ_KEYS_DEFAULT), 1, COUNT_MAX, max_keys,
            "keys held at once; a new key beyond it is answered busy"),
@@ -58,6 +63,9 @@ static const struct lq_option options[] = {
          unread_timeout_s, "a client that has read nothing for this long is disconnected"),
     NUMBER("max-connections", "N", LQ_GROUP_BOTH, "0", 0, COUNT_MAX, max_connections,
            "clients at once; more are left waiting (0: by file descriptor limit)"),
+    BYTES("history-bytes", LQ_GROUP_BOTH, "4M", 0, UINT64_C(1) << 30, history_bytes,
+          "memory for the latest changes of locks, which `loquet why` reads; 64K or more, or 0 for "
+          "none"),
     TEXT("data-dir", "DIR", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", data_dir,
          "made if it does not exist; a node keeps its journal and snapshots there, a single server "
          "only its last tokens, so that they grow even if the wall clock is set back"),
@@ -77,14 +85,10 @@ static const struct lq_option options[] = {
 
     NUMBER("node-id", "N", LQ_GROUP_BOTH, "0", 0, UINT32_MAX, node_id,
            "be node N of a cluster; an id is never used again for another disk (0: simple mode)"),
-    TEXT("name", "TEXT", LQ_OPTION_TEXT, LQ_GROUP_CLUSTER, "", name,
-         "what people call this node; shown in its status"),
     TEXT("peer", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_CLUSTER, "", peer,
          "address of this node for the other nodes: as they reach it"),
     TEXT("peer-listen", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_CLUSTER, "", peer_listen,
          "where to listen for them, if that is another address (0.0.0.0:7312, say)"),
-    TEXT("admin", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_CLUSTER, "127.0.0.1:7313", admin,
-         "address of the admin interface, which asks for no password; empty: none"),
     SWITCH("bootstrap", LQ_GROUP_CLUSTER, false, bootstrap,
            "found a new cluster when the data directory is empty; the same at all first members"),
     TEXT("initial-cluster", "LIST", LQ_OPTION_LIST, LQ_GROUP_CLUSTER, "", initial_cluster,
@@ -153,4 +157,10 @@ const struct lq_option *lq_option_find(const char *key)
         }
     }
     return NULL;
+}
+
+bool lq_config_is_given(const struct lq_config *config, const char *key)
+{
+    const struct lq_option *option = lq_option_find(key);
+    return option != NULL && (config->given >> (option - options) & 1) != 0;
 }

@@ -50,7 +50,7 @@ static void arm(struct lq_server *server, uint64_t now_ms)
     }
     server->wake_at_ms = at_ms;
     if (at_ms <= now_ms) {
-        LQ_CHECK(uv_idle_start(&server->idle, on_idle) == 0);
+        lq_server_wake(server);
         return;
     }
     LQ_CHECK(uv_idle_stop(&server->idle) == 0);
@@ -126,14 +126,18 @@ static void on_check(uv_check_t *check)
     if (has_looked || lq_clock_ms() < server->wake_at_ms) {
         turn(server);
     } else {
-        LQ_CHECK(uv_idle_start(&server->idle, on_idle) == 0);
+        lq_server_wake(server);
     }
+}
+
+void lq_server_wake(struct lq_server *server)
+{
+    LQ_CHECK(uv_idle_start(&server->idle, on_idle) == 0);
 }
 
 static void on_timer(uv_timer_t *timer)
 {
-    struct lq_server *server = LQ_CONTAINER(timer, struct lq_server, timer);
-    LQ_CHECK(uv_idle_start(&server->idle, on_idle) == 0);
+    lq_server_wake(LQ_CONTAINER(timer, struct lq_server, timer));
 }
 
 static void on_idle(uv_idle_t *idle)
@@ -217,11 +221,15 @@ static void on_rates(uv_timer_t *timer)
     lq_rates_look(&LQ_CONTAINER(timer, struct lq_server, rates_timer)->rates);
 }
 
+struct lq_table *lq_server_table(const struct lq_server *server)
+{
+    return server->node != NULL ? lq_node_table(server->node) : lq_local_table(server->backend);
+}
+
 void lq_server_log_counters(const struct lq_server *server, const char *msg)
 {
     struct lq_hub_counters counters = lq_hub_counters(server->hub);
-    struct lq_table_counts table = lq_table_counts(
-        server->node != NULL ? lq_node_table(server->node) : lq_local_table(server->backend));
+    struct lq_table_counts table = lq_table_counts(lq_server_table(server));
     lq_log(LQ_LOG_INFO, msg, LQ_NUMBER("requests", counters.requests),
            LQ_NUMBER("granted", counters.granted), LQ_NUMBER("timeouts", counters.timeouts),
            LQ_NUMBER("busy", counters.busy), LQ_NUMBER("errors", counters.errors),
@@ -262,12 +270,16 @@ void lq_server_init_loop(struct lq_server *server)
     LQ_CHECK(uv_check_start(&server->check, on_check) == 0);
     LQ_CHECK(uv_timer_start(&server->rates_timer, on_rates, LQ_RATES_MS, LQ_RATES_MS) == 0);
     lq_rates_init(&server->rates);
+    lq_notices_init(&server->notices, &server->loop);
     watch_signals(server);
 }
 
 void lq_server_close(struct lq_server *server)
 {
     lq_listener_stop(&server->listener);
+    lq_admin_stop(server->admin);
+    server->admin = NULL;
+    lq_notices_close(&server->notices);
     if (server->node != NULL) {
         lq_node_close(server->node);
     }

@@ -7,6 +7,7 @@
 #include "lq_limits.h"
 #include "lq_list.h"
 #include "lq_node.h"
+#include "lq_notices.h"
 #include "lq_rates.h"
 #include "lq_reserve.h"
 #include "lq_server.h"
@@ -41,6 +42,7 @@ enum lq_stop_step {
 
 struct lq_server {
     uv_loop_t loop;
+    const struct lq_config *config;
     struct lq_node *node;       /* NULL in simple mode */
     struct lq_backend *backend; /* the node's, or simple mode's table */
     struct lq_reserve *reserve; /* NULL: a node, or a server without a data directory */
@@ -63,6 +65,11 @@ struct lq_server {
     uint64_t stop_at_ms;    /* while stopping: when to go on; else LQ_NEVER */
     uint64_t stop_limit_ms; /* and when the present step is given up */
     struct lq_turns turns;
+    uint64_t started_ms, started_wall_us;
+    struct lq_monitor monitor;
+    struct lq_notices notices;
+    struct lq_admin *admin;   /* NULL: it has none */
+    struct lq_node_view view; /* the latest that the admin interface asked for */
     uint8_t buffer[LQ_READ_BYTES];
 };
 
@@ -114,7 +121,18 @@ void lq_server_stop(struct lq_server *server, int signum);
 /* After a turn: goes on stopping, if that was asked for or the node failed. */
 void lq_server_go_on_stopping(struct lq_server *server, uint64_t now_ms);
 
+/* ---- lq_server_admin.c */
+
+/* False: it was asked for and can't be had, which was logged. */
+bool lq_server_start_admin(struct lq_server *server);
+
 /* ---- lq_server.c */
+
+/* The node's, or simple mode's. */
+struct lq_table *lq_server_table(const struct lq_server *server);
+
+/* Has a turn follow without waiting. */
+void lq_server_wake(struct lq_server *server);
 
 void lq_server_init_loop(struct lq_server *server);
 

@@ -72,11 +72,8 @@ static bool know_tokens(struct lq_server *server, const struct lq_config *config
 
 static struct lq_backend *new_local(struct lq_server *server, const struct lq_config *config)
 {
-    struct lq_local_options options = {.caps = {.keys = config->max_keys,
-                                                .waiters_per_key = config->max_waiters_per_key,
-                                                .waiters = config->max_waiters,
-                                                .state_bytes = config->max_state_bytes,
-                                                .lease_ms = 1000 * config->max_lease_s},
+    struct lq_local_options options = {.caps = lq_config_caps(config),
+                                       .monitor = &server->monitor,
                                        .sweep_ms = config->sweep_ms,
                                        .quarantine_s = config->quarantine_s};
     if (!know_tokens(server, config, &options)) {
@@ -90,23 +87,6 @@ static struct lq_backend *new_local(struct lq_server *server, const struct lq_co
     return lq_local_new(&options, lq_clock_ms());
 }
 
-/* ---- What a node asks of its server. */
-
-static const struct lq_hub *hub_of(void *context)
-{
-    return ((const struct lq_server *)context)->hub;
-}
-
-static uint64_t connections_of(void *context)
-{
-    return ((const struct lq_server *)context)->n_links;
-}
-
-static uint64_t longest_turn_of(void *context)
-{
-    return ((const struct lq_server *)context)->turns.longest_us;
-}
-
 /* The lock table, here or replicated, and the sessions over it. False: it can't start, which was
  * logged. */
 static bool make_core(struct lq_server *server, const struct lq_config *config)
@@ -115,11 +95,9 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
                                  .unread_max = config->max_unread_bytes,
                                  .unread_total_max = config->max_unread_total_bytes,
                                  .unread_timeout_ms = config->unread_timeout_s * 1000,
-                                 .name = config->name};
-    struct lq_node_user user = {.context = server,
-                                .hub = hub_of,
-                                .connections = connections_of,
-                                .longest_turn_us = longest_turn_of};
+                                 .name = config->name,
+                                 .on_bad_frame = lq_notices_bad_frame,
+                                 .context = &server->notices};
     read_secret(hub.secret);
     if (config->node_id == 0) {
         server->backend = new_local(server, config);
@@ -127,7 +105,7 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
             return false;
         }
     } else {
-        server->node = lq_node_start(&server->loop, config, &user);
+        server->node = lq_node_start(&server->loop, config, &server->monitor);
         if (lq_node_has_failed(server->node)) {
             return false;
         }
@@ -156,6 +134,7 @@ static void free_server(struct lq_server *server)
     } else {
         lq_local_free(server->backend);
     }
+    lq_monitor_done(&server->monitor);
     lq_free(server);
 #else
     (void)server;
@@ -172,15 +151,30 @@ static struct lq_server *new_server(const struct lq_config *config)
     server->listener.fd = -1;
     server->stop_at_ms = LQ_NEVER;
     server->max_links = raise_descriptor_limit(config->max_connections, kept);
+    server->config = config;
+    server->started_ms = lq_clock_ms();
+    server->started_wall_us = lq_clock_wall_us();
+    lq_monitor_init(&server->monitor, (size_t)config->history_bytes);
+    server->monitor.on_loss = lq_notices_loss;
+    server->monitor.context = &server->notices;
     lq_server_init_loop(server);
     return server;
+}
+
+/* Who reads "listening" in the log can reach an admin address that was given. The default one comes
+ * last, since the clients may have been given its port. */
+static bool open_ports(struct lq_server *server, const struct lq_config *config)
+{
+    bool is_admin_first = lq_config_is_given(config, "admin");
+    return (!is_admin_first || lq_server_start_admin(server)) &&
+           lq_listener_start(&server->listener, server, config->listen) &&
+           (is_admin_first || lq_server_start_admin(server));
 }
 
 int lq_server_run(const struct lq_config *config)
 {
     struct lq_server *server = new_server(config);
-    bool is_started =
-        make_core(server, config) && lq_listener_start(&server->listener, server, config->listen);
+    bool is_started = make_core(server, config) && open_ports(server, config);
     int status;
     lq_turns_init(&server->turns, config->turn_stats);
     if (!is_started) {

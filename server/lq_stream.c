@@ -94,14 +94,14 @@ void lq_stream_tcp_init(struct lq_stream *stream, int fd)
     set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_PROBES);
 }
 
-void lq_stream_address(const struct lq_stream *stream, char ret_text[LQ_STREAM_ADDRESS])
+void lq_stream_address(int fd, char ret_text[LQ_STREAM_ADDRESS])
 {
     struct sockaddr_in6 address = {0};
     socklen_t len = sizeof address;
     const void *bytes = &address.sin6_addr;
     int family = AF_INET6;
     ret_text[0] = '\0';
-    if (getpeername(stream->fd, (struct sockaddr *)&address, &len) != 0) {
+    if (getpeername(fd, (struct sockaddr *)&address, &len) != 0) {
         return;
     }
     if (address.sin6_family == AF_INET) {

@@ -45,8 +45,8 @@ struct lq_stream {
  * written to it is acknowledged; else lq_stream_has_vanished tells. */
 void lq_stream_tcp_init(struct lq_stream *stream, int fd);
 
-/* The address of the other side without its port, as text; empty if it is gone already. */
-void lq_stream_address(const struct lq_stream *stream, char ret_text[LQ_STREAM_ADDRESS]);
+/* The address of a socket's other side without its port, as text; empty if it is gone already. */
+void lq_stream_address(int fd, char ret_text[LQ_STREAM_ADDRESS]);
 
 /* Whether the other host has acknowledged all that was written. */
 bool lq_stream_is_all_acknowledged(const struct lq_stream *stream);

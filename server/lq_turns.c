@@ -4,6 +4,9 @@
 #include "lq_log.h"
 #include "lq_mem.h"
 
+/* Reading the CPU's time is a system call. A prime, so that no rhythm of turns is always missed. */
+#define SAMPLE_EVERY 61
+
 void lq_turns_init(struct lq_turns *turns, bool is_on)
 {
     *turns = (struct lq_turns){.is_on = is_on, .last_us = lq_clock_cpu_us()};
@@ -11,16 +14,18 @@ void lq_turns_init(struct lq_turns *turns, bool is_on)
 
 void lq_turns_note(struct lq_turns *turns)
 {
-    uint64_t now_us;
-    if (!turns->is_on) {
+    uint64_t place = ++turns->count % SAMPLE_EVERY, now_us;
+    if (!turns->is_on && place > 1) {
         return;
     }
     now_us = lq_clock_cpu_us();
-    if (now_us - turns->last_us > turns->longest_us) {
+    if (turns->is_on || place == 1) {
+        lq_histogram_add(&turns->times, now_us - turns->last_us);
+    }
+    if (turns->is_on && now_us - turns->last_us > turns->longest_us) {
         turns->longest_us = now_us - turns->last_us;
     }
     turns->last_us = now_us;
-    turns->count++;
 }
 
 void lq_turns_log(const struct lq_turns *turns)

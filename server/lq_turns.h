@@ -2,17 +2,20 @@
 #ifndef LQ_TURNS_H
 #define LQ_TURNS_H
 
+#include "lq_histogram.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
 struct lq_turns {
     bool is_on;
-    uint64_t last_us; /* CPU time at the end of the latest turn */
+    uint64_t last_us; /* CPU time at the end of the latest turn, if the next is measured */
     uint64_t longest_us;
     uint64_t count;
+    struct lq_histogram times; /* of those that were measured */
 };
 
-/* Does nothing from now on unless `is_on`. */
+/* Unless `is_on`, only a sample of the turns is measured, and the longest stays 0. */
 void lq_turns_init(struct lq_turns *turns, bool is_on);
 
 /* A turn has ended. */

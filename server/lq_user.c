@@ -142,9 +142,11 @@ static bool prepare(const struct lq_config *config, const struct lq_user *user)
     if (!lq_listen_bind(config->listen, "--listen")) {
         return false;
     }
-    if (config->node_id != 0 &&
-        (!lq_listen_bind(peer, "--peer, or --peer-listen") ||
-         (config->admin[0] != '\0' && !lq_listen_bind(config->admin, "--admin")))) {
+    if (config->node_id != 0 && !lq_listen_bind(peer, "--peer, or --peer-listen")) {
+        return false;
+    }
+    if (config->admin[0] != '\0' && lq_config_is_given(config, "admin") &&
+        !lq_listen_bind(config->admin, "--admin")) {
         return false;
     }
     return config->data_dir[0] == '\0' || hand_over_directory(config->data_dir, user);

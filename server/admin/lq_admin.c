@@ -55,6 +55,9 @@ static void arm(struct lq_admin *admin, uint64_t now_ms)
     if (MHD_get_timeout(admin->daemon, &wait_ms) == MHD_YES) {
         at_ms = lq_earlier(at_ms, now_ms + wait_ms);
     }
+    if (admin->n_jobs > 0) {
+        at_ms = now_ms + 1; /* not 0: the loop would call again before it has served a client */
+    }
     if (at_ms == LQ_NEVER) {
         LQ_CHECK(uv_timer_stop(&admin->timer) == 0);
         return;
@@ -66,6 +69,7 @@ static void arm(struct lq_admin *admin, uint64_t now_ms)
 void lq_admin_run(struct lq_admin *admin)
 {
     uint64_t now_ms;
+    lq_admin_jobs_step(admin);
     admin->is_running = true;
     (void)MHD_run(admin->daemon);
     admin->is_running = false;
@@ -117,6 +121,8 @@ void lq_admin_stop(struct lq_admin *admin)
     close_handle(admin, (uv_handle_t *)&admin->timer);
     (void)close(admin->fd);
     admin->fd = -1;
+    lq_admin_jobs_step(admin);
+    (void)MHD_run(admin->daemon); /* their answers */
     MHD_stop_daemon(admin->daemon);
     LQ_CHECK(admin->n_links == 0);
 }
@@ -132,7 +138,7 @@ static void open_handles(struct lq_admin *admin)
     LQ_CHECK(uv_poll_start(&admin->poll, UV_READABLE, on_poll) == 0);
 }
 
-struct lq_admin *lq_admin_start(uv_loop_t *loop, const char *address,
+struct lq_admin *lq_admin_start(uv_loop_t *loop, int fd, const char *address,
                                 const struct lq_admin_user *user)
 {
     struct lq_admin *admin = lq_calloc(1, sizeof *admin);
@@ -140,14 +146,12 @@ struct lq_admin *lq_admin_start(uv_loop_t *loop, const char *address,
     admin->loop = loop;
     admin->accept_again_ms = LQ_NEVER;
     admin->timeout_ms = LQ_ADMIN_TIMEOUT_MS;
+    admin->job_ms = LQ_ADMIN_JOB_MS;
+    lq_list_init(&admin->jobs);
     lq_list_init(&admin->links);
     json_set_alloc_funcs(lq_malloc, lq_free);             /* so JSON never lacks memory either */
     LQ_CHECK(lq_address_parse(address, &admin->address)); /* the configuration checked it */
-    admin->fd = lq_listen_open(address, "--admin", LQ_ADMIN_LINKS_MAX);
-    if (admin->fd < 0) {
-        lq_free(admin);
-        return NULL;
-    }
+    admin->fd = fd;
     lq_listen_log(admin->fd, "listening for admin");
     admin->daemon = lq_admin_http_start(admin);
     if (admin->daemon == NULL) {

@@ -1,7 +1,11 @@
 /* The admin interface: HTTP/1.1 with JSON on a port of its own, for people, scripts, monitors and
- * `loquet status` / `loquet member`. Driven from the loop of the node; every answer is small and
- * made at once.
+ * `loquet`. Driven from the loop of the server; every answer is small, and what takes long to find
+ * is looked for in slices.
  *
+ *   GET  /                         the page
+ *   GET  /metrics                  for Prometheus (docs/metrics.md)
+ *   GET  /v1/locks, /v1/lock, /v1/history, /v1/activity, /v1/ping; POST /v1/lock/release
+ *                                  seeing locks, and freeing one (docs/locks-api.md)
  *   GET  /livez                    200 "ok": the loop runs
  *   GET  /readyz                   200 "ready", or 503 and the reason: whether this node can have a
  *                                  request of a client committed now
@@ -26,11 +30,15 @@
 #include "lq_links.h"
 #include "lq_replica.h"
 #include "lq_table.h"
+#include "lq_turns.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>
+
+/* Connections at once; one more waits in the kernel's queue. Monitors and people need a few. */
+#define LQ_ADMIN_LINKS_MAX 64
 
 /* One other member, or a linked node that is none, as this node sees it. */
 struct lq_node_peer {
@@ -52,12 +60,29 @@ struct lq_node_unready {
     enum lq_level_lack lack;
 };
 
-/* All that the admin interface tells; texts live until the next call. */
+/* Changes of the leader that a node remembers. */
+#define LQ_REIGNS_KEPT 64
+
+struct lq_reign {
+    uint64_t from_ms, term;
+    uint32_t leader; /* 0: none was known */
+};
+
+/* What a node has seen since it started. */
+struct lq_node_record {
+    struct lq_reign reigns[LQ_REIGNS_KEPT]; /* a ring */
+    uint64_t n_reigns;                      /* all that there were */
+    uint64_t leader_changes;
+    struct lq_histogram commits;
+};
+
+/* All that the admin interface tells; what it points to lives until the next call or turn. */
 struct lq_node_view {
-    uint32_t node;
+    uint32_t node;    /* 0: a single server, which has of `replica` only level and time */
     const char *name; /* of the node, from its configuration */
     uint64_t cluster;
     uint64_t now_ms, started_ms;
+    uint64_t wall_ms, started_wall_us;
     struct lq_replica_status replica;
     bool is_ready;
     const char *not_ready; /* why not */
@@ -71,9 +96,14 @@ struct lq_node_view {
     size_t n_unready;
     struct lq_table_counts table;
     struct lq_hub_counters hub;
-    uint64_t connections;
+    uint64_t connections, max_connections;
     struct lq_disk_counters disk;
-    uint64_t longest_turn_us; /* CPU of the longest turn so far; 0 unless it is measured */
+    struct lq_node_record record;
+    struct lq_turns turns;
+    struct lq_caps caps;
+    struct lq_table *locks;
+    const struct lq_monitor *monitor;
+    struct lq_hub *sessions;
 };
 
 struct lq_admin_user {
@@ -88,12 +118,15 @@ struct lq_admin_user {
 
 struct lq_admin;
 
-/* Listens on HOST:PORT (port 0: a free one) and logs "listening for admin" with the address. NULL
- * when that fails, which was logged. */
-struct lq_admin *lq_admin_start(uv_loop_t *loop, const char *address,
+/* Serves on `fd`, which listens on HOST:PORT and is taken over in any case; logs "listening for
+ * admin" with the address. NULL when that fails, which was logged. */
+struct lq_admin *lq_admin_start(uv_loop_t *loop, int fd, const char *address,
                                 const struct lq_admin_user *user);
 
 /* NULL is fine. Closes; the loop has to run once more, and the memory is freed from there. */
 void lq_admin_stop(struct lq_admin *admin);
+
+/* What an enum lq_role is called, wherever people read it. */
+const char *lq_admin_member_role(uint8_t role);
 
 #endif

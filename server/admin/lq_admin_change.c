@@ -17,8 +17,6 @@ struct body {
     char address[LQ_ADDRESS_MAX + 1];
 };
 
-#define INVALID(...) lq_admin_fault(MHD_HTTP_BAD_REQUEST, "invalid", __VA_ARGS__)
-
 /* What these functions return when all is well: an answer that is none. */
 static const struct lq_admin_answer no_fault = {.status = 0};
 
@@ -26,7 +24,7 @@ static struct lq_admin_answer take_node(const json_t *value, struct body *body)
 {
     json_int_t node = json_integer_value(value);
     if (!json_is_integer(value) || node < 1 || node > UINT32_MAX) {
-        return INVALID("node: a whole number from 1 to %" PRIu32 " is wanted", UINT32_MAX);
+        return LQ_ADMIN_INVALID("node: a whole number from 1 to %" PRIu32 " is wanted", UINT32_MAX);
     }
     body->node = (uint32_t)node;
     return no_fault;
@@ -49,8 +47,9 @@ static struct lq_admin_answer take_address(const json_t *value, struct body *bod
 {
     const char *text = json_string_value(value);
     if (text == NULL || !is_address(text)) {
-        return INVALID("address: \"HOST:PORT\" of the node's peer port is wanted, an IPv6 address "
-                       "in brackets");
+        return LQ_ADMIN_INVALID(
+            "address: \"HOST:PORT\" of the node's peer port is wanted, an IPv6 address "
+            "in brackets");
     }
     memcpy(body->address, text, strlen(text) + 1);
     return no_fault;
@@ -65,7 +64,7 @@ static struct lq_admin_answer take_field(const char *name, const json_t *value, 
     if (strcmp(name, "address") == 0 && (fields & FIELD_ADDRESS) != 0) {
         return take_address(value, body);
     }
-    return INVALID("%s: there is no such field here", name);
+    return LQ_ADMIN_INVALID("%s: there is no such field here", name);
 }
 
 static struct lq_admin_answer take_fields(json_t *object, unsigned fields, struct body *body)
@@ -87,26 +86,18 @@ static struct lq_admin_answer read_body(const struct lq_admin_request *request, 
                                         unsigned needed, struct body *ret_body)
 {
     struct lq_admin_answer fault = no_fault;
-    json_error_t error = {0};
-    json_t *object = request->body_len == 0 ? json_object()
-                                            : json_loadb(request->body, request->body_len,
-                                                         JSON_REJECT_DUPLICATES, &error);
+    json_t *object = lq_admin_body(request, &fault);
     *ret_body = (struct body){0};
     if (object == NULL) {
-        return INVALID("the body is no JSON: %s (line %d, column %d)", error.text, error.line,
-                       error.column);
+        return fault;
     }
-    if (json_is_object(object)) {
-        fault = take_fields(object, fields, ret_body);
-    } else {
-        fault = INVALID("the body: a JSON object is wanted");
-    }
+    fault = take_fields(object, fields, ret_body);
     json_decref(object);
     if (fault.status == 0 && (needed & FIELD_NODE) != 0 && ret_body->node == 0) {
-        fault = INVALID("node: is missing");
+        fault = LQ_ADMIN_INVALID("node: is missing");
     }
     if (fault.status == 0 && (needed & FIELD_ADDRESS) != 0 && ret_body->address[0] == '\0') {
-        fault = INVALID("address: is missing");
+        fault = LQ_ADMIN_INVALID("address: is missing");
     }
     return fault;
 }
@@ -146,8 +137,8 @@ static struct lq_admin_answer busy(const struct lq_node_view *view)
 
 static struct lq_admin_answer result_of(const char *word, unsigned status)
 {
-    struct lq_admin_answer answer = {.status = status, .json = json_object()};
-    lq_admin_set_text(answer.json, "result", word);
+    struct lq_admin_answer answer = lq_admin_word(status, word);
+    answer.is_change = true;
     return answer;
 }
 
@@ -166,7 +157,7 @@ struct lq_admin_answer lq_admin_result(const struct lq_admin_request *request,
     case LQ_CHANGE_INVALID:
         break;
     }
-    return INVALID("this change cannot be made");
+    return LQ_ADMIN_INVALID("this change cannot be made");
 }
 
 /* ---- Why a change is INVALID. */
@@ -180,7 +171,7 @@ static struct lq_admin_answer explain_node(const struct lq_members *members, uin
 {
     const struct lq_member *member = lq_members_find(members, node);
     if (member == NULL) {
-        return INVALID("node %" PRIu32 " is no member", node);
+        return LQ_ADMIN_INVALID("node %" PRIu32 " is no member", node);
     }
     return no_fault;
 }
@@ -191,21 +182,22 @@ static struct lq_admin_answer explain_add(const struct lq_members *members, uint
 {
     const struct lq_member *present = lq_members_find(members, body->node);
     if (present != NULL) {
-        return INVALID("node %" PRIu32 " is a member already, with the address %s", body->node,
-                       present->address);
+        return LQ_ADMIN_INVALID("node %" PRIu32 " is a member already, with the address %s",
+                                body->node, present->address);
     }
     for (size_t i = 0; i < members->n; i++) {
         if (members->items[i].node != old_node &&
             strcmp(members->items[i].address, body->address) == 0) {
-            return INVALID("%s is the address of node %" PRIu32 " already", body->address,
-                           members->items[i].node);
+            return LQ_ADMIN_INVALID("%s is the address of node %" PRIu32 " already", body->address,
+                                    members->items[i].node);
         }
     }
     if (members->n == LQ_MEMBERS_MAX) {
-        return INVALID("there are %d members already, and there can be no more", LQ_MEMBERS_MAX);
+        return LQ_ADMIN_INVALID("there are %d members already, and there can be no more",
+                                LQ_MEMBERS_MAX);
     }
-    return INVALID("node %" PRIu32 " was a member before: choose an id that was never used here",
-                   body->node);
+    return LQ_ADMIN_INVALID(
+        "node %" PRIu32 " was a member before: choose an id that was never used here", body->node);
 }
 
 /* Why that node can't be taken out of the voters. */
@@ -216,12 +208,12 @@ static struct lq_admin_answer explain_loss(const struct lq_members *members, uin
         return fault;
     }
     if (lq_members_n_voters(members) == 1) {
-        return INVALID("node %" PRIu32 " is the last voter", node);
+        return LQ_ADMIN_INVALID("node %" PRIu32 " is the last voter", node);
     }
-    return INVALID("without node %" PRIu32
-                   " one voter would be left, which does not lead: transfer "
-                   "leadership to the one that is to stay first",
-                   node);
+    return LQ_ADMIN_INVALID("without node %" PRIu32
+                            " one voter would be left, which does not lead: transfer "
+                            "leadership to the one that is to stay first",
+                            node);
 }
 
 /* ---- Handlers. */
@@ -295,7 +287,7 @@ struct lq_admin_answer lq_admin_replace(const struct lq_admin_request *request)
         return fault;
     }
     if (body.node == request->node) {
-        return INVALID("node: a node is replaced by one with another id, never used here");
+        return LQ_ADMIN_INVALID("node: a node is replaced by one with another id, never used here");
     }
     result = request->user->replace(request->user->context, request->node, body.node, body.address);
     if (result != LQ_CHANGE_INVALID) {
@@ -319,6 +311,6 @@ struct lq_admin_answer lq_admin_transfer(const struct lq_admin_request *request)
     if (result != LQ_CHANGE_INVALID) {
         return lq_admin_result(request, result);
     }
-    return body.node == 0 ? INVALID("there is no other voter that is linked")
-                          : INVALID("node %" PRIu32 " is no voter", body.node);
+    return body.node == 0 ? LQ_ADMIN_INVALID("there is no other voter that is linked")
+                          : LQ_ADMIN_INVALID("node %" PRIu32 " is no voter", body.node);
 }

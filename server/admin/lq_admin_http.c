@@ -1,22 +1,42 @@
 /* Requests and answers as libmicrohttpd has them. It calls `on_request` once when the head of a
- * request is there, then with each piece of its body, then once more: then it is answered. */
+ * request is there, then with each piece of its body, then once more: then it is answered, or
+ * becomes a job, after which it is called a last time. */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
 #include "lq_clock.h"
+#include "lq_log.h"
 #include "lq_mem.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* The body of a request as it comes in. */
+/* Who waits for a change asks for it again and again; it is logged once in this time. */
+#define CHANGE_LOG_MS 2000
+
+/* A request as it comes in. */
 struct input {
-    size_t len; /* of all that came, kept or not */
+    struct lq_admin_job *job; /* owned; NULL: it has none */
+    size_t len;               /* of all that came, kept or not */
     char body[LQ_ADMIN_BODY_MAX];
 };
 
 static const char *header_of(struct MHD_Connection *connection, const char *name)
 {
     return MHD_lookup_connection_value(connection, MHD_HEADER_KIND, name);
+}
+
+static struct lq_admin_link *link_of(struct MHD_Connection *connection)
+{
+    return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+}
+
+/* Its time begins anew. */
+static void refresh(struct lq_admin *admin, struct lq_admin_link *link)
+{
+    lq_list_remove(&link->in_links);
+    link->since_ms = lq_clock_ms();
+    lq_list_append(&admin->links, &link->in_links);
 }
 
 /* ---- Answers. */
@@ -46,14 +66,20 @@ static enum MHD_Result reply(struct MHD_Connection *connection, struct lq_admin_
     response = MHD_create_response_from_buffer_with_free_callback(len, text, lq_free);
     LQ_CHECK(response != NULL);
     add_header(response, MHD_HTTP_HEADER_CONTENT_TYPE,
-               answer.json == NULL ? "text/plain" : "application/json");
+               answer.type != NULL   ? answer.type
+               : answer.json == NULL ? "text/plain"
+                                     : "application/json");
     add_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+    add_header(response, "X-Content-Type-Options", "nosniff");
+    add_header(response, "Content-Security-Policy",
+               answer.policy == NULL ? "default-src 'none'" : answer.policy);
     if (answer.allow[0] != '\0') {
         add_header(response, MHD_HTTP_HEADER_ALLOW, answer.allow);
     }
     result = MHD_queue_response(connection, answer.status, response);
     MHD_destroy_response(response);
     json_decref(answer.json);
+    lq_free(answer.memory);
     return result;
 }
 
@@ -61,6 +87,40 @@ static struct lq_admin_answer too_long(void)
 {
     return lq_admin_fault(MHD_HTTP_CONTENT_TOO_LARGE, "too_large",
                           "the body has more than %d bytes", LQ_ADMIN_BODY_MAX);
+}
+
+static enum MHD_Result take_parameter(void *context, enum MHD_ValueKind kind, const char *name,
+                                      size_t name_len, const char *value, size_t len)
+{
+    struct lq_admin_request *request = context;
+    (void)kind;
+    if (name_len > 0 || len > 0) {
+        request->parameters[request->n_parameters++] =
+            (struct lq_admin_parameter){name, value == NULL ? "" : value, len};
+    }
+    return request->n_parameters < LQ_ADMIN_PARAMETERS_MAX ? MHD_YES : MHD_NO;
+}
+
+static void take_head(struct MHD_Connection *connection, struct lq_admin_request *request)
+{
+    const char *by = header_of(connection, "Loquet-By");
+    request->content_type = header_of(connection, MHD_HTTP_HEADER_CONTENT_TYPE);
+    request->address = link_of(connection)->address;
+    request->by = by == NULL ? "" : by;
+    (void)MHD_get_connection_values_n(connection, MHD_GET_ARGUMENT_KIND, take_parameter, request);
+}
+
+static void log_change(struct lq_admin *admin, const struct lq_admin_request *request)
+{
+    char key[LQ_LIMITER_KEY];
+    if (snprintf(key, sizeof key, "%s %.*s", request->path, (int)request->body_len, request->body) >
+            0 &&
+        lq_limiter_allows(&admin->changes, key, lq_clock_ms(), CHANGE_LOG_MS)) {
+        lq_log(LQ_LOG_INFO, "a change of the cluster was asked for",
+               LQ_TEXT("method", request->method), LQ_TEXT("path", request->path),
+               lq_log_bytes("body", (const uint8_t *)request->body, request->body_len),
+               LQ_TEXT("client", request->address), LQ_TEXT("by", request->by));
+    }
 }
 
 static struct lq_admin_answer answer_to(struct lq_admin *admin, struct MHD_Connection *connection,
@@ -77,8 +137,31 @@ static struct lq_admin_answer answer_to(struct lq_admin *admin, struct MHD_Conne
     if (request->body_len > LQ_ADMIN_BODY_MAX) {
         return too_long();
     }
-    request->content_type = header_of(connection, MHD_HTTP_HEADER_CONTENT_TYPE);
+    take_head(connection, request);
+    request->has_room = lq_admin_has_room(admin);
     return lq_admin_answer(request);
+}
+
+/* ---- Jobs. */
+
+void lq_admin_http_suspend(struct MHD_Connection *connection)
+{
+    lq_list_remove(&link_of(connection)->in_links);
+    MHD_suspend_connection(connection);
+}
+
+void lq_admin_http_resume(struct lq_admin *admin, struct MHD_Connection *connection)
+{
+    refresh(admin, link_of(connection));
+    MHD_resume_connection(connection);
+}
+
+static enum MHD_Result reply_for(struct MHD_Connection *connection, struct lq_admin_job *job)
+{
+    struct lq_admin_answer answer = job->answer;
+    LQ_CHECK(answer.json != NULL);
+    json_incref(answer.json);
+    return reply(connection, answer);
 }
 
 /* ---- Requests. */
@@ -112,6 +195,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     struct lq_admin *admin = context;
     struct input *input = *request_context;
     struct lq_admin_request request = {.user = &admin->user, .method = method, .path = path};
+    struct lq_admin_answer answer;
     (void)version;
     if (input == NULL) {
         return begin(connection, request_context);
@@ -121,9 +205,21 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
         *bytes_left = 0;
         return take(input, bytes, len);
     }
+    if (input->job != NULL) {
+        return reply_for(connection, input->job);
+    }
     request.body = input->body;
     request.body_len = input->len;
-    return reply(connection, answer_to(admin, connection, &request));
+    answer = answer_to(admin, connection, &request);
+    if (answer.is_change) {
+        log_change(admin, &request);
+    }
+    if (answer.job == NULL) {
+        return reply(connection, answer);
+    }
+    input->job = answer.job;
+    return lq_admin_job_begin(admin, input->job, connection) ? MHD_YES
+                                                             : reply_for(connection, input->job);
 }
 
 /* ---- What becomes of connections. */
@@ -132,15 +228,15 @@ static void on_answered(void *context, struct MHD_Connection *connection, void *
                         enum MHD_RequestTerminationCode code)
 {
     struct lq_admin *admin = context;
-    const union MHD_ConnectionInfo *info =
-        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
-    struct lq_admin_link *link = info->socket_context;
-    lq_free(*request_context);
+    struct lq_admin_link *link = link_of(connection);
+    struct input *input = *request_context;
+    if (input != NULL) {
+        lq_admin_job_free(input->job);
+        lq_free(input);
+    }
     *request_context = NULL;
     if (code == MHD_REQUEST_TERMINATED_COMPLETED_OK && !lq_list_is_empty(&link->in_links)) {
-        lq_list_remove(&link->in_links);
-        link->since_ms = lq_clock_ms();
-        lq_list_append(&admin->links, &link->in_links);
+        refresh(admin, link);
     }
 }
 
@@ -155,6 +251,7 @@ static void on_connection(void *context, struct MHD_Connection *connection, void
         link->since_ms = lq_clock_ms();
         link->fd =
             MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+        lq_stream_address(link->fd, link->address);
         lq_list_append(&admin->links, &link->in_links);
         admin->n_links++;
         *socket_context = link;
@@ -170,9 +267,10 @@ static void on_connection(void *context, struct MHD_Connection *connection, void
 
 struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin)
 {
-    return MHD_start_daemon(
-        MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET, 0, NULL, NULL, on_request, admin,
-        MHD_OPTION_NOTIFY_CONNECTION, on_connection, admin, MHD_OPTION_NOTIFY_COMPLETED,
-        on_answered, admin, MHD_OPTION_CONNECTION_LIMIT, (unsigned)LQ_ADMIN_LINKS_MAX,
-        MHD_OPTION_CONNECTION_MEMORY_LIMIT, LQ_ADMIN_LINK_BYTES, MHD_OPTION_END);
+    return MHD_start_daemon(MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME, 0,
+                            NULL, NULL, on_request, admin, MHD_OPTION_NOTIFY_CONNECTION,
+                            on_connection, admin, MHD_OPTION_NOTIFY_COMPLETED, on_answered, admin,
+                            MHD_OPTION_CONNECTION_LIMIT, (unsigned)LQ_ADMIN_LINKS_MAX,
+                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, LQ_ADMIN_LINK_BYTES,
+                            MHD_OPTION_END);
 }

@@ -8,13 +8,21 @@
  *   lq_admin_view.c     handlers that tell
  *   lq_admin_change.c   handlers that change
  *   lq_admin_level.c    the level: telling and raising
+ *   lq_admin_query.c    parameters
+ *   lq_admin_job.c      requests that are answered later
+ *   lq_admin_locks.c, lq_admin_history.c, lq_admin_activity.c, lq_admin_force.c   handlers about locks
+ *   lq_admin_metrics.c  for Prometheus
  *   lq_admin_json.c     values and faults as JSON */
 #ifndef LQ_ADMIN_IMPL_H
 #define LQ_ADMIN_IMPL_H
 
 #include "lq_address.h"
 #include "lq_admin.h"
+#include "lq_contest.h"
+#include "lq_force.h"
 #include "lq_list.h"
+#include "lq_listing.h"
+#include "lq_stream.h"
 
 #include <jansson.h>
 #include <microhttpd.h>
@@ -22,9 +30,6 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>
-
-/* Connections at once; one more waits in the kernel's queue. Monitors and people need a few. */
-#define LQ_ADMIN_LINKS_MAX 64
 
 /* How long a connection may live without a request that is answered, so that nobody holds a place
  * by saying little or nothing; and the same while all places are taken. */
@@ -41,11 +46,20 @@
 /* Memory that libmicrohttpd has for one connection: its headers and a piece of its body. */
 #define LQ_ADMIN_LINK_BYTES ((size_t)16384)
 
+/* Requests that are answered later, at once: the other connections stay free for probes. And how long
+ * each may take. */
+#define LQ_ADMIN_JOBS_MAX 48
+#define LQ_ADMIN_JOB_MS   8000
+
+/* Parameters of a request that are looked at: more than any route has. */
+#define LQ_ADMIN_PARAMETERS_MAX 8
+
 /* One connection. */
 struct lq_admin_link {
     struct lq_list in_links; /* of those that were not cut, the one that is due first at the head */
     uint64_t since_ms;       /* accepted, or its latest request was answered */
     int fd;                  /* libmicrohttpd's */
+    char address[LQ_STREAM_ADDRESS];
 };
 
 struct lq_admin {
@@ -61,9 +75,13 @@ struct lq_admin {
     uint64_t accept_again_ms; /* after running out of descriptors; else LQ_NEVER */
     struct lq_list links;
     size_t n_links; /* those that were cut included */
-    uint64_t timeout_ms;
-    bool is_running; /* inside of MHD_run */
-    unsigned n_open; /* handles of the loop */
+    uint64_t timeout_ms, job_ms;
+    struct lq_list jobs; /* in the order in which they came */
+    size_t n_jobs;
+    uint64_t last_job;
+    struct lq_limiter changes; /* that were logged */
+    bool is_running;           /* inside of MHD_run */
+    unsigned n_open;           /* handles of the loop */
 };
 
 /* ---- lq_admin.c */
@@ -84,6 +102,10 @@ void lq_admin_listen_resume(struct lq_admin *admin);
 /* Has the daemon call what is in this file. NULL when there is no memory or descriptor left. */
 struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin);
 
+/* A connection waits for its job, and is not cut meanwhile; it goes on in the next run. */
+void lq_admin_http_suspend(struct MHD_Connection *connection);
+void lq_admin_http_resume(struct lq_admin *admin, struct MHD_Connection *connection);
+
 /* ---- lq_admin_host.c: pure. */
 
 /* Whether a request with this Host header may be answered: it has none, or names an IP address,
@@ -92,6 +114,12 @@ struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin);
 bool lq_admin_host_is_known(const char *header, const char *own, const struct lq_members *members);
 
 /* ---- lq_admin_route.c */
+
+struct lq_admin_parameter {
+    const char *name;
+    const char *value; /* decoded; may hold NUL */
+    size_t len;
+};
 
 struct lq_admin_request {
     const struct lq_admin_user *user;
@@ -102,20 +130,124 @@ struct lq_admin_request {
     const char *body;
     size_t body_len;
     uint32_t node; /* from the path, if it has one */
+    struct lq_admin_parameter parameters[LQ_ADMIN_PARAMETERS_MAX];
+    size_t n_parameters;
+    const char *address, *by; /* who asks, and what it calls itself; may be empty */
+    bool has_room;            /* for a job */
 };
 
 struct lq_admin_answer {
-    unsigned status;  /* of HTTP */
-    json_t *json;     /* owned by whoever has the answer; NULL: `text` */
-    const char *text; /* lives until the next call of the user */
-    char allow[32];   /* the methods that this path has, when another was used; else empty */
+    unsigned status;    /* of HTTP; 0: there is no answer yet */
+    json_t *json;       /* owned by whoever has the answer; NULL: `text` */
+    const char *text;   /* lives until the next call of the user */
+    char allow[32];     /* the methods that this path has, when another was used; else empty */
+    const char *type;   /* of `text`; NULL: plain */
+    const char *policy; /* what a browser may do with it; NULL: nothing */
+    void *memory;       /* of `text`, if that is owned like `json` */
+    bool is_change;     /* of the cluster, and it was taken */
+    struct lq_admin_job *job; /* owned, too: it will make the answer */
 };
 
 /* Does what is asked for and says what came of it. */
 struct lq_admin_answer lq_admin_answer(const struct lq_admin_request *request);
 
+/* ---- lq_admin_query.c */
+
+struct lq_admin_query {
+    const struct lq_admin_request *request;
+    unsigned taken;               /* a bit for each parameter */
+    struct lq_admin_answer fault; /* the first; to be answered if lq_admin_query_end is false */
+};
+
+/* Takes the fault over. */
+void lq_admin_query_fail(struct lq_admin_query *query, struct lq_admin_answer fault);
+
+/* Where the parameter is not given: NULL, 0, the usual limit, false (it is not `other`), length 0. */
+const struct lq_admin_parameter *lq_admin_query_take(struct lq_admin_query *query,
+                                                     const char *name);
+uint64_t lq_admin_query_number(struct lq_admin_query *query, const char *name, uint64_t min,
+                               uint64_t max);
+size_t lq_admin_query_limit(struct lq_admin_query *query);
+bool lq_admin_query_is(struct lq_admin_query *query, const char *name, const char *usual,
+                       const char *other);
+size_t lq_admin_query_text(struct lq_admin_query *query, const char *name,
+                           uint8_t ret_text[LQ_KEY_MAX]);
+
+/* The parameter `key`, which must be there. */
+size_t lq_admin_query_key(struct lq_admin_query *query, uint8_t ret_key[LQ_KEY_MAX]);
+
+/* Whether all was right, and there are no other parameters than those taken. */
+bool lq_admin_query_end(struct lq_admin_query *query);
+
+/* Digits and nothing else, within 64 bits. */
+bool lq_admin_decimal(const char *text, size_t len, uint64_t *ret_number);
+
+/* ---- lq_admin_job.c */
+
+struct lq_admin_job {
+    /* The handler's. `step` does a slice of the work, and gives status 0 until it is done. */
+    struct lq_admin_answer (*step)(struct lq_admin_job *job, const struct lq_node_view *view);
+    struct lq_query query; /* a listing */
+    uint8_t key[LQ_KEY_MAX];
+    size_t key_len;
+    uint64_t token; /* one lock */
+    struct lq_range range;
+    struct lq_recall recall; /* history */
+    struct lq_moment as_of;
+    struct lq_force *force; /* a release; owned */
+
+    struct lq_list in_jobs;
+    struct MHD_Connection *connection;
+    uint64_t until_ms;
+    struct lq_admin_answer answer; /* once it is done */
+};
+
+/* An answer that a copy of this job will make. */
+struct lq_admin_answer lq_admin_later(const struct lq_admin_job *job);
+
+static inline bool lq_admin_has_room(const struct lq_admin *admin)
+{
+    return admin->fd >= 0 && admin->n_jobs < LQ_ADMIN_JOBS_MAX;
+}
+
+/* Suspends the connection until the job, which stays the caller's, is done. False: there is no room,
+ * and it has its answer. */
+bool lq_admin_job_begin(struct lq_admin *admin, struct lq_admin_job *job,
+                        struct MHD_Connection *connection);
+
+/* Once the listening socket is closed, this ends them all. */
+void lq_admin_jobs_step(struct lq_admin *admin);
+
+/* Of one that is done, or was not begun. NULL is fine. */
+void lq_admin_job_free(struct lq_admin_job *job);
+
+/* ---- Handlers about locks, and the metrics. */
+
+struct lq_admin_answer lq_admin_locks(const struct lq_admin_request *request);
+struct lq_admin_answer lq_admin_lock(const struct lq_admin_request *request);
+struct lq_admin_answer lq_admin_history(const struct lq_admin_request *request);
+struct lq_admin_answer lq_admin_activity(const struct lq_admin_request *request);
+struct lq_admin_answer lq_admin_ping(const struct lq_admin_request *request);
+struct lq_admin_answer lq_admin_force(const struct lq_admin_request *request);
+struct lq_admin_answer lq_admin_force_unknown(void);
+struct lq_admin_answer lq_admin_metrics(const struct lq_admin_request *request);
+
 /* ---- lq_admin_view.c */
 
+static inline bool lq_admin_is_single(const struct lq_node_view *view)
+{
+    return view->node == 0;
+}
+
+/* "single", "leader" and so on. */
+const char *lq_admin_role(const struct lq_node_view *view);
+
+struct lq_moment lq_admin_now(const struct lq_node_view *view);
+
+/* An answer that says which moment it shows, and is to be filled further. */
+struct lq_admin_answer lq_admin_picture(const struct lq_node_view *view, struct lq_moment moment);
+
+struct lq_admin_answer lq_admin_page(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_livez(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_readyz(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_status(const struct lq_admin_request *request);
@@ -157,8 +289,25 @@ void lq_admin_set_wide(json_t *object, const char *name, uint64_t number);
 /* A node's id, or null for 0. */
 void lq_admin_set_node(json_t *object, const char *name, uint32_t node);
 
+/* The field "node" of a holder or waiter: null on a single server. */
+void lq_admin_set_origin(json_t *object, const struct lq_node_view *view, uint32_t node);
+
+/* A key or a name, which is UTF-8; null if it is empty. */
+void lq_admin_set_bytes(json_t *object, const char *name, const uint8_t *bytes, size_t len);
+
+/* The time from one to the other, at least 0; null if `then_ms` is LQ_NEVER. */
+void lq_admin_set_since(json_t *object, const char *name, uint64_t then_ms, uint64_t now_ms);
+
+/* The body of a request as an object, the caller's; an empty one is {}. NULL: `ret_fault` says why. */
+json_t *lq_admin_body(const struct lq_admin_request *request, struct lq_admin_answer *ret_fault);
+
+/* {"result": word} with that status. */
+struct lq_admin_answer lq_admin_word(unsigned status, const char *word);
+
 /* {"error": error, "message": ...} with that status. */
 __attribute__((format(printf, 3, 4))) struct lq_admin_answer
 lq_admin_fault(unsigned status, const char *error, const char *format, ...);
+
+#define LQ_ADMIN_INVALID(...) lq_admin_fault(MHD_HTTP_BAD_REQUEST, "invalid", __VA_ARGS__)
 
 #endif

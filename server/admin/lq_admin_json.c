@@ -36,6 +36,45 @@ void lq_admin_set_node(json_t *object, const char *name, uint32_t node)
     lq_admin_set(object, name, node == 0 ? json_null() : json_integer(node));
 }
 
+void lq_admin_set_origin(json_t *object, const struct lq_node_view *view, uint32_t node)
+{
+    lq_admin_set_node(object, "node", lq_admin_is_single(view) ? 0 : node);
+}
+
+void lq_admin_set_bytes(json_t *object, const char *name, const uint8_t *bytes, size_t len)
+{
+    lq_admin_set(object, name, len == 0 ? json_null() : json_stringn((const char *)bytes, len));
+}
+
+void lq_admin_set_since(json_t *object, const char *name, uint64_t then_ms, uint64_t now_ms)
+{
+    lq_admin_set_number(object, name,
+                        then_ms == LQ_NEVER ? LQ_NEVER : now_ms - lq_earlier(then_ms, now_ms));
+}
+
+json_t *lq_admin_body(const struct lq_admin_request *request, struct lq_admin_answer *ret_fault)
+{
+    json_error_t error = {0};
+    json_t *body = request->body_len == 0 ? json_object()
+                                          : json_loadb(request->body, request->body_len,
+                                                       JSON_REJECT_DUPLICATES, &error);
+    if (json_is_object(body)) {
+        return body;
+    }
+    *ret_fault = body == NULL ? LQ_ADMIN_INVALID("the body is no JSON: %s (line %d, column %d)",
+                                                 error.text, error.line, error.column)
+                              : LQ_ADMIN_INVALID("the body: a JSON object is wanted");
+    json_decref(body);
+    return NULL;
+}
+
+struct lq_admin_answer lq_admin_word(unsigned status, const char *word)
+{
+    struct lq_admin_answer answer = {.status = status, .json = json_object()};
+    lq_admin_set_text(answer.json, "result", word);
+    return answer;
+}
+
 struct lq_admin_answer lq_admin_fault(unsigned status, const char *error, const char *format, ...)
 {
     struct lq_admin_answer answer = {.status = status, .json = json_object()};

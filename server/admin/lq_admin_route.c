@@ -10,19 +10,28 @@ static const struct route {
     const char *method;
     const char *pattern;
     struct lq_admin_answer (*answer)(const struct lq_admin_request *request);
+    enum { ANY, CLUSTER } where;
 } routes[] = {
-    {"GET", "/livez", lq_admin_livez},
-    {"GET", "/readyz", lq_admin_readyz},
-    {"GET", "/v1/status", lq_admin_status},
-    {"GET", "/v1/members", lq_admin_members},
-    {"POST", "/v1/members", lq_admin_add},
-    {"POST", "/v1/members/#/promote", lq_admin_promote},
-    {"POST", "/v1/members/#/demote", lq_admin_demote},
-    {"POST", "/v1/members/#/replace", lq_admin_replace},
-    {"POST", "/v1/members/#/remove", lq_admin_remove},
-    {"DELETE", "/v1/members/#", lq_admin_remove},
-    {"POST", "/v1/leader/transfer", lq_admin_transfer},
-    {"POST", "/v1/cluster/raise", lq_admin_raise},
+    {"GET", "/", lq_admin_page, ANY},
+    {"GET", "/livez", lq_admin_livez, ANY},
+    {"GET", "/readyz", lq_admin_readyz, ANY},
+    {"GET", "/v1/status", lq_admin_status, ANY},
+    {"GET", "/metrics", lq_admin_metrics, ANY},
+    {"GET", "/v1/locks", lq_admin_locks, ANY},
+    {"GET", "/v1/lock", lq_admin_lock, ANY},
+    {"GET", "/v1/history", lq_admin_history, ANY},
+    {"GET", "/v1/activity", lq_admin_activity, ANY},
+    {"GET", "/v1/ping", lq_admin_ping, ANY},
+    {"POST", "/v1/lock/release", lq_admin_force, ANY},
+    {"GET", "/v1/members", lq_admin_members, CLUSTER},
+    {"POST", "/v1/members", lq_admin_add, CLUSTER},
+    {"POST", "/v1/members/#/promote", lq_admin_promote, CLUSTER},
+    {"POST", "/v1/members/#/demote", lq_admin_demote, CLUSTER},
+    {"POST", "/v1/members/#/replace", lq_admin_replace, CLUSTER},
+    {"POST", "/v1/members/#/remove", lq_admin_remove, CLUSTER},
+    {"DELETE", "/v1/members/#", lq_admin_remove, CLUSTER},
+    {"POST", "/v1/leader/transfer", lq_admin_transfer, CLUSTER},
+    {"POST", "/v1/cluster/raise", lq_admin_raise, CLUSTER},
 };
 
 #define N_ROUTES (sizeof routes / sizeof *routes)
@@ -98,8 +107,8 @@ static struct lq_admin_answer refuse_method(const struct lq_admin_request *reque
 static struct lq_admin_answer refuse_path(const struct lq_admin_request *request)
 {
     return lq_admin_fault(MHD_HTTP_NOT_FOUND, "not_found",
-                          "there is no '%s'. There are /livez, /readyz, /v1/status, /v1/members "
-                          "and what docs/operations.md says of changes",
+                          "there is no '%s'. There are the page at /, /livez, /readyz, /metrics, "
+                          "/v1/status, /v1/locks and what docs/operations.md lists",
                           request->path);
 }
 
@@ -109,6 +118,10 @@ static struct lq_admin_answer call(const struct route *route,
     if (strcmp(route->method, "POST") == 0 && !is_json(request->content_type)) {
         return lq_admin_fault(MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, "content_type",
                               "a POST needs the header Content-Type: application/json");
+    }
+    if (route->where == CLUSTER && lq_admin_is_single(request->view)) {
+        return lq_admin_fault(MHD_HTTP_BAD_REQUEST, "single",
+                              "this is a single server, not a node of a cluster");
     }
     if (has_node(route) && request->node == 0) {
         return lq_admin_fault(MHD_HTTP_BAD_REQUEST, "invalid",

@@ -1,13 +1,18 @@
 /* What can be asked for: GET only, nothing changes. docs/operations.md lists every field. */
 #include "lq_admin_impl.h"
 #include "lq_limits.h"
+#include "lq_page.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-static uint64_t since(const struct lq_node_view *view, uint64_t then_ms)
+struct lq_admin_answer lq_admin_page(const struct lq_admin_request *request)
 {
-    return view->now_ms > then_ms ? view->now_ms - then_ms : 0;
+    (void)request;
+    return (struct lq_admin_answer){.status = MHD_HTTP_OK,
+                                    .text = lq_page_html,
+                                    .type = "text/html; charset=utf-8",
+                                    .policy = lq_page_policy};
 }
 
 /* ---- Probes. */
@@ -34,7 +39,7 @@ struct lq_admin_answer lq_admin_readyz(const struct lq_admin_request *request)
 
 /* ---- Members. */
 
-static const char *name_of_role(uint8_t role)
+const char *lq_admin_member_role(uint8_t role)
 {
     switch ((enum lq_role)role) {
     case LQ_ROLE_STANDBY:
@@ -55,7 +60,7 @@ static json_t *members_of(const struct lq_node_view *view)
         json_t *object = json_object();
         lq_admin_set_node(object, "node", member->node);
         lq_admin_set_text(object, "address", member->address);
-        lq_admin_set_text(object, "role", name_of_role(member->role));
+        lq_admin_set_text(object, "role", lq_admin_member_role(member->role));
         lq_admin_set_bool(object, "leader", member->node == view->replica.leader);
         (void)json_array_append_new(list, object);
     }
@@ -81,9 +86,12 @@ struct lq_admin_answer lq_admin_members(const struct lq_admin_request *request)
 
 /* ---- Status. */
 
-static const char *name_of_part(enum lq_replica_role role)
+const char *lq_admin_role(const struct lq_node_view *view)
 {
-    switch (role) {
+    if (lq_admin_is_single(view)) {
+        return "single";
+    }
+    switch (view->replica.role) {
     case LQ_REPLICA_WAITING:
         return "waiting";
     case LQ_REPLICA_FOLLOWER:
@@ -101,7 +109,7 @@ static json_t *peer_of(const struct lq_node_view *view, const struct lq_node_pee
     json_t *object = json_object();
     lq_admin_set_node(object, "node", peer->node);
     lq_admin_set_bool(object, "up", peer->link.is_up);
-    lq_admin_set_number(object, "changed_ago_ms", since(view, peer->link.since_ms));
+    lq_admin_set_since(object, "changed_ago_ms", peer->link.since_ms, view->now_ms);
     lq_admin_set_text(object, "reason", peer->link.text);
     lq_admin_set_number(object, "heard_ago_ms", peer->heard_ms);
     lq_admin_set_number(object, "match_index", peer->match_index);
@@ -194,46 +202,72 @@ static json_t *disk_of(const struct lq_node_view *view)
     return object;
 }
 
-static void set_node(json_t *object, const struct lq_node_view *view)
-{
-    lq_admin_set_text(object, "version", LOQUET_VERSION);
-    lq_admin_set_node(object, "node", view->node);
-    lq_admin_set_text(object, "name", view->name == NULL ? "" : view->name);
-    set_cluster(object, view);
-    lq_admin_set_number(object, "uptime_ms", since(view, view->started_ms));
-}
-
-static void set_part(json_t *object, const struct lq_node_view *view)
+static void set_readiness(json_t *object, const struct lq_node_view *view)
 {
     bool is_ready = view->is_ready && !view->is_stopping;
-    lq_admin_set_text(object, "role", name_of_part(view->replica.role));
-    lq_admin_set_number(object, "term", view->replica.term);
-    lq_admin_set_node(object, "leader", view->replica.leader);
+    lq_admin_set_text(object, "role", lq_admin_role(view));
     lq_admin_set_bool(object, "ready", is_ready);
     lq_admin_set_text(object, "not_ready",
                       is_ready || view->not_ready == NULL ? "" : view->not_ready);
-    lq_admin_set_bool(object, "stopping", view->is_stopping);
+}
+
+/* What a single server does not have. */
+static void set_node(json_t *object, const struct lq_node_view *view)
+{
+    set_cluster(object, view);
+    lq_admin_set_node(object, "node", view->node);
+    lq_admin_set_number(object, "term", view->replica.term);
+    lq_admin_set_node(object, "leader", view->replica.leader);
     lq_admin_set_bool(object, "serving", view->replica.is_serving);
     lq_admin_set_number(object, "boot", view->replica.boot);
     lq_admin_set_wide(object, "incarnation", view->replica.incarnation);
+    lq_admin_set(object, "members", members_of(view));
+    lq_admin_set(object, "peers", peers_of(view));
+    lq_admin_set(object, "forming", forming_of(view));
+    lq_admin_set(object, "log", log_of(view));
+    lq_admin_set(object, "queues", queues_of(view));
+    lq_admin_set(object, "disk", disk_of(view));
 }
 
 struct lq_admin_answer lq_admin_status(const struct lq_admin_request *request)
 {
     const struct lq_node_view *view = request->view;
     json_t *object = json_object();
-    set_node(object, view);
-    set_part(object, view);
+    lq_admin_set_text(object, "version", LOQUET_VERSION);
+    lq_admin_set_text(object, "name", view->name == NULL ? "" : view->name);
+    lq_admin_set_since(object, "uptime_ms", view->started_ms, view->now_ms);
+    set_readiness(object, view);
+    lq_admin_set_bool(object, "stopping", view->is_stopping);
     lq_admin_set_number(object, "connections", view->connections);
-    lq_admin_set_number(object, "longest_turn_us", view->longest_turn_us);
-    lq_admin_set(object, "members", members_of(view));
-    lq_admin_set(object, "peers", peers_of(view));
-    lq_admin_set(object, "forming", forming_of(view));
+    lq_admin_set_number(object, "longest_turn_us", view->turns.longest_us);
+    if (!lq_admin_is_single(view)) {
+        set_node(object, view);
+    }
     lq_admin_set(object, "level", lq_admin_level(view));
-    lq_admin_set(object, "log", log_of(view));
     lq_admin_set(object, "table", table_of(view));
     lq_admin_set(object, "requests", requests_of(view));
-    lq_admin_set(object, "queues", queues_of(view));
-    lq_admin_set(object, "disk", disk_of(view));
     return (struct lq_admin_answer){.status = MHD_HTTP_OK, .json = object};
+}
+
+/* ---- Which moment an answer about locks shows. */
+
+struct lq_moment lq_admin_now(const struct lq_node_view *view)
+{
+    uint64_t reckoned_ms = view->replica.table_ms, applied_ms = view->table.time_ms;
+    return (struct lq_moment){.index = view->monitor->index,
+                              .time_ms = reckoned_ms > applied_ms ? reckoned_ms : applied_ms,
+                              .wall_ms = view->wall_ms};
+}
+
+struct lq_admin_answer lq_admin_picture(const struct lq_node_view *view, struct lq_moment moment)
+{
+    struct lq_admin_answer answer = {.status = MHD_HTTP_OK, .json = json_object()};
+    json_t *as_of = json_object();
+    lq_admin_set_number(as_of, "index", moment.index);
+    lq_admin_set_number(as_of, "time_ms", moment.time_ms);
+    lq_admin_set_number(as_of, "wall_ms", moment.wall_ms);
+    lq_admin_set_node(as_of, "node", view->node);
+    set_readiness(as_of, view);
+    lq_admin_set(answer.json, "as_of", as_of);
+    return answer;
 }

@@ -152,6 +152,7 @@ static void count(struct lq_disk *disk, const struct lq_disk_op *op)
     if (op->answer.kind == LQ_DISK_WRITTEN) {
         counters->writes++;
         counters->bytes += op->effect.write.len;
+        lq_histogram_add(&counters->times, op->took_us);
         counters->last_us = op->took_us;
         if (op->took_us > counters->longest_us) {
             counters->longest_us = op->took_us;

@@ -14,6 +14,7 @@
 #define LQ_DISK_H
 
 #include "lq_datadir.h"
+#include "lq_histogram.h"
 #include "lq_replica.h"
 
 #include <stdbool.h>
@@ -51,6 +52,7 @@ struct lq_disk_counters {
     uint64_t writes, bytes;       /* of the journal */
     uint64_t last_us, longest_us; /* of one journal write, until durable */
     uint64_t free_bytes;          /* of the file system, looked at now */
+    struct lq_histogram times;    /* of journal writes */
 };
 
 /* Starts the threads. `dir` must stay open as long; the loop is woken up whenever an answer is

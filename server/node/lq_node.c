@@ -12,7 +12,7 @@ struct lq_backend *lq_node_backend(struct lq_node *node)
     return lq_replica_backend(node->replica);
 }
 
-const struct lq_table *lq_node_table(const struct lq_node *node)
+struct lq_table *lq_node_table(const struct lq_node *node)
 {
     return lq_replica_table(node->replica);
 }
@@ -24,6 +24,12 @@ void lq_node_wake(struct lq_node *node)
         node->now_ms = lq_clock_ms();
         lq_replica_wake(node->replica, node->now_ms);
     }
+}
+
+struct lq_replica *lq_node_replica(struct lq_node *node)
+{
+    lq_node_wake(node);
+    return node->replica;
 }
 
 void lq_node_begin(struct lq_node *node, uint64_t now_ms)
@@ -39,6 +45,7 @@ void lq_node_begin(struct lq_node *node, uint64_t now_ms)
 void lq_node_end(struct lq_node *node)
 {
     lq_replica_flush(node->replica);
+    lq_node_record_turn(node);
     lq_node_carry_out(node);
     lq_links_flush(node->links);
     if (node->has_write) { /* the others have to write too, and their answer has further to go */

@@ -1,5 +1,5 @@
-/* A node of a cluster in this process: the replica (lq_replica.h) with its body, which is disk,
- * links and admin interface. The server (lq_server.c) serves clients over it as over simple mode's
+/* A node of a cluster in this process: the replica (lq_replica.h) with its body, which is disk
+ * and links. The server (lq_server.c) serves clients over it as over simple mode's
  * table; this is its backend.
  *
  *   start: data directory, recovery, replica, links ---- turns ---- stop asked ----+
@@ -14,6 +14,7 @@
 #ifndef LQ_NODE_H
 #define LQ_NODE_H
 
+#include "lq_admin.h"
 #include "lq_config.h"
 #include "lq_hub.h"
 #include "lq_table.h"
@@ -24,21 +25,19 @@
 
 struct lq_node;
 
-/* What the node asks of the server, for its status. */
-struct lq_node_user {
-    void *context;
-    const struct lq_hub *(*hub)(void *context);
-    uint64_t (*connections)(void *context);
-    uint64_t (*longest_turn_us)(void *context);
-};
-
 /* Starts a node. Never NULL; when it can't start, which was logged, lq_node_has_failed says so. */
 struct lq_node *lq_node_start(uv_loop_t *loop, const struct lq_config *config,
-                              const struct lq_node_user *user);
+                              struct lq_monitor *monitor);
 
 struct lq_backend *lq_node_backend(struct lq_node *node);
 
-const struct lq_table *lq_node_table(const struct lq_node *node);
+struct lq_table *lq_node_table(const struct lq_node *node);
+
+/* For the admin interface: fills what a node has beyond a single server, and leaves the rest 0. */
+void lq_node_look(struct lq_node *node, struct lq_node_view *view);
+
+/* Wakes the node, whose replica is about to be asked for a change. */
+struct lq_replica *lq_node_replica(struct lq_node *node);
 
 /* Something happened: the node's clock is read, once per turn. */
 void lq_node_wake(struct lq_node *node);
@@ -61,7 +60,7 @@ bool lq_node_has_handed_over(struct lq_node *node);
 void lq_node_leave(struct lq_node *node);
 bool lq_node_has_left(struct lq_node *node);
 
-/* Closes disk, links and admin interface; the loop has to run until they are. */
+/* Closes disk and links; the loop has to run until they are. */
 void lq_node_close(struct lq_node *node);
 
 /* After the loop has ended. NULL is fine. */

@@ -136,6 +136,7 @@ static void change_members(struct lq_node *node, uint64_t index)
     const struct lq_members *members = lq_replica_members(node->replica);
     lq_log(LQ_LOG_INFO, "the members changed", LQ_NUMBER("index", index),
            LQ_NUMBER("members", members->n), LQ_NUMBER("voters", lq_members_n_voters(members)));
+    lq_node_record_members(node, members);
     lq_links_set_members(node->links, members);
 }
 

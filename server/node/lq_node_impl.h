@@ -10,9 +10,20 @@
 #include "lq_node.h"
 #include "lq_replica.h"
 
+/* Entries of a leader that are not committed yet. Far fewer are on their way at a time. */
+#define LQ_FLIGHTS_MAX 64
+
+struct lq_node_flight {
+    uint64_t index, made_us;
+};
+
+struct lq_node_flights {
+    struct lq_node_flight items[LQ_FLIGHTS_MAX]; /* a ring */
+    uint64_t first, end;
+    uint64_t last_index; /* of the log, after the latest turn */
+};
+
 struct lq_node {
-    struct lq_node_user user;
-    char name[LQ_CONFIG_TEXT];
     uint32_t id;
     uint64_t cluster;
     struct lq_datadir dir;
@@ -20,10 +31,9 @@ struct lq_node {
     struct lq_replica *replica;
     struct lq_disk *disk;
     struct lq_links *links;
-    struct lq_admin *admin;      /* NULL: not wanted */
-    uint64_t started_ms, now_ms; /* now: of the present turn */
-    struct lq_limiter skips;     /* elections without waiting that were logged */
-    struct lq_effect write;      /* a batch that waits for what goes to the peers */
+    uint64_t now_ms;         /* of the present turn */
+    struct lq_limiter skips; /* elections without waiting that were logged */
+    struct lq_effect write;  /* a batch that waits for what goes to the peers */
     bool has_write;
     bool is_awake; /* the present turn's clock was read */
     bool has_failed;
@@ -32,7 +42,10 @@ struct lq_node {
     /* A peer refused this node, which says why it does not become ready. */
     enum lq_link_verdict refused;
     uint32_t refused_by;
-    struct lq_node_view view; /* the latest */
+    struct lq_node_record record;
+    struct lq_node_flights flights;
+    uint64_t led_term;         /* the latest whose leader was known */
+    struct lq_members members; /* as the log was told last */
     char not_ready[512];
 };
 
@@ -44,9 +57,12 @@ void lq_node_take_disk(struct lq_node *node);
 /* Carries out all effects of the replica. */
 void lq_node_carry_out(struct lq_node *node);
 
-/* ---- lq_node_view.c */
+/* ---- lq_node_record.c */
 
-/* For the admin interface; `context` is the node. */
-const struct lq_node_view *lq_node_look(void *context);
+/* The replica has had its turn. */
+void lq_node_record_turn(struct lq_node *node);
+
+/* Logs how these differ from the members before. */
+void lq_node_record_members(struct lq_node *node, const struct lq_members *members);
 
 #endif

@@ -1,5 +1,5 @@
-/* How a node begins: who it is, what its disk holds, then replica, disk threads, links and admin
- * interface, in this order; and how all of it ends. */
+/* How a node begins: who it is, what its disk holds, then replica, disk threads and links, in
+ * this order; and how all of it ends. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_log.h"
@@ -8,7 +8,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/random.h>
 
 static void fill_random(void *ret_bytes, size_t len)
@@ -79,11 +78,7 @@ static struct lq_replica_options replica_options(const struct lq_node *node,
     if (config->bootstrap) {
         options.bootstrap = config->first_members;
     }
-    options.caps = (struct lq_caps){.keys = config->max_keys,
-                                    .waiters_per_key = config->max_waiters_per_key,
-                                    .waiters = config->max_waiters,
-                                    .state_bytes = config->max_state_bytes,
-                                    .lease_ms = 1000 * config->max_lease_s};
+    options.caps = lq_config_caps(config);
     options.quarantine_ms = 1000 * config->quarantine_s;
     options.heartbeat_ms = (uint32_t)config->heartbeat_ms;
     options.election_ms = (uint32_t)config->election_ms;
@@ -148,7 +143,7 @@ static bool make_replica(struct lq_node *node, const struct lq_config *config)
         return false;
     }
     log_recovery(node, verdict, recovery, began_ms);
-    node->now_ms = node->started_ms = lq_clock_ms();
+    node->now_ms = lq_clock_ms();
     node->replica = lq_replica_new(&options, recovery, node->now_ms);
     lq_recovery_free(recovery);
     return true;
@@ -238,45 +233,6 @@ static bool make_links(struct lq_node *node, uv_loop_t *loop, const struct lq_co
                            config->peer_listen[0] == '\0' ? config->peer : config->peer_listen);
 }
 
-/* ---- Admin interface. */
-
-static enum lq_change_result change(void *context, enum lq_change_kind kind, uint32_t member,
-                                    const char *address)
-{
-    struct lq_node *node = context;
-    lq_node_wake(node);
-    return lq_replica_change(node->replica, kind, member, address);
-}
-
-static enum lq_change_result replace(void *context, uint32_t old_member, uint32_t new_member,
-                                     const char *address)
-{
-    struct lq_node *node = context;
-    lq_node_wake(node);
-    return lq_replica_replace(node->replica, old_member, new_member, address);
-}
-
-static enum lq_change_result raise_level(void *context)
-{
-    struct lq_node *node = context;
-    lq_node_wake(node);
-    return lq_replica_raise(node->replica);
-}
-
-static bool make_admin(struct lq_node *node, uv_loop_t *loop, const struct lq_config *config)
-{
-    struct lq_admin_user user = {.context = node,
-                                 .view = lq_node_look,
-                                 .change = change,
-                                 .replace = replace,
-                                 .raise = raise_level};
-    if (config->admin[0] == '\0') {
-        return true;
-    }
-    node->admin = lq_admin_start(loop, config->admin, &user);
-    return node->admin != NULL;
-}
-
 /* ---- Beginning and end. */
 
 static bool start(struct lq_node *node, uv_loop_t *loop, const struct lq_config *config)
@@ -289,18 +245,18 @@ static bool start(struct lq_node *node, uv_loop_t *loop, const struct lq_config 
         return false;
     }
     node->disk = lq_disk_start(loop, &node->dir);
-    return make_links(node, loop, config) && make_admin(node, loop, config);
+    return make_links(node, loop, config);
 }
 
 struct lq_node *lq_node_start(uv_loop_t *loop, const struct lq_config *config,
-                              const struct lq_node_user *user)
+                              struct lq_monitor *monitor)
 {
     struct lq_node *node = lq_calloc(1, sizeof *node);
-    node->user = *user;
     node->id = (uint32_t)config->node_id;
-    memcpy(node->name, config->name, sizeof node->name);
     node->has_failed = !start(node, loop, config);
     if (!node->has_failed) {
+        node->members = *lq_replica_members(node->replica);
+        lq_replica_monitor(node->replica, monitor);
         lq_node_end(node);
     }
     return node;
@@ -308,8 +264,6 @@ struct lq_node *lq_node_start(uv_loop_t *loop, const struct lq_config *config,
 
 void lq_node_close(struct lq_node *node)
 {
-    lq_admin_stop(node->admin);
-    node->admin = NULL;
     if (node->links != NULL) {
         lq_links_close(node->links);
         node->links = NULL;

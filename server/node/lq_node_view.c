@@ -6,9 +6,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static void add_peer(struct lq_node *node, uint32_t id)
+static void add_peer(struct lq_node *node, struct lq_node_view *view, uint32_t id)
 {
-    struct lq_node_view *view = &node->view;
     struct lq_node_peer *peer = &view->peers[view->n_peers];
     struct lq_replica_peer seen = {.echo_age_ms = LQ_NEVER};
     if (id == node->id || view->n_peers == sizeof view->peers / sizeof *view->peers) {
@@ -23,9 +22,8 @@ static void add_peer(struct lq_node *node, uint32_t id)
 }
 
 /* The first members meet: all of them must be linked, and must have just begun. */
-static void add_first(struct lq_node *node, uint32_t id)
+static void add_first(struct lq_node *node, struct lq_node_view *view, uint32_t id)
 {
-    struct lq_node_view *view = &node->view;
     struct lq_node_first *first = &view->firsts[view->n_firsts++];
     struct lq_replica_peer seen = {0};
     *first = (struct lq_node_first){.node = id};
@@ -42,9 +40,8 @@ static void add_first(struct lq_node *node, uint32_t id)
     }
 }
 
-static void add_unready(struct lq_node *node, uint32_t id)
+static void add_unready(struct lq_node *node, struct lq_node_view *view, uint32_t id)
 {
-    struct lq_node_view *view = &node->view;
     uint8_t next = view->replica.level + 1;
     enum lq_level_lack lack =
         next > LQ_LEVEL_MAX ? LQ_LACKS_NOTHING : lq_replica_lacks(node->replica, id, next);
@@ -54,9 +51,9 @@ static void add_unready(struct lq_node *node, uint32_t id)
 }
 
 /* The reason, and behind it those that are missing. */
-static const char *name_missing(struct lq_node *node, const char *reason)
+static const char *name_missing(struct lq_node *node, const struct lq_node_view *view,
+                                const char *reason)
 {
-    const struct lq_node_view *view = &node->view;
     size_t cap = sizeof node->not_ready;
     size_t len = (size_t)snprintf(node->not_ready, cap, "%s", reason);
     const char *before = ": ";
@@ -72,7 +69,7 @@ static const char *name_missing(struct lq_node *node, const char *reason)
 }
 
 /* A node that others refuse says so, rather than that it waits. */
-static const char *why_not_ready(struct lq_node *node)
+static const char *why_not_ready(struct lq_node *node, const struct lq_node_view *view)
 {
     static const char *const reasons[] = {
         [LQ_LINK_OK] = NULL,
@@ -91,42 +88,34 @@ static const char *why_not_ready(struct lq_node *node)
         return node->is_handing_over ? "it stops" : NULL;
     }
     if (node->refused_by == 0 || reasons[node->refused] == NULL) {
-        return name_missing(node, text);
+        return name_missing(node, view, text);
     }
     (void)snprintf(node->not_ready, sizeof node->not_ready, "node %" PRIu32 " refuses it: %s",
                    node->refused_by, reasons[node->refused]);
     return node->not_ready;
 }
 
-const struct lq_node_view *lq_node_look(void *context)
+void lq_node_look(struct lq_node *node, struct lq_node_view *view)
 {
-    struct lq_node *node = context;
-    struct lq_node_view *view = &node->view;
     const struct lq_members *members = lq_replica_members(node->replica);
     lq_node_wake(node);
     *view = (struct lq_node_view){
         .node = node->id,
-        .name = node->name,
         .cluster = node->cluster,
         .now_ms = node->now_ms,
-        .started_ms = node->started_ms,
         .replica = lq_replica_status(node->replica),
         .is_stopping = node->is_handing_over,
         .members = members,
-        .table = lq_table_counts(lq_replica_table(node->replica)),
-        .hub = lq_hub_counters(node->user.hub(node->user.context)),
-        .connections = node->user.connections(node->user.context),
+        .record = node->record,
         .disk = lq_disk_counters(node->disk),
-        .longest_turn_us = node->user.longest_turn_us(node->user.context),
     };
     for (size_t i = 0; i < members->n; i++) {
-        add_peer(node, members->items[i].node);
-        add_unready(node, members->items[i].node);
+        add_peer(node, view, members->items[i].node);
+        add_unready(node, view, members->items[i].node);
     }
     for (size_t i = 0; i < members->n && view->replica.is_forming; i++) {
-        add_first(node, members->items[i].node);
+        add_first(node, view, members->items[i].node);
     }
-    view->not_ready = why_not_ready(node);
+    view->not_ready = why_not_ready(node, view);
     view->is_ready = view->not_ready == NULL;
-    return view;
 }

@@ -110,7 +110,7 @@ static void fill(struct lq_node_view *view)
     view->hub = (struct lq_hub_counters){32, 33, 34, 35, 36, 37};
     view->connections = 38;
     view->disk = (struct lq_disk_counters){39, 40, 41, 42, 43};
-    view->longest_turn_us = 44;
+    view->turns.longest_us = 44;
     view->replica.level = 45;
     view->unready[0] = (struct lq_node_unready){2, LQ_LACKS_RELEASE};
     view->unready[1] = (struct lq_node_unready){3, LQ_LACKS_CONTACT};
@@ -283,8 +283,8 @@ START_TEST(an_address_in_use_or_unknown_is_refused)
     rig_open(&rig);
     lq_log_set_level(LQ_LOG_ERROR + 1);
     (void)snprintf(taken, sizeof taken, "127.0.0.1:%u", rig.port);
-    ck_assert_ptr_null(lq_admin_start(&rig.loop, taken, &rig.admin->user));
-    ck_assert_ptr_null(lq_admin_start(&rig.loop, "no.such.host.invalid:1", &rig.admin->user));
+    ck_assert_int_eq(lq_listen_open(taken, "--admin", 1), -1);
+    ck_assert_int_eq(lq_listen_open("no.such.host.invalid:1", "--admin", 1), -1);
     rig_close(&rig);
     lq_admin_stop(NULL);
 }

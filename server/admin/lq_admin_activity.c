@@ -1,0 +1,99 @@
+/* What goes on, for those who show it live. docs/locks-api.md lists every field. */
+#include "lq_admin_impl.h"
+
+static json_t *counters_of(const struct lq_monitor_counts *counts)
+{
+    json_t *object = json_object();
+    lq_admin_set_number(object, "acquires", counts->acquires);
+    lq_admin_set_number(object, "grants", counts->grants);
+    lq_admin_set_number(object, "handovers", counts->handovers);
+    lq_admin_set_number(object, "releases", counts->releases);
+    lq_admin_set_number(object, "expiries", counts->expiries);
+    lq_admin_set_number(object, "forced", counts->forced);
+    lq_admin_set_number(object, "renewals", counts->renewals);
+    lq_admin_set_number(object, "late_renewals", counts->late_renewals);
+    return object;
+}
+
+static json_t *numbers_of(const uint64_t *numbers, size_t n)
+{
+    json_t *array = json_array();
+    for (size_t i = 0; i < n; i++) {
+        (void)json_array_append_new(array, json_integer((json_int_t)numbers[i]));
+    }
+    return array;
+}
+
+static json_t *histogram_of(const struct lq_histogram *histogram)
+{
+    json_t *object = json_object();
+    lq_admin_set(object, "counts", numbers_of(histogram->counts, LQ_HISTOGRAM_BOUNDS + 1));
+    lq_admin_set_number(object, "sum_us", histogram->sum_us);
+    return object;
+}
+
+static json_t *latency_of(const struct lq_node_view *view)
+{
+    json_t *object = json_object();
+    bool is_single = lq_admin_is_single(view);
+    lq_admin_set(object, "bounds_us", numbers_of(lq_histogram_bounds_us, LQ_HISTOGRAM_BOUNDS));
+    lq_admin_set(object, "wait", histogram_of(&view->hub.until_granted));
+    lq_admin_set(object, "commit", is_single ? json_null() : histogram_of(&view->record.commits));
+    lq_admin_set(object, "journal", is_single ? json_null() : histogram_of(&view->disk.times));
+    return object;
+}
+
+static json_t *hot_of(const struct lq_node_view *view, uint64_t now_ms)
+{
+    struct lq_hottest hottest = lq_hot_read(view->monitor->hot, now_ms);
+    json_t *object = json_object(), *keys = json_array();
+    for (size_t i = 0; i < hottest.n; i++) {
+        json_t *key = json_object();
+        lq_admin_set_bytes(key, "key", hottest.keys[i].key, hottest.keys[i].key_len);
+        lq_admin_set_number(key, "acquires", hottest.keys[i].acquires);
+        (void)json_array_append_new(keys, key);
+    }
+    lq_admin_set_number(object, "window_ms",
+                        lq_earlier(now_ms - hottest.from_ms, view->now_ms - view->started_ms));
+    lq_admin_set_bool(object, "exact", hottest.is_exact);
+    lq_admin_set(object, "keys", keys);
+    return object;
+}
+
+static json_t *leaders_of(const struct lq_node_view *view)
+{
+    uint64_t n = view->record.n_reigns;
+    json_t *array = json_array();
+    for (uint64_t i = n > LQ_REIGNS_KEPT ? n - LQ_REIGNS_KEPT : 0; i < n; i++) {
+        const struct lq_reign *reign = &view->record.reigns[i % LQ_REIGNS_KEPT];
+        json_t *object = json_object();
+        lq_admin_set_since(object, "ago_ms", reign->from_ms, view->now_ms);
+        lq_admin_set_number(object, "term", reign->term);
+        lq_admin_set_node(object, "leader", reign->leader);
+        (void)json_array_append_new(array, object);
+    }
+    return array;
+}
+
+static struct lq_admin_answer tell(struct lq_admin_job *job, const struct lq_node_view *view)
+{
+    struct lq_moment now = lq_admin_now(view);
+    struct lq_admin_answer answer = lq_admin_picture(view, now);
+    (void)job;
+    lq_admin_set_since(answer.json, "uptime_ms", view->started_ms, view->now_ms);
+    lq_admin_set_number(answer.json, "keys", view->table.keys);
+    lq_admin_set_number(answer.json, "waiters", view->table.waiters);
+    lq_admin_set_number(answer.json, "connections", view->connections);
+    lq_admin_set(answer.json, "counters", counters_of(&view->monitor->counts));
+    lq_admin_set(answer.json, "latency", latency_of(view));
+    lq_admin_set(answer.json, "hot", hot_of(view, now.time_ms));
+    lq_admin_set(answer.json, "leaders", leaders_of(view));
+    return answer;
+}
+
+struct lq_admin_answer lq_admin_activity(const struct lq_admin_request *request)
+{
+    struct lq_admin_query query = {.request = request};
+    return lq_admin_query_end(&query) ? lq_admin_later(&(struct lq_admin_job){.step = tell})
+                                      : query.fault;
+}

@@ -1,0 +1,129 @@
+/* What happened to a key. docs/locks-api.md lists every field. */
+#include "lq_admin_impl.h"
+#include "lq_spans.h"
+
+static const struct kind {
+    const char *name;
+    bool was_held, has_ended, has_waited;
+} kinds[] = {
+    [LQ_EVENT_GRANTED] = {.name = "granted"},
+    [LQ_EVENT_HANDED_ON] = {.name = "handed_on", .has_waited = true},
+    [LQ_EVENT_RELEASED] = {.name = "released", .was_held = true, .has_ended = true},
+    [LQ_EVENT_RENEWED] = {.name = "renewed", .was_held = true},
+    [LQ_EVENT_CANCELLED] = {.name = "cancelled", .has_waited = true},
+    [LQ_EVENT_DROPPED] = {.name = "dropped", .has_waited = true},
+    [LQ_EVENT_EXPIRED] = {.name = "expired", .was_held = true, .has_ended = true},
+    [LQ_EVENT_FORCED] = {.name = "forced", .was_held = true, .has_ended = true},
+    [LQ_EVENT_LATE_RENEWAL] = {.name = "late_renewal"},
+};
+
+static void set_times(json_t *object, const struct lq_event_facts *facts)
+{
+    const struct kind *kind = &kinds[facts->kind];
+    uint64_t renewed_ms = kind->has_ended
+                              ? lq_span_renewed_ms(facts->since_ms, facts->end_ms, facts->lease_ms)
+                              : LQ_NEVER;
+    bool is_overdue = kind->has_ended && facts->end_ms <= facts->time_ms;
+    lq_admin_set_number(object, "lease_ms", facts->lease_ms == 0 ? LQ_NEVER : facts->lease_ms);
+    lq_admin_set_since(object, "held_ms", kind->was_held ? facts->since_ms : LQ_NEVER,
+                       facts->time_ms);
+    lq_admin_set_since(object, "renewed_before_ms", renewed_ms, facts->time_ms);
+    lq_admin_set_since(object, "overdue_ms", is_overdue ? facts->end_ms : LQ_NEVER, facts->time_ms);
+    lq_admin_set_since(object, "waited_ms", kind->has_waited ? facts->since_ms : LQ_NEVER,
+                       facts->time_ms);
+}
+
+static json_t *event_of(const struct lq_node_view *view, const struct lq_event *event,
+                        uint64_t now_ms)
+{
+    const struct lq_event_facts *facts = &event->facts;
+    json_t *object = json_object();
+    lq_admin_set_text(object, "event", kinds[facts->kind].name);
+    lq_admin_set_number(object, "index", facts->index);
+    lq_admin_set_number(object, "time_ms", facts->time_ms);
+    lq_admin_set_since(object, "ago_ms", facts->time_ms, now_ms);
+    if (facts->token == 0 && kinds[facts->kind].has_waited) {
+        lq_admin_set(object, "token", json_null());
+    } else {
+        lq_admin_set_wide(object, "token", facts->token);
+    }
+    lq_admin_set_bytes(object, "name", event->name, facts->name_len);
+    lq_admin_set_origin(object, view, facts->node);
+    lq_admin_set_bytes(object, "by", event->by, facts->by_len);
+    lq_admin_set_bytes(object, "reason", event->reason, facts->reason_len);
+    set_times(object, facts);
+    return object;
+}
+
+static json_t *gaps_of(const struct lq_monitor *monitor, uint64_t now_ms)
+{
+    json_t *array = json_array();
+    for (size_t i = 0; i < monitor->n_gaps; i++) {
+        const struct lq_gap *gap = &monitor->gaps[i];
+        json_t *object = json_object();
+        lq_admin_set_number(object, "index", gap->index);
+        lq_admin_set_since(object, "ago_ms", gap->time_ms, now_ms);
+        lq_admin_set_text(object, "reason", gap->kind == LQ_GAP_START ? "start" : "snapshot");
+        (void)json_array_append_new(array, object);
+    }
+    return array;
+}
+
+static void set_reach(json_t *object, const struct lq_monitor *monitor, uint64_t now_ms)
+{
+    struct lq_history_reach reach = monitor->history == NULL
+                                        ? (struct lq_history_reach){now_ms, now_ms}
+                                        : lq_history_reach(monitor->history);
+    lq_admin_set_since(object, "reach_ms",
+                       reach.all_ms > monitor->from_ms ? reach.all_ms : monitor->from_ms, now_ms);
+    lq_admin_set_since(object, "loss_reach_ms",
+                       reach.losses_ms > monitor->from_ms ? reach.losses_ms : monitor->from_ms,
+                       now_ms);
+}
+
+static struct lq_admin_answer go_on(struct lq_admin_job *job, const struct lq_node_view *view)
+{
+    const struct lq_history *history = view->monitor->history;
+    struct lq_admin_answer answer = {0};
+    struct lq_event event;
+    json_t *events;
+    if (history != NULL && !lq_recall_step(&job->recall, history, LQ_TURN_SEARCHED)) {
+        return answer;
+    }
+    answer = lq_admin_picture(view, job->as_of);
+    events = json_array();
+    for (size_t at = 0; lq_recall_next(&job->recall, &at, &event);) {
+        (void)json_array_append_new(events, event_of(view, &event, job->as_of.time_ms));
+    }
+    lq_admin_set_bytes(answer.json, "key", job->key, job->key_len);
+    lq_admin_set_bool(answer.json, "enabled", history != NULL);
+    lq_admin_set_bool(answer.json, "more", job->recall.has_more);
+    set_reach(answer.json, view->monitor, job->as_of.time_ms);
+    lq_admin_set(answer.json, "gaps", gaps_of(view->monitor, job->as_of.time_ms));
+    lq_admin_set(answer.json, "events", events);
+    return answer;
+}
+
+static struct lq_admin_answer begin(struct lq_admin_job *job, const struct lq_node_view *view)
+{
+    job->as_of = lq_admin_now(view);
+    job->recall.key = job->key;
+    job->recall.key_len = job->key_len;
+    if (view->monitor->history != NULL) {
+        lq_recall_begin(&job->recall, view->monitor->history,
+                        lq_key_hash(view->locks, job->key, job->key_len));
+    }
+    job->step = go_on;
+    return go_on(job, view);
+}
+
+struct lq_admin_answer lq_admin_history(const struct lq_admin_request *request)
+{
+    struct lq_admin_query query = {.request = request};
+    struct lq_admin_job job = {.step = begin};
+    job.key_len = lq_admin_query_key(&query, job.key);
+    job.recall.token = lq_admin_query_number(&query, "token", 1, UINT64_MAX);
+    job.recall.only_losses = lq_admin_query_is(&query, "lost", "false", "true");
+    job.recall.limit = lq_admin_query_limit(&query);
+    return lq_admin_query_end(&query) ? lq_admin_later(&job) : query.fault;
+}

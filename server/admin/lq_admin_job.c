@@ -1,0 +1,84 @@
+/* Requests that are answered later: their connection is suspended, and goes on when the job has its
+ * answer. Of jobs that read the table or the history only the first has a step in each run, so a turn
+ * is short however many ask. Those that wait for the cluster are all looked at.
+ *
+ * Every job gets an answer: when its time is over or the server stops, that which it has for this. */
+#include "lq_admin_impl.h"
+#include "lq_clock.h"
+#include "lq_mem.h"
+
+struct lq_admin_answer lq_admin_later(const struct lq_admin_job *job)
+{
+    struct lq_admin_job *copy = lq_malloc(sizeof *copy);
+    *copy = *job;
+    return (struct lq_admin_answer){.job = copy};
+}
+
+void lq_admin_job_free(struct lq_admin_job *job)
+{
+    if (job != NULL) {
+        json_decref(job->answer.json);
+        lq_buffer_done(&job->recall.found);
+        lq_force_drop(job->force);
+        lq_free(job);
+    }
+}
+
+static struct lq_admin_answer busy(void)
+{
+    return lq_admin_fault(MHD_HTTP_SERVICE_UNAVAILABLE, "busy",
+                          "too much is asked about locks at once, or the server stops: ask again");
+}
+
+static struct lq_admin_answer give_up(const struct lq_admin_job *job)
+{
+    return job->force != NULL ? lq_admin_force_unknown() : busy();
+}
+
+bool lq_admin_job_begin(struct lq_admin *admin, struct lq_admin_job *job,
+                        struct MHD_Connection *connection)
+{
+    if (!lq_admin_has_room(admin)) {
+        job->answer = give_up(job);
+        return false;
+    }
+    job->connection = connection;
+    job->query.number = ++admin->last_job;
+    job->until_ms = lq_clock_ms() + admin->job_ms;
+    lq_list_append(&admin->jobs, &job->in_jobs);
+    admin->n_jobs++;
+    lq_admin_http_suspend(connection);
+    return true;
+}
+
+static void finish(struct lq_admin *admin, struct lq_admin_job *job, struct lq_admin_answer answer)
+{
+    job->answer = answer;
+    lq_list_remove(&job->in_jobs);
+    admin->n_jobs--;
+    lq_admin_http_resume(admin, job->connection);
+}
+
+void lq_admin_jobs_step(struct lq_admin *admin)
+{
+    const struct lq_node_view *view;
+    bool has_read = false;
+    if (lq_list_is_empty(&admin->jobs)) {
+        return;
+    }
+    view = admin->user.view(admin->user.context);
+    for (struct lq_list *at = admin->jobs.next, *next; at != &admin->jobs; at = next) {
+        struct lq_admin_job *job = LQ_CONTAINER(at, struct lq_admin_job, in_jobs);
+        struct lq_admin_answer answer = {0};
+        next = at->next;
+        if (job->force != NULL || !has_read) {
+            has_read = has_read || job->force == NULL;
+            answer = job->step(job, view);
+        }
+        if (answer.status != 0) {
+            finish(admin, job, answer);
+        } else if (lq_clock_ms() >= job->until_ms || admin->fd < 0) {
+            finish(admin, job, give_up(job));
+        }
+    }
+}

@@ -1,0 +1,165 @@
+/* Who holds locks, and who waits: a page of all, or one key. docs/locks-api.md lists every field. */
+#include "lq_admin_impl.h"
+#include "lq_spans.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+static json_t *holder_of(const struct lq_node_view *view, const struct lq_holder *holder,
+                         uint64_t now_ms)
+{
+    json_t *object = json_object();
+    lq_admin_set_wide(object, "token", holder->token);
+    lq_admin_set_bytes(object, "name", holder->name, holder->name_len);
+    lq_admin_set_origin(object, view, holder->node);
+    lq_admin_set_since(object, "held_ms", holder->granted_ms, now_ms);
+    lq_admin_set_number(object, "lease_ms", holder->lease_ms);
+    lq_admin_set_number(object, "left_ms", lq_span_left_ms(holder->end_ms, now_ms));
+    lq_admin_set_since(object, "renewed_ago_ms",
+                       lq_span_renewed_ms(holder->granted_ms, holder->end_ms, holder->lease_ms),
+                       now_ms);
+    lq_admin_set_number(object, "limit", holder->own_limit);
+    return object;
+}
+
+static void set_lock(json_t *object, const uint8_t *key, size_t key_len,
+                     const struct lq_holder *any)
+{
+    lq_admin_set_bytes(object, "key", key, key_len);
+    lq_admin_set_number(object, "holders", any->n_holders);
+    lq_admin_set_number(object, "limit", any->n_holders == 0 ? LQ_NEVER : any->limit);
+    lq_admin_set_number(object, "waiters", any->n_waiters);
+}
+
+/* ---- A listing. */
+
+static json_t *cursor_of(struct lq_listing_place place)
+{
+    return place.n_waiters == 0
+               ? json_sprintf("%" PRIu64, place.token)
+               : json_sprintf("%" PRIu64 ".%" PRIu64, place.n_waiters, place.token);
+}
+
+static void take_cursor(struct lq_admin_query *query, struct lq_query *wanted)
+{
+    const struct lq_admin_parameter *given = lq_admin_query_take(query, "after");
+    const char *dot;
+    size_t at;
+    if (given == NULL) {
+        return;
+    }
+    dot = memchr(given->value, '.', given->len);
+    at = dot == NULL ? 0 : (size_t)(dot + 1 - given->value);
+    if ((dot != NULL) != (wanted->kind == LQ_LIST_QUEUES) ||
+        (dot != NULL && !lq_admin_decimal(given->value, at - 1, &wanted->after.n_waiters)) ||
+        !lq_admin_decimal(given->value + at, given->len - at, &wanted->after.token)) {
+        lq_admin_query_fail(
+            query,
+            LQ_ADMIN_INVALID("after: `next` of the page before is wanted, with the same sort"));
+    }
+}
+
+static struct lq_admin_answer list(struct lq_admin_job *job, const struct lq_node_view *view)
+{
+    const struct lq_listing *listing =
+        lq_table_list(view->locks, &job->query, lq_admin_now(view), LQ_TURN_SEARCHED);
+    struct lq_admin_answer answer = {0};
+    json_t *locks;
+    size_t n = 0;
+    if (listing == NULL) {
+        return answer;
+    }
+    answer = lq_admin_picture(view, listing->as_of);
+    locks = json_array();
+    for (size_t bytes = 0; n < listing->n && n < job->query.limit && bytes < LQ_PAGE_KEY_BYTES;
+         n++) {
+        const struct lq_row *row = listing->rows[n];
+        json_t *lock = json_object();
+        set_lock(lock, row->key, row->key_len, &row->holder);
+        lq_admin_set(lock, "holder", holder_of(view, &row->holder, listing->as_of.time_ms));
+        (void)json_array_append_new(locks, lock);
+        bytes += row->key_len;
+    }
+    lq_admin_set_number(answer.json, "keys", listing->counts.keys);
+    lq_admin_set_number(answer.json, "waiters", listing->counts.waiters);
+    lq_admin_set(answer.json, "next",
+                 n > 0 && n < listing->n ? cursor_of(listing->rows[n - 1]->place) : json_null());
+    lq_admin_set(answer.json, "locks", locks);
+    return answer;
+}
+
+struct lq_admin_answer lq_admin_locks(const struct lq_admin_request *request)
+{
+    struct lq_admin_query query = {.request = request};
+    struct lq_admin_job job = {.step = list};
+    bool is_waiting = lq_admin_query_is(&query, "waiting", "false", "true");
+    job.query.kind = lq_admin_query_is(&query, "sort", "age", "waiters") ? LQ_LIST_QUEUES
+                     : is_waiting                                        ? LQ_LIST_WAITING
+                                                                         : LQ_LIST_ALL;
+    job.query.prefix_len = lq_admin_query_text(&query, "prefix", job.query.prefix);
+    job.query.limit = lq_admin_query_limit(&query);
+    take_cursor(&query, &job.query);
+    return lq_admin_query_end(&query) ? lq_admin_later(&job) : query.fault;
+}
+
+/* ---- One lock. */
+
+static json_t *holding_of(const struct lq_admin_job *job, const struct lq_node_view *view,
+                          uint64_t now_ms)
+{
+    struct lq_holder holders[LQ_PAGE_MAX];
+    size_t n = job->token == 0
+                   ? lq_table_holders(view->locks, job->key, job->key_len, job->range, holders)
+                   : lq_table_grant(view->locks, job->key, job->key_len, job->token, holders);
+    json_t *array = json_array();
+    for (size_t i = 0; i < n; i++) {
+        (void)json_array_append_new(array, holder_of(view, &holders[i], now_ms));
+    }
+    return array;
+}
+
+static json_t *queue_of(const struct lq_admin_job *job, const struct lq_node_view *view,
+                        uint64_t now_ms)
+{
+    struct lq_waiting waiters[LQ_PAGE_MAX];
+    size_t n = lq_table_waiters(view->locks, job->key, job->key_len, job->range, waiters);
+    json_t *array = json_array();
+    for (size_t i = 0; i < n; i++) {
+        const struct lq_waiting *waiter = &waiters[i];
+        json_t *object = json_object();
+        lq_admin_set_number(object, "position", job->range.offset + i + 1);
+        lq_admin_set_bytes(object, "name", waiter->name, waiter->name_len);
+        lq_admin_set_origin(object, view, waiter->node);
+        lq_admin_set_since(object, "waited_ms", waiter->queued_ms, now_ms);
+        lq_admin_set_since(object, "wait_left_ms",
+                           waiter->queued_ms == LQ_NEVER ? LQ_NEVER : now_ms,
+                           waiter->queued_ms + waiter->wait_ms);
+        lq_admin_set_number(object, "lease_ms", waiter->lease_ms);
+        lq_admin_set_number(object, "limit", waiter->limit);
+        (void)json_array_append_new(array, object);
+    }
+    return array;
+}
+
+static struct lq_admin_answer show(struct lq_admin_job *job, const struct lq_node_view *view)
+{
+    struct lq_moment now = lq_admin_now(view);
+    struct lq_admin_answer answer = lq_admin_picture(view, now);
+    struct lq_holder first;
+    (void)lq_table_holder(view->locks, job->key, job->key_len, 0, &first);
+    set_lock(answer.json, job->key, job->key_len, &first);
+    lq_admin_set(answer.json, "holding", holding_of(job, view, now.time_ms));
+    lq_admin_set(answer.json, "queue", queue_of(job, view, now.time_ms));
+    return answer;
+}
+
+struct lq_admin_answer lq_admin_lock(const struct lq_admin_request *request)
+{
+    struct lq_admin_query query = {.request = request};
+    struct lq_admin_job job = {.step = show};
+    job.key_len = lq_admin_query_key(&query, job.key);
+    job.token = lq_admin_query_number(&query, "token", 1, UINT64_MAX);
+    job.range.max = lq_admin_query_limit(&query);
+    job.range.offset = (size_t)lq_admin_query_number(&query, "offset", 0, LQ_PAGE_OFFSET_MAX);
+    return lq_admin_query_end(&query) ? lq_admin_later(&job) : query.fault;
+}

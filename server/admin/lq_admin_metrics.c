@@ -1,0 +1,200 @@
+/* GET /metrics, in the order of docs/metrics.md. Nothing here walks the locks. */
+#include "lq_admin_impl.h"
+#include "lq_exposition.h"
+#include "lq_level.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+static uint64_t us_of(uv_timeval_t time)
+{
+    return (uint64_t)time.tv_sec * 1000000 + (uint64_t)time.tv_usec;
+}
+
+static void expose_process(struct lq_exposition *out, const struct lq_node_view *view)
+{
+    uv_rusage_t usage;
+    size_t resident;
+    if (uv_getrusage(&usage) == 0) {
+        lq_expose(out, "counter", "process_cpu_seconds_total", "User and system CPU time.");
+        lq_expose_fraction(out, us_of(usage.ru_utime) + us_of(usage.ru_stime));
+    }
+    if (uv_resident_set_memory(&resident) == 0) {
+        lq_expose_gauge(out, "process_resident_memory_bytes", resident, "Resident memory.");
+    }
+    lq_expose(out, "gauge", "process_start_time_seconds", "When the process started, since 1970.");
+    lq_expose_fraction(out, view->started_wall_us);
+}
+
+static void expose_server(struct lq_exposition *out, const struct lq_node_view *view)
+{
+    static const char *const roles[] = {"single", "leader", "follower", "candidate", "waiting"};
+    lq_expose(out, "gauge", "loquet_build_info", "The release of this server.");
+    lq_expose_sample(out, 1, "version=\"%s\"", LOQUET_VERSION);
+    lq_expose(out, "gauge", "loquet_role", "1 for the role that this server has.");
+    for (size_t i = 0; i < sizeof roles / sizeof *roles; i++) {
+        lq_expose_sample(out, strcmp(roles[i], lq_admin_role(view)) == 0, "role=\"%s\"", roles[i]);
+    }
+    lq_expose_gauge(out, "loquet_ready", view->is_ready,
+                    "1 if requests can be decided through this server.");
+    lq_expose_gauge(out, "loquet_level", view->replica.level, "The active level of the cluster.");
+    lq_expose_gauge(out, "loquet_level_highest", LQ_LEVEL_MAX,
+                    "The highest level of this release.");
+    lq_expose_gauge(out, "loquet_connections", view->connections, "Connections of clients.");
+    lq_expose_gauge(out, "loquet_connections_limit", view->max_connections,
+                    "Most connections of clients.");
+    lq_expose_times(out, "loquet_turn_seconds", &view->turns.times,
+                    "CPU time of a sample of the loop's turns.");
+    lq_expose_counter(out, "loquet_turns_total", view->turns.count, "Turns of the loop.");
+}
+
+static void expose_table(struct lq_exposition *out, const struct lq_node_view *view)
+{
+    lq_expose_gauge(out, "loquet_locks", view->table.keys, "Keys that are held.");
+    lq_expose_gauge(out, "loquet_locks_limit", view->caps.keys, "The option max_keys.");
+    lq_expose_gauge(out, "loquet_waiters", view->table.waiters, "Requests in queues.");
+    lq_expose_gauge(out, "loquet_waiters_limit", view->caps.waiters, "The option max_waiters.");
+    lq_expose_gauge(out, "loquet_state_bytes", view->table.state_bytes,
+                    "Memory of the lock table.");
+    lq_expose_gauge(out, "loquet_state_limit_bytes", view->caps.state_bytes,
+                    "The option max_state_bytes.");
+}
+
+static void expose_locks(struct lq_exposition *out, const struct lq_monitor_counts *counts)
+{
+    static const uint64_t tenths[LQ_MONITOR_TENTHS] = {100000, 200000, 300000, 400000, 500000,
+                                                       600000, 700000, 800000, 900000, 1000000};
+    lq_expose_counter(out, "loquet_acquires_total", counts->acquires,
+                      "Acquires decided or queued, in the whole cluster.");
+    lq_expose_counter(out, "loquet_grants_total", counts->grants, "Grants, in the whole cluster.");
+    lq_expose_counter(out, "loquet_handovers_total", counts->handovers,
+                      "Grants to a waiter, in the whole cluster.");
+    lq_expose_counter(out, "loquet_releases_total", counts->releases,
+                      "Grants that were released, in the whole cluster.");
+    lq_expose_counter(out, "loquet_expiries_total", counts->expiries,
+                      "Grants that expired, in the whole cluster.");
+    lq_expose_counter(out, "loquet_forced_releases_total", counts->forced,
+                      "Grants ended by an operator, in the whole cluster.");
+    lq_expose_counter(out, "loquet_renewals_total", counts->renewals,
+                      "Renewals that took effect, in the whole cluster.");
+    lq_expose_counter(out, "loquet_late_renewals_total", counts->late_renewals,
+                      "Renewals of a grant that was over, in the whole cluster.");
+    lq_expose(out, "histogram", "loquet_renewal_lease_used_ratio",
+              "How much of its lease had passed at a renewal.");
+    lq_expose_buckets(out, "",
+                      (struct lq_buckets){tenths, counts->renewed_in, LQ_MONITOR_TENTHS,
+                                          counts->renewed_sum_ppm});
+    lq_expose_times(out, "loquet_hold_seconds", &counts->hold, "From a grant to its end.");
+    lq_expose_times(out, "loquet_expiry_delay_seconds", &counts->expiry_delay,
+                    "From the end of a lease to its expiry, where somebody waited.");
+}
+
+static void expose_clients(struct lq_exposition *out, const struct lq_hub_counters *hub)
+{
+    lq_expose_counter(out, "loquet_requests_total", hub->requests,
+                      "Frames from clients of this server.");
+    lq_expose_counter(out, "loquet_timeouts_total", hub->timeouts,
+                      "Acquires at this server that found the key held.");
+    lq_expose_counter(out, "loquet_busy_total", hub->busy,
+                      "Acquires at this server that were refused.");
+    lq_expose_counter(out, "loquet_bad_frames_total", hub->errors,
+                      "Frames that ended their connection.");
+    lq_expose_counter(out, "loquet_taken_back_total", hub->taken_back,
+                      "Grants released since their client was gone.");
+    lq_expose(out, "histogram", "loquet_wait_seconds",
+              "From an acquire at this server to its answer.");
+    lq_expose_buckets(out, "outcome=\"granted\"", lq_buckets_of(&hub->until_granted));
+    lq_expose_buckets(out, "outcome=\"not_granted\"", lq_buckets_of(&hub->until_not_granted));
+    lq_expose(out, "counter", "loquet_unknown_outcomes_total",
+              "Requests whose outcome this server could not tell.");
+    lq_expose_sample(out, hub->overdue, "reason=\"overdue\"");
+    lq_expose_sample(out, hub->lost, "reason=\"lost\"");
+}
+
+/* ---- A node of a cluster. */
+
+static void expose_cluster(struct lq_exposition *out, const struct lq_node_view *view)
+{
+    static const uint8_t roles[] = {LQ_ROLE_VOTER, LQ_ROLE_STANDBY, LQ_ROLE_SPARE};
+    lq_expose(out, "gauge", "loquet_node_info", "Which node of which cluster this is.");
+    lq_expose_sample(out, 1, "cluster_id=\"%016" PRIx64 "\",node=\"%" PRIu32 "\"", view->cluster,
+                     view->node);
+    lq_expose_gauge(out, "loquet_term", view->replica.term, "The term of the latest election.");
+    lq_expose_gauge(out, "loquet_has_leader", view->replica.leader != 0, "1 if a leader is known.");
+    lq_expose_counter(out, "loquet_leader_changes_total", view->record.leader_changes,
+                      "New leaders seen after the first.");
+    lq_expose(out, "gauge", "loquet_members", "Members of the cluster.");
+    for (size_t i = 0; i < sizeof roles; i++) {
+        uint64_t n = 0;
+        for (size_t k = 0; k < view->members->n; k++) {
+            n += view->members->items[k].role == roles[i];
+        }
+        lq_expose_sample(out, n, "role=\"%s\"", lq_admin_member_role(roles[i]));
+    }
+}
+
+static void expose_log(struct lq_exposition *out, const struct lq_replica_status *replica)
+{
+    lq_expose(out, "gauge", "loquet_log_index", "Places in the replicated log.");
+    lq_expose_sample(out, replica->first_index, "kind=\"first\"");
+    lq_expose_sample(out, replica->last_index, "kind=\"last\"");
+    lq_expose_sample(out, replica->durable_index, "kind=\"durable\"");
+    lq_expose_sample(out, replica->commit_index, "kind=\"commit\"");
+    lq_expose_sample(out, replica->applied_index, "kind=\"applied\"");
+    lq_expose_sample(out, replica->snapshot_index, "kind=\"snapshot\"");
+    lq_expose_gauge(out, "loquet_log_bytes", replica->log_bytes, "Memory of the log.");
+}
+
+static void expose_peers(struct lq_exposition *out, const struct lq_node_view *view)
+{
+    uint64_t last = view->replica.last_index;
+    lq_expose(out, "gauge", "loquet_peer_up", "1 if the link to that node stands.");
+    for (size_t i = 0; i < view->n_peers; i++) {
+        lq_expose_sample(out, view->peers[i].link.is_up, "peer=\"%" PRIu32 "\"",
+                         view->peers[i].node);
+    }
+    if (view->replica.role != LQ_REPLICA_LEADER) {
+        return;
+    }
+    lq_expose(out, "gauge", "loquet_peer_lag_entries",
+              "Entries that this peer is not known to have.");
+    for (size_t i = 0; i < view->n_peers; i++) {
+        lq_expose_sample(out, last - lq_earlier(view->peers[i].match_index, last),
+                         "peer=\"%" PRIu32 "\"", view->peers[i].node);
+    }
+}
+
+static void expose_disk(struct lq_exposition *out, const struct lq_node_view *view)
+{
+    lq_expose_times(out, "loquet_commit_seconds", &view->record.commits,
+                    "From making an entry until a majority has it, while this node led.");
+    lq_expose_times(out, "loquet_journal_write_seconds", &view->disk.times,
+                    "From handing a write to the disk until it is durable.");
+    lq_expose_counter(out, "loquet_journal_written_bytes_total", view->disk.bytes,
+                      "Bytes written to the journal.");
+    lq_expose_gauge(out, "loquet_disk_free_bytes", view->disk.free_bytes,
+                    "Room in the file system of the data directory.");
+    lq_expose_gauge(out, "loquet_disk_full", view->replica.is_full, "1 if the log has no room.");
+}
+
+struct lq_admin_answer lq_admin_metrics(const struct lq_admin_request *request)
+{
+    const struct lq_node_view *view = request->view;
+    struct lq_exposition out = {0};
+    expose_server(&out, view);
+    expose_process(&out, view);
+    expose_table(&out, view);
+    expose_locks(&out, &view->monitor->counts);
+    expose_clients(&out, &view->hub);
+    if (!lq_admin_is_single(view)) {
+        expose_cluster(&out, view);
+        expose_log(&out, &view->replica);
+        expose_peers(&out, view);
+        expose_disk(&out, view);
+    }
+    out.text.bytes[out.text.len - 1] = '\0'; /* every answer gets its last line feed */
+    return (struct lq_admin_answer){.status = MHD_HTTP_OK,
+                                    .text = (const char *)out.text.bytes,
+                                    .memory = out.text.bytes,
+                                    .type = "text/plain; version=0.0.4; charset=utf-8"};
+}

@@ -1,0 +1,120 @@
+/* Parameters of a request, read strictly: a misspelt one would else give an answer to another
+ * question. The first fault stays, and what is read after it has its default. */
+#include "lq_admin_impl.h"
+#include "lq_key.h"
+
+#include <inttypes.h>
+#include <string.h>
+#include <strings.h>
+
+void lq_admin_query_fail(struct lq_admin_query *query, struct lq_admin_answer fault)
+{
+    if (query->fault.status == 0) {
+        query->fault = fault;
+    } else {
+        json_decref(fault.json);
+    }
+}
+
+const struct lq_admin_parameter *lq_admin_query_take(struct lq_admin_query *query, const char *name)
+{
+    const struct lq_admin_parameter *found = NULL;
+    for (size_t i = 0; i < query->request->n_parameters; i++) {
+        if (strcmp(query->request->parameters[i].name, name) != 0) {
+            continue;
+        }
+        if (found != NULL) {
+            lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: is given twice", name));
+        }
+        found = &query->request->parameters[i];
+        query->taken |= 1U << i;
+    }
+    return found;
+}
+
+bool lq_admin_decimal(const char *text, size_t len, uint64_t *ret_number)
+{
+    uint64_t number = 0;
+    for (size_t i = 0; i < len; i++) {
+        if (text[i] < '0' || text[i] > '9' || __builtin_mul_overflow(number, 10, &number) ||
+            __builtin_add_overflow(number, text[i] - '0', &number)) {
+            return false;
+        }
+    }
+    *ret_number = number;
+    return len > 0;
+}
+
+uint64_t lq_admin_query_number(struct lq_admin_query *query, const char *name, uint64_t min,
+                               uint64_t max)
+{
+    const struct lq_admin_parameter *given = lq_admin_query_take(query, name);
+    uint64_t number = 0;
+    if (given != NULL &&
+        (!lq_admin_decimal(given->value, given->len, &number) || number < min || number > max)) {
+        lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: a whole number from %" PRIu64
+                                                    " to %" PRIu64 " is wanted",
+                                                    name, min, max));
+        return 0;
+    }
+    return number;
+}
+
+size_t lq_admin_query_limit(struct lq_admin_query *query)
+{
+    uint64_t limit = lq_admin_query_number(query, "limit", 1, LQ_PAGE_MAX);
+    return limit == 0 ? LQ_PAGE_DEFAULT : (size_t)limit;
+}
+
+static bool is_word(const struct lq_admin_parameter *given, const char *word)
+{
+    return given->len == strlen(word) && strncasecmp(given->value, word, given->len) == 0;
+}
+
+bool lq_admin_query_is(struct lq_admin_query *query, const char *name, const char *usual,
+                       const char *other)
+{
+    const struct lq_admin_parameter *given = lq_admin_query_take(query, name);
+    if (given != NULL && !is_word(given, usual) && !is_word(given, other)) {
+        lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: %s or %s is wanted", name, usual, other));
+    }
+    return given != NULL && is_word(given, other);
+}
+
+size_t lq_admin_query_text(struct lq_admin_query *query, const char *name,
+                           uint8_t ret_text[LQ_KEY_MAX])
+{
+    const struct lq_admin_parameter *given = lq_admin_query_take(query, name);
+    if (given == NULL || given->len == 0) {
+        return 0;
+    }
+    if (!lq_key_is_valid((const uint8_t *)given->value, given->len)) {
+        lq_admin_query_fail(
+            query, LQ_ADMIN_INVALID("%s: at most %d bytes of UTF-8 without a line feed are wanted",
+                                    name, LQ_KEY_MAX));
+        return 0;
+    }
+    memcpy(ret_text, given->value, given->len);
+    return given->len;
+}
+
+size_t lq_admin_query_key(struct lq_admin_query *query, uint8_t ret_key[LQ_KEY_MAX])
+{
+    size_t len = lq_admin_query_text(query, "key", ret_key);
+    if (len == 0) {
+        lq_admin_query_fail(
+            query, LQ_ADMIN_INVALID("key: is missing; it stands behind the path, as ?key=KEY"));
+    }
+    return len;
+}
+
+bool lq_admin_query_end(struct lq_admin_query *query)
+{
+    for (size_t i = 0; i < query->request->n_parameters; i++) {
+        if ((query->taken >> i & 1) == 0) {
+            lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: there is no such parameter here",
+                                                        query->request->parameters[i].name));
+        }
+    }
+    return query->fault.status == 0;
+}

@@ -1,0 +1,84 @@
+#include "lq_notices.h"
+
+#include "lq_check.h"
+#include "lq_frame.h"
+#include "lq_heap.h"
+#include "lq_limits.h"
+#include "lq_list.h"
+#include "lq_log.h"
+
+static const char *const messages[LQ_NOTICE_KINDS] = {
+    [LQ_NOTICE_EXPIRED] = "a lock expired",
+    [LQ_NOTICE_FORCED] = "a lock was released by force",
+    [LQ_NOTICE_BAD_FRAME] = "a client sent a bad frame",
+};
+
+/* Some programs let their locks expire on purpose. */
+static enum lq_log_level level_of(enum lq_notice_kind kind)
+{
+    return kind == LQ_NOTICE_EXPIRED ? LQ_LOG_INFO : LQ_LOG_WARN;
+}
+
+static void end_second(uv_timer_t *timer)
+{
+    struct lq_notices *notices = LQ_CONTAINER(timer, struct lq_notices, timer);
+    for (enum lq_notice_kind kind = 0; kind < LQ_NOTICE_KINDS; kind++) {
+        if (notices->counts[kind] > LQ_LOG_LINES_PER_S) {
+            lq_log(level_of(kind), "lines were left out", LQ_TEXT("about", messages[kind]),
+                   LQ_NUMBER("lines", notices->counts[kind] - LQ_LOG_LINES_PER_S));
+        }
+        notices->counts[kind] = 0;
+    }
+}
+
+static bool may_log(struct lq_notices *notices, enum lq_notice_kind kind)
+{
+    if (!uv_is_active((uv_handle_t *)&notices->timer)) {
+        LQ_CHECK(uv_timer_start(&notices->timer, end_second, 1000, 0) == 0);
+    }
+    return ++notices->counts[kind] <= LQ_LOG_LINES_PER_S;
+}
+
+void lq_notices_init(struct lq_notices *notices, uv_loop_t *loop)
+{
+    *notices = (struct lq_notices){0};
+    LQ_CHECK(uv_timer_init(loop, &notices->timer) == 0);
+}
+
+void lq_notices_close(struct lq_notices *notices)
+{
+    end_second(&notices->timer);
+    uv_close((uv_handle_t *)&notices->timer, NULL);
+}
+
+static void log_loss(const struct lq_event *event, enum lq_notice_kind kind)
+{
+    const struct lq_event_facts *facts = &event->facts;
+    struct lq_log_field end = {.key = NULL};
+    lq_log(level_of(kind), messages[kind], lq_log_bytes("key", event->key, facts->key_len),
+           LQ_NUMBER("token", facts->token), lq_log_bytes("name", event->name, facts->name_len),
+           facts->since_ms == LQ_NEVER ? LQ_TEXT("held_ms", "unknown")
+                                       : LQ_NUMBER("held_ms", facts->time_ms - facts->since_ms),
+           LQ_NUMBER("lease_ms", facts->lease_ms),
+           kind == LQ_NOTICE_EXPIRED ? end : lq_log_bytes("by", event->by, facts->by_len),
+           lq_log_bytes("reason", event->reason, facts->reason_len));
+}
+
+void lq_notices_loss(void *context, const struct lq_event *event)
+{
+    enum lq_notice_kind kind =
+        event->facts.kind == LQ_EVENT_FORCED ? LQ_NOTICE_FORCED : LQ_NOTICE_EXPIRED;
+    if (may_log(context, kind)) {
+        log_loss(event, kind);
+    }
+}
+
+void lq_notices_bad_frame(void *context, const struct lq_caller *caller, uint8_t error)
+{
+    if (may_log(context, LQ_NOTICE_BAD_FRAME)) {
+        lq_log(level_of(LQ_NOTICE_BAD_FRAME), messages[LQ_NOTICE_BAD_FRAME],
+               caller == NULL ? LQ_TEXT("client", "gone")
+                              : lq_log_bytes("client", caller->name, caller->len),
+               LQ_NUMBER("error", error), LQ_TEXT("reason", lq_wire_error_text(error)));
+    }
+}

@@ -1,0 +1,92 @@
+/* The admin interface of a server: when it starts, what it sees, and what it may ask for. */
+#include "lq_clock.h"
+#include "lq_level.h"
+#include "lq_listen.h"
+#include "lq_local.h"
+#include "lq_server_impl.h"
+
+static void look_at_single(const struct lq_server *server, struct lq_node_view *ret_view)
+{
+    static const struct lq_members nobody;
+    uint64_t now_ms = lq_clock_ms();
+    *ret_view = (struct lq_node_view){.now_ms = now_ms,
+                                      .replica = {.level = LQ_LEVEL_MAX, .table_ms = now_ms},
+                                      .is_stopping = server->stop != LQ_STOP_SERVING,
+                                      .members = &nobody};
+    ret_view->not_ready =
+        ret_view->is_stopping ? "it stops" : lq_local_not_ready(server->backend, now_ms);
+    ret_view->is_ready = ret_view->not_ready == NULL;
+}
+
+static const struct lq_node_view *look(void *context)
+{
+    struct lq_server *server = context;
+    struct lq_node_view *view = &server->view;
+    if (server->node == NULL) {
+        look_at_single(server, view);
+    } else {
+        lq_node_look(server->node, view);
+    }
+    view->name = server->config->name;
+    view->started_ms = server->started_ms;
+    view->started_wall_us = server->started_wall_us;
+    view->wall_ms = lq_clock_wall_us() / 1000;
+    view->locks = lq_server_table(server);
+    view->monitor = &server->monitor;
+    view->sessions = server->hub;
+    view->caps = lq_config_caps(server->config);
+    view->table = lq_table_counts(view->locks);
+    view->hub = lq_hub_counters(server->hub);
+    view->connections = server->n_links;
+    view->max_connections = server->max_links;
+    view->turns = server->turns;
+    lq_server_wake(server); /* whatever is asked for next, a turn follows */
+    return view;
+}
+
+/* ---- Changes of a cluster: a single server is not asked for them. */
+
+static struct lq_replica *replica_of(void *context)
+{
+    return lq_node_replica(((struct lq_server *)context)->node);
+}
+
+static enum lq_change_result change(void *context, enum lq_change_kind kind, uint32_t member,
+                                    const char *address)
+{
+    return lq_replica_change(replica_of(context), kind, member, address);
+}
+
+static enum lq_change_result replace(void *context, uint32_t old_member, uint32_t new_member,
+                                     const char *address)
+{
+    return lq_replica_replace(replica_of(context), old_member, new_member, address);
+}
+
+static enum lq_change_result raise_level(void *context)
+{
+    return lq_replica_raise(replica_of(context));
+}
+
+/* ---- Starting. */
+
+bool lq_server_start_admin(struct lq_server *server)
+{
+    const char *address = server->config->admin;
+    bool is_needed = lq_config_is_given(server->config, "admin");
+    struct lq_admin_user user = {.context = server,
+                                 .view = look,
+                                 .change = change,
+                                 .replace = replace,
+                                 .raise = raise_level};
+    int fd;
+    if (address[0] == '\0') {
+        return true;
+    }
+    fd = is_needed ? lq_listen_open(address, "--admin", LQ_ADMIN_LINKS_MAX)
+                   : lq_listen_try(address, "--admin", LQ_ADMIN_LINKS_MAX);
+    if (fd >= 0) {
+        server->admin = lq_admin_start(&server->loop, fd, address, &user);
+    }
+    return server->admin != NULL || !is_needed;
+}

@@ -1,0 +1,84 @@
+/* What a node notes of its cluster for people: who led when, how long commits take, and which member
+ * changed. */
+#include "lq_clock.h"
+#include "lq_log.h"
+#include "lq_node_impl.h"
+
+/* ---- Leaders. */
+
+static void note_leader(struct lq_node *node, const struct lq_replica_status *status)
+{
+    struct lq_node_record *record = &node->record;
+    if (record->n_reigns > 0) {
+        const struct lq_reign *last = &record->reigns[(record->n_reigns - 1) % LQ_REIGNS_KEPT];
+        if (last->leader == status->leader && (last->leader == 0 || last->term == status->term)) {
+            return;
+        }
+    }
+    record->reigns[record->n_reigns++ % LQ_REIGNS_KEPT] =
+        (struct lq_reign){.from_ms = node->now_ms, .term = status->term, .leader = status->leader};
+    if (status->leader != 0 && status->term != node->led_term) {
+        record->leader_changes += node->led_term != 0;
+        node->led_term = status->term;
+    }
+}
+
+/* ---- Commits. The replica has only milliseconds, so they are timed here: the entries of one turn
+ * together. */
+
+static void time_commits(struct lq_node *node, const struct lq_replica_status *status)
+{
+    struct lq_node_flights *flights = &node->flights;
+    if (status->role != LQ_REPLICA_LEADER) {
+        flights->first = flights->end;
+        flights->last_index = status->last_index;
+        return;
+    }
+    if (status->last_index > flights->last_index &&
+        flights->end - flights->first < LQ_FLIGHTS_MAX) {
+        flights->items[flights->end++ % LQ_FLIGHTS_MAX] =
+            (struct lq_node_flight){.index = status->last_index, .made_us = lq_clock_us()};
+    }
+    flights->last_index = status->last_index;
+    for (; flights->first < flights->end; flights->first++) {
+        const struct lq_node_flight *flight = &flights->items[flights->first % LQ_FLIGHTS_MAX];
+        if (flight->index > status->commit_index) {
+            break;
+        }
+        lq_histogram_add(&node->record.commits, lq_clock_us() - flight->made_us);
+    }
+}
+
+void lq_node_record_turn(struct lq_node *node)
+{
+    struct lq_replica_status status = lq_replica_status(node->replica);
+    note_leader(node, &status);
+    time_commits(node, &status);
+}
+
+/* ---- Members. */
+
+static void log_member(const char *msg, const struct lq_member *member)
+{
+    lq_log(LQ_LOG_INFO, msg, LQ_NUMBER("member", member->node), LQ_TEXT("address", member->address),
+           LQ_TEXT("role", lq_admin_member_role(member->role)));
+}
+
+void lq_node_record_members(struct lq_node *node, const struct lq_members *members)
+{
+    for (size_t i = 0; i < node->members.n; i++) {
+        if (lq_members_find(members, node->members.items[i].node) == NULL) {
+            log_member("a member left", &node->members.items[i]);
+        }
+    }
+    for (size_t i = 0; i < members->n; i++) {
+        const struct lq_member *member = &members->items[i];
+        const struct lq_member *before = lq_members_find(&node->members, member->node);
+        if (before == NULL) {
+            log_member("a member joined", member);
+        } else if (before->role != member->role) {
+            log_member("a member has another role", member);
+        }
+    }
+    node->members = *members;
+}
