@@ -146,7 +146,6 @@ struct lq_admin *lq_admin_start(uv_loop_t *loop, int fd, const char *address,
     admin->loop = loop;
     admin->accept_again_ms = LQ_NEVER;
     admin->timeout_ms = LQ_ADMIN_TIMEOUT_MS;
-    admin->job_ms = LQ_ADMIN_JOB_MS;
     lq_list_init(&admin->jobs);
     lq_list_init(&admin->links);
     json_set_alloc_funcs(lq_malloc, lq_free);             /* so JSON never lacks memory either */

@@ -3,6 +3,10 @@
 
 #include <string.h>
 
+/* A follower may hear of the release from the leader before it applies it. Who looks there right after
+ * the answer should find the grant gone, so the answer waits for that, but no longer than this. */
+#define APPLY_MS 1000
+
 struct lq_admin_answer lq_admin_ping(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
@@ -34,11 +38,20 @@ static struct lq_admin_answer unavailable(const char *why)
                           "nothing was released, since this server can't decide now: %s", why);
 }
 
+static bool is_still_shown(const struct lq_admin_job *job, const struct lq_node_view *view)
+{
+    struct lq_holder holder;
+    return view->now_ms < job->asked_ms + APPLY_MS &&
+           lq_table_grant(view->locks, job->key, job->key_len, job->token, &holder);
+}
+
 static struct lq_admin_answer await(struct lq_admin_job *job, const struct lq_node_view *view)
 {
-    (void)view;
     switch (job->force->outcome) {
     case LQ_FORCE_RELEASED:
+        if (is_still_shown(job, view)) {
+            break;
+        }
         return lq_admin_word(MHD_HTTP_OK, "released");
     case LQ_FORCE_NOT_HELD:
         return lq_admin_fault(MHD_HTTP_CONFLICT, "not_held",
@@ -81,6 +94,7 @@ static struct lq_admin_answer begin(const struct lq_admin_request *request,
                                     const struct lq_force_order *order)
 {
     const struct lq_node_view *view = request->view;
+    struct lq_admin_job job = {.step = await, .key_len = order->key_len, .token = order->token};
     /* A single server releases also while it grants nothing. */
     if (view->is_stopping || (!view->is_ready && !lq_admin_is_single(view))) {
         return unavailable(view->not_ready);
@@ -93,8 +107,9 @@ static struct lq_admin_answer begin(const struct lq_admin_request *request,
     if (!request->has_room) {
         return unavailable("too many requests about locks are under way");
     }
-    return lq_admin_later(
-        &(struct lq_admin_job){.step = await, .force = lq_force_begin(view->sessions, order)});
+    memcpy(job.key, order->key, order->key_len);
+    job.force = lq_force_begin(view->sessions, order);
+    return lq_admin_later(&job);
 }
 
 struct lq_admin_answer lq_admin_force(const struct lq_admin_request *request)

@@ -75,7 +75,7 @@ struct lq_admin {
     uint64_t accept_again_ms; /* after running out of descriptors; else LQ_NEVER */
     struct lq_list links;
     size_t n_links; /* those that were cut included */
-    uint64_t timeout_ms, job_ms;
+    uint64_t timeout_ms;
     struct lq_list jobs; /* in the order in which they came */
     size_t n_jobs;
     uint64_t last_job;
@@ -198,7 +198,7 @@ struct lq_admin_job {
 
     struct lq_list in_jobs;
     struct MHD_Connection *connection;
-    uint64_t until_ms;
+    uint64_t asked_ms;
     struct lq_admin_answer answer; /* once it is done */
 };
 

@@ -44,7 +44,7 @@ bool lq_admin_job_begin(struct lq_admin *admin, struct lq_admin_job *job,
     }
     job->connection = connection;
     job->query.number = ++admin->last_job;
-    job->until_ms = lq_clock_ms() + admin->job_ms;
+    job->asked_ms = lq_clock_ms();
     lq_list_append(&admin->jobs, &job->in_jobs);
     admin->n_jobs++;
     lq_admin_http_suspend(connection);
@@ -77,7 +77,7 @@ void lq_admin_jobs_step(struct lq_admin *admin)
         }
         if (answer.status != 0) {
             finish(admin, job, answer);
-        } else if (lq_clock_ms() >= job->until_ms || admin->fd < 0) {
+        } else if (lq_clock_ms() >= job->asked_ms + LQ_ADMIN_JOB_MS || admin->fd < 0) {
             finish(admin, job, give_up(job));
         }
     }
