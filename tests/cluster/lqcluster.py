@@ -8,8 +8,6 @@
 A Node is a Server (tests/integration/lqserver.py) with fixed addresses and a data directory that outlives its process.
 """
 
-import http.client
-import json
 import os
 import random
 import shutil
@@ -23,6 +21,7 @@ INTEGRATION = os.path.join(os.path.dirname(HERE), "integration")
 if INTEGRATION not in sys.path:
     sys.path.insert(0, INTEGRATION)
 
+import lqadmin  # noqa: E402
 import lqserver  # noqa: E402
 
 READY_SECONDS = 20.0  # loose: a slow machine with sanitizers
@@ -62,7 +61,7 @@ def wait_until(what, holds, seconds=READY_SECONDS):
         time.sleep(POLL_SECONDS)
 
 
-class Node(lqserver.Server):
+class Node(lqadmin.AdminServer):
     def __init__(self, node_id, data_dir, options=(), prefix=(), environment=None):
         super().__init__(prefix=prefix)
         self.id = node_id
@@ -100,25 +99,6 @@ class Node(lqserver.Server):
         return {**super().variables(), **self.environment}
 
     # The admin interface
-
-    def ask(self, method, path, body=None, timeout=2.0):
-        """(status, body): the body read as JSON if it is that, else as text. (0, "") when nobody answers."""
-        connection = http.client.HTTPConnection(*self.admin, timeout=timeout)
-        try:
-            headers = {"Content-Type": "application/json"} if method == "POST" else {}
-            connection.request(method, path, None if body is None else json.dumps(body), headers)
-            response = connection.getresponse()
-            text = response.read().decode()
-        except OSError:
-            return 0, ""
-        except http.client.HTTPException:
-            return 0, ""
-        finally:
-            connection.close()
-        try:
-            return response.status, json.loads(text)
-        except ValueError:
-            return response.status, text
 
     def status(self):
         """What the node says of itself; None when it does not answer."""

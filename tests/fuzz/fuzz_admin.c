@@ -2,9 +2,10 @@
  * sent, and only a change that makes sense reaches the node. (Their HTTP is libmicrohttpd's work.)
  *
  * The input: a byte that chooses what the node says to changes, one that chooses how it stands,
- * then lines: method, path, content type, host; the rest is the body. */
+ * then lines: method, path with parameters, content type, host; the rest is the body. */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
+#include "lq_local.h"
 #include "lq_mem.h"
 
 #include <string.h>
@@ -75,11 +76,60 @@ static void set_view(uint8_t how)
                                  .members = &members,
                                  .replica = {.role = (enum lq_replica_role)(how / 16 % 4),
                                              .leader = how & 64 ? 2 : 0,
+                                             .level = 2,
                                              .term = UINT64_MAX},
                                  .n_peers = 1,
                                  .peers = {{.node = 2, .heard_ms = UINT64_MAX}},
                                  .is_ready = (how & 128) != 0,
                                  .not_ready = how & 128 ? NULL : "it \"starts\""};
+}
+
+/* Cuts them off the path. */
+static void take_parameters(char *path, struct lq_admin_request *request)
+{
+    (void)strsep(&path, "?");
+    while (path != NULL && request->n_parameters < LQ_ADMIN_PARAMETERS_MAX) {
+        char *value = strsep(&path, "&");
+        const char *name = strsep(&value, "=");
+        request->parameters[request->n_parameters++] = (struct lq_admin_parameter){
+            name, value == NULL ? "" : value, value == NULL ? 0 : strlen(value)};
+    }
+}
+
+/* Answers in front of a table in which the key k is held with token 1, and waited for. */
+static struct lq_admin_answer answer_with_locks(const struct lq_admin_request *request)
+{
+    static const uint8_t acquire[] = "A\x09\x09owner-idk\n";
+    struct lq_monitor monitor;
+    struct lq_local_options options = {
+        .caps = {9, 9, 9, 9999, 0}, .sweep_ms = 1, .first_token = 1, .monitor = &monitor};
+    struct lq_backend *backend;
+    struct lq_admin_answer answer;
+    struct lq_admin_job *job;
+    lq_monitor_init(&monitor, LQ_HISTORY_BYTES_MIN);
+    backend = lq_local_new(&options, 0);
+    view.monitor = &monitor;
+    view.locks = lq_local_table(backend);
+    view.sessions = lq_hub_new(
+        &(struct lq_hub_options){.requests_max = 9, .unread_max = 999, .unread_total_max = 999},
+        backend);
+    for (int i = 0; i < 2; i++) {
+        lq_session_input(lq_session_new(view.sessions, NULL), acquire, sizeof acquire - 1);
+    }
+    lq_hub_turn(view.sessions, 1);
+    LQ_CHECK(lq_table_counts(view.locks).waiters == 1);
+    answer = lq_admin_answer(request);
+    job = answer.job;
+    if (job != NULL) {
+        job->query.number = 1;
+        lq_hub_turn(view.sessions, 2);
+        answer = job->step(job, &view);
+        lq_admin_job_free(job);
+    }
+    lq_hub_free(view.sessions);
+    lq_local_free(backend);
+    lq_monitor_done(&monitor);
+    return answer;
 }
 
 static void check_answer(const struct lq_admin_answer *answer)
@@ -100,7 +150,8 @@ static void check_answer(const struct lq_admin_answer *answer)
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
-    struct lq_admin_request request = {.user = &user, .view = &view};
+    struct lq_admin_request request = {
+        .user = &user, .view = &view, .address = "::1", .by = "", .has_room = true};
     struct lq_admin_answer answer;
     char *method, *path, *type, *host, *body;
 
@@ -124,8 +175,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     request.content_type = type[0] == '\0' ? NULL : type;
     request.body = body;
     request.body_len = len;
-    answer = lq_admin_answer(&request);
+    take_parameters(path, &request);
+    answer = answer_with_locks(&request);
     check_answer(&answer);
+    lq_free(answer.memory);
     lq_free(method);
     lq_free(path);
     lq_free(type);

@@ -107,9 +107,11 @@ static void fill(struct lq_node_view *view)
                                            .state_bytes = 30,
                                            .last_token = UINT64_C(9007199254740993),
                                            .time_ms = 31};
-    view->hub = (struct lq_hub_counters){32, 33, 34, 35, 36, 37};
+    view->hub = (struct lq_hub_counters){
+        .requests = 32, .granted = 33, .timeouts = 34, .busy = 35, .errors = 36, .taken_back = 37};
     view->connections = 38;
-    view->disk = (struct lq_disk_counters){39, 40, 41, 42, 43};
+    view->disk = (struct lq_disk_counters){
+        .writes = 39, .bytes = 40, .last_us = 41, .longest_us = 42, .free_bytes = 43};
     view->turns.longest_us = 44;
     view->replica.level = 45;
     view->unready[0] = (struct lq_node_unready){2, LQ_LACKS_RELEASE};
@@ -191,7 +193,9 @@ static const struct {
     int status;
     const char *allow;
 } route_rows[] = {
-    {"GET /", 404, NULL},
+    {"GET /index.html", 404, NULL},
+    {"POST /", 405, "GET, HEAD"},
+    {"GET /v1/lock/release", 405, "POST"},
     {"GET /livez/", 404, NULL},
     {"GET /livezz", 404, NULL},
     {"GET /live", 404, NULL},

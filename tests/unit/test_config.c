@@ -233,8 +233,7 @@ END_TEST
 
 START_TEST(a_name_with_slashes)
 {
-    ck_assert(!read_environment("LOQUETD_NAME=/rack/a", NULL));
-    ck_assert_msg(strstr(error.text, "--node-id") != NULL, "%s", error.text);
+    ck_assert(read_environment("LOQUETD_NAME=/rack/a", NULL));
     ck_assert_str_eq(config.name, "/rack/a");
 }
 END_TEST

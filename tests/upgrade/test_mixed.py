@@ -44,6 +44,9 @@ class Mixed(UpgradeCase):
                 token = self.grant(c, key)
                 self.assertEqual(c.prolong(key, token, 5000), lqwire.not_done("L", refused, token, key))
                 self.assertEqual(c.look(key), lqwire.not_done("W", refused, 0, key))
+                self.assertIn(node.force(key, token), ((409, "level"), (503, "unavailable")))
+                (holder,) = wait_until("it is applied", lambda: node.see("lock", key=key)["holding"])
+                self.assertEqual((holder["token"], holder["name"], holder["held_ms"]), (str(token), None, None))
                 self.assertReleased(c, key, token)
 
     def test_a_node_that_lags_far_behind(self):

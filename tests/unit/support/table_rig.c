@@ -103,7 +103,7 @@ static struct lq_command command_of(struct lq_table_rig *rig, const char **at)
     } else if (type != LQ_COMMAND_ORIGIN_OPEN && type != LQ_COMMAND_ORIGIN_CLOSE) {
         key(at, &command);
     }
-    if (type == LQ_COMMAND_ACQUIRE) {
+    if (type <= LQ_COMMAND_RENEW || type == LQ_COMMAND_FORCE_RELEASE) {
         command.name = (const uint8_t *)rig->name;
         command.name_len = (uint8_t)strlen(rig->name);
     }

@@ -1,0 +1,208 @@
+/* What a monitor makes of the changes of a table: history, counts and hot keys. */
+#include "lq_limits.h"
+#include "lq_monitor.h"
+#include "lq_test.h"
+#include "table_rig.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+static struct lq_table_rig rig;
+static struct lq_monitor monitor;
+static unsigned n_losses;
+static uint64_t seed;
+
+static void on_loss(void *context, const struct lq_event *event)
+{
+    (void)context;
+    (void)event;
+    n_losses++;
+}
+
+static void setup(void)
+{
+    lq_table_rig_init(&rig);
+    lq_table_raise(rig.table, 2, 0);
+    lq_monitor_init(&monitor, LQ_HISTORY_BYTES_MIN);
+    lq_monitor_attach(&monitor, rig.table, (struct lq_gap){.kind = LQ_GAP_START, .index = 7});
+    monitor.index = 8;
+    monitor.on_loss = on_loss;
+    n_losses = 0;
+}
+
+static void teardown(void)
+{
+    lq_table_rig_done(&rig);
+    lq_monitor_done(&monitor);
+}
+
+static void after(uint64_t ms, const char *words)
+{
+    (void)lq_table_rig_after(&rig, ms, words);
+}
+
+/* "kind token name/by; ..." of the key k, the newest first. */
+static const char *story(struct lq_recall recall)
+{
+    static const char *const kinds[] = {"granted", "handed",  "released", "renewed", "cancelled",
+                                        "dropped", "expired", "forced",   "late"};
+    static char text[1024];
+    struct lq_event event;
+    size_t len = 0;
+    recall.key = (const uint8_t *)"k";
+    recall.key_len = 1;
+    lq_recall_begin(&recall, monitor.history, lq_key_hash(rig.table, recall.key, 1));
+    while (!lq_recall_step(&recall, monitor.history, 1)) {
+    }
+    for (size_t at = 0; lq_recall_next(&recall, &at, &event);) {
+        len += (size_t)snprintf(text + len, sizeof text - len, "%s %" PRIu64 " %.*s/%.*s; ",
+                                kinds[event.facts.kind], event.facts.token, event.facts.name_len,
+                                event.name, event.facts.by_len, event.by);
+    }
+    (void)snprintf(text + len, sizeof text - len, "%s", recall.has_more ? "more" : "end");
+    lq_buffer_done(&recall.found);
+    return text;
+}
+
+static const struct lq_recall all = {.limit = 20};
+
+START_TEST(every_kind_of_event)
+{
+    after(0, "I a; A 1 0 5 1 k; I b; A 1 9 5 1 k; I c; A 1 9 5 1 k; I d; A 1 9 5 1 k; A 2 9 5 1 k");
+    after(1000, "C 1 4; Q 2; I x; K 1 5 1 k; I y; K 1 5 1 k; I a; K 1 5 1 k");
+    after(5003, "K 1 5 1 k; I -; X 1 k; I op; G 1 2 k; I c; R 1 3 k");
+    ck_assert_str_eq(story(all),
+                     "released 3 c/c; handed 3 c/; forced 2 b/op; handed 2 b/; expired 1 a/; late "
+                     "1 /a; renewed 1 a/y; dropped 0 d/; cancelled 0 d/; granted 1 a/; end");
+    ck_assert_str_eq(story((struct lq_recall){.limit = 2, .token = 2}),
+                     "forced 2 b/op; handed 2 b/; end");
+    ck_assert_str_eq(story((struct lq_recall){.limit = 2, .only_losses = true}),
+                     "forced 2 b/op; expired 1 a/; more");
+    ck_assert_uint_eq(n_losses, 2);
+    ck_assert_uint_eq(monitor.counts.acquires, 5);
+    ck_assert_uint_eq(monitor.counts.handovers, 2);
+    ck_assert_uint_eq(monitor.counts.renewed_in[0], 2);
+    ck_assert_uint_eq(monitor.counts.renewed_in[1], 1);
+    ck_assert_uint_eq(monitor.counts.hold.sum_us, 6003000);
+    ck_assert_uint_eq(monitor.counts.expiry_delay.sum_us, 2000);
+}
+END_TEST
+
+START_TEST(sharers_come_in_by_a_cancel_and_expire_together)
+{
+    after(0, "S 1 0 1000 9 1 k; A 1 9 5 1 k; S 1 9000 1000 9 1 k");
+    after(1, "C 1 2");
+    after(2000, "X 1 k");
+    ck_assert_str_eq(story(all),
+                     "expired 2 /; expired 1 /; handed 2 /; cancelled 0 /; granted 1 /; end");
+}
+END_TEST
+
+START_TEST(what_is_read_again_is_history_but_no_news)
+{
+    monitor.index = 7;
+    after(0, "A 1 0 5 1 k; G 1 1 k");
+    ck_assert_str_eq(story(all), "forced 1 /; granted 1 /; end");
+    ck_assert_uint_eq(n_losses + monitor.counts.grants + monitor.counts.forced, 0);
+}
+END_TEST
+
+START_TEST(a_loss_outlasts_a_flood)
+{
+    char words[60];
+    after(0, "A 1 0 5 1 k; G 1 1 k");
+    for (unsigned token = 2; token < 1000; token++) {
+        (void)snprintf(words, sizeof words, "A 1 0 5 1 other; R 1 %u other", token);
+        after(1, words);
+    }
+    ck_assert_str_eq(story(all), "forced 1 /; end");
+    ck_assert_uint_eq(lq_history_reach(monitor.history).losses_ms, 0);
+    ck_assert_uint_gt(lq_history_reach(monitor.history).all_ms, 1500);
+}
+END_TEST
+
+/* Event number `n`, of a size of its own, whose texts tell the number. */
+static void add_numbered(struct lq_rand *rand, const uint8_t *key, uint16_t key_len, uint64_t n)
+{
+    uint8_t text[LQ_NAME_MAX];
+    struct lq_event event = {
+        .facts = {.time_ms = n, .key_len = key_len}, .key = key, .name = text, .reason = text};
+    memset(text, (uint8_t)n, sizeof text);
+    event.facts.name_len = (uint8_t)lq_rand_below(rand, LQ_NAME_MAX + 1);
+    event.facts.reason_len = (uint8_t)(1 + lq_rand_below(rand, LQ_NAME_MAX));
+    event.facts.kind = lq_rand_below(rand, 4) == 0 ? LQ_EVENT_FORCED : LQ_EVENT_GRANTED;
+    lq_history_add(monitor.history, &event, 1);
+}
+
+/* While the rings turn under a look-up, it finds whole events, and all within the reach. */
+START_TEST(rings_turn)
+{
+    static const uint8_t key[LQ_KEY_MAX];
+    struct lq_rand rand = lq_rand_of(seed, (uint64_t)_i);
+    uint16_t key_len = _i == 0 ? 1 : LQ_KEY_MAX;
+    for (uint64_t n = 0; n < 5000;) {
+        struct lq_recall recall = {.key = key, .key_len = key_len, .limit = SIZE_MAX};
+        uint64_t next = n, reach_ms;
+        struct lq_event event;
+        lq_recall_begin(&recall, monitor.history, 1);
+        do {
+            add_numbered(&rand, key, key_len, ++n);
+        } while (!lq_recall_step(&recall, monitor.history, 2));
+        reach_ms = lq_history_reach(monitor.history).all_ms;
+        for (size_t at = 0; lq_recall_next(&recall, &at, &event); next = event.facts.time_ms - 1) {
+            ck_assert(next > reach_ms ? event.facts.time_ms == next : event.facts.time_ms <= next);
+            ck_assert_uint_eq(event.reason[event.facts.reason_len - 1],
+                              (uint8_t)event.facts.time_ms);
+        }
+        ck_assert(next <= reach_ms && (reach_ms == 0 || reach_ms + 8 < n));
+        lq_buffer_done(&recall.found);
+    }
+}
+END_TEST
+
+START_TEST(few_acquires_are_counted_and_forgotten)
+{
+    struct lq_hottest hottest;
+    after(0, "A 1 0 60 1 a; A 1 0 60 1 b");
+    after(5000, "A 1 0 60 1 b");
+    hottest = lq_hot_read(monitor.hot, 9999);
+    ck_assert(hottest.is_exact && hottest.n == 2 && hottest.keys[0].key[0] == 'b');
+    ck_assert_uint_eq(hottest.keys[0].acquires, 2);
+    ck_assert_uint_eq(lq_hot_read(monitor.hot, 10000).n, 1);
+    ck_assert_uint_eq(lq_hot_read(monitor.hot, 15000).n, 0);
+}
+END_TEST
+
+/* In a fixed rhythm, among keys that come once. */
+START_TEST(many_are_sampled)
+{
+    struct lq_hottest hottest;
+    for (uint64_t i = 0; i < 800000; i++) {
+        uint64_t key = i % 2 == 0 ? 0 : i % 8 == 1 ? 1 : i;
+        lq_hot_note(monitor.hot, i / 100, (const uint8_t *)&key, sizeof key, key);
+    }
+    hottest = lq_hot_read(monitor.hot, 8000);
+    ck_assert(!hottest.is_exact && hottest.n == 2);
+    ck_assert_double_eq_tol((double)hottest.keys[0].acquires, 400000, 60000);
+    ck_assert_double_eq_tol((double)hottest.keys[1].acquires, 100000, 30000);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("table_monitor");
+    TCase *tcase = tcase_create("monitor");
+    seed = lq_test_seed();
+    tcase_set_timeout(tcase, 60);
+    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_add_test(tcase, every_kind_of_event);
+    tcase_add_test(tcase, sharers_come_in_by_a_cancel_and_expire_together);
+    tcase_add_test(tcase, what_is_read_again_is_history_but_no_news);
+    tcase_add_test(tcase, a_loss_outlasts_a_flood);
+    tcase_add_loop_test(tcase, rings_turn, 0, 2);
+    tcase_add_test(tcase, few_acquires_are_counted_and_forgotten);
+    tcase_add_test(tcase, many_are_sampled);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}
