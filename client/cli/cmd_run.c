@@ -94,18 +94,30 @@ static void describe_release(const struct lq_run *run, const struct lq_run_repor
     }
 }
 
+#define QUOTED_MAX (4 * LOQUET_KEY_MAX + 1)
+
+/* A key as a shell wants it between single quotes. */
+static void quote(const char *key, char ret_text[QUOTED_MAX])
+{
+    for (; *key != '\0'; key++) {
+        ret_text = *key == '\'' ? mempcpy(ret_text, "'\\''", 4) : mempcpy(ret_text, key, 1);
+    }
+    *ret_text = '\0';
+}
+
 /* Tells people that the lock stays held, and how to free it sooner. */
 static void note_stay(const struct lq_run *run, const struct lq_run_report *report)
 {
     uint64_t now_ms = lq_time_now_ms();
-    char left[LQ_DURATION_TEXT_MAX];
+    char left[LQ_DURATION_TEXT_MAX], key[QUOTED_MAX];
 
     if (report->stays_until_ms > now_ms && !report->lost) {
         lq_duration_about(left, sizeof left, report->stays_until_ms - now_ms);
+        quote(run->held.key, key);
         lq_out_note(run->cli,
                     "loquet: '%s' stays held for another %s (--keep-at-least). To free it sooner: "
-                    "loquet release '%s' %" PRIu64,
-                    run->held.key, left, run->held.key, run->held.token);
+                    "loquet release %s'%s' %" PRIu64,
+                    run->held.key, left, key[0] == '-' ? "-- " : "", key, run->held.token);
     }
 }
 
@@ -189,7 +201,7 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
     if (code != LQ_EXIT_OK) {
         return code;
     }
-    lq_stay_begin(&run.stay, cli->keep_ms, run.held.sent_ms, run.held.lease_ms);
+    lq_stay_begin(&run.stay, cli->keep_ms, lq_time_now_ms(), run.held.lease_ms);
     run.held.lease_ms = cli->lease_ms;
     run.argv = cli->arguments + 1;
     if (!export_lock(&run.held) || !lq_front_run(&run, &report)) {

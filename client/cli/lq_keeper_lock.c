@@ -81,7 +81,9 @@ static void take_renewal(struct lq_keeper *keeper, const struct lq_ask_outcome *
     keeper->renewal = NULL;
     lq_cluster_explain(&keeper->run->driver->cluster, outcome, &keeper->trouble);
     if (outcome->result == LOQUET_RENEWED) {
-        lq_plan_renewed(&keeper->plan, lease_ms, outcome->sent_ms, outcome->ends_ms);
+        uint32_t certain_ms = lq_stay_certain_ms(&keeper->run->stay, lease_ms, outcome->sent_ms);
+        lq_plan_renewed(&keeper->plan, lease_ms, outcome->sent_ms,
+                        outcome->sent_ms + lq_plan_span_ms(certain_ms));
     } else if (outcome->result == LOQUET_NOT_HELD) {
         lq_keeper_lose(keeper, "the server does not know it as held by us any more");
         if (keeper->run->cli->on_lost != LQ_CLI_KILL) {

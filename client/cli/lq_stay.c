@@ -3,10 +3,10 @@
 /* All servers know leases of whole seconds, and none below one. */
 #define STEP_MS 1000
 
-void lq_stay_begin(struct lq_stay *stay, uint32_t keep_ms, uint64_t sent_ms, uint32_t lease_ms)
+void lq_stay_begin(struct lq_stay *stay, uint32_t keep_ms, uint64_t now_ms, uint32_t lease_ms)
 {
-    *stay = (struct lq_stay){.until_ms = keep_ms == 0 ? 0 : sent_ms + keep_ms,
-                             .lease_until_ms = sent_ms + lease_ms};
+    *stay = (struct lq_stay){.until_ms = keep_ms == 0 ? 0 : now_ms + keep_ms,
+                             .lease_until_ms = now_ms + lease_ms};
 }
 
 uint32_t lq_stay_left_ms(const struct lq_stay *stay, uint64_t now_ms)
@@ -23,6 +23,11 @@ uint32_t lq_stay_lease_ms(struct lq_stay *stay, uint32_t lease_ms, uint64_t now_
         stay->lease_until_ms = now_ms + asked_ms;
     }
     return asked_ms;
+}
+
+uint32_t lq_stay_certain_ms(const struct lq_stay *stay, uint32_t lease_ms, uint64_t sent_ms)
+{
+    return stay->until_ms > sent_ms + lease_ms ? (uint32_t)(stay->until_ms - sent_ms) : lease_ms;
 }
 
 bool lq_stay_ends_alone(const struct lq_stay *stay)

@@ -12,12 +12,16 @@ struct lq_stay {
     uint64_t lease_until_ms; /* when the longest lease ends that was asked for */
 };
 
-/* A lock whose lease of `lease_ms` was asked for at `sent_ms`; `keep_ms` 0: without
- * --keep-at-least. */
-void lq_stay_begin(struct lq_stay *stay, uint32_t keep_ms, uint64_t sent_ms, uint32_t lease_ms);
+/* A lock that was just granted, with a lease of `lease_ms`: the wait for it does not count. `keep_ms`
+ * 0: without --keep-at-least. */
+void lq_stay_begin(struct lq_stay *stay, uint32_t keep_ms, uint64_t now_ms, uint32_t lease_ms);
 
 /* The lease to ask for now: `lease_ms`, or longer if the lock is to stay for longer. */
 uint32_t lq_stay_lease_ms(struct lq_stay *stay, uint32_t lease_ms, uint64_t now_ms);
+
+/* How much of the lease that was asked for at `sent_ms` can be relied on. Not what rounding added: the
+ * next renewal may take that away, and its answer may be lost. */
+uint32_t lq_stay_certain_ms(const struct lq_stay *stay, uint32_t lease_ms, uint64_t sent_ms);
 
 /* For how long the lock is to stay although nobody works under it any more, as a lease to ask for;
  * 0: it is not to stay. */

@@ -1,10 +1,11 @@
 """`loquet run --keep-at-least`: the lock stays held for that time, whatever becomes of the command and of loquet."""
 
 import os
+import shlex
 import time
 
 from clicase import KILL, SLACK, TERM, CliCase, boottime
-from fake import FakeServer, well_behaved
+from fake import FakeServer, Peer, well_behaved
 
 KEPT = 4  # seconds; short ones would be over before a slow machine has looked
 
@@ -39,6 +40,12 @@ class Keep(CliCase):
         _, began, ended = self.kept("true", lease=60)
         free = self.free_after()
         self.assertTrue(began + KEPT <= free < ended + KEPT + SLACK, free - began)
+
+    def test_the_wait_does_not_count(self) -> None:
+        began = boottime()
+        self.assertEqual(self.connect().acquire(b"k", 8, 0, 2).op, "A")
+        self.assertEqual(self.loquet("run", "--wait", 30, "--keep-at-least", 2, "k", "true"), (0, "", ""))
+        self.assertGreaterEqual(self.free_after(), began + 2 + 2)
 
     def test_command_that_fails_or_is_killed(self):
         for command, status in (("exit 3", 3), ("kill -KILL $$", 137)):
@@ -89,6 +96,12 @@ class Keep(CliCase):
         self.assertRegex(err, r"'k' stays held for another 59 s \(--keep-at-least\).* loquet release 'k' \d+\n$")
         self.assertEqual(self.loquet("release", "k", err.split()[-1])[0], 0)
 
+    def test_the_advice_can_be_pasted(self) -> None:
+        for key in ("it's", "-k", "a'; b '$c"):
+            with self.subTest(key):
+                err = self.loquet("run", "--verbose", "--keep-at-least", 60, "--", key, "true")[2]
+                self.assertEqual(self.loquet(*shlex.split(err.partition("sooner: loquet ")[2]))[0], 0)
+
 
 class Frames(CliCase):
     serverless = True
@@ -100,6 +113,24 @@ class Frames(CliCase):
             self.assertEqual(self.loquet("run", *words, "k", "--", "sleep", "0.5"), (0, "", ""))
         self.assertRegex(server.ops(), "^AKK?$")
         self.assertEqual([request.lease for request in server.heard], [60] * len(server.heard))
+
+    def test_unanswered_renewal_that_ends_sooner(self) -> None:
+        """What is left is asked for in whole seconds, so a renewal may end before the one ahead of it. It counts even
+        if its answer is lost: the command has to be gone by then."""
+
+        def script(peer: Peer) -> None:
+            while (request := peer.request()) is not None:
+                if request.op == "A":
+                    peer.grant(request)
+                elif request.op == "K" and request.lease == 3:
+                    peer.answer("K", request)
+
+        with FakeServer(script) as server:
+            words = ("--keep-at-least", 3, "--lease", 1, "--endpoints", server.endpoint)
+            self.assertEqual(self.loquet("run", *words, "k", "--", "sleep", 30)[0], 76)
+        unanswered = next(request for request in server.heard if request.op == "K" and request.lease < 3)
+        release = next(request for request in server.heard if request.op == "R")
+        self.assertLess(release.when, unanswered.when + unanswered.lease)
 
     def test_server_that_is_gone_at_the_end(self):
         """The lock stays all the same, so there is nothing to wait for."""
