@@ -61,7 +61,9 @@ static void learn_lease(struct lq_driver *driver, struct lq_held *held, uint64_t
     }
     /* What was left one round trip ago. */
     held->lease_ms = asked_ms(holder.left_ms + answer.round_trip_us / 1000);
-    held->ends_ms = sent_ms + lq_plan_span_ms(held->lease_ms);
+    /* That is a guess, which may be too long: the end is no later than the server says. */
+    held->ends_ms =
+        sent_ms + lq_earlier(lq_plan_span_ms(held->lease_ms), lq_plan_span_ms(holder.left_ms));
 }
 
 static bool renew(struct lq_driver *driver, struct lq_held *held, struct lq_call_answer *ret_answer)

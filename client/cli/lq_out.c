@@ -6,6 +6,7 @@
 #include "lq_time.h"
 
 #include <errno.h>
+#include <float.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <string.h>
@@ -107,7 +108,8 @@ void lq_out_lease_text(uint32_t lease_ms, uint64_t ends_ms, char *ret_text, size
 
 bool lq_out_print(FILE *stream, json_t *object)
 {
-    bool written = json_dumpf(object, stream, 0) == 0 && fputc('\n', stream) != EOF;
+    bool written =
+        json_dumpf(object, stream, JSON_REAL_PRECISION(DBL_DIG)) == 0 && fputc('\n', stream) != EOF;
     json_decref(object);
     return fflush(stream) == 0 && written;
 }

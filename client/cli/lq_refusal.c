@@ -174,9 +174,13 @@ static bool is_plain(uint32_t time_ms)
     return time_ms % 1000 == 0 && time_ms <= LOQUET_LEASE_MAX * 1000;
 }
 
-/* The option that asks for more than every server can do, to follow "was not acquired". */
-static const char *cause_of(const struct lq_cli *cli)
+/* The option that asks for more than the servers can do, to follow "was not acquired". */
+static const char *cause_of(const struct lq_cli *cli, enum lq_why why)
 {
+    if (why == LQ_WHY_RANGE) {
+        return cli->keep_ms > cli->lease_ms ? " with such a --keep-at-least"
+                                            : " with such a --lease";
+    }
     return cli->is_shared                   ? " with --shared"
            : cli->limit > 1                 ? " with --limit"
            : !is_plain(cli->keep_ms)        ? " with such a --keep-at-least"
@@ -195,7 +199,7 @@ enum lq_exit lq_refusal_tell(const struct lq_cli *cli, const struct lq_driver *d
     (void)snprintf(what, sizeof what, "'%s' was not acquired", cli->arguments[0]);
     if (clear.result == LOQUET_INVALID) {
         (void)snprintf(what, sizeof what, "'%s' was not acquired%s", cli->arguments[0],
-                       cause_of(cli));
+                       cause_of(cli, clear.why));
         return lq_refusal_tell_unable(cli, driver, &clear, what);
     }
     if (clear.result != LOQUET_TIMEOUT && clear.result != LOQUET_BUSY &&

@@ -1,9 +1,10 @@
 """`loquet renew` without --lease: the lease is as long as it was."""
 
 import os
+import time
 
 from clicase import CliCase
-from fake import FakeServer, well_behaved
+from fake import FakeServer, Peer, well_behaved
 
 
 class Renew(CliCase):
@@ -15,6 +16,22 @@ class Renew(CliCase):
                 self.assertEqual(answer["lease_s"], lease_s)
                 self.assertTrue(900 * lease_s < answer["ends_in_ms"] <= 980 * lease_s, answer)
         self.assertIn("\nlease 16 min 40 s, ends ", self.loquet("renew", "1000", token)[1])
+
+    def test_a_slow_answer_makes_it_no_longer(self) -> None:
+        def script(peer: Peer) -> None:
+            while (request := peer.request()) is not None:
+                if request.op == "W":
+                    time.sleep(0.15)
+                    peer.tell(request, left=2000)
+                else:
+                    peer.answer("K", request)
+
+        with FakeServer(script, level=2) as server:
+            answer = self.ask("renew", "k", 5, "--endpoints", server.endpoint)
+        self.assertLessEqual(answer.get("ends_in_ms", 0), 2000 - 150)
+
+    def test_fractions_are_printed_as_given(self) -> None:
+        self.assertIn('"lease_s": 1.1,', self.loquet("acquire", "--json", "--lease", "1.1", "k")[1])
 
     def test_among_several_holders(self):
         """Nobody tells which of the leases is ours."""
