@@ -89,13 +89,13 @@ static void show(char *ret_text, size_t cap, const uint8_t *bytes, size_t len)
 void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t key_len,
                        char *ret_text, size_t cap)
 {
-    char shown[KEY_SHOWN_MAX + 1], whom[400], safe[sizeof whom];
+    char shown[KEY_SHOWN_MAX + 1], whom[400], all[sizeof shown + sizeof whom + 20];
 
     show(shown, sizeof shown, key, key_len);
     lq_holder_describe(whom, sizeof whom, holder);
-    show(safe, sizeof safe, (const uint8_t *)whom, strlen(whom));
-    (void)snprintf(ret_text, cap, "'%s%s' is held by %s", shown,
-                   key_len > KEY_SHOWN_MAX ? "..." : "", safe);
+    (void)snprintf(all, sizeof all, "'%s%s' is held by %s", shown,
+                   key_len > KEY_SHOWN_MAX ? "..." : "", whom);
+    show(ret_text, cap, (const uint8_t *)all, strlen(all));
 }
 
 /* ---- For callers. */

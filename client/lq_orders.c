@@ -9,6 +9,14 @@
 
 /* ---- Structs that begin with their size. */
 
+/* No version has a struct as large: such a size is what happened to be in the caller's memory. */
+#define SIZED_MAX 4096
+
+static bool is_size(size_t size)
+{
+    return size >= sizeof size && size <= SIZED_MAX;
+}
+
 /* Copies a caller's struct into one of this library's, which is `len` long. What the caller's lacks
  * is zero. */
 static const char *copy_sized(void *ret_to, size_t len, const void *from)
@@ -16,7 +24,7 @@ static const char *copy_sized(void *ret_to, size_t len, const void *from)
     size_t size;
 
     memcpy(&size, from, sizeof size);
-    if (size < sizeof size) {
+    if (!is_size(size)) {
         return "the size of a struct is not set";
     }
     for (size_t i = len; i < size; i++) {
@@ -39,7 +47,7 @@ const char *lq_orders_read_options(const struct loquet_options *options,
 
 const char *lq_orders_check_holder(const struct loquet_holder *holder)
 {
-    return holder->size < sizeof holder->size ? "the size of a struct is not set" : NULL;
+    return is_size(holder->size) ? NULL : "the size of a struct is not set";
 }
 
 /* ---- Requests. */

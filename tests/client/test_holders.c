@@ -335,6 +335,8 @@ START_TEST(structs_of_other_versions)
     ck_assert_uint_eq(holder.waiters, 99);
     give_back(ticket);
 
+    holder.size = SIZE_MAX / 2; /* whatever was on the stack */
+    ck_assert_int_eq(loquet_who(client, "k", 0, 0, &holder, &why), LOQUET_INVALID);
     request.size = 0;
     ck_assert_int_eq(loquet_lock(client, &request, &ticket, &why), LOQUET_INVALID);
     holder.size = 0;

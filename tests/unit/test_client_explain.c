@@ -93,12 +93,13 @@ END_TEST
 /* Keys and names are text of others. What is too long is cut between characters. */
 START_TEST(holders_are_safe_to_print)
 {
-    struct lq_holder holder = {
-        .holders = 1, .held_ms = LQ_HELD_UNKNOWN, .name = "h \x1b[2J\xe2\x80\xae\xff\xc3\xa9"};
+    struct lq_holder holder = {.holders = 1,
+                               .held_ms = LQ_HELD_UNKNOWN,
+                               .name = "h \x1b[2J\xe2\x80\xae\xe2\x80\xac\xff\xc3\xa9"};
     char key[LQ_KEY_MAX];
 
     lq_holder_explain(&holder, "a\0b\x7f\xc3\xa9", 6, text, sizeof text);
-    ck_assert_str_eq(text, "'a?b?\xc3\xa9' is held by ?[2J??\xc3\xa9");
+    ck_assert_str_eq(text, "'a?b?\xc3\xa9' is held by ?[2J???\xc3\xa9");
     for (size_t i = 0; i < sizeof key; i++) {
         key[i] = "\xe2\x82\xac"[i % 3];
     }
@@ -107,6 +108,11 @@ START_TEST(holders_are_safe_to_print)
     memset(holder.name, 'x', sizeof holder.name - 1);
     lq_holder_explain(&holder, key, sizeof key - 1, text, sizeof text);
     ck_assert_uint_eq(strlen(text), sizeof text - 1);
+    memcpy(holder.name, key, sizeof holder.name - 1);
+    for (size_t cap = sizeof text - 3; cap <= sizeof text; cap++) {
+        lq_holder_explain(&holder, key, sizeof key - 1, text, cap);
+        ck_assert_str_eq(text + strlen(text) - 3, "\xe2\x82\xac");
+    }
 }
 END_TEST
 
