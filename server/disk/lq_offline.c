@@ -22,10 +22,11 @@
 
 /* The longest lease that a client of the old cluster may have got, and 1 % for clocks that differ, in
  * seconds (docs/decisions/0013-rebirth.md). */
-static uint64_t wait_s(const struct lq_offline_options *options, const struct lq_rebirth *rebirth)
+static uint64_t wait_s(const struct lq_offline_options *options, const struct lq_rebirth *rebirth,
+                       uint8_t level)
 {
     uint64_t lease_s = (rebirth->lease_ms + 999) / 1000;
-    if (rebirth->level == 1) {
+    if (level == 1) {
         lease_s = LQ_SECONDS_MAX;
     } else if (options->max_lease_s > lease_s) {
         lease_s = options->max_lease_s;
@@ -91,7 +92,15 @@ static void say_stop(const struct lq_offline_options *options, const struct lq_r
                   "2. From the moment when the last one stopped, wait %" PRIu64 " s, the longest "
                   "lease%s: until then a client may hold a lock that the new cluster does not know "
                   "of.\n",
-                  wait_s(options, rebirth), rebirth->level == 1 ? "" : " that max_lease allows");
+                  wait_s(options, rebirth, rebirth->level),
+                  rebirth->level == 1 ? "" : " that max_lease allows");
+    if (wait_s(options, rebirth, 2) > wait_s(options, rebirth, rebirth->level)) {
+        (void)fprintf(
+            out,
+            "   If the level of the old cluster was raised after this state, wait %" PRIu64
+            " s: from then on, leases could be as long as max_lease.\n",
+            wait_s(options, rebirth, 2));
+    }
 }
 
 static void say_recovered(const struct lq_offline_options *options,

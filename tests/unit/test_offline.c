@@ -255,11 +255,13 @@ START_TEST(a_backup_is_restored)
     struct lq_offline_options options = options_of(backup_path);
     write_snapshot("backup", 5);
     options.node = 9;
+    options.max_lease_s = 7200;
     if (do_it(lq_offline_restore, options) != 0) {
         ck_abort_msg("%s", said);
     }
     says(said, "up to log index 5 of term 1");
     says(said, "wait 258 s");
+    says(said, "If the level of the old cluster was raised after this state, wait 7272 s");
     check_new_home(9);
 }
 END_TEST
