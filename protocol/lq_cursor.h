@@ -3,9 +3,11 @@
 #ifndef LQ_CURSOR_H
 #define LQ_CURSOR_H
 
+#include <endian.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 struct lq_reader {
     const uint8_t *at;
@@ -19,21 +21,106 @@ struct lq_writer {
     bool failed; /* more was written than fits; nothing is written from then on */
 };
 
-struct lq_reader lq_reader_of(const uint8_t *bytes, size_t len);
-uint8_t lq_read_u8(struct lq_reader *reader);
-uint16_t lq_read_u16(struct lq_reader *reader);
-uint32_t lq_read_u32(struct lq_reader *reader);
-uint64_t lq_read_u64(struct lq_reader *reader);
+/* Every field of every request passes here. Inlined, a cursor stays in registers and a field is one
+ * move; left to itself, the compiler calls memcpy even for a single byte. */
+#define LQ_CURSOR_FN __attribute__((always_inline)) static inline
+
+LQ_CURSOR_FN struct lq_reader lq_reader_of(const uint8_t *bytes, size_t len)
+{
+    return (struct lq_reader){.at = bytes, .left = len};
+}
 
 /* Returns a pointer to the next `len` bytes, inside the bytes being read, or NULL when fewer are
  * left. */
-const uint8_t *lq_read_bytes(struct lq_reader *reader, size_t len);
+LQ_CURSOR_FN const uint8_t *lq_read_bytes(struct lq_reader *reader, size_t len)
+{
+    const uint8_t *bytes = reader->at;
+    if (reader->failed || len > reader->left) {
+        reader->failed = true;
+        return NULL;
+    }
+    reader->at += len;
+    reader->left -= len;
+    return bytes;
+}
 
-struct lq_writer lq_writer_of(uint8_t *bytes, size_t len);
-void lq_write_u8(struct lq_writer *writer, uint8_t value);
-void lq_write_u16(struct lq_writer *writer, uint16_t value);
-void lq_write_u32(struct lq_writer *writer, uint32_t value);
-void lq_write_u64(struct lq_writer *writer, uint64_t value);
-void lq_write_bytes(struct lq_writer *writer, const void *bytes, size_t len);
+/* Copies the next `len` bytes; leaves `ret_value` as it is when fewer are left. */
+LQ_CURSOR_FN void lq_read_into(struct lq_reader *reader, void *ret_value, size_t len)
+{
+    const uint8_t *bytes = lq_read_bytes(reader, len);
+    if (bytes != NULL) {
+        memcpy(ret_value, bytes, len);
+    }
+}
+
+LQ_CURSOR_FN uint8_t lq_read_u8(struct lq_reader *reader)
+{
+    uint8_t value = 0;
+    lq_read_into(reader, &value, sizeof value);
+    return value;
+}
+
+LQ_CURSOR_FN uint16_t lq_read_u16(struct lq_reader *reader)
+{
+    uint16_t value = 0;
+    lq_read_into(reader, &value, sizeof value);
+    return be16toh(value);
+}
+
+LQ_CURSOR_FN uint32_t lq_read_u32(struct lq_reader *reader)
+{
+    uint32_t value = 0;
+    lq_read_into(reader, &value, sizeof value);
+    return be32toh(value);
+}
+
+LQ_CURSOR_FN uint64_t lq_read_u64(struct lq_reader *reader)
+{
+    uint64_t value = 0;
+    lq_read_into(reader, &value, sizeof value);
+    return be64toh(value);
+}
+
+LQ_CURSOR_FN struct lq_writer lq_writer_of(uint8_t *bytes, size_t len)
+{
+    return (struct lq_writer){.at = bytes, .left = len};
+}
+
+LQ_CURSOR_FN void lq_write_bytes(struct lq_writer *writer, const void *bytes, size_t len)
+{
+    if (writer->failed || len > writer->left) {
+        writer->failed = true;
+        return;
+    }
+    if (len == 0) {
+        return; /* `bytes` may be NULL then */
+    }
+    memcpy(writer->at, bytes, len);
+    writer->at += len;
+    writer->left -= len;
+}
+
+LQ_CURSOR_FN void lq_write_u8(struct lq_writer *writer, uint8_t value)
+{
+    lq_write_bytes(writer, &value, sizeof value);
+}
+
+LQ_CURSOR_FN void lq_write_u16(struct lq_writer *writer, uint16_t value)
+{
+    value = htobe16(value);
+    lq_write_bytes(writer, &value, sizeof value);
+}
+
+LQ_CURSOR_FN void lq_write_u32(struct lq_writer *writer, uint32_t value)
+{
+    value = htobe32(value);
+    lq_write_bytes(writer, &value, sizeof value);
+}
+
+LQ_CURSOR_FN void lq_write_u64(struct lq_writer *writer, uint64_t value)
+{
+    value = htobe64(value);
+    lq_write_bytes(writer, &value, sizeof value);
+}
 
 #endif
