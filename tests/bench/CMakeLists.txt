@@ -49,7 +49,7 @@ if(TARGET lq_strict)
     target_link_libraries(lq_bench PRIVATE lq_strict)
 endif()
 
-# Its own tests. Those that measure (compare_redis.sh, compare_cluster.sh, memory.py) are run by hand: they take minutes and a quiet machine.
+# Its own tests. Those that measure (compare_*, crowds.py, memory.py) are run by hand: they take minutes and a quiet machine.
 enable_testing()
 add_test(NAME bench_tool COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_bench.py)
 add_test(NAME bench_drivers COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_drivers.py)

@@ -1,4 +1,4 @@
-/* Loquet's own protocol, written out by hand: A and R out; A, T, B, R, N and E in
+/* Loquet's own protocol, written out by hand: I, A and R out; A, T, B, R, N and E in
  * (docs/protocol.md). All keys of a run have the same length, so an answer's length follows from
  * its first byte, and every answer is compared with the whole frame that is due. */
 #include <endian.h>
@@ -24,6 +24,15 @@ static int init(struct lq_bench_load *load)
 static void done(struct lq_bench_load *load)
 {
     (void)load;
+}
+
+/* Tells the connection's name. A new socket has room for it. */
+static int attach(struct lq_bench_conn *conn)
+{
+    const char *name = conn->load->options->name;
+    if (name != NULL && dprintf(conn->fd, "I%.200s %td\n", name, conn - conn->load->conns) < 0)
+        return lq_bench_conn_fail(conn, "cannot tell its name");
+    return 0;
 }
 
 static size_t request_bytes(const struct lq_bench_load *load)
@@ -185,6 +194,7 @@ const struct lq_bench_driver lq_bench_driver_loquet = {
     .hands_over = true,
     .init = init,
     .done = done,
+    .attach = attach,
     .request_bytes = request_bytes,
     .answer_bytes = answer_bytes,
     .put_acquire = put_acquire,

@@ -2,7 +2,7 @@
 """What a million held locks cost: bytes each, the longest turn of the server's loop while the table grows, is swept and
 shrinks, and the speed over TCP beside a small table. Prints a table; exits with 1 if a goal is missed.
 
-    LOQUETD=path/to/loquetd tests/bench/memory.py [--part rss|turns|tcp] [--rounds N] [--duration S]
+    LOQUETD=path/to/loquetd tests/bench/memory.py [--part rss|cluster|turns|tcp] [--rounds N] [--duration S]
 
 LOQUETD and LQ_BENCH name the programs; the defaults are those of the release build. Sanitizers make all figures
 meaningless.
@@ -17,9 +17,9 @@ import sys
 import time
 
 import lqbench
-
-sys.path.insert(0, os.path.join(os.path.dirname(lqbench.HERE), "integration"))
-import lqserver  # noqa: E402  (starts and watches a loquetd of our own)
+import servers
+from goals import Goals
+from servers import longest_turn_us, target
 
 KEY_BYTES = 32
 MILLION = 1_000_000
@@ -27,27 +27,11 @@ GROWN = 1_100_000  # beyond a million, so that no lucky size of the hash table d
 SMALL = 10_000
 LEAST_LEASE_LEFT_S = 5
 
-GOAL_BYTES = {MILLION: 160, GROWN: 200}
+GOAL_BYTES = 176
 GOAL_TURN_US = 10_000
 GOAL_SLOWDOWN = 1.3
 
 SETTLE_SECONDS = 60
-
-
-class Goals:
-    """Collects the rows of the table of goals."""
-
-    def __init__(self):
-        self.rows = []
-
-    def at_most(self, what, value, limit, form):
-        self.rows.append((value <= limit, what, form % value, form % limit))
-
-    def show(self):
-        print("\n%-8s%-56s%12s%12s" % ("", "goal", "measured", "at most"))
-        for good, what, value, limit in self.rows:
-            print("%-8s%-56s%12s%12s" % ("met" if good else "MISSED", what, value, limit))
-        return all(good for good, *_ in self.rows)
 
 
 def cpu_ticks(pid):
@@ -71,15 +55,11 @@ def settle(server):
     sys.exit("memory: the server did not come to rest in %d s" % SETTLE_SECONDS)
 
 
-def target(server):
-    host, port = server.address
-    return "%s:%d" % (host, port)
-
-
 def hold(server, count, lease):
-    """Leaves `count` locks held in the server; the seconds it took."""
+    """Leaves `count` locks held in the server, by clients with names; the seconds it took."""
+    name = ("--name", "web-3/4711 deploy") if servers.keeps_names(server) else ()
     report = lqbench.run("--target", target(server), "--hold", count, "--lease", lease, "--key-bytes", KEY_BYTES,
-                         "--connections", 4, "--depth", 64, "--wait", 0)
+                         "--connections", 4, "--depth", 64, "--wait", 0, *name)
     return report["hold"]["seconds"]
 
 
@@ -88,30 +68,34 @@ def hold(server, count, lease):
 
 def measure_rss(goals, _options):
     for count in (MILLION, GROWN):
-        with lqserver.Server() as server:
+        with servers.started("single") as (server,):
             empty = settle(server)
             seconds = hold(server, count, 255)
             full = settle(server)
             server.stop()
         print("%9d locks: %.1f MB above the empty server's %.1f MB, taken in %.1f s"
               % (count, (full - empty) / 1e6, empty / 1e6, seconds))
-        goals.at_most("bytes per lock, %d locks" % count, (full - empty) / count, GOAL_BYTES[count], "%.1f")
+        goals.at_most("bytes per lock, %d locks" % count, (full - empty) / count, GOAL_BYTES, "%.1f")
+
+
+def node_bytes(options: list[str]) -> list[float]:
+    """What each node of a cluster has grown by for each of a million locks, the leader first."""
+    with servers.started("cluster", options) as nodes:
+        empty = [settle(node) for node in nodes]
+        hold(nodes[0], MILLION, 255)
+        return [(settle(node) - before) / MILLION for node, before in zip(nodes, empty)]
+
+
+def measure_cluster(goals: Goals, _options: argparse.Namespace) -> None:
+    """A node also has the end of its log in memory, which is bounded, however many locks are held. With a short log
+    little but the locks is left."""
+    usual, short = node_bytes([]), node_bytes(["--snapshot-bytes=2M", "--trailing-entries=16"])
+    for words, figures in (("the usual log", usual), ("a short log", short)):
+        print("%9d locks, %s: bytes for each at the leader %.1f, at followers %.1f, %.1f" % (MILLION, words, *figures))
+    goals.at_most("bytes per lock on a node with a short log", max(short), GOAL_BYTES, "%.1f")
 
 
 # ---- The longest turn.
-
-
-def longest_turn(server):
-    """The next `turns` line that the server logs on SIGUSR1."""
-    seen = sum(1 for line in server.lines if "msg=turns" in line)
-    server.send_signal(lqserver.signal.SIGUSR1)
-    deadline = time.monotonic() + 10
-    while time.monotonic() < deadline:
-        lines = [pairs for pairs in map(lqserver.parse_logfmt, server.lines) if pairs and pairs.get("msg") == "turns"]
-        if len(lines) > seen:
-            return int(lines[-1]["longest_us"])
-        time.sleep(0.01)
-    sys.exit("memory: no line msg=turns after SIGUSR1; does the server know --turn-stats?" + server.story())
 
 
 class Sentinels:
@@ -155,20 +139,20 @@ class Sentinels:
 
 def measure_turns(goals, options):
     lease = options.turns_lease
-    with lqserver.Server("--turn-stats", "--sweep-ms", 1000) as server:
+    with servers.started("single", ["--turn-stats", "--sweep-ms=1000"]) as (server,):
         empty = settle(server)
-        longest_turn(server)
+        longest_turn_us(server)
         begin = time.monotonic()
         seconds = hold(server, GROWN, lease)
         sentinels = Sentinels(server, lease)
         if time.monotonic() - begin > lease - 1:
             sys.exit("memory: the first locks expired before the last were taken: --turns-lease above %d" % lease)
         full = server.resident_bytes()
-        growing = longest_turn(server)
+        growing = longest_turn_us(server)
         time.sleep(max(0, begin + seconds + lease - time.monotonic()))  # the last lease ends: nothing to ask before
         sentinels.wait_until_swept(60)
         swept = settle(server)
-        shrinking = longest_turn(server)
+        shrinking = longest_turn_us(server)
         server.stop()
     print("%9d locks: grew from %.1f to %.1f MB in %.1f s, swept to %.1f MB; longest turn %d µs, then %d µs"
           % (GROWN, empty / 1e6, full / 1e6, seconds, swept / 1e6, growing, shrinking))
@@ -188,7 +172,7 @@ def load(server, depth, seed, options):
 def measure_tcp(goals, options):
     begin = time.monotonic()
     runs = {depth: ([], []) for depth in (1, 16)}
-    with lqserver.Server() as small, lqserver.Server() as big:
+    with servers.started("single") as (small,), servers.started("single") as (big,):
         hold(small, SMALL, 255)
         hold(big, MILLION, 255)
         for number in range(options.rounds):
@@ -215,7 +199,7 @@ def show_tcp(goals, depth, small_runs, big_runs):
                   GOAL_SLOWDOWN, "%.2f")
 
 
-PARTS = {"rss": measure_rss, "turns": measure_turns, "tcp": measure_tcp}
+PARTS = {"rss": measure_rss, "cluster": measure_cluster, "turns": measure_turns, "tcp": measure_tcp}
 
 
 def parse():
@@ -234,7 +218,7 @@ def main():
     try:
         for part in options.part or PARTS:
             PARTS[part](goals, options)
-    except (lqbench.BenchTrouble, lqserver.ServerTrouble) as trouble:
+    except servers.TROUBLE as trouble:
         sys.exit("memory: %s" % trouble)
     return 0 if goals.show() else 1
 

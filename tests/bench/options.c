@@ -46,6 +46,7 @@ static const struct spec specs[] = {
      "length of each key (32)"},
     {"wait", NUMBER, AT(wait_s), 0, 255, "S", "wait of each acquire (10)"},
     {"lease", NUMBER, AT(lease_s), 1, 255, "S", "lease of each acquire (60)"},
+    {"name", TEXT, AT(name), 0, 0, "TEXT", "loquet: each connection tells this and its number"},
     {"duration", SECONDS, AT(duration_s), 0, 86400, "S",
      "measured time; longer while there are fewer results than slots (10)"},
     {"warmup", SECONDS, AT(warmup_s), 0, 3600, "S", "time before it that is not measured (1)"},

@@ -41,6 +41,7 @@ struct lq_bench_options {
     const char *target; /* HOST:PORT[,HOST:PORT...] as given; points into argv */
     const char *listen; /* of the echo server, or of the floor */
     const char *floor;  /* a folder: be the durable floor, with its files there; or NULL */
+    const char *name;   /* what connections call themselves, each with its number; or NULL */
     uint32_t protocol;  /* enum lq_bench_protocol */
     uint32_t keys;      /* enum lq_bench_sharing */
     uint32_t connections;

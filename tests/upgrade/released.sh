@@ -7,6 +7,7 @@
 set -euo pipefail
 
 commit=ed3e6715a283d3447eb0d3a2815a5a5249e87a3c # 0.1.0
+preset=release # as it ships, so that its speed can be compared, too
 
 give_up() {
     [ ! -s "${log:-}" ] || tail -20 "$log" >&2
@@ -18,7 +19,7 @@ give_up() {
 mkdir -p "$1"
 prefix=$(cd "$1" && pwd)
 cd "$(dirname "$0")/../.."
-[ "$(cat "$prefix/commit" 2>/dev/null)" != "$commit" ] || exit 0
+[ "$(cat "$prefix/commit" 2>/dev/null)" != "$commit $preset" ] || exit 0
 
 git cat-file -e "$commit^{commit}" 2>/dev/null ||
     give_up "the history here lacks commit $commit, which was released: fetch it (git fetch --unshallow)"
@@ -28,11 +29,11 @@ log=$work/log
 mkdir "$work/source"
 git archive "$commit" | tar -x -C "$work/source"
 {
-    cmake -S "$work/source" -B "$work/build" -DLOQUET_TESTS=OFF -DLOQUET_HARDEN=ON -DCMAKE_INSTALL_PREFIX="$prefix" \
-        -DCMAKE_INSTALL_LIBDIR=lib
+    cmake -S "$work/source" -B "$work/build" -DLOQUET_TESTS=OFF --preset "$preset" -DLOQUET_WERROR=OFF \
+        -DCMAKE_INSTALL_PREFIX="$prefix" -DCMAKE_INSTALL_LIBDIR=lib
     cmake --build "$work/build" -j "${LQ_JOBS:-2}"
     cmake --install "$work/build"
     cc -O2 -D_GNU_SOURCE -I "$prefix/include" "$work"/source/tests/client/users*.c -o "$prefix/bin/lq_users" \
         -L "$prefix/lib" -lloquet -pthread
 } >"$log" 2>&1 || give_up "commit $commit does not build"
-echo "$commit" >"$prefix/commit"
+echo "$commit $preset" >"$prefix/commit"
