@@ -6,6 +6,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -150,6 +151,26 @@ static void use_both(void *context)
     loquet_close(client);
 }
 
+/* Waits until all other threads sleep. The allocator of ASan, unlike that of the C library, stays
+ * locked in a child if a thread was in it at the fork: and a thread that is just starting is. */
+static void await_rest(void)
+{
+    for (int n_awake = 2; n_awake > 1; pause_ms(1)) {
+        glob_t threads;
+        MUST(glob("/proc/self/task/*/stat", 0, NULL, &threads) == 0);
+        n_awake = 0;
+        for (size_t i = 0; i < threads.gl_pathc; i++) {
+            FILE *file = fopen(threads.gl_pathv[i], "re");
+            char line[100];
+            if (file != NULL) {
+                n_awake += fgets(line, sizeof line, file) != NULL && strstr(line, ") S ") == NULL;
+                (void)fclose(file);
+            }
+        }
+        globfree(&threads);
+    }
+}
+
 static void open_another(void *unused)
 {
     struct loquet_client *own = loquet_open(server.endpoint, NULL);
@@ -167,6 +188,7 @@ static void open_another(void *unused)
 
 START_TEST(a_child_opens_another_one)
 {
+    await_rest();
     in_child(open_another, NULL);
 }
 END_TEST
@@ -248,6 +270,7 @@ START_TEST(a_daemon_is_told)
     char text[300] = "";
 
     ck_assert_int_eq(pipe(fds), 0);
+    await_rest();
     in_child(become_daemon, fds);
     (void)close(fds[1]);
     ck_assert_int_gt(read(fds[0], text, sizeof text - 1), 0);
