@@ -278,7 +278,7 @@ END_TEST
 START_TEST(reserved_bytes_must_be_zero)
 {
     struct lq_rand rand = lq_rand_of(seed, 3);
-    for (uint8_t kind = 1; kind <= KINDS; kind++) {
+    for (uint8_t kind = 1; kind <= (uint8_t)KINDS; kind++) {
         struct lq_buffer out;
         (void)drawn(&rand, kind, &out);
         for (size_t bit = 8; bit < 32; bit++) {

@@ -40,7 +40,7 @@ static const struct {
      "a\xc2\x9b"
      "b",
      "x a\ufffdb"},
-    {"x", "a\u202egnp.exe", "x a\ufffdgnp.exe"},
+    {"x", "a\u202egnp\u202c.exe", "x a\ufffdgnp\ufffd.exe"},
     {"x", "a\u2066b\u2069", "x a\ufffdb\ufffd"},
     {"x", "a\u200bb\ufeffc", "x a\ufffdb\ufffdc"},
     {"x", "a\u00adb\u2060c", "x a\ufffdb\ufffdc"},
