@@ -49,7 +49,7 @@ static enum lq_nodes_fate drop_outcomes(uint32_t from, uint32_t to,
 {
     (void)from;
     (void)to;
-    return message->kind == LQ_MESSAGE_OUTCOMES ? LQ_NODES_DROP : LQ_NODES_PASS;
+    return lq_message_has_outcomes(message->kind) ? LQ_NODES_DROP : LQ_NODES_PASS;
 }
 
 START_TEST(without_outcomes_of_the_leader_the_own_table_answers)
@@ -93,7 +93,7 @@ static enum lq_nodes_fate double_submits(uint32_t from, uint32_t to,
 {
     (void)from;
     (void)to;
-    return message->kind == LQ_MESSAGE_SUBMIT || message->kind == LQ_MESSAGE_OUTCOMES
+    return message->kind == LQ_MESSAGE_SUBMIT || lq_message_has_outcomes(message->kind)
                ? LQ_NODES_TWICE
                : LQ_NODES_PASS;
 }
@@ -158,7 +158,7 @@ static enum lq_nodes_fate anything(uint32_t from, uint32_t to, const struct lq_m
 {
     (void)from;
     (void)to;
-    if (message->kind != LQ_MESSAGE_SUBMIT && message->kind != LQ_MESSAGE_OUTCOMES &&
+    if (message->kind != LQ_MESSAGE_SUBMIT && !lq_message_has_outcomes(message->kind) &&
         message->kind != LQ_MESSAGE_RESEND) {
         return LQ_NODES_PASS;
     }
