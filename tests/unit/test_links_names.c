@@ -5,7 +5,7 @@
 #include <semaphore.h>
 
 static struct rig rig;
-static sem_t asked, answered;
+static sem_t asked, answered, heard;
 
 int look_up(const char *host, const char *port, const struct addrinfo *hints,
             struct addrinfo **ret_found)
@@ -15,6 +15,7 @@ int look_up(const char *host, const char *port, const struct addrinfo *hints,
         while (sem_wait(&answered) != 0) {
             /* a signal */
         }
+        (void)sem_post(&heard);
         host = "127.0.0.1";
     }
     return look_up_really(host, port, hints, ret_found);
@@ -25,6 +26,7 @@ static void setup(void)
 {
     struct lq_members members = {.n = 0};
     ck_assert(sem_init(&asked, 0, 0) == 0 && sem_init(&answered, 0, 0) == 0);
+    ck_assert(sem_init(&heard, 0, 0) == 0);
     rig_init(&rig, lq_test_seed(), 1);
     add_member_at(&members, 2, "slow.invalid", rig.nodes[2].port);
     node_start(&rig.nodes[1]);
@@ -36,6 +38,7 @@ START_TEST(a_node_stops_while_a_name_is_looked_up)
 {
     rig_done(&rig);
     ck_assert(sem_post(&answered) == 0); /* what comes of it is of no interest to anybody */
+    ck_assert(sem_wait(&heard) == 0);    /* else it may take the answer of the next test */
 }
 END_TEST
 
