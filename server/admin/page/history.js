@@ -32,14 +32,15 @@ function timesOf(event) {
 /** @param {LockEvent} event @param {AsOf} now */
 function rowOf(event, now) {
   const [title, tone, meaning = ""] = KINDS[event.event] || [event.event, ""];
-  const by = event.by && event.by !== event.name ? ["By ", foreign(event.by)] : [];
+  const name = event.event === "late_renewal" ? event.by : event.name;
+  const by = event.by && (event.by !== name || event.event === "forced") ? ["By ", foreign(event.by)] : [];
   const reason = event.reason ? [": ", el("q", foreign(event.reason))] : [];
   return {
     id: `${event.index} ${event.event} ${event.token}`,
     cells: [
       [clock(now.wall_ms - event.ago_ms), el("small", `${duration(event.ago_ms)} ago`)],
       el(`span.state.${tone}`, title),
-      client(event),
+      client({ name, node: event.node }),
       [meaning, ...by, ...reason, el("small", timesOf(event))],
       event.token !== null && el("code", event.token),
     ],

@@ -40,7 +40,7 @@ function memberItem(status, member) {
 
 /** @param {Status} status */
 export function showNodes(status) {
-  const facts = `It is up for ${duration(status.uptime_ms)} and has ${count(status.connections, "connection")}.`;
+  const facts = `It has been up for ${duration(status.uptime_ms)} and has ${count(status.connections, "connection")}.`;
   if (!status.members) {
     render("nodes", el("p", "A single server."), el("p.note", facts));
   } else if (status.members.length === 0) {
