@@ -1,0 +1,167 @@
+# For each alert: series on which it fires, and series just short of that. They are laid over those of two healthy nodes.
+# A name begins with its node. Values are in promtool's notation, one a minute for 40 minutes: 0+5x2 is 0 5 10.
+
+LoquetUnavailable:
+  fires:
+    1 loquet_ready: 1 0+0x39
+    2 loquet_ready: 1 0+0x39
+  silent:
+    1 loquet_ready: 1 0 1x38
+    2 loquet_ready: 1 0 1x38
+
+LoquetNotScraped:
+  fires:
+    1 up: 1 stale
+    2 up: 1 stale
+  silent:
+    1 up: 1 stale _ _ 1x36
+    2 up: 1 stale _ _ 1x36
+
+LoquetNodeDown:
+  fires:
+    1 up: 1 0+0x5 1x33
+  silent:
+    1 up: 1 0+0x4 1x34
+
+LoquetNodeNotReady:
+  fires:
+    1 loquet_ready: 1 0+0x5 1x33
+  silent:
+    1 loquet_ready: 1 0+0x4 1x34
+
+LoquetNodeRestarting:
+  fires:
+    1 process_start_time_seconds: 0+60x4 240x35
+  silent:
+    1 process_start_time_seconds: 0+60x3 180x36
+
+LoquetLinkDown:
+  fires:
+    1 loquet_peer_up{peer="2"}: 0+0x40
+  silent:
+    1 loquet_peer_up{peer="2"}: 0+0x9 1x30
+
+LoquetLeaderUnstable:
+  fires:
+    1 loquet_leader_changes_total: 0+0x15 1+1x7 8x16
+    2 loquet_leader_changes_total: 0+0x15 1+1x7 8x16
+  silent:
+    1 loquet_leader_changes_total: 0+0x15 1+1x4 5x19
+    2 loquet_leader_changes_total: 0+0x15 1+1x4 5x19
+
+LoquetPeerBehind:
+  given:
+    1 loquet_peer_up{peer="2"}: 1x40
+  fires:
+    1 loquet_peer_lag_entries{peer="2"}: 6000x40
+  silent:
+    1 loquet_peer_lag_entries{peer="2"}: 90000-10000x8 10x31
+
+LoquetFewVoters:
+  given:
+    1 loquet_members{role="standby"}: 0+0x40
+  fires:
+    1 loquet_members{role="voter"}: 2x40
+  silent:
+    1 loquet_members{role="voter"}: 2x20 3x19
+
+LoquetUpgradeUnfinished:
+  step_s: 21600
+  given:
+    1 loquet_level_highest: 2x40
+  fires:
+    1 loquet_level: 1x40
+  silent:
+    1 loquet_level: 1x24 2x15
+
+LoquetDiskFull:
+  fires:
+    1 loquet_disk_full: 0 1x39
+  silent:
+    1 loquet_disk_full: 0 1 0+0x38
+
+LoquetDiskLow:
+  fires:
+    1 loquet_disk_free_bytes: 1000000000x40
+  silent:
+    1 loquet_disk_free_bytes: 1100000000x40
+
+LoquetDiskSlow:
+  given:
+    1 loquet_journal_write_seconds_bucket{le="0.25"}: 0+1000x40
+    1 loquet_journal_write_seconds_bucket{le="+Inf"}: 0+1000x40
+  fires:
+    1 loquet_journal_write_seconds_bucket{le="0.1"}: 0+980x40
+  silent:
+    1 loquet_journal_write_seconds_bucket{le="0.1"}: 0+995x40
+
+LoquetCommitsSlow:
+  given:
+    1 loquet_commit_seconds_bucket{le="1"}: 0+1000x40
+    1 loquet_commit_seconds_bucket{le="+Inf"}: 0+1000x40
+  fires:
+    1 loquet_commit_seconds_bucket{le="0.5"}: 0+980x40
+  silent:
+    1 loquet_commit_seconds_bucket{le="0.5"}: 0+995x40
+
+LoquetProcessorBusy:
+  fires:
+    1 process_cpu_seconds_total: 0+57x40
+  silent:
+    1 process_cpu_seconds_total: 0+50x40
+
+LoquetManyLocks:
+  given:
+    1 loquet_locks_limit: 100x40
+  fires:
+    1 loquet_locks: 81x40
+  silent:
+    1 loquet_locks: 100x3 80x36
+
+LoquetManyWaiters:
+  given:
+    1 loquet_waiters_limit: 100x40
+  fires:
+    1 loquet_waiters: 81x40
+  silent:
+    1 loquet_waiters: 100x3 80x36
+
+LoquetLargeState:
+  given:
+    1 loquet_state_limit_bytes: 100x40
+  fires:
+    1 loquet_state_bytes: 81x40
+  silent:
+    1 loquet_state_bytes: 100x3 80x36
+
+LoquetManyConnections:
+  given:
+    1 loquet_connections_limit: 100x40
+  fires:
+    1 loquet_connections: 81x40
+  silent:
+    1 loquet_connections: 100x3 80x36
+
+LoquetRefusingAcquires:
+  fires:
+    1 loquet_busy_total: 0+1x40
+  silent:
+    1 loquet_busy_total: 0+100x5 500x34
+
+LoquetUnknownOutcomes:
+  fires:
+    1 loquet_unknown_outcomes_total{reason="lost"}: 0+1x40
+  silent:
+    1 loquet_unknown_outcomes_total{reason="lost"}: 0+100x5 500x34
+
+LoquetLocksLost:
+  fires:
+    1 loquet_late_renewals_total: 0+1x40
+  silent:
+    1 loquet_late_renewals_total: 0+100x5 500x34
+
+LoquetBadFrames:
+  fires:
+    1 loquet_bad_frames_total: 0+1x40
+  silent:
+    1 loquet_bad_frames_total: 0+100x5 500x34
