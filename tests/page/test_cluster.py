@@ -1,0 +1,82 @@
+"""The page of a node while its cluster works, fails and recovers."""
+
+import re
+
+from lqcluster import Cluster
+from pagecase import PageCase
+
+
+class Nodes(PageCase):
+    def setUp(self):
+        super().setUp()
+        # A busy machine is to cause no elections.
+        self.cluster = self.enterContext(Cluster(options=["--election-ms=1500"]))
+        self.leader = self.cluster.wait_for_leader()
+        self.node, self.other = self.cluster.followers()
+        self.hold(self.client(self.other, "web-3"), "nightly")
+
+    def see_node(self, node, state):
+        self.see(f'#nodes li[data-id="{node.id}"] .state', state)
+
+    def test_throughput_latency_and_hot_keys(self):
+        client = self.client(self.leader, "busy")
+        self.open(self.leader)
+
+        def shows_work():
+            client.release(b"hot", self.hold(client, "hot"))
+            return re.fullmatch(r"[12] \| (?!0 )[\d.]+( \| ≤ [\d.]+ m?s){2}", " | ".join(self.texts("#figures b")))
+
+        self.until("all figures show the work", lambda: shows_work() and len(self.texts("#figures polyline")) >= 4)
+        self.see("#hot li:first-child", "hot")
+        self.until("the rate falls", lambda: self.texts("#figures b")[:2] == ["1", "0"])
+
+    def test_the_leader_dies_and_a_queue_is_freed(self):
+        waiter = self.join(self.client(self.node, "web-4"), "nightly")
+        self.open(self.node)
+        self.see_node(self.leader, "leader")
+        self.leader.kill()
+        successor = self.cluster.wait_for_leader()
+        self.see_node(self.leader, "unreachable")
+        self.see_node(successor, "leader")
+        self.see("#timeline", f"Node {self.leader.id}", f"Node {successor.id} has led")
+        self.click("summary")
+        self.see("#leaders li:first-child", f"Node {successor.id}")
+        self.see("#queues tr", "web-3", f"via node {self.other.id}")
+        self.click("#queues button")
+        self.confirm()
+        self.see("#outcome", "Released")
+        self.granted(waiter)
+        self.leader.start()
+        self.see_node(self.leader, "linked")
+
+    def test_without_a_majority_nothing_is_done(self):
+        self.open(self.node, "#key=nightly")
+        self.see("#holders", "web-3")
+        self.leader.kill()
+        self.other.kill()
+        self.see("[role=alert]", "not ready", "outdated")
+        self.click("#holders button")
+        self.confirm()
+        self.see("#outcome", "Nothing was done", "not ready")
+        self.other.start().wait_ready()
+        self.see_all("#health, [role=alert]", ["Ready", ""])
+        self.click("#confirm")
+        self.see("#outcome", "Released")
+
+    def test_its_own_node_hangs_dies_and_returns(self):
+        self.open(self.node, "#key=nightly")
+        self.click("#holders button")
+        self.node.freeze()
+        self.confirm()
+        self.see("[role=alert]", "does not answer", "What you see is from")
+        self.see("#holders", "web-3")
+        for node in self.cluster.running():
+            node.kill()
+        self.see("#outcome", "unknown")
+        self.node.start()
+        self.see("#health", "Not ready")
+        self.click("#confirm")
+        self.see("#outcome", "still unknown", "refused")
+        self.other.start()
+        self.see_all("#health, [role=alert]", ["Ready", ""])
+        self.see("#holders", "web-3")
