@@ -2,7 +2,7 @@
 # Installs what a fresh Debian 12 lacks to build, test and measure Loquet. Safe to run again: what is there is left
 # alone, and then nothing is asked of the network.
 #
-# usage: deploy/install-deps.sh [build] [test] [bench]     (no group: all of them)
+# usage: deploy/install-deps.sh [build] [test] [bench] [admin]     (no group: all of them)
 #
 # Packages come from the sources that the system's own apt is set up with. Only for a libraft that is new enough,
 # Debian 12 needs its backports: where no source has them, the system's own entry is copied for them. Needs root, or sudo.
@@ -14,6 +14,9 @@ build=(gcc libc6-dev make cmake pkg-config libuv1-dev libsodium-dev libxxhash-de
 test=(check libsubunit-dev libsqlite3-dev g++ valgrind libc6-dbg clang clang-tidy clang-format libclang-rt-dev python3
     netcat-openbsd shellcheck git procps iproute2 nftables ethtool libfaketime zsh mandoc)
 bench=(libhiredis-dev redis-server libnghttp2-dev etcd-server python3)
+# To test the page and the metrics of the admin interface, and to check what is written in JavaScript and Python.
+admin=(chromium chromium-driver python3-selenium fonts-dejavu-core prometheus python3-yaml eslint node-typescript flake8
+    mypy)
 
 say() {
     echo "install-deps: $*" >&2
@@ -154,15 +157,16 @@ disable_service() {
 }
 
 groups=("$@")
-[ ${#groups[@]} -gt 0 ] || groups=(build test bench)
+[ ${#groups[@]} -gt 0 ] || groups=(build test bench admin)
 wanted=()
 for group in "${groups[@]}"; do
     case $group in
     build) wanted+=("${build[@]}") ;;
     test) wanted+=("${test[@]}") ;;
     bench) wanted+=("${bench[@]}") ;;
+    admin) wanted+=("${admin[@]}") ;;
     -h | --help) usage && exit 0 ;;
-    *) give_up "no group is called '$group': give build, test or bench" ;;
+    *) give_up "no group is called '$group': give build, test, bench or admin" ;;
     esac
 done
 
@@ -199,6 +203,9 @@ case " ${missing[*]} " in
 esac
 case " ${missing[*]} " in
 *" etcd-server "*) disable_service etcd etcd2 ;;
+esac
+case " ${missing[*]} " in
+*" prometheus "*) disable_service prometheus ;;
 esac
 mapfile -t missing < <(missing_of "${wanted[@]}")
 [ ${#missing[@]} -eq 0 ] || give_up "apt-get ended well, but these are still missing: ${missing[*]}"

@@ -23,6 +23,7 @@ export PYTHONDONTWRITEBYTECODE=1
 parts='
     packages           both    900  -                          one     packages build test
     packages-bench     all     900  packages                   one     packages bench
+    packages-admin     all     900  packages                   one     packages admin
     build-release      both    600  packages                   one     build release
     quick-build        quick   600  packages                   one     build dev quick
     build-bench        all     600  build-release,packages-bench one     build release bench
@@ -37,6 +38,7 @@ parts='
     static-docs        both     60  packages                   tests   static check_docs.py
     static-layers      both     60  build-release              tests   layers
     static-tidy        all     600  build-dev,build-fuzz,build-planted tests   tidy
+    static-lint        all     300  packages-admin             tests   lint
     golden             both     60  build-release              tests   golden
     unit-release       both    180  build-release              tests   unit release
     quick-unit         quick   180  quick-build                tests   quick_unit
@@ -60,6 +62,8 @@ parts='
     judge              all     180  build-release              tests   judge
     cluster            all     400  build-release              tests   cluster
     cluster-matrix     all     180  build-release              tests   cluster_matrix
+    page               all     600  build-release,packages-admin tests   admin page
+    monitoring         all     600  build-release,packages-admin tests   admin monitoring
     upgrade            all     400  build-release,build-released tests   upgrade
     library            all     180  build-release              tests   library
     embed              all     300  packages                   tests   embed

@@ -275,6 +275,10 @@ layers() {
     tests/static/check_layers.py "$out/release"
 }
 
+lint() {
+    tests/static/check_lint.py "$out/mypy"
+}
+
 tidy() {
     tests/static/check_tidy.py "$out/tidy-stamps" "$out/dev" "$out/fuzz" "$out/planted"
 }
@@ -326,6 +330,13 @@ cluster() {
     export LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-4}"
     export LQ_FAULTS_LIB=$out/release/tests/faults/liblqfaults.so
     LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/cluster "$@"
+}
+
+# admin FOLDER [NAME]...: the admin port of real servers, as a browser or Prometheus sees it.
+admin() {
+    environment
+    export PYTHONPATH=$root/tests/cluster LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-3}"
+    LOQUETD=$out/release/server/loquetd tests/integration/run.py --in "tests/$1" "${@:2}"
 }
 
 # Both versions side by side: the released one, and this one.

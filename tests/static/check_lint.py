@@ -1,0 +1,39 @@
+#!/usr/bin/python3
+"""eslint and TypeScript's checker on the page, flake8 on all Python, mypy on the Python outside of tests/.
+
+usage: check_lint.py CACHE_FOLDER
+"""
+
+import os
+import subprocess
+import sys
+
+import tree
+
+PAGE = "server/admin/page"
+# Where Debian has eslint's modules. A Node.js from elsewhere does not look there.
+NODE_PATH = "/usr/share/nodejs:/usr/lib/nodejs"
+
+
+def faults(command):
+    environment = {**os.environ, "NODE_PATH": NODE_PATH}
+    done = subprocess.run(command, cwd=tree.ROOT, env=environment, capture_output=True, text=True, check=False)
+    return [*(done.stdout + done.stderr).splitlines(), f"status {done.returncode}"] if done.returncode else []
+
+
+def main(cache):
+    python = tree.with_suffix(".py")
+    commands = {
+        "eslint": ["/usr/bin/eslint", "--format=unix", PAGE],
+        "tsc": ["/usr/bin/tsc", "--project", PAGE],
+        "flake8": ["/usr/bin/flake8", *python],
+        "mypy": ["/usr/bin/mypy", "--cache-dir", cache, *(path for path in python if path.parts[0] != "tests")],
+    }
+    tally = tree.Tally()
+    for name, command in commands.items():
+        tally.add(name, faults(command))
+    return tally.close()
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1]))
