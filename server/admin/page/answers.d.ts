@@ -3,7 +3,7 @@
 interface AsOf { index: number; wall_ms: number; role: string }
 
 interface Member { node: number; address: string; role: string; leader: boolean }
-interface Peer { node: number; up: boolean; reason: string; changed_ago_ms: number | null; heard_ago_ms: number | null }
+interface Peer { node: number; up: boolean; reason: string; changed_ago_ms: number | null }
 interface Status {
   version: string; name: string; role: string; uptime_ms: number; connections: number;
   ready: boolean; not_ready: string; stopping: boolean;

@@ -3,8 +3,6 @@
 import { el, render, set } from "./dom.js";
 import { clock, count, duration, foreign } from "./text.js";
 
-// A leader and its followers hear from each other many times a second. Two followers have nothing to say.
-const SILENT_MS = 3000;
 // Of the time line, so that an election of some milliseconds can be seen in a week.
 const THINNEST_PERCENT = 1;
 
@@ -14,11 +12,7 @@ function linkTrouble(status, member) {
   if (!peer) {
     return "No link";
   }
-  if (!peer.up) {
-    return `No link for ${duration(peer.changed_ago_ms)}${peer.reason && `: ${peer.reason}`}`;
-  }
-  const expected = member.leader || (status.role === "leader" && member.role !== "spare");
-  return expected && Number(peer.heard_ago_ms) > SILENT_MS ? `Silent for ${duration(peer.heard_ago_ms)}` : "";
+  return peer.up ? "" : `No link for ${duration(peer.changed_ago_ms)}${peer.reason && `: ${peer.reason}`}`;
 }
 
 /** @param {Status} status @param {Member} member */
