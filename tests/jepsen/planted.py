@@ -38,6 +38,8 @@ FAULTS = {
     14: ("a grant is delivered however old it is", "isolate-follower,one-way,bridge,ring"),
     15: ("messages leave before term and vote are durable", "turncoat"),
     18: ("leases run by a clock that the system corrects", PROCESSES),
+    21: ("a reader comes in past a writer who waits", PROCESSES),
+    22: ("after a cancel, waiters come in beyond the limit", PROCESSES),
 }
 
 
