@@ -90,8 +90,8 @@ static bool set_switch(bool *field, const char *value, const char *where,
 static bool is_address(const struct lq_option *option, const char *value)
 {
     struct lq_address address;
-    return (value[0] == '\0' && option->group == LQ_GROUP_CLUSTER) ||
-           lq_address_parse(value, &address);
+    bool may_be_empty = strcmp(option->name, "listen") != 0;
+    return (value[0] == '\0' && may_be_empty) || lq_address_parse(value, &address);
 }
 
 static bool is_id(const char *value)

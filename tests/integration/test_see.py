@@ -188,6 +188,11 @@ class Options(SeeCase):
         with Single("--quarantine", 100) as server:
             self.assertIn("quarantine", server.see("locks")["as_of"]["not_ready"])
 
+    def test_no_admin_interface(self):
+        with Server("--admin", "") as server:
+            server.stop()
+            self.assertFalse([line for line in server.lines if "admin" in line])
+
     def test_a_port_that_was_asked_for_is_needed(self):
         status, _, log = run_to_exit("--listen", "127.0.0.1:0", "--admin", "%s:%d" % self.server.admin)
         self.assertEqual(status, 1, log)
