@@ -9,11 +9,9 @@
 static void note_leader(struct lq_node *node, const struct lq_replica_status *status)
 {
     struct lq_node_record *record = &node->record;
-    if (record->n_reigns > 0) {
-        const struct lq_reign *last = &record->reigns[(record->n_reigns - 1) % LQ_REIGNS_KEPT];
-        if (last->leader == status->leader && (last->leader == 0 || last->term == status->term)) {
-            return;
-        }
+    if (record->n_reigns > 0 &&
+        record->reigns[(record->n_reigns - 1) % LQ_REIGNS_KEPT].leader == status->leader) {
+        return; /* whatever the term: who votes in a transfer has the new one before the new leader */
     }
     record->reigns[record->n_reigns++ % LQ_REIGNS_KEPT] =
         (struct lq_reign){.from_ms = node->now_ms, .term = status->term, .leader = status->leader};

@@ -91,6 +91,14 @@ class Snapshot(SeeCase):
 
 
 class Members(SeeCase):
+    def test_a_term_has_one_leader(self):
+        for node in self.cluster.followers():
+            self.cluster.transfer(node)
+        reigns = [reign for node in self.cluster.running() for reign in node.see("activity")["leaders"]]
+        led = {(reign["term"], reign["leader"]) for reign in reigns if reign["leader"]}
+        self.assertEqual(len(dict(led)), len(led), led)
+        self.assertEqual({leader for _, leader in led}, {1, 2, 3})
+
     def test_the_log_tells_which_and_who(self):
         member = self.cluster.followers()[0].id
         self.change("POST", f"/v1/members/{member}/demote")
