@@ -7,6 +7,7 @@
 #include "lq_number.h"
 #include "lq_out.h"
 #include "lq_reply.h"
+#include "lq_seen.h"
 #include "lq_where.h"
 
 #include <inttypes.h>
@@ -239,13 +240,20 @@ static void finish_all(const struct job *job, struct lq_http_call *calls)
     }
 }
 
+static enum lq_exit refuse_single(const struct job *job)
+{
+    return lq_out_fail(job->cli, "refused", LQ_EXIT_REFUSED,
+                       "%s was refused: this is a single server, which has no members",
+                       job->action->name);
+}
+
 /* The node that is to lead is chosen here, not by the leader, so that the request can be repeated:
  * the next leader would choose again. */
 static enum lq_exit run_transfer(struct job *job)
 {
     struct lq_http_call calls[LQ_ENDPOINTS_MAX];
     struct lq_reply_status status;
-    bool is_led = false;
+    bool is_led = false, is_single;
     if (job->node != 0) {
         return run_change(job);
     }
@@ -257,7 +265,11 @@ static enum lq_exit run_transfer(struct job *job)
             job->node = lq_reply_furthest(calls[i].json);
         }
     }
+    is_single = lq_seen_says(calls[0].json, "role", "single");
     finish_all(job, calls);
+    if (!is_led && is_single) {
+        return refuse_single(job);
+    }
     if (!is_led) {
         return lq_out_fail(job->cli, "no_leader", LQ_EXIT_UNAVAILABLE,
                            "transfer was not begun: none of the nodes that answered leads. --admin "
@@ -327,6 +339,8 @@ static enum lq_exit run_list(struct job *job)
     }
     if (best < LQ_ENDPOINTS_MAX) {
         code = print_list(job, &members[best], calls[best].json);
+    } else if (lq_seen_says(calls[0].json, "error", "single")) {
+        code = refuse_single(job);
     } else {
         lq_endpoints_text(&job->admins, 0, first, sizeof first);
         code = lq_out_fail(

@@ -166,6 +166,9 @@ static enum lq_exit say(const struct lq_run *run, const struct lq_run_report *re
         if (release[0] != '\0') {
             lq_out_warn("%s", release);
         }
+        if (report->lost) {
+            lq_out_note_why(run->cli, run->held.key, run->held.token);
+        }
         note_stay(run, report);
     }
     return lq_run_exit_code(report);

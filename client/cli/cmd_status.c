@@ -18,6 +18,9 @@ static const struct lq_column columns[] = {
 
 #define N_COLUMNS (sizeof columns / sizeof *columns)
 
+/* The columns that a single server has nothing for. */
+static const size_t of_nodes[] = {1, 4, 5, 7, 8, 9};
+
 /* What all nodes answered, and what it means. */
 struct view {
     size_t n;
@@ -95,6 +98,9 @@ static void fill_row(const struct lq_health_node *node, struct lq_row *row)
     for (size_t i = 0; i < sizeof counts / sizeof *counts; i++) {
         lq_columns_set(row->cells[7 + i], "%" PRIu64, counts[i]);
     }
+    for (size_t i = 0; status->is_single && i < sizeof of_nodes / sizeof *of_nodes; i++) {
+        lq_columns_set(row->cells[of_nodes[i]], "-");
+    }
 }
 
 static void print_lines(const json_t *lines, size_t from)
@@ -130,12 +136,16 @@ static enum lq_exit print_text(const struct view *view)
     if (health->leader != 0) {
         lq_out_line("node %" PRIu32 " leads in term %" PRIu64 "; %zu of %zu answered",
                     health->leader, health->term, health->n_answered, view->n);
+    } else if (health->n_single > 0 && health->n_single == health->n_answered) {
+        lq_out_line("%s, no cluster; %zu of %zu answered",
+                    health->n_single == 1 ? "a single server" : "single servers",
+                    health->n_answered, view->n);
     } else {
         lq_out_line("no leader is known; %zu of %zu answered", health->n_answered, view->n);
     }
     if (health->n_answered == 0) {
         lq_out_line("--admin or LOQUET_ADMIN says where the admin ports of the nodes are; a single "
-                    "server has none");
+                    "server of release 0.1.0 has none");
     }
     return lq_out_end();
 }

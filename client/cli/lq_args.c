@@ -101,10 +101,16 @@ static bool refuse_key(struct lq_cli *cli, const char *key)
 
 /* ---- Arguments. */
 
+/* The two short options that people try without reading the help. */
+static const char *long_form(const char *given)
+{
+    return strcmp(given, "-h") == 0 ? "--help" : strcmp(given, "-y") == 0 ? "--yes" : given;
+}
+
 /* Reads the option argv[*at], and moves *at on when its value is an argument of its own. */
 static bool parse_option(struct lq_cli *cli, char **argv, int *at)
 {
-    const char *given = argv[*at], *text = strcmp(given, "-h") == 0 ? "--help" : given;
+    const char *given = argv[*at], *text = long_form(given);
     const char *equals = strchr(text, '='), *value = equals == NULL ? NULL : equals + 1, *fault;
     const struct lq_cli_option *option = option_of(text);
 
@@ -174,6 +180,7 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
                            .lease_ms = LQ_CLI_LEASE_MS,
                            .seconds = LQ_CLI_BENCH_S,
                            .connections = 1,
+                           .interval_ms = LQ_CLI_INTERVAL_MS,
                            .key_prefix = LQ_CLI_PREFIX,
                            .arguments = argv,
                            .title = argv[0],

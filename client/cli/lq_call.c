@@ -29,13 +29,34 @@ bool lq_call_held(const struct lq_cli *cli, struct lq_held *ret_held)
     return true;
 }
 
+bool lq_call_token(const struct lq_cli *cli, uint64_t *ret_token)
+{
+    struct lq_held held = {0};
+
+    if (cli->n_arguments > 1 && !lq_call_held(cli, &held)) {
+        return false;
+    }
+    if (cli->n_arguments > 1 && held.token == 0) {
+        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "0 is no token: no grant ever has it");
+        return false;
+    }
+    *ret_token = held.token;
+    return true;
+}
+
 static enum lq_exit tell_not_held(const struct lq_cli *cli)
 {
     const char *doubt = lq_out_doubt(cli);
-    return lq_out_fail(cli, "not_held", LQ_EXIT_NOT_HELD,
-                       "this token does not hold '%s': it was released, or its lease ended%s%s",
-                       cli->arguments[0], doubt == NULL ? "" : ". The key ",
-                       doubt == NULL ? "" : doubt);
+    uint64_t token;
+
+    (void)lq_out_fail(cli, "not_held", LQ_EXIT_NOT_HELD,
+                      "this token does not hold '%s': it was released, or its lease ended%s%s",
+                      cli->arguments[0], doubt == NULL ? "" : ". The key ",
+                      doubt == NULL ? "" : doubt);
+    if (cli->n_arguments > 1 && lq_number_token(cli->arguments[1], &token) == NULL) {
+        lq_out_note_why(cli, cli->arguments[0], token);
+    }
+    return LQ_EXIT_NOT_HELD;
 }
 
 /* Says why the request was not done. */

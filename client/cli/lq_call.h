@@ -15,6 +15,9 @@ struct lq_call_answer {
 /* Reads the lock that the arguments KEY TOKEN name. Returns false after saying what is wrong. */
 bool lq_call_held(const struct lq_cli *cli, struct lq_held *ret_held);
 
+/* Reads the token of the arguments KEY [TOKEN]; 0 when there is none. Fails in the same way. */
+bool lq_call_token(const struct lq_cli *cli, uint64_t *ret_token);
+
 /* One request from beginning to end, to the endpoints of the options and the environment. `held` is
  * NULL for a ping. Returns LQ_EXIT_OK with the answer when it was done, else the code after saying
  * why not. */

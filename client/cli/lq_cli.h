@@ -23,6 +23,14 @@
 #define LQ_CLI_PREFIX       "loquet-bench"
 #define LQ_CLI_PREFIX_BYTES 900
 
+/* Default and least --interval of `top`. */
+#define LQ_CLI_INTERVAL_MS     1000
+#define LQ_CLI_INTERVAL_MIN_MS 100
+
+/* The most that servers take as an offset into a queue, and keep of a reason. */
+#define LQ_CLI_OFFSET_MAX   20000
+#define LQ_CLI_REASON_BYTES 200
+
 /* The port of an admin address that is given without one. */
 #define LQ_CLI_ADMIN_PORT "7313"
 
@@ -50,6 +58,11 @@ struct lq_cli {
     const char *name;              /* --name; NULL: none was given */
     uint32_t seconds, connections; /* bench */
     const char *key_prefix;
+    bool is_waiting, is_by_waiters, all; /* locks */
+    bool yes;
+    const char *after, *reason;   /* NULL: not given */
+    uint32_t rows, offset, count; /* 0: not given */
+    uint32_t interval_ms;
     unsigned used; /* groups of options that were given (enum lq_cli_option_set) */
     int n_arguments;
     char **arguments; /* what is not an option; ends with NULL */
@@ -70,6 +83,11 @@ enum lq_cli_option_set {
     LQ_CLI_BENCH = 256,  /* --seconds, --connections, --key-prefix */
     LQ_CLI_SHARE = 512,  /* --shared, --limit, --quiet */
     LQ_CLI_NAME = 1024,  /* --name */
+    LQ_CLI_LOCKS = 2048, /* --waiting, --sort, --after, --all */
+    LQ_CLI_ROWS = 4096,
+    LQ_CLI_OFFSET = 8192,
+    LQ_CLI_TOP = 16384,   /* --interval, --count */
+    LQ_CLI_FORCE = 32768, /* --reason, --yes */
 };
 
 struct lq_cli_command {
@@ -97,6 +115,11 @@ enum lq_exit lq_cmd_release(const struct lq_cli *cli);
 enum lq_exit lq_cmd_renew(const struct lq_cli *cli);
 enum lq_exit lq_cmd_run(const struct lq_cli *cli);
 enum lq_exit lq_cmd_who(const struct lq_cli *cli);
+enum lq_exit lq_cmd_locks(const struct lq_cli *cli);
+enum lq_exit lq_cmd_show(const struct lq_cli *cli);
+enum lq_exit lq_cmd_why(const struct lq_cli *cli);
+enum lq_exit lq_cmd_top(const struct lq_cli *cli);
+enum lq_exit lq_cmd_force_release(const struct lq_cli *cli);
 enum lq_exit lq_cmd_ping(const struct lq_cli *cli);
 enum lq_exit lq_cmd_status(const struct lq_cli *cli);
 enum lq_exit lq_cmd_member(const struct lq_cli *cli);

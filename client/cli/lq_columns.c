@@ -33,13 +33,23 @@ static size_t width_of(const struct lq_column *column, size_t at, const struct l
     return width;
 }
 
-/* Prints a line, without blanks at its end. */
-static void print_line(FILE *stream, const struct lq_column *columns, size_t n_columns,
-                       const size_t *widths, const char *const *texts)
+void lq_columns_widen(const struct lq_column *columns, size_t n_columns, const struct lq_row *rows,
+                      size_t n_rows, size_t *widths)
+{
+    for (size_t i = 0; i < n_columns; i++) {
+        size_t width = width_of(&columns[i], i, rows, n_rows);
+        widths[i] = width > widths[i] ? width : widths[i];
+    }
+}
+
+/* A line has no blanks at its end. */
+void lq_columns_print_line(FILE *stream, const struct lq_column *columns, size_t n_columns,
+                           const size_t *widths, const char *const *texts)
 {
     int blanks = 0;
     for (size_t i = 0; i < n_columns; i++) {
-        int pad = (int)(widths[i] - lq_text_width(texts[i]));
+        size_t width = lq_text_width(texts[i]);
+        int pad = width < widths[i] ? (int)(widths[i] - width) : 0;
         int before = columns[i].is_number ? pad : 0;
         if (texts[i][0] != '\0') {
             (void)fprintf(stream, "%*s%s", blanks + before, "", texts[i]);
@@ -52,16 +62,23 @@ static void print_line(FILE *stream, const struct lq_column *columns, size_t n_c
     (void)fputc('\n', stream);
 }
 
+void lq_columns_print_heads(FILE *stream, const struct lq_column *columns, size_t n_columns,
+                            const size_t *widths)
+{
+    const char *texts[LQ_COLUMNS_MAX] = {""};
+    for (size_t i = 0; i < n_columns; i++) {
+        texts[i] = columns[i].head;
+    }
+    lq_columns_print_line(stream, columns, n_columns, widths, texts);
+}
+
 void lq_columns_print(FILE *stream, const struct lq_column *columns, size_t n_columns,
                       const struct lq_row *rows, size_t n_rows)
 {
     size_t widths[LQ_COLUMNS_MAX] = {0};
     const char *texts[LQ_COLUMNS_MAX] = {""};
-    for (size_t i = 0; i < n_columns; i++) {
-        widths[i] = width_of(&columns[i], i, rows, n_rows);
-        texts[i] = columns[i].head;
-    }
-    print_line(stream, columns, n_columns, widths, texts);
+    lq_columns_widen(columns, n_columns, rows, n_rows, widths);
+    lq_columns_print_heads(stream, columns, n_columns, widths);
     for (size_t row = 0; row < n_rows; row++) {
         for (size_t i = 0; i < n_columns; i++) {
             texts[i] = rows[row].cells[i];
@@ -70,7 +87,7 @@ void lq_columns_print(FILE *stream, const struct lq_column *columns, size_t n_co
             int pad = (int)(widths[0] - lq_text_width(texts[0]));
             (void)fprintf(stream, "%s%*s%s\n", texts[0], pad + GAP, "", rows[row].note);
         } else {
-            print_line(stream, columns, n_columns, widths, texts);
+            lq_columns_print_line(stream, columns, n_columns, widths, texts);
         }
     }
 }

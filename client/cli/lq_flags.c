@@ -5,6 +5,7 @@
 #include "lq_key.h"
 #include "lq_limits.h"
 #include "lq_number.h"
+#include "lq_seen.h"
 
 #include <string.h>
 
@@ -96,13 +97,88 @@ static const char *take_seconds(struct lq_cli *cli, const char *value)
     return NULL;
 }
 
-static const char *take_connections(struct lq_cli *cli, const char *value)
+static bool read_count(const char *value, uint32_t min, uint32_t max, uint32_t *ret_count)
 {
     uint64_t count;
-    if (!lq_number_read(value, LQ_CLI_BENCH_MAX, &count) || count == 0) {
-        return "give a whole number, 1 to 1000";
+    if (!lq_number_read(value, max, &count) || count < min) {
+        return false;
     }
-    cli->connections = (uint32_t)count;
+    *ret_count = (uint32_t)count;
+    return true;
+}
+
+static const char *take_connections(struct lq_cli *cli, const char *value)
+{
+    return read_count(value, 1, LQ_CLI_BENCH_MAX, &cli->connections)
+               ? NULL
+               : "give a whole number, 1 to 1000";
+}
+
+static const char *take_rows(struct lq_cli *cli, const char *value)
+{
+    return read_count(value, 1, LQ_SEEN_ROWS_MAX, &cli->rows) ? NULL
+                                                              : "give a whole number, 1 to 250";
+}
+
+static const char *take_offset(struct lq_cli *cli, const char *value)
+{
+    return read_count(value, 0, LQ_CLI_OFFSET_MAX, &cli->offset)
+               ? NULL
+               : "give a whole number, 0 to 20000";
+}
+
+static const char *take_count(struct lq_cli *cli, const char *value)
+{
+    return read_count(value, 1, UINT32_MAX, &cli->count) ? NULL
+                                                         : "give a whole number, 1 to 4294967295";
+}
+
+static const char *take_interval(struct lq_cli *cli, const char *value)
+{
+    const char *fault = take_time(value, &cli->interval_ms);
+    return fault == NULL && cli->interval_ms < LQ_CLI_INTERVAL_MIN_MS ? "give at least 0.1 seconds"
+                                                                      : fault;
+}
+
+static const char *take_sort(struct lq_cli *cli, const char *value)
+{
+    cli->is_by_waiters = strcasecmp(value, "waiters") == 0;
+    return cli->is_by_waiters || strcasecmp(value, "age") == 0 ? NULL : "give age or waiters";
+}
+
+static const char *take_after(struct lq_cli *cli, const char *value)
+{
+    cli->after = value[0] == '\0' ? NULL : value;
+    return strlen(value) <= LQ_SEEN_NEXT_MAX ? NULL : "give what the page before named";
+}
+
+static const char *take_reason(struct lq_cli *cli, const char *value)
+{
+    size_t len = strlen(value);
+    cli->reason = len == 0 ? NULL : value;
+    return len <= LQ_CLI_REASON_BYTES && lq_key_is_utf8((const uint8_t *)value, len)
+               ? NULL
+               : "give at most 200 bytes of UTF-8";
+}
+
+static const char *take_waiting(struct lq_cli *cli, const char *value)
+{
+    (void)value;
+    cli->is_waiting = true;
+    return NULL;
+}
+
+static const char *take_all(struct lq_cli *cli, const char *value)
+{
+    (void)value;
+    cli->all = true;
+    return NULL;
+}
+
+static const char *take_yes(struct lq_cli *cli, const char *value)
+{
+    (void)value;
+    cli->yes = true;
     return NULL;
 }
 
@@ -217,6 +293,20 @@ const struct lq_cli_option lq_cli_options[] = {
      "who holds the lock, for those who find it held (default: LOQUET_NAME, else as configured, "
      "else host, process and program)",
      LQ_CLI_NAME, take_name},
+    {"waiting", NULL, "only locks that somebody waits for", LQ_CLI_LOCKS, take_waiting},
+    {"sort", "age|waiters",
+     "first the lock that is held for longest (default), or the longest queue, which implies "
+     "--waiting",
+     LQ_CLI_LOCKS, take_sort},
+    {"after", "MARK", "go on behind the page that named this mark", LQ_CLI_LOCKS, take_after},
+    {"all", NULL, "print all pages", LQ_CLI_LOCKS, take_all},
+    {"rows", "N", "the most lines of a list, 1 to 250", LQ_CLI_ROWS, take_rows},
+    {"offset", "N", "leave out the first N holders and waiters", LQ_CLI_OFFSET, take_offset},
+    {"interval", "TIME", "between two pictures (default 1)", LQ_CLI_TOP, take_interval},
+    {"count", "N", "print N pictures, one below the other, and end", LQ_CLI_TOP, take_count},
+    {"reason", "TEXT", "why it is released by force, for log and history", LQ_CLI_FORCE,
+     take_reason},
+    {"yes", NULL, "do not ask back", LQ_CLI_FORCE, take_yes},
     {"seconds", "S", "how long to measure, 1 to 1000 (default 5)", LQ_CLI_BENCH, take_seconds},
     {"connections", "N", "clients at once, 1 to 1000 (default 1)", LQ_CLI_BENCH, take_connections},
     {"key-prefix", "TEXT", "what its keys begin with (default loquet-bench)", LQ_CLI_BENCH,
@@ -226,7 +316,7 @@ const struct lq_cli_option lq_cli_options[] = {
      LQ_CLI_SERVER, take_endpoints},
     {"admin", "HOST:PORT[,...]",
      "admin addresses of the nodes (default: LOQUET_ADMIN, else as configured, else "
-     "127.0.0.1:7313)",
+     "127.0.0.1:7313; commands about locks try that port on the hosts of the endpoints)",
      LQ_CLI_ADMIN, take_admin},
     {"config", "FILE",
      "read this configuration file (default: LOQUET_CONFIG, else those of the user and the system)",

@@ -39,7 +39,13 @@ static void tell_not_ready(json_t *problems, const struct lq_health_node *nodes,
 {
     for (size_t i = 0; i < n; i++) {
         const struct lq_reply_status *status = &nodes[i].status;
-        if (nodes[i].json != NULL && !status->is_ready) {
+        if (nodes[i].json == NULL || status->is_ready) {
+            continue;
+        }
+        if (status->is_single) {
+            add(problems, "the server at %s is not ready%s%s", nodes[i].admin,
+                status->not_ready[0] == '\0' ? "" : ": ", status->not_ready);
+        } else {
             add(problems, "node %" PRIu32 " is not ready%s%s", status->node,
                 status->not_ready[0] == '\0' ? "" : ": ", status->not_ready);
         }
@@ -68,6 +74,16 @@ static void tell_clusters(json_t *problems, const struct lq_health_node *nodes, 
         if (nodes[i].json != NULL) {
             add(problems, "node %" PRIu32 " at %s is of cluster %s", nodes[i].status.node,
                 nodes[i].admin, nodes[i].status.cluster_id);
+        }
+    }
+}
+
+static void tell_singles(json_t *problems, const struct lq_health_node *nodes, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (nodes[i].json != NULL && nodes[i].status.is_single) {
+            add(problems, "%s is a single server: it shares no locks with the others",
+                nodes[i].admin);
         }
     }
 }
@@ -161,18 +177,24 @@ struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n)
     for (size_t i = 0; i < n; i++) {
         if (nodes[i].json != NULL) {
             health.n_answered++;
+            health.n_single += nodes[i].status.is_single;
             find_leader(&health, &nodes[i].status);
         }
     }
     tell_silent(health.problems, nodes, n);
     tell_not_ready(health.problems, nodes, n);
-    if (health.cluster_id != NULL) {
+    if (health.n_single > 0) {
+        health.cluster_id = NULL;
+        if (health.n_answered > 1) {
+            tell_singles(health.problems, nodes, n);
+        }
+    } else if (health.cluster_id != NULL) {
         look_for_members(&health, nodes, n);
         look_at_level(&health, nodes, n);
     } else if (health.n_answered > 0) {
         tell_clusters(health.problems, nodes, n);
     }
-    if (health.leader == 0 && health.n_answered > 0) {
+    if (health.leader == 0 && health.n_answered > health.n_single) {
         add(health.problems, "nobody leads the cluster");
     }
     return health;

@@ -58,7 +58,7 @@ static void print_loquet(void)
                  "Locks with queues, leases and fencing tokens, from a loquetd.\n\nCommands:\n");
     for (const struct lq_cli_command *command = lq_cli_commands; command->name != NULL; command++) {
         if (!command->is_hidden) {
-            (void)printf("  %-10s %s\n", command->name, command->summary);
+            (void)printf("  %-14s %s\n", command->name, command->summary);
         }
     }
     print_options(~0U);

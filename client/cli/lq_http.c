@@ -1,8 +1,12 @@
 #include "lq_http.h"
 
 #include "lq_check.h"
+#include "lq_limits.h"
 #include "lq_mem.h"
+#include "lq_query.h"
 #include "lq_reply.h"
+#include "lq_self.h"
+#include "lq_time.h"
 
 #include <curl/curl.h>
 #include <stdio.h>
@@ -10,8 +14,18 @@
 
 #define CONNECT_MS    2000
 #define POLL_MS       1000
-#define ANSWER_MAX    ((size_t)1 << 20) /* of bytes; a status is a few thousand */
-#define URL_MAX_BYTES 1024
+#define ANSWER_MAX    ((size_t)1 << 20) /* of bytes; the longest history has less than half */
+#define URL_MAX_BYTES (sizeof "http://" + LQ_ENDPOINT_TEXT_MAX + LQ_QUERY_MAX)
+
+#define TOO_LATE "no answer in time"
+
+struct lq_http {
+    CURLM *multi;
+    struct curl_slist *headers; /* of a POST; NULL until there is one */
+    const struct lq_heed *heed;
+    size_t n;
+    CURL *curls[LQ_ENDPOINTS_MAX];
+};
 
 /* ---- Setting up. */
 
@@ -31,6 +45,16 @@ static size_t on_bytes(char *bytes, size_t size, size_t count, void *context)
 #define SET(curl, option, value)                                                                   \
     LQ_CHECK(curl_easy_setopt((curl), CURLOPT_##option, (value)) == CURLE_OK)
 
+static struct curl_slist *make_headers(void)
+{
+    struct curl_slist *headers = curl_slist_append(NULL, "Content-Type: application/json");
+    char by[sizeof "Loquet-By: " + LQ_NAME_MAX];
+
+    (void)snprintf(by, sizeof by, "Loquet-By: %s", lq_self_user());
+    LQ_CHECK(headers != NULL && curl_slist_append(headers, by) != NULL);
+    return headers;
+}
+
 static CURL *open_call(const char *url, struct lq_http_call *call, struct curl_slist *headers)
 {
     CURL *curl = curl_easy_init();
@@ -40,7 +64,7 @@ static CURL *open_call(const char *url, struct lq_http_call *call, struct curl_s
     SET(curl, NOSIGNAL, 1L);
     SET(curl, QUICK_EXIT, 1L); /* don't wait at exit for a lookup that never ends */
     SET(curl, CONNECTTIMEOUT_MS, (long)CONNECT_MS);
-    SET(curl, TIMEOUT_MS, (long)LQ_HTTP_MS);
+    SET(curl, TIMEOUT_MS, (long)(call->timeout_ms != 0 ? call->timeout_ms : LQ_HTTP_MS));
     SET(curl, WRITEFUNCTION, on_bytes);
     SET(curl, WRITEDATA, call);
     SET(curl, PRIVATE, call);
@@ -64,7 +88,7 @@ static const char *words_for(CURLcode code, CURL *curl)
     case CURLE_COULDNT_CONNECT:
         return number == 0 ? "cannot connect" : strerrordesc_np((int)number);
     case CURLE_OPERATION_TIMEDOUT:
-        return "no answer in time";
+        return TOO_LATE;
     case CURLE_GOT_NOTHING:
     case CURLE_RECV_ERROR:
     case CURLE_SEND_ERROR:
@@ -87,7 +111,7 @@ static bool is_unsent(CURLcode code)
            code == CURLE_URL_MALFORMAT;
 }
 
-static void finish(CURL *curl, CURLcode code)
+static struct lq_http_call *finish(CURL *curl, CURLcode code)
 {
     struct lq_http_call *call;
     LQ_CHECK(curl_easy_getinfo(curl, CURLINFO_PRIVATE, (char **)&call) == CURLE_OK);
@@ -95,53 +119,110 @@ static void finish(CURL *curl, CURLcode code)
         const char *words = words_for(code, curl);
         call->maybe = !is_unsent(code);
         (void)snprintf(call->reason, sizeof call->reason, "%s", words == NULL ? "?" : words);
-        return;
+        return call;
     }
+    call->maybe = false;
+    call->reason[0] = '\0';
     LQ_CHECK(curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &call->status) == CURLE_OK);
     call->json = call->text == NULL ? NULL : lq_reply_parse(call->text, call->len);
     if (call->json == NULL) {
         (void)snprintf(call->reason, sizeof call->reason,
                        "answered %ld, but no JSON: is that a loquetd's admin port?", call->status);
     }
+    return call;
 }
 
-static void drive(CURLM *multi)
+/* ---- Several at once. */
+
+struct lq_http *lq_http_new(const struct lq_heed *heed)
 {
-    int running = 1, left;
-    const CURLMsg *message;
-    while (running > 0) {
-        LQ_CHECK(curl_multi_perform(multi, &running) == CURLM_OK);
-        while ((message = curl_multi_info_read(multi, &left)) != NULL) {
-            finish(message->easy_handle, message->data.result);
-        }
-        if (running > 0) {
-            LQ_CHECK(curl_multi_poll(multi, NULL, 0, POLL_MS, NULL) == CURLM_OK);
+    struct lq_http *http = lq_calloc(1, sizeof *http);
+    http->multi = curl_multi_init();
+    http->heed = heed;
+    LQ_CHECK(http->multi != NULL);
+    return http;
+}
+
+void lq_http_begin(struct lq_http *http, const char *address, const char *path,
+                   struct lq_http_call *call)
+{
+    char url[URL_MAX_BYTES];
+
+    LQ_CHECK(http->n < LQ_ENDPOINTS_MAX);
+    if (call->body != NULL && http->headers == NULL) {
+        http->headers = make_headers();
+    }
+    (void)snprintf(url, sizeof url, "http://%s%s", address, path);
+    *call = (struct lq_http_call){.body = call->body,
+                                  .timeout_ms = call->timeout_ms,
+                                  .user = call->user,
+                                  .maybe = true,
+                                  .reason = TOO_LATE};
+    http->curls[http->n] = open_call(url, call, http->headers);
+    LQ_CHECK(curl_multi_add_handle(http->multi, http->curls[http->n++]) == CURLM_OK);
+}
+
+static void await(const struct lq_http *http, uint64_t wait_ms)
+{
+    struct curl_waitfd fds[LQ_HEED_FDS];
+    unsigned n = 0;
+
+    for (size_t i = 0; http->heed != NULL && i < LQ_HEED_FDS; i++) {
+        if (http->heed->fds[i] >= 0) {
+            fds[n++] = (struct curl_waitfd){.fd = http->heed->fds[i], .events = CURL_WAIT_POLLIN};
         }
     }
+    LQ_CHECK(curl_multi_poll(http->multi, fds, n, wait_ms < POLL_MS ? (int)wait_ms : POLL_MS,
+                             NULL) == CURLM_OK);
+}
+
+struct lq_http_call *lq_http_next(struct lq_http *http, uint64_t until_ms)
+{
+    for (;;) {
+        uint64_t now_ms = lq_time_now_ms();
+        const CURLMsg *message;
+        int running, left;
+
+        LQ_CHECK(curl_multi_perform(http->multi, &running) == CURLM_OK);
+        message = curl_multi_info_read(http->multi, &left);
+        if (message != NULL) {
+            return finish(message->easy_handle, message->data.result);
+        }
+        if (running == 0 || now_ms >= until_ms ||
+            (http->heed != NULL && !http->heed->attend(http->heed->context))) {
+            return NULL;
+        }
+        await(http, until_ms - now_ms);
+    }
+}
+
+void lq_http_free(struct lq_http *http)
+{
+    if (http == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < http->n; i++) {
+        LQ_CHECK(curl_multi_remove_handle(http->multi, http->curls[i]) == CURLM_OK);
+        curl_easy_cleanup(http->curls[i]);
+    }
+    (void)curl_multi_cleanup(http->multi);
+    curl_slist_free_all(http->headers);
+    lq_free(http);
 }
 
 void lq_http_perform(const struct lq_endpoints *endpoints, size_t first, const char *path,
                      struct lq_http_call *calls, size_t n)
 {
-    struct curl_slist *headers = curl_slist_append(NULL, "Content-Type: application/json");
-    CURLM *multi = curl_multi_init();
-    CURL *curls[LQ_ENDPOINTS_MAX];
-    LQ_CHECK(multi != NULL && headers != NULL && n <= LQ_ENDPOINTS_MAX);
+    struct lq_http *http = lq_http_new(NULL);
     for (size_t i = 0; i < n; i++) {
-        char address[LQ_ENDPOINT_TEXT_MAX], url[URL_MAX_BYTES];
+        char address[LQ_ENDPOINT_TEXT_MAX];
         lq_endpoints_text(endpoints, first + i, address, sizeof address);
-        (void)snprintf(url, sizeof url, "http://%s%s", address, path);
-        calls[i] = (struct lq_http_call){.body = calls[i].body};
-        curls[i] = open_call(url, &calls[i], headers);
-        LQ_CHECK(curl_multi_add_handle(multi, curls[i]) == CURLM_OK);
+        lq_http_begin(http, address, path, &calls[i]);
     }
-    drive(multi);
     for (size_t i = 0; i < n; i++) {
-        LQ_CHECK(curl_multi_remove_handle(multi, curls[i]) == CURLM_OK);
-        curl_easy_cleanup(curls[i]);
+        LQ_CHECK(lq_http_next(http, LQ_NEVER) != NULL);
     }
-    (void)curl_multi_cleanup(multi);
-    curl_slist_free_all(headers);
+    lq_http_free(http);
 }
 
 void lq_http_done(struct lq_http_call *call)

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <float.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <string.h>
 #include <time.h>
@@ -152,6 +153,14 @@ void lq_out_note(const struct lq_cli *cli, const char *format, ...)
     va_end(arguments);
 }
 
+void lq_out_note_why(const struct lq_cli *cli, const char *key, uint64_t token)
+{
+    char quoted[LQ_TEXT_QUOTED_MAX];
+    lq_text_quote(quoted, key, strlen(key));
+    lq_out_note(cli, "loquet: to see what became of it: loquet why %s%s %" PRIu64,
+                key[0] == '-' ? "-- " : "", quoted, token);
+}
+
 const char *lq_out_doubt(const struct lq_cli *cli)
 {
     bool has_key = cli->command != NULL && cli->command->has_key && cli->n_arguments > 0;
@@ -160,9 +169,19 @@ const char *lq_out_doubt(const struct lq_cli *cli)
 
 /* ---- Ends. */
 
+static bool has_reader_left(void)
+{
+    struct pollfd output = {.fd = STDOUT_FILENO};
+    return poll(&output, 1, 0) == 1 && (output.revents & (POLLERR | POLLHUP)) != 0;
+}
+
 enum lq_exit lq_out_end(void)
 {
-    int error = fflush(stdout) != 0 ? errno : ferror(stdout) != 0 ? EIO : 0;
+    /* If an earlier write has failed, its errno is gone. */
+    int error = fflush(stdout) != 0   ? errno
+                : ferror(stdout) == 0 ? 0
+                : has_reader_left()   ? EPIPE
+                                      : EIO;
     if (error == 0) {
         return LQ_EXIT_OK;
     }

@@ -42,6 +42,9 @@ __attribute__((format(printf, 1, 2))) void lq_out_warn(const char *format, ...);
 __attribute__((format(printf, 2, 3))) void lq_out_note(const struct lq_cli *cli, const char *format,
                                                        ...);
 
+/* A note with the command that tells why this grant is over. */
+void lq_out_note_why(const struct lq_cli *cli, const char *key, uint64_t token);
+
 /* What is doubtful about the command's key, see lq_text_doubt. NULL: nothing is, or the command has
  * no key. */
 const char *lq_out_doubt(const struct lq_cli *cli);

@@ -1,10 +1,12 @@
 #include "lq_reply.h"
 
+#include "lq_seen.h"
+
 #include <string.h>
 
 json_t *lq_reply_parse(const char *text, size_t len)
 {
-    json_t *json = json_loadb(text, len, JSON_REJECT_DUPLICATES, NULL);
+    json_t *json = json_loadb(text, len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL);
     if (json != NULL && !json_is_object(json)) {
         json_decref(json);
         return NULL;
@@ -47,8 +49,9 @@ static bool take_leader(const json_t *object, uint32_t *ret_node)
 
 static bool take_text(const json_t *object, const char *name, const char **ret_text)
 {
-    *ret_text = json_string_value(json_object_get(object, name));
-    return *ret_text != NULL;
+    const json_t *value = json_object_get(object, name);
+    *ret_text = json_string_value(value);
+    return *ret_text != NULL && strlen(*ret_text) == json_string_length(value);
 }
 
 static bool take_bool(const json_t *object, const char *name, bool *ret_value)
@@ -60,34 +63,37 @@ static bool take_bool(const json_t *object, const char *name, bool *ret_value)
 
 /* ---- Status. */
 
-static bool take_texts(const json_t *json, struct lq_reply_status *status)
+/* What every server tells. */
+static bool take_server(const json_t *json, struct lq_reply_status *status)
 {
-    return take_text(json, "name", &status->name) &&
-           take_text(json, "cluster_id", &status->cluster_id) &&
-           take_text(json, "role", &status->role) &&
+    const json_t *table = json_object_get(json, "table");
+    return take_text(json, "name", &status->name) && take_text(json, "role", &status->role) &&
            take_text(json, "not_ready", &status->not_ready) &&
-           take_bool(json, "ready", &status->is_ready);
-}
-
-static bool take_numbers(const json_t *json, struct lq_reply_status *status)
-{
-    const json_t *log = json_object_get(json, "log"), *table = json_object_get(json, "table");
-    return take_number(json, "term", &status->term) &&
+           take_bool(json, "ready", &status->is_ready) &&
            take_number(json, "connections", &status->connections) &&
-           take_number(log, "last_index", &status->last_index) &&
-           take_number(log, "commit_index", &status->commit_index) &&
-           take_number(log, "applied_index", &status->applied_index) &&
            take_number(table, "keys", &status->keys) &&
            take_number(table, "waiters", &status->waiters);
 }
 
+static bool take_cluster(const json_t *json, struct lq_reply_status *status)
+{
+    const json_t *log = json_object_get(json, "log"), *members = json_object_get(json, "members");
+    status->n_members = json_array_size(members);
+    return json_is_array(members) && take_node(json, "node", &status->node) &&
+           take_leader(json, &status->leader) &&
+           take_text(json, "cluster_id", &status->cluster_id) &&
+           take_number(json, "term", &status->term) &&
+           take_number(log, "last_index", &status->last_index) &&
+           take_number(log, "commit_index", &status->commit_index) &&
+           take_number(log, "applied_index", &status->applied_index);
+}
+
 bool lq_reply_status(const json_t *json, struct lq_reply_status *ret_status)
 {
-    const json_t *members = json_object_get(json, "members");
-    ret_status->n_members = json_array_size(members);
-    return json_is_array(members) && take_node(json, "node", &ret_status->node) &&
-           take_leader(json, &ret_status->leader) && take_texts(json, ret_status) &&
-           take_numbers(json, ret_status);
+    *ret_status = (struct lq_reply_status){.cluster_id = "",
+                                           .is_single = lq_seen_says(json, "role", "single")};
+    return take_server(json, ret_status) &&
+           (ret_status->is_single || take_cluster(json, ret_status));
 }
 
 bool lq_reply_leads(const struct lq_reply_status *status)
@@ -192,4 +198,25 @@ struct lq_reply_change lq_reply_change(long status, const json_t *json)
     }
     change.kind = status == 409 ? LQ_REPLY_BUSY : LQ_REPLY_REFUSED;
     return change;
+}
+
+enum lq_reply_force lq_reply_force(long status, const json_t *json)
+{
+    const char *error;
+    if (status == 200 && lq_seen_says(json, "result", "released")) {
+        return LQ_REPLY_FORCE_RELEASED;
+    }
+    if (!take_text(json, "error", &error)) {
+        return LQ_REPLY_FORCE_UNKNOWN;
+    }
+    if (status == 409 && strcmp(error, "not_held") == 0) {
+        return LQ_REPLY_FORCE_NOT_HELD;
+    }
+    if (status == 409 && strcmp(error, "level") == 0) {
+        return LQ_REPLY_FORCE_LEVEL;
+    }
+    if (status == 503 && strcmp(error, "unavailable") == 0) {
+        return LQ_REPLY_FORCE_UNAVAILABLE;
+    }
+    return status >= 400 && status <= 499 ? LQ_REPLY_FORCE_REFUSED : LQ_REPLY_FORCE_UNKNOWN;
 }

@@ -12,7 +12,8 @@
 /* The most members that a cluster can have; a longer list is refused. */
 #define LQ_REPLY_MEMBERS_MAX 64
 
-/* The JSON object in a text, or NULL. The caller owns it. */
+/* The JSON object in a text, or NULL. The caller owns it. Its strings may have zeros in them, as
+ * keys may. */
 json_t *lq_reply_parse(const char *text, size_t len);
 
 /* Of GET /v1/status. */
@@ -20,6 +21,7 @@ struct lq_reply_status {
     uint32_t node, leader; /* leader 0: unknown */
     const char *name, *cluster_id, *role, *not_ready;
     bool is_ready;
+    bool is_single; /* no node of a cluster: what only those have is 0 or "" */
     uint64_t term, last_index, commit_index, applied_index;
     uint64_t keys, waiters, connections;
     size_t n_members;
@@ -69,5 +71,17 @@ struct lq_reply_change {
 
 /* Reads the answer to a change. `status` is the HTTP status; `json` is NULL when there was none. */
 struct lq_reply_change lq_reply_change(long status, const json_t *json);
+
+/* Of a forced release. Nothing was done unless it is the first or the last one. */
+enum lq_reply_force {
+    LQ_REPLY_FORCE_RELEASED,
+    LQ_REPLY_FORCE_NOT_HELD,
+    LQ_REPLY_FORCE_LEVEL,
+    LQ_REPLY_FORCE_UNAVAILABLE, /* ask another node */
+    LQ_REPLY_FORCE_REFUSED,
+    LQ_REPLY_FORCE_UNKNOWN, /* also what is strange: a proxy may have passed the request on */
+};
+
+enum lq_reply_force lq_reply_force(long status, const json_t *json);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -184,4 +185,24 @@ void lq_self_name(const struct lq_cli *cli, char *ret_name, size_t cap)
     } else {
         describe(cli, ret_name, cap);
     }
+}
+
+const char *lq_self_user(void)
+{
+    static char shown[LQ_NAME_MAX + 1];
+    char host[HOST_NAME_MAX + 1] = "", text[sizeof shown];
+    const char *user = getuid() == 0 ? getenv("SUDO_USER") : NULL;
+
+    if (user == NULL || user[0] == '\0') {
+        const struct passwd *entry = getpwuid(getuid());
+        user = entry == NULL ? NULL : entry->pw_name;
+    }
+    (void)gethostname(host, sizeof host - 1);
+    if (user == NULL) { /* as in many containers */
+        (void)snprintf(text, sizeof text, "%u@%s", getuid(), host);
+    } else {
+        (void)snprintf(text, sizeof text, "%.100s@%s", user, host);
+    }
+    lq_text_show(shown, sizeof shown, text);
+    return shown;
 }

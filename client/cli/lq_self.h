@@ -12,4 +12,8 @@
  * be secret. */
 void lq_self_name(const struct lq_cli *cli, char *ret_name, size_t cap);
 
+/* "USER@HOST", for the servers' logs of who changed something: one line of UTF-8 of at most
+ * LQ_NAME_MAX bytes, in static memory. Under sudo it is the user who called that. */
+const char *lq_self_user(void);
+
 #endif

@@ -78,6 +78,20 @@ void lq_signals_add_job_control(struct lq_signals *signals)
     LQ_CHECK(signalfd(signals->fd, &signals->ours, 0) == signals->fd);
 }
 
+void lq_signals_add_screen(struct lq_signals *signals)
+{
+    add(signals, SIGWINCH);
+    lq_signals_add_job_control(signals);
+}
+
+void lq_signals_suspend(void)
+{
+    sigset_t set;
+    LQ_CHECK(sigemptyset(&set) == 0 && sigaddset(&set, SIGTSTP) == 0 && raise(SIGTSTP) == 0);
+    LQ_CHECK(sigprocmask(SIG_UNBLOCK, &set, NULL) == 0);
+    LQ_CHECK(sigprocmask(SIG_BLOCK, &set, NULL) == 0);
+}
+
 int lq_signals_read(const struct lq_signals *signals)
 {
     struct signalfd_siginfo info;

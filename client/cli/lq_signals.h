@@ -25,6 +25,12 @@ bool lq_signals_init(struct lq_signals *signals);
 /* From now on also TSTP and CONT, which a running command is to see. */
 void lq_signals_add_job_control(struct lq_signals *signals);
 
+/* The same, and WINCH: for a program that fills the terminal. */
+void lq_signals_add_screen(struct lq_signals *signals);
+
+/* Does what a TSTP that was read would have done: stops this process, if a shell can continue it. */
+void lq_signals_suspend(void);
+
 /* The next signal that came, 0 when there is none. Does not block. */
 int lq_signals_read(const struct lq_signals *signals);
 

@@ -1,5 +1,6 @@
 #include "lq_text.h"
 
+#include "lq_check.h"
 #include "lq_mem.h"
 
 #include <inttypes.h>
@@ -40,7 +41,7 @@ void lq_text_show(char *ret_text, size_t cap, const char *text)
             (void)snprintf(shown, sizeof shown,
                            character < 0x100 ? "\\x%02" PRIx32 : "\\u%04" PRIx32, character);
         } else {
-            (void)snprintf(shown, sizeof shown, "%.*s", len, text);
+            *stpncpy(shown, text, (size_t)len) = '\0';
         }
         if (strlen(shown) >= (size_t)(end - to)) {
             break;
@@ -55,6 +56,91 @@ size_t lq_text_width(const char *text)
 {
     int width = u8_strwidth((const uint8_t *)text, "UTF-8");
     return width < 0 ? 0 : (size_t)width;
+}
+
+size_t lq_text_fit(const char *text, size_t width)
+{
+    size_t at = 0, used = 0;
+    ucs4_t character;
+    int len;
+    while ((len = next(text + at, &character)) > 0) {
+        int columns = uc_width(character, "UTF-8");
+        used += columns < 0 ? 0 : (size_t)columns;
+        if (used > width) {
+            break;
+        }
+        at += (size_t)len;
+    }
+    return at;
+}
+
+void lq_text_shorten(char *text, size_t width)
+{
+    size_t whole = lq_text_width(text), end_width = (width - 3) / 2;
+    char *dots, *end;
+
+    LQ_CHECK(width >= 3);
+    if (whole <= width) {
+        return;
+    }
+    dots = text + lq_text_fit(text, width - 3 - end_width);
+    end = text + lq_text_fit(text, whole - end_width);
+    if (lq_text_width(end) > end_width) { /* the cut is inside of a wide character */
+        end += lq_text_fit(end, 2);
+    }
+    memmove(dots + 3, end, strlen(end) + 1); /* what goes has more than 3 columns, and so bytes */
+    memset(dots, '.', 3);
+}
+
+/* What it takes to write a character in a word of a shell. */
+enum quoting { PLAIN, QUOTED, ESCAPED };
+
+static enum quoting quoting_of(const char *bytes, size_t len, size_t *ret_len)
+{
+    ucs4_t character;
+    int used = u8_mbtoucr(&character, (const uint8_t *)bytes, len);
+
+    *ret_len = used < 0 ? 1 : (size_t)used;
+    if (used < 0 || is_unseen(character) || character == '\'') {
+        return ESCAPED;
+    }
+    if (character < 0x80) {
+        return uc_is_alnum(character) || strchr("%+,-./:@_", (int)character) != NULL ? PLAIN
+                                                                                     : QUOTED;
+    }
+    return uc_is_property_white_space(character) ||
+                   uc_is_property_default_ignorable_code_point(character)
+               ? ESCAPED
+               : PLAIN;
+}
+
+void lq_text_quote(char ret_text[LQ_TEXT_QUOTED_MAX], const char *bytes, size_t len)
+{
+    static const char *const opening[] = {[PLAIN] = "", [QUOTED] = "'", [ESCAPED] = "$'"};
+    enum quoting whole = PLAIN;
+    size_t used;
+    char *to;
+
+    LQ_CHECK(len <= LQ_KEY_MAX);
+    for (size_t at = 0; at < len; at += used) {
+        enum quoting quoting = quoting_of(bytes + at, len - at, &used);
+        whole = quoting > whole ? quoting : whole;
+    }
+    to = stpcpy(ret_text, opening[whole]);
+    for (size_t at = 0; at < len; at += used) {
+        enum quoting quoting = quoting_of(bytes + at, len - at, &used);
+        if (whole == ESCAPED && (bytes[at] == '\'' || bytes[at] == '\\')) {
+            *to++ = '\\';
+            *to++ = bytes[at];
+        } else if (quoting != ESCAPED) {
+            to = mempcpy(to, bytes + at, used);
+        } else {
+            for (size_t i = 0; i < used; i++) {
+                to += snprintf(to, sizeof "\\x00", "\\x%02x", (uint8_t)bytes[at + i]);
+            }
+        }
+    }
+    (void)stpcpy(to, whole == PLAIN ? "" : "'");
 }
 
 void lq_text_odd(char *ret_text, size_t cap, const char *text)

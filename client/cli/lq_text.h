@@ -3,6 +3,8 @@
 #ifndef LQ_TEXT_H
 #define LQ_TEXT_H
 
+#include "lq_limits.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -19,6 +21,20 @@ void lq_text_show(char *ret_text, size_t cap, const char *text);
 
 /* The columns that a text of lq_text_show takes on a terminal. */
 size_t lq_text_width(const char *text);
+
+/* How many bytes at the beginning of such a text fit into `width` columns. */
+size_t lq_text_fit(const char *text, size_t width);
+
+/* Replaces the middle of such a text by "..." if it is wider than `width`, which is at least 3.
+ * Keys tend to differ at their ends. */
+void lq_text_shorten(char *text, size_t width);
+
+/* Room for a key in which every byte is escaped. */
+#define LQ_TEXT_QUOTED_MAX (4 * LQ_KEY_MAX + 4)
+
+/* Writes at most LQ_KEY_MAX bytes as one word of a shell, safe to print, and with nothing hidden:
+ * plain, 'with blanks', or $'with \x1b'. */
+void lq_text_quote(char ret_text[LQ_TEXT_QUOTED_MAX], const char *bytes, size_t len);
 
 /* Describes the first character that is not printable ASCII, in a text that should have nothing
  * else: " (it has a FULLWIDTH DIGIT FIVE in it, U+FF15)"; "" when there is nothing. At most

@@ -23,6 +23,21 @@ static bool is_plain(const char *host)
     return host[strcspn(host, "/?#@%\\\"<>")] == '\0' && !lq_text_has_blank(host);
 }
 
+static bool check_hosts(const struct lq_cli *cli, const char *origin,
+                        const struct lq_endpoints *admins)
+{
+    char odd[LQ_TEXT_ODD_MAX];
+    for (size_t i = 0; i < admins->n; i++) {
+        if (!is_plain(admins->items[i].host)) {
+            lq_text_odd(odd, sizeof odd, admins->items[i].host);
+            (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: '%.80s' is no name of a host%s",
+                              origin, admins->items[i].host, odd);
+            return false;
+        }
+    }
+    return true;
+}
+
 bool lq_where_admins(const struct lq_cli *cli, struct lq_endpoints *ret_admins)
 {
     const char *origin = cli->admin != NULL ? cli->admin_origin : "LOQUET_ADMIN";
@@ -34,15 +49,65 @@ bool lq_where_admins(const struct lq_cli *cli, struct lq_endpoints *ret_admins)
         (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: %s%s", origin, why, odd);
         return false;
     }
-    for (size_t i = 0; i < ret_admins->n; i++) {
-        if (!is_plain(ret_admins->items[i].host)) {
-            lq_text_odd(odd, sizeof odd, ret_admins->items[i].host);
-            (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: '%.80s' is no name of a host%s",
-                              origin, ret_admins->items[i].host, odd);
-            return false;
+    return check_hosts(cli, origin, ret_admins);
+}
+
+/* Where a list was given; a later place wins. */
+enum place { NOWHERE, IN_FILE, IN_VARIABLE, IN_OPTION };
+
+static enum place place_of(const struct lq_cli *cli, unsigned option, const char *variable,
+                           const char *text)
+{
+    const char *value = getenv(variable);
+    if ((cli->used & option) != 0) {
+        return IN_OPTION;
+    }
+    if (value != NULL && value[0] != '\0') {
+        return IN_VARIABLE;
+    }
+    return text != NULL ? IN_FILE : NOWHERE;
+}
+
+static enum place place_of_admins(const struct lq_cli *cli)
+{
+    return place_of(cli, LQ_CLI_ADMIN, "LOQUET_ADMIN", cli->admin);
+}
+
+bool lq_where_endpoints_decide(const struct lq_cli *cli)
+{
+    enum place place = place_of(cli, LQ_CLI_SERVER, "LOQUET_ENDPOINTS", cli->endpoints);
+    return place == IN_OPTION || place > place_of_admins(cli);
+}
+
+static void add_host(struct lq_endpoints *admins, const struct lq_endpoint *endpoint)
+{
+    for (size_t i = 0; i < admins->n; i++) {
+        if (strcmp(admins->items[i].host, endpoint->host) == 0) {
+            return;
         }
     }
-    return true;
+    admins->items[admins->n] = *endpoint;
+    memcpy(admins->items[admins->n++].port, LQ_CLI_ADMIN_PORT, sizeof LQ_CLI_ADMIN_PORT);
+}
+
+bool lq_where_both(const struct lq_cli *cli, struct lq_endpoints *ret_endpoints,
+                   struct lq_endpoints *ret_admins)
+{
+    char why[ERROR_MAX];
+
+    if (!lq_endpoints_parse(ret_endpoints, lq_where_endpoints(cli), LQ_ENDPOINTS_PORT, why,
+                            sizeof why)) {
+        (void)lq_where_fail(cli, LOQUET_INVALID, why);
+        return false;
+    }
+    if (place_of_admins(cli) != NOWHERE) {
+        return lq_where_admins(cli, ret_admins);
+    }
+    *ret_admins = (struct lq_endpoints){0};
+    for (size_t i = 0; i < ret_endpoints->n; i++) {
+        add_host(ret_admins, &ret_endpoints->items[i]);
+    }
+    return check_hosts(cli, "the endpoints", ret_admins);
 }
 
 enum lq_exit lq_where_fail(const struct lq_cli *cli, enum loquet_result result, const char *why)

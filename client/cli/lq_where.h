@@ -14,6 +14,15 @@ const char *lq_where_endpoints(const struct lq_cli *cli);
  * LQ_EXIT_USAGE then. */
 bool lq_where_admins(const struct lq_cli *cli, struct lq_endpoints *ret_admins);
 
+/* Reads endpoints and admin addresses, for the commands about locks. If no admin address is given
+ * anywhere, they are the hosts of the endpoints, at port 7313. Fails as lq_where_admins does. */
+bool lq_where_both(const struct lq_cli *cli, struct lq_endpoints *ret_endpoints,
+                   struct lq_endpoints *ret_admins);
+
+/* Whether the endpoints say which servers are meant, and the admin addresses may be those of others:
+ * the endpoints are an option, or from a place that wins over that of the admin addresses. */
+bool lq_where_endpoints_decide(const struct lq_cli *cli);
+
 /* Says why setting the list of endpoints failed; `why` is the library's reason. Returns the exit
  * code. */
 enum lq_exit lq_where_fail(const struct lq_cli *cli, enum loquet_result result, const char *why);

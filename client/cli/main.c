@@ -11,6 +11,7 @@
 
 #define SERVER (LQ_CLI_COMMON | LQ_CLI_CONFIG | LQ_CLI_SERVER)
 #define ADMIN  (LQ_CLI_COMMON | LQ_CLI_CONFIG | LQ_CLI_ADMIN)
+#define LOOKER (SERVER | LQ_CLI_ADMIN)
 #define HOLDER (SERVER | LQ_CLI_NAME)
 #define TAKER  (HOLDER | LQ_CLI_WAIT | LQ_CLI_LEASE | LQ_CLI_SHARE)
 
@@ -94,6 +95,57 @@ const struct lq_cli_command lq_cli_commands[] = {
      .n_arguments = 1,
      .has_key = true,
      .run = lq_cmd_who},
+    {.name = "locks",
+     .usage = "[PREFIX]",
+     .summary = "List the locks that are held, by whom, and how many wait",
+     .details = "With PREFIX, only those whose keys begin with it. A page has 50 locks, and says\n"
+                "how to go on. It is a picture of one moment, from the leader if that answers,\n"
+                "else from another node; there is a warning if it may be outdated.\n",
+     .options = LOOKER | LQ_CLI_LOCKS | LQ_CLI_ROWS,
+     .n_optional = 1,
+     .run = lq_cmd_locks},
+    {.name = "show",
+     .usage = "KEY",
+     .summary = "Show the holders, the queue and the latest events of a lock",
+     .details = "10 of each are shown. Exits with 0 also when the lock is free.\n",
+     .options = LOOKER | LQ_CLI_ROWS | LQ_CLI_OFFSET,
+     .n_arguments = 1,
+     .has_key = true,
+     .run = lq_cmd_show},
+    {.name = "why",
+     .usage = "KEY [TOKEN]",
+     .summary = "Say why a lock was lost",
+     .details = "Tells what became of the grant with this token; without one, of the latest grant\n"
+                "that was lost. Each node keeps a history of its own, so give the admin addresses\n"
+                "of all. Exits with 70 when none of them knows.\n",
+     .options = LOOKER,
+     .n_arguments = 1,
+     .n_optional = 1,
+     .has_key = true,
+     .run = lq_cmd_why},
+    {.name = "top",
+     .usage = "",
+     .summary = "Watch throughput, hottest keys, longest queues, oldest locks",
+     .details = "Fills the terminal until q is pressed, and goes on when nodes fail. Without a\n"
+                "terminal, or with --json, it measures for one interval and prints one picture.\n",
+     .options = LOOKER | LQ_CLI_ROWS | LQ_CLI_TOP,
+     .run = lq_cmd_top},
+    {.name = "force-release",
+     .usage = "KEY [TOKEN]",
+     .summary = "Take a lock away from its holder",
+     .details = "Shows the grant and asks back; without a terminal it needs --yes. It ends that\n"
+                "grant and no newer one. If there are several holders, TOKEN says which one.\n"
+                "The servers log user, host and reason.\n"
+                "\n"
+                "The holder is not stopped, and may work on until it next renews. Only a resource\n"
+                "that checks fencing tokens is safe from it meanwhile.\n"
+                "\n"
+                "It refuses when the server at the admin address is not among the endpoints.\n",
+     .options = LOOKER | LQ_CLI_FORCE,
+     .n_arguments = 1,
+     .n_optional = 1,
+     .has_key = true,
+     .run = lq_cmd_force_release},
     {.name = "ping",
      .usage = "",
      .summary = "Ask a server for a sign of life and print the round trip time",
@@ -102,7 +154,7 @@ const struct lq_cli_command lq_cli_commands[] = {
      .run = lq_cmd_ping},
     {.name = "status",
      .usage = "",
-     .summary = "Show the nodes of a cluster, one per line",
+     .summary = "Show the nodes of a cluster, one per line, or a single server",
      .details = "Asks the admin address of each node that is given. Exits with 0 if all members\n"
                 "answered, are of one cluster, ready, and led; with 77 after saying what is not\n"
                 "so, and with 69 if none answered.\n",

@@ -39,7 +39,7 @@ class Man(CliCase):
     def test_every_command_and_option(self):
         loquet, loquetd = self.programs
         helps = [subprocess.run([loquet, "--help"], check=True, capture_output=True, text=True).stdout]
-        commands = re.findall(r"^  (\w+) ", helps[0].partition("Commands:\n")[2].partition("\n\n")[0], re.M)
+        commands = re.findall(r"^  ([\w-]+) ", helps[0].partition("Commands:\n")[2].partition("\n\n")[0], re.M)
         self.assertIn("acquire", commands)
         page = self.of("loquet.1")
         for command in commands:

@@ -116,7 +116,7 @@ class Status(CliCase):
         status, out, _ = self.loquet("status", "--admin", "127.0.0.1:%d" % self.free_port())
         self.assertEqual(status, 69)
         self.assertIn("0 of 1 answered", out)
-        self.assertIn("a single server has none", out)
+        self.assertIn("a single server of release 0.1.0 has none", out)
 
     def test_no_leader(self):
         cluster = Cluster(2).start(self)

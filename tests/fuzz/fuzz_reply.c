@@ -13,7 +13,7 @@ static void try_status(const json_t *json)
     struct lq_reply_status status;
     (void)lq_reply_furthest(json);
     if (lq_reply_status(json, &status)) {
-        LQ_CHECK(status.node != 0);
+        LQ_CHECK((status.node == 0) == status.is_single);
         LQ_CHECK(status.role != NULL && status.cluster_id != NULL && status.name != NULL);
         LQ_CHECK(status.is_ready || status.not_ready != NULL);
         (void)lq_reply_leads(&status);
@@ -36,6 +36,7 @@ static void try_change(long status, const json_t *json)
 {
     struct lq_reply_change change = lq_reply_change(status, json);
     bool has_message = change.kind == LQ_REPLY_BUSY || change.kind == LQ_REPLY_REFUSED;
+    LQ_CHECK(lq_reply_force(status, json) != LQ_REPLY_FORCE_RELEASED || status == 200);
     LQ_CHECK(has_message == (change.message != NULL));
     LQ_CHECK(change.kind == LQ_REPLY_NOT_LEADER || (change.node == 0 && change.leader == 0));
 }

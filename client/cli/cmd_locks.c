@@ -1,0 +1,238 @@
+/* `loquet locks`: the locks that are held. Each page is printed as it comes, also as JSON, so a
+ * million locks take no more memory than one page. */
+#include "lq_check.h"
+#include "lq_key.h"
+#include "lq_lists.h"
+#include "lq_out.h"
+#include "lq_tell.h"
+#include "lq_text.h"
+#include "lq_words.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#define ROWS 50
+
+struct listing {
+    const struct lq_cli *cli;
+    const char *prefix;
+    struct lq_sources sources;
+    struct lq_source *source;
+    struct lq_seen_page page;
+    char after[LQ_SEEN_NEXT_MAX + 1];
+    size_t widths[LQ_COLUMNS_MAX];
+    uint64_t n_pages, n_locks;
+    uint64_t first_index, first_time_ms, first_keys; /* of the first page */
+    struct lq_words outdated;                        /* why one of the pages may be */
+};
+
+/* ---- Asking. */
+
+/* A search may go through the whole table, so the node is chosen by a cheaper question. It is chosen
+ * anew when it fails. */
+static bool fetch(struct listing *listing)
+{
+    const struct lq_cli *cli = listing->cli;
+    struct lq_query query = lq_query_of(LQ_SEEN_PAGE, NULL);
+    struct lq_query cheap = lq_query_of(LQ_SEEN_ACTIVITY, NULL);
+
+    lq_query_text(&query, "prefix", listing->prefix);
+    lq_query_text(&query, "waiting", cli->is_waiting ? "true" : NULL);
+    lq_query_text(&query, "sort", cli->is_by_waiters ? "waiters" : NULL);
+    lq_query_number(&query, "limit",
+                    cli->rows != 0 ? cli->rows
+                    : cli->all     ? LQ_SEEN_ROWS_MAX
+                                   : ROWS);
+    lq_query_text(&query, "after", listing->after);
+    for (int tries = 0; tries < 2; tries++) {
+        if (listing->source == NULL) {
+            listing->source = lq_sources_ask(&listing->sources, &cheap, LQ_SOURCES_BEST);
+        }
+        if (listing->source == NULL) {
+            return false;
+        }
+        if (lq_sources_ask_one(&listing->sources, listing->source, &query, LQ_HTTP_SLOW_MS)) {
+            LQ_CHECK(lq_seen_page(listing->source->call.json, &listing->page));
+            return true;
+        }
+        listing->source = NULL;
+    }
+    return false;
+}
+
+/* A key that changes hands moves to the end, so under load there may always be another page. We stop
+ * at grants that are newer than the first page, or, where ages don't tell, after twice the table. */
+static bool has_caught_up(const struct listing *listing)
+{
+    const struct lq_seen_page *page = &listing->page;
+    uint64_t held_ms = page->n == 0 ? LQ_SEEN_NONE : page->rows[page->n - 1].holder.held_ms;
+
+    if (listing->n_locks / 2 > listing->first_keys || listing->n_pages / 2 > listing->first_keys) {
+        return true;
+    }
+    return !listing->cli->is_by_waiters && held_ms != LQ_SEEN_NONE &&
+           listing->first_time_ms + held_ms < page->as_of.time_ms;
+}
+
+/* ---- Printing. */
+
+static void print_json_page(const struct listing *listing)
+{
+    json_t *part = json_object();
+
+    lq_tell_set(part, "locks", json_object_get(listing->source->call.json, "locks"));
+    if (listing->n_pages == 0) {
+        (void)printf("{\"locks\": [");
+    } else if (listing->n_locks > 0 && listing->page.n > 0) {
+        (void)printf(", ");
+    }
+    lq_tell_print_members(json_object_get(part, "locks"));
+    json_decref(part);
+}
+
+/* Prints the page, and returns whether another one is to follow. */
+static bool take_page(struct listing *listing)
+{
+    const struct lq_seen_page *page = &listing->page;
+    bool has_next = page->next[0] != '\0' && strcmp(page->next, listing->after) != 0;
+
+    if (listing->cli->json) {
+        print_json_page(listing);
+    } else {
+        lq_lists_page(stdout, page, listing->widths);
+    }
+    if (listing->n_pages++ == 0) {
+        listing->first_index = page->as_of.index;
+        listing->first_time_ms = page->as_of.time_ms;
+        listing->first_keys = page->keys;
+    }
+    if (!page->as_of.is_ready) {
+        listing->outdated = lq_words_outdated(&page->as_of);
+    }
+    listing->n_locks += page->n;
+    (void)snprintf(listing->after, sizeof listing->after, "%s", page->next);
+    return listing->cli->all && has_next && !has_caught_up(listing);
+}
+
+static enum lq_exit end_json(const struct listing *listing, json_t *object)
+{
+    lq_out_set_number(object, "first_index", listing->first_index);
+    lq_tell_set(object, "outdated", json_boolean(listing->outdated.text[0] != '\0'));
+    (void)printf("], ");
+    lq_tell_print_members(object);
+    (void)puts("}");
+    json_decref(object);
+    return lq_out_end();
+}
+
+static void print_nothing(const struct listing *listing)
+{
+    const struct lq_cli *cli = listing->cli;
+
+    (void)printf("no %slock", cli->after != NULL ? "further " : "");
+    if (listing->prefix[0] != '\0') {
+        (void)printf(" whose key begins with %s", lq_words_key(listing->prefix).text);
+    }
+    (void)printf(" is %s%s\n", cli->is_waiting || cli->is_by_waiters ? "waited for" : "held",
+                 strpbrk(listing->prefix, "*?") != NULL ? " (a prefix is no pattern)" : "");
+}
+
+static enum lq_exit end_text(const struct listing *listing)
+{
+    const struct lq_seen_page *page = &listing->page;
+    char after[LQ_TEXT_QUOTED_MAX];
+
+    if (listing->n_locks == 0 && page->next[0] == '\0') {
+        print_nothing(listing);
+    }
+    lq_out_line("%" PRIu64 " shown; in all %s and %s, %s", listing->n_locks,
+                lq_words_count(page->keys, "lock").text,
+                lq_words_count(page->waiters, "waiter").text,
+                lq_words_as_of(&page->as_of, listing->source->address).text);
+    if (listing->first_index != page->as_of.index) {
+        lq_out_line("that is of the last of %" PRIu64 " pages; the first was as of index %" PRIu64,
+                    listing->n_pages, listing->first_index);
+    }
+    if (page->next[0] != '\0') {
+        lq_text_quote(after, page->next, strlen(page->next));
+        lq_out_line("%s go on with --after %s",
+                    listing->cli->all ? "more have come meanwhile:"
+                                      : "there are more: give --all, or",
+                    after);
+    }
+    lq_tell_doubts(&listing->sources, listing->source);
+    if (page->as_of.is_ready && listing->outdated.text[0] != '\0') {
+        lq_out_warn("of an earlier page: %s", listing->outdated.text);
+    }
+    return lq_out_end();
+}
+
+/* No node answers any more, and a part is printed already. */
+static enum lq_exit break_off(const struct listing *listing)
+{
+    struct lq_tell_failure failure = lq_tell_explain(&listing->sources);
+    char after[LQ_TEXT_QUOTED_MAX];
+
+    if (listing->cli->json) {
+        json_t *object = lq_out_object(listing->cli, "incomplete");
+        lq_out_set_text(object, "message", failure.message);
+        lq_out_set_number(object, "exit", LQ_EXIT_UNAVAILABLE);
+        lq_out_set_text(object, "next", listing->after);
+        (void)end_json(listing, object);
+    } else {
+        lq_text_quote(after, listing->after, strlen(listing->after));
+        lq_out_warn("the list is incomplete, go on with --after %s: %s", after, failure.message);
+    }
+    return LQ_EXIT_UNAVAILABLE;
+}
+
+/* ---- */
+
+static enum lq_exit list(struct listing *listing)
+{
+    static const char *const fields[] = {"keys", "waiters", "next", NULL};
+    json_t *object;
+
+    for (bool has_next = true; has_next;) {
+        if (!fetch(listing)) {
+            return listing->n_pages == 0 ? lq_tell_fail(&listing->sources) : break_off(listing);
+        }
+        has_next = take_page(listing);
+        if (lq_out_end() != LQ_EXIT_OK) {
+            return LQ_EXIT_OUTPUT;
+        }
+    }
+    if (!listing->cli->json) {
+        return end_text(listing);
+    }
+    object = lq_tell_object(listing->cli, "ok", listing->source);
+    lq_tell_take(object, listing->source->call.json, fields);
+    return end_json(listing, object);
+}
+
+enum lq_exit lq_cmd_locks(const struct lq_cli *cli)
+{
+    static struct listing listing;
+    const char *prefix = cli->n_arguments > 0 ? cli->arguments[0] : "";
+    const char *doubt = lq_text_doubt(prefix);
+    enum lq_exit code;
+
+    if (prefix[0] != '\0' && !lq_key_is_valid((const uint8_t *)prefix, strlen(prefix))) {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
+                           "no key begins with %s: a key is 1 to 1024 bytes of UTF-8 without line "
+                           "feed",
+                           lq_words_key(prefix).text);
+    }
+    if (doubt != NULL) {
+        lq_out_note(cli, "loquet: the prefix '%s' %s", prefix, doubt);
+    }
+    if (!lq_sources_init(&listing.sources, cli)) {
+        return LQ_EXIT_USAGE;
+    }
+    listing.cli = cli;
+    listing.prefix = prefix;
+    (void)snprintf(listing.after, sizeof listing.after, "%s", cli->after == NULL ? "" : cli->after);
+    code = list(&listing);
+    lq_sources_done(&listing.sources);
+    return code;
+}

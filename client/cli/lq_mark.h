@@ -1,0 +1,38 @@
+/* Marks the servers at the endpoints, so that their admin interfaces can be told from those of other
+ * servers: each gets a ping with one random nonce, over a connection that stays open
+ * (docs/locks-api.md, "Is it the same server?"). */
+#ifndef LQ_MARK_H
+#define LQ_MARK_H
+
+#include "lq_endpoints.h"
+#include "lq_heed.h"
+
+#include <stdint.h>
+
+#define LQ_MARK_BYTES 10 /* of a ping, and of its answer, which is the same */
+
+struct lq_mark {
+    uint64_t nonce;
+    size_t n_marked, n_pending;
+    const char *reason; /* why the latest of the others is not marked; static */
+    /* Private. */
+    uint8_t ping[LQ_MARK_BYTES];
+    size_t n;
+    struct lq_mark_link {
+        int fd; /* -1: it has failed */
+        bool is_sent;
+        size_t n_echoed;
+    } links[LQ_ADDRESSES_MAX];
+};
+
+/* Begins to connect to all addresses of `endpoints`, which were looked up. */
+void lq_mark_init(struct lq_mark *mark, const struct lq_endpoints *endpoints);
+
+/* Waits until one more server is marked. False when none is pending any more, when `until_ms` has
+ * come, or when `heed` (may be NULL) says so. */
+bool lq_mark_next(struct lq_mark *mark, uint64_t until_ms, const struct lq_heed *heed);
+
+/* Closes the connections, which ends the marks. */
+void lq_mark_done(struct lq_mark *mark);
+
+#endif
