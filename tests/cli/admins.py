@@ -27,6 +27,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.headers["Content-Type"] != "application/json":
             self.answer(415, {"error": "content_type", "message": "not JSON"})
             return
+        self.server.cluster.askers.add(self.headers["Loquet-By"])
         self.answer(*self.server.cluster.post(self.server.node, self.path, json.loads(body)))
 
     def answer(self, status, value):
@@ -67,6 +68,7 @@ class Cluster:
         self.rounds, self.commits, self.script = rounds, commits, None
         self.asked, self.uncommitted = 0, 0
         self.posts, self.statuses = [], 0
+        self.askers = set()  # who the changes said that they are from
         self.not_ready = {}
         self.servers = {}
         self.lock = threading.Lock()

@@ -78,6 +78,16 @@ def state_of(pid):
     return stat[0] if stat else None
 
 
+class Single(lqserver.Server):
+    """A single server that leaves the usual admin port alone."""
+
+    def __init__(self, *options, **more):
+        super().__init__("--admin", "127.0.0.1:0", *options, **more)
+
+    def admin_text(self):
+        return self.wait_for_log(lambda pairs: pairs.get("msg") == "listening for admin", PATIENCE)["address"]
+
+
 class Run(subprocess.Popen):
     """A `loquet` in the background."""
 
@@ -105,7 +115,7 @@ class CliCase(unittest.TestCase):
         self.environment["LOQUET_CONFIG"] = "/dev/null"  # whatever this machine has
         self.server = None
         if not self.serverless:
-            self.server = lqserver.Server(*self.options)
+            self.server = Single(*self.options)
             self.server.start()
             self.addCleanup(self.server.kill)
             self.environment["LOQUET_ENDPOINTS"] = "%s:%d" % self.server.address
@@ -141,6 +151,12 @@ class CliCase(unittest.TestCase):
     def loquet(self, *args, timeout=PATIENCE, **kwargs):
         """(exit status, stdout, stderr) of a whole run."""
         return self.start(*args, **kwargs).end(timeout)
+
+    def output(self, *args):
+        """The output of a command that has to succeed without a warning."""
+        status, out, err = self.loquet(*args)
+        self.assertEqual((status, err), (0, ""), out)
+        return out
 
     def ask(self, *args, code=0, **kwargs):
         """The JSON object of a command whose exit status has to be `code`."""

@@ -13,6 +13,18 @@ BUSY = (409, {"error": "busy", "leader": 1, "message": "another change is under 
 ADDRESS = "new.example:7312"
 
 
+class Asker(CliCase):
+    serverless = True
+
+    def test_changes_say_who_asks(self):
+        cluster = Cluster().start(self)
+        cluster.level = {"active": 1, "highest": 2, "not_ready": []}
+        self.output("member", "demote", 2, "--admin", cluster.admins)
+        self.output("cluster", "raise", "--admin", cluster.admins)
+        (asker,) = cluster.askers
+        self.assertRegex(asker, r"^\S+@\S+$")
+
+
 class Arguments(CliCase):
     serverless = True
 

@@ -2,7 +2,7 @@
 
 import time
 
-from clicase import PATIENCE, SLACK, CliCase, lqserver
+from clicase import PATIENCE, SLACK, CliCase, Single
 
 
 class Requests(CliCase):
@@ -116,6 +116,6 @@ class IPv6(CliCase):
     serverless = True
 
     def test_brackets(self):
-        with lqserver.Server(listen="[::1]:0") as server:
+        with Single(listen="[::1]:0") as server:
             endpoint = "[::1]:%d" % server.address[1]
             self.assertEqual(self.ask("ping", "--endpoints", endpoint)["endpoint"], endpoint)

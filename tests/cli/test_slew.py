@@ -6,7 +6,7 @@ import os
 import time
 import unittest
 
-from clicase import CliCase, boottime, lqserver, stat_of
+from clicase import CliCase, Single, boottime, lqserver, stat_of
 
 LIBRARY = os.environ.get("LQ_SLEW_LIB")
 
@@ -23,7 +23,7 @@ class SlewedServer(CliCase):
         """Its clock is fast by half, so 2 s would be over after 1.3."""
         lqserver.extra_environment.update(slewed(50))
         self.addCleanup(lqserver.extra_environment.clear)
-        self.server = lqserver.Server()
+        self.server = Single()
         self.server.start()
         self.addCleanup(self.server.kill)
         holder, waiter = self.connect(), self.connect()
@@ -36,7 +36,7 @@ class SlewedServer(CliCase):
         """A clock that shows ten minutes after each second."""
         lqserver.extra_environment.update(slewed(60000))
         self.addCleanup(lqserver.extra_environment.clear)
-        self.server = lqserver.Server()
+        self.server = Single()
         self.server.start()
         self.addCleanup(self.server.kill)
         connection = self.connect()

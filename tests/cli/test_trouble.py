@@ -4,7 +4,7 @@ anybody's knowledge."""
 import math
 import time
 
-from clicase import SLACK, CliCase, boottime, lqserver
+from clicase import SLACK, CliCase, Single, boottime
 from fake import FakeServer
 
 
@@ -33,7 +33,7 @@ class NoServer(CliCase):
     def test_server_that_comes_while_we_wait(self):
         run = self.start("acquire", "k", "--wait", "20")
         time.sleep(0.3)
-        with lqserver.Server(listen="127.0.0.1:%d" % self.port):
+        with Single(listen="127.0.0.1:%d" % self.port):
             self.assertEqual(run.end()[0], 0)
 
     def test_name_without_address(self):
@@ -74,7 +74,7 @@ class Frozen(CliCase):
 
     def test_others_do_its_work(self):
         """One of three is frozen. Chance says which of them a run tries first; the frozen one gets no acquire."""
-        with lqserver.Server() as second, lqserver.Server() as third:
+        with Single() as second, Single() as third:
             endpoints = ",".join("%s:%d" % server.address for server in (self.server, second, third))
             keys = ["k%d" % i for i in range(15)]
             self.server.freeze()

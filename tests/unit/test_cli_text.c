@@ -106,6 +106,40 @@ START_TEST(keys_that_mislead)
 }
 END_TEST
 
+START_TEST(keys_as_words_of_a_shell)
+{
+    static const char *const pairs[][2] = {{"jobs/caf\u00e9-1", "jobs/caf\u00e9-1"},
+                                           {"a b\\", "'a b\\'"},
+                                           {"it's\\", "$'it\\'s\\\\'"},
+                                           {"a\u200bb\xff", "$'a\\xe2\\x80\\x8bb\\xff'"}};
+    char quoted[LQ_TEXT_QUOTED_MAX], zeros[LQ_KEY_MAX] = "";
+
+    for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++) {
+        lq_text_quote(quoted, pairs[i][0], strlen(pairs[i][0]));
+        ck_assert_str_eq(quoted, pairs[i][1]);
+    }
+    lq_text_quote(quoted, zeros, sizeof zeros);
+    ck_assert_uint_eq(strlen(quoted), sizeof quoted - 1);
+}
+END_TEST
+
+START_TEST(the_middle_is_left_out)
+{
+    char plain[] = "0123456789";
+
+    lq_text_shorten(plain, 10);
+    ck_assert_str_eq(plain, "0123456789");
+    lq_text_shorten(plain, 9);
+    ck_assert_str_eq(plain, "012...789");
+    for (size_t width = 3; width < 14; width++) {
+        char wide[] = "\u9375e\u0301\u9375\u9375\u9375e\u0301\u9375\u9375";
+        lq_text_shorten(wide, width);
+        ck_assert_uint_le(lq_text_width(wide), width);
+        ck_assert_uint_ge(lq_text_width(wide), width - 2);
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cli text");
@@ -117,6 +151,8 @@ int main(void)
     tcase_add_test(tcase, odd_characters_are_named);
     tcase_add_test(tcase, dashes_and_blanks);
     tcase_add_loop_test(tcase, keys_that_mislead, 0, (int)(sizeof keys / sizeof *keys));
+    tcase_add_test(tcase, keys_as_words_of_a_shell);
+    tcase_add_test(tcase, the_middle_is_left_out);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }
