@@ -16,7 +16,7 @@ struct lq_tell_failure lq_tell_explain(const struct lq_sources *sources);
 /* Says that, and returns the exit code. */
 enum lq_exit lq_tell_fail(const struct lq_sources *sources);
 
-/* Warns, unless JSON is asked for, if the answer of `source` may be outdated, or not the only one. */
+/* Warns, except with JSON, if the answer of `source` may be outdated, or not the only one. */
 void lq_tell_doubts(const struct lq_sources *sources, const struct lq_source *source);
 
 /* The object of a result (lq_out_object), with "admin", "as_of" and "outdated" for the answer of
