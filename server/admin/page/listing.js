@@ -9,7 +9,7 @@ import { asOf, client, failure, keyLink, leaseLeft, pager, table } from "./widge
 const QUEUES = 5;
 const PAGE = 20;
 const TYPING_MS = 300;
-// A search may have to look at every key. It is repeated so seldom that this many a second are looked at.
+// A listing of queues has to look at each of them. It is repeated so seldom that this many a second are looked at.
 const SEARCHED_PER_S = 50000;
 
 /** @type {Feed<Listing>} */
@@ -72,7 +72,7 @@ function pollLocks() {
   const { prefix, show } = search;
   const after = cursors[cursors.length - 1];
   const query = { prefix, waiting: show === "waiting", sort: show === "queues" && "waiters", limit: PAGE, after };
-  locks.poll(query, prefix || show || after ? restMs(size.keys) : 0);
+  locks.poll(query, show ? restMs(size.waiters) : 0);
 }
 
 /** @param {string[]} wanted */
