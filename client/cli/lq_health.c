@@ -148,8 +148,14 @@ static void look_at_level(struct lq_health *health, const struct lq_health_node 
 {
     const struct lq_health_node *best = best_of(health, nodes, n);
     const json_t *level = best == NULL ? NULL : json_object_get(best->json, "level");
-    const json_t *unready = json_object_get(level, "not_ready");
-    json_int_t active = json_integer_value(json_object_get(level, "active"));
+    const json_t *unready;
+    json_int_t active;
+    for (size_t i = 0; i < n && level == NULL; i++) { /* the leader may be one of them */
+        best = &nodes[i];
+        level = json_object_get(best->json, "level");
+    }
+    unready = json_object_get(level, "not_ready");
+    active = json_integer_value(json_object_get(level, "active"));
     if (active < 1 || active > 255) {
         return;
     }

@@ -1,6 +1,8 @@
 """A cluster that stays mixed, and clients of one version in front of servers of the other."""
 
 import itertools
+import os
+import subprocess
 
 from upgradecase import RELEASED, TODAY, Held, UpgradeCase, wait_until
 
@@ -28,6 +30,13 @@ class Mixed(UpgradeCase):
             load = self.load(MIX, **{"keys": 64})
             load.wait_flowing(1 << 18)
             self.judged(load)
+
+    def test_status_tells_the_level_while_an_old_node_leads(self):
+        self.mix(2)
+        self.cluster.transfer(self.cluster[1])
+        admins = ",".join("%s:%d" % node.admin for node in self.nodes())
+        told = subprocess.run([os.environ["LOQUET"], "status", "--admin", admins], capture_output=True, text=True)
+        self.assertIn("node 1 is not ready for level 2", told.stdout)
 
     def test_new_frames_are_refused(self):
         """F 3, and nothing came of it; whatever else is on that connection goes on."""
