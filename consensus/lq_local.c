@@ -294,10 +294,18 @@ static void admit(struct lq_local *local)
     }
 }
 
+/* An acquire ends all due holders of its key at once. Where these could be more than a turn has time
+ * for, they are not left to pile up. */
+static uint64_t sweep_at_ms(const struct lq_local *local)
+{
+    bool is_crowded = lq_table_counts(local->table).sharers > LQ_TURN_EXPIRES;
+    return is_crowded ? lq_table_next_deadline(local->table, LQ_WHICH_ALL) : local->next_sweep_ms;
+}
+
 static void sweep(struct lq_local *local)
 {
     uint64_t now_ms = local->backend.now_ms;
-    if (!local->is_sweeping && now_ms < local->next_sweep_ms) {
+    if (!local->is_sweeping && now_ms < sweep_at_ms(local)) {
         return;
     }
     if (!local->is_sweeping) {
@@ -370,7 +378,7 @@ static uint64_t local_deadline(const struct lq_backend *backend)
         return 0;
     }
     if (lq_table_next_deadline(local->table, LQ_WHICH_ALL) != LQ_NEVER) {
-        deadline = lq_earlier(deadline, local->next_sweep_ms);
+        deadline = lq_earlier(deadline, sweep_at_ms(local));
     }
     if (!lq_list_is_empty(&local->held)) {
         deadline = lq_earlier(deadline, local->quarantine_end_ms);

@@ -220,6 +220,7 @@ struct lq_table_counts {
     uint64_t state_bytes;
     uint64_t last_token;
     uint64_t time_ms;
+    uint64_t sharers; /* holders whose limit is above 1 */
 };
 struct lq_table_counts lq_table_counts(const struct lq_table *table);
 

@@ -270,5 +270,6 @@ struct lq_table_counts lq_table_counts(const struct lq_table *table)
                                     .waiters = table->waiters.count,
                                     .state_bytes = table->state_bytes,
                                     .last_token = table->last_token,
-                                    .time_ms = table->time_ms};
+                                    .time_ms = table->time_ms,
+                                    .sharers = table->by_token.count};
 }

@@ -302,6 +302,24 @@ START_TEST(the_sweep_goes_in_slices)
 }
 END_TEST
 
+/* Else one acquire would have to end them all in its turn. */
+START_TEST(a_crowd_does_not_wait_for_the_sweep)
+{
+    lq_local_rig_begin(&rig, START);
+    rig.limit = UINT16_MAX;
+    for (size_t i = 0; i < 2 * LQ_TURN_EXPIRES; i++) {
+        (void)lq_local_rig_acquire(&rig, "k", 0);
+    }
+    lq_local_rig_drop_answers(&rig);
+    lq_local_rig_end(&rig);
+    ck_assert_uint_eq(lq_local_rig_deadline(&rig), START + 2001);
+    lq_local_rig_turn(&rig, START + 2001);
+    ck_assert_uint_eq(lq_local_rig_counts(&rig).sharers, LQ_TURN_EXPIRES);
+    lq_local_rig_turn(&rig, START + 2001);
+    ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 0);
+}
+END_TEST
+
 /* A slice that ends with the last key is followed by an empty one, not by none for ever. */
 START_TEST(the_sweep_of_exactly_one_slice)
 {
@@ -395,6 +413,7 @@ static Suite *local_suite(void)
     tcase_add_test(tcase, the_sweep_keeps_its_times);
     tcase_add_test(tcase, the_sweep_leaves_what_is_held);
     tcase_add_test(tcase, the_sweep_goes_in_slices);
+    tcase_add_test(tcase, a_crowd_does_not_wait_for_the_sweep);
     tcase_add_test(tcase, the_sweep_of_exactly_one_slice);
     tcase_add_test(tcase, nothing_to_do_is_never);
     tcase_add_test(tcase, quarantine_holds_back);
