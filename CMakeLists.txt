@@ -42,6 +42,10 @@ target_compile_options(lq_strict INTERFACE
     -Wmissing-prototypes -Wpointer-arith -Wcast-qual -Wwrite-strings -Wundef -Wformat=2 -Wvla
     -Wswitch-enum -Wnull-dereference -fno-common -fno-strict-overflow)
 target_compile_definitions(lq_strict INTERFACE _GNU_SOURCE LOQUET_VERSION="${PROJECT_VERSION}")
+if(LOQUET_LTO AND CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+    # gcc would clear and copy small structs and keys with string instructions, which take long to start.
+    target_compile_options(lq_strict INTERFACE -mstringop-strategy=libcall)
+endif()
 if(LOQUET_WERROR)
     target_compile_options(lq_strict INTERFACE -Werror)
 endif()

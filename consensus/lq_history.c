@@ -87,20 +87,20 @@ static bool is_kept(const struct ring *ring, uint64_t position)
 
 /* ---- Adding. */
 
-/* In words, the last of which overlaps: for short texts of a bounded length, compilers turn memcpy
- * into a string instruction that takes longer to start than this takes to end. */
+/* Texts are short, so a few pieces of a fixed size, the last of which overlaps, take less than a call. */
 static inline uint8_t *put(uint8_t *to, const uint8_t *text, size_t len)
 {
-    if (len < 8) {
-        for (size_t i = 0; i < len; i++) {
-            to[i] = text[i];
+    if (len >= 16) {
+        for (size_t i = 0; i + 16 < len; i += 16) {
+            memcpy(to + i, text + i, 16);
         }
-        return to + len;
+        memcpy(to + len - 16, text + len - 16, 16);
+    } else if (len >= 8) {
+        memcpy(to, text, 8);
+        memcpy(to + len - 8, text + len - 8, 8);
+    } else if (len > 0) {
+        memcpy(to, text, len);
     }
-    for (size_t i = 0; i + 8 < len; i += 8) {
-        memcpy(to + i, text + i, 8);
-    }
-    memcpy(to + len - 8, text + len - 8, 8);
     return to + len;
 }
 

@@ -7,7 +7,12 @@
 #include "lq_limits.h"
 #include "lq_mem.h"
 
+#include <stdbool.h>
+
 #define BUCKETS_MIN ((size_t)16)
+
+/* A map of this size does not shrink: it would grow again with the next batch of requests. */
+#define BUCKETS_KEPT ((size_t)2048)
 
 void lq_map_init(struct lq_map *map, lq_map_hash_fn *hash, const void *context)
 {
@@ -74,6 +79,11 @@ static void move_bucket(struct lq_map *map)
     }
 }
 
+static bool is_too_empty(const struct lq_map *map)
+{
+    return map->n_buckets > BUCKETS_KEPT && map->count < map->n_buckets / 8;
+}
+
 /* Goes on with a resize, or begins one: doubles at one node a bucket, halves at one node in eight
  * buckets. */
 static void step(struct lq_map *map)
@@ -84,7 +94,7 @@ static void step(struct lq_map *map)
     if (map->old == NULL) {
         if (map->count > map->n_buckets) {
             resize(map, 2 * map->n_buckets);
-        } else if (map->n_buckets > map->n_min && map->count < map->n_buckets / 8) {
+        } else if (map->n_buckets > map->n_min && is_too_empty(map)) {
             resize(map, map->n_buckets / 2);
         }
         return;
@@ -101,7 +111,7 @@ static void step(struct lq_map *map)
 /* Mostly there is nothing to do. */
 static void step_if_due(struct lq_map *map)
 {
-    if (map->old != NULL || map->count > map->n_buckets || map->count < map->n_buckets / 8 ||
+    if (map->old != NULL || map->count > map->n_buckets || is_too_empty(map) ||
         map->n_min != BUCKETS_MIN) {
         step(map);
     }

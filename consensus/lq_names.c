@@ -82,15 +82,17 @@ static uint16_t place_of(const uint8_t *text, uint8_t len)
 {
     const uint64_t factor = UINT64_C(0x9E3779B97F4A7C15);
     uint64_t mixed = len, word = 0;
-    size_t at = 0;
-    for (; at + sizeof word <= len; at += sizeof word) {
+    for (size_t at = 0; at + sizeof word < len; at += sizeof word) {
         memcpy(&word, text + at, sizeof word);
         mixed = (mixed ^ word) * factor;
     }
-    for (; at < len; at++) {
-        mixed = (mixed ^ text[at]) * factor;
+    if (len >= sizeof word) { /* the rest, with some bytes a second time */
+        memcpy(&word, text + len - sizeof word, sizeof word);
+    } else {
+        memcpy(&word, text, len);
     }
-    return (uint16_t)((mixed >> 32) % LQ_NAMES_RECENT);
+    mixed = (mixed ^ mixed >> 32 ^ word) * factor;
+    return (uint16_t)(mixed / (UINT64_MAX / LQ_NAMES_RECENT + 1));
 }
 
 static bool is_name(const struct lq_name *name, const uint8_t *text, uint8_t len)

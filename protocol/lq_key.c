@@ -17,6 +17,9 @@ static size_t ascii_prefix(const uint8_t *bytes, size_t len)
         }
         at += sizeof word;
     }
+    while (at < len && bytes[at] < 0x80) {
+        at++;
+    }
     return at;
 }
 

@@ -149,33 +149,32 @@ void lq_home_give_up(struct lq_replica *replica, struct lq_request *request)
 
 /* ---- Outcomes. */
 
-/* How old an answer about this lease may be when it is told: `limit_ms`. Where nodes are so far
- * apart that a new renewal would hardly be younger, it is three times the time that a renewal
+/* Whether an answer about this lease may be told: it is younger than `limit_ms`. Where nodes are so far
+ * apart that a new renewal would hardly be younger, the limit is three times the time that a renewal
  * takes. Some of the lease must be left in any case. */
-static uint64_t age_max(struct lq_replica *replica, uint32_t lease_ms, uint64_t limit_ms)
+static bool is_young(struct lq_replica *replica, const struct lq_outcome *outcome,
+                     uint64_t limit_ms)
 {
-    uint64_t trip_ms = lq_reach_trip_ms(replica), most_ms = (uint64_t)lease_ms * 3 / 4;
-    uint64_t slow_ms = trip_ms > replica->home.decide.ms ? trip_ms : replica->home.decide.ms;
-    slow_ms = 3 * (slow_ms < SLOW_MS ? slow_ms : SLOW_MS);
-    slow_ms = slow_ms < most_ms ? slow_ms : most_ms;
-    return slow_ms > limit_ms ? slow_ms : limit_ms;
+    uint64_t age_ms = lq_cluster_clock_age(&replica->clock, outcome->stamp_ms, replica->now_ms);
+    uint64_t slow_ms;
+    if (age_ms < limit_ms || LQ_PLANTED(LQ_PLANT_STALE_GRANT)) {
+        return true;
+    }
+    slow_ms = lq_reach_trip_ms(replica);
+    slow_ms = slow_ms > replica->home.decide.ms ? slow_ms : replica->home.decide.ms;
+    return age_ms < 3 * lq_earlier(slow_ms, SLOW_MS) &&
+           age_ms < (uint64_t)outcome->lease_ms * 3 / 4;
 }
 
 static bool is_fresh(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
-    uint64_t quarter_ms = outcome->lease_ms / 4;
-    uint64_t age_ms = lq_cluster_clock_age(&replica->clock, outcome->stamp_ms, replica->now_ms);
-    return age_ms <
-               age_max(replica, outcome->lease_ms, quarter_ms < FRESH_MS ? quarter_ms : FRESH_MS) ||
-           LQ_PLANTED(LQ_PLANT_STALE_GRANT);
+    return is_young(replica, outcome, lq_earlier(outcome->lease_ms / 4, FRESH_MS));
 }
 
 /* Whether enough of a renewed lease is left for "renewed" to be true when it is heard. */
 static bool is_worth_telling(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
-    uint64_t age_ms = lq_cluster_clock_age(&replica->clock, outcome->stamp_ms, replica->now_ms);
-    return age_ms < age_max(replica, outcome->lease_ms, outcome->lease_ms / 2) ||
-           LQ_PLANTED(LQ_PLANT_STALE_GRANT);
+    return is_young(replica, outcome, outcome->lease_ms / 2);
 }
 
 /* Renews a lock whose answer is too old to be told, so that the answer is fresh. The renewal may

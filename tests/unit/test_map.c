@@ -254,7 +254,7 @@ START_TEST(gives_buckets_back)
         both_insert(&both, i);
         both_remove(&both, both.n - 1);
     }
-    LQ_HOT_ASSERT(both.map.n_buckets <= 256);
+    LQ_HOT_ASSERT(both.map.n_buckets == 2048);
     LQ_HOT_ASSERT(both.map.old == NULL);
     check_all(&both);
     both_done(&both);
@@ -281,7 +281,7 @@ START_TEST(room_that_was_reserved)
         both_insert(&both, i);
         both_remove(&both, both.n - 1);
     }
-    LQ_HOT_ASSERT(both.map.n_buckets <= 256);
+    LQ_HOT_ASSERT(both.map.n_buckets == 2048);
     both_done(&both);
 }
 END_TEST
