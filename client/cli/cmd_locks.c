@@ -60,12 +60,24 @@ static bool fetch(struct listing *listing)
     return false;
 }
 
+/* The age of the last exclusive lock, or NONE. A shared one keeps its place while its holders come
+ * and go, so their age tells nothing of the locks behind it. */
+static uint64_t last_age_ms(const struct lq_seen_page *page)
+{
+    for (size_t i = page->n; i > 0; i--) {
+        if (page->rows[i - 1].is_exclusive) {
+            return page->rows[i - 1].holder.held_ms;
+        }
+    }
+    return LQ_SEEN_NONE;
+}
+
 /* A key that changes hands moves to the end, so under load there may always be another page. We stop
  * at grants that are newer than the first page, or, where ages don't tell, after twice the table. */
 static bool has_caught_up(const struct listing *listing)
 {
     const struct lq_seen_page *page = &listing->page;
-    uint64_t held_ms = page->n == 0 ? LQ_SEEN_NONE : page->rows[page->n - 1].holder.held_ms;
+    uint64_t held_ms = last_age_ms(page);
 
     if (listing->n_locks / 2 > listing->first_keys || listing->n_pages / 2 > listing->first_keys) {
         return true;

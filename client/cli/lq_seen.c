@@ -132,11 +132,12 @@ bool lq_seen_page(const json_t *json, struct lq_seen_page *ret_page)
     ret_page->n = length(&ok, locks, LQ_SEEN_ROWS_MAX);
     for (size_t i = 0; i < ret_page->n; i++) {
         const json_t *lock = json_array_get(locks, i);
-        ret_page->rows[i] =
-            (struct lq_seen_row){.key = key_of(&ok, lock),
-                                 .holders = number(&ok, lock, "holders"),
-                                 .waiters = number(&ok, lock, "waiters"),
-                                 .holder = holder_of(&ok, json_object_get(lock, "holder"))};
+        ret_page->rows[i] = (struct lq_seen_row){
+            .key = key_of(&ok, lock),
+            .holders = number(&ok, lock, "holders"),
+            .waiters = number(&ok, lock, "waiters"),
+            .is_exclusive = json_integer_value(json_object_get(lock, "limit")) == 1,
+            .holder = holder_of(&ok, json_object_get(lock, "holder"))};
     }
     return ok && strlen(ret_page->next) <= LQ_SEEN_NEXT_MAX;
 }

@@ -54,6 +54,7 @@ struct lq_seen_waiter {
 struct lq_seen_row {
     struct lq_seen_key key;
     uint64_t holders, waiters;
+    bool is_exclusive;
     struct lq_seen_holder holder;
 };
 

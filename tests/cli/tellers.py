@@ -110,7 +110,7 @@ class Teller:
 
     def page(self, query: dict) -> tuple:
         locks = [
-            {"key": key, "holders": len(holding), "limit": 1, "waiters": len(queue), "holder": holding[0]}
+            {"key": key, "holders": len(holding), "limit": holding[0]["limit"], "waiters": len(queue), "holder": holding[0]}
             for key, (holding, queue) in self.locks.items()
             if key.startswith(query.get("prefix", "")) and (queue or query.get("sort") != "waiters")
         ]

@@ -64,6 +64,16 @@ class Locks(TellerCase):
             self.node.locks["k"] = ([holder(1, held_ms=held_ms)], [])
             self.assertIn("meanwhile: go on with --after %d\n" % pages, self.output("locks", "--all"))
 
+    def test_pages_go_on_behind_a_new_holder_of_an_old_shared_lock(self):
+        def later(query):
+            self.node.as_of["time_ms"] += 10
+            return self.node.page(query)
+
+        self.fill(4)
+        self.node.locks["k1"] = ([holder(9, held_ms=0, limit=65535)], [])
+        self.node.routes["/v1/locks"] = later
+        self.assertEqual([lock["key"] for lock in self.ask("locks", "--all", "--rows", 1)["locks"]], list(self.node.locks))
+
     def test_a_listing_that_breaks_off(self):
         self.fill(3)
         self.node.routes["/v1/locks"] = lambda query: None if "after" in query else self.node.page(query)
