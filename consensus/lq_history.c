@@ -202,12 +202,12 @@ static const struct record *take_next(struct lq_recall *recall, const struct lq_
     return usual;
 }
 
-/* Whether it is a renewal, and a later one of its kind and token was found. */
+/* Whether it is a renewal, and a later one of its token was found. */
 static bool is_outdated(const struct lq_recall *recall, const struct lq_event_facts *facts)
 {
     struct lq_event later;
     size_t at = 0;
-    if (facts->kind != LQ_EVENT_RENEWED && facts->kind != LQ_EVENT_LATE_RENEWAL) {
+    if (facts->kind != LQ_EVENT_RENEWED) {
         return false;
     }
     while (lq_recall_next(recall, &at, &later)) {
@@ -226,6 +226,24 @@ static bool is_wanted(const struct lq_recall *recall, const struct record *recor
            !is_outdated(recall, &record->facts);
 }
 
+/* An older late renewal takes the place of the second that was found of its token. So the first one
+ * stays, which tells by how much the lock was missed, and the last. */
+static void drop_late_between(struct lq_recall *recall, uint64_t token)
+{
+    struct lq_buffer *found = &recall->found;
+    struct lq_event later;
+    size_t n = 0;
+    for (size_t at = 0, end = 0; lq_recall_next(recall, &end, &later); at = end) {
+        n += later.facts.kind == LQ_EVENT_LATE_RENEWAL && later.facts.token == token;
+        if (n == 2) {
+            memmove(found->bytes + at, found->bytes + end, found->len - end);
+            found->len -= end - at;
+            recall->n--;
+            return;
+        }
+    }
+}
+
 bool lq_recall_step(struct lq_recall *recall, const struct lq_history *history, uint64_t budget)
 {
     for (; budget > 0; budget--) {
@@ -235,6 +253,9 @@ bool lq_recall_step(struct lq_recall *recall, const struct lq_history *history, 
         }
         if (!is_wanted(recall, record)) {
             continue;
+        }
+        if (record->facts.kind == LQ_EVENT_LATE_RENEWAL) {
+            drop_late_between(recall, record->facts.token);
         }
         if (recall->n == recall->limit) {
             recall->has_more = true;

@@ -83,7 +83,7 @@ struct lq_recall {
 void lq_recall_begin(struct lq_recall *recall, const struct lq_history *history, uint64_t key_hash);
 
 /* Looks at `budget` events at most; true when it is done. Of the renewals of a token only the last is
- * found. */
+ * found, and of the late ones the first and the last. */
 bool lq_recall_step(struct lq_recall *recall, const struct lq_history *history, uint64_t budget);
 
 /* Goes through what was found, the newest first: `*at` begins at 0. The texts lie in `found`. */

@@ -89,6 +89,16 @@ START_TEST(every_kind_of_event)
 }
 END_TEST
 
+START_TEST(of_late_renewals_the_first_and_the_last_are_found)
+{
+    after(0, "I a; A 1 0 5 1 k");
+    after(5003, "I first; K 1 5 1 k; I -; X 1 k; I b; K 1 5 1 k; K 1 5 1 k; I last; K 1 5 1 k");
+    ck_assert_str_eq(story(all), "late 1 /last; expired 1 a/; late 1 /first; granted 1 a/; end");
+    ck_assert_str_eq(story((struct lq_recall){.limit = 3, .only_losses = true}),
+                     "late 1 /last; expired 1 a/; late 1 /first; end");
+}
+END_TEST
+
 START_TEST(sharers_come_in_by_a_cancel_and_expire_together)
 {
     after(0, "S 1 0 1000 9 1 k; A 1 9 5 1 k; S 1 9000 1000 9 1 k");
@@ -197,6 +207,7 @@ int main(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, every_kind_of_event);
+    tcase_add_test(tcase, of_late_renewals_the_first_and_the_last_are_found);
     tcase_add_test(tcase, sharers_come_in_by_a_cancel_and_expire_together);
     tcase_add_test(tcase, what_is_read_again_is_history_but_no_news);
     tcase_add_test(tcase, a_loss_outlasts_a_flood);
