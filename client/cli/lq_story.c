@@ -9,6 +9,9 @@
 
 #define SAY(story, ...) lq_words_add((story)->sentence, sizeof(story)->sentence, __VA_ARGS__)
 
+/* A grant that follows a loss within this time is told without the time between. */
+#define AT_ONCE_MS 100
+
 /* ---- Finding events. */
 
 static bool is_end(const struct lq_seen_event *event)
@@ -120,11 +123,18 @@ static uint64_t between(uint64_t from_ms, uint64_t to_ms)
     return to_ms > from_ms ? to_ms - from_ms : 0;
 }
 
+/* From the loss to its event: a lock is lost when its lease ends, and may be swept seconds later. */
+static uint64_t lag_ms(const struct lq_seen_event *event)
+{
+    return event->kind == LQ_SEEN_EXPIRED && event->overdue_ms != LQ_SEEN_NONE ? event->overdue_ms
+                                                                               : 0;
+}
+
 /* The time of a node that is cut off may stand still. */
 static struct lq_words age(const struct lq_story_facts *facts, const struct lq_seen_event *event)
 {
     uint64_t ago_ms = between(event->time_ms, facts->lock->as_of.time_ms);
-    return lq_words_span(ago_ms > event->ago_ms ? ago_ms : event->ago_ms);
+    return lq_words_span((ago_ms > event->ago_ms ? ago_ms : event->ago_ms) + lag_ms(event));
 }
 
 /* "deploy (10.0.0.3) VERB 'nightly' (token 42)". */
@@ -213,7 +223,8 @@ static void tell_expiry(struct lq_story *story, const struct lq_story_facts *fac
     story->end = LQ_STORY_EXPIRED;
     say_lease(story, event->lease_ms);
     if (event->renewed_before_ms != LQ_SEEN_NONE) {
-        SAY(story, ": it was last renewed %s before", lq_words_span(event->renewed_before_ms).text);
+        SAY(story, ": it was last renewed %s before",
+            lq_words_span(between(lag_ms(event), event->renewed_before_ms)).text);
         if (renewal != NULL && renewal->time_ms + event->renewed_before_ms == event->time_ms) {
             SAY(story, ", by %s", lq_words_who(renewal->by, "another client").text);
         }
@@ -244,9 +255,6 @@ static void tell_release(struct lq_story *story)
     } else if (event->held_ms != LQ_SEEN_NONE) {
         SAY(story, ", after holding it for %s", lq_words_span(event->held_ms).text);
     }
-    if (event->overdue_ms != LQ_SEEN_NONE) {
-        SAY(story, ", %s after its lease had run out", lq_words_span(event->overdue_ms).text);
-    }
 }
 
 /* What happened afterwards. */
@@ -263,9 +271,10 @@ static void tell_sequel(struct lq_story *story, const struct lq_story_facts *fac
         story->next = next_in(&facts->histories[i], story->token);
     }
     if (story->next != NULL) {
+        uint64_t later_ms = between(event->time_ms, story->next->time_ms) + lag_ms(event);
         SAY(story, "; %s got it next", lq_words_who(story->next->name, "another client").text);
-        if (story->next->time_ms > event->time_ms) {
-            SAY(story, ", %s later", lq_words_span(story->next->time_ms - event->time_ms).text);
+        if (later_ms >= AT_ONCE_MS) {
+            SAY(story, ", %s later", lq_words_span(later_ms).text);
         }
     }
 }
@@ -285,6 +294,9 @@ static void tell_end(struct lq_story *story, const struct lq_story_facts *facts)
         tell_force(story);
     } else {
         tell_release(story);
+    }
+    if (event->kind != LQ_SEEN_EXPIRED && event->overdue_ms != LQ_SEEN_NONE) {
+        SAY(story, ", %s after its lease had run out", lq_words_span(event->overdue_ms).text);
     }
     tell_sequel(story, facts);
 }

@@ -95,9 +95,10 @@ START_TEST(expired)
     add(LQ_SEEN_GRANTED, 8, 55000);
     add(LQ_SEEN_LATE_RENEWAL, 7, 50000);
     add(LQ_SEEN_GRANTED, 9, 40000);
-    ck_assert_str_eq(tell(LQ_STORY_EXPIRED), LOST
-                     "its lease of 30 s ran out: it was last renewed 31 s before, by bob (::2); a "
-                     "renewal came 3 s too late; bob (::2) got it next, 5 s later");
+    ck_assert_str_eq(tell(LQ_STORY_EXPIRED),
+                     "ann (::1) lost 'k' (token 7) 61 s ago because "
+                     "its lease of 30 s ran out: it was last renewed 30 s before, by bob (::2); a "
+                     "renewal came 3 s too late; bob (::2) got it next, 6 s later");
 }
 END_TEST
 
@@ -131,6 +132,8 @@ START_TEST(forced)
     event->reason = "hangs\x1b";
     add(LQ_SEEN_HANDED_ON, 8, 60000);
     says(LQ_STORY_FORCED, "by force, saying \"hangs\\x1b\"; bob (::2) got it next");
+    histories[1].events[1].overdue_ms = 2000;
+    says(LQ_STORY_FORCED, ", 2 s after its lease had run out; bob");
 }
 END_TEST
 
