@@ -143,7 +143,8 @@ static void set_details(char ret_cell[LQ_CELL_MAX], const struct lq_seen_event *
     if (event->held_ms != LQ_SEEN_NONE) {
         add_detail(ret_cell, "held for", lq_words_span(event->held_ms));
     }
-    if (event->kind == LQ_SEEN_FORCED || lq_seen_is_by_another(event)) {
+    if (event->kind == LQ_SEEN_FORCED ||
+        (event->by[0] != '\0' && strcmp(event->by, event->name) != 0)) {
         add_detail(ret_cell, "by", lq_words_who(event->by, "?"));
     }
     if (event->reason[0] != '\0') {

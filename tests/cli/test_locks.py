@@ -122,6 +122,10 @@ class Locks(TellerCase):
         self.node.routes["/v1/history"] = lambda query: None
         self.assertIn("the history could not be read", self.output("show", "k"))
 
+    def test_show_names_who_renewed_late(self):
+        self.node.events = [event("late_renewal", 7, 1000, name=None, by="::1 ann")]
+        self.assertRegex(self.output("show", "k"), r"late_renewal .* by ann \(::1\)")
+
     def test_wrong_input(self):
         for words, said in (
             (("locks", "--sort", "name"), "give age or waiters"),
