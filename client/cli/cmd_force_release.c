@@ -238,8 +238,10 @@ static enum lq_exit tell(const struct job *job, enum lq_reply_force reply)
         return tell_not_held(job);
     case LQ_REPLY_FORCE_LEVEL:
         return lq_out_fail(job->cli, "unsupported", LQ_EXIT_UNAVAILABLE,
-                           "nothing was released: a cluster at level 1 can't do that by force. "
-                           "See: loquet cluster --help");
+                           "nothing was released: a cluster at level 1 can't do that by force "
+                           "(see: loquet cluster --help). loquet release with the token %" PRIu64
+                           " frees it, too, but leaves no record of who and why",
+                           job->token);
     case LQ_REPLY_FORCE_UNAVAILABLE:
         return lq_out_fail(job->cli, "no_leader", LQ_EXIT_UNAVAILABLE,
                            "nothing was released: %s: %s", address, reason);
