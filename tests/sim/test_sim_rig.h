@@ -104,7 +104,7 @@ struct lq_replica_status lq_replica_status(const struct lq_replica *replica)
     return replica->status;
 }
 
-const struct lq_table *lq_replica_table(const struct lq_replica *replica)
+struct lq_table *lq_replica_table(const struct lq_replica *replica)
 {
     return replica->table;
 }
