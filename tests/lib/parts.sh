@@ -216,7 +216,7 @@ find_planted() {
 # Each fault of protocol/lq_planted.h is one test.
 sim_planted() {
     local fault name good=0 bad=0
-    number SIM_SEEDS 2000 2000
+    number SIM_SEEDS 5000 5000
     while read -r fault name; do
         if find_planted "$fault" "$name"; then
             good=$((good + 1))

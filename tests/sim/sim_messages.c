@@ -44,7 +44,10 @@ static void send_one(struct sim *sim, uint32_t from, uint32_t to, const uint8_t 
     struct sim_network *network = &sim->network;
     struct sim_way *way = &network->ways[from][to];
     unsigned copies = strikes(sim, network->duplication) ? 2 : 1;
-    sim_upgrade_check_message(sim, from, to, body, len);
+    /* Else it is meant for a process that is gone, of whatever release the present one is. */
+    if (network->ways[to][from].connection == way->connection) {
+        sim_upgrade_check_message(sim, from, to, body, len);
+    }
     if (strikes(sim, network->loss)) {
         return;
     }
