@@ -41,7 +41,8 @@ static const struct lq_option options[] = {
          "address of the admin interface, its page and its metrics, which ask for no password; "
          "empty: none"),
     TEXT("name", "TEXT", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", name,
-         "what people call this server; shown in its status"),
+         "what people call this server; shown in its status, and a host name by which its admin "
+         "interface may be asked"),
     FLAG("config", "FILE", LQ_GROUP_BOTH, config, "read options from this file, too"),
     NUMBER("max-keys", "N", LQ_GROUP_BOTH, TEXT_OF(LQ_KEYS_DEFAULT), 1, COUNT_MAX, max_keys,
            "keys held at once; a new key beyond it is answered busy"),

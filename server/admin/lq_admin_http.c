@@ -128,11 +128,13 @@ static struct lq_admin_answer answer_to(struct lq_admin *admin, struct MHD_Conne
 {
     const char *host = header_of(connection, MHD_HTTP_HEADER_HOST);
     request->view = admin->user.view(admin->user.context);
-    if (!lq_admin_host_is_known(host, admin->address.host, request->view->members)) {
-        return lq_admin_fault(MHD_HTTP_FORBIDDEN, "host",
-                              "this server is not known as '%s': use its IP address, or the host "
-                              "that its admin or peer address has",
-                              host);
+    if (!lq_admin_host_is_known(host, admin->address.host, request->view->members) &&
+        !lq_admin_host_is_known(host, request->view->name, request->view->members)) {
+        return lq_admin_fault(
+            MHD_HTTP_FORBIDDEN, "host",
+            "this server is not known as '%s': use its IP address or the host "
+            "that its admin or peer address has, or start it with that as its --name",
+            host);
     }
     if (request->body_len > LQ_ADMIN_BODY_MAX) {
         return too_long();

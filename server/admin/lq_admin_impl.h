@@ -109,7 +109,7 @@ void lq_admin_http_resume(struct lq_admin *admin, struct MHD_Connection *connect
 /* ---- lq_admin_host.c: pure. */
 
 /* Whether a request with this Host header may be answered: it has none, or names an IP address,
- * localhost, `own` (the host that is listened on) or the host of a member's address. A page of a
+ * localhost, `own` (what this server is called) or the host of a member's address. A page of a
  * foreign site whose name was made to point here names that site. */
 bool lq_admin_host_is_known(const char *header, const char *own, const struct lq_members *members);
 

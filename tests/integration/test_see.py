@@ -188,6 +188,13 @@ class Options(SeeCase):
         with Single("--quarantine", 100) as server:
             self.assertIn("quarantine", server.see("locks")["as_of"]["not_ready"])
 
+    def test_it_is_known_by_its_name(self):
+        with Single("--name", "locks.example") as server:
+            for host, status in ((b"Locks.example:7313", b"200"), (b"other.example", b"403")):
+                with socket.create_connection(server.admin, 20) as link:
+                    link.sendall(b"GET /metrics HTTP/1.1\r\nHost: %s\r\n\r\n" % host)
+                    self.assertEqual(link.recv(12)[9:], status)
+
     def test_no_admin_interface(self):
         with Server("--admin", "") as server:
             server.stop()
