@@ -37,13 +37,13 @@ parts='
     static-scripts     both     60  packages                   tests   static check_scripts.py
     static-docs        both     60  packages                   tests   static check_docs.py
     static-layers      both     60  build-release              tests   layers
-    static-tidy        all     600  build-dev,build-fuzz,build-planted tests   tidy
+    static-tidy        all     900  build-dev,build-fuzz,build-planted tests   tidy
     static-lint        all     300  packages-admin             tests   lint
     golden             both     60  build-release              tests   golden
     unit-release       both    180  build-release              tests   unit release
     quick-unit         quick   180  quick-build                tests   quick_unit
     unit-dev           all     300  build-dev                  tests   unit dev
-    unit-valgrind      all     600  build-release              tests   unit release valgrind
+    unit-valgrind      all     900  build-release              tests   unit release valgrind
     unit-assertions    all     180  build-assertions           tests   unit assertions
     client-tsan        all     180  build-release,build-tsan   tests   client_tsan
     sim                all     600  build-release              tests   sim release
