@@ -338,7 +338,7 @@ static void watch_leader(struct lq_replica *replica)
     home->handed_term = replica->term;
     if (replica->leader != 0) {
         home->asked_ms = 0;
-        home->resent_ms = replica->now_ms;
+        home->resent_ms = 0; /* a new leader drops what comes before it is ready, and asks once */
         home->resent_seq = 0;
         renumber(home);
         again_from(home, 0, UINT32_MAX);

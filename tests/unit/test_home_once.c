@@ -63,6 +63,19 @@ START_TEST(without_outcomes_of_the_leader_the_own_table_answers)
 }
 END_TEST
 
+/* However soon it is ready, it gets again what it dropped before: nobody waits for the next attempt. */
+START_TEST(a_new_leader_is_heard_when_it_asks)
+{
+    struct lq_rig_client *two = lq_nodes_connect(&nodes, 2), *three = lq_nodes_connect(&nodes, 3);
+    lq_nodes_kill(&nodes, 1);
+    lq_rig_say(two, "R 1 key");
+    lq_rig_say(three, "R 1 key");
+    lq_nodes_advance(&nodes, 100);
+    LQ_HEARS(two, "N 1 key");
+    LQ_HEARS(three, "N 1 key");
+}
+END_TEST
+
 static enum lq_nodes_fate no_entries_to_two(uint32_t from, uint32_t to,
                                             const struct lq_message *message)
 {
@@ -285,6 +298,7 @@ static Suite *home_suite(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, without_outcomes_of_the_leader_the_own_table_answers);
+    tcase_add_test(tcase, a_new_leader_is_heard_when_it_asks);
     tcase_add_test(tcase, the_leader_answers_before_the_own_table);
     tcase_add_test(tcase, a_command_that_comes_twice_is_done_once);
     tcase_add_test(tcase, a_lost_command_is_asked_for_again_at_once);
