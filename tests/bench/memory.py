@@ -87,12 +87,12 @@ def node_bytes(options: list[str]) -> list[float]:
 
 
 def measure_cluster(goals: Goals, _options: argparse.Namespace) -> None:
-    """A node also has the end of its log in memory, which is bounded, however many locks are held. With a short log
-    little but the locks is left."""
-    usual, short = node_bytes([]), node_bytes(["--snapshot-bytes=2M", "--trailing-entries=16"])
-    for words, figures in (("the usual log", usual), ("a short log", short)):
+    """A node also has the end of its log in memory, and its history; both are bounded, however many locks are held. With
+    a short log and no history little but the locks is left."""
+    usual, short = node_bytes([]), node_bytes(["--snapshot-bytes=2M", "--trailing-entries=16", "--history-bytes=0"])
+    for words, figures in (("the usual log", usual), ("a short log, no history", short)):
         print("%9d locks, %s: bytes for each at the leader %.1f, at followers %.1f, %.1f" % (MILLION, words, *figures))
-    goals.at_most("bytes per lock on a node with a short log", max(short), GOAL_BYTES, "%.1f")
+    goals.at_most("bytes per lock on a node with a short log, no history", max(short), GOAL_BYTES, "%.1f")
 
 
 # ---- The longest turn.
