@@ -92,7 +92,8 @@ class Table(CliCase):
         self.assertEqual(status, 0)
         ours = re.findall(r"^ +(\d+(?:\+n)?) +(\S.*)", out[out.lower().index("exit code") :], re.M)
         with open(DOCUMENT, encoding="utf-8") as file:
-            theirs = re.findall(r"^\| (\d+(?:\+n)?) \| (.*) \|$", file.read(), re.M)
+            section = file.read().partition("\n## Exit codes\n")[2].partition("\n## ")[0]
+        theirs = re.findall(r"^\| (\d+(?:\+n)?) \| (.*) \|$", section, re.M)
         self.assertEqual([code for code, _ in ours], [code for code, _ in theirs])
         self.assertGreater(len(ours), 10)
         for (code, text), (_, told) in zip(ours, theirs):
