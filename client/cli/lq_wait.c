@@ -195,6 +195,14 @@ static bool is_early(const struct lq_ask_outcome *outcome, bool in_doubt)
            (outcome->why == LQ_WHY_STOPPING || (in_doubt && !has_leader));
 }
 
+/* Whether the connection ended before the request was written: an attempt that follows another at once
+ * may find that of a server which stops still open. */
+static bool is_cut_off(const struct lq_ask_outcome *outcome)
+{
+    return outcome->result == LOQUET_CLOSED &&
+           (outcome->why == LQ_WHY_EOF || outcome->why == LQ_WHY_BROKEN);
+}
+
 /* Pauses before the next attempt; a signal ends the pause. Returns the length of the next pause. */
 static uint64_t rest(struct quest *quest, uint64_t pause_ms)
 {
@@ -231,7 +239,8 @@ static struct lq_ask_outcome pursue(struct quest *quest, struct lq_order *order)
             doubt = outcome;
         }
         again = cli->command->runs_command &&
-                (is_lost(&outcome) || is_early(&outcome, doubt.result == LOQUET_INDETERMINATE));
+                (is_lost(&outcome) || (pause_ms > 0 && is_cut_off(&outcome)) ||
+                 is_early(&outcome, doubt.result == LOQUET_INDETERMINATE));
         if (again) {
             pause_ms = rest(quest, pause_ms);
             now_ms = lq_time_now_ms();
