@@ -6,7 +6,9 @@ import os
 
 from upgradecase import FOLDER, LATE_MS, RELEASED, TODAY, Load, UpgradeCase, verdict
 
-GRACE_MS = 3000  # what a restart may still cost a caller when it is over
+# What a restart may still cost a caller when it is over: a grant that nobody heard of blocks its key for up to 5 s, and a
+# wait that ends just as that key is handed on has an unknown outcome.
+GRACE_MS = 6000
 LIBRARIES = {"released": os.path.join(FOLDER, "lib"), "today's": os.path.join(os.path.dirname(TODAY.loquet), "..")}
 
 
