@@ -2,21 +2,23 @@
 # Installs what a fresh Debian 12 lacks to build, test and measure Loquet. Safe to run again: what is there is left
 # alone, and then nothing is asked of the network.
 #
-# usage: deploy/install-deps.sh [build] [test] [bench] [admin]     (no group: all of them)
+# usage: deploy/install-deps.sh [build] [test] [bench] [admin] [clients]     (no group: all of them)
 #
-# Packages come from the sources that the system's own apt is set up with. Only for a libraft that is new enough,
+# Packages come from the sources that the system's own apt is set up with. Only for a libraft and a Go that are new enough,
 # Debian 12 needs its backports: where no source has them, the system's own entry is copied for them. Needs root, or sudo.
 set -euo pipefail
 
-raft='libraft-dev>=0.22.1'
 build=(gcc libc6-dev make cmake pkg-config libuv1-dev libsodium-dev libxxhash-dev libconfig-dev libjansson-dev
-    libunistring-dev liblz4-dev libmicrohttpd-dev libcurl4-openssl-dev python3 "$raft")
+    libunistring-dev liblz4-dev libmicrohttpd-dev libcurl4-openssl-dev libssl-dev openssl python3 'libraft-dev>=0.22.1')
 test=(check libsubunit-dev libsqlite3-dev g++ valgrind libc6-dbg clang clang-tidy clang-format libclang-rt-dev python3
     netcat-openbsd shellcheck git procps iproute2 nftables ethtool libfaketime zsh mandoc)
 bench=(libhiredis-dev redis-server libnghttp2-dev etcd-server python3)
 # To test the page and the metrics of the admin interface, and to check what is written in JavaScript and Python.
 admin=(chromium chromium-driver python3-selenium fonts-dejavu-core prometheus python3-yaml eslint node-typescript flake8
     mypy)
+# To check the clients in other languages. Go's race detector needs gcc. apt takes nothing from the backports unasked, not even
+# what golang-go depends on.
+clients=(gcc libc6-dev python3 'golang-go>=2:1.21~' 'golang-src>=2:1.21~')
 
 say() {
     echo "install-deps: $*" >&2
@@ -111,18 +113,20 @@ add_backports() {
     update_lists
 }
 
-# Puts what apt-get is to install in place of package>=version in $missing.
-choose_raft() {
-    local added='' choice
-    if ! choice=$(choice_of "$raft"); then
-        add_backports
-        if ! choice=$(choice_of "$raft"); then
+# Puts what apt-get is to install in place of each package>=version in $missing.
+choose_versions() {
+    local added='' i package choice
+    for i in "${!missing[@]}"; do
+        package=${missing[i]}
+        [[ $package == *'>='* ]] || continue
+        choice_of "$package" >/dev/null || add_backports
+        if ! choice=$(choice_of "$package"); then
             [ -z "$added" ] || "${root[@]}" rm -f "$added"
-            give_up "no package source has ${raft%%>=*} ${raft#*>=} or later. Debian 12 has it in bookworm-backports," \
+            give_up "no package source has ${package%%>=*} ${package#*>=} or later. Debian 12 has it in bookworm-backports," \
                 "Debian 13 and Ubuntu 24.04 have it as it is; elsewhere install it by other means"
         fi
-    fi
-    missing=("${missing[@]/#"$raft"/$choice}")
+        missing[i]=$choice
+    done
 }
 
 # A package may start its service when it is installed. We want the program alone: no service is started or enabled
@@ -157,7 +161,7 @@ disable_service() {
 }
 
 groups=("$@")
-[ ${#groups[@]} -gt 0 ] || groups=(build test bench admin)
+[ ${#groups[@]} -gt 0 ] || groups=(build test bench admin clients)
 wanted=()
 for group in "${groups[@]}"; do
     case $group in
@@ -165,8 +169,9 @@ for group in "${groups[@]}"; do
     test) wanted+=("${test[@]}") ;;
     bench) wanted+=("${bench[@]}") ;;
     admin) wanted+=("${admin[@]}") ;;
+    clients) wanted+=("${clients[@]}") ;;
     -h | --help) usage && exit 0 ;;
-    *) give_up "no group is called '$group': give build, test, bench or admin" ;;
+    *) give_up "no group is called '$group': give build, test, bench, admin or clients" ;;
     esac
 done
 
@@ -191,9 +196,7 @@ log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 say "installing ${missing[*]}"
 update_lists
-case " ${missing[*]} " in
-*" $raft "*) choose_raft ;;
-esac
+choose_versions
 if ! install_without_services "${missing[@]}"; then
     tail -20 "$log" >&2
     give_up "apt-get could not install ${missing[*]}: see above. Without network, install them by other means"
