@@ -343,6 +343,12 @@ const char *lq_wire_error_text(uint8_t code)
         return "no leader here, so this was not done: ask another server";
     case LQ_WIRE_LEASE_TOO_LONG:
         return "the lease is longer than max_lease of this server, so this was not done";
+    case LQ_WIRE_NO_RIGHT:
+        return "the name of this client lacks the right, so this was not done";
+    case LQ_WIRE_NEEDS_TLS:
+        return "this server speaks only TLS: give the client its CA, a certificate and a key";
+    case LQ_WIRE_CERTIFICATE:
+        return "the certificate of this connection is no longer accepted";
     }
     return "error code unknown to this version";
 }

@@ -37,11 +37,15 @@ enum lq_wire_error {
     LQ_WIRE_SHUTTING_DOWN = 6,
     LQ_WIRE_NO_LEADER = 7,
     LQ_WIRE_LEASE_TOO_LONG = 8,
+    LQ_WIRE_NO_RIGHT = 9,
+    LQ_WIRE_NEEDS_TLS = 10,
+    LQ_WIRE_CERTIFICATE = 11, /* that of this connection is no longer accepted */
 };
 
 /* The reason in an F. Others may come: none of them means that anything was done. */
 enum lq_wire_reason {
-    LQ_REASON_NONE = 0,  /* never sent */
+    LQ_REASON_NONE = 0, /* never sent */
+    LQ_REASON_NO_RIGHT = 1,
     LQ_REASON_RANGE = 2, /* a number is outside of what the protocol or the servers allow */
     LQ_REASON_LEVEL = 3, /* the servers of this cluster do not all know that request yet */
     LQ_REASON_NO_LEADER = 4,
