@@ -1,0 +1,228 @@
+#!/bin/bash
+# Makes a CA, certificates for nodes and clients, and their rights, and prints the configuration. Run it again to add
+# more: what is there stays. docs/security.md tells more.
+#
+# usage: certificates.sh [--dir DIR] [--days N] [--renew] WHAT...
+#   --node NAME=HOST[,HOST]...  a server, with every name and address by which nodes and clients reach it
+#   --client NAME[=KEY]         may lock KEY, which is a key or a prefix that ends in *; without it, all keys
+#   --viewer NAME[=KEY]         may see who holds what, status and metrics
+#   --browser NAME[=KEY]        a viewer, with a PKCS#12 file to import into a browser
+#   --admin NAME[=KEY]          may do all: release by force, and without KEY change the cluster
+#   --revoke NAME               lock out every certificate that was made for NAME so far
+#   --renew                     make those that are named anew, although they are there
+#   --days N                    how long new certificates are valid (default 365; the CA: 3650)
+#   --dir DIR                   where all of it is kept (default ./certificates)
+set -euo pipefail
+export LC_ALL=C
+
+give_up() {
+    printf 'certificates: %s\n' "${2//[^[:print:]]/?}" >&2
+    exit "$1"
+}
+
+usage() {
+    sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
+}
+
+quietly() {
+    local said
+    said=$("$@" 2>&1) || give_up 1 "$1 $2 failed: ${said//$'\n'/ }"
+}
+
+# ---- What was asked for. Nothing is written before all of it is understood.
+
+check_name() {
+    [[ $1 =~ ^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$ ]] ||
+        give_up 64 "'$1' is no name: use up to 64 letters, digits and . _ @ -"
+    case $1 in
+    ca.pem | ca.key | rights | revoked.pem) give_up 64 "'$1' is the name of a file that is needed: take another" ;;
+    esac
+}
+
+# The names of a certificate for these hosts. Loopback is among them, for commands that are given on the node itself.
+names_of() {
+    local host hosts names=() octet='(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])'
+    read -r -a hosts <<<"${1//[,$'\r']/ }"
+    [ ${#hosts[@]} -gt 0 ] || give_up 64 "a node needs its hosts: --node NAME=HOST[,HOST]..."
+    for host in "${hosts[@],,}" localhost 127.0.0.1 ::1; do
+        if [[ $host =~ ^($octet\.){3}$octet$ || $host =~ ^\[?[0-9a-f]*:[0-9a-f]*:[0-9a-f:.]*\]?$ ]]; then
+            host=IP:${host//[][]/}
+        elif [[ $host =~ ^(\*\.)?[a-z0-9_][a-z0-9._-]*$ && ! $host =~ ^[0-9.]*$ ]]; then
+            host=DNS:${host%.}
+        else
+            give_up 64 "'$host' is no host: give a name or an address, without a port"
+        fi
+        [[ " ${names[*]} " == *" $host "* ]] || names+=("$host")
+    done
+    (IFS=, && echo "${names[*]}")
+}
+
+# want KIND NAME[=DETAIL]
+want() {
+    local name=${2%%=*} detail=''
+    check_name "$name"
+    [[ $2 != *=* ]] || detail=${2#*=}
+    if [ "$1" = node ]; then
+        detail=$(names_of "$detail")
+    elif [[ $2 == *=* && ! $detail =~ ^[^[:cntrl:]\ ][^[:cntrl:]]*$ ]]; then
+        give_up 64 "--$1 $name= needs a key behind it, or a prefix that ends in *"
+    fi
+    kinds+=("$1") names+=("$name") details+=("$detail")
+}
+
+dir=certificates days=365 renews='' kinds=() names=() details=() revokes=()
+while [ $# -gt 0 ]; do
+    case $1 in
+    --*=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" && continue ;;
+    -h | --help) usage && exit 0 ;;
+    --renew) renews=yes && shift && continue ;;
+    --dir | --days | --node | --client | --viewer | --browser | --admin | --revoke) ;;
+    *) give_up 64 "there is no option '$1': see --help" ;;
+    esac
+    [ -n "${2:-}" ] || give_up 64 "$1 needs a value: see --help"
+    case $1 in
+    --dir) dir=$2 ;;
+    --days) days=$2 ;;
+    --revoke) check_name "$2" && revokes+=("$2") ;;
+    *) want "${1#--}" "$2" ;;
+    esac
+    shift 2
+done
+[ $((${#names[@]} + ${#revokes[@]})) -gt 0 ] || { usage >&2 && exit 64; }
+[[ $days =~ ^[1-9][0-9]{0,3}$ && $days -le 3650 ]] || give_up 64 "--days takes a number from 1 to 3650, not '$days'"
+command -v openssl >/dev/null || give_up 1 "needs the program openssl: apt-get install openssl"
+dir=$(realpath -m -- "$dir")
+
+# DIR/.issued has what each name is for, and all certificates that it ever had.
+declare -A purposes=()
+for name in "${revokes[@]}"; do
+    [ -e "$dir/.issued/$name.pem" ] || give_up 1 "no certificate was made for '$name' in $dir"
+done
+for i in "${!names[@]}"; do
+    name=${names[i]} purpose=client
+    [ "${kinds[i]}" != node ] || purpose="node ${details[i]}"
+    [ "${purposes[$name]:=$purpose}" = "$purpose" ] || give_up 64 "'$name' is given twice, for different things"
+    if [ -e "$dir/$name/cert.pem" ] && [ -z "$renews" ] && [[ " ${revokes[*]} " != *" $name "* ]] &&
+        [ "$(cat "$dir/.issued/$name.for")" != "$purpose" ]; then
+        give_up 1 "'$name' has a certificate already, as $(cat "$dir/.issued/$name.for"): add --renew to replace it"
+    fi
+done
+
+# ---- Making them.
+
+# sign NAME DAYS EXTENSIONS OPTION...: leaves key.pem and cert.pem in $work. They are valid since an hour ago, for hosts
+# whose clocks are behind.
+sign() {
+    : >"$work/index"
+    printf '%s\n' '[ca]' 'default_ca=own' '[own]' 'database=index' 'new_certs_dir=.' 'rand_serial=yes' 'default_md=sha256' \
+        'policy=policy' 'x509_extensions=extensions' '[policy]' 'commonName=supplied' '[extensions]' \
+        'subjectKeyIdentifier=hash' 'authorityKeyIdentifier=keyid' "$3" >"$work/conf"
+    quietly openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj "/CN=$1" -keyout key.pem -out request
+    quietly openssl ca -batch -notext -config conf -in request -out cert.pem -days "$2" \
+        -startdate "$(date -u -d '1 hour ago' +%y%m%d%H%M%SZ)" "${@:4}"
+    chmod 600 key.pem
+}
+
+make_ca() {
+    sign "Loquet CA $(openssl rand -hex 4)" 3650 $'basicConstraints=critical,CA:true,pathlen:0\nkeyUsage=critical,keyCertSign,cRLSign' \
+        -selfsign -keyfile key.pem
+    mv key.pem "$dir/ca.key"
+    mv cert.pem "$dir/ca.pem"
+}
+
+make_certificate() {
+    local name=$1 purpose=${purposes[$1]}
+    local extensions=$'basicConstraints=critical,CA:false\nkeyUsage=critical,digitalSignature\nextendedKeyUsage=clientAuth'
+    [ "$purpose" = client ] || extensions+=$',serverAuth\nsubjectAltName='${purpose#node }
+    [ -e "$dir/ca.key" ] || give_up 1 "$dir/ca.key is missing: without it that CA signs nothing"
+    sign "$name" "$days" "$extensions" -cert "$dir/ca.pem" -keyfile "$dir/ca.key"
+    cat cert.pem >>"$dir/.issued/$name.pem"
+    echo "$purpose" >"$dir/.issued/$name.for"
+    mkdir -p "$dir/$name"
+    rm -f "$dir/$name/cert.pem" "$dir/$name/browser.p12"
+    mv key.pem cert.pem "$dir/$name/"
+}
+
+make_bundle() (
+    cd "$dir/$1"
+    umask 077
+    openssl rand -hex 12 >browser.password
+    # The older ciphers are the ones that every system imports.
+    quietly openssl pkcs12 -export -name "Loquet $1" -in cert.pem -inkey key.pem -passout file:browser.password \
+        -keypbe PBE-SHA1-3DES -certpbe PBE-SHA1-3DES -macalg sha1 -out browser.p12
+)
+
+# allow KIND NAME KEY. A name that has that right on some keys does not get all of them by being named again.
+allow() {
+    local -A rights=([client]=lock [viewer]=see [browser]=see [admin]=admin)
+    local right=${rights[$1]}
+    if [ -z "$3" ] && grep -qiE "^\s*$right\s+${2//./\\.}\s" "$dir/rights"; then
+        return
+    fi
+    [ -z "$(tail -c 1 "$dir/rights")" ] || echo >>"$dir/rights"
+    grep -qxF "$right $2 ${3:-*}" "$dir/rights" || printf '%s\n' "$right $2 ${3:-*}" >>"$dir/rights"
+}
+
+revoke() {
+    cat "$dir/.issued/$1.pem" >>"$dir/revoked.pem"
+    rm -f "$dir/$1/"{cert.pem,key.pem,browser.p12,browser.password}
+    echo "revoked $1"
+}
+
+# Each folder has all that its owner needs.
+fill_folders() {
+    local file folder
+    for file in "$dir"/.issued/*.for; do
+        folder=$dir/$(basename "$file" .for)
+        [ -d "$folder" ] || continue
+        cp "$dir/ca.pem" "$folder/"
+        [ "$(cat "$file")" = client ] || cp "$dir/rights" "$dir/revoked.pem" "$folder/"
+    done
+}
+
+tell() {
+    cat <<EOF
+
+Keep $dir/ca.key off the nodes: who has it can make any certificate.
+
+Nodes: copy the files of $dir/NAME/ to /etc/loquet/tls/, readable for the
+user of loquetd. A node that has TLS reads them on SIGHUP. For a new one, add to loquetd.conf:
+    cert = "/etc/loquet/tls/cert.pem";
+    key = "/etc/loquet/tls/key.pem";
+    ca = "/etc/loquet/tls/ca.pem";
+    rights = "/etc/loquet/tls/rights";
+    revoked = "/etc/loquet/tls/revoked.pem";
+EOF
+    for i in "${!names[@]}"; do
+        folder=$dir/${names[i]}
+        case ${kinds[i]} in
+        node) ;;
+        browser) printf '\n%s: import %s, with the password in browser.password\n' "${names[i]}" "$folder/browser.p12" ;;
+        *) printf '\n%s:\n    export LOQUET_TLS_CERT=%q LOQUET_TLS_KEY=%q LOQUET_TLS_CA=%q\n' "${names[i]}" "$folder/"{cert,key,ca}.pem ;;
+        esac
+    done
+}
+
+mkdir -p "$dir/.issued"
+exec 9<"$dir" && flock 9
+work=$(mktemp -d "$dir/.work.XXXXXX")
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+[ -e "$dir/ca.pem" ] || make_ca
+[ -e "$dir/rights" ] || echo '# RIGHT NAME KEY: see, lock or admin; a name or key that ends in * is a prefix.' >"$dir/rights"
+touch "$dir/revoked.pem"
+for name in "${revokes[@]}"; do
+    revoke "$name"
+done
+for i in "${!names[@]}"; do
+    name=${names[i]} verb=kept
+    if [ ! -e "$dir/$name/cert.pem" ] || [ -n "$renews" ]; then
+        make_certificate "$name"
+        verb=made
+    fi
+    [ "${kinds[i]}" = node ] || allow "${kinds[i]}" "$name" "${details[i]}"
+    [ "${kinds[i]}" != browser ] || [ -e "$dir/$name/browser.p12" ] || make_bundle "$name"
+    echo "$verb $dir/$name/, valid until $(openssl x509 -noout -enddate -dateopt iso_8601 -in "$dir/$name/cert.pem" | cut -c10-19)"
+done
+fill_folders
+tell
