@@ -68,6 +68,11 @@ static enum lq_change_result raise_level(void *context)
     return lq_replica_raise(replica_of(context));
 }
 
+static int snapshot(void *context, uint64_t index, struct lq_snapshot_reader *ret_file)
+{
+    return lq_node_snapshot(((struct lq_server *)context)->node, index, ret_file);
+}
+
 /* ---- Starting. */
 
 bool lq_server_start_admin(struct lq_server *server)
@@ -78,6 +83,7 @@ bool lq_server_start_admin(struct lq_server *server)
                                  .view = look,
                                  .change = change,
                                  .replace = replace,
+                                 .snapshot = snapshot,
                                  .raise = raise_level};
     int fd;
     if (address[0] == '\0') {

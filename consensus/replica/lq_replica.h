@@ -282,6 +282,13 @@ enum lq_level_lack lq_replica_lacks(struct lq_replica *replica, uint32_t node, u
  * all are ready for the next one. */
 enum lq_change_result lq_replica_raise(struct lq_replica *replica);
 
+/* ---- Backups. */
+
+/* Names the newest finished snapshot, if it includes the log up to `index`. If not, returns false and
+ * makes one due, provided that so much is applied. To be repeated for as long as it is wanted. */
+bool lq_replica_want_snapshot(struct lq_replica *replica, uint64_t index,
+                              struct lq_snapshot_name *ret_name);
+
 /* ---- Reading. */
 
 enum lq_replica_role {

@@ -237,6 +237,7 @@ struct lq_snapshots {
     uint64_t mark_position; /* of that record */
     bool is_installing;     /* the mark is that of an installed one */
     uint64_t bytes_at;      /* bytes applied when the last snapshot was begun */
+    uint64_t wanted;        /* since then, one was asked for that includes this index; or 0 */
     bool is_compacting;     /* the log has more to free */
     bool is_reading;        /* a piece for a peer is being read */
     uint32_t reading_for;

@@ -62,6 +62,27 @@ static bool has_grown(const struct lq_replica *replica, uint64_t times)
            replica->applied_bytes - snapshots->bytes_at >= times * options->snapshot_bytes;
 }
 
+/* A backup waits while a follower is sent the newest one, which would have to begin anew. */
+static bool is_wanted(const struct lq_replica *replica)
+{
+    return replica->snapshots.wanted > replica->snapshots.newest.name.index &&
+           !lq_transfer_is_pinned(replica);
+}
+
+bool lq_replica_want_snapshot(struct lq_replica *replica, uint64_t index,
+                              struct lq_snapshot_name *ret_name)
+{
+    struct lq_snapshots *snapshots = &replica->snapshots;
+    if (snapshots->newest.name.index != 0 && snapshots->newest.name.index >= index) {
+        *ret_name = snapshots->newest.name;
+        return true;
+    }
+    if (index <= replica->applied && index > snapshots->wanted) {
+        snapshots->wanted = index;
+    }
+    return false;
+}
+
 static bool is_due(const struct lq_replica *replica)
 {
     return replica->applied > replica->snapshots.newest.name.index && has_grown(replica, 1) &&
@@ -70,8 +91,9 @@ static bool is_due(const struct lq_replica *replica)
 
 bool lq_snapshots_are_overdue(const struct lq_replica *replica)
 {
-    return has_grown(replica, 2) && replica->snapshots.taking.snapshot == NULL &&
-           !replica->snapshots.taking.is_finishing && !replica->snapshots.is_marking;
+    return (has_grown(replica, 2) || is_wanted(replica)) &&
+           replica->snapshots.taking.snapshot == NULL && !replica->snapshots.taking.is_finishing &&
+           !replica->snapshots.is_marking;
 }
 
 static bool may_begin(const struct lq_replica *replica)
@@ -103,6 +125,7 @@ static void begin(struct lq_replica *replica)
     taking->writer = lq_snapfile_begin(&head, &taking->file);
     taking->snapshot = lq_snapshot_begin(replica->table, &taking->state);
     replica->snapshots.bytes_at = replica->applied_bytes;
+    replica->snapshots.wanted = 0;
 }
 
 static void write_out(struct lq_replica *replica)
@@ -147,7 +170,7 @@ bool lq_snapshots_are_busy(const struct lq_replica *replica)
 
 void lq_snapshots_turn(struct lq_replica *replica)
 {
-    if (may_begin(replica) && is_due(replica)) {
+    if (may_begin(replica) && (is_due(replica) || is_wanted(replica))) {
         begin(replica);
     }
     if (lq_table_free_part(replica->snapshots.left, SLICE_LOCKS)) {

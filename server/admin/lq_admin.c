@@ -55,7 +55,7 @@ static void arm(struct lq_admin *admin, uint64_t now_ms)
     if (MHD_get_timeout(admin->daemon, &wait_ms) == MHD_YES) {
         at_ms = lq_earlier(at_ms, now_ms + wait_ms);
     }
-    if (admin->n_jobs > 0) {
+    if (admin->n_jobs > 0 || admin->n_downloads > 0) {
         at_ms = now_ms + 1; /* not 0: the loop would call again before it has served a client */
     }
     if (at_ms == LQ_NEVER) {

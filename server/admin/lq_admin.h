@@ -10,6 +10,7 @@
  *   GET  /readyz                   200 "ready", or 503 and the reason: whether this node can have a
  *                                  request of a client committed now
  *   GET  /v1/status                the node, its role, indexes, peers, members, table, counters
+ *   GET  /v1/snapshot              the state of the cluster as a file (docs/backup.md)
  *   GET  /v1/members               members: id, address, role, leader
  *   POST /v1/members               {"node": 4, "address": "HOST:PORT"}: add as a standby
  *   POST /v1/members/N/promote     N becomes a voter
@@ -29,6 +30,7 @@
 #include "lq_hub.h"
 #include "lq_links.h"
 #include "lq_replica.h"
+#include "lq_snapshot_reader.h"
 #include "lq_table.h"
 #include "lq_turns.h"
 
@@ -114,6 +116,8 @@ struct lq_admin_user {
     enum lq_change_result (*replace)(void *context, uint32_t old_node, uint32_t new_node,
                                      const char *address);
     enum lq_change_result (*raise)(void *context);
+    /* As lq_node_snapshot. */
+    int (*snapshot)(void *context, uint64_t index, struct lq_snapshot_reader *ret_file);
 };
 
 struct lq_admin;

@@ -158,10 +158,19 @@ void lq_admin_http_resume(struct lq_admin *admin, struct MHD_Connection *connect
     MHD_resume_connection(connection);
 }
 
+void lq_admin_http_progress(struct lq_admin *admin, struct MHD_Connection *connection)
+{
+    if (!lq_list_is_empty(&link_of(connection)->in_links)) {
+        refresh(admin, link_of(connection));
+    }
+}
+
 static enum MHD_Result reply_for(struct MHD_Connection *connection, struct lq_admin_job *job)
 {
     struct lq_admin_answer answer = job->answer;
-    LQ_CHECK(answer.json != NULL);
+    if (answer.json == NULL) {
+        return lq_admin_snapshot_reply(job);
+    }
     json_incref(answer.json);
     return reply(connection, answer);
 }

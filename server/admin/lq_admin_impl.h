@@ -11,6 +11,7 @@
  *   lq_admin_query.c    parameters
  *   lq_admin_job.c      requests that are answered later
  *   lq_admin_locks.c, lq_admin_history.c, lq_admin_activity.c, lq_admin_force.c   handlers about locks
+ *   lq_admin_snapshot.c the state as a file
  *   lq_admin_metrics.c  for Prometheus
  *   lq_admin_json.c     values and faults as JSON */
 #ifndef LQ_ADMIN_IMPL_H
@@ -78,6 +79,7 @@ struct lq_admin {
     uint64_t timeout_ms;
     struct lq_list jobs; /* in the order in which they came */
     size_t n_jobs;
+    size_t n_downloads; /* snapshots that are being sent */
     uint64_t last_job;
     struct lq_limiter changes; /* that were logged */
     bool is_running;           /* inside of MHD_run */
@@ -105,6 +107,9 @@ struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin);
 /* A connection waits for its job, and is not cut meanwhile; it goes on in the next run. */
 void lq_admin_http_suspend(struct MHD_Connection *connection);
 void lq_admin_http_resume(struct lq_admin *admin, struct MHD_Connection *connection);
+
+/* The client has taken a part of a long answer: its time begins anew. */
+void lq_admin_http_progress(struct lq_admin *admin, struct MHD_Connection *connection);
 
 /* ---- lq_admin_host.c: pure. */
 
@@ -194,8 +199,10 @@ struct lq_admin_job {
     struct lq_range range;
     struct lq_recall recall; /* history */
     struct lq_moment as_of;
-    struct lq_force *force; /* a release; owned */
+    struct lq_force *force;             /* a release; owned */
+    struct lq_admin_download *download; /* a snapshot; owned */
 
+    struct lq_admin *admin;
     struct lq_list in_jobs;
     struct MHD_Connection *connection;
     uint64_t asked_ms;
@@ -231,6 +238,17 @@ struct lq_admin_answer lq_admin_ping(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_force(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_force_unknown(void);
 struct lq_admin_answer lq_admin_metrics(const struct lq_admin_request *request);
+
+/* ---- lq_admin_snapshot.c */
+
+struct lq_admin_answer lq_admin_snapshot(const struct lq_admin_request *request);
+struct lq_admin_answer lq_admin_snapshot_late(void);
+
+/* Queues the file of a job whose answer has no JSON. The job must live until the request is over. */
+enum MHD_Result lq_admin_snapshot_reply(struct lq_admin_job *job);
+
+/* Frees the job's download, if it has one. */
+void lq_admin_snapshot_drop(struct lq_admin_job *job);
 
 /* ---- lq_admin_view.c */
 

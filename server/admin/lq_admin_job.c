@@ -20,6 +20,7 @@ void lq_admin_job_free(struct lq_admin_job *job)
         json_decref(job->answer.json);
         lq_buffer_done(&job->recall.found);
         lq_force_drop(job->force);
+        lq_admin_snapshot_drop(job);
         lq_free(job);
     }
 }
@@ -32,6 +33,9 @@ static struct lq_admin_answer busy(void)
 
 static struct lq_admin_answer give_up(const struct lq_admin_job *job)
 {
+    if (job->download != NULL) {
+        return lq_admin_snapshot_late();
+    }
     return job->force != NULL ? lq_admin_force_unknown() : busy();
 }
 
@@ -42,6 +46,7 @@ bool lq_admin_job_begin(struct lq_admin *admin, struct lq_admin_job *job,
         job->answer = give_up(job);
         return false;
     }
+    job->admin = admin;
     job->connection = connection;
     job->query.number = ++admin->last_job;
     job->asked_ms = lq_clock_ms();
@@ -70,9 +75,10 @@ void lq_admin_jobs_step(struct lq_admin *admin)
     for (struct lq_list *at = admin->jobs.next, *next; at != &admin->jobs; at = next) {
         struct lq_admin_job *job = LQ_CONTAINER(at, struct lq_admin_job, in_jobs);
         struct lq_admin_answer answer = {0};
+        bool reads = job->force == NULL && job->download == NULL;
         next = at->next;
-        if (job->force != NULL || !has_read) {
-            has_read = has_read || job->force == NULL;
+        if (!reads || !has_read) {
+            has_read = has_read || reads;
             answer = job->step(job, view);
         }
         if (answer.status != 0) {

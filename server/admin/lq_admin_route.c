@@ -23,6 +23,7 @@ static const struct route {
     {"GET", "/v1/activity", lq_admin_activity, ANY},
     {"GET", "/v1/ping", lq_admin_ping, ANY},
     {"POST", "/v1/lock/release", lq_admin_force, ANY},
+    {"GET", "/v1/snapshot", lq_admin_snapshot, CLUSTER},
     {"GET", "/v1/members", lq_admin_members, CLUSTER},
     {"POST", "/v1/members", lq_admin_add, CLUSTER},
     {"POST", "/v1/members/#/promote", lq_admin_promote, CLUSTER},

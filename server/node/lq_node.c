@@ -4,6 +4,8 @@
 #include "lq_clock.h"
 #include "lq_node_impl.h"
 
+#include <errno.h>
+
 /* How long a leader tries to hand over before it stops all the same. */
 #define HAND_OVER_MS 500
 
@@ -30,6 +32,14 @@ struct lq_replica *lq_node_replica(struct lq_node *node)
 {
     lq_node_wake(node);
     return node->replica;
+}
+
+int lq_node_snapshot(struct lq_node *node, uint64_t index, struct lq_snapshot_reader *ret_file)
+{
+    struct lq_snapshot_name name;
+    return lq_replica_want_snapshot(lq_node_replica(node), index, &name)
+               ? lq_snapshot_reader_open(ret_file, &node->dir, name.index, name.term)
+               : EAGAIN;
 }
 
 void lq_node_begin(struct lq_node *node, uint64_t now_ms)

@@ -39,6 +39,10 @@ void lq_node_look(struct lq_node *node, struct lq_node_view *view);
 /* Wakes the node, whose replica is about to be asked for a change. */
 struct lq_replica *lq_node_replica(struct lq_node *node);
 
+/* Opens the newest snapshot if it includes the log up to `index`; the caller closes it. Returns 0, or
+ * the errno value. EAGAIN: there is none yet, and it is being taken; ask again. */
+int lq_node_snapshot(struct lq_node *node, uint64_t index, struct lq_snapshot_reader *ret_file);
+
 /* Something happened: the node's clock is read, once per turn. */
 void lq_node_wake(struct lq_node *node);
 

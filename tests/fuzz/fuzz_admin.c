@@ -8,6 +8,7 @@
 #include "lq_local.h"
 #include "lq_mem.h"
 
+#include <errno.h>
 #include <string.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
@@ -96,6 +97,14 @@ static void take_parameters(char *path, struct lq_admin_request *request)
     }
 }
 
+static int lack_snapshot(void *context, uint64_t index, struct lq_snapshot_reader *ret_file)
+{
+    (void)context;
+    (void)index;
+    (void)ret_file;
+    return EIO;
+}
+
 /* Answers in front of a table in which the key k is held with token 1, and waited for. */
 static struct lq_admin_answer answer_with_locks(const struct lq_admin_request *request)
 {
@@ -121,6 +130,8 @@ static struct lq_admin_answer answer_with_locks(const struct lq_admin_request *r
     answer = lq_admin_answer(request);
     job = answer.job;
     if (job != NULL) {
+        static struct lq_admin admin = {.user.snapshot = lack_snapshot};
+        job->admin = &admin;
         job->query.number = 1;
         lq_hub_turn(view.sessions, 2);
         answer = job->step(job, &view);
