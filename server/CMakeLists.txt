@@ -17,8 +17,8 @@ add_subdirectory(admin)
 add_subdirectory(node)
 
 add_library(lq_server STATIC lq_client_conn.c lq_listener.c lq_server.c lq_server_start.c lq_server_stop.c
-    lq_server_admin.c lq_notices.c lq_reserve.c)
-target_link_libraries(lq_server PUBLIC lq_node)
+    lq_server_admin.c lq_notices.c lq_notify.c lq_reserve.c)
+target_link_libraries(lq_server PUBLIC lq_node PRIVATE PkgConfig::SYSTEMD)
 
 add_executable(loquetd main.c)
 target_link_libraries(loquetd PRIVATE lq_server)

@@ -22,6 +22,7 @@ struct lq_reserve {
     struct lq_tokens durable;
     struct lq_tokens next; /* being written */
     bool is_writing;       /* `dir` and `next` are the thread's */
+    bool is_awaited;       /* lq_reserve_is_stalled has seen this write */
     bool is_written;       /* what became of it */
     bool has_failed;       /* and was logged; not cleared before a write succeeds */
     bool is_used_up;       /* the same */
@@ -98,7 +99,7 @@ static void on_written(uv_work_t *work, int status)
 {
     struct lq_reserve *reserve = LQ_CONTAINER(work, struct lq_reserve, work);
     LQ_CHECK(status == 0);
-    reserve->is_writing = false;
+    reserve->is_writing = reserve->is_awaited = false;
     if (!reserve->is_written) {
         reserve->retry_ms = lq_clock_ms() + RETRY_MS;
         if (!reserve->has_failed) {
@@ -144,6 +145,13 @@ void lq_reserve_look(struct lq_reserve *reserve, struct lq_backend *backend, uin
     if (!reserve->is_writing && now_ms >= reserve->retry_ms) {
         write_ahead(reserve, last);
     }
+}
+
+bool lq_reserve_is_stalled(struct lq_reserve *reserve)
+{
+    bool is_stalled = reserve->is_awaited;
+    reserve->is_awaited = reserve->is_writing;
+    return is_stalled;
 }
 
 /* ---- The end. */

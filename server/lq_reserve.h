@@ -23,6 +23,9 @@ uint64_t lq_reserve_last(const struct lq_reserve *reserve);
 /* After each turn of simple mode's backend, which lives as long as the loop runs. */
 void lq_reserve_look(struct lq_reserve *reserve, struct lq_backend *backend, uint64_t now_ms);
 
+/* Whether a write is still under way that was so when this was last asked. */
+bool lq_reserve_is_stalled(struct lq_reserve *reserve);
+
 /* After the loop has ended: remembers that no token above `last` was given. NULL is fine. */
 void lq_reserve_free(struct lq_reserve *reserve, uint64_t last);
 

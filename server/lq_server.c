@@ -280,6 +280,7 @@ void lq_server_close(struct lq_server *server)
     lq_admin_stop(server->admin);
     server->admin = NULL;
     lq_notices_close(&server->notices);
+    lq_notify_close(&server->notify);
     if (server->node != NULL) {
         lq_node_close(server->node);
     }

@@ -1,4 +1,5 @@
-/* The admin interface of a server: when it starts, what it sees, and what it may ask for. */
+/* The admin interface of a server: when it starts, what it sees, and what it may ask for. A
+ * service manager sees the same. */
 #include "lq_clock.h"
 #include "lq_level.h"
 #include "lq_listen.h"
@@ -95,4 +96,21 @@ bool lq_server_start_admin(struct lq_server *server)
         server->admin = lq_admin_start(&server->loop, fd, address, &user);
     }
     return server->admin != NULL || !is_needed;
+}
+
+/* ---- The service manager. */
+
+static const char *stalled(void *context)
+{
+    struct lq_server *server = context;
+    if (server->node != NULL) {
+        return lq_node_stalled(server->node);
+    }
+    return server->reserve != NULL && lq_reserve_is_stalled(server->reserve) ? "tokens" : NULL;
+}
+
+void lq_server_start_notify(struct lq_server *server)
+{
+    struct lq_notify_user user = {.context = server, .view = look, .stalled = stalled};
+    lq_notify_start(&server->notify, &server->loop, &user);
 }

@@ -8,6 +8,7 @@
 #include "lq_list.h"
 #include "lq_node.h"
 #include "lq_notices.h"
+#include "lq_notify.h"
 #include "lq_rates.h"
 #include "lq_reserve.h"
 #include "lq_server.h"
@@ -68,6 +69,7 @@ struct lq_server {
     uint64_t started_ms, started_wall_us;
     struct lq_monitor monitor;
     struct lq_notices notices;
+    struct lq_notify notify;
     struct lq_admin *admin;   /* NULL: it has none */
     struct lq_node_view view; /* the latest that the admin interface asked for */
     uint8_t buffer[LQ_READ_BYTES];
@@ -125,6 +127,9 @@ void lq_server_go_on_stopping(struct lq_server *server, uint64_t now_ms);
 
 /* False: it was asked for and can't be had, which was logged. */
 bool lq_server_start_admin(struct lq_server *server);
+
+/* Tells a service manager, if there is one, that the ports serve. */
+void lq_server_start_notify(struct lq_server *server);
 
 /* ---- lq_server.c */
 

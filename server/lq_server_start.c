@@ -177,7 +177,9 @@ int lq_server_run(const struct lq_config *config)
     bool is_started = make_core(server, config) && open_ports(server, config);
     int status;
     lq_turns_init(&server->turns, config->turn_stats);
-    if (!is_started) {
+    if (is_started) {
+        lq_server_start_notify(server);
+    } else {
         lq_server_close(server);
     }
     LQ_CHECK(uv_run(&server->loop, UV_RUN_DEFAULT) == 0);

@@ -108,6 +108,9 @@ struct lq_node_view {
     struct lq_hub *sessions;
 };
 
+/* "single", "leader" and so on. */
+const char *lq_admin_role(const struct lq_node_view *view);
+
 struct lq_admin_user {
     void *context;
     const struct lq_node_view *(*view)(void *context);

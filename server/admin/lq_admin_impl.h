@@ -257,9 +257,6 @@ static inline bool lq_admin_is_single(const struct lq_node_view *view)
     return view->node == 0;
 }
 
-/* "single", "leader" and so on. */
-const char *lq_admin_role(const struct lq_node_view *view);
-
 struct lq_moment lq_admin_now(const struct lq_node_view *view);
 
 /* An answer that says which moment it shows, and is to be filled further. */

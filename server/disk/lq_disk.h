@@ -68,6 +68,10 @@ bool lq_disk_take(struct lq_disk *disk, struct lq_disk_answer *ret_answer);
 
 struct lq_disk_counters lq_disk_counters(struct lq_disk *disk);
 
+/* The name of a thread that is still at the piece of work which it had when this last returned
+ * NULL; NULL: there is none. Never waits. */
+const char *lq_disk_stalled(struct lq_disk *disk);
+
 /* Waits for what is in progress, drops what is queued behind it, ends the threads and closes the
  * handle of the loop, which has to run once more. The memory is freed from there. */
 void lq_disk_stop(struct lq_disk *disk);

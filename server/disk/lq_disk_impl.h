@@ -42,6 +42,8 @@ struct lq_disk_lane {
     /* Does a piece of what nobody waits for, NULL: there is no such thing. Returns how long to
      * leave the disk alone before the next one; UINT64_MAX: nothing is left. */
     uint64_t (*idle)(struct lq_disk *disk);
+    _Atomic uint64_t pulse; /* counted before and after each piece of work: odd while at one */
+    uint64_t seen_pulse;    /* by lq_disk_stalled, in the loop's thread */
     pthread_t thread;
     pthread_mutex_t mutex; /* guards what follows */
     pthread_cond_t wake;

@@ -53,7 +53,9 @@ static struct lq_disk_op *next(struct lq_disk_lane *lane)
         lane->is_poked = false;
         if (lane->idle != NULL) {
             LQ_CHECK(pthread_mutex_unlock(&lane->mutex) == 0);
+            lane->pulse++;
             pause_us = lane->idle(lane->disk);
+            lane->pulse++;
             LQ_CHECK(pthread_mutex_lock(&lane->mutex) == 0);
         }
         sleep_for(lane, pause_us);
@@ -68,7 +70,9 @@ static void *run(void *argument)
     struct lq_disk_op *op;
     while ((op = next(lane)) != NULL) {
         if (!lane->disk->has_failed) {
+            lane->pulse++;
             lane->carry_out(lane->disk, op);
+            lane->pulse++;
         }
         lq_disk_finish(lane->disk, op);
     }
@@ -114,4 +118,19 @@ void lq_disk_lane_join(struct lq_disk_lane *lane)
     LQ_CHECK(pthread_join(lane->thread, NULL) == 0);
     LQ_CHECK(pthread_cond_destroy(&lane->wake) == 0);
     LQ_CHECK(pthread_mutex_destroy(&lane->mutex) == 0);
+}
+
+const char *lq_disk_stalled(struct lq_disk *disk)
+{
+    struct lq_disk_lane *lanes[] = {&disk->journal_lane, &disk->files_lane, &disk->snapshots_lane,
+                                    NULL};
+    for (size_t i = 0; lanes[i] != NULL; i++) {
+        if (lanes[i]->seen_pulse % 2 == 1 && lanes[i]->pulse == lanes[i]->seen_pulse) {
+            return lanes[i]->name;
+        }
+    }
+    for (size_t i = 0; lanes[i] != NULL; i++) {
+        lanes[i]->seen_pulse = lanes[i]->pulse;
+    }
+    return NULL;
 }

@@ -36,6 +36,9 @@ struct lq_table *lq_node_table(const struct lq_node *node);
 /* For the admin interface: fills what a node has beyond a single server, and leaves the rest 0. */
 void lq_node_look(struct lq_node *node, struct lq_node_view *view);
 
+/* See lq_disk_stalled. */
+const char *lq_node_stalled(struct lq_node *node);
+
 /* Wakes the node, whose replica is about to be asked for a change. */
 struct lq_replica *lq_node_replica(struct lq_node *node);
 

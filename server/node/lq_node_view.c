@@ -119,3 +119,8 @@ void lq_node_look(struct lq_node *node, struct lq_node_view *view)
     view->not_ready = why_not_ready(node, view);
     view->is_ready = view->not_ready == NULL;
 }
+
+const char *lq_node_stalled(struct lq_node *node)
+{
+    return lq_disk_stalled(node->disk);
+}

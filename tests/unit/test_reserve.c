@@ -114,6 +114,21 @@ START_TEST(none_is_given_before_it_is_reserved)
 }
 END_TEST
 
+START_TEST(a_write_that_outlasts_two_looks_is_stalled)
+{
+    (void)start();
+    for (int i = 0; i < 2; i++) {
+        (void)ask(STEP);
+        ck_assert(!lq_reserve_is_stalled(reserve));
+        ck_assert(lq_reserve_is_stalled(reserve));
+        finish_writing();
+    }
+    ck_assert(!lq_reserve_is_stalled(reserve));
+    ck_assert(!lq_reserve_is_stalled(reserve));
+    stop();
+}
+END_TEST
+
 START_TEST(the_next_run_goes_on_above)
 {
     uint64_t last, next;
@@ -261,6 +276,7 @@ static Suite *suite_of_reserve(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, more_are_reserved_before_they_are_needed);
     tcase_add_test(tcase, none_is_given_before_it_is_reserved);
+    tcase_add_test(tcase, a_write_that_outlasts_two_looks_is_stalled);
     tcase_add_test(tcase, the_next_run_goes_on_above);
     tcase_add_test(tcase, the_run_after_a_kill_goes_on_above);
     tcase_add_test(tcase, a_disk_that_is_full_for_a_while);
