@@ -9,9 +9,10 @@
 set -euo pipefail
 
 build=(gcc libc6-dev make cmake pkg-config libuv1-dev libsodium-dev libxxhash-dev libconfig-dev libjansson-dev
-    libunistring-dev liblz4-dev libmicrohttpd-dev libcurl4-openssl-dev libssl-dev openssl python3 'libraft-dev>=0.22.1')
+    libunistring-dev liblz4-dev libmicrohttpd-dev libcurl4-openssl-dev libssl-dev libgnutls28-dev openssl python3
+    'libraft-dev>=0.22.1')
 test=(check libsubunit-dev libsqlite3-dev g++ valgrind libc6-dbg clang clang-tidy clang-format libclang-rt-dev python3
-    netcat-openbsd shellcheck git procps iproute2 nftables ethtool libfaketime zsh mandoc)
+    netcat-openbsd shellcheck git procps iproute2 nftables ethtool libfaketime zsh mandoc python3-cryptography)
 bench=(libhiredis-dev redis-server libnghttp2-dev etcd-server python3)
 # To test the page and the metrics of the admin interface, and to check what is written in JavaScript and Python.
 admin=(chromium chromium-driver python3-selenium fonts-dejavu-core prometheus python3-yaml eslint node-typescript flake8
