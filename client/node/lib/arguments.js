@@ -1,0 +1,110 @@
+// What callers give, checked and with its defaults. Pure.
+'use strict';
+
+const { inspect } = require('node:util');
+const { InvalidError } = require('./errors');
+const { DAY_MS, ENDPOINTS_MAX, LEASE_MIN_MS, LIMIT_MAX, TEXT_MAX } = require('./limits');
+
+/**
+ * @typedef {{host: string, port: number, label: string}} Endpoint
+ * @typedef {ReturnType<typeof checkTerms>} Terms
+ */
+
+/** @param {string} name @param {string} rule @param {unknown} value */
+function wrong(name, rule, value) {
+  const shown = inspect(value, { depth: 0, maxStringLength: 60, breakLength: Infinity });
+  return new InvalidError(`${name} must be ${rule}, not ${shown}`);
+}
+
+/** A misspelt option would silently mean its default. @param {unknown} options @param {string[]} known */
+function checkOptions(options, known) {
+  if (typeof options !== 'object' || options === null) throw wrong('the options', 'an object', options);
+  const unknown = Object.keys(options).find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new InvalidError(`there is no option '${unknown}' here, only ${known.join(', ')}`);
+}
+
+/** @param {unknown} key */
+function checkKey(key) {
+  if (typeof key !== 'string' || key === '' || Buffer.byteLength(key) > TEXT_MAX) {
+    throw wrong('a key', `a string of 1 to ${TEXT_MAX} bytes`, key);
+  }
+  if (/[\n\p{Surrogate}]/u.test(key)) throw wrong('a key', 'well-formed Unicode without a line feed', key);
+  return key;
+}
+
+/** Numbers are refused: a large one has lost its last digits already. @param {unknown} given */
+function checkToken(given) {
+  const token = typeof given === 'string' && /^\s*\d{1,20}\s*$/.test(given) ? BigInt(given) : given;
+  if (typeof token === 'bigint' && token > 0n && token < 2n ** 64n) return token;
+  throw wrong('a token', 'a positive BigInt of 64 bits, or its digits as a string', given);
+}
+
+/** @param {string} name @param {number} value @param {number} least @param {number} most */
+function checkCount(name, value, least, most) {
+  if (Number.isInteger(value) && value >= least && value <= most) return value;
+  throw wrong(name, `a whole number from ${least} to ${most}`, value);
+}
+
+/** @param {string} name @param {unknown} value @param {number} least */
+function checkTime(name, value, least) {
+  if (typeof value === 'number' && value >= least && value <= DAY_MS) return Math.ceil(value);
+  throw wrong(name, `a number of milliseconds from ${least} to ${DAY_MS} (a day)`, value);
+}
+
+/** @param {unknown} lease */
+const checkLease = (lease) => checkTime('lease', lease, LEASE_MIN_MS);
+
+/** @param {string} key @param {import('../index').AcquireOptions} options */
+function checkTerms(key, options) {
+  checkOptions(options, ['wait', 'lease', 'limit', 'shared', 'renew', 'signal']);
+  const { wait = 0, lease = 30_000, limit, shared = false, renew = true, signal } = options;
+  if (typeof shared !== 'boolean') throw wrong('shared', 'true or false', shared);
+  if (typeof renew !== 'boolean') throw wrong('renew', 'true or false', renew);
+  if (signal && typeof signal.throwIfAborted !== 'function') throw wrong('signal', 'an AbortSignal', signal);
+  if (shared && limit !== undefined) throw new InvalidError('give either shared or limit, not both');
+  return {
+    key: checkKey(key),
+    wait: checkTime('wait', wait, 0),
+    lease: checkLease(lease),
+    limit: shared ? LIMIT_MAX : checkCount('limit', limit ?? 1, 1, LIMIT_MAX),
+    renew,
+    signal: signal || undefined,
+  };
+}
+
+/** Names are cut, never refused. @param {unknown} name */
+function checkName(name) {
+  if (typeof name !== 'string') throw wrong('name', 'a string', name);
+  return name.replace(/\s+/g, ' ').trim().slice(0, TEXT_MAX / 4);
+}
+
+/** @param {string} given @returns {Endpoint} */
+function parseEndpoint(given) {
+  /** @param {string} advice */
+  const refusal = (advice) => new InvalidError(`endpoint '${given.slice(0, 80)}': ${advice}`);
+  const text = given.replace(/^(http|tcp):\/\//i, '').replace(/\/$/, '');
+  if (/["']/.test(text)) throw refusal('leave out the quotes; write HOST:PORT');
+  if (text.includes(';')) throw refusal('commas stand between endpoints; write HOST:PORT,HOST:PORT');
+  if (text.includes('://')) throw refusal('write HOST:PORT; the option tls switches TLS on');
+  const match = /^(?:\[([^\]]*)\]|([^:]*))(?::([^:]*))?$/.exec(text);
+  if (!match) throw refusal('put an IPv6 address in brackets, as in [::1]:7311');
+  const [, bracketed, host = bracketed, digits = '7311'] = match;
+  if (!/^[^[\]/@\\\p{Cc}]{1,255}$/u.test(host)) throw refusal('the host is missing or cannot be a name');
+  const port = /^\d{1,5}$/.test(digits) ? Number(digits) : 0;
+  if (port < 1 || port > 65_535) throw refusal('the port must be a number from 1 to 65535');
+  return { host, port, label: host.includes(':') ? `[${host}]:${port}` : `${host}:${port}` };
+}
+
+/** @param {unknown} given */
+function parseEndpoints(given) {
+  const lists = [given].flat();
+  if (lists.some((list) => typeof list !== 'string')) throw wrong('endpoints', 'a string or an array of them', given);
+  const words = lists.join(',').match(/[^,\s]+/g);
+  if (!words) throw new InvalidError('no endpoint is named; write HOST:PORT');
+  if (words.length > ENDPOINTS_MAX) throw new InvalidError(`more than ${ENDPOINTS_MAX} endpoints`);
+  return words.map(parseEndpoint);
+}
+
+module.exports = {
+  wrong, checkOptions, checkKey, checkToken, checkCount, checkLease, checkTerms, checkName, parseEndpoints,
+};

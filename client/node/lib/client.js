@@ -1,0 +1,113 @@
+// What callers use. index.d.ts has the contract of each method.
+'use strict';
+
+const os = require('node:os');
+const path = require('node:path');
+const { Acquisition } = require('./acquire');
+const args = require('./arguments');
+const { ask, errorOf, release } = require('./ask');
+const { Credentials } = require('./credentials');
+const { LostError } = require('./errors');
+const { CLOSED } = require('./faults');
+const { heldError, holderOf } = require('./holder');
+const { INDEX_MAX } = require('./limits');
+const { Lock, asyncDispose } = require('./lock');
+const { Pool } = require('./pool');
+const { renewFrame } = require('./wire');
+
+/** @import * as api from '../index' */
+
+function defaultName() {
+  return `${os.hostname().split('.')[0]}/${process.pid} ${path.basename(process.argv[1] ?? 'node')}`;
+}
+
+class Client {
+  #pool;
+  /** @type {Promise<void> | undefined} */ #closed;
+
+  /** @param {string | readonly string[] | api.ClientOptions} given */
+  constructor(given = {}) {
+    const isList = typeof given === 'string' || Array.isArray(given);
+    const options = /** @type {api.ClientOptions} */ (isList ? { endpoints: given } : given);
+    args.checkOptions(options, ['endpoints', 'name', 'tls']);
+    const { env } = process;
+    const {
+      endpoints = env.LOQUET_ENDPOINTS?.trim() || '127.0.0.1', name = env.LOQUET_NAME || defaultName(), tls,
+    } = options;
+    this.#pool = new Pool(args.parseEndpoints(endpoints), args.checkName(name), Credentials.from(tls, env));
+  }
+
+  /** @param {string} key @param {api.AcquireOptions} options */
+  async acquire(key, options = {}) {
+    const acquisition = new Acquisition(this.#pool, args.checkTerms(key, options));
+    const lock = await this.#pool.track(acquisition.run());
+    if (lock) return lock;
+    throw await heldError(key, acquisition.connection);
+  }
+
+  /** @param {string} key @param {api.AcquireOptions} options */
+  async tryAcquire(key, options = {}) {
+    return this.#pool.track(new Acquisition(this.#pool, args.checkTerms(key, options)).run());
+  }
+
+  /**
+   * @template T
+   * @param {string} key
+   * @param {api.AcquireOptions | api.Work<T> | undefined} options
+   * @param {api.Work<T>} [work]
+   * @returns {Promise<T>}
+   */
+  async using(key, options, work) {
+    if (typeof options === 'function') {
+      if (work !== undefined) throw args.wrong('the last argument', 'the work', work);
+      return this.using(key, {}, options);
+    }
+    if (typeof work !== 'function') throw args.wrong('the work', 'a function', work);
+    return Lock.guard(await this.acquire(key, options), work, options?.signal);
+  }
+
+  /** @param {string} key @param {bigint | string} given @param {api.AdoptOptions} options */
+  async adopt(key, given, options = {}) {
+    args.checkOptions(options, ['lease', 'renew']);
+    const terms = args.checkTerms(key, options);
+    const token = args.checkToken(given);
+    const result = await ask(this.#pool, renewFrame(key, token, terms.lease));
+    if (result.fault) throw errorOf(key, 'renewed', result);
+    if (result.answer.op === 'N') throw new LostError(`token ${token} does not hold '${key}'`, { key, certain: true });
+    if (this.#closed) throw errorOf(key, 'acquired', { fault: CLOSED });
+    const lock = new Lock(this.#pool, terms, { token, ...result });
+    lock.check();
+    return lock;
+  }
+
+  /** @param {string} key @param {bigint | string} token */
+  async release(key, token) {
+    const result = await release(this.#pool, args.checkKey(key), args.checkToken(token));
+    if (result.fault) throw errorOf(key, 'released', result);
+    return result.answer.op === 'R';
+  }
+
+  /** @param {string} key */
+  async who(key, index = 0) {
+    const id = BigInt(args.checkCount('index', index, 0, INDEX_MAX));
+    const { answer, fault } = await ask(this.#pool, { op: 'W', text: args.checkKey(key), id });
+    if (fault) throw errorOf(key, 'looked up', { fault });
+    return holderOf(answer);
+  }
+
+  async ping() {
+    const { fault } = await ask(this.#pool, { op: 'P', text: '', id: 0n }, { kind: 'once' });
+    if (fault) throw new fault.type(fault.text, { cause: fault.cause });
+  }
+
+  close() {
+    this.#closed ??= this.#pool.close();
+    return this.#closed;
+  }
+
+  [asyncDispose]() {
+    return this.close();
+  }
+}
+
+module.exports = { Client };

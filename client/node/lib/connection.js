@@ -1,0 +1,248 @@
+// One connection: it greets its server, matches answers to requests, and notices silence.
+//
+//   opening --pong--> open --retire()--> retired --nothing is awaited--> closed
+//
+// A fault closes it from any state. Nothing but the probe is sent while it is opening: a frozen server
+// still takes bytes, and one with TLS has yet to judge our certificate.
+'use strict';
+
+const net = require('node:net');
+const faults = require('./faults');
+const limits = require('./limits');
+const { Alarm, now } = require('./time');
+const wire = require('./wire');
+
+/**
+ * @import {Fault} from './faults'
+ * @import {Request} from './request'
+ */
+
+const PING = 1n;
+
+class Connection {
+  /** @type {'opening' | 'open' | 'retired' | 'closed'} */ state = 'opening';
+  /** Whether its server can decide now. */
+  ready = true;
+  /** Whether its server answered the probe with I, and so knows S, L, W and F. */
+  modern = false;
+  /** Whether its TLS handshake takes so long that other servers are tried meanwhile. */
+  slow = false;
+  greeted = false;
+  hasAnswered = false;
+  heardAt = 0;
+  /** @type {Set<Request>} the requests that were sent, and that somebody waits for */ awaited = new Set();
+
+  /** @type {Map<bigint | undefined, {frame: wire.Frame, request: Request}[]>} abandoned ones too, oldest first */
+  #unanswered = new Map();
+  /** @type {Buffer | undefined} */ #unread;
+  /** @type {Buffer[]} */ #unwritten = [];
+  #alarm = new Alarm(() => (this.greeted ? this.#watch() : this.#overdue()));
+  #quietSince = 0;
+  #pingedAt = -Infinity;
+  #pool;
+  #socket;
+  #identity;
+
+  /**
+   * @param {import('./pool').Pool} pool
+   * @param {import('./servers').Server} server
+   * @param {import('./pool').Lane} lane
+   */
+  constructor(pool, server, lane) {
+    const { credentials, servers } = pool;
+    this.#pool = pool;
+    this.server = server;
+    this.lane = lane;
+    this.label = server.endpoint.label;
+    this.turn = servers.turn;
+
+    /** @type {net.Socket} */
+    const socket = credentials?.connect(server) ?? net.connect(server.endpoint.port, server.address);
+    this.#socket = socket.unref(); // calls keep the process alive, connections don't
+    this.#identity = credentials?.identity ?? 'this client';
+    this.#alarm.set(now() + limits.DIAL_MS);
+    socket.on('connect', () => {
+      socket.setNoDelay(true).setKeepAlive(true, limits.PING_PATIENCE_MS);
+      this.#alarm.set(now() + (servers.count > 1 ? limits.GREETING_MS : limits.PING_PATIENCE_MS));
+    });
+    socket.on(credentials ? 'secureConnect' : 'connect', () => this.write({ op: 'P', id: wire.PROBE, text: '' }));
+    socket.on('data', (bytes) => this.#read(bytes));
+    socket.on('end', () => this.fail(faults.unreachable(`${this.label} closed the connection`)));
+    socket.on('error', (error) => this.fail('authorizationError' in socket && socket.authorizationError
+      ? faults.insecure(`the certificate of ${this.label} is not trusted: ${error.message}`, error)
+      : faults.ofSocket(error, this.label)));
+  }
+
+  get usable() {
+    return this.state === 'open' && this.ready;
+  }
+
+  /** Takes a request for the next flush(). @param {Request} request @param {number} time now */
+  put(request, time) {
+    const frame = request.render(time);
+    request.connection = this;
+    request.sentAt = time;
+    if (!this.modern && 'SLW'.includes(frame.op)) {
+      request.settle({ fault: faults.tooOld(this.label) });
+      return;
+    }
+    if (this.awaited.size === 0) this.#quietSince = time;
+    if (!this.#alarm.isSet) this.#alarm.set(time + limits.PING_AFTER_MS);
+    this.awaited.add(request);
+    const same = this.#unanswered.get(frame.id);
+    if (same) same.push({ frame, request });
+    else this.#unanswered.set(frame.id, [{ frame, request }]);
+    this.#unwritten.push(wire.encode(frame));
+  }
+
+  flush() {
+    const frames = this.#unwritten.splice(0);
+    if (frames.length > 0) this.#socket.write(frames.length === 1 ? frames[0] : Buffer.concat(frames));
+  }
+
+  /** Sends a frame that is no request. @param {wire.Frame} frame */
+  write(frame) {
+    if (this.state !== 'closed') this.#socket.write(wire.encode(frame));
+  }
+
+  ping() {
+    if (this.#pingedAt > this.#quietSince) return;
+    this.#pingedAt = now();
+    this.write({ op: 'P', id: PING, text: '' });
+  }
+
+  /** Nobody waits for this request any more. A late answer still settles it. @param {Request} request */
+  abandon(request) {
+    this.awaited.delete(request);
+    this.#closeIfDone();
+  }
+
+  /** Takes no more requests, and closes after those that are awaited. */
+  retire() {
+    if (this.state !== 'closed') this.state = 'retired';
+    this.#closeIfDone();
+  }
+
+  /** Closes, and holds it against the server. @param {Fault} fault */
+  fail(fault, { doubt = true } = {}) {
+    if (this.state === 'closed') return;
+    const wasRetired = this.state === 'retired';
+    this.close(fault, { doubt });
+    if (!wasRetired) this.#pool.onFault(this, fault);
+  }
+
+  /** @param {Fault} fault for the requests that are unanswered */
+  close(fault, { doubt = true } = {}) {
+    this.state = 'closed';
+    this.lane.connections.delete(this);
+    this.#alarm.clear();
+    this.#socket.destroy();
+    for (const { request } of [...this.#unanswered.values()].flat()) request.settle({ fault, doubt });
+    this.#unanswered.clear();
+    this.awaited.clear();
+  }
+
+  #closeIfDone() {
+    if (this.state === 'retired' && this.awaited.size === 0) this.close(faults.silent(this.label));
+  }
+
+  #overdue() {
+    if (this.#pool.credentials && !this.#socket.connecting && !this.slow) {
+      this.slow = true;
+      this.#alarm.set(now() + limits.HANDSHAKE_MS);
+      this.#pool.dispatchSoon();
+    } else {
+      this.fail(faults.silent(this.label));
+    }
+  }
+
+  #watch() {
+    const time = now();
+    const quiet = time - this.#quietSince;
+    if (this.awaited.size === 0) {
+      if (this.usable && !this.lane.waits) return;
+      if (quiet >= limits.IDLE_MS) this.retire();
+      else this.#alarm.set(time + limits.PING_AFTER_MS);
+    } else if (quiet < limits.PING_AFTER_MS) {
+      this.#alarm.set(this.#quietSince + limits.PING_AFTER_MS);
+    } else {
+      this.ping();
+      const end = this.#pingedAt + limits.PING_PATIENCE_MS;
+      if (time >= end) this.fail(faults.silent(this.label));
+      else this.#alarm.set(Math.min(end, time + limits.PING_AFTER_MS));
+    }
+  }
+
+  /** @param {Buffer} chunk */
+  #read(chunk) {
+    const bytes = this.#unread ? Buffer.concat([this.#unread, chunk]) : chunk;
+    this.heardAt = this.#quietSince = now();
+    let at = 0;
+    while (this.state !== 'closed') {
+      const next = wire.decode(bytes, at);
+      if (!next) break;
+      if ('garbage' in next) {
+        this.fail(faults.unreachable(`${this.label} sent ${next.garbage}: is that the client port of a Loquet server?`));
+      } else {
+        at = next.end;
+        this.#take(next.frame);
+      }
+    }
+    this.#unread = at < bytes.length ? bytes.subarray(at) : undefined;
+    this.#closeIfDone();
+  }
+
+  /** @param {wire.Answer | wire.Notice} frame */
+  #take(frame) {
+    if (frame.op === 'E') {
+      // A server that knows the probe sends no E while an outcome is open.
+      this.fail(faults.ofError(frame, this.label), { doubt: !this.modern });
+    } else if (frame.op === 'I') {
+      const changed = this.ready !== (frame.ready !== 0);
+      this.modern = true;
+      this.ready = frame.ready !== 0;
+      if (changed && this.state === 'open') this.#announce();
+    } else if (frame.op === 'P' && frame.id === wire.PROBE && !this.greeted) {
+      this.state = 'open';
+      this.greeted = true;
+      this.#alarm.set(now() + limits.PING_AFTER_MS);
+      if (this.modern && this.#pool.name) this.write({ op: 'I', text: this.#pool.name });
+      this.#announce();
+    } else if (frame.op !== 'P' || frame.id !== PING) {
+      this.#match(frame);
+    }
+  }
+
+  #announce() {
+    if (this.ready) this.#pool.onReady(this);
+    else this.#pool.onFault(this, faults.noLeader(this.label));
+  }
+
+  /** @param {wire.Answer} answer */
+  #match(answer) {
+    const same = this.#unanswered.get(answer.id) ?? [];
+    const index = same.findIndex(({ frame }) => wire.answers(answer, frame));
+    if (index < 0) {
+      this.fail(faults.unreachable(`${this.label} answered what was not asked`));
+      return;
+    }
+    const [{ frame, request }] = same.splice(index, 1);
+    if (same.length === 0) this.#unanswered.delete(answer.id);
+    this.awaited.delete(request);
+    if (answer.op !== 'F') {
+      this.hasAnswered = true;
+      this.#pool.onAnswer(this);
+      request.settle({ answer });
+      return;
+    }
+    const fault = faults.ofReason(answer.reason, frame, this.label, this.#identity);
+    request.settle({ fault });
+    // A single attempt is refused during any election, which is no reason to leave.
+    if (fault.leaderless && request.kind !== 'once' && this.usable) {
+      this.ready = false;
+      this.#pool.onFault(this, fault);
+    }
+  }
+}
+
+module.exports = { Connection };

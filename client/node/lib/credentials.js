@@ -1,0 +1,113 @@
+// The client's side of TLS: its certificate, its key, and whom it trusts.
+'use strict';
+
+const { X509Certificate, createPrivateKey } = require('node:crypto');
+const fs = require('node:fs');
+const net = require('node:net');
+const tls = require('node:tls');
+const { checkOptions } = require('./arguments');
+const { InvalidError } = require('./errors');
+
+/** @import {TlsOptions} from '../index' */
+
+/** @param {NonNullable<TlsOptions['ca']>} source @returns {string | URL | undefined} nothing if it is PEM itself */
+function pathOf(source) {
+  return source instanceof URL || (typeof source === 'string' && !source.includes('-----BEGIN')) ? source : undefined;
+}
+
+/**
+ * Does something with one of the three, and names that one if it fails.
+ * @template T
+ * @param {TlsOptions} sources
+ * @param {keyof TlsOptions} name
+ * @param {(source: NonNullable<TlsOptions['ca']>) => T} use
+ */
+function withSource(sources, name, use) {
+  const source = sources[name];
+  if (!source) return undefined;
+  try {
+    return use(source);
+  } catch (error) {
+    // A long "path" may be a key in the wrong form, which must not get into a log.
+    const path = String(pathOf(source) ?? '');
+    const { syscall, code } = /** @type {NodeJS.ErrnoException} */ (error);
+    const wanted = name === 'key' ? 'private key without a passphrase' : 'certificate';
+    const why = syscall ? `can't be read (${code})` : `holds no ${wanted} in PEM`;
+    throw new InvalidError(`the TLS ${name}${path && path.length < 150 ? ` '${path}'` : ''} ${why}`);
+  }
+}
+
+/** The name that servers know a certificate by: its first URI or DNS name, else its CN. @param {X509Certificate} cert */
+function identityOf(cert) {
+  const first = /(?:^|, )(?:URI|DNS):([^,]+)/.exec(cert.subjectAltName ?? '')?.[1];
+  /** @type {string | undefined} */
+  const name = first?.startsWith('"') ? JSON.parse(first) : first ?? [cert.toLegacyObject().subject?.CN].flat()[0];
+  return name?.replace(/[^!-~\x80-\uffff]/g, encodeURIComponent);
+}
+
+class Credentials {
+  /** @type {string | undefined} */ identity;
+  /** @type {tls.SecureContext | undefined} */ #context;
+  #loaded = '';
+  #sources;
+
+  /** Returns nothing for plain TCP. @param {boolean | TlsOptions | undefined} option @param {NodeJS.ProcessEnv} env */
+  static from(option, env) {
+    if (option === false) return undefined;
+    const given = option === true || option === undefined ? {} : option;
+    checkOptions(given, ['cert', 'key', 'ca']);
+    const {
+      cert = env.LOQUET_TLS_CERT?.trim(), key = env.LOQUET_TLS_KEY?.trim(), ca = env.LOQUET_TLS_CA?.trim(),
+    } = given;
+    if (!cert !== !key) throw new InvalidError('a TLS cert and its key go together: give both, or neither');
+    return option || cert || ca ? new Credentials({ cert, key, ca }) : undefined;
+  }
+
+  /** @param {TlsOptions} sources */
+  constructor(sources) {
+    this.#sources = sources;
+    this.#load();
+  }
+
+  /** @param {import('./servers').Server} server */
+  connect({ address, endpoint: { host, port } }) {
+    try {
+      this.#load();
+    } catch {
+      // The files are being replaced, or were replaced badly: those that worked stay in use.
+    }
+    return tls.connect({
+      host: address,
+      port,
+      servername: net.isIP(host) ? undefined : host,
+      secureContext: this.#context,
+      rejectUnauthorized: true, // whatever NODE_TLS_REJECT_UNAUTHORIZED says
+    });
+  }
+
+  #load() {
+    const sources = this.#sources;
+    const [cert, key, ca] = /** @type {const} */ (['cert', 'key', 'ca']).map((name) => (
+      withSource(sources, name, (source) => {
+        const path = pathOf(source);
+        if (path) return fs.readFileSync(path, 'utf8');
+        return String(source instanceof Uint8Array ? Buffer.from(source) : source);
+      })));
+    const loaded = [cert, key, ca].join();
+    if (loaded === this.#loaded) return;
+
+    withSource(sources, 'ca', () => new X509Certificate(ca ?? ''));
+    const ours = withSource(sources, 'cert', () => new X509Certificate(cert ?? ''));
+    const secret = withSource(sources, 'key', () => createPrivateKey({ key: key ?? '', passphrase: '' }));
+    if (secret && !ours?.checkPrivateKey(secret)) throw new InvalidError('the TLS key does not belong to the cert');
+    try {
+      this.#context = tls.createSecureContext({ cert, key, ca, minVersion: 'TLSv1.2' });
+    } catch (cause) {
+      throw new InvalidError(`the TLS cert can't be used: ${cause}`, { cause });
+    }
+    this.identity = ours && identityOf(ours);
+    this.#loaded = loaded;
+  }
+}
+
+module.exports = { Credentials };

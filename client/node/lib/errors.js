@@ -1,0 +1,57 @@
+// The errors that callers see, and their words. index.d.ts says what each one means.
+'use strict';
+
+/** @import * as api from '../index' */
+
+class LoquetError extends Error {
+  /** @type {api.ErrorCode} */ code = 'LOQUET_UNKNOWN';
+
+  /** @param {string} message @param {{key?: string, cause?: unknown}} [details] */
+  constructor(message, { key, cause } = {}) {
+    super(printable(message), cause === undefined ? undefined : { cause });
+    this.key = key;
+  }
+}
+
+class BusyError extends LoquetError { code = /** @type {const} */ ('LOQUET_BUSY'); }
+class UnavailableError extends LoquetError { code = /** @type {const} */ ('LOQUET_UNAVAILABLE'); }
+class UnknownError extends LoquetError { code = /** @type {const} */ ('LOQUET_UNKNOWN'); }
+class DeniedError extends LoquetError { code = /** @type {const} */ ('LOQUET_DENIED'); }
+class TlsError extends LoquetError { code = /** @type {const} */ ('LOQUET_TLS'); }
+class InvalidError extends LoquetError { code = /** @type {const} */ ('LOQUET_INVALID'); }
+class ClosedError extends LoquetError { code = /** @type {const} */ ('LOQUET_CLOSED'); }
+
+class HeldError extends LoquetError {
+  code = /** @type {const} */ ('LOQUET_HELD');
+
+  /** @param {string} message @param {{key?: string, holder?: api.Holder | null}} [details] */
+  constructor(message, details = {}) {
+    super(message, details);
+    this.holder = details.holder ?? null;
+  }
+}
+
+class LostError extends LoquetError {
+  code = /** @type {const} */ ('LOQUET_LOST');
+
+  /** @param {string} message @param {{key?: string, cause?: unknown, certain?: boolean}} [details] */
+  constructor(message, details = {}) {
+    super(message, details);
+    this.certain = details.certain ?? false;
+  }
+}
+
+/** Keys, names and a server's words end up in terminals and logs. @param {string} text */
+function printable(text) {
+  return String(text).replace(/[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
+
+module.exports = {
+  LoquetError, HeldError, BusyError, UnavailableError, UnknownError, LostError, DeniedError, TlsError, InvalidError,
+  ClosedError,
+};
+
+for (const [name, { prototype }] of Object.entries(module.exports)) {
+  Object.defineProperty(prototype, 'name', { value: name, writable: true, configurable: true });
+}

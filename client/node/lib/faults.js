@@ -1,0 +1,97 @@
+// Why a request got no answer, or was not done, and what may follow from it. Pure.
+'use strict';
+
+const { ClosedError, DeniedError, InvalidError, TlsError, UnavailableError } = require('./errors');
+
+/**
+ * @typedef {object} Fault
+ * @property {typeof import('./errors').LoquetError} type the error, if the request certainly was not done
+ * @property {string} text
+ * @property {'again' | 'elsewhere' | 'never'} retry until the deadline, once at each server, or not at all
+ * @property {boolean} [leaderless] the server lives, but can't decide
+ * @property {boolean} [unsent] it never left, although it had a connection
+ * @property {unknown} [cause]
+ */
+
+/** @type {Fault} */
+const CLOSED = { type: ClosedError, retry: 'never', text: 'the client was closed' };
+
+/** @type {(text: string, cause?: unknown) => Fault} */
+const unreachable = (text, cause) => ({ type: UnavailableError, retry: 'again', text, cause });
+
+/** @type {(text: string, cause?: unknown) => Fault} */
+const insecure = (text, cause) => ({ type: TlsError, retry: 'again', text, cause });
+
+/** @type {(text: string) => Fault} */
+const refused = (text) => ({ type: UnavailableError, retry: 'elsewhere', text });
+
+/** @type {(type: Fault['type'], text: string) => Fault} */
+const final = (type, text) => ({ type, retry: 'never', text });
+
+/** @type {(server: string) => Fault} */
+const silent = (server) => unreachable(`${server} did not answer in time`);
+
+/** @type {(server: string) => Fault} */
+const noLeader = (server) => ({ ...unreachable(`${server} has no leader`), leaderless: true });
+
+/** @type {(server: string) => Fault} */
+const stopping = (server) => ({ ...unreachable(`${server} is stopping`), leaderless: true });
+
+/** @type {(server: string) => Fault} */
+const tooOld = (server) => ({
+  type: InvalidError,
+  retry: 'elsewhere',
+  unsent: true,
+  text: `${server} is too old: names, several holders, and times other than whole seconds up to 255 need Loquet 0.2.0`,
+});
+
+/**
+ * @param {number} reason of an F
+ * @param {import('./wire').Frame} request
+ * @param {string} server
+ * @param {string} identity the name in our certificate
+ */
+function ofReason(reason, { op, text }, server, identity) {
+  switch (reason) {
+    case 1: return final(DeniedError, `${identity} lacks the right '${op === 'W' ? 'see' : 'lock'}' on '${text}'`);
+    case 2: return final(InvalidError, `the lease is longer than ${server} allows (its option max_lease)`);
+    case 3: return final(InvalidError, `the cluster of ${server} can't do this until its level is raised`);
+    case 4: return noLeader(server);
+    case 5: return stopping(server);
+    case 6: return refused(`${server} is in quarantine after its start`);
+    default: return refused(`${server} refused it for reason ${reason}`);
+  }
+}
+
+/** @param {{code: number, text: string}} notice an E @param {string} server */
+function ofError({ code, text }, server) {
+  switch (code) {
+    case 6: return stopping(server);
+    case 7: return noLeader(server);
+    case 10: return insecure(`${server} needs TLS: give the option tls, or set LOQUET_TLS_CA`);
+    case 11: return unreachable(`${server} no longer accepts the certificate of this connection`);
+    default: return refused(`${server} closed the connection with error ${code}: ${text}`);
+  }
+}
+
+/** @type {[RegExp, string][]} by OpenSSL's words, as the codes of Node.js differ between its versions */
+const ALERTS = [
+  [/alert certificate expired/, 'refuses our certificate: it has expired'],
+  [/alert certificate revoked/, 'refuses our certificate: it is revoked'],
+  [/alert bad certificate/, 'refuses our certificate: it is not valid yet, is malformed, or has no name'],
+  [/alert (unknown ca|decrypt error)/, 'refuses our certificate: it is not signed by a CA that the server trusts'],
+  [/alert unsupported certificate/, 'refuses our certificate: its key usage is not that of a client'],
+  [/alert certificate required/, 'requires a certificate: give tls.cert and tls.key, or LOQUET_TLS_CERT and _KEY'],
+  [/alert (handshake failure|protocol version|certificate unknown)/, 'refuses the TLS handshake'],
+  [/wrong version number|packet length too long/, 'does not speak TLS'],
+];
+
+/** @param {NodeJS.ErrnoException} error of a socket @param {string} server */
+function ofSocket(error, server) {
+  const alert = ALERTS.find(([pattern]) => pattern.test(error.message));
+  if (alert) return insecure(`${server} ${alert[1]}`, error);
+  const what = error.syscall === 'connect' ? 'could not connect to' : 'lost the connection to';
+  return unreachable(`${what} ${server} (${error.code ?? error.message})`, error);
+}
+
+module.exports = { CLOSED, unreachable, insecure, silent, noLeader, tooOld, ofReason, ofError, ofSocket };

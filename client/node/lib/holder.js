@@ -1,0 +1,53 @@
+// Who holds a lock, as data and in words.
+'use strict';
+
+const { HeldError } = require('./errors');
+const { WHO_MS } = require('./limits');
+const { Request } = require('./request');
+const { now } = require('./time');
+
+/** @import {Holder} from '../index' */
+
+const UNKNOWN_AGE = 2n ** 64n - 1n;
+
+/** @param {import('./wire').Answer | undefined} answer @returns {Holder | null} */
+function holderOf(answer) {
+  if (answer?.op !== 'W' || answer.id >= answer.holders) return null;
+  const { holders, limit, waiters, held, left } = answer;
+  const [identity, ...claim] = answer.name.split(' ');
+  const heldFor = held === UNKNOWN_AGE ? null : Number(held);
+  return { identity, name: claim.join(' '), heldFor, remaining: left, holders, limit, waiters };
+}
+
+/** @param {number} ms */
+function duration(ms) {
+  if (ms < 120_000) return `${Math.floor(ms / 1000)} s`;
+  return ms < 7_200_000 ? `${Math.floor(ms / 60_000)} min` : `${Math.floor(ms / 3_600_000)} h`;
+}
+
+/** @param {Holder} holder */
+function describe({ identity, name, heldFor, holders, waiters }) {
+  let text = name ? `${name} (${identity})` : identity || 'another';
+  if (heldFor !== null) text += ` for ${duration(heldFor)}`;
+  if (holders > 1) text += ` and by ${holders - 1} ${holders === 2 ? 'other' : 'others'}`;
+  return waiters > 0 ? `${text}; ${waiters} waiting` : text;
+}
+
+/**
+ * Asks the server that has just refused a lock who holds it. Whatever becomes of that, the refusal stands.
+ * @param {string} key
+ * @param {import('./connection').Connection | undefined} connection
+ */
+async function heldError(key, connection) {
+  const request = new Request(() => ({ op: 'W', text: key, id: 0n }), now() + WHO_MS, 'once');
+  if (connection?.usable) {
+    connection.put(request, now());
+    connection.flush();
+    await request.until(request.deadline);
+    connection.abandon(request);
+  }
+  const holder = holderOf(request.outcome?.answer);
+  return new HeldError(`'${key}' is held by ${holder ? describe(holder) : 'another'}`, { key, holder });
+}
+
+module.exports = { holderOf, heldError };

@@ -1,0 +1,229 @@
+// A lock that is held: it renews its lease, and tells the work when it is lost.
+//
+// It ends once: it is released, detached, or lost. It is lost when a server says so, or when the clock does.
+// Whoever asks is answered by the clock, not by a timer, which a blocked event loop would hold up.
+'use strict';
+
+const { checkLease, checkOptions } = require('./arguments');
+const { ask, errorOf, release } = require('./ask');
+const { InvalidError, LostError } = require('./errors');
+const { LEASE_SHARE, RENEW_MAX_MS, RENEW_RETRY_MAX_MS, TRANSPORT_MS, WAKE_MS } = require('./limits');
+const { Alarm, now, onAbort } = require('./time');
+const { renewFrame } = require('./wire');
+
+/** @type {typeof Symbol.asyncDispose} before Node.js 18.18, the symbol that compilers fall back on */
+const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
+
+const TAKEN = 'its lease has ended, or it was released by somebody else';
+
+/**
+ * When a lock counts as lost. That leaves the work a tenth of the lease, a second at most, to stop.
+ * @param {number} sentAt when the request left that began the lease
+ * @param {number} lease
+ */
+function endOfLease(sentAt, lease) {
+  return sentAt + lease * LEASE_SHARE - Math.min(lease / 10, 1000);
+}
+
+class Lock {
+  #pool;
+  #lease;
+  #renews;
+  #endsAt = 0;
+  #renewAt = 0;
+  /** The shortest lease of a renewal that went unanswered. It may yet arrive, and replace a later one. */
+  #strayLease = Infinity;
+  /** Whether the servers have come to refuse a lease of this length, except to those who have it. */
+  #capped = false;
+  #ended = false;
+  /** @type {LostError | undefined} */ #loss;
+  /** @type {import('./faults').Fault | undefined} why the latest renewal failed */ #fault;
+  /** @type {AbortController | undefined} for the work; made on demand, as it costs more than all the rest */ #work;
+  /** @type {{done: Promise<unknown>, stop: AbortController} | undefined} */ #renewal;
+  /** @type {ReturnType<typeof release> | undefined} */ #release;
+  #alarm = new Alarm(() => this.#tick());
+  #forgetClient;
+
+  /**
+   * @param {import('./pool').Pool} pool
+   * @param {{key: string, lease: number, renew: boolean}} terms
+   * @param {{token: bigint, sentAt: number, doubt: boolean}} grant
+   */
+  constructor(pool, { key, lease, renew }, { token, sentAt, doubt }) {
+    this.key = key;
+    this.token = token;
+    this.#pool = pool;
+    this.#lease = lease;
+    this.#renews = renew;
+    if (doubt) this.#strayLease = lease;
+    this.#forgetClient = onAbort(pool.closing, () => this.#lose('the client was closed', { certain: false }));
+    this.#countFrom(sentAt);
+    this.#schedule();
+  }
+
+  get held() {
+    if (!this.#ended && now() >= this.#endsAt) {
+      const why = this.#renews ? 'no renewal was confirmed in time' : 'its lease was not renewed';
+      this.#lose(this.#fault ? `${why}: ${this.#fault.text}` : why, { certain: false });
+    }
+    return !this.#ended;
+  }
+
+  get remaining() {
+    return this.held ? Math.max(0, Math.floor(this.#endsAt - now())) : 0;
+  }
+
+  get signal() {
+    this.#work ??= new AbortController();
+    if (!this.held && this.#loss) this.#work.abort(this.#loss);
+    return this.#work.signal;
+  }
+
+  /** A getter, so that `({ token, check }) => ...` works. */
+  get check() {
+    return () => {
+      if (this.held) return;
+      throw this.#loss ?? new LostError(`'${this.key}' was released or detached`, { key: this.key, certain: true });
+    };
+  }
+
+  /** @param {{lease?: number}} options */
+  async renew(options = {}) {
+    checkOptions(options, ['lease']);
+    const lease = options.lease === undefined ? undefined : checkLease(options.lease);
+    while (this.#renewal) await this.#renewal.done;
+    this.check();
+    const result = await this.#renewFor(lease ?? this.#lease);
+    this.check();
+    if (result.fault) throw errorOf(this.key, 'renewed', result);
+  }
+
+  async release() {
+    const result = await this.#releaseOnce();
+    if (result.answer) return result.answer.op === 'R';
+    this.#release = undefined; // so that it can be tried again
+    throw errorOf(this.key, 'released', result);
+  }
+
+  async detach() {
+    while (this.#renewal) await this.#renewal.done; // it must not arrive after one of the next holder
+    this.check();
+    this.#end();
+    return this.token;
+  }
+
+  /** A release that fails is no failure of the work: that was done under the lock, which ends with its lease. */
+  async [asyncDispose]() {
+    if (this.held) {
+      const { answer, doubt } = await this.#releaseOnce();
+      if (answer?.op === 'N' && !doubt) this.#lose(TAKEN, { certain: true });
+    } else if (this.#loss?.certain === false) {
+      this.#releaseOnce(); // not awaited: the servers are probably out of reach
+    }
+    if (this.#loss) throw this.#loss;
+  }
+
+  /**
+   * Runs work under a lock, and releases it once the work has settled.
+   * @template T
+   * @param {Lock} lock
+   * @param {(lock: Lock) => T} work
+   * @param {AbortSignal | undefined} signal passed on to the work
+   * @returns {Promise<Awaited<T>>}
+   */
+  static async guard(lock, work, signal) {
+    const forget = signal && onAbort(signal, () => (lock.#work ??= new AbortController()).abort(signal.reason));
+    lock.#alarm.keepsProcess = true;
+    lock.#schedule();
+    try {
+      signal?.throwIfAborted();
+      lock.check();
+      return await work(lock);
+    } catch (error) {
+      await lock[asyncDispose]().catch((loss) => {
+        if (error !== loss && Object(error).cause !== loss) loss.cause = error;
+      });
+      throw error;
+    } finally {
+      forget?.();
+      await lock[asyncDispose](); // a loss goes before whatever the work returned or threw
+    }
+  }
+
+  #releaseOnce() {
+    if (this.held) this.#end();
+    this.#release ??= release(this.#pool, this.key, this.token);
+    return this.#release;
+  }
+
+  #end() {
+    this.#ended = true;
+    this.#alarm.clear();
+    this.#renewal?.stop.abort();
+    this.#forgetClient();
+  }
+
+  /** @param {string} why @param {{certain: boolean}} details */
+  #lose(why, { certain }) {
+    this.#end();
+    this.#loss = new LostError(`'${this.key}' ${certain ? 'is' : 'may be'} lost: ${why}`, { key: this.key, certain });
+    this.#work?.abort(this.#loss);
+  }
+
+  /** @param {number} sentAt */
+  #countFrom(sentAt) {
+    const lease = Math.min(this.#lease, this.#strayLease);
+    this.#endsAt = endOfLease(sentAt, lease);
+    this.#renewAt = sentAt + Math.min(lease / 3, RENEW_MAX_MS);
+  }
+
+  get #nextRenewal() {
+    return this.#renews && !this.#renewal ? this.#renewAt : Infinity;
+  }
+
+  #schedule() {
+    if (!this.#ended) this.#alarm.set(Math.min(this.#endsAt, this.#nextRenewal, now() + WAKE_MS));
+  }
+
+  #tick() {
+    if (this.held && now() >= this.#nextRenewal) this.#renewFor(this.#lease);
+    else this.#schedule();
+  }
+
+  /** @param {number} lease */
+  #renewFor(lease) {
+    const before = this.#endsAt;
+    this.#endsAt = Math.min(before, endOfLease(now(), lease)); // a shorter lease may count before we hear of it
+    const frame = renewFrame(this.key, this.token, this.#capped && lease === this.#lease ? 0 : lease);
+    const deadline = Math.min(now() + TRANSPORT_MS, this.#endsAt);
+    const stop = new AbortController();
+    const done = ask(this.#pool, frame, { deadline, signals: [stop.signal] }).then((result) => {
+      this.#renewal = undefined;
+      this.#fault = result.fault;
+      if (result.fault && !result.doubt) this.#endsAt = before;
+      if (this.held) this.#renewed(lease, result);
+      this.#schedule();
+      return result;
+    });
+    this.#renewal = { done, stop };
+    this.#schedule();
+    return done;
+  }
+
+  /** @param {number} lease @param {import('./ask').Result} result */
+  #renewed(lease, result) {
+    if (result.doubt) this.#strayLease = Math.min(this.#strayLease, lease);
+    if (!result.fault && result.answer.op === 'K') {
+      this.#lease = lease;
+      this.#countFrom(result.sentAt);
+    } else if (result.answer) {
+      this.#lose(TAKEN, { certain: true });
+    } else if (result.fault.type === InvalidError && lease === this.#lease && !this.#capped) {
+      this.#capped = true;
+    } else {
+      this.#renewAt = now() + Math.min(lease / 10, this.#lease / 10, RENEW_RETRY_MAX_MS);
+    }
+  }
+}
+
+module.exports = { Lock, asyncDispose, endOfLease };

@@ -1,0 +1,134 @@
+// Frames as bytes (docs/protocol.md). Pure: no socket, no clock.
+'use strict';
+
+const { TEXT_MAX } = require('./limits');
+
+const LF = 0x0a;
+const PROBE = 0x6c6f717565743f32n; // "loquet?2"
+
+/**
+ * `id` is what ties an answer to its request: an owner, a token, a nonce or an index.
+ * `text` is the key, in frames that have one.
+ * @typedef {{op: string, text: string, id?: bigint, wait?: number, lease?: number, limit?: number}} Frame
+ * @typedef {{op: 'W', id: bigint, text: string, holders: number, limit: number, waiters: number,
+ *   held: bigint, left: number, name: string}} WhoAnswer
+ * @typedef {{op: 'A', id: bigint, text: string, token: bigint}
+ *   | {op: 'T' | 'B' | 'R' | 'N' | 'K' | 'P', id: bigint, text: string}
+ *   | {op: 'F', id: bigint, text: string, failed: number, reason: number}
+ *   | WhoAnswer} Answer
+ * @typedef {{op: 'E', text: string, code: number} | {op: 'I', text: string, level: number, ready: number}} Notice
+ */
+
+/** @param {Record<string, Record<string, number>>} table for each op, its fields and their sizes in bytes */
+function layouts(table) {
+  return new Map(Object.entries(table).map(([op, sizes]) => [op, {
+    fields: Object.entries(sizes).map(([name, size]) => ({ name, size })),
+    headerSize: Object.values(sizes).reduce((sum, size) => sum + size, 1),
+  }]));
+}
+
+const REQUESTS = layouts({
+  A: { wait: 1, lease: 1, id: 8 },
+  S: { wait: 4, lease: 4, limit: 2, id: 8 },
+  K: { lease: 1, id: 8 },
+  L: { lease: 4, id: 8 },
+  R: { id: 8 },
+  C: { id: 8 },
+  P: { id: 8 },
+  W: { id: 2 },
+  I: {},
+});
+
+const ANSWERS = layouts({
+  A: { token: 8, id: 8 },
+  T: { id: 8 },
+  B: { id: 8 },
+  R: { id: 8 },
+  N: { id: 8 },
+  K: { id: 8 },
+  P: { id: 8 },
+  E: { code: 1 },
+  I: { level: 1, ready: 1 },
+  F: { failed: 1, reason: 1, id: 8 },
+  W: { id: 2, holders: 2, limit: 2, waiters: 4, held: 8, left: 4, nameSize: 1 },
+});
+
+/** @param {Frame} frame */
+function encode(frame) {
+  const layout = REQUESTS.get(frame.op);
+  if (!layout) throw new TypeError(`${frame.op} is no request`);
+  const bytes = Buffer.allocUnsafe(layout.headerSize + Buffer.byteLength(frame.text) + 1);
+  let at = bytes.writeUInt8(frame.op.charCodeAt(0));
+  for (const { name, size } of layout.fields) {
+    const value = Reflect.get(frame, name);
+    at = size === 8 ? bytes.writeBigUInt64BE(value, at) : bytes.writeUIntBE(Number(value), at, size);
+  }
+  bytes[at + bytes.write(frame.text, at)] = LF;
+  return bytes;
+}
+
+/**
+ * Reads the frame that begins at `start`. Returns nothing while it is incomplete.
+ * @param {Buffer} bytes
+ * @param {number} start
+ * @returns {{frame: Answer | Notice, end: number} | {garbage: string} | undefined}
+ */
+function decode(bytes, start) {
+  if (start === bytes.length) return undefined;
+  const op = String.fromCharCode(bytes[start]);
+  const layout = ANSWERS.get(op);
+  if (!layout) return { garbage: 'an unknown op' };
+  if (bytes.length - start < layout.headerSize) return undefined;
+
+  /** @type {any} its fields are those of the table */
+  const frame = { op };
+  let at = start + 1;
+  for (const { name, size } of layout.fields) {
+    frame[name] = size === 8 ? bytes.readBigUInt64BE(at) : bytes.readUIntBE(at, size);
+    at += size;
+  }
+  if (op === 'W') {
+    frame.id = BigInt(frame.id);
+    frame.name = bytes.toString('utf8', at, at + frame.nameSize);
+    at += frame.nameSize;
+  }
+
+  const end = bytes.indexOf(LF, at);
+  if ((end < 0 ? bytes.length : end) - at > (op === 'P' ? 0 : TEXT_MAX)) return { garbage: 'a frame that is too long' };
+  if (end < 0) return undefined;
+  frame.text = bytes.toString('utf8', at, end);
+  if (!'PEI'.includes(op)) {
+    if (end === at) return { garbage: 'an empty key' };
+    const mended = frame.text.includes('\ufffd') && !Buffer.from(frame.text).equals(bytes.subarray(at, end));
+    if (mended) return { garbage: 'a key that is not UTF-8' };
+  }
+  return { frame, end: end + 1 };
+}
+
+/** @type {Record<string, string>} for each request, the answers that it may get besides F */
+const ANSWERED_BY = { A: 'ATB', S: 'ATB', R: 'RN', K: 'KN', L: 'KN', P: 'P', W: 'W' };
+
+/** @param {Answer} answer @param {Frame} request of the same id */
+function answers(answer, request) {
+  if (answer.text !== request.text) return false;
+  return answer.op === 'F' ? answer.failed === request.op.charCodeAt(0) : ANSWERED_BY[request.op].includes(answer.op);
+}
+
+// A and K are used wherever they can say it, since every server knows them.
+
+/** @param {number} ms */
+const fitsByte = (ms) => ms > 0 && ms <= 255_000 && ms % 1000 === 0;
+
+/** @param {string} text @param {bigint} id @param {{wait: number, lease: number, limit: number}} terms in ms */
+function acquireFrame(text, id, { wait, lease, limit }) {
+  return limit === 1 && fitsByte(lease) && wait <= 255_000
+    ? { op: 'A', text, id, wait: Math.ceil(wait / 1000), lease: lease / 1000 }
+    : { op: 'S', text, id, wait: Math.ceil(wait), lease, limit };
+}
+
+/** @param {string} text @param {bigint} id @param {number} lease in ms; 0: as long as it was */
+function renewFrame(text, id, lease) {
+  return fitsByte(lease) ? { op: 'K', text, id, lease: lease / 1000 } : { op: 'L', text, id, lease };
+}
+
+module.exports = { PROBE, encode, decode, answers, acquireFrame, renewFrame };

@@ -1,0 +1,94 @@
+// The Node.js client under the conformance suite (docs/writing-a-client.md).
+'use strict';
+
+const readline = require('node:readline');
+const { Client, LoquetError } = require('../../../../client/node');
+
+const clients = new Map();
+const locks = new Map();
+const calls = new Map();
+
+function say(number, word, fields = {}) {
+  const pairs = Object.entries(fields).map(([name, value]) => ` ${name}=${encodeURIComponent(value)}`);
+  process.stdout.write(`${number} ${word}${pairs.join('')}\n`);
+}
+
+/** What is no UTF-8 becomes a lone surrogate, which is its like among strings. */
+function decode(value) {
+  try {
+    return decodeURIComponent(value);
+  } catch {
+    return '\ud800';
+  }
+}
+
+function remember(lock, { lock: name, keep }) {
+  if (!lock) return ['none'];
+  const { signal, token } = lock;
+  const tell = () => keep === '1' && say('*', 'lost', { lock: name, text: signal.reason.message });
+  locks.set(name, lock);
+  if (signal.aborted) setImmediate(tell);
+  else signal.addEventListener('abort', tell);
+  return ['ok', { token }];
+}
+
+const leaseOf = ({ lease, keep }) => ({ lease: Number(lease), renew: keep === '1' });
+const termsOf = (fields) => ({ ...leaseOf(fields), wait: Number(fields.wait), limit: Number(fields.limit) });
+
+/** Each returns a word and fields, or nothing for a bare "ok". */
+const commands = {
+  open({ client, endpoints, name, cert, key, ca }) {
+    clients.set(client, new Client({ endpoints, name, tls: cert || key || ca ? { cert, key, ca } : undefined }));
+  },
+  close: ({ client }) => clients.get(client).close(),
+  async acquire(fields, signal) {
+    return remember(await clients.get(fields.client).acquire(fields.key, { ...termsOf(fields), signal }), fields);
+  },
+  async try(fields) {
+    return remember(await clients.get(fields.client).tryAcquire(fields.key, termsOf(fields)), fields);
+  },
+  async adopt(fields) {
+    return remember(await clients.get(fields.client).adopt(fields.key, fields.token, leaseOf(fields)), fields);
+  },
+  cancel: ({ call }) => calls.get(call)?.abort(),
+  release: async ({ lock }) => (await locks.get(lock).release() ? ['ok'] : ['lost', { text: 'it was no longer held' }]),
+  renew: ({ lock, lease }) => locks.get(lock).renew({ lease: Number(lease) }),
+  check({ lock }) {
+    const { remaining, check } = locks.get(lock);
+    check();
+    return ['ok', { left: remaining }];
+  },
+  async who({ client, key }) {
+    const holder = await clients.get(client).who(key);
+    return ['ok', holder ? { ...holder, name: `${holder.identity} ${holder.name}`.trim() } : { holders: 0, waiters: 0 }];
+  },
+  async pairs({ client, key, callers, time }) {
+    const end = performance.now() + Number(time);
+    let pairs = 0;
+    await Promise.all(Array.from({ length: Number(callers) }, async (_, caller) => {
+      for (; performance.now() < end; pairs++) await (await clients.get(client).acquire(key + caller)).release();
+    }));
+    return ['ok', { pairs }];
+  },
+};
+
+function wordOf(error, signal) {
+  if (error === signal.reason) return 'cancelled';
+  if (!(error instanceof LoquetError)) throw error;
+  return error.code === 'LOQUET_TLS' ? 'denied' : error.code.replace('LOQUET_', '').toLowerCase();
+}
+
+async function run(line) {
+  const [number, command, ...pairs] = line.split(' ');
+  const fields = Object.fromEntries(pairs.map((pair) => pair.split(/=(.*)/s, 2).map(decode)));
+  const call = new AbortController();
+  calls.set(number, call);
+  try {
+    say(number, ...await commands[command](fields, call.signal) ?? ['ok']);
+  } catch (error) {
+    say(number, wordOf(error, call.signal), { text: error.message });
+  }
+  calls.delete(number);
+}
+
+readline.createInterface({ input: process.stdin }).on('line', run).on('close', () => process.exit(0));
