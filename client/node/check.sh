@@ -1,0 +1,50 @@
+#!/bin/bash
+# Checks the Node.js client: eslint, types, its own tests, the packed package, and the examples of docs/node.md.
+#
+# usage: client/node/check.sh
+#
+# Needs node, npm and openssl. The server is LOQUETD, else that of the release build. The tools in package-lock.json
+# are installed below LQ_BUILD (default: build/), so nothing is written into the source tree.
+set -euo pipefail
+
+here=$(cd "$(dirname "$0")" && pwd)
+root=$(cd "$here/../.." && pwd)
+build=$(realpath -m "${LQ_BUILD:-$root/build}")
+tools=$build/node
+LOQUETD=${LOQUETD:-$build/release/server/loquetd}
+for program in node npm openssl "$LOQUETD"; do
+    if ! command -v "$program" >/dev/null; then
+        echo "check.sh: there is no $program: run deploy/install-deps.sh, and build the preset release" >&2
+        exit 1
+    fi
+done
+LOQUETD=$(realpath "$(command -v "$LOQUETD")")
+export LOQUETD LQ_NODE_TOOLS=$tools/node_modules
+export npm_config_audit=false npm_config_fund=false npm_config_update_notifier=false
+
+mkdir -p "$tools"
+if ! cmp -s "$here/package-lock.json" "$tools/installed.json"; then
+    cp "$here/package.json" "$here/package-lock.json" "$tools"
+    (cd "$tools" && npm ci --include=dev --ignore-scripts --prefer-offline)
+    cp "$here/package-lock.json" "$tools/installed.json"
+fi
+
+passed=0 failed=0
+step() {
+    if "$@"; then passed=$((passed + 1)); else failed=$((failed + 1)); fi
+}
+
+cd "$root"
+NODE_PATH=$LQ_NODE_TOOLS step "$LQ_NODE_TOOLS/.bin/eslint" --config "$here/eslint.config.js" client/node \
+    tests/conformance/drivers/node
+step "$LQ_NODE_TOOLS/.bin/tsc" --project "$here" --typeRoots "$LQ_NODE_TOOLS/@types"
+for file in "$here"/test/*.test.js; do
+    if ! report=$(timeout 300 node --test-reporter=tap "$file" 2>&1); then
+        echo "$file: $report"
+        count=$(grep -c '^not ok' <<<"$report") || count=1
+        failed=$((failed + count))
+    fi
+    passed=$((passed + $(grep -c '^ok' <<<"$report" || true)))
+done
+echo "$passed passed, $failed failed"
+[ "$failed" -eq 0 ]

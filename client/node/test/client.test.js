@@ -1,0 +1,114 @@
+// Arguments and results, against a real server. Faults of servers are the conformance suite's.
+'use strict';
+
+const assert = require('node:assert/strict');
+const dns = require('node:dns');
+const net = require('node:net');
+const test = require('node:test');
+const { setTimeout: sleep } = require('node:timers/promises');
+const { Client } = require('..');
+const { parseEndpoints } = require('../lib/arguments');
+const { open, serve, until } = require('./helpers');
+
+test('endpoints as people type them', () => {
+  assert.deepEqual(parseEndpoints([' a, HTTP://b:1/\r\n', '[::1]\t[::1]:2,,']).map(({ label }) => label),
+    ['a:7311', 'b:1', '[::1]:7311', '[::1]:2']);
+  for (const [text, message] of [
+    ['', /no endpoint/], ['::1', /brackets/], ['a:0', /port/], ['a:', /port/], ['a:65536', /port/], [':1', /host/],
+    ['a;b', /commas/], ['"a"', /quotes/], ['https://a', /option tls/], ['a,'.repeat(17), /more than 16/], [[1], /string/],
+  ]) assert.throws(() => new Client(text), { code: 'LOQUET_INVALID', message });
+});
+
+test('wrong arguments reject, and name the cause', async (t) => {
+  const { client } = await serve(t);
+  await Promise.all([
+    [client.acquire(''), /1 to 1024 bytes/],
+    [client.acquire('é'.repeat(513)), /1 to 1024 bytes/],
+    [client.acquire('a\nb'), /line feed/],
+    [client.acquire('\ud800'), /well-formed/],
+    [client.acquire('k', 5000), /an object/],
+    [client.acquire('k', { lease: 30 }), /milliseconds from 1000/],
+    [client.acquire('k', { wait: NaN }), /wait must be/],
+    [client.acquire('k', { timeout: 5 }), /no option 'timeout'/],
+    [client.acquire('k', { limit: 0 }), /limit must be/],
+    [client.acquire('k', { limit: 2, shared: true }), /not both/],
+    [client.acquire('k', { signal: new AbortController() }), /AbortSignal/],
+    [client.acquire('k', { lease: 7_200_000 }), /max_lease/],
+    [client.using('k', {}), /a function/],
+    [client.using('k', () => {}, { wait: 5 }), /last argument/],
+    [client.adopt('k', 17), /BigInt/],
+    [client.who('k', 1000), /index/],
+  ].map(([call, message]) => assert.rejects(call, { name: 'InvalidError', message })));
+  assert.equal(await client.who('k'), null);
+});
+
+test('a held key names its holders, and stays text', async (t) => {
+  const { client } = await serve(t);
+  const key = '\ufeff🔒\ufffd\x1b[2J';
+  await Promise.all([client.acquire(key, { shared: true }), client.acquire(key, { limit: 2 })]);
+  assert.equal(await client.tryAcquire(key, { shared: true }), null);
+  const error = await until(() => client.acquire(key).catch((refusal) => refusal.holder && refusal));
+  assert.match(error.message, /\\u001b\[2J' is held by tester \(127.0.0.1\) for \d+ s and by 1 other$/);
+  assert.deepEqual([error.code, error.key, error.holder.limit], ['LOQUET_HELD', key, 2]);
+  assert.equal((await client.who(key, 1)).name, 'tester');
+  assert.equal(await client.who(key, 2), null);
+});
+
+test('300 tasks take turns, with growing tokens', async (t) => {
+  const { client } = await serve(t);
+  let last = 0n;
+  await Promise.all(Array.from({ length: 300 }, () => client.using('k', { wait: 60_000 }, async ({ token }) => {
+    assert.ok(token > last);
+    last = token;
+    await sleep(1);
+    assert.equal(token, last);
+  })));
+});
+
+test('using settles as its work does, and releases', async (t) => {
+  const { client } = await serve(t);
+  assert.equal(await client.using('k', () => 7), 7);
+  await assert.rejects(client.using('k', () => Promise.reject(new RangeError())), RangeError);
+  const lock = await client.using('k', async (inner) => await inner.release() && inner);
+  assert.deepEqual([lock.held, lock.remaining, lock.signal.aborted, await lock.release()], [false, 0, false, true]);
+  assert.throws(lock.check, /was released/);
+});
+
+test('a loss goes before what the work returns or throws', async (t) => {
+  const { client } = await serve(t);
+  const lost = { code: 'LOQUET_LOST', certain: true };
+  await assert.rejects(client.using('k', ({ token }) => client.release('k', ` ${token}\r\n`)), lost);
+  const cause = new RangeError();
+  await assert.rejects(client.using('k', async (lock) => {
+    const { signal } = lock;
+    await client.release('k', lock.token);
+    await assert.rejects(lock.renew(), (error) => error === signal.reason);
+    throw cause;
+  }), { ...lost, cause });
+});
+
+test('an outage is no null, and a release in it no failure of the work', async (t) => {
+  const { client, server } = await serve(t);
+  await client.ping();
+  assert.equal(await client.using('k', async () => {
+    server.kill('SIGTERM');
+    await server.succeeds();
+    await assert.rejects(client.tryAcquire('other'), { code: 'LOQUET_UNAVAILABLE', message: /ECONNREFUSED/ });
+    await assert.rejects(client.ping(), { code: 'LOQUET_UNAVAILABLE' });
+    setTimeout(() => client.close()); // shortens the release
+    return 'done';
+  }), 'done');
+});
+
+test('names: one that hangs, one that is not found at first, one with a broken address', async (t) => {
+  const { port } = await serve(t);
+  const broken = net.createServer((socket) => socket.destroy()).listen(port, '127.0.0.2');
+  t.after(() => broken.close());
+  let found = null;
+  t.mock.method(dns, 'lookup', (host, _, done) => host === 'locks' && setImmediate(done, !found && new Error(), found));
+  const client = open(t, `locks:${port}`);
+  await assert.rejects(client.acquire('k'), { code: 'LOQUET_UNAVAILABLE', message: /no address for host 'locks'/ });
+  found = [{ address: '127.0.0.2' }, { address: '127.0.0.1' }];
+  await client.acquire('k');
+  for (let i = 0; i < 8; i++) await open(t, `hangs:${port},locks:${port}`).ping();
+});

@@ -1,0 +1,76 @@
+// Servers, programs and folders that end with their test.
+'use strict';
+
+const assert = require('node:assert/strict');
+const { execFileSync, spawn } = require('node:child_process');
+const { once } = require('node:events');
+const fs = require('node:fs');
+const os = require('node:os');
+const path = require('node:path');
+const { setTimeout: sleep } = require('node:timers/promises');
+const { Client } = require('..');
+
+const ROOT = path.join(__dirname, '../../..');
+
+for (const name of Object.keys(process.env)) if (/^LOQUETD?_/.test(name)) delete process.env[name];
+
+async function until(condition) {
+  for (const end = performance.now() + 60_000; performance.now() < end; await sleep(5)) {
+    const value = await condition();
+    if (value) return value;
+  }
+  throw new Error(`never true: ${condition}`);
+}
+
+function block(ms) {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
+/** Is removed when the process exits. */
+function folder() {
+  const made = fs.mkdtempSync(path.join(os.tmpdir(), 'loquet-node-'));
+  process.on('exit', () => fs.rmSync(made, { recursive: true }));
+  return made;
+}
+
+function start(t, program, args, { cwd, env } = {}) {
+  const child = spawn(program, args, { cwd, env: { ...process.env, ...env } });
+  let output = '';
+  let closed = false;
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text));
+  once(child, 'close').then(() => (closed = true));
+  t.after(() => child.kill('SIGKILL'));
+  return {
+    kill: (signal) => child.kill(signal),
+    says: (pattern) => until(() => pattern.exec(output) ?? (closed && assert.fail(`ended with: ${output}`))),
+    async succeeds() {
+      await until(() => closed);
+      assert.equal(child.exitCode, 0, output);
+      return output;
+    },
+  };
+}
+
+function open(t, options) {
+  const client = new Client(options);
+  t.after(() => client.close());
+  return client;
+}
+
+async function serve(t, ...options) {
+  const server = start(t, process.env.LOQUETD, ['--listen', '127.0.0.1:0', '--admin', '', ...options]);
+  const [, endpoints, port] = await server.says(/msg=listening .*?(127\.0\.0\.1:(\d+))\s/);
+  return { server, endpoints, port, client: open(t, { endpoints, name: 'tester' }) };
+}
+
+function certify(dir, ...options) {
+  execFileSync(`${ROOT}/deploy/certificates.sh`, ['--dir', dir, '--node', 'n1=127.0.0.1', ...options], { stdio: 'pipe' });
+  return dir;
+}
+
+function serveTls(t, dir) {
+  const files = ['cert', 'key', 'ca', 'revoked'].flatMap((name) => [`--${name}`, `${dir}/n1/${name}.pem`]);
+  return serve(t, ...files, '--rights', `${dir}/n1/rights`);
+}
+
+module.exports = { ROOT, until, block, folder, start, open, serve, certify, serveTls };

@@ -1,0 +1,96 @@
+// The package as a user gets it, and every example of docs/node.md, taken from the page.
+'use strict';
+
+const assert = require('node:assert/strict');
+const { execSync } = require('node:child_process');
+const fs = require('node:fs');
+const test = require('node:test');
+const { ROOT, certify, folder, serve, serveTls, start, until } = require('./helpers');
+
+const cwd = folder();
+const read = (path) => fs.readFileSync(path, 'utf8');
+const blocks = (page, kind) => read(`${ROOT}/${page}`).split(`\`\`\`${kind}\n`).slice(1)
+  .map((rest) => rest.split('```')[0]);
+const examples = new Map(blocks('docs/node.md', 'js').map((text) => [/^\/\/ (\S+)/.exec(text)[1], text]));
+const unrun = new Set(examples.keys());
+
+function run(t, name, endpoints) {
+  unrun.delete(name.replace('compiled/', ''));
+  return start(t, process.execPath, [name], { cwd, env: { LOQUET_ENDPOINTS: endpoints } });
+}
+
+fs.writeFileSync(`${cwd}/package.json`, '{}');
+for (const command of blocks('docs/node.md', 'sh')) {
+  execSync(command, { cwd, env: { ...process.env, LOQUET_SOURCE: ROOT, npm_config_offline: 'true' } });
+}
+for (const [name, text] of examples) fs.writeFileSync(`${cwd}/${name}`, text);
+
+test('it has the version of the project, and nothing that is not needed', () => {
+  const { version, dependencies } = require(`${cwd}/node_modules/loquet/package.json`);
+  assert.equal(version, /project\(loquet VERSION (\S+)/.exec(read(`${ROOT}/CMakeLists.txt`))[1]);
+  assert.equal(dependencies, undefined);
+  assert.deepEqual(fs.readdirSync(`${cwd}/node_modules/loquet`).sort(),
+    ['README.md', 'index.d.ts', 'index.js', 'lib', 'package.json']);
+});
+
+test('import and require give the same classes, those that are declared', async () => {
+  fs.writeFileSync(`${cwd}/all.mjs`, "export * from 'loquet';");
+  const [imported, required] = [await import(`${cwd}/all.mjs`), require(`${cwd}/node_modules/loquet`)];
+  const declared = read(`${cwd}/node_modules/loquet/index.d.ts`).match(/(?<=export class )\w+/g);
+  assert.deepEqual(Object.keys(required).sort(), declared.sort());
+  for (const name of declared) assert.equal(imported[name], required[name]);
+});
+
+test('the types compile; block.mjs runs compiled, and as it is where Node.js can', async (t) => {
+  const { client, endpoints } = await serve(t);
+  const sources = { 'use.mts': `${__dirname}/consumer.mts`, 'use.cts': `${__dirname}/consumer.mts`,
+    'block.mts': `${cwd}/block.mjs` };
+  for (const [name, from] of Object.entries(sources)) fs.copyFileSync(from, `${cwd}/${name}`);
+  const flags = '--strict --skipDefaultLibCheck --module node16 --target es2022 --lib es2022,esnext.disposable,dom';
+  await start(t, `${process.env.LQ_NODE_TOOLS}/.bin/tsc`,
+    [...flags.split(' '), '--outDir', 'compiled', ...Object.keys(sources)], { cwd }).succeeds();
+  for (const name of ['compiled/block.mjs', ...parseInt(process.versions.node) >= 24 ? ['block.mjs'] : []]) {
+    assert.match(await run(t, name, endpoints).succeeds(), /^reading with token \d+\n$/);
+    assert.equal(await client.who('report'), null);
+  }
+});
+
+for (const [name, output] of Object.entries({
+  'nightly.mjs': /^working with token \d+\n$/,
+  'errors.cjs': /^'deploy' is held by (rollout \(127.0.0.1\) for \d+ s|another)\n$/, // a busy machine may not tell
+  'loss.mjs': /^'import' may be lost: no renewal was confirmed in time\n$/,
+  'handover.mjs': /^released by the worker: true\n$/,
+})) test(name, async (t) => assert.match(await run(t, name, (await serve(t)).endpoints).succeeds(), output));
+
+test('tls.mjs', async (t) => {
+  const { endpoints } = await serveTls(t, certify(cwd, '--client', 'web'));
+  assert.equal(await run(t, 'tls.mjs', endpoints).succeeds(), 'web\n');
+});
+
+test('worker.mjs: three workers do each job once', async (t) => {
+  const { endpoints } = await serve(t);
+  const jobs = Array.from({ length: 200 }, (_, number) => String(number));
+  fs.mkdirSync(`${cwd}/jobs`);
+  for (const job of jobs) fs.writeFileSync(`${cwd}/jobs/${job}`, job);
+  const outputs = await Promise.all([1, 2, 3].map(() => run(t, 'worker.mjs', endpoints).succeeds()));
+  assert.deepEqual(outputs.join('').match(/\d+/g).sort(), jobs.sort());
+});
+
+test('leader.mjs: the second leads when the first is stopped', async (t) => {
+  const { client, endpoints } = await serve(t);
+  const tokenOf = async (child) => BigInt((await child.says(/leading with token (\d+)\n/))[1]);
+  const first = run(t, 'leader.mjs', endpoints);
+  const token = await tokenOf(first);
+  const second = run(t, 'leader.mjs', endpoints);
+  await until(async () => (await client.who('leader')).waiters === 1);
+  first.kill('SIGTERM');
+  assert.ok(await tokenOf(second) > token);
+  second.kill('SIGINT');
+  await Promise.all([first.succeeds(), second.succeeds()]);
+  assert.equal(await client.who('leader'), null);
+});
+
+test('no example was left out', () => {
+  assert.deepEqual([...unrun], []);
+  assert.ok(examples.get('nightly.mjs').endsWith(blocks('client/node/README.md', 'js')[0]));
+});

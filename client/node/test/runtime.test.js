@@ -1,0 +1,125 @@
+// What is particular to Node.js: signals, the event loop, the clock, and the end of the process.
+'use strict';
+
+const assert = require('node:assert/strict');
+const { getEventListeners } = require('node:events');
+const os = require('node:os');
+const test = require('node:test');
+const { setImmediate: turn, setTimeout: sleep } = require('node:timers/promises');
+const { block, open, serve, start, until } = require('./helpers');
+
+test('one signal ends many waits, spares their neighbours, and keeps no listener', async (t) => {
+  const { client } = await serve(t);
+  const lock = await client.acquire('k');
+  const stop = new AbortController();
+  const neighbour = client.acquire('k', { wait: 60_000 });
+  const waits = Array.from({ length: 50 }, () => client.acquire('k', { wait: 60_000, signal: stop.signal }));
+  await until(async () => (await client.who('k')).waiters === 51);
+  assert.equal(getEventListeners(stop.signal, 'abort').length, 1);
+  stop.abort(new RangeError());
+  await Promise.all(waits.map((wait) => assert.rejects(wait, RangeError)));
+  assert.equal(getEventListeners(stop.signal, 'abort').length, 0);
+  await until(async () => (await client.who('k')).waiters === 1);
+  await lock.release();
+  assert.ok((await neighbour).held);
+  await assert.rejects(client.using('free', { signal: stop.signal }, assert.fail), RangeError);
+});
+
+test('an abort at any moment leaks no lock', async (t) => {
+  const { client } = await serve(t);
+  for (const terms of [{ lease: 200_000 }, { lease: 200_000, wait: 60_000 }, { lease: 600_000, wait: 60_000 }]) {
+    for (let turns = 0; turns < 40; turns++) {
+      const stop = new AbortController();
+      const call = client.using('k', { ...terms, signal: stop.signal }, ({ signal }) => sleep(60_000, 0, { signal }));
+      for (let i = 0; i < turns; i++) await turn();
+      stop.abort();
+      await assert.rejects(call, { name: 'AbortError' });
+      await client.using('k', { wait: 30_000 }, () => {});
+    }
+  }
+});
+
+test('a blocked event loop: the loss shows at once, and what is overdue is not sent', async (t) => {
+  const { client } = await serve(t);
+  let overdue;
+  await assert.rejects(client.using('k', async (lock) => {
+    await lock.renew({ lease: 2000 });
+    overdue = assert.rejects(client.acquire('late', { wait: 100 }), { code: 'LOQUET_UNAVAILABLE' });
+    block(1600);
+  }), { code: 'LOQUET_LOST', certain: false });
+  await overdue;
+  assert.equal(await client.who('late'), null);
+});
+
+test('a blocked event loop: a grant that is read too late is released', async (t) => {
+  const { client } = await serve(t);
+  const lock = await client.acquire('k');
+  const late = assert.rejects(client.acquire('k', { wait: 3000, lease: 200_000 }), { code: 'LOQUET_UNKNOWN' });
+  await until(async () => (await client.who('k')).waiters === 1);
+  await lock.renew({ lease: 1000 }); // so it is handed on during the block
+  block(3000);
+  await late;
+  await until(async () => await client.who('k') === null);
+});
+
+test('a blocked event loop: no acquire is sent to a server that died meanwhile', async (t) => {
+  const { client, server } = await serve(t);
+  await client.ping();
+  server.kill('SIGKILL');
+  block(1000);
+  await assert.rejects(client.acquire('k'), { code: 'LOQUET_UNAVAILABLE' });
+});
+
+test('sleep of the machine ends a lease; setting its clock does not', async (t) => {
+  const { client } = await serve(t);
+  const lock = await client.acquire('k');
+  const { signal } = lock;
+  const [wall, uptime] = [Date.now, os.uptime];
+  let ahead = 3_600_000;
+  t.mock.method(Date, 'now', () => wall() + ahead);
+  assert.ok(lock.held);
+  ahead += 60_000;
+  t.mock.method(os, 'uptime', () => uptime() + 60);
+  assert.equal(lock.held, false);
+  assert.equal(signal.reason.code, 'LOQUET_LOST');
+});
+
+test('close ends waits, tells the work, and finishes releases', async (t) => {
+  const { client, endpoints } = await serve(t);
+  const [kept, released] = await Promise.all([client.acquire('kept'), client.acquire('released')]);
+  const wait = assert.rejects(client.acquire('kept', { wait: 60_000 }), { code: 'LOQUET_CLOSED' });
+  await until(async () => (await client.who('kept')).waiters === 1);
+  released.release();
+  await Promise.all([client.close(), client.close(), wait]);
+  assert.match(kept.signal.reason.message, /client was closed/);
+  await assert.rejects(client.acquire('k'), { code: 'LOQUET_CLOSED' });
+  const other = open(t, endpoints);
+  assert.equal((await other.who('kept')).waiters, 0);
+  assert.equal(await other.who('released'), null);
+});
+
+function program(t, endpoints, text) {
+  const env = { LOQUET_ENDPOINTS: endpoints, LOQUET_NAME: 'child' };
+  const source = `const client = new (require('..').Client)(); ${text}`;
+  return start(t, process.execPath, ['-e', source], { cwd: __dirname, env });
+}
+
+test('a wait keeps the process alive; a forgotten lock does not', async (t) => {
+  const { client, endpoints } = await serve(t);
+  const lock = await client.acquire('k');
+  const child = program(t, endpoints, 'client.acquire("k", { wait: 60000 }).then(() => console.log("mine"))');
+  await until(async () => (await client.who('k')).waiters === 1);
+  await lock.release();
+  assert.equal(await child.succeeds(), 'mine\n');
+  assert.equal((await client.who('k')).name, 'child');
+});
+
+test('work that only waits for its signal lives until the loss', async (t) => {
+  const { client, endpoints } = await serve(t);
+  const child = program(t, endpoints, `client.using('k', { lease: 3000 }, ({ token, signal }) => {
+    console.log(String(token));
+    return events.once(signal, 'abort');
+  }).catch((error) => console.log(error.code))`);
+  await client.release('k', (await child.says(/\d+\n/))[0]);
+  assert.match(await child.succeeds(), /^\d+\nLOQUET_LOST\n$/);
+});

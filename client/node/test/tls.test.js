@@ -1,0 +1,71 @@
+// Certificates and rights, against a real server.
+'use strict';
+
+const assert = require('node:assert/strict');
+const dns = require('node:dns');
+const fs = require('node:fs');
+const test = require('node:test');
+const { Client } = require('..');
+const { certify, folder, open, serve, serveTls, start } = require('./helpers');
+
+const dir = certify(folder(), '--client', 'web=jobs/*', '--client', 'batch', '--client', 'gone');
+const foreign = certify(folder(), '--client', 'web');
+certify(dir, '--revoke', 'gone');
+
+const files = (at) => ({ cert: `${at}/cert.pem`, key: `${at}/key.pem`, ca: `${dir}/ca.pem` });
+const web = files(`${dir}/web`);
+
+test('unusable files are named at once', () => {
+  for (const [tls, message] of [
+    [{ cert: web.cert }, /go together/],
+    [{ ca: `${dir}/none` }, /ca '.*none' can't be read \(ENOENT\)/],
+    [{ ca: web.key }, /holds no certificate/],
+    [{ ...web, key: web.cert }, /holds no private key/],
+    [{ ...web, key: `${dir}/batch/key.pem` }, /does not belong/],
+    [{ ...web, key: fs.readFileSync(web.key, 'base64') }, /^the TLS key can't be read \(\w+\)$/],
+    [{ rejectUnauthorized: false }, /no option/],
+  ]) assert.throws(() => new Client({ tls }), { code: 'LOQUET_INVALID', message });
+});
+
+test('rights, with PEM from memory and files from the environment', async (t) => {
+  const { endpoints } = await serveTls(t, dir);
+  const tls = { ...web, cert: fs.readFileSync(web.cert), key: fs.readFileSync(web.key, 'utf8') };
+  const client = open(t, { endpoints, tls });
+  await assert.rejects(client.acquire('k'), { code: 'LOQUET_DENIED', message: /web lacks the right 'lock' on 'k'/ });
+  await assert.rejects(client.who('k'), { code: 'LOQUET_DENIED', message: /'see'/ });
+  const env = { LOQUET_ENDPOINTS: endpoints, LOQUET_TLS_CERT: web.cert, LOQUET_TLS_KEY: web.key, LOQUET_TLS_CA: web.ca };
+  await start(t, process.execPath, ['-e', 'new (require("..").Client)().acquire("jobs/1")'], { cwd: __dirname, env })
+    .succeeds();
+  assert.equal((await client.who('jobs/1')).identity, 'web');
+});
+
+test('a refusal ends even a long wait, with its reason', async (t) => {
+  const [secure, plain] = await Promise.all([serveTls(t, dir), serve(t)]);
+  t.mock.method(dns, 'lookup', (host, _, done) => setImmediate(done, null, [{ address: '127.0.0.1' }]));
+  await Promise.all([
+    [false, /needs TLS/],
+    [true, /is not trusted/],
+    [{ ca: web.ca }, /requires a certificate/],
+    [files(`${dir}/gone`), /revoked/],
+    [files(`${foreign}/web`), /not signed by a CA/],
+    [{ ...web, ca: `${foreign}/ca.pem` }, /is not trusted/],
+    [web, /is not trusted.*elsewhere/, `elsewhere:${secure.port}`],
+    [web, /does not speak TLS/, plain.endpoints],
+  ].map(([tls, message, endpoints = secure.endpoints]) => assert.rejects(
+    open(t, { endpoints, tls }).acquire('jobs/1', { wait: 3_600_000, signal: AbortSignal.timeout(30_000) }),
+    { code: 'LOQUET_TLS', message })));
+});
+
+test('new connections take new files, unless these are unusable', async (t) => {
+  const { endpoints } = await serveTls(t, dir);
+  const tls = files(folder());
+  const take = (name, part) => fs.copyFileSync(`${dir}/${name}/${part}.pem`, tls[part]);
+  take('web', 'cert');
+  take('web', 'key');
+  const client = open(t, { endpoints, tls });
+  const identity = (wait) => client.using('jobs/1', { wait }, async () => (await client.who('jobs/1')).identity);
+  take('batch', 'cert');
+  assert.equal(await identity(0), 'web');
+  take('batch', 'key');
+  assert.equal(await identity(30_000), 'batch'); // a wait has a connection of its own
+});

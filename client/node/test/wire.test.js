@@ -1,0 +1,56 @@
+// The golden vectors (tests/golden/README.md).
+'use strict';
+
+const assert = require('node:assert/strict');
+const test = require('node:test');
+const { decode, encode } = require('../lib/wire');
+const { ROOT } = require('./helpers');
+
+const NAMES = { owner: 'id', nonce: 'id', number: 'id', index: 'id', key: 'text', wait_ms: 'wait', lease_ms: 'lease' };
+const GARBAGE = { 1: /unknown op/, 2: /empty key/, 3: /too long/, 4: /UTF-8/ };
+
+function ours(golden) {
+  const frame = { text: '' };
+  for (const [field, value] of Object.entries(golden)) {
+    const name = field === 'token' && golden.op !== 'A' ? 'id' : NAMES[field] ?? field;
+    if (field === 'index') frame.id = BigInt(value);
+    else if (field === 'failed') frame.failed = value.charCodeAt(0);
+    else frame[name] = ['id', 'token', 'held'].includes(name) ? BigInt(`0x${value}`) : value;
+    if (field === 'name') frame.nameSize = Buffer.byteLength(value);
+  }
+  return frame;
+}
+
+/** Returns where the next frame begins, if any does. */
+function expect({ name, hex, frame, error }, bytes, at) {
+  const found = decode(bytes, at);
+  if (error) assert.match(found.garbage, GARBAGE[error], name);
+  else assert.deepEqual(found, frame && { frame: ours(frame), end: at + hex.length / 2 }, name);
+  return found?.end;
+}
+
+for (const suffix of ['', '_probe', '_shared']) {
+  test(`requests${suffix}.json`, () => {
+    const vectors = require(`${ROOT}/tests/golden/requests${suffix}.json`).vectors.filter(({ frame }) => frame);
+    assert.ok(vectors.length > 0);
+    for (const { name, frame, hex } of vectors) assert.equal(encode(ours(frame)).toString('hex'), hex, name);
+  });
+
+  test(`answers${suffix}.json: whole, cut at every place, and in streams`, () => {
+    const { vectors, streams } = require(`${ROOT}/tests/golden/answers${suffix}.json`);
+    assert.ok(vectors.length > 0);
+    for (const vector of vectors) {
+      const bytes = Buffer.from(vector.hex, 'hex');
+      expect(vector, bytes, 0);
+      for (let cut = 0; cut < bytes.length; cut++) {
+        const found = decode(bytes.subarray(0, cut), 0);
+        assert.equal(vector.error ? found?.frame : found, undefined, vector.name);
+      }
+    }
+    for (const stream of streams) {
+      const parts = stream.of.map((name) => vectors.find((vector) => vector.name === name));
+      const bytes = Buffer.from(parts.map(({ hex }) => hex).join(''), 'hex');
+      for (let at = 0; at !== undefined && parts.length > 0;) at = expect(parts.shift(), bytes, at);
+    }
+  });
+}
