@@ -62,6 +62,7 @@ static const char bash_actions[] =
     "\n"
     "# _loquet_words COMMAND: what its first argument can be; COMMAND "
     "when a command follows it.\n"
+    "# _loquet_words COMMAND/2: FILE if its second argument is one.\n"
     "_loquet_words()\n"
     "{\n"
     "    case $1 in\n";
@@ -118,6 +119,8 @@ static const char bash_tail[] =
     "        [[ $n -gt 1 ]] && _loquet_offer FILE '' \"$current\"\n"
     "    elif [[ $n -eq 0 ]]; then\n"
     "        _loquet_offer - \"$(_loquet_words \"$command\")\" \"$current\"\n"
+    "    elif [[ $n -eq 1 && $(_loquet_words \"$command/2\") == FILE ]]; then\n"
+    "        _loquet_offer FILE '' \"$current\"\n"
     "    fi\n"
     "    COMPREPLY=(\"${COMPREPLY[@]/#/$prefix}\")\n"
     "}\n"
@@ -158,6 +161,9 @@ static void print_bash_words(void)
     }
     (void)printf("' ;;\n");
     for (const struct lq_cli_command *command = lq_cli_commands; command->name != NULL; command++) {
+        if (command->has_file) {
+            (void)printf("    %s/2) echo FILE ;;\n", command->name);
+        }
         if (command->runs_command) {
             (void)printf("    %s) echo COMMAND ;;\n", command->name);
         } else if (command->action != NULL) {
@@ -253,11 +259,12 @@ static void print_zsh_command(const struct lq_cli_command *command)
     (void)printf("        %s)\n            _arguments -S \\\n", command->name);
     print_zsh_options(command->options, "                ");
     if (command->runs_command) {
-        (void)printf("                '1:KEY:()' '*:::command:_normal'\n");
+        (void)printf("                '1:%s:()' '*:::command:_normal'\n",
+                     command->has_key ? "KEY" : "TOKEN");
     } else if (command->action != NULL) {
         (void)printf("                '1:action:(");
         print_actions(command);
-        (void)printf(")' '*:argument:()'\n");
+        (void)printf(")' '%s'\n", command->has_file ? "2:file:_files" : "*:argument:()");
     } else {
         (void)printf("                '*:%s:()'\n",
                      command->usage[0] == '\0' ? "no argument" : command->usage);

@@ -19,16 +19,26 @@ static const struct lq_cli_option *option_of(const char *text)
     return strncmp(text, "--", 2) == 0 ? lq_flags_find(text + 2, len - 2) : NULL;
 }
 
+static const struct lq_cli_command *command_of(const char *name)
+{
+    for (const struct lq_cli_command *command = lq_cli_commands; command->name != NULL; command++) {
+        if (strcmp(command->name, name) == 0) {
+            return command;
+        }
+    }
+    return NULL;
+}
+
 /* Looks for --json first, so that mistakes in front of it are reported in JSON, too. */
 static void find_json(struct lq_cli *cli, int argc, char **argv)
 {
     int n_words = 0;
-    bool runs_command = false;
+    const struct lq_cli_command *command = NULL;
     for (int at = 1; at < argc && strcmp(argv[at], "--") != 0; at++) {
         const struct lq_cli_option *option = option_of(argv[at]);
         if (argv[at][0] != '-') {
-            runs_command = runs_command || (n_words == 0 && strcmp(argv[at], "run") == 0);
-            if (++n_words == 3 && runs_command) {
+            command = n_words == 0 ? command_of(argv[at]) : command;
+            if (++n_words == 3 && command != NULL && command->runs_command) {
                 return; /* what follows are its options */
             }
         } else if (option == NULL || strchr(argv[at], '=') != NULL) {
@@ -137,14 +147,12 @@ static bool parse_option(struct lq_cli *cli, char **argv, int *at)
 
 static bool choose_command(struct lq_cli *cli, const char *name)
 {
-    for (const struct lq_cli_command *command = lq_cli_commands; command->name != NULL; command++) {
-        if (strcmp(command->name, name) == 0) {
-            cli->command = command;
-            return (cli->used & ~command->options) == 0 ||
-                   refuse(cli, "command", name, "it does not take an option given before it");
-        }
+    cli->command = command_of(name);
+    if (cli->command == NULL) {
+        return refuse(cli, "unknown command", name, "see the list of commands");
     }
-    return refuse(cli, "unknown command", name, "see the list of commands");
+    return (cli->used & ~cli->command->options) == 0 ||
+           refuse(cli, "command", name, "it does not take an option given before it");
 }
 
 /* Checks the arguments that are no options. */

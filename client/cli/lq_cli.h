@@ -63,7 +63,9 @@ struct lq_cli {
     const char *after, *reason;   /* NULL: not given */
     uint32_t rows, offset, count; /* 0: not given */
     uint32_t interval_ms;
-    unsigned used; /* groups of options that were given (enum lq_cli_option_set) */
+    uint32_t keep;     /* snapshot; 0: not given */
+    const char *state; /* fence; NULL: not given */
+    unsigned used;     /* groups of options that were given (enum lq_cli_option_set) */
     int n_arguments;
     char **arguments; /* what is not an option; ends with NULL */
     char *title;      /* where the arguments lie, which is what ps(1) shows */
@@ -81,13 +83,16 @@ enum lq_cli_option_set {
     LQ_CLI_RUN = 64,     /* --no-renew, --on-lost, --keep-at-least */
     LQ_CLI_CONFIG = 128, /* --config, --no-json: those that read configuration files */
     LQ_CLI_BENCH = 256,  /* --seconds, --connections, --key-prefix */
-    LQ_CLI_SHARE = 512,  /* --shared, --limit, --quiet */
+    LQ_CLI_SHARE = 512,  /* --limit, --quiet */
     LQ_CLI_NAME = 1024,  /* --name */
     LQ_CLI_LOCKS = 2048, /* --waiting, --sort, --after, --all */
     LQ_CLI_ROWS = 4096,
     LQ_CLI_OFFSET = 8192,
     LQ_CLI_TOP = 16384,   /* --interval, --count */
     LQ_CLI_FORCE = 32768, /* --reason, --yes */
+    LQ_CLI_SHARED = 65536,
+    LQ_CLI_KEEP = 131072,
+    LQ_CLI_STATE = 262144,
 };
 
 struct lq_cli_command {
@@ -99,6 +104,7 @@ struct lq_cli_command {
     int n_arguments;     /* required arguments; run: at least this many */
     int n_optional;      /* how many more may follow */
     bool has_key;        /* the first argument is a key */
+    bool has_file;       /* the argument behind the action is a path */
     bool is_hidden;      /* not for people: neither listed nor completed */
     bool runs_command;   /* arguments from the second on are a command with options of its own */
     /* If the first argument is one of a few words: returns word number `i`, or NULL behind the last
@@ -124,13 +130,16 @@ enum lq_exit lq_cmd_ping(const struct lq_cli *cli);
 enum lq_exit lq_cmd_status(const struct lq_cli *cli);
 enum lq_exit lq_cmd_member(const struct lq_cli *cli);
 enum lq_exit lq_cmd_cluster(const struct lq_cli *cli);
+enum lq_exit lq_cmd_snapshot(const struct lq_cli *cli);
+enum lq_exit lq_cmd_fence(const struct lq_cli *cli);
 enum lq_exit lq_cmd_bench(const struct lq_cli *cli);
 enum lq_exit lq_cmd_transfer(const struct lq_cli *cli);
 enum lq_exit lq_cmd_version(const struct lq_cli *cli);
 enum lq_exit lq_cmd_completion(const struct lq_cli *cli);
 
-/* The actions of `member` and `cluster`, see `action`. */
+/* The actions of `member`, `cluster` and `snapshot`, see `action`. */
 const char *lq_cmd_member_action(size_t i);
 const char *lq_cmd_cluster_action(size_t i);
+const char *lq_cmd_snapshot_action(size_t i);
 
 #endif

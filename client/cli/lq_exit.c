@@ -1,25 +1,27 @@
 #include "lq_exit.h"
 
 const struct lq_exit_row lq_exit_table[] = {
-    {"0", "done; for run: the command's own status, whatever it is"},
+    {"0", "done; for run and fence: the command's own status, whatever it is"},
     {"64", "usage: an option, a key, a token or another argument is wrong"},
+    {"65", "snapshot, fence: the file is damaged, or of another kind"},
     {"69", "unavailable: no server could decide, as none was reached or none has a leader, or none "
            "can do this yet; certainly nothing was done"},
     {"70", "unknown outcome: the request may or may not have taken effect; why: no node knows"},
     {"71", "the system refused something (processes, memory)"},
+    {"73", "snapshot, fence: the file cannot be read or written"},
     {"74", "done, but the output could not be written; a lock just acquired was released again"},
     {"75",
      "not acquired, as a server decided: timeout (held by another) or busy (the server is at a "
-     "limit); member: busy with another change"},
+     "limit); member: busy with another change; snapshot, fence: the wait is over"},
     {"76", "not held: the lock was lost while the command ran, or the token does not hold it; who, "
-           "force-release: "
-           "nobody does"},
+           "force-release: nobody does; fence: a greater token was seen"},
     {"77", "status: something is wrong with the cluster, and the output says what"},
     {"78",
      "member: the cluster refused the change, which cannot be made; force-release: declined or "
-     "refused; commands about locks: the admin address is of another server than the endpoints"},
-    {"126", "run: the command cannot be executed"},
-    {"127", "run: the command was not found"},
+     "refused; commands about locks: the admin address is of another server than the endpoints; "
+     "snapshot: these servers are not one cluster"},
+    {"126", "run, fence: the command cannot be executed"},
+    {"127", "run, fence: the command was not found"},
     {"128+n", "ended by signal n: the command of run, or the waiting for the lock"},
     {NULL, NULL},
 };

@@ -9,9 +9,11 @@
 enum lq_exit {
     LQ_EXIT_OK = 0,
     LQ_EXIT_USAGE = 64,
+    LQ_EXIT_DAMAGED = 65,
     LQ_EXIT_UNAVAILABLE = 69,
     LQ_EXIT_UNKNOWN = 70,
     LQ_EXIT_SYSTEM = 71,
+    LQ_EXIT_FILE = 73,
     LQ_EXIT_OUTPUT = 74,
     LQ_EXIT_NOT_ACQUIRED = 75,
     LQ_EXIT_NOT_HELD = 76,

@@ -133,6 +133,22 @@ static const char *take_count(struct lq_cli *cli, const char *value)
                                                          : "give a whole number, 1 to 4294967295";
 }
 
+static const char *take_kept(struct lq_cli *cli, const char *value)
+{
+    return read_count(value, 1, UINT32_MAX, &cli->keep) ? NULL : "give a whole number, at least 1";
+}
+
+static const char *take_path(const char *value, const char **ret_path)
+{
+    *ret_path = value;
+    return *value == '\0' ? "give the path of a file" : NULL;
+}
+
+static const char *take_state(struct lq_cli *cli, const char *value)
+{
+    return take_path(value, &cli->state);
+}
+
 static const char *take_interval(struct lq_cli *cli, const char *value)
 {
     const char *fault = take_time(value, &cli->interval_ms);
@@ -271,13 +287,13 @@ static const char *take_help(struct lq_cli *cli, const char *value)
 
 const struct lq_cli_option lq_cli_options[] = {
     {"wait", "TIME",
-     "how long to wait, in seconds or like 30s, 10m, 2h: for a lock (default: one attempt), or for "
-     "a change of members (default 60)",
+     "how long to wait, in seconds or like 30s, 10m, 2h: for a lock (default: one attempt), for "
+     "a change of members or a snapshot (default 60), or at a fence (default: no limit)",
      LQ_CLI_WAIT, take_wait},
     {"no-wait", NULL, "do not wait until the change is in effect", LQ_CLI_NO_WAIT, take_no_wait},
     {"lease", "TIME", "free the lock after this time unless it is renewed (default 30)",
      LQ_CLI_LEASE, take_lease},
-    {"shared", NULL, "hold the lock together with all others that say --shared", LQ_CLI_SHARE,
+    {"shared", NULL, "hold the lock together with all others that say --shared", LQ_CLI_SHARED,
      take_shared},
     {"limit", "N", "hold it together with others, at most N at a time (default 1)", LQ_CLI_SHARE,
      take_limit},
@@ -307,6 +323,10 @@ const struct lq_cli_option lq_cli_options[] = {
     {"reason", "TEXT", "why it is released by force, for log and history", LQ_CLI_FORCE,
      take_reason},
     {"yes", NULL, "do not ask back", LQ_CLI_FORCE, take_yes},
+    {"state", "FILE", "where the greatest token is kept; made if it is missing", LQ_CLI_STATE,
+     take_state},
+    {"keep", "N", "save into a folder, under the present time, and keep the latest N there",
+     LQ_CLI_KEEP, take_kept},
     {"seconds", "S", "how long to measure, 1 to 1000 (default 5)", LQ_CLI_BENCH, take_seconds},
     {"connections", "N", "clients at once, 1 to 1000 (default 1)", LQ_CLI_BENCH, take_connections},
     {"key-prefix", "TEXT", "what its keys begin with (default loquet-bench)", LQ_CLI_BENCH,

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #define CONNECT_MS    2000
+#define STALL_S       15L /* of a download; a node begins or refuses it within 8 s */
 #define POLL_MS       1000
 #define ANSWER_MAX    ((size_t)1 << 20) /* of bytes; the longest history has less than half */
 #define URL_MAX_BYTES (sizeof "http://" + LQ_ENDPOINT_TEXT_MAX + LQ_QUERY_MAX)
@@ -33,6 +34,11 @@ static size_t on_bytes(char *bytes, size_t size, size_t count, void *context)
 {
     struct lq_http_call *call = context;
     size_t len = size * count;
+    long status = 0;
+    (void)curl_easy_getinfo(call->curl, CURLINFO_RESPONSE_CODE, &status);
+    if (call->pour != NULL && status == 200) {
+        return call->pour(call->user, bytes, len) ? len : 0;
+    }
     if (len > ANSWER_MAX - call->len) {
         return 0; /* makes libcurl fail the transfer */
     }
@@ -59,12 +65,18 @@ static CURL *open_call(const char *url, struct lq_http_call *call, struct curl_s
 {
     CURL *curl = curl_easy_init();
     LQ_CHECK(curl != NULL);
+    call->curl = curl;
     SET(curl, URL, url);
     SET(curl, NOPROXY, "*"); /* admin interfaces are not reached through the environment's proxy */
     SET(curl, NOSIGNAL, 1L);
     SET(curl, QUICK_EXIT, 1L); /* don't wait at exit for a lookup that never ends */
     SET(curl, CONNECTTIMEOUT_MS, (long)CONNECT_MS);
-    SET(curl, TIMEOUT_MS, (long)(call->timeout_ms != 0 ? call->timeout_ms : LQ_HTTP_MS));
+    if (call->pour == NULL) {
+        SET(curl, TIMEOUT_MS, (long)(call->timeout_ms != 0 ? call->timeout_ms : LQ_HTTP_MS));
+    } else {
+        SET(curl, LOW_SPEED_LIMIT, 1L);
+        SET(curl, LOW_SPEED_TIME, STALL_S);
+    }
     SET(curl, WRITEFUNCTION, on_bytes);
     SET(curl, WRITEDATA, call);
     SET(curl, PRIVATE, call);
@@ -156,6 +168,7 @@ void lq_http_begin(struct lq_http *http, const char *address, const char *path,
     *call = (struct lq_http_call){.body = call->body,
                                   .timeout_ms = call->timeout_ms,
                                   .user = call->user,
+                                  .pour = call->pour,
                                   .maybe = true,
                                   .reason = TOO_LATE};
     http->curls[http->n] = open_call(url, call, http->headers);
@@ -223,6 +236,15 @@ void lq_http_perform(const struct lq_endpoints *endpoints, size_t first, const c
         LQ_CHECK(lq_http_next(http, LQ_NEVER) != NULL);
     }
     lq_http_free(http);
+}
+
+const char *lq_http_why(const struct lq_http_call *call)
+{
+    const char *message = json_string_value(json_object_get(call->json, "message"));
+    if (call->reason[0] != '\0') {
+        return call->reason;
+    }
+    return message != NULL ? message : "answered something else: is that a loquetd's admin port?";
 }
 
 void lq_http_done(struct lq_http_call *call)

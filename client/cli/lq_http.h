@@ -20,8 +20,11 @@
 
 /* A request, and what came of it. */
 struct lq_http_call {
-    const char *body;                /* NULL: GET; else POST, JSON. The caller's */
-    void *user;                      /* the caller's */
+    const char *body; /* NULL: GET; else POST, JSON. The caller's */
+    void *user;       /* the caller's */
+    /* If set, it gets the body of an answer 200 in pieces, with `user`; false ends the call. That may
+     * take any time, as long as bytes come. */
+    bool (*pour)(void *user, const char *bytes, size_t len);
     uint32_t timeout_ms;             /* 0: LQ_HTTP_MS */
     bool maybe;                      /* no answer, but the request may have arrived */
     long status;                     /* of HTTP; 0: no answer */
@@ -29,10 +32,11 @@ struct lq_http_call {
     char reason[LQ_HTTP_REASON_MAX]; /* why there is no answer, or no JSON */
     char *text;                      /* as it comes in; private */
     size_t len;
+    void *curl;
 };
 
 /* Carries out `n` calls at the same time, call i to endpoint `first` + i: `path` of each. Returns
- * when all are over. Of each call only the first three fields are to be set; release it with
+ * when all are over. Of each call only the first four fields are to be set; release it with
  * lq_http_done. A POST says who asks, in the header Loquet-By. */
 void lq_http_perform(const struct lq_endpoints *endpoints, size_t first, const char *path,
                      struct lq_http_call *calls, size_t n);
@@ -50,6 +54,10 @@ struct lq_http_call *lq_http_next(struct lq_http *http, uint64_t until_ms);
 
 /* Calls that are not over end without an answer. */
 void lq_http_free(struct lq_http *http);
+
+/* Why a call did not bring what was wanted: in the node's own words, if it has some. Lives as long as
+ * the call's answer. */
+const char *lq_http_why(const struct lq_http_call *call);
 
 /* Frees what a call holds. */
 void lq_http_done(struct lq_http_call *call);

@@ -13,7 +13,7 @@
 #define ADMIN  (LQ_CLI_COMMON | LQ_CLI_CONFIG | LQ_CLI_ADMIN)
 #define LOOKER (SERVER | LQ_CLI_ADMIN)
 #define HOLDER (SERVER | LQ_CLI_NAME)
-#define TAKER  (HOLDER | LQ_CLI_WAIT | LQ_CLI_LEASE | LQ_CLI_SHARE)
+#define TAKER  (HOLDER | LQ_CLI_WAIT | LQ_CLI_LEASE | LQ_CLI_SHARE | LQ_CLI_SHARED)
 
 #define MEMBER_DETAILS                                                                             \
     "Actions:\n"                                                                                   \
@@ -86,6 +86,20 @@ const struct lq_cli_command lq_cli_commands[] = {
      .has_key = true,
      .runs_command = true,
      .run = lq_cmd_run},
+    {.name = "fence",
+     .usage = "TOKEN [--] COMMAND [ARGUMENT]...",
+     .summary = "Run a command unless a greater token was seen",
+     .details = "Guards a resource against a holder whose lease has ended. Run it where the\n"
+                "resource is; it asks no server. The file of --state, which must be given, keeps\n"
+                "the greatest token. With a smaller one loquet exits with 76. Else the token is\n"
+                "made durable, and loquet exits with the status of the command.\n"
+                "\n"
+                "The file is locked for as long as the command runs, so the next one waits.\n"
+                "Readers say --shared: they run together, and their tokens are not kept.\n",
+     .options = LQ_CLI_COMMON | LQ_CLI_STATE | LQ_CLI_WAIT | LQ_CLI_SHARED,
+     .n_arguments = 2,
+     .runs_command = true,
+     .run = lq_cmd_fence},
     {.name = "who",
      .usage = "KEY",
      .summary = "Show who holds a lock, without trying to take it",
@@ -188,6 +202,21 @@ const struct lq_cli_command lq_cli_commands[] = {
      .n_arguments = 1,
      .action = lq_cmd_cluster_action,
      .run = lq_cmd_cluster},
+    {.name = "snapshot",
+     .usage = "ACTION FILE",
+     .summary = "Save the state of a cluster as a backup, or check one",
+     .details = "Actions:\n"
+                "  save FILE             asks a node that is ready, while the cluster serves\n"
+                "  save --keep N FOLDER  names the file by the time, and keeps the latest N\n"
+                "  inspect FILE          checks every byte, and tells what it is of\n"
+                "\n"
+                "The file gets its name when it is checked and durable. Only its owner can read\n"
+                "it, as it has all keys and tokens. loquetd --restore makes a new cluster of it.\n",
+     .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_KEEP,
+     .n_arguments = 2,
+     .has_file = true,
+     .action = lq_cmd_snapshot_action,
+     .run = lq_cmd_snapshot},
     {.name = "bench",
      .usage = "",
      .summary = "Measure how many locks are acquired and released in a second",

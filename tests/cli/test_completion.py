@@ -76,6 +76,8 @@ class Completion(CliCase):
     def test_bash_files_and_commands_to_run(self):
         open(os.path.join(self.folder, "some.conf"), "w", encoding="utf-8").close()
         self.assertEqual(self.bash("loquet ping --config so", "loquet ping --config=so"), [{"some.conf"}] * 2)
+        self.assertEqual(self.bash("loquet snapshot s", "loquet snapshot save --keep 3 s"), [{"save"}, {"some.conf"}])
+        self.assertIn("bash", self.bash("loquet fence --state f 5 bas")[0])
         ran, behind, file, foreign = self.bash(
             "loquet run a:b bas", "loquet run k -- bas", "loquet run --wait 3 k cat so", "loquet run k cat --js"
         )

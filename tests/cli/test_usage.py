@@ -7,7 +7,7 @@ import re
 from clicase import CliCase
 
 COMMANDS = ("acquire", "release", "renew", "run", "who", "ping", "status", "member", "transfer", "cluster",
-            "bench", "version", "locks", "show", "why", "top", "force-release")  # fmt: skip
+            "bench", "version", "locks", "show", "why", "top", "force-release", "snapshot", "fence")  # fmt: skip
 
 
 class Usage(CliCase):
@@ -19,7 +19,7 @@ class Usage(CliCase):
         for word in COMMANDS + ("--endpoints", "--admin", "--json", "LOQUET_ENDPOINTS", "127.0.0.1:7311"):
             self.assertIn(word, out)
         codes = re.findall(r"^  (\S+)", out.partition("Exit codes:\n")[2], re.M)
-        self.assertEqual(codes, "0 64 69 70 71 74 75 76 77 78 126 127 128+n".split())
+        self.assertEqual(codes, "0 64 65 69 70 71 73 74 75 76 77 78 126 127 128+n".split())
 
     def test_help_of_each_command(self):
         for command in COMMANDS:
@@ -28,8 +28,8 @@ class Usage(CliCase):
                     status, out, err = self.loquet(*words)
                     self.assertEqual((status, err), (0, ""))
                 self.assertIn("--json", out)
-                self.assertEqual("--wait TIME" in out, command in ("acquire", "run", "member", "transfer", "cluster"))
-                self.assertEqual("--shared" in out, command in ("acquire", "run"))
+                self.assertEqual("--wait TIME" in out, command in ("acquire", "run", "member", "transfer", "cluster", "snapshot", "fence"))
+                self.assertEqual("--shared" in out, command in ("acquire", "run", "fence"))
                 self.assertEqual("--keep-at-least TIME" in out, command == "run")
                 self.assertLess(max(map(len, out.splitlines())), 84, "it fits a terminal")
 

@@ -1,23 +1,52 @@
-"""What the manual says about backups: a copy of the data directory of a node that runs can be recovered from."""
+"""What docs/backup.md says: a snapshot of a cluster that serves, or a copy of a data directory, becomes a new cluster."""
 
+import concurrent.futures
+import glob
+import json
 import os
+import re
 import subprocess
+import time
 
 from clustercase import ClusterCase
-from lqcluster import Node
+from lqcluster import Node, wait_until
 
 import lqserver
+import lqwire
+
+LONG = bool(os.environ.get("LQ_LONG"))
 
 
-class Backup(ClusterCase):
-    # Segments and snapshots come and go all the time.
-    options = ("--segment-bytes=65536", "--snapshot-entries=100", "--trailing-entries=50")
+class Case(ClusterCase):
+    def loquet(self, nodes, *words, code=0):
+        program = os.environ.get("LOQUET") or os.path.join(os.path.dirname(lqserver.find_program()), "../client/cli/loquet")
+        admins = ",".join("%s:%d" % node.admin for node in nodes)
+        result = subprocess.run([program, "--json", "--config=/dev/null", "--admin", admins, *words], capture_output=True, timeout=120)
+        self.assertEqual(result.returncode, code, result)
+        return json.loads(result.stdout)
+
+    def save(self, *nodes, name="backup"):
+        return self.loquet(nodes, "snapshot", "save", os.path.join(self.cluster.folder, name))
+
+    def restore(self, saved, node_id, *options):
+        """(a node that is not started yet, what the command said)"""
+        node = self.cluster.add_node(node_id).configure()
+        status, said = self.run_offline(
+            "--restore", saved["file"], "--to", node.data_dir, "--node-id=%d" % node_id, "--peer=" + node.peer_text, *options
+        )
+        self.assertEqual(status, 0, said)
+        return node, said
 
     def run_offline(self, *words):
         result = subprocess.run(
             [lqserver.find_program(), *words], env=lqserver.environment(), capture_output=True, text=True, timeout=60
         )
         return result.returncode, result.stdout + result.stderr
+
+
+class Copy(Case):
+    # Segments and snapshots come and go all the time.
+    options = ("--segment-bytes=65536", "--snapshot-entries=100", "--trailing-entries=50")
 
     def copy(self, node, path):
         """As the manual says: again, if files came or went meanwhile."""
@@ -45,3 +74,95 @@ class Backup(ClusterCase):
         self.assertTrue(self.held(new, key))
         self.assertReleased(self.to(new), key, token)
         self.assertGreater(self.grant(self.to(new), self.key()), token)
+
+
+class Restore(Case):
+    def test_from_beginning_to_end(self):
+        leader, (follower, dead) = self.cluster.wait_for_leader(), self.cluster.followers()
+        c, kept, later = self.to(leader), self.key(), self.key()
+        dead.kill()
+        token = self.grant(c, kept, lease=200)
+        c.send(lqwire.acquire_frame(kept, self.owner(), wait=200))
+        wait_until("it waits", lambda: leader.status()["table"]["waiters"] == 1)
+        saved = self.save(dead, follower, leader)
+        self.assertEqual((saved["locks"], saved["token"]), (1, token))
+        last = self.grant(c, later, lease=200)
+        follower.kill()
+        wait_until("the leader knows that it is alone", lambda: not leader.is_ready())
+        self.assertEqual(leader.ask("GET", "/v1/snapshot")[1]["error"], "unavailable")
+        leader.kill()
+
+        first, said = self.restore(saved, 4)
+        self.assertIn("wait 3636 s", said)
+        self.assertIn("1 locks held, 1 waiters dropped", said)
+        cluster_id = first.start().wait_ready().status()["cluster_id"]
+        self.assertNotEqual(cluster_id, saved["cluster_id"])
+        for node_id in (5, 6):
+            node = self.cluster.add_node(node_id).configure("--cluster-id=" + cluster_id)
+            self.loquet(self.cluster.running(), "member", "add", str(node_id), node.peer_text)
+            node.start().wait_ready()
+            self.loquet(self.cluster.running(), "member", "promote", str(node_id))
+        first.kill()
+        c = self.to(self.cluster.wait_for_leader().wait_ready())
+        self.assertEqual(c.renew(later, last), lqwire.not_held(later, last))
+        self.assertReleased(c, kept, token)
+        self.assertGreater(newer := self.grant(c, kept), last)
+
+        self.cluster.stop()
+        again, _ = self.restore(saved, 7)  # the same backup repeats no token
+        self.assertGreater(self.grant(self.to(again.start().wait_ready()), later), newer)
+
+
+class Waiting(Case):
+    n_nodes = 1
+    options = ("--max-lease=2",)
+
+    def test_the_time_outlasts_a_lock_that_the_backup_lacks(self):
+        old, key = self.cluster[1], self.key()
+        saved, c = self.save(old), self.to(old)
+        self.assertNotEqual(c.share(key, self.owner(), lease_ms=2500).op, "A")
+        token, ends = self.grant(c, key, lease=2), time.monotonic() + 2
+        old.kill()
+        stopped = time.monotonic()
+        new, said = self.restore(saved, 2, *self.options)
+        begins = stopped + int(re.search(r"wait (\d+) s", said)[1])
+        self.assertGreater(begins, ends + 0.02)
+        time.sleep(max(0, begins - time.monotonic()))
+        self.assertGreater(self.grant(self.to(new.start().wait_ready()), key, lease=2), token)
+
+
+class Large(Case):
+    n_nodes = 1
+    n_locks = 1_000_000 if LONG else 30_000
+    options = ("--turn-stats", "--max-keys=2000000")
+
+    def test_the_node_serves_meanwhile_and_each_file_is_of_one_moment(self):
+        node = self.cluster[1]
+        c = self.to(node)
+        for first in range(1, self.n_locks, 1000):
+            c.send(b"".join(lqwire.acquire_frame(os.urandom(16).hex().encode(), i, lease=255) for i in range(first, first + 1000)))
+            last = max(answer.token for answer in c.receive_many(1000))
+        before_us, began, n_granted = node.status()["longest_turn_us"], time.monotonic(), 0
+        with concurrent.futures.ThreadPoolExecutor(6) as pool:  # more than are sent at once
+            runs = [pool.submit(self.save, node, name="backup%d" % i) for i in range(6)]
+            while not all(run.done() for run in runs):
+                self.grant(c, self.key(), lease=255)
+                n_granted += 1
+        after_us, seconds = node.status()["longest_turn_us"], time.monotonic() - began
+        for saved in (run.result() for run in runs):
+            self.assertEqual(saved["locks"] - self.n_locks, saved["token"] - last)
+        if LONG:
+            print(f"6 times {saved['bytes']} bytes and {n_granted} grants in {seconds:.1f} s; longest turn {before_us}, then {after_us} us")
+            self.assertLessEqual(after_us, max(before_us, 20_000))
+        self.assertIn(" %d locks held" % saved["locks"], self.restore(saved, 2)[1])
+
+        # A file that has to come from the disk, and a client that wants only the head.
+        self.save(node)
+        for path in glob.glob(node.data_dir + "/snapshot-*[0-9]"):
+            with open(path, "rb") as file:
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        self.assertEqual(self.save(node)["locks"], self.n_locks + n_granted)
+        for _ in range(5):
+            self.assertEqual(node.ask("HEAD", "/v1/snapshot?index=1", timeout=20), (200, ""))
+        self.assertEqual(node.ask("GET", "/v1/snapshot?index=x")[0], 400)
+        node.stop()

@@ -135,6 +135,28 @@ static void hold_an_own_snapshot(void)
     ck_assert_ptr_nonnull(lq_nodes_temporary_file(&nodes, 2));
 }
 
+START_TEST(a_snapshot_is_taken_once_when_it_is_wanted)
+{
+    struct lq_replica *replica = nodes.nodes[2].replica;
+    struct lq_snapshot_name name = {0};
+    uint64_t index;
+    take_locks(3);
+    index = lq_nodes_status(&nodes, 2).applied_index;
+    ck_assert(!lq_replica_want_snapshot(replica, index + 1000, &name));
+    take_locks(3);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).snapshot_index, 0);
+    for (int i = 0; i < 10 && !lq_replica_want_snapshot(replica, index, &name); i++) {
+        take_locks(1);
+    }
+    ck_assert_uint_ge(name.index, index);
+    take_locks(10);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).snapshot_index, name.index);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).snapshot_index, 0);
+    start_again(2);
+    ck_assert_uint_eq(n_locks_at(2), n_locks);
+}
+END_TEST
+
 START_TEST(an_own_snapshot_without_room_is_tried_again_later)
 {
     uint64_t newest, oldest, first = lq_nodes_status(&nodes, 2).first_index;
@@ -445,6 +467,7 @@ static Suite *snapshots_suite(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, an_own_snapshot_without_room_is_tried_again_later);
+    tcase_add_test(tcase, a_snapshot_is_taken_once_when_it_is_wanted);
     tcase_add_test(tcase, a_failure_of_no_snapshot_is_nothing);
     tcase_add_test(tcase, the_two_newest_files_stay);
     tcase_add_test(tcase, a_large_snapshot_travels_in_pieces);

@@ -1,0 +1,144 @@
+/* `loquet fence`: runs a command unless a greater token was seen (docs/fencing.md).
+ *
+ *   lock the state -> compare -> make the token durable -> run the command -> end
+ *
+ * Both this process and the command have the locked descriptor. So the lock lasts if this one is
+ * killed, and if the command closes what it inherits, as ssh and sudo do. */
+#include "lq_check.h"
+#include "lq_fence.h"
+#include "lq_number.h"
+#include "lq_out.h"
+#include "lq_signals.h"
+#include "lq_text.h"
+#include "lq_time.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+/* ---- The command. */
+
+_Noreturn static void become_command(const struct lq_cli *cli, const struct lq_signals *signals)
+{
+    int error;
+
+    lq_signals_restore(signals);
+    (void)execvp(cli->arguments[1], &cli->arguments[1]);
+    error = errno;
+    _exit((int)lq_out_fail(cli, error == ENOENT ? "not_found" : "not_executable",
+                           error == ENOENT ? LQ_EXIT_NOT_FOUND : LQ_EXIT_NOT_EXECUTABLE,
+                           "cannot run '%.1000s': %s", cli->arguments[1], strerrordesc_np(error)));
+}
+
+/* Passes signals on, but not those of the keyboard, which the command has got itself. */
+static enum lq_exit await(pid_t child, sigset_t set)
+{
+    int status = 0;
+
+    LQ_CHECK(sigaddset(&set, SIGCHLD) == 0 && sigprocmask(SIG_BLOCK, &set, NULL) == 0);
+    while (waitpid(child, &status, WNOHANG) == 0) {
+        siginfo_t info;
+        int number = sigwaitinfo(&set, &info);
+        bool is_typed = (number == SIGINT || number == SIGQUIT) && info.si_code == SI_KERNEL;
+        if (number > 0 && number != SIGCHLD && !is_typed) {
+            (void)kill(child, number);
+        }
+    }
+    return (enum lq_exit)(WIFSIGNALED(status) ? LQ_EXIT_SIGNAL + WTERMSIG(status)
+                                              : WEXITSTATUS(status));
+}
+
+static enum lq_exit run(const struct lq_cli *cli)
+{
+    struct lq_signals signals;
+    pid_t child = lq_signals_init(&signals) ? fork() : -1;
+
+    if (child == 0) {
+        become_command(cli, &signals);
+    }
+    if (child < 0) {
+        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "cannot start a process: %s",
+                           strerrordesc_np(errno));
+    }
+    return await(child, signals.ours);
+}
+
+/* ---- The state. */
+
+static enum lq_exit fail_state(const struct lq_cli *cli, int error)
+{
+    if (error == EBADMSG) {
+        return lq_out_fail(cli, "damaged", LQ_EXIT_DAMAGED,
+                           "not run: '%.1000s' is damaged, or no state of loquet fence. If it was "
+                           "one, stop all earlier holders of the lock, then remove it",
+                           cli->state);
+    }
+    if (error == EWOULDBLOCK) {
+        return lq_out_fail(cli, "timeout", LQ_EXIT_NOT_ACQUIRED,
+                           "not run: another command, or a process that one left behind, still "
+                           "has '%.1000s'",
+                           cli->state);
+    }
+    return lq_out_fail(cli, "file", LQ_EXIT_FILE, "not run: cannot use '%.1000s': %s", cli->state,
+                       strerrordesc_np(error));
+}
+
+static int enter(const struct lq_cli *cli, int *ret_fd)
+{
+    uint64_t until_ms = (cli->used & LQ_CLI_WAIT) != 0 ? cli->began_ms + cli->wait_ms : LQ_NEVER;
+    int how = cli->is_shared ? LOCK_SH : LOCK_EX;
+    int error = lq_fence_open(cli->state, how, 0, ret_fd);
+
+    if (error == EWOULDBLOCK && until_ms > cli->began_ms) {
+        lq_out_note(cli, "loquet: waits for another command that has '%s'", cli->state);
+        error = lq_fence_open(cli->state, how, until_ms, ret_fd);
+    }
+    return error;
+}
+
+static enum lq_exit pass(const struct lq_cli *cli, int fd, uint64_t token)
+{
+    uint64_t greatest = 0;
+    int error = lq_fence_read(fd, &greatest);
+
+    if (error == 0 && token < greatest) {
+        return lq_out_fail(cli, "stale", LQ_EXIT_NOT_HELD,
+                           "not run: token %" PRIu64 " is older than %" PRIu64
+                           ", which '%.1000s' has seen: the lock has had a later holder",
+                           token, greatest, cli->state);
+    }
+    /* An equal token, too: who wrote it may have died before it was durable. */
+    if (error == 0 && !cli->is_shared) {
+        error = lq_fence_write(fd, cli->state, token);
+    }
+    return error == 0 ? run(cli) : fail_state(cli, error);
+}
+
+enum lq_exit lq_cmd_fence(const struct lq_cli *cli)
+{
+    uint64_t token = 0;
+    const char *text = cli->arguments[0], *fault = lq_number_token(text, &token);
+    char odd[LQ_TEXT_ODD_MAX];
+    enum lq_exit code;
+    int fd = -1, error;
+
+    if (cli->state == NULL) {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
+                           "--state FILE is missing: it keeps the greatest token");
+    }
+    if (fault != NULL || token == 0) {
+        lq_text_odd(odd, sizeof odd, text);
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "'%.100s' is no token: %s%s", text,
+                           fault == NULL ? "no grant ever has it" : fault, odd);
+    }
+    error = enter(cli, &fd);
+    if (error != 0) {
+        return fail_state(cli, error);
+    }
+    code = pass(cli, fd, token);
+    (void)close(fd);
+    return code;
+}

@@ -1,0 +1,192 @@
+/* `loquet snapshot save|inspect`: backups of a cluster (docs/backup.md). */
+#include "lq_fetch.h"
+#include "lq_out.h"
+#include "lq_shelf.h"
+#include "lq_where.h"
+#include "lq_words.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+const char *lq_cmd_snapshot_action(size_t i)
+{
+    return i == 0 ? "save" : i == 1 ? "inspect" : NULL;
+}
+
+static enum lq_exit fail_file(const struct lq_cli *cli, const char *what, const char *path,
+                              int error)
+{
+    return lq_out_fail(cli, "file", LQ_EXIT_FILE, "%s '%.1000s': %s", what, path,
+                       strerrordesc_np(error));
+}
+
+static json_t *object_of(const struct lq_cli *cli, const char *result, const char *path,
+                         const struct lq_backup *backup)
+{
+    json_t *object = lq_out_object(cli, result), *members = json_array();
+
+    for (size_t i = 0; i < backup->n_members; i++) {
+        json_t *member = json_object();
+        lq_out_set_number(member, "node", backup->members[i].node);
+        lq_out_set_text(member, "address", backup->members[i].address);
+        lq_out_set_text(member, "role", backup->members[i].role);
+        (void)json_array_append_new(members, member);
+    }
+    lq_out_set_text(object, "action", cli->arguments[0]);
+    lq_out_set_text(object, "file", path);
+    lq_out_set_number(object, "bytes", backup->len);
+    (void)json_object_set_new(object, "checksum", json_sprintf("%016" PRIx64, backup->check));
+    lq_out_set_text(object, "cluster_id", backup->cluster_id);
+    lq_out_set_number(object, "level", backup->level);
+    lq_out_set_number(object, "index", backup->index);
+    lq_out_set_number(object, "term", backup->term);
+    lq_out_set_number(object, "locks", backup->locks);
+    lq_out_set_token(object, backup->last_token);
+    (void)json_object_set_new(object, "members", members);
+    return object;
+}
+
+/* ---- inspect */
+
+static enum lq_exit print_facts(const char *path, const struct lq_backup *backup)
+{
+    lq_out_line("file: %s", path);
+    lq_out_line("bytes: %" PRIu64, backup->len);
+    lq_out_line("checksum: %016" PRIx64 ", good", backup->check);
+    lq_out_line("cluster: %s, level %u", backup->cluster_id, backup->level);
+    lq_out_line("log: up to index %" PRIu64 " of term %" PRIu64, backup->index, backup->term);
+    lq_out_line("locks: %" PRIu64, backup->locks);
+    lq_out_line("last token: %" PRIu64, backup->last_token);
+    for (size_t i = 0; i < backup->n_members; i++) {
+        const struct lq_backup_member *member = &backup->members[i];
+        lq_out_line("member: node %" PRIu32 ", %s, %s", member->node, member->role,
+                    member->address);
+    }
+    return lq_out_end();
+}
+
+static enum lq_exit inspect(const struct lq_cli *cli, const char *path)
+{
+    struct lq_backup backup;
+    struct stat facts;
+    const char *fault = NULL;
+    int fd, error;
+
+    if (stat(path, &facts) == 0 && !S_ISREG(facts.st_mode)) {
+        return lq_out_fail(cli, "file", LQ_EXIT_FILE, "'%.1000s' is no regular file%s", path,
+                           S_ISDIR(facts.st_mode) ? "; loquetd --inspect reads a data directory"
+                                                  : "");
+    }
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return fail_file(cli, "cannot read", path, errno);
+    }
+    error = lq_shelf_check(fd, &backup, &fault);
+    (void)close(fd);
+    if (error != 0) {
+        return fail_file(cli, "cannot read", path, error);
+    }
+    if (fault != NULL) {
+        return lq_out_fail(cli, "damaged", LQ_EXIT_DAMAGED, "'%.1000s' %s", path, fault);
+    }
+    return cli->json ? lq_out_end_json(object_of(cli, "good", path, &backup))
+                     : print_facts(path, &backup);
+}
+
+/* ---- save */
+
+static enum lq_exit write_file(const struct lq_cli *cli, const struct lq_endpoints *admins,
+                               const char *path, struct lq_fetched *ret_fetched)
+{
+    struct lq_draft draft;
+    struct stat facts;
+    enum lq_exit code = LQ_EXIT_OK;
+    int error;
+
+    /* A device, or a link such as /dev/stdout, would be replaced and not written to. */
+    if (lstat(path, &facts) == 0 && !S_ISREG(facts.st_mode)) {
+        return lq_out_fail(cli, "file", LQ_EXIT_FILE, "'%.1000s' is %s", path,
+                           S_ISDIR(facts.st_mode)
+                               ? "a folder: give a file, or --keep N to have one named by the time"
+                               : "a link, a device or a pipe: give a regular file");
+    }
+    error = lq_draft_init(&draft, path);
+    if (error == 0) {
+        code = lq_fetch(cli, admins, &draft, ret_fetched);
+        error = code == LQ_EXIT_OK ? lq_draft_replace(&draft) : 0;
+        lq_draft_done(&draft);
+    }
+    return error == 0 ? code : fail_file(cli, "cannot write", path, error);
+}
+
+static enum lq_exit tell_saved(const struct lq_cli *cli, const char *path,
+                               const struct lq_fetched *fetched, size_t n_removed)
+{
+    const struct lq_backup *backup = &fetched->backup;
+
+    if (cli->json) {
+        json_t *object = object_of(cli, "saved", path, backup);
+        lq_out_set_text(object, "admin", fetched->admin);
+        lq_out_set_number(object, "removed", n_removed);
+        return lq_out_end_json(object);
+    }
+    lq_out_line("saved %s: %s of cluster %s as of index %" PRIu64 ", %" PRIu64 " bytes from %s",
+                path, lq_words_count(backup->locks, "lock").text, backup->cluster_id, backup->index,
+                backup->len, fetched->admin);
+    if (n_removed > 0) {
+        lq_out_line("removed %s", lq_words_count(n_removed, "older snapshot").text);
+    }
+    return lq_out_end();
+}
+
+static enum lq_exit save(const struct lq_cli *cli, const char *given)
+{
+    static struct lq_endpoints admins;
+    static struct lq_fetched fetched;
+    char named[PATH_MAX];
+    const char *path = cli->keep == 0 ? given : named;
+    size_t n_removed = 0;
+    enum lq_exit code;
+    int error;
+
+    if (!lq_where_admins(cli, &admins)) {
+        return LQ_EXIT_USAGE;
+    }
+    error = cli->keep == 0 ? 0 : lq_shelf_name(given, named);
+    if (error != 0) {
+        return fail_file(cli, "cannot make the folder", given, error);
+    }
+    code = write_file(cli, &admins, path, &fetched);
+    if (code != LQ_EXIT_OK) {
+        return code;
+    }
+    error = cli->keep == 0 ? 0 : lq_shelf_prune(given, path, cli->keep, &n_removed);
+    return error == 0 ? tell_saved(cli, path, &fetched, n_removed)
+                      : fail_file(cli, "saved, but cannot remove those before", path, error);
+}
+
+enum lq_exit lq_cmd_snapshot(const struct lq_cli *cli)
+{
+    const char *action = cli->arguments[0], *path = cli->arguments[1];
+    bool is_save = strcmp(action, "save") == 0;
+
+    if (!is_save && strcmp(action, "inspect") != 0) {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
+                           "unknown action '%.100s': give save or inspect. To restore: loquetd "
+                           "--restore FILE --to DIR --node-id N --peer HOST:PORT",
+                           action);
+    }
+    if (path[0] == '\0' || strcmp(path, "-") == 0) {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
+                           "'%s' is no path: a snapshot is checked as a file, not as a stream",
+                           path);
+    }
+    if (!is_save && cli->keep != 0) {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--keep goes with save only");
+    }
+    return is_save ? save(cli, path) : inspect(cli, path);
+}

@@ -1,0 +1,128 @@
+#include "lq_fence.h"
+
+#include "lq_draft.h"
+#include "lq_time.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <xxhash.h>
+
+#define HEAD        "loquet-fence 1 "
+#define CHECKED_LEN (sizeof HEAD - 1 + 21)
+#define LINE_LEN    (CHECKED_LEN + 17)
+
+#define RETRY_MS 10 /* flock(2) has no time limit */
+
+static void format(uint64_t token, char ret_line[LINE_LEN + 1])
+{
+    (void)snprintf(ret_line, CHECKED_LEN + 1, HEAD "%020" PRIu64 " ", token);
+    (void)snprintf(ret_line + CHECKED_LEN, LINE_LEN - CHECKED_LEN + 1, "%016" PRIx64 "\n",
+                   (uint64_t)XXH3_64bits(ret_line, CHECKED_LEN));
+}
+
+int lq_fence_read(int fd, uint64_t *ret_token)
+{
+    char line[LINE_LEN + 2] = "", right[LINE_LEN + 1];
+    ssize_t len = pread(fd, line, LINE_LEN + 1, 0);
+    uint64_t token;
+
+    if (len < 0) {
+        return errno == ESPIPE ? EBADMSG : errno;
+    }
+    token = strtoull(line + strlen(HEAD), NULL, 10);
+    format(token, right);
+    if (len != LINE_LEN || memcmp(line, right, LINE_LEN) != 0) {
+        return EBADMSG;
+    }
+    *ret_token = token;
+    return 0;
+}
+
+int lq_fence_write(int fd, const char *path, uint64_t token)
+{
+    char line[LINE_LEN + 1];
+    ssize_t len;
+
+    format(token, line);
+    len = pwrite(fd, line, LINE_LEN, 0);
+    if (len != LINE_LEN) {
+        return len < 0 ? errno : EIO;
+    }
+    return fdatasync(fd) == 0 ? lq_draft_sync_name(path) : errno;
+}
+
+/* ---- Opening. */
+
+/* It is no failure if another process was faster. */
+static int create(const char *path)
+{
+    struct lq_draft draft;
+    char line[LINE_LEN + 1];
+    mode_t mask = umask(0);
+    int error;
+
+    (void)umask(mask);
+    error = lq_draft_init(&draft, path);
+    if (error != 0) {
+        return error;
+    }
+    (void)fchmod(draft.fd, 0666 & ~mask); /* as the files that it guards: users may share them */
+    format(0, line);
+    error = lq_draft_add(&draft, line, LINE_LEN);
+    error = error == 0 ? lq_draft_create(&draft) : error;
+    lq_draft_done(&draft);
+    return error == EEXIST ? 0 : error;
+}
+
+static int lock(int fd, int how, uint64_t until_ms)
+{
+    while (flock(fd, until_ms == LQ_NEVER ? how : how | LOCK_NB) != 0) {
+        int error = errno;
+        if (error != EINTR && (error != EWOULDBLOCK || lq_time_now_ms() >= until_ms)) {
+            return error;
+        }
+        (void)poll(NULL, 0, RETRY_MS);
+    }
+    return 0;
+}
+
+/* The lock of a file that was removed or replaced while we waited keeps nobody out. */
+static bool has_lost_name(int fd, const char *path)
+{
+    struct stat ours, named;
+    return fstat(fd, &ours) != 0 || stat(path, &named) != 0 || ours.st_dev != named.st_dev ||
+           ours.st_ino != named.st_ino;
+}
+
+int lq_fence_open(const char *path, int how, uint64_t until_ms, int *ret_fd)
+{
+    int error = 0;
+
+    while (error == 0) {
+        int fd;
+        error = access(path, F_OK) != 0 && errno == ENOENT ? create(path) : 0;
+        if (error != 0) {
+            break;
+        }
+        fd = open(path, (how == LOCK_SH ? O_RDONLY : O_RDWR) | O_NOCTTY | O_NONBLOCK);
+        if (fd < 0) {
+            return errno;
+        }
+        error = lock(fd, how, until_ms);
+        if (error == 0 && !has_lost_name(fd, path)) {
+            *ret_fd = fd;
+            break;
+        }
+        (void)close(fd);
+    }
+    return error;
+}

@@ -1,0 +1,20 @@
+/* Snapshot files on a disk, and a folder that keeps the latest few. Functions return 0 or the errno
+ * value. */
+#ifndef LQ_SHELF_H
+#define LQ_SHELF_H
+
+#include "lq_backup.h"
+
+#include <limits.h>
+
+/* Checks an open, regular file: `ret_fault` is what lq_backup_read returns. */
+int lq_shelf_check(int fd, struct lq_backup *ret_backup, const char **ret_fault);
+
+/* Makes the folder if it is missing, and names a file in it by the present time. */
+int lq_shelf_name(const char *folder, char ret_path[PATH_MAX]);
+
+/* Removes the oldest files with such names until `keep` are left; never the one at `saved`, whatever
+ * the clock said of the others. Also drafts that were left behind long ago, which are not counted. */
+int lq_shelf_prune(const char *folder, const char *saved, uint32_t keep, size_t *n_removed);
+
+#endif

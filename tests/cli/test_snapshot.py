@@ -1,0 +1,166 @@
+"""`loquet snapshot`: files, folders, and nodes that fail. tests/cluster/test_backup.py restores what it saves."""
+
+import os
+import pathlib
+import re
+import resource
+import subprocess
+import sys
+import threading
+
+import admins
+from clicase import PATIENCE, TERM, CliCase, Single
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
+
+import lqcluster  # noqa: E402
+
+BUSY = (503, {"error": "busy", "message": "not yet"})
+
+
+class Senders(admins.Cluster):
+    """Nodes of the cluster of a snapshot, which answer requests for it with `answers`, one after the other."""
+
+    def __init__(self, facts, *answers):
+        super().__init__(2)
+        self.index, self.cluster_id, self.answers, self.paths = facts["index"], facts["cluster_id"], list(answers), []
+
+    def status(self, node):
+        return {**super().status(node), "cluster_id": self.cluster_id}
+
+    def get(self, node, path):
+        if not path.startswith("/v1/snapshot"):
+            return super().get(node, path)
+        self.paths.append(path)
+        self.index += 1
+        answer = self.answers.pop(0)
+        return answer() if callable(answer) else answer
+
+
+class Snapshot(CliCase):
+    serverless = True
+
+    def setUp(self):
+        super().setUp()
+        cluster = lqcluster.Cluster(1)
+        self.addCleanup(cluster.kill)
+        self.node = cluster.start()[1]
+        self.environment.update(LOQUET_ADMIN="%s:%d" % self.node.admin, LOQUET_ENDPOINTS="%s:%d" % self.node.client)
+        self.token = int(self.output("acquire", "--lease", 200, "k"))
+        self.file = pathlib.Path(self.folder, "backup")
+        self.facts = self.ask("snapshot", "save", self.file, umask=0)
+        self.good = self.file.read_bytes()
+
+    def save(self, *words, **more):
+        return self.loquet("snapshot", "save", self.file, *words, **more)
+
+    def senders(self, *answers):
+        senders = Senders(self.facts, *answers).start(self)
+        self.environment["LOQUET_ADMIN"] = senders.admins
+        return senders
+
+    def assertAsBefore(self):
+        self.assertEqual((os.listdir(self.folder), self.file.read_bytes()), (["backup"], self.good))
+
+    def test_save_and_inspect(self):
+        wanted = {
+            "locks": 1, "token": self.token, "level": 2, "bytes": len(self.good), "cluster_id": self.node.status()["cluster_id"],
+            "checksum": self.good[-8:].hex(), "members": [{"node": 1, "address": self.node.peer_text, "role": "voter"}],
+        }  # fmt: skip
+        for facts in (self.facts, self.ask("snapshot", "inspect", self.file)):
+            self.assertEqual({name: facts[name] for name in wanted}, wanted)
+        self.assertEqual(self.file.stat().st_mode & 0o777, 0o600)
+        token = self.output("acquire", "other")
+        self.assertIn(": 2 locks of cluster", self.output("snapshot", "save", self.file))
+        self.assertIn("\nlocks: 2\nlast token: " + token, self.output("snapshot", "inspect", self.file))
+
+    def test_the_commands_of_the_page(self):
+        page = (pathlib.Path(__file__).resolve().parents[2] / "docs/backup.md").read_text(encoding="utf-8")
+        commands = re.findall(r"^ {4,}(?:\$ )?(loquetd?) (.*)\n((?: {4}.*\n)*)", page, re.M)
+        self.assertEqual(len(commands), 4)
+        for name, words, shown in commands:
+            words = re.sub(r"/var/\S*/", "", words).replace("10.0.0.1", "127.0.0.1").split()
+            out = subprocess.check_output([os.environ[name.upper()], *words], cwd=self.folder, env=self.environment, text=True)
+            self.assertLessEqual(*({line.split()[0] for line in text.splitlines()} for text in (shown, out)))
+
+    def test_inspect_what_is_wrong(self):
+        flipped = self.good[:120] + bytes([self.good[120] ^ 1]) + self.good[121:]
+        for data, said in (
+            (b"", "is empty"), (b"text\n" * 30, "no snapshot"), (self.good[:-1], "cut short"), (self.good + b"\n", "damaged"),
+            (flipped, "damaged"), (b"LQSN\x02" + self.good[5:], "later release"),
+        ):  # fmt: skip
+            self.file.write_bytes(data)
+            self.assertSays(self.loquet("snapshot", "inspect", self.file), 65, said)
+        self.assertSays(self.loquet("snapshot", "inspect", self.folder), 73, "loquetd --inspect")
+        self.assertSays(self.loquet("snapshot", "inspect", self.folder + "/none"), 73, "No such file")
+
+    def test_wrong_places(self):
+        self.assertSays(self.save(preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (50, 50))), 73, "File too large")
+        self.assertAsBefore()
+        os.symlink("backup", self.folder + "/link")
+        for words, code, said in (
+            (("save", "."), 73, "--keep"), (("save", "link"), 73, "a link"), (("save", "no/file"), 73, "No such file"),
+            (("save", "--keep", 1, "backup"), 73, "Not a directory"), (("save", "--keep", 0, "."), 64, "at least 1"),
+            (("save", "-"), 64, "stream"), (("restore", "backup"), 64, "loquetd --restore"),
+            (("inspect", "--keep", 1, "backup"), 64, "save only"),
+        ):  # fmt: skip
+            self.assertSays(self.loquet("snapshot", *words, cwd=self.folder), code, said)
+
+    def test_keep(self):
+        shelf = pathlib.Path(self.folder, "shelf")
+
+        def keep(n):
+            return os.path.basename(self.ask("snapshot", "save", "--keep", n, shelf)["file"])
+
+        names = [keep(2) for _ in range(4)]
+        self.assertEqual(sorted(os.listdir(shelf)), names[2:])
+        self.assertEqual(shelf.stat().st_mode & 0o777, 0o700)
+        others = {"notes", names[0] + ".gz", "loquet-before-upgrade.snapshot", ".loquet-draft-in_use"}
+        for name in (*others, "loquet-29990101T000000.000Z.snapshot", ".loquet-draft-killed"):
+            (shelf / name).touch()
+        os.utime(shelf / ".loquet-draft-killed", (1, 1))
+        self.assertEqual({keep(1), *others}, set(os.listdir(shelf)))
+        keep(2)
+        before = set(os.listdir(shelf))
+        self.node.kill()
+        self.assertSays(self.loquet("snapshot", "save", "--keep", 1, shelf), 69, "nothing was saved", "refused")
+        self.assertEqual(set(os.listdir(shelf)), before)
+
+    def test_a_damaged_one_replaces_nothing(self):
+        bad = (200, self.good + b"more")
+        self.senders(bad, bad)
+        self.assertSays(self.save(), 65, "nothing was saved", "checksum")
+        self.assertAsBefore()
+        self.senders((200, self.good), (200, self.good)).index += 1
+        self.assertSays(self.save(), 65, "old snapshot")
+        self.senders(bad, (200, self.good))
+        self.assertSays(self.save(), 0, "checksum", "another node")
+        self.assertAsBefore()
+
+    def test_busy_nodes_are_asked_for_the_same_again(self):
+        senders = self.senders(BUSY, BUSY, (200, self.good), BUSY, BUSY)
+        self.assertEqual(self.save()[0], 0)
+        self.assertEqual(senders.paths, ["/v1/snapshot?index=%d" % self.facts["index"]] * 3)
+        self.assertSays(self.save("--wait", 0), 75, "not yet")
+
+    def test_servers_that_have_none(self):
+        old, single = admins.Cluster(1).start(self), Single()
+        self.addCleanup(single.kill)
+        single.start()
+        self.assertSays(self.save("--admin", single.admin_text()), 78, "single server")
+        self.assertSays(self.save("--admin", old.admins), 69, "earlier release")
+        self.assertSays(self.save("--admin", "%s:%d," % self.node.admin + old.admins), 78, "another cluster")
+        old.not_ready = {1: "no leader is known"}
+        self.assertSays(self.save("--admin", old.admins, "--wait", 0.3), 69, "no leader is known")
+        self.assertAsBefore()
+
+    def test_a_signal_leaves_nothing_behind(self):
+        over = threading.Event()
+        senders = self.senders(lambda: over.wait(PATIENCE) and BUSY)
+        self.addCleanup(over.set)
+        run = self.start("snapshot", "save", self.file)
+        self.until(lambda: senders.paths, "it asks")
+        self.assertEqual(len(os.listdir(self.folder)), 2)
+        run.send_signal(TERM)
+        self.assertEqual(run.end()[0], 143)
+        self.assertAsBefore()

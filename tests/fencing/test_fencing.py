@@ -1,0 +1,170 @@
+#!/usr/bin/python3
+"""Runs the snippets of docs/fencing.md, as they stand there, against loquetd, PostgreSQL and SQLite.
+
+    tests/fencing/test_fencing.py [Class[.test]]
+
+The programs are LOQUET and LOQUETD, else those of the release build in LQ_BUILD. Needs Debian's postgresql and sqlite3.
+"""
+
+import glob
+import os
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+BUILD = pathlib.Path(os.environ.get("LQ_BUILD") or ROOT / "build")
+os.environ.setdefault("LOQUET", str(BUILD / "release/client/cli/loquet"))
+os.environ.setdefault("LOQUETD", str(BUILD / "release/server/loquetd"))
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(ROOT / "tests/cli"))
+
+import clicase  # noqa: E402
+
+PATIENCE = 60
+REPORT = "CREATE TABLE report (id int, runs int, fence bigint NOT NULL DEFAULT 0); INSERT INTO report VALUES (7, 0, 0);"
+
+
+def snippets(title):
+    page = (ROOT / "docs/fencing.md").read_text(encoding="utf-8")
+    return re.findall(r"^```\w+\n(.*?)^```", page.partition("\n## %s\n" % title)[2].partition("\n## ")[0], re.M | re.S)
+
+
+class Case(clicase.CliCase):
+    def setUp(self):
+        super().setUp()
+        self.environment = {name: value for name, value in self.environment.items() if not name.startswith("PG")}
+        self.environment.update(HOME=self.folder, PATH=os.path.dirname(clicase.program()) + ":" + os.environ["PATH"])
+
+    def shell(self, line, **variables):
+        run = clicase.Run(["sh", "-c", line], cwd=self.folder, env={**self.environment, **variables}, text=True,
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)  # fmt: skip
+        self.addCleanup(self.clean_up, run)
+        return run
+
+    def succeed(self, run, text=None):
+        out, err = run.communicate(text, PATIENCE)
+        self.assertEqual(run.returncode, 0, err)
+        return out.strip()
+
+    def token(self):
+        """Of a grant that is over."""
+        return self.output("run", "report", "--", "printenv", "LOQUET_TOKEN").strip()
+
+    def holder_of(self, token, line):
+        """What a line of the page runs under its lock, by somebody who believes that it holds it."""
+        return self.shell(line.partition("loquet run report -- ")[2], LOQUET_TOKEN=token)
+
+
+class Files(Case):
+    def test_a_late_holder_publishes_nothing(self):
+        (line,) = snippets("Files and commands")
+        maker, report = (pathlib.Path(self.folder, name) for name in ("make-report", "report.txt"))
+        maker.write_text("#!/bin/sh\necho $LOQUET_TOKEN\n")
+        maker.chmod(0o755)
+        late = self.token()
+        self.succeed(self.shell(line))
+        self.assertSays(self.holder_of(late, line).end(), 76, late)
+        self.assertGreater(int(report.read_text()), int(late))
+
+
+class Database:
+    """`title` is that of its part of the page, `console` reads statements."""
+
+    def prepare(self):
+        once, self.write, self.line = snippets(self.title)
+        pathlib.Path(self.folder, "write.sql").write_text(self.write)
+        self.sql(REPORT + once)
+
+    def sql(self, text):
+        return self.succeed(self.shell(self.console), text)
+
+    def assertRuns(self, n):
+        self.assertEqual(self.sql("SELECT runs FROM report;"), str(n))
+
+    def assertStale(self, run):
+        status, _, err = run.end(PATIENCE)
+        self.assertIn("stale token", err)
+        self.assertNotEqual(status, 0)
+
+    def test_a_holder_writes_until_a_later_one_has(self):
+        first = self.token()
+        for _ in range(2):
+            self.succeed(self.holder_of(first, self.line))
+        self.succeed(self.shell(self.line))
+        self.assertStale(self.holder_of(first, self.line))
+        self.assertRuns(3)
+
+    def test_a_late_holder_comes_in_the_middle_of_a_transaction(self):
+        first, second = self.token(), self.token()
+        self.succeed(self.holder_of(first, self.line))
+        begun, update, rest = self.write.replace(":token", second).partition("UPDATE report")
+        session = self.shell(self.console)
+        print(begun + "SELECT 'inside';", file=session.stdin, flush=True)
+        self.assertIn("inside\n", iter(session.stdout.readline, ""))
+        late = self.holder_of(first, self.line)
+        self.assertRaises(subprocess.TimeoutExpired, late.wait, 0.4)
+        self.succeed(session, update + rest)
+        self.assertStale(late)
+        self.assertRuns(2)
+
+    def test_what_is_no_token_writes_nothing(self):
+        for token in ("", "null", "abc"):
+            self.assertNotEqual(self.holder_of(token, self.line).end(PATIENCE)[0], 0, token)
+        self.assertRuns(0)
+
+    def test_a_single_row(self):
+        (statement,) = snippets("A single row")
+        first, second = self.token(), self.token()
+        for token, runs in ((first, 1), (second, 2), (first, 2), (second, 3)):
+            self.sql(statement.replace(":token", token))
+            self.assertRuns(runs)
+
+
+class Sqlite(Database, Case):
+    title, console = "SQLite", "exec sqlite3 -bail app.db"
+
+    def setUp(self):
+        super().setUp()
+        self.prepare()
+
+
+class Postgres(Database, Case):
+    title, console = "PostgreSQL", "exec psql -qAt -v ON_ERROR_STOP=1"
+
+    @classmethod
+    def setUpClass(cls):
+        """A server of its own, with a socket in its folder and no port. It refuses to run as root."""
+        initdb = shutil.which("initdb") or max(glob.glob("/usr/lib/postgresql/*/bin/initdb"), default=None)
+        assert initdb, "PostgreSQL is not installed (Debian package postgresql)"
+        tools = pathlib.Path(initdb).resolve().parent
+        cls.data = tempfile.mkdtemp(prefix="loquet-pg-", dir="/tmp")  # which that user can reach
+        cls.addClassCleanup(shutil.rmtree, cls.data)
+        how = {"cwd": "/", "env": {"LC_ALL": "C"}, "stdout": subprocess.DEVNULL}
+        if os.geteuid() == 0:
+            shutil.chown(cls.data, "nobody")
+            how["user"] = "nobody"
+        subprocess.run([initdb, "--no-sync", "-A", "trust", "-U", "postgres", cls.data], check=True, **how)
+        server = subprocess.Popen([tools / "postgres", "-F", "-D", cls.data, "-k", cls.data, "-h", "", "--log_min_messages=panic"], **how)
+        cls.addClassCleanup(server.wait)
+        cls.addClassCleanup(server.send_signal, signal.SIGINT)
+        deadline = time.monotonic() + PATIENCE
+        while subprocess.run([tools / "pg_isready", "-h", cls.data], **how).returncode != 0:
+            assert server.poll() is None and time.monotonic() < deadline, "PostgreSQL did not start"
+            time.sleep(0.05)
+
+    def setUp(self):
+        super().setUp()
+        self.environment.update(PGHOST=self.data, PGPORT="5432", PGUSER="postgres")
+        self.sql("DROP SCHEMA public CASCADE; CREATE SCHEMA public;")
+        self.prepare()
+
+
+if __name__ == "__main__":
+    unittest.main()
