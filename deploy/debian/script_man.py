@@ -1,0 +1,29 @@
+#!/usr/bin/python3
+"""Makes the man page of a shell script out of its --help. Runs at the top of the source.
+
+usage: script_man.py FOLDER VERSION SCRIPT SECTION SUMMARY
+"""
+
+import importlib
+import pathlib
+import re
+import sys
+
+
+def main() -> None:
+    sys.path.insert(0, "client/man")
+    man = importlib.import_module("make_man")
+    folder, version, script, section, summary = sys.argv[1:]
+    name = pathlib.Path(script).name
+    intro, usage, rest = re.split(r"^usage: (.*)\n", man.help_of(script), maxsplit=1, flags=re.M)
+    page = man.Page(name, section, version)
+    page.add("NAME", [name + " \\- " + summary])
+    page.add("SYNOPSIS", [man.bold(usage)])
+    page.add("DESCRIPTION", [".ad l", *man.paragraphs(intro)])
+    page.add("OPTIONS", man.rows(rest.split("\n")))
+    page.add("SEE ALSO", ["loquet(1), loquetd(8)"])
+    page.write(pathlib.Path(folder))
+
+
+if __name__ == "__main__":
+    main()

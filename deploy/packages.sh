@@ -1,0 +1,64 @@
+#!/bin/bash
+# Builds the Debian packages of this tree: loquetd, loquet, libloquet0, libloquet-dev, python3-loquet, and their debug
+# symbols. Needs what `deploy/install-deps.sh build packages` installs, and no root.
+#
+# usage: deploy/packages.sh [FOLDER]         (default: build/packages; earlier packages of Loquet in it are replaced)
+#
+# DEBFULLNAME and DEBEMAIL name the maintainer. DEB_BUILD_OPTIONS may have parallel=N, noopt, noautodbgsym and
+# optimize=-lto; DEB_BUILD_PROFILES may have nopython.
+set -euo pipefail
+umask 022
+
+give_up() {
+    echo "packages: $*" >&2
+    exit 1
+}
+
+usage() {
+    sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
+}
+
+# Debian's tools want debian/ at the top of a tree that they may write in.
+stage() {
+    local version maintainer seconds
+    mkdir "$work/loquet"
+    tar -C "$top" -c --exclude=node_modules --exclude=__pycache__ CMakeLists.txt README.md client consensus deploy docs protocol server |
+        tar -C "$work/loquet" -x --no-same-owner
+    cd "$work/loquet"
+    mv deploy/debian debian
+    version=$(sed -n 's/^project(loquet VERSION \([0-9.]*\) .*/\1/p' CMakeLists.txt)
+    seconds=${SOURCE_DATE_EPOCH:-$(git -C "$top" log -1 --format=%ct 2>/dev/null || date +%s)}
+    maintainer=$(sed -n 's/^Maintainer: //p' debian/control)
+    [ -z "${DEBEMAIL:-}" ] || maintainer="${DEBFULLNAME:-${maintainer% <*}} <$DEBEMAIL>"
+    [[ ${DEBEMAIL:-} != *'<'* ]] || maintainer=$DEBEMAIL
+    MAINTAINER=$maintainer perl -pi -e 's/^Maintainer: \K.*/$ENV{MAINTAINER}/' debian/control
+    printf 'loquet (%s) bookworm; urgency=medium\n\n  * Packages of Loquet %s.\n\n -- %s  %s\n' \
+        "$version" "$version" "$maintainer" "$(date -uR -d "@$seconds")" >debian/changelog
+}
+
+case $#:${1:-} in
+1:-h | 1:--help) usage && exit 0 ;;
+0: | 1:[!-]*) ;;
+*) usage >&2 && exit 64 ;;
+esac
+top=$(cd "$(dirname "$0")/.." && pwd)
+out=$(realpath -m "${1:-$top/build/packages}")
+if ! command -v dpkg-checkbuilddeps >/dev/null || ! dpkg-checkbuilddeps "$top/deploy/debian/control"; then
+    give_up "tools or libraries are missing: run deploy/install-deps.sh build packages"
+fi
+mkdir -p "$out"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+stage
+# The system's own Python and compiler, whatever else the caller has.
+if ! PATH=/usr/sbin:/usr/bin:/sbin:/bin CCACHE_BASEDIR=$work dpkg-buildpackage --build=binary --no-sign --no-pre-clean \
+    >"$out/build.log" 2>&1; then
+    tail -30 "$out/build.log" >&2
+    give_up "the build failed: see $out/build.log"
+fi
+rm -f "$out"/{loquetd,loquet,libloquet0,libloquet-dev,python3-loquet}{,-dbgsym}_*.deb "$out"/loquet_*.{changes,buildinfo}
+cd "$work"
+for file in *.deb *.changes *.buildinfo; do
+    mv "$file" "$out/"
+    [[ $file != *.deb ]] || echo "$out/$file"
+done

@@ -1,0 +1,148 @@
+#!/bin/bash
+# Restarts the nodes of this host without costing their cluster its majority, also when all hosts do so at once. A node
+# is restarted under the lock loquet/restart of its own cluster, and only while all members are ready. So a node that
+# does not come back holds up the others.
+#
+# usage: loquet-restart [--outdated] [--patience SECONDS] [UNIT]...
+#   UNIT                loquetd or loquetd@NAME; without any, all that run
+#   --outdated          only those whose program was replaced since they started
+#   --patience SECONDS  how long members may take to become ready (default 60)
+#
+# It asks through loquet(1), which must know the endpoints and admin addresses of all members, and a certificate that
+# may take that lock: see loquet.conf(5). A single server, which would forget its locks, and a node of a cluster of
+# fewer than three voters are left alone.
+#
+# Exit status: 0 all were restarted, 1 some were not or did not come back, 64 wrong usage.
+set -euo pipefail
+
+key=loquet/restart
+turn_s=240
+told=100 # exit status under the lock: failed, and said why
+
+usage() {
+    sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
+}
+
+say() {
+    printf 'loquet-restart: %s\n' "${*//[^[:print:]]/?}"
+}
+
+leave() {
+    say "$unit was not restarted: $*" >&2
+    exit "$told"
+}
+
+# ---- The process. Its configuration file may have changed since it started, so it is not asked.
+
+# Sets $cluster and $node from the data directory that the process has open.
+identify() {
+    local file
+    for file in "/proc/$pid"/fd/*/identity; do
+        if [ -f "$file" ] && [[ $(head -c 200 "$file") =~ cluster\ ([0-9a-f]{16}).node\ ([0-9]+) ]]; then
+            cluster=${BASH_REMATCH[1]} node=${BASH_REMATCH[2]}
+            return
+        fi
+    done
+    leave "it is a single server, which forgets its locks. When that does no harm: systemctl restart $unit"
+}
+
+check_configuration() {
+    local words variables said
+    mapfile -d '' words <"/proc/$pid/cmdline"
+    mapfile -d '' variables < <(grep -z '^LOQUETD_' "/proc/$pid/environ")
+    said=$(cd / && setsid --wait setpriv --no-new-privs --init-groups --reuid "$(awk '/^Uid:/ { print $2 }' "/proc/$pid/status")" \
+        --regid "$(awk '/^Gid:/ { print $2 }' "/proc/$pid/status")" \
+        env -i "${variables[@]}" "${program% (deleted)}" "${words[@]:1}" --check-config 2>&1 </dev/null) ||
+        leave "it would not start again: $said"
+}
+
+# ---- The cluster.
+
+# ask FILTER: of the latest status; $self is this node's own.
+ask() {
+    jq -r --arg cluster "$cluster" --argjson node "$node" \
+        "([.nodes[]?.status | select(.cluster_id == \$cluster and .node == \$node)][0]) as \$self | $1" <<<"$status"
+}
+
+# await FILTER SECONDS
+await() {
+    local until=$((SECONDS + $2))
+    while status=$(loquet status --json 2>/dev/null || true) && [ "$(ask "$1")" != true ]; do
+        [ "$SECONDS" -lt "$until" ] || return 1
+        sleep 0.5
+    done
+}
+
+problems() {
+    ask '(.problems // [.message // "see loquet status"]) + (.notes // []) | join("; ")'
+}
+
+last_token() {
+    ask '.nodes[].status.table.last_token // 0' | sort -n | tail -1
+}
+
+# shellcheck disable=SC2016 # these variables are jq's
+readonly is_known='$self != null' \
+    is_ready='$self.ready' \
+    asks_all='(.nodes | length) >= ($self.members | length)' \
+    can_spare_one='[$self.members[] | select(.role == "voter")] | length >= 3' \
+    is_whole='.exit == 0 and $self != null and [$self.members[].node] - [.nodes[].status.node] == []'
+
+# ---- Restarting.
+
+# with_the_lock UNIT CLUSTER NODE PATIENCE TOKEN: TOKEN was the cluster's last before the lock was asked for.
+with_the_lock() {
+    unit=$1 cluster=$2 node=$3 patience=$4
+    await "$is_whole" "$patience" || leave "not all members are ready: $(problems)"
+    ((LOQUET_TOKEN > $5 && LOQUET_TOKEN <= $(last_token))) ||
+        leave "endpoints and admin of loquet are not of the same cluster: see /etc/loquet/loquet.conf"
+    [ "$(ask "$can_spare_one")" = true ] ||
+        leave "its cluster has fewer than three voters, and would pause. When that does no harm: systemctl restart $unit"
+    if ! systemctl restart "$unit" || ! await "$is_whole" "$patience"; then
+        say "$unit was restarted, but the cluster is not whole again: see journalctl -u $unit and loquet status" >&2
+        exit "$told"
+    fi
+    say "$unit was restarted, and all members are ready"
+}
+
+restart() (
+    unit=$1
+    pid=$(systemctl show --property=MainPID --value "$unit")
+    program=$(readlink "/proc/${pid:-0}/exe") || leave "it does not run: systemctl start $unit"
+    [[ -z $outdated || $program == *' (deleted)' ]] || exit 0
+    identify
+    check_configuration
+    command -v loquet >/dev/null || leave "the program loquet is not installed"
+    await "$is_known" 3 ||
+        leave "loquet status does not reach it. Set admin and endpoints in /etc/loquet/loquet.conf. $(problems)"
+    [ "$(ask "$asks_all")" = true ] || leave "admin in /etc/loquet/loquet.conf must name all members: $(problems)"
+    await "$is_ready" "$patience" || leave "not all members are ready: $(problems)"
+    say "$unit waits for its turn"
+    loquet run --no-json --wait "$turn_s" --lease 60 "$key" -- "$0" --with-the-lock "$unit" "$cluster" "$node" "$patience" "$(last_token)" &&
+        exit 0
+    [ $? -eq "$told" ] || say "$unit: the lock $key was not to be had, or was lost: see loquet status, then try again" >&2
+    exit 1
+)
+
+outdated='' patience=60 units=() failed=0
+while [ $# -gt 0 ]; do
+    case $1 in
+    --with-the-lock) with_the_lock "${@:2}" && exit 0 ;;
+    -h | --help) usage && exit 0 ;;
+    --outdated) outdated=yes ;;
+    --patience=*) patience=${1#*=} ;;
+    --patience) patience=${2:-} && shift $(($# > 1)) ;;
+    loquetd | loquetd.service | loquetd@?*) units+=("$1") ;;
+    *) say "'$1' is neither an option nor a unit of Loquet: see --help" >&2 && exit 64 ;;
+    esac
+    shift
+done
+[[ $patience =~ ^[1-9][0-9]{0,4}$ ]] || { say "--patience takes seconds, from 1 to 99999, not '$patience'" >&2 && exit 64; }
+[[ $EUID -eq 0 && -d /run/systemd/system ]] || { say "needs root, and systemd running" >&2 && exit 1; }
+[ ${#units[@]} -gt 0 ] ||
+    mapfile -t units < <(systemctl list-units --plain --full --no-legend --state=running loquetd.service 'loquetd@*.service' | cut -d' ' -f1)
+[[ ${#units[@]} -gt 0 || -n $outdated ]] || say "no server runs on this host"
+for name in "${units[@]}"; do
+    restart "${name%.service}" || failed=1
+done
+exit "$failed"
