@@ -1,21 +1,30 @@
 # The client library. Its parts are compiled once, for an archive and for shared libraries:
 #   lq_client_core     the pure core (core/)
-#   lq_client_driver   what drives it over sockets: both are inside of both libraries
+#   lq_client_driver   what drives it over sockets, and TLS (tls/): both are inside of both libraries
 #   lq_client_block    the blocking client of loquet.h
 #   lq_client_uv       the client of loquet_uv.h; the only part that needs libuv
 add_subdirectory(core)
 
 add_library(lq_client_driver OBJECT
-    lq_cluster.c lq_driver.c lq_endpoints.c lq_explain.c lq_fork.c lq_hold.c lq_holder.c lq_orders.c lq_socket.c lq_time.c)
+    lq_cluster.c lq_driver.c lq_endpoints.c lq_explain.c lq_fork.c lq_hold.c lq_holder.c lq_orders.c lq_printable.c
+    lq_socket.c lq_time.c)
 # include/ is for everybody; the rest is for the command line and the tests, and is not installed.
 target_include_directories(lq_client_driver PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(lq_client_driver PUBLIC lq_client_core)
+target_link_libraries(lq_client_driver PUBLIC lq_client_core PRIVATE lq_client_openssl)
+add_library(lq_client_openssl INTERFACE)
+if(LOQUET_OPENSSL_FOUND)
+    target_sources(lq_client_driver PRIVATE
+        tls/lq_tls.c tls/lq_tls_context.c tls/lq_tls_guard.c tls/lq_tls_session.c tls/lq_tls_words.c)
+    target_link_libraries(lq_client_openssl INTERFACE OpenSSL::SSL)
+else()
+    target_sources(lq_client_driver PRIVATE tls/lq_tls_none.c)
+endif()
 
-add_library(lq_client_block OBJECT loquet.c lq_client.c lq_lookup.c lq_ticket.c lq_worker.c)
+add_library(lq_client_block OBJECT loquet.c lq_client.c lq_lookup.c lq_open_with.c lq_ticket.c lq_worker.c)
 target_link_libraries(lq_client_block PUBLIC lq_client_driver)
 
 if(UV_FOUND)
-    add_library(lq_client_uv OBJECT uv/lq_uv.c uv/lq_uv_lookup.c uv/lq_uv_ticket.c uv/lq_uv_waits.c)
+    add_library(lq_client_uv OBJECT uv/lq_uv.c uv/lq_uv_lookup.c uv/lq_uv_open_with.c uv/lq_uv_ticket.c uv/lq_uv_waits.c)
     target_include_directories(lq_client_uv PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/uv)
     target_link_libraries(lq_client_uv PUBLIC lq_client_driver PkgConfig::UV)
 endif()
@@ -27,7 +36,7 @@ add_library(loquet_client STATIC $<TARGET_OBJECTS:lq_client_block> ${core})
 set_target_properties(loquet_client PROPERTIES OUTPUT_NAME loquet)
 target_include_directories(loquet_client PUBLIC
     ${CMAKE_CURRENT_SOURCE_DIR}/include ${CMAKE_CURRENT_SOURCE_DIR}/core ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(loquet_client PUBLIC lq_protocol Threads::Threads)
+target_link_libraries(loquet_client PUBLIC lq_protocol Threads::Threads PRIVATE lq_client_openssl)
 if(UV_FOUND)
     add_library(loquet_client_uv STATIC $<TARGET_OBJECTS:lq_client_uv>)
     set_target_properties(loquet_client_uv PROPERTIES OUTPUT_NAME loquet_uv)
@@ -44,7 +53,7 @@ function(loquet_shared_library target name)
     if(NOT LOQUET_SANITIZE) # whose runtime the program brings
         target_link_options(${target} PRIVATE -Wl,-z,defs)
     endif()
-    target_link_libraries(${target} PRIVATE lq_strict lq_unistring Threads::Threads)
+    target_link_libraries(${target} PRIVATE lq_strict lq_unistring lq_client_openssl Threads::Threads)
 endfunction()
 loquet_shared_library(loquet_shared loquet $<TARGET_OBJECTS:lq_client_block>)
 if(UV_FOUND)

@@ -50,6 +50,8 @@ const char *loquet_result_text(enum loquet_result result)
         return "not_held";
     case LOQUET_ALIVE:
         return "alive";
+    case LOQUET_NO_RIGHT:
+        return "no_right";
     }
     return "unknown";
 }
@@ -118,20 +120,14 @@ static bool set_up(struct loquet_client *client, const struct loquet_options *op
     return code == 0;
 }
 
-struct loquet_client *loquet_open_with(const struct loquet_options *options,
-                                       struct loquet_why *ret_why)
+struct loquet_client *lq_client_open(const struct loquet_options *options, struct lq_tls *tls,
+                                     struct loquet_why *ret_why)
 {
-    struct loquet_options known;
-    const char *fault = lq_orders_read_options(options, &known);
-    struct loquet_client *client;
+    struct loquet_client *client = make();
     struct loquet_why unused;
 
-    if (fault != NULL) {
-        (void)lq_orders_refuse(fault, ret_why);
-        return NULL;
-    }
-    client = make();
-    if (!set_up(client, &known, ret_why == NULL ? &unused : ret_why)) {
+    lq_cluster_set_tls(&client->driver.cluster, tls);
+    if (!set_up(client, options, ret_why == NULL ? &unused : ret_why)) {
         lq_driver_done(&client->driver);
         free_client(client);
         return NULL;
@@ -143,7 +139,7 @@ struct loquet_client *loquet_open(const char *endpoints, struct loquet_why *ret_
 {
     const struct loquet_options options = {.size = sizeof options, .endpoints = endpoints};
 
-    return loquet_open_with(&options, ret_why);
+    return lq_client_open(&options, NULL, ret_why);
 }
 
 /* ---- Closing. */
@@ -298,8 +294,8 @@ enum loquet_result loquet_acquire(struct loquet_client *client,
     if (fault != NULL) {
         return lq_orders_refuse(fault, ret_why);
     }
-    return acquire(client, &order, request->cancel, ret_ticket,
-                   ret_why == NULL ? &unused : ret_why);
+    return lq_orders_old_result(
+        acquire(client, &order, request->cancel, ret_ticket, ret_why == NULL ? &unused : ret_why));
 }
 
 enum loquet_result loquet_lock(struct loquet_client *client,

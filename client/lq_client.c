@@ -4,6 +4,7 @@
 #include "lq_check.h"
 #include "lq_lookup.h"
 #include "lq_mem.h"
+#include "lq_orders.h"
 #include "lq_ticket.h"
 #include "lq_time.h"
 
@@ -280,7 +281,7 @@ enum loquet_result lq_client_run(struct loquet_client *client, struct lq_order *
     lq_client_leave(client);
     *ret_outcome = caller.outcome;
     lq_cluster_explain(&client->driver.cluster, ret_outcome, ret_why);
-    return ret_outcome->result;
+    return lq_orders_result(ret_outcome);
 }
 
 /* ---- Giving up. */

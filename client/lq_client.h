@@ -74,6 +74,11 @@ struct lq_tie {
     struct lq_hold *hold; /* being released or renewed; gets the outcome as soon as it comes */
 };
 
+/* See loquet_open_with; the options are of this library's size. Takes `tls` (or NULL), also when it
+ * fails. */
+struct loquet_client *lq_client_open(const struct loquet_options *options, struct lq_tls *tls,
+                                     struct loquet_why *ret_why);
+
 /* Whether it was opened before this process was forked. Then nothing else of it may be touched, not
  * even its mutex: all calls refuse. */
 static inline bool lq_client_is_foreign(const struct loquet_client *client)
@@ -94,7 +99,7 @@ void lq_client_turn(struct loquet_client *client);
 void lq_client_poll(struct loquet_client *client);
 
 /* Submits a request and waits for its outcome, mostly without holding the mutex. Returns the
- * outcome's result, or INVALID without outcome; fills `ret_why` (or NULL). */
+ * outcome's result (lq_orders_result), or INVALID without outcome; fills `ret_why` (or NULL). */
 enum loquet_result lq_client_run(struct loquet_client *client, struct lq_order *order,
                                  const struct lq_tie *tie, struct lq_ask_outcome *ret_outcome,
                                  struct loquet_why *ret_why);

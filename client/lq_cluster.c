@@ -26,7 +26,9 @@ void lq_cluster_init(struct lq_cluster *cluster)
 void lq_cluster_done(struct lq_cluster *cluster)
 {
     lq_core_free(cluster->core);
+    lq_tls_close(cluster->tls);
     cluster->core = NULL;
+    cluster->tls = NULL;
 }
 
 void lq_cluster_set(struct lq_cluster *cluster, const struct lq_endpoints *endpoints)
@@ -40,6 +42,15 @@ void lq_cluster_set(struct lq_cluster *cluster, const struct lq_endpoints *endpo
     } else {
         lq_core_set_addresses(cluster->core, endpoints->n_addresses);
     }
+    for (size_t i = 0; i < endpoints->n_addresses; i++) {
+        lq_core_set_endpoint(cluster->core, i, endpoints->addresses[i].endpoint);
+    }
+}
+
+void lq_cluster_set_tls(struct lq_cluster *cluster, struct lq_tls *tls)
+{
+    LQ_CHECK(cluster->tls == NULL);
+    cluster->tls = tls;
 }
 
 void lq_cluster_set_name(struct lq_cluster *cluster, const char *name)
@@ -83,6 +94,21 @@ static bool lacks_address(const struct lq_endpoints *endpoints,
            (outcome->why == LQ_WHY_DIAL || outcome->why == LQ_WHY_NOT_SENT);
 }
 
+/* With the certificates at hand there is more to say than lq_explain knows. */
+static void explain(const struct lq_tls *tls, const struct lq_ask_outcome *outcome,
+                    struct loquet_why *why)
+{
+    const char *where = why->endpoint[0] != '\0' ? why->endpoint : "a server";
+
+    if (tls != NULL && (outcome->why == LQ_WHY_UNTRUSTED || outcome->why == LQ_WHY_ALERT)) {
+        tls->calls->explain(tls, outcome, where, why->text, sizeof why->text);
+    } else if (tls != NULL && outcome->why == LQ_WHY_NO_RIGHT) {
+        lq_explain_denied(&outcome->denied, tls->name, why->text, sizeof why->text);
+    } else {
+        lq_explain(outcome, where, why->text, sizeof why->text);
+    }
+}
+
 void lq_cluster_explain(const struct lq_cluster *cluster, const struct lq_ask_outcome *outcome,
                         struct loquet_why *ret_why)
 {
@@ -97,7 +123,6 @@ void lq_cluster_explain(const struct lq_cluster *cluster, const struct lq_ask_ou
         (void)snprintf(ret_why->text, sizeof ret_why->text, "no address is known for %.200s",
                        ret_why->endpoint);
     } else if (!lq_explain_is_success(outcome->result)) {
-        const char *where = ret_why->endpoint[0] != '\0' ? ret_why->endpoint : "a server";
-        lq_explain(outcome, where, ret_why->text, sizeof ret_why->text);
+        explain(cluster->tls, outcome, ret_why);
     }
 }

@@ -5,9 +5,11 @@
 
 #include "lq_core.h"
 #include "lq_endpoints.h"
+#include "lq_tls.h"
 
 struct lq_cluster {
     struct lq_core *core; /* NULL until there are endpoints */
+    struct lq_tls *tls;   /* NULL: connections are plain */
     struct lq_endpoints endpoints;
 };
 
@@ -20,6 +22,10 @@ void lq_cluster_done(struct lq_cluster *cluster);
 /* Takes endpoints that were looked up. Makes the core, or gives it the new addresses. Does nothing
  * when the addresses are the same. */
 void lq_cluster_set(struct lq_cluster *cluster, const struct lq_endpoints *endpoints);
+
+/* All connections use `tls`, which the cluster owns from now on; NULL: they are plain. Once, before
+ * the first request. */
+void lq_cluster_set_tls(struct lq_cluster *cluster, struct lq_tls *tls);
 
 /* Sets what servers are told about this client; NULL: "HOST/PID PROGRAM", "": nothing. There must be
  * endpoints. */

@@ -16,10 +16,12 @@
 
 struct lq_driver_link {
     struct lq_channel *channel;
+    struct lq_tls_session *session; /* NULL: without TLS, or not connected yet */
     void *watcher;
-    size_t place; /* in `links` */
-    int fd;       /* -1: its address is being looked up */
-    short wanted; /* what the watcher was last told */
+    size_t endpoint; /* that it leads to */
+    size_t place;    /* in `links` */
+    int fd;          /* -1: its address is being looked up */
+    short wanted;    /* what the watcher was last told */
     bool dialling;
     bool ready;       /* poll reported an event */
     uint64_t read_in; /* the turn in which it was last read */
@@ -65,6 +67,9 @@ static void remove_link(struct lq_driver *driver, struct lq_driver_link *link)
     last->place = link->place;
     driver->links[link->place] = last;
     driver->changes++;
+    if (link->session != NULL) {
+        driver->cluster.tls->calls->end(link->session);
+    }
     if (link->watcher != NULL) {
         driver->watch->end(link->watcher, link->fd);
     } else if (link->fd >= 0) {
@@ -137,25 +142,53 @@ uint64_t lq_driver_due_ms(const struct lq_driver *driver)
 
 /* ---- The turn. */
 
+static short wanted_events(const struct lq_driver *driver, const struct lq_driver_link *link)
+{
+    bool is_full = lq_core_is_full(link->channel) ||
+                   (link->session != NULL && driver->cluster.tls->calls->is_full(link->session));
+
+    if (link->dialling) {
+        return POLLOUT;
+    }
+    return is_full ? POLLIN | POLLOUT : POLLIN;
+}
+
+static void finish_dial(struct lq_driver *driver, struct lq_driver_link *link)
+{
+    struct lq_core *core = driver->cluster.core;
+    struct lq_tls *tls = driver->cluster.tls;
+
+    if (!lq_socket_finish_dial(core, link->channel, link->fd)) {
+        return;
+    }
+    link->dialling = false;
+    if (tls != NULL) {
+        const char *host = driver->cluster.endpoints.items[link->endpoint].host;
+        link->session = tls->calls->begin(tls, core, link->channel, link->fd, host);
+    } else {
+        lq_core_connected(core, link->channel, lq_time_now_ms());
+    }
+}
+
 static void read_link(struct lq_driver *driver, struct lq_driver_link *link)
 {
     struct lq_core *core = driver->cluster.core;
+    short before = wanted_events(driver, link);
 
     link->ready = false;
     link->read_in = driver->turn;
-    if (link->fd < 0) {
+    if (link->fd < 0 || lq_core_is_closed(link->channel)) {
         return;
     }
+    lq_core_writable(core, link->channel); /* if it is not, writing fails harmlessly */
     if (link->dialling) {
-        link->dialling = !lq_socket_finish_dial(core, link->channel, link->fd);
-        driver->changes += !link->dialling;
-    } else if (lq_core_is_open(link->channel)) {
-        if (lq_core_is_full(link->channel)) {
-            lq_core_writable(core, link->channel); /* if it is not, writing fails harmlessly */
-            driver->changes++;
-        }
+        finish_dial(driver, link);
+    } else if (link->session != NULL) {
+        driver->cluster.tls->calls->receive(link->session);
+    } else {
         lq_socket_receive(core, link->channel, link->fd);
     }
+    driver->changes += wanted_events(driver, link) != before;
 }
 
 static void write_link(struct lq_driver *driver, struct lq_driver_link *link)
@@ -163,10 +196,15 @@ static void write_link(struct lq_driver *driver, struct lq_driver_link *link)
     if (link->read_in != driver->turn) {
         read_link(driver, link);
     }
-    if (lq_core_is_open(link->channel)) {
-        lq_socket_transmit(driver->cluster.core, link->channel, link->fd);
-        driver->changes += lq_core_is_full(link->channel);
+    if (!lq_core_is_open(link->channel)) {
+        return;
     }
+    if (link->session != NULL) {
+        driver->cluster.tls->calls->transmit(link->session);
+    } else {
+        lq_socket_transmit(driver->cluster.core, link->channel, link->fd);
+    }
+    driver->changes += wanted_events(driver, link) != POLLIN;
 }
 
 static void dial(struct lq_driver *driver, struct lq_channel *channel, size_t i)
@@ -174,6 +212,7 @@ static void dial(struct lq_driver *driver, struct lq_channel *channel, size_t i)
     const struct lq_endpoint_address *address = &driver->cluster.endpoints.addresses[i];
     struct lq_driver_link *link = add_link(driver, channel);
 
+    link->endpoint = address->endpoint;
     if (address->len > 0) {
         set_socket(driver, link, lq_socket_dial(driver->cluster.core, channel, address));
     } else if (address->is_missing) { /* the lookup has failed: don't wait */
@@ -207,20 +246,12 @@ static bool obey(struct lq_driver *driver)
     return false;
 }
 
-static short wanted_events(const struct lq_driver_link *link)
-{
-    if (link->dialling) {
-        return POLLOUT;
-    }
-    return lq_core_is_full(link->channel) ? POLLIN | POLLOUT : POLLIN;
-}
-
 static void tell_watchers(struct lq_driver *driver)
 {
     for (size_t i = 0; driver->watch != NULL && i < driver->n_links; i++) {
         struct lq_driver_link *link = driver->links[i];
-        if (link->watcher != NULL && link->wanted != wanted_events(link)) {
-            link->wanted = wanted_events(link);
+        if (link->watcher != NULL && link->wanted != wanted_events(driver, link)) {
+            link->wanted = wanted_events(driver, link);
             driver->watch->want(link->watcher, link->wanted);
         }
     }
@@ -283,7 +314,8 @@ struct pollfd *lq_driver_pollfds(struct lq_driver *driver, const struct pollfd *
     }
     for (size_t i = 0; i < driver->n_links; i++) {
         const struct lq_driver_link *link = driver->links[i];
-        driver->pollfds[n_own + i] = (struct pollfd){.fd = link->fd, .events = wanted_events(link)};
+        driver->pollfds[n_own + i] =
+            (struct pollfd){.fd = link->fd, .events = wanted_events(driver, link)};
     }
     *ret_n = n;
     return driver->pollfds;

@@ -73,7 +73,8 @@ static const char *parse_one(struct lq_endpoint *endpoint, const char *text, siz
         return "commas stand between endpoints; write HOST:PORT,HOST:PORT";
     }
     if (memmem(text, len, "://", 3) != NULL) {
-        return "only http:// may stand before it, and there is no TLS; write HOST:PORT";
+        return "only http:// may stand before it, and TLS is turned on by ca or cert; write "
+               "HOST:PORT";
     }
     if (len > 0 && text[0] == '[') {
         rest = memchr(text, ']', len);
@@ -110,9 +111,14 @@ static const char *parse_one(struct lq_endpoint *endpoint, const char *text, siz
 bool lq_endpoints_parse(struct lq_endpoints *ret_endpoints, const char *text,
                         const char *default_port, char *ret_error, size_t error_cap)
 {
-    const char *at = text + strspn(text, SEPARATORS);
+    const char *at = text;
 
     ret_endpoints->n = ret_endpoints->n_addresses = 0;
+    if (text == NULL) {
+        (void)snprintf(ret_error, error_cap, "no endpoints were set");
+        return false;
+    }
+    at += strspn(at, SEPARATORS);
     if (*at == '\0') {
         (void)snprintf(ret_error, error_cap, "no endpoint is named; write HOST:PORT");
         return false;

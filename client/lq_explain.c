@@ -1,6 +1,8 @@
 #include "lq_explain.h"
 
 #include "lq_frame.h"
+#include "lq_printable.h"
+#include "lq_secure.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -10,6 +12,31 @@ static const char *error_text(int code)
 {
     const char *text = code == 0 ? "no answer" : strerrordesc_np(code);
     return text == NULL ? "unknown error" : text;
+}
+
+void lq_explain_denied(const struct lq_denied *denied, const char *name, char *ret_text, size_t cap)
+{
+    bool is_cut = denied->key_len > sizeof denied->key;
+    char who[128], key[sizeof denied->key + 1];
+
+    lq_printable_copy(who, sizeof who, name, strlen(name));
+    lq_printable_copy(key, sizeof key, denied->key, is_cut ? sizeof denied->key : denied->key_len);
+    (void)snprintf(ret_text, cap, "%s lacks the right '%s' on '%s%s'",
+                   who[0] != '\0' ? who : "this client", denied->is_seeing ? "see" : "lock", key,
+                   is_cut ? "..." : "");
+}
+
+/* What to say of a server, behind its name, where lq_explain_is_tls. */
+static const char *tls_text(enum lq_why why)
+{
+    if (why == LQ_WHY_NO_TLS) {
+        return "does not speak TLS: give it a certificate, or this client neither ca nor cert";
+    }
+    if (why == LQ_WHY_NEEDS_TLS) {
+        return "speaks only TLS: give the client its CA, a certificate and a key";
+    }
+    return why == LQ_WHY_DISMISSED ? "no longer accepts this client's certificate"
+                                   : "and this client do not accept each other's certificates";
 }
 
 void lq_explain(const struct lq_ask_outcome *outcome, const char *where, char *ret_text, size_t cap)
@@ -93,7 +120,22 @@ void lq_explain(const struct lq_ask_outcome *outcome, const char *where, char *r
     case LQ_WHY_OLD:
         (void)snprintf(ret_text, cap, "%.100s is too old for this: upgrade it", where);
         break;
+    case LQ_WHY_NO_RIGHT:
+        lq_explain_denied(&outcome->denied, "", ret_text, cap);
+        break;
+    case LQ_WHY_UNTRUSTED:
+    case LQ_WHY_ALERT:
+    case LQ_WHY_NO_TLS:
+    case LQ_WHY_NEEDS_TLS:
+    case LQ_WHY_DISMISSED:
+        (void)snprintf(ret_text, cap, "%.100s %s", where, tls_text(outcome->why));
+        break;
     }
+}
+
+bool lq_explain_is_tls(const struct lq_ask_outcome *outcome)
+{
+    return lq_secure_is_refusal(outcome->why) || outcome->why == LQ_WHY_DISMISSED;
 }
 
 bool lq_explain_is_outage(const struct lq_ask_outcome *outcome)
@@ -111,8 +153,14 @@ bool lq_explain_is_outage(const struct lq_ask_outcome *outcome)
     case LQ_WHY_NO_LEADER:
     case LQ_WHY_STOPPING:
     case LQ_WHY_REFUSED:
+    case LQ_WHY_UNTRUSTED:
+    case LQ_WHY_ALERT:
+    case LQ_WHY_NO_TLS:
+    case LQ_WHY_NEEDS_TLS:
+    case LQ_WHY_DISMISSED:
         return true;
     case LQ_WHY_NOTHING:
+    case LQ_WHY_NO_RIGHT:
     case LQ_WHY_LATE:
     case LQ_WHY_LEASE_OVER:
     case LQ_WHY_GIVEN_UP:
@@ -142,6 +190,7 @@ bool lq_explain_is_success(enum loquet_result result)
     case LOQUET_INDETERMINATE:
     case LOQUET_CLOSED:
     case LOQUET_INVALID:
+    case LOQUET_NO_RIGHT:
         return false;
     }
     return false;

@@ -1,4 +1,5 @@
-/* Explains the client's troubles to people: all of these texts are here. */
+/* Explains the client's troubles to people: all of these texts are here, but for the details of
+ * certificates (tls/lq_tls_words.c). */
 #ifndef LQ_EXPLAIN_H
 #define LQ_EXPLAIN_H
 
@@ -8,6 +9,14 @@
  * concerned. Uses only `why` of the outcome, and the fields that belong to it. */
 void lq_explain(const struct lq_ask_outcome *outcome, const char *where, char *ret_text,
                 size_t cap);
+
+/* Writes who lacks which right on what; `name` "": the client has none. */
+void lq_explain_denied(const struct lq_denied *denied, const char *name, char *ret_text,
+                       size_t cap);
+
+/* Whether client and server did not accept each other: a certificate is wrong, or only one of them
+ * speaks TLS. Uses only `why` of the outcome. */
+bool lq_explain_is_tls(const struct lq_ask_outcome *outcome);
 
 /* Whether a request was not done because no server could decide about it: none was reached, or none
  * had a leader. Else a server did decide (somebody holds the lock, a limit), or the caller gave up.

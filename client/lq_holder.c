@@ -2,15 +2,11 @@
 
 #include "lq_duration.h"
 #include "lq_frame.h"
+#include "lq_printable.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <unictype.h>
-#include <unistr.h>
-
-/* Bytes of a key that are shown: enough to know it by. */
-#define KEY_SHOWN_MAX 60
 
 void lq_holder_split(const struct lq_holder *holder, char *ret_address, size_t cap,
                      const char **ret_name)
@@ -58,44 +54,16 @@ void lq_holder_describe(char *ret_text, size_t cap, const struct lq_holder *hold
     (void)snprintf(ret_text, cap, "%s%s%s%s", name, held_for, beside, waiting);
 }
 
-/* Whether a terminal would obey the character, or it would mislead the reader. */
-static bool is_unseen(ucs4_t character)
-{
-    return uc_is_cntrl(character) || uc_is_property_bidi_control(character) ||
-           character == 0x2028 || character == 0x2029; /* separators of lines and paragraphs */
-}
-
-/* Copies text, and puts ? for what should not be printed. Cuts between characters. */
-static void show(char *ret_text, size_t cap, const uint8_t *bytes, size_t len)
-{
-    size_t n = 0;
-
-    while (len > 0) {
-        ucs4_t character;
-        int size = u8_mbtoucr(&character, bytes, len);
-        bool bad = size <= 0 || is_unseen(character);
-        size_t used = size <= 0 ? 1 : (size_t)size, more = bad ? 1 : used;
-        if (n + more >= cap) {
-            break;
-        }
-        memcpy(ret_text + n, bad ? (const uint8_t *)"?" : bytes, more);
-        n += more;
-        bytes += used;
-        len -= used;
-    }
-    ret_text[n] = '\0';
-}
-
 void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t key_len,
                        char *ret_text, size_t cap)
 {
-    char shown[KEY_SHOWN_MAX + 1], whom[400], all[sizeof shown + sizeof whom + 20];
+    char shown[LQ_KEY_SHOWN_MAX + 1], whom[400], all[sizeof shown + sizeof whom + 20];
 
-    show(shown, sizeof shown, key, key_len);
+    lq_printable_copy(shown, sizeof shown, key, key_len);
     lq_holder_describe(whom, sizeof whom, holder);
     (void)snprintf(all, sizeof all, "'%s%s' is held by %s", shown,
-                   key_len > KEY_SHOWN_MAX ? "..." : "", whom);
-    show(ret_text, cap, (const uint8_t *)all, strlen(all));
+                   key_len > LQ_KEY_SHOWN_MAX ? "..." : "", whom);
+    lq_printable_copy(ret_text, cap, all, strlen(all));
 }
 
 /* ---- For callers. */

@@ -40,9 +40,7 @@ static const char *copy_sized(void *ret_to, size_t len, const void *from)
 const char *lq_orders_read_options(const struct loquet_options *options,
                                    struct loquet_options *ret_options)
 {
-    const char *fault = copy_sized(ret_options, sizeof *ret_options, options);
-
-    return fault == NULL && ret_options->endpoints == NULL ? "no endpoints were set" : fault;
+    return copy_sized(ret_options, sizeof *ret_options, options);
 }
 
 const char *lq_orders_check_holder(const struct loquet_holder *holder)
@@ -128,6 +126,18 @@ enum loquet_result lq_orders_refuse(const char *fault, struct loquet_why *ret_wh
         ret_why->endpoint[0] = '\0';
     }
     return LOQUET_INVALID;
+}
+
+enum loquet_result lq_orders_result(const struct lq_ask_outcome *outcome)
+{
+    bool is_denied = outcome->result == LOQUET_INVALID && outcome->why == LQ_WHY_NO_RIGHT;
+
+    return is_denied ? LOQUET_NO_RIGHT : outcome->result;
+}
+
+enum loquet_result lq_orders_old_result(enum loquet_result result)
+{
+    return result == LOQUET_NO_RIGHT ? LOQUET_INVALID : result;
 }
 
 const char *lq_orders_find_fault(const struct lq_order *order)

@@ -9,10 +9,6 @@
 #include <string.h>
 #include <unistd.h>
 
-/* The most reads in one turn: a server that sends without end must not delay the check of
- * deadlines. */
-#define READS_PER_TURN 16
-
 static void set_option(int fd, int level, int name, int value)
 {
     (void)setsockopt(fd, level, name, &value,
@@ -69,13 +65,19 @@ static bool is_self_connected(int fd)
            memcmp(&ours, &theirs, our_len) == 0;
 }
 
-bool lq_socket_finish_dial(struct lq_core *core, struct lq_channel *channel, int fd)
+bool lq_socket_is_writable(int fd)
 {
     struct pollfd pollfd = {.fd = fd, .events = POLLOUT};
+
+    return poll(&pollfd, 1, 0) > 0;
+}
+
+bool lq_socket_finish_dial(struct lq_core *core, struct lq_channel *channel, int fd)
+{
     int code = 0;
     socklen_t len = sizeof code;
 
-    if (poll(&pollfd, 1, 0) <= 0) {
+    if (!lq_socket_is_writable(fd)) {
         return false;
     }
     if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &code, &len) != 0) {
@@ -86,13 +88,11 @@ bool lq_socket_finish_dial(struct lq_core *core, struct lq_channel *channel, int
     }
     if (code != 0) {
         lose(core, channel, LQ_WHY_DIAL, code);
-    } else {
-        lq_core_connected(core, channel, lq_time_now_ms());
     }
-    return true;
+    return code == 0;
 }
 
-static bool is_temporary(int code)
+bool lq_socket_is_temporary(int code)
 {
     return code == EAGAIN || code == EWOULDBLOCK || code == EINTR;
 }
@@ -102,7 +102,7 @@ void lq_socket_receive(struct lq_core *core, struct lq_channel *channel, int fd)
     size_t cap;
     ssize_t n;
 
-    for (int i = 0; i < READS_PER_TURN && lq_core_is_open(channel); i++) {
+    for (int i = 0; i < LQ_READS_PER_TURN && lq_core_is_open(channel); i++) {
         uint8_t *space = lq_core_space(core, channel, &cap);
         n = recv(fd, space, cap, 0);
         if (n > 0) {
@@ -112,7 +112,7 @@ void lq_socket_receive(struct lq_core *core, struct lq_channel *channel, int fd)
             }
         } else if (n == 0) {
             lose(core, channel, LQ_WHY_EOF, 0);
-        } else if (is_temporary(errno)) {
+        } else if (lq_socket_is_temporary(errno)) {
             return;
         } else {
             lose(core, channel, LQ_WHY_BROKEN, errno);
@@ -133,7 +133,7 @@ void lq_socket_transmit(struct lq_core *core, struct lq_channel *channel, int fd
         n = send(fd, bytes, len, MSG_NOSIGNAL);
         if (n > 0) {
             lq_core_wrote(core, channel, (size_t)n);
-        } else if (n == 0 || is_temporary(errno)) {
+        } else if (n == 0 || lq_socket_is_temporary(errno)) {
             lq_core_full(core, channel);
             return;
         } else {

@@ -12,8 +12,14 @@
 int lq_socket_dial(struct lq_core *core, struct lq_channel *channel,
                    const struct lq_endpoint_address *address);
 
-/* Checks whether a connection being dialled was made. Returns false while that is not known; else
- * the channel is open, or lost. Does not block. */
+/* Whether the kernel has room for bytes, or would answer them with an error. */
+bool lq_socket_is_writable(int fd);
+
+/* Whether an errno of send or recv only means "not now". */
+bool lq_socket_is_temporary(int code);
+
+/* Checks whether a connection being dialled was made. Returns false while that is not known, and
+ * when the channel is lost. Does not block. */
 bool lq_socket_finish_dial(struct lq_core *core, struct lq_channel *channel, int fd);
 
 /* Reads what has come on an open channel, up to a limit. */

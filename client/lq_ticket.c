@@ -104,7 +104,7 @@ enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_wh
     order = lq_hold_order(&ticket->hold, LQ_GOAL_RELEASE, lq_time_now_ms() + LQ_TRANSPORT_MS);
     result = lq_client_run(client, &order, &tie, &outcome, ret_why);
     lq_client_unlock(client);
-    return result;
+    return lq_orders_old_result(result);
 }
 
 enum loquet_result loquet_renew_ms(struct loquet_ticket *ticket, uint32_t lease_ms,
@@ -138,7 +138,7 @@ enum loquet_result loquet_renew(struct loquet_ticket *ticket, uint32_t lease_s,
     if (fault != NULL && !lq_client_is_foreign(ticket->client)) {
         return lq_orders_refuse(fault, ret_why);
     }
-    return loquet_renew_ms(ticket, fault == NULL ? lease_ms : 0, ret_why);
+    return lq_orders_old_result(loquet_renew_ms(ticket, fault == NULL ? lease_ms : 0, ret_why));
 }
 
 /* ---- Making, asking, freeing. */

@@ -8,13 +8,12 @@
 
 #include <string.h>
 
-struct lq_channel *lq_channel_new(enum lq_channel_kind kind, size_t address)
+struct lq_channel *lq_channel_new(size_t address)
 {
     struct lq_channel *channel = lq_malloc(sizeof *channel);
 
     /* Zeroes only what stands before `in`: the 20 KiB of buffers don't need it. */
     memset(channel, 0, offsetof(struct lq_channel, in));
-    channel->kind = kind;
     channel->address = address;
     channel->timer.place = LQ_HEAP_OUT;
     lq_list_init(&channel->link);
@@ -35,6 +34,11 @@ bool lq_channel_is_connected(const struct lq_channel *channel)
 bool lq_channel_is_dialling(const struct lq_channel *channel)
 {
     return channel->phase == LQ_CHANNEL_DIALLING || channel->phase == LQ_CHANNEL_GREETING;
+}
+
+bool lq_channel_is_secure(const struct lq_channel *channel)
+{
+    return channel->handshake_by_ms > 0;
 }
 
 /* ---- Requests. */

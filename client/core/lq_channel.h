@@ -54,6 +54,7 @@ struct lq_channel {
     bool is_full;      /* the kernel takes no more */
     bool is_draining;  /* takes no new requests; closed once its requests are over */
     bool is_resting;   /* its server can't decide now */
+    bool is_aside;     /* its handshake is slow, and others are tried meanwhile (lq_secure.h) */
     bool is_greeted;   /* the first P was answered */
     bool is_frank;     /* its server says I and F, so it also knows S, L and W */
     bool has_answered; /* its server has answered a request, or a later P */
@@ -65,7 +66,8 @@ struct lq_channel {
     uint64_t heard_ms;  /* when the last byte came, or we began to wait for one */
     uint64_t pinged_ms; /* when the open P was made */
     uint64_t ping_nonce;
-    uint64_t due_ms; /* DIALLING, GREETING: when to give up. Idle: when to close */
+    uint64_t due_ms;          /* DIALLING, GREETING: when to give up. Idle: when to close */
+    uint64_t handshake_by_ms; /* when it must be open at the latest; 0: it has no TLS */
 
     struct lq_list queued; /* assigned to this channel, not one byte written */
     size_t n_queued;
@@ -81,13 +83,16 @@ struct lq_channel {
 };
 
 /* A channel that is being dialled. Freed with lq_free. */
-struct lq_channel *lq_channel_new(enum lq_channel_kind kind, size_t address);
+struct lq_channel *lq_channel_new(size_t address);
 
 /* Whether bytes may come and go. */
 bool lq_channel_is_connected(const struct lq_channel *channel);
 
 /* Whether it takes no requests yet. */
 bool lq_channel_is_dialling(const struct lq_channel *channel);
+
+/* Whether a TLS handshake was begun on it. */
+bool lq_channel_is_secure(const struct lq_channel *channel);
 
 /* ---- Requests. */
 

@@ -185,7 +185,10 @@ static void insert(struct lq_core *core, struct lq_ask *request)
         next = next->prev;
     }
     lq_list_append(next, &request->link); /* before it */
-    core->n_queued_waits += kind == LQ_CHANNEL_WAITING;
+    if (kind == LQ_CHANNEL_WAITING) {
+        core->n_queued_waits++;
+        lq_secure_mind_wait(core, request);
+    }
 }
 
 void lq_channels_enqueue(struct lq_core *core, struct lq_ask *request)
@@ -258,7 +261,9 @@ void lq_channels_connected(struct lq_core *core, struct lq_channel *channel, uin
     }
     channel->heard_ms = now_ms;
     lq_channel_greet(channel);
-    if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_GREETING)) {
+    if (lq_channel_is_secure(channel)) {
+        channel->phase = LQ_CHANNEL_GREETING; /* in the time of its handshake */
+    } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_GREETING)) {
         channel->phase = LQ_CHANNEL_GREETING;
         channel->due_ms = now_ms + (core->dial.n > 1 ? LQ_GREETING_MS : LQ_TRANSPORT_MS);
     } else {
@@ -271,11 +276,15 @@ void lq_channels_connected(struct lq_core *core, struct lq_channel *channel, uin
 void lq_channels_greeted(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     channel->is_greeted = true;
+    lq_secure_note(core, &(struct lq_fault){.address = channel->address}, now_ms);
     if (channel->address != SIZE_MAX) {
         core->old_ms[channel->address] = channel->is_frank ? 0 : now_ms;
     }
     if (channel->phase == LQ_CHANNEL_GREETING) {
         open_channel(core, channel); /* something listens there; maybe not a working server */
+        if (core->dial.is_proven) {
+            lq_secure_drop_others(core, now_ms);
+        }
     }
 }
 
@@ -301,28 +310,40 @@ static bool wants(const struct lq_core *core, enum lq_channel_kind kind)
     return false;
 }
 
-bool lq_channels_want_dial(const struct lq_core *core)
+uint64_t lq_channels_dial_ms(const struct lq_core *core)
 {
     size_t most = core->dial.is_proven ? LQ_CHANNEL_DIALS : 1;
     size_t n = core->n_dialling[LQ_CHANNEL_COMMON] + core->n_dialling[LQ_CHANNEL_WAITING];
+    uint64_t from_ms = core->dial.not_before_ms;
 
-    return n < most && (wants(core, LQ_CHANNEL_COMMON) || wants(core, LQ_CHANNEL_WAITING));
+    if (n < most && wants(core, LQ_CHANNEL_COMMON)) {
+        return from_ms;
+    }
+    if (n < most && wants(core, LQ_CHANNEL_WAITING)) {
+        return from_ms > core->waits_from_ms ? from_ms : core->waits_from_ms;
+    }
+    return LQ_NEVER;
+}
+
+void lq_channels_count_dial(struct lq_core *core, struct lq_channel *channel)
+{
+    channel->kind = LQ_CHANNEL_WAITING;
+    if (wants(core, LQ_CHANNEL_COMMON) || (core->common == NULL && core->n_queued_waits == 0)) {
+        channel->kind = LQ_CHANNEL_COMMON;
+        core->common = channel;
+    }
+    channel->attempt = core->dial.attempt;
+    core->n_dialling[channel->kind]++;
 }
 
 struct lq_channel *lq_channels_dial(struct lq_core *core, uint64_t now_ms)
 {
-    bool common = wants(core, LQ_CHANNEL_COMMON);
-    struct lq_channel *channel =
-        lq_channel_new(common ? LQ_CHANNEL_COMMON : LQ_CHANNEL_WAITING, core->dial.at);
+    struct lq_channel *channel = lq_channel_new(core->dial.at);
 
-    channel->attempt = core->dial.attempt;
+    lq_channels_count_dial(core, channel);
     channel->due_ms = now_ms + LQ_DIAL_MS;
     lq_list_append(&core->open, &channel->link);
-    core->n_dialling[channel->kind]++;
     set_timer(core, channel, channel->due_ms);
-    if (common) {
-        core->common = channel;
-    }
     return channel;
 }
 
@@ -343,8 +364,11 @@ static void tick_silence(struct lq_core *core, struct lq_channel *channel, uint6
 void lq_channels_tick(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     if (lq_channel_is_dialling(channel)) {
-        enum lq_why why = channel->phase == LQ_CHANNEL_DIALLING ? LQ_WHY_DIAL : LQ_WHY_SILENT;
-        lq_channels_lose(core, channel, (struct lq_fault){.why = why}, now_ms);
+        bool reached = channel->phase == LQ_CHANNEL_GREETING || lq_channel_is_secure(channel);
+        struct lq_fault fault = {.why = reached ? LQ_WHY_SILENT : LQ_WHY_DIAL};
+        if (!lq_secure_put_off(core, channel, now_ms)) {
+            lq_channels_lose(core, channel, fault, now_ms);
+        }
     } else if (channel->is_idle) {
         lq_channels_drop(core, channel, now_ms);
     } else {

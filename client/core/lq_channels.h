@@ -83,8 +83,14 @@ void lq_channels_rest(struct lq_core *core, struct lq_channel *channel, enum lq_
  * on. */
 void lq_channels_wake(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
-/* Whether a connection should be dialled, now or after the pause. */
-bool lq_channels_want_dial(const struct lq_core *core);
+/* Tells queued requests that an address failed: for some of them this was the last try. */
+void lq_channels_tell_queued(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms);
+
+/* From when on a connection should be dialled; LQ_NEVER: none is wanted. */
+uint64_t lq_channels_dial_ms(const struct lq_core *core);
+
+/* The channel counts as being dialled in this attempt, and is of the kind that is needed most. */
+void lq_channels_count_dial(struct lq_core *core, struct lq_channel *channel);
 
 /* Begins to dial. */
 struct lq_channel *lq_channels_dial(struct lq_core *core, uint64_t now_ms);

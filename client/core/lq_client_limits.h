@@ -88,6 +88,28 @@
 #define LQ_KEEPALIVE_INTERVAL_S 5
 #define LQ_KEEPALIVE_PROBES     2
 
+/* The most reads in one turn: a server that sends without end must not delay the check of
+ * deadlines. */
+#define LQ_READS_PER_TURN 16
+
+/* Bytes of a key that are shown in a message: enough to know it by. */
+#define LQ_KEY_SHOWN_MAX 60
+
+/* ---- TLS (lq_secure.h). */
+
+/* How long a handshake and the first answer may take: as long as servers allow. */
+#define LQ_HANDSHAKE_MS 10000
+
+/* Pause before an address is dialled again where a certificate was refused, give or take a quarter. */
+#define LQ_SHUN_MS 1000
+
+/* Acquires that wait are dialled for up to this much later after a loss: time for a server to shake
+ * hands with some hundred clients that have to renew. */
+#define LQ_JITTER_MS 250
+
+/* Bytes in a file of certificates: those of all public CAs together are about 220 kB. */
+#define LQ_TLS_FILE_MAX (4 << 20)
+
 /* ---- Long leases. */
 
 /* The longest lease that is taken in one step. If the answer to an acquire is lost, the lock is

@@ -26,6 +26,7 @@ struct lq_core *lq_core_new(size_t n_addresses, uint64_t random)
         lq_list_init(&core->queues[i]);
     }
     lq_dial_init(&core->dial, n_addresses, random);
+    lq_secure_reset(core);
     core->nonce = random;
     core->owner = lq_dial_random(&core->dial); /* so clients don't share owners */
     return core;
@@ -74,6 +75,7 @@ void lq_core_set_name(struct lq_core *core, const char *name)
 void lq_core_set_addresses(struct lq_core *core, size_t n_addresses)
 {
     lq_dial_set(&core->dial, n_addresses);
+    lq_secure_reset(core);
     memset(core->old_ms, 0, sizeof core->old_ms);
     lq_channels_stop_dialling(core);
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
@@ -125,6 +127,7 @@ void lq_core_trouble(const struct lq_ask *request, struct lq_ask_outcome *ret_ou
     ret_outcome->error_code = request->outcome.error_code;
     ret_outcome->code = request->outcome.code;
     ret_outcome->address = request->outcome.address;
+    ret_outcome->denied = request->outcome.denied;
 }
 
 bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_ask_outcome *ret_outcome)
@@ -181,9 +184,11 @@ struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size
     struct lq_channel *channel;
 
     lq_channels_pass_on(core, now_ms);
-    if (now_ms < core->dial.not_before_ms || !lq_channels_want_dial(core)) {
-        return NULL;
-    }
+    do {
+        if (now_ms < lq_channels_dial_ms(core)) {
+            return NULL;
+        }
+    } while (lq_secure_spare_dial(core, now_ms));
     channel = lq_channels_dial(core, now_ms);
     *ret_address = channel->address;
     return channel;
@@ -254,6 +259,11 @@ bool lq_core_is_open(const struct lq_channel *channel)
     return lq_channel_is_connected(channel);
 }
 
+bool lq_core_is_closed(const struct lq_channel *channel)
+{
+    return channel->phase == LQ_CHANNEL_CLOSED;
+}
+
 /* Once a client that is being closed has nothing left to do, its channels are closed. */
 static void close_idle(struct lq_core *core)
 {
@@ -320,5 +330,5 @@ uint64_t lq_core_due_ms(const struct lq_core *core)
         !lq_list_is_empty(&core->ready) || !lq_list_is_empty(&core->closed)) {
         return 0;
     }
-    return lq_channels_want_dial(core) ? lq_earlier(due_ms, core->dial.not_before_ms) : due_ms;
+    return lq_earlier(due_ms, lq_channels_dial_ms(core));
 }

@@ -47,6 +47,7 @@
 #define LQ_CORE_H
 
 #include "loquet.h"
+#include "lq_client_limits.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -83,6 +84,12 @@ enum lq_why {
     LQ_WHY_RANGE,       /* a time or number is more than the servers allow */
     LQ_WHY_LEVEL,       /* the cluster can't do it before its level is raised */
     LQ_WHY_OLD,         /* the server is too old to know the request, so it was not sent there */
+    LQ_WHY_NO_RIGHT,    /* our name lacks the right: `denied` */
+    LQ_WHY_UNTRUSTED,   /* the server's certificate is wrong: `code` is OpenSSL's verdict */
+    LQ_WHY_ALERT,       /* the server refuses ours, or the handshake: `code` is its TLS alert */
+    LQ_WHY_NO_TLS,      /* we speak TLS, and the server does not */
+    LQ_WHY_NEEDS_TLS,   /* E 10: the other way round */
+    LQ_WHY_DISMISSED,   /* E 11: the certificate of the connection is no longer accepted */
 };
 
 /* Who holds a lock, as a server said. */
@@ -117,6 +124,13 @@ struct lq_order {
     void *user;               /* the caller's, handed back with the outcome */
 };
 
+/* What a name has no right to. */
+struct lq_denied {
+    bool is_seeing;                /* else locking */
+    uint16_t key_len;              /* of the whole key */
+    uint8_t key[LQ_KEY_SHOWN_MAX]; /* its beginning */
+};
+
 struct lq_ask_outcome {
     enum loquet_result result;
     void *user;
@@ -130,9 +144,10 @@ struct lq_ask_outcome {
                            executed yet, and then count from that time */
     enum lq_why why;  /* NOTHING: a success, and no other result */
     bool is_vague;    /* HELD, FULL: this server would say the same if it had no leader */
-    uint8_t error_code; /* ERROR_FRAME: enum lq_wire_error */
-    int code;           /* DIAL, BROKEN: errno, 0: no answer */
-    size_t address;     /* the one concerned, or tried last; SIZE_MAX: none */
+    uint8_t error_code;      /* ERROR_FRAME: enum lq_wire_error */
+    int code;                /* DIAL, BROKEN: errno, 0: no answer */
+    size_t address;          /* the one concerned, or tried last; SIZE_MAX: none */
+    struct lq_denied denied; /* NO_RIGHT */
 };
 
 /* A new core without connection, for addresses 0 to n - 1 (at least one). `random` is any number
@@ -152,6 +167,9 @@ void lq_core_set_name(struct lq_core *core, const char *name);
  * stay. */
 void lq_core_set_addresses(struct lq_core *core, size_t n_addresses);
 
+/* Says which endpoint an address belongs to; until then each is one of its own. */
+void lq_core_set_endpoint(struct lq_core *core, size_t address, size_t endpoint);
+
 /* Returns true once after all addresses failed in a round: then names should be looked up again. */
 bool lq_core_wants_lookup(struct lq_core *core);
 
@@ -168,8 +186,8 @@ void lq_core_give_up(struct lq_core *core, struct lq_ask *request, uint64_t now_
 void lq_core_give_up_by(struct lq_core *core, struct lq_ask *request, uint64_t now_ms,
                         uint64_t until_ms);
 
-/* Tells what last went wrong with a request that is under way: sets `why`, `error_code`, `code` and
- * `address` of the outcome, and nothing else. */
+/* Tells what last went wrong with a request that is under way: sets `why`, `error_code`, `code`,
+ * `address` and `denied` of the outcome, and nothing else. */
 void lq_core_trouble(const struct lq_ask *request, struct lq_ask_outcome *ret_outcome);
 
 /* The gate: returns the outcome of the next request that is over, in the order in which they ended;
@@ -198,6 +216,10 @@ bool lq_core_is_waiting(const struct lq_core *core);
 /* A connection to be made now to `ret_address`; NULL: none. The channel then counts as being
  * dialled. */
 struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size_t *ret_address);
+
+/* The connection being dialled was made, and a TLS handshake begins: lq_core_connected is to follow
+ * when that is over. */
+void lq_core_securing(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
 /* The connection being dialled is open. */
 void lq_core_connected(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
@@ -233,6 +255,9 @@ uint8_t *lq_core_space(struct lq_core *core, struct lq_channel *channel, size_t 
 void lq_core_received(struct lq_core *core, struct lq_channel *channel, size_t len,
                       uint64_t now_ms);
 bool lq_core_is_open(const struct lq_channel *channel);
+
+/* Whether it is neither open nor being dialled: lq_core_next_closed will return it. */
+bool lq_core_is_closed(const struct lq_channel *channel);
 
 /* Returns a channel that the core does not need any more, and forgets it: the driver closes its
  * socket. NULL: none. */

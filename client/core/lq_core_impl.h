@@ -11,6 +11,7 @@
  *   lq_loss.c      what the loss of a connection means, and who is asked instead
  *   lq_channel.c   one connection: its bytes, and what was sent on it
  *   lq_dial.c      addresses
+ *   lq_secure.c    how dialling differs over TLS
  *   lq_lease.c     leases that are renewed
  *   lq_plan.c      when they are
  */
@@ -24,6 +25,7 @@
 #include "lq_heap.h"
 #include "lq_limits.h"
 #include "lq_list.h"
+#include "lq_secure.h"
 
 struct lq_core {
     struct lq_heap asks;     /* requests, by when they need attention */
@@ -48,9 +50,11 @@ struct lq_core {
     size_t n_idle; /* channels of LQ_CHANNEL_WAITING without a request that do not rest */
 
     struct lq_dial dial;
-    uint64_t nonce;   /* of the last ping */
-    uint64_t owner;   /* of the acquire that last began, or began anew */
-    uint64_t n_begun; /* number of all requests so far */
+    struct lq_secure_address addresses[LQ_ADDRESSES_MAX];
+    uint64_t waits_from_ms; /* nothing is dialled before for acquires that wait */
+    uint64_t nonce;         /* of the last ping */
+    uint64_t owner;         /* of the acquire that last began, or began anew */
+    uint64_t n_begun;       /* number of all requests so far */
     bool wants_lookup;
     uint64_t
         old_ms[LQ_ADDRESSES_MAX]; /* when an address was found not to know S, L and W; 0: not */

@@ -9,7 +9,7 @@
 static bool is_excused(const struct lq_channel *channel, enum lq_why why)
 {
     return channel->phase == LQ_CHANNEL_OPEN && channel->is_reused &&
-           (why == LQ_WHY_EOF || why == LQ_WHY_BROKEN);
+           (why == LQ_WHY_EOF || why == LQ_WHY_BROKEN || why == LQ_WHY_DISMISSED);
 }
 
 /* Decides what the loss means for the channel's address. Returns whether it counts as a failure of
@@ -20,6 +20,7 @@ static bool blame(struct lq_core *core, struct lq_channel *channel, enum lq_why 
     if (is_excused(channel, why)) {
         return false;
     }
+    lq_secure_hold_back(core, channel, why, now_ms);
     if (channel->phase == LQ_CHANNEL_OPEN && channel->has_answered) {
         lq_channels_leave(core, channel);
         return false;
@@ -36,7 +37,7 @@ static bool blame(struct lq_core *core, struct lq_channel *channel, enum lq_why 
 /* Moves the channel from all lists to that of the closed ones. */
 static void close_channel(struct lq_core *core, struct lq_channel *channel)
 {
-    if (lq_channel_is_dialling(channel)) {
+    if (lq_channel_is_dialling(channel) && !channel->is_aside) {
         core->n_dialling[channel->kind]--;
     }
     lq_channels_set_idle(core, channel, false);
@@ -68,8 +69,7 @@ static void lose_sent(struct lq_core *core, struct lq_channel *channel,
     }
 }
 
-/* Tells queued requests that an address failed: for some of them this was the last try. */
-static void tell_queued(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms)
+void lq_channels_tell_queued(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms)
 {
     for (size_t kind = 0; kind < LQ_CHANNEL_N_KINDS; kind++) {
         struct lq_list *queue = &core->queues[kind], *at = queue->next;
@@ -88,12 +88,15 @@ void lq_channels_lose(struct lq_core *core, struct lq_channel *channel, struct l
         return;
     }
     fault.address = channel->address;
+    if (lq_channel_is_dialling(channel)) {
+        lq_secure_note(core, &fault, now_ms);
+    }
     fault.is_counted = blame(core, channel, fault.why, now_ms);
     close_channel(core, channel);
     lq_channels_give_back(core, channel);
     lose_sent(core, channel, &fault, now_ms);
     if (fault.is_counted) {
-        tell_queued(core, &fault, now_ms);
+        lq_channels_tell_queued(core, &fault, now_ms);
     }
     lq_channels_assign(core);
 }
@@ -163,11 +166,12 @@ void lq_channels_rest(struct lq_core *core, struct lq_channel *channel, enum lq_
     if (!lq_channel_is_connected(channel) || channel->is_resting) {
         return;
     }
+    lq_secure_note(core, &fault, now_ms);
     fault.is_counted = blame(core, channel, why, now_ms);
     rest(core, channel, now_ms);
     compare(core, channel, now_ms);
     if (fault.is_counted) {
-        tell_queued(core, &fault, now_ms);
+        lq_channels_tell_queued(core, &fault, now_ms);
     }
     lq_channels_assign(core);
 }

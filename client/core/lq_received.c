@@ -5,10 +5,18 @@
 
 static enum lq_why why_of(uint8_t error_code)
 {
-    if (error_code == LQ_WIRE_NO_LEADER) {
+    switch (error_code) {
+    case LQ_WIRE_NO_LEADER:
         return LQ_WHY_NO_LEADER;
+    case LQ_WIRE_SHUTTING_DOWN:
+        return LQ_WHY_STOPPING;
+    case LQ_WIRE_NEEDS_TLS:
+        return LQ_WHY_NEEDS_TLS;
+    case LQ_WIRE_CERTIFICATE:
+        return LQ_WHY_DISMISSED;
+    default:
+        return LQ_WHY_ERROR_FRAME;
     }
-    return error_code == LQ_WIRE_SHUTTING_DOWN ? LQ_WHY_STOPPING : LQ_WHY_ERROR_FRAME;
 }
 
 /* E: the server closes the connection. If the frame of a release or renewal was at fault, that
@@ -26,8 +34,10 @@ static void take_error(struct lq_core *core, struct lq_channel *channel,
     fault.is_certain = channel->is_frank && fault.why != LQ_WHY_ERROR_FRAME;
     if (only != NULL && fault.why == LQ_WHY_ERROR_FRAME &&
         (only->step == LQ_OP_RELEASE || only->step == LQ_OP_RENEW)) {
+        struct lq_fault own = fault;
+        own.why = frame->code == LQ_WIRE_NO_RIGHT ? LQ_WHY_NO_RIGHT : fault.why;
         lq_channel_remove(only);
-        lq_ask_refused(core, only, now_ms, &fault);
+        lq_ask_refused(core, only, now_ms, &own);
     }
     lq_channels_lose(core, channel, fault, now_ms);
 }
@@ -35,6 +45,8 @@ static void take_error(struct lq_core *core, struct lq_channel *channel,
 static enum lq_why why_not_done(uint8_t reason)
 {
     switch (reason) {
+    case LQ_REASON_NO_RIGHT:
+        return LQ_WHY_NO_RIGHT;
     case LQ_REASON_RANGE:
         return LQ_WHY_RANGE;
     case LQ_REASON_LEVEL:
@@ -64,6 +76,8 @@ static void take_failure(struct lq_core *core, struct lq_channel *channel, struc
     } else if (!once && fault.why == LQ_WHY_REFUSED) {
         lq_channels_leave(core, channel);
         lq_channels_drain(core, channel, now_ms);
+    } else {
+        channel->has_answered = true; /* if it ends now, the next request has not tried it yet */
     }
     lq_ask_undone(core, request, now_ms, &fault);
 }
@@ -125,6 +139,9 @@ void lq_core_received(struct lq_core *core, struct lq_channel *channel, size_t l
     struct lq_frame frame;
 
     lq_channel_received(channel, len, now_ms);
+    if (channel->is_aside) {
+        lq_secure_heard(core, channel, now_ms);
+    }
     while (lq_channel_is_connected(channel) &&
            (decoded = lq_channel_next(channel, &frame)) == LQ_DECODED_FRAME) {
         if (frame.op == LQ_OP_ERROR) {

@@ -6,10 +6,13 @@
 #include "lq_client_planted.h"
 #include "lq_core_impl.h"
 
+#include <string.h>
+
 /* Whether the servers refused the request for good, so that others would, too. */
 static bool is_refusal(enum lq_why why)
 {
-    return why == LQ_WHY_RANGE || why == LQ_WHY_LEVEL || why == LQ_WHY_OLD;
+    return why == LQ_WHY_RANGE || why == LQ_WHY_LEVEL || why == LQ_WHY_OLD ||
+           why == LQ_WHY_NO_RIGHT;
 }
 
 /* Whether a server was reached that could not decide. */
@@ -54,6 +57,13 @@ static void note_fault(struct lq_ask *request, const struct lq_fault *fault)
     request->outcome.error_code = fault->error_code;
     request->outcome.code = fault->code;
     request->outcome.address = fault->address;
+    if (fault->why == LQ_WHY_NO_RIGHT) {
+        struct lq_denied *denied = &request->outcome.denied;
+        denied->is_seeing = request->step == LQ_OP_WHO;
+        denied->key_len = request->key_len;
+        memcpy(denied->key, request->key,
+               request->key_len < sizeof denied->key ? request->key_len : sizeof denied->key);
+    }
 }
 
 /* Queues a request, which is in no queue or channel, to be sent once more. */
@@ -148,12 +158,15 @@ void lq_ask_misfits(struct lq_core *core, struct lq_ask *request, uint64_t now_m
 }
 
 /* Whether to keep the fault that the request has: "that server has no leader" explains more than
- * "this address can't be reached". */
+ * "this one refuses the certificate", and that more than "this address can't be reached". */
 static bool explains_less(const struct lq_ask *request, const struct lq_fault *fault)
 {
     bool reached = fault->why == LQ_WHY_NO_LEADER || fault->why == LQ_WHY_STOPPING;
+    bool hides_refusal =
+        lq_secure_is_refusal(request->outcome.why) && !lq_secure_is_refusal(fault->why);
 
-    return has_no_leader(request) && !reached && fault->address != request->outcome.address;
+    return (has_no_leader(request) || hides_refusal) && !reached &&
+           fault->address != request->outcome.address;
 }
 
 void lq_ask_not_connected(struct lq_core *core, struct lq_ask *request, uint64_t now_ms,
@@ -161,6 +174,7 @@ void lq_ask_not_connected(struct lq_core *core, struct lq_ask *request, uint64_t
 {
     bool all_tried = lq_dial_all_failed(&core->dial, request->failures_seen);
     bool is_acquired = request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_EXTEND;
+    bool is_hopeless = request->role == LQ_ASK_CALLER && lq_secure_all_refuse(core);
 
     if (lq_ask_is_refused(request)) {
         return; /* its time is short */
@@ -171,7 +185,7 @@ void lq_ask_not_connected(struct lq_core *core, struct lq_ask *request, uint64_t
     if (!is_acquired && has_no_leader(request)) {
         return; /* go on until the deadline: an election does not take long */
     }
-    if (all_tried && now_ms >= request->redial_until_ms) {
+    if (all_tried && (is_hopeless || now_ms >= request->redial_until_ms)) {
         lq_channels_withdraw(core, request, now_ms);
         lq_ask_fail(core, request, now_ms);
     }

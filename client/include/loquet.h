@@ -65,11 +65,13 @@ enum loquet_result {
                                  with its lease. Do not enter the critical section. */
     LOQUET_CLOSED = 4,        /* definitely not done: no server could be reached, or the client is
                                  being closed */
-    LOQUET_INVALID = 5,  /* definitely not done: an argument is wrong, or the server refuses it */
-    LOQUET_RELEASED = 6, /* released */
-    LOQUET_RENEWED = 7,  /* the lease counts anew */
-    LOQUET_NOT_HELD = 8, /* this token does not hold the key, or no longer */
-    LOQUET_ALIVE = 9,    /* a server answered a ping */
+    LOQUET_INVALID = 5,   /* definitely not done: an argument is wrong, or the server refuses it */
+    LOQUET_RELEASED = 6,  /* released */
+    LOQUET_RENEWED = 7,   /* the lease counts anew */
+    LOQUET_NOT_HELD = 8,  /* this token does not hold the key, or no longer */
+    LOQUET_ALIVE = 9,     /* a server answered a ping */
+    LOQUET_NO_RIGHT = 10, /* definitely not done: the name in the certificate lacks the right. From
+                             loquet_lock, loquet_renew_ms and loquet_who; older calls say INVALID */
 };
 
 /* Why a lock is reported lost. */
@@ -212,12 +214,28 @@ struct loquet_options {
     const char *endpoints; /* see loquet_open */
     const char *name; /* who we are, for people who find our locks held: text, cut to 200 bytes.
                               NULL: "HOST/PID PROGRAM", as loquet_open says. "": nothing */
+    const char *cert; /* PEM file: our certificate, then its intermediate ones. NULL: none */
+    const char *key;  /* PEM file: its key, without password. NULL: it is in `cert` */
+    const char *ca;   /* PEM file: the CAs of the servers. NULL: those of the system */
+    const char *server_name; /* what their certificates must name. NULL: the endpoint's host */
 };
 
 /* A new client, see loquet_open. An option that this library does not know yet is an error.
  *
- *     struct loquet_options options = {
- *         .size = sizeof options, .endpoints = "10.0.0.1,10.0.0.2,10.0.0.3", .name = "billing, EU"};
+ * With `ca`, `cert` or `server_name` all connections use TLS 1.3, and never anything else; "" counts
+ * as NULL. Files that can't be used are an error, and so is a library that was built without OpenSSL.
+ * When they have changed, they are read again for the next connection; if the new ones can't be used,
+ * the old ones stay. Where every endpoint refuses our certificate, has a wrong one itself, or differs
+ * from us in whether it speaks TLS, calls end at once with LOQUET_CLOSED and the reason; loquet_keep
+ * goes on trying until the lease ends. A program that uses OpenSSL itself closes its clients before
+ * it exits.
+ *
+ *     struct loquet_options options = {.size = sizeof options,
+ *                                      .endpoints = "10.0.0.1,10.0.0.2,10.0.0.3",
+ *                                      .name = "billing, EU",
+ *                                      .cert = "/etc/billing/cert.pem",
+ *                                      .key = "/etc/billing/key.pem",
+ *                                      .ca = "/etc/billing/ca.pem"};
  *     struct loquet_client *client = loquet_open_with(&options, &why);
  */
 struct loquet_client *loquet_open_with(const struct loquet_options *options,
@@ -254,7 +272,7 @@ struct loquet_lock_request {
  * with 1: nobody overtakes, so readers that come behind a writer who waits stay behind it. To learn who
  * holds it takes up to 0.25 s more, and changes nothing else. With a lease of more than 255 s the lock
  * is taken for a minute first, and for the rest before the call returns: so an answer that is lost
- * blocks nobody for hours.
+ * blocks nobody for hours. NO_RIGHT: the certificate's name lacks the right "lock" on the key.
  *
  *     struct loquet_holder holder = {.size = sizeof holder};
  *     struct loquet_lock_request deploy = {.size = sizeof deploy,
@@ -273,13 +291,13 @@ enum loquet_result loquet_lock(struct loquet_client *client,
                                struct loquet_ticket **ret_ticket, struct loquet_why *ret_why);
 
 /* See loquet_renew. 0 milliseconds: for as long as the lease was, even if this ticket does not know
- * it (loquet_ticket_make), and then knows no more afterwards. */
+ * it (loquet_ticket_make), and then knows no more afterwards. NO_RIGHT: nothing changed. */
 enum loquet_result loquet_renew_ms(struct loquet_ticket *ticket, uint32_t lease_ms,
                                    struct loquet_why *ret_why);
 
 /* Asks who holds a lock. `index` counts the holders from 0, the longest-standing first, up to 999.
  * ALIVE: a server answered, and filled `ret_holder`. CLOSED: none did within 5 s. INVALID: the
- * servers can't tell.
+ * servers can't tell. NO_RIGHT: the certificate's name lacks the right "see" on the key.
  *
  *     struct loquet_holder holder = {.size = sizeof holder};
  *     if (loquet_who(client, "nightly", 0, 0, &holder, NULL) == LOQUET_ALIVE && holder.holders > 0) {

@@ -2,7 +2,6 @@
 
 #include "lq_check.h"
 #include "lq_mem.h"
-#include "lq_orders.h"
 #include "lq_time.h"
 
 #include <stdio.h>
@@ -296,26 +295,22 @@ static struct loquet_uv *make(uv_loop_t *loop)
     return client;
 }
 
-struct loquet_uv *loquet_uv_open_with(uv_loop_t *loop, const struct loquet_options *options,
-                                      struct loquet_why *ret_why)
+struct loquet_uv *lq_uv_open(uv_loop_t *loop, const struct loquet_options *options,
+                             struct lq_tls *tls, struct loquet_why *ret_why)
 {
-    struct loquet_options known;
-    const char *fault = lq_orders_read_options(options, &known);
     struct lq_endpoints parsed;
     struct loquet_why unused, *why = ret_why == NULL ? &unused : ret_why;
     struct loquet_uv *client;
     size_t n_names;
 
     why->endpoint[0] = '\0';
-    if (fault != NULL) {
-        (void)lq_orders_refuse(fault, why);
-        return NULL;
-    }
-    if (!lq_endpoints_parse(&parsed, known.endpoints, LQ_ENDPOINTS_PORT, why->text,
+    if (!lq_endpoints_parse(&parsed, options->endpoints, LQ_ENDPOINTS_PORT, why->text,
                             sizeof why->text)) {
+        lq_tls_close(tls);
         return NULL;
     }
     client = make(loop);
+    lq_cluster_set_tls(&client->driver.cluster, tls);
     if (!open_alarm(client)) {
         (void)snprintf(why->text, sizeof why->text, "no file descriptor left");
         lq_driver_done(&client->driver);
@@ -324,7 +319,7 @@ struct loquet_uv *loquet_uv_open_with(uv_loop_t *loop, const struct loquet_optio
     }
     n_names = lq_endpoints_resolve_numbers(&parsed);
     lq_driver_resolved(&client->driver, &parsed);
-    lq_cluster_set_name(&client->driver.cluster, known.name);
+    lq_cluster_set_name(&client->driver.cluster, options->name);
     if (n_names > 0) {
         lq_uv_lookup_start(client);
     }
@@ -336,7 +331,7 @@ struct loquet_uv *loquet_uv_open(uv_loop_t *loop, const char *endpoints, struct 
 {
     const struct loquet_options options = {.size = sizeof options, .endpoints = endpoints};
 
-    return loquet_uv_open_with(loop, &options, ret_why);
+    return lq_uv_open(loop, &options, NULL, ret_why);
 }
 
 void loquet_uv_close(struct loquet_uv *client, loquet_uv_closed_fn *on_closed, void *context)

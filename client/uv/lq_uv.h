@@ -60,6 +60,7 @@ struct loquet_uv_wait {
     struct lq_list in_ticket, in_refused;
     uint32_t lease_ms;
     uint64_t began_ms, began_us;
+    bool is_old;    /* of a call of 0.1.0, see lq_orders_old_result */
     bool measuring; /* a ping: the second one, which is measured */
     struct loquet_why why;
     struct lq_holder *holder;         /* to be told; NULL: not wanted */
@@ -70,6 +71,11 @@ struct loquet_uv_wait {
     loquet_uv_told_fn *on_told;
     void *context;
 };
+
+/* See loquet_uv_open_with; the options are of this library's size. Takes `tls` (or NULL), also when it
+ * fails. */
+struct loquet_uv *lq_uv_open(uv_loop_t *loop, const struct loquet_options *options,
+                             struct lq_tls *tls, struct loquet_why *ret_why);
 
 /* Whether it was opened before this process was forked: then it refuses all requests, and closes
  * the descriptors that it shares with the parent. */

@@ -63,6 +63,7 @@ struct loquet_uv_wait *loquet_uv_acquire(struct loquet_uv *client,
     const char *fault = lq_orders_read_request(request, wait->began_ms, &order);
 
     LQ_CHECK(request->cancel == NULL);
+    wait->is_old = true;
     return acquire(wait, &order, fault, on_done);
 }
 
@@ -109,12 +110,13 @@ void loquet_uv_release(struct loquet_uv_ticket *ticket, loquet_uv_done_fn *on_do
         lq_hold_order(&ticket->hold, LQ_GOAL_RELEASE, wait->began_ms + LQ_TRANSPORT_MS);
 
     wait->on_done = on_done;
+    wait->is_old = true;
     lq_hold_begin_release(&ticket->hold, ticket->client->driver.cluster.core);
     ask(ticket, wait, &order, NULL);
 }
 
-static void renew(struct loquet_uv_ticket *ticket, uint32_t lease_ms, const char *fault,
-                  loquet_uv_done_fn *on_done, void *context)
+static struct loquet_uv_wait *renew(struct loquet_uv_ticket *ticket, uint32_t lease_ms,
+                                    const char *fault, loquet_uv_done_fn *on_done, void *context)
 {
     struct loquet_uv_wait *wait = new_wait(ticket->client, LQ_GOAL_RENEW, context);
     struct lq_order order =
@@ -129,6 +131,7 @@ static void renew(struct loquet_uv_ticket *ticket, uint32_t lease_ms, const char
         lq_hold_begin_renewal(&ticket->hold, ticket->client->driver.cluster.core, order.lease_ms,
                               wait->began_ms);
     }
+    return wait;
 }
 
 void loquet_uv_renew(struct loquet_uv_ticket *ticket, uint32_t lease_s, loquet_uv_done_fn *on_done,
@@ -137,13 +140,13 @@ void loquet_uv_renew(struct loquet_uv_ticket *ticket, uint32_t lease_s, loquet_u
     uint32_t lease_ms = 0;
     const char *fault = lq_orders_read_lease(lease_s, &lease_ms);
 
-    renew(ticket, lease_ms, fault, on_done, context);
+    renew(ticket, lease_ms, fault, on_done, context)->is_old = true;
 }
 
 void loquet_uv_renew_ms(struct loquet_uv_ticket *ticket, uint32_t lease_ms,
                         loquet_uv_done_fn *on_done, void *context)
 {
-    renew(ticket, lease_ms, NULL, on_done, context);
+    (void)renew(ticket, lease_ms, NULL, on_done, context);
 }
 
 void loquet_uv_who(struct loquet_uv *client, const char *key, size_t key_len, uint32_t index,
@@ -176,6 +179,12 @@ void loquet_uv_ping(struct loquet_uv *client, loquet_uv_alive_fn *on_done, void 
 
 /* ---- Ending. */
 
+static enum loquet_result result_of(const struct loquet_uv_wait *wait,
+                                    const struct lq_ask_outcome *outcome)
+{
+    return wait->is_old ? outcome->result : lq_orders_result(outcome);
+}
+
 static void end_who(const struct loquet_uv_wait *wait, enum loquet_result result)
 {
     struct loquet_holder holder = {.size = sizeof holder};
@@ -201,7 +210,7 @@ static void end_acquire(struct loquet_uv_wait *wait, const struct lq_ask_outcome
         loquet_uv_ticket_free(ticket);
         ticket = NULL;
     }
-    wait->on_acquired(wait->context, outcome->result, ticket, &wait->why);
+    wait->on_acquired(wait->context, result_of(wait, outcome), ticket, &wait->why);
 }
 
 /* A ping is done twice: the first one connects, the second one is measured. */
@@ -245,7 +254,7 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_ask_outcome *outcome)
         }
         break;
     case LQ_GOAL_WHO:
-        end_who(wait, outcome->result);
+        end_who(wait, result_of(wait, outcome));
         break;
     case LQ_GOAL_PING:
         wait->on_alive(wait->context, outcome->result, lq_time_now_us() - wait->began_us,
@@ -253,7 +262,7 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_ask_outcome *outcome)
         break;
     }
     if (wait->on_done != NULL) {
-        wait->on_done(wait->context, outcome->result, &wait->why);
+        wait->on_done(wait->context, result_of(wait, outcome), &wait->why);
     }
     lq_free(wait->holder);
     lq_free(wait);

@@ -1,0 +1,199 @@
+#include "lq_secure.h"
+
+#include "lq_channels.h"
+#include "lq_check.h"
+#include "lq_core_impl.h"
+
+void lq_secure_reset(struct lq_core *core)
+{
+    for (size_t i = 0; i < LQ_ADDRESSES_MAX; i++) {
+        core->addresses[i] = (struct lq_secure_address){.endpoint = i};
+    }
+}
+
+void lq_core_set_endpoint(struct lq_core *core, size_t address, size_t endpoint)
+{
+    LQ_CHECK(address < core->dial.n && endpoint < LQ_ADDRESSES_MAX);
+    core->addresses[address].endpoint = endpoint;
+}
+
+/* ---- Slow handshakes. */
+
+static void be_patient(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    uint64_t until_ms = core->dial.n > 1 && !channel->is_aside ? now_ms + LQ_GREETING_MS : LQ_NEVER;
+
+    channel->due_ms = lq_earlier(until_ms, channel->handshake_by_ms);
+    lq_channels_note(core, channel);
+}
+
+void lq_core_securing(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    if (channel->phase == LQ_CHANNEL_DIALLING && !lq_channel_is_secure(channel)) {
+        channel->handshake_by_ms = now_ms + LQ_HANDSHAKE_MS;
+        be_patient(core, channel, now_ms);
+    }
+}
+
+static void set_aside(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    LQ_CHECK(lq_channel_is_dialling(channel) && !channel->is_aside);
+    core->n_dialling[channel->kind]--;
+    if (core->common == channel) {
+        core->common = NULL;
+    }
+    channel->is_aside = true;
+    be_patient(core, channel, now_ms);
+}
+
+static void take_up(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    LQ_CHECK(channel->is_aside && channel->address == core->dial.at);
+    channel->is_aside = false;
+    lq_channels_count_dial(core, channel);
+    be_patient(core, channel, now_ms);
+}
+
+/* Goes on to another address. Handshakes are set aside, and what has not got as far is closed. */
+static void turn_to(struct lq_core *core, size_t address, uint64_t now_ms)
+{
+    struct lq_list *at = core->open.next;
+
+    lq_dial_try(&core->dial, address);
+    while (at != &core->open) {
+        struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        at = at->next;
+        if (!lq_channel_is_dialling(channel) || channel->is_aside) {
+            continue;
+        }
+        if (lq_channel_is_secure(channel)) {
+            set_aside(core, channel, now_ms);
+        } else {
+            lq_channels_drop(core, channel, now_ms);
+        }
+    }
+}
+
+bool lq_secure_put_off(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    const struct lq_fault silence = {.why = LQ_WHY_SILENT, .address = channel->address};
+
+    if (now_ms >= channel->handshake_by_ms) {
+        return false;
+    }
+    set_aside(core, channel, now_ms);
+    lq_secure_note(core, &silence, now_ms);
+    if (channel->attempt == core->dial.attempt) {
+        turn_to(core, (core->dial.at + 1) % core->dial.n, now_ms);
+        lq_channels_tell_queued(core, &silence, now_ms);
+    }
+    return true;
+}
+
+void lq_secure_heard(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    if (!core->dial.is_proven) {
+        turn_to(core, channel->address, now_ms);
+    }
+    if (channel->address == core->dial.at) {
+        take_up(core, channel, now_ms);
+    } else {
+        lq_channels_drop(core, channel, now_ms);
+    }
+}
+
+void lq_secure_drop_others(struct lq_core *core, uint64_t now_ms)
+{
+    struct lq_list *at = core->open.next;
+
+    while (at != &core->open) {
+        struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        at = at->next;
+        if (channel->is_aside && channel->address != core->dial.at) {
+            lq_channels_drop(core, channel, now_ms);
+        }
+    }
+}
+
+/* ---- Refusals. */
+
+bool lq_secure_is_refusal(enum lq_why why)
+{
+    return why == LQ_WHY_UNTRUSTED || why == LQ_WHY_ALERT || why == LQ_WHY_NO_TLS ||
+           why == LQ_WHY_NEEDS_TLS;
+}
+
+void lq_secure_note(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms)
+{
+    struct lq_secure_address *address;
+
+    if (fault->address == SIZE_MAX) {
+        return;
+    }
+    address = &core->addresses[fault->address];
+    *address = (struct lq_secure_address){.endpoint = address->endpoint};
+    if (lq_secure_is_refusal(fault->why)) {
+        address->refusal = *fault;
+        address->shunned_until_ms =
+            now_ms + LQ_SHUN_MS * 3 / 4 + lq_dial_random(&core->dial) % (LQ_SHUN_MS / 2);
+    }
+}
+
+bool lq_secure_all_refuse(const struct lq_core *core)
+{
+    uint64_t all = 0, refusing = 0;
+
+    _Static_assert(LQ_ADDRESSES_MAX <= 64, "a bit for each endpoint");
+    for (size_t i = 0; i < core->dial.n; i++) {
+        uint64_t bit = UINT64_C(1) << core->addresses[i].endpoint;
+        all |= bit;
+        refusing |= core->addresses[i].refusal.why != LQ_WHY_NOTHING ? bit : 0;
+    }
+    return refusing == all;
+}
+
+bool lq_secure_spare_dial(struct lq_core *core, uint64_t now_ms)
+{
+    const struct lq_secure_address *address = &core->addresses[core->dial.at];
+
+    for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
+        struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        if (channel->is_aside && channel->address == core->dial.at) {
+            take_up(core, channel, now_ms);
+            return true;
+        }
+    }
+    if (now_ms >= address->shunned_until_ms) {
+        return false;
+    }
+    if (lq_dial_failed(&core->dial, now_ms)) {
+        core->dial.not_before_ms = lq_earlier(core->dial.not_before_ms, address->shunned_until_ms);
+        core->wants_lookup |= !lq_secure_all_refuse(core);
+    }
+    lq_channels_tell_queued(core, &address->refusal, now_ms);
+    return true;
+}
+
+/* ---- Jitter. */
+
+void lq_secure_hold_back(struct lq_core *core, const struct lq_channel *channel, enum lq_why why,
+                         uint64_t now_ms)
+{
+    if (!lq_channel_is_secure(channel) || channel->is_resting) {
+        return;
+    }
+    if (why == LQ_WHY_NO_LEADER && core->dial.n > 1) {
+        /* It will tell us when the election is over: to ask again and again only delays that. */
+        core->dial.backoff_ms = LQ_BACKOFF_MAX_MS;
+    }
+    if (channel->phase == LQ_CHANNEL_OPEN && core->n_queued_waits == 0) {
+        core->waits_from_ms = now_ms + lq_dial_random(&core->dial) % LQ_JITTER_MS;
+    }
+}
+
+void lq_secure_mind_wait(struct lq_core *core, const struct lq_ask *request)
+{
+    if (request->deadline_ms < core->waits_from_ms + LQ_DIAL_MS) {
+        core->waits_from_ms = 0;
+    }
+}
