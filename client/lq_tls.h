@@ -52,6 +52,11 @@ static inline bool lq_tls_is_wanted(const struct loquet_options *options)
 bool lq_tls_open(const struct loquet_options *options, struct lq_tls **ret_tls,
                  struct loquet_why *ret_why);
 
+/* For connections that are not the core's: the SSL_CTX, after reading the files again if they have
+ * changed. It checks all but the host, and is valid until the next connection or call. Only in a
+ * build with OpenSSL. */
+struct ssl_ctx_st *lq_tls_context(struct lq_tls *tls);
+
 /* NULL is fine. */
 static inline void lq_tls_close(struct lq_tls *tls)
 {

@@ -60,8 +60,7 @@ static bool read_files(struct lq_tls_client *client)
     return context != NULL;
 }
 
-static struct lq_tls_session *begin(struct lq_tls *tls, struct lq_core *core,
-                                    struct lq_channel *channel, int fd, const char *host)
+SSL_CTX *lq_tls_context(struct lq_tls *tls)
 {
     struct lq_tls_client *client = LQ_CONTAINER(tls, struct lq_tls_client, tls);
 
@@ -69,7 +68,15 @@ static struct lq_tls_session *begin(struct lq_tls *tls, struct lq_core *core,
     if (has_new_files(client)) {
         (void)read_files(client);
     }
-    return lq_tls_session_begin(client->context, core, channel, fd,
+    return client->context;
+}
+
+static struct lq_tls_session *begin(struct lq_tls *tls, struct lq_core *core,
+                                    struct lq_channel *channel, int fd, const char *host)
+{
+    const struct lq_tls_client *client = LQ_CONTAINER(tls, struct lq_tls_client, tls);
+
+    return lq_tls_session_begin(lq_tls_context(tls), core, channel, fd,
                                 client->server_name[0] != '\0' ? client->server_name : host);
 }
 
