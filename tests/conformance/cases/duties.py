@@ -1,0 +1,339 @@
+"""The ten duties of docs/protocol.md."""
+
+import asyncio
+import math
+import signal
+from time import monotonic as now
+
+import frames
+from program import Client, Program, need
+from scene import MARGIN, TRANSPORT, between, case, sleep_until, took, until
+
+BAD_GREETINGS = {
+    "reset": lambda conn: conn.cut(),
+    "eof": lambda conn: conn.end(),
+    "silence": lambda conn: None,
+    "half": lambda conn: conn.send(frames.info(1) + b"Ploq"),
+    "http": lambda conn: conn.send(b"HTTP/1.1 400 Bad Request\r\n\r\n"),
+    "stop": lambda conn: conn.end(frames.SHUTTING_DOWN),
+}
+REFUSALS = {"T": "held", "B": "busy"}
+
+
+def not_done(s, request, how):
+    """The server can't decide any more, and says that this request was not done."""
+    request.conn.server.announce(0)
+    if how == "E6":
+        request.conn.end(frames.SHUTTING_DOWN)
+    else:
+        s.fail(request, int(how[1]))
+
+
+@case("Duty 1: what certainly was not sent is tried at another server", greeting=BAD_GREETINGS, wait=(0, 8))
+async def d1_elsewhere(s, greeting, wait):
+    s.dead_server()
+    s.on_probe = lambda conn: BAD_GREETINGS[greeting](conn) if conn.server is s.connections[0].server else conn.greet()
+    s.serve("A")
+    client = await s.start(2)
+    took(await client.acquire(wait=wait).gives("ok"), 0, 2)
+    await s.only(1, "A")
+
+
+@case("Duty 1: a wait goes on while no server is there")
+async def d1_server_comes_late(s):
+    server = s.dead_server()
+    call = (await s.client()).acquire(wait=8)
+    await asyncio.sleep(1.5)
+    s.serve("A")
+    await server.start()
+    took(await call.gives("ok"), 1.5, 3)
+
+
+@case("Duty 1: one deadline covers all attempts")
+async def d1_one_deadline(s):
+    call = (await s.start(2)).acquire(wait=4)
+    first = await s.next("A")
+    await sleep_until(call.began + 2)
+    not_done(s, first, "F5")
+    s.serve("C")
+    took(await call.gives("held"), 4, 4.25)
+
+
+@case("Duty 2: the wait on the wire is what is left, rounded up", wait=(3.2, 6, 400))
+async def d2_what_is_left(s, wait):
+    probed = []
+    s.on_probe = probed.append
+    call = (await s.start()).acquire(wait=wait)
+    await until("the probe", lambda: probed)
+    await sleep_until(call.began + 2.3)
+    most = math.ceil(call.began + 0.25 + wait - now())
+    s.on_probe = lambda conn: conn.greet()
+    for conn in probed:
+        conn.greet()
+    request = await s.next("A")
+    least = call.began + wait - request.at - 0.01
+    need(least <= request.wait <= most, f"it asked to wait {request.wait} s, with {least:.2f} s left")
+    s.grant(request)
+    await call.gives("ok")
+
+
+@case("Duty 3: what is unsent at the deadline is definitely not acquired", server=("dead", "frozen", "leaderless"))
+async def d3_unsent(s, server):
+    if server == "dead":
+        s.dead_server()
+    else:
+        await s.listen(is_frozen=server == "frozen", ready=0)
+    s.on["A"] = lambda request: s.fail(request, frames.NO_LEADER)
+    took(await (await s.client()).acquire(wait=1.5).gives("unavailable"), 1.5, 1.5)
+
+
+@case("Duty 3: C at the deadline; without an answer within the margin, close and say unknown", answer=("none", "half"))
+async def d3_unanswered(s, answer):
+    call = (await s.start(2)).acquire(wait=1.2)
+    request = await s.next("A")
+    cancel = await s.next("C", 3)
+    need((cancel.conn, cancel.number, cancel.key) == (request.conn, request.number, request.key), "C is not for that acquire")
+    between("C came", cancel.at - call.began, 1.2, 1.2)
+    if answer == "half":
+        request.conn.send(frames.answer(request, "T")[:-1])
+    request.conn.is_mute = True
+    took(await call.gives("unknown"), 1.2 + MARGIN, 1.2 + MARGIN)
+    closed = await until("the connection is closed", lambda: request.conn.closed, 2)
+    between("the connection was closed", closed - call.began, 1.2 + MARGIN, 1.2 + MARGIN)
+    await s.only(1, "A")
+
+
+@case("Duty 3: closing one connection takes few waits along, and no renewal")
+async def d3_few_on_a_connection(s):
+    client = await s.start()
+    lock = await s.hold(client)
+    calls = [client.acquire(f"job{i}", wait=20) for i in range(20)]
+    waits = [await s.next("A") for _ in calls]
+    conns = [request.conn for request in waits]
+    need(max(map(conns.count, conns)) <= 8, "more than eight waits share a connection")
+    s.serve("K")
+    await client.renew(lock).gives("ok")
+    need(s.seen("K")[0].conn not in conns, "a renewal shares its connection with waits")
+    for request in waits:
+        s.grant(request)
+    for call in calls:
+        await call.gives("ok")
+
+
+@case("Duty 4: an acquire that may have been sent is never sent again", end=("reset", "eof"), wait=(0, 5), told=(0, 9, 20))
+async def d4_never_again(s, end, wait, told):
+    call = (await s.start(2)).acquire(wait=wait)
+    request = await s.next("A")
+    s.serve("A")
+    request.conn.send(frames.grant(request, 7)[:told])
+    await asyncio.sleep(0.05)
+    BAD_GREETINGS[end](request.conn)
+    took(await call.gives("unknown"), 0, 1)
+    await s.only(1, "A")
+
+
+@case("Duty 4: the E of a server that did not answer the probe with I proves nothing")
+async def d4_old_server_stops(s):
+    call = (await s.start(2, is_old=True)).acquire(wait=5)
+    request = await s.next("A")
+    s.serve("A")
+    request.conn.end(frames.SHUTTING_DOWN)
+    await call.gives("unknown")
+    await s.only(1, "A")
+
+
+@case("Duty 5: a grant that is complete after the deadline is released, and unknown", early_bytes=(0, 20), delay=(0, 0.5))
+async def d5_late_grant(s, early_bytes, delay):
+    call = (await s.start()).acquire(wait=1)
+    request = await s.next("A")
+    grant = frames.grant(request, 77)
+    request.conn.send(grant[:early_bytes])
+    await s.next("C")
+    await asyncio.sleep(delay)
+    request.conn.send(grant[early_bytes:])
+    await s.given_back(77)
+    await call.gives("unknown")
+
+
+@case("Duty 5: the release of a late grant is repeated if its connection breaks")
+async def d5_release_is_cut(s):
+    call = (await s.start(2)).acquire(wait=1)
+    token = s.grant(await s.next("C"))
+    (await s.next("R")).conn.cut()
+    await s.given_back(token)
+    await call.gives("unknown")
+
+
+@case("Duty 5: a grant that came in time, and is found late by a process that was paused, is late")
+async def d5_paused_client(s):
+    await s.listen()
+    async with Program(s.program.driver) as program:
+        client = await Client(program, s.note).open([s.servers[0].address], **s.options)
+        call = client.acquire(wait=2)
+        request = await s.next("A")
+        program.process.send_signal(signal.SIGSTOP)
+        await asyncio.sleep(0.5)
+        token = s.grant(request)
+        await sleep_until(request.at + 2.1)
+        program.process.send_signal(signal.SIGCONT)
+        await s.given_back(token)
+        await call.gives("unknown")
+
+
+@case("Duty 6: T and B are definite, also within the margin", op=REFUSALS, when=("wait0", "deadline", "margin"))
+async def d6_definite(s, op, when):
+    call = (await s.start(2)).acquire(wait=0 if when == "wait0" else 1)
+    request = await s.next("A" if when == "wait0" else "C")
+    await asyncio.sleep(0.5 if when == "margin" else 0)
+    s.answer(request, op)
+    await call.gives(REFUSALS[op])
+    await s.only(1, "A")
+
+
+@case("Duty 6: B ends a wait at once")
+async def d6_busy_ends_a_wait(s):
+    s.on["A"] = lambda request: s.answer(request, "B")
+    took(await (await s.start(2)).acquire(wait=5).gives("busy"), 0, 0.5)
+    await s.only(1, "A")
+
+
+@case("Duty 6: T stays definite, whatever becomes of the question who holds the key", then=("silence", "reset", "http", "F1", "F3", "F4"))
+async def d6_holder_is_not_told(s, then):
+    s.on["A"] = lambda request: s.answer(request, "T")
+    s.on["W"] = lambda request: s.fail(request, int(then[1])) if then[0] == "F" else BAD_GREETINGS[then](request.conn)
+    took(await (await s.start()).acquire().gives("held"), 0, 0.75)
+
+
+@case("Duty 7: with wait 0 the answer may take seconds")
+async def d7_slow_answer(s):
+    call = (await s.start(2)).acquire()
+    request = await s.next("A")
+    need(request.wait == 0, f"it asked to wait {request.wait} s")
+    await sleep_until(call.began + 3.5)
+    s.grant(request)
+    await call.gives("ok")
+    await s.only(1, "A", 0)
+
+
+@case("Duty 7: with wait 0, no answer within 5 s is unknown")
+async def d7_no_answer(s):
+    call = (await s.start(2)).acquire()
+    request = await s.next("A")
+    took(await call.gives("unknown"), TRANSPORT, TRANSPORT + MARGIN)
+    await until("the connection is closed", lambda: request.conn.closed, 2)
+    await s.only(1, "A", 0)
+
+
+@case("Duty 7: with wait 0, getting to a server takes 5 s at most", frozen=(0, 1, 8))
+async def d7_no_server(s, frozen):
+    s.dead_server()
+    took(await (await s.start(frozen, is_frozen=True)).acquire().gives("unavailable"), 0, TRANSPORT if frozen else 1)
+
+
+@case("Duty 8: no acquire goes to a server that is not ready while another one is", wait=(0, 5))
+async def d8_not_ready(s, wait):
+    def greet(conn):
+        s.connections[0].server.ready = 0
+        conn.greet()
+    s.on_probe = greet
+    lock = await s.hold(await s.start(2), wait=wait)
+    need(lock.request.conn.server.ready, "the acquire went to the server that is not ready")
+
+
+@case("Duty 8: news on an idle connection count", wait=(0, 5))
+async def d8_news(s, wait):
+    client = await s.start(2)
+    (await s.hold(client, wait=wait)).request.conn.server.announce(0)
+    await asyncio.sleep(0.5)
+    lock = await s.hold(client, key="other", wait=wait)
+    need(lock.request.conn.server.ready, "the acquire went to the server that is not ready")
+
+
+@case("Duty 8: what was not done is sent elsewhere, a wait with a new owner", kind="ARK", how=("F4", "F5", "E6"))
+async def d8_anew(s, kind, how):
+    call = await s.ask(await s.start(2), kind)
+    first = await s.next(kind)
+    not_done(s, first, how)
+    second = await s.next(kind, 3)
+    need(second.conn.server is not first.conn.server, "it asked the same server again")
+    need((second.number == first.number) == (kind != "A"), "an owner must be new, and a token the same")
+    s.agree(second)
+    await call.gives("ok")
+
+
+@case("Duty 8: with wait 0, what was not done is over", how=("F4", "F5", "E6"))
+async def d8_one_attempt(s, how):
+    call = (await s.start(2)).acquire()
+    request = await s.next("A")
+    s.serve("A")
+    not_done(s, request, how)
+    await call.gives("unavailable")
+    await s.only(1, "A")
+
+
+@case("Duty 8: while no server can decide, a client pauses; then it goes on", ready=(0, 1), kind="AR")
+async def d8_pauses(s, ready, kind):
+    client = await s.start(2)
+    lock = await s.hold(client, key="other")
+    s.on[kind] = lambda request: s.fail(request, frames.NO_LEADER)
+    for server in s.servers:
+        server.announce(ready)
+    call = client.acquire(wait=10) if kind == "A" else client.release(lock)
+    await asyncio.sleep(2)
+    need(len(s.seen(kind)) + len(s.connections) < 100, "it asked again and again without a pause")
+    s.serve(kind)
+    s.servers[1].announce(1)
+    took(await call.gives("ok"), 2, 3.5)
+
+
+@case("Duty 9: a long lease is taken for a minute, and renewed before the caller has it", wait=(0, 5))
+async def d9_two_steps(s, wait):
+    client = await s.start()
+    call = client.acquire(wait=wait, lease=1800)
+    request = await s.next("A")
+    need(request.lease <= 60, f"it asked for {request.lease} s at once")
+    token = s.grant(request)
+    renewal = await s.next("K")
+    need((renewal.number, renewal.lease) == (token, 1800), f"that is not the rest: {renewal}")
+    await asyncio.sleep(0.3)
+    need(call.word is None, "the call ended before the renewal was confirmed")
+    s.agree(renewal)
+    need(await client.certain_until(await call.gives("ok")) > now() + 1400, "the long lease does not count")
+
+
+@case("Duty 9: without the rest of the lease there is no lock", answer=("N", "F2", "none"))
+async def d9_second_step_fails(s, answer):
+    call = (await s.start()).acquire(lease=1800)
+    token = s.grant(await s.next("A"))
+    renewal = await s.next("K")
+    if answer == "N":
+        s.serve("R")
+        s.answer(renewal, "N")
+    else:
+        if answer == "F2":
+            s.fail(renewal, frames.RANGE)
+        await until("the release", lambda: s.seen("R"))
+        await s.given_back(token)
+    await call.gives("unknown", {"N": "lost", "F2": "invalid", "none": "unavailable"}[answer])
+
+
+@case("Duty 10: W is sent again", how=("reset", "F4", "F6", "E6"))
+async def d10_ask_again(s, how):
+    call = await s.ask(await s.start(2), "W")
+    request = await s.next("W")
+    s.serve("W")
+    if how == "reset":
+        request.conn.cut()
+    else:
+        not_done(s, request, how)
+    await call.gives("ok")
+
+
+@case("Duty 10: F 1, F 2 and F 3 are final", kind="ARKW", reason=(1, 2, 3))
+async def d10_final(s, kind, reason):
+    call = await s.ask(await s.start(2), kind)
+    request = await s.next(kind)
+    s.serve(kind)
+    s.fail(request, reason)
+    await call.gives("denied" if reason == frames.NO_RIGHT else "invalid")
+    await s.only(1, kind)

@@ -1,0 +1,232 @@
+"""How long a client claims a lock, how it renews, and how a loss reaches the work.
+
+A request was sent before it arrived, so a lease that is counted from the send ends before `request.at` plus its length.
+"""
+
+import asyncio
+import signal
+from time import monotonic as now
+
+import frames
+from program import Client, Program, need
+from scene import CERTAIN, between, case, sleep_until, until
+
+
+async def counts_from(client, lock, request):
+    over = await client.certain_until(lock) - (request.at + CERTAIN * request.lease)
+    need(over <= 0.005, f"it claims the lock for {over:.3f} s too long")
+    need(over >= -0.25 * request.lease - 0.5, "it claims far less than the lease")
+
+
+async def lost(client, lock):
+    """When the work heard of the loss. It hears once, and the lock stays lost."""
+    losses = await until("the loss is told", lambda: client.losses(lock))
+    await client.check(lock).gives("lost")
+    await asyncio.sleep(0.3)
+    need(len(losses) == 1, "the loss was told twice")
+    return losses[0]
+
+
+async def still_held(client, lock):
+    await client.check(lock).gives("ok")
+    need(not client.losses(lock), "a loss was told")
+
+
+@case("A lease counts from the send, less a share for the clocks", kind="AK", lease=(8, 200))
+async def from_the_send(s, kind, lease):
+    client = await s.start()
+    lock = client.acquire(lease=lease) if kind == "A" else await s.hold(client, lease=5)
+    call = lock if kind == "A" else client.renew(lock, lease)
+    request = await s.next(kind)
+    await asyncio.sleep(1.3)
+    s.serve("K")
+    s.agree(request)
+    await call.gives("ok")
+    await counts_from(client, lock, (s.seen("K") or [request])[-1])
+
+
+@case("Without renewal a lock ends by the client's clock")
+async def runs_out(s):
+    client = await s.start()
+    lock = await s.hold(client, lease=2)
+    await still_held(client, lock)
+    await sleep_until(lock.request.at + CERTAIN * 2 + 0.005)
+    await client.check(lock).gives("lost")
+    await s.only(0, "K", 0)
+
+
+@case("After a wait that was longer than the lease, only a confirmed renewal makes a lock", answer=("K", "N", "none"))
+async def long_wait(s, answer):
+    client = await s.start()
+    call = client.acquire(wait=10, lease=2)
+    request = await s.next("A")
+    await asyncio.sleep(2.1)
+    s.serve("R")
+    s.grant(request)
+    renewal = await s.next("K", 2)
+    if answer != "none":
+        s.answer(renewal, answer)
+    if answer == "K":
+        await counts_from(client, await call.gives("ok"), renewal)
+    else:
+        await call.gives("unknown", "lost")
+
+
+@case("A lock is renewed at about a third of its lease, until it is released", lease=(3, 2.5))
+async def renewed(s, lease):
+    s.serve("KR")
+    client = await s.start()
+    lock = await s.hold(client, lease=lease, keep=1)
+    await until("four renewals", lambda: len(s.seen("K")) >= 4)
+    for before, renewal in zip([lock.request] + s.seen("K"), s.seen("K")):
+        need(renewal.number == lock["token"] and renewal.lease in (0, lease), f"that is another renewal: {renewal}")
+        between("a renewal came", renewal.at - before.at, lease / 6, lease / 3)
+    await still_held(client, lock)
+    await client.release(lock).gives("ok")
+    await client.check(lock).gives("lost")
+    await s.only(len(s.seen("K")), "K", lease)
+    need(not client.losses(lock), "a loss was told after the release")
+
+
+@case("N for a renewal reaches the work at once")
+async def taken_away(s):
+    client = await s.start()
+    lock = await s.hold(client, lease=5, keep=1)
+    renewal = await s.next("K")
+    s.answer(renewal, "N")
+    between("the loss was told", await lost(client, lock) - renewal.at, 0, 0.1)
+    await s.only(1, "K", 2)
+    s.on["R"] = lambda request: s.answer(request, "N")
+    await client.release(lock).gives("lost")
+
+
+NO_RENEWAL = {
+    "silence": lambda s, request: None,
+    "frozen": lambda s, request: setattr(request.conn.server, "is_frozen", True),
+    "reset": lambda s, request: request.conn.cut(),
+    "F1": lambda s, request: s.fail(request, frames.NO_RIGHT),
+    "F4": lambda s, request: s.fail(request, frames.NO_LEADER),
+    "other_token": lambda s, request: s.agree(request.but(number=request.number + 1)),
+    "other_key": lambda s, request: s.agree(request.but(key=b"other")),
+}
+
+
+@case("Without a confirmed renewal the work is told before the lease ends, and not much sooner", answer=NO_RENEWAL)
+async def not_confirmed(s, answer):
+    s.on["K"] = lambda request: NO_RENEWAL[answer](s, request)
+    client = await s.start(2)
+    lock = await s.hold(client, lease=4, keep=1)
+    after = await lost(client, lock) - lock.request.at
+    need(2.5 <= after <= CERTAIN * 4, f"the loss was told after {after:.2f} s of 4")
+    need(len(s.seen("K")) < 100, f"{len(s.seen('K'))} renewals, without a pause")
+
+
+@case("A renewal that failed is repeated in time, and the work does not notice", answer=("silence", "frozen", "reset", "F4"))
+async def second_try(s, answer):
+    client = await s.start(2)
+    lock = await s.hold(client, lease=5, keep=1)
+    first = await s.next("K")
+    s.serve("K")
+    NO_RENEWAL[answer](s, first)
+    await sleep_until(lock.request.at + 5.2)
+    await still_held(client, lock)
+
+
+@case("A lock that was told lost stays lost when its renewal is confirmed after all")
+async def no_way_back(s):
+    client = await s.start()
+    lock = await s.hold(client, lease=3, keep=1)
+    await until("the loss is told", lambda: client.losses(lock))
+    for renewal in s.seen("K"):
+        s.agree(renewal)
+    await asyncio.sleep(0.2)
+    await lost(client, lock)
+
+
+@case("A process that was paused past its lease claims nothing when it wakes")
+async def paused_holder(s):
+    await s.listen()
+    async with Program(s.program.driver) as program:
+        client = await Client(program, s.note).open([s.servers[0].address])
+        lock = await s.hold(client, lease=2, keep=1)
+        renewal = await s.next("K")
+        program.process.send_signal(signal.SIGSTOP)
+        await sleep_until(renewal.at + 2)
+        s.agree(renewal)
+        check = client.check(lock)
+        program.process.send_signal(signal.SIGCONT)
+        await check.gives("lost")
+        await lost(client, lock)
+
+
+@case("While a renewal is unanswered, the shorter of the two leases counts", lease=(5, 100))
+async def open_renewal(s, lease):
+    client = await s.start()
+    lock = await s.hold(client, lease=30)
+    call = client.renew(lock, lease)
+    renewal = await s.next("K")
+    await counts_from(client, lock, renewal if lease < 30 else lock.request)
+    s.agree(renewal)
+    await call.gives("ok")
+    await counts_from(client, lock, renewal)
+
+
+@case("A short renewal whose answer never came may still be executed, behind a longer one")
+async def stray_renewal(s):
+    client = await s.start(2)
+    lock = await s.hold(client)
+    call = client.renew(lock, 10)
+    stray = await s.next("K")
+    s.serve("K")
+    stray.conn.cut()
+    await call.gives("ok")
+    await client.renew(lock, 200).gives("ok")
+    need(await client.certain_until(lock) <= now() + 10, "it relies on the longer lease")
+
+
+@case("N is lost", kind="RK")
+async def not_held(s, kind):
+    s.on[kind] = lambda request: s.answer(request, "N")
+    client = await s.start()
+    lock = await s.hold(client)
+    await (client.release(lock) if kind == "R" else client.renew(lock)).gives("lost")
+    await client.check(lock).gives("lost")
+
+
+@case("A lock is not claimed once its release may have been sent")
+async def open_release(s):
+    client = await s.start()
+    lock = await s.hold(client, keep=1)
+    call = client.release(lock)
+    request = await s.next("R")
+    await client.check(lock).gives("lost")
+    s.agree(request)
+    await call.gives("ok")
+
+
+@case("A lock outlives its connection", end=("reset", "stop"))
+async def connection_ends(s, end):
+    s.serve("KR")
+    client = await s.start()
+    lock = await s.hold(client, lease=3, keep=1)
+    if end == "reset":
+        lock.request.conn.cut()
+    else:
+        lock.request.conn.end(frames.SHUTTING_DOWN)
+    await asyncio.sleep(3.2)
+    await still_held(client, lock)
+    await client.release(lock).gives("ok")
+
+
+@case("An adopted token is a lock once a server has confirmed it", answer="KN")
+async def adopted(s, answer):
+    client = await s.start()
+    lock = client.adopt(2**63 + 5, lease=3, keep=1)
+    request = await s.next("K")
+    need((request.number, request.lease) == (2**63 + 5, 3), f"that is another renewal: {request}")
+    s.answer(request, answer)
+    await lock.gives("ok" if answer == "K" else "lost")
+    if answer == "K":
+        await counts_from(client, lock, request)
+        s.answer(await s.next("K"), "N")
+        await lost(client, lock)

@@ -1,0 +1,76 @@
+"""A server that says what can't be true. No lie makes a lock or a definite result, and the client works afterwards."""
+
+import frames
+from program import need
+from scene import TRANSPORT, case, took, until
+
+LIES = {
+    "other_owner": lambda request: frames.grant(request.but(number=request.number ^ 1 << 63), 7),
+    "other_key": lambda request: frames.grant(request.but(key=b"jog"), 7),
+    "no_key": lambda request: frames.grant(request.but(key=b""), 7),
+    "no_utf8": lambda request: frames.grant(request.but(key=b"job\xff"), 7),
+    "T_other_key": lambda request: frames.answer(request.but(key=b"jog"), "T"),
+    "K": lambda request: frames.answer(request, "K"),
+    "N": lambda request: frames.answer(request, "N"),
+    "F_other_op": lambda request: frames.failure(request.but(op="R"), frames.NO_LEADER),
+    "F_other_key": lambda request: frames.failure(request.but(key=b"jog"), frames.NO_LEADER),
+}
+GARBAGE = {
+    "no_op": lambda request: b"\0\n" + frames.grant(request, 7),
+    "endless_key": lambda request: frames.grant(request, 7)[:-1] + b"x" * 100_000,
+    "endless_text": lambda request: b"E\6" + b"x" * 100_000,
+}
+
+
+@case("An answer that is not for this acquire does not decide it", lie=LIES)
+async def to_an_acquire(s, lie):
+    client = await s.start()
+    call = client.acquire(wait=1)
+    request = await s.next("A")
+    request.conn.send(LIES[lie](request))
+    await call.gives("unknown")
+    await s.only(1, "A", 0)
+    await s.hold(client, wait=5)
+
+
+@case("Bytes that are no answer end the connection at once", garbage=GARBAGE)
+async def no_answer(s, garbage):
+    client = await s.start()
+    call = client.acquire()
+    request = await s.next("A")
+    request.conn.send(GARBAGE[garbage](request))
+    took(await call.gives("unknown"), 0, 1)
+    await until("the connection is closed", lambda: request.conn.closed, 2)
+    await s.hold(client)
+
+
+@case("R confirms no renewal, and K no release", kind="RK")
+async def swapped(s, kind):
+    s.on[kind] = lambda request: s.answer(request, "K" if kind == "R" else "R")
+    call = await s.ask(await s.start(), kind)
+    took(await call.gives("unknown"), 0, TRANSPORT)
+
+
+@case("A grant that comes twice does not make the client release the lock that its caller has")
+async def twice(s):
+    client = await s.start()
+    lock = await s.hold(client)
+    s.grant(lock.request, lock["token"])
+    await s.only(0, "R")
+    await s.hold(client, key="other")
+
+
+@case("F with a reason of a later version is still definite")
+async def new_reason(s):
+    s.on["A"] = lambda request: s.fail(request, 200)
+    await (await s.start(2)).acquire(wait=2).gives("unavailable", "invalid")
+    need(len(s.seen("A")) < 100, "it asked again and again without a pause")
+
+
+@case("What a server says can't steer a terminal", where="WE")
+async def control_characters(s, where):
+    text = b"10.1.2.3 \x1b[2J\r\x07\xff"
+    s.on["W"] = lambda request: request.conn.send(frames.holder(request, text))
+    s.on["A"] = lambda request: request.conn.send(frames.answer(request, "T") if where == "W" else frames.error(99, text[:-1]))
+    call = await (await s.start()).acquire().gives(*(["held"] if where == "W" else ["unknown", "unavailable", "invalid"]))
+    need(call.text.isprintable(), f"the message is {call.text!r}")

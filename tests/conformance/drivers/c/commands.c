@@ -1,0 +1,267 @@
+#include "commands.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+
+#define CALLERS_MAX 256
+
+/* ---- Results. */
+
+static bool says(const struct loquet_why *why, const char *words)
+{
+    return strstr(why->text, words) != NULL;
+}
+
+/* Why something definitely was not done. The library has fewer results than the suite, and tells the
+ * rest in words. */
+static const char *refusal(enum loquet_result result, const struct loquet_why *why)
+{
+    if (result == LOQUET_TIMEOUT && says(why, "is held")) {
+        return "held";
+    }
+    if (result == LOQUET_BUSY && says(why, "at a limit")) {
+        return "busy";
+    }
+    if (says(why, "the right") || says(why, "certificate") || says(why, "TLS")) {
+        return "denied";
+    }
+    if (says(why, "being closed") || says(why, "given up")) {
+        return "closed";
+    }
+    return result == LOQUET_INVALID ? "invalid" : "unavailable";
+}
+
+static const char *word_of(const struct lq_command *command, enum loquet_result result,
+                           const struct loquet_why *why)
+{
+    if (result == LOQUET_RELEASED || result == LOQUET_RENEWED) {
+        return "ok";
+    }
+    if (result == LOQUET_INDETERMINATE) {
+        return "unknown";
+    }
+    if (result == LOQUET_NOT_HELD) {
+        return "lost";
+    }
+    return result == LOQUET_TIMEOUT && command->is_cancelled ? "cancelled" : refusal(result, why);
+}
+
+static void tell(const struct lq_command *command, enum loquet_result result,
+                 const struct loquet_why *why)
+{
+    const char *word = word_of(command, result, why);
+    bool is_none = strcmp(command->line.verb, "try") == 0 && strcmp(word, "held") == 0;
+
+    lq_line_say(why->text, "%s %s text=", command->line.number, is_none ? "none" : word);
+}
+
+static void tell_loss(struct loquet_ticket *ticket, enum loquet_loss loss, void *context)
+{
+    const struct lq_command *command = context;
+
+    (void)ticket;
+    lq_line_say(loss == LOQUET_LOSS_CERTAIN ? "certain" : "possible",
+                "* lost lock=%s text=", lq_line_field(&command->line, "lock").value);
+}
+
+static void tell_lock(struct lq_command *command, struct loquet_ticket *ticket)
+{
+    command->ticket = ticket;
+    if (lq_line_number(&command->line, "keep") == 1 && !loquet_keep(ticket, tell_loss, command)) {
+        tell_loss(ticket, LOQUET_LOSS_POSSIBLE, command);
+    }
+    lq_line_say("", "%s ok token=%" PRIu64, command->line.number, loquet_ticket_token(ticket));
+}
+
+/* ---- Commands. */
+
+static uint32_t number(const struct lq_command *command, const char *name)
+{
+    return (uint32_t)lq_line_number(&command->line, name);
+}
+
+static void run_open(struct lq_command *command)
+{
+    const struct lq_line *line = &command->line;
+    struct loquet_options options = {.size = sizeof options,
+                                     .endpoints = lq_line_field(line, "endpoints").value,
+                                     .name = lq_line_field(line, "name").value};
+    struct loquet_why why = {0};
+
+    command->client = loquet_open_with(&options, &why);
+    lq_line_say(why.text, "%s %s text=", line->number, command->client != NULL ? "ok" : "invalid");
+}
+
+static void run_close(struct lq_command *command)
+{
+    loquet_close(command->subject->client);
+    lq_line_say("", "%s ok", command->line.number);
+}
+
+static void run_acquire(struct lq_command *command)
+{
+    struct lq_field key = lq_line_field(&command->line, "key");
+    struct loquet_holder holder = {.size = sizeof holder};
+    struct loquet_lock_request request = {.size = sizeof request,
+                                          .key = key.value,
+                                          .key_len = key.len,
+                                          .wait_ms = number(command, "wait"),
+                                          .lease_ms = number(command, "lease"),
+                                          .limit = number(command, "limit"),
+                                          .cancel = command->cancel,
+                                          .holder = &holder};
+    struct loquet_ticket *ticket;
+    struct loquet_why why;
+    enum loquet_result result = loquet_lock(command->subject->client, &request, &ticket, &why);
+
+    if (result == LOQUET_ACQUIRED) {
+        tell_lock(command, ticket);
+    } else {
+        tell(command, result, &why);
+    }
+}
+
+static void run_cancel(struct lq_command *command)
+{
+    if (command->subject != NULL) {
+        command->subject->is_cancelled = true;
+        loquet_cancel_fire(command->subject->cancel);
+    }
+    lq_line_say("", "%s ok", command->line.number);
+}
+
+static void run_release(struct lq_command *command)
+{
+    struct loquet_why why;
+
+    tell(command, loquet_release(command->subject->ticket, &why), &why);
+}
+
+static void run_renew(struct lq_command *command)
+{
+    struct loquet_why why;
+
+    tell(command, loquet_renew_ms(command->subject->ticket, number(command, "lease"), &why), &why);
+}
+
+static void run_check(struct lq_command *command)
+{
+    const struct loquet_ticket *ticket = command->subject->ticket;
+    uint64_t ends_ms = loquet_ticket_ends_ms(ticket);
+    uint64_t now_ms = loquet_now_ms();
+
+    if (loquet_ticket_is_held(ticket)) {
+        lq_line_say("", "%s ok left=%" PRIu64, command->line.number,
+                    ends_ms > now_ms ? ends_ms - now_ms : 0);
+    } else {
+        lq_line_say("it is not held", "%s lost text=", command->line.number);
+    }
+}
+
+static void run_adopt(struct lq_command *command)
+{
+    struct lq_field key = lq_line_field(&command->line, "key");
+    struct loquet_ticket *ticket = loquet_ticket_make(command->subject->client, key.value, key.len,
+                                                      lq_line_number(&command->line, "token"));
+    struct loquet_why why = {.text = "that is no key"};
+    enum loquet_result result =
+        ticket == NULL ? LOQUET_INVALID : loquet_renew_ms(ticket, number(command, "lease"), &why);
+
+    if (result == LOQUET_RENEWED) {
+        tell_lock(command, ticket);
+    } else {
+        loquet_ticket_free(ticket);
+        tell(command, result, &why);
+    }
+}
+
+static void run_who(struct lq_command *command)
+{
+    struct lq_field key = lq_line_field(&command->line, "key");
+    struct loquet_holder holder = {.size = sizeof holder};
+    struct loquet_why why;
+    enum loquet_result result =
+        loquet_who(command->subject->client, key.value, key.len, 0, &holder, &why);
+
+    if (result == LOQUET_ALIVE) {
+        lq_line_say(holder.name, "%s ok holders=%u waiters=%u limit=%u name=", command->line.number,
+                    holder.holders, holder.waiters, holder.limit);
+    } else {
+        tell(command, result, &why);
+    }
+}
+
+/* ---- Speed. */
+
+struct caller {
+    pthread_t thread;
+    struct loquet_client *client;
+    char key[128];
+    uint64_t until_ms;
+    uint64_t pairs;
+};
+
+static void *make_pairs(void *context)
+{
+    struct caller *caller = context;
+    struct loquet_request request = {.key = caller->key, .lease_s = 30};
+    struct loquet_ticket *ticket;
+    struct loquet_why why;
+
+    for (; loquet_now_ms() < caller->until_ms; caller->pairs++) {
+        if (loquet_acquire(caller->client, &request, &ticket, &why) != LOQUET_ACQUIRED ||
+            loquet_release(ticket, &why) != LOQUET_RELEASED) {
+            lq_line_die(why.text);
+        }
+        loquet_ticket_free(ticket);
+    }
+    return NULL;
+}
+
+static void run_pairs(struct lq_command *command)
+{
+    struct caller callers[CALLERS_MAX];
+    uint32_t n = number(command, "callers");
+    uint64_t until_ms = loquet_now_ms() + number(command, "time");
+    uint64_t pairs = 0;
+
+    if (n > CALLERS_MAX) {
+        lq_line_die("too many callers");
+    }
+    for (uint32_t i = 0; i < n; i++) {
+        callers[i] = (struct caller){.client = command->subject->client, .until_ms = until_ms};
+        (void)snprintf(callers[i].key, sizeof callers[i].key, "%.100s%u",
+                       lq_line_field(&command->line, "key").value, i);
+        if (pthread_create(&callers[i].thread, NULL, make_pairs, &callers[i]) != 0) {
+            lq_line_die("no thread");
+        }
+    }
+    for (uint32_t i = 0; i < n; i++) {
+        (void)pthread_join(callers[i].thread, NULL);
+        pairs += callers[i].pairs;
+    }
+    lq_line_say("", "%s ok pairs=%" PRIu64, command->line.number, pairs);
+}
+
+void lq_command_run(struct lq_command *command)
+{
+    static const struct {
+        const char *verb;
+        void (*run)(struct lq_command *command);
+    } verbs[] = {
+        {"open", run_open},   {"close", run_close},   {"acquire", run_acquire},
+        {"try", run_acquire}, {"cancel", run_cancel}, {"release", run_release},
+        {"renew", run_renew}, {"check", run_check},   {"adopt", run_adopt},
+        {"who", run_who},     {"pairs", run_pairs},
+    };
+
+    for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++) {
+        if (strcmp(command->line.verb, verbs[i].verb) == 0) {
+            verbs[i].run(command);
+            return;
+        }
+    }
+    lq_line_die("no such command");
+}

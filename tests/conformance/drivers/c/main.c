@@ -1,0 +1,101 @@
+/* The driver of the C client: reads commands, finds what they refer to, and gives each a thread. */
+#include "commands.h"
+
+#include <pthread.h>
+#include <search.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NAMES_MAX 1000000 /* hours of hurt.py */
+
+static char *full_name(const char *kind, const char *name)
+{
+    char *text;
+
+    if (name == NULL || asprintf(&text, "%s %s", kind, name) < 0) {
+        lq_line_die("a name is missing, or memory");
+    }
+    return text;
+}
+
+static void remember(struct lq_command *command, const char *kind, const char *name)
+{
+    if (hsearch((ENTRY){full_name(kind, name), command}, ENTER) == NULL) {
+        lq_line_die("too many names");
+    }
+    command->is_named = true;
+}
+
+/* The command that a field of this line refers to, or NULL. */
+static struct lq_command *recall(const struct lq_line *line, const char *kind)
+{
+    char *name = full_name(kind, lq_line_field(line, kind).value);
+    const ENTRY *entry = hsearch((ENTRY){name, NULL}, FIND);
+
+    free(name);
+    return entry == NULL ? NULL : entry->data;
+}
+
+/* Done before the next line is read, which may cancel this one. */
+static void resolve(struct lq_command *command)
+{
+    const struct lq_line *line = &command->line;
+    const char *client = lq_line_field(line, "client").value;
+    const char *lock = lq_line_field(line, "lock").value;
+
+    if (strcmp(line->verb, "open") == 0) {
+        remember(command, "client", client);
+        return;
+    }
+    if (strcmp(line->verb, "cancel") == 0) {
+        command->subject = recall(line, "call");
+        return;
+    }
+    command->subject = recall(line, client != NULL ? "client" : "lock");
+    if (command->subject == NULL) {
+        lq_line_die("no such client or lock");
+    }
+    if (client != NULL && lock != NULL) {
+        remember(command, "lock", lock);
+        remember(command, "call", line->number);
+        command->cancel = loquet_cancel_new(command->subject->client);
+    }
+}
+
+static void *execute(void *context)
+{
+    struct lq_command *command = context;
+
+    lq_command_run(command);
+    if (!command->is_named) {
+        free(command->text);
+        free(command);
+    }
+    return NULL;
+}
+
+int main(void)
+{
+    if (hcreate(NAMES_MAX) == 0) {
+        lq_line_die("no memory");
+    }
+    for (;;) {
+        struct lq_command *command = calloc(1, sizeof *command);
+        size_t cap = 0;
+        pthread_t thread;
+
+        if (command == NULL) {
+            lq_line_die("no memory");
+        }
+        if (getline(&command->text, &cap, stdin) < 0) {
+            _Exit(0); /* calls may be under way */
+        }
+        lq_line_parse(&command->line, command->text);
+        resolve(command);
+        if (pthread_create(&thread, NULL, execute, command) != 0) {
+            lq_line_die("no thread");
+        }
+        (void)pthread_detach(thread);
+    }
+}

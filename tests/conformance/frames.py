@@ -1,0 +1,95 @@
+"""The server's side of docs/protocol.md: requests from bytes, and bytes for answers. Pure."""
+
+import dataclasses
+import struct
+
+from program import Wrong, need
+
+PROBE = int.from_bytes(b"loquet?2", "big")
+NO_RIGHT, RANGE, LEVEL, NO_LEADER, STOPPING, QUARANTINE = range(1, 7)  # reasons of F
+SHUTTING_DOWN, NEEDS_TLS, CERTIFICATE = 6, 10, 11  # codes of E
+RIVAL = "web-3/4711 rollout"
+
+HEADERS = {
+    "A": (">BBQ", "wait lease number"), "S": (">IIHQ", "wait lease limit number"), "K": (">BQ", "lease number"),
+    "L": (">IQ", "lease number"), "R": (">Q", "number"), "C": (">Q", "number"), "P": (">Q", "number"), "W": (">H", "number"), "I": ("", ""),
+}
+
+
+@dataclasses.dataclass(eq=False)
+class Request:
+    """`number` is its owner, token, nonce or index. Times are seconds. It came over `conn` at the time `at`."""
+    op: str
+    key: bytes
+    number: int = 0
+    wait: float = 0
+    lease: float = 0
+    limit: int = 1
+    conn: object = None
+    at: float = 0
+
+    @property
+    def kind(self):
+        """The op, with A for S and K for L."""
+        return {"S": "A", "L": "K"}.get(self.op, self.op)
+
+    def __str__(self):
+        return " ".join([self.op, *(f"{name}={getattr(self, name)}" for name in HEADERS[self.op][1].split()), repr(self.key)])
+
+    def but(self, **changes):
+        return dataclasses.replace(self, **changes)
+
+
+def take(buffer):
+    """Removes the first request from a bytearray; None while it is not complete."""
+    if not buffer:
+        return None
+    op = chr(buffer[0])
+    need(op in HEADERS, f"no request begins with {bytes(buffer[:20])}")
+    layout, names = HEADERS[op]
+    size = 1 + struct.calcsize(layout)
+    end = buffer.find(b"\n", size)
+    if end < 0:
+        return None
+    request = Request(op, bytes(buffer[size:end]), **dict(zip(names.split(), struct.unpack_from(layout, buffer, 1))))
+    del buffer[:end + 1]
+    if op in "SL":
+        request.wait, request.lease = request.wait / 1000, request.lease / 1000
+    _check(request)
+    return request
+
+
+def _check(request):
+    least, most = {"P": (0, 0), "I": (0, 1024)}.get(request.op, (1, 1024))
+    need(least <= len(request.key) <= most, f"{request.op} with {len(request.key)} bytes behind its header")
+    need(request.lease or request.op not in "AK", f"{request.op} with the lease 0")
+    if request.op != "I":
+        try:
+            request.key.decode()
+        except UnicodeDecodeError:
+            raise Wrong(f"a key that is no UTF-8: {request}") from None
+
+
+def grant(request, token):
+    return struct.pack(">cQQ", b"A", token, request.number) + request.key + b"\n"
+
+
+def answer(request, op):
+    """T, B, R, N, K or P."""
+    return struct.pack(">cQ", op.encode(), request.number) + request.key + b"\n"
+
+
+def failure(request, reason):
+    return struct.pack(">ccBQ", b"F", request.op.encode(), reason, request.number) + request.key + b"\n"
+
+
+def holder(request, name=b"10.1.2.3 " + RIVAL.encode(), holders=1, limit=1, waiters=0):
+    return struct.pack(">cHHHIQIB", b"W", request.number, holders, limit, waiters, 720_000, 9000, len(name)) + name + request.key + b"\n"
+
+
+def info(ready, level=2):
+    return bytes([ord("I"), level, ready]) + b"scripted\n"
+
+
+def error(code, text=b"as the script says"):
+    return bytes([ord("E"), code]) + text + b"\n"

@@ -1,0 +1,215 @@
+"""Finds, builds and runs drivers, and speaks their line protocol: docs/writing-a-client.md."""
+
+import asyncio
+import collections
+import itertools
+import json
+import os
+import subprocess
+import sys
+import tempfile
+from time import monotonic as now
+from urllib.parse import quote, unquote
+
+from places import BUILD, C_BUILD, HERE, ROOT
+
+PATIENCE = 15  # seconds in which whatever must come has to come
+TIMES = ("wait", "lease", "time")  # fields that are seconds here, and milliseconds on a line
+
+
+class Wrong(Exception):
+    """A client did not do what it must."""
+
+
+def need(holds, complaint):
+    if not holds:
+        raise Wrong(complaint)
+
+
+async def arrival(future, what, seconds=PATIENCE):
+    await asyncio.wait([future], timeout=seconds)
+    need(future.done(), f"not within {seconds:g} s: {what}")
+    return future.result()
+
+
+class Driver:
+    """An entry of a driver.json."""
+
+    def __init__(self, name, folder, entry):
+        self.name, self.folder, self.entry = name, folder, entry
+        self.out = BUILD / "conformance" / name
+        self.environment = {key: value for key, value in os.environ.items() if not key.startswith("LOQUET_")}
+        self.environment["PYTHONDONTWRITEBYTECODE"] = "1"
+        self.environment.update({key: self._fill(value) for key, value in entry.get("env", {}).items()})
+
+    def _fill(self, text):
+        return text.format(out=self.out, root=ROOT, c_build=C_BUILD)
+
+    def command(self, which):
+        return [self._fill(word) for word in self.entry[which]]
+
+    def build(self):
+        if "build" in self.entry:
+            self.out.mkdir(parents=True, exist_ok=True)
+            if subprocess.run(self.command("build"), cwd=self.folder, env=self.environment).returncode != 0:
+                sys.exit(f"the driver {self.name} could not be built")
+        return self
+
+
+def drivers(names):
+    """The drivers with these names, built; without names, those of all clients."""
+    found = {name: Driver(name, path.parent, entry)
+             for path in sorted(HERE.glob("drivers/*/driver.json")) for name, entry in json.loads(path.read_text()).items()}
+    for name in names:
+        if name not in found:
+            sys.exit(f"there is no driver {name!r}, only {', '.join(found)}")
+    return [found[name].build() for name in names or [name for name in found if name != "planted"]]
+
+
+class Call:
+    """A command. Await it for `word`, `fields` and `ended`. What it did, it did between `began` and `ended`."""
+
+    def __init__(self, number, verb, asked, note):
+        self.number, self.verb, self.asked, self.note = number, verb, asked, note
+        self.began, self.ended, self.word, self.fields = now(), None, None, {}
+        self.over = asyncio.get_running_loop().create_future()
+
+    def __await__(self):
+        seconds = PATIENCE + self.asked.get("time", 0)
+        yield from arrival(self.over, f"the result of {self.verb}", seconds).__await__()
+        return self
+
+    def __getitem__(self, name):
+        need(self.fields.get(name, "").isdecimal(), f"the result of {self.verb} has no number {name}")
+        return int(self.fields[name])
+
+    @property
+    def text(self):
+        return self.fields.get("text", "")
+
+    def end(self, word, fields):
+        self.ended, self.word, self.fields = now(), word, fields
+        self.note(f"{self.number} {word} {fields}")
+        self.over.set_result(None)
+
+    async def gives(self, *words):
+        await self
+        need(self.word in words, f"{self.verb} gave {self.word}, not {' or '.join(words)}: {self.text!r}")
+        need(self.text or self.word in ("ok", "none", "cancelled", "unsupported"), f"{self.word} without a message")
+        return self
+
+
+class Program:
+    """A driver that runs, within `async with`. `losses` has the times at which each lock was reported lost."""
+
+    def __init__(self, driver):
+        self.driver, self.calls, self.numbers = driver, {}, itertools.count(1)
+        self.losses = collections.defaultdict(list)
+        self.troubles = []
+
+    async def __aenter__(self):
+        self.errors = tempfile.TemporaryFile()
+        try:
+            self.process = await asyncio.create_subprocess_exec(
+                *self.driver.command("run"), cwd=self.driver.folder, env=self.driver.environment,
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.errors)
+        except OSError as error:
+            raise Wrong(f"the driver {self.driver.name} does not start: {error}") from None
+        self.reading = asyncio.create_task(self._read())
+        self.can_cancel = (await self.echo()).word != "unsupported"
+        return self
+
+    async def __aexit__(self, *unused):
+        self.process.stdin.close()
+        await asyncio.wait([self.reading], timeout=PATIENCE)
+        if not self.reading.done():
+            self.process.kill()
+        status = await self.process.wait()
+        with self.errors:
+            self.errors.seek(0)
+            said = "\n".join(self.troubles[:5]) + self.errors.read(4000).decode(errors="replace")
+        need(status == 0 and not said, f"the driver {self.driver.name} ended with status {status}\n{said}")
+
+    def name(self):
+        return f"n{next(self.numbers)}"
+
+    def echo(self):
+        """A command that does nothing."""
+        return self.call("cancel", call=0)
+
+    def call(self, verb, note=lambda text: None, **fields):
+        call = Call(str(next(self.numbers)), verb, fields, note)
+        words = [f"{name}={round(value * 1000) if name in TIMES else quote(str(value), safe='/:,')}" for name, value in fields.items()]
+        line = " ".join([call.number, verb, *words])
+        note(line)
+        if self.reading.done():
+            call.end("nothing", {"text": "the driver has ended"})
+        else:
+            self.calls[call.number] = call
+            self.process.stdin.write(line.encode() + b"\n")
+        return call
+
+    async def _read(self):
+        async for line in self.process.stdout:
+            try:
+                number, word, *rest = line.decode().rstrip("\n").split(" ")
+                fields = {name: unquote(value) for name, value in (field.split("=", 1) for field in rest)}
+                if (number, word) == ("*", "lost"):
+                    self.losses[fields["lock"]].append(now())
+                else:
+                    self.calls.pop(number).end(word, fields)
+            except (ValueError, KeyError):
+                self.troubles.append(f"this is no result of an open command: {line!r}")
+        for call in self.calls.values():
+            call.end("nothing", {"text": "the driver has ended"})
+
+
+class Client:
+    """A client in a driver. Times are seconds. A lock is named by the call that acquired it."""
+
+    def __init__(self, program, note=lambda text: None):
+        self.program, self.note, self.name = program, note, program.name()
+        self.is_open, self.last_call = False, None
+
+    def call(self, verb, **fields):
+        self.last_call = self.program.call(verb, self.note, **fields)
+        return self.last_call
+
+    async def open(self, addresses, **options):
+        await self.call("open", client=self.name, endpoints=",".join("%s:%d" % each for each in addresses), **options).gives("ok")
+        self.is_open = True
+        return self
+
+    def close(self):
+        self.is_open = False
+        return self.call("close", client=self.name)
+
+    def acquire(self, key="job", verb="acquire", **numbers):
+        numbers = {"wait": 0, "lease": 30, "limit": 1, "keep": 0, **numbers}
+        return self.call(verb, client=self.name, lock=self.program.name(), key=key, **numbers)
+
+    def adopt(self, token, key="job", lease=30, keep=0):
+        return self.call("adopt", client=self.name, lock=self.program.name(), key=key, token=token, lease=lease, keep=keep)
+
+    def who(self, key="job"):
+        return self.call("who", client=self.name, key=key)
+
+    def cancel(self, call):
+        return self.call("cancel", call=call.number)
+
+    def release(self, lock):
+        return self.call("release", lock=lock.asked["lock"])
+
+    def renew(self, lock, lease=30):
+        return self.call("renew", lock=lock.asked["lock"], lease=lease)
+
+    def check(self, lock):
+        return self.call("check", lock=lock.asked["lock"])
+
+    def losses(self, lock):
+        return self.program.losses[lock.asked["lock"]]
+
+    async def certain_until(self, lock):
+        """The client claims the lock at least up to this time; 0 if it does not claim it."""
+        check = await self.check(lock).gives("ok", "lost")
+        return check.began + check["left"] / 1000 if check.word == "ok" else 0

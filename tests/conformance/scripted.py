@@ -1,0 +1,161 @@
+"""A server that does what a case tells it. By itself it only greets and answers pings; all else goes to the scene.
+
+Whatever the case, it complains of bytes that are no request, of requests before the first pong, and of frames that an old server
+does not know.
+"""
+
+import asyncio
+import contextlib
+import socket
+import ssl
+import struct
+from time import monotonic as now
+
+import frames
+from program import Wrong, need
+
+TLS_HANDSHAKE = 0x16  # the first byte of a ClientHello
+
+
+def reset(transport):
+    if not transport.is_closing():
+        transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        transport.abort()
+
+
+class Tls:
+    """TLS over buffers: that of asyncio closes without sending its alerts."""
+
+    def __init__(self, context, write):
+        self.incoming, self.outgoing, self.write = ssl.MemoryBIO(), ssl.MemoryBIO(), write
+        self.session = context.wrap_bio(self.incoming, self.outgoing, server_side=True)
+
+    def receive(self, data):
+        self.incoming.write(data)
+        plain = b""
+        try:
+            with contextlib.suppress(ssl.SSLWantReadError):
+                while piece := self.session.read():
+                    plain += piece
+        finally:
+            self.write(self.outgoing.read())
+        return plain
+
+    def send(self, data):
+        self.session.write(data)
+        self.write(self.outgoing.read())
+
+    def peer(self):
+        return self.session.getpeercert()["subject"][0][0][1]
+
+
+class Connection(asyncio.Protocol):
+    def __init__(self, server):
+        self.server, self.scene = server, server.scene
+        self.buffer, self.name = bytearray(), None
+        self.opened, self.closed = now(), None
+        self.is_greeted = self.is_shut = self.is_mute = False
+
+    def note(self, text):
+        self.scene.note(f"    server {self.server.address[1]}, connection {self.scene.connections.index(self)}: {text}")
+
+    # What the client does
+
+    def connection_made(self, transport):
+        self.transport = transport
+        transport.get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.tls = self.server.tls and Tls(self.server.tls, transport.write)
+        self.scene.connections.append(self)
+        self.note("opened")
+        if self.server.reads_after:
+            transport.pause_reading()
+            asyncio.get_running_loop().call_later(self.server.reads_after, transport.resume_reading)
+
+    def connection_lost(self, error):
+        self.closed = now()
+        self.note("closed")
+
+    def data_received(self, data):
+        if self.is_shut:
+            return
+        try:
+            self.buffer += self.tls.receive(data) if self.tls else data
+            if not self.is_greeted and self.buffer[:1] == bytes([TLS_HANDSHAKE]):
+                self.end(1)
+            while not self.is_shut and (request := frames.take(self.buffer)):
+                self._take(request.but(conn=self, at=now()))
+        except ssl.SSLError as error:
+            self.note(error)
+            self.end()
+        except Wrong as wrong:
+            self.scene.complaints.append(str(wrong))
+            self.end(1)
+
+    def _take(self, request):
+        self.note(f"got {request}")
+        need(self.is_greeted or request.op in "PI", f"{request.op} was sent before the first pong")
+        need(not self.server.is_old or request.op not in "ISLW", f"{request.op} was sent to a server that does not know it")
+        self.scene.requests.append(request)
+        if request.op == "I":
+            self.name = request.key
+        elif request.op != "P":
+            self.scene.take(request)
+        elif self.is_greeted or request.number != frames.PROBE:
+            self.send(frames.answer(request, "P"))
+        else:
+            self.scene.on_probe(self)
+
+    # What the server does
+
+    def greet(self):
+        news = b"" if self.server.is_old else frames.info(self.server.ready, self.server.level)
+        self.is_greeted = not self.server.is_frozen
+        self.send(news + b"Ploquet?2\n")
+
+    def send(self, data):
+        if not (self.is_shut or self.is_mute or self.server.is_frozen or self.transport.is_closing()):
+            self.note(f"sent {data[:60]}")
+            (self.tls.send if self.tls else self.transport.write)(data)
+
+    def end(self, code=None):
+        """Shuts its side down, after an E if there is a code, and drops what still comes."""
+        if code is not None:
+            self.send(frames.error(code))
+        self.is_shut = True
+        with contextlib.suppress(OSError):
+            self.transport.write_eof()
+
+    def cut(self):
+        self.is_shut = True
+        reset(self.transport)
+
+
+class Server:
+    """Its port refuses connections until start()."""
+
+    def __init__(self, scene):
+        self.scene, self.listener = scene, None
+        self.socket = socket.socket()
+        self.socket.bind(("127.0.0.1", 0))
+        self.address = self.socket.getsockname()
+        self.ready, self.level, self.tls = 1, 2, None
+        self.reads_after = 0  # seconds for which a new connection is left alone
+        self.is_old = False  # it knows neither I nor F
+        self.is_frozen = False  # it takes connections and bytes, and sends nothing
+
+    async def start(self):
+        self.listener = await asyncio.get_running_loop().create_server(lambda: Connection(self), sock=self.socket)
+
+    def connections(self):
+        return [conn for conn in self.scene.connections if conn.server is self]
+
+    def announce(self, ready):
+        self.ready = ready
+        for conn in self.connections():
+            if conn.is_greeted:
+                conn.send(frames.info(ready, self.level))
+
+    def close(self):
+        (self.listener or self.socket).close()
+        for conn in self.connections():
+            conn.cut()

@@ -1,0 +1,70 @@
+#!/usr/bin/python3
+"""Pairs of acquire and release per second, over one connection to the leader of three nodes, for each client beside that in C.
+
+    tests/conformance/speed.py [DRIVER...] [--callers 1] [--seconds 1] [--rounds 9] [--no-goals]
+
+The clients take turns, so a change in the machine's speed hits all alike; the share is the median of those of the rounds. Fails if
+it is below `speed` in the client's driver.json. The nodes write to TMPDIR: the faster its disk, the more the client counts.
+"""
+
+import argparse
+import asyncio
+import contextlib
+import statistics
+import sys
+
+import places
+from lqcluster import Cluster
+from program import Client, Program, Wrong, drivers, need
+
+
+async def rate(client, options):
+    key = f"{client.program.driver.name}-"
+    call = await client.call("pairs", client=client.name, key=key, callers=options.callers, time=options.seconds).gives("ok")
+    need(call["pairs"] > 0, f"{client.program.driver.name} made no pair")
+    return call["pairs"] / (call.ended - call.began)
+
+
+async def measure(address, chosen, options):
+    """{name: the rates of its rounds}. A round before them warms up connections and compilers."""
+    async with contextlib.AsyncExitStack() as stack:
+        clients, rates = {}, {driver.name: [] for driver in chosen}
+        for driver in chosen:
+            clients[driver.name] = await Client(await stack.enter_async_context(Program(driver))).open([address], **places.tls_files())
+        for number in range(1 + options.rounds):
+            for name in sorted(clients, reverse=number % 2 == 1):
+                rates[name].append(await rate(clients[name], options))
+        return {name: each[1:] for name, each in rates.items()}
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("names", nargs="*", metavar="DRIVER")
+    parser.add_argument("--callers", type=int, default=1, help="threads or tasks that share the connection")
+    parser.add_argument("--seconds", type=float, default=1, help="of each client in each round")
+    parser.add_argument("--rounds", type=int, default=9)
+    parser.add_argument("--no-goals", action="store_true", help="only measure, as on a busy machine")
+    options = parser.parse_args()
+    if min(options.callers, options.seconds, options.rounds) <= 0:
+        parser.error("callers, seconds and rounds must be more than 0")
+    chosen = drivers(options.names and sorted({"c", *options.names}))
+    try:
+        with Cluster() as cluster:
+            rates = asyncio.run(measure(cluster.wait_for_leader().client, chosen, options))
+    except Wrong as wrong:
+        print(f"FAILED: {wrong}\n0 passed, 1 failed")
+        return 1
+    failed = 0
+    print("| client | pairs per second | share of C | least and most of the rounds | goal |\n| --- | --- | --- | --- | --- |")
+    for driver in chosen:
+        shares = [its / of_c for its, of_c in zip(rates[driver.name], rates["c"])]
+        share, goal = statistics.median(shares), driver.entry.get("speed", 0)
+        failed += share < goal and not options.no_goals
+        print(f"| {driver.name} | {statistics.median(rates[driver.name]):,.0f} | {share:.2f} | {min(shares):.2f} to {max(shares):.2f} "
+              f"| {goal or ''}{', missed' if share < goal else ''} |")
+    print(f"{len(chosen) - failed} passed, {failed} failed")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
