@@ -1,0 +1,112 @@
+package loquet
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// An outcome is what became of a question that may be asked more than once: any but an acquire.
+type outcome struct {
+	answer
+	err    *Error
+	sentAt time.Duration // of the attempt that was answered
+	stray  bool          // an attempt got no answer: a server has done it, or may do so at any time
+}
+
+// call asks on behalf of a caller.
+func (p *pool) call(ctx context.Context, q question) outcome {
+	return p.callWithin(ctx, q, callTime)
+}
+
+func (p *pool) callWithin(ctx context.Context, q question, most time.Duration) outcome {
+	if !p.enter() {
+		return outcome{err: closedError()}
+	}
+	defer p.exit()
+	return p.repeat(ctx, request{question: q, deadline: deadlineOf(ctx, most)})
+}
+
+// repeat sends copies of q to server after server, until one answers or all would refuse.
+func (p *pool) repeat(ctx context.Context, q request) outcome {
+	var got outcome
+	if got.err = tooLate(ctx); got.err != nil {
+		return got
+	}
+	for ; ; q.again = true {
+		r := q
+		p.attempt(ctx, &r)
+		got.answer, got.sentAt, got.err = r.answer, r.sentAt, r.err
+		if r.err == nil {
+			return got
+		}
+		got.stray = got.stray || r.sent && q.changes()
+		if !r.retry || ctx.Err() != nil || !time.Now().Before(r.deadline) {
+			break
+		}
+	}
+	if got.stray {
+		got.err = got.err.as(ErrUnknown, "the outcome for %s is unknown", quote(q.key))
+	}
+	got.err = blame(ctx, got.err)
+	return got
+}
+
+// attempt returns when r is done.
+func (p *pool) attempt(ctx context.Context, r *request) {
+	patience := max(min(time.Until(r.deadline), callTime)/3, minPatience)
+	p.submit(r)
+	for pause := patience; !r.await(min(pause, time.Until(r.deadline)), ctx.Done(), nil); {
+		pause = p.prod(r, patience)
+		if ctx.Err() != nil || !time.Now().Before(r.deadline) {
+			p.abandon(r)
+		}
+	}
+}
+
+// giveBack releases, in the background, a grant that no caller is told of (duty 5). The mutex is held, and the pool is busy.
+func (p *pool) giveBack(key string, token uint64, lease time.Duration) {
+	deadline := time.Now().Add(min(lease, firstLease))
+	p.busy++
+	p.spawn(func() {
+		defer p.exit()
+		p.repeat(p.life, request{question: question{op: opRelease, number: token, key: key}, deadline: deadline})
+	})
+}
+
+// deadlineOf is the deadline of ctx, or most from now if that is earlier.
+func deadlineOf(ctx context.Context, most time.Duration) time.Time {
+	deadline := time.Now().Add(most)
+	if own, ok := ctx.Deadline(); ok && own.Before(deadline) {
+		return own
+	}
+	return deadline
+}
+
+// contextErr is ctx.Err without the moment that its timer takes.
+func contextErr(ctx context.Context) error {
+	if deadline, ok := ctx.Deadline(); ok && ctx.Err() == nil && !time.Now().Before(deadline) {
+		return context.DeadlineExceeded
+	}
+	return ctx.Err()
+}
+
+// tooLate is the error of a call whose context has ended before it began.
+func tooLate(ctx context.Context) *Error {
+	if err := contextErr(ctx); err != nil {
+		return blame(ctx, fail(ErrUnavailable, "no server was asked: %v", err))
+	}
+	return nil
+}
+
+// blame adds the end of ctx to err. A call that was cancelled says no more than that, unless its outcome is unknown.
+func blame(ctx context.Context, err *Error) *Error {
+	ended := contextErr(ctx)
+	if ended == nil {
+		return err
+	}
+	if errors.Is(ended, context.Canceled) && err.Kind != ErrUnknown {
+		err = fail(context.Canceled, "given up: %v", context.Cause(ctx))
+	}
+	return err.because(ended, context.Cause(ctx))
+}

@@ -1,0 +1,70 @@
+#!/bin/bash
+# Checks the Go client: format, vet, and its tests under the race detector, with the install and the programs of docs/go.md.
+#
+# usage: client/go/check.sh
+#
+# The server is $LOQUETD, or that of the release build in $LQ_BUILD. LQ_LONG=1 adds fuzzing, and vet for other systems.
+# Needs the packages of deploy/install-deps.sh build clients.
+set -uo pipefail
+
+root=$(cd "$(dirname "$0")/../.." && pwd)
+driver=$root/tests/conformance/drivers/go
+LOQUETD=$(realpath -m "${LOQUETD:-${LQ_BUILD:-$root/build}/release/server/loquetd}")
+# With -race in every step the standard library is compiled once.
+export LOQUETD GOFLAGS='-race -buildvcs=false' GOPROXY=off GOTOOLCHAIN=local GOWORK=off GORACE=atexit_sleep_ms=0
+passed=0 failed=0
+
+give_up() {
+    echo "check: $*" >&2
+    exit 1
+}
+
+check() {
+    if "$@"; then
+        passed=$((passed + 1))
+    else
+        failed=$((failed + 1))
+        echo "FAILED: $*"
+    fi
+}
+
+is_formatted() {
+    local changes
+    changes=$(gofmt -s -d "$@") && [ -z "$changes" ] && return
+    echo "$changes"
+    return 1
+}
+
+# Counts each test that passes, and prints only what the others say.
+run_tests() {
+    local log status=0
+    log=$(go test -v -count=1 -vet=off -parallel 16 -timeout 5m . 2>&1) || status=$?
+    passed=$((passed + $(grep -c '^--- PASS' <<<"$log")))
+    grep -vE '^ *(=== |--- PASS|PASS$)' <<<"$log"
+    return "$status"
+}
+
+fuzz() {
+    local copy status=0
+    copy=$(mktemp -d) && cp ./*.go go.mod "$copy" || return # what it finds is written beside the source
+    GOFLAGS='' go -C "$copy" test -run '^$' -fuzz FuzzAnswers -fuzztime 30s || status=$?
+    rm -rf "$copy"
+    return "$status"
+}
+
+command -v go >/dev/null || give_up "go is not in PATH: run deploy/install-deps.sh clients"
+[ -x "$LOQUETD" ] || give_up "there is no server at $LOQUETD: build it, or set LOQUETD"
+cd "$root/client/go" || exit 1
+
+check is_formatted . "$driver"
+check go vet .
+check go -C "$driver" vet .
+check run_tests
+if [ "${LQ_LONG:-}" = 1 ]; then
+    check fuzz
+    for target in darwin/arm64 windows/amd64 linux/386; do
+        check env GOFLAGS= GOOS="${target%/*}" GOARCH="${target#*/}" go vet .
+    done
+fi
+echo "$passed passed, $failed failed"
+[ "$failed" -eq 0 ]

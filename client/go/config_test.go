@@ -1,0 +1,74 @@
+package loquet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+func TestEndpoints(t *testing.T) {
+	got, err := parseEndpoints(" a,,b:1\r\nHTTP://c:2/\ttcp://[::1] [::1]:3,")
+	if want := "[a:7311 b:1 c:2 [::1]:7311 [::1]:3]"; err != nil || fmt.Sprint(got) != want {
+		t.Fatalf("got %v and %v, want %s", got, err, want)
+	}
+	for list, words := range map[string]string{
+		" ,": "no endpoint", `"a"`: "quotes", "a;b": "commas", "redis://a": "HOST:PORT", "[::1": "']'", "::1": "brackets",
+		":1": "host", "me@a": "host", "a\x1b": "'a?'", "a:": "port", "a:0": "port", "a:65536": "port", "a:+1": "port",
+		strings.Repeat("a,", 17): "more than 16",
+	} {
+		_, err := New(Config{Endpoints: list})
+		failsWith(t, err, words, ErrInvalid)
+	}
+}
+
+func TestEnvironmentFillsWhatIsEmpty(t *testing.T) {
+	for _, name := range []string{"ENDPOINTS", "NAME", "TLS_CERT", "TLS_KEY", "TLS_CA"} {
+		t.Setenv("LOQUET_"+name, name+"\r\n")
+	}
+	got := Config{KeyFile: "own"}
+	got.fillDefaults()
+	if want := (Config{Endpoints: "ENDPOINTS", Name: "NAME", CertFile: "TLS_CERT", KeyFile: "own", CAFile: "TLS_CA"}); got != want {
+		t.Fatalf("got %+v", got)
+	}
+}
+
+func TestWrongArguments(t *testing.T) {
+	c, _ := setUp(t)
+	for key, words := range map[string]string{"": "empty", "a\n": "line feed", "\xff": "UTF-8", strings.Repeat("k", 1025): "1025"} {
+		failsWith(t, <-begin(background, c, key), words, ErrInvalid)
+	}
+	for words, option := range map[string]Option{
+		"not 30ns": Lease(30), "not -1s": Wait(-time.Second), "not 0": Limit(0), "not 65536": Limit(65536), "max_lease": Lease(2 * time.Hour),
+	} {
+		failsWith(t, <-begin(background, c, "k", option), words, ErrInvalid)
+	}
+}
+
+func TestNamesAreLookedUpAgain(t *testing.T) {
+	t.Parallel()
+	endpoint, _ := serve(t)
+	_, port, _ := net.SplitHostPort(endpoint)
+	mute, err := net.Listen("tcp", "127.0.0.2:"+port)
+	ok(t, err)
+	defer mute.Close()
+	var lookups atomic.Int32
+	c := open(t, Config{Endpoints: "locks.invalid:" + port})
+	c.pool.resolve = func(context.Context, string) ([]string, error) {
+		n := lookups.Add(1)
+		if n == 1 {
+			return nil, errors.New("no such host")
+		}
+		return []string{"127.0.0.2", "127.0.0.1"}[:min(n-1, 2)], nil
+	}
+	failsWith(t, <-begin(background, c, "k"), "no such host", ErrUnavailable)
+	result := begin(background, c, "k", Wait(patience))
+	first, err := mute.Accept()
+	ok(t, err)
+	first.Close()
+	ok(t, <-result)
+}

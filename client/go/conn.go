@@ -1,0 +1,237 @@
+package loquet
+
+import (
+	"bufio"
+	"crypto/tls"
+	"net"
+	"time"
+)
+
+// A conn is a connection whose server has answered the probe. One goroutine reads and one writes, so no caller ever
+// blocks in the network, and what many ask at the same time leaves in one write.
+//
+// It takes requests while it is ready. When its server can't decide it rests, and is used again as soon as the server says
+// so. One that is draining takes nothing more, and is closed when nobody waits for it.
+type conn struct {
+	pool    *pool
+	server  *server
+	lane    lane
+	socket  net.Conn
+	stream  net.Conn    // the socket, or TLS over it
+	config  *tls.Config // nil without TLS
+	answers *bufio.Scanner
+	frank   bool          // the server knows I and F: it is not of release 0.1.0
+	wake    chan struct{} // for the writer
+
+	// Guarded by the mutex of the pool, which is held in all methods but read, write and watch.
+	ready, draining, closed bool
+
+	answered bool               // it was of use
+	queue    []*request         // unsent
+	notes    []byte             // unsent frames that are no request
+	open     map[tag][]*request // sent, the oldest first
+	callers  int                // requests in queue and open that are no ghosts
+	heard    time.Time          // when the present silence began
+	pinged   time.Time          // zero if the server was heard since
+	idle     time.Duration      // for how long it has had no caller
+	watchdog *time.Timer        // nil while there is nothing to watch
+}
+
+// A tag is what a question and its answer have in common.
+type tag struct {
+	number uint64
+	key    string
+}
+
+func (c *conn) hasRoom() bool {
+	return c.ready && !c.draining && (c.lane == quickLane || c.callers < waitsPerConn)
+}
+
+func (c *conn) enqueue(r *request) {
+	if !c.frank && !r.isPlain() {
+		r.finish(c.tooOld())
+		return
+	}
+	r.conn = c
+	c.queue = append(c.queue, r)
+	c.callers++
+	c.idle = 0
+	c.wakeWriter()
+	c.keepWatch()
+}
+
+// tell sends a frame whose answer, if it has one, nobody waits for.
+func (c *conn) tell(q question) {
+	c.notes = q.appendTo(c.notes)
+	c.wakeWriter()
+}
+
+func (c *conn) ping() {
+	c.pinged = time.Now()
+	c.tell(question{op: opPing, number: watchNonce})
+}
+
+func (c *conn) wakeWriter() {
+	select {
+	case c.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (c *conn) write() {
+	var batch []byte
+	for range c.wake {
+		c.pool.mu.Lock()
+		closed := c.closed
+		batch = c.render(batch[:0])
+		c.pool.unlock()
+		if closed {
+			return
+		}
+		if len(batch) == 0 {
+			continue
+		}
+		if _, err := c.stream.Write(batch); err != nil {
+			c.pool.mu.Lock()
+			c.drain() // the reader closes it: answers may have arrived before the break
+			c.pool.unlock()
+			return
+		}
+	}
+}
+
+// render turns what is unsent into bytes. From here on it counts as sent.
+func (c *conn) render(batch []byte) []byte {
+	batch, c.notes = append(batch, c.notes...), nil
+	now, sentAt := time.Now(), leaseClock()
+	if len(c.open) == 0 {
+		c.heard = now
+	}
+	for len(c.queue) > 0 && len(batch) < maxBatch {
+		r := c.queue[0]
+		if !now.Before(r.deadline) {
+			c.pool.withdraw(r)
+			continue
+		}
+		c.queue = c.queue[1:]
+		q := r.question
+		q.wait = min(q.wait, r.deadline.Sub(now)) // duty 2
+		batch = q.appendTo(batch)
+		r.sent, r.sentAt = true, sentAt
+		c.open[tag{r.number, r.key}] = append(c.open[tag{r.number, r.key}], r)
+	}
+	if len(c.queue) > 0 {
+		c.wakeWriter()
+	}
+	return batch
+}
+
+// haunt ends a sent request for its caller, and leaves a ghost.
+func (c *conn) haunt(r *request) {
+	r.ghost = true
+	c.callers--
+	if r.acquires() {
+		c.pool.busy++ // Close waits for what may have to be given back
+	}
+	r.finish(c.silence())
+}
+
+// handBack returns what is unsent to the pool (duty 1).
+func (c *conn) handBack() {
+	for _, r := range c.queue {
+		r.conn = nil
+		c.pool.queues[r.lane()] = append(c.pool.queues[r.lane()], r)
+	}
+	c.callers -= len(c.queue)
+	c.queue = nil
+}
+
+func (c *conn) drain() {
+	c.draining = true
+	c.handBack()
+	c.keepWatch()
+}
+
+// rest stops using a server that can't decide.
+func (c *conn) rest(why *Error) {
+	c.ready = false
+	c.handBack()
+	c.keepWatch()
+	c.pool.failed(c.server, why)
+}
+
+// close ends the connection and all requests that were sent over it.
+func (c *conn) close(why *Error) {
+	if c.closed {
+		return
+	}
+	c.closed, c.draining = true, true
+	c.pool.conns[c.lane] = without(c.pool.conns[c.lane], c)
+	c.handBack()
+	c.socket.Close() // closing the stream might block
+	c.wakeWriter()
+	if c.watchdog != nil {
+		c.watchdog.Stop()
+	}
+	for _, requests := range c.open {
+		for _, r := range requests {
+			if !r.ghost {
+				r.retry = why.Kind == ErrUnavailable
+				r.finish(why)
+			} else if r.acquires() {
+				c.pool.ended()
+			}
+		}
+	}
+	c.open = nil
+}
+
+// lose closes a connection that has failed. If it was of use before, its server may be asked again without a pause.
+func (c *conn) lose(why *Error) {
+	if c.closed {
+		return
+	}
+	inUse := c.ready && !c.draining
+	c.close(why)
+	if !c.answered && c.ready {
+		c.pool.failed(c.server, why)
+	} else if inUse {
+		c.pool.passOver(c.server)
+	}
+}
+
+// giveUp closes a connection that is silent. The others to its server are no better.
+func (c *conn) giveUp() {
+	if !c.draining {
+		c.pool.leave(c.server)
+	}
+	c.close(c.silence())
+}
+
+func (c *conn) keepWatch() {
+	if c.watchdog == nil && !c.closed {
+		c.watchdog = time.AfterFunc(watchEvery, c.watch)
+	}
+}
+
+// watch pings a server that is silent, and closes a connection that is dead or of no more use.
+func (c *conn) watch() {
+	c.pool.mu.Lock()
+	defer c.pool.unlock()
+	c.watchdog = nil
+	if c.callers == 0 {
+		c.idle += watchEvery
+	}
+	switch due := len(c.open) > 0; {
+	case c.closed:
+	case !due && c.lane == quickLane && c.callers == 0 && c.pool.pick(quickLane) == c:
+		return // this one stays, and costs nothing until it is used
+	case c.idle > idleTime || c.draining && c.callers == 0 && !due:
+		c.close(c.silence())
+	case due && c.pinged.IsZero() && time.Since(c.heard) >= pingAfter:
+		c.ping()
+	case due && !c.pinged.IsZero() && time.Since(c.pinged) >= pingPatience:
+		c.giveUp()
+	}
+	c.keepWatch()
+}

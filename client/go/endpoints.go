@@ -1,0 +1,75 @@
+package loquet
+
+import (
+	"errors"
+	"net"
+	"net/netip"
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+// An endpoint is a server, or a name for several, as the user gave it.
+type endpoint struct{ host, port string }
+
+func (e endpoint) String() string { return net.JoinHostPort(e.host, e.port) }
+
+func (e endpoint) isName() bool {
+	_, err := netip.ParseAddr(e.host)
+	return err != nil
+}
+
+// parseEndpoints reads a list in which any number of commas, blanks and line ends separate endpoints.
+func parseEndpoints(list string) ([]endpoint, *Error) {
+	var all []endpoint
+	for _, text := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
+		e, err := parseEndpoint(stripURL(text))
+		if err != nil {
+			return nil, fail(ErrInvalid, "endpoint %s: %v", quote(text), err)
+		}
+		all = append(all, e)
+	}
+	if len(all) == 0 {
+		return nil, fail(ErrInvalid, "no endpoint is named; write HOST:PORT")
+	}
+	if len(all) > maxEndpoints {
+		return nil, fail(ErrInvalid, "more than %d endpoints", maxEndpoints)
+	}
+	return all, nil
+}
+
+// stripURL takes off what comes along when an endpoint is copied from a URL.
+func stripURL(text string) string {
+	if scheme, rest, ok := strings.Cut(text, "://"); ok && (strings.EqualFold(scheme, "http") || strings.EqualFold(scheme, "tcp")) {
+		text = rest
+	}
+	return strings.TrimSuffix(text, "/")
+}
+
+// parseEndpoint reads HOST, HOST:PORT, [IPV6] or [IPV6]:PORT.
+func parseEndpoint(text string) (endpoint, error) {
+	bracketed := strings.HasPrefix(text, "[")
+	switch {
+	case strings.ContainsAny(text, `"'`):
+		return endpoint{}, errors.New("leave out the quotes; write HOST:PORT")
+	case strings.Contains(text, ";"):
+		return endpoint{}, errors.New("commas stand between endpoints; write HOST:PORT,HOST:PORT")
+	case strings.Contains(text, "://"):
+		return endpoint{}, errors.New("write HOST:PORT; TLS is used as soon as a CA or a certificate is given")
+	case bracketed && !strings.Contains(text, "]"):
+		return endpoint{}, errors.New("a ']' is missing behind the IPv6 address")
+	case !bracketed && strings.Count(text, ":") > 1:
+		return endpoint{}, errors.New("put an IPv6 address in brackets, as in [::1]:7311")
+	case !strings.Contains(text, ":") || strings.HasSuffix(text, "]"):
+		text += ":" + defaultPort
+	}
+	host, port, err := net.SplitHostPort(text)
+	odd := func(r rune) bool { return !unicode.IsPrint(r) || strings.ContainsRune(`/@\`, r) }
+	if err != nil || host == "" || len(host) > 255 || strings.ContainsFunc(host, odd) {
+		return endpoint{}, errors.New("the host is missing or cannot be a name; write HOST:PORT")
+	}
+	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+		return endpoint{}, errors.New("the port must be a number from 1 to 65535; write HOST:PORT")
+	}
+	return endpoint{host, port}, nil
+}

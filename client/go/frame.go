@@ -1,0 +1,203 @@
+package loquet
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"time"
+	"unicode/utf8"
+)
+
+// The ops of docs/protocol.md.
+const (
+	opAcquire = 'A'
+	opBusy    = 'B'
+	opCancel  = 'C'
+	opError   = 'E'
+	opFailed  = 'F'
+	opInfo    = 'I'
+	opRenew   = 'K'
+	opExtend  = 'L'
+	opNotHeld = 'N'
+	opPing    = 'P'
+	opRelease = 'R'
+	opShare   = 'S'
+	opTimeout = 'T'
+	opWho     = 'W'
+)
+
+// Reasons of F.
+const (
+	reasonNoRight    = 1
+	reasonRange      = 2
+	reasonLevel      = 3
+	reasonNoLeader   = 4
+	reasonStopping   = 5
+	reasonQuarantine = 6
+)
+
+// Codes of E that do not mean a malformed frame.
+const (
+	codeStopping    = 6
+	codeNoLeader    = 7
+	codeNoRight     = 9
+	codeNeedsTLS    = 10
+	codeCertificate = 11
+)
+
+// Nonces of P, by who sends it.
+const (
+	probeNonce = 0x6c6f717565743f32 // "loquet?2"
+	watchNonce = 1
+	callNonce  = 2
+)
+
+var (
+	wire       = binary.BigEndian
+	errGarbage = errors.New("it does not speak Loquet's protocol: is that the port for clients?")
+)
+
+// A question is a frame from client to server.
+type question struct {
+	op          byte
+	number      uint64 // owner, token, nonce or index
+	key         string // of I: the name
+	wait, lease time.Duration
+	limit       uint16
+}
+
+// An answer is a frame from server to client.
+type answer struct {
+	op     byte
+	number uint64  // that of its question
+	key    string  // of E and I: the text
+	token  uint64  // of A
+	failed byte    // of F: the op of its question
+	code   byte    // of E; of F the reason; of I whether the server is ready
+	holder *Holder // of W
+}
+
+// units is d in whole units, rounded up.
+func units(d, unit time.Duration) uint32 {
+	return uint32((d + unit - 1) / unit)
+}
+
+func (q *question) appendTo(b []byte) []byte {
+	b = append(b, q.op)
+	switch q.op {
+	case opAcquire:
+		b = append(b, byte(units(q.wait, time.Second)), byte(units(q.lease, time.Second)))
+	case opRenew:
+		b = append(b, byte(units(q.lease, time.Second)))
+	case opShare:
+		b = wire.AppendUint32(b, units(q.wait, time.Millisecond))
+		b = wire.AppendUint32(b, units(q.lease, time.Millisecond))
+		b = wire.AppendUint16(b, q.limit)
+	case opExtend:
+		b = wire.AppendUint32(b, units(q.lease, time.Millisecond))
+	}
+	if q.op == opWho {
+		b = wire.AppendUint16(b, uint16(q.number))
+	} else if q.op != opInfo {
+		b = wire.AppendUint64(b, q.number)
+	}
+	return append(append(b, q.key...), '\n')
+}
+
+func (q *question) acquires() bool { return q.op == opAcquire || q.op == opShare }
+
+// changes reports whether doing it may change something. Nobody holds the token 0.
+func (q *question) changes() bool { return q.op != opWho && q.op != opPing && q.number != 0 }
+
+// isPlain reports whether servers of every release know the question.
+func (q *question) isPlain() bool { return q.op != opShare && q.op != opExtend && q.op != opWho }
+
+// takes reports whether a, which has the number and key of q, can be the answer to it.
+func (q *question) takes(a *answer) bool {
+	switch {
+	case a.op == opFailed:
+		return a.failed == q.op
+	case q.acquires():
+		return a.op == opAcquire || a.op == opTimeout || a.op == opBusy
+	case q.op == opRenew || q.op == opExtend:
+		return a.op == opRenew || a.op == opNotHeld
+	case q.op == opRelease:
+		return a.op == opRelease || a.op == opNotHeld
+	}
+	return a.op == q.op
+}
+
+var headerSize = [256]int{
+	opAcquire: 17, opTimeout: 9, opBusy: 9, opRelease: 9, opNotHeld: 9, opRenew: 9,
+	opPing: 9, opError: 2, opInfo: 3, opFailed: 11, opWho: 24,
+}
+
+// keyOffset is where the key begins in the answer that b begins with, as far as b tells.
+func keyOffset(b []byte) int {
+	size := headerSize[b[0]]
+	if b[0] == opWho && len(b) >= size {
+		size += int(b[size-1])
+	}
+	return size
+}
+
+// splitAnswers is a bufio.SplitFunc whose tokens are valid answers without their line feed.
+func splitAnswers(b []byte, _ bool) (int, []byte, error) {
+	if len(b) == 0 {
+		return 0, nil, nil
+	}
+	op, offset, most := b[0], keyOffset(b), maxText
+	if offset == 0 {
+		return 0, nil, errGarbage
+	}
+	if op == opPing {
+		most = 0
+	}
+	key, _, whole := bytes.Cut(b[min(offset, len(b)):], []byte{'\n'})
+	hasKey := op != opPing && op != opError && op != opInfo
+	if len(key) > most || whole && hasKey && (len(key) == 0 || !utf8.Valid(key)) {
+		return 0, nil, errGarbage
+	}
+	if !whole {
+		return 0, nil, nil
+	}
+	return offset + len(key) + 1, b[:offset+len(key)], nil
+}
+
+// parseAnswer reads a token of splitAnswers.
+func parseAnswer(b []byte) answer {
+	offset := keyOffset(b)
+	a := answer{op: b[0], key: string(b[offset:])}
+	switch a.op {
+	case opAcquire:
+		a.token, a.number = wire.Uint64(b[1:]), wire.Uint64(b[9:])
+	case opError:
+		a.code = b[1]
+	case opInfo:
+		a.code = b[2]
+	case opFailed:
+		a.failed, a.code, a.number = b[1], b[2], wire.Uint64(b[3:])
+	case opWho:
+		a.number, a.holder = uint64(wire.Uint16(b[1:])), parseHolder(b[:offset])
+	default:
+		a.number = wire.Uint64(b[1:])
+	}
+	return a
+}
+
+func parseHolder(b []byte) *Holder {
+	address, name, _ := bytes.Cut(b[24:], []byte{' '})
+	h := &Holder{
+		Name:    string(name),
+		Address: string(address),
+		Held:    -1,
+		Left:    time.Duration(wire.Uint32(b[19:])) * time.Millisecond,
+		Holders: int(wire.Uint16(b[3:])),
+		Limit:   int(wire.Uint16(b[5:])),
+		Waiters: int(wire.Uint32(b[7:])),
+	}
+	if ms := wire.Uint64(b[11:]); ms < 1<<43 { // what a Duration can hold
+		h.Held = time.Duration(ms) * time.Millisecond
+	}
+	return h
+}

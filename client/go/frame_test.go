@@ -1,0 +1,125 @@
+package loquet
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"io"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"time"
+)
+
+// A vector is one of tests/golden.
+type vector struct {
+	Name, Hex string
+	Error     int
+	Frame     *goldenFrame
+}
+
+type goldenFrame struct {
+	Op, Failed, Owner, Token, Nonce, Number, Held, Name, Key, Text string
+
+	Code, Ready, Reason            byte
+	Limit, Index, Holders, Waiters int
+	Wait, Lease, Left              time.Duration
+	WaitMs                         time.Duration `json:"wait_ms"`
+	LeaseMs                        time.Duration `json:"lease_ms"`
+}
+
+func vectors(t *testing.T, direction string) (all []vector) {
+	paths, _ := filepath.Glob("../../tests/golden/" + direction + "*.json")
+	for _, path := range paths {
+		var file struct{ Vectors []vector }
+		text, err := os.ReadFile(path)
+		ok(t, err)
+		ok(t, json.Unmarshal(text, &file))
+		all = append(all, file.Vectors...)
+	}
+	if len(all) < 50 {
+		t.Fatalf("only %d vectors in %v", len(all), paths)
+	}
+	return all
+}
+
+// u64 reads a field, which is 0 where it is missing.
+func u64(digits string) uint64 {
+	n, _ := strconv.ParseUint(digits, 16, 64)
+	return n
+}
+
+func (f *goldenFrame) number() uint64 {
+	return u64(f.Owner+f.Token+f.Nonce+f.Number) + uint64(f.Index)
+}
+
+func (f *goldenFrame) answer() answer {
+	a := answer{op: f.Op[0], number: f.number(), key: f.Key + f.Text, code: f.Code + f.Ready + f.Reason}
+	switch a.op {
+	case 'A':
+		a.number, a.token = u64(f.Owner), u64(f.Token)
+	case 'F':
+		a.failed = f.Failed[0]
+	case 'W':
+		a.holder = &Holder{Held: -1, Left: f.Left * time.Millisecond, Holders: f.Holders, Limit: f.Limit, Waiters: f.Waiters}
+		a.holder.Address, a.holder.Name, _ = strings.Cut(f.Name, " ")
+		if strings.HasPrefix(f.Held, "000000") {
+			a.holder.Held = time.Duration(u64(f.Held)) * time.Millisecond
+		}
+	}
+	return a
+}
+
+func decode(from io.Reader) (all []answer, err error) {
+	scanner := bufio.NewScanner(from)
+	for scanner.Split(splitAnswers); scanner.Scan(); {
+		all = append(all, parseAnswer(scanner.Bytes()))
+	}
+	return all, scanner.Err()
+}
+
+func TestGoldenRequests(t *testing.T) {
+	for _, v := range vectors(t, "requests") {
+		if f := v.Frame; f != nil {
+			q := question{
+				op: f.Op[0], number: f.number(), key: f.Key + f.Text, limit: uint16(f.Limit),
+				wait: f.Wait*time.Second + f.WaitMs*time.Millisecond, lease: f.Lease*time.Second + f.LeaseMs*time.Millisecond,
+			}
+			if got := hex.EncodeToString(q.appendTo(nil)); got != v.Hex {
+				t.Errorf("%s: got %s, want %s", v.Name, got, v.Hex)
+			}
+		}
+	}
+}
+
+func TestGoldenAnswers(t *testing.T) {
+	for _, v := range vectors(t, "answers") {
+		b, err := hex.DecodeString(v.Hex)
+		ok(t, err)
+		var want []answer
+		if v.Frame != nil { // twice, to see that it ends where it should
+			b, want = append(b, b...), []answer{v.Frame.answer(), v.Frame.answer()}
+		}
+		for _, from := range []io.Reader{bytes.NewReader(b), iotest.OneByteReader(bytes.NewReader(b))} {
+			if got, err := decode(from); !reflect.DeepEqual(got, want) || (err != nil) != (v.Error != 0) {
+				t.Errorf("%s: got %+v and %v, want %+v and error %d", v.Name, got, err, want, v.Error)
+			}
+		}
+	}
+}
+
+func FuzzAnswers(f *testing.F) {
+	f.Add([]byte("I\x02\x01node\nPloquet?2\nA1234567812345678key\nFA\x0412345678k\nW1212121234123456781234\x03a bk\nE\x06bye\n"))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		whole, wholeErr := decode(bytes.NewReader(b))
+		pieces, piecesErr := decode(iotest.OneByteReader(bytes.NewReader(b)))
+		if !reflect.DeepEqual(whole, pieces) || wholeErr != piecesErr {
+			t.Fatalf("%q gives %v (%v) at once, and %v (%v) byte by byte", b, whole, wholeErr, pieces, piecesErr)
+		}
+	})
+}

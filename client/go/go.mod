@@ -1,0 +1,3 @@
+module loquet
+
+go 1.21

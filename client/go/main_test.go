@@ -1,0 +1,176 @@
+package loquet
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"regexp"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+)
+
+const patience = 30 * time.Second // for what takes milliseconds unless the machine is busy
+
+var background = context.Background()
+
+// TestMain fails if a goroutine is left when all tests have closed their clients.
+func TestMain(m *testing.M) {
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "LOQUET_") || strings.HasPrefix(name, "LOQUETD_") {
+			os.Unsetenv(name)
+		}
+	}
+	status, stacks := m.Run(), ""
+	if !soon(2*time.Second, func() bool {
+		buffer := make([]byte, 1<<22)
+		stacks = string(buffer[:runtime.Stack(buffer, true)])
+		return !strings.Contains(stacks, "loquet.(*")
+	}) {
+		fmt.Println("goroutines are left:", stacks)
+		status = 1
+	}
+	os.Exit(status)
+}
+
+func soon(most time.Duration, holds func() bool) bool {
+	for end := time.Now().Add(most); ; time.Sleep(5 * time.Millisecond) {
+		late := time.Now().After(end)
+		if held := holds(); held || late {
+			return held
+		}
+	}
+}
+
+func ok(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// failsWith checks that err has these words and is all of the kinds.
+func failsWith(t *testing.T, err error, words string, kinds ...error) {
+	t.Helper()
+	for _, kind := range kinds {
+		if !errors.Is(err, kind) || !strings.Contains(err.Error(), words) {
+			t.Fatalf("got %v, want %q with the words %q", err, kind, words)
+		}
+	}
+}
+
+func receive[T any](t *testing.T, from <-chan T) (value T) {
+	t.Helper()
+	select {
+	case value = <-from:
+	case <-time.After(patience):
+		t.Fatal("nothing came")
+	}
+	return value
+}
+
+// A process is a child that ends with its test.
+type process struct {
+	*exec.Cmd
+	lines chan string
+}
+
+func start(t *testing.T, command *exec.Cmd) *process {
+	t.Helper()
+	reader, writer, err := os.Pipe()
+	ok(t, err)
+	defer writer.Close()
+	command.Stdout, command.Stderr = writer, writer
+	ok(t, command.Start())
+	p := &process{command, make(chan string, 1000)}
+	go func() {
+		defer reader.Close()
+		for lines := bufio.NewScanner(reader); lines.Scan() && len(p.lines) < cap(p.lines); {
+			p.lines <- lines.Text() + "\n"
+		}
+		close(p.lines)
+		io.Copy(io.Discard, reader)
+	}()
+	t.Cleanup(p.kill)
+	return p
+}
+
+func (p *process) kill() {
+	p.Process.Kill()
+	p.Wait()
+}
+
+// says waits for a line that matches, and returns the last group.
+func (p *process) says(t *testing.T, pattern string) string {
+	t.Helper()
+	for said := ""; ; {
+		line := receive(t, p.lines)
+		if match := regexp.MustCompile(pattern).FindStringSubmatch(line); match != nil {
+			return match[len(match)-1]
+		}
+		if said += line; line == "" {
+			t.Fatalf("%s ended without %q:\n%s", p.Path, pattern, said)
+		}
+	}
+}
+
+// serve starts the loquetd in $LOQUETD, or in PATH, and returns its endpoint.
+func serve(t *testing.T, options ...string) (string, *process) {
+	t.Helper()
+	program := os.Getenv("LOQUETD")
+	if program == "" {
+		program = "loquetd"
+	}
+	p := start(t, exec.Command(program, append([]string{"--listen", "127.0.0.1:0", "--admin", ""}, options...)...))
+	return p.says(t, `msg=listening .*?address=(\S+)`), p
+}
+
+func open(t *testing.T, config Config) *Client {
+	t.Helper()
+	c, err := New(config)
+	ok(t, err)
+	t.Cleanup(func() { c.Close() })
+	return c
+}
+
+// setUp makes the test parallel, and gives it a client with a server of its own.
+func setUp(t *testing.T, options ...string) (*Client, *process) {
+	t.Parallel()
+	endpoint, server := serve(t, options...)
+	return open(t, Config{Endpoints: endpoint, Name: " the\r\ntester "}), server
+}
+
+func acquire(t *testing.T, c *Client, key string, options ...Option) *Lock {
+	t.Helper()
+	lock, err := c.Acquire(background, key, options...)
+	ok(t, err)
+	return lock
+}
+
+// begin acquires in the background.
+func begin(ctx context.Context, c *Client, key string, options ...Option) <-chan error {
+	result := make(chan error, 1)
+	go func() {
+		_, err := c.Acquire(ctx, key, options...)
+		result <- err
+	}()
+	return result
+}
+
+// comesTo waits until so many hold key and so many wait for it.
+func comesTo(t *testing.T, c *Client, key string, holders, waiters int) {
+	t.Helper()
+	var h Holder
+	var err error
+	if !soon(patience, func() bool {
+		h, err = c.Who(background, key, 0)
+		return err == nil && h.Holders == holders && h.Waiters == waiters
+	}) {
+		t.Fatalf("want %d holders and %d waiters, got %v (%v)", holders, waiters, h, err)
+	}
+}

@@ -1,0 +1,83 @@
+package loquet
+
+import (
+	"go/format"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// A user has a module of their own, in which the programs of docs/go.md are built, and a server.
+type user struct {
+	dir, endpoint string
+	client        *Client
+}
+
+func (u *user) command(line string) *exec.Cmd {
+	source, _ := filepath.Abs("../..")
+	command := exec.Command("sh", "-ec", line)
+	command.Dir = u.dir
+	command.Env = append(command.Environ(), "SOURCE="+source, "LOQUET_ENDPOINTS="+u.endpoint, "GOPROXY=off")
+	return command
+}
+
+func (u *user) run(t *testing.T, line, pattern string) {
+	t.Helper()
+	if output, err := u.command(line).CombinedOutput(); err != nil || !regexp.MustCompile(pattern).Match(output) {
+		t.Fatalf("%s: want %q, got %v and\n%s", line, pattern, err, output)
+	}
+}
+
+// TestPage is not parallel: the compiler would take the processor from tests that count time.
+func TestPage(t *testing.T) {
+	u := &user{dir: t.TempDir()}
+	u.endpoint, _ = serve(t)
+	u.client = open(t, Config{Endpoints: u.endpoint})
+	programs := map[string]func(*testing.T){"report": u.report, "worker": u.worker, "election": u.election}
+	page, err := os.ReadFile("../../docs/go.md")
+	ok(t, err)
+	u.run(t, "go mod init example", "")
+	for _, block := range regexp.MustCompile("(?s)```(\\w*)\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
+		if block[1] == "sh" {
+			u.run(t, block[2], "^$")
+			continue
+		}
+		name := strings.ToLower(strings.Fields(block[2])[1])
+		if tidy, _ := format.Source([]byte(block[2])); programs[name] == nil || string(tidy) != block[2] {
+			t.Fatalf("this has no test, or is not formatted:\n%s", block[2])
+		}
+		ok(t, os.Mkdir(filepath.Join(u.dir, name), 0o700))
+		ok(t, os.WriteFile(filepath.Join(u.dir, name, "main.go"), []byte(block[2]), 0o600))
+	}
+	u.run(t, "go mod tidy; go doc -all loquet", `func \(c \*Client\) Acquire`)
+	u.run(t, "go build -o bin/ ./...; go mod vendor; go list -deps ./report", "(?m)^loquet$")
+	for name, test := range programs {
+		t.Run(name, test)
+	}
+}
+
+func (u *user) report(t *testing.T) {
+	u.run(t, "bin/report; bin/report", `^(writing the report with token \d+\n){2}$`)
+}
+
+func (u *user) worker(t *testing.T) {
+	acquire(t, u.client, "jobs/b")
+	u.run(t, `for job in a b c; do echo 'echo $0 $1 >>log' >$job; done; bin/worker a b c a; cat log`,
+		`^skipped: loquet: 'jobs/b' is held by .*\na \d+\nc \d+\n$`)
+}
+
+func (u *user) election(t *testing.T) {
+	first := start(t, u.command("exec bin/election"))
+	term := first.says(t, `leading in term (\d+)`)
+	second := start(t, u.command("exec bin/election"))
+	comesTo(t, u.client, "leader", 1, 1)
+	ok(t, first.Process.Signal(os.Interrupt))
+	first.says(t, "stepping down")
+	ok(t, first.Wait())
+	if next := second.says(t, `leading in term (\d+)`); next <= term {
+		t.Fatalf("term %s came after %s", next, term)
+	}
+}

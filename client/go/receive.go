@@ -1,0 +1,156 @@
+package loquet
+
+import (
+	"errors"
+	"slices"
+	"time"
+)
+
+var (
+	errHungUp   = errors.New("the server closed the connection")
+	errNoLeader = errors.New("no leader")
+)
+
+// next blocks until the server says something.
+func (c *conn) next() (answer, error) {
+	if c.answers.Scan() {
+		return parseAnswer(c.answers.Bytes()), nil
+	}
+	if err := c.answers.Err(); err != nil {
+		return answer{}, err
+	}
+	return answer{}, errHungUp
+}
+
+func (c *conn) read() {
+	for closed := false; !closed; {
+		a, err := c.next()
+		c.pool.mu.Lock()
+		if err != nil {
+			c.lose(fail(ErrUnavailable, "the connection to %s broke: %v", c.server, err).because(err))
+		} else if !c.closed {
+			c.take(&a)
+		}
+		closed = c.closed
+		c.pool.unlock()
+	}
+}
+
+func (c *conn) take(a *answer) {
+	c.heard, c.pinged = time.Now(), time.Time{}
+	switch {
+	case a.op == opPing && a.number == watchNonce:
+	case a.op == opError:
+		c.takeError(a)
+	case a.op == opInfo && a.code == 0:
+		c.rest(c.noLeader())
+	case a.op == opInfo:
+		c.ready = true
+		c.pool.reached(c.server)
+	default:
+		c.takeAnswer(a)
+	}
+}
+
+// match takes the request that a answers out of the open ones. It returns nil if there is none.
+func (c *conn) match(a *answer) *request {
+	t := tag{a.number, a.key}
+	requests := c.open[t]
+	i := slices.IndexFunc(requests, func(r *request) bool { return r.takes(a) })
+	if i < 0 {
+		return nil
+	}
+	r := requests[i]
+	if len(requests) == 1 {
+		delete(c.open, t)
+	} else {
+		c.open[t] = without(requests, r)
+	}
+	return r
+}
+
+func (c *conn) takeAnswer(a *answer) {
+	switch r := c.match(a); {
+	case r == nil:
+		c.lose(fail(ErrUnavailable, "%s answered what was not asked", c.server))
+	case r.ghost && r.acquires():
+		if a.op == opAcquire {
+			c.pool.giveBack(r.key, a.token, r.lease)
+		}
+		c.pool.ended()
+	case r.ghost:
+	case a.op == opFailed:
+		c.callers--
+		c.takeFailure(r, a)
+	default:
+		c.callers--
+		c.answered, c.server.backoff = true, 0
+		r.answer = *a
+		r.finish(nil)
+	}
+}
+
+// takeFailure ends a request that certainly was not done. An acquire that does not wait may just have met an election,
+// which says nothing about other requests.
+func (c *conn) takeFailure(r *request, a *answer) {
+	why := c.refusal(&r.question, a.code)
+	r.sent, r.retry = false, !r.once && (a.code == reasonNoLeader || a.code == reasonStopping)
+	if r.retry && c.ready {
+		c.rest(why)
+	}
+	r.finish(why)
+}
+
+func (c *conn) takeError(a *answer) {
+	for _, requests := range c.open {
+		for _, r := range requests {
+			if c.frank && !r.ghost { // such a server sends no E while an outcome is open
+				r.sent = false
+			}
+		}
+	}
+	kind := ErrInvalid
+	if a.code == codeNoRight {
+		kind = ErrDenied
+	} else if a.code == codeStopping || a.code == codeNoLeader || a.code >= codeCertificate {
+		kind = ErrUnavailable
+	}
+	c.lose(fail(kind, "%s closed the connection: %s", c.server, a.key))
+}
+
+// refusal words the reason of an F.
+func (c *conn) refusal(q *question, reason byte) *Error {
+	switch reason {
+	case reasonNoRight:
+		right := "lock"
+		if q.op == opWho {
+			right = "see"
+		}
+		return fail(ErrDenied, "%s lacks the right '%s' on %s", identity(c.config), right, quote(q.key))
+	case reasonRange:
+		return fail(ErrInvalid, "a lease of %v is longer than the servers allow (their option max_lease)", q.lease)
+	case reasonLevel:
+		return fail(ErrInvalid, "the cluster's level must be raised for %s", features).because(errors.ErrUnsupported)
+	case reasonNoLeader:
+		return c.noLeader()
+	case reasonStopping:
+		return fail(ErrUnavailable, "%s is stopping", c.server)
+	case reasonQuarantine:
+		return fail(ErrUnavailable, "%s is in quarantine after its start, and does not know who holds what", c.server)
+	}
+	return fail(ErrUnavailable, "%s refused for a reason that this client does not know (%d)", c.server, reason)
+}
+
+const features = "several holders, names of holders, times above 255 s and leases that are no whole seconds"
+
+func (c *conn) tooOld() *Error {
+	return fail(ErrInvalid, "%s is too old for %s", c.server, features).because(errors.ErrUnsupported)
+}
+
+func (c *conn) noLeader() *Error {
+	return fail(ErrUnavailable, "%s has no leader, or is about to stop", c.server).because(errNoLeader)
+}
+
+func (c *conn) silence() *Error {
+	return fail(ErrUnavailable, "%s did not answer in time", c.server)
+}

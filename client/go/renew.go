@@ -1,0 +1,102 @@
+package loquet
+
+import (
+	"context"
+	"time"
+)
+
+// Renew lets the lease end that long from now, which may be earlier than before. Automatic renewals go on with this lease.
+// It tries for five seconds at most. A lock that is lost stays lost.
+func (l *Lock) Renew(ctx context.Context, lease time.Duration) error {
+	if err := checkLease(lease); err != nil {
+		return err
+	}
+	select {
+	case l.turn <- struct{}{}:
+		defer func() { <-l.turn }()
+	case <-ctx.Done():
+		return tooLate(ctx)
+	}
+	if err := l.Err(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(l.ctx, cancel)()
+	if err := l.renew(ctx, lease, renewal(l.key, l.token, lease)); err != nil && l.Err() == nil {
+		return err
+	}
+	return l.Err()
+}
+
+// renew asks q, which renews for lease. The caller has the turn.
+func (l *Lock) renew(ctx context.Context, lease time.Duration, q question) *Error {
+	l.mu.Lock()
+	before := l.term
+	l.term.shorten(lease, leaseClock())
+	left := l.plan()
+	l.mu.Unlock()
+
+	got := l.client.pool.callWithin(ctx, q, min(left, callTime))
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if got.op == opNotHeld {
+		l.end(l.gone())
+	}
+	if got.err != nil && !got.stray {
+		l.term = before
+	}
+	l.term.note(lease, &got)
+	l.trouble = got.err
+	l.plan()
+	return got.err
+}
+
+// plan sets the timer if the lock is held, and returns what remains of it. The mutex is held.
+func (l *Lock) plan() time.Duration {
+	left := l.remaining()
+	if left > 0 {
+		l.timer.Reset(l.nap())
+	}
+	return left
+}
+
+// nap is the time until something is due. The mutex is held.
+func (l *Lock) nap() time.Duration {
+	due := l.term.lostAt
+	if !l.manual && !l.keeping {
+		due = min(due, l.term.renewAt)
+	}
+	return min(due-leaseClock(), maxNap)
+}
+
+// tick runs when the timer fires. It sets the timer before it renews, so a loss is told by the clock whatever the network does.
+func (l *Lock) tick() {
+	l.mu.Lock()
+	due := !l.manual && !l.keeping && leaseClock() >= l.term.renewAt
+	l.keeping = l.keeping || due
+	held := l.plan() > 0
+	l.mu.Unlock()
+	if due && held {
+		l.keep()
+	}
+}
+
+// keep is one automatic renewal.
+func (l *Lock) keep() {
+	l.turn <- struct{}{}
+	defer func() { <-l.turn }()
+	lease := l.term.lease // only who has the turn changes it
+	err := l.renew(l.ctx, lease, renewal(l.key, l.token, lease))
+	if err != nil && err.Kind == ErrInvalid { // max_lease was lowered: a lease may stay as long as it is
+		err = l.renew(l.ctx, lease, renewal(l.key, l.token, 0))
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err != nil {
+		l.term.postpone(leaseClock())
+	}
+	l.keeping = false
+	l.plan()
+}

@@ -1,0 +1,168 @@
+package loquet
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/asn1"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"sync"
+)
+
+// credentials are what a client needs for TLS: files, on top of a configuration.
+type credentials struct {
+	base          *tls.Config
+	cert, key, ca string // paths, or empty
+
+	mu     sync.Mutex
+	pems   [3]string   // what the files held when they were last usable
+	config *tls.Config // made of that
+}
+
+// newCredentials returns nil if the client is not to use TLS.
+func newCredentials(config Config) (*credentials, *Error) {
+	c := &credentials{base: config.TLS.Clone(), cert: config.CertFile, key: config.KeyFile, ca: config.CAFile}
+	switch {
+	case c.cert != "" && c.key == "":
+		return nil, fail(ErrInvalid, "a certificate is given without its key: set KeyFile or LOQUET_TLS_KEY")
+	case c.cert == "" && c.key != "":
+		return nil, fail(ErrInvalid, "a key is given without its certificate: set CertFile or LOQUET_TLS_CERT")
+	case c.base == nil && c.cert == "" && c.ca == "":
+		return nil, nil
+	case c.base == nil:
+		c.base = &tls.Config{MinVersion: tls.VersionTLS12}
+	}
+	if err := c.load(); err != nil {
+		return nil, fail(ErrInvalid, "TLS: %v", err).because(err)
+	}
+	return c, nil
+}
+
+// load reads the files, all or nothing.
+func (c *credentials) load() error {
+	var pems [3]string
+	for i, path := range []string{c.cert, c.key, c.ca} {
+		if path != "" {
+			pem, err := os.ReadFile(path)
+			if err != nil {
+				return err
+			}
+			pems[i] = string(pem)
+		}
+	}
+	if c.config != nil && pems == c.pems {
+		return nil
+	}
+	config := c.base.Clone()
+	if c.cert != "" {
+		pair, err := tls.X509KeyPair([]byte(pems[0]), []byte(pems[1]))
+		if err != nil {
+			return fmt.Errorf("certificate %s with key %s: %w", c.cert, c.key, err)
+		}
+		config.Certificates = []tls.Certificate{pair}
+		// Go would hold back a certificate of a CA that the server does not name, and the server would say that there is none.
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
+	}
+	if c.ca != "" {
+		config.RootCAs = x509.NewCertPool()
+		if !config.RootCAs.AppendCertsFromPEM([]byte(pems[2])) {
+			return fmt.Errorf("CA file %s holds no certificate in PEM form", c.ca)
+		}
+	}
+	c.pems, c.config = pems, config
+	return nil
+}
+
+// configFor gives the configuration for a new connection to host.
+func (c *credentials) configFor(host string) *tls.Config {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_ = c.load() // files that are half replaced must not end what works
+	config := c.config.Clone()
+	if config.ServerName == "" {
+		config.ServerName = host
+	}
+	return config
+}
+
+// identity is the name under which servers know a client with this configuration, which may be nil.
+func identity(config *tls.Config) string {
+	if config == nil || len(config.Certificates) == 0 || len(config.Certificates[0].Certificate) == 0 {
+		return "this client"
+	}
+	cert, err := x509.ParseCertificate(config.Certificates[0].Certificate[0])
+	if err != nil {
+		return "this client"
+	}
+	var name []byte
+	for _, b := range []byte(firstName(cert)) {
+		if b <= ' ' || b == 0x7f {
+			name = fmt.Appendf(name, "%%%02X", b)
+		} else {
+			name = append(name, b)
+		}
+	}
+	return string(name)
+}
+
+// firstName is the first URI or DNS name, else the common name. x509 has the two kinds apart, without their order.
+func firstName(cert *x509.Certificate) string {
+	const tagDNS, tagURI = 2, 6 // RFC 5280, 4.2.1.6
+	var names []asn1.RawValue
+	for _, extension := range cert.Extensions {
+		if extension.Id.Equal(asn1.ObjectIdentifier{2, 5, 29, 17}) {
+			_, _ = asn1.Unmarshal(extension.Value, &names) // x509 has checked it
+		}
+	}
+	for _, name := range names {
+		if name.Tag == tagDNS || name.Tag == tagURI {
+			return string(name.Bytes)
+		}
+	}
+	return cert.Subject.CommonName
+}
+
+// alerts says what a server means by them. crypto/tls tells an alert that it got only by its text.
+var alerts = map[string]string{
+	"expired certificate":            "refused our certificate: it has expired",
+	"bad certificate":                "refused our certificate: it is not valid yet, is malformed, or has no name",
+	"unknown certificate authority":  "refused our certificate: it is self-signed, or from an unknown CA",
+	"error decrypting message":       "refused our certificate: its signature is not that of a CA which the server trusts",
+	"unsupported certificate":        "refused our certificate: its key usage is not that of a client",
+	"revoked certificate":            "refused our certificate: it is revoked",
+	"unknown certificate":            "refused our certificate",
+	"certificate required":           "requires a certificate: set CertFile and KeyFile, or LOQUET_TLS_CERT and LOQUET_TLS_KEY",
+	"handshake failure":              "refused the TLS handshake: it may require a certificate",
+	"protocol version not supported": "refused our versions of TLS",
+}
+
+var errNeedsTLS = errors.New("needs TLS: set CAFile or LOQUET_TLS_CA")
+
+// dialError words why no connection to e came about.
+func dialError(e endpoint, err error) *Error {
+	var (
+		op         *net.OpError
+		unverified *tls.CertificateVerificationError
+	)
+	detail := err
+	if errors.As(err, &op) {
+		detail = op.Err // without the addresses
+		if words, ok := alerts[strings.TrimPrefix(detail.Error(), "tls: ")]; ok && op.Op == "remote error" {
+			return fail(ErrTLS, "%s %s", e, words).because(err)
+		}
+	}
+	switch {
+	case errors.Is(err, errNeedsTLS):
+		return fail(ErrTLS, "%s %v", e, err)
+	case errors.As(err, &unverified):
+		return fail(ErrTLS, "the certificate of %s is not trusted: %v", e, unverified.Err).because(err)
+	case errors.As(err, new(tls.RecordHeaderError)):
+		return fail(ErrTLS, "%s does not speak TLS", e).because(err)
+	case os.IsTimeout(err): // not wrapped: it would pass for the deadline of the caller's context
+		return fail(ErrUnavailable, "could not connect to %s: no answer", e)
+	}
+	return fail(ErrUnavailable, "could not connect to %s: %v", e, detail).because(err)
+}
