@@ -1,0 +1,144 @@
+"""Checks what callers and the environment give, before anything is sent."""
+
+from __future__ import annotations
+
+import os
+import re
+import socket
+import sys
+from collections.abc import Iterable
+from datetime import timedelta
+from typing import NamedTuple, Union
+
+from . import _limits as limits
+from ._errors import Invalid
+from ._tls import Tls
+from ._wire import KEY_MAX
+
+SHARED = 65535  #: the limit of readers: any number of them, but nobody with the limit 1
+
+Seconds = Union[float, timedelta]
+File = Union[str, "os.PathLike[str]", None]
+
+
+def key_of(key: str) -> bytes:
+    if not isinstance(key, str):
+        raise Invalid(f"a key is a str, not {type(key).__name__}")
+    try:
+        data = key.encode()
+    except UnicodeEncodeError:
+        data = b""
+    if not 0 < len(data) <= KEY_MAX or b"\n" in data:
+        raise Invalid(f"a key is 1 to {KEY_MAX} bytes of UTF-8 without line feed, not {key!r:.80}")
+    return data
+
+
+def milliseconds(what: str, time: Seconds, least: int) -> int:
+    seconds = time.total_seconds() if isinstance(time, timedelta) else time
+    if isinstance(seconds, bool) or not isinstance(seconds, (int, float)) or not least <= seconds <= limits.DAY:
+        raise Invalid(f"{what} is a number of seconds from {least} to {limits.DAY}, or such a timedelta, not {time!r:.80}")
+    return round(seconds * 1000)
+
+
+def whole(what: str, number: int, least: int, most: int) -> int:
+    if isinstance(number, bool) or not isinstance(number, int) or not least <= number <= most:
+        raise Invalid(f"{what} is a whole number from {least} to {most}, not {number!r:.80}")
+    return number
+
+
+def token_of(token: int | str) -> int:
+    """Tokens travel in variables and files, so their digits are taken too."""
+    if isinstance(token, str):
+        if not re.fullmatch(r"[0-9]{1,20}", token.strip()):
+            raise Invalid(f"token is a whole number, not {token!r:.80}")
+        token = int(token.strip())
+    return whole("token", token, 1, 2**64 - 1)
+
+
+class Order(NamedTuple):
+    """What an acquire asks for."""
+
+    key: bytes
+    wait_ms: int
+    lease_ms: int
+    limit: int
+
+
+def order_of(key: str, wait: Seconds, lease: Seconds, limit: int) -> Order:
+    return Order(key_of(key), milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), whole("limit", limit, 1, SHARED))
+
+
+class Endpoint(NamedTuple):
+    host: str
+    port: int
+
+    def __str__(self) -> str:
+        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+
+
+_MISTAKES = {
+    r"[\"']": "leave out the quotes",
+    r";": "commas stand between endpoints",
+    r"://": "leave out the scheme (TLS is used when ca or cert is given)",
+    r"^\[[^]]*$": "a ']' is missing behind the IPv6 address",
+    r"^(?!\[).*:.*:": "put an IPv6 address in brackets, as in [::1]:7311",
+}
+
+
+def _endpoint_of(given: str) -> Endpoint:
+    def wrong(why: str) -> Invalid:
+        return Invalid(f"endpoint {given[:80]!r}: {why}; write HOST:PORT")
+
+    text = re.sub(r"(?i)^(http|tcp)://|/$", "", given)
+    for pattern, advice in _MISTAKES.items():
+        if re.search(pattern, text):
+            raise wrong(advice)
+    match = re.fullmatch(r"(?:\[([^][/@\\]{1,255})\]|([^][/@\\:]{1,255}))(?::(.*))?", text)
+    if not match or not text.isprintable():
+        raise wrong("the host is missing or cannot be a name")
+    port = "7311" if match[3] is None else match[3]
+    if not re.fullmatch(r"[0-9]{1,5}", port) or not 0 < int(port) < 65536:
+        raise wrong("the port must be a number from 1 to 65535")
+    return Endpoint(match[1] or match[2], int(port))
+
+
+def endpoints_of(given: str | Iterable[str]) -> list[Endpoint]:
+    try:
+        words = (given if isinstance(given, str) else ",".join(given)).replace(",", " ").split()
+    except TypeError:
+        raise Invalid(f"endpoints are a str such as 'HOST:PORT,HOST:PORT', or a list of str, not {given!r:.80}") from None
+    if not words:
+        raise Invalid("no endpoint is named; write HOST:PORT")
+    if len(words) > limits.ENDPOINTS_MAX:
+        raise Invalid(f"more than {limits.ENDPOINTS_MAX} endpoints")
+    return list(dict.fromkeys(map(_endpoint_of, words)))
+
+
+def _variable(name: str) -> str | None:
+    return os.environ.get("LOQUET_" + name, "").strip() or None
+
+
+def _path(given: File, variable: str) -> str | None:
+    path = _variable(variable) if given is None else given
+    return os.path.abspath(os.path.expanduser(path)) if path else None  # it is read again, perhaps after a chdir
+
+
+class Settings:
+    """The arguments of a client, completed from the environment."""
+
+    def __init__(self, endpoints: str | Iterable[str] | None, name: str | None, cert: File, key: File, ca: File) -> None:
+        self.endpoints = endpoints_of((_variable("ENDPOINTS") or "127.0.0.1") if endpoints is None else endpoints)
+        self._name = _variable("NAME") if name is None else str(name)
+        files = _path(cert, "TLS_CERT"), _path(key, "TLS_KEY"), _path(ca, "TLS_CA")
+        self.tls = Tls(*files) if any(files) else None
+
+    def __str__(self) -> str:
+        return ",".join(map(str, self.endpoints))
+
+    def name(self) -> bytes:
+        """What this process calls itself. The server cleans it further."""
+        name = self._name
+        if name is None:
+            program = sys.argv[0].removesuffix(os.sep + "__main__.py") if sys.argv else ""
+            name = f"{socket.gethostname()}/{os.getpid()} {'python' if program in ('', '-', '-c') else os.path.basename(program)}"
+        return " ".join(name.split()).encode(errors="replace")[:KEY_MAX]

@@ -1,0 +1,276 @@
+"""One connection: the greeting, which answer belongs to which request, and what its end means for those without one."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import math
+import os
+import socket
+import ssl
+from typing import TYPE_CHECKING, cast
+
+from . import _limits as limits
+from . import _wire as wire
+from ._clock import now
+from ._errors import Denied, Invalid, Unavailable, Unknown
+from ._holder import printable, quoted
+from ._request import Fault, Patience, Request
+from ._servers import Address, Server
+from ._tls import refusal
+
+if TYPE_CHECKING:
+    from ._pool import Pool
+
+_ANSWERS_TO = {"A": "AS", "T": "AS", "B": "AS", "R": "R", "K": "KL", "N": "RKL", "W": "W"}
+_REASONS = {wire.F_NO_LEADER: "has no leader", wire.F_STOPPING: "is stopping", wire.F_QUARANTINE: "is in quarantine after its start"}
+_ENDS = {wire.E_STOPPING: "is stopping", wire.E_NO_LEADER: "has no leader",
+         wire.E_CERTIFICATE: "no longer accepts the certificate of this connection"}
+# A host that vanished is noticed within 15 s.
+_TCP_OPTIONS = {"TCP_NODELAY": 1, "TCP_KEEPIDLE": 5, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 2, "TCP_USER_TIMEOUT": 15000}
+
+
+def _words(error: BaseException) -> str:
+    if isinstance(error, OSError) and error.errno and not isinstance(error, ssl.SSLError):
+        return os.strerror(error.errno)
+    return str(error) or "it was closed"
+
+
+class Connection(asyncio.Protocol):
+    def __init__(self, pool: Pool, server: Server) -> None:
+        self._pool, self.server = pool, server
+        self.socket: socket.socket | None = None
+        self._transport: asyncio.Transport | None = None
+        self._settled = asyncio.Event()  # greeted or closed
+        self._input = b""
+        self._output: list[bytes] = []
+        self._sent: dict[tuple[int, bytes], list[Request]] = {}  # by number and key, the oldest first
+        self._identity: str | None = None
+        self._pinged_at = math.inf
+        self.heard_at = now()  # or since when an answer is expected
+        self.load = 0  # requests that were sent and are waited for
+        self.greeted = False
+        self.modern = False  # the server answered the probe with I, so it knows F, S, L and W
+        self.ready = True  # it can decide
+        self.retired = False  # takes no more requests, and is closed after the last answer
+        self.closed = False
+
+    def is_usable(self) -> bool:
+        return self.greeted and self.ready and not self.retired
+
+    def says(self, words: str) -> str:
+        return f"{self.server.endpoint} {words}"
+
+    # Beginning and end.
+
+    async def open(self, address: Address) -> None:
+        """Returns when the server has answered the probe, or the connection is closed."""
+        loop, tls = self._pool.loop, self._pool.settings.tls
+        try:
+            self.socket = socket.socket(address[0])
+            self.socket.setblocking(False)
+            self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+            for option, value in _TCP_OPTIONS.items():
+                with contextlib.suppress(AttributeError, OSError):  # not every system has each
+                    self.socket.setsockopt(socket.IPPROTO_TCP, getattr(socket, option), value)
+            await asyncio.wait_for(loop.sock_connect(self.socket, address[1]), limits.DIAL)
+            if tls:
+                tls.refresh()
+                self._identity = tls.name
+                await loop.create_connection(lambda: self, sock=self.socket, ssl=tls.context, ssl_handshake_timeout=limits.HANDSHAKE,
+                                             server_hostname=self.server.endpoint.host.partition("%")[0].rstrip("."))
+            else:
+                await loop.create_connection(lambda: self, sock=self.socket)
+            await asyncio.wait_for(self._settled.wait(), limits.HANDSHAKE if tls else limits.PING_PATIENCE)
+        except asyncio.TimeoutError:
+            if not self.greeted:
+                self.lose("did not answer in time")
+        except OSError as error:
+            self.connection_lost(error)
+        finally:
+            if not self.greeted:
+                self.close()
+            if self.socket and not self._transport:
+                self.socket.close()
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast(asyncio.Transport, transport)
+        if self.closed:
+            self._transport.abort()
+        else:
+            self.write(wire.encode("P", b"", wire.PROBE))
+
+    def eof_received(self) -> None:
+        self.connection_lost(None)
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        if self.greeted and self.ready and not self._pool.load():
+            self.close()  # the end of an unused connection says nothing about its server
+        elif not self.greeted and (words := refusal(exc)):
+            self._end(Fault(Denied, self.says(words), reached=True))
+        elif exc is None:
+            self.lose("closed the connection")
+        else:
+            self.lose(f"{'broke the connection' if self.greeted else 'could not be reached'}: {_words(exc)}")
+
+    def lose(self, words: str) -> None:
+        """Closes it and blames the server. What has no answer may have been done."""
+        self._end(Fault(Unknown, self.says(words)))
+
+    def _end(self, fault: Fault) -> None:
+        if not self.closed:
+            was_left = self.retired
+            self.close(fault)
+            if not was_left:
+                self._pool.blame(self, fault)
+
+    def close(self, fault: Fault = Fault(Unknown, "the client was closed before the answer came")) -> None:
+        if self.closed:
+            return
+        self.closed = self.retired = True
+        self._pool.connections.remove(self)
+        self._settled.set()
+        if self._transport:
+            self._transport.abort()
+        for requests in self._sent.values():
+            for request in requests:
+                request.fail(fault)
+        self._sent.clear()
+
+    def retire(self) -> None:
+        self.retired = True
+        if not self.load:
+            self.close()
+
+    def watch(self, silence: float, patience: float) -> None:
+        """Pings a server that has been silent for so long, and gives it up if it stays so."""
+        if now() >= self._pinged_at + patience:
+            self.lose("does not answer")
+        elif self._pinged_at == math.inf and now() >= self.heard_at + silence:
+            self._pinged_at = now()
+            self.write(wire.encode("P", b"", 1))
+
+    # Requests.
+
+    def send(self, request: Request) -> None:
+        time = now()
+        if time >= request.deadline:
+            request.fail(self._pool.servers.explain())
+        elif request.op in "SLW" and not self.modern:
+            request.fail(Fault(Invalid, self.says("is too old for this: limits, holders, leases with fractions of a second "
+                                                  "and times above 255 s need 0.2.0")))
+        else:
+            if not self.load:
+                self.heard_at = time
+            self.load += 1
+            request.connection, request.sent_at = self, time
+            self._sent.setdefault((request.number, request.key), []).append(request)
+            self.write(request.frame())
+            self._pool.sweep_soon()
+
+    def write(self, frame: bytes) -> None:
+        """A lone caller's frame leaves at once; those of many leave together, in the next turn of the loop."""
+        self._output.append(frame)
+        if self.load <= 1:
+            self._flush()
+        elif len(self._output) == 1:
+            self._pool.loop.call_soon(self._flush)
+
+    def _flush(self) -> None:
+        if self._transport and not self.closed:
+            self._transport.write(b"".join(self._output))
+        self._output.clear()
+
+    def abandon(self, request: Request) -> None:
+        """Nobody waits for this answer any more. It is still recognised when it comes."""
+        if request.is_open() and not request.abandoned:
+            request.abandoned = True
+            self.load -= 1
+            if self.retired:
+                self.retire()
+
+    # Answers.
+
+    def data_received(self, data: bytes) -> None:
+        self.heard_at, self._pinged_at = now(), math.inf
+        data, at = self._input + data, 0
+        try:
+            while not self.closed and (found := wire.decode(data, at)):
+                answer, at = found
+                if answer.op in "PIE":
+                    self._take_news(answer)
+                else:
+                    self._take_answer(answer)
+        except wire.Garbage as garbage:
+            self.lose(f"sent {garbage}: is it the client port of a Loquet server?")
+        self._input = data[at:]
+        if self.retired:
+            self.retire()
+        self._pool.pump()
+
+    def _take_news(self, answer: wire.Answer) -> None:
+        if answer.op == "E":
+            self._take_error(answer.numbers[0], printable(answer.key.decode()))
+            return
+        if answer.op == "I":
+            self.modern, self.ready = True, answer.numbers[1] != 0
+        elif self.greeted:
+            return
+        elif answer.numbers[0] != wire.PROBE:
+            raise wire.Garbage("a wrong pong")
+        else:
+            self.greeted = True
+            self._settled.set()
+            if self.modern and (name := self._pool.settings.name()):
+                self.write(wire.encode("I", name))
+        if self.is_usable():
+            self._pool.welcome(self)
+        elif self.greeted and not self.retired:
+            self._pool.blame(self, Fault(Unavailable, self.says("has no leader, or is stopping"), reached=True))
+
+    def _take_error(self, code: int, text: str) -> None:
+        if code == wire.E_NEEDS_TLS and not self.greeted:
+            self._end(Fault(Denied, self.says("speaks only TLS: give ca, and cert and key if it asks for them"), reached=True))
+        elif code in _ENDS:  # a modern server has answered all that it did
+            self._end(Fault(Unavailable if self.modern else Unknown, self.says(_ENDS[code]), reached=True))
+        else:
+            self.lose(f"closed the connection with error {code}: {text}")
+
+    def _match(self, answer: wire.Answer) -> Request:
+        ops = chr(answer.numbers[0]) if answer.op == "F" else _ANSWERS_TO[answer.op]
+        place = answer.numbers[0 if answer.op == "W" else -1], answer.key
+        requests = self._sent.get(place, [])
+        for request in requests:
+            if request.op in ops:
+                requests.remove(request)
+                if not requests:
+                    del self._sent[place]
+                self.load -= not request.abandoned
+                return request
+        raise wire.Garbage("an answer to nothing that was asked")
+
+    def _take_answer(self, answer: wire.Answer) -> None:
+        request = self._match(answer)
+        if answer.op == "F":
+            self._take_failure(request, answer.numbers[1])
+            return
+        self.server.pause = limits.PAUSE_MIN
+        request.answer = answer
+        request.wake()
+        if request.unwanted and answer.op == "A":
+            self._pool.give_back(request.key, answer.numbers[0], request.lease_ms)
+
+    def _take_failure(self, request: Request, reason: int) -> None:
+        if reason == wire.F_NO_RIGHT:
+            right = "see" if request.op == "W" else "lock"
+            request.fail(Fault(Denied, f"{self._identity or 'this client'} lacks the right '{right}' on {quoted(request.key)}"))
+        elif reason == wire.F_RANGE:
+            request.fail(Fault(Invalid, self.says(f"allows no lease of {request.lease_ms / 1000:g} s: see its option max_lease")))
+        elif reason == wire.F_LEVEL:
+            request.fail(Fault(Invalid, "the cluster is at level 1: upgrade all its servers, and raise the level"))
+        else:
+            fault = Fault(Unavailable, self.says(_REASONS.get(reason, f"refused for reason {reason}")), reached=True)
+            request.fail(fault)
+            if request.patience is not Patience.ONE_ROUND and self.is_usable():
+                self.ready = False  # until it says otherwise; the request will be made again
+                self._pool.blame(self, fault)

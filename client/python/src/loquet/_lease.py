@@ -1,0 +1,204 @@
+"""For how long a token certainly holds its key, and the renewals that extend that.
+
+    granted --keep()--> kept --release()--> released
+                          +--N, the clock, close, fork--> lost
+
+A lease counts from the sending of the frame that began it. It is lost a little before its end, by the clock alone, so the work has time
+to stop whatever the network does. What is lost stays lost, and is released only when the work says that it has stopped.
+
+Other threads may call `why_not_held` and read attributes; all else runs in the loop.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Callable
+
+from . import _limits as limits
+from ._clock import TRUSTED, nap, now
+from ._errand import Errand
+from ._errors import Invalid, LoquetError, Lost
+from ._holder import quoted
+from ._pool import Pool
+from ._request import Patience
+
+_NOT_HELD = "the server says that its token does not hold it (the lease ended, or somebody else released it)"
+
+
+def is_plain(lease_ms: int) -> bool:
+    """Whether A and K can say it, which every server knows."""
+    return lease_ms % 1000 == 0 and 0 < lease_ms <= limits.PLAIN_MS
+
+
+def _certain(lease_ms: float) -> float:
+    """Seconds from the sending to the loss."""
+    return lease_ms / 1000 * TRUSTED - min(lease_ms / 10_000, 1.0)
+
+
+class Lease:
+    until = math.inf  # when it is lost
+    loss: str | None = None
+    released = False  # its holder has let go
+    settled = False  # and a server has answered that
+    _renews = False
+    _renew_at = math.inf
+    _stray_ms = math.inf  # the shortest renewal without an answer: it may arrive at any time, and replace a longer lease
+    _capped = False  # max_lease was lowered, so ask for "as long as it has"
+    _trouble = ""  # of the last automatic renewal
+    _tell: Callable[[], None] | None = None
+    _timer: asyncio.TimerHandle | None = None
+    _renewal: asyncio.Task[None] | None = None
+    _turn: asyncio.Lock | None = None
+
+    def __init__(self, pool: Pool, kept: set[Lease], key: bytes, token: int, lease_ms: int) -> None:
+        self._pool, self._kept, self.key, self.token, self.lease_ms = pool, kept, key, token, lease_ms
+
+    def count_from(self, sent_at: float) -> None:
+        lease_ms = min(self.lease_ms, self._stray_ms)
+        self.until = sent_at + _certain(lease_ms)
+        self._renew_at = sent_at + min(lease_ms / 3000, limits.RENEW_MAX)
+
+    def why_not_held(self) -> str | None:
+        if self.loss:
+            return self.loss
+        if self.released:
+            return "it was released"
+        if now() >= self.until:
+            self.loss = "no renewal was confirmed in time" + self._trouble if self._renews else "its lease ran out"
+        return self.loss
+
+    def error(self, why: str) -> Lost:
+        return Lost(f"the lock {quoted(self.key)} is not held: {why}")
+
+    def check(self) -> None:
+        if why := self.why_not_held():
+            raise self.error(why)
+
+    # Keeping.
+
+    def keep(self, tell: Callable[[], None], *, renews: bool) -> None:
+        """Watches it from now on. `tell` is called once if it is lost."""
+        self._tell, self._renews = tell, renews
+        self._kept.add(self)
+        self._tick()
+
+    def stop(self) -> None:
+        self._tell = None
+        self._kept.discard(self)
+        if self._timer:
+            self._timer.cancel()
+        if self._renewal:
+            self._renewal.cancel()
+
+    def lose(self, why: str) -> None:
+        self.loss, tell = self.loss or why, self._tell
+        self.stop()
+        if tell:
+            tell()
+
+    def _tick(self) -> None:
+        if not self._tell:
+            return
+        if why := self.why_not_held():
+            self.lose(why)
+            return
+        time, due = now(), self.until
+        if self._renews and not self._renewal:
+            if time >= self._renew_at:
+                self._renewal = self._pool.spawn(self._renew_by_itself())
+                self._renewal.add_done_callback(self._renewal_ended)
+            else:
+                due = min(due, self._renew_at)
+        if self._timer:
+            self._timer.cancel()
+        self._timer = self._pool.loop.call_later(nap(due - time), self._tick)
+
+    # Renewing.
+
+    def _in_turn(self) -> asyncio.Lock:
+        """One renewal at a time: of two on different connections nobody could tell which came last."""
+        self._turn = self._turn or asyncio.Lock()
+        return self._turn
+
+    def _renewal_ended(self, _: object) -> None:
+        self._renewal = None
+        self._tick()
+
+    async def _renew_by_itself(self) -> None:
+        async with self._in_turn():
+            if now() < self._renew_at:
+                return  # its holder has just done it
+            try:
+                # It ends just before the loss, so that the loss can name the cause.
+                await self.extend(self.lease_ms, min(limits.TRANSPORT, self.until - now() - 0.01), Patience.ENDLESS)
+            except LoquetError as error:
+                if now() < self.until - 0.02 or not self._trouble:
+                    self._trouble = f" ({error})"
+                if isinstance(error, Invalid) and not self._capped:
+                    self._capped = True
+                else:
+                    self._renew_at = now() + min(self.lease_ms / 10_000, limits.RETRY_MAX)
+
+    async def renew(self, lease_ms: int | None) -> None:
+        if self._renewal:
+            self._renewal.cancel()
+        async with self._in_turn():
+            self.check()
+            await self.extend(lease_ms or self.lease_ms, limits.TRANSPORT)
+            self.check()
+
+    async def extend(self, lease_ms: int, seconds: float, patience: Patience = Patience.UNLESS_DENIED) -> None:
+        asked_ms = 0 if self._capped and lease_ms == self.lease_ms else lease_ms
+        errand = Errand("K" if is_plain(asked_ms) else "L", self.token, self.key, asked_ms, patience)
+        before = self.until
+        self.until = min(before, now() + _certain(lease_ms))  # a shorter lease counts before its answer comes
+        self._tick()
+        try:
+            answer = await errand.run(self._pool, seconds)
+        except BaseException as error:
+            if isinstance(error, LoquetError) and not errand.strayed:
+                self.until = before
+            else:
+                self._stray_ms = min(self._stray_ms, lease_ms)
+                self._renew_at = min(self._renew_at, self.until - _certain(lease_ms) / 2)
+                self._tick()
+            raise
+        if answer.op == "N":
+            if not self.released:
+                self.lose(_NOT_HELD)
+            raise self.error(_NOT_HELD)
+        if errand.strayed:
+            self._stray_ms = min(self._stray_ms, lease_ms)
+        self.lease_ms, self._capped, self._trouble = lease_ms, asked_ms == 0, ""
+        self.count_from(errand.sent_at)
+        self._tick()
+
+    # Releasing.
+
+    def give_back(self) -> None:
+        """Releases it without waiting."""
+        self.released = True
+        self.stop()
+        self._pool.give_back(self.key, self.token, self.lease_ms)
+
+    async def release(self) -> None:
+        again = self.released
+        if not again and (why := self.why_not_held()):
+            self.lose(why)
+            if why != _NOT_HELD:
+                self.give_back()  # the server may still count it
+        if self.loss:
+            raise self.error(self.loss)
+        self.released = True
+        self.stop()
+        errand = Errand("R", self.token, self.key)
+        try:
+            answer = await errand.run(self._pool, limits.TRANSPORT)
+        except asyncio.CancelledError:
+            self.give_back()
+            raise
+        if answer.op == "N" and not (again or errand.strayed):  # a repeated release may find itself done
+            self.loss = _NOT_HELD
+            raise self.error(_NOT_HELD)
+        self.settled = True

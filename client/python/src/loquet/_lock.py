@@ -1,0 +1,87 @@
+"""What the locks of threads and of asyncio have in common."""
+
+from __future__ import annotations
+
+import contextlib
+import inspect
+import logging
+from collections.abc import Iterator
+from contextvars import ContextVar
+from typing import NoReturn
+
+from ._clock import now
+from ._errors import Invalid, LoquetError, Lost
+from ._holder import quoted
+from ._lease import Lease
+
+_current: ContextVar[BaseLock] = ContextVar("loquet.current_lock")
+
+
+class BaseLock:
+    """The part of `Lock` and `AsyncLock` that asks no server. Any thread may use it."""
+
+    def __init__(self, lease: Lease) -> None:
+        self._lease = lease
+
+    @property
+    def key(self) -> str:
+        return self._lease.key.decode()
+
+    @property
+    def token(self) -> int:
+        """The fencing token: greater than all before it. Give it to whatever the lock guards."""
+        return self._lease.token
+
+    @property
+    def held(self) -> bool:
+        """Whether the lock is certainly held now."""
+        return self._lease.why_not_held() is None
+
+    @property
+    def remaining(self) -> float:
+        """For how many seconds it stays so without a renewal."""
+        return max(self._lease.until - now(), 0.0) if self.held else 0.0
+
+    def check(self) -> None:
+        """Raises Lost unless the lock is certainly held now."""
+        self._lease.check()
+
+    def __repr__(self) -> str:
+        state = "held" if self.held else "lost" if self._lease.loss else "released"
+        return f"<loquet.{type(self).__name__} {quoted(self._lease.key)} {state}>"
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError("a lock can't be copied or pickled: pass on its key and token, and see adopt()")
+
+    def _raise_loss(self) -> None:
+        if self._lease.loss:
+            raise self._lease.error(self._lease.loss) from None
+
+    def _left_badly(self, error: LoquetError, leaving: BaseException | None) -> None:
+        """The release at the end of a block failed. Only a loss casts doubt on the work, and it never hides an exit or a cancellation."""
+        if not isinstance(error, Lost):
+            logging.getLogger("loquet").warning("%s may stay locked until its lease ends: %s", quoted(self._lease.key), error)
+        elif leaving is None or (isinstance(leaving, Exception) and not isinstance(leaving, Lost)):
+            raise error from leaving
+
+
+def current_lock() -> BaseLock:
+    """The lock of the innermost running function that has the decorator `locked`."""
+    try:
+        return _current.get()
+    except LookupError:
+        raise Invalid("current_lock() works only inside a function with the decorator locked()") from None
+
+
+@contextlib.contextmanager
+def as_current(lock: BaseLock) -> Iterator[None]:
+    before = _current.set(lock)
+    try:
+        yield
+    finally:
+        _current.reset(before)
+
+
+def refuse_generator(function: object) -> None:
+    if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+        raise TypeError("a generator would run after its lock was released: take the lock inside it")

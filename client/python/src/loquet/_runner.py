@@ -1,0 +1,126 @@
+"""The thread of a blocking client. All its state changes there, where no KeyboardInterrupt can leave it half done."""
+
+from __future__ import annotations
+
+import asyncio
+import atexit
+import queue
+import threading
+from collections.abc import Awaitable, Callable
+from typing import Any, Generic, TypeVar
+
+from ._arguments import Settings
+from ._engine import Engine
+from ._errors import Closed, Unavailable
+
+T = TypeVar("T")
+
+
+class _Call(Generic[T]):
+    def __init__(self, work: Callable[[], Awaitable[T]]) -> None:
+        self._work = work
+        self._task: asyncio.Task[None] | None = None
+        self.results: list[T] = []
+        self.ended: queue.SimpleQueue[Exception | None] = queue.SimpleQueue()
+
+    def start(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._task = loop.create_task(self._run())
+
+    async def _run(self) -> None:
+        try:
+            self.results.append(await self._work())
+            self.ended.put(None)
+        except Exception as error:
+            self.ended.put(error)
+
+    def take_back(self, undo: Callable[[T], None]) -> None:
+        if self.results:
+            undo(self.results[0])
+        elif self._task:
+            self._task.cancel()
+
+
+class Runner:
+    def __init__(self, settings: Settings) -> None:
+        self._calls: set[_Call[Any]] = set()
+        self._thread = threading.Thread(target=self._run, name="loquet", daemon=True)
+        try:
+            self._loop = asyncio.SelectorEventLoop()
+            self.engine = Engine(settings, self._loop)
+            self._stopped: asyncio.Future[None] = self._loop.create_future()
+            self._thread.start()
+        except (OSError, RuntimeError) as error:
+            raise Unavailable(f"the client's thread could not be started: {error}") from error
+
+    def _run(self) -> None:
+        _running.add(self)
+        try:
+            self._loop.run_until_complete(self._serve())
+        finally:
+            _running.discard(self)
+            self._loop.close()
+            for call in self._calls.copy():
+                call.ended.put(Closed())
+
+    async def _serve(self) -> None:
+        await self._stopped
+        await self.engine.close()
+        while len(asyncio.all_tasks()) > 1:  # calls find the engine closed, and end
+            await asyncio.sleep(0.001)
+
+    def _soon(self, function: Callable[..., object], *arguments: object) -> bool:
+        if not self.engine.inherited:
+            try:
+                self._loop.call_soon_threadsafe(function, *arguments)
+                return True
+            except RuntimeError:
+                pass  # the loop is closed
+        return False
+
+    def _start(self, call: _Call[Any]) -> None:
+        if self.engine.closed:
+            call.ended.put(Closed())
+        else:
+            call.start(self._loop)
+
+    def call(self, work: Callable[[], Awaitable[T]], undo: Callable[[T], None] | None = None) -> T:
+        """Waits for work in the thread. If a signal handler raises, work with an `undo` is cancelled or undone; other work goes on."""
+        if threading.current_thread() is self._thread:
+            raise Unavailable("a finalizer that runs in the client's own thread can't wait for it")
+        call = _Call(work)
+        try:
+            self._calls.add(call)
+            error = call.ended.get() if self._soon(self._start, call) else Closed()
+            self._calls.discard(call)
+        except BaseException:
+            self._calls.discard(call)
+            if undo:
+                self._soon(call.take_back, undo)
+            raise
+        if error:
+            raise error
+        return call.results[0]
+
+    def stop(self) -> None:
+        self._soon(self._stop)
+
+    def _stop(self) -> None:
+        if not self._stopped.done():
+            self._stopped.set_result(None)
+
+    def join(self) -> None:
+        if not self.engine.inherited and threading.current_thread() is not self._thread:
+            self._thread.join()
+
+
+_running: set[Runner] = set()
+
+
+@atexit.register
+def _drain() -> None:
+    """A program that ends after Ctrl-C first gives back a grant that crossed its cancel."""
+    for runner in _running.copy():
+        try:
+            runner.call(runner.engine.drain)
+        except Closed:
+            runner.join()

@@ -1,0 +1,117 @@
+"""A client's certificate files, and TLS failures in words."""
+
+from __future__ import annotations
+
+import base64
+import os
+import re
+import ssl
+
+from ._errors import Invalid
+from ._holder import printable
+
+_REFUSALS = {  # by the end of OpenSSL's name for the reason
+    "ALERT_CERTIFICATE_REQUIRED": "requires a client certificate: give cert and key",
+    "ALERT_HANDSHAKE_FAILURE": "refuses the TLS handshake: it may require a client certificate",
+    "ALERT_CERTIFICATE_EXPIRED": "refuses this client's certificate: it has expired",
+    "ALERT_BAD_CERTIFICATE": "refuses this client's certificate: it is not valid yet, has no name, or is malformed",
+    "ALERT_UNKNOWN_CA": "refuses this client's certificate: it is self-signed, or from a CA that the server does not trust",
+    "ALERT_DECRYPT_ERROR": "refuses this client's certificate: it was not signed by the CA that the server trusts",
+    "ALERT_UNSUPPORTED_CERTIFICATE": "refuses this client's certificate: it lacks the key usage clientAuth",
+    "ALERT_CERTIFICATE_REVOKED": "refuses this client's certificate: it is revoked",
+    "ALERT_CERTIFICATE_UNKNOWN": "refuses this client's certificate",
+    "ALERT_PROTOCOL_VERSION": "needs another version of TLS",
+    "WRONG_VERSION_NUMBER": "does not speak TLS, but this client was given ca or cert",
+}
+
+
+def refusal(error: BaseException | None) -> str | None:
+    """Words to follow a server's name, if trying again with the same files is of no use."""
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return f"has a certificate that this client does not accept: {printable(error.verify_message)}"
+    reason = getattr(error, "reason", None) or ""
+    return next((words for end, words in _REFUSALS.items() if reason.endswith(end)), None)
+
+
+def _parts(der: bytes) -> list[tuple[int, bytes]]:
+    """Tags and contents of DER values that stand in a row."""
+    parts = []
+    while der:
+        start = 2 + (der[1] - 0x80 if der[1] >= 0x80 else 0)
+        end = start + (int.from_bytes(der[2:start], "big") if start > 2 else der[1])
+        parts.append((der[0], der[start:end]))
+        der = der[end:]
+    return parts
+
+
+def _inside(der: bytes) -> list[tuple[int, bytes]]:
+    return _parts(_parts(der)[0][1])
+
+
+def name_in(pem: bytes) -> str | None:
+    """The name that servers show for a certificate: its first URI or DNS name, or else its CN. `ssl` tells only those of peers."""
+    try:
+        der = base64.b64decode(pem.split(b"-----BEGIN CERTIFICATE-----")[1].split(b"-----")[0])
+        fields = [field for field in _parts(_inside(der)[0][1]) if field[0] != 0xA0]  # TBSCertificate without its version
+        extensions = [_parts(each) for tag, field in fields if tag == 0xA3 for _, each in _inside(field)]
+        subject = [_parts(each) for _, group in _parts(fields[4][1]) for _, each in _parts(group)]
+        alternatives = [name for each in extensions if each[0][1] == b"\x55\x1d\x11" for name in _inside(each[-1][1])]
+        names = [name for tag, name in alternatives if tag in (0x82, 0x86)]
+        names += [each[1][1] for each in subject if each[0][1] == b"\x55\x04\x03"]
+        return printable(re.sub(rb"[\0- \x7f]", lambda match: b"%%%02X" % match[0][0], names[0]).decode(errors="replace"))
+    except (IndexError, ValueError):
+        return None
+
+
+class Tls:
+    """`context` and `name` are those of the last files that could be used."""
+
+    def __init__(self, cert: str | None, key: str | None, ca: str | None) -> None:
+        if key and not cert:
+            raise Invalid("key is given without cert")
+        self._cert, self._key, self._ca = cert, key, ca
+        self._seen = self._stamps()
+        self.context, self.name = self._load()
+
+    def refresh(self) -> bool:
+        """Reads the files again if they have changed. Returns whether new ones are in use."""
+        try:
+            stamps = self._stamps()
+            if stamps == self._seen:
+                return False
+            self.context, self.name = self._load()
+        except Invalid:
+            return False  # they may be half replaced
+        self._seen = stamps
+        return True
+
+    def _stamps(self) -> list[tuple[int, int, int]]:
+        try:
+            found = [os.stat(path) for path in (self._cert, self._key, self._ca) if path]
+        except OSError as error:
+            raise Invalid(f"cannot read {error.filename!r}: {error.strerror}") from None
+        return [(each.st_ino, each.st_size, each.st_ctime_ns) for each in found]
+
+    def _no_password(self) -> str:
+        raise Invalid(f"the key in {self._key or self._cert!r} is encrypted; give one without a password")
+
+    def _load(self) -> tuple[ssl.SSLContext, str | None]:
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.minimum_version = ssl.TLSVersion.TLSv1_2
+        context.hostname_checks_common_name = False
+        files, expected = f"ca {self._ca!r}", "a certificate"
+        try:
+            if self._ca:
+                context.load_verify_locations(self._ca)
+            else:
+                context.load_default_certs()
+            if not self._cert:
+                return context, None
+            files, expected = f"cert {self._cert!r} with key {self._key!r}", "a certificate and the key that belongs to it"
+            context.load_cert_chain(self._cert, self._key, self._no_password)
+            with open(self._cert, "rb") as file:
+                return context, name_in(file.read())
+        except ssl.SSLError as error:
+            raise Invalid(f"cannot use {files}: expected {expected}, in PEM format") from error
+        except OSError as error:
+            raise Invalid(f"cannot read {files}: {error.strerror}") from None

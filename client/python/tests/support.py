@@ -1,0 +1,73 @@
+"""A real server for each test, and programs that use it."""
+
+import os
+import select
+import subprocess
+import sys
+import tempfile
+import textwrap
+import time
+import unittest
+from pathlib import Path
+
+import loquet
+from page import ROOT
+
+for name in [name for name in os.environ if name.startswith("LOQUET_") or name == "LQ_TLS"]:
+    del os.environ[name]
+sys.path.append(str(ROOT / "tests/integration"))
+import lqserver  # noqa: E402
+
+PATIENCE = 30
+
+
+def until(holds):
+    deadline = time.monotonic() + PATIENCE
+    while not holds():
+        assert time.monotonic() < deadline, "it did not happen in time"
+        time.sleep(0.005)
+
+
+class Case(unittest.TestCase):
+    """`other` is a second party: it looks on, and holds what the client under test wants."""
+
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder = Path(folder.name)
+        self.server, self.endpoint = self.serve()
+        self.other = self.open(name="other")
+
+    def serve(self, *options):
+        server = lqserver.Server("--admin", "", *options).start()
+        self.addCleanup(server.kill)
+        return server, "%s:%d" % server.address
+
+    def open(self, endpoints=None, **settings):
+        client = loquet.Client(endpoints or self.endpoint, **settings)
+        self.addCleanup(client.close)
+        return client
+
+    def take_away(self, key, token):
+        self.other.adopt(key, token).release()
+
+    def await_waiters(self, key, count):
+        until(lambda: self.other.who(key).waiters == count)
+
+    def start(self, code):
+        program = subprocess.Popen([sys.executable, "-uc", textwrap.dedent(code)], cwd=self.folder, bufsize=0,
+                                   env={**os.environ, "LOQUET_ENDPOINTS": self.endpoint, "PYTHONWARNINGS": "ignore:This process"},
+                                   stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        self.addCleanup(program.__exit__, None, None, None)
+        self.addCleanup(program.kill)
+        return program
+
+    def line(self, program):
+        self.assertTrue(select.select([program.stdout], [], [], PATIENCE)[0], "it says nothing")
+        return program.stdout.readline().decode().strip()
+
+    def finish(self, program):
+        """Its output. It must end well, and without a complaint."""
+        out, err = program.communicate(timeout=PATIENCE)
+        self.assertEqual((program.returncode, err), (0, b""), err.decode())
+        return out.decode()

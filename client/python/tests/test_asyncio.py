@@ -1,0 +1,126 @@
+"""loquet.AsyncClient, and above all cancellation."""
+
+import asyncio
+import functools
+import gc
+import sys
+import time
+import unittest
+
+import loquet
+from support import PATIENCE, Case, until
+
+
+def in_a_loop(test):
+    async def run(self, complaints):
+        asyncio.get_running_loop().set_exception_handler(lambda _, complaint: complaints.append(complaint))
+        async with loquet.AsyncClient(self.endpoint) as client:
+            await asyncio.wait_for(test(self, client), 2 * PATIENCE)
+        self.assertEqual(asyncio.all_tasks(), {asyncio.current_task()})
+
+    @functools.wraps(test)
+    def plain(self):
+        complaints = []
+        asyncio.run(run(self, complaints))
+        gc.collect()
+        self.assertEqual(complaints, [])
+
+    return plain
+
+
+class Asyncio(Case):
+    @in_a_loop
+    async def test_loss_cancels_the_body_and_nothing_after_it(self, client):
+        @client.locked("k", lease=3)
+        async def job():
+            self.take_away("k", loquet.current_lock().token)
+            await asyncio.Event().wait()
+
+        with self.assertRaises(loquet.Lost) as caught:
+            await job()
+        self.assertIsNone(caught.exception.__cause__)
+        await asyncio.sleep(0.01)
+        self.assertEqual(getattr(asyncio.current_task(), "cancelling", int)(), 0)
+        self.assertRaises(TypeError, client.locked("k"), lambda: None)
+
+    @in_a_loop
+    async def test_the_body_finds_the_loss_itself(self, client):
+        with self.assertRaises(loquet.Lost):
+            async with client.lock("k") as lock:
+                self.take_away("k", lock.token)
+                await lock.renew()
+        await asyncio.sleep(0.01)  # no cancellation is left over
+        self.assertTrue(lock.lost.is_set())
+
+    @in_a_loop
+    async def test_a_blocked_loop_is_no_excuse(self, client):
+        with self.assertRaisesRegex(loquet.Lost, "no renewal"):
+            async with client.lock("k", lease=2) as lock:
+                time.sleep(1.8)
+                held = lock.held
+        self.assertFalse(held)
+
+    @unittest.skipIf(sys.version_info < (3, 11), "tasks don't count their cancellations")
+    @in_a_loop
+    async def test_a_loss_swallows_no_other_cancellation(self, client):
+        async def job():
+            async with lock:
+                await asyncio.Event().wait()
+
+        lock = await client.lock("k")
+        task = asyncio.create_task(job())
+        self.take_away("k", lock.token)
+        with self.assertRaises(loquet.Lost):
+            await lock.renew()
+        task.cancel()
+        await asyncio.wait([task])
+        self.assertTrue(task.cancelled())
+
+    @in_a_loop
+    async def test_cancelled_in_each_turn_of_the_loop(self, _):
+        """While connecting, queued, sent, granted, extended, working and releasing; the client is closed right after."""
+        async def job():
+            async with client.lock("k", **options):
+                await asyncio.sleep(0)
+
+        for options in ({"lease": 200}, {"wait": PATIENCE, "lease": 600}):
+            for turns in range(1000):
+                async with loquet.AsyncClient(self.endpoint) as client:
+                    task = asyncio.create_task(job())
+                    for _ in range(turns):
+                        self.other.who("k")  # the server keeps pace
+                        await asyncio.sleep(0)
+                    was_running = task.cancel()
+                    await asyncio.wait([task])
+                self.assertEqual(task.cancelled(), was_running)
+                until(lambda: self.other.who("k") is None)
+                if not was_running:
+                    break
+            task.result()
+
+    @in_a_loop
+    async def test_cancelled_waiters_leave_their_neighbours_alone(self, client):
+        first = await client.lock("k")
+        tasks = [asyncio.create_task(client.lock("k", wait=PATIENCE, limit=loquet.SHARED)) for _ in range(400)]
+        await asyncio.to_thread(self.await_waiters, "k", 400)
+        for task in tasks[::2]:
+            task.cancel()
+        await first.release()
+        await asyncio.gather(*tasks[1::2])
+        await asyncio.to_thread(until, lambda: self.other.who("k").holders == 200)
+
+    @in_a_loop
+    async def test_two_loops_at_once_are_refused(self, client):
+        async with client.lock("k") as lock:
+            for call in (client.who("k"), lock.release()):
+                with self.assertRaisesRegex(loquet.Invalid, "another event loop"):
+                    await asyncio.to_thread(asyncio.run, call)
+
+    def test_one_loop_after_another(self):
+        self.finish(self.start("""
+            import asyncio, loquet
+            client = loquet.AsyncClient()
+            first = asyncio.run(client.lock("a"))
+            asyncio.run(client.lock("b"))
+            assert not first.held
+        """))

@@ -1,0 +1,58 @@
+"""Every example of docs/python.md, and the package as it was installed."""
+
+import importlib.metadata
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+import loquet
+from page import ROOT, blocks
+from support import Case
+
+EXAMPLES = blocks("python")
+OUTPUTS = {"python_client": r"working with token \d+", "the_client": r"exporting orders with token \d+",
+           "errors": r"'deploy' is held by .*", "asyncio": r"worked with token \d+\ncleaned up"}
+
+
+class Page(Case):
+    def test_package(self):
+        self.assertIn(f"project(loquet VERSION {importlib.metadata.version('loquet')} ", (ROOT / "CMakeLists.txt").read_text())
+        self.assertIsNone(importlib.metadata.requires("loquet"))
+        self.assertTrue(Path(loquet.__file__).with_name("py.typed").exists())
+
+    def test_install(self):
+        """Without a network, so with the system's setuptools. For pip, "0" switches the isolation off."""
+        [command] = blocks("sh").values()
+        shutil.copytree(ROOT / "client/python", self.folder / "client/python")
+        offline = {"PATH": os.defpath, "PIP_NO_INDEX": "1", "PIP_NO_BUILD_ISOLATION": "0", "PIP_NO_CACHE_DIR": "1", "PIP_TARGET": "to"}
+        done = subprocess.run(command, shell=True, cwd=self.folder, env=offline, capture_output=True, text=True)
+        self.assertTrue((self.folder / "to/loquet/py.typed").exists(), done.stderr)
+
+    def test_short_examples(self):
+        self.assertEqual(set(EXAMPLES), {*OUTPUTS, "a_job_worker", "a_leader_election"})
+        self.assertEqual(blocks("python", "client/python/README.md"), {"loquet": EXAMPLES["python_client"]})
+        for title, output in OUTPUTS.items():
+            with self.subTest(title):
+                self.assertRegex(self.finish(self.start(EXAMPLES[title])), f"^{output}$")
+
+    def test_workers_do_each_job_once(self):
+        (self.folder / "jobs").mkdir()
+        for number in range(60):
+            (self.folder / f"jobs/{number}.todo").write_text("text")
+        self.other.lock("jobs/0")
+        workers = [self.start(EXAMPLES["a_job_worker"]) for _ in range(3)]
+        self.assertCountEqual("".join(map(self.finish, workers)).splitlines(), [f"did {number}" for number in range(1, 60)])
+
+    def test_election(self):
+        first = self.start(EXAMPLES["a_leader_election"])
+        token = int(self.line(first).split()[-1])
+        second = self.start(EXAMPLES["a_leader_election"])
+        self.await_waiters("scheduler", 1)
+        first.terminate()
+        self.finish(first)
+        self.assertEqual(self.other.who("scheduler").waiters, 0)
+        next_token = int(self.line(second).split()[-1])
+        self.assertGreater(next_token, token)
+        self.take_away("scheduler", next_token)
+        self.assertIn("not leading: the lock 'scheduler' is not held", self.line(second))

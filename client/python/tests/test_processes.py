@@ -1,0 +1,118 @@
+"""Forks and signals."""
+
+import os
+import signal
+
+from support import Case, until
+
+
+class Processes(Case):
+    def test_fork_leaves_the_parent_its_lock(self):
+        self.finish(self.start("""
+            import gc, os, sys, unittest, loquet
+            client = loquet.Client()
+            with client.lock("parent") as lock:
+                if os.fork() == 0:
+                    assert not lock.held and lock.lost.is_set()
+                    for call in (lock.check, lock.renew, lock.release):
+                        unittest.TestCase().assertRaisesRegex(loquet.Lost, "forked", call)
+                    with client, client.lock("child"):
+                        gc.collect()
+                        assert f"/{os.getpid()} " in client.who("child").name
+                    sys.exit()
+                assert os.wait()[1] == 0
+                lock.renew()
+        """))
+
+    def test_fork_while_threads_are_busy(self):
+        self.finish(self.start("""
+            import concurrent.futures, os, sys, loquet
+            client, going = loquet.Client(), True
+            def churn():
+                while going:
+                    client.lock("busy", wait=30).release()
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                client.who("busy")
+                threads = [pool.submit(churn) for _ in range(4)]
+                for _ in range(10):
+                    if os.fork() == 0:
+                        client.lock("busy", wait=30).release()
+                        sys.exit()
+                statuses, going = {os.wait()[1] for _ in range(10)}, False
+            assert statuses == {0} and not any(each.exception() for each in threads)
+        """))
+
+    def test_fork_by_multiprocessing_inside_a_loop(self):
+        self.finish(self.start("""
+            import asyncio, multiprocessing, loquet
+            client = loquet.AsyncClient()
+            async def job():
+                async with client.lock("k", wait=30) as lock:
+                    return lock.token
+            def work(_):
+                return asyncio.run(job())
+            async def main():
+                async with client, client.lock("parent") as lock:
+                    with multiprocessing.get_context("fork").Pool(3) as pool:
+                        assert len(set(pool.map(work, range(12)))) == 12
+                    await lock.renew()
+            asyncio.run(main())
+        """))
+
+    def test_a_forked_child_keeps_no_dead_parent_in_the_queue(self):
+        self.other.lock("k")
+        program = self.start("""
+            import os, sys, threading, loquet
+            threading.Thread(target=lambda: loquet.Client().lock("k", wait=200), daemon=True).start()
+            input()
+            if os.fork():
+                os._exit(0)
+            sys.stdin.read()
+        """)
+        self.await_waiters("k", 1)
+        program.stdin.write(b"\n")
+        self.await_waiters("k", 0)
+        self.finish(program)
+
+    def interrupt_a_wait(self, before):
+        program = self.start("""
+            import signal, sys, loquet
+            signal.signal(signal.SIGINT, signal.default_int_handler)
+            client = loquet.Client()
+            try:
+                client.lock("k", wait=200, lease=200)
+            except KeyboardInterrupt:
+                print("interrupted")
+                sys.stdin.read()
+        """)
+        self.await_waiters("k", 1)
+        before(program)
+        program.send_signal(signal.SIGINT)
+        program.send_signal(signal.SIGCONT)
+        self.assertEqual(self.line(program), "interrupted")
+        return program
+
+    def test_ctrl_c_leaves_the_queue(self):
+        self.other.lock("k")
+        program = self.interrupt_a_wait(lambda program: None)
+        self.await_waiters("k", 0)
+        self.finish(program)
+
+    def test_ctrl_c_crosses_the_grant(self):
+        lock = self.other.lock("k")
+        self.finish(self.interrupt_a_wait(lambda program: (program.send_signal(signal.SIGSTOP), os.waitpid(program.pid, os.WUNTRACED),
+                                                           lock.release())))
+        until(lambda: self.other.who("k") is None)
+
+    def test_exit_with_calls_under_way_is_quiet(self):
+        program = self.start("""
+            import sys, threading, loquet
+            client = loquet.Client()
+            client.lock("k")
+            print("held")
+            threading.Thread(target=lambda: client.lock("k", wait=200), daemon=True).start()
+            sys.stdin.read()
+        """)
+        self.assertEqual(self.line(program), "held")
+        self.await_waiters("k", 1)
+        self.finish(program)

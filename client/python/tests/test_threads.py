@@ -1,0 +1,133 @@
+"""loquet.Client. What all clients must do on the wire is left to the conformance suite."""
+
+import gc
+import pickle
+import queue
+import socket
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
+
+import loquet
+from support import PATIENCE, Case, until
+
+
+class Threads(Case):
+    def setUp(self):
+        super().setUp()
+        self.client = self.open()
+
+    def test_many_take_turns(self):
+        def work(_):
+            with self.client.lock("k", wait=PATIENCE) as lock:
+                seen.append(lock.token)
+                time.sleep(0.0001)
+                seen.append(lock.token)
+
+        seen = []
+        with ThreadPoolExecutor(50) as pool:
+            list(pool.map(work, range(200)))
+        self.assertEqual(seen, sorted(seen))
+        self.assertEqual(len(set(seen)), 200)
+
+    def test_held_tells_who_and_crosses_processes(self):
+        lock = self.other.lock("k", limit=loquet.SHARED)
+        self.client.lock("k", limit=2)
+        self.assertIsNone(self.client.try_lock("k"))
+        with mock.patch("loquet._limits.WHO", PATIENCE), self.assertRaisesRegex(loquet.Held, "by other for .* and by 1 other") as caught:
+            self.client.lock("k")
+        holder = pickle.loads(pickle.dumps(caught.exception)).holder
+        self.assertEqual((holder.name, holder.identity, holder.holders, holder.limit), ("other", "127.0.0.1", 2, 2))
+        self.assertIsNone(self.client.who("k", 2))
+        self.assertRaisesRegex(TypeError, "adopt", pickle.dumps, lock)
+
+    def test_released_early_by_another_thread(self):
+        with self.client.lock("k") as lock, ThreadPoolExecutor() as pool:
+            pool.submit(lock.release).result()
+        self.assertEqual((lock.held, lock.remaining, lock.lost.is_set(), self.other.who("k")), (False, 0, False, None))
+        self.assertRaisesRegex(loquet.Lost, "was released", lock.__enter__)
+
+    def test_loss_reaches_the_work(self):
+        told = queue.Queue()
+        with self.assertRaises(loquet.Lost) as caught:
+            with self.client.lock("k", lease=3, on_lost=lambda error: told.put((type(error), self.client.who("k")))) as lock:
+                self.take_away("k", lock.token)
+                self.assertTrue(lock.lost.wait(PATIENCE))
+                self.assertRaises(loquet.Lost, lock.check)
+        self.assertIsNone(caught.exception.__cause__)
+        self.assertEqual(told.get(timeout=PATIENCE), (loquet.Lost, None))
+
+    def test_what_leaves_a_block(self):
+        for raised, is_lost, seen in [(KeyError, False, KeyError), (KeyError, True, loquet.Lost), (SystemExit, True, SystemExit)]:
+            with self.assertRaises(seen) as caught, self.client.lock("k") as lock:
+                if is_lost:
+                    self.take_away("k", lock.token)
+                raise raised
+            self.assertIsInstance(caught.exception.__cause__ or caught.exception, raised)
+            self.assertIsNone(self.other.who("k"))
+
+    def test_a_release_without_a_server_spoils_no_work(self):
+        lock = self.client.lock("k")
+        self.server.kill()
+        with self.assertLogs("loquet", "WARNING") as logs, mock.patch("loquet._limits.TRANSPORT", 0.1), lock:
+            pass
+        self.assertIn("'k' may stay locked", logs.output[0])
+        self.assertRaisesRegex(loquet.Unavailable, self.endpoint + ".*refused", self.other.try_lock, "k")
+
+    def test_time_asleep_counts(self):
+        lock, real = self.client.lock("k"), time.clock_gettime
+        with mock.patch("loquet._clock._slept", loquet._clock._slept):
+            with mock.patch("time.clock_gettime", lambda clock: real(clock) + 60 * (clock == time.CLOCK_BOOTTIME)):
+                until(lambda: not lock.held)
+                self.client.close()
+
+    def test_decorator(self):
+        @self.client.locked("k")
+        def job(a, *, b):
+            return a, b, loquet.current_lock().key, self.other.try_lock("k")
+
+        async def coroutine():
+            pass
+
+        self.assertEqual((job.__name__, job(1, b=2), self.other.who("k")), ("job", (1, 2, "k", None), None))
+        self.assertRaises(loquet.Invalid, loquet.current_lock)
+        self.assertRaises(loquet.Invalid, self.client.locked, job)
+        for lazy in (coroutine, lambda: (yield)):
+            self.assertRaises(TypeError, self.client.locked("k"), lazy)
+
+    def test_close_ends_calls_and_tells_holders(self):
+        lock = self.client.lock("k")
+        with ThreadPoolExecutor() as pool:
+            waiting = pool.submit(self.client.lock, "k", wait=PATIENCE)
+            self.await_waiters("k", 1)
+            self.client.close()
+            self.assertIsInstance(waiting.exception(), loquet.Closed)
+        self.await_waiters("k", 0)
+        self.assertTrue(lock.lost.is_set())
+        self.assertRaisesRegex(loquet.Lost, "closed", lock.release)
+        self.assertRaises(loquet.Closed, self.client.lock, "k")
+
+    def test_a_dropped_client_lives_as_long_as_its_lock(self):
+        before = set(threading.enumerate())
+        with loquet.Client(self.endpoint).lock("k"):
+            gc.collect()
+        until(lambda: gc.collect() >= 0 and set(threading.enumerate()) <= before)
+
+    def test_names_that_hang_are_missing_or_move(self):
+        def resolve(host, port, type, flags):
+            if host == "hangs" and not flags:
+                done.wait()
+            if host != "moves" or flags:
+                raise socket.gaierror(socket.EAI_NONAME, "no such name")
+            return [(socket.AF_INET, type, 0, "", server.address)]
+
+        server, done = self.server, threading.Event()
+        self.addCleanup(done.set)
+        with mock.patch("socket.getaddrinfo", resolve), mock.patch("loquet._limits.NEXT_SERVER", 0.05):
+            self.assertRaisesRegex(loquet.Unavailable, "no address for host 'missing'", self.open("missing").lock, "k")
+            client = self.open("hangs,missing,moves")
+            client.lock("k").release()
+            server, _ = self.serve()
+            self.server.kill()
+            self.assertIsNone(client.who("k"))

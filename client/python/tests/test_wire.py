@@ -1,0 +1,49 @@
+"""The golden vectors."""
+
+import json
+import unittest
+
+from loquet import _wire as wire
+from page import ROOT
+
+ORDER = "failed reason number code level ready wait wait_ms lease lease_ms index holders limit waiters held left token owner nonce".split()
+
+
+def files(kind):
+    return [json.loads((ROOT / f"tests/golden/{kind}{part}.json").read_bytes()) for part in ("", "_probe", "_shared")]
+
+
+def answer_of(frame):
+    numbers = [ord(value) if name == "failed" else int(value, 16) if isinstance(value, str) else value
+               for name in ORDER if (value := frame.get(name)) is not None]
+    if "name" in frame:
+        numbers.append(len(frame["name"].encode()))
+    return wire.Answer(frame["op"], tuple(numbers), frame.get("key", frame.get("text", "")).encode(), frame.get("name", ""))
+
+
+class Golden(unittest.TestCase):
+    def test_requests(self):
+        vectors = [each for file in files("requests") for each in file["vectors"] if "frame" in each]
+        self.assertEqual({each["frame"]["op"] for each in vectors}, set("ARKCPISLW"))
+        for vector in vectors:
+            op, numbers, key, _ = answer_of(vector["frame"])
+            self.assertEqual(wire.encode(op, key, *numbers).hex(), vector["hex"], vector["name"])
+
+    def decode(self, vectors):
+        data, at = bytes.fromhex("".join(each["hex"] for each in vectors)), 0
+        for vector in vectors:
+            if "error" in vector:
+                return self.assertRaises(wire.Garbage, wire.decode, data, at)
+            if "more" in vector:
+                return self.assertIsNone(wire.decode(data, at))
+            end = at + len(vector["hex"]) // 2
+            self.assertFalse(any(wire.decode(data[:cut], at) for cut in range(at, end)))
+            self.assertEqual(wire.decode(data, at), (answer_of(vector["frame"]), end))
+            at = end
+
+    def test_answers_alone_cut_and_in_streams(self):
+        for file in files("answers"):
+            vectors = {each["name"]: each for each in file["vectors"]}
+            for names in [[name] for name in vectors] + [stream["of"] for stream in file["streams"]]:
+                with self.subTest(names):
+                    self.decode([vectors[name] for name in names])

@@ -1,0 +1,47 @@
+"""The lines of docs/writing-a-client.md, for both drivers."""
+
+import sys
+import threading
+from urllib.parse import quote, unquote
+
+_output = threading.Lock()
+
+
+def parse(line):
+    number, word, *fields = line.decode().rstrip("\n").split(" ")
+    return number, word, {name: unquote(value, errors="surrogateescape") for name, value in (each.split("=", 1) for each in fields)}
+
+
+def say(number, word, **fields):
+    with _output:
+        sys.stdout.write(" ".join([number, word, *(f"{name}={quote(str(value))}" for name, value in fields.items())]) + "\n")
+        sys.stdout.flush()
+
+
+def say_error(number, error):
+    say(number, type(error).__name__.lower(), text=error)
+
+
+def settings(fields):
+    return {name: fields[name] for name in ("endpoints", "name", "cert", "key", "ca") if name in fields}
+
+
+def taking(client, word, fields):
+    """The method for acquire, try or adopt, and its arguments."""
+    common = {"key": fields["key"], "lease": int(fields["lease"]) / 1000, "renew": fields["keep"] == "1"}
+    if word == "adopt":
+        return client.adopt, {**common, "token": fields["token"]}
+    method = client.lock if word == "acquire" else client.try_lock
+    return method, {**common, "wait": int(fields.get("wait", 0)) / 1000, "limit": int(fields["limit"])}
+
+
+def checked(lock):
+    left = lock.remaining
+    lock.check()
+    return {"left": int(left * 1000)}
+
+
+def told(holder):
+    if holder is None:
+        return {"holders": 0, "waiters": 0}
+    return {"holders": holder.holders, "waiters": holder.waiters, "limit": holder.limit, "name": holder.name}

@@ -1,0 +1,96 @@
+"""The conformance driver of loquet.AsyncClient."""
+
+import asyncio
+import functools
+import os
+import sys
+import time
+
+import lines
+import loquet
+
+clients, locks, calls, bodies = {}, {}, {}, {}
+
+
+async def work(name, lock, done):
+    """Learns of a loss as a user's block does: it is cancelled."""
+    try:
+        async with lock:
+            await done.wait()
+    except loquet.Lost as error:
+        if not done.is_set():
+            lines.say("*", "lost", lock=name, text=error)
+
+
+async def take(client, word, fields):
+    method, arguments = lines.taking(client, word, fields)
+    lock = locks[fields["lock"]] = await method(**arguments)
+    if lock is None:
+        return "none", {"text": "None"}
+    if arguments["renew"]:
+        done = asyncio.Event()
+        bodies[lock] = done, asyncio.create_task(work(fields["lock"], lock, done))
+    return "ok", {"token": lock.token}
+
+
+async def pairs(client, fields):
+    async def caller(number):
+        count = 0
+        while time.monotonic() < end:
+            await (await client.lock(f"{fields['key']}{number}")).release()
+            count += 1
+        return count
+
+    end = time.monotonic() + int(fields["time"]) / 1000
+    return sum(await asyncio.gather(*map(caller, range(int(fields["callers"])))))
+
+
+async def do(word, fields):
+    client, lock = clients.get(fields.get("client")), locks.get(fields.get("lock"))
+    if word in ("acquire", "try", "adopt"):
+        return await take(client, word, fields)
+    if word == "check":
+        return "ok", lines.checked(lock)
+    if word == "who":
+        return "ok", lines.told(await client.who(fields["key"]))
+    if word == "pairs":
+        return "ok", {"pairs": await pairs(client, fields)}
+    if word == "open":
+        clients[fields["client"]] = loquet.AsyncClient(**lines.settings(fields))
+    elif word == "close":
+        await client.aclose()
+    elif word == "renew":
+        await lock.renew(int(fields["lease"]) / 1000)
+    elif word == "release":
+        await lock.release()
+        if lock in bodies:
+            bodies.pop(lock)[0].set()
+    elif word != "cancel":
+        raise ValueError(f"unknown command {word}")
+    elif fields["call"] in calls:
+        calls[fields["call"]].cancel()
+    return "ok", {}
+
+
+def report(number, task):
+    del calls[number]
+    try:
+        result, values = task.result()
+        lines.say(number, result, **values)
+    except asyncio.CancelledError:
+        lines.say(number, "cancelled", text="CancelledError")
+    except loquet.LoquetError as error:
+        lines.say_error(number, error)
+
+
+async def main():
+    reader = asyncio.StreamReader()
+    await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
+    async for line in reader:
+        number, word, fields = lines.parse(line)
+        calls[number] = asyncio.create_task(do(word, fields))
+        calls[number].add_done_callback(functools.partial(report, number))
+    os._exit(0)
+
+
+asyncio.run(main())
