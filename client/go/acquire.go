@@ -69,9 +69,9 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 			return nil, got.err
 		}
 	}
-	r := a.ask(ctx, false)
+	r := a.ask(ctx, 0)
 	for !a.isOver(ctx) && a.goesOn(r) {
-		r = a.ask(ctx, true)
+		r = a.ask(ctx, r.tries+1)
 	}
 	if r.answer.op == opAcquire {
 		return a.accept(ctx, r)
@@ -84,9 +84,9 @@ func (a *acquisition) isOver(ctx context.Context) bool {
 }
 
 // ask returns a request that is done.
-func (a *acquisition) ask(ctx context.Context, again bool) *request {
+func (a *acquisition) ask(ctx context.Context, tries int) *request {
 	p := a.pool
-	r := &request{question: a.question(a.owner.Add(1)), deadline: a.deadline, once: a.wait == 0, again: again}
+	r := &request{question: a.question(a.owner.Add(1)), deadline: a.deadline, once: a.wait == 0, tries: tries}
 	p.submit(r)
 	if r.await(time.Until(a.deadline), ctx.Done(), p.closing) {
 		return r

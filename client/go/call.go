@@ -33,7 +33,7 @@ func (p *pool) repeat(ctx context.Context, q request) outcome {
 	if got.err = tooLate(ctx); got.err != nil {
 		return got
 	}
-	for ; ; q.again = true {
+	for ; ; q.tries++ {
 		r := q
 		p.attempt(ctx, &r)
 		got.answer, got.sentAt, got.err = r.answer, r.sentAt, r.err

@@ -60,7 +60,7 @@ func (c *Client) Who(ctx context.Context, key string, index int) (Holder, error)
 
 // firstHolder asks the server that has just refused key who holds it. It returns nil if that is not known at once.
 func (p *pool) firstHolder(via *conn, key string) *Holder {
-	r := &request{question: question{op: opWho, key: key}, deadline: time.Now().Add(whoTime)}
+	r := &request{question: question{op: opWho, key: key}, deadline: time.Now().Add(whoTime), once: true}
 	p.submitTo(via, r)
 	if !r.await(whoTime, nil, nil) {
 		p.abandon(r)

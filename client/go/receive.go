@@ -94,9 +94,16 @@ func (c *conn) takeAnswer(a *answer) {
 // which says nothing about other requests.
 func (c *conn) takeFailure(r *request, a *answer) {
 	why := c.refusal(&r.question, a.code)
-	r.sent, r.retry = false, !r.once && (a.code == reasonNoLeader || a.code == reasonStopping)
-	if r.retry && c.ready {
-		c.rest(why)
+	switch r.sent = false; {
+	case r.once || why.Kind != ErrUnavailable:
+	case a.code == reasonNoLeader || a.code == reasonStopping:
+		r.retry = true
+		if c.ready {
+			c.rest(why)
+		}
+	case r.tries+1 < len(c.pool.servers): // such a reason may last: each server is asked once
+		r.retry = true
+		c.pool.leave(c.server)
 	}
 	r.finish(why)
 }

@@ -18,7 +18,7 @@ type request struct {
 	question
 	deadline time.Time // it is not sent after this; a wait ends then
 	once     bool      // it fails as soon as each server has failed
-	again    bool      // an earlier attempt of the same call has failed
+	tries    int       // earlier attempts of the same call
 
 	done   chan struct{}
 	since  uint64 // the pool's count of failures when it was submitted
@@ -80,7 +80,7 @@ func (p *pool) submit(r *request) {
 	p.mu.Lock()
 	defer p.unlock()
 	r.done, r.since = make(chan struct{}), p.failures
-	if !r.again && len(p.queues[quickLane])+len(p.queues[waitLane]) == 0 {
+	if r.tries == 0 && len(p.queues[quickLane])+len(p.queues[waitLane]) == 0 {
 		p.endPauses()
 	}
 	p.queues[r.lane()] = append(p.queues[r.lane()], r)
