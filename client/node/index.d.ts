@@ -53,10 +53,15 @@ export interface Holder {
   heldFor: number | null;
   /** The ms that are left of its lease. */
   remaining: number;
+  /** The smallest limit among all holders of the key. */
+  limit: number;
+}
+
+export interface KeyState {
+  /** The one that was asked for; null if there is none. */
+  holder: Holder | null;
   /** How many hold the key. */
   holders: number;
-  /** The smallest limit among them. */
-  limit: number;
   /** How many wait for the key. */
   waiters: number;
 }
@@ -103,8 +108,8 @@ export class Client {
   adopt(key: string, token: bigint | string, options?: AdoptOptions): Promise<Lock>;
   /** Releases a token from elsewhere. Resolves to false if it did not hold the key, or no longer. */
   release(key: string, token: bigint | string): Promise<boolean>;
-  /** The holder of a key, or null. `index` counts several holders from 0, the longest-standing first. */
-  who(key: string, index?: number): Promise<Holder | null>;
+  /** Who holds a key. `index` counts several holders from 0, the longest-standing first. */
+  who(key: string, index?: number): Promise<KeyState>;
   /** Resolves when a server that can decide has answered. */
   ping(): Promise<void>;
   /**

@@ -9,7 +9,7 @@ const { ask, errorOf, release } = require('./ask');
 const { Credentials } = require('./credentials');
 const { LostError } = require('./errors');
 const { CLOSED } = require('./faults');
-const { heldError, holderOf } = require('./holder');
+const { heldError, stateOf } = require('./holder');
 const { INDEX_MAX } = require('./limits');
 const { Lock, asyncDispose } = require('./lock');
 const { Pool } = require('./pool');
@@ -92,7 +92,7 @@ class Client {
     const id = BigInt(args.checkCount('index', index, 0, INDEX_MAX));
     const { answer, fault } = await ask(this.#pool, { op: 'W', text: args.checkKey(key), id });
     if (fault) throw errorOf(key, 'looked up', { fault });
-    return holderOf(answer);
+    return stateOf(answer);
   }
 
   async ping() {

@@ -6,17 +6,18 @@ const { WHO_MS } = require('./limits');
 const { Request } = require('./request');
 const { now } = require('./time');
 
-/** @import {Holder} from '../index' */
+/** @import {KeyState} from '../index' */
 
 const UNKNOWN_AGE = 2n ** 64n - 1n;
 
-/** @param {import('./wire').Answer | undefined} answer @returns {Holder | null} */
-function holderOf(answer) {
-  if (answer?.op !== 'W' || answer.id >= answer.holders) return null;
+/** @param {import('./wire').Answer | undefined} answer @returns {KeyState} */
+function stateOf(answer) {
+  if (answer?.op !== 'W') return { holder: null, holders: 0, waiters: 0 };
   const { holders, limit, waiters, held, left } = answer;
   const [identity, ...claim] = answer.name.split(' ');
   const heldFor = held === UNKNOWN_AGE ? null : Number(held);
-  return { identity, name: claim.join(' '), heldFor, remaining: left, holders, limit, waiters };
+  const holder = answer.id < holders ? { identity, name: claim.join(' '), heldFor, remaining: left, limit } : null;
+  return { holder, holders, waiters };
 }
 
 /** @param {number} ms */
@@ -25,8 +26,10 @@ function duration(ms) {
   return ms < 7_200_000 ? `${Math.floor(ms / 60_000)} min` : `${Math.floor(ms / 3_600_000)} h`;
 }
 
-/** @param {Holder} holder */
-function describe({ identity, name, heldFor, holders, waiters }) {
+/** @param {KeyState} state */
+function describe({ holder, holders, waiters }) {
+  if (!holder) return 'another';
+  const { identity, name, heldFor } = holder;
   let text = name ? `${name} (${identity})` : identity || 'another';
   if (heldFor !== null) text += ` for ${duration(heldFor)}`;
   if (holders > 1) text += ` and by ${holders - 1} ${holders === 2 ? 'other' : 'others'}`;
@@ -46,8 +49,8 @@ async function heldError(key, connection) {
     await request.until(request.deadline);
     connection.abandon(request);
   }
-  const holder = holderOf(request.outcome?.answer);
-  return new HeldError(`'${key}' is held by ${holder ? describe(holder) : 'another'}`, { key, holder });
+  const state = stateOf(request.outcome?.answer);
+  return new HeldError(`'${key}' is held by ${describe(state)}`, { key, holder: state.holder });
 }
 
-module.exports = { holderOf, heldError };
+module.exports = { stateOf, heldError };

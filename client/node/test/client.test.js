@@ -39,7 +39,7 @@ test('wrong arguments reject, and name the cause', async (t) => {
     [client.adopt('k', 17), /BigInt/],
     [client.who('k', 1000), /index/],
   ].map(([call, message]) => assert.rejects(call, { name: 'InvalidError', message })));
-  assert.equal(await client.who('k'), null);
+  assert.equal((await client.who('k')).holder, null);
 });
 
 test('a held key names its holders, and stays text', async (t) => {
@@ -50,8 +50,8 @@ test('a held key names its holders, and stays text', async (t) => {
   const error = await until(() => client.acquire(key).catch((refusal) => refusal.holder && refusal));
   assert.match(error.message, /\\u001b\[2J' is held by tester \(127.0.0.1\) for \d+ s and by 1 other$/);
   assert.deepEqual([error.code, error.key, error.holder.limit], ['LOQUET_HELD', key, 2]);
-  assert.equal((await client.who(key, 1)).name, 'tester');
-  assert.equal(await client.who(key, 2), null);
+  assert.equal((await client.who(key, 1)).holder.name, 'tester');
+  assert.equal((await client.who(key, 2)).holder, null);
 });
 
 test('300 tasks take turns, with growing tokens', async (t) => {

@@ -6,6 +6,6 @@ export async function use(client: Client, error: unknown): Promise<bigint> {
   const maybe: Lock = await client.tryAcquire('k');
   // @ts-expect-error a number can't hold every token
   await client.adopt(maybe.key, 17);
-  if (error instanceof HeldError) console.log(error.holder?.waiters.toFixed());
+  if (error instanceof HeldError) console.log(error.holder?.remaining.toFixed());
   return client.using('k', { wait: 1, signal: AbortSignal.timeout(1) }, async ({ token }) => token);
 }

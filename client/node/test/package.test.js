@@ -51,7 +51,7 @@ test('the types compile; block.mjs runs compiled, and as it is where Node.js can
     [...flags.split(' '), '--outDir', 'compiled', ...Object.keys(sources)], { cwd }).succeeds();
   for (const name of ['compiled/block.mjs', ...parseInt(process.versions.node) >= 24 ? ['block.mjs'] : []]) {
     assert.match(await run(t, name, endpoints).succeeds(), /^reading with token \d+\n$/);
-    assert.equal(await client.who('report'), null);
+    assert.equal((await client.who('report')).holder, null);
   }
 });
 
@@ -87,7 +87,7 @@ test('leader.mjs: the second leads when the first is stopped', async (t) => {
   assert.ok(await tokenOf(second) > token);
   second.kill('SIGINT');
   await Promise.all([first.succeeds(), second.succeeds()]);
-  assert.equal(await client.who('leader'), null);
+  assert.equal((await client.who('leader')).holder, null);
 });
 
 test('no example was left out', () => {

@@ -48,7 +48,7 @@ test('a blocked event loop: the loss shows at once, and what is overdue is not s
     block(1600);
   }), { code: 'LOQUET_LOST', certain: false });
   await overdue;
-  assert.equal(await client.who('late'), null);
+  assert.equal((await client.who('late')).holder, null);
 });
 
 test('a blocked event loop: a grant that is read too late is released', async (t) => {
@@ -59,7 +59,7 @@ test('a blocked event loop: a grant that is read too late is released', async (t
   await lock.renew({ lease: 1000 }); // so it is handed on during the block
   block(3000);
   await late;
-  await until(async () => await client.who('k') === null);
+  await until(async () => (await client.who('k')).holder === null);
 });
 
 test('a blocked event loop: no acquire is sent to a server that died meanwhile', async (t) => {
@@ -95,7 +95,7 @@ test('close ends waits, tells the work, and finishes releases', async (t) => {
   await assert.rejects(client.acquire('k'), { code: 'LOQUET_CLOSED' });
   const other = open(t, endpoints);
   assert.equal((await other.who('kept')).waiters, 0);
-  assert.equal(await other.who('released'), null);
+  assert.equal((await other.who('released')).holder, null);
 });
 
 function program(t, endpoints, text) {
@@ -111,7 +111,7 @@ test('a wait keeps the process alive; a forgotten lock does not', async (t) => {
   await until(async () => (await client.who('k')).waiters === 1);
   await lock.release();
   assert.equal(await child.succeeds(), 'mine\n');
-  assert.equal((await client.who('k')).name, 'child');
+  assert.equal((await client.who('k')).holder.name, 'child');
 });
 
 test('work that only waits for its signal lives until the loss', async (t) => {

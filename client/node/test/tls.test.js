@@ -36,7 +36,7 @@ test('rights, with PEM from memory and files from the environment', async (t) =>
   const env = { LOQUET_ENDPOINTS: endpoints, LOQUET_TLS_CERT: web.cert, LOQUET_TLS_KEY: web.key, LOQUET_TLS_CA: web.ca };
   await start(t, process.execPath, ['-e', 'new (require("..").Client)().acquire("jobs/1")'], { cwd: __dirname, env })
     .succeeds();
-  assert.equal((await client.who('jobs/1')).identity, 'web');
+  assert.equal((await client.who('jobs/1')).holder.identity, 'web');
 });
 
 test('a refusal ends even a long wait, with its reason', async (t) => {
@@ -63,7 +63,7 @@ test('new connections take new files, unless these are unusable', async (t) => {
   take('web', 'cert');
   take('web', 'key');
   const client = open(t, { endpoints, tls });
-  const identity = (wait) => client.using('jobs/1', { wait }, async () => (await client.who('jobs/1')).identity);
+  const identity = (wait) => client.using('jobs/1', { wait }, async () => (await client.who('jobs/1')).holder.identity);
   take('batch', 'cert');
   assert.equal(await identity(0), 'web');
   take('batch', 'key');

@@ -59,8 +59,8 @@ const commands = {
     return ['ok', { left: remaining }];
   },
   async who({ client, key }) {
-    const holder = await clients.get(client).who(key);
-    return ['ok', holder ? { ...holder, name: `${holder.identity} ${holder.name}`.trim() } : { holders: 0, waiters: 0 }];
+    const { holder, ...counts } = await clients.get(client).who(key);
+    return ['ok', holder ? { ...counts, ...holder, name: `${holder.identity} ${holder.name}`.trim() } : counts];
   },
   async pairs({ client, key, callers, time }) {
     const end = performance.now() + Number(time);
