@@ -5,7 +5,7 @@ add_library(lq_consensus STATIC
     lq_origin.c lq_digest.c lq_snapshot_write.c lq_snapshot_read.c
     lq_listing.c lq_search.c lq_monitor.c lq_history.c lq_hot.c lq_histogram.c
     lq_journal_encode.c lq_journal_fault.c lq_journal_record.c lq_journal_scan.c lq_journal_sector.c lq_journal_state.c
-    lq_local.c
+    lq_local.c lq_rights.c lq_session_rights.c
     lq_outbuf.c lq_session.c lq_session_news.c lq_caller.c lq_request.c lq_requests.c lq_force.c lq_hub.c)
 target_include_directories(lq_consensus PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_consensus PUBLIC lq_protocol PRIVATE PkgConfig::SODIUM PkgConfig::XXHASH)

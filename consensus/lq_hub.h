@@ -6,6 +6,7 @@
 
 #include "lq_backend.h"
 #include "lq_histogram.h"
+#include "lq_rights.h"
 #include "lq_session.h"
 
 #include <stdbool.h>
@@ -23,6 +24,8 @@ struct lq_hub_options {
     /* Called, unless NULL, when a bad frame ends a session: its client or NULL, and the code of its E. */
     void (*on_bad_frame)(void *context, const struct lq_caller *caller, uint8_t error);
     void *context;
+    /* Called, unless NULL, when a client lacks a right: with the link of its session. */
+    void (*on_denied)(void *link, const struct lq_need *need);
 };
 
 /* What happened since the hub was made. */
@@ -43,6 +46,10 @@ struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backen
 
 /* Frees the hub with all its sessions and requests; NULL is fine. Nothing is answered or released. */
 void lq_hub_free(struct lq_hub *hub);
+
+/* These count from now on, and stay the caller's; NULL: all may do all. The following turns cancel the
+ * waits that they do not allow. */
+void lq_hub_set_rights(struct lq_hub *hub, const struct lq_rights *rights);
 
 /* One turn at `now_ms`, which never decreases. Afterwards take the touched sessions. */
 void lq_hub_turn(struct lq_hub *hub, uint64_t now_ms);

@@ -31,19 +31,22 @@ struct lq_session {
     bool has_probed; /* its client is told whether this server can decide (I) */
     bool
         knows_f; /* and can be told that a request was not done: it has probed, or sent S, L or W */
-    bool is_held_back; /* a release or renewal waits in `carry` for a free place */
+    bool is_held_back; /* a release or renewal waits in `carry` for a free place, or its turn */
     struct lq_list in_hub;
     struct lq_list in_touched;
-    struct lq_list in_progress;   /* ENDING, GONE; or OPEN with kept input to go on with */
-    struct lq_list requests;      /* open, in their order */
-    struct lq_list cancelling;    /* open, but already cancelled, or not to be cancelled */
-    uint64_t n_open;              /* in both lists; cancels are not counted */
-    uint64_t n_fresh;             /* not yet handed to the backend */
+    struct lq_list in_progress; /* ENDING, GONE; or OPEN with kept input to go on with */
+    struct lq_list requests;    /* open, in their order */
+    struct lq_list cancelling;  /* open, but already cancelled, or not to be cancelled */
+    uint64_t n_open;            /* in both lists; cancels are not counted */
+    uint64_t n_changes;         /* of them, releases and renewals */
+    uint64_t n_unchecked; /* of them at most, taken under earlier rights and not looked at since */
+    uint64_t n_fresh;     /* not yet handed to the backend */
     struct lq_list in_stalled;    /* too much is unread since the latest turn */
     struct lq_heap_node by_stall; /* while too much is unread: when that is overdue */
     uint8_t *carry; /* bytes not decoded yet: the beginning of a frame, or held back */
     size_t carry_len;
     struct lq_caller *caller; /* its client; NULL: unknown */
+    const char *names;        /* of its certificate; NULL: it has none */
     struct lq_outbuf out;
     uint64_t last_nonce; /* of its pings; 0 before the first */
 };
@@ -51,7 +54,8 @@ struct lq_session {
 struct lq_hub {
     struct lq_hub_options options;
     struct lq_backend *backend;
-    uint64_t now_ms; /* of the latest turn */
+    const struct lq_rights *rights; /* NULL: all may do all */
+    uint64_t now_ms;                /* of the latest turn */
     uint64_t last_session_id;
     uint64_t n_sessions;
     uint64_t n_heard; /* sessions that can still get answers */
@@ -116,6 +120,9 @@ void lq_requests_submit(struct lq_hub *hub);
 /* Takes whatever answers the backend has. */
 void lq_requests_take_answers(struct lq_hub *hub);
 
+/* Cancels an open acquire, which may be freed by that. */
+void lq_requests_cancel(struct lq_hub *hub, struct lq_request *request);
+
 /* Cancels acquires whose wait is over, a slice of them. */
 void lq_requests_time_out(struct lq_hub *hub);
 
@@ -156,16 +163,15 @@ static inline bool lq_session_is_over(const struct lq_session *session)
 /* Appends an answer; does nothing when the session gets no more answers. */
 void lq_session_put(struct lq_session *session, const struct lq_frame *answer);
 
+/* Answers the frame of an acquire with B. */
+void lq_session_put_busy(struct lq_session *session, const struct lq_frame *frame);
+
 /* One of its requests has had its last answer. */
 void lq_session_request_done(struct lq_session *session);
 
 /* Goes on ending a session: a slice of at most `budget`; returns what is left of it. May free the
  * session. */
 uint64_t lq_session_progress(struct lq_session *session, uint64_t budget);
-
-/* Takes no more input; ends with E `error`, or without if 0. Does nothing when it is ending
- * already. */
-void lq_session_end(struct lq_session *session, uint8_t error);
 
 /* Has the connection closed without another answer; to be called once, while the connection
  * exists. */
@@ -182,6 +188,17 @@ void lq_session_watch(struct lq_session *session);
 
 /* Frees it, whatever state it is in. */
 void lq_session_free(struct lq_session *session);
+
+/* ---- lq_session_rights.c */
+
+bool lq_session_may(const struct lq_session *session, const struct lq_frame *frame);
+
+/* Refuses a frame that it may not send, perhaps by ending it. False: not yet, since the answers to
+ * earlier releases and renewals have to come first. */
+bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame);
+
+/* Cancels waits whose right was taken away; looks at `budget` of them, and returns what is left. */
+uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget);
 
 /* ---- lq_session_news.c: what clients are told besides outcomes. */
 

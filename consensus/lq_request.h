@@ -46,7 +46,7 @@ struct lq_request {
     bool is_open;               /* an acquire that waits and may be cancelled: in by_owner */
     bool is_cancelled;          /* its cancel is under way */
     bool is_silent;             /* if that succeeds, its session says E instead of T */
-    bool is_dismissed;          /* if that succeeds, it is told that the server stops */
+    uint8_t dismissal;          /* if that succeeds, the reason of its F; NONE: it is told T */
     struct lq_session *session; /* NULL: nobody is told the answer */
     struct lq_caller *caller;   /* who asks; NULL: unknown, or the log can't hold it */
     struct lq_force *force;     /* a release by force; else NULL */
@@ -74,6 +74,12 @@ struct lq_request {
 
     uint8_t key[];
 };
+
+/* Whether a frame with that op is a release or a renewal. */
+static inline bool lq_op_is_change(uint8_t op)
+{
+    return op == LQ_OP_RELEASE || op == LQ_OP_RENEW || op == LQ_OP_EXTEND;
+}
 
 /* Whether it is about a token: such requests are answered in their order. */
 static inline bool lq_request_is_change(const struct lq_request *request)

@@ -95,6 +95,7 @@ void lq_requests_add(struct lq_hub *hub, struct lq_session *session, const struc
     if (frame->op != LQ_OP_CANCEL) {
         lq_list_append(&session->requests, &request->in_session);
         session->n_open++;
+        session->n_changes += lq_op_is_change(frame->op);
     }
     queue(hub, request);
 }
@@ -134,6 +135,7 @@ static void forget(struct lq_hub *hub, struct lq_request *request)
     lq_list_remove(&request->in_session);
     if (session != NULL) {
         request->session = NULL;
+        session->n_changes -= lq_op_is_change(request->asked_op);
         lq_session_request_done(session);
     }
 }
@@ -205,8 +207,8 @@ static void put_found(const struct lq_request *request)
 static void put_answer(const struct lq_request *request, const struct lq_answer *answer)
 {
     uint8_t op = answer_op(answer->kind);
-    if (answer->kind == LQ_ANSWER_CANCELLED && request->is_dismissed) {
-        lq_session_refuse(request->session, request, LQ_REASON_STOPPING);
+    if (answer->kind == LQ_ANSWER_CANCELLED && request->dismissal != LQ_REASON_NONE) {
+        lq_session_refuse(request->session, request, (enum lq_wire_reason)request->dismissal);
     } else if (op != 0) {
         bool is_grant = answer->kind == LQ_ANSWER_GRANTED;
         lq_session_put(request->session,
@@ -337,7 +339,7 @@ void lq_requests_take_answers(struct lq_hub *hub)
 
 /* ---- Cancelling. */
 
-static void cancel(struct lq_hub *hub, struct lq_request *request)
+void lq_requests_cancel(struct lq_hub *hub, struct lq_request *request)
 {
     struct lq_session *session = request->session;
     lq_list_remove(&request->in_session);
@@ -359,7 +361,7 @@ static void execute_cancel(struct lq_hub *hub, struct lq_request *request)
 {
     struct lq_request *named = find_open(hub, request, owner_hash(hub, request));
     if (named != NULL) {
-        cancel(hub, named);
+        lq_requests_cancel(hub, named);
     }
     lq_request_free(hub, request);
 }
@@ -413,7 +415,7 @@ void lq_requests_submit(struct lq_hub *hub)
 void lq_requests_time_out(struct lq_hub *hub)
 {
     for (int i = 0; i < LQ_TURN_TIMEOUTS && lq_spans_first_ms(&hub->waits) <= hub->now_ms; i++) {
-        cancel(hub, LQ_CONTAINER(lq_spans_first(&hub->waits), struct lq_request, wait));
+        lq_requests_cancel(hub, LQ_CONTAINER(lq_spans_first(&hub->waits), struct lq_request, wait));
     }
 }
 
@@ -424,9 +426,11 @@ uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget)
             LQ_CONTAINER(session->requests.next, struct lq_request, in_session);
         budget--;
         if (request->op == LQ_OP_ACQUIRE && request->is_open) {
-            request->is_dismissed = session->error == LQ_WIRE_SHUTTING_DOWN;
-            request->is_silent = session->error != 0 && !request->is_dismissed;
-            cancel(session->hub, request);
+            bool is_sent_away =
+                session->error == LQ_WIRE_SHUTTING_DOWN || session->error == LQ_WIRE_CERTIFICATE;
+            request->dismissal = is_sent_away ? LQ_REASON_STOPPING : LQ_REASON_NONE;
+            request->is_silent = session->error != 0 && !is_sent_away;
+            lq_requests_cancel(session->hub, request);
         } else {
             lq_list_remove(&request->in_session);
             lq_list_append(&session->cancelling, &request->in_session);

@@ -106,6 +106,14 @@ void lq_session_put(struct lq_session *session, const struct lq_frame *answer)
     lq_session_touch(session);
 }
 
+void lq_session_put_busy(struct lq_session *session, const struct lq_frame *frame)
+{
+    lq_session_put(session, &(struct lq_frame){.op = LQ_OP_BUSY,
+                                               .owner = frame->owner,
+                                               .key = frame->key,
+                                               .key_len = frame->key_len});
+}
+
 size_t lq_session_views(const struct lq_session *session, struct lq_view *ret_views, size_t n)
 {
     return lq_outbuf_views(&session->out, ret_views, n);
@@ -153,10 +161,13 @@ static bool is_refused(struct lq_session *session, const struct lq_frame *frame)
     return fault != LQ_REASON_NONE;
 }
 
-/* Takes a frame that becomes a request, or returns false when it must wait for a free place. */
+/* Takes a frame that becomes a request, or returns false when it has to wait. */
 static bool take_request(struct lq_session *session, const struct lq_frame *frame)
 {
     struct lq_hub *hub = session->hub;
+    if (hub->rights != NULL && !lq_session_may(session, frame)) {
+        return lq_session_deny(session, frame);
+    }
     if (lq_request_is_new(frame->op) && is_refused(session, frame)) {
         return true;
     }
@@ -167,10 +178,7 @@ static bool take_request(struct lq_session *session, const struct lq_frame *fram
     if (frame->op != LQ_OP_ACQUIRE && frame->op != LQ_OP_SHARE) {
         return false;
     }
-    lq_session_put(session, &(struct lq_frame){.op = LQ_OP_BUSY,
-                                               .owner = frame->owner,
-                                               .key = frame->key,
-                                               .key_len = frame->key_len});
+    lq_session_put_busy(session, frame);
     return true;
 }
 
@@ -199,7 +207,7 @@ static void end_badly(struct lq_session *session, uint8_t error)
     lq_session_end(session, error);
 }
 
-/* Decodes and takes whole frames; returns how many bytes they were. What comes after a bad frame is
+/* Decodes and takes whole frames; returns how many bytes they were. What comes after one that ends the session is
  * never looked at. */
 static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size_t len)
 {
@@ -217,7 +225,7 @@ static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size
                 session->is_held_back = true;
                 return at;
             }
-            at += used;
+            at = session->state == LQ_SESSION_OPEN ? at + used : len;
             break;
         }
     }
@@ -413,6 +421,7 @@ uint64_t lq_session_progress(struct lq_session *session, uint64_t budget)
     budget--;
     switch (session->state) {
     case LQ_SESSION_OPEN:
+        budget = lq_session_check_waits(session, budget);
         resume(session);
         break;
     case LQ_SESSION_ENDING:

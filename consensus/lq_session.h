@@ -46,6 +46,10 @@ struct lq_session *lq_session_new(struct lq_hub *hub, void *link);
  * any input. */
 void lq_session_set_client(struct lq_session *session, const char *known);
 
+/* The same for a client with a certificate: its names (lq_rights.h), which stay the shell's and last
+ * until lq_session_closed. People see the first. A client without is not asked for rights. */
+void lq_session_set_names(struct lq_session *session, const char *names);
+
 void *lq_session_link(const struct lq_session *session);
 
 /* Bytes came, at most LQ_READ_BYTES at a time. All are consumed: executed in the coming turn, kept,
@@ -60,6 +64,10 @@ bool lq_session_wants_input(const struct lq_session *session);
  * may be told only while lq_session_wants_input, since the end comes after bytes that were not read
  * yet. */
 void lq_session_eof(struct lq_session *session);
+
+/* Takes no more input; ends with E `error`, or without if 0. Does nothing when it is ending
+ * already. */
+void lq_session_end(struct lq_session *session, uint8_t error);
 
 /* What is to be written next, see lq_outbuf_views. */
 size_t lq_session_views(const struct lq_session *session, struct lq_view *ret_views, size_t n);

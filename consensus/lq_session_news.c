@@ -75,22 +75,6 @@ bool lq_request_takes_reasons(const struct lq_request *request)
     return request->session != NULL && request->session->knows_f;
 }
 
-/* Whether other releases or renewals are open. If this one gets no answer and they do, the client
- * takes the first of their answers for the answer to this one. */
-static bool has_other_changes(const struct lq_session *session, const struct lq_request *request)
-{
-    const struct lq_list *lists[] = {&session->requests, &session->cancelling};
-    for (size_t i = 0; i < 2; i++) {
-        for (const struct lq_list *at = lists[i]->next; at != lists[i]; at = at->next) {
-            const struct lq_request *other = LQ_CONTAINER(at, const struct lq_request, in_session);
-            if (other != request && lq_request_is_change(other)) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 /* What an F calls a request by. */
 static uint64_t number_of(const struct lq_frame *frame)
 {
@@ -132,7 +116,7 @@ void lq_session_refuse(struct lq_session *session, const struct lq_request *requ
     } else if (request->op == LQ_OP_ACQUIRE) {
         frame.op = LQ_OP_BUSY;
         lq_session_put(session, &frame);
-    } else if (has_other_changes(session, request)) {
+    } else if (session->n_changes > 1) { /* it would take their answer for the one to this */
         lq_session_abort(session);
     } else {
         lq_session_end(session,

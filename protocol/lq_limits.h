@@ -128,4 +128,18 @@
 /* Vanished hosts are noticed within this time (docs/protocol.md, "End of a connection"). */
 #define LQ_VANISHED_MS 15000
 
+/* ---- TLS. */
+
+/* From accepting a connection to the end of its handshake: thousands may be ahead of it. */
+#define LQ_HANDSHAKE_MS 10000
+
+/* Between the alerts of two handshakes that failed on one port, and how late one comes at most: before
+ * a client's 5 s for an attempt are over. */
+#define LQ_ALERT_GAP_MS  20
+#define LQ_ALERT_LATE_MS 4000
+
+/* Connections in their handshake on the peer port, and on the admin port; fewer where that is more
+ * than a sixteenth of the descriptors. Those of clients count as connections. */
+#define LQ_HANDSHAKES_MAX 1024
+
 #endif

@@ -101,9 +101,11 @@ enum lq_refusal_reason {
     LQ_REFUSAL_OLD_LIFE = 6,
     LQ_REFUSAL_ANOTHER = 7,   /* another connection with the same node is kept */
     LQ_REFUSAL_OLD_LEVEL = 8, /* the log holds what that node can't read */
+    LQ_REFUSAL_NEEDS_TLS = 9,
+    LQ_REFUSAL_WRONG_HOST = 10, /* its certificate is not for the address of that member */
 };
 
-#define LQ_REFUSAL_LAST LQ_REFUSAL_OLD_LEVEL
+#define LQ_REFUSAL_LAST LQ_REFUSAL_WRONG_HOST
 
 /* The sender of a refusal: why, and of which cluster it is. */
 struct lq_refusal {
