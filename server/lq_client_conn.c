@@ -16,13 +16,30 @@ static void read_up_to(struct lq_client_conn *link, int n_reads);
 /* How often a new connection is read at once. */
 #define FIRST_READS 4
 
-void lq_client_conn_open(struct lq_server *server, int fd)
+/* Tells the session who its client is, or that it may not stay. */
+static void introduce(struct lq_client_conn *link)
+{
+    struct lq_security *security = link->server->security;
+    const struct lq_identity *identity = lq_tls_identity(&link->stream);
+    char address[LQ_STREAM_ADDRESS];
+    if (identity != NULL) {
+        lq_session_set_names(link->session, identity->names);
+        return;
+    }
+    lq_stream_address(link->stream.fd, address);
+    lq_session_set_client(link->session, address);
+    if (link->stream.tls == NULL && !lq_security_takes_plain(security)) {
+        lq_security_refused(security, LQ_PORT_CLIENT, address, "", "it does not speak TLS");
+        lq_session_end(link->session, LQ_WIRE_NEEDS_TLS);
+    }
+}
+
+void lq_client_conn_open(struct lq_server *server, struct lq_stream stream)
 {
     struct lq_client_conn *link = lq_calloc(1, sizeof *link);
-    char address[LQ_STREAM_ADDRESS];
     link->server = server;
-    lq_stream_tcp_init(&link->stream, fd);
-    if (uv_poll_init_socket(&server->loop, &link->poll, fd) != 0) {
+    link->stream = stream;
+    if (uv_poll_init_socket(&server->loop, &link->poll, stream.fd) != 0) {
         link->stream.ops->close(&link->stream); /* the kernel watches no more descriptors for us */
         lq_free(link);
         return;
@@ -31,9 +48,9 @@ void lq_client_conn_open(struct lq_server *server, int fd)
     lq_list_init(&link->in_watched);
     lq_list_append(&server->links, &link->in_links);
     server->n_links++;
+    server->n_plain_links += stream.tls == NULL;
     link->session = lq_session_new(server->hub, link);
-    lq_stream_address(fd, address);
-    lq_session_set_client(link->session, address);
+    introduce(link);
     lq_client_conn_serve(link);
     read_up_to(link, FIRST_READS); /* what it sent, or its end, may be older than other requests */
 }
@@ -57,6 +74,7 @@ void lq_client_conn_close(struct lq_client_conn *link)
     lq_list_remove(&link->in_lingering);
     lq_list_remove(&link->in_watched);
     server->n_links--;
+    server->n_plain_links -= link->stream.tls == NULL;
     server->n_calls++;
     uv_close((uv_handle_t *)&link->poll, on_closed);
     link->stream.ops->close(&link->stream);
@@ -80,12 +98,12 @@ static void set_interest(struct lq_client_conn *link, int interest)
 }
 
 /* Also while nothing is read, a client that is gone must be noticed; but not one that only ended
- * its own sending. */
+ * its own sending. For input that waits in the stream, room to write is what wakes the loop. */
 static void update_interest(struct lq_client_conn *link, bool is_blocked)
 {
     int interest = is_blocked ? UV_WRITABLE : 0;
     if (lq_session_wants_input(link->session)) {
-        interest |= UV_READABLE | UV_DISCONNECT;
+        interest |= UV_READABLE | UV_DISCONNECT | (link->stream.has_input ? UV_WRITABLE : 0);
     } else if (!link->is_half_closed) {
         interest |= UV_DISCONNECT;
     }
@@ -168,7 +186,7 @@ static bool read_once(struct lq_client_conn *link)
         lq_client_conn_close(link);
         return false;
     }
-    if (!lq_session_wants_input(link->session)) {
+    if (!lq_session_wants_input(link->session) || link->stream.has_input) {
         update_interest(link, (link->interest & UV_WRITABLE) != 0);
     }
     return len > 0;
@@ -187,6 +205,17 @@ static void read_up_to(struct lq_client_conn *link, int n_reads)
             break;
         }
         lq_server_make_room(link->server);
+    }
+}
+
+/* What one system call brings, which with TLS may be more than one read takes. */
+static void read_piece(struct lq_client_conn *link)
+{
+    while (read_once(link) && link->stream.has_input) {
+        lq_server_make_room(link->server);
+        if (link->session == NULL || !lq_session_wants_input(link->session)) {
+            return;
+        }
     }
 }
 
@@ -219,12 +248,12 @@ static void on_ready(struct lq_client_conn *link, int events)
     if ((events & UV_WRITABLE) != 0) {
         lq_client_conn_serve(link);
     }
-    if (link->session != NULL && (events & UV_READABLE) != 0 &&
+    if (link->session != NULL && ((events & UV_READABLE) != 0 || link->stream.has_input) &&
         lq_session_wants_input(link->session)) {
         if ((events & UV_DISCONNECT) != 0) {
             read_up_to(link, LAST_READS);
         } else {
-            (void)read_once(link);
+            read_piece(link);
         }
     } else if (link->session != NULL && (events & UV_DISCONNECT) != 0) {
         on_disconnect(link);

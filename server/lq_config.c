@@ -85,6 +85,28 @@ static bool check_history(const struct lq_config *config, struct lq_config_error
                           LQ_HISTORY_BYTES_MIN / 1024);
 }
 
+/* None of these may be without effect: its operator would feel safe. */
+static bool check_security(const struct lq_config *config, struct lq_config_error *ret_error)
+{
+    bool has_cert = config->cert[0] != '\0', has_ca = config->ca[0] != '\0';
+    bool has_any_ca = has_ca || config->peer_ca[0] != '\0';
+    const char *why = NULL;
+    if (has_cert != (config->key[0] != '\0')) {
+        why = "--cert and --key: give both, or none";
+    } else if (has_any_ca && !has_cert) {
+        why = "--ca, --peer-ca: need --cert and --key of this server";
+    } else if (config->rights[0] != '\0' && !has_ca) {
+        why = "--rights: needs --ca, since names come from the certificates of clients";
+    } else if (config->revoked[0] != '\0' && !has_any_ca) {
+        why = "--revoked: needs --ca, since nobody is asked for a certificate without it";
+    } else if (config->node_id != 0 && has_cert && !has_any_ca) {
+        why = "--cert: a node needs --ca or --peer-ca too, to know the other nodes";
+    } else if (strcmp(config->tls_min, "1.3") != 0 && strcmp(config->tls_min, "1.2") != 0) {
+        why = "--tls-min: must be 1.3 or 1.2";
+    }
+    return why == NULL || lq_config_fail(ret_error, "%s", why);
+}
+
 bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
                     char *const environment[], struct lq_config_error *ret_error)
 {
@@ -104,7 +126,7 @@ bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
     }
     return lq_config_read_environment(ret_config, environment, ret_error) &&
            read_flags(ret_config, argc, argv, ret_error) && check_history(ret_config, ret_error) &&
-           lq_config_check_cluster(ret_config, ret_error);
+           lq_config_check_cluster(ret_config, ret_error) && check_security(ret_config, ret_error);
 }
 
 struct lq_caps lq_config_caps(const struct lq_config *config)
@@ -152,7 +174,8 @@ void lq_config_print_help(void)
         "\nEach option is also a key in the file (libconfig syntax: sweep_ms = 5000;) and a\n"
         "variable (LOQUETD_SWEEP_MS=5000). Flags win over variables, variables over the file,\n"
         "which may take in others beside it: @include \"FILE\".\n"
-        "Signals: TERM, INT, HUP: stop; USR1: log statistics.\n"
+        "Signals: TERM, INT, HUP: stop; USR1: log statistics. With --cert, HUP does not stop: it\n"
+        "reads certificates and rights again, and so does USR1.\n"
         "Exit status: 0 stopped by a signal; 64 wrong options; 1 could not start; 3 a node that\n"
         "stopped itself, because of its disk, damaged state or its removal: the log says why.\n");
 }

@@ -38,6 +38,12 @@ struct lq_config {
     char user[LQ_CONFIG_TEXT];     /* NAME[:GROUP] to become; empty: stay */
     char data_dir[LQ_CONFIG_TEXT]; /* empty: none, in simple mode */
 
+    /* Security: paths, or empty. Without `cert` there is none of it. */
+    char cert[LQ_CONFIG_TEXT], key[LQ_CONFIG_TEXT], ca[LQ_CONFIG_TEXT], peer_ca[LQ_CONFIG_TEXT];
+    char revoked[LQ_CONFIG_TEXT], rights[LQ_CONFIG_TEXT];
+    char tls_min[LQ_CONFIG_TEXT]; /* "1.2" or "1.3" */
+    bool plain;
+
     /* Cluster mode. */
     uint64_t node_id;                 /* 0: simple mode */
     char peer[LQ_CONFIG_TEXT];        /* as the others dial it */

@@ -68,7 +68,7 @@ static void on_accept_failed(struct lq_listener *listener, int error)
 static bool is_full(struct lq_listener *listener)
 {
     struct lq_server *server = listener->server;
-    if (server->n_links < server->max_links) {
+    if (server->n_links + lq_gate_count(listener->gate) < server->max_links) {
         return false;
     }
     if (may_warn(listener)) {
@@ -77,6 +77,26 @@ static bool is_full(struct lq_listener *listener)
     }
     pause_accepting(listener);
     return true;
+}
+
+static void admit(struct lq_listener *listener, int fd)
+{
+    if (listener->gate != NULL) {
+        lq_gate_add(listener->gate, fd);
+    } else {
+        lq_client_conn_open(listener->server, lq_stream_tcp(fd));
+    }
+}
+
+static void on_gate(void *context)
+{
+    struct lq_listener *listener = context;
+    struct lq_stream stream;
+    while (listener->gate != NULL && lq_gate_take(listener->gate, &stream)) {
+        lq_client_conn_open(listener->server, stream);
+        lq_server_make_room(listener->server);
+    }
+    lq_listener_resume(listener);
 }
 
 static void on_ready(uv_poll_t *poll, int status, int events)
@@ -102,13 +122,20 @@ static void on_ready(uv_poll_t *poll, int status, int events)
             return;
         }
         listener->server->n_calls++;
-        lq_client_conn_open(listener->server, fd);
+        admit(listener, fd);
     }
 }
 
 bool lq_listener_start(struct lq_listener *listener, struct lq_server *server, const char *address)
 {
     listener->server = server;
+    if (server->security != NULL) {
+        listener->gate =
+            lq_gate_start(server->security, LQ_PORT_CLIENT, SIZE_MAX, on_gate, listener);
+        if (listener->gate == NULL) {
+            return false;
+        }
+    }
     listener->fd = lq_listen_open(address, "--listen", SOMAXCONN);
     if (listener->fd < 0) {
         return false;
@@ -123,6 +150,8 @@ bool lq_listener_start(struct lq_listener *listener, struct lq_server *server, c
 
 void lq_listener_stop(struct lq_listener *listener)
 {
+    lq_gate_stop(listener->gate);
+    listener->gate = NULL;
     if (listener->fd < 0) {
         return;
     }

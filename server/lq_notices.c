@@ -11,6 +11,8 @@ static const char *const messages[LQ_NOTICE_KINDS] = {
     [LQ_NOTICE_EXPIRED] = "a lock expired",
     [LQ_NOTICE_FORCED] = "a lock was released by force",
     [LQ_NOTICE_BAD_FRAME] = "a client sent a bad frame",
+    [LQ_NOTICE_REFUSED] = "refused a connection",
+    [LQ_NOTICE_DENIED] = "a client lacks a right",
 };
 
 /* Some programs let their locks expire on purpose. */
@@ -37,6 +39,11 @@ static bool may_log(struct lq_notices *notices, enum lq_notice_kind kind)
         LQ_CHECK(uv_timer_start(&notices->timer, end_second, 1000, 0) == 0);
     }
     return ++notices->counts[kind] <= LQ_LOG_LINES_PER_S;
+}
+
+const char *lq_notices_take(struct lq_notices *notices, enum lq_notice_kind kind)
+{
+    return may_log(notices, kind) ? messages[kind] : NULL;
 }
 
 void lq_notices_init(struct lq_notices *notices, uv_loop_t *loop)

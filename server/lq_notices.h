@@ -1,4 +1,4 @@
-/* Log lines about what clients cause: locks that were lost, and bad frames. Of each kind at most
+/* Log lines about what clients cause: locks that were lost, bad frames, refusals. Of each kind at most
  * LQ_LOG_LINES_PER_S are logged in a second, and then how many were left out. */
 #ifndef LQ_NOTICES_H
 #define LQ_NOTICES_H
@@ -13,6 +13,8 @@ enum lq_notice_kind {
     LQ_NOTICE_EXPIRED,
     LQ_NOTICE_FORCED,
     LQ_NOTICE_BAD_FRAME,
+    LQ_NOTICE_REFUSED,
+    LQ_NOTICE_DENIED,
     LQ_NOTICE_KINDS,
 };
 
@@ -25,6 +27,9 @@ void lq_notices_init(struct lq_notices *notices, uv_loop_t *loop);
 
 /* The loop has to run once more. */
 void lq_notices_close(struct lq_notices *notices);
+
+/* Counts a line; returns its message, or NULL if it is to be left out. */
+const char *lq_notices_take(struct lq_notices *notices, enum lq_notice_kind kind);
 
 /* For the monitor and the hub; `context` is the notices. */
 void lq_notices_loss(void *context, const struct lq_event *event);

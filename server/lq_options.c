@@ -38,8 +38,7 @@ static const struct lq_option options[] = {
     TEXT("listen", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_BOTH, "127.0.0.1:7311", listen,
          "address for clients; port 0 takes a free one and logs it"),
     TEXT("admin", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_BOTH, "127.0.0.1:7313", admin,
-         "address of the admin interface, its page and its metrics, which ask for no password; "
-         "empty: none"),
+         "address of the admin interface, its page and its metrics; empty: none"),
     TEXT("name", "TEXT", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", name,
          "what people call this server; shown in its status, and a host name by which its admin "
          "interface may be asked"),
@@ -76,6 +75,23 @@ static const struct lq_option options[] = {
          "debug, info, warn or error"),
     SWITCH("turn-stats", LQ_GROUP_BOTH, false, turn_stats,
            "measure the CPU time of loop turns; logged on SIGUSR1 and at the end"),
+
+    TEXT("cert", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", cert,
+         "certificate of this server in PEM, then its chain; with it all ports speak TLS"),
+    TEXT("key", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", key, "its private key"),
+    TEXT("ca", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", ca,
+         "one or more CAs; clients and nodes have to show a certificate of one of them"),
+    TEXT("peer-ca", "FILE", LQ_OPTION_TEXT, LQ_GROUP_CLUSTER, "", peer_ca,
+         "the CAs of nodes, where these are others than those of clients"),
+    TEXT("revoked", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", revoked,
+         "certificates that are locked out, or CRLs, in PEM"),
+    TEXT("rights", "FILE", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "", rights,
+         "who may do what, a line each: see, lock or admin, a name, a key; without it every "
+         "certificate may do all"),
+    SWITCH("plain", LQ_GROUP_BOTH, false, plain,
+           "while TLS is being switched on: take connections without it too, which may do all"),
+    TEXT("tls-min", "VERSION", LQ_OPTION_TEXT, LQ_GROUP_BOTH, "1.3", tls_min,
+         "the oldest version of TLS that is taken: 1.3 or 1.2"),
 
     TIME("quarantine", LQ_GROUP_BOTH, "0", 0, SECONDS_MAX, quarantine_s,
          "grant nothing for this long after the start, since a restart forgets locks whose holders "

@@ -240,10 +240,14 @@ void lq_server_log_counters(const struct lq_server *server, const char *msg)
 static void on_signal(uv_signal_t *handle, int signum)
 {
     struct lq_server *server = handle->data;
+    bool reloads = server->security != NULL && (signum == SIGHUP || signum == SIGUSR1);
+    if (reloads) {
+        lq_security_reload(server->security);
+    }
     if (signum == SIGUSR1) {
         lq_server_log_counters(server, "statistics");
         lq_turns_log(&server->turns);
-    } else {
+    } else if (!reloads) {
         lq_server_stop(server, signum);
     }
 }
@@ -279,6 +283,9 @@ void lq_server_close(struct lq_server *server)
     lq_listener_stop(&server->listener);
     lq_admin_stop(server->admin);
     server->admin = NULL;
+    if (server->security != NULL) {
+        lq_security_close(server->security);
+    }
     lq_notices_close(&server->notices);
     lq_notify_close(&server->notify);
     if (server->node != NULL) {

@@ -39,6 +39,8 @@ static const struct lq_node_view *look(void *context)
     view->table = lq_table_counts(view->locks);
     view->hub = lq_hub_counters(server->hub);
     view->connections = server->n_links;
+    view->plain_connections = server->n_plain_links;
+    view->security = server->security;
     view->max_connections = server->max_links;
     view->turns = server->turns;
     lq_server_wake(server); /* whatever is asked for next, a turn follows */
@@ -81,6 +83,7 @@ bool lq_server_start_admin(struct lq_server *server)
     const char *address = server->config->admin;
     bool is_needed = lq_config_is_given(server->config, "admin");
     struct lq_admin_user user = {.context = server,
+                                 .security = server->security,
                                  .view = look,
                                  .change = change,
                                  .replace = replace,

@@ -3,6 +3,7 @@
 #ifndef LQ_SERVER_IMPL_H
 #define LQ_SERVER_IMPL_H
 
+#include "lq_gate.h"
 #include "lq_hub.h"
 #include "lq_limits.h"
 #include "lq_list.h"
@@ -22,6 +23,7 @@
 struct lq_listener {
     struct lq_server *server;
     uv_poll_t poll;
+    struct lq_gate *gate;  /* NULL: without TLS */
     uv_timer_t retry;      /* after running out of descriptors */
     uint64_t next_warn_ms; /* the same trouble is told only now and then */
     int fd;                /* -1: not listening (any more) */
@@ -48,6 +50,7 @@ struct lq_server {
     struct lq_backend *backend; /* the node's, or simple mode's table */
     struct lq_reserve *reserve; /* NULL: a node, or a server without a data directory */
     struct lq_hub *hub;
+    struct lq_security *security; /* NULL: it has no certificate */
     struct lq_listener listener;
     uv_check_t check; /* after polling: the turn */
     uv_idle_t idle;   /* runs while work is left over, so that polling does not wait */
@@ -59,7 +62,7 @@ struct lq_server {
     struct lq_list links;     /* all connections */
     struct lq_list lingering; /* those that were shut down, the oldest first */
     struct lq_list watched;   /* those that the kernel may not report when they die */
-    uint64_t n_links, max_links;
+    uint64_t n_links, n_plain_links, max_links;
     uint64_t n_calls; /* system calls for connections in this turn */
     enum lq_stop_step stop;
     uint64_t wake_at_ms;    /* the deadline that the latest turn left */
@@ -106,8 +109,8 @@ void lq_listener_stop(struct lq_listener *listener);
 
 /* ---- lq_client_conn.c */
 
-/* Serves an accepted connection; owns `fd` from now on. */
-void lq_client_conn_open(struct lq_server *server, int fd);
+/* Serves an accepted connection; owns it from now on. */
+void lq_client_conn_open(struct lq_server *server, struct lq_stream stream);
 
 /* After the turn: writes what there is, follows the session's wish, and asks for the next events. */
 void lq_client_conn_serve(struct lq_client_conn *link);
@@ -122,6 +125,17 @@ void lq_server_stop(struct lq_server *server, int signum);
 
 /* After a turn: goes on stopping, if that was asked for or the node failed. */
 void lq_server_go_on_stopping(struct lq_server *server, uint64_t now_ms);
+
+/* ---- lq_server_security.c */
+
+/* False: it has a certificate, and its files can't be used, which was logged. */
+bool lq_server_start_security(struct lq_server *server);
+
+/* See LQ_HANDSHAKES_MAX. */
+size_t lq_server_handshakes_max(void);
+
+/* For the hub. */
+void lq_server_denied(void *connection, const struct lq_need *need);
 
 /* ---- lq_server_admin.c */
 

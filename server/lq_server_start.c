@@ -97,7 +97,8 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
                                  .unread_timeout_ms = config->unread_timeout_s * 1000,
                                  .name = config->name,
                                  .on_bad_frame = lq_notices_bad_frame,
-                                 .context = &server->notices};
+                                 .context = &server->notices,
+                                 .on_denied = lq_server_denied};
     read_secret(hub.secret);
     if (config->node_id == 0) {
         server->backend = new_local(server, config);
@@ -105,13 +106,16 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
             return false;
         }
     } else {
-        server->node = lq_node_start(&server->loop, config, &server->monitor);
+        server->node = lq_node_start(&server->loop, config, &server->monitor, server->security);
         if (lq_node_has_failed(server->node)) {
             return false;
         }
         server->backend = lq_node_backend(server->node);
     }
     server->hub = lq_hub_new(&hub, server->backend);
+    if (server->security != NULL) {
+        lq_hub_set_rights(server->hub, server->security->trust->rights);
+    }
     return true;
 }
 
@@ -134,6 +138,10 @@ static void free_server(struct lq_server *server)
     } else {
         lq_local_free(server->backend);
     }
+    if (server->security != NULL) {
+        lq_security_done(server->security);
+        lq_free(server->security);
+    }
     lq_monitor_done(&server->monitor);
     lq_free(server);
 #else
@@ -145,6 +153,9 @@ static struct lq_server *new_server(const struct lq_config *config)
 {
     struct lq_server *server = lq_calloc(1, sizeof *server);
     uint64_t kept = config->node_id == 0 ? DESCRIPTORS_KEPT : NODE_DESCRIPTORS_KEPT;
+    if (config->cert[0] != '\0') { /* at two gates, and three for each tunnel */
+        kept += 2 * lq_server_handshakes_max() + (uint64_t)3 * LQ_ADMIN_LINKS_MAX;
+    }
     lq_list_init(&server->links);
     lq_list_init(&server->lingering);
     lq_list_init(&server->watched);
@@ -174,7 +185,8 @@ static bool open_ports(struct lq_server *server, const struct lq_config *config)
 int lq_server_run(const struct lq_config *config)
 {
     struct lq_server *server = new_server(config);
-    bool is_started = make_core(server, config) && open_ports(server, config);
+    bool is_started =
+        lq_server_start_security(server) && make_core(server, config) && open_ports(server, config);
     int status;
     lq_turns_init(&server->turns, config->turn_stats);
     if (is_started) {

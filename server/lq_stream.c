@@ -75,6 +75,11 @@ static void tcp_close(struct lq_stream *stream)
 static const struct lq_stream_ops tcp_ops = {
     .read = tcp_read, .write = tcp_write, .shutdown = tcp_shutdown, .close = tcp_close};
 
+struct lq_stream lq_stream_of(int fd)
+{
+    return (struct lq_stream){.ops = &tcp_ops, .fd = fd};
+}
+
 /* These can fail only on a socket that is dead already, which its first read tells. */
 static void set_option(int fd, int level, int name, int value)
 {
@@ -84,14 +89,14 @@ static void set_option(int fd, int level, int name, int value)
 /* Without TCP_USER_TIMEOUT: it ends connections whose window was closed for so long, although the
  * other host answers, and counts from when the window was closed first, even if it has been open
  * again. The watch over connections does what it was for. */
-void lq_stream_tcp_init(struct lq_stream *stream, int fd)
+struct lq_stream lq_stream_tcp(int fd)
 {
-    *stream = (struct lq_stream){.ops = &tcp_ops, .fd = fd};
     set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
     set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
     set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, KEEPALIVE_IDLE_S);
     set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, KEEPALIVE_AGAIN_S);
     set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_PROBES);
+    return lq_stream_of(fd);
 }
 
 void lq_stream_address(int fd, char ret_text[LQ_STREAM_ADDRESS])

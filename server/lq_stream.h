@@ -1,5 +1,5 @@
-/* The seam between a socket and what is said over it: a non-blocking stream of bytes. Today plain
- * TCP; TLS will be another set of operations, and nothing above will notice. */
+/* The seam between a socket and what is said over it: a non-blocking stream of bytes. Plain here;
+ * lq_tls.h has another set of operations. */
 #ifndef LQ_STREAM_H
 #define LQ_STREAM_H
 
@@ -21,7 +21,8 @@ struct lq_stream;
 struct lq_stream_ops {
     enum lq_stream_result (*read)(struct lq_stream *stream, uint8_t *ret_bytes, size_t cap,
                                   size_t *ret_len);
-    /* `*ret_len` bytes were taken; with BLOCKED and BROKEN, none. */
+    /* `*ret_len` bytes were taken; with BLOCKED and BROKEN, none. The next write has to begin
+     * with those that were not. */
     enum lq_stream_result (*write)(struct lq_stream *stream, const struct lq_view *views, size_t n,
                                    size_t *ret_len);
     /* Our side sends no more. */
@@ -32,6 +33,8 @@ struct lq_stream_ops {
 struct lq_stream {
     const struct lq_stream_ops *ops;
     int fd;
+    bool has_input;     /* a read would not block, although the descriptor may not tell */
+    struct lq_tls *tls; /* NULL: plain */
 };
 
 /* Views that one write can take. */
@@ -40,10 +43,13 @@ struct lq_stream {
 /* Room for an address. */
 #define LQ_STREAM_ADDRESS 46
 
-/* A stream over a connected, non-blocking TCP socket, which it owns from now on. Sets TCP_NODELAY,
+/* A stream over a connected, non-blocking socket, which it owns from now on. */
+struct lq_stream lq_stream_of(int fd);
+
+/* The same for TCP. Sets TCP_NODELAY,
  * and keepalive so that a host that vanishes is noticed within LQ_VANISHED_MS while all that was
  * written to it is acknowledged; else lq_stream_has_vanished tells. */
-void lq_stream_tcp_init(struct lq_stream *stream, int fd);
+struct lq_stream lq_stream_tcp(int fd);
 
 /* The address of a socket's other side without its port, as text; empty if it is gone already. */
 void lq_stream_address(int fd, char ret_text[LQ_STREAM_ADDRESS]);

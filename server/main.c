@@ -3,6 +3,7 @@
 #include "lq_offline.h"
 #include "lq_server.h"
 #include "lq_testing.h"
+#include "lq_trust.h"
 #include "lq_user.h"
 
 #include <fcntl.h>
@@ -59,13 +60,28 @@ static int work_offline(const struct lq_config *config)
     return lq_offline_restore(&options, stdout);
 }
 
-/* What was read is valid in itself; whether the user exists is up to the machine. */
+static bool check_files(const struct lq_config *config)
+{
+    struct lq_config_error error;
+    struct lq_trust *trust = lq_trust_load(config, &error);
+    if (trust == NULL) {
+        (void)fprintf(stderr, "loquetd: %s\n", error.text);
+        return false;
+    }
+    lq_trust_drop(trust);
+    return true;
+}
+
+/* What was read is valid in itself; whether the user and the files exist is up to the machine. */
 static int check_config(const struct lq_config *config)
 {
     struct lq_user user;
     char why[LQ_CONFIG_ERROR];
     if (config->user[0] != '\0' && !lq_user_find(config->user, &user, why, sizeof why)) {
         (void)fprintf(stderr, "loquetd: --user: %s\n", why);
+        return EXIT_USAGE;
+    }
+    if (config->cert[0] != '\0' && !check_files(config)) {
         return EXIT_USAGE;
     }
     (void)printf("loquetd: the configuration is valid\n");

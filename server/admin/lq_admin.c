@@ -43,6 +43,9 @@ static void cut_slow(struct lq_admin *admin, uint64_t now_ms)
             LQ_CONTAINER(admin->links.next, struct lq_admin_link, in_links);
         lq_list_remove(&link->in_links);
         (void)shutdown(link->fd, SHUT_RDWR); /* may be closed by its client already */
+        if (link->tunnel != NULL) {
+            lq_admin_tunnel_close(link->tunnel);
+        }
     }
 }
 
@@ -78,6 +81,7 @@ void lq_admin_run(struct lq_admin *admin)
     if (admin->accept_again_ms <= now_ms) {
         lq_admin_listen_resume(admin);
     }
+    lq_admin_listen_admit(admin);
     arm(admin, now_ms);
 }
 
@@ -125,6 +129,8 @@ void lq_admin_stop(struct lq_admin *admin)
     (void)MHD_run(admin->daemon); /* their answers */
     MHD_stop_daemon(admin->daemon);
     LQ_CHECK(admin->n_links == 0);
+    lq_admin_tunnels_stop(admin);
+    lq_gate_stop(admin->gate);
 }
 
 /* ---- Starting. */
@@ -148,6 +154,7 @@ struct lq_admin *lq_admin_start(uv_loop_t *loop, int fd, const char *address,
     admin->timeout_ms = LQ_ADMIN_TIMEOUT_MS;
     lq_list_init(&admin->jobs);
     lq_list_init(&admin->links);
+    lq_list_init(&admin->tunnels);
     json_set_alloc_funcs(lq_malloc, lq_free);             /* so JSON never lacks memory either */
     LQ_CHECK(lq_address_parse(address, &admin->address)); /* the configuration checked it */
     admin->fd = fd;
@@ -161,6 +168,9 @@ struct lq_admin *lq_admin_start(uv_loop_t *loop, int fd, const char *address,
         return NULL;
     }
     open_handles(admin);
-    lq_admin_listen_start(admin);
+    if (!lq_admin_listen_start(admin)) {
+        lq_admin_stop(admin);
+        return NULL;
+    }
     return admin;
 }

@@ -98,7 +98,8 @@ struct lq_node_view {
     size_t n_unready;
     struct lq_table_counts table;
     struct lq_hub_counters hub;
-    uint64_t connections, max_connections;
+    uint64_t connections, plain_connections, max_connections;
+    const struct lq_security *security; /* NULL: without TLS */
     struct lq_disk_counters disk;
     struct lq_node_record record;
     struct lq_turns turns;
@@ -113,6 +114,7 @@ const char *lq_admin_role(const struct lq_node_view *view);
 
 struct lq_admin_user {
     void *context;
+    struct lq_security *security; /* NULL: without TLS */
     const struct lq_node_view *(*view)(void *context);
     enum lq_change_result (*change)(void *context, enum lq_change_kind kind, uint32_t node,
                                     const char *address);
@@ -129,6 +131,9 @@ struct lq_admin;
  * admin" with the address. NULL when that fails, which was logged. */
 struct lq_admin *lq_admin_start(uv_loop_t *loop, int fd, const char *address,
                                 const struct lq_admin_user *user);
+
+/* Closes connections whose certificate is no longer accepted. */
+void lq_admin_check_certificates(struct lq_admin *admin);
 
 /* NULL is fine. Closes; the loop has to run once more, and the memory is freed from there. */
 void lq_admin_stop(struct lq_admin *admin);

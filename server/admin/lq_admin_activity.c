@@ -43,12 +43,19 @@ static json_t *latency_of(const struct lq_node_view *view)
     return object;
 }
 
-static json_t *hot_of(const struct lq_node_view *view, uint64_t now_ms)
+/* Those that its reader may see. */
+static json_t *hot_of(const struct lq_node_view *view, const char *names, uint64_t now_ms)
 {
     struct lq_hottest hottest = lq_hot_read(view->monitor->hot, now_ms);
     json_t *object = json_object(), *keys = json_array();
     for (size_t i = 0; i < hottest.n; i++) {
-        json_t *key = json_object();
+        struct lq_need need = {LQ_RIGHT_SEE, LQ_NEED_KEY, hottest.keys[i].key,
+                               hottest.keys[i].key_len};
+        json_t *key;
+        if (!lq_admin_allows(view->security, names, &need)) {
+            continue;
+        }
+        key = json_object();
         lq_admin_set_bytes(key, "key", hottest.keys[i].key, hottest.keys[i].key_len);
         lq_admin_set_number(key, "acquires", hottest.keys[i].acquires);
         (void)json_array_append_new(keys, key);
@@ -79,14 +86,13 @@ static struct lq_admin_answer tell(struct lq_admin_job *job, const struct lq_nod
 {
     struct lq_moment now = lq_admin_now(view);
     struct lq_admin_answer answer = lq_admin_picture(view, now);
-    (void)job;
     lq_admin_set_since(answer.json, "uptime_ms", view->started_ms, view->now_ms);
     lq_admin_set_number(answer.json, "keys", view->table.keys);
     lq_admin_set_number(answer.json, "waiters", view->table.waiters);
     lq_admin_set_number(answer.json, "connections", view->connections);
     lq_admin_set(answer.json, "counters", counters_of(&view->monitor->counts));
     lq_admin_set(answer.json, "latency", latency_of(view));
-    lq_admin_set(answer.json, "hot", hot_of(view, now.time_ms));
+    lq_admin_set(answer.json, "hot", hot_of(view, job->names, now.time_ms));
     lq_admin_set(answer.json, "leaders", leaders_of(view));
     return answer;
 }
@@ -94,6 +100,7 @@ static struct lq_admin_answer tell(struct lq_admin_job *job, const struct lq_nod
 struct lq_admin_answer lq_admin_activity(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
-    return lq_admin_query_end(&query) ? lq_admin_later(&(struct lq_admin_job){.step = tell})
-                                      : query.fault;
+    return lq_admin_query_end(&query)
+               ? lq_admin_later(&(struct lq_admin_job){.step = tell, .names = request->names})
+               : query.fault;
 }

@@ -1,6 +1,7 @@
 /* Release by force, and the question that comes before it: is this the server that I mean? */
 #include "lq_admin_impl.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* A follower may hear of the release from the leader before it applies it. Who looks there right after
@@ -116,14 +117,16 @@ struct lq_admin_answer lq_admin_force(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
     uint8_t key[LQ_KEY_MAX];
-    struct lq_force_order order = {
-        .key = key, .address = request->address, .by = request->by, .reason = ""};
+    const char *known = request->names != NULL ? request->names : request->address;
+    char who[LQ_NAME_MAX + 1];
+    struct lq_force_order order = {.key = key, .address = who, .by = request->by, .reason = ""};
     struct lq_admin_answer answer;
     json_t *body = lq_admin_body(request, &answer), *value;
     const char *name;
     if (body == NULL) {
         return answer;
     }
+    (void)snprintf(who, sizeof who, "%.*s", (int)strcspn(known, " "), known);
     order.key_len = lq_admin_query_key(&query, key);
     json_object_foreach(body, name, value)
     {

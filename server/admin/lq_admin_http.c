@@ -104,8 +104,11 @@ static enum MHD_Result take_parameter(void *context, enum MHD_ValueKind kind, co
 static void take_head(struct MHD_Connection *connection, struct lq_admin_request *request)
 {
     const char *by = header_of(connection, "Loquet-By");
+    const struct lq_admin_link *link = link_of(connection);
     request->content_type = header_of(connection, MHD_HTTP_HEADER_CONTENT_TYPE);
-    request->address = link_of(connection)->address;
+    request->address = link->address;
+    request->is_encrypted = link->is_encrypted;
+    request->names = link->names[0] == '\0' ? NULL : link->names;
     request->by = by == NULL ? "" : by;
     (void)MHD_get_connection_values_n(connection, MHD_GET_ARGUMENT_KIND, take_parameter, request);
 }
@@ -119,7 +122,8 @@ static void log_change(struct lq_admin *admin, const struct lq_admin_request *re
         lq_log(LQ_LOG_INFO, "a change of the cluster was asked for",
                LQ_TEXT("method", request->method), LQ_TEXT("path", request->path),
                lq_log_bytes("body", (const uint8_t *)request->body, request->body_len),
-               LQ_TEXT("client", request->address), LQ_TEXT("by", request->by));
+               LQ_TEXT("client", request->address), LQ_TEXT("by", request->by),
+               LQ_TEXT(request->names == NULL ? NULL : "name", request->names));
     }
 }
 
@@ -128,7 +132,9 @@ static struct lq_admin_answer answer_to(struct lq_admin *admin, struct MHD_Conne
 {
     const char *host = header_of(connection, MHD_HTTP_HEADER_HOST);
     request->view = admin->user.view(admin->user.context);
-    if (!lq_admin_host_is_known(host, admin->address.host, request->view->members) &&
+    /* Over TLS a browser has held the host against the certificate. */
+    if (!link_of(connection)->is_encrypted &&
+        !lq_admin_host_is_known(host, admin->address.host, request->view->members) &&
         !lq_admin_host_is_known(host, request->view->name, request->view->members)) {
         return lq_admin_fault(
             MHD_HTTP_FORBIDDEN, "host",
@@ -208,6 +214,9 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     struct lq_admin_request request = {.user = &admin->user, .method = method, .path = path};
     struct lq_admin_answer answer;
     (void)version;
+    if (link_of(connection)->is_encrypted && link_of(connection)->tunnel == NULL) {
+        return MHD_NO; /* left over from a client that may be locked out by now */
+    }
     if (input == NULL) {
         return begin(connection, request_context);
     }
@@ -268,12 +277,29 @@ static void on_connection(void *context, struct MHD_Connection *connection, void
         *socket_context = link;
         return;
     case MHD_CONNECTION_NOTIFY_CLOSED:
+        if (link->tunnel != NULL) {
+            lq_admin_tunnel_leave(link->tunnel);
+        }
         lq_list_remove(&link->in_links);
         lq_free(link);
         admin->n_links--;
         lq_admin_listen_resume(admin);
         return;
     }
+}
+
+/* Having no thread, the daemon tells of the connection before the call returns. It has no use for the
+ * address. */
+struct lq_admin_link *lq_admin_http_add(struct lq_admin *admin, int fd)
+{
+    const struct sockaddr_in nobody = {.sin_family = AF_INET};
+    size_t n_before = admin->n_links;
+    if (MHD_add_connection(admin->daemon, fd, (const struct sockaddr *)&nobody, sizeof nobody) !=
+        MHD_YES) {
+        return NULL;
+    }
+    LQ_CHECK(admin->n_links == n_before + 1);
+    return LQ_CONTAINER(admin->links.prev, struct lq_admin_link, in_links);
 }
 
 struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin)

@@ -2,6 +2,8 @@
  *
  *   lq_admin.c          life, loop, time limits
  *   lq_admin_listen.c   accepting
+ *   lq_admin_tunnel.c   TLS in front of libmicrohttpd
+ *   lq_admin_access.c   who may ask what
  *   lq_admin_http.c     requests and answers, as libmicrohttpd has them
  *   lq_admin_host.c     which names of this server a request may use
  *   lq_admin_route.c    method and path -> handler
@@ -21,6 +23,7 @@
 #include "lq_admin.h"
 #include "lq_contest.h"
 #include "lq_force.h"
+#include "lq_gate.h"
 #include "lq_list.h"
 #include "lq_listing.h"
 #include "lq_stream.h"
@@ -61,6 +64,9 @@ struct lq_admin_link {
     uint64_t since_ms;       /* accepted, or its latest request was answered */
     int fd;                  /* libmicrohttpd's */
     char address[LQ_STREAM_ADDRESS];
+    bool is_encrypted;
+    struct lq_admin_tunnel *tunnel;   /* of such a one; NULL once that is closed */
+    char names[LQ_CERTIFICATE_NAMES]; /* of its certificate, or empty */
 };
 
 struct lq_admin {
@@ -74,6 +80,9 @@ struct lq_admin {
     int fd;                   /* the listening socket; -1: none (any more) */
     bool is_accepting;        /* `accepting` runs: there is room, and there are descriptors */
     uint64_t accept_again_ms; /* after running out of descriptors; else LQ_NEVER */
+    struct lq_gate *gate;     /* NULL: without TLS */
+    struct lq_list tunnels;
+    size_t n_tunnels;
     struct lq_list links;
     size_t n_links; /* those that were cut included */
     uint64_t timeout_ms;
@@ -93,13 +102,32 @@ void lq_admin_run(struct lq_admin *admin);
 
 /* ---- lq_admin_listen.c */
 
-/* Begins to accept on admin->fd, which listens. */
-void lq_admin_listen_start(struct lq_admin *admin);
+/* Begins to accept on admin->fd, which listens. False: it can't, which was logged. */
+bool lq_admin_listen_start(struct lq_admin *admin);
 
 /* There is room for another connection. */
 void lq_admin_listen_resume(struct lq_admin *admin);
 
+/* Takes from the gate those for which there is room. */
+void lq_admin_listen_admit(struct lq_admin *admin);
+
+/* ---- lq_admin_tunnel.c */
+
+/* Serves an encrypted stream, and owns it from now on. */
+void lq_admin_tunnel_open(struct lq_admin *admin, struct lq_stream stream);
+
+/* Its link is gone: it ends once the client has the rest. */
+void lq_admin_tunnel_leave(struct lq_admin_tunnel *tunnel);
+
+void lq_admin_tunnel_close(struct lq_admin_tunnel *tunnel);
+
+/* Closes all, after giving each client as much as it takes at once. */
+void lq_admin_tunnels_stop(struct lq_admin *admin);
+
 /* ---- lq_admin_http.c */
+
+/* Hands a socket to libmicrohttpd. NULL: it was closed instead, which is a connection lost. */
+struct lq_admin_link *lq_admin_http_add(struct lq_admin *admin, int fd);
 
 /* Has the daemon call what is in this file. NULL when there is no memory or descriptor left. */
 struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin);
@@ -138,7 +166,9 @@ struct lq_admin_request {
     struct lq_admin_parameter parameters[LQ_ADMIN_PARAMETERS_MAX];
     size_t n_parameters;
     const char *address, *by; /* who asks, and what it calls itself; may be empty */
-    bool has_room;            /* for a job */
+    const char *names;        /* of its certificate, as long as its connection lasts; NULL: none */
+    bool is_encrypted;
+    bool has_room; /* for a job */
 };
 
 struct lq_admin_answer {
@@ -155,6 +185,28 @@ struct lq_admin_answer {
 
 /* Does what is asked for and says what came of it. */
 struct lq_admin_answer lq_admin_answer(const struct lq_admin_request *request);
+
+/* ---- lq_admin_access.c */
+
+/* What a route needs. The strictest is 0, for a route that forgets to say. */
+enum lq_admin_access {
+    LQ_ACCESS_ADMIN_ALL,
+    LQ_ACCESS_ADMIN_KEY, /* of the parameter key */
+    LQ_ACCESS_SEE_KEY,
+    LQ_ACCESS_SEE_PREFIX, /* of the parameter prefix */
+    LQ_ACCESS_SEE_SOME,   /* for what shows no key */
+    LQ_ACCESS_OPEN,       /* not even TLS */
+};
+
+/* A refusal, which was logged and counted; else an answer with status 0. */
+struct lq_admin_answer lq_admin_check_access(const struct lq_admin_request *request,
+                                             enum lq_admin_access access);
+
+/* Of a request that was let in, with its `names`. */
+bool lq_admin_allows(const struct lq_security *security, const char *names,
+                     const struct lq_need *need);
+
+json_t *lq_admin_security(const struct lq_node_view *view);
 
 /* ---- lq_admin_query.c */
 
@@ -198,6 +250,7 @@ struct lq_admin_job {
     uint64_t token; /* one lock */
     struct lq_range range;
     struct lq_recall recall; /* history */
+    const char *names;       /* activity: those of its request */
     struct lq_moment as_of;
     struct lq_force *force;             /* a release; owned */
     struct lq_admin_download *download; /* a snapshot; owned */

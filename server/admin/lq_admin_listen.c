@@ -33,17 +33,20 @@ static void on_accept_failed(struct lq_admin *admin, int error)
     /* Everything else concerns a connection that died while it waited. */
 }
 
+static bool is_full(const struct lq_admin *admin)
+{
+    return admin->n_links >= LQ_ADMIN_LINKS_MAX || admin->n_tunnels >= LQ_ADMIN_LINKS_MAX;
+}
+
 static void accept_some(struct lq_admin *admin)
 {
     for (int i = 0; i < ACCEPTS; i++) {
-        struct sockaddr_storage peer;
-        socklen_t len = sizeof peer;
         int fd;
-        if (admin->n_links >= LQ_ADMIN_LINKS_MAX) {
+        if (is_full(admin)) {
             pause_accepting(admin);
             return;
         }
-        fd = accept4(admin->fd, (struct sockaddr *)&peer, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        fd = accept4(admin->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
             return;
         }
@@ -51,9 +54,32 @@ static void accept_some(struct lq_admin *admin)
             on_accept_failed(admin, errno);
             return;
         }
-        /* Closes `fd` when it fails, which is no more than a connection lost. */
-        (void)MHD_add_connection(admin->daemon, fd, (struct sockaddr *)&peer, len);
+        if (admin->gate != NULL) {
+            lq_gate_add(admin->gate, fd);
+        } else {
+            (void)lq_admin_http_add(admin, fd);
+        }
     }
+}
+
+void lq_admin_listen_admit(struct lq_admin *admin)
+{
+    struct lq_stream stream;
+    while (admin->gate != NULL && !is_full(admin) && lq_gate_take(admin->gate, &stream)) {
+        if (stream.tls != NULL) {
+            lq_admin_tunnel_open(admin, stream);
+        } else {
+            (void)lq_admin_http_add(admin, stream.fd);
+        }
+    }
+    if (!is_full(admin) && admin->accept_again_ms == LQ_NEVER) {
+        lq_admin_listen_resume(admin);
+    }
+}
+
+static void on_gate(void *admin)
+{
+    lq_admin_run(admin);
 }
 
 static void on_ready(uv_poll_t *poll, int status, int events)
@@ -77,8 +103,14 @@ void lq_admin_listen_resume(struct lq_admin *admin)
     }
 }
 
-void lq_admin_listen_start(struct lq_admin *admin)
+bool lq_admin_listen_start(struct lq_admin *admin)
 {
+    struct lq_security *security = admin->user.security;
     LQ_CHECK(uv_poll_init_socket(admin->loop, &admin->accepting, admin->fd) == 0);
     lq_admin_listen_resume(admin);
+    if (security != NULL) {
+        admin->gate =
+            lq_gate_start(security, LQ_PORT_ADMIN, security->handshakes_max, on_gate, admin);
+    }
+    return security == NULL || admin->gate != NULL;
 }

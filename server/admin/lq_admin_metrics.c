@@ -111,6 +111,32 @@ static void expose_clients(struct lq_exposition *out, const struct lq_hub_counte
     lq_expose_sample(out, hub->lost, "reason=\"lost\"");
 }
 
+static void expose_security(struct lq_exposition *out, const struct lq_node_view *view)
+{
+    const struct lq_security *security = view->security;
+    lq_expose(out, "gauge", "loquet_certificate_end_time_seconds",
+              "When the own certificate, and the first of the CAs, expire, since 1970.");
+    lq_expose_sample(out, (uint64_t)security->trust->ends_s, "which=\"cert\"");
+    if (security->trust->ca_ends_s != INT64_MAX) {
+        lq_expose_sample(out, (uint64_t)security->trust->ca_ends_s, "which=\"ca\"");
+    }
+    lq_expose_gauge(out, "loquet_reload_failed", security->reload_error.text[0] != '\0',
+                    "1 if the latest reload of certificates and rights failed.");
+    lq_expose_gauge(out, "loquet_plain_allowed", lq_security_takes_plain(security),
+                    "1 if connections without TLS are taken too.");
+    lq_expose_gauge(out, "loquet_plain_connections", view->plain_connections,
+                    "Connections of clients without TLS.");
+    lq_expose(out, "counter", "loquet_refused_connections_total",
+              "Connections refused or ended over TLS or their certificate.");
+    for (enum lq_port_kind port = LQ_PORT_CLIENT; port <= LQ_PORT_ADMIN; port++) {
+        lq_expose_sample(out, security->n_refused[port], "port=\"%s\"", lq_port_word(port));
+    }
+    lq_expose(out, "counter", "loquet_denied_requests_total", "Requests that lacked this right.");
+    for (enum lq_right right = LQ_RIGHT_SEE; right <= LQ_RIGHT_ADMIN; right++) {
+        lq_expose_sample(out, security->n_denied[right], "right=\"%s\"", lq_right_word(right));
+    }
+}
+
 /* ---- A node of a cluster. */
 
 static void expose_cluster(struct lq_exposition *out, const struct lq_node_view *view)
@@ -186,6 +212,9 @@ struct lq_admin_answer lq_admin_metrics(const struct lq_admin_request *request)
     expose_table(&out, view);
     expose_locks(&out, &view->monitor->counts);
     expose_clients(&out, &view->hub);
+    if (view->security != NULL) {
+        expose_security(&out, view);
+    }
     if (!lq_admin_is_single(view)) {
         expose_cluster(&out, view);
         expose_log(&out, &view->replica);

@@ -11,28 +11,29 @@ static const struct route {
     const char *pattern;
     struct lq_admin_answer (*answer)(const struct lq_admin_request *request);
     enum { ANY, CLUSTER } where;
+    enum lq_admin_access access;
 } routes[] = {
-    {"GET", "/", lq_admin_page, ANY},
-    {"GET", "/livez", lq_admin_livez, ANY},
-    {"GET", "/readyz", lq_admin_readyz, ANY},
-    {"GET", "/v1/status", lq_admin_status, ANY},
-    {"GET", "/metrics", lq_admin_metrics, ANY},
-    {"GET", "/v1/locks", lq_admin_locks, ANY},
-    {"GET", "/v1/lock", lq_admin_lock, ANY},
-    {"GET", "/v1/history", lq_admin_history, ANY},
-    {"GET", "/v1/activity", lq_admin_activity, ANY},
-    {"GET", "/v1/ping", lq_admin_ping, ANY},
-    {"POST", "/v1/lock/release", lq_admin_force, ANY},
-    {"GET", "/v1/snapshot", lq_admin_snapshot, CLUSTER},
-    {"GET", "/v1/members", lq_admin_members, CLUSTER},
-    {"POST", "/v1/members", lq_admin_add, CLUSTER},
-    {"POST", "/v1/members/#/promote", lq_admin_promote, CLUSTER},
-    {"POST", "/v1/members/#/demote", lq_admin_demote, CLUSTER},
-    {"POST", "/v1/members/#/replace", lq_admin_replace, CLUSTER},
-    {"POST", "/v1/members/#/remove", lq_admin_remove, CLUSTER},
-    {"DELETE", "/v1/members/#", lq_admin_remove, CLUSTER},
-    {"POST", "/v1/leader/transfer", lq_admin_transfer, CLUSTER},
-    {"POST", "/v1/cluster/raise", lq_admin_raise, CLUSTER},
+    {"GET", "/", lq_admin_page, ANY, LQ_ACCESS_SEE_SOME},
+    {"GET", "/livez", lq_admin_livez, ANY, LQ_ACCESS_OPEN},
+    {"GET", "/readyz", lq_admin_readyz, ANY, LQ_ACCESS_OPEN},
+    {"GET", "/v1/status", lq_admin_status, ANY, LQ_ACCESS_SEE_SOME},
+    {"GET", "/metrics", lq_admin_metrics, ANY, LQ_ACCESS_SEE_SOME},
+    {"GET", "/v1/locks", lq_admin_locks, ANY, LQ_ACCESS_SEE_PREFIX},
+    {"GET", "/v1/lock", lq_admin_lock, ANY, LQ_ACCESS_SEE_KEY},
+    {"GET", "/v1/history", lq_admin_history, ANY, LQ_ACCESS_SEE_KEY},
+    {"GET", "/v1/activity", lq_admin_activity, ANY, LQ_ACCESS_SEE_SOME},
+    {"GET", "/v1/ping", lq_admin_ping, ANY, LQ_ACCESS_SEE_SOME},
+    {"POST", "/v1/lock/release", lq_admin_force, ANY, LQ_ACCESS_ADMIN_KEY},
+    {"GET", "/v1/snapshot", lq_admin_snapshot, CLUSTER, LQ_ACCESS_ADMIN_ALL},
+    {"GET", "/v1/members", lq_admin_members, CLUSTER, LQ_ACCESS_SEE_SOME},
+    {"POST", "/v1/members", lq_admin_add, CLUSTER, LQ_ACCESS_ADMIN_ALL},
+    {"POST", "/v1/members/#/promote", lq_admin_promote, CLUSTER, LQ_ACCESS_ADMIN_ALL},
+    {"POST", "/v1/members/#/demote", lq_admin_demote, CLUSTER, LQ_ACCESS_ADMIN_ALL},
+    {"POST", "/v1/members/#/replace", lq_admin_replace, CLUSTER, LQ_ACCESS_ADMIN_ALL},
+    {"POST", "/v1/members/#/remove", lq_admin_remove, CLUSTER, LQ_ACCESS_ADMIN_ALL},
+    {"DELETE", "/v1/members/#", lq_admin_remove, CLUSTER, LQ_ACCESS_ADMIN_ALL},
+    {"POST", "/v1/leader/transfer", lq_admin_transfer, CLUSTER, LQ_ACCESS_ADMIN_ALL},
+    {"POST", "/v1/cluster/raise", lq_admin_raise, CLUSTER, LQ_ACCESS_ADMIN_ALL},
 };
 
 #define N_ROUTES (sizeof routes / sizeof *routes)
@@ -116,6 +117,10 @@ static struct lq_admin_answer refuse_path(const struct lq_admin_request *request
 static struct lq_admin_answer call(const struct route *route,
                                    const struct lq_admin_request *request)
 {
+    struct lq_admin_answer refusal = lq_admin_check_access(request, route->access);
+    if (refusal.status != 0) {
+        return refusal;
+    }
     if (strcmp(route->method, "POST") == 0 && !is_json(request->content_type)) {
         return lq_admin_fault(MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, "content_type",
                               "a POST needs the header Content-Type: application/json");
@@ -136,6 +141,7 @@ struct lq_admin_answer lq_admin_answer(const struct lq_admin_request *request)
     struct lq_admin_request read = *request;
     /* HEAD is GET; libmicrohttpd leaves the body out. */
     const char *method = strcmp(request->method, "HEAD") == 0 ? "GET" : request->method;
+    struct lq_admin_answer refusal;
     bool is_path = false;
     for (size_t i = 0; i < N_ROUTES; i++) {
         if (fits(&routes[i], request->path, &read.node)) {
@@ -144,6 +150,10 @@ struct lq_admin_answer lq_admin_answer(const struct lq_admin_request *request)
                 return call(&routes[i], &read);
             }
         }
+    }
+    refusal = lq_admin_check_access(request, LQ_ACCESS_SEE_SOME);
+    if (refusal.status != 0) {
+        return refusal;
     }
     return is_path ? refuse_method(request) : refuse_path(request);
 }

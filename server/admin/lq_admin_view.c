@@ -244,6 +244,7 @@ struct lq_admin_answer lq_admin_status(const struct lq_admin_request *request)
         set_node(object, view);
     }
     lq_admin_set(object, "level", lq_admin_level(view));
+    lq_admin_set(object, "security", lq_admin_security(view));
     lq_admin_set(object, "table", table_of(view));
     lq_admin_set(object, "requests", requests_of(view));
     return (struct lq_admin_answer){.status = MHD_HTTP_OK, .json = object};

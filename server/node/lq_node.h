@@ -27,9 +27,11 @@ struct lq_node;
 
 /* Starts a node. Never NULL; when it can't start, which was logged, lq_node_has_failed says so. */
 struct lq_node *lq_node_start(uv_loop_t *loop, const struct lq_config *config,
-                              struct lq_monitor *monitor);
+                              struct lq_monitor *monitor, struct lq_security *security);
 
 struct lq_backend *lq_node_backend(struct lq_node *node);
+
+struct lq_links *lq_node_links(const struct lq_node *node);
 
 struct lq_table *lq_node_table(const struct lq_node *node);
 

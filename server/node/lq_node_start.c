@@ -211,7 +211,8 @@ static void on_refused(void *context, uint32_t peer, enum lq_link_verdict reason
     lq_replica_link_refused(node->replica, peer, reason);
 }
 
-static bool make_links(struct lq_node *node, uv_loop_t *loop, const struct lq_config *config)
+static bool make_links(struct lq_node *node, uv_loop_t *loop, const struct lq_config *config,
+                       struct lq_security *security)
 {
     struct lq_links_user user = {.context = node,
                                  .wake = on_wake,
@@ -227,10 +228,16 @@ static bool make_links(struct lq_node *node, uv_loop_t *loop, const struct lq_co
     lq_links_defaults(&options);
     options.node = node->id;
     options.cluster = node->cluster;
+    options.security = security;
     node->links = lq_links_new(loop, &options, &user);
     lq_links_set_members(node->links, lq_replica_members(node->replica));
     return lq_links_listen(node->links,
                            config->peer_listen[0] == '\0' ? config->peer : config->peer_listen);
+}
+
+struct lq_links *lq_node_links(const struct lq_node *node)
+{
+    return node->links;
 }
 
 /* ---- Beginning and end. */
@@ -245,15 +252,15 @@ static bool start(struct lq_node *node, uv_loop_t *loop, const struct lq_config 
         return false;
     }
     node->disk = lq_disk_start(loop, &node->dir);
-    return make_links(node, loop, config);
+    return true;
 }
 
 struct lq_node *lq_node_start(uv_loop_t *loop, const struct lq_config *config,
-                              struct lq_monitor *monitor)
+                              struct lq_monitor *monitor, struct lq_security *security)
 {
     struct lq_node *node = lq_calloc(1, sizeof *node);
     node->id = (uint32_t)config->node_id;
-    node->has_failed = !start(node, loop, config);
+    node->has_failed = !start(node, loop, config) || !make_links(node, loop, config, security);
     if (!node->has_failed) {
         node->members = *lq_replica_members(node->replica);
         lq_replica_monitor(node->replica, monitor);

@@ -19,13 +19,13 @@
 
 static void on_event(uv_poll_t *poll, int status, int events);
 
-struct lq_conn *lq_conn_new(struct lq_links *links, int fd, enum lq_conn_state state,
-                            const struct sockaddr *address, socklen_t len)
+struct lq_conn *lq_conn_new(struct lq_links *links, struct lq_stream stream,
+                            enum lq_conn_state state, const struct sockaddr *address, socklen_t len)
 {
     struct lq_conn *conn = lq_calloc(1, sizeof *conn);
     conn->links = links;
-    lq_stream_tcp_init(&conn->stream, fd);
-    if (uv_poll_init_socket(links->loop, &conn->poll, fd) != 0) {
+    conn->stream = stream;
+    if (uv_poll_init_socket(links->loop, &conn->poll, stream.fd) != 0) {
         conn->stream.ops->close(&conn->stream);
         lq_free(conn);
         return NULL;
@@ -93,8 +93,9 @@ void lq_conn_close(struct lq_conn *conn)
 
 static void ask(struct lq_conn *conn)
 {
-    int interest = conn->state == LQ_CONN_CONNECTING ? 0 : UV_READABLE;
-    if (conn->state == LQ_CONN_CONNECTING || conn->out.len > 0) {
+    bool only_writes = conn->state == LQ_CONN_CONNECTING && !conn->is_shake_awaited;
+    int interest = only_writes ? 0 : UV_READABLE;
+    if (only_writes || conn->out.len > 0) {
         interest |= UV_WRITABLE;
     }
     if (interest != conn->interest) {
@@ -301,7 +302,9 @@ static void on_event(uv_poll_t *poll, int status, int events)
 {
     struct lq_conn *conn = LQ_CONTAINER(poll, struct lq_conn, poll);
     struct lq_links *links = conn->links;
-    if (conn->state == LQ_CONN_CONNECTING) {
+    if (conn->state == LQ_CONN_CONNECTING && conn->stream.tls != NULL) {
+        lq_links_tls_shake(conn);
+    } else if (conn->state == LQ_CONN_CONNECTING) {
         lq_dialler_connected(conn);
     } else if (status < 0) {
         lq_conn_read_rest(conn);

@@ -66,7 +66,11 @@ static void take_frames(struct lq_conn *conn)
         }
     }
     if (framed == LQ_FRAMED_BAD) {
-        lq_conn_end(conn, LQ_END_BAD, "it sent a length that no frame has");
+        bool is_tls = conn->state == LQ_CONN_WAITING && conn->in.bytes[0] == LQ_TLS_FIRST_BYTE &&
+                      conn->in.bytes[1] == 3;
+        lq_conn_end(conn, LQ_END_BAD,
+                    is_tls ? "it speaks TLS, and this node has no certificate"
+                           : "it sent a length that no frame has");
     } else if (conn->state == LQ_CONN_HELD && conn->in.len > used) {
         lq_conn_end(conn, LQ_END_BAD, "it went on before its hello was answered");
     }
@@ -100,7 +104,7 @@ static void end_reading(struct lq_conn *conn, enum lq_stream_result result)
         lq_conn_end(conn, LQ_END_CLOSED,
                     conn->state == LQ_CONN_WAITING ? "it ended in the middle of its hello"
                                                    : "the other side closed it");
-    } else if (result == LQ_STREAM_BROKEN) {
+    } else if (result == LQ_STREAM_BROKEN && !lq_links_tls_end(conn)) {
         lq_conn_end(conn, error == ECONNRESET || error == EPIPE ? LQ_END_RESET : LQ_END_BROKEN,
                     strerror(error));
     }
@@ -143,13 +147,18 @@ void lq_conn_read(struct lq_conn *conn)
     if (conn->state == LQ_CONN_HELD) {
         (void)read_once(conn, 1, &is_dry);
     }
+    while (conn->state != LQ_CONN_CLOSED && conn->stream.has_input) {
+        (void)read_once(conn, LQ_ROUND_BYTES, &is_dry);
+    }
 }
 
 void lq_conn_read_rest(struct lq_conn *conn)
 {
     bool is_dry = false;
     for (int i = 0; i < LAST_READS && conn->state != LQ_CONN_CLOSED && !is_dry; i++) {
-        (void)read_once(conn, LQ_ROUND_BYTES, &is_dry);
+        if (read_once(conn, LQ_ROUND_BYTES, &is_dry) > 0 && conn->stream.tls != NULL) {
+            is_dry = false; /* records yield less than was read */
+        }
     }
     lq_conn_end(conn, LQ_END_BROKEN, "the connection broke");
 }

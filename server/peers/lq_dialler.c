@@ -127,8 +127,8 @@ void lq_dialler_failed(struct lq_links_peer *peer, enum lq_end end, const char *
 static bool was_not_known(const struct lq_conn *conn, enum lq_end end)
 {
     int unread = 0;
-    return conn->state == LQ_CONN_GREETING && conn->said_more && end == LQ_END_CLOSED &&
-           conn->in.len == 0 && conn->out.len == 0 &&
+    return conn->state == LQ_CONN_GREETING && conn->said_more && conn->stream.tls == NULL &&
+           end == LQ_END_CLOSED && conn->in.len == 0 && conn->out.len == 0 &&
            ioctl(conn->stream.fd, SIOCOUTQ, &unread) == 0 && unread == 0;
 }
 
@@ -191,7 +191,8 @@ static struct lq_conn *connect_to(struct lq_links *links, const struct addrinfo 
     if (fd < 0) {
         return NULL;
     }
-    conn = lq_conn_new(links, fd, LQ_CONN_CONNECTING, info->ai_addr, info->ai_addrlen);
+    conn =
+        lq_conn_new(links, lq_stream_tcp(fd), LQ_CONN_CONNECTING, info->ai_addr, info->ai_addrlen);
     errno = ENOBUFS;
     return conn;
 }
@@ -234,10 +235,19 @@ static int error_of(const struct lq_conn *conn)
     return error == 0 && is_own_echo(conn->stream.fd) ? ECONNREFUSED : error;
 }
 
+void lq_dialler_greet(struct lq_conn *conn)
+{
+    struct lq_links *links = conn->links;
+    lq_conn_move(conn, LQ_CONN_GREETING, lq_clock_ms() + LQ_GREETING_MS);
+    links->user.wake(links->user.context);
+    if (conn->state == LQ_CONN_GREETING) {
+        lq_greet_say(conn, conn->peer->node);
+    }
+}
+
 void lq_dialler_connected(struct lq_conn *conn)
 {
     struct lq_links_peer *peer = conn->peer;
-    struct lq_links *links = conn->links;
     int error = error_of(conn);
     if (conn->asked != 0) {
         if (error == 0) {
@@ -248,10 +258,8 @@ void lq_dialler_connected(struct lq_conn *conn)
         return;
     }
     if (error == 0) {
-        lq_conn_move(conn, LQ_CONN_GREETING, lq_clock_ms() + LQ_GREETING_MS);
-        links->user.wake(links->user.context);
-        if (conn->state == LQ_CONN_GREETING) {
-            lq_greet_say(conn, peer->node);
+        if (!lq_links_tls_dial(conn)) {
+            lq_dialler_greet(conn);
         }
         return;
     }

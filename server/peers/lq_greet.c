@@ -52,7 +52,9 @@ static void refused_by_key(uint32_t node, char ret_key[LQ_LIMITER_KEY])
 
 static void say_refusal(struct lq_conn *conn, uint8_t reason)
 {
-    const struct lq_refusal refusal = {.reason = reason, .cluster = conn->links->options.cluster};
+    const struct lq_refusal refusal = {
+        .reason = reason,
+        .cluster = reason == LQ_REFUSAL_NEEDS_TLS ? 0 : conn->links->options.cluster};
     struct lq_buffer bytes;
     lq_buffer_init(&bytes);
     lq_refusal_put(&bytes, &refusal);
@@ -62,6 +64,15 @@ static void say_refusal(struct lq_conn *conn, uint8_t reason)
 }
 
 /* Says why and ends; but not to a node that does not know the reason: its log would blame this one. */
+static void send_away(struct lq_conn *conn, uint8_t reason)
+{
+    if (reason > LQ_REFUSAL_ANOTHER && conn->hello.level <= 1) {
+        lq_conn_close(conn);
+    } else {
+        say_refusal(conn, reason);
+    }
+}
+
 static void refuse(struct lq_conn *conn, uint8_t reason, const struct lq_verdict_words *words)
 {
     struct lq_links *links = conn->links;
@@ -74,11 +85,7 @@ static void refuse(struct lq_conn *conn, uint8_t reason, const struct lq_verdict
                LQ_TEXT("address", conn->address), LQ_TEXT("its_cluster", cluster),
                LQ_TEXT("why", words->why), LQ_TEXT("advice", words->advice));
     }
-    if (reason > LQ_REFUSAL_ANOTHER && conn->hello.level <= 1) {
-        lq_conn_close(conn);
-    } else {
-        say_refusal(conn, reason);
-    }
+    send_away(conn, reason);
 }
 
 void lq_greet_turn_away(struct lq_conn *conn)
@@ -231,6 +238,10 @@ static void take_refusal(struct lq_conn *conn, const struct lq_refusal *refusal)
     struct lq_links_peer *peer = conn->peer;
     const struct lq_links_options *options = &conn->links->options;
     uint64_t again_ms = options->retry_max_ms;
+    if (lq_links_tls_refusal(refusal->reason) != NULL) {
+        lq_conn_end(conn, LQ_END_BAD, lq_links_tls_refusal(refusal->reason));
+        return;
+    }
     if (refusal->reason == LQ_REFUSAL_ANOTHER) {
         again_ms =
             lq_backoff_next(peer->dial.delay_ms, options->retry_min_ms, options->retry_max_ms);
@@ -267,7 +278,11 @@ void lq_greet_first(struct lq_conn *conn, const uint8_t *body, size_t len)
     struct lq_hello hello;
     struct lq_refusal refusal;
     bool is_hello = lq_hello_decode(body, len, &hello);
-    if (conn->asked != 0) {
+    uint8_t reason = is_hello && !conn->is_dialled ? lq_links_tls_judge(conn, hello.from) : 0;
+    if (reason != 0) {
+        conn->hello = hello;
+        send_away(conn, reason);
+    } else if (conn->asked != 0) {
         lq_question_answered(conn, is_hello ? &hello : NULL);
     } else if (is_hello && hello.is_question) {
         lq_question_answer(conn, &hello);
@@ -322,6 +337,10 @@ static void decide(struct lq_conn *conn)
 {
     struct lq_links_peer *peer = lq_links_find(conn->links, conn->hello.from);
     enum lq_link_verdict verdict = LQ_LINK_OK;
+    if (!lq_links_tls_is_of(conn, peer)) { /* it became a member while its hello was held */
+        send_away(conn, LQ_REFUSAL_WRONG_HOST);
+        return;
+    }
     if (peer != NULL) {
         peer->dial.delay_ms = 0; /* it is there */
     }

@@ -137,6 +137,8 @@ static void set_address(struct lq_links_peer *peer, const char *address)
         if (peer->link != NULL) {
             lq_conn_end(peer->link, LQ_END_CLOSED, "its address has changed");
         }
+    } else if (peer->link != NULL && !lq_links_tls_is_of(peer->link, peer)) {
+        lq_conn_end(peer->link, LQ_END_BAD, "its certificate does not name its host as a member");
     }
 }
 

@@ -23,6 +23,7 @@
 #include "lq_members.h"
 #include "lq_message.h"
 #include "lq_replica.h"
+#include "lq_security.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -63,6 +64,7 @@ struct lq_links_options {
     uint32_t silence_ms;                 /* a link that was silent this long is made anew */
     uint64_t full_bytes;                 /* queued to a peer before it is called full */
     uint64_t queue_max_bytes;            /* beyond it the link is closed */
+    struct lq_security *security;        /* NULL: without TLS */
 };
 
 /* The defaults of everything but node and cluster. */
@@ -87,6 +89,9 @@ void lq_links_send(struct lq_links *links, uint32_t node, const uint8_t *bytes, 
 
 /* Closes a link after what is queued was given to the kernel, as far as it takes it at once. */
 void lq_links_unlink(struct lq_links *links, uint32_t node, const char *text);
+
+/* Ends connections whose certificate is no longer accepted. */
+void lq_links_check_certificates(struct lq_links *links);
 
 /* The end of a turn: writes once to each link that has something queued. */
 void lq_links_flush(struct lq_links *links);

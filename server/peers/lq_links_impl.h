@@ -6,6 +6,7 @@
  *   lq_dialler   attempts to reach a peer
  *   lq_question  whether a peer knows more than the first form of the hello
  *   lq_port      the port on which peers come in
+ *   lq_links_tls what TLS adds
  *
  * The user is called from the loop only. So whatever may happen inside of a call of lq_links_*
  * merely notes what is due, and has the timer tell it. And whoever calls the user goes on as if
@@ -17,6 +18,7 @@
 #include "lq_address.h"
 #include "lq_buffer.h"
 #include "lq_contest.h"
+#include "lq_gate.h"
 #include "lq_links.h"
 #include "lq_list.h"
 #include "lq_outqueue.h"
@@ -54,7 +56,7 @@ struct lq_links_peer;
 /* ---- One connection. */
 
 enum lq_conn_state {
-    LQ_CONN_CONNECTING, /* dialled; not connected yet */
+    LQ_CONN_CONNECTING, /* dialled; not connected yet, or in its handshake */
     LQ_CONN_GREETING,   /* dialled; hello said, the answer is awaited */
     LQ_CONN_WAITING,    /* came in; its hello is awaited */
     LQ_CONN_HELD,       /* came in; its hello is there, the answer not decided yet */
@@ -85,6 +87,7 @@ struct lq_conn {
     bool is_untold;    /* UP: the peer has just refused this node, and may do so again: nothing is
                           logged of the link before the first message */
     bool is_full;
+    bool is_shake_awaited;  /* CONNECTING: the handshake waits for the other side */
     bool said_more;         /* this node said its hello in the second form */
     bool fell_back;         /* or knows that, but the other side seems not to */
     uint32_t asked;         /* not 0: this connection only asks that node, and becomes no link */
@@ -100,10 +103,11 @@ struct lq_conn {
     char address[LQ_ADDRESS_TEXT];
 };
 
-/* Takes over a descriptor in the state CONNECTING or WAITING. NULL when the loop can't watch it: it
+/* Takes over a stream in the state CONNECTING or WAITING. NULL when the loop can't watch it: it
  * was closed. */
-struct lq_conn *lq_conn_new(struct lq_links *links, int fd, enum lq_conn_state state,
-                            const struct sockaddr *address, socklen_t len);
+struct lq_conn *lq_conn_new(struct lq_links *links, struct lq_stream stream,
+                            enum lq_conn_state state, const struct sockaddr *address,
+                            socklen_t len);
 
 /* Moves to a state that has until `deadline_ms`, and asks the kernel for what it needs. */
 void lq_conn_move(struct lq_conn *conn, enum lq_conn_state state, uint64_t deadline_ms);
@@ -188,7 +192,8 @@ struct lq_links {
     struct lq_list peers;
     struct lq_list conns; /* all that are not closed, the oldest first */
     uv_timer_t timer;
-    uint64_t timer_ms; /* when it goes off, or LQ_NEVER */
+    uint64_t timer_ms;    /* when it goes off, or LQ_NEVER */
+    struct lq_gate *gate; /* NULL: without TLS */
     uv_poll_t port;
     int port_fd;         /* -1: not listening */
     uint64_t port_at_ms; /* accepting goes on, LQ_NEVER: it does */
@@ -278,6 +283,9 @@ void lq_dialler_start(struct lq_links_peer *peer);
 /* The connection of an attempt is connected, or not. */
 void lq_dialler_connected(struct lq_conn *conn);
 
+/* It is ready for the hello. */
+void lq_dialler_greet(struct lq_conn *conn);
+
 /* It ended before it became a link, and is closed already: the next address is tried. */
 void lq_dialler_failed(struct lq_links_peer *peer, enum lq_end end, const char *why);
 
@@ -289,6 +297,26 @@ void lq_dialler_later(struct lq_links_peer *peer, uint64_t delay_ms);
 
 /* Plans the first attempt after a link ended that had stood since peer->since_ms. */
 void lq_dialler_again(struct lq_links_peer *peer);
+
+/* ---- lq_links_tls.c */
+
+/* The connection of an attempt is connected: whether a handshake comes first. */
+bool lq_links_tls_dial(struct lq_conn *conn);
+
+/* Goes on with that. May call the user. */
+void lq_links_tls_shake(struct lq_conn *conn);
+
+/* Ends a connection if TLS has failed on it. */
+bool lq_links_tls_end(struct lq_conn *conn);
+
+/* The words for a refusal that is about TLS; else NULL. */
+const char *lq_links_tls_refusal(uint8_t reason);
+
+/* False if it has a certificate, the peer (or NULL) an address, and the two do not match. */
+bool lq_links_tls_is_of(const struct lq_conn *conn, const struct lq_links_peer *peer);
+
+/* 0 if who came in may speak as that node; else the reason of its refusal, which was logged. */
+uint8_t lq_links_tls_judge(const struct lq_conn *conn, uint32_t node);
 
 /* ---- lq_port.c */
 

@@ -59,6 +59,27 @@ static void evict(struct lq_links *links)
     }
 }
 
+static void admit(struct lq_links *links, struct lq_stream stream)
+{
+    struct sockaddr_storage address;
+    socklen_t len = sizeof address;
+    if (getpeername(stream.fd, (struct sockaddr *)&address, &len) != 0) {
+        stream.ops->close(&stream); /* it was reset while it waited */
+        return;
+    }
+    evict(links);
+    (void)lq_conn_new(links, stream, LQ_CONN_WAITING, (struct sockaddr *)&address, len);
+}
+
+static void on_gate(void *context)
+{
+    struct lq_links *links = context;
+    struct lq_stream stream;
+    while (lq_gate_take(links->gate, &stream)) {
+        admit(links, stream);
+    }
+}
+
 static void on_ready(uv_poll_t *poll, int status, int events)
 {
     struct lq_links *links = LQ_CONTAINER(poll, struct lq_links, port);
@@ -68,22 +89,30 @@ static void on_ready(uv_poll_t *poll, int status, int events)
         return;
     }
     for (int i = 0; i < ACCEPTS; i++) {
-        struct sockaddr_storage address;
-        socklen_t len = sizeof address;
-        int fd = accept4(links->port_fd, (struct sockaddr *)&address, &len,
-                         SOCK_NONBLOCK | SOCK_CLOEXEC);
+        int fd = accept4(links->port_fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd < 0) {
             on_accept_failed(links, errno);
             return;
         }
-        evict(links);
-        (void)lq_conn_new(links, fd, LQ_CONN_WAITING, (struct sockaddr *)&address, len);
+        if (links->gate != NULL) {
+            lq_gate_add(links->gate, fd);
+        } else {
+            admit(links, lq_stream_tcp(fd));
+        }
     }
 }
 
 bool lq_links_listen(struct lq_links *links, const char *address)
 {
+    struct lq_security *security = links->options.security;
     LQ_CHECK(links->port_fd < 0);
+    if (security != NULL) {
+        links->gate =
+            lq_gate_start(security, LQ_PORT_PEER, security->handshakes_max, on_gate, links);
+        if (links->gate == NULL) {
+            return false;
+        }
+    }
     links->port_fd = lq_listen_open(address, "--peer, or --peer-listen", SOMAXCONN);
     if (links->port_fd < 0) {
         return false;
@@ -102,6 +131,8 @@ static void on_closed(uv_handle_t *handle)
 
 void lq_port_close(struct lq_links *links)
 {
+    lq_gate_stop(links->gate);
+    links->gate = NULL;
     if (links->port_fd >= 0) {
         uv_close((uv_handle_t *)&links->port, on_closed);
         (void)close(links->port_fd);

@@ -46,7 +46,8 @@ void lq_question_ask(struct lq_links_peer *peer)
     }
     fd = lq_dialler_connect((struct sockaddr *)&address, len);
     if (fd >= 0) {
-        conn = lq_conn_new(peer->links, fd, LQ_CONN_CONNECTING, (struct sockaddr *)&address, len);
+        conn = lq_conn_new(peer->links, lq_stream_tcp(fd), LQ_CONN_CONNECTING,
+                           (struct sockaddr *)&address, len);
         if (conn != NULL) {
             conn->asked = peer->node;
         }

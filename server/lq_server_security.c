@@ -1,0 +1,58 @@
+/* A server with a certificate: what becomes of its connections when the trust changes. */
+#include "lq_check.h"
+#include "lq_mem.h"
+#include "lq_server_impl.h"
+
+#include <sys/resource.h>
+
+/* In one go, so that no request meets half of the new. It takes no cryptography. */
+static void on_change(void *context)
+{
+    struct lq_server *server = context;
+    lq_hub_set_rights(server->hub, server->security->trust->rights);
+    for (struct lq_list *at = server->links.next; at != &server->links; at = at->next) {
+        struct lq_client_conn *link = LQ_CONTAINER(at, struct lq_client_conn, in_links);
+        if (link->session != NULL &&
+            lq_security_objection(server->security, LQ_PORT_CLIENT, &link->stream) != NULL) {
+            lq_session_end(link->session, LQ_WIRE_CERTIFICATE);
+        }
+    }
+    if (server->node != NULL && !lq_node_has_failed(server->node)) {
+        lq_links_check_certificates(lq_node_links(server->node));
+    }
+    if (server->admin != NULL) {
+        lq_admin_check_certificates(server->admin);
+    }
+    lq_server_wake(server);
+}
+
+bool lq_server_start_security(struct lq_server *server)
+{
+    if (server->config->cert[0] == '\0') {
+        return true;
+    }
+    server->security = lq_malloc(sizeof *server->security);
+    *server->security = (struct lq_security){.config = server->config,
+                                             .notices = &server->notices,
+                                             .handshakes_max = lq_server_handshakes_max(),
+                                             .on_change = on_change,
+                                             .context = server};
+    return lq_security_start(server->security, &server->loop);
+}
+
+size_t lq_server_handshakes_max(void)
+{
+    struct rlimit limit;
+    LQ_CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
+    return (size_t)lq_earlier(limit.rlim_max / 16 + 1, LQ_HANDSHAKES_MAX);
+}
+
+void lq_server_denied(void *connection, const struct lq_need *need)
+{
+    const struct lq_client_conn *link = connection;
+    const struct lq_identity *identity = lq_tls_identity(&link->stream);
+    char address[LQ_STREAM_ADDRESS];
+    LQ_CHECK(identity != NULL);
+    lq_stream_address(link->stream.fd, address);
+    lq_security_denied(link->server->security, address, identity->names, need);
+}

@@ -1,0 +1,119 @@
+/* What TLS adds to links: the handshake of who dials, and that a node's certificate is for the host
+ * that the members have for it. Who comes in has passed the gate (lq_port.c).
+ *
+ * A node that takes plain connections dials plain, since others may have no certificate yet; any other
+ * dials TLS. Both ends of a pair dial, so two nodes that are one step apart always meet. */
+#include "lq_clock.h"
+#include "lq_links_impl.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+/* ---- Dialling. */
+
+bool lq_links_tls_dial(struct lq_conn *conn)
+{
+    struct lq_security *security = conn->links->options.security;
+    struct lq_address address = {0};
+    if (lq_security_takes_plain(security)) {
+        return false;
+    }
+    (void)lq_address_parse(conn->peer->address, &address); /* it was resolved */
+    lq_tls_dial(&conn->stream, security->trust, address.host);
+    lq_conn_move(conn, LQ_CONN_CONNECTING, lq_clock_ms() + LQ_GREETING_MS);
+    return true;
+}
+
+/* The words are the stream's, which ends first. */
+bool lq_links_tls_end(struct lq_conn *conn)
+{
+    const struct lq_tls_fault *kept = lq_tls_fault(&conn->stream);
+    if (kept != NULL) {
+        struct lq_tls_fault fault = *kept;
+        lq_conn_end(conn, LQ_END_BAD, fault.why);
+    }
+    return kept != NULL;
+}
+
+void lq_links_tls_shake(struct lq_conn *conn)
+{
+    enum lq_shake shake = lq_tls_shake(&conn->stream);
+    const char *why;
+    switch (shake) {
+    case LQ_SHAKE_READ:
+    case LQ_SHAKE_WRITE:
+        conn->is_shake_awaited = shake == LQ_SHAKE_READ;
+        lq_conn_move(conn, LQ_CONN_CONNECTING, conn->deadline_ms);
+        break;
+    case LQ_SHAKE_FAILED:
+        lq_tls_refuse(&conn->stream);
+        (void)lq_links_tls_end(conn);
+        break;
+    case LQ_SHAKE_ENDED:
+        lq_conn_end(conn, errno == ECONNRESET || errno == EPIPE ? LQ_END_RESET : LQ_END_CLOSED,
+                    "it ended the TLS handshake: it stops, or has no certificate");
+        break;
+    case LQ_SHAKE_DONE:
+        why = lq_security_objection(conn->links->options.security, LQ_PORT_PEER, &conn->stream);
+        if (why == NULL) {
+            lq_dialler_greet(conn);
+        } else {
+            lq_conn_end(conn, LQ_END_BAD, why);
+        }
+        break;
+    }
+}
+
+const char *lq_links_tls_refusal(uint8_t reason)
+{
+    return reason == LQ_REFUSAL_NEEDS_TLS
+               ? "it takes only TLS, and this node dials without: it has no cert, or plain is set"
+           : reason == LQ_REFUSAL_WRONG_HOST
+               ? "it refuses the certificate of this node: that does not name its host as a member"
+               : NULL;
+}
+
+/* ---- Who comes in. */
+
+bool lq_links_tls_is_of(const struct lq_conn *conn, const struct lq_links_peer *peer)
+{
+    struct lq_address address;
+    return conn->stream.tls == NULL || peer == NULL || peer->address[0] == '\0' ||
+           (lq_address_parse(peer->address, &address) && lq_tls_is_of(&conn->stream, address.host));
+}
+
+uint8_t lq_links_tls_judge(const struct lq_conn *conn, uint32_t node)
+{
+    struct lq_security *security = conn->links->options.security;
+    const struct lq_links_peer *peer = lq_links_find(conn->links, node);
+    const struct lq_identity *identity = lq_tls_identity(&conn->stream);
+    char why[LQ_TLS_WHY + LQ_ADDRESS_MAX], host[LQ_ADDRESS_TEXT];
+    lq_conn_host(conn, host);
+    if (identity == NULL && !lq_security_takes_plain(security)) {
+        lq_security_refused(security, LQ_PORT_PEER, host, "", "it does not speak TLS");
+        return LQ_REFUSAL_NEEDS_TLS;
+    }
+    if (identity != NULL && !lq_links_tls_is_of(conn, peer)) {
+        (void)snprintf(why, sizeof why, "its certificate does not name the host of node %u, at %s",
+                       (unsigned)node, peer->address);
+        lq_security_refused(security, LQ_PORT_PEER, host, identity->names, why);
+        return LQ_REFUSAL_WRONG_HOST;
+    }
+    return 0;
+}
+
+/* ---- Another trust. */
+
+void lq_links_check_certificates(struct lq_links *links)
+{
+    struct lq_list *at = links->conns.next;
+    while (at != &links->conns) {
+        struct lq_conn *conn = LQ_CONTAINER(at, struct lq_conn, in_conns);
+        const char *why =
+            lq_security_objection(links->options.security, LQ_PORT_PEER, &conn->stream);
+        if (why != NULL) {
+            lq_conn_end(conn, LQ_END_BROKEN, why);
+        }
+        at = why == NULL ? at->next : links->conns.next; /* an end may close others */
+    }
+}

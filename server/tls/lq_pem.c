@@ -1,0 +1,84 @@
+#include "lq_pem.h"
+
+#include "lq_check.h"
+#include "lq_mem.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+static unsigned char *find(unsigned char *from, const unsigned char *end, const char *word)
+{
+    return memmem(from, (size_t)(end - from), word, strlen(word));
+}
+
+static bool has(const gnutls_datum_t *block, const char *word)
+{
+    return find(block->data, block->data + block->size, word) != NULL;
+}
+
+static const char *add_block(struct lq_pem *pem, const gnutls_datum_t *block)
+{
+    if (!has(block, "-----END ")) {
+        return "it is cut off: an END line is missing";
+    }
+    if (has(block, "-----BEGIN CERTIFICATE-")) {
+        pem->certs = lq_realloc(pem->certs, pem->n_certs + 1, sizeof(gnutls_x509_crt_t));
+        LQ_CHECK(gnutls_x509_crt_init(&pem->certs[pem->n_certs]) == 0);
+        return gnutls_x509_crt_import(pem->certs[pem->n_certs++], block, GNUTLS_X509_FMT_PEM) < 0
+                   ? "a certificate in it is damaged"
+                   : NULL;
+    }
+    if (has(block, "-----BEGIN X509 CRL-")) {
+        pem->crls = lq_realloc(pem->crls, pem->n_crls + 1, sizeof(gnutls_x509_crl_t));
+        LQ_CHECK(gnutls_x509_crl_init(&pem->crls[pem->n_crls]) == 0);
+        return gnutls_x509_crl_import(pem->crls[pem->n_crls++], block, GNUTLS_X509_FMT_PEM) < 0
+                   ? "a CRL in it is damaged"
+                   : NULL;
+    }
+    return has(block, "PRIVATE KEY-----") || has(block, "PARAMETERS-----")
+               ? NULL
+               : "a block in it is neither CERTIFICATE nor X509 CRL";
+}
+
+static bool has_only_remarks(const gnutls_datum_t *text)
+{
+    bool is_remark = false;
+    for (unsigned i = 0; i < text->size; i++) {
+        unsigned char byte = text->data[i];
+        is_remark = byte == '#' || (is_remark && byte != '\n');
+        if (!is_remark && byte != ' ' && byte != '\t' && byte != '\r' && byte != '\n') {
+            return false;
+        }
+    }
+    return true;
+}
+
+const char *lq_pem_read(struct lq_pem *pem, const gnutls_datum_t *text)
+{
+    unsigned char *end = text->data + text->size, *at = find(text->data, end, "-----BEGIN ");
+    while (at != NULL) {
+        unsigned char *next = find(at + 1, end, "-----BEGIN ");
+        const char *why =
+            add_block(pem, &(gnutls_datum_t){at, (unsigned)((next == NULL ? end : next) - at)});
+        if (why != NULL) {
+            return why;
+        }
+        at = next;
+    }
+    return pem->n_certs + pem->n_crls > 0 || has_only_remarks(text)
+               ? NULL
+               : "it has no certificate in PEM form (-----BEGIN CERTIFICATE-----)";
+}
+
+void lq_pem_done(struct lq_pem *pem)
+{
+    for (unsigned i = 0; i < pem->n_certs; i++) {
+        gnutls_x509_crt_deinit(pem->certs[i]);
+    }
+    for (unsigned i = 0; i < pem->n_crls; i++) {
+        gnutls_x509_crl_deinit(pem->crls[i]);
+    }
+    lq_free(pem->certs);
+    lq_free(pem->crls);
+    *pem = (struct lq_pem){0};
+}

@@ -1,0 +1,190 @@
+#include "lq_security.h"
+
+#include "lq_check.h"
+#include "lq_clock.h"
+#include "lq_list.h"
+#include "lq_log.h"
+
+#define DAY_S     86400
+#define WARN_DAYS 14
+#define WARN_MS   3600000
+
+const char *lq_port_word(enum lq_port_kind port)
+{
+    static const char *const words[LQ_PORTS] = {"client", "peer", "admin"};
+    return words[port];
+}
+
+int64_t lq_security_days(int64_t ends_s)
+{
+    int64_t left_s = ends_s - lq_trust_now_s();
+    return left_s / DAY_S - (left_s % DAY_S < 0);
+}
+
+/* ---- Refusals. */
+
+void lq_security_refused(struct lq_security *security, enum lq_port_kind port, const char *address,
+                         const char *names, const char *why)
+{
+    const char *msg = lq_notices_take(security->notices, LQ_NOTICE_REFUSED);
+    security->n_refused[port]++;
+    if (msg != NULL) {
+        lq_log(LQ_LOG_WARN, msg, LQ_TEXT("port", lq_port_word(port)), LQ_TEXT("address", address),
+               LQ_TEXT("why", why), LQ_TEXT(names[0] == '\0' ? NULL : "claims", names));
+    }
+}
+
+void lq_security_denied(struct lq_security *security, const char *address, const char *names,
+                        const struct lq_need *need)
+{
+    const char *msg = lq_notices_take(security->notices, LQ_NOTICE_DENIED);
+    const char *what = need->kind == LQ_NEED_KEY      ? "key"
+                       : need->kind == LQ_NEED_PREFIX ? "prefix"
+                                                      : NULL;
+    security->n_denied[need->right]++;
+    if (msg != NULL) {
+        lq_log(LQ_LOG_WARN, msg, LQ_TEXT("name", names), LQ_TEXT("address", address),
+               LQ_TEXT("right", lq_right_word(need->right)),
+               lq_log_bytes(what, need->key, need->key_len));
+    }
+}
+
+const char *lq_security_objection(struct lq_security *security, enum lq_port_kind port,
+                                  const struct lq_stream *stream)
+{
+    const struct lq_identity *identity = lq_tls_identity(stream);
+    const char *why = identity == NULL ? NULL : lq_trust_objection(security->trust, port, identity);
+    char address[LQ_STREAM_ADDRESS];
+    if (why != NULL) {
+        lq_stream_address(stream->fd, address);
+        lq_security_refused(security, port, address, identity->names, why);
+    } else if (identity != NULL && identity->ends_s < security->first_end_s) {
+        security->first_end_s = identity->ends_s;
+    }
+    return why;
+}
+
+/* ---- Time. */
+
+static void warn_of_end(const char *which, int64_t ends_s)
+{
+    int64_t days = lq_security_days(ends_s);
+    char date[LQ_CERTIFICATE_DATE];
+    if (days <= WARN_DAYS) {
+        lq_certificate_date(ends_s, date);
+        lq_log(days < 0 ? LQ_LOG_ERROR : LQ_LOG_WARN,
+               days < 0 ? "a certificate has expired" : "a certificate expires soon",
+               LQ_TEXT("which", which), LQ_TEXT("ends", date),
+               LQ_TEXT("advice", "replace it, then send SIGHUP"));
+    }
+}
+
+static void warn(struct lq_security *security)
+{
+    security->warn_at_ms = lq_clock_ms() + WARN_MS;
+    warn_of_end("cert", security->trust->ends_s);
+    warn_of_end("ca", security->trust->ca_ends_s);
+    if (security->config->plain) {
+        lq_log(LQ_LOG_WARN, "connections without TLS are taken too, and may do all",
+               LQ_TEXT("advice", "take the option plain away once all have certificates"));
+    }
+}
+
+static void look_at_all(struct lq_security *security)
+{
+    security->first_end_s = INT64_MAX;
+    security->on_change(security->context);
+}
+
+static void on_second(uv_timer_t *timer)
+{
+    struct lq_security *security = LQ_CONTAINER(timer, struct lq_security, timer);
+    if (lq_clock_ms() >= security->warn_at_ms) {
+        warn(security);
+    }
+    if (lq_trust_now_s() > security->first_end_s) {
+        look_at_all(security);
+    }
+}
+
+/* ---- Reading the files. */
+
+static void tell(struct lq_security *security, const char *msg)
+{
+    const struct lq_trust *trust = security->trust;
+    char date[LQ_CERTIFICATE_DATE];
+    lq_certificate_date(trust->ends_s, date);
+    lq_log(LQ_LOG_INFO, msg, LQ_TEXT("certificate_ends", date),
+           trust->clients.n == 0 ? LQ_TEXT("cas", "none: clients need no certificate")
+                                 : LQ_NUMBER("cas", trust->clients.n),
+           LQ_NUMBER("revoked", trust->n_revoked),
+           trust->rights == NULL ? LQ_TEXT("rules", "none: all may do all")
+                                 : LQ_NUMBER("rules", lq_rights_count(trust->rights)));
+    warn(security);
+}
+
+static void read_files(uv_work_t *work)
+{
+    struct lq_security *security = LQ_CONTAINER(work, struct lq_security, work);
+    security->read = lq_trust_load(security->config, &security->read_error);
+}
+
+static void on_read(uv_work_t *work, int status)
+{
+    struct lq_security *security = LQ_CONTAINER(work, struct lq_security, work);
+    struct lq_trust *before = security->trust;
+    LQ_CHECK(status == 0);
+    security->is_reading = false;
+    if (uv_is_closing((uv_handle_t *)&security->timer)) {
+        lq_trust_drop(security->read);
+        return;
+    }
+    if (security->read == NULL) {
+        security->reload_error = security->read_error;
+        lq_log(LQ_LOG_ERROR, "nothing was reloaded: certificates and rights stay as they were",
+               LQ_TEXT("why", security->reload_error.text));
+    } else {
+        security->reload_error.text[0] = '\0';
+        security->trust = security->read;
+        look_at_all(security);
+        lq_trust_drop(before);
+        tell(security, "certificates and rights were reloaded");
+    }
+    if (security->reads_again) {
+        lq_security_reload(security);
+    }
+}
+
+void lq_security_reload(struct lq_security *security)
+{
+    security->reads_again = security->is_reading;
+    if (!security->is_reading) {
+        security->is_reading = true;
+        LQ_CHECK(uv_queue_work(security->timer.loop, &security->work, read_files, on_read) == 0);
+    }
+}
+
+bool lq_security_start(struct lq_security *security, uv_loop_t *loop)
+{
+    struct lq_config_error error;
+    LQ_CHECK(uv_timer_init(loop, &security->timer) == 0);
+    security->first_end_s = INT64_MAX;
+    security->trust = lq_trust_load(security->config, &error);
+    if (security->trust == NULL) {
+        lq_log(LQ_LOG_ERROR, "cannot start", LQ_TEXT("why", error.text));
+        return false;
+    }
+    LQ_CHECK(uv_timer_start(&security->timer, on_second, 1000, 1000) == 0);
+    tell(security, "TLS is on");
+    return true;
+}
+
+void lq_security_close(struct lq_security *security)
+{
+    uv_close((uv_handle_t *)&security->timer, NULL);
+}
+
+void lq_security_done(struct lq_security *security)
+{
+    lq_trust_drop(security->trust);
+}

@@ -1,0 +1,252 @@
+/* The operations of an encrypted stream. GnuTLS never meets a full socket, and reads from memory, so
+ * a request and its answer take one system call each, as without it.
+ *
+ * Bytes count as written when the kernel has the whole of their record: of less, the other side can
+ * read nothing. So a grant that could not be told is known as exactly as on a plain stream. */
+#include "lq_check.h"
+#include "lq_mem.h"
+#include "lq_tls_impl.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define RECORD_BYTES ((size_t)16384)
+
+/* Of one read: at least a whole record with all that is around it. */
+#define SEALED_MIN (RECORD_BYTES + 2048 + 5)
+#define SEALED_MAX ((size_t)65536)
+
+/* Of one write. */
+#define WRITE_MAX (16 * RECORD_BYTES)
+
+static size_t least(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+static bool is_passing(int error)
+{
+    return error == EAGAIN || error == EINTR;
+}
+
+static void drop_front(struct lq_buffer *buffer, size_t len)
+{
+    buffer->len -= len;
+    memmove(buffer->bytes, buffer->bytes + len, buffer->len);
+    if (buffer->len == 0) {
+        lq_buffer_done(buffer);
+    }
+}
+
+/* ---- Reading. */
+
+/* The handshake reads from the socket, and no more than is its own. */
+static ssize_t pull(void *context, void *bytes, size_t cap)
+{
+    struct lq_tls *tls = context;
+    size_t len = least(cap, tls->sealed.len);
+    if (!tls->is_shaken) {
+        ssize_t n = recv(tls->fd, bytes, cap, 0);
+        const uint8_t *body = bytes;
+        tls->open_alert = n == 2 && body[0] == GNUTLS_AL_FATAL ? body[1] : 0;
+        tls->read_error = n < 0 && !is_passing(errno) ? errno : 0;
+        return n;
+    }
+    if (len == 0) {
+        errno = EAGAIN;
+        return -1;
+    }
+    memcpy(bytes, tls->sealed.bytes, len);
+    tls->sealed = (struct lq_view){tls->sealed.bytes + len, tls->sealed.len - len};
+    return (ssize_t)len;
+}
+
+/* Decrypts all that came; what does not fit is kept. */
+static size_t unseal(struct lq_tls *tls, uint8_t *ret_bytes, size_t cap)
+{
+    size_t len = 0;
+    while (tls->sealed.len > 0 && tls->end == LQ_STREAM_OK) {
+        size_t before = tls->sealed.len;
+        gnutls_packet_t packet = NULL;
+        gnutls_datum_t plain;
+        ssize_t n = gnutls_record_recv_packet(tls->session, &packet);
+        if (n > 0) {
+            size_t fits = least((size_t)n, cap - len);
+            gnutls_packet_get(packet, &plain, NULL);
+            memcpy(ret_bytes + len, plain.data, fits);
+            len += fits;
+            if (fits < (size_t)n) {
+                lq_buffer_add(&tls->in, plain.data + fits, (size_t)n - fits);
+            }
+        } else if (n == 0) {
+            tls->end = LQ_STREAM_EOF;
+        } else if ((n != GNUTLS_E_AGAIN && n != GNUTLS_E_WARNING_ALERT_RECEIVED) ||
+                   tls->sealed.len == before) {
+            lq_tls_explain(tls, (int)n);
+            tls->end = LQ_STREAM_BROKEN;
+            tls->read_error = EPROTO;
+        }
+        gnutls_packet_deinit(packet);
+    }
+    tls->sealed = (struct lq_view){0};
+    return len;
+}
+
+/* An end without close_notify is an end like any other: frames tell themselves when they are whole. */
+static size_t receive(struct lq_tls *tls, uint8_t *ret_bytes, size_t cap)
+{
+    static _Thread_local uint8_t sealed[SEALED_MAX];
+    ssize_t n = recv(tls->fd, sealed, cap < SEALED_MIN ? SEALED_MIN : least(cap, SEALED_MAX), 0);
+    if (n > 0) {
+        tls->sealed = (struct lq_view){sealed, (size_t)n};
+        return unseal(tls, ret_bytes, cap);
+    }
+    if (n == 0 || !is_passing(errno)) {
+        tls->end = n == 0 ? LQ_STREAM_EOF : LQ_STREAM_BROKEN;
+        tls->read_error = errno;
+    }
+    return 0;
+}
+
+static enum lq_stream_result tls_read(struct lq_stream *stream, uint8_t *ret_bytes, size_t cap,
+                                      size_t *ret_len)
+{
+    struct lq_tls *tls = stream->tls;
+    size_t len = least(cap, tls->in.len);
+    LQ_CHECK(tls->is_shaken && cap > 0);
+    if (len > 0) {
+        memcpy(ret_bytes, tls->in.bytes, len);
+        drop_front(&tls->in, len);
+    } else if (tls->end == LQ_STREAM_OK) {
+        len = receive(tls, ret_bytes, cap);
+    }
+    *ret_len = len;
+    stream->has_input = len > 0 && (tls->in.len > 0 || tls->end != LQ_STREAM_OK);
+    if (len > 0) {
+        return LQ_STREAM_OK;
+    }
+    errno = tls->read_error;
+    return tls->end == LQ_STREAM_OK ? LQ_STREAM_BLOCKED : tls->end;
+}
+
+/* ---- Writing. */
+
+static size_t give(struct lq_tls *tls, const void *bytes, size_t len)
+{
+    ssize_t n = send(tls->fd, bytes, len, MSG_NOSIGNAL);
+    if (n < 0 && !is_passing(errno)) {
+        tls->write_error = errno;
+    }
+    return n < 0 ? 0 : (size_t)n;
+}
+
+/* The records of a handshake are gathered, and leave as one segment. */
+static ssize_t push(void *context, const void *bytes, size_t len)
+{
+    struct lq_tls *tls = context;
+    size_t given = tls->is_shaken && tls->out.len == 0 ? give(tls, bytes, len) : 0;
+    if (given < len) {
+        lq_buffer_add(&tls->out, (const uint8_t *)bytes + given, len - given);
+    }
+    return (ssize_t)len;
+}
+
+enum lq_stream_result lq_tls_flush(struct lq_tls *tls)
+{
+    if (tls->out.len > 0 && tls->write_error == 0) {
+        drop_front(&tls->out, give(tls, tls->out.bytes, tls->out.len));
+    }
+    return tls->write_error != 0 ? LQ_STREAM_BROKEN
+           : tls->out.len > 0    ? LQ_STREAM_BLOCKED
+                                 : LQ_STREAM_OK;
+}
+
+/* Encrypts one record of what stands behind the first `skip` bytes; false if nothing does. */
+static bool seal(struct lq_tls *tls, const struct lq_view *views, size_t n, size_t skip)
+{
+    static _Thread_local uint8_t plain[RECORD_BYTES];
+    size_t len = 0;
+    ssize_t taken;
+    for (size_t i = 0; i < n && len < sizeof plain; i++) {
+        size_t from = least(skip, views[i].len),
+               part = least(views[i].len - from, sizeof plain - len);
+        memcpy(plain + len, views[i].bytes + from, part);
+        skip -= from;
+        len += part;
+    }
+    if (len == 0) {
+        return false;
+    }
+    taken = gnutls_record_send(tls->session, plain, len);
+    if (taken > 0) {
+        tls->out_plain_len = (size_t)taken;
+    } else {
+        tls->write_error = EPROTO;
+    }
+    return true;
+}
+
+static enum lq_stream_result tls_write(struct lq_stream *stream, const struct lq_view *views,
+                                       size_t n, size_t *ret_len)
+{
+    struct lq_tls *tls = stream->tls;
+    enum lq_stream_result result;
+    size_t len = 0;
+    LQ_CHECK(tls->is_shaken);
+    while ((result = lq_tls_flush(tls)) == LQ_STREAM_OK) {
+        len += tls->out_plain_len;
+        tls->out_plain_len = 0;
+        if (len >= WRITE_MAX || !seal(tls, views, n, len)) {
+            break;
+        }
+    }
+    *ret_len = len;
+    return len > 0 ? LQ_STREAM_OK : result;
+}
+
+/* ---- Beginning and end. */
+
+/* A record that is not counted as written is never finished. */
+static void tls_shutdown(struct lq_stream *stream)
+{
+    if (stream->tls->is_shaken && stream->tls->out.len == 0) {
+        (void)gnutls_bye(stream->tls->session, GNUTLS_SHUT_WR);
+    }
+    (void)shutdown(stream->fd, SHUT_WR);
+}
+
+static void tls_close(struct lq_stream *stream)
+{
+    struct lq_tls *tls = stream->tls;
+    gnutls_deinit(tls->session);
+    lq_trust_drop(tls->trust);
+    lq_buffer_done(&tls->in);
+    lq_buffer_done(&tls->out);
+    lq_free(tls->host);
+    lq_free(tls->identity);
+    lq_free(tls->fault);
+    lq_free(tls);
+    (void)close(stream->fd);
+    *stream = (struct lq_stream){.fd = -1};
+}
+
+struct lq_tls *lq_tls_wrap(struct lq_stream *stream, struct lq_trust *trust, unsigned flags)
+{
+    static const struct lq_stream_ops ops = {
+        .read = tls_read, .write = tls_write, .shutdown = tls_shutdown, .close = tls_close};
+    struct lq_tls *tls = lq_calloc(1, sizeof *tls);
+    LQ_CHECK(stream->tls == NULL);
+    tls->fd = stream->fd;
+    tls->trust = lq_trust_hold(trust);
+    LQ_CHECK(gnutls_init(&tls->session, flags | GNUTLS_NONBLOCK | GNUTLS_NO_TICKETS) == 0);
+    LQ_CHECK(gnutls_priority_set(tls->session, trust->priority) == 0);
+    LQ_CHECK(gnutls_credentials_set(tls->session, GNUTLS_CRD_CERTIFICATE, trust->credentials) == 0);
+    gnutls_transport_set_ptr(tls->session, tls);
+    gnutls_transport_set_pull_function(tls->session, pull);
+    gnutls_transport_set_push_function(tls->session, push);
+    stream->ops = &ops;
+    stream->tls = tls;
+    return tls;
+}

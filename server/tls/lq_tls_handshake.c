@@ -1,0 +1,197 @@
+/* The handshake of a stream, and why it failed, in words about the other side. */
+#include "lq_check.h"
+#include "lq_mem.h"
+#include "lq_tls_impl.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+
+/* What somebody who is not known yet can make this side keep. */
+#define HANDSHAKE_BYTES 32768
+
+/* ---- Faults. */
+
+static void keep(struct lq_tls *tls, const struct lq_tls_fault *fault)
+{
+    if (tls->fault == NULL) {
+        tls->fault = memcpy(lq_malloc(sizeof *fault), fault, sizeof *fault);
+    }
+}
+
+static void explain_alert(gnutls_alert_description_t alert, struct lq_tls_fault *ret_fault)
+{
+    static const struct {
+        gnutls_alert_description_t alert;
+        const char *words;
+    } known[] = {
+        {GNUTLS_A_CERTIFICATE_EXPIRED, "expired"},
+        {GNUTLS_A_CERTIFICATE_REVOKED, "revoked"},
+        {GNUTLS_A_UNKNOWN_CA, "from a CA that it does not trust"},
+        {GNUTLS_A_UNSUPPORTED_CERTIFICATE, "having the wrong key usage"},
+        {GNUTLS_A_BAD_CERTIFICATE, "for another host, not valid yet, or not trusted"},
+        {GNUTLS_A_CERTIFICATE_UNKNOWN, "not trusted"},
+    };
+    const char *name = gnutls_alert_get_name(alert);
+    (void)lq_tls_fail(ret_fault, GNUTLS_A_CLOSE_NOTIFY, "it sent the alert: %s",
+                      name == NULL ? "unknown" : name);
+    for (size_t i = 0; i < sizeof known / sizeof *known; i++) {
+        if (known[i].alert == alert) {
+            (void)lq_tls_fail(ret_fault, GNUTLS_A_CLOSE_NOTIFY,
+                              "it refuses the certificate of this server as %s", known[i].words);
+        }
+    }
+}
+
+void lq_tls_explain(struct lq_tls *tls, int code)
+{
+    struct lq_tls_fault fault = {0};
+    gnutls_alert_description_t alert =
+        (gnutls_alert_description_t)gnutls_error_to_alert(code, NULL);
+    bool is_new = gnutls_protocol_get_version(tls->session) == GNUTLS_TLS1_3;
+    if (code == GNUTLS_E_FATAL_ALERT_RECEIVED || code == GNUTLS_E_WARNING_ALERT_RECEIVED) {
+        explain_alert(gnutls_alert_get(tls->session), &fault);
+    } else if (code == GNUTLS_E_DECRYPTION_FAILED && tls->open_alert != 0) { /* as OpenSSL does */
+        explain_alert((gnutls_alert_description_t)tls->open_alert, &fault);
+    } else if (code == GNUTLS_E_CERTIFICATE_REQUIRED || code == GNUTLS_E_NO_CERTIFICATE_FOUND) {
+        (void)lq_tls_fail(&fault,
+                          is_new ? GNUTLS_A_CERTIFICATE_REQUIRED : GNUTLS_A_HANDSHAKE_FAILURE,
+                          "it showed no certificate");
+    } else if (code == GNUTLS_E_UNSUPPORTED_VERSION_PACKET ||
+               (code == GNUTLS_E_NO_CIPHER_SUITES && !is_new)) {
+        (void)lq_tls_fail(&fault, GNUTLS_A_PROTOCOL_VERSION,
+                          "its version of TLS, or its ciphers, are too old: see --tls-min");
+    } else {
+        (void)lq_tls_fail(&fault, alert, "TLS failed: %s", gnutls_strerror(code));
+    }
+    keep(tls, &fault);
+}
+
+const struct lq_tls_fault *lq_tls_fault(const struct lq_stream *stream)
+{
+    return stream->tls == NULL ? NULL : stream->tls->fault;
+}
+
+void lq_tls_refuse(struct lq_stream *stream)
+{
+    struct lq_tls *tls = stream->tls;
+    if (tls->fault->alert != GNUTLS_A_CLOSE_NOTIFY) {
+        (void)gnutls_alert_send(tls->session, GNUTLS_AL_FATAL, tls->fault->alert);
+        (void)lq_tls_flush(tls);
+    }
+    (void)shutdown(stream->fd, SHUT_WR);
+}
+
+/* ---- The other side's certificate. */
+
+/* `chain` begins as zeros, and is the caller's in any case. */
+static bool read_chain(gnutls_session_t session, struct lq_pem *chain)
+{
+    unsigned n = 0;
+    const gnutls_datum_t *shown = gnutls_certificate_get_peers(session, &n);
+    bool is_read = n <= LQ_CHAIN_MAX;
+    chain->certs = lq_calloc(LQ_CHAIN_MAX, sizeof(gnutls_x509_crt_t));
+    for (unsigned i = 0; shown != NULL && i < n && is_read; i++) {
+        LQ_CHECK(gnutls_x509_crt_init(&chain->certs[chain->n_certs++]) == 0);
+        is_read = gnutls_x509_crt_import(chain->certs[i], &shown[i], GNUTLS_X509_FMT_DER) == 0;
+    }
+    return is_read;
+}
+
+static bool judge(struct lq_tls *tls, const struct lq_pem *chain, struct lq_tls_fault *ret_fault)
+{
+    lq_free(tls->identity);
+    tls->identity = lq_trust_judge(tls->trust, tls->port, chain, ret_fault);
+    return tls->identity != NULL &&
+           (tls->host == NULL || gnutls_x509_crt_check_hostname(chain->certs[0], tls->host) != 0 ||
+            lq_tls_fail(ret_fault, GNUTLS_A_BAD_CERTIFICATE,
+                        "its certificate does not name the host %s", tls->host));
+}
+
+/* That one is missing is found at the end of the handshake, whether this was called or not. */
+static int on_certificate(gnutls_session_t session)
+{
+    struct lq_tls *tls = gnutls_transport_get_ptr(session);
+    struct lq_tls_fault fault = {0};
+    struct lq_pem chain = {0};
+    bool is_good = read_chain(session, &chain)
+                       ? chain.n_certs == 0 || judge(tls, &chain, &fault)
+                       : lq_tls_fail(&fault, GNUTLS_A_BAD_CERTIFICATE,
+                                     "its certificate is malformed, or its chain longer than 8");
+    lq_pem_done(&chain);
+    if (!is_good) {
+        keep(tls, &fault);
+    }
+    return is_good ? 0 : GNUTLS_E_CERTIFICATE_ERROR;
+}
+
+const struct lq_identity *lq_tls_identity(const struct lq_stream *stream)
+{
+    return stream->tls == NULL || !stream->tls->is_shaken ? NULL : stream->tls->identity;
+}
+
+bool lq_tls_is_of(const struct lq_stream *stream, const char *host)
+{
+    struct lq_pem chain = {0};
+    bool is_of = lq_tls_identity(stream) != NULL && read_chain(stream->tls->session, &chain) &&
+                 chain.n_certs > 0 && gnutls_x509_crt_check_hostname(chain.certs[0], host) != 0;
+    lq_pem_done(&chain);
+    return is_of;
+}
+
+/* ---- The handshake. */
+
+static bool needs_certificate(const struct lq_tls *tls)
+{
+    return tls->port == LQ_PORT_PEER || (tls->port == LQ_PORT_CLIENT && tls->trust->clients.n > 0);
+}
+
+static void prepare(struct lq_tls *tls, enum lq_port_kind port)
+{
+    tls->port = port;
+    gnutls_session_set_verify_function(tls->session, on_certificate);
+    gnutls_handshake_set_max_packet_length(tls->session, HANDSHAKE_BYTES);
+    gnutls_handshake_set_timeout(tls->session, 0); /* the caller's counts */
+}
+
+void lq_tls_accept(struct lq_stream *stream, struct lq_trust *trust, enum lq_port_kind port)
+{
+    struct lq_tls *tls = lq_tls_wrap(stream, trust, GNUTLS_SERVER);
+    prepare(tls, port);
+    if (lq_trust_anchors(trust, port)->n > 0) {
+        gnutls_certificate_server_set_request(
+            tls->session, needs_certificate(tls) ? GNUTLS_CERT_REQUIRE : GNUTLS_CERT_REQUEST);
+    }
+}
+
+void lq_tls_dial(struct lq_stream *stream, struct lq_trust *trust, const char *host)
+{
+    struct lq_tls *tls =
+        lq_tls_wrap(stream, trust, GNUTLS_CLIENT | GNUTLS_FORCE_CLIENT_CERT | GNUTLS_KEY_SHARE_TOP);
+    prepare(tls, LQ_PORT_PEER);
+    tls->host = memcpy(lq_malloc(strlen(host) + 1), host, strlen(host) + 1);
+}
+
+enum lq_shake lq_tls_shake(struct lq_stream *stream)
+{
+    struct lq_tls *tls = stream->tls;
+    int code = tls->is_shaken ? 0 : gnutls_handshake(tls->session);
+    if (code == 0 && (tls->fault != NULL || (tls->identity == NULL && needs_certificate(tls)))) {
+        code = GNUTLS_E_CERTIFICATE_REQUIRED;
+    }
+    if (code == GNUTLS_E_PREMATURE_TERMINATION || code == GNUTLS_E_PULL_ERROR ||
+        code == GNUTLS_E_SESSION_EOF) {
+        errno = tls->read_error;
+        return LQ_SHAKE_ENDED;
+    }
+    if (code != 0 && code != GNUTLS_E_AGAIN && code != GNUTLS_E_INTERRUPTED) {
+        lq_tls_explain(tls, code);
+        return LQ_SHAKE_FAILED;
+    }
+    tls->is_shaken = code == 0;
+    if (lq_tls_flush(tls) == LQ_STREAM_BROKEN) {
+        errno = tls->write_error;
+        return LQ_SHAKE_ENDED;
+    }
+    return tls->out.len > 0 ? LQ_SHAKE_WRITE : tls->is_shaken ? LQ_SHAKE_DONE : LQ_SHAKE_READ;
+}
