@@ -5,16 +5,21 @@ import json
 import urllib.parse
 
 import lqserver
+import lqtls
 
 PATIENCE = 20.0
 
 
 class AdminServer(lqserver.Server):
     admin = None  # (host, port)
+    tls = lqtls.CONTEXT  # with which it is asked; None: plain
 
     def ask(self, method, path, body=None, timeout=2.0):
         """(status, body): the body read as JSON if it is that, else as text. (0, "") when nobody answers."""
-        connection = http.client.HTTPConnection(*self.admin, timeout=timeout)
+        if self.tls is None:
+            connection = http.client.HTTPConnection(*self.admin, timeout=timeout)
+        else:
+            connection = http.client.HTTPSConnection(*self.admin, timeout=timeout, context=self.tls)
         try:
             headers = {"Content-Type": "application/json"} if method == "POST" else {}
             connection.request(method, path, None if body is None else json.dumps(body), headers)

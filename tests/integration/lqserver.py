@@ -14,6 +14,8 @@ import tempfile
 import threading
 import time
 
+import lqtls
+
 START_SECONDS = 20.0
 STOP_SECONDS = 10.0
 
@@ -33,7 +35,7 @@ class ServerTrouble(AssertionError):
 
 def environment():
     kept = {name: value for name, value in os.environ.items() if not name.startswith("LOQUETD_")}
-    return {**kept, **extra_environment}
+    return {**kept, **lqtls.SERVER_VARIABLES, **extra_environment}
 
 
 def find_program():

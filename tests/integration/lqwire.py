@@ -18,6 +18,8 @@ import struct
 import time
 from typing import NamedTuple, Optional
 
+import lqtls
+
 MAX_KEY_BYTES = 1024
 PATIENCE = 10.0  # seconds in which whatever must come has to come; costs time only when a test fails
 
@@ -29,7 +31,11 @@ ERROR_LEASE_ZERO = 5
 ERROR_SHUTTING_DOWN = 6
 ERROR_NO_LEADER = 7
 ERROR_LEASE_TOO_LONG = 8
+ERROR_NO_RIGHT = 9
+ERROR_NEEDS_TLS = 10
+ERROR_CERTIFICATE = 11
 
+REASON_NO_RIGHT = 1
 REASON_OUT_OF_RANGE = 2
 REASON_LEVEL = 3
 REASON_NO_LEADER = 4
@@ -256,20 +262,23 @@ class Connection:
     the first fitting one and leaves the others for later. `when` is the monotonic arrival time of the last answer
     handed out. Not for use by several threads at once."""
 
-    def __init__(self, address, receive_buffer=None, patience=PATIENCE):
+    def __init__(self, address, receive_buffer=None, patience=PATIENCE, tls=lqtls.CONTEXT):
         self.patience = patience
         self.when = None
         self._arrived = collections.deque()  # (time, Answer)
         self._parser = AnswerParser()
         self._ended = None  # "eof" or "reset"
         family = socket.AF_INET6 if ":" in address[0] else socket.AF_INET
-        self.sock = socket.socket(family, socket.SOCK_STREAM)
+        self.sock = lqtls.Socket(family, socket.SOCK_STREAM)
         try:
             if receive_buffer is not None:
                 self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
             self.sock.settimeout(patience)
             self.sock.connect(address)
             self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            if tls is not None:
+                self.sock.start(tls, address[0])
+                self.sock.shake()
         except BaseException:
             self.sock.close()
             raise
@@ -345,6 +354,8 @@ class Connection:
     def _read_once(self):
         try:
             data = self.sock.recv(1 << 18)
+        except BlockingIOError:
+            return
         except ConnectionResetError:
             self._ended = "reset"
             return

@@ -20,6 +20,7 @@ import sys
 import time
 
 import paths  # noqa: F401
+import lqtls
 import lqwire
 from history import NS, Recorder
 
@@ -43,7 +44,7 @@ class Wire:
         self.is_open = self.is_dead = self.is_stalled = self.is_shut = False
         self.asked = {}  # what is open: (op, id, key) -> [fields of the event]
         self.heard_at, self.pinged_at = time.monotonic(), None
-        self.sock = socket.socket(socket.AF_INET, socket.SOCK_STREAM)
+        self.sock = lqtls.Socket(socket.AF_INET, socket.SOCK_STREAM)
         self.sock.setblocking(False)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if client.receive_bytes:
@@ -136,9 +137,24 @@ class Wire:
         if events & selectors.EVENT_READ:
             self._read()
 
+    def _has_shaken(self):
+        if self.sock.tls is None:
+            self.sock.start(lqtls.CONTEXT, self.driver.nodes[self.node][0])
+            self.driver.selector.modify(self.sock, selectors.EVENT_READ, self)
+        try:
+            self.sock.shake()
+            return True
+        except BlockingIOError:
+            return False
+        except OSError:
+            self.drop(None)
+            return False
+
     def _connected(self):
         if self.sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) != 0:
             self.drop(None)
+            return
+        if lqtls.CONTEXT is not None and not self._has_shaken():
             return
         self.is_open = True
         self.heard_at = time.monotonic()

@@ -1,0 +1,207 @@
+"""Who is let in on which port, and what both sides are told otherwise."""
+import socket
+import ssl
+
+from securecase import REFUSED, SecureCase, text_of, wait_until
+
+import lqpki
+import lqserver
+import lqtls
+import lqwire
+import test_peer_port
+
+# What is wrong: the alert that its owner gets, and the words in the server's log.
+REASONS = {
+    "expired": ("CERTIFICATE_EXPIRED", "expired at"),
+    "not yet valid": ("BAD_CERTIFICATE", "is not valid before"),
+    "other CA": ("UNKNOWN_CA", "CA that is not trusted"),
+    "no key usage": ("UNSUPPORTED_CERTIFICATE", "lacks the key usage clientAuth"),
+    "self-signed": ("UNKNOWN_CA", "self-signed"),
+    "none": ("CERTIFICATE_REQUIRED", "showed no certificate"),
+    "revoked": ("CERTIFICATE_REVOKED", "is revoked"),
+    "nameless": ("BAD_CERTIFICATE", "has no name"),
+    "of a CA of the same name": ("UNKNOWN_CA", "CA that is not trusted"),
+}
+NEEDS_TLS, WRONG_HOST = 9, 10
+
+
+class Wrong(SecureCase):
+    def test_every_wrong_certificate_on_every_port(self):
+        wrong = {kind: self.ca.wrong(kind, names=lqpki.HOSTS, usage=lqpki.NODE) for kind in lqpki.WRONG}
+        wrong.update({"revoked": self.ca.node(), "nameless": self.ca.node("", hosts=("127.0.0.1",))})
+        wrong["of a CA of the same name"] = twin = lqpki.Authority(self.folder).node()
+        twin.ca = self.ca.path
+        self.write(revoked=text_of(wrong["revoked"].cert))
+        for port in ("client", "peer", "admin"):
+            node = self.cluster(1).start()[1]
+            for kind, (alert, why) in REASONS.items():
+                with self.subTest(port=port, kind=kind):
+                    node.lines.clear()
+                    if (port, kind) == ("admin", "none"):
+                        self.assertEqual(self.ask(node, wrong[kind], "GET", "/v1/status")[1]["error"], "certificate")
+                    else:
+                        self.assertAlert(getattr(node, port), wrong[kind].context(), alert)
+                    self.assertLogged(node, REFUSED, why, port=port, address="127.0.0.1")
+            self.assertEqual(node.samples()[f'loquet_refused_connections_total{{port="{port}"}}'], len(REASONS))
+
+    def test_without_tls_nothing_is_done(self):
+        server = self.single()
+        c = self.to(server, None)
+        c.send(lqwire.acquire_frame(b"k", 1))
+        self.assertErrorEnd(c, lqwire.ERROR_NEEDS_TLS)
+        self.assertLogged(server, REFUSED, "does not speak TLS", port="client")
+        self.assertFree(self.to(server, self.worker), b"k")
+
+    def test_tls_1_2_only_on_request(self):
+        def old(files):
+            context = files.context()
+            context.maximum_version = ssl.TLSVersion.TLSv1_2
+            return context
+
+        server = self.single()
+        self.assertAlert(server.address, old(self.worker), "PROTOCOL_VERSION")
+        self.assertLogged(server, REFUSED, "--tls-min")
+        server = self.single("--tls-min=1.2")
+        self.grant(self.enterContext(lqwire.Connection(server.address, tls=old(self.worker))), b"k")
+        self.assertAlert(server.address, old(self.ca.wrong("none")), "HANDSHAKE_FAILURE")
+        self.assertAlert(server.address, old(self.ca.wrong("expired")), "CERTIFICATE_EXPIRED")
+
+    def test_a_client_that_does_not_trust_the_server_is_logged(self):
+        server = self.single()
+        with self.assertRaises(ssl.SSLCertVerificationError):
+            self.to(server, lqpki.Authority(self.folder, "other").client())
+        self.assertLogged(server, REFUSED, "the certificate of this server")
+
+
+class Accepted(SecureCase):
+    def test_without_a_ca_it_only_encrypts(self):
+        server, nobody = self.single(flags=self.flags[:2]), self.ca.wrong("none")
+        self.grant(self.to(server, nobody), b"k")
+        self.assertEqual(self.ask(server, nobody, "GET", "/v1/lock?key=k")[1]["holding"][0]["name"], "127.0.0.1")
+        self.assertEqual(self.ask(server, None, "GET", "/v1/status")[1]["error"], "tls")
+
+    def test_an_intermediate_ca_and_its_revocation(self):
+        team = lqpki.Authority(self.folder, "team", parent=self.ca)
+        self.install(team.node())
+        server = self.single()
+        c = self.probed(server, team.client())
+        self.install(self.ca.node())
+        self.write(revoked=text_of(team.path))
+        self.assertTrue(self.reload(server))
+        self.assertErrorEnd(c, lqwire.ERROR_CERTIFICATE)
+
+    def test_the_end_of_a_certificate_is_announced(self):
+        self.install(self.ca.node(valid=(-60, 3.5 * lqpki.DAY)))
+        server = self.single()
+        server.logged("a certificate expires soon", which="cert")
+        self.assertEqual(server.see("status")["security"]["certificate_days"], 3)
+
+
+class Stalled(SecureCase):
+    def test_handshakes_that_stall_keep_nobody_out_and_end(self):
+        server = self.single()
+        stalled = [self.enterContext(socket.create_connection(to, 30)) for to in (server.address, server.admin) for _ in range(100)]
+        for sock in stalled:
+            sock.sendall(b"\x16\x03\x01\x02\x00\x01")
+        self.grant(self.to(server, self.worker), b"k")
+        self.assertEqual(server.see("status")["connections"], 1)
+        self.assertEqual({sock.recv(1) for sock in stalled}, {b""})
+        self.assertLogged(server, REFUSED, "not over after 10 s")
+
+
+class Peers(SecureCase):
+    def refusal(self, node, files):
+        """Why it refuses who says to be node 2."""
+        with lqtls.Socket() as sock:
+            sock.settimeout(lqwire.PATIENCE)
+            sock.connect(node.peer)
+            if files:
+                sock.start(files.context(), "127.0.0.1")
+                sock.shake()
+            sock.sendall(test_peer_port.hello(int(node.see("status")["cluster_id"], 16), 2, 1, 1))
+            return test_peer_port.REFUSAL.unpack(sock.recv(4096))[3]
+
+    def test_who_may_speak_as_a_node(self):
+        node = self.cluster()[1].start()
+        self.assertEqual(self.refusal(node, None), NEEDS_TLS)
+        self.assertLogged(node, REFUSED, "does not speak TLS", port="peer")
+        self.assertEqual(self.refusal(node, self.ca.node(hosts=("elsewhere.example",))), WRONG_HOST)
+        self.assertLogged(node, REFUSED, "does not name the host of node 2", claims="elsewhere.example")
+        self.assertAlert(node.peer, self.ca.client(names=lqpki.HOSTS).context(), "UNSUPPORTED_CERTIFICATE")
+        self.assertLogged(node, REFUSED, "a client's, not a node's")
+
+    def test_who_dials_judges_who_answers(self):
+        cases = [(self.ca.wrong(kind, names=lqpki.HOSTS, usage=lqpki.NODE), *REASONS[kind]) for kind in lqpki.WRONG if kind != "none"]
+        cases += [(self.ca.node(hosts=("elsewhere.example",)), "BAD_CERTIFICATE", "does not name the host 127.0.0.1"),
+                  (self.ca.client(names=lqpki.HOSTS), "UNSUPPORTED_CERTIFICATE", "a client's, not a node's")]
+        cluster = self.cluster()
+        with socket.create_server(cluster[2].peer) as ear:
+            ear.settimeout(lqwire.PATIENCE)
+            node = cluster[1].start()
+            for files, alert, why in cases:
+                with self.subTest(why):
+                    with ear.accept()[0] as sock, self.assertRaisesRegex(ssl.SSLError, alert):
+                        files.context(ssl.PROTOCOL_TLS_SERVER).wrap_socket(sock, server_side=True)
+                    self.assertLogged(node, "cannot reach a node", why)
+
+    def test_nodes_that_do_not_match_both_say_why(self):
+        cluster = self.cluster(flags=[])
+        cluster[1].options += self.flags
+        cluster[2].options += lqpki.Authority(self.folder, "other").node().flags()
+        for node in cluster.nodes.values():
+            node.start()
+        self.assertLogged(cluster[1], "cannot reach a node", "CA that is not trusted", node="2")
+        self.assertLogged(cluster[2], REFUSED, "refuses the certificate of this server as from a CA")
+        self.assertLogged(cluster[1], "cannot reach a node", "has no certificate", node="3")
+        self.assertLogged(cluster[3], "cannot reach a node", "takes only TLS", node="1")
+        self.assertLogged(cluster[3], test_peer_port.BAD_FRAME, "it speaks TLS")
+
+    def test_nodes_with_a_ca_of_their_own(self):
+        own = lqpki.Authority(self.folder, "nodes")
+        self.install(own.node())
+        other = self.ca.node()
+        self.ops.ca = other.ca = own.path
+        cluster = self.cluster(flags=self.flags + ["--peer-ca", own.path]).start()
+        self.grant(self.to(cluster[1], self.ops), b"k", wait=10)
+        self.assertAlert(cluster[1].peer, other.context(), "UNKNOWN_CA")
+        self.assertAlert(cluster[1].client, own.client("ops").context(), "UNKNOWN_CA")
+
+    def test_a_stolen_certificate_of_a_node_is_locked_out(self):
+        cluster, stolen = self.cluster(), self.ca.node()
+        cluster[3].options += stolen.flags()
+        cluster.start()
+        self.write(revoked=text_of(stolen.cert))
+        self.assertTrue(self.reload(cluster[1], cluster[2]))
+        self.assertLogged(cluster[3], "cannot reach a node", "as revoked")
+        wait_until("it is cut off", lambda: not cluster[3].is_ready())
+        self.grant(self.to(cluster[1].wait_ready(), self.worker), b"k", wait=10)
+
+
+class Start(SecureCase):
+    def test_what_keeps_a_server_from_starting(self):
+        good = self.ca.node()
+        node = ["--node-id=1", "--peer=127.0.0.1:1", f"--data-dir={self.folder}/data"]
+        self.write(half=text_of(good.ca) + text_of(good.ca)[:200], serials="0A:1B\n", odd="lock worker\n", empty="")
+        for options, why in (
+            (self.flags[:1], "give both"), (self.flags[2:3], "need --cert"), (self.flags[:2] + self.flags[3:4], "--rights: needs --ca"),
+            (self.flags[:2] + node, "a node needs --ca"), (["--tls-min=1.1"], "1.3 or 1.2"),
+            (self.flags + ["--key", good.key], "not the key of that certificate"),
+            (self.flags + ["--key", good.cert], "no whole private key"), (self.flags + ["--cert", good.key], "no certificate"),
+            (self.flags + ["--ca", good.cert], "not that of a CA"), (self.flags + ["--ca", self.folder], "no regular file"),
+            (self.flags + ["--ca", self.folder / "half"], "cut off"), (self.flags + ["--revoked", self.folder / "serials"], "PEM form"),
+            (self.flags + ["--rights", self.folder / "none"], "No such file"), (self.flags + ["--rights", self.folder / "odd"], "line 1"),
+            (self.flags + ["--rights", self.folder / "empty"], "it is empty"),
+            (self.worker.flags(), "serverAuth"), (self.ca.wrong("expired", usage=lqpki.NODE).flags(), "expired at"),
+            (self.ca.node(hosts=("elsewhere.example",)).flags() + node, "does not name the host of --peer"),
+        ):
+            for more in ("--check-config", "--listen=127.0.0.1:0"):
+                with self.subTest(why=why, more=more):
+                    status, _, said = lqserver.run_to_exit(*options, "--admin=", more)
+                    self.assertIn(status, (1, 64))
+                    self.assertIn(why, said)
+
+    def test_files_from_windows_and_all_in_one(self):
+        files = self.ca.node()
+        both = "\ufeff" + text_of(files.key, files.cert).replace("\n", "\r\n")
+        self.write(cert=both, key=both, rights="\ufeff# who\r\n\tLOCK  worker\tk \r\n", revoked="# nobody\r\n")
+        self.grant(self.to(self.single(), self.worker), b"k")
