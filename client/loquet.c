@@ -50,8 +50,8 @@ const char *loquet_result_text(enum loquet_result result)
         return "not_held";
     case LOQUET_ALIVE:
         return "alive";
-    case LOQUET_NO_RIGHT:
-        return "no_right";
+    case LOQUET_DENIED:
+        return "denied";
     }
     return "unknown";
 }
@@ -253,9 +253,8 @@ static struct loquet_ticket *make_ticket(struct loquet_client *client, const str
     return ticket;
 }
 
-/* Acquires a lock; `cancel` may be NULL. */
 static enum loquet_result acquire(struct loquet_client *client, struct lq_order *order,
-                                  struct loquet_cancel *cancel, struct loquet_ticket **ret_ticket,
+                                  const struct lq_tie *tie, struct loquet_ticket **ret_ticket,
                                   struct loquet_why *ret_why)
 {
     uint32_t limit_ms = order->wait_ms == 0 ? LQ_TRANSPORT_MS : order->wait_ms;
@@ -264,12 +263,11 @@ static enum loquet_result acquire(struct loquet_client *client, struct lq_order 
     enum loquet_result result;
 
     lq_client_lock(client);
-    if (cancel != NULL && cancel->fired) {
+    if (tie->cancel != NULL && tie->cancel->fired) {
         set_why(ret_why, "it was given up");
         result = LOQUET_TIMEOUT;
     } else {
-        const struct lq_tie tie = {.cancel = cancel};
-        result = lq_client_run(client, order, &tie, &outcome, ret_why);
+        result = lq_client_run(client, order, tie, &outcome, ret_why);
     }
     if (result == LOQUET_ACQUIRED && is_late(client, order, deadline_ms, &outcome, ret_why)) {
         result = LOQUET_INDETERMINATE;
@@ -286,6 +284,7 @@ enum loquet_result loquet_acquire(struct loquet_client *client,
 {
     struct lq_order order;
     const char *fault = lq_orders_read_request(request, lq_time_now_ms(), &order);
+    const struct lq_tie tie = {.cancel = request->cancel, .is_old = true};
     struct loquet_why unused;
 
     if (lq_client_is_foreign(client)) {
@@ -294,8 +293,7 @@ enum loquet_result loquet_acquire(struct loquet_client *client,
     if (fault != NULL) {
         return lq_orders_refuse(fault, ret_why);
     }
-    return lq_orders_old_result(
-        acquire(client, &order, request->cancel, ret_ticket, ret_why == NULL ? &unused : ret_why));
+    return acquire(client, &order, &tie, ret_ticket, ret_why == NULL ? &unused : ret_why);
 }
 
 enum loquet_result loquet_lock(struct loquet_client *client,
@@ -316,7 +314,7 @@ enum loquet_result loquet_lock(struct loquet_client *client,
         return lq_orders_refuse(fault, ret_why);
     }
     order.holder = known.holder == NULL ? NULL : &holder;
-    result = acquire(client, &order, known.cancel, ret_ticket, why);
+    result = acquire(client, &order, &(struct lq_tie){.cancel = known.cancel}, ret_ticket, why);
     if (known.holder != NULL) {
         lq_holder_tell(&holder, &order, known.holder, why);
     }

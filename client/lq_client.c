@@ -281,7 +281,7 @@ enum loquet_result lq_client_run(struct loquet_client *client, struct lq_order *
     lq_client_leave(client);
     *ret_outcome = caller.outcome;
     lq_cluster_explain(&client->driver.cluster, ret_outcome, ret_why);
-    return lq_orders_result(ret_outcome);
+    return tie != NULL && tie->is_old ? ret_outcome->result : lq_orders_result(ret_outcome);
 }
 
 /* ---- Giving up. */

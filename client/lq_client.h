@@ -72,6 +72,7 @@ struct loquet_cancel {
 struct lq_tie {
     struct loquet_cancel *cancel;
     struct lq_hold *hold; /* being released or renewed; gets the outcome as soon as it comes */
+    bool is_old;          /* a call of 0.1.0, which knows no LOQUET_DENIED */
 };
 
 /* See loquet_open_with; the options are of this library's size. Takes `tls` (or NULL), also when it

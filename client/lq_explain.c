@@ -190,7 +190,7 @@ bool lq_explain_is_success(enum loquet_result result)
     case LOQUET_INDETERMINATE:
     case LOQUET_CLOSED:
     case LOQUET_INVALID:
-    case LOQUET_NO_RIGHT:
+    case LOQUET_DENIED:
         return false;
     }
     return false;

@@ -3,6 +3,7 @@
 #include "lq_client_limits.h"
 #include "lq_key.h"
 #include "lq_limits.h"
+#include "lq_secure.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -130,14 +131,10 @@ enum loquet_result lq_orders_refuse(const char *fault, struct loquet_why *ret_wh
 
 enum loquet_result lq_orders_result(const struct lq_ask_outcome *outcome)
 {
-    bool is_denied = outcome->result == LOQUET_INVALID && outcome->why == LQ_WHY_NO_RIGHT;
+    bool is_denied = (outcome->result == LOQUET_INVALID && outcome->why == LQ_WHY_NO_RIGHT) ||
+                     (outcome->result == LOQUET_CLOSED && lq_secure_is_refusal(outcome->why));
 
-    return is_denied ? LOQUET_NO_RIGHT : outcome->result;
-}
-
-enum loquet_result lq_orders_old_result(enum loquet_result result)
-{
-    return result == LOQUET_NO_RIGHT ? LOQUET_INVALID : result;
+    return is_denied ? LOQUET_DENIED : outcome->result;
 }
 
 const char *lq_orders_find_fault(const struct lq_order *order)

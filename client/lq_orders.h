@@ -32,11 +32,8 @@ const char *lq_orders_check_holder(const struct loquet_holder *holder);
 /* Says that a request is not made, because of `fault`; `ret_why` may be NULL. Returns INVALID. */
 enum loquet_result lq_orders_refuse(const char *fault, struct loquet_why *ret_why);
 
-/* The result for a call that came with 0.2.0, and so knows LOQUET_NO_RIGHT. */
+/* The result for a call that came with 0.2.0, and so knows LOQUET_DENIED. */
 enum loquet_result lq_orders_result(const struct lq_ask_outcome *outcome);
-
-/* The same for a call of 0.1.0. */
-enum loquet_result lq_orders_old_result(enum loquet_result result);
 
 /* What is wrong with an order; NULL: nothing. */
 const char *lq_orders_find_fault(const struct lq_order *order);

@@ -91,7 +91,7 @@ bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *co
 enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_why *ret_why)
 {
     struct loquet_client *client = ticket->client;
-    const struct lq_tie tie = {.hold = &ticket->hold};
+    const struct lq_tie tie = {.hold = &ticket->hold, .is_old = true};
     struct lq_ask_outcome outcome;
     struct lq_order order;
     enum loquet_result result;
@@ -104,14 +104,13 @@ enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_wh
     order = lq_hold_order(&ticket->hold, LQ_GOAL_RELEASE, lq_time_now_ms() + LQ_TRANSPORT_MS);
     result = lq_client_run(client, &order, &tie, &outcome, ret_why);
     lq_client_unlock(client);
-    return lq_orders_old_result(result);
+    return result;
 }
 
-enum loquet_result loquet_renew_ms(struct loquet_ticket *ticket, uint32_t lease_ms,
-                                   struct loquet_why *ret_why)
+static enum loquet_result renew(struct loquet_ticket *ticket, uint32_t lease_ms,
+                                const struct lq_tie *tie, struct loquet_why *ret_why)
 {
     struct loquet_client *client = ticket->client;
-    const struct lq_tie tie = {.hold = &ticket->hold};
     struct lq_ask_outcome outcome;
     struct lq_order order;
     enum loquet_result result;
@@ -124,21 +123,30 @@ enum loquet_result loquet_renew_ms(struct loquet_ticket *ticket, uint32_t lease_
     if (lease_ms > 0) {
         order.lease_ms = lease_ms;
     }
-    result = lq_client_run(client, &order, &tie, &outcome, ret_why);
+    result = lq_client_run(client, &order, tie, &outcome, ret_why);
     lq_client_unlock(client);
     return result;
+}
+
+enum loquet_result loquet_renew_ms(struct loquet_ticket *ticket, uint32_t lease_ms,
+                                   struct loquet_why *ret_why)
+{
+    const struct lq_tie tie = {.hold = &ticket->hold};
+
+    return renew(ticket, lease_ms, &tie, ret_why);
 }
 
 enum loquet_result loquet_renew(struct loquet_ticket *ticket, uint32_t lease_s,
                                 struct loquet_why *ret_why)
 {
+    const struct lq_tie tie = {.hold = &ticket->hold, .is_old = true};
     uint32_t lease_ms;
     const char *fault = lq_orders_read_lease(lease_s, &lease_ms);
 
     if (fault != NULL && !lq_client_is_foreign(ticket->client)) {
         return lq_orders_refuse(fault, ret_why);
     }
-    return lq_orders_old_result(loquet_renew_ms(ticket, fault == NULL ? lease_ms : 0, ret_why));
+    return renew(ticket, fault == NULL ? lease_ms : 0, &tie, ret_why);
 }
 
 /* ---- Making, asking, freeing. */

@@ -44,7 +44,7 @@ enum lq_exit lq_exit_of(enum loquet_result result)
     case LOQUET_CLOSED:
         return LQ_EXIT_UNAVAILABLE;
     case LOQUET_INVALID:
-    case LOQUET_NO_RIGHT:
+    case LOQUET_DENIED:
         return LQ_EXIT_USAGE;
     }
     return LQ_EXIT_UNKNOWN;

@@ -32,8 +32,8 @@
  * Times are milliseconds of CLOCK_BOOTTIME (loquet_now_ms): a suspended machine's leases go on. As
  * the system may let that clock run slow, leases are counted by the hardware's.
  * The library prints nothing, changes no signal, and keeps no state outside of its handles but what
- * holds for a whole process: how long its machine slept, and whether it was forked. Where memory is
- * exhausted, it aborts the process: a lock that is forgotten half-way helps nobody.
+ * holds for a whole process: how long its machine slept, whether it was forked, and OpenSSL's. Where
+ * memory is exhausted, it aborts the process: a lock that is forgotten half-way helps nobody.
  *
  * loquet_uv.h has the same for programs that run a libuv loop. Link with -lloquet (pkg-config
  * loquet; CMake: find_package(loquet), loquet::loquet). */
@@ -65,13 +65,14 @@ enum loquet_result {
                                  with its lease. Do not enter the critical section. */
     LOQUET_CLOSED = 4,        /* definitely not done: no server could be reached, or the client is
                                  being closed */
-    LOQUET_INVALID = 5,   /* definitely not done: an argument is wrong, or the server refuses it */
-    LOQUET_RELEASED = 6,  /* released */
-    LOQUET_RENEWED = 7,   /* the lease counts anew */
-    LOQUET_NOT_HELD = 8,  /* this token does not hold the key, or no longer */
-    LOQUET_ALIVE = 9,     /* a server answered a ping */
-    LOQUET_NO_RIGHT = 10, /* definitely not done: the name in the certificate lacks the right. From
-                             loquet_lock, loquet_renew_ms and loquet_who; older calls say INVALID */
+    LOQUET_INVALID = 5,  /* definitely not done: an argument is wrong, or the server refuses it */
+    LOQUET_RELEASED = 6, /* released */
+    LOQUET_RENEWED = 7,  /* the lease counts anew */
+    LOQUET_NOT_HELD = 8, /* this token does not hold the key, or no longer */
+    LOQUET_ALIVE = 9,    /* a server answered a ping */
+    LOQUET_DENIED = 10,  /* definitely not done: we lack the right, or a certificate is wrong. Only
+                            from loquet_lock, loquet_renew_ms and loquet_who: the others say INVALID
+                            for the first, and CLOSED for the second */
 };
 
 /* Why a lock is reported lost. */
@@ -226,9 +227,9 @@ struct loquet_options {
  * as NULL. Files that can't be used are an error, and so is a library that was built without OpenSSL.
  * When they have changed, they are read again for the next connection; if the new ones can't be used,
  * the old ones stay. Where every endpoint refuses our certificate, has a wrong one itself, or differs
- * from us in whether it speaks TLS, calls end at once with LOQUET_CLOSED and the reason; loquet_keep
- * goes on trying until the lease ends. A program that uses OpenSSL itself closes its clients before
- * it exits.
+ * from us in whether it speaks TLS, calls end at once with the reason (see LOQUET_DENIED);
+ * loquet_keep goes on trying until the lease ends. A program that uses OpenSSL itself closes its
+ * clients before it exits.
  *
  *     struct loquet_options options = {.size = sizeof options,
  *                                      .endpoints = "10.0.0.1,10.0.0.2,10.0.0.3",
@@ -272,7 +273,7 @@ struct loquet_lock_request {
  * with 1: nobody overtakes, so readers that come behind a writer who waits stay behind it. To learn who
  * holds it takes up to 0.25 s more, and changes nothing else. With a lease of more than 255 s the lock
  * is taken for a minute first, and for the rest before the call returns: so an answer that is lost
- * blocks nobody for hours. NO_RIGHT: the certificate's name lacks the right "lock" on the key.
+ * blocks nobody for hours. DENIED: a wrong certificate, or we lack the right "lock" on the key.
  *
  *     struct loquet_holder holder = {.size = sizeof holder};
  *     struct loquet_lock_request deploy = {.size = sizeof deploy,
@@ -291,13 +292,13 @@ enum loquet_result loquet_lock(struct loquet_client *client,
                                struct loquet_ticket **ret_ticket, struct loquet_why *ret_why);
 
 /* See loquet_renew. 0 milliseconds: for as long as the lease was, even if this ticket does not know
- * it (loquet_ticket_make), and then knows no more afterwards. NO_RIGHT: nothing changed. */
+ * it (loquet_ticket_make), and then knows no more afterwards. DENIED: nothing changed. */
 enum loquet_result loquet_renew_ms(struct loquet_ticket *ticket, uint32_t lease_ms,
                                    struct loquet_why *ret_why);
 
 /* Asks who holds a lock. `index` counts the holders from 0, the longest-standing first, up to 999.
  * ALIVE: a server answered, and filled `ret_holder`. CLOSED: none did within 5 s. INVALID: the
- * servers can't tell. NO_RIGHT: the certificate's name lacks the right "see" on the key.
+ * servers can't tell. DENIED: a wrong certificate, or we lack the right "see" on the key.
  *
  *     struct loquet_holder holder = {.size = sizeof holder};
  *     if (loquet_who(client, "nightly", 0, 0, &holder, NULL) == LOQUET_ALIVE && holder.holders > 0) {

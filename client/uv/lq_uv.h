@@ -60,7 +60,7 @@ struct loquet_uv_wait {
     struct lq_list in_ticket, in_refused;
     uint32_t lease_ms;
     uint64_t began_ms, began_us;
-    bool is_old;    /* of a call of 0.1.0, see lq_orders_old_result */
+    bool is_old;    /* of a call of 0.1.0, which knows no LOQUET_DENIED */
     bool measuring; /* a ping: the second one, which is measured */
     struct loquet_why why;
     struct lq_holder *holder;         /* to be told; NULL: not wanted */

@@ -102,7 +102,7 @@ enum loquet_result lq_record_acquire(struct lq_user *user, uint32_t wait_ms,
     case LOQUET_INDETERMINATE: /* possible without a fault, too: the grant came while the caller gave up */
         lq_record_close(user, cancel != NULL ? "own" : "unknown");
         break;
-    case LOQUET_NO_RIGHT:
+    case LOQUET_DENIED:
     case LOQUET_INVALID:
     case LOQUET_RELEASED:
     case LOQUET_RENEWED:

@@ -52,7 +52,7 @@ static inline bool is_result_of(enum lq_goal goal, enum loquet_result result)
     case LOQUET_INDETERMINATE:
     case LOQUET_CLOSED:
         return true;
-    case LOQUET_NO_RIGHT: /* not from the core */
+    case LOQUET_DENIED: /* not from the core */
         break;
     }
     return false;
@@ -94,7 +94,7 @@ static inline void check_said(const struct call *call, const struct lq_ask_outco
     case LOQUET_CLOSED:
         LQ_CHECK(call->order.goal != LQ_GOAL_ACQUIRE || !outcome->maybe_sent);
         break;
-    case LOQUET_NO_RIGHT:
+    case LOQUET_DENIED:
     case LOQUET_INVALID:
         break;
     }

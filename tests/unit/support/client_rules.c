@@ -151,7 +151,7 @@ void check_acquire_outcome(struct call *call, const struct lq_ask_outcome *outco
     case LOQUET_INDETERMINATE:
         check_indeterminate(call, outcome);
         break;
-    case LOQUET_NO_RIGHT:
+    case LOQUET_DENIED:
     case LOQUET_INVALID:
         MUST(call->token == 0 && !is_plain(&call->order), "refused, but it was done or could be");
         check_refusal(outcome->why);
@@ -179,7 +179,7 @@ void check_other_outcome(const struct call *call, const struct lq_ask_outcome *o
     case LOQUET_ALIVE:
         MUST(call->order.goal != LQ_GOAL_WHO || call->holder.is_known, "told nothing");
         break;
-    case LOQUET_NO_RIGHT:
+    case LOQUET_DENIED:
     case LOQUET_INVALID:
         LQ_HOT_ASSERT(!outcome->repeated);
         if (outcome->why != LQ_WHY_ERROR_FRAME) {
