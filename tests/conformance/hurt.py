@@ -25,7 +25,7 @@ from judge import judge, tell
 from lqcluster import Cluster
 from program import Client, Program, Wrong, drivers
 from proxy import Proxy
-from scene import until
+from scene import together, until
 from users import User
 
 SECONDS = float(os.environ.get("LQ_HURT_SECONDS") or (600 if os.environ.get("LQ_LONG") else 30))
@@ -114,7 +114,7 @@ async def record(cluster, chosen, seed):
                 client = await Client(program).open([proxy.address for proxy in proxies], **places.tls_files())
                 lives += [(User(client, events, done[driver.name], random.Random(seeds.random())), way) for way in WAYS]
         directing = asyncio.create_task(direct(Harm(cluster, proxies, events, seed), done))
-        await asyncio.gather(directing, *(user.live(way, directing.done) for user, way in lives))
+        await together([directing, *(user.live(way, directing.done) for user, way in lives)])
     return sorted(events, key=lambda event: event["t"]), done
 
 

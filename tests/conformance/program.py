@@ -142,7 +142,7 @@ class Program:
         words = [f"{name}={round(value * 1000) if name in TIMES else quote(str(value), safe='/:,')}" for name, value in fields.items()]
         line = " ".join([call.number, verb, *words])
         note(line)
-        if self.reading.done():
+        if self.reading.done() or self.process.stdin.is_closing():
             call.end("nothing", {"text": "the driver has ended"})
         else:
             self.calls[call.number] = call

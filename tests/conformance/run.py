@@ -11,13 +11,14 @@ import asyncio
 import collections
 import resource
 import sys
+import traceback
 from time import monotonic as now
 
 import places  # noqa: F401
 import cases  # noqa: F401
 from mistakes import MISTAKES
 from program import Program, Wrong, drivers
-from scene import CASES, Scene, Skipped
+from scene import CASES, Scene, Skipped, together
 
 START_EVERY = 0.03  # seconds between the starts of cases, which then mostly wait
 STALL = 0.1  # a failure may be the machine's if the suite or the driver stood still for so long
@@ -45,15 +46,18 @@ class Run:
         """The scene, with its complaints."""
         async with self.turn:  # a busy machine starts fewer
             await asyncio.sleep(START_EVERY * (10 if now() - self.stalled < 1 else 1))
-            await self.program.echo()
+            await self.program.echo().gives("ok", "unsupported")
         scene = Scene(self.program, options)
         try:
-            await case.play(scene, **case.arguments)
-        except Wrong as wrong:
-            scene.complaints.append(str(wrong))
-        finally:
-            scene.note("the case is over")
-            await scene.end()
+            async with scene.cleanup:  # ports stay taken until the clients are closed: another case might get them
+                try:
+                    await case.play(scene, **case.arguments)
+                finally:
+                    await scene.close_clients()
+        except Skipped:
+            raise
+        except Exception as error:  # it fails this case, and not those beside it
+            scene.complaints.append(str(error) if isinstance(error, Wrong) else traceback.format_exc())
         return scene
 
     async def check(self, case, mistake=None):
@@ -90,8 +94,10 @@ async def examine(driver, chosen):
         async with Program(driver) as program:
             run = Run(program, counts)
             watching = asyncio.create_task(run.watch())
-            await asyncio.gather(*(run.check(*check) for check in checks(driver, chosen)))
-            watching.cancel()
+            try:
+                await together(run.check(*check) for check in checks(driver, chosen))
+            finally:
+                watching.cancel()
     except Wrong as wrong:
         counts["failed"] += 1
         print(f"FAILED {driver.name}: {wrong}")

@@ -63,6 +63,17 @@ async def until(what, holds, seconds=PATIENCE):
     return value
 
 
+async def together(coroutines):
+    """Their results. When one fails, the others have ended before its error is raised."""
+    tasks = [asyncio.ensure_future(each) for each in coroutines]
+    try:
+        return await asyncio.gather(*tasks)
+    finally:
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+
+
 def between(what, seconds, least, most):
     """Timers may be a tenth early, for clocks that run slow."""
     need(0.9 * least <= seconds <= most + SLACK, f"{what} after {seconds:.2f} s, not after {least:g} to {most:g} s")
@@ -111,15 +122,14 @@ class Scene:
     def folder(self):
         return self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="lqconformance-"))
 
-    async def end(self):
-        """Ports stay taken until the clients are closed: another case might get them."""
-        async with self.cleanup:
-            self.serve("R")
-            clients = [client for client in self.clients if client.is_open]
-            if clients:  # no call may begin beside a close
-                await asyncio.wait([client.last_call.over for client in clients], timeout=SLACK)
-            for call in [client.close() for client in clients]:
-                await call
+    async def close_clients(self):
+        self.note("the case is over")
+        self.serve("R")
+        clients = [client for client in self.clients if client.is_open]
+        if clients:  # no call may begin beside a close
+            await asyncio.wait([client.last_call.over for client in clients], timeout=SLACK)
+        for call in [client.close() for client in clients]:
+            await call
 
     # Requests
 

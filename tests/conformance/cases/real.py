@@ -8,7 +8,7 @@ import lqserver
 import lqwire
 from program import need
 from proxy import Proxy
-from scene import SLACK, TRANSPORT, case, sleep_until, until
+from scene import SLACK, TRANSPORT, case, sleep_until, together, until
 
 from .tls import WORDS, denied, wrong_client
 
@@ -54,16 +54,15 @@ async def life(s, address, key, wait, traps):
 
 @case("At whichever byte the network fails, what the caller is told is so", harm=HARMS, direction=("up", "down"), wait=(0, 1))
 async def at_each_byte(s, harm, direction, wait):
+    async def harmed(at):
+        await asyncio.sleep(0.06 * at / step)
+        proxy = await life(s, address, f"{at:03}", wait, {direction: (at, act)})
+        need(not proxy.traps, "the network was not harmed")
+
     address = await serve(s)
     act, step = HARMS[harm]
-    lives = []
-    for at in range(0, (await life(s, address, "all", wait, {})).passed[direction], step):
-        lives.append(asyncio.create_task(life(s, address, f"{at:03}", wait, {direction: (at, act)})))
-        await asyncio.sleep(0.06)
-    for outcome in await asyncio.gather(*lives, return_exceptions=True):
-        if isinstance(outcome, Exception):
-            raise outcome
-        need(not outcome.traps, "the network was not harmed")
+    unharmed = await life(s, address, "all", wait, {})
+    await together(harmed(at) for at in range(0, unharmed.passed[direction], step))
 
 
 @case("Readers share, a writer waits for them, and another client adopts its token")

@@ -24,7 +24,7 @@ static const char *refusal(enum loquet_result result, const struct loquet_why *w
     if (result == LOQUET_BUSY && says(why, "at a limit")) {
         return "busy";
     }
-    if (says(why, "the right") || says(why, "certificate") || says(why, "TLS")) {
+    if (result == LOQUET_DENIED) {
         return "denied";
     }
     if (says(why, "being closed") || says(why, "given up")) {
@@ -87,7 +87,10 @@ static void run_open(struct lq_command *command)
     const struct lq_line *line = &command->line;
     struct loquet_options options = {.size = sizeof options,
                                      .endpoints = lq_line_field(line, "endpoints").value,
-                                     .name = lq_line_field(line, "name").value};
+                                     .name = lq_line_field(line, "name").value,
+                                     .cert = lq_line_field(line, "cert").value,
+                                     .key = lq_line_field(line, "key").value,
+                                     .ca = lq_line_field(line, "ca").value};
     struct loquet_why why = {0};
 
     command->client = loquet_open_with(&options, &why);
