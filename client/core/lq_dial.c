@@ -50,13 +50,18 @@ void lq_dial_connected(struct lq_dial *dial)
     dial->is_proven = true;
 }
 
+void lq_dial_failed_at(struct lq_dial *dial, size_t address)
+{
+    LQ_CHECK(address < dial->n);
+    dial->failed_in[address] = ++dial->failures;
+}
+
 bool lq_dial_failed(struct lq_dial *dial, uint64_t now_ms)
 {
     uint64_t half = dial->backoff_ms / 2;
 
-    dial->failures++;
     dial->failed++;
-    dial->failed_in[dial->at] = dial->failures;
+    lq_dial_failed_at(dial, dial->at);
     begin_attempt(dial, (dial->at + 1) % dial->n);
     if (dial->failed < dial->n) {
         return false;

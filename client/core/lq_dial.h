@@ -47,6 +47,9 @@ void lq_dial_connected(struct lq_dial *dial);
  * round, so that a pause begins. */
 bool lq_dial_failed(struct lq_dial *dial, uint64_t now_ms);
 
+/* An address failed that was left before; the one in use stays. */
+void lq_dial_failed_at(struct lq_dial *dial, size_t address);
+
 /* Whether each address has failed since the count of failures was `failures`. */
 bool lq_dial_all_failed(const struct lq_dial *dial, uint64_t failures);
 

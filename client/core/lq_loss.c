@@ -25,6 +25,11 @@ static bool blame(struct lq_core *core, struct lq_channel *channel, enum lq_why 
         lq_channels_leave(core, channel);
         return false;
     }
+    if (channel->is_aside) {
+        lq_dial_failed_at(&core->dial, channel->address);
+        core->wants_lookup |= why == LQ_WHY_SILENT;
+        return true;
+    }
     if (channel->attempt != core->dial.attempt) {
         return false;
     }

@@ -82,9 +82,10 @@ bool lq_secure_put_off(struct lq_core *core, struct lq_channel *channel, uint64_
         return false;
     }
     set_aside(core, channel, now_ms);
-    lq_secure_note(core, &silence, now_ms);
     if (channel->attempt == core->dial.attempt) {
         turn_to(core, (core->dial.at + 1) % core->dial.n, now_ms);
+    }
+    if (core->addresses[channel->address].refusal.why == LQ_WHY_NOTHING) { /* that says more */
         lq_channels_tell_queued(core, &silence, now_ms);
     }
     return true;

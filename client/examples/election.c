@@ -49,6 +49,10 @@ static void lead(struct loquet_ticket *ticket)
 
 int main(int argc, char **argv)
 {
+    struct loquet_options options = {.size = sizeof options,
+                                     .cert = getenv("LOQUET_TLS_CERT"), /* none set: no TLS */
+                                     .key = getenv("LOQUET_TLS_KEY"),
+                                     .ca = getenv("LOQUET_TLS_CA")};
     struct loquet_client *client;
     struct loquet_why why;
 
@@ -56,7 +60,8 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "usage: election ENDPOINTS NAME TERMS\n");
         return 64;
     }
-    client = loquet_open(argv[1], &why);
+    options.endpoints = argv[1];
+    client = loquet_open_with(&options, &why);
     if (client == NULL) {
         (void)fprintf(stderr, "election: %s\n", why.text);
         return 1;

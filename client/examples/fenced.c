@@ -51,6 +51,10 @@ static int write_row(const char *path, const char *name, const char *text, sqlit
 
 int main(int argc, char **argv)
 {
+    struct loquet_options options = {.size = sizeof options,
+                                     .cert = getenv("LOQUET_TLS_CERT"), /* none set: no TLS */
+                                     .key = getenv("LOQUET_TLS_KEY"),
+                                     .ca = getenv("LOQUET_TLS_CA")};
     struct loquet_request request = {.wait_ms = 10000, .lease_s = 2};
     struct loquet_ticket *ticket;
     struct loquet_client *client;
@@ -62,7 +66,8 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "usage: fenced ENDPOINTS DATABASE NAME TEXT [SLEEP_S]\n");
         return 64;
     }
-    client = loquet_open(argv[1], &why);
+    options.endpoints = argv[1];
+    client = loquet_open_with(&options, &why);
     if (client == NULL) {
         (void)fprintf(stderr, "fenced: %s\n", why.text);
         return 1;

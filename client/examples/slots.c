@@ -43,7 +43,10 @@ static int run(struct loquet_client *client, const char *job, uint32_t limit, ui
 
 int main(int argc, char **argv)
 {
-    struct loquet_options options = {.size = sizeof options};
+    struct loquet_options options = {.size = sizeof options,
+                                     .cert = getenv("LOQUET_TLS_CERT"), /* none set: no TLS */
+                                     .key = getenv("LOQUET_TLS_KEY"),
+                                     .ca = getenv("LOQUET_TLS_CA")};
     struct loquet_client *client;
     struct loquet_why why;
     int status;

@@ -62,6 +62,10 @@ static int run_once(struct loquet_client *client, const char *job)
 
 int main(int argc, char **argv)
 {
+    struct loquet_options options = {.size = sizeof options,
+                                     .cert = getenv("LOQUET_TLS_CERT"), /* none set: no TLS */
+                                     .key = getenv("LOQUET_TLS_KEY"),
+                                     .ca = getenv("LOQUET_TLS_CA")};
     struct loquet_client *client;
     struct loquet_why why;
     int status = 0;
@@ -70,7 +74,8 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "usage: worker ENDPOINTS JOB ROUNDS\n");
         return 64;
     }
-    client = loquet_open(argv[1], &why);
+    options.endpoints = argv[1];
+    client = loquet_open_with(&options, &why);
     if (client == NULL) {
         (void)fprintf(stderr, "worker: %s\n", why.text);
         return 1;

@@ -3,11 +3,13 @@ add_library(lq_client_rig STATIC server.c)
 target_include_directories(lq_client_rig PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_client_rig PUBLIC lq_test)
 
+# Further arguments are variables. With LQ_TLS=1 in the environment of ctest all of them speak TLS.
 function(loquet_client_test name library)
     add_executable(test_client_${name} test_${name}.c)
     target_link_libraries(test_client_${name} PRIVATE lq_client_rig ${library})
-    add_test(NAME unit.client_${name} COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_client_${name}>)
-    set_tests_properties(unit.client_${name} PROPERTIES LABELS unit ENVIRONMENT LOQUETD=$<TARGET_FILE:loquetd>)
+    add_test(NAME unit.client_${name}
+        COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_tls.py ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_client_${name}>)
+    set_tests_properties(unit.client_${name} PROPERTIES LABELS unit ENVIRONMENT "LOQUETD=$<TARGET_FILE:loquetd>;${ARGN}")
 endfunction()
 
 loquet_client_test(blocking loquet_client)
@@ -20,6 +22,9 @@ loquet_client_test(uv loquet_client_uv)
 loquet_client_test(uv_fork loquet_client_uv)
 loquet_client_test(uv_holders loquet_client_uv)
 loquet_client_test(uv_peer loquet_client_uv)
+loquet_client_test(tls loquet_client_uv LQ_TLS=1)
+loquet_client_test(tls_wire "loquet_client;OpenSSL::SSL" LQ_TLS=1)
+target_compile_definitions(test_client_tls PRIVATE IS_SANITIZED=$<BOOL:${LOQUET_SANITIZE}>)
 
 # What ships is the plain library.
 if(NOT LOQUET_SANITIZE)
@@ -31,3 +36,8 @@ endif()
 # Many threads in front of a cluster that is hurt: test_faults.py. It uses what is shipped to everybody, the public headers.
 add_executable(lq_users users.c users_kinds.c users_record.c)
 target_link_libraries(lq_users PRIVATE lq_strict loquet_client Threads::Threads)
+
+# Many clients that lose their node at once: test_storm.py.
+add_executable(lq_crowd crowd.c)
+target_include_directories(lq_crowd PRIVATE ${PROJECT_SOURCE_DIR}/client/uv)
+target_link_libraries(lq_crowd PRIVATE lq_strict loquet_client_uv)

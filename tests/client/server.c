@@ -44,7 +44,8 @@ void server_start(struct server *server)
     if (server->pid == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
         (void)dup2(fds[1], STDERR_FILENO);
-        (void)execl(program, program, "--listen", listen, (char *)NULL);
+        (void)execle(program, program, "--listen", listen, (char *)NULL,
+                     server->is_bare ? (char *[]){NULL} : environ);
         _exit(127);
     }
     ck_assert_int_gt(server->pid, 0);

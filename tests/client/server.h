@@ -2,11 +2,13 @@
 #ifndef SERVER_H
 #define SERVER_H
 
+#include <stdbool.h>
 #include <sys/types.h>
 
 struct server {
     pid_t pid; /* 0: none */
     int log_fd;
+    bool is_bare; /* it gets no environment, and so no certificate (with_tls.py) */
     char endpoint[64];
 };
 

@@ -1,6 +1,7 @@
 /* The blocking client against a real server: every result, giving up, keeping and losing. */
 #include "loquet.h"
 #include "lq_test.h"
+#include "options.h"
 #include "server.h"
 
 #include <pthread.h>
@@ -21,7 +22,7 @@ static struct loquet_why why;
 static void setup(void)
 {
     server_start(&server);
-    client = loquet_open(server.endpoint, &why);
+    client = open_client(server.endpoint, &why);
     ck_assert_msg(client != NULL, "%s", why.text);
 }
 
@@ -385,7 +386,7 @@ START_TEST(closing_with_locks_held)
     loquet_ticket_free(ticket);
     loquet_ticket_free(kept);
     ck_assert_int_eq(loss.n, 0);
-    client = loquet_open(server.endpoint, NULL);
+    client = open_client(server.endpoint, NULL);
     ck_assert_int_eq(acquire("k", 0, 1, &ticket), LOQUET_TIMEOUT);
 }
 END_TEST
@@ -398,7 +399,7 @@ START_TEST(fork_and_exec)
     pid_t child = fork();
 
     if (child == 0) {
-        struct loquet_client *own = loquet_open(server.endpoint, NULL);
+        struct loquet_client *own = open_client(server.endpoint, NULL);
         struct loquet_request request = {.key = "child", .lease_s = 5};
         bool done = own != NULL &&
                     loquet_acquire(own, &request, &ticket, NULL) == LOQUET_ACQUIRED &&

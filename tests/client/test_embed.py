@@ -110,8 +110,11 @@ class Embedded(unittest.TestCase):
     def test_without_the_libraries_of_the_server(self):
         self.hide_packages()
         self.copy_source(self.folder / "loquet")
-        self.make("add_subdirectory(loquet)")
+        self.make("add_subdirectory(loquet)", "-DCMAKE_DISABLE_FIND_PACKAGE_OpenSSL=ON")
         self.check("blocking")
+        (self.folder / "blocking.c").write_text(test_package.WITH_TLS, encoding="utf-8")
+        self.run_here("cmake", "--build", "build")
+        self.assertIn("built without TLS", self.run_here(self.build / "blocking"))
 
     def test_library_alone(self):
         self.hide_packages()

@@ -2,6 +2,7 @@
  * were doing at that moment, and the parent is not affected. */
 #include "loquet.h"
 #include "lq_test.h"
+#include "options.h"
 #include "server.h"
 
 #include <dirent.h>
@@ -28,7 +29,7 @@ static struct loquet_client *client;
 static void setup(void)
 {
     server_start(&server);
-    client = loquet_open(server.endpoint, NULL);
+    client = open_client(server.endpoint, NULL);
     ck_assert_ptr_nonnull(client);
 }
 
@@ -173,7 +174,7 @@ static void await_rest(void)
 
 static void open_another(void *unused)
 {
-    struct loquet_client *own = loquet_open(server.endpoint, NULL);
+    struct loquet_client *own = open_client(server.endpoint, NULL);
     struct loquet_ticket *ticket = NULL;
 
     (void)unused;
@@ -254,7 +255,7 @@ END_TEST
 static void become_daemon(void *context)
 {
     const int *fds = context;
-    struct loquet_client *early = loquet_open(server.endpoint, NULL);
+    struct loquet_client *early = open_client(server.endpoint, NULL);
     struct loquet_ticket *ticket = NULL;
     struct loquet_why why = {0};
 
@@ -300,7 +301,7 @@ static int count_kept_by_exec(void)
 START_TEST(exec_closes_all)
 {
     int before = count_kept_by_exec();
-    struct loquet_client *other = loquet_open(server.endpoint, NULL);
+    struct loquet_client *other = open_client(server.endpoint, NULL);
     struct loquet_ticket *ticket = NULL, *second = NULL;
 
     ck_assert_int_eq(acquire(other, "k", 0, &ticket, NULL), LOQUET_ACQUIRED);

@@ -2,6 +2,7 @@
  * and who holds a lock. */
 #include "loquet.h"
 #include "lq_test.h"
+#include "options.h"
 #include "server.h"
 
 #include <errno.h>
@@ -20,10 +21,11 @@ static struct loquet_why why;
 
 static struct loquet_client *open_as(const char *name)
 {
-    struct loquet_options options = {
-        .size = sizeof options, .endpoints = server.endpoint, .name = name};
-    struct loquet_client *opened = loquet_open_with(&options, &why);
+    struct loquet_options options = *OPTIONS(server.endpoint);
+    struct loquet_client *opened;
 
+    options.name = name;
+    opened = loquet_open_with(&options, &why);
     ck_assert_msg(opened != NULL, "%s", why.text);
     return opened;
 }
@@ -214,7 +216,7 @@ START_TEST(refused_in_words)
                   why.text);
     ck_assert_msg(strstr(why.text, " s, 1 other waits") != NULL, "%s", why.text);
     ck_assert_str_eq(holder.name, "web-3/4711 deploy");
-    ck_assert_int_eq(strncmp(holder.address, "127.0.0.1", 9), 0);
+    ck_assert_int_eq(strncmp(holder.address, is_tls() ? "worker" : "127.0.0.1", 9), 0);
     ck_assert_uint_eq(holder.holders, 1);
     ck_assert_uint_eq(holder.limit, 1);
     ck_assert_uint_eq(holder.waiters, 1);
@@ -251,7 +253,7 @@ END_TEST
 
 START_TEST(name_of_the_process)
 {
-    struct loquet_client *plain = _i == 0 ? loquet_open(server.endpoint, &why) : open_as(NULL);
+    struct loquet_client *plain = _i == 0 ? open_client(server.endpoint, &why) : open_as(NULL);
     char host[HOST_NAME_MAX + 1], expected[HOST_NAME_MAX + 300];
     struct loquet_ticket *ticket = NULL;
 

@@ -1,6 +1,7 @@
 /* Names that are looked up again, and lookups that hang: the resolver here is the test's own. */
 #include "loquet.h"
 #include "lq_test.h"
+#include "options.h"
 #include "resolver.h"
 #include "server.h"
 
@@ -39,7 +40,7 @@ static struct loquet_client *open_by_name(void)
     struct loquet_client *client;
 
     (void)snprintf(endpoint, sizeof endpoint, "cluster.test%s", strrchr(server.endpoint, ':'));
-    client = loquet_open(endpoint, NULL);
+    client = open_client(endpoint, NULL);
     ck_assert_ptr_nonnull(client);
     ck_assert_int_eq(n_lookups, 1);
     return client;

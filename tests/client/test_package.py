@@ -61,11 +61,22 @@ int main()
 {
     uv_loop_t loop;
     struct loquet_uv *client;
+    struct loquet_options options = {sizeof options, "127.0.0.1:1", NULL, NULL, NULL, NULL, "node.test"};
     uv_loop_init(&loop);
-    client = loquet_uv_open(&loop, "127.0.0.1:1", NULL);
+    client = loquet_uv_open_with(&loop, &options, NULL);
     loquet_uv_ping(client, on_alive, client);
     uv_run(&loop, UV_RUN_DEFAULT);
     return uv_loop_close(&loop);
+}
+"""
+WITH_TLS = """
+#include <loquet.h>
+#include <stdio.h>
+int main(void)
+{
+    struct loquet_options options = {.size = sizeof options, .endpoints = "127.0.0.1", .ca = "/dev/null"};
+    struct loquet_why why;
+    return loquet_open_with(&options, &why) != NULL || puts(why.text) < 0;
 }
 """
 # What programs that were built with a release rely on: each function in the version that it came with, and the structs that
@@ -154,8 +165,8 @@ class Libraries(unittest.TestCase):
         run("cc", "-std=c11", "-fsyntax-only", "-I", HEADERS, "-x", "c", "-", input=LAYOUTS)
 
     def test_no_state(self):
-        """But for how long the machine slept, whether the process was forked, and what a child left alone."""
-        known = {"steady", "here", "once", "last"}
+        """But for how long the machine slept, whether the process was forked or may be, and what a child left alone."""
+        known = {"steady", "here", "once", "last", "fork_lock"}
         for name in ("libloquet.a", "libloquet_uv.a"):
             lines = run("nm", "--defined-only", "--format=sysv", self.lib(name)).splitlines()
             found = [line for line in lines if re.search(r"\|\s*OBJECT\|.*\|\.(bss|data|tbss|tdata)\b(?!\.rel\.ro)", line)]
@@ -163,7 +174,7 @@ class Libraries(unittest.TestCase):
 
     def test_needs_no_more_than_it_should(self):
         needed = set(re.findall(r"NEEDED\s+(\S+)", run("objdump", "-p", self.lib("libloquet.so"))))
-        self.assertLessEqual(needed, {"libc.so.6", "libunistring.so.2", "libunistring.so.5"})
+        self.assertLessEqual(needed, {"libc.so.6", "libunistring.so.2", "libunistring.so.5", "libssl.so.3", "libcrypto.so.3"})
 
     def test_version_numbers(self):
         text = (HEADERS / "loquet.h").read_text(encoding="utf-8")
@@ -213,6 +224,14 @@ class Programs(unittest.TestCase):
     def test_static_program(self):
         self.compile(("cc",), "blocking.c", self.flags("--static", "--libs", "loquet"))
         self.assertNotIn("NEEDED", run("objdump", "-p", self.folder / "program"))
+
+    def test_static_program_with_tls(self):
+        program = self.folder / "program"
+        run("cc", "-x", "c", "-", "-o", program, *self.flags("--static", "--cflags", "--libs", "loquet"), input=WITH_TLS)
+        self.assertIn("no certificate in PEM form", run(program))
+
+    def test_released_program_links_without_openssl(self):
+        self.compile(("cc",), "blocking.c", (self.libdir / "libloquet.a", "-lunistring", "-pthread"))
 
     def test_cmake(self):
         text = PROJECT.replace("VERSION REQUIRED", "0.1.0 REQUIRED")  # a project for the first release goes on building

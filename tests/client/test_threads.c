@@ -2,6 +2,7 @@
 #include "loquet.h"
 #include "lq_test.h"
 #include "lq_ticket.h"
+#include "options.h"
 #include "server.h"
 
 #include <dirent.h>
@@ -20,7 +21,7 @@ static struct loquet_client *client;
 static void setup(void)
 {
     server_start(&server);
-    client = loquet_open(server.endpoint, NULL);
+    client = open_client(server.endpoint, NULL);
     ck_assert_ptr_nonnull(client);
 }
 

@@ -1,6 +1,7 @@
 /* The client on a libuv loop, against a real server. */
 #include "loquet_uv.h"
 #include "lq_test.h"
+#include "options.h"
 #include "server.h"
 
 #include <string.h>
@@ -23,7 +24,7 @@ static void setup(void)
 {
     server_start(&server);
     ck_assert_int_eq(uv_loop_init(&loop), 0);
-    client = loquet_uv_open(&loop, server.endpoint, NULL);
+    client = loquet_uv_open_with(&loop, OPTIONS(server.endpoint), NULL);
     ck_assert_ptr_nonnull(client);
 }
 
@@ -187,7 +188,7 @@ START_TEST(names)
     loquet_uv_close(client, note_closed, &closed);
     ck_assert_int_eq(uv_run(&loop, UV_RUN_DEFAULT), 0);
     (void)strncat(endpoint, port, sizeof endpoint - strlen(endpoint) - 1);
-    client = loquet_uv_open(&loop, endpoint, NULL);
+    client = loquet_uv_open_with(&loop, OPTIONS(endpoint), NULL);
     (void)acquire("k", 5000, 30); /* ::1 may come first, where nobody listens */
     run(1);
     ck_assert_msg(seen.result == LOQUET_ACQUIRED, "%s", seen.why.text);

@@ -2,6 +2,7 @@
  * refused with a reason, and lets go of all without a word to the server; the parent goes on. */
 #include "loquet_uv.h"
 #include "lq_test.h"
+#include "options.h"
 #include "server.h"
 
 #include <stdio.h>
@@ -68,7 +69,7 @@ static void setup(void)
 {
     server_start(&server);
     ck_assert_int_eq(uv_loop_init(&loop), 0);
-    client = loquet_uv_open(&loop, server.endpoint, NULL);
+    client = loquet_uv_open_with(&loop, OPTIONS(server.endpoint), NULL);
     ck_assert_ptr_nonnull(client);
 }
 

@@ -2,6 +2,7 @@
  * and who holds a lock. */
 #include "loquet_uv.h"
 #include "lq_test.h"
+#include "options.h"
 #include "server.h"
 
 #include <string.h>
@@ -19,10 +20,10 @@ static struct loquet_holder told;
 
 static void setup(void)
 {
-    struct loquet_options options = {.size = sizeof options, .name = "loop"};
+    struct loquet_options options = *OPTIONS(server.endpoint);
 
     server_start(&server);
-    options.endpoints = server.endpoint;
+    options.name = "loop";
     ck_assert_int_eq(uv_loop_init(&loop), 0);
     client = loquet_uv_open_with(&loop, &options, NULL);
     ck_assert_ptr_nonnull(client);

@@ -2,6 +2,7 @@
  *
  *     lq_users --endpoints LIST --out HISTORY [--threads N] [--seed N] [--prefix TEXT] */
 #include "users.h"
+#include "options.h"
 
 #include <getopt.h>
 #include <stdlib.h>
@@ -93,7 +94,7 @@ int main(int argc, char **argv)
     }
     all.prefix = options.prefix;
     all.offset_ns = (int64_t)(lq_user_now() - loquet_now_ms() * 1000000);
-    all.client = loquet_open(options.endpoints, &why);
+    all.client = open_client(options.endpoints, &why);
     all.history = fopen(options.out, "w");
     if (all.client == NULL || all.history == NULL) {
         (void)fprintf(stderr, "lq_users: %s\n", all.client == NULL ? why.text : options.out);

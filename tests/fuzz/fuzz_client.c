@@ -29,7 +29,7 @@
 enum event {
     EVENT_SUBMIT,  /* two bytes that choose the order */
     EVENT_GIVE_UP, /* a request */
-    EVENT_ACCEPT,  /* the connection being dialled */
+    EVENT_ACCEPT,  /* the connection being dialled; with TLS, then its handshake */
     EVENT_BREAK,   /* a connection; one byte: how */
     EVENT_BYTES,   /* n, then n bytes from the server */
     EVENT_ANSWER,  /* two bytes: op and which request; an answer as it should be, or nearly */
@@ -54,7 +54,7 @@ struct wire {
 };
 
 static struct wire wires[CHANNELS_MAX];
-static bool is_shut;
+static bool is_shut, is_secure;
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
@@ -233,7 +233,7 @@ static void answer(struct input *input, struct wire *wire, bool is_spoilt)
     frame = (struct lq_frame){.op = op,
                               .owner = owner_of(call),
                               .token = token_of(call, op),
-                              .code = op == 'E' ? (uint8_t)(1 + which % 7) : 0,
+                              .code = op == 'E' ? (uint8_t)(1 + which % 11) : 0,
                               .ready = op == 'I' && which % 2 > 0,
                               .index = call->order.index,
                               .holders = op == 'W' ? which : 0,
@@ -325,6 +325,16 @@ static void to_due(void)
     }
 }
 
+static enum lq_why why_broken(const struct wire *wire, struct input *input)
+{
+    static const enum lq_why whys[] = {LQ_WHY_BROKEN, LQ_WHY_EOF, LQ_WHY_ALERT, LQ_WHY_UNTRUSTED};
+
+    if (lq_channel_is_secure(wire->channel)) {
+        return whys[take(input) % 4];
+    }
+    return wire->is_dialled ? LQ_WHY_DIAL : whys[take(input) % 2];
+}
+
 static void play_on_wire(enum event event, struct wire *wire, struct input *input)
 {
     const uint8_t *bytes;
@@ -332,17 +342,15 @@ static void play_on_wire(enum event event, struct wire *wire, struct input *inpu
     bool is_open = !wire->is_dialled && lq_core_is_open(wire->channel);
     switch (event) {
     case EVENT_ACCEPT:
-        if (wire->is_dialled) {
+        if (wire->is_dialled && is_secure && !lq_channel_is_secure(wire->channel)) {
+            lq_core_securing(core, wire->channel, now_ms);
+        } else if (wire->is_dialled) {
             wire->is_dialled = false;
             lq_core_connected(core, wire->channel, now_ms);
         }
         break;
     case EVENT_BREAK:
-        lq_core_lost(core, wire->channel, now_ms,
-                     wire->is_dialled      ? LQ_WHY_DIAL
-                     : take(input) % 2 > 0 ? LQ_WHY_EOF
-                                           : LQ_WHY_BROKEN,
-                     0);
+        lq_core_lost(core, wire->channel, now_ms, why_broken(wire, input), 0);
         break;
     case EVENT_BYTES:
         bytes = take_bytes(input, take(input), &n);
@@ -465,7 +473,7 @@ static void finish(void)
     }
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
+static void play(const uint8_t *bytes, size_t len)
 {
     struct input input = {.at = bytes, .left = len};
     n_calls = 0;
@@ -478,5 +486,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     }
     finish();
     lq_core_free(core);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
+{
+    is_secure = false;
+    play(bytes, len);
+    is_secure = true;
+    play(bytes, len);
     return 0;
 }

@@ -279,6 +279,7 @@ static void reset(uint64_t round)
     model.rand = rand;
     model.now_ms = 1 + below(1000);
     model.calm = round % 3 != 0;
+    model.is_secure = round / 3 % 3 == 2;
     model.steady = round % 3 == 1;
     model.fault_rarity = 100 + below(3000);
     model.n_faults = 0;

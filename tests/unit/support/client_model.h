@@ -103,6 +103,7 @@ struct model {
     struct lq_rand rand;
     uint64_t now_ms;
     bool calm;             /* no faults in this round */
+    bool is_secure;        /* connections are dialled as over TLS */
     bool steady;           /* no server loses its leader, either */
     bool is_named;         /* the client has a name */
     uint8_t level;         /* of the cluster */

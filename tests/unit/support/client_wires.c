@@ -210,6 +210,9 @@ void notice(int index)
             lq_core_lost(core, conn->channel, model.now_ms, LQ_WHY_DIAL, 111);
         } else if (model.now_ms >= conn->ready_ms) {
             conn->open = true;
+            if (model.is_secure) {
+                lq_core_securing(core, conn->channel, model.now_ms);
+            }
             lq_core_connected(core, conn->channel, model.now_ms);
         }
         return;

@@ -1,0 +1,40 @@
+"""Clients with leases of 10 s lose their node, which is the leader, just before all of them renew. They come back to the others at
+once, and no lock is lost. Meant for LQ_TLS=1. LQ_STORM_CLIENTS says how many; lq_crowd lies beside LQ_USERS."""
+
+import os
+import subprocess
+import time
+
+from librarycase import USERS, ClusterCase
+
+CLIENTS = int(os.environ.get("LQ_STORM_CLIENTS") or (2000 if os.environ.get("LQ_LONG") else 300))
+IN_A_PROCESS = 250
+KILL_AFTER = 3.2  # renewals are due after a third of the lease
+
+
+class Storm(ClusterCase):
+    alone = True
+    seconds = 240
+
+    def gather(self, nodes, count):
+        command = [os.path.join(os.path.dirname(USERS), "lq_crowd"), ",".join("%s:%d" % node.client for node in nodes), str(count)]
+        crowd = self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1))
+        self.addCleanup(crowd.kill)
+        return crowd
+
+    def test_no_lock_is_lost(self):
+        leader, others = self.cluster.wait_for_leader(), self.cluster.followers()
+        crowds = [self.gather([leader, *others], min(IN_A_PROCESS, CLIENTS - first)) for first in range(0, CLIENTS, IN_A_PROCESS)]
+        self.assertEqual({crowd.stdout.readline() for crowd in crowds}, {"ready\n"})
+        began = time.monotonic()
+        for crowd in crowds:
+            crowd.stdin.write("\n")
+        self.assertEqual({crowd.stdout.readline() for crowd in crowds}, {"kept\n"})
+        self.assertGreater(len(os.listdir("/proc/%d/fd" % leader.pid)), CLIENTS, "they are not all at one node")
+        time.sleep(max(0, began + KILL_AFTER - time.monotonic()))
+        leader.kill()
+        released, lost, least_ms = zip(*(map(int, crowd.stdout.readline().split()) for crowd in crowds), strict=True)
+        self.note("%d clients, %s TLS: at least %d ms were left of each lease; CPU of the other nodes: %s" % (
+            CLIENTS, "with" if "LOQUET_TLS_CA" in os.environ else "without", min(least_ms),
+            ", ".join("%.1f s" % node.cpu_seconds() for node in others)))
+        self.assertEqual({"released": sum(released), "lost": sum(lost)}, {"released": CLIENTS, "lost": 0})

@@ -1,0 +1,273 @@
+/* Both clients before a loquetd with certificates and rights. Needs with_tls.py. */
+#include "loquet_uv.h"
+#include "lq_test.h"
+#include "options.h"
+#include "server.h"
+
+#include <limits.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+static const struct loquet_request old_job = {.key = "job", .wait_ms = 200000, .lease_s = 9};
+static const struct loquet_lock_request job = {
+    .size = sizeof job, .key = "job", .wait_ms = 200000, .lease_ms = 9000};
+
+static struct server server;
+static struct loquet_options options;
+static struct loquet_why why;
+
+static void setup(void)
+{
+    const char *folder = getenv("LQ_PKI");
+
+    ck_assert(folder != NULL && chdir(folder) == 0);
+    server = (struct server){0};
+    options = (struct loquet_options){
+        .size = sizeof options, .endpoints = server.endpoint, .cert = "client", .ca = "ca"};
+}
+
+static void teardown(void)
+{
+    server_kill(&server);
+}
+
+static void expect_words(const char *words)
+{
+    ck_assert_msg(strstr(why.text, words) != NULL, "'%s' is not in: %s", words, why.text);
+}
+
+static void on_done(void *context, enum loquet_result result, const struct loquet_why *told)
+{
+    *(enum loquet_result *)context = result;
+    why = *told;
+}
+
+static void on_acquired(void *context, enum loquet_result result, struct loquet_uv_ticket *ticket,
+                        const struct loquet_why *told)
+{
+    ck_assert_ptr_null(ticket);
+    on_done(context, result, told);
+}
+
+static void expect_denied_on_loop(enum loquet_result old_result, const char *words)
+{
+    enum loquet_result results[5] = {0};
+    struct loquet_uv_ticket *ticket;
+    struct loquet_uv *client;
+    uv_loop_t loop;
+
+    ck_assert_int_eq(uv_loop_init(&loop), 0);
+    client = loquet_uv_open_with(&loop, &options, &why);
+    ticket = loquet_uv_ticket_make(client, "job", 0, 1);
+    (void)loquet_uv_lock(client, &job, on_acquired, &results[0]);
+    loquet_uv_renew_ms(ticket, 1500, on_done, &results[1]);
+    (void)loquet_uv_acquire(client, &old_job, on_acquired, &results[2]);
+    loquet_uv_renew(ticket, 1, on_done, &results[3]);
+    loquet_uv_release(ticket, on_done, &results[4]);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    for (int i = 0; i < 5; i++) {
+        ck_assert_int_eq(results[i], i < 2 ? LOQUET_DENIED : old_result);
+    }
+    expect_words(words);
+    loquet_uv_ticket_free(ticket);
+    loquet_uv_close(client, NULL, NULL);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    ck_assert_int_eq(uv_loop_close(&loop), 0);
+}
+
+/* By every call, long before its wait is over; those of 0.1.0 say `old_result`. */
+static void expect_denied(enum loquet_result old_result, const char *words)
+{
+    struct loquet_client *client = loquet_open_with(&options, &why);
+    struct loquet_holder holder = {.size = sizeof holder};
+    struct loquet_ticket *ticket;
+
+    ck_assert_msg(client != NULL, "%s", why.text);
+    ck_assert_int_eq(loquet_lock(client, &job, &ticket, &why), LOQUET_DENIED);
+    expect_words(words);
+    ck_assert_int_eq(loquet_who(client, "job", 0, 0, &holder, NULL), LOQUET_DENIED);
+    ck_assert_int_eq(loquet_acquire(client, &old_job, &ticket, NULL), old_result);
+    ticket = loquet_ticket_make(client, "job", 0, 1);
+    ck_assert_int_eq(loquet_renew_ms(ticket, 1500, NULL), LOQUET_DENIED);
+    ck_assert_int_eq(loquet_renew(ticket, 1, NULL), old_result);
+    ck_assert_int_eq(loquet_release(ticket, &why), old_result);
+    expect_words(words);
+    loquet_ticket_free(ticket);
+    loquet_close(client);
+    expect_denied_on_loop(old_result, words);
+}
+
+/* ---- Refusals. */
+
+static const struct {
+    const char *cert, *ca, *words;
+} wrong[] = {
+    {"client expired", "ca", "refuses this client's certificate: it has expired"},
+    {"client not yet valid", "ca", "it is not valid yet"},
+    {"client other CA", "ca", "a CA that the server does not trust"},
+    {"client self-signed", "ca", "self-signed"},
+    {"client no key usage", "ca", "lacks the key usage clientAuth"},
+    {"client nameless", "ca", "it has no name"},
+    {"client revoked", "ca", "it is revoked"},
+    {NULL, "ca", "requires a certificate"},
+    {"client", NULL, "a CA that the system does not trust"},
+    {"", "", "speaks only TLS"},
+};
+
+START_TEST(wrong_client)
+{
+    server_start(&server);
+    options.cert = wrong[_i].cert;
+    options.ca = wrong[_i].ca;
+    expect_denied(LOQUET_CLOSED, wrong[_i].words);
+}
+END_TEST
+
+START_TEST(plain_server)
+{
+    server.is_bare = true;
+    server_start(&server);
+    expect_denied(LOQUET_CLOSED, "does not speak TLS");
+}
+END_TEST
+
+START_TEST(no_right)
+{
+    server_start(&server);
+    options.cert = "client guest";
+    expect_denied(LOQUET_INVALID, "guest lacks the right 'lock' on 'job'");
+}
+END_TEST
+
+/* ---- Files. */
+
+static const struct {
+    struct loquet_options options;
+    const char *words;
+} unusable[] = {
+    {{.cert = "no\033such"}, "/no?such': No such file"},
+    {{.cert = "rights"}, "no certificate in PEM form"},
+    {{.cert = "ca"}, "no private key in PEM form"},
+    {{.cert = "client", .key = "node"}, "/node': it does not belong to the certificate"},
+    {{.cert = "client", .key = "locked"}, "needs a password"},
+    {{.cert = "client", .key = "-----BEGIN a secret"}, "the path of a file, not its content"},
+    {{.key = "client"}, "without its certificate"},
+    {{.ca = "cut off"}, "damaged, or cut off"},
+    {{.ca = "."}, "Is a directory"},
+    {{.ca = "/dev/zero"}, "too large"},
+    {{.server_name = ".test"}, "server_name must be"},
+    {{.ca = "ca"}, "no endpoints"},
+};
+
+START_TEST(unusable_options)
+{
+    options = unusable[_i].options;
+    options.size = sizeof options;
+    options.ca = options.ca == NULL ? "ca" : options.ca;
+    ck_assert_ptr_null(loquet_open_with(&options, &why));
+    expect_words(unusable[_i].words);
+    ck_assert_ptr_null(loquet_uv_open_with(NULL, &options, NULL));
+}
+END_TEST
+
+static void point_at(const char *file)
+{
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s/current", getenv("LQ_PKI"));
+    (void)unlink(path);
+    ck_assert_int_eq(symlink(file, path), 0);
+}
+
+START_TEST(files_are_read_again)
+{
+    struct loquet_client *client;
+    uint64_t us;
+
+    server_start(&server);
+    point_at("client expired");
+    options.cert = "current";
+    client = loquet_open_with(&options, &why);
+    ck_assert_int_eq(chdir("/"), 0);
+    point_at("ca");
+    ck_assert_int_eq(loquet_ping(client, &us, &why), LOQUET_CLOSED);
+    expect_words("it has expired; the old files are in use: can't use the key");
+    point_at("from Windows");
+    while (loquet_ping(client, &us, &why) != LOQUET_ALIVE) {
+        (void)usleep(50000);
+    }
+    point_at("nothing");
+    server_kill(&server);
+    server_start(&server);
+    ck_assert_int_eq(loquet_ping(client, &us, &why), LOQUET_ALIVE);
+    loquet_close(client);
+}
+END_TEST
+
+/* ---- Forks. */
+
+static bool visit(void)
+{
+    struct loquet_client *client = loquet_open_with(&options, NULL);
+    bool alive = client != NULL && loquet_ping(client, &(uint64_t){0}, NULL) == LOQUET_ALIVE;
+
+    loquet_close(client);
+    return alive;
+}
+
+static void *read_files(void *is_over)
+{
+    struct loquet_options nowhere = options;
+
+    nowhere.endpoints = NULL;
+    while (!*(atomic_bool *)is_over) {
+        (void)loquet_open_with(&nowhere, NULL);
+    }
+    return NULL;
+}
+
+START_TEST(fork_while_a_thread_is_in_openssl)
+{
+    atomic_bool is_over = false;
+    pthread_t thread;
+
+    server_start(&server);
+    ck_assert(visit());
+    ck_assert_int_eq(pthread_create(&thread, NULL, read_files, &is_over), 0);
+    for (int i = 0; i < 30; i++) {
+        int status = -1;
+        pid_t child = fork();
+        if (child == 0) {
+            (void)signal(SIGALRM, SIG_DFL);
+            (void)alarm(20);
+            _exit(visit() ? 0 : 1);
+        }
+        ck_assert_int_eq(waitpid(child, &status, 0), child);
+        ck_assert_int_eq(status, 0);
+    }
+    is_over = true;
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("client tls");
+    TCase *tcase = tcase_create("client tls");
+
+    tcase_set_timeout(tcase, 60);
+    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_add_loop_test(tcase, wrong_client, 0, sizeof wrong / sizeof *wrong);
+    tcase_add_test(tcase, plain_server);
+    tcase_add_test(tcase, no_right);
+    tcase_add_loop_test(tcase, unusable_options, 0, sizeof unusable / sizeof *unusable);
+    tcase_add_test(tcase, files_are_read_again);
+    if (!IS_SANITIZED) { /* the sanitizer's own malloc may hang in such a child */
+        tcase_add_test(tcase, fork_while_a_thread_is_in_openssl);
+    }
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

@@ -1,0 +1,308 @@
+/* The driver before a TLS server that the test plays itself, in the same thread. Needs with_tls.py. */
+#include "lq_driver.h"
+#include "lq_frame.h"
+#include "lq_limits.h"
+#include "lq_test.h"
+#include "lq_time.h"
+#include "options.h"
+
+#include <netinet/tcp.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+#define MANY 300
+
+static struct lq_driver driver;
+static struct lq_ask_outcome outcome;
+static struct loquet_why why;
+
+/* Takes one connection; answers pings, and acquires with T. */
+static struct {
+    int listener, fd;
+    SSL *ssl;
+    uint8_t in[2 * LQ_FRAME_MAX];
+    size_t in_len, n_frames, n_acquires;
+    size_t n_sent, damage_at; /* bytes */
+    int chunk;                /* bytes that it sends at a time */
+    bool is_alerted;
+} peer;
+
+static void answer_frames(void)
+{
+    uint8_t bytes[LQ_FRAME_MAX];
+    struct lq_frame frame;
+    size_t used;
+
+    while (lq_request_decode(peer.in, peer.in_len, &frame, &used) == LQ_DECODED_FRAME) {
+        peer.n_frames++;
+        peer.n_acquires += frame.op == 'A';
+        frame.op = frame.op == 'A' ? 'T' : frame.op;
+        (void)SSL_write(peer.ssl, bytes, (int)lq_answer_encode(&frame, bytes, sizeof bytes));
+        peer.in_len -= used;
+        memmove(peer.in, peer.in + used, peer.in_len);
+    }
+}
+
+/* Returns whether more may come. */
+static bool peer_read(void)
+{
+    int n;
+
+    while ((n = SSL_read(peer.ssl, peer.in + peer.in_len, LQ_FRAME_MAX)) > 0) {
+        peer.in_len += (size_t)n;
+        answer_frames();
+    }
+    peer.is_alerted |= ERR_GET_REASON(ERR_peek_error()) > SSL_AD_REASON_OFFSET;
+    return SSL_get_error(peer.ssl, n) == SSL_ERROR_WANT_READ;
+}
+
+static void peer_step(void)
+{
+    uint8_t bytes[4096];
+    int n;
+
+    if (peer.fd < 0) {
+        peer.fd = accept4(peer.listener, NULL, NULL, SOCK_NONBLOCK);
+        if (peer.fd < 0) {
+            return;
+        }
+        (void)close(peer.listener);
+        SSL_set_bio(peer.ssl, BIO_new_socket(peer.fd, BIO_CLOSE), BIO_new(BIO_s_mem()));
+    }
+    (void)peer_read();
+    n = BIO_read(SSL_get_wbio(peer.ssl), bytes, peer.chunk);
+    if (n > 0) {
+        if (peer.damage_at - peer.n_sent < (size_t)n) {
+            bytes[peer.damage_at - peer.n_sent] ^= 1;
+        }
+        peer.n_sent += (size_t)n;
+        (void)send(peer.fd, bytes, (size_t)n, MSG_NOSIGNAL);
+    }
+}
+
+/* Returns its port. */
+static int peer_start(const char *file)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t len = sizeof address;
+    SSL_CTX *context = SSL_CTX_new(TLS_server_method());
+
+    memset(&peer, 0, sizeof peer);
+    peer.fd = -1;
+    peer.chunk = 4096;
+    peer.damage_at = SIZE_MAX;
+    ck_assert_int_eq(SSL_CTX_use_certificate_chain_file(context, file), 1);
+    ck_assert_int_eq(SSL_CTX_use_PrivateKey_file(context, file, SSL_FILETYPE_PEM), 1);
+    peer.ssl = SSL_new(context);
+    SSL_CTX_free(context);
+    SSL_set_accept_state(peer.ssl);
+    peer.listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    (void)setsockopt(peer.listener, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    (void)setsockopt(peer.listener, IPPROTO_TCP, TCP_MAXSEG, &(int){1400}, sizeof(int));
+    (void)setsockopt(peer.listener, SOL_SOCKET, SO_RCVBUF, &(int){32768}, sizeof(int));
+    ck_assert_int_eq(bind(peer.listener, (struct sockaddr *)&address, len), 0);
+    ck_assert_int_eq(listen(peer.listener, 1), 0);
+    ck_assert_int_eq(getsockname(peer.listener, (struct sockaddr *)&address, &len), 0);
+    return ntohs(address.sin_port);
+}
+
+/* ---- The client. */
+
+static void start(const char *file, const char *server_name)
+{
+    struct loquet_options options = {.ca = "ca", .server_name = server_name};
+    const char *folder = getenv("LQ_PKI");
+    struct lq_tls *tls = NULL;
+    char endpoint[32];
+
+    ck_assert(folder != NULL && chdir(folder) == 0);
+    (void)snprintf(endpoint, sizeof endpoint, "127.0.0.1:%d", peer_start(file));
+    ck_assert_msg(lq_tls_open(&options, &tls, &why), "%s", why.text);
+    lq_driver_init(&driver);
+    lq_cluster_set_tls(&driver.cluster, tls);
+    ck_assert_int_eq(lq_driver_set_endpoints(&driver, endpoint, &why), LOQUET_ALIVE);
+}
+
+static void teardown(void)
+{
+    lq_driver_done(&driver);
+    SSL_free(peer.ssl);
+}
+
+static void submit(size_t key_len)
+{
+    char key[LOQUET_KEY_MAX];
+    struct lq_order order = {
+        .goal = LQ_GOAL_ACQUIRE, .key = key, .key_len = key_len, .lease_ms = 1000};
+
+    memset(key, 'k', sizeof key);
+    ck_assert_ptr_nonnull(lq_driver_submit(&driver, &order, &why));
+}
+
+/* The driver looks only at what poll reports. */
+static enum loquet_result next_result(void)
+{
+    while (lq_driver_turn(&driver), !lq_driver_take(&driver, &outcome)) {
+        nfds_t n;
+        struct pollfd *pollfds = lq_driver_pollfds(&driver, NULL, 0, &n);
+        peer_step();
+        (void)poll(pollfds, n, 1);
+        lq_driver_polled(&driver, 0, n);
+    }
+    lq_cluster_explain(&driver.cluster, &outcome, &why);
+    return outcome.result;
+}
+
+static enum loquet_result try_once(void)
+{
+    submit(1);
+    return next_result();
+}
+
+/* Returns the client's socket. */
+static int start_connected(void)
+{
+    nfds_t n;
+
+    start("node", NULL);
+    ck_assert_int_eq(try_once(), LOQUET_TIMEOUT);
+    peer.n_acquires = 0;
+    return lq_driver_pollfds(&driver, NULL, 0, &n)->fd;
+}
+
+/* Asks for more than the kernel takes, in records of `batch` frames. */
+static void flood(int batch)
+{
+    int fd = start_connected();
+
+    ck_assert_int_eq(setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &(int){4096}, sizeof(int)), 0);
+    for (int i = 1; i <= MANY; i++) {
+        submit(LOQUET_KEY_MAX);
+        if (i % batch == 0) {
+            lq_driver_step(&driver);
+        }
+    }
+}
+
+/* ---- Tests. */
+
+static const struct {
+    const char *file, *server_name, *words;
+} wrong[] = {
+    {"node expired", NULL, "it has expired"},
+    {"node not yet valid", NULL, "it is not valid yet"},
+    {"node other CA", NULL, "from a CA that this client does not trust"},
+    {"node self-signed", NULL, "it is self-signed"},
+    {"node no key usage", NULL, "lacks the key usage serverAuth"},
+    {"node client's", NULL, "lacks the key usage serverAuth"},
+    {"node other host", NULL, "it is for another host"},
+    {"node only CN", "named.test", "another host than server_name"},
+    {"node", "other.test", "another host than server_name"},
+};
+
+START_TEST(wrong_server_gets_only_an_alert)
+{
+    start(wrong[_i].file, wrong[_i].server_name);
+    ck_assert_int_eq(try_once(), LOQUET_CLOSED);
+    ck_assert_msg(strstr(why.text, wrong[_i].words) != NULL, "%s", why.text);
+    ck_assert_uint_eq(ERR_peek_error(), 0);
+    while (peer_read()) {
+    }
+    ck_assert(peer.is_alerted && peer.n_frames == 0);
+}
+END_TEST
+
+START_TEST(server_name_stands_for_the_host)
+{
+    start("node other host", _i == 0 ? "other.test" : "OTHER.test.");
+    ck_assert_int_eq(try_once(), LOQUET_TIMEOUT);
+}
+END_TEST
+
+START_TEST(byte_by_byte)
+{
+    start("node", NULL);
+    peer.chunk = 1;
+    ck_assert_int_eq(try_once(), LOQUET_TIMEOUT);
+}
+END_TEST
+
+START_TEST(damaged_handshake)
+{
+    static const size_t places[] = {0, 5, 20, 50, 100, 300};
+
+    start("node", NULL);
+    peer.damage_at = places[_i];
+    ck_assert_int_eq(try_once(), LOQUET_CLOSED);
+    ck_assert_uint_eq(peer.n_frames, 0);
+}
+END_TEST
+
+START_TEST(damaged_answer_is_none)
+{
+    (void)start_connected();
+    peer.damage_at = peer.n_sent + 8;
+    ck_assert_int_eq(try_once(), LOQUET_INDETERMINATE);
+    ck_assert_int_eq(outcome.why, LQ_WHY_BROKEN);
+}
+END_TEST
+
+START_TEST(broken_pipe_is_unsent_and_no_signal)
+{
+    (void)signal(SIGPIPE, SIG_DFL);
+    ck_assert_int_eq(shutdown(start_connected(), SHUT_WR), 0);
+    ck_assert_int_eq(try_once(), LOQUET_CLOSED);
+}
+END_TEST
+
+START_TEST(full_socket_loses_nothing)
+{
+    flood(_i == 0 ? 1 : MANY);
+    for (int i = 0; i < MANY; i++) {
+        ck_assert_int_eq(next_result(), LOQUET_TIMEOUT);
+    }
+    ck_assert_uint_eq(peer.n_acquires, MANY);
+}
+END_TEST
+
+/* Unknown are those that the server can read, and those in a record of which a part has left. */
+START_TEST(unsent_is_certain)
+{
+    size_t n_unknown = 0, batch = _i == 0 ? 1 : 15;
+
+    flood((int)batch);
+    lq_driver_drop(&driver);
+    for (int i = 0; i < MANY; i++) {
+        lq_core_shut(driver.cluster.core, lq_time_now_ms());
+        ck_assert(lq_driver_take(&driver, &outcome));
+        n_unknown += outcome.result == LOQUET_INDETERMINATE;
+    }
+    while (peer_read()) {
+    }
+    ck_assert(n_unknown > 0 && n_unknown < MANY);
+    ck_assert_uint_ge(n_unknown, peer.n_acquires);
+    ck_assert_uint_le(n_unknown, peer.n_acquires + batch);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("client tls wire");
+    TCase *tcase = tcase_create("client tls wire");
+
+    tcase_set_timeout(tcase, 60);
+    tcase_add_checked_fixture(tcase, NULL, teardown);
+    tcase_add_loop_test(tcase, wrong_server_gets_only_an_alert, 0, sizeof wrong / sizeof *wrong);
+    tcase_add_loop_test(tcase, server_name_stands_for_the_host, 0, 2);
+    tcase_add_test(tcase, byte_by_byte);
+    tcase_add_loop_test(tcase, damaged_handshake, 0, 6);
+    tcase_add_test(tcase, damaged_answer_is_none);
+    tcase_add_test(tcase, broken_pipe_is_unsent_and_no_signal);
+    tcase_add_loop_test(tcase, full_socket_loses_nothing, 0, 2);
+    tcase_add_loop_test(tcase, unsent_is_certain, 0, 2);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

@@ -1,0 +1,49 @@
+#!/usr/bin/python3
+"""Runs a test of the library that is written in C; if LQ_TLS=1, so that its servers and clients speak TLS.
+
+usage: with_tls.py COMMAND...
+LQ_PKI then names a folder with `ca`, and with files that have a certificate and its key: `client`, `node`, `client expired` and so on.
+"""
+
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
+import lqpki  # noqa: E402
+from cryptography.hazmat.primitives import serialization  # noqa: E402
+
+
+def prepare(folder):
+    """Writes the files; returns the variables."""
+    ca = lqpki.Authority(folder)
+    parties = {"client": ca.client(), "node": ca.node(hosts=(*lqpki.HOSTS, "cluster.test")), "client revoked": ca.client(),
+               "client guest": ca.client("guest"), "client nameless": ca.client(""), "node client's": ca.node(usage=lqpki.CLIENT),
+               "node other host": ca.node("named.test", hosts=["other.test"]), "node only CN": ca.node("named.test", hosts=[])}
+    for kind in set(lqpki.WRONG) - {"none"}:
+        parties["client " + kind] = ca.wrong(kind)
+        parties["node " + kind] = ca.wrong(kind, names=lqpki.HOSTS, usage=lqpki.NODE)
+    texts = {name: pathlib.Path(files.cert).read_bytes() + pathlib.Path(files.key).read_bytes() for name, files in parties.items()}
+    texts["ca"] = pathlib.Path(ca.path).read_bytes()
+    texts["cut off"] = texts["ca"] + texts["ca"][:200]
+    texts["from Windows"] = b"\xef\xbb\xbf" + texts["client"].replace(b"\n", b"\r\n")
+    texts["locked"] = ca.key.private_bytes(lqpki.PEM, serialization.PrivateFormat.PKCS8, serialization.BestAvailableEncryption(b"word"))
+    texts["rights"] = b"lock worker *\n"
+    for name, text in texts.items():
+        (folder / name).write_bytes(text)
+    server = {**parties["node"].given(), "rights": str(folder / "rights"), "revoked": parties["client revoked"].cert}
+    return {"LQ_PKI": str(folder), **parties["client"].environment(), **{"LOQUETD_" + name.upper(): path for name, path in server.items()}}
+
+
+def main():
+    if os.environ.get("LQ_TLS") != "1":
+        os.execvp(sys.argv[1], sys.argv[1:])
+    with tempfile.TemporaryDirectory(prefix="loquet-pki-") as folder:
+        return subprocess.run(sys.argv[1:], env={**os.environ, **prepare(pathlib.Path(folder))}, check=False).returncode
+
+
+if __name__ == "__main__":
+    sys.exit(main())
