@@ -10,6 +10,7 @@ const { certify, folder, open, serve, serveTls, start } = require('./helpers');
 
 const dir = certify(folder(), '--client', 'web=jobs/*', '--client', 'batch', '--client', 'gone');
 const foreign = certify(folder(), '--client', 'web');
+fs.cpSync(`${dir}/gone`, `${foreign}/gone`, { recursive: true }); // revoking removes it
 certify(dir, '--revoke', 'gone');
 
 const files = (at) => ({ cert: `${at}/cert.pem`, key: `${at}/key.pem`, ca: `${dir}/ca.pem` });
@@ -46,7 +47,7 @@ test('a refusal ends even a long wait, with its reason', async (t) => {
     [false, /needs TLS/],
     [true, /is not trusted/],
     [{ ca: web.ca }, /requires a certificate/],
-    [files(`${dir}/gone`), /revoked/],
+    [files(`${foreign}/gone`), /revoked/],
     [files(`${foreign}/web`), /not signed by a CA/],
     [{ ...web, ca: `${foreign}/ca.pem` }, /is not trusted/],
     [web, /is not trusted.*elsewhere/, `elsewhere:${secure.port}`],
