@@ -6,11 +6,15 @@
  * before the time begins. When the time is over, or after a signal, pairs under way are still
  * completed before the result is printed; we don't wait long for a server that does not answer.
  * Time in which the process was stopped, as after Ctrl-Z, does not count. */
+#include "lq_call.h"
+#include "lq_explain.h"
 #include "lq_latency.h"
 #include "lq_mem.h"
 #include "lq_out.h"
 #include "lq_signals.h"
 #include "lq_time.h"
+#include "lq_trust.h"
+#include "lq_wait.h"
 #include "lq_where.h"
 
 #include <inttypes.h>
@@ -43,6 +47,7 @@ struct worker {
     char key[LOQUET_KEY_MAX + 1];
     struct lq_latency acquire, release; /* what became of the pairs */
     uint64_t n_errors;
+    bool lacks_right;
     char error[400]; /* the last one */
 };
 
@@ -64,6 +69,10 @@ static void note_error(struct worker *worker, const char *what, enum loquet_resu
 {
     const struct timespec pause = {.tv_nsec = PAUSE_NS};
     worker->n_errors++;
+    if (result == LOQUET_DENIED) {
+        worker->lacks_right = true;
+        atomic_store(&worker->bench->is_over, true);
+    }
     (void)snprintf(worker->error, sizeof worker->error, "%s: %s%s%s", what,
                    loquet_result_text(result), why->text[0] == '\0' ? "" : ": ", why->text);
     (void)nanosleep(&pause, NULL);
@@ -106,30 +115,56 @@ static void *work(void *context)
 
 /* ---- All of them. */
 
+/* The public library tells only in words that a connection failed because of TLS, so we try one more. */
+static enum lq_exit tell_unconnected(const struct bench *bench, const char *why)
+{
+    static struct lq_driver driver;
+    struct lq_order order = lq_wait_order(LQ_GOAL_PING, NULL, lq_time_now_ms() + END_US / 1000);
+    struct lq_call_answer answer;
+    enum lq_exit code = lq_call_open(bench->cli, &driver);
+    bool is_denied = code == LQ_EXIT_OK && lq_call_ask(&driver, &order, &answer) &&
+                     lq_explain_is_tls(&answer.outcome);
+
+    lq_driver_done(&driver);
+    if (code != LQ_EXIT_OK) {
+        return code;
+    }
+    if (is_denied) {
+        return lq_trust_deny(bench->cli, "nothing was measured", answer.why.text);
+    }
+    return lq_out_fail(bench->cli, "closed", LQ_EXIT_UNAVAILABLE,
+                       "connection %" PRIu32 " was not made: %s. Does loquetd run there? "
+                       "--endpoints or LOQUET_ENDPOINTS says where to look",
+                       bench->n + 1, why);
+}
+
 /* Opens the clients, and lets each of them connect. */
 static enum lq_exit open_all(struct bench *bench)
 {
     const struct lq_cli *cli = bench->cli;
     static struct lq_endpoints endpoints;
+    struct loquet_options options = lq_trust_options(cli);
+    struct lq_tls *tls;
     struct loquet_why why = {0};
     if (!lq_endpoints_parse(&endpoints, lq_where_endpoints(cli), LQ_ENDPOINTS_PORT, why.text,
                             sizeof why.text)) {
         return lq_where_fail(cli, LOQUET_INVALID, why.text);
     }
+    if (!lq_trust_open(cli, &tls)) {
+        return LQ_EXIT_USAGE;
+    }
+    lq_tls_close(tls); /* each client reads the files itself */
     for (; bench->n < cli->connections; bench->n++) {
         struct worker *worker = &bench->workers[bench->n];
         enum loquet_result result;
-        worker->client = loquet_open(lq_where_endpoints(cli), &why);
+        worker->client = loquet_open_with(&options, &why);
         if (worker->client == NULL) {
             return lq_where_fail(cli, LOQUET_CLOSED, why.text);
         }
         result = loquet_ping(worker->client, &(uint64_t){0}, &why);
         if (result != LOQUET_ALIVE) {
             loquet_close(worker->client);
-            return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE,
-                               "connection %" PRIu32 " was not made: %s. Does loquetd run there? "
-                               "--endpoints or LOQUET_ENDPOINTS says where to look",
-                               bench->n + 1, why.text);
+            return tell_unconnected(bench, why.text);
         }
         worker->bench = bench;
         worker->lease_ms = cli->lease_ms;
@@ -274,9 +309,13 @@ static enum lq_exit tell(const struct bench *bench)
         lq_latency_join(&sum.acquire, &worker->acquire);
         lq_latency_join(&sum.release, &worker->release);
         sum.n_errors += worker->n_errors;
+        sum.lacks_right = sum.lacks_right || worker->lacks_right;
         if (worker->n_errors > 0) {
             memcpy(sum.error, worker->error, sizeof sum.error);
         }
+    }
+    if (sum.acquire.n == 0 && sum.lacks_right) {
+        return lq_trust_deny(bench->cli, "not one pair was made (see --key-prefix)", sum.error);
     }
     if (sum.acquire.n == 0 && sum.n_errors > 0) {
         return lq_out_fail(bench->cli, "failed", LQ_EXIT_UNAVAILABLE,

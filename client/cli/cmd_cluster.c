@@ -1,6 +1,7 @@
 /* `loquet cluster ACTION`: what concerns the cluster as a whole. */
 #include "lq_member.h"
 #include "lq_out.h"
+#include "lq_trust.h"
 #include "lq_where.h"
 
 #include <stdio.h>
@@ -44,6 +45,8 @@ static enum lq_exit print_outcome(const struct lq_cli *cli, const struct lq_memb
     case LQ_MEMBER_REFUSED:
         return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "the level was not raised: %s",
                            why_refused(outcome));
+    case LQ_MEMBER_DENIED:
+        return lq_trust_deny(cli, "the level was not raised", outcome->message);
     case LQ_MEMBER_NO_LEADER:
         return lq_out_fail(cli, "no_leader", LQ_EXIT_UNAVAILABLE, "the level was not raised: %s",
                            outcome->message);

@@ -231,6 +231,9 @@ static enum lq_exit tell_released(const struct job *job)
 static enum lq_exit tell(const struct job *job, enum lq_reply_force reply)
 {
     const char *address = job->source->address, *reason = job->source->call.reason;
+    if (job->source->call.is_denied) {
+        return lq_trust_deny(job->cli, "nothing was released", reason);
+    }
     switch (reply) {
     case LQ_REPLY_FORCE_RELEASED:
         return tell_released(job);

@@ -181,6 +181,8 @@ static enum lq_exit print_outcome(const struct job *job, const struct lq_member_
     case LQ_MEMBER_REFUSED:
         return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "%s was refused: %s", job->action->name,
                            outcome->message);
+    case LQ_MEMBER_DENIED:
+        return lq_trust_deny(cli, "nothing was changed", outcome->message);
     case LQ_MEMBER_NO_LEADER:
         return lq_out_fail(cli, "no_leader", LQ_EXIT_UNAVAILABLE, "%s was not begun: %s",
                            job->action->name, outcome->message);
@@ -240,6 +242,20 @@ static void finish_all(const struct job *job, struct lq_http_call *calls)
     }
 }
 
+/* If a call was denied, says so and returns true. */
+static bool tell_denial(const struct job *job, const struct lq_http_call *calls)
+{
+    char address[LQ_ENDPOINT_TEXT_MAX];
+    for (size_t i = 0; i < job->admins.n; i++) {
+        if (calls[i].is_denied) {
+            lq_endpoints_text(&job->admins, i, address, sizeof address);
+            (void)lq_trust_deny(job->cli, address, calls[i].reason);
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum lq_exit refuse_single(const struct job *job)
 {
     return lq_out_fail(job->cli, "refused", LQ_EXIT_REFUSED,
@@ -267,6 +283,9 @@ static enum lq_exit run_transfer(struct job *job)
     }
     is_single = lq_seen_says(calls[0].json, "role", "single");
     finish_all(job, calls);
+    if (!is_led && tell_denial(job, calls)) {
+        return LQ_EXIT_DENIED;
+    }
     if (!is_led && is_single) {
         return refuse_single(job);
     }
@@ -339,6 +358,8 @@ static enum lq_exit run_list(struct job *job)
     }
     if (best < LQ_ENDPOINTS_MAX) {
         code = print_list(job, &members[best], calls[best].json);
+    } else if (tell_denial(job, calls)) {
+        code = LQ_EXIT_DENIED;
     } else if (lq_seen_says(calls[0].json, "error", "single")) {
         code = refuse_single(job);
     } else {

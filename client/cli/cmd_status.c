@@ -2,12 +2,11 @@
 #include "lq_health.h"
 #include "lq_http.h"
 #include "lq_out.h"
+#include "lq_security.h"
 #include "lq_text.h"
 #include "lq_where.h"
 
 #include <inttypes.h>
-
-#define NO_STATUS "answered something else: is that a loquetd's admin port?"
 
 static const struct lq_column columns[] = {
     {"ADMIN", false},      {"NODE", true},    {"NAME", false},  {"ROLE", false},
@@ -28,19 +27,20 @@ struct view {
     struct lq_http_call calls[LQ_ENDPOINTS_MAX];
     char admins[LQ_ENDPOINTS_MAX][LQ_ENDPOINT_TEXT_MAX];
     struct lq_health health;
+    bool is_denied; /* by one of them */
 };
 
 /* Why an answer is no status: in the node's own words, if it has some. */
 static void explain(struct lq_http_call *call)
 {
-    const char *message = json_string_value(json_object_get(call->json, "message"));
     if (call->reason[0] == '\0') {
-        lq_text_show(call->reason, sizeof call->reason, message == NULL ? NO_STATUS : message);
+        lq_text_show(call->reason, sizeof call->reason, lq_http_why(call));
     }
 }
 
 static void ask(const struct lq_endpoints *admins, struct view *view)
 {
+    int days;
     view->n = admins->n;
     lq_http_perform(admins, 0, "/v1/status", view->calls, admins->n);
     for (size_t i = 0; i < admins->n; i++) {
@@ -52,9 +52,13 @@ static void ask(const struct lq_endpoints *admins, struct view *view)
             node->json = call->json;
         } else {
             explain(call);
+            view->is_denied = view->is_denied || call->is_denied;
         }
     }
     view->health = lq_health_of(view->nodes, view->n);
+    if (lq_trust_days(&days)) {
+        lq_security_look_at_end(&view->health, "the certificate of", "this client", days);
+    }
 }
 
 static void done(struct view *view)
@@ -66,10 +70,11 @@ static void done(struct view *view)
     json_decref(view->health.notes);
 }
 
-static enum lq_exit code_of(const struct lq_health *health)
+static enum lq_exit code_of(const struct view *view)
 {
+    const struct lq_health *health = &view->health;
     if (health->n_answered == 0) {
-        return LQ_EXIT_UNAVAILABLE;
+        return view->is_denied ? LQ_EXIT_DENIED : LQ_EXIT_UNAVAILABLE;
     }
     return json_array_size(health->problems) == 0 ? LQ_EXIT_OK : LQ_EXIT_DEGRADED;
 }
@@ -143,7 +148,10 @@ static enum lq_exit print_text(const struct view *view)
     } else {
         lq_out_line("no leader is known; %zu of %zu answered", health->n_answered, view->n);
     }
-    if (health->n_answered == 0) {
+    if (code_of(view) == LQ_EXIT_DENIED) {
+        lq_out_line(
+            "--ca, --cert and --key say whom to trust and who asks; see loquet status --help");
+    } else if (health->n_answered == 0) {
         lq_out_line("--admin or LOQUET_ADMIN says where the admin ports of the nodes are; a single "
                     "server of release 0.1.0 has none");
     }
@@ -171,9 +179,10 @@ static json_t *nodes_of(const struct view *view)
 static enum lq_exit print_json(const struct lq_cli *cli, const struct view *view)
 {
     const struct lq_health *health = &view->health;
-    enum lq_exit code = code_of(health);
+    enum lq_exit code = code_of(view);
     json_t *object = lq_out_object(cli, code == LQ_EXIT_OK         ? "ok"
                                         : code == LQ_EXIT_DEGRADED ? "degraded"
+                                        : code == LQ_EXIT_DENIED   ? "denied"
                                                                    : "unavailable");
     (void)json_object_set_new(object, "leader",
                               health->leader == 0 ? json_null() : json_integer(health->leader));
@@ -194,7 +203,7 @@ enum lq_exit lq_cmd_status(const struct lq_cli *cli)
         return LQ_EXIT_USAGE;
     }
     ask(&admins, &view);
-    code = code_of(&view.health);
+    code = code_of(&view);
     written = cli->json ? print_json(cli, &view) : print_text(&view);
     done(&view);
     return code == LQ_EXIT_OK ? written : code;

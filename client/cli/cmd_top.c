@@ -68,6 +68,7 @@ static void fill_board(struct top *top, const struct lq_source *source)
     board->growth = lq_board_growth(&before, &board->activity.totals);
     board->has_lists =
         lq_seen_page(top->queues, &board->queues) && lq_seen_page(top->oldest, &board->oldest);
+    board->are_lists_denied = source->state == LQ_SOURCE_DENIED;
     top->source = source;
     top->answered_ms = lq_time_now_ms();
 }

@@ -155,7 +155,10 @@ static void print_locks(FILE *stream, const struct lq_board *board, enum list li
                                         {"HOLDER", false}};
 
     if (n == 0) {
-        (void)fprintf(stream, "\n%s\n%s\n", title, board->has_lists ? empty : "no answer");
+        (void)fprintf(stream, "\n%s\n%s\n", title,
+                      board->has_lists          ? empty
+                      : board->are_lists_denied ? "needs the right 'see' on '*'"
+                                                : "no answer");
         return;
     }
     for (size_t i = 0; i < n; i++) {

@@ -11,6 +11,7 @@ struct lq_board {
     struct lq_seen_activity activity;
     struct lq_seen_totals growth; /* since the picture before; its uptime_ms is 0 if unknown */
     struct lq_seen_page queues, oldest; /* only with `has_lists` */
+    bool are_lists_denied;              /* to who may see only some keys */
     bool has_lists;
 };
 

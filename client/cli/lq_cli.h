@@ -48,6 +48,7 @@ struct lq_cli {
     const struct lq_cli_command *command;
     const char *endpoints, *admin, *config;
     const char *endpoints_origin, *admin_origin; /* where they were found, for messages */
+    const char *cert, *key, *ca;                 /* paths, for TLS; NULL: none */
     bool json, no_json, verbose, quiet, help, no_wait, no_renew;
     enum lq_cli_on_lost on_lost;
     uint64_t began_ms; /* when the program started */
@@ -81,7 +82,7 @@ enum lq_cli_option_set {
     LQ_CLI_ADMIN = 16, /* --admin */
     LQ_CLI_NO_WAIT = 32,
     LQ_CLI_RUN = 64,     /* --no-renew, --on-lost, --keep-at-least */
-    LQ_CLI_CONFIG = 128, /* --config, --no-json: those that read configuration files */
+    LQ_CLI_CONFIG = 128, /* --config, --no-json, --cert, --key, --ca: all that ask servers */
     LQ_CLI_BENCH = 256,  /* --seconds, --connections, --key-prefix */
     LQ_CLI_SHARE = 512,  /* --limit, --quiet */
     LQ_CLI_NAME = 1024,  /* --name */

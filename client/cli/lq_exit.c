@@ -20,6 +20,8 @@ const struct lq_exit_row lq_exit_table[] = {
      "member: the cluster refused the change, which cannot be made; force-release: declined or "
      "refused; commands about locks: the admin address is of another server than the endpoints; "
      "snapshot: these servers are not one cluster"},
+    {"79", "denied: a right is lacking, one side does not accept the certificate of the other, or "
+           "only one speaks TLS; certainly nothing was done"},
     {"126", "run, fence: the command cannot be executed"},
     {"127", "run, fence: the command was not found"},
     {"128+n", "ended by signal n: the command of run, or the waiting for the lock"},
@@ -43,8 +45,9 @@ enum lq_exit lq_exit_of(enum loquet_result result)
         return LQ_EXIT_UNKNOWN;
     case LOQUET_CLOSED:
         return LQ_EXIT_UNAVAILABLE;
-    case LOQUET_INVALID:
     case LOQUET_DENIED:
+        return LQ_EXIT_DENIED;
+    case LOQUET_INVALID:
         return LQ_EXIT_USAGE;
     }
     return LQ_EXIT_UNKNOWN;

@@ -19,6 +19,7 @@ enum lq_exit {
     LQ_EXIT_NOT_HELD = 76,
     LQ_EXIT_DEGRADED = 77,
     LQ_EXIT_REFUSED = 78,
+    LQ_EXIT_DENIED = 79,
     LQ_EXIT_NOT_EXECUTABLE = 126,
     LQ_EXIT_NOT_FOUND = 127,
     LQ_EXIT_SIGNAL = 128, /* plus its number */

@@ -25,7 +25,7 @@
 #define FILE_MAX (UINT64_C(64) << 30)
 
 /* How asking a node ended. Of all nodes, the one that is latest here counts. */
-enum end { SILENT, OLD, UNREADY, DAMAGED, BUSY, REFUSED, UNWRITTEN, SAVED };
+enum end { SILENT, OLD, DENIED, UNREADY, DAMAGED, BUSY, REFUSED, UNWRITTEN, SAVED };
 
 static const struct {
     const char *result;
@@ -33,6 +33,7 @@ static const struct {
 } failures[] = {
     [SILENT] = {"unreachable", LQ_EXIT_UNAVAILABLE},
     [OLD] = {"unsupported", LQ_EXIT_UNAVAILABLE},
+    [DENIED] = {"denied", LQ_EXIT_DENIED},
     [UNREADY] = {"unavailable", LQ_EXIT_UNAVAILABLE},
     [DAMAGED] = {"damaged", LQ_EXIT_DAMAGED},
     [BUSY] = {"busy", LQ_EXIT_NOT_ACQUIRED},
@@ -66,7 +67,7 @@ static void note(struct run *run, enum end end, const char *where, const char *w
 
 static void blame(struct run *run, enum end end, const char *admin, const struct lq_http_call *call)
 {
-    note(run, end, admin, "", lq_http_why(call));
+    note(run, call->is_denied ? DENIED : end, admin, "", lq_http_why(call));
 }
 
 /* ---- One node. */
@@ -193,6 +194,9 @@ enum lq_exit lq_fetch(const struct lq_cli *cli, const struct lq_endpoints *admin
     }
     if (run.end == SAVED) {
         return LQ_EXIT_OK;
+    }
+    if (run.end == DENIED) {
+        return lq_trust_deny(cli, "nothing was saved", run.message);
     }
     return lq_out_fail(
         cli, failures[run.end].result, failures[run.end].code, "nothing was saved: %s%s",

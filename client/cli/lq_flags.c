@@ -144,6 +144,21 @@ static const char *take_path(const char *value, const char **ret_path)
     return *value == '\0' ? "give the path of a file" : NULL;
 }
 
+static const char *take_cert(struct lq_cli *cli, const char *value)
+{
+    return take_path(value, &cli->cert);
+}
+
+static const char *take_key(struct lq_cli *cli, const char *value)
+{
+    return take_path(value, &cli->key);
+}
+
+static const char *take_ca(struct lq_cli *cli, const char *value)
+{
+    return take_path(value, &cli->ca);
+}
+
 static const char *take_state(struct lq_cli *cli, const char *value)
 {
     return take_path(value, &cli->state);
@@ -338,6 +353,17 @@ const struct lq_cli_option lq_cli_options[] = {
      "admin addresses of the nodes (default: LOQUET_ADMIN, else as configured, else "
      "127.0.0.1:7313; commands about locks try that port on the hosts of the endpoints)",
      LQ_CLI_ADMIN, take_admin},
+    {"ca", "FILE",
+     "speak TLS, and trust the servers of these CAs (default: LOQUET_TLS_CA, else as configured, "
+     "else those of the system if there is a certificate)",
+     LQ_CLI_CONFIG, take_ca},
+    {"cert", "FILE",
+     "speak TLS, and show this certificate (default: LOQUET_TLS_CERT, else as configured)",
+     LQ_CLI_CONFIG, take_cert},
+    {"key", "FILE",
+     "its private key (default: LOQUET_TLS_KEY, else as configured, else in the file of the "
+     "certificate)",
+     LQ_CLI_CONFIG, take_key},
     {"config", "FILE",
      "read this configuration file (default: LOQUET_CONFIG, else those of the user and the system)",
      LQ_CLI_CONFIG, take_config},

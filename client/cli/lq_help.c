@@ -67,10 +67,10 @@ static void print_loquet(void)
         "2h. IPv6 addresses stand in brackets: [::1]:7311.\n"
         "loquet COMMAND --help tells more about one.\n"
         "\nConfiguration files:\n"
-        "  endpoints, admin, lease, wait, name and json may stand in\n"
+        "  endpoints, admin, lease, wait, name, json, ca, cert and key may stand in\n"
         "  ~/.config/loquet/loquet.conf ($XDG_CONFIG_HOME) and in /etc/loquet/loquet.conf,\n"
         "  as key = value; like endpoints = \"10.0.0.1,10.0.0.2\"; lease = 60; json = true;\n"
-        "  Options come first, then variables (LOQUET_ENDPOINTS, LOQUET_ADMIN, LOQUET_NAME),\n"
+        "  Options come first, then variables (LOQUET_ENDPOINTS and the others above),\n"
         "  then the user's file, then the system's. --config or LOQUET_CONFIG names one file\n"
         "  instead of both.\n");
     print_exit_codes();

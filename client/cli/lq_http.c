@@ -5,7 +5,9 @@
 #include "lq_mem.h"
 #include "lq_query.h"
 #include "lq_reply.h"
+#include "lq_seen.h"
 #include "lq_self.h"
+#include "lq_text.h"
 #include "lq_time.h"
 
 #include <curl/curl.h>
@@ -16,7 +18,11 @@
 #define STALL_S       15L /* of a download; a node begins or refuses it within 8 s */
 #define POLL_MS       1000
 #define ANSWER_MAX    ((size_t)1 << 20) /* of bytes; the longest history has less than half */
-#define URL_MAX_BYTES (sizeof "http://" + LQ_ENDPOINT_TEXT_MAX + LQ_QUERY_MAX)
+#define URL_MAX_BYTES (sizeof "https://" + LQ_ENDPOINT_TEXT_MAX + LQ_QUERY_MAX)
+
+/* How often, and up to what age of a set of calls, a handshake that was broken off is repeated. */
+#define REPEATS_MAX 7
+#define REPEAT_MS   1500
 
 #define TOO_LATE "no answer in time"
 
@@ -24,6 +30,7 @@ struct lq_http {
     CURLM *multi;
     struct curl_slist *headers; /* of a POST; NULL until there is one */
     const struct lq_heed *heed;
+    uint64_t began_ms;
     size_t n;
     CURL *curls[LQ_ENDPOINTS_MAX];
 };
@@ -88,6 +95,27 @@ static CURL *open_call(const char *url, struct lq_http_call *call, struct curl_s
     return curl;
 }
 
+static CURLcode on_context(CURL *curl, void *context, void *handshake)
+{
+    (void)curl;
+    return lq_trust_apply(context, handshake) ? CURLE_OK : CURLE_SSL_CONNECT_ERROR;
+}
+
+static void secure(struct lq_http_call *call, const char *address)
+{
+    const char *host = address + (address[0] == '[');
+
+    (void)snprintf(call->handshake.host, sizeof call->handshake.host, "%.*s",
+                   (int)strcspn(host, host == address ? ":" : "]"), host);
+    SET(call->curl, SSL_CTX_FUNCTION, on_context);
+    SET(call->curl, SSL_CTX_DATA, &call->handshake);
+    SET(call->curl, CAINFO, NULL); /* lq_trust_apply brings the CAs */
+    SET(call->curl, CAPATH, NULL);
+    SET(call->curl, SSL_ENABLE_ALPN, 0L);
+    SET(call->curl, SSL_SESSIONID_CACHE, 0L);
+    SET(call->curl, FORBID_REUSE, 1L); /* the connection points to this call */
+}
+
 /* ---- Results. */
 
 static const char *words_for(CURLcode code, CURL *curl)
@@ -105,6 +133,8 @@ static const char *words_for(CURLcode code, CURL *curl)
     case CURLE_RECV_ERROR:
     case CURLE_SEND_ERROR:
         return "closed the connection without an answer";
+    case CURLE_SSL_CONNECT_ERROR:
+        return "broke off the TLS handshake";
     case CURLE_PARTIAL_FILE:
         return "closed the connection in the middle of its answer";
     case CURLE_WRITE_ERROR:
@@ -123,13 +153,33 @@ static bool is_unsent(CURLcode code)
            code == CURLE_URL_MALFORMAT;
 }
 
+/* A 403 for another reason, such as the name of the host, is none. */
+static void take_denial(struct lq_http_call *call)
+{
+    if (lq_seen_says(call->json, "error", "tls")) {
+        call->handshake.why = LQ_WHY_NEEDS_TLS;
+        lq_trust_explain(&call->handshake, call->reason, sizeof call->reason);
+        call->is_denied = true;
+    } else if (lq_seen_says(call->json, "error", "right") ||
+               lq_seen_says(call->json, "error", "certificate")) {
+        lq_text_show(call->reason, sizeof call->reason, lq_http_why(call));
+        call->is_denied = true;
+    }
+}
+
 static struct lq_http_call *finish(CURL *curl, CURLcode code)
 {
     struct lq_http_call *call;
     LQ_CHECK(curl_easy_getinfo(curl, CURLINFO_PRIVATE, (char **)&call) == CURLE_OK);
+    if (code != CURLE_OK && call->handshake.why != LQ_WHY_NOTHING) {
+        lq_trust_explain(&call->handshake, call->reason, sizeof call->reason);
+        call->is_denied = true;
+        call->maybe = false;
+        return call;
+    }
     if (code != CURLE_OK) {
         const char *words = words_for(code, curl);
-        call->maybe = !is_unsent(code);
+        call->maybe = !is_unsent(code) && (call->handshake.is_over || !lq_trust_is_on());
         (void)snprintf(call->reason, sizeof call->reason, "%s", words == NULL ? "?" : words);
         return call;
     }
@@ -140,6 +190,8 @@ static struct lq_http_call *finish(CURL *curl, CURLcode code)
     if (call->json == NULL) {
         (void)snprintf(call->reason, sizeof call->reason,
                        "answered %ld, but no JSON: is that a loquetd's admin port?", call->status);
+    } else if (call->status == 403) {
+        take_denial(call);
     }
     return call;
 }
@@ -151,6 +203,7 @@ struct lq_http *lq_http_new(const struct lq_heed *heed)
     struct lq_http *http = lq_calloc(1, sizeof *http);
     http->multi = curl_multi_init();
     http->heed = heed;
+    http->began_ms = lq_time_now_ms();
     LQ_CHECK(http->multi != NULL);
     return http;
 }
@@ -164,7 +217,8 @@ void lq_http_begin(struct lq_http *http, const char *address, const char *path,
     if (call->body != NULL && http->headers == NULL) {
         http->headers = make_headers();
     }
-    (void)snprintf(url, sizeof url, "http://%s%s", address, path);
+    (void)snprintf(url, sizeof url, "%s://%s%s", lq_trust_is_on() ? "https" : "http", address,
+                   path);
     *call = (struct lq_http_call){.body = call->body,
                                   .timeout_ms = call->timeout_ms,
                                   .user = call->user,
@@ -172,6 +226,9 @@ void lq_http_begin(struct lq_http *http, const char *address, const char *path,
                                   .maybe = true,
                                   .reason = TOO_LATE};
     http->curls[http->n] = open_call(url, call, http->headers);
+    if (lq_trust_is_on()) {
+        secure(call, address);
+    }
     LQ_CHECK(curl_multi_add_handle(http->multi, http->curls[http->n++]) == CURLM_OK);
 }
 
@@ -189,6 +246,23 @@ static void await(const struct lq_http *http, uint64_t wait_ms)
                              NULL) == CURLM_OK);
 }
 
+/* An admin port without TLS answers a handshake in plain, which tells us so. But one time in eight the
+ * random bytes of the handshake make it close without a word. No request was sent yet. */
+static bool repeat(const struct lq_http *http, CURL *curl, CURLcode code)
+{
+    struct lq_http_call *call;
+
+    LQ_CHECK(curl_easy_getinfo(curl, CURLINFO_PRIVATE, (char **)&call) == CURLE_OK);
+    if (code != CURLE_SSL_CONNECT_ERROR || call->handshake.why != LQ_WHY_NOTHING ||
+        call->n_repeats == REPEATS_MAX || lq_time_now_ms() - http->began_ms > REPEAT_MS) {
+        return false;
+    }
+    call->n_repeats++;
+    LQ_CHECK(curl_multi_remove_handle(http->multi, curl) == CURLM_OK);
+    LQ_CHECK(curl_multi_add_handle(http->multi, curl) == CURLM_OK);
+    return true;
+}
+
 struct lq_http_call *lq_http_next(struct lq_http *http, uint64_t until_ms)
 {
     for (;;) {
@@ -198,6 +272,9 @@ struct lq_http_call *lq_http_next(struct lq_http *http, uint64_t until_ms)
 
         LQ_CHECK(curl_multi_perform(http->multi, &running) == CURLM_OK);
         message = curl_multi_info_read(http->multi, &left);
+        if (message != NULL && repeat(http, message->easy_handle, message->data.result)) {
+            continue;
+        }
         if (message != NULL) {
             return finish(message->easy_handle, message->data.result);
         }

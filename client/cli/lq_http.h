@@ -1,9 +1,10 @@
-/* HTTP requests to admin interfaces, by libcurl. */
+/* HTTP requests to admin interfaces, by libcurl. They are HTTPS if lq_trust_is_on. */
 #ifndef LQ_HTTP_H
 #define LQ_HTTP_H
 
 #include "lq_endpoints.h"
 #include "lq_heed.h"
+#include "lq_trust.h"
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -16,7 +17,7 @@
 /* Except for a search or a forced release, which it gives up after 8 s. */
 #define LQ_HTTP_SLOW_MS 10000
 
-#define LQ_HTTP_REASON_MAX 160
+#define LQ_HTTP_REASON_MAX 320
 
 /* A request, and what came of it. */
 struct lq_http_call {
@@ -25,14 +26,17 @@ struct lq_http_call {
     /* If set, it gets the body of an answer 200 in pieces, with `user`; false ends the call. That may
      * take any time, as long as bytes come. */
     bool (*pour)(void *user, const char *bytes, size_t len);
-    uint32_t timeout_ms;             /* 0: LQ_HTTP_MS */
-    bool maybe;                      /* no answer, but the request may have arrived */
-    long status;                     /* of HTTP; 0: no answer */
-    json_t *json;                    /* the answer, if it is a JSON object; else NULL */
+    uint32_t timeout_ms; /* 0: LQ_HTTP_MS */
+    bool maybe;          /* no answer, but the request may have arrived */
+    bool is_denied;      /* for a right or a certificate, as `reason` says; nothing was done */
+    long status;         /* of HTTP; 0: no answer */
+    json_t *json;        /* the answer, if it is a JSON object; else NULL */
     char reason[LQ_HTTP_REASON_MAX]; /* why there is no answer, or no JSON */
     char *text;                      /* as it comes in; private */
     size_t len;
     void *curl;
+    unsigned n_repeats;
+    struct lq_handshake handshake;
 };
 
 /* Carries out `n` calls at the same time, call i to endpoint `first` + i: `path` of each. Returns

@@ -6,6 +6,7 @@
 
 #include "lq_endpoints.h"
 #include "lq_heed.h"
+#include "lq_trust.h"
 
 #include <stdint.h>
 
@@ -14,12 +15,16 @@
 struct lq_mark {
     uint64_t nonce;
     size_t n_marked, n_pending;
-    const char *reason; /* why the latest of the others is not marked; static */
+    const char *reason;                /* why the latest of the others is not marked; static */
+    const struct lq_handshake *denial; /* of a server with which TLS was refused; or NULL */
     /* Private. */
     uint8_t ping[LQ_MARK_BYTES];
     size_t n;
     struct lq_mark_link {
-        int fd; /* -1: it has failed */
+        int fd;   /* -1: it has failed */
+        SSL *ssl; /* NULL: plain */
+        struct lq_handshake handshake;
+        short events; /* that it waits for */
         bool is_sent;
         size_t n_echoed;
     } links[LQ_ADDRESSES_MAX];

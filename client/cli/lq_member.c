@@ -49,6 +49,7 @@ struct run {
 struct round {
     enum lq_reply_kind kind; /* STRANGE: no answer that counts */
     size_t n_answered;
+    char denial[400];     /* of a node, for a right or a certificate; or "" */
     uint32_t leader;      /* somebody says that this node leads; 0: nobody does */
     bool is_leader_asked; /* but it answered, too, so an election is likely under way */
     uint32_t asked[LQ_ENDPOINTS_MAX];
@@ -69,6 +70,10 @@ static void take_reply(struct run *run, struct round *round, size_t at, struct l
     struct lq_reply_change reply = lq_reply_change(call->status, call->json);
     char address[LQ_ENDPOINT_TEXT_MAX];
     lq_endpoints_text(run->change->admins, at, address, sizeof address);
+    if (call->is_denied) { /* another node may have other files */
+        (void)snprintf(round->denial, sizeof round->denial, "%.77s: %s", address, call->reason);
+        return;
+    }
     if (call->status == 0 || reply.kind == LQ_REPLY_STRANGE) {
         /* A strange answer may come from a proxy that passed the request on. */
         run->is_maybe = run->is_maybe || call->maybe || call->status != 0;
@@ -213,6 +218,10 @@ static bool miss(struct run *run, const struct round *round)
     run->outcome->leader = round->leader;
     if (round->leader != 0 && round->leader == run->change->transfer_to) {
         return end(run, LQ_MEMBER_IN_EFFECT);
+    }
+    if (round->denial[0] != '\0' && (round->n_answered == 0 || (is_over && !run->is_begun))) {
+        say(run, "%s", round->denial);
+        return end(run, run->is_begun || run->is_maybe ? LQ_MEMBER_UNKNOWN : LQ_MEMBER_DENIED);
     }
     if (run->is_begun) { /* so we are waiting: with --no-wait the run would be over already */
         return is_lost(run, round) && end(run, LQ_MEMBER_UNKNOWN);

@@ -24,6 +24,7 @@ enum lq_member_end {
     LQ_MEMBER_BEGUN,       /* the leader has begun; without waiting, it may also be done already */
     LQ_MEMBER_BUSY,        /* not begun: the leader has another change to finish first */
     LQ_MEMBER_REFUSED,     /* it cannot be made */
+    LQ_MEMBER_DENIED,      /* not begun: for a right or a certificate */
     LQ_MEMBER_NO_LEADER,   /* not begun: none of the nodes that answered leads */
     LQ_MEMBER_UNREACHABLE, /* not begun: no node answered */
     LQ_MEMBER_UNKNOWN,     /* it may have begun, but we did not see it take effect */

@@ -6,6 +6,7 @@
 #include "lq_holder.h"
 #include "lq_out.h"
 #include "lq_time.h"
+#include "lq_trust.h"
 #include "lq_wait.h"
 #include "lq_whom.h"
 
@@ -33,7 +34,10 @@ static bool can_decide(const struct lq_driver *driver, const char *key, size_t a
     endpoints.n_addresses = 1;
     lq_driver_init(&other);
     lq_driver_resolved(&other, &endpoints);
+    lq_cluster_set_tls(&other.cluster, driver->cluster.tls);
     outcome = lq_wait_release(&other, &nobodys, DECISION_MS);
+    lq_driver_drop(&other);
+    other.cluster.tls = NULL; /* it was only lent */
     lq_driver_done(&other);
     return outcome.result == LOQUET_NOT_HELD;
 }
@@ -62,6 +66,9 @@ enum lq_exit lq_refusal_tell_outage(const struct lq_cli *cli, const struct lq_dr
     struct loquet_why why;
 
     lq_cluster_explain(&driver->cluster, outcome, &why);
+    if (lq_explain_is_tls(outcome)) {
+        return lq_trust_deny(cli, what, why.text);
+    }
     if (outcome->why == LQ_WHY_NO_LEADER) {
         return lq_out_fail(cli, "no_leader", LQ_EXIT_UNAVAILABLE, "%s: %s. See: loquet status",
                            what, why.text);
@@ -82,6 +89,9 @@ enum lq_exit lq_refusal_tell_unable(const struct lq_cli *cli, const struct lq_dr
     struct loquet_why why;
 
     lq_cluster_explain(&driver->cluster, outcome, &why);
+    if (outcome->why == LQ_WHY_NO_RIGHT) {
+        return lq_trust_deny(cli, what, why.text);
+    }
     return lq_out_fail(cli, is_yet ? "unsupported" : "invalid",
                        is_yet ? LQ_EXIT_UNAVAILABLE : LQ_EXIT_USAGE, "%s: %s", what, why.text);
 }
@@ -177,6 +187,9 @@ static bool is_plain(uint32_t time_ms)
 /* The option that asks for more than the servers can do, to follow "was not acquired". */
 static const char *cause_of(const struct lq_cli *cli, enum lq_why why)
 {
+    if (why == LQ_WHY_NO_RIGHT) {
+        return "";
+    }
     if (why == LQ_WHY_RANGE) {
         return cli->keep_ms > cli->lease_ms ? " with such a --keep-at-least"
                                             : " with such a --lease";

@@ -41,8 +41,10 @@ struct list {
 
 struct settings {
     struct list endpoints, admin;
-    char name[LQ_KEY_MAX + 1]; /* "": none */
-    struct lq_cli numbers;     /* --lease and --wait, as their options would leave them */
+    char name[LQ_KEY_MAX + 1];                                          /* "": none */
+    char cert[PATH_MAX_BYTES], key[PATH_MAX_BYTES], ca[PATH_MAX_BYTES]; /* the same */
+    bool is_key_near;      /* it is from the present file */
+    struct lq_cli numbers; /* --lease and --wait, as their options would leave them */
     bool json, has_lease, has_wait;
     unsigned seen; /* keys found in the present file: bit i stands for keys[i] */
 };
@@ -60,6 +62,7 @@ struct file {
 /* A value in a file, as it would be written behind an option, and where it was found. */
 struct value {
     const char *name;
+    const char *path; /* of its file */
     char text[LIST_MAX];
     char origin[ORIGIN_MAX];
     bool is_text; /* in quotes */
@@ -122,6 +125,35 @@ static const char *take_name(struct settings *settings, const struct value *valu
     return fault;
 }
 
+/* A path is relative to the file that names it; an empty one takes back that of the system's file. */
+static const char *take_path(char ret_path[PATH_MAX_BYTES], const struct value *value)
+{
+    const char *text = value->text, *slash = strrchr(value->path, '/');
+    bool is_relative = text[0] != '/' && text[0] != '\0' && slash != NULL;
+    int len = snprintf(ret_path, PATH_MAX_BYTES, "%.*s%s",
+                       is_relative ? (int)(slash + 1 - value->path) : 0, value->path, text);
+    return value->is_text && len < PATH_MAX_BYTES ? NULL : "give the path of a file, in quotes";
+}
+
+static const char *take_cert(struct settings *settings, const struct value *value)
+{
+    if (!settings->is_key_near) {
+        settings->key[0] = '\0'; /* it belongs to another certificate */
+    }
+    return take_path(settings->cert, value);
+}
+
+static const char *take_key(struct settings *settings, const struct value *value)
+{
+    settings->is_key_near = true;
+    return take_path(settings->key, value);
+}
+
+static const char *take_ca(struct settings *settings, const struct value *value)
+{
+    return take_path(settings->ca, value);
+}
+
 static const char *take_json(struct settings *settings, const struct value *value)
 {
     settings->json = strcmp(value->text, "true") == 0;
@@ -132,8 +164,15 @@ static const struct key {
     const char *name;
     const char *(*take)(struct settings *settings, const struct value *value);
 } keys[] = {
-    {"endpoints", take_endpoints}, {"admin", take_admin}, {"lease", take_lease},
-    {"wait", take_wait},           {"name", take_name},   {"json", take_json},
+    {"endpoints", take_endpoints},
+    {"admin", take_admin},
+    {"lease", take_lease},
+    {"wait", take_wait},
+    {"name", take_name},
+    {"json", take_json},
+    {"ca", take_ca},
+    {"cert", take_cert},
+    {"key", take_key},
 };
 
 static const struct key *find_key(const char *name)
@@ -182,7 +221,8 @@ static bool take_value(struct settings *settings, struct file *file, const struc
     const char *fault;
     if (key == NULL) {
         return fail(file,
-                    "%s: no such key. These are known: endpoints, admin, lease, wait, name, json",
+                    "%s: no such key. These are known: endpoints, admin, lease, wait, name, json, "
+                    "ca, cert, key",
                     value->origin);
     }
     if ((settings->seen >> (key - keys) & 1) != 0) {
@@ -195,6 +235,7 @@ static bool take_value(struct settings *settings, struct file *file, const struc
 
 static void set_origin(struct value *value, const struct file *file, unsigned line)
 {
+    value->path = file->path;
     (void)snprintf(value->origin, sizeof value->origin, "%s:%u: %.20s", file->path, line,
                    value->name);
 }
@@ -206,7 +247,8 @@ static bool read_setting(struct settings *settings, struct file *file,
     value.name = config_setting_name(setting);
     set_origin(&value, file, config_setting_source_line(setting));
     if (!read_value(setting, &value)) {
-        value.text[0] = '\0'; /* no key takes an empty value */
+        value.text[0] = '\0'; /* no key takes an empty value without quotes */
+        value.is_text = false;
     }
     return take_value(settings, file, &value);
 }
@@ -303,6 +345,7 @@ static bool read_all(const struct lq_cli *cli, struct settings *settings, struct
     }
     file->path = file->own_path;
     settings->seen = 0;
+    settings->is_key_near = false;
     return !lq_conf_file_of_user(file->own_path, sizeof file->own_path) ||
            read_file(settings, file, false);
 }
@@ -337,6 +380,21 @@ static enum lq_exit fill_name(struct lq_cli *cli, const char *name)
                                        cli->name, fault);
 }
 
+static const char *or_else(const char *path, const char *other)
+{
+    return path != NULL || other == NULL || other[0] == '\0' ? path : other;
+}
+
+/* Takes what the next place says. If its certificate is overridden, so is its key. */
+static void fill_tls(struct lq_cli *cli, const char *cert, const char *key, const char *ca)
+{
+    if (cli->cert == NULL || or_else(NULL, cert) == NULL) {
+        cli->key = or_else(cli->key, key);
+    }
+    cli->cert = or_else(cli->cert, cert);
+    cli->ca = or_else(cli->ca, ca);
+}
+
 /* Reads the files. If one has a mistake, a `json` in front of it still counts, so that the mistake
  * is reported in JSON, too. */
 static bool read_for(struct lq_cli *cli, struct settings *settings, struct file *file)
@@ -364,6 +422,8 @@ enum lq_exit lq_settings_fill(struct lq_cli *cli)
     }
     fill_list(&settings.endpoints, "LOQUET_ENDPOINTS", &cli->endpoints, &cli->endpoints_origin);
     fill_list(&settings.admin, "LOQUET_ADMIN", &cli->admin, &cli->admin_origin);
+    fill_tls(cli, getenv("LOQUET_TLS_CERT"), getenv("LOQUET_TLS_KEY"), getenv("LOQUET_TLS_CA"));
+    fill_tls(cli, settings.cert, settings.key, settings.ca);
     if (settings.has_lease && (cli->used & LQ_CLI_LEASE) == 0) {
         cli->lease_ms = settings.numbers.lease_ms;
     }

@@ -63,7 +63,9 @@ void lq_sources_blame(struct lq_source *source)
     const struct lq_http_call *call = &source->call;
     const char *message = json_string_value(json_object_get(call->json, "message"));
 
-    if (call->json == NULL) {
+    if (call->is_denied) {
+        source->state = LQ_SOURCE_DENIED;
+    } else if (call->json == NULL) {
         source->state = LQ_SOURCE_FAILED;
         source->is_ours = false;
     } else if (call->status == 404 && lq_seen_says(call->json, "error", "not_found")) {
@@ -165,6 +167,10 @@ static void check(struct lq_sources *sources)
         }
     }
     lq_text_show(sources->unmarked, sizeof sources->unmarked, mark.n_marked > 0 ? "" : mark.reason);
+    sources->is_mark_denied = mark.n_marked == 0 && mark.denial != NULL;
+    if (sources->is_mark_denied) {
+        lq_trust_explain(mark.denial, sources->unmarked, sizeof sources->unmarked);
+    }
     lq_mark_done(&mark);
     sources->checked_ms = lq_time_now_ms();
 }

@@ -14,6 +14,7 @@ enum lq_source_state {
     LQ_SOURCE_FAILED,  /* no answer, or none that makes sense */
     LQ_SOURCE_FOREIGN, /* it is not the server at any of the endpoints */
     LQ_SOURCE_OLD,     /* its release does not know the question */
+    LQ_SOURCE_DENIED,  /* for a right or a certificate */
     LQ_SOURCE_INVALID, /* it found a fault in the question */
 };
 
@@ -35,6 +36,7 @@ struct lq_sources {
     const struct lq_cli *cli;
     struct lq_endpoints endpoints;
     char unmarked[LQ_HTTP_REASON_MAX]; /* why no endpoint answered; else "" */
+    bool is_mark_denied;               /* and that is about TLS */
     uint64_t checked_ms;
     size_t n;
     struct lq_source items[LQ_ENDPOINTS_MAX];

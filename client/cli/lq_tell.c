@@ -37,7 +37,12 @@ struct lq_tell_failure lq_tell_explain(const struct lq_sources *sources)
     for (size_t i = 1; i < sources->n; i++) {
         worst = sources->items[i].state > worst->state ? &sources->items[i] : worst;
     }
-    if (sources->unmarked[0] != '\0') {
+    if (sources->is_mark_denied || worst->state == LQ_SOURCE_DENIED) {
+        failure = (struct lq_tell_failure){"denied", LQ_EXIT_DENIED, ""};
+        SAY(&failure, "%.300s: %s%s", sources->is_mark_denied ? endpoints : worst->address,
+            sources->is_mark_denied ? sources->unmarked : worst->call.reason,
+            lq_trust_advice(sources->cli));
+    } else if (sources->unmarked[0] != '\0') {
         SAY(&failure,
             "no server answers at the endpoints %.300s (%s), so it is unknown whether the admin "
             "address %s is theirs. --endpoints or LOQUET_ENDPOINTS says where the client ports are",

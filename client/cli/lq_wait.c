@@ -6,6 +6,7 @@
 #include "lq_refusal.h"
 #include "lq_self.h"
 #include "lq_time.h"
+#include "lq_trust.h"
 #include "lq_where.h"
 
 #include <string.h>
@@ -16,10 +17,15 @@ enum lq_exit lq_wait_set_endpoints(const struct lq_cli *cli, struct lq_driver *d
     struct loquet_why why;
     enum loquet_result result = lq_driver_set_endpoints(driver, lq_where_endpoints(cli), &why);
     char name[LQ_NAME_MAX + 1];
+    struct lq_tls *tls;
 
     if (result != LOQUET_ALIVE) {
         return lq_where_fail(cli, result, why.text);
     }
+    if (!lq_trust_open(cli, &tls)) {
+        return LQ_EXIT_USAGE;
+    }
+    lq_cluster_set_tls(&driver->cluster, tls);
     if ((cli->command->options & LQ_CLI_NAME) != 0) {
         lq_self_name(cli, name, sizeof name);
         lq_core_set_name(driver->cluster.core, name);

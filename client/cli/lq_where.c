@@ -1,7 +1,9 @@
 #include "lq_where.h"
 
+#include "lq_mem.h"
 #include "lq_out.h"
 #include "lq_text.h"
+#include "lq_trust.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +11,7 @@
 #define DEFAULT_ENDPOINTS "127.0.0.1:7311"
 #define DEFAULT_ADMIN     "127.0.0.1:7313"
 
+#define HTTPS     "https://"
 #define ERROR_MAX 256
 
 const char *lq_where_endpoints(const struct lq_cli *cli)
@@ -38,13 +41,35 @@ static bool check_hosts(const struct lq_cli *cli, const char *origin,
     return true;
 }
 
+/* With TLS, "https://" may stand before an address. */
+static bool parse_admins(const char *text, struct lq_endpoints *ret_admins, char ret_why[ERROR_MAX])
+{
+    char *copy = lq_malloc(strlen(text) + 1), *scheme;
+    bool is_read = false;
+
+    memcpy(copy, text, strlen(text) + 1);
+    while ((scheme = strcasestr(copy, HTTPS)) != NULL && lq_trust_is_on()) {
+        memset(scheme, ' ', strlen(HTTPS));
+    }
+    if (scheme != NULL) {
+        (void)snprintf(ret_why, ERROR_MAX, HTTPS " does not turn TLS on: give --ca or --cert");
+    } else {
+        is_read = lq_endpoints_parse(ret_admins, copy, LQ_CLI_ADMIN_PORT, ret_why, ERROR_MAX);
+    }
+    lq_free(copy);
+    return is_read;
+}
+
 bool lq_where_admins(const struct lq_cli *cli, struct lq_endpoints *ret_admins)
 {
     const char *origin = cli->admin != NULL ? cli->admin_origin : "LOQUET_ADMIN";
     const char *text = cli->admin != NULL ? cli->admin : getenv("LOQUET_ADMIN");
     char why[ERROR_MAX], odd[LQ_TEXT_ODD_MAX];
     text = text == NULL || *text == '\0' ? DEFAULT_ADMIN : text;
-    if (!lq_endpoints_parse(ret_admins, text, LQ_CLI_ADMIN_PORT, why, sizeof why)) {
+    if (!lq_trust_begin(cli)) {
+        return false;
+    }
+    if (!parse_admins(text, ret_admins, why)) {
         lq_text_odd(odd, sizeof odd, text);
         (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: %s%s", origin, why, odd);
         return false;
@@ -107,7 +132,7 @@ bool lq_where_both(const struct lq_cli *cli, struct lq_endpoints *ret_endpoints,
     for (size_t i = 0; i < ret_endpoints->n; i++) {
         add_host(ret_admins, &ret_endpoints->items[i]);
     }
-    return check_hosts(cli, "the endpoints", ret_admins);
+    return check_hosts(cli, "the endpoints", ret_admins) && lq_trust_begin(cli);
 }
 
 enum lq_exit lq_where_fail(const struct lq_cli *cli, enum loquet_result result, const char *why)

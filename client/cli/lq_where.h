@@ -9,7 +9,7 @@
  * 127.0.0.1:7311. */
 const char *lq_where_endpoints(const struct lq_cli *cli);
 
-/* Reads the admin addresses: from --admin, else LOQUET_ADMIN, else a configuration file, else
+/* Calls lq_trust_begin, and reads the admin addresses: from --admin, else LOQUET_ADMIN, else a configuration file, else
  * 127.0.0.1:7313. Without :PORT the port is 7313. False after saying what is wrong; exit with
  * LQ_EXIT_USAGE then. */
 bool lq_where_admins(const struct lq_cli *cli, struct lq_endpoints *ret_admins);

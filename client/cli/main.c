@@ -171,7 +171,8 @@ const struct lq_cli_command lq_cli_commands[] = {
      .summary = "Show the nodes of a cluster, one per line, or a single server",
      .details = "Asks the admin address of each node that is given. Exits with 0 if all members\n"
                 "answered, are of one cluster, ready, and led; with 77 after saying what is not\n"
-                "so, and with 69 if none answered.\n",
+                "so, and with 69 if none answered. With TLS it also tells when certificates end,\n"
+                "who still takes plain connections, and who could not read its files again.\n",
      .options = ADMIN,
      .run = lq_cmd_status},
     {.name = "member",

@@ -159,7 +159,7 @@ def make_loquet(folder, version, loquet):
 
 
 def variables(text):
-    return [".PP", ", ".join(sorted(set(re.findall(r"\bLOQUET_[A-Z]+\b", text)))) + ": see above."]
+    return [".PP", ", ".join(sorted(set(re.findall(r"\bLOQUET_[A-Z_]+\b", text)))) + ": see above."]
 
 
 def make_loquetd(folder, version, loquetd):

@@ -47,7 +47,7 @@ class Man(CliCase):
             helps.append(subprocess.run([loquet, command, "--help"], check=True, capture_output=True, text=True).stdout)
         for option in {option for text in helps for option in re.findall(r"^  (--[\w-]+)", text, re.M)}:
             self.assertRegex(page, r"\n\.TP\n%s( \S+)?\n\S" % option)
-        for code in "0 64 65 69 70 71 73 74 75 76 77 78 126 127 128+n".split():
+        for code in "0 64 65 69 70 71 73 74 75 76 77 78 79 126 127 128+n".split():
             self.assertIn("\n.TP\n%s\n" % code, page.partition(".SH EXIT STATUS")[2])
         text = subprocess.run([loquetd, "--help"], check=True, capture_output=True, text=True).stdout
         for option in re.findall(r"^  (--[\w-]+)", text, re.M):

@@ -19,7 +19,7 @@ class Usage(CliCase):
         for word in COMMANDS + ("--endpoints", "--admin", "--json", "LOQUET_ENDPOINTS", "127.0.0.1:7311"):
             self.assertIn(word, out)
         codes = re.findall(r"^  (\S+)", out.partition("Exit codes:\n")[2], re.M)
-        self.assertEqual(codes, "0 64 65 69 70 71 73 74 75 76 77 78 126 127 128+n".split())
+        self.assertEqual(codes, "0 64 65 69 70 71 73 74 75 76 77 78 79 126 127 128+n".split())
 
     def test_help_of_each_command(self):
         for command in COMMANDS:

@@ -2,9 +2,11 @@
 
 import concurrent.futures
 import glob
+import http.client
 import json
 import os
 import re
+import socket
 import subprocess
 import time
 
@@ -165,4 +167,33 @@ class Large(Case):
         for _ in range(5):
             self.assertEqual(node.ask("HEAD", "/v1/snapshot?index=1", timeout=20), (200, ""))
         self.assertEqual(node.ask("GET", "/v1/snapshot?index=x")[0], 400)
+        if not os.environ.get("LQ_TLS"):
+            self.check_slow_readers(node)
         node.stop()
+
+    def begin_download(self, node):
+        sock = self.enterContext(socket.socket())
+        sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+        sock.settimeout(30)
+        sock.connect(node.admin)
+        sock.sendall(b"GET /v1/snapshot?index=1 HTTP/1.0\r\n\r\n")
+        response = http.client.HTTPResponse(sock)
+        sock.close()  # it is the response's now
+        response.begin()
+        self.assertEqual(response.status, 200)
+        return self.enterContext(response)
+
+    def check_slow_readers(self, node):
+        """Those that leave free their places. One that stays gets all, though the node has replaced the file."""
+        for _ in range(5):
+            self.begin_download(node).close()
+        response, path = self.begin_download(node), os.path.join(self.cluster.folder, "slow")
+        with open(path, "wb") as file:
+            for _ in range(3):
+                self.grant(self.to(node), self.key())
+                file.write(response.read(response.length // 4))
+                self.save(node)
+                time.sleep(3 if LONG else 0)  # in all, longer than an idle connection may live
+            file.write(response.read())
+        self.loquet([node], "snapshot", "inspect", path)
+        self.begin_download(node)  # which must not keep the node from stopping

@@ -1,0 +1,211 @@
+"""Every command over TLS, what is said of wrong certificates and lacking rights, and where the files are named."""
+
+import os
+import pathlib
+import shutil
+import signal
+import socket
+import ssl
+import sys
+import threading
+
+import admins
+from clicase import CliCase, Single
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
+
+import lqcluster  # noqa: E402
+import lqpki  # noqa: E402
+
+RIGHTS = "admin boss *\nlock worker jobs/*\nsee viewer *\n"
+
+# One for each way to a server: the driver, libcurl, and the ping that marks it.
+WAYS = (("ping",), ("show", "k"), ("force-release", "-y", "k"))
+OTHERS = (
+    ("acquire", "--wait", 60, "k"), ("run", "k", "true"), ("release", "k", 1), ("renew", "k", 1), ("who", "k"), ("bench",), ("locks",),
+    ("why", "k"), ("top",), ("status",), ("member", "list"), ("member", "remove", 2), ("transfer",), ("cluster", "raise"),
+    ("snapshot", "save", "backup"),
+)  # fmt: skip
+
+
+class TlsCase(CliCase):
+    serverless = True
+
+    def setUp(self):
+        super().setUp()
+        self.ca = lqpki.Authority(self.folder, valid=(-30 * lqpki.DAY, 3649.5 * lqpki.DAY))
+        self.rights = pathlib.Path(self.folder, "rights")
+        self.rights.write_text(RIGHTS)
+        self.boss = self.ca.client("boss")
+
+    def serve(self, *options):
+        self.server = Single(*map(str, options))
+        self.addCleanup(self.server.kill)
+        self.server.start()
+        self.environment.update(LOQUET_ENDPOINTS="%s:%d" % self.server.address, LOQUET_ADMIN=self.server.admin_text())
+
+    def protect(self, *options):
+        self.serve(*self.ca.node().flags(), "--rights", self.rights, *options)
+
+    def protect_node(self):
+        peer = "127.0.0.1:%d" % lqcluster.free_port()
+        self.protect("--node-id=1", "--data-dir", self.folder + "/data", "--peer", peer, "--bootstrap", "--initial-cluster=1=" + peer)
+        self.until(lambda: self.loquet("status", *self.boss.flags())[0] == 0, "it is ready")
+
+    def assertDenied(self, flags, said, commands=WAYS):
+        for words in commands:
+            status, out, err = self.loquet(*flags, *words, cwd=self.folder)
+            self.assertEqual(status, 79, (words, said, out + err))
+            self.assertRegex(out + err, said, words)
+
+
+class Commands(TlsCase):
+    def test_all_work(self):
+        self.protect_node()
+        self.environment.update(self.boss.environment())
+        token = self.ask("acquire", "k")["token"]
+        for words in (
+            ("ping",), ("renew", "k", token), ("who", "k"), ("show", "k"), ("locks",), ("top", "--interval", 0.1), ("member", "list"),
+            ("force-release", "-y", "k"), ("why", "k"), ("cluster", "raise"), ("bench", "--seconds", 1), ("snapshot", "save", "backup"),
+            ("status", "--admin", "https://%s/" % self.server.admin_text().replace("127.0.0.1", "localhost")),
+            ("run", "outer", "--", os.environ["LOQUET"], "run", "inner", "true"),
+        ):  # fmt: skip
+            self.ask(*words, cwd=self.folder)
+
+    def test_all_tell_that_tls_is_needed(self):
+        self.protect()
+        self.assertDenied((), "(?s)speaks only TLS.*--ca", WAYS + OTHERS)
+        self.assertEqual({self.ask(*words, code=79)["result"] for words in (*WAYS, ("status",))}, {"denied"})
+        self.assertSays(self.loquet("status", "--admin", "https://" + self.server.admin_text()), 64, "--ca")
+
+    def test_none_falls_back_to_plain(self):
+        self.serve()
+        self.assertDenied(self.boss.flags(), "does not speak TLS", WAYS + OTHERS)
+
+    def test_rights(self):
+        self.protect_node()
+        worker, viewer = self.ca.client("worker").flags(), self.ca.client("viewer").flags()
+        token = self.ask("acquire", "jobs/a", *worker)["token"]
+        self.assertIn("jobs/a", self.output("locks", "jobs/", *worker))
+        self.assertIn("jobs/a", self.output("show", "jobs/a", *worker))
+        self.assertDenied(worker, "worker lacks the right 'see'", (("who", "k"), ("show", "k"), ("why", "k"), ("locks",)))
+        self.assertIn("HELD\nneeds the right 'see' on '*'", self.output("top", "--interval", 0.1, *worker))
+        self.assertDenied(viewer, "viewer lacks the right 'lock'", (*OTHERS[:4], ("release", "jobs/a", token), ("bench",)))
+        self.assertDenied(worker, "worker lacks the right 'admin'", (("force-release", "-y", "jobs/a"), ("transfer", 1), *OTHERS[-2:]))
+        self.ask("release", "jobs/a", token, *worker)
+
+    def test_a_run_loses_its_right(self):
+        self.protect()
+        run = self.start("run", *self.boss.flags(), "--lease", 2, "k", "--", *self.holder())
+        self.held_by()
+        self.rights.write_text("see boss *\n")
+        self.server.process.send_signal(signal.SIGHUP)
+        self.assertSays(run.end(), 76, "was lost", "boss lacks the right 'lock' on 'k'")
+
+    def test_certificates_are_replaced_under_a_run(self):
+        revoked, new = self.ca.crl(), self.ca.client("boss")
+        self.protect("--revoked", revoked)
+        old = lqpki.Files(shutil.copy(self.boss.cert, self.folder + "/cert"), shutil.copy(self.boss.key, self.folder + "/key"), new.ca)
+        run = self.start("run", *old.flags(), "--lease", 3, "k", "--", "sh", "-c", "echo in; sleep 4")
+        self.assertEqual(run.stdout.readline(), "in\n")
+        for source, target in ((new.cert, old.cert), (new.key, old.key), (self.ca.crl(self.boss), revoked)):
+            os.replace(source, target)
+        self.server.process.send_signal(signal.SIGHUP)
+        self.assertEqual(run.end(), (0, "", ""))
+        self.assertDenied(self.boss.flags(), "it is revoked")
+
+
+class Certificates(TlsCase):
+    def test_ours_is_wrong(self):
+        self.protect()
+        for kind, said in zip(lqpki.WRONG, ("has expired", "not valid yet", "does not trust", "clientAuth", "self-signed", "--cert")):
+            self.assertDenied(self.ca.wrong(kind, "boss").flags(), "certificate.*" + said, (*WAYS, ("member", "remove", 2)))
+
+    def pretend(self, files):
+        """A port that only shakes hands: loquetd does not start with a wrong certificate."""
+        listener, context = socket.create_server(("127.0.0.1", 0)), files.context(ssl.PROTOCOL_TLS_SERVER)
+        self.addCleanup(listener.close)
+
+        def serve():
+            while listener.fileno() >= 0:
+                try:
+                    context.wrap_socket(listener.accept()[0], server_side=True).close()
+                except OSError:
+                    pass
+
+        threading.Thread(target=serve, daemon=True).start()
+        address = "localhost:%d" % listener.getsockname()[1]
+        self.environment.update(LOQUET_ENDPOINTS=address, LOQUET_ADMIN=address)
+
+    def test_that_of_the_server_is_wrong(self):
+        wrong = [self.ca.wrong(kind, names=lqpki.HOSTS, usage=lqpki.NODE) for kind in lqpki.WRONG[:-1]]
+        for files, said in (
+            *zip(wrong, ("has expired", "not valid yet", "does not trust", "serverAuth", "self-signed")),
+            (self.ca.node(usage=lqpki.CLIENT), "serverAuth"), (self.ca.node(hosts=("other",)), "another host"),
+            (self.ca.node("localhost", hosts=()), "another host"),
+        ):  # fmt: skip
+            self.pretend(files)
+            self.assertDenied(self.boss.flags(), "is not accepted: .*" + said)
+
+    def test_the_cas_of_the_system_count_only_without_ours(self):
+        self.protect()
+        own = lqpki.Authority(self.folder, "between", parent=self.ca).client("boss").flags()[:4]
+        self.assertDenied(own, "the system does not trust")
+        self.environment["SSL_CERT_FILE"] = self.ca.path
+        self.assertEqual([self.loquet(*own, *words)[0] for words in WAYS], [0, 0, 76])
+        self.assertDenied((*own, "--ca", lqpki.Authority(self.folder, "other").path), "this client does not trust")
+
+
+class Files(TlsCase):
+    def test_which_cannot_be_used(self):
+        nobody = "127.0.0.1:%d" % lqcluster.free_port()
+        self.environment.update(LOQUET_ENDPOINTS=nobody, LOQUET_ADMIN=nobody)
+        for flags, said in (
+            (("--ca", "missing.pem"), "missing.pem': No such file"), (("--ca", self.rights), "no certificate"), (("--ca", ""), "path"),
+            (("--key", "nightly"), "without its certificate"), (("--cert", self.boss.cert), "no private key"),
+            (("--cert", self.boss.cert, "--key", self.ca.client().key), "does not belong"),
+        ):  # fmt: skip
+            for command in ("ping", "status", "bench"):
+                self.assertSays(self.loquet(command, *flags), 64, said)
+        for words in (*WAYS, ("member", "remove", 2)):
+            self.assertSays(self.loquet(*self.boss.flags(), *words), 69, "refused")
+
+    def test_option_then_variable_then_file(self):
+        self.protect()
+        config, both = pathlib.Path(self.folder, "loquet.conf"), pathlib.Path(self.folder, "both")
+        config.write_text("".join('%s = "%s";\r\n' % (name, os.path.basename(path)) for name, path in self.ca.client("a").given().items()))
+        self.environment.update(LOQUET_CONFIG=str(config), LOQUET_TLS_CERT="")
+        self.assertSays(self.loquet("acquire", "k"), 79, ": a lacks")
+        self.environment.update(self.ca.client("b").environment())
+        self.assertSays(self.loquet("acquire", "k"), 79, ": b lacks")
+        third = self.ca.client("c")
+        both.write_text(pathlib.Path(third.cert).read_text() + pathlib.Path(third.key).read_text())
+        self.assertSays(self.loquet("acquire", "k", "--cert", both), 79, ": c lacks")
+        config.write_text("ca = true;")
+        self.assertSays(self.loquet("ping"), 64, "loquet.conf:1: ca", "in quotes")
+
+
+class Status(TlsCase):
+    def test_of_a_server(self):
+        self.serve(*self.ca.node(valid=(-60, 9.5 * lqpki.DAY)).flags(), "--rights", self.rights, "--plain")
+        self.environment.update(self.ca.client("boss", valid=(-60, 3600)).environment())
+        self.connect().ping()
+        out = self.output("status")
+        for said in ("security: TLS, client certificates, rights; the first certificate ends in 9 days; the CA ends in 3649 days\n",
+                     "also takes plain connections, and has 1 now", "warning: the certificate of this client ends within a day"):
+            self.assertIn(said, out)
+        self.rights.write_text("fly boss *\n")
+        self.server.process.send_signal(signal.SIGHUP)
+        self.until(lambda: self.loquet("status")[0] == 77, "the failure shows")
+        self.assertRegex(self.ask("status", code=77)["problems"][0], "could not read its files again.*rights")
+
+    def test_nodes_that_differ(self):
+        cluster = admins.Cluster(4).start(self)
+        good = {"authenticates": True, "rights": True, "certificate_days": 15, "ca_days": None}
+        told = {1: good, 2: {**good, "rights": False, "ca_days": 14}, 3: {**good, "certificate_days": -1}, 4: None}
+        cluster.status = lambda node: {**admins.Cluster.status(cluster, node), "security": told[node]}
+        answer = self.ask("status", "--admin", cluster.admins, code=77)
+        self.assertEqual(answer["problems"], ["the certificate of node 3 has expired"])
+        self.assertIn("TLS at 3 of 4, client certificates, no rights", answer["notes"][0])
+        warnings = ("node 2 checks no rights, unlike others", "a CA of node 2 ends in 14 days", "node 4 has no TLS")
+        self.assertEqual(answer["notes"][1:], ["warning: " + text for text in warnings])
