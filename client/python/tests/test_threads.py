@@ -39,7 +39,7 @@ class Threads(Case):
             self.client.lock("k")
         holder = pickle.loads(pickle.dumps(caught.exception)).holder
         self.assertEqual((holder.name, holder.identity, holder.holders, holder.limit), ("other", "127.0.0.1", 2, 2))
-        self.assertIsNone(self.client.who("k", 2))
+        self.assertEqual(self.client.status("k", 2), loquet.Status(holders=2, waiters=0, holder=None))
         self.assertRaisesRegex(TypeError, "adopt", pickle.dumps, lock)
 
     def test_released_early_by_another_thread(self):

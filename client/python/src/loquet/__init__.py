@@ -12,14 +12,14 @@
 
 from ._arguments import SHARED
 from ._errors import Busy, Closed, Denied, Held, Invalid, LoquetError, Lost, Unavailable, Unknown
-from ._holder import Holder
+from ._holder import Holder, Status
 from ._lock import BaseLock, current_lock
 from ._tasks import AsyncClient, AsyncLock
 from ._threads import Client, Lock
 
 __version__ = "0.2.0"
 __all__ = [
-    "Client", "Lock", "AsyncClient", "AsyncLock", "BaseLock", "Holder", "SHARED", "current_lock",
+    "Client", "Lock", "AsyncClient", "AsyncLock", "BaseLock", "Holder", "Status", "SHARED", "current_lock",
     "LoquetError", "Held", "Busy", "Unavailable", "Unknown", "Lost", "Denied", "Invalid", "Closed",
 ]
 

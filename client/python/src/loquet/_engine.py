@@ -13,7 +13,7 @@ from ._arguments import Order, Settings
 from ._clock import now
 from ._errand import Errand
 from ._errors import Busy, Closed, Denied, Held, Invalid, LoquetError, Unavailable, Unknown
-from ._holder import Holder, holder_in, quoted
+from ._holder import Holder, Status, quoted, status_in
 from ._lease import Lease, is_plain
 from ._pool import Pool
 from ._request import Patience, Request
@@ -161,8 +161,8 @@ class Engine:
 
     # Holders.
 
-    async def who(self, key: bytes, index: int) -> Holder | None:
-        return holder_in(await Errand("W", index, key).run(self.pool, limits.TRANSPORT))
+    async def status(self, key: bytes, index: int) -> Status:
+        return status_in(await Errand("W", index, key).run(self.pool, limits.TRANSPORT))
 
     async def _refused_for(self, refused: Request) -> Holder | None:
         """Asks the server that said T, briefly."""
@@ -175,7 +175,7 @@ class Engine:
             await request.wait(self.loop, request.deadline)
         finally:
             self.pool.withdraw(request)
-        return holder_in(request.answer) if request.answer else None
+        return status_in(request.answer).holder if request.answer else None
 
     # Ends.
 

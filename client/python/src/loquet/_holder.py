@@ -48,10 +48,18 @@ class Holder:
         return text
 
 
-def holder_in(answer: Answer) -> Holder | None:
-    """What a W says; None if there is no holder at its index."""
+@dataclass(frozen=True)
+class Status:
+    """Of a key. Some may wait although nobody holds it, between the end of a lease and the next grant."""
+
+    holders: int
+    waiters: int
+    holder: Holder | None  #: the one that was asked for
+
+
+def status_in(answer: Answer) -> Status:
+    """What a W says."""
     index, holders, limit, waiters, held_ms, left_ms, _ = answer.numbers
-    if index >= holders:
-        return None
     identity, _, name = answer.name.partition(" ")
-    return Holder(name, identity, None if held_ms == 2**64 - 1 else held_ms / 1000, left_ms / 1000, holders, limit, waiters)
+    holder = Holder(name, identity, None if held_ms == 2**64 - 1 else held_ms / 1000, left_ms / 1000, holders, limit, waiters)
+    return Status(holders, waiters, holder if index < holders else None)

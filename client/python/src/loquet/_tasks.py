@@ -12,7 +12,7 @@ from typing import Any, TypeVar, cast
 from ._arguments import File, Seconds, Settings, key_of, milliseconds, order_of, token_of, whole
 from ._engine import Engine
 from ._errors import Closed, Invalid, LoquetError
-from ._holder import Holder
+from ._holder import Holder, Status
 from ._lease import Lease
 from ._lock import BaseLock, as_current, refuse_generator
 
@@ -168,7 +168,11 @@ class AsyncClient:
 
     async def who(self, key: str, index: int = 0) -> Holder | None:
         """Who holds the key, or None. `index` counts its holders, the longest-standing first."""
-        return await self._running().who(key_of(key), whole("index", index, 0, 999))
+        return (await self.status(key, index)).holder
+
+    async def status(self, key: str, index: int = 0) -> Status:
+        """How many hold the key and how many wait, also where `who` finds nobody."""
+        return await self._running().status(key_of(key), whole("index", index, 0, 999))
 
     async def aclose(self) -> None:
         """Ends calls and connections within about 2 s. Locks that were not released are lost, and free when their leases end."""

@@ -12,7 +12,7 @@ from typing import Any, Optional, TypeVar, cast
 
 from ._arguments import File, Seconds, Settings, key_of, milliseconds, order_of, token_of, whole
 from ._errors import Closed, Invalid, LoquetError, Lost
-from ._holder import Holder
+from ._holder import Holder, Status
 from ._lease import Lease
 from ._lock import BaseLock, as_current, refuse_generator
 from ._runner import Runner
@@ -155,8 +155,12 @@ class Client:
 
     def who(self, key: str, index: int = 0) -> Holder | None:
         """Who holds the key, or None. `index` counts its holders, the longest-standing first."""
+        return self.status(key, index).holder
+
+    def status(self, key: str, index: int = 0) -> Status:
+        """How many hold the key and how many wait, also where `who` finds nobody."""
         checked, runner = (key_of(key), whole("index", index, 0, 999)), self._running()
-        return runner.call(lambda: runner.engine.who(*checked))
+        return runner.call(lambda: runner.engine.status(*checked))
 
     def close(self) -> None:
         """Ends calls and connections within about 2 s. Locks that were not released are lost, and free when their leases end."""

@@ -41,7 +41,6 @@ def checked(lock):
     return {"left": int(left * 1000)}
 
 
-def told(holder):
-    if holder is None:
-        return {"holders": 0, "waiters": 0}
-    return {"holders": holder.holders, "waiters": holder.waiters, "limit": holder.limit, "name": holder.name}
+def told(status):
+    holder = {"limit": status.holder.limit, "name": status.holder.name} if status.holder else {}
+    return {"holders": status.holders, "waiters": status.waiters, **holder}

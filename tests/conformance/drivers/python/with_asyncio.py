@@ -52,7 +52,7 @@ async def do(word, fields):
     if word == "check":
         return "ok", lines.checked(lock)
     if word == "who":
-        return "ok", lines.told(await client.who(fields["key"]))
+        return "ok", lines.told(await client.status(fields["key"]))
     if word == "pairs":
         return "ok", {"pairs": await pairs(client, fields)}
     if word == "open":

@@ -41,7 +41,7 @@ def do(word, fields):
         "release": lambda: lock.release(),
         "renew": lambda: lock.renew(int(fields["lease"]) / 1000),
         "check": lambda: lines.checked(lock),
-        "who": lambda: lines.told(client.who(fields["key"])),
+        "who": lambda: lines.told(client.status(fields["key"])),
         "pairs": lambda: {"pairs": pairs(client, fields)},
     }[word]() or {}
 
