@@ -8,7 +8,8 @@ import (
 )
 
 // A conn is a connection whose server has answered the probe. One goroutine reads and one writes, so no caller ever
-// blocks in the network, and what many ask at the same time leaves in one write.
+// blocks in the network, and what many ask at the same time leaves in one write. A caller who finds it quiet writes
+// by itself, which saves waking a thread.
 //
 // It takes requests while it is ready. When its server can't decide it rests, and is used again as soon as the server says
 // so. One that is draining takes nothing more, and is closed when nobody waits for it.
@@ -26,6 +27,8 @@ type conn struct {
 	// Guarded by the mutex of the pool, which is held in all methods but read, write and watch.
 	ready, draining, closed bool
 
+	writing  bool               // somebody is in flush
+	batch    []byte             // and owns this
 	answered bool               // it was of use
 	queue    []*request         // unsent
 	notes    []byte             // unsent frames that are no request
@@ -72,31 +75,39 @@ func (c *conn) ping() {
 }
 
 func (c *conn) wakeWriter() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
+	if !c.writing && !c.closed && len(c.wake) == 0 {
+		c.wake <- struct{}{}
 	}
 }
 
 func (c *conn) write() {
-	var batch []byte
 	for range c.wake {
 		c.pool.mu.Lock()
-		closed := c.closed
-		batch = c.render(batch[:0])
+		if !c.writing {
+			c.flush()
+		}
 		c.pool.unlock()
-		if closed {
-			return
-		}
-		if len(batch) == 0 {
-			continue
-		}
-		if _, err := c.stream.Write(batch); err != nil {
-			c.pool.mu.Lock()
-			c.drain() // the reader closes it: answers may have arrived before the break
-			c.pool.unlock()
-			return
-		}
+	}
+}
+
+// isQuiet reports whether the server has answered all. Then the socket has room, and a write does not block.
+func (c *conn) isQuiet() bool { return c.callers == 0 && len(c.open) == 0 && !c.writing }
+
+// flush writes one batch, with these requests at its end. It lets go of the mutex meanwhile.
+func (c *conn) flush(requests ...*request) {
+	c.writing = true
+	for _, r := range requests {
+		c.enqueue(r)
+	}
+	c.batch = c.render(c.batch[:0])
+	c.pool.unlock()
+	_, err := c.stream.Write(c.batch)
+	c.pool.mu.Lock()
+	c.writing = false
+	if err != nil {
+		c.drain() // the reader closes it: answers may have arrived before the break
+	} else if len(c.queue)+len(c.notes) > 0 {
+		c.wakeWriter()
 	}
 }
 
@@ -119,9 +130,6 @@ func (c *conn) render(batch []byte) []byte {
 		batch = q.appendTo(batch)
 		r.sent, r.sentAt = true, sentAt
 		c.open[tag{r.number, r.key}] = append(c.open[tag{r.number, r.key}], r)
-	}
-	if len(c.queue) > 0 {
-		c.wakeWriter()
 	}
 	return batch
 }
@@ -169,7 +177,7 @@ func (c *conn) close(why *Error) {
 	c.pool.conns[c.lane] = without(c.pool.conns[c.lane], c)
 	c.handBack()
 	c.socket.Close() // closing the stream might block
-	c.wakeWriter()
+	close(c.wake)
 	if c.watchdog != nil {
 		c.watchdog.Stop()
 	}

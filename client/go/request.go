@@ -80,6 +80,10 @@ func (p *pool) submit(r *request) {
 	p.mu.Lock()
 	defer p.unlock()
 	r.done, r.since = make(chan struct{}), p.failures
+	if c := p.pick(r.lane()); c != nil && c.isQuiet() {
+		c.flush(r)
+		return
+	}
 	if r.tries == 0 && len(p.queues[quickLane])+len(p.queues[waitLane]) == 0 {
 		p.endPauses()
 	}

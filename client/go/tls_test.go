@@ -1,0 +1,95 @@
+package loquet
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+// An authority is a folder of deploy/certificates.sh.
+type authority string
+
+func (a authority) make(t *testing.T, what ...string) authority {
+	t.Helper()
+	output, err := exec.Command("../../deploy/certificates.sh", append([]string{"--dir", string(a)}, what...)...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, output)
+	}
+	return a
+}
+
+func (a authority) file(name string) string { return filepath.Join(string(a), name) }
+
+func (a authority) config(endpoint, name string) Config {
+	return Config{Endpoints: endpoint, CertFile: a.file(name + "/cert.pem"), KeyFile: a.file(name + "/key.pem"), CAFile: a.file("ca.pem")}
+}
+
+// setUpTLS starts a server at which "web" may lock web/*, and "old" is revoked.
+func setUpTLS(t *testing.T) (authority, string) {
+	t.Parallel()
+	a := authority(t.TempDir()).make(t, "--node", "n=127.0.0.1", "--client", "web=web/*", "--client", "gone")
+	ok(t, exec.Command("cp", "-r", a.file("gone"), a.file("old")).Run()) // revoking removes the folder
+	a.make(t, "--revoke", "gone")
+	endpoint, _ := serve(t, "--cert", a.file("n/cert.pem"), "--key", a.file("n/key.pem"), "--ca", a.file("ca.pem"),
+		"--rights", a.file("n/rights"), "--revoked", a.file("n/revoked.pem"))
+	return a, endpoint
+}
+
+func TestTLSRights(t *testing.T) {
+	a, endpoint := setUpTLS(t)
+	pair, err := tls.LoadX509KeyPair(a.file("web/cert.pem"), a.file("web/key.pem"))
+	ok(t, err)
+	ca, err := os.ReadFile(a.file("ca.pem"))
+	ok(t, err)
+	own := &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()}
+	own.RootCAs.AppendCertsFromPEM(ca)
+	for _, config := range []Config{a.config(endpoint, "web"), {Endpoints: endpoint, TLS: own}} {
+		c := open(t, config)
+		ok(t, acquire(t, c, "web/1").Release())
+		failsWith(t, receive(t, begin(background, c, "db", WaitForever())), "web lacks the right 'lock' on 'db'", ErrDenied)
+		_, err := c.Who(background, "db", 0)
+		failsWith(t, err, "web lacks the right 'see' on 'db'", ErrDenied)
+	}
+}
+
+func TestTLSRefusalsEndAWait(t *testing.T) {
+	a, endpoint := setUpTLS(t)
+	plain, _ := serve(t)
+	other := authority(t.TempDir()).make(t, "--client", "web")
+	stranger, misnamed := other.config(endpoint, "web"), a.config(endpoint, "web")
+	stranger.CAFile, misnamed.TLS = a.file("ca.pem"), &tls.Config{ServerName: "elsewhere"}
+	for words, config := range map[string]Config{
+		"needs TLS":               {Endpoints: endpoint},
+		"requires a certificate":  {Endpoints: endpoint, CAFile: a.file("ca.pem")},
+		"does not speak TLS":      a.config(plain, "web"),
+		"is not trusted":          other.config(endpoint, "web"),
+		"refused our certificate": stranger,
+		"elsewhere":               misnamed,
+	} {
+		failsWith(t, receive(t, begin(background, open(t, config), "web/1", WaitForever())), words, ErrTLS)
+	}
+}
+
+func TestTLSFilesRotate(t *testing.T) {
+	a, endpoint := setUpTLS(t)
+	c := open(t, a.config(endpoint, "old"))
+	ok(t, os.Rename(a.file("web/cert.pem"), a.file("old/cert.pem")))
+	failsWith(t, c.Ping(background), "revoked", ErrTLS) // the old pair, since the new one is not whole
+	_, err := New(a.config(endpoint, "old"))
+	failsWith(t, err, "does not match", ErrInvalid)
+	ok(t, os.Rename(a.file("web/key.pem"), a.file("old/key.pem")))
+	acquire(t, c, "web/1")
+}
+
+func TestTLSFilesThatAreWrong(t *testing.T) {
+	for words, config := range map[string]Config{
+		"without its key": {CertFile: "go.mod"}, "without its certificate": {KeyFile: "go.mod"},
+		"missing.pem": {CAFile: "missing.pem"}, "go.mod holds no certificate": {CAFile: "go.mod"},
+	} {
+		_, err := New(config)
+		failsWith(t, err, words, ErrInvalid)
+	}
+}
