@@ -262,7 +262,8 @@ void lq_channels_connected(struct lq_core *core, struct lq_channel *channel, uin
     channel->heard_ms = now_ms;
     lq_channel_greet(channel);
     if (lq_channel_is_secure(channel)) {
-        channel->phase = LQ_CHANNEL_GREETING; /* in the time of its handshake */
+        channel->phase = LQ_CHANNEL_GREETING;
+        lq_secure_heard(core, channel, now_ms);
     } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_GREETING)) {
         channel->phase = LQ_CHANNEL_GREETING;
         channel->due_ms = now_ms + (core->dial.n > 1 ? LQ_GREETING_MS : LQ_TRANSPORT_MS);

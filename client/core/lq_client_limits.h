@@ -100,6 +100,10 @@
 /* How long a handshake and the first answer may take: as long as servers allow. */
 #define LQ_HANDSHAKE_MS 10000
 
+/* A server that has done its part of a handshake is busy, not frozen: it has this long to judge ours
+ * before another is tried. With wait 0 as much is left for that one. */
+#define LQ_VERDICT_MS 2500
+
 /* Pause before an address is dialled again where a certificate was refused, give or take a quarter. */
 #define LQ_SHUN_MS 1000
 

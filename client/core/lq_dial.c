@@ -30,6 +30,18 @@ void lq_dial_set(struct lq_dial *dial, size_t n_addresses)
     begin_attempt(dial, (size_t)(lq_dial_random(dial) % n_addresses));
 }
 
+void lq_dial_scatter(struct lq_dial *dial)
+{
+    if (dial->direction == 0) {
+        dial->direction = (lq_dial_random(dial) >> 32) % 2 == 0 ? 1 : -1;
+    }
+}
+
+size_t lq_dial_next(const struct lq_dial *dial)
+{
+    return (dial->at + (dial->direction < 0 ? dial->n - 1 : 1)) % dial->n;
+}
+
 void lq_dial_restart(struct lq_dial *dial)
 {
     dial->failed = 0;
@@ -62,7 +74,7 @@ bool lq_dial_failed(struct lq_dial *dial, uint64_t now_ms)
 
     dial->failed++;
     lq_dial_failed_at(dial, dial->at);
-    begin_attempt(dial, (dial->at + 1) % dial->n);
+    begin_attempt(dial, lq_dial_next(dial));
     if (dial->failed < dial->n) {
         return false;
     }
@@ -90,7 +102,7 @@ bool lq_dial_leave(struct lq_dial *dial, size_t address)
     if (address != dial->at || dial->n == 1) {
         return false;
     }
-    begin_attempt(dial, (dial->at + 1) % dial->n);
+    begin_attempt(dial, lq_dial_next(dial));
     return true;
 }
 

@@ -26,6 +26,7 @@ struct lq_dial {
     uint64_t failed_in[LQ_ADDRESSES_MAX]; /* the number of each address's last failure */
     uint64_t attempt;                     /* number of this attempt at `at` */
     bool is_proven;                       /* a connection to `at` took requests in this attempt */
+    int direction;                        /* of rounds: below 0 backwards; 0: not drawn yet */
     uint64_t not_before_ms;               /* when the pause ends */
     uint64_t backoff_ms;                  /* length of the next pause */
     uint64_t random;                      /* state of the jitter; never 0 */
@@ -36,6 +37,12 @@ void lq_dial_init(struct lq_dial *dial, size_t n_addresses, uint64_t random);
 
 /* Replaces the addresses. A pause under way goes on. */
 void lq_dial_set(struct lq_dial *dial, size_t n_addresses);
+
+/* Draws, once, in which direction rounds go: so the clients of a dead server go to two others. */
+void lq_dial_scatter(struct lq_dial *dial);
+
+/* The address that follows the one in use. */
+size_t lq_dial_next(const struct lq_dial *dial);
 
 /* Ends an earlier pause, since a connection is wanted again after none was. */
 void lq_dial_restart(struct lq_dial *dial);

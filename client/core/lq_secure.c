@@ -21,7 +21,8 @@ void lq_core_set_endpoint(struct lq_core *core, size_t address, size_t endpoint)
 
 static void be_patient(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    uint64_t until_ms = core->dial.n > 1 && !channel->is_aside ? now_ms + LQ_GREETING_MS : LQ_NEVER;
+    uint64_t span_ms = channel->phase == LQ_CHANNEL_GREETING ? LQ_VERDICT_MS : LQ_GREETING_MS;
+    uint64_t until_ms = core->dial.n > 1 && !channel->is_aside ? now_ms + span_ms : LQ_NEVER;
 
     channel->due_ms = lq_earlier(until_ms, channel->handshake_by_ms);
     lq_channels_note(core, channel);
@@ -30,6 +31,7 @@ static void be_patient(struct lq_core *core, struct lq_channel *channel, uint64_
 void lq_core_securing(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     if (channel->phase == LQ_CHANNEL_DIALLING && !lq_channel_is_secure(channel)) {
+        lq_dial_scatter(&core->dial);
         channel->handshake_by_ms = now_ms + LQ_HANDSHAKE_MS;
         be_patient(core, channel, now_ms);
     }
@@ -83,7 +85,7 @@ bool lq_secure_put_off(struct lq_core *core, struct lq_channel *channel, uint64_
     }
     set_aside(core, channel, now_ms);
     if (channel->attempt == core->dial.attempt) {
-        turn_to(core, (core->dial.at + 1) % core->dial.n, now_ms);
+        turn_to(core, lq_dial_next(&core->dial), now_ms);
     }
     if (core->addresses[channel->address].refusal.why == LQ_WHY_NOTHING) { /* that says more */
         lq_channels_tell_queued(core, &silence, now_ms);
@@ -93,6 +95,10 @@ bool lq_secure_put_off(struct lq_core *core, struct lq_channel *channel, uint64_
 
 void lq_secure_heard(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
+    if (!channel->is_aside) {
+        be_patient(core, channel, now_ms);
+        return;
+    }
     if (!core->dial.is_proven) {
         turn_to(core, channel->address, now_ms);
     }

@@ -31,7 +31,8 @@ void lq_secure_reset(struct lq_core *core);
 /* The time of a channel that is being dialled is over: sets it aside. False: it is to be given up. */
 bool lq_secure_put_off(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
-/* The server of a channel that was set aside has answered: it is taken up, or closed. */
+/* The server of a channel that is being dialled has answered, and gets more time. If the channel was
+ * set aside, it is taken up, or closed. */
 void lq_secure_heard(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
 /* The address in use works: closes what was set aside at others. */

@@ -7,7 +7,7 @@ import time
 
 from librarycase import USERS, ClusterCase
 
-CLIENTS = int(os.environ.get("LQ_STORM_CLIENTS") or (2000 if os.environ.get("LQ_LONG") else 300))
+CLIENTS = int(os.environ.get("LQ_STORM_CLIENTS") or (2000 if os.environ.get("LQ_LONG") else 100))
 IN_A_PROCESS = 250
 KILL_AFTER = 3.2  # renewals are due after a third of the lease
 

@@ -94,6 +94,31 @@ START_TEST(slow_server_beside_a_dead_one)
 }
 END_TEST
 
+START_TEST(progress_earns_time)
+{
+    (void)acquire(0, 30, 1000);
+    lq_core_connected(core, shaking(1000), 1900);
+    lq_core_tick(core, 1899 + LQ_VERDICT_MS);
+    expect_no_dial(1899 + LQ_VERDICT_MS);
+    lq_core_tick(core, 1900 + LQ_VERDICT_MS);
+    (void)dial(1900 + LQ_VERDICT_MS);
+}
+END_TEST
+
+START_TEST(clients_of_a_dead_server_scatter)
+{
+    size_t counts[3] = {0};
+    for (uint64_t i = 1; i <= 100; i++) {
+        lq_dial_init(&core->dial, 3, i * UINT64_C(0x9E3779B97F4A7C15));
+        lq_dial_try(&core->dial, 0);
+        (void)acquire(60000, 30, 1000);
+        lq_core_lost(core, shaking(1000), 1000, LQ_WHY_EOF, 0);
+        counts[core->dial.at]++;
+    }
+    ck_assert(counts[1] > 30 && counts[2] > 30);
+}
+END_TEST
+
 START_TEST(election_costs_one_handshake_each)
 {
     struct lq_channel *first;
@@ -253,6 +278,8 @@ int main(void)
     tcase_add_loop_test(tcase, first_to_answer_is_used, 0, 2);
     tcase_add_test(tcase, handshake_outlives_its_request);
     tcase_add_test(tcase, slow_server_beside_a_dead_one);
+    tcase_add_test(tcase, progress_earns_time);
+    tcase_add_test(tcase, clients_of_a_dead_server_scatter);
     tcase_add_test(tcase, election_costs_one_handshake_each);
     tcase_add_test(tcase, all_refuse);
     tcase_add_test(tcase, all_refuse_late);
