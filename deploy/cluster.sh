@@ -1,16 +1,20 @@
 #!/bin/bash
 # A cluster of loquetd on this machine, for trying and testing: every node a process of its own, on loopback.
 #
-# usage: deploy/cluster.sh [--dir DIR] [--nodes N] COMMAND [NODE...]
+# usage: deploy/cluster.sh [--dir DIR] [--nodes N] [--port PORT] COMMAND [NODE...] [-- OPTION...]
 #
 #   start [NODE...]   starts nodes, all if none is named, and waits until they are ready. The first time this founds
-#                     a cluster of N nodes (3) in DIR, on free ports.
+#                     a cluster of N nodes (3) in DIR, on free ports. With --port 7311, node 1 has 7311 for clients,
+#                     7312 for peers and 7313 for its page, node 2 has 7321 to 7323, and so on.
+#                     What follows -- are options of loquetd for these nodes: start -- --max-lease 2h. A node keeps
+#                     them until it is started with others; -- alone takes them away.
 #   stop [NODE...]    ends nodes in an orderly way, all if none is named
 #   kill NODE...      ends them as a crash would (SIGKILL)
 #   freeze NODE...    stops them from running (SIGSTOP), and
 #   thaw NODE...      lets them run again (SIGCONT)
 #   status            what every node says of itself
 #   leader            prints the number of the leader
+#   page [NODE...]    prints the address of the page of nodes, all if none is named
 #   pid NODE          prints the process id of a node
 #   env               prints what to put into the environment of `loquet`: eval "$(deploy/cluster.sh env)"
 #   logs [NODE]       prints the log of a node, or all
@@ -25,7 +29,7 @@ release=${LQ_BUILD:-$root/build}/release
 loquetd=${LOQUETD:-$release/server/loquetd}
 loquet=${LOQUET:-$release/client/cli/loquet}
 dir=${LOQUET_CLUSTER_DIR:-$root/build/cluster}
-wanted=3 asked='' is_new='' where=''
+wanted=3 asked='' is_new='' where='' first_port='' has_options='' options=()
 
 # Long enough for a slow machine with a lot of state.
 ready_seconds=30
@@ -71,6 +75,10 @@ pid_of() {
 
 # ---- Founding.
 
+is_taken() {
+    (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null
+}
+
 # Prints so many TCP ports of loopback that nobody listens on, below those that the kernel gives to outgoing
 # connections: they stay free while a node is down.
 free_ports() {
@@ -78,26 +86,63 @@ free_ports() {
     while [ "$(wc -w <<<"$taken")" -lt "$1" ]; do
         port=$((12000 + (RANDOM * 32768 + RANDOM) % 20000))
         [[ $taken != *" $port "* ]] || continue
-        (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null || taken+="$port "
+        is_taken "$port" || taken+="$port "
     done
     echo "$taken"
 }
 
+chosen_ports() {
+    local at port last=$((first_port + 10 * (wanted - 1) + 2))
+    [ $last -le 65535 ] || give_up "--port: $wanted nodes would need ports up to $last, and 65535 is the last one"
+    for ((at = first_port; at < last; at += 10)); do
+        for port in $at $((at + 1)) $((at + 2)); do
+            ! is_taken "$port" || give_up "port $port is in use: give another --port, or none for free ones"
+            printf '%s ' "$port"
+        done
+    done
+}
+
 found() {
-    local node ports
-    mkdir -p "$dir"
-    dir=$(cd "$dir" && pwd)
+    local node ports list advice="'destroy' ends it, another --dir founds a second one"
     if [ -s "$dir/members" ]; then
         [ -z "$asked" ] || [ "$asked" = "$(wc -l <"$dir/members")" ] ||
-            give_up "the cluster in $dir has $(wc -l <"$dir/members") nodes; 'destroy' ends it, another --dir founds a second one"
+            give_up "the cluster in $dir has $(wc -l <"$dir/members") nodes; $advice"
+        [ -z "$first_port" ] || [ "127.0.0.1:$first_port" = "$(field 1 2)" ] ||
+            give_up "the cluster in $dir begins at $(field 1 2); $advice"
         return 0
     fi
     is_new=yes
-    read -r -a ports <<<"$(free_ports $((3 * wanted)))"
+    if [ -n "$first_port" ]; then
+        list=$(chosen_ports)
+    else
+        list=$(free_ports $((3 * wanted)))
+    fi
+    read -r -a ports <<<"$list"
+    mkdir -p "$dir"
     for ((node = 1; node <= wanted; node++)); do
         echo "$node 127.0.0.1:${ports[3 * node - 3]} 127.0.0.1:${ports[3 * node - 2]} 127.0.0.1:${ports[3 * node - 1]}"
     done >"$dir/members.new"
     mv "$dir/members.new" "$dir/members"
+}
+
+# ---- Options of loquetd. DIR/nodeN/options has those of a node, each ended by a NUL.
+
+check_options() {
+    local option said
+    for option in "${options[@]}"; do
+        case ${option%%=*} in
+        --node-id | --data-dir | --listen | --peer | --admin | --bootstrap | --initial-cluster)
+            give_up "${option%%=*} is set by this script: choose with --port, --nodes and --dir"
+            ;;
+        esac
+    done
+    # shellcheck disable=SC2086 # a list of options
+    said=$("$loquetd" --check-config --node-id=1 --data-dir="$dir/node1/data" --peer=127.0.0.1:7312 --bootstrap \
+        --initial-cluster=1=127.0.0.1:7312 ${LOQUET_CLUSTER_OPTIONS:-} "${options[@]}" 2>&1) || give_up "$said"
+}
+
+print_options() {
+    [ ${#options[@]} -eq 0 ] || printf '%s\0' "${options[@]}"
 }
 
 # ---- Starting.
@@ -107,12 +152,16 @@ members_option() {
 }
 
 launch() {
-    local node=$1
+    local node=$1 own
     mkdir -p "$dir/node$node"
+    if [ -n "$has_options" ] || [ ! -e "$dir/node$node/options" ]; then
+        print_options >"$dir/node$node/options"
+    fi
+    mapfile -d '' own <"$dir/node$node/options"
     # shellcheck disable=SC2086 # a list of options
     setsid "$loquetd" --node-id="$node" --name="node$node" --data-dir="$dir/node$node/data" \
         --listen="$(field "$node" 2)" --peer="$(field "$node" 3)" --admin="$(field "$node" 4)" \
-        --bootstrap --initial-cluster="$(members_option)" ${LOQUET_CLUSTER_OPTIONS:-} \
+        --bootstrap --initial-cluster="$(members_option)" ${LOQUET_CLUSTER_OPTIONS:-} "${own[@]}" \
         </dev/null >/dev/null 2>>"$dir/node$node/log" &
     echo $! >"$dir/node$node/pid"
     disown
@@ -151,14 +200,22 @@ wait_until_ready() {
 start() {
     local node
     [ -x "$loquetd" ] || give_up "$loquetd is not there: build it (deploy/quickstart.sh does), or set LOQUETD"
+    [ -z "$has_options" ] || check_options
     found
+    dir=$(cd "$dir" && pwd)
     [ $# -gt 0 ] || mapfile -t nodes < <(all_nodes)
     for node in "${nodes[@]}"; do
         need_node "$node"
+        if [ -n "$has_options" ] && pid_of "$node" >/dev/null && ! print_options | cmp -s - "$dir/node$node/options"; then
+            give_up "node $node runs with other options: stop it first"
+        fi
+    done
+    for node in "${nodes[@]}"; do
         pid_of "$node" >/dev/null || launch "$node"
     done
     wait_until_ready "${nodes[@]}"
     [ -z "$is_new" ] || echo "$wanted nodes run. For loquet in this shell: eval \"\$(deploy/cluster.sh$where env)\""
+    [ -z "$is_new" ] || echo "In a browser: $(pages 1)"
 }
 
 # ---- Ending.
@@ -215,12 +272,24 @@ leader() {
             printf 'GET /v1/status HTTP/1.0\r\nHost: localhost\r\n\r\n' >&3
             timeout 1 cat <&3
         } 2>/dev/null) || true
+        # A node with TLS tells it only to loquet, which has a certificate from its environment.
+        [[ $answer != HTTP/1.?\ 403* ]] || answer=$("$loquet" status --json --admin "$address") || true
         if grep -q '"role": *"leader"' <<<"$answer"; then
             echo "$node"
             return 0
         fi
     done
     give_up "no node says that it leads"
+}
+
+pages() {
+    local node scheme
+    for node; do
+        need_node "$node"
+        scheme=http
+        ! grep -qszE '^--cert(=|$)' "$dir/node$node/options" || scheme=https
+        echo "$scheme://$(field "$node" 4)/"
+    done
 }
 
 show_logs() {
@@ -233,15 +302,22 @@ show_logs() {
 
 # ---- What was asked for.
 
+words=()
 while [ $# -gt 0 ]; do
     case $1 in
-    --dir) dir=${2:?--dir needs a folder} && where=" --dir $2" && shift 2 ;;
-    --nodes) wanted=${2:?--nodes needs a number} && asked=$2 && shift 2 ;;
+    --dir=* | --nodes=* | --port=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" && continue ;;
+    --dir | --nodes | --port) [ -n "${2:-}" ] || give_up "$1 needs a value: see --help" ;;&
+    --dir) dir=$2 && printf -v where ' --dir %q' "$2" && shift ;;
+    --nodes) wanted=$2 && asked=$2 && shift ;;
+    --port) first_port=$2 && shift ;;
+    --) has_options=yes && options=("${@:2}") && break ;;
     -h | --help) usage && exit 0 ;;
-    -*) give_up "no option is called '$1': see --help" ;;
-    *) break ;;
+    -*) give_up "no option is called '$1': see --help. Those of loquetd go behind --" ;;
+    *) words+=("$1") ;;
     esac
+    shift
 done
+set -- "${words[@]}"
 command=${1:-}
 [ -n "$command" ] || {
     usage >&2
@@ -250,14 +326,17 @@ command=${1:-}
 shift
 nodes=("$@")
 [[ $wanted =~ ^[1-7]$ ]] || give_up "--nodes: '$wanted' is not a number from 1 to 7"
-case $command in
-start) start "$@" && exit 0 ;;
-esac
+[[ $first_port =~ ^([1-9][0-9]{0,4})?$ ]] || give_up "--port: '$first_port' is not the number of a port"
+if [ "$command" = start ]; then
+    start "$@"
+    exit 0
+fi
+[ -z "$has_options" ] || give_up "only start takes options of loquetd"
 need_cluster
 dir=$(cd "$dir" && pwd)
 case $command in
 destroy) [ $# -eq 0 ] || give_up "destroy removes the whole cluster: take out a node with 'loquet member remove'" ;;
-stop | logs) [ $# -gt 0 ] || mapfile -t nodes < <(all_nodes) ;;
+stop | logs | page) [ $# -gt 0 ] || mapfile -t nodes < <(all_nodes) ;;
 kill | freeze | thaw | pid) [ $# -gt 0 ] || give_up "$command: which nodes? They are $(all_nodes | paste -sd' ')" ;;
 esac
 case $command in
@@ -267,6 +346,7 @@ freeze) signal_nodes STOP "${nodes[@]}" ;;
 thaw) signal_nodes CONT "${nodes[@]}" ;;
 status) "$loquet" status --admin "$(list_of 4)" ;;
 leader) leader ;;
+page) pages "${nodes[@]}" ;;
 pid) pid_of "${nodes[0]}" || give_up "node ${nodes[0]} does not run" ;;
 env)
     echo "export LOQUET_ENDPOINTS=$(list_of 2)"

@@ -73,16 +73,26 @@ tell "Let node 3 lead, to kill it later:"
 show loquet member transfer 3
 
 tell "Through node 1, take a lock for at most 60 seconds. The token is your proof, and grows with every grant:"
-show loquet acquire --endpoints "${node[0]}" --lease 60 backup
+show loquet acquire --endpoints "${node[0]}" --name web-1 --lease 60 backup
 first=$(token_in "$scratch/last")
 
 tell "Through node 2, a second taker waits in the queue, first come, first served:"
-echo "    \$ loquet acquire --endpoints ${node[1]} --wait 30 backup &"
-loquet acquire --endpoints "${node[1]}" --wait 30 backup >"$scratch/waiter" 2>&1 &
+echo "    \$ loquet acquire --endpoints ${node[1]} --name web-2 --wait 30 backup &"
+loquet acquire --endpoints "${node[1]}" --name web-2 --wait 30 backup >"$scratch/waiter" 2>&1 &
 waiter=$!
-sleep 0.5
-[ ! -s "$scratch/waiter" ] || give_up "the waiter did not wait: $(cat "$scratch/waiter")"
+until [[ $(loquet show backup) == *web-2* ]]; do
+    kill -0 "$waiter" 2>/dev/null || give_up "the waiter did not wait: $(cat "$scratch/waiter")"
+    sleep 0.05
+done
 echo "      (it waits)"
+
+tell "Everybody can see who holds what, and who waits:"
+show loquet locks
+grep -q 'backup.*web-1' "$scratch/last" || give_up "the holder is not listed"
+show loquet show backup
+
+tell "Each node has a page that shows the same in a browser, as long as it runs:"
+show deploy/cluster.sh page
 
 tell "Now the leader dies:"
 show deploy/cluster.sh kill 3
@@ -108,4 +118,5 @@ tell "Or let loquet hold the lock while a command runs, renew it, and release it
 show loquet run --lease 10 --wait 5 backup -- sh -c 'echo "I alone do the backup, with token $LOQUET_TOKEN"'
 
 tell "That took $((SECONDS - begin)) s. The programs are in $build/server and $build/client/cli;"
-echo "deploy/cluster.sh starts a cluster that stays, and loquetd without options is a single server in memory."
+echo "deploy/cluster.sh --port 7311 start gives you a cluster that stays, and loquetd without options a single server in memory."
+echo "Either has its page at http://127.0.0.1:7313/"
