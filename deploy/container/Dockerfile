@@ -1,0 +1,22 @@
+# The image of docs/containers.md. Its context is the top of the source.
+ARG BUILDER=docker.io/library/debian:12-slim
+
+FROM ${BUILDER} AS build
+WORKDIR /src
+COPY deploy/install-deps.sh deploy/
+RUN deploy/install-deps.sh build && apt-get install -y --no-install-recommends busybox
+COPY . .
+RUN cmake --preset release -DLOQUET_TESTS=OFF && cmake --build --preset release -j "$(nproc)" --target loquetd loquet
+RUN deploy/container/rootfs.sh /image build/release/server/loquetd build/release/client/cli/loquet
+RUN mkdir /empty
+
+FROM scratch
+COPY --from=build /image /
+# A new volume takes its owner from here.
+COPY --from=build --chown=65532:65532 /empty /var/lib/loquet
+USER 65532:65532
+ENV PATH=/usr/bin
+EXPOSE 7311 7312 7313
+# Not /readyz: some engines restart what is not healthy, and that does not help a node which waits for the others.
+HEALTHCHECK --interval=5s --timeout=3s --retries=6 CMD ["wget", "-q", "-Y", "off", "-O", "-", "http://127.0.0.1:7313/livez"]
+CMD ["loquetd", "--listen=0.0.0.0:7311", "--admin=0.0.0.0:7313"]

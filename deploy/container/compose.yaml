@@ -1,0 +1,60 @@
+# Three nodes on one host, to develop against: docs/containers.md. Their ports are published on loopback only, since
+# they ask nobody for a certificate; compose.tls.yaml changes that.
+name: loquet
+
+x-node: &node
+  image: loquet:local
+  pull_policy: never
+  restart: unless-stopped
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  # On SIGTERM a leader hands over, and every node answers its clients, before it ends.
+  stop_grace_period: 30s
+  environment:
+    LOQUETD_DATA_DIR: /var/lib/loquet
+    LOQUETD_LISTEN: 0.0.0.0:7311
+    LOQUETD_PEER_LISTEN: 0.0.0.0:7312
+    LOQUETD_ADMIN: 0.0.0.0:7313
+    LOQUETD_BOOTSTRAP: "true"
+    LOQUETD_INITIAL_CLUSTER: 1=node1:7312,2=node2:7312,3=node3:7312
+    # For the command line inside of a container.
+    LOQUET_ENDPOINTS: node1,node2,node3
+    LOQUET_ADMIN: node1,node2,node3
+  healthcheck:
+    test: [CMD, wget, -q, -Y, "off", -O, "-", "http://127.0.0.1:7313/readyz"]
+    interval: 2s
+    timeout: 3s
+    retries: 5
+    start_period: 60s
+
+services:
+  node1:
+    <<: *node
+    command: [loquetd, --node-id=1, --name=node1, "--peer=node1:7312"]
+    volumes:
+      - {type: volume, source: node1, target: /var/lib/loquet}
+    ports:
+      - {host_ip: 127.0.0.1, published: "7311", target: 7311}
+      - {host_ip: 127.0.0.1, published: "7313", target: 7313}
+  node2:
+    <<: *node
+    command: [loquetd, --node-id=2, --name=node2, "--peer=node2:7312"]
+    volumes:
+      - {type: volume, source: node2, target: /var/lib/loquet}
+    ports:
+      - {host_ip: 127.0.0.1, published: "7321", target: 7311}
+      - {host_ip: 127.0.0.1, published: "7323", target: 7313}
+  node3:
+    <<: *node
+    command: [loquetd, --node-id=3, --name=node3, "--peer=node3:7312"]
+    volumes:
+      - {type: volume, source: node3, target: /var/lib/loquet}
+    ports:
+      - {host_ip: 127.0.0.1, published: "7331", target: 7311}
+      - {host_ip: 127.0.0.1, published: "7333", target: 7313}
+
+volumes:
+  node1:
+  node2:
+  node3:

@@ -1,0 +1,78 @@
+#!/bin/bash
+# Makes the root file system of the image: the two programs, busybox for probes and hooks, and the libraries that they
+# load on this Debian system. Needs no rights.
+#
+# usage: deploy/container/rootfs.sh FOLDER LOQUETD LOQUET        (FOLDER must not exist)
+set -euo pipefail
+export LC_ALL=C
+umask 022
+
+give_up() {
+    echo "rootfs: $*" >&2
+    exit 1
+}
+
+usage() {
+    sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
+}
+
+libraries_of() {
+    local needed
+    needed=$(ldd "$@") || give_up "these must be programs of this system that load libraries: $*"
+    ! grep 'not found' <<<"$needed" >&2 || give_up "libraries are missing: run deploy/install-deps.sh build"
+    sed -n 's/^.*\s\(\/\S*\) (0x.*/\1/p' <<<"$needed" | sort -u
+}
+
+# Copies the licences of the packages that these files are from, and notes their versions for scanners of images.
+credit() {
+    local files file owners package packages=()
+    mapfile -t files < <(realpath "$@")
+    # dpkg knows some files by the names that they had before /lib and /bin moved into /usr.
+    owners=$(dpkg-query -S "${files[@]}" "${files[@]#/usr}" 2>/dev/null) || true
+    for file in "${files[@]}"; do
+        package=$(awk -v file="$file" '$2 == file || "/usr" $2 == file { print $1; exit }' <<<"$owners")
+        [ -n "$package" ] || give_up "$file is from no package, so its licence is not known"
+        packages+=("${package%:}")
+        install -D -m 644 {,"$work"}"/usr/share/doc/${package%%:*}/copyright"
+    done
+    dpkg-query -s "${packages[@]}" | (cd "$work/var/lib/dpkg/status.d" && awk -v RS= '{ print >$2; close($2) }')
+}
+
+case $#:${1:-} in
+1:-h | 1:--help) usage && exit 0 ;;
+3:*) folder=${1%/} ;;
+*) usage >&2 && exit 64 ;;
+esac
+[ ! -e "$folder" ] || give_up "$folder is there already: remove it, or name another folder"
+for program in "$2" "$3"; do
+    [[ -f $program && -x $program ]] || give_up "$program is no program: build it first"
+done
+busybox=$(command -v busybox) || give_up "needs busybox: apt-get install busybox"
+list=$(libraries_of "$2" "$3" "$busybox")
+mapfile -t libraries <<<"$list"
+
+mkdir -p "$(dirname "$folder")"
+work=$(mktemp -d "$folder.XXXXXX")
+trap 'rm -rf "$work"' EXIT
+chmod 755 "$work"
+mkdir -p "$work/"{dev,proc,etc/loquet,usr/{bin,share},var/lib/dpkg/status.d}
+mkdir -m 1777 "$work/tmp"
+ln -s usr/bin "$work/bin"
+
+install -s "$2" "$work/usr/bin/loquetd"
+install -s "$3" "$work/usr/bin/loquet"
+install "$busybox" "$work/usr/bin/busybox"
+for tool in cat kill ls sh sleep tar wget; do
+    ln -s busybox "$work/usr/bin/$tool"
+done
+for library in "${libraries[@]}"; do
+    install -D "$library" "$work$library"
+done
+credit "$busybox" "${libraries[@]}"
+cp -r /usr/share/common-licenses "$work/usr/share/"
+cp -L /etc/os-release "$work/etc/"
+
+echo 'loquet:x:65532:65532::/var/lib/loquet:/bin/sh' >"$work/etc/passwd"
+echo 'loquet:x:65532:' >"$work/etc/group"
+echo 'hosts: files dns' >"$work/etc/nsswitch.conf"
+mv -T "$work" "$folder"

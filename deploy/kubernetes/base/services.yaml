@@ -1,0 +1,25 @@
+# A name for each pod. No node is ready before it has met the others, so the names must be there earlier.
+apiVersion: v1
+kind: Service
+metadata:
+  name: loquet-peers
+  labels: {app.kubernetes.io/name: loquet, app.kubernetes.io/component: peers}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: loquet}
+  ports:
+    - {name: client, port: 7311}
+    - {name: peer, port: 7312}
+    - {name: admin, port: 7313}
+---
+# One address for clients, which leads to the nodes that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: loquet
+  labels: {app.kubernetes.io/name: loquet}
+spec:
+  selector: {app.kubernetes.io/name: loquet}
+  ports:
+    - {name: client, port: 7311}

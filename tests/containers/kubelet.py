@@ -1,0 +1,186 @@
+"""Plays scheduler, kubelet and DNS for a real control plane: runs the pods that its controllers ask for, as their specs say."""
+
+import base64
+import os
+import pathlib
+import re
+import shlex
+import tempfile
+import time
+import urllib.request
+
+from lqshell import PATIENCE_S, run
+from network import Host, Network, in_background
+from runtime import Container, Spec, give
+
+# `kubectl -n NAMESPACE exec POD -- COMMAND` would need a kubelet's streams. All else is the real program's.
+KUBECTL = 'kubectl() { if [ "$3 $5" = "exec --" ]; then sh "exec.$2.$4" "${@:6}"; else command kubectl --warnings-as-errors "$@"; fi; }'
+
+
+def expand(text, environment):
+    return re.sub(r"\$\((\w+)\)", lambda match: environment.get(match[1], match[0]), text)
+
+
+def project(folder, files, mode, group):
+    """Files of a secret or config map: links through `..data`, which is turned to a new folder in one step. They belong to root."""
+    version = pathlib.Path(tempfile.mkdtemp(prefix="..", dir=folder))
+    version.chmod(0o755)
+    for name, content in files.items():
+        (version / name).write_bytes(content)
+        (version / name).chmod(mode)
+        give(version / name, 0, group)
+        if not (folder / name).is_symlink():
+            (folder / name).symlink_to(f"..data/{name}")
+    (folder / "..new").symlink_to(version.name)
+    (folder / "..new").rename(folder / "..data")
+
+
+class Pod:
+    def __init__(self, kubelet, pod):
+        self.kubelet, self.api, self.metadata, self.spec = kubelet, kubelet.api, pod["metadata"], pod["spec"]
+        (self.wanted,) = self.spec["containers"]
+        self.name, self.namespace = self.metadata["name"], self.metadata["namespace"]
+        self.home = f"/api/v1/namespaces/{self.namespace}"
+        self.path = f"{self.home}/pods/{self.name}"
+        self.is_deleted, self.is_ready, self.container = False, None, None
+
+    def environment(self):
+        found = {}
+        for entry in self.wanted["env"]:
+            if "valueFrom" in entry:
+                found[entry["name"]] = self.metadata[entry["valueFrom"]["fieldRef"]["fieldPath"].removeprefix("metadata.")]
+            else:
+                found[entry["name"]] = expand(entry["value"], found)
+        return found
+
+    def claim(self, name):
+        """The folder of a claim, once there is one that is not being deleted."""
+        path = f"{self.home}/persistentvolumeclaims?fieldSelector=metadata.name={name}"
+        while not (claims := self.api.get(path)["items"]) or "deletionTimestamp" in claims[0]["metadata"]:
+            time.sleep(0.2)
+        folder = pathlib.Path(claims[0]["metadata"]["uid"])
+        (folder / "lost+found").mkdir(0o700, parents=True, exist_ok=True)
+        return folder
+
+    def volume(self, volume):
+        group = self.spec["securityContext"].get("fsGroup", 0)
+        folder = pathlib.Path(f"{self.metadata['uid']}.{volume['name']}")
+        folder.mkdir(exist_ok=True)
+        if source := volume.get("secret"):
+            data = self.api.get(f"{self.home}/secrets/{source['secretName']}")["data"]
+            project(folder, {name: base64.b64decode(text) for name, text in data.items()}, source["defaultMode"], group)
+        elif source := volume.get("configMap"):
+            data = self.api.get(f"{self.home}/configmaps/{source['name']}")["data"]
+            project(folder, {name: text.encode() for name, text in data.items()}, source["defaultMode"], group)
+        else:
+            folder = folder if "emptyDir" in volume else self.claim(volume["persistentVolumeClaim"]["claimName"])
+            give(folder, 0, group)
+            run("chmod", "-R", "g+rwX", folder)  # as fsGroup does at every start
+            folder.chmod(0o2775)
+        return folder
+
+    def refresh(self):
+        for volume in self.spec["volumes"]:
+            if "secret" in volume or "configMap" in volume:
+                self.volume(volume)
+
+    def start(self):
+        folders = {volume["name"]: self.volume(volume) for volume in self.spec["volumes"]}
+        self.api.do("POST", self.path + "/binding", {"metadata": {"name": self.name}, "target": {"name": "host"}})
+        environment, security = self.environment(), self.spec["securityContext"]
+        spec = Spec(
+            name=self.name,
+            command=[expand(word, environment) for word in self.wanted["command"] + self.wanted.get("args", [])],
+            user=(security["runAsUser"], security["runAsGroup"]),
+            environment=environment,
+            mounts=[(folders[mount["name"]], mount["mountPath"], mount.get("readOnly")) for mount in self.wanted["volumeMounts"]],
+            resolver=f"search {self.namespace}.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n",
+        )
+        self.container = Container(self.kubelet.images[self.wanted["image"]], Host(self.kubelet.network), spec)
+        pathlib.Path(f"exec.{self.namespace}.{self.name}").write_text(f'exec {shlex.join(self.container.inside([]))} "$@"\n')
+
+    def probe(self, kind):
+        if kind not in self.wanted:
+            return True
+        get = self.wanted[kind]["httpGet"]
+        port = {each["name"]: each["containerPort"] for each in self.wanted["ports"]}[get["port"]]
+        try:
+            with urllib.request.urlopen(f"{get['scheme']}://{self.container.host.address}:{port}{get['path']}", timeout=PATIENCE_S):
+                return True
+        except OSError:
+            return False
+
+    def report(self, is_ready):
+        if is_ready != self.is_ready:
+            address, now = self.container.host.address, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+            status = {"phase": "Running", "podIP": address, "podIPs": [{"ip": address}]}
+            status["conditions"] = [{"type": "Ready", "status": str(is_ready), "lastTransitionTime": now}]
+            self.api.do("PATCH", self.path + "/status", {"status": status})
+            self.is_ready = is_ready
+
+    def watch(self):
+        """Stricter than a kubelet: what would lead to a restart fails the test."""
+        has_started, failures = False, 0
+        while not self.is_deleted:
+            assert self.container.runs(), f"{self.name} has ended"
+            has_started = has_started or self.probe("startupProbe")
+            assert not has_started or self.probe("livenessProbe"), f"{self.name} does not count as alive"
+            failures = 0 if has_started and self.probe("readinessProbe") else failures + 1
+            probe = self.wanted.get("readinessProbe", {"failureThreshold": 1, "periodSeconds": 1})
+            self.report(failures < (probe["failureThreshold"] if self.is_ready else 1))
+            time.sleep(probe["periodSeconds"] if self.is_ready and failures else 0.3)
+
+    def stop(self):
+        end = time.monotonic() + self.spec["terminationGracePeriodSeconds"]
+        if hooks := self.wanted.get("lifecycle"):
+            run(*self.container.inside(hooks["preStop"]["exec"]["command"]))
+        assert self.container.stop(end - time.monotonic()) == 0, f"{self.name} did not end well"
+        self.container.host.close()
+        os.remove(f"exec.{self.namespace}.{self.name}")
+        self.api.do("DELETE", self.path, {"gracePeriodSeconds": 0})
+
+    def live(self):
+        self.start()
+        self.watch()
+        self.stop()
+
+
+class Kubelet:
+    """Names come from the endpoints that the real controller publishes, those of pods `lag_s` later. The name of a service
+    leads straight to its pods, at once, as its address would."""
+
+    def __init__(self, images):
+        self.images, self.pods, self.zones, self.lag_s = images, {}, [], 1
+        self.network = Network(self.look_up)
+
+    def join(self, api):
+        self.api = api
+        api.do("POST", "/api/v1/nodes", {"metadata": {"name": "host"}})
+        in_background(self.follow)
+
+    def look_up(self, name):
+        is_service = re.fullmatch(r"[^.]+\.[^.]+\.svc\.cluster\.local", name)
+        as_of = time.monotonic() - (0 if is_service else self.lag_s)
+        return next((zone.get(name, []) for since, zone in reversed(self.zones) if since <= as_of), [])
+
+    def zone(self):
+        names = {}
+        for part in self.api.get("/apis/discovery.k8s.io/v1/endpointslices")["items"]:
+            service = f"{part['metadata']['labels']['kubernetes.io/service-name']}.{part['metadata']['namespace']}.svc.cluster.local"
+            for endpoint in part["endpoints"] or ():
+                if endpoint["conditions"]["ready"]:
+                    names.setdefault(service, []).extend(endpoint["addresses"])
+                    if "hostname" in endpoint:
+                        names[f"{endpoint['hostname']}.{service}"] = endpoint["addresses"]
+        return names
+
+    def follow(self):
+        while True:
+            for pod in self.api.get("/api/v1/pods")["items"]:
+                name = pod["metadata"]["name"]
+                if name not in self.pods or self.pods[name].metadata["uid"] != pod["metadata"]["uid"]:
+                    self.pods[name] = Pod(self, pod)
+                    in_background(self.pods[name].live)
+                self.pods[name].is_deleted = "deletionTimestamp" in pod["metadata"]
+            self.zones.append((time.monotonic(), self.zone()))
+            time.sleep(0.25)

@@ -1,0 +1,86 @@
+"""The network of containers, inside of a test's namespace: a bridge, a name server, and published ports."""
+
+import contextlib
+import itertools
+import socket
+import struct
+import subprocess
+import threading
+
+from lqshell import run
+
+GATEWAY = "10.88.0.1"
+
+
+def in_background(work, *arguments):
+    threading.Thread(target=work, args=arguments, daemon=True).start()
+
+
+class Network:
+    """`look_up` gives the addresses of a name. `unknown` collects the names that were asked for and had none."""
+
+    def __init__(self, look_up):
+        self.look_up, self.unknown, self.numbers = look_up, set(), itertools.count(2)
+        run("ip", "-batch", "-", input=f"link add name br0 up type bridge\nlink set br0 address 02:00:00:00:00:01\n"
+                                       f"address add {GATEWAY}/24 dev br0\n")  # fmt: skip
+        server = socket.socket(type=socket.SOCK_DGRAM)
+        server.bind((GATEWAY, 53))
+        in_background(self.serve_names, server)
+
+    def serve_names(self, server):
+        while True:
+            query, asker = server.recvfrom(512)
+            server.sendto(self.answer(query), asker)
+
+    def answer(self, query):
+        """RFC 1035, section 4.1"""
+        labels, at = [], 12
+        while length := query[at]:
+            labels.append(query[at + 1:at + 1 + length].decode())
+            at += 1 + length
+        addresses = self.look_up(".".join(labels))
+        if not addresses:
+            self.unknown.add(".".join(labels))
+        wants_ipv4 = query[at + 1:at + 3] == b"\0\1"
+        records = [struct.pack(">HHHIH", 0xC00C, 1, 1, 0, 4) + socket.inet_aton(each) for each in addresses if wants_ipv4]
+        return query[:2] + struct.pack(">5H", 0x8580 if addresses else 0x8583, 1, len(records), 0, 0) + query[12:at + 5] + b"".join(records)
+
+
+class Host:
+    """A network namespace on the bridge, with an address that nobody had before."""
+
+    def __init__(self, network):
+        number = next(network.numbers)
+        self.address, self.listeners = f"10.88.0.{number}", []
+        self.keeper = subprocess.Popen(["unshare", "--net", "sh", "-c", "echo; exec sleep infinity"], stdout=subprocess.PIPE)
+        self.keeper.stdout.readline()
+        self.enter = ["/usr/bin/nsenter", f"--net=/proc/{self.keeper.pid}/ns/net"]
+        run(*f"ip link add name veth{number} up master br0 type veth peer name eth0 netns {self.keeper.pid}".split())
+        run(*self.enter, "ip", "-batch", "-", input=f"link set lo up\nlink set eth0 up\naddress add {self.address}/24 dev eth0\n")
+
+    def publish(self, outer_address, outer_port, port):
+        self.listeners.append(socket.create_server((outer_address, int(outer_port))))
+        in_background(self.forward, self.listeners[-1], int(port))
+
+    def forward(self, listener, port):
+        with contextlib.suppress(OSError), listener:
+            while True:
+                in_background(self.join, listener.accept()[0], port)
+
+    def join(self, outer, port):
+        with contextlib.suppress(OSError), outer, socket.create_connection((self.address, port)) as inner:
+            in_background(copy, outer, inner)
+            copy(inner, outer)
+
+    def close(self):
+        for listener in self.listeners:
+            listener.shutdown(socket.SHUT_RDWR)
+        self.keeper.kill()
+        self.keeper.wait()
+
+
+def copy(source, target):
+    with contextlib.suppress(OSError):
+        while data := source.recv(65536):
+            target.sendall(data)
+        target.shutdown(socket.SHUT_WR)

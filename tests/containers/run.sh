@@ -1,0 +1,28 @@
+#!/bin/bash
+# Runs the image, the compose file and the Kustomize base without an engine: docs/containers.md, "What is tested".
+#
+# usage: tests/containers/run.sh [NAME]...
+set -euo pipefail
+
+root=$(cd "$(dirname "$0")/../.." && pwd)
+out=$(realpath -m "${LQ_BUILD:-$root/build}")
+tools=$out/container-tools
+packages=(docker-compose kubernetes-client=1.34 kubernetes-server=1.34)
+export LOQUETD=${LOQUETD:-$out/release/server/loquetd} LOQUET=${LOQUET:-$out/release/client/cli/loquet}
+export PYTHONPATH=$root/tests/site PYTHONDONTWRITEBYTECODE=1 LOQUET_TEST_JOBS=${LOQUET_TEST_JOBS:-3}
+
+if command -v micromamba >/dev/null; then
+    if ! grep -qsxF "${packages[*]}" "$tools/installed"; then
+        rm -rf "$tools"
+        micromamba create --quiet --yes --prefix "$tools" --override-channels --channel conda-forge "${packages[@]}"
+        echo "${packages[*]}" >"$tools/installed"
+    fi
+    export LQ_CONTAINER_TOOLS=yes PATH=$tools/bin:$PATH
+else
+    echo "NOT CHECKED, as micromamba is not in PATH: all of deploy/kubernetes, compose.tls.yaml, and whether Compose takes compose.yaml"
+fi
+
+export LQ_IMAGE=$out/image
+rm -rf "$LQ_IMAGE"
+"$root/deploy/container/rootfs.sh" "$LQ_IMAGE" "$LOQUETD" "$LOQUET"
+exec "$root/tests/integration/run.py" --in "$root/tests/containers" "$@"

@@ -1,0 +1,93 @@
+"""The image by itself, and three of it by the compose file."""
+
+import os
+import pathlib
+import re
+import unittest
+
+import lqpages
+from engine import Engine
+from lqpages import covers
+from lqshell import LOQUET, LOQUETD, Case, isolated, run, until
+from runtime import HAS_TOOLS, show_logs
+
+PAGE = "docs/containers.md"
+ENDPOINTS = "--endpoints 127.0.0.1:7311,127.0.0.1:7321,127.0.0.1:7331"
+
+
+def built(case):
+    case.addCleanup(show_logs)
+    engine = Engine()
+    engine.type(lqpages.block(PAGE, "docker build").commands[0])
+    return engine
+
+
+class Image(Case):
+    @covers(PAGE, "The image")
+    @isolated
+    def test_single_server(self):
+        engine = built(self)
+        _, *commands, stop = lqpages.commands_under(PAGE, "The image")
+        self.assertRegex("".join(map(engine.type, commands)), r"token \d{16}")
+        self.assertIn("single", engine.type("loquet ping && loquet status"))
+        status = engine.type("docker exec loquet cat /proc/1/status")
+        self.assertRegex(status, r"(?s)Name:\tloquetd\n.*Uid:\t65532\t.*CapEff:\t0{16}\n")
+        engine.type(stop)
+
+    def test_content(self):
+        root = pathlib.Path(os.environ["LQ_IMAGE"])
+        files = [path for path in root.rglob("*") if path.is_file() and not path.is_symlink()]
+        self.assertLess(sum(path.stat().st_size for path in files), 30e6)
+        self.assertEqual([path for path in files if path.stat().st_mode & 0o6026 != 0o4], [])
+        for package in ("busybox", "libc6", "libraft0"):
+            self.assertIn("\nVersion: ", (root / "var/lib/dpkg/status.d" / package).read_text())
+            self.assertIn(root / "usr/share/doc" / package / "copyright", files)
+
+    @isolated
+    def test_the_context_is_enough_to_configure_the_build(self):
+        folder = lqpages.ROOT / "deploy/container"
+        os.mkdir("context")
+        for name in re.findall(r"^!(.*)", (folder / "Dockerfile.dockerignore").read_text(), re.M):
+            run("cp", "-rs", lqpages.ROOT / name, "context")
+        run(*re.search(r"^RUN (cmake .*?) &&", (folder / "Dockerfile").read_text(), re.M)[1].split(), cwd="context")
+
+    @isolated
+    def test_wrong_arguments_leave_nothing(self):
+        script, before = "deploy/container/rootfs.sh", sorted(os.listdir())
+        self.assertIn("usage:", run(script, "new", status=64))
+        self.assertIn("is there already", run(script, "bin", LOQUETD, LOQUET, status=1))
+        self.assertIn("nothing is no program", run(script, "new", LOQUETD, "nothing", status=1))
+        self.assertIn("must be programs of this system", run(script, "new", LOQUETD, script, status=1))
+        self.assertEqual(sorted(os.listdir()), before)
+
+
+class Compose(Case):
+    @isolated
+    def test_late_names_and_new_addresses(self):
+        engine = built(self)
+        engine.type(lqpages.commands_under(PAGE, "Compose")[0])
+        service = engine.services()["node1"]
+        engine.start_service("node1", service)
+        engine.wait_until_healthy("node1", engine.images[service["image"]].health)
+        until("questions for the others", lambda: {"node2", "node3"} <= engine.network.unknown)
+        self.assertFalse(engine.containers["node1"].succeeds(service["healthcheck"]["test"][1:]))
+        self.assertIn("one at a time", engine.block("export COMPOSE_FILE"))
+        token = engine.type(f"loquet acquire {ENDPOINTS} --wait 60 --lease 10m kept")
+        engine.block("docker compose down")
+        engine.type("docker compose up --wait")
+        engine.type(f"loquet release {ENDPOINTS} kept {token}")
+
+
+class ComposeWithTls(Case):
+    @covers(PAGE, "Compose")
+    @isolated
+    def test_page(self):
+        engine = built(self)
+        engine.section("Compose")
+        engine.type(f"loquet run {ENDPOINTS} --wait 60 key -- true")
+        engine.type("unset LOQUET_TLS_CERT LOQUET_TLS_KEY LOQUET_TLS_CA")
+        self.assertIn("TLS", engine.type(f"! loquet acquire {ENDPOINTS} key"))
+
+
+def load_tests(loader, tests, pattern):
+    return tests if HAS_TOOLS else unittest.TestSuite(map(loader.loadTestsFromTestCase, (Image, Compose)))

@@ -1,0 +1,153 @@
+"""The life of a cluster in Kubernetes, by the commands of its page. One test, as a control plane takes long to start."""
+
+import base64
+import json
+import math
+import os
+import pathlib
+import re
+import sys
+import threading
+import unittest
+
+import lqpages
+from control_plane import ControlPlane
+from kubelet import KUBECTL, Kubelet
+from lqpages import covers
+from lqshell import Case, Shell, isolated, run, until
+from runtime import HAS_TOOLS, Image, show_logs
+
+PAGE = "docs/containers.md"
+HOME = "/api/v1/namespaces/locks"
+LOQUET = "kubectl -n locks exec loquet-admin-0 -- loquet"
+NODES = ("loquet-0", "loquet-1", "loquet-2")
+OVERLAY = pathlib.Path("my-loquet/kustomization.yaml")
+IS_LONG = bool(os.environ.get("LQ_LONG"))
+# For a DNS that is less late than real ones.
+SHORT_DELAY = """transformers:
+  - |
+    apiVersion: builtin
+    kind: PatchTransformer
+    metadata: {name: delay}
+    patch: |
+      apiVersion: apps/v1
+      kind: StatefulSet
+      metadata: {name: loquet, namespace: locks}
+      spec: {template: {spec: {containers: [{name: loquetd, env: [{name: STOP_DELAY_SECONDS, value: "2"}]}]}}}
+"""
+
+
+def fail_at_once(fault):
+    show_logs()
+    threading.__excepthook__(fault)
+    sys.stdout.flush()
+    os._exit(1)
+
+
+class Kubernetes(Case):
+    @covers(PAGE, "Start", "Clients and their rights", "Restart and upgrade", "Replace a lost volume", "Backup", "Prometheus")
+    @isolated
+    def test_life(self):
+        threading.excepthook = fail_at_once
+        self.addCleanup(show_logs)
+        self.kubelet = Kubelet({"registry.example.org/loquet:0.2.0": Image()})
+        self.api, self.shell = ControlPlane(), Shell(PAGE)
+        self.kubelet.join(self.api)
+        self.api.define("monitoring.coreos.com", "ServiceMonitor")
+        self.shell.type(KUBECTL)
+        self.start_before_names_resolve()
+        token = self.shell.type(f"{LOQUET} acquire --wait 60 --lease 1h kept")
+        self.add_a_client()
+        self.restart_under_load()
+        self.replace_a_volume()
+        self.shell.section("Backup")
+        self.scrape()
+        self.evict()
+        self.shell.type(f"{LOQUET} release kept {token}")
+
+    def start_before_names_resolve(self):
+        self.kubelet.lag_s = math.inf
+        self.shell.block("hosts=")
+        OVERLAY.parent.mkdir()
+        OVERLAY.write_text(lqpages.block(PAGE, "namespace:").text + ("" if IS_LONG else SHORT_DELAY))
+        apply, *commands = lqpages.block(PAGE, "kubectl apply").commands
+        self.shell.type(apply)
+        names = {f"{name}.loquet-peers.locks.svc.cluster.local" for name in NODES}
+        until("questions for all names", lambda: names <= self.kubelet.network.unknown)
+        for name in NODES:
+            until(name, lambda: (pod := self.kubelet.pods.get(name)) and pod.container and pod.probe("livenessProbe"))
+            self.assertFalse(self.kubelet.pods[name].probe("readinessProbe"))
+        self.kubelet.lag_s = 30 if IS_LONG else 1
+        self.cluster_id = re.search(r"cluster (\w{16})", "".join(map(self.shell.type, commands)))[1]
+        for endpoint in ("loquet.locks.svc", "loquet-0.loquet-peers.locks.svc"):
+            self.shell.until(f"{LOQUET} ping --endpoints {endpoint}")
+
+    def add_a_client(self):
+        self.shell.block("deploy/certificates.sh --client")
+        self.shell.type("tar -C certificates -c billing | kubectl -n locks exec loquet-admin-0 -- tar -C /tmp -x")
+        acquire = f"{LOQUET} acquire --cert /tmp/billing/cert.pem --key /tmp/billing/key.pem --endpoints"
+        self.assertIn("lacks the right", self.shell.type(f"! {acquire} loquet billing/first"))
+        for name in NODES:
+            self.kubelet.pods[name].refresh()
+        self.shell.block("for n in")
+        for name in NODES:
+            self.shell.until(f"{acquire} {name}.loquet-peers billing/{name}")
+        self.assertIn("lacks the right", self.shell.type(f"! {acquire} loquet other"))
+
+    def restart_under_load(self):
+        before = dict(self.kubelet.pods)
+        self.shell.type(f"(until [ -e enough ]; do {LOQUET} run --wait 10 work -- sh -c 'echo $LOQUET_TOKEN; sleep 0.5' || exit; done"
+                        " >tokens 2>client.log) &")  # fmt: skip
+        for command in lqpages.commands_under(PAGE, "Restart and upgrade"):
+            self.shell.type(command, seconds=300)
+        self.shell.type("touch enough; wait $!")
+        tokens = [int(line) for line in pathlib.Path("tokens").read_text().split()]
+        self.assertGreater(len(tokens), 1)
+        self.assertEqual(tokens, sorted(set(tokens)))
+        self.assertEqual([name for name in NODES if self.kubelet.pods[name] is before[name]], [])
+        logs = "".join(before[name].container.log.read_text() for name in NODES)
+        self.assertIn("follows a leader", "".join(re.findall(r"(?s)msg=stopping.*?msg=stopped", logs)), "no leader handed over")
+        self.shell.until(f"{LOQUET} status")
+
+    def replace_a_volume(self):
+        before = dict(self.kubelet.pods)
+        OVERLAY.write_text(OVERLAY.read_text() + re.sub("[0-9a-f]{16}", self.cluster_id, lqpages.block(PAGE, "patches:").text))
+        self.shell.section("Replace a lost volume")
+        self.shell.until(f"{LOQUET} status")
+        members = json.loads(self.shell.type(f"{LOQUET} member list --json"))["members"]
+        self.assertEqual({member["node"]: member["role"] for member in members}, {1: "voter", 3: "voter", 4: "voter"})
+        self.assertEqual([name for name in before if self.kubelet.pods[name] is not before[name]], ["loquet-1"])
+
+    def secret_file(self, reference):
+        text = self.api.get(f"{HOME}/secrets/{reference['name']}")["data"][reference["key"]]
+        pathlib.Path(reference["key"]).write_bytes(base64.b64decode(text))
+        return reference["key"]
+
+    def scrape(self):
+        """As Prometheus does: by address, which is also the Host, with another name for the certificate."""
+        self.shell.section("Prometheus")
+        monitor = self.api.get("/apis/monitoring.coreos.com/v1/namespaces/locks/servicemonitors/loquet")["spec"]
+        selector = ",".join(map("=".join, monitor["selector"]["matchLabels"].items()))
+        (service,), (endpoint,) = self.api.get(f"{HOME}/services?labelSelector={selector}")["items"], monitor["endpoints"]
+        self.assertEqual(service["metadata"]["labels"][monitor["jobLabel"]], "loquet")
+        port, tls = {each["name"]: each["targetPort"] for each in service["spec"]["ports"]}[endpoint["port"]], endpoint["tlsConfig"]
+        ca, cert, key = map(self.secret_file, (tls["ca"]["secret"], tls["cert"]["secret"], tls["keySecret"]))
+        addresses = self.kubelet.zone()[service["metadata"]["name"] + ".locks.svc.cluster.local"]
+        self.assertEqual(len(addresses), 3)
+        for address in addresses:
+            metrics = run("curl", "-sS", "--cacert", ca, "--cert", cert, "--key", key, "--connect-to", f"::{address}:{port}",
+                          "-H", f"Host: {address}:{port}", f"{endpoint['scheme']}://{tls['serverName']}{endpoint['path']}")  # fmt: skip
+            self.assertIn("\nloquet_ready ", metrics)
+
+    def evict(self):
+        def eviction(name):
+            body = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}
+            return self.api.ask("POST", f"{HOME}/pods/{name}/eviction", body)[0]
+
+        until("leave for one to go", lambda: eviction("loquet-0") == 201)
+        self.assertEqual(eviction("loquet-2"), 429)
+        self.shell.type(f"{LOQUET} run --wait 60 work -- sleep 0")
+
+
+def load_tests(loader, tests, pattern):
+    return tests if HAS_TOOLS else unittest.TestSuite()

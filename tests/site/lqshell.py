@@ -1,0 +1,132 @@
+"""A reader's machine: namespaces of a test's own, and a shell in them into which the commands of a page are typed."""
+
+import collections
+import contextlib
+import functools
+import os
+import pathlib
+import select
+import shlex
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+import lqpages
+
+PATIENCE_S = 120
+INSIDE = "LQ_ISOLATED_FOLDER"
+BUILD = pathlib.Path(os.environ.get("LQ_BUILD") or lqpages.ROOT / "build").resolve()
+LOQUETD = os.path.abspath(os.environ.get("LOQUETD") or BUILD / "release/server/loquetd")
+LOQUET = os.path.abspath(os.environ.get("LOQUET") or BUILD / "release/client/cli/loquet")
+
+typed = collections.Counter()
+
+
+def run(*words, status=0, **options):
+    done = subprocess.run([*map(str, words)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, **options)
+    assert done.returncode == status, f"{words[0]} ... {words[-1]}: status {done.returncode}\n{done.stdout}"
+    return done.stdout
+
+
+def until(what, look):
+    end = time.monotonic() + PATIENCE_S
+    while not (found := look()):
+        assert time.monotonic() < end, f"waited in vain for {what}"
+        time.sleep(0.1)
+    return found
+
+
+class Case(unittest.TestCase):
+    spread = True
+    seconds = 600
+
+
+def run_inside(case):
+    user = [] if os.geteuid() == 0 else ["--map-root-user"]
+    with tempfile.TemporaryDirectory() as folder:
+        environment = {name: value for name, value in os.environ.items() if name.startswith(("LQ_", "CCACHE_"))}
+        environment |= {INSIDE: folder, "HOME": folder, "LANG": "C.UTF-8", "LOQUETD": LOQUETD, "LOQUET": LOQUET}
+        environment |= {"PATH": f"{folder}/bin:{os.environ['PATH']}:/usr/sbin:/sbin", "PYTHONPATH": ":".join(sys.path)}
+        # The first process is a shell, which reaps orphans.
+        run("unshare", *user, "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", '"$@"; exit', "-",
+            sys.executable, "-B", "-W", "ignore::ResourceWarning", "-m", "unittest", case.id(), env=environment)  # fmt: skip
+
+
+def furnish(folder):
+    run("ip", "link", "set", "lo", "up")
+    run("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", folder)
+    os.chdir(folder)
+    os.mkdir("bin")
+    os.symlink(LOQUETD, "bin/loquetd")
+    os.symlink(LOQUET, "bin/loquet")
+    os.symlink(lqpages.ROOT / "deploy", "deploy")
+
+
+def isolated(test):
+    """Runs a test in a network that leads nowhere, in a folder of its own. Its processes, mounts and files end with it."""
+
+    @functools.wraps(test)
+    def outside(case):
+        if INSIDE not in os.environ:
+            return run_inside(case)
+        furnish(os.environ[INSIDE])
+        test(case)
+        wanted = collections.Counter(command for place in getattr(outside, "covers", ()) for command in lqpages.commands_under(*place))
+        case.assertFalse(list(wanted - typed), "the page has commands that this test did not run")
+
+    return outside
+
+
+class Shell:
+    """One bash, which keeps its variables. `filled` has what a reader would put in the place of examples."""
+
+    def __init__(self, page=None):
+        self.page, self.filled = page, {}
+        self.bash = subprocess.Popen(["bash", "-o", "pipefail"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1)
+
+    def attempt(self, command, seconds=PATIENCE_S):
+        """(status, what it printed)"""
+        typed[command] += 1
+        for example, value in self.filled.items():
+            command = command.replace(example, value)
+        with tempfile.NamedTemporaryFile("r", errors="replace") as output:
+            self.bash.stdin.write(f"eval {shlex.quote(command)} </dev/null >>{output.name} 2>&1; echo $?\n")
+            assert select.select([self.bash.stdout], [], [], seconds)[0], f"{command}: does not end\n{output.read()}"
+            return int(self.bash.stdout.readline()), output.read()
+
+    def type(self, command, status=0, seconds=PATIENCE_S):
+        ended, said = self.attempt(command, seconds)
+        assert ended == status, f"{command}: status {ended}\n{said}"
+        return said
+
+    def until(self, command):
+        until(command, lambda: self.attempt(command)[0] == 0)
+
+    def block(self, beginning):
+        return "".join(map(self.type, lqpages.block(self.page, beginning).commands))
+
+    def section(self, heading):
+        commands = lqpages.commands_under(self.page, heading)
+        assert commands, f"{self.page} has no commands under {heading!r}"
+        return "".join(map(self.type, commands))
+
+    def variables(self):
+        return dict(pair.split("=", 1) for pair in self.type("env -0").split("\0") if pair)
+
+    def agree(self, command):
+        """Runs a command at a terminal, and answers its question with yes."""
+        typed[command] += 1
+        keyboard, terminal = os.openpty()
+        process = subprocess.Popen(["setsid", "-c", "bash", "-c", command], stdin=terminal, stdout=terminal, stderr=terminal,
+                                   env=self.variables())  # fmt: skip
+        os.close(terminal)
+        said = b""
+        with contextlib.suppress(OSError):
+            while more := os.read(keyboard, 4096):
+                said += more
+                if said.endswith(b"[y/N] "):
+                    os.write(keyboard, b"y\n")
+        assert process.wait() == 0 and b"[y/N]" in said, f"{command}: {said}"
+        return said.decode()
