@@ -26,7 +26,7 @@ from lqcluster import Cluster
 from program import Client, Program, Wrong, drivers
 from proxy import Proxy
 from scene import together, until
-from users import User
+from users import User, nanoseconds
 
 SECONDS = float(os.environ.get("LQ_HURT_SECONDS") or (600 if os.environ.get("LQ_LONG") else 30))
 LIMITS = Limits(busy=False, grace_ms=3000, late_ms=5000)  # as for libloquet alone, in tests/client/test_faults.py
@@ -102,19 +102,28 @@ async def direct(harm, done):
     await all_work(done, "after the faults")
 
 
+def stalls_as_faults(programs):
+    """A machine that stands still excuses what a fault does: a result that is late or decides nothing, but no lie."""
+    for number, (began, ended) in enumerate(stall for program in programs for stall in program.stalls):
+        yield {"t": nanoseconds(began), "e": "fault", "id": f"busy{number}", "what": "busy machine", "nodes": [ANY_NODE]}
+        yield {"t": nanoseconds(ended), "e": "healed", "id": f"busy{number}"}
+
+
 async def record(cluster, chosen, seed):
     """The history, and what each driver has done."""
     events, lives, seeds = [], [], random.Random(seed)
     done = {driver.name: collections.Counter() for driver in chosen}
     async with contextlib.AsyncExitStack() as stack:
         proxies = [await stack.enter_async_context(Proxy(node.client)) for node in cluster.nodes.values()]
-        for driver in chosen:
-            program = await stack.enter_async_context(Program(driver))
+        programs = [await stack.enter_async_context(Program(driver)) for driver in chosen]
+        for program in programs:
+            program.watch()
             for _ in range(CLIENTS):
                 client = await Client(program).open([proxy.address for proxy in proxies], **places.tls_files())
-                lives += [(User(client, events, done[driver.name], random.Random(seeds.random())), way) for way in WAYS]
+                lives += [(User(client, events, done[program.driver.name], random.Random(seeds.random())), way) for way in WAYS]
         directing = asyncio.create_task(direct(Harm(cluster, proxies, events, seed), done))
         await together([directing, *(user.live(way, directing.done) for user, way in lives)])
+    events += stalls_as_faults(programs)
     return sorted(events, key=lambda event: event["t"]), done
 
 
@@ -132,6 +141,8 @@ def would_be_caught(events, name):
 def count_failures(events, done):
     case = judge(events, LIMITS)
     tell(case)
+    faults = collections.Counter(event["what"] for event in events if event["e"] == "fault")
+    print("faults: " + ", ".join(f"{count} {what}" for what, count in sorted(faults.items())))
     if case.violations:
         with tempfile.NamedTemporaryFile("w", prefix="lq-clients-history-", delete=False) as file:
             file.writelines(json.dumps(event) + "\n" for event in events)

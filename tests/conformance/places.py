@@ -17,4 +17,4 @@ os.environ.setdefault("LOQUETD", str(C_BUILD / "server" / "loquetd"))
 
 def tls_files():
     """Fields for `open`: the files that the libraries of the tests export when LQ_TLS=1 makes their servers speak TLS."""
-    return {name: os.environ[f"LOQUET_TLS_{name.upper()}"] for name in ("cert", "key", "ca")} if os.environ.get("LQ_TLS") == "1" else {}
+    return {name: os.environ[f"LOQUET_TLS_{name.upper()}"] for name in ("cert", "key", "ca")} if os.environ.get("LQ_TLS") else {}

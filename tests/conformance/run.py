@@ -9,19 +9,20 @@ Without names: all drivers, and "planted". See docs/writing-a-client.md.
 import argparse
 import asyncio
 import collections
+import os
 import resource
 import sys
 import traceback
+import zlib
 from time import monotonic as now
 
 import places  # noqa: F401
 import cases  # noqa: F401
 from mistakes import MISTAKES
-from program import Program, Wrong, drivers
+from program import STALL, Lie, Program, Wrong, drivers
 from scene import CASES, Scene, Skipped, together
 
 START_EVERY = 0.03  # seconds between the starts of cases, which then mostly wait
-STALL = 0.1  # a failure may be the machine's if the suite or the driver stood still for so long
 TRIES = 4
 STORY_LINES = 40
 
@@ -31,21 +32,12 @@ class Run:
 
     def __init__(self, program, counts):
         self.program, self.counts = program, counts
-        self.stalled = 0  # when the last stall ended
         self.turn = asyncio.Lock()
-
-    async def watch(self):
-        while True:
-            began = now()
-            await asyncio.sleep(STALL / 2)
-            await self.program.echo().over
-            if now() - began > 1.5 * STALL:
-                self.stalled = now()
 
     async def play(self, case, options):
         """The scene, with its complaints."""
         async with self.turn:  # a busy machine starts fewer
-            await asyncio.sleep(START_EVERY * (10 if now() - self.stalled < 1 else 1))
+            await asyncio.sleep(START_EVERY * (10 if self.program.stalled_since(now() - 1) else 1))
             await self.program.echo().gives("ok", "unsupported")
         scene = Scene(self.program, options)
         try:
@@ -57,8 +49,13 @@ class Run:
         except Skipped:
             raise
         except Exception as error:  # it fails this case, and not those beside it
-            scene.complaints.append(str(error) if isinstance(error, Wrong) else traceback.format_exc())
+            scene.complaints.append(error if isinstance(error, Wrong) else traceback.format_exc())
         return scene
+
+    async def last(self, act):
+        """Acts when the cases that wait for their turn have begun."""
+        async with self.turn:
+            act()
 
     async def check(self, case, mistake=None):
         """The case must pass; with a mistake it must fail, for the right reason."""
@@ -69,12 +66,13 @@ class Run:
             except Skipped:
                 self.counts["skipped"] += 1
                 return
-            complaint = "; ".join(scene.complaints[:3])
+            complaint = "; ".join(map(str, scene.complaints[:3]))
             if (mistake.complaint in complaint) if mistake else not complaint:
                 self.counts["passed"] += 1
                 return
-            await asyncio.sleep(STALL)
-            if self.stalled < scene.began or not tries_left:
+            await self.program.echo()
+            await asyncio.sleep(STALL)  # a stall is noted when it is over
+            if not self.program.stalled_since(scene.began) or not tries_left or any(isinstance(each, Lie) for each in scene.complaints):
                 break
             print(f"again, as the machine stalled: {title}: {complaint}", flush=True)
         self.counts["failed"] += 1
@@ -88,22 +86,30 @@ def checks(driver, chosen):
     return [(CASES[each.case], mistake) for each in MISTAKES if CASES[each.case] in chosen for mistake in (None, each)]
 
 
-async def examine(driver, chosen):
+async def examine(driver, chosen, all_begun):
     counts, began = collections.Counter(), now()
     try:
         async with Program(driver) as program:
             run = Run(program, counts)
-            watching = asyncio.create_task(run.watch())
-            try:
-                await together(run.check(*check) for check in checks(driver, chosen))
-            finally:
-                watching.cancel()
+            program.watch()
+            await together([*(run.check(*check) for check in checks(driver, chosen)), run.last(all_begun.set)])
     except Wrong as wrong:
+        all_begun.set()
         counts["failed"] += 1
         print(f"FAILED {driver.name}: {wrong}")
     print(f"{driver.name}: {counts['passed']} right, {counts['failed']} wrong, {counts['skipped']} skipped in {now() - began:.0f} s",
           flush=True)
     return counts
+
+
+async def examine_all(chosen_drivers, chosen):
+    """A driver begins while the last cases of the one before still wait."""
+    tasks = []
+    for driver in chosen_drivers:
+        all_begun = asyncio.Event()
+        tasks.append(asyncio.create_task(examine(driver, chosen, all_begun)))
+        await all_begun.wait()
+    return sum(await together(tasks), collections.Counter())
 
 
 def main():
@@ -115,14 +121,15 @@ def main():
     chosen = [case for case in CASES.values() if any(word in case.name for word in options.words or [""])]
     if not chosen:
         parser.error("no case has such a name; see --list")
+    if os.environ.get("LQ_TLS"):
+        parser.error("the cases choose for themselves where TLS is spoken: unset LQ_TLS")
     if options.list:
         print("\n".join(f"{case.name:56} {case.rule}" for case in chosen))
         return 0
     most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
-    counts = collections.Counter()
-    for driver in drivers(options.names) + ([] if options.names else drivers(["planted"])):
-        counts += asyncio.run(examine(driver, chosen))
+    chosen.sort(key=lambda case: zlib.crc32(case.name.encode()))  # those that need the processor do not come in a row
+    counts = asyncio.run(examine_all(drivers(options.names) + ([] if options.names else drivers(["planted"])), chosen))
     print(f"{counts['passed']} passed, {counts['failed']} failed")
     return 1 if counts["failed"] or not counts["passed"] else 0
 

@@ -23,7 +23,7 @@ SLACK = 0.6  # seconds by which anything may be late, except the end of a lease
 MARGIN = 1.25  # duty 3
 TRANSPORT = 5  # duty 7
 CERTAIN = 0.98  # the share of a lease that a client with the best clock may claim
-POLL = 0.02
+POLL = 0.03
 
 CASES = {}
 

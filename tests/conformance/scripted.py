@@ -12,7 +12,7 @@ import struct
 from time import monotonic as now
 
 import frames
-from program import Wrong, need
+from program import Lie, Wrong, need
 
 TLS_HANDSHAKE = 0x16  # the first byte of a ClientHello
 
@@ -88,7 +88,7 @@ class Connection(asyncio.Protocol):
             self.note(error)
             self.end()
         except Wrong as wrong:
-            self.scene.complaints.append(str(wrong))
+            self.scene.complaints.append(Lie(wrong))
             self.end(1)
 
     def _take(self, request):

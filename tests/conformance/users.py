@@ -8,8 +8,8 @@ import asyncio
 import itertools
 from time import monotonic as now
 
+import scene
 from history import ANY_NODE, NS
-from scene import CERTAIN
 
 LEASE = 2
 KEYS = (("hot0", 1), ("hot1", 1), ("hot2", 1), ("hot3", 1), ("two", 2), ("book", 1), ("book", 65535), ("book", 65535))  # with limits
@@ -102,9 +102,10 @@ class User:
                 self.done["lost"] += 1
                 self.touch(claimed, "send", "R", lock)  # a client may give back what it no longer trusts
                 self.undecided("lost")
+                await scene.until(f"{self.name} tells the work of its loss", lambda: self.client.losses(lock))
                 return
             claimed = asked
-            self.touch(max(lock.began, until - CERTAIN * LEASE), "send", "K", lock)
+            self.touch(max(lock.began, until - scene.CERTAIN * LEASE), "send", "K", lock)
             self.touch(now(), "recv", "K", lock, until=nanoseconds(until))
         self.done["kept"] += 1
 

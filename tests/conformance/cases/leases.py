@@ -8,13 +8,13 @@ import signal
 from time import monotonic as now
 
 import frames
-from program import Client, Program, need
+from program import Client, Lie, Program, need
 from scene import CERTAIN, between, case, sleep_until, until
 
 
 async def counts_from(client, lock, request):
     over = await client.certain_until(lock) - (request.at + CERTAIN * request.lease)
-    need(over <= 0.005, f"it claims the lock for {over:.3f} s too long")
+    need(over <= 0.005, f"it claims the lock for {over:.3f} s too long", Lie)
     need(over >= -0.25 * request.lease - 0.5, "it claims far less than the lease")
 
 
@@ -181,7 +181,7 @@ async def stray_renewal(s):
     stray.conn.cut()
     await call.gives("ok")
     await client.renew(lock, 200).gives("ok")
-    need(await client.certain_until(lock) <= now() + 10, "it relies on the longer lease")
+    need(await client.certain_until(lock) <= now() + 10, "it relies on the longer lease", Lie)
 
 
 @case("N is lost", kind="RK")

@@ -2,92 +2,110 @@
 
 import asyncio
 from pathlib import Path
+from time import monotonic as now
 
 import lqpki
 import lqserver
 import lqwire
-from program import need
+from program import Lie, need
 from proxy import Proxy
-from scene import SLACK, TRANSPORT, case, sleep_until, together, until
+from scene import POLL, SLACK, TRANSPORT, case, sleep_until, together
 
 from .tls import WORDS, denied, wrong_client
 
 HARMS = {  # what is done to the network, and at every how many bytes
     "cut": (Proxy.cut, 1),
-    "delay": (lambda proxy: proxy.stall(1.5), 5),
+    "delay": (lambda proxy: proxy.stall(2.5), 5),
     "freeze": (lambda proxy: proxy.stall(TRANSPORT + 0.5), 5),
 }
 
 
 async def serve(s, *options):
     server = lqserver.Server(*options)
-    s.cleanup.callback(server.kill)
+    s.cleanup.push_async_callback(asyncio.to_thread, server.kill)
     return (await asyncio.to_thread(server.start)).address
 
 
-def look(address, key):
-    with lqwire.Connection(address) as conn:
-        conn.send(lqwire.look_frame(key.encode()))
-        return conn.match(lambda answer: answer.op == "W")
+class Witness:
+    """Asks a real server who holds a key, over a connection of its own."""
+
+    async def connect(self, s, address):
+        self.address, self.turn, self.parser = address, asyncio.Lock(), lqwire.AnswerParser()
+        self.reader, self.writer = await asyncio.open_connection(*address)
+        s.cleanup.callback(self.writer.close)
+        return self
+
+    async def look(self, key="job"):
+        async with self.turn:
+            self.writer.write(lqwire.look_frame(key.encode()))
+            while not (answers := self.parser.feed(await self.reader.readuntil())):
+                pass
+            return answers[0]
+
+    async def sees(self, what, holds):
+        deadline = now() + TRANSPORT
+        while not holds(await self.look()):
+            need(now() < deadline, f"not within {TRANSPORT} s: {what}")
+            await asyncio.sleep(POLL)
 
 
-async def life(s, address, key, wait, traps):
+async def life(s, witness, key, wait, traps):
     """Acquires, renews and releases through a proxy with these traps; returns the proxy."""
-    async def truth():
-        await sleep_until(proxy.stalled_until + SLACK)
-        return look(address, key)
+    async def confirm(call, was_done):
+        await call.gives("ok", *(["unknown", "unavailable"] if traps else []), *(["lost"] if call.verb == "release" else []))
+        if call.word == "unavailable":
+            await sleep_until(max(now(), proxy.stalled_until) + SLACK)  # for what may be on its way
+        is_true = call.word == "unknown" or was_done(await witness.look(key)) == (call.word != "unavailable")
+        need(is_true, f"{call.verb} of {key} gave {call.word}, which is not so", Lie)
+        return call
 
-    proxy = await s.cleanup.enter_async_context(Proxy(address))
+    proxy = await s.cleanup.enter_async_context(Proxy(witness.address))
     proxy.traps = dict(traps)
-    trouble = ("unknown", "unavailable") if traps else ()
     client = await s.client([proxy.address], name="x")
-    lock = await client.acquire(key, wait=wait, lease=60).gives("ok", *trouble)
-    need(lock.word == "unknown" or (await truth()).holders == (lock.word == "ok"), f"{key}: acquire gave {lock.word}, which is not so")
+    lock = await confirm(client.acquire(key, wait=wait, lease=60), lambda seen: seen.holders == 1)
     if lock.word == "ok":
-        call = await client.renew(lock, 200).gives("ok", *trouble)
-        need(call.word == "unknown" or ((await truth()).left > 60_000) == (call.word == "ok"), f"{key}: renew gave {call.word} wrongly")
-        call = await client.release(lock).gives("ok", "lost", *trouble)  # a repeated release may find itself done
-        need(call.word == "unknown" or (await truth()).holders == (call.word == "unavailable"), f"{key}: release gave {call.word} wrongly")
+        await confirm(client.renew(lock, 200), lambda seen: seen.left > 100_000)
+        await confirm(client.release(lock), lambda seen: seen.holders == 0)  # a repeated one may find itself done, and say lost
     await client.close()
     return proxy
 
 
-@case("At whichever byte the network fails, what the caller is told is so", harm=HARMS, direction=("up", "down"), wait=(0, 1))
+@case("At whichever byte the network fails, what the caller is told is so", harm=HARMS, direction=("up", "down"), wait=(0, 2))
 async def at_each_byte(s, harm, direction, wait):
     async def harmed(at):
         await asyncio.sleep(0.06 * at / step)
-        proxy = await life(s, address, f"{at:03}", wait, {direction: (at, act)})
+        proxy = await life(s, witness, f"{at:03}", wait, {direction: (at, act)})
         need(not proxy.traps, "the network was not harmed")
 
-    address = await serve(s)
+    witness = await Witness().connect(s, await serve(s))
     act, step = HARMS[harm]
-    unharmed = await life(s, address, "all", wait, {})
+    unharmed = await life(s, witness, "all", wait, {})
     await together(harmed(at) for at in range(0, unharmed.passed[direction], step))
 
 
 @case("Readers share, a writer waits for them, and another client adopts its token")
 async def readers_and_writer(s):
-    address = await serve(s)
-    one, other = await s.client([address], name="the readers"), await s.client([address])
+    witness = await Witness().connect(s, await serve(s))
+    one, other = await s.client([witness.address], name="the readers"), await s.client([witness.address])
     readers = [await one.acquire(limit=65535, lease=30.5).gives("ok") for _ in range(2)]
     need("the readers" in (await other.acquire().gives("held")).text, "the holder is not named")
     writer = other.acquire(wait=300, lease=1800)
-    await until("the writer waits", lambda: look(address, "job").waiters)
+    await witness.sees("the writer waits", lambda seen: seen.waiters)
     who = await one.who().gives("ok")
     need((who["holders"], who["waiters"], who["limit"]) == (2, 1, 65535), f"who tells {who.fields}")
     for lock in readers:
         await one.release(lock).gives("ok")
     await writer.gives("ok")
-    need(look(address, "job").left > 1_700_000, "the server knows a shorter lease")
+    need((await witness.look()).left > 1_700_000, "the server knows a shorter lease")
     await one.release(await one.adopt(writer["token"]).gives("ok")).gives("ok")
     await other.renew(writer).gives("lost")
 
 
 @case("A lease beyond the server's max_lease is refused, and blocks nobody")
 async def too_long(s):
-    address = await serve(s)
-    await (await s.client([address])).acquire(lease=7200).gives("invalid")
-    await until("the key is free", lambda: not look(address, "job").holders, 2)
+    witness = await Witness().connect(s, await serve(s))
+    await (await s.client([witness.address])).acquire(lease=7200).gives("invalid")
+    await witness.sees("the key is free", lambda seen: not seen.holders)
 
 
 @case("The server's rights and its refusals of certificates reach the caller in words")

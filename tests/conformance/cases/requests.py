@@ -1,6 +1,7 @@
 """All frames: what callers ask is what goes over the wire, and what comes back is what they are told."""
 
 import asyncio
+from time import monotonic as now
 
 import frames
 from program import need
@@ -101,7 +102,8 @@ async def any_order(s, piece, wait):
             data = b"".join(answer(request) + frames.info(1) for request in reversed(requests) if request.conn is conn)
             for at in range(0, len(data), piece):
                 conn.send(data[at:at + piece])
-                await asyncio.sleep(0.001)
+                if now() < requests[0].at + 0.7:  # on a busy machine the rest comes at once, before the client asks again
+                    await asyncio.sleep(0.001)
 
     client = await s.start()
     locks = [client.acquire(wait=wait, lease=lease, limit=9) for lease in (30, 31, 32, 33)]

@@ -24,7 +24,7 @@ static const char *refusal(enum loquet_result result, const struct loquet_why *w
     if (result == LOQUET_BUSY && says(why, "at a limit")) {
         return "busy";
     }
-    if (result == LOQUET_DENIED) {
+    if (result == LOQUET_DENIED || says(why, "lacks the right")) {
         return "denied";
     }
     if (says(why, "being closed") || says(why, "given up")) {
