@@ -140,7 +140,8 @@ done
 [[ $patience =~ ^[1-9][0-9]{0,4}$ ]] || { say "--patience takes seconds, from 1 to 99999, not '$patience'" >&2 && exit 64; }
 [[ $EUID -eq 0 && -d /run/systemd/system ]] || { say "needs root, and systemd running" >&2 && exit 1; }
 [ ${#units[@]} -gt 0 ] ||
-    mapfile -t units < <(systemctl list-units --plain --full --no-legend --state=running loquetd.service 'loquetd@*.service' | cut -d' ' -f1)
+    mapfile -t units < <(systemctl list-units --plain --full --no-legend --state=running,start \
+        loquetd.service 'loquetd@*.service' | cut -d' ' -f1)
 [[ ${#units[@]} -gt 0 || -n $outdated ]] || say "no server runs on this host"
 for name in "${units[@]}"; do
     restart "${name%.service}" || failed=1

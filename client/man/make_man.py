@@ -18,6 +18,14 @@ ROW = re.compile(r"  (\S.*?)  +(\S.*)$")
 TITLE = re.compile(r"\S.*:$")
 SECTIONS = {"Exit codes": "EXIT STATUS", "Configuration files": "FILES"}
 
+SERVICE = """
+The unit loquetd reads /etc/loquet/loquetd.conf and may write /var/lib/loquet; loquetd@NAME has /etc/loquet/loquetd@NAME.conf
+and /var/lib/loquet@NAME. A reload reads certificates and rights again; other changes need a restart.
+
+With NOTIFY_SOCKET in its environment the server tells when its ports serve, whether it has a majority, and when it stops.
+With WATCHDOG_USEC it feeds the watchdog while its loop and the threads of its disk respond, also without a majority.
+"""
+
 # What a header has, in its order: comments, types, other declarations.
 PART = re.compile(
     r"^(?P<comment>/\*.*?\*/)|^(?P<type>(?:struct|enum) \w+ \{.*?^\};)|^(?P<decl>[a-z][^#{}]*?;)|^(?P<gap>\n)",
@@ -173,7 +181,8 @@ def make_loquetd(folder, version, loquetd):
     sections[-1] = (sections[-1][0], last.split("\n"))
     page.add("OPTIONS", [line for title, lines in sections for line in (".SS " + escape(title), *rows(lines))])
     page.add("NOTES", paragraphs(rest))
-    page.add("SEE ALSO", ["loquet(1)"])
+    page.add("SYSTEMD", paragraphs(SERVICE))
+    page.add("SEE ALSO", ["loquet(1), loquet-certificates(1), loquet-restart(8), sd_notify(3)"])
     page.write(folder, ("loquetd.conf", "5"))
 
 
