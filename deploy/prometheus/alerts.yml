@@ -249,3 +249,51 @@ groups:
           description: >-
             The log gives the sender's address. Often it is a health check that speaks HTTP to the client port: point it
             at `/readyz` on the admin port.
+
+  - name: loquet-security
+    rules:
+      - alert: LoquetCertificateEnds
+        expr: loquet_certificate_end_time_seconds - time() < 14 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The {{ $labels.which }} of {{ $labels.instance }} expires within 14 days'
+          description: >-
+            From then on nobody can connect. See "Replace certificates and rights" in docs/security.md, and renew the
+            certificates of clients with it.
+
+      - alert: LoquetReloadFailed
+        expr: loquet_reload_failed == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} could not read its new certificates or rights'
+          description: >-
+            It goes on with the old ones, and would not start again. `loquet status` names the file and the cause.
+
+      - alert: LoquetPlainAllowed
+        expr: loquet_plain_allowed == 1
+        for: 30m
+        labels: {severity: info}
+        annotations:
+          summary: '{{ $labels.instance }} has a certificate, and still lets everybody in without one'
+          description: >-
+            Finish "Switch it on in a running cluster" in docs/security.md.
+
+      - alert: LoquetConnectionsRefused
+        expr: rate(loquet_refused_connections_total[5m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} keeps refusing connections to its {{ $labels.port }} port'
+          description: >-
+            The log gives address and reason: see "Messages" in docs/security.md.
+
+      - alert: LoquetRightsLacking
+        expr: rate(loquet_denied_requests_total[5m]) > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: 'Clients of {{ $labels.instance }} keep lacking the right {{ $labels.right }}'
+          description: >-
+            The log gives name and key. If other nodes do not say so, compare their files of rights.

@@ -9,6 +9,9 @@ rule_files:
 
 scrape_configs:
   - job_name: loquet
+    # Where the nodes have certificates:
+    # scheme: https
+    # tls_config: {cert_file: loquet/cert.pem, key_file: loquet/key.pem, ca_file: loquet/ca.pem}
     static_configs:
       # The admin address of every node. A single server is a cluster of its own.
       - targets: ["10.0.0.1:7313", "10.0.0.2:7313", "10.0.0.3:7313"]

@@ -165,3 +165,33 @@ LoquetBadFrames:
     1 loquet_bad_frames_total: 0+1x40
   silent:
     1 loquet_bad_frames_total: 0+100x5 500x34
+
+LoquetCertificateEnds:
+  fires:
+    1 loquet_certificate_end_time_seconds{which="cert"}: 1200000x40
+  silent:
+    1 loquet_certificate_end_time_seconds{which="cert"}: 1220000x40
+
+LoquetReloadFailed:
+  fires:
+    1 loquet_reload_failed: 1x40
+  silent:
+    1 loquet_reload_failed: 1x5 0x34
+
+LoquetPlainAllowed:
+  fires:
+    1 loquet_plain_allowed: 1x40
+  silent:
+    1 loquet_plain_allowed: 1x20 0x19
+
+LoquetConnectionsRefused:
+  fires:
+    1 loquet_refused_connections_total{port="client"}: 0+1x40
+  silent:
+    1 loquet_refused_connections_total{port="client"}: 0+100x5 500x34
+
+LoquetRightsLacking:
+  fires:
+    1 loquet_denied_requests_total{right="lock"}: 0+1x40
+  silent:
+    1 loquet_denied_requests_total{right="lock"}: 0+100x5 500x34

@@ -5,11 +5,11 @@ import re
 from promtool import ROOT
 
 
-def documented(without=None):
-    """{name: its labels}, perhaps without those under one heading."""
+def documented(without=()):
+    """{name: its labels}, perhaps without those under some headings."""
     found = {}
     for section in (ROOT / "docs/metrics.md").read_text(encoding="utf-8").split("\n## "):
-        if section.partition("\n")[0] != without:
+        if section.partition("\n")[0] not in without:
             for names, meaning in re.findall(r"^\| (`.*?) \| (.*)", section, re.M):
                 for name, labels in re.findall(r"`(\w+)(?:\{(.*?)\})?`", names):
                     found |= series_of(name, set(re.findall(r"\w+", labels)), meaning)

@@ -1,7 +1,10 @@
 """What real servers answer at /metrics follows Prometheus' conventions, and is what docs/metrics.md says."""
 
+import tempfile
 import unittest
 
+import lqadmin
+import lqpki
 import metrics
 import promtool
 from lqcluster import Cluster, Node
@@ -20,10 +23,16 @@ class Served(unittest.TestCase):
         server = Node(0, None)
         server.options.append("--admin=%s:%d" % server.admin)
         with server:
-            self.check(server.wait_ready(), "single", metrics.documented(without="A node of a cluster"))
+            self.check(server.wait_ready(), "single", metrics.documented(without=("A node of a cluster", "With a certificate")))
+
+    def test_with_a_certificate(self):
+        ca = lqpki.Authority(self.enterContext(tempfile.TemporaryDirectory()))
+        with lqadmin.Single(*ca.node().flags()) as server:
+            server.tls = ca.client().context()
+            self.check(server, "single", metrics.documented(without=("A node of a cluster",)))
 
     def test_leader_and_follower(self):
-        expected = metrics.documented()
+        expected = metrics.documented(without=("With a certificate",))
         with Cluster(options=["--election-ms=1500"]) as cluster:
             self.check(cluster.wait_for_leader(), "leader", expected)
             del expected["loquet_peer_lag_entries"]
