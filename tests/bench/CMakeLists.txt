@@ -37,14 +37,15 @@ if(NOT LQ_BENCH_HIREDIS_FOUND OR NOT LQ_BENCH_JANSSON_FOUND OR NOT LQ_BENCH_NGHT
     return()
 endif()
 
+find_package(OpenSSL 3 REQUIRED)
 add_executable(lq_bench
-    lq_bench.c options.c net.c conn.c load.c slot.c keys.c histogram.c cpu.c report.c
+    lq_bench.c options.c net.c conn.c tls.c load.c slot.c keys.c histogram.c cpu.c report.c
     driver_loquet.c driver_redis.c driver_echo.c echo_server.c
     driver_etcd.c etcd_wire.c grpc.c pb.c
     driver_floor.c floor.c floor_node.c floor_peer.c floor_journal.c)
 target_compile_definitions(lq_bench PRIVATE _GNU_SOURCE)
 target_link_libraries(lq_bench PRIVATE PkgConfig::LQ_BENCH_HIREDIS PkgConfig::LQ_BENCH_JANSSON
-    PkgConfig::LQ_BENCH_NGHTTP2 m)
+    PkgConfig::LQ_BENCH_NGHTTP2 OpenSSL::SSL m)
 if(TARGET lq_strict)
     target_link_libraries(lq_bench PRIVATE lq_strict)
 endif()

@@ -11,6 +11,7 @@
 
 #include "load.h"
 #include "net.h"
+#include "tls.h"
 
 int lq_bench_conn_open(struct lq_bench_conn *conn, const char *target, int epoll, size_t in_size,
                        size_t out_size)
@@ -28,7 +29,7 @@ int lq_bench_conn_open(struct lq_bench_conn *conn, const char *target, int epoll
         return lq_bench_conn_fail(conn, "out of memory");
     if (epoll_ctl(epoll, EPOLL_CTL_ADD, conn->fd, &e) != 0)
         return lq_bench_conn_fail(conn, "epoll: %s", strerror(errno));
-    return 0;
+    return lq_bench_tls_start(conn);
 }
 
 void lq_bench_conn_close(struct lq_bench_conn *conn)
@@ -36,6 +37,7 @@ void lq_bench_conn_close(struct lq_bench_conn *conn)
     if (conn->fd >= 0)
         close(conn->fd);
     conn->fd = -1;
+    lq_bench_tls_done(conn);
     free(conn->in);
     free(conn->out);
     conn->in = conn->out = NULL;
@@ -43,7 +45,9 @@ void lq_bench_conn_close(struct lq_bench_conn *conn)
 
 int lq_bench_conn_receive(struct lq_bench_conn *conn)
 {
-    ssize_t n = recv(conn->fd, conn->in + conn->in_len, conn->in_size - conn->in_len, 0);
+    ssize_t n = conn->tls != NULL
+                    ? lq_bench_tls_receive(conn)
+                    : recv(conn->fd, conn->in + conn->in_len, conn->in_size - conn->in_len, 0);
     if (n > 0) {
         conn->in_len += (size_t)n;
         return 0;
@@ -78,7 +82,8 @@ int lq_bench_conn_flush(struct lq_bench_conn *conn)
     ssize_t n;
     if (conn->out_len == 0)
         return 0;
-    n = send(conn->fd, conn->out, conn->out_len, MSG_NOSIGNAL);
+    n = conn->tls != NULL ? lq_bench_tls_send(conn)
+                          : send(conn->fd, conn->out, conn->out_len, MSG_NOSIGNAL);
     if (n < 0 && errno != EAGAIN && errno != EINTR)
         return lq_bench_conn_fail(conn, "write: %s", strerror(errno));
     if (n > 0) {

@@ -20,6 +20,7 @@ struct lq_bench_load;
 struct lq_bench_conn {
     int fd; /* -1: failed or never opened */
     int epoll;
+    struct ssl_st *tls;  /* NULL: plain */
     bool waits_to_write; /* EPOLLOUT is set: the kernel had no room */
     uint8_t *in, *out;
     size_t in_len, in_size;

@@ -23,10 +23,11 @@ def find_bench():
     return os.path.abspath(program)
 
 
-def run(*options, timeout=600):
+def run(*options, timeout=600, variables=None):
     """One run with --json; the report as a dict. A run that saw errors raises BenchTrouble."""
     command = [find_bench(), "--json"] + [str(o) for o in options]
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout)
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout,
+                          env={**os.environ, **(variables or {})})
     if done.returncode != 0:
         raise BenchTrouble("%s: exit status %d\n%s%s" % (" ".join(command), done.returncode, done.stdout, done.stderr))
     return json.loads(done.stdout)

@@ -3,6 +3,7 @@
 import contextlib
 import os
 import signal
+import ssl
 import sys
 import time
 from typing import Iterator, Optional, Sequence
@@ -24,11 +25,13 @@ Server = lqserver.Server
 
 
 @contextlib.contextmanager
-def started(mode: str, options: Sequence[str] = (), program: Optional[str] = None) -> Iterator[list[Server]]:
+def started(mode: str, options: Sequence[str] = (), program: Optional[str] = None,
+            tls: Optional[ssl.SSLContext] = None) -> Iterator[list[Server]]:
     """Servers that are ready, the leader first. Without `program`: LOQUETD, else that of the release build."""
 
     def prepare(server: Server) -> None:
         server.program = program or clusters.find_loquetd()
+        server.tls = tls
 
     if mode == "single":
         server = Server(*options)

@@ -1,0 +1,123 @@
+#!/usr/bin/python3
+"""What TLS with certificates and rights costs a server: CPU for a pair, memory of an idle connection, and what 500 clients
+with an expired certificate do to the others.
+
+Servers with and without it get the load of 64 connections in turns; a figure is the median of the rounds' ratios. The
+500 try again as soon as they are refused. They stand for other machines, so they run at the lowest priority.
+LOQUETD and LQ_BENCH name the programs. Exits with 1 if a goal is missed.
+"""
+
+import argparse
+import contextlib
+import multiprocessing
+import os
+import pathlib
+import resource
+import statistics
+import sys
+import tempfile
+import threading
+import time
+
+import lqbench
+import servers
+from goals import Goals
+
+import lqpki
+import lqwire
+
+IDLE, STRANGERS = 1000, 500
+SETTLE_S = 5  # longer than a refusal is put off
+REFUSED = 'loquet_refused_connections_total{port="client"}'
+
+
+class Setup:
+    def __init__(self, folder: str) -> None:
+        self.ca = lqpki.Authority(folder)
+        self.client = self.ca.client("worker")
+        rights = pathlib.Path(folder, "rights")
+        rights.write_text("".join(f"lock other-{number} theirs/*\n" for number in range(100)) + "lock worker *\n")
+        self.flags = [*self.ca.node().flags(), f"--rights={rights}"]
+
+    def started(self, mode: str) -> contextlib.AbstractContextManager[list[servers.Server]]:
+        return servers.started(mode, self.flags, tls=self.client.context())
+
+
+def load(nodes: list[servers.Server], variables: dict[str, str], duration_s: float) -> dict:
+    return lqbench.run("--target", servers.target(nodes[0]), "--server-pid", ",".join(str(node.pid) for node in nodes),
+                       "--connections", 64, "--warmup", 0.1, "--duration", duration_s, variables=variables)
+
+
+def ratio(what: str, rounds: list[tuple[float, float]]) -> float:
+    print("%s: %.1f µs without, %.1f µs with" % (what, *map(statistics.median, zip(*rounds))), flush=True)
+    return statistics.median(second / first for first, second in rounds)
+
+
+def cpu(setup: Setup, goals: Goals, n_rounds: int) -> None:
+    for mode, goal in (("single", 1.4), ("cluster", 1.2)):
+        with servers.started(mode) as plain, setup.started(mode) as secure:
+            rounds = [(load(plain, {}, 0.4)["server_cpu_us_per_pair"],
+                       load(secure, setup.client.environment(), 0.4)["server_cpu_us_per_pair"]) for _ in range(5 * n_rounds)]
+        goals.at_most(f"server CPU for a pair, TLS over plain: {mode}", ratio(f"CPU, {mode}", rounds), goal, "%.2f")
+
+
+def memory(setup: Setup, goals: Goals, _: int) -> None:
+    context = setup.client.context()
+    with setup.started("single") as nodes, contextlib.ExitStack() as stack:
+        bytes_before, cpu_before = nodes[0].resident_bytes(), servers.cpu_us(nodes)
+        for _ in range(IDLE):
+            stack.enter_context(lqwire.Connection(nodes[0].address, tls=context)).ping()
+        print("server CPU for a new connection: %.0f µs" % ((servers.cpu_us(nodes) - cpu_before) / IDLE))
+        goals.at_most("an idle connection, kB", (nodes[0].resident_bytes() - bytes_before) / IDLE / 1000, 20, "%.1f")
+
+
+def retry(address: tuple[str, int], files: lqpki.Files, seconds: float) -> None:
+    os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
+    context, until = files.context(), time.monotonic() + seconds
+
+    def one() -> None:
+        while time.monotonic() < until:
+            with contextlib.suppress(OSError, lqwire.Ended, lqwire.Silence), lqwire.Connection(address, tls=context) as connection:
+                connection.ping()
+
+    for _ in range(STRANGERS):
+        threading.Thread(target=one).start()
+
+
+def strangers(setup: Setup, goals: Goals, n_rounds: int) -> None:
+    def p99() -> float:
+        return load(nodes, setup.client.environment(), 4)["acquire_us"]["p99"]
+
+    rounds, rates = [], []
+    for _ in range(n_rounds):
+        with setup.started("cluster") as nodes:
+            calm = p99()
+            crowd = multiprocessing.Process(target=retry, args=(nodes[0].address, setup.ca.wrong("expired"), 60), daemon=True)
+            crowd.start()
+            time.sleep(SETTLE_S)
+            began, before = time.monotonic(), nodes[0].samples()[REFUSED]
+            rounds.append((calm, p99()))
+            rates.append((nodes[0].samples()[REFUSED] - before) / (time.monotonic() - began))
+            crowd.kill()
+    print("the leader refused %.0f a second" % statistics.median(rates))
+    goals.at_most("p99 of an acquire in a cluster, with them over without", ratio("p99", rounds), 2, "%.2f")
+
+
+def main() -> int:
+    parts = {"cpu": cpu, "memory": memory, "strangers": strangers}
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--only", choices=parts, action="append")
+    parser.add_argument("--rounds", type=int, default=5, help="(5; five times as many for CPU)")
+    options, goals = parser.parse_args(), Goals()
+    resource.setrlimit(resource.RLIMIT_NOFILE, resource.getrlimit(resource.RLIMIT_NOFILE)[1:] * 2)
+    try:
+        with tempfile.TemporaryDirectory() as folder:
+            for name in options.only or parts:
+                parts[name](Setup(folder), goals, options.rounds)
+    except servers.TROUBLE as trouble:
+        sys.exit(f"compare_tls: {trouble}")
+    return 0 if goals.show() else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
