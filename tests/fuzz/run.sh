@@ -24,6 +24,8 @@ run_one() {
     fi
     if [ "$name" = frame ]; then
         "$here/make_seeds.py" "$seeds" "$here"/../golden/{requests,answers}*.json
+    elif [ "$name" = tls ]; then
+        "$here/make_tls_seeds.py" "$seeds" "$build/tls-files"
     fi
     read -r -a options <"$program.options" || true
     options+=("-artifact_prefix=$found/" -timeout=20 -rss_limit_mb=2048 -print_final_stats=1 "-seed=$seed")

@@ -279,6 +279,8 @@ class Connection:
             if tls is not None:
                 self.sock.start(tls, address[0])
                 self.sock.shake()
+                if tls is lqtls.CONTEXT:
+                    self.ping()  # so that it is through the gate, and no later connection overtakes it
         except BaseException:
             self.sock.close()
             raise

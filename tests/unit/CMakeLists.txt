@@ -1,7 +1,7 @@
 # One program per tests/unit/test_NAME.c. Which layer a test may see is said here and nowhere else, by the first word
 # of its name: it links that layer's library, so it reaches the headers of that layer and of those below it.
 set(lq_protocol_tests conf duration heap cursor buffer key name frame entry message mem check steady)
-set(lq_consensus_tests map table digest origin local pool outbuf spans requests hub session snapshot journal)
+set(lq_consensus_tests map table digest origin local pool outbuf spans requests hub rights session snapshot journal)
 set(lq_replica_tests raftlog tabletime members snapfile rebirth engine store recovery effects home replica life lives)
 set(loquet_client_tests client)
 set(lq_cli_core_tests cli)

@@ -1,0 +1,126 @@
+/* What is read before the other side is trusted. The first byte says what the rest is: sent to a port,
+ * sent to a node that dials, a certificate, a PEM file, or what somebody on the wire puts into an
+ * encrypted stream. Nobody gets in by it, and every refusal has a reason.
+ *
+ * make_tls_seeds.py puts the server's files into LQ_FUZZ_FILES. */
+#include "lq_check.h"
+#include "lq_mem.h"
+#include "lq_tls.h"
+
+#include <string.h>
+#include <sys/socket.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
+
+static struct lq_trust *the_trust(void)
+{
+    static const struct lq_config config = {.cert = LQ_FUZZ_FILES "/cert",
+                                            .key = LQ_FUZZ_FILES "/key",
+                                            .ca = LQ_FUZZ_FILES "/ca",
+                                            .tls_min = "1.2"};
+    static struct lq_trust *trust;
+    struct lq_config_error error;
+    if (trust == NULL) {
+        trust = lq_trust_load(&config, &error);
+        LQ_CHECK(trust != NULL);
+    }
+    return trust;
+}
+
+static void say_and_end(const struct lq_stream *from, const gnutls_datum_t *input)
+{
+    LQ_CHECK(send(from->fd, input->data, input->size, 0) == (ssize_t)input->size);
+    LQ_CHECK(shutdown(from->fd, SHUT_WR) == 0);
+}
+
+static void shake(struct lq_stream *own, const struct lq_stream *other, const gnutls_datum_t *input)
+{
+    enum lq_shake result;
+    say_and_end(other, input);
+    do {
+        result = lq_tls_shake(own);
+    } while (result == LQ_SHAKE_READ);
+    LQ_CHECK(result != LQ_SHAKE_DONE && lq_tls_identity(own) == NULL);
+    if (result == LQ_SHAKE_FAILED) {
+        LQ_CHECK(lq_tls_fault(own)->why[0] != '\0');
+        lq_tls_refuse(own);
+    }
+}
+
+/* The input goes first as it should, then past the encryption: only the first arrives. */
+static void inject(struct lq_stream *own, struct lq_stream *other, const gnutls_datum_t *input)
+{
+    enum lq_stream_result result;
+    size_t len, at = 0;
+    for (int i = 0; i < 3; i++) {
+        (void)lq_tls_shake(other);
+        (void)lq_tls_shake(own);
+    }
+    (void)other->ops->write(other, &(struct lq_view){input->data, input->size}, 1, &len);
+    say_and_end(other, input);
+    do {
+        uint8_t piece[100];
+        result = own->ops->read(own, piece, sizeof piece, &len);
+        LQ_CHECK(len <= input->size - at && memcmp(piece, input->data + at, len) == 0);
+        at += len;
+    } while (result == LQ_STREAM_OK || result == LQ_STREAM_BLOCKED);
+    LQ_CHECK(at == input->size);
+}
+
+static void connect_with(uint8_t kind, const gnutls_datum_t *input)
+{
+    struct lq_stream port, dialler;
+    int pair[2];
+    LQ_CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair) == 0);
+    port = lq_stream_of(pair[0]);
+    dialler = lq_stream_of(pair[1]);
+    lq_tls_accept(&port, the_trust(),
+                  kind < '3' ? (enum lq_port_kind)(kind % LQ_PORTS) : LQ_PORT_PEER);
+    lq_tls_dial(&dialler, the_trust(), "localhost");
+    if (kind == 'i') {
+        inject(&port, &dialler, input);
+    } else if (kind == 'd') {
+        shake(&dialler, &port, input);
+    } else {
+        shake(&port, &dialler, input);
+    }
+    port.ops->close(&port);
+    dialler.ops->close(&dialler);
+}
+
+/* The CA has made one good certificate. */
+static void judge(const gnutls_datum_t *input)
+{
+    gnutls_x509_crt_t cert;
+    struct lq_tls_fault fault = {0};
+    LQ_CHECK(gnutls_x509_crt_init(&cert) == 0);
+    if (gnutls_x509_crt_import(cert, input, GNUTLS_X509_FMT_DER) == 0) {
+        struct lq_identity *identity = lq_trust_judge(
+            the_trust(), LQ_PORT_CLIENT, &(struct lq_pem){.certs = &cert, .n_certs = 1}, &fault);
+        LQ_CHECK(identity == NULL ? fault.why[0] != '\0'
+                                  : strcmp(identity->names, "localhost") == 0);
+        LQ_CHECK(strpbrk(fault.names, "\n\r\t\x1b") == NULL);
+        lq_free(identity);
+    }
+    gnutls_x509_crt_deinit(cert);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
+{
+    gnutls_datum_t input;
+    struct lq_pem pem = {0};
+    if (len < 2) {
+        return 0;
+    }
+    input = (gnutls_datum_t){memcpy(lq_malloc(len - 1), bytes + 1, len - 1), (unsigned)len - 1};
+    if (bytes[0] == 'c') {
+        judge(&input);
+    } else if (bytes[0] == 'p') {
+        (void)lq_pem_read(&pem, &input);
+        lq_pem_done(&pem);
+    } else {
+        connect_with(bytes[0], &input);
+    }
+    lq_free(input.data);
+    return 0;
+}

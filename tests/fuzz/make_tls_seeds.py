@@ -1,0 +1,48 @@
+#!/usr/bin/python3
+"""Makes the server's files for fuzz_tls, and seeds that go with them, unless they are there.
+
+usage: make_tls_seeds.py SEEDS FILES
+"""
+import contextlib
+import pathlib
+import shutil
+import ssl
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
+import lqpki  # noqa: E402
+
+
+def handshake(files, version):
+    """All that client and server say."""
+    client, came, made = files.context(), ssl.MemoryBIO(), ssl.MemoryBIO()
+    client.maximum_version = version
+    sides = (client.wrap_bio(came, made, server_hostname="localhost"), files.context(ssl.PROTOCOL_TLS_SERVER).wrap_bio(came, made, True))
+    said = [b"", b""]
+    for turn in (0, 1, 0, 1):
+        with contextlib.suppress(ssl.SSLWantReadError):
+            sides[turn].do_handshake()
+        flight = made.read()
+        said[turn] += flight
+        came.write(flight)
+    return said
+
+
+def main(seeds, folder):
+    folder.mkdir(parents=True, exist_ok=True)
+    ca = lqpki.Authority(folder)
+    node = ca.node(valid=(-lqpki.DAY, 3000 * lqpki.DAY))
+    inputs = [b"i\x17\x03\x03\x00\x11" + bytes(20000), b"p" + b"".join(pathlib.Path(path).read_bytes() for path in (ca.path, ca.crl(node)))]
+    for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+        client, server = handshake(node, version)
+        inputs += [b"0" + client, b"1" + client, b"2" + client, b"d" + server]
+    for files in (node, ca.wrong("expired", "a b,c"), ca.wrong("self-signed", names=("spiffe://a/b", "a.example"))):
+        inputs.append(b"c" + ssl.PEM_cert_to_DER_cert(pathlib.Path(files.cert).read_text()))
+    for number, content in enumerate(inputs):
+        (seeds / str(number)).write_bytes(content)
+    for name, path in node.given().items():
+        shutil.copyfile(path, folder / name)
+
+
+if __name__ == "__main__" and not pathlib.Path(sys.argv[2], "ca").exists():
+    main(*map(pathlib.Path, sys.argv[1:]))
