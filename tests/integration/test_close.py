@@ -4,6 +4,7 @@ import shutil
 import subprocess
 import time
 
+import lqtls
 import lqwire
 from lqcase import ADDRESSES, SLACK, LoquetCase, simple_mode_only
 
@@ -98,6 +99,9 @@ class HalfClose(LoquetCase):
         host, port = self.server.address if self.server is not None else ADDRESSES[0]
         key = self.key().decode()
         script = "printf '%s' | " + "%s -N %s %d" % (nc, host, port)
+        if lqtls.CONTEXT is not None:  # socat half-closes by close_notify
+            files = "cert=$LOQUET_TLS_CERT,key=$LOQUET_TLS_KEY,cafile=$LOQUET_TLS_CA"
+            script = "printf '%s' | " + "socat -t 9 - OPENSSL:%s:%d,%s" % (host, port, files)
 
         def talk(frame):
             return subprocess.run(["sh", "-c", script % frame], capture_output=True, timeout=10).stdout
