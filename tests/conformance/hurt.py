@@ -30,6 +30,7 @@ from users import User, nanoseconds
 
 SECONDS = float(os.environ.get("LQ_HURT_SECONDS") or (600 if os.environ.get("LQ_LONG") else 30))
 LIMITS = Limits(busy=False, grace_ms=3000, late_ms=5000)  # as for libloquet alone, in tests/client/test_faults.py
+BUSY = 0.25  # seconds of standing still that can spoil the shortest wait of a user
 CLIENTS = 2  # of each driver
 WAYS = (User.hurry, User.hurry, User.linger)  # the users of each client
 WORK = ("acquired", "released", "renewed", "kept", "held")  # each driver must have had each of these
@@ -104,7 +105,7 @@ async def direct(harm, done):
 
 def stalls_as_faults(programs):
     """A machine that stands still excuses what a fault does: a result that is late or decides nothing, but no lie."""
-    for number, (began, ended) in enumerate(stall for program in programs for stall in program.stalls):
+    for number, (began, ended) in enumerate(stall for program in programs for stall in program.stalls if stall[1] - stall[0] > BUSY):
         yield {"t": nanoseconds(began), "e": "fault", "id": f"busy{number}", "what": "busy machine", "nodes": [ANY_NODE]}
         yield {"t": nanoseconds(ended), "e": "healed", "id": f"busy{number}"}
 
