@@ -1,0 +1,173 @@
+"""Machines with Debian 12 and a real systemd, on a network that reaches nothing else.
+
+A machine is the clean root (root.sh) and a disk of its own for its changes, an ext4 in a file. So a machine is cloned by
+copying that file, and a copy of a running one has just what a power failure would leave.
+"""
+
+import atexit
+import contextlib
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import tempfile
+import time
+
+HERE = pathlib.Path(__file__).resolve().parent
+TOP = HERE.parent.parent
+BUILD = pathlib.Path(os.environ.get("LQ_BUILD") or TOP / "build").resolve()
+ROOT = BUILD / "debian-root"
+ARCHIVE = BUILD / "debian-archive"
+NEW = BUILD / "packages"
+RELEASED = BUILD / "packages-released"
+ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
+
+
+def call(*words, status=0, seconds=1800, **more):
+    """What it printed. `status` None: any is fine."""
+    done = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace",
+                          timeout=seconds, **more)
+    if status not in (None, done.returncode):
+        raise AssertionError("exit status %d instead of %d: %s\n%s" % (done.returncode, status, words[-1], done.stdout[-3000:]))
+    return done.stdout.strip()
+
+
+def eventually(attempt, seconds=90):
+    """Repeats until it raises no AssertionError."""
+    deadline = time.monotonic() + seconds
+    while True:
+        try:
+            return attempt()
+        except AssertionError:
+            if time.monotonic() > deadline:
+                raise
+            time.sleep(0.2)
+
+
+def own_cgroup():
+    mounted = call("findmnt", "--noheadings", "--first-only", "--output=TARGET", "--types=cgroup2")
+    return mounted + pathlib.Path("/proc/self/cgroup").read_text().rpartition("0::")[2].strip()
+
+
+class Namespace:
+    """A network namespace, which lasts no longer than this process."""
+
+    def __init__(self, stack):
+        holder = subprocess.Popen(["unshare", "--net", "sh", "-c", "echo && exec cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        stack.enter_context(holder)
+        assert holder.stdout.readline(), "no network namespace: these tests need root"
+        self.pid = holder.pid
+        self.enter = ["nsenter", "--net", "--target=%d" % self.pid]
+
+    def ip(self, *commands):
+        for command in commands:
+            call(*self.enter, "ip", *command.split())
+
+
+class Network(contextlib.ExitStack):
+    """Closing it ends its machines."""
+
+    def __init__(self):
+        super().__init__()
+        atexit.register(self.close)  # unittest cleans nothing up when it is interrupted
+        self.machines = []
+        self.switch = Namespace(self)
+        self.switch.ip("link add switch up type bridge")
+
+    def plug(self, host):
+        namespace = Namespace(self)
+        self.switch.ip("link add port%d up master switch type veth peer eth0 netns %d" % (namespace.pid, namespace.pid))
+        namespace.ip("link set lo up", "link set eth0 up", "address add %s/24 dev eth0" % host)
+        return namespace
+
+
+class Machine:
+    """Runs at 10.0.0.NUMBER, with a copy of `disk` or else an empty one."""
+
+    def __init__(self, network, number, disk=None):
+        self.number, self.host = number, "10.0.0.%d" % number
+        self.folder = pathlib.Path(network.enter_context(tempfile.TemporaryDirectory(prefix="lqmachine-")))
+        self.disk = self.folder / "disk"
+        self.namespace = network.plug(self.host)
+        self.process = self.init = None
+        network.machines.append(self)
+        network.callback(self.end)
+        if disk:
+            call("cp", disk, self.disk)
+        else:
+            call("mkfs.ext4", "-q", "-E", "lazy_journal_init", "-J", "size=16", self.disk, "2G", env=ENVIRONMENT)
+        self.boot()
+        if not disk:
+            self.sh("""echo 'deb [trusted=yes] file:/srv/archive ./' >/etc/apt/sources.list
+                       echo 'APT::Get::Assume-Yes "true"; Dpkg::Use-Pty "false";' >/etc/apt/apt.conf.d/tests
+                       systemctl mask --now apt-daily.timer apt-daily-upgrade.timer
+                       apt-get update""")
+            self.offer("new")
+
+    def boot(self):
+        self.cgroup = pathlib.Path(tempfile.mkdtemp(prefix="lqmachine-", dir=own_cgroup()))
+        self.cgroup.chmod(0o755)
+        binds = ["--bind-ro=%s:/srv/%s" % pair for pair in ((ARCHIVE, "archive"), (NEW, "new"), (RELEASED, "released"))]
+        with open(self.folder / "console", "w") as console:
+            self.process = subprocess.Popen(
+                [*self.namespace.enter, "unshare", "--mount", HERE / "boot.sh", ROOT, self.folder, self.cgroup,
+                 "--machine=machine%d" % self.number, *binds],
+                stdin=subprocess.DEVNULL, stdout=console, stderr=console, env=ENVIRONMENT)
+        eventually(self.find_init)
+        self.until("systemctl is-active basic.target dbus")
+
+    def find_init(self):
+        if self.process.poll() is not None:
+            raise RuntimeError("the machine does not boot:\n" + (self.folder / "console").read_text(errors="replace"))
+        procs = self.cgroup / "payload/init.scope/cgroup.procs"
+        pids = procs.read_text().split() if procs.exists() else []
+        assert len(pids) == 1, "systemd does not run"
+        self.init = int(pids[0])
+
+    def end(self):
+        if self.process is None:
+            return
+        with contextlib.suppress(ProcessLookupError):
+            if self.process.poll() is None:
+                os.kill(self.init or self.process.pid, signal.SIGKILL)
+        self.process.wait()
+        self.process = self.init = None
+        eventually(lambda: call("find", self.cgroup, "-type", "d", "-delete"))
+
+    def lose_power(self):
+        """What was not written to its disk yet is lost."""
+        (self.cgroup / "cgroup.freeze").write_text("1")
+        eventually(lambda: call("grep", "frozen 1", self.cgroup / "cgroup.events"))
+        written = None
+        while written != (written := self.disk.stat().st_mtime_ns):  # the kernel may write on
+            call("cp", self.disk, self.folder / "left")
+        os.kill(self.init, signal.SIGKILL)
+        (self.cgroup / "cgroup.freeze").write_text("0")
+        self.end()
+        os.replace(self.folder / "left", self.disk)
+
+    def keep_disk(self, path):
+        self.sh("sync --file-system /")
+        self.lose_power()
+        shutil.move(self.disk, path)
+
+    def sh(self, script, status=0):
+        return call("nsenter", "--all", "--target=%d" % self.init, "bash", "-e", "-c", "cd\n" + script,
+                    status=status, seconds=240, env=ENVIRONMENT)
+
+    def until(self, script):
+        return eventually(lambda: self.sh(script))
+
+    def offer(self, which):
+        """Puts the packages, "new" or "released", where commands are run."""
+        self.sh("rm -f ./*.deb && cp /srv/%s/*.deb ." % which)
+
+    def copy_to(self, other, folder):
+        shutil.copytree(*("/proc/%d/root/root/%s" % (machine.init, folder) for machine in (self, other)), dirs_exist_ok=True)
+
+    def show(self, name, unit="loquetd"):
+        return self.sh("systemctl show --value --property=%s %s" % (name, unit))
+
+    def running_version(self):
+        return self.sh("/proc/%s/exe --version" % self.show("MainPID")).split()[1]

@@ -1,0 +1,75 @@
+"""What the scenarios share."""
+
+import concurrent.futures
+import functools
+import json
+import os
+import tempfile
+import unittest
+
+import manual
+from machines import NEW, Machine, Network, call
+
+LONG = bool(os.environ.get("LQ_LONG"))
+disks = tempfile.TemporaryDirectory(prefix="lqdisks-")
+
+
+def field(package, name):
+    return call("dpkg-deb", "--field", next(NEW.glob(package + "_*.deb")), name)
+
+
+def follow(machine, heading, number=0, status=0, **values):
+    """Runs a block of the manual."""
+    return machine.sh(manual.commands(heading, number, **{"N": machine.number, "HOST": machine.host, **values}), status)
+
+
+def at_once(action, items):
+    with concurrent.futures.ThreadPoolExecutor(len(items)) as pool:
+        return list(pool.map(action, items))
+
+
+@functools.cache
+def disk_with_libraries():
+    """Of a machine that has what the packages depend on, and nothing of Loquet: installing that each time takes long."""
+    path = os.path.join(disks.name, "libraries")
+    with Network() as network:
+        machine = Machine(network, 1)
+        machine.sh("apt-get -o Dpkg::Options::=--force-unsafe-io satisfy '%s' '%s'"
+                   % (field("loquetd", "Depends"), field("loquet", "Depends")))
+        machine.keep_disk(path)
+    return path
+
+
+class PackageCase(unittest.TestCase):
+    def setUp(self):
+        self.network = self.enterContext(Network())
+
+    def tearDown(self):
+        result = self._outcome.result
+        if any(test is self for test, _ in result.failures + result.errors):
+            for machine in self.network.machines:
+                if machine.init:
+                    print("---- %s\n%s" % (machine.host, machine.sh("journalctl -o cat -n 15 -u 'loquet*'", None)))
+
+    def installed(self, numbers, which="new"):
+        disk = disk_with_libraries()
+
+        def install(number):
+            machine = Machine(self.network, number, disk)
+            machine.offer(which)
+            follow(machine, "One server")
+            return machine
+
+        return at_once(install, numbers)
+
+    def found(self, nodes):
+        for node in nodes:
+            follow(node, "Three nodes", 0)
+            follow(node, "Three nodes", 1)
+        nodes[0].until(manual.commands("Three nodes", 2))
+
+    def own_status(self, node):
+        return json.loads(node.until("loquet status --json --admin " + node.host))["nodes"][0]["status"]
+
+    def token(self, machine):
+        return int(machine.sh("loquet run --wait 60 counter -- printenv LOQUET_TOKEN 2>/dev/null"))

@@ -1,0 +1,22 @@
+#!/bin/bash
+# Builds packages of release 0.1.0, which had none: its code and its unit in today's packaging, not optimised. Builds only
+# when FOLDER does not hold them for this packaging yet.
+#
+# usage: tests/packages/released.sh FOLDER
+set -euo pipefail
+
+[ $# -eq 1 ] || { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" && exit 2; }
+out=$(realpath -m "$1")
+cd "$(dirname "$0")/../.."
+commit=$(sed -n 's/^commit=\([0-9a-f]*\).*/\1/p' tests/upgrade/released.sh)
+packaging=(deploy/{debian,prometheus,packages.sh,restart.sh,certificates.sh,loquet-backup.*})
+made_of="$commit $(find "${packaging[@]}" -type f -exec sha256sum {} + | sort | sha256sum)"
+[ "$(cat "$out/made-of" 2>/dev/null)" != "$made_of" ] || exit 0
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+git archive "$commit" | tar -x -C "$work"
+cp -a "${packaging[@]}" "$work/deploy/"
+DEB_BUILD_PROFILES=nopython DEB_CFLAGS_APPEND=-g0 DEB_BUILD_OPTIONS="noopt nostrip parallel=${LQ_JOBS:-2}" \
+    "$work/deploy/packages.sh" "$out"
+echo "$made_of" >"$out/made-of"

@@ -1,0 +1,109 @@
+"""Three nodes as services: protected, watched, one replaced, a backup restored. The desk is a machine that is no node."""
+
+from packagecase import PackageCase, follow
+
+AS_REPORTS = "export LOQUET_ENDPOINTS=10.0.0.1 " + " ".join(
+    "LOQUET_TLS_%s=certificates/reports/%s.pem" % (name.upper(), name) for name in ("cert", "key", "ca")) + "\n"
+
+
+class Cluster(PackageCase):
+    def test_protected_watched_replaced_restored(self):
+        *self.nodes, self.spare, self.desk = self.installed([1, 2, 3, 4, 9])
+        self.first = self.nodes[0]
+        self.found(self.nodes)
+        held = self.first.sh("loquet acquire --lease 1h held")
+        for step in (self.protect, self.reload, self.restart, self.watch, self.replace, self.back_up, self.restore):
+            step()
+            self.first.until("loquet status")
+            self.first.sh("loquet renew --lease 1h held " + held)
+
+    def hand_certificates_to(self, node):
+        for name in ("operator", "node%d" % node.number):
+            self.desk.copy_to(node, "certificates/" + name)
+        follow(node, "Protect them", 1)
+
+    def assertVoters(self, numbers):
+        members = self.own_status(self.first)["members"]
+        self.assertEqual({member["node"]: member["role"] for member in members}, dict.fromkeys(numbers, "voter"))
+
+    def protect(self):
+        self.desk.sh("loquet ping --endpoints 10.0.0.1")
+        follow(self.desk, "Protect them", 0)
+        for node in self.nodes:
+            self.hand_certificates_to(node)
+            follow(node, "Protect them", 2)
+            if node is self.first:
+                self.assertIn("no majority", node.show("StatusText"))
+        self.first.until("systemctl status loquetd | grep 'ready, with a majority (3 of 3'")
+        self.assertIn("TLS", self.desk.sh("! loquet ping --endpoints 10.0.0.1"))
+        self.desk.sh(AS_REPORTS + "loquet run --wait 60 nightly-report -- true")
+        self.assertIn("lacks the right", self.desk.sh(AS_REPORTS + "! loquet run payroll -- true"))
+        self.assertIn("Permission denied", self.first.sh("runuser -u loquet cat /etc/loquet/admin/key.pem", 1))
+
+    def reload(self):
+        pid = self.first.show("MainPID")
+        self.first.sh("echo nonsense >/etc/loquet/tls/cert.pem")
+        follow(self.first, "Protect them", 3, status=1)
+        self.desk.sh(AS_REPORTS + "loquet ping")
+        self.desk.sh("loquet-certificates --renew --days 100 --node node1=10.0.0.1 --client reports=payroll")
+        self.hand_certificates_to(self.first)
+        follow(self.first, "Protect them", 3)
+        self.desk.until(AS_REPORTS + "loquet run payroll -- true")
+        self.assertIn(self.own_status(self.first)["security"]["certificate_days"], (99, 100))
+        self.assertEqual(self.first.show("MainPID"), pid)
+
+    def restart(self):
+        pid = self.first.show("MainPID")
+        self.first.sh("loquet-restart")
+        self.assertNotEqual(self.first.show("MainPID"), pid)
+
+    def until_prometheus_has(self, query):
+        self.desk.until("promtool query instant http://127.0.0.1:9090 '%s' | grep '=>'" % query)
+
+    def watch(self):
+        follow(self.desk, "Watch them")
+        self.until_prometheus_has("count(loquet_build_info) == 3")
+
+    def replace(self):
+        self.nodes[1].lose_power()
+        self.until_prometheus_has('ALERTS{instance="10.0.0.2:7313"}')
+        self.nodes[1] = self.spare
+        follow(self.desk, "Replace a node", 0)
+        follow(self.spare, "Replace a node", 1, CLUSTER=self.own_status(self.first)["cluster_id"])
+        follow(self.spare, "Three nodes", 1)
+        self.hand_certificates_to(self.spare)
+        follow(self.spare, "Protect them", 2)
+        for node in self.nodes:
+            follow(node, "Replace a node", 2)
+        follow(self.first, "Replace a node", 3)
+        self.assertVoters([1, 3, 4])
+
+    def backups(self):
+        return self.first.sh("ls /var/lib/loquet-backups").split()
+
+    def back_up(self):
+        follow(self.first, "Back up", 0)
+        oldest = self.backups()[0]
+        follow(self.first, "Back up", 1)
+        self.first.sh("""printf '[Unit]\\nStartLimitIntervalSec=0\\n' >/etc/systemd/system/loquet-backup.service.d/often.conf
+                         mkdir /run/systemd/system/loquet-backup.timer.d && cd $_
+                         printf '[Timer]\\nOnUnitInactiveSec=1\\nAccuracySec=1ms\\nRandomizedDelaySec=0\\n' >often.conf
+                         systemctl daemon-reload && systemctl restart loquet-backup.timer""")
+        self.first.until("[ ! -e /var/lib/loquet-backups/%s ]" % oldest)
+        self.first.sh("systemctl stop loquet-backup.timer")
+        self.first.until("systemctl start loquet-backup")
+        self.assertEqual(len(self.backups()), 3)
+
+    def restore(self):
+        """No client is left that holds a lock from after the backup, so the time to wait is read but not waited."""
+        last, backups = self.token(self.first), self.backups()
+        for node in self.nodes:
+            follow(node, "Restore", 0)
+        self.first.sh("systemctl start loquet-backup", 1)
+        self.assertEqual(self.backups(), backups)
+        self.assertRegex(follow(self.first, "Restore", 1), r"wait 36\d\d s")
+        follow(self.first, "Restore", 2)
+        for number, node in enumerate(self.nodes[1:], 5):
+            follow(node, "Restore", 3, N=number, CLUSTER=self.own_status(self.first)["cluster_id"])
+        self.assertVoters([1, 5, 6])
+        self.assertGreater(self.token(self.spare), last)

@@ -1,0 +1,24 @@
+"""What can be seen of packages and units without installing them."""
+
+import re
+import unittest
+
+from machines import ENVIRONMENT, NEW, TOP, call
+from packagecase import field
+
+
+def settings(unit):
+    return [line for line in (TOP / "deploy" / unit).read_text().split("\n") if not line.startswith("#")]
+
+
+class Contents(unittest.TestCase):
+    def test_lintian_has_nothing_to_say(self):
+        self.assertEqual(call("lintian", "--allow-root", "--show-overrides", *NEW.glob("*.changes"), env=ENVIRONMENT), "")
+
+    def test_libraft_comes_inside(self):
+        self.assertNotIn("raft", field("loquetd", "Depends"))
+        self.assertRegex(field("loquetd", "Built-Using"), r"^raft \(= ")
+        self.assertIn("/copyright.libraft", call("dpkg-deb", "--contents", *NEW.glob("loquetd_*.deb")))
+
+    def test_instances_differ_by_their_name_alone(self):
+        self.assertEqual([re.sub("[@ ]%i", "", line) for line in settings("loquetd@.service")], settings("loquetd.service"))

@@ -1,0 +1,62 @@
+"""From the packages of 0.1.0's code to today's, on three machines at once, while a client holds a lock."""
+
+from packagecase import PackageCase, at_once, field, follow
+
+
+class Upgrade(PackageCase):
+    def test_all_at_once(self):
+        self.nodes = first, _, _ = self.installed([1, 2, 3], "released")
+        self.found(self.nodes)
+        first.sh("systemd-run --unit holder loquet run --wait 60 --lease 30 held -- sh -c 'touch /run/held && sleep infinity'")
+        first.until("[ -e /run/held ]")
+        token, files = self.token(first), first.sh("cat /etc/loquet/loquet{,d}.conf")
+        self.upgrade()
+        self.go_back(first)
+        self.hold_back(first)
+        follow(first, "Upgrade", 1)
+        self.assertEqual(first.running_version(), field("loquetd", "Version"))
+        self.assertEqual(follow(first, "Upgrade", 1), "")
+        follow(first, "Upgrade", 2)
+        self.assertEqual(self.own_status(first)["level"]["active"], 2)
+        self.assertGreater(self.token(first), token)
+        self.assertEqual(first.sh("cat /etc/loquet/loquet{,d}.conf"), files)
+        self.assertEqual(first.show("ActiveState", "holder"), "active")
+        first.sh("loquet acquire --wait 0 held", 75)
+        first.sh("loquet member demote 3")
+        self.assertIn("fewer than three voters", first.sh("loquet-restart", 1))
+
+    def upgrade(self):
+        """A start is made slow, so that restarts without order would overlap. The machines share their clock."""
+        for node in self.nodes:
+            self.assertEqual(node.running_version(), "0.1.0")
+            node.offer("new")
+            node.sh("mkdir /run/systemd/system/loquetd.service.d && printf '[Service]\\nExecStartPre=sleep 1\\n' >$_/slow.conf")
+        said = at_once(lambda node: follow(node, "Upgrade", 0), self.nodes)
+        self.assertEqual([node.running_version() for node in self.nodes], 3 * [field("loquetd", "Version")], "\n".join(said))
+        downs = sorted([int(node.show("Active%sTimestampMonotonic" % edge)) for edge in ("Exit", "Enter")] for node in self.nodes)
+        moments = sum(downs, [])
+        self.assertEqual(moments, sorted(moments), "two nodes were down at a time")
+
+    def go_back(self, node):
+        node.sh("systemctl revert loquetd")
+        said = node.sh("apt install --allow-downgrades /srv/released/loquetd_*.deb")
+        self.assertEqual(node.running_version(), "0.1.0", said)
+
+    def hold_back(self, node):
+        """Each reason not to restart."""
+        pid = node.show("MainPID")
+        node.sh("printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d")
+        follow(node, "Upgrade", 0)
+        node.sh("rm /usr/sbin/policy-rc.d && echo 'lissen = 1;' >>/etc/loquet/loquetd.conf")
+        self.assertRegex(node.sh("dpkg --install loquetd_*.deb"), "would not start again: .*lissen")
+        node.sh("sed -i /^lissen/d /etc/loquet/loquetd.conf")
+        self.assertIn("does not reach it", node.sh("LOQUET_CONFIG=/dev/null loquet-restart", 1))
+        self.assertIn("must name all members", node.sh("LOQUET_ADMIN=10.0.0.1,10.0.0.2 loquet-restart", 1))
+        follow(node, "Several on one machine")
+        self.assertIn("not of the same cluster", node.sh("LOQUET_ENDPOINTS=127.0.0.1:7321 loquet-restart loquetd", 1))
+        self.nodes[2].sh("echo ExecStartPre=false >>/run/systemd/system/loquetd.service.d/slow.conf && systemctl daemon-reload")
+        self.assertIn("the cluster is not whole again", self.nodes[2].sh("loquet-restart", 1))
+        self.nodes[2].sh("systemctl stop loquetd && systemctl revert loquetd && dpkg --install loquetd_*.deb")  # which leaves it stopped
+        self.assertRegex(node.sh("loquet-restart --patience 1 loquetd", 1), "not all members are ready: .*10.0.0.3")
+        self.nodes[2].sh("systemctl start loquetd")
+        self.assertEqual(node.show("MainPID"), pid)
