@@ -11,7 +11,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 SHELLS = ("sh", "bash", "shell", "console")
 # How blocks begin that are for no shell. Whatever else names no language counts as commands, so that none slips through.
 OTHER_CODE = re.compile(
-    r"""\s*( [\w.]+\ +:?=\ | [{\["<] | [\w.]+\( | [\w-]+:(\s|$) | \#include | //\ | /\*\ | \d[\w.]+\s | [A-Z_]{2,}\s | lq_\w+[\s,] | \w+/\s
+    r"""\s*( [\w.]+\ +:?=\ | [{\["<] | [\w.]+\( | [\w-]+:(\s|$) | \#include | //\ | /\*\ | \d[\w.]+\s | [A-Z_]{2,}\s
+           | ([\w/]+/)?lq_\w+(,|\s\s) | [\w/]+/\s | \w+\ ->\s
            | (struct|enum|const|import|from|with|async|await|func|def|see|lock|admin)\s )""",
     re.X,
 )

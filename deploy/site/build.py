@@ -1,0 +1,72 @@
+#!/usr/bin/python3
+"""Builds the documentation site with mkdocs, from the pages under docs/, the C headers and the table of options."""
+
+import argparse
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+try:
+    import site_api
+    import site_options
+    import site_pages
+except ImportError as missing:
+    sys.exit(f"site: {missing}: run deploy/install-deps.sh site")
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
+# By this file a folder is known as ours, and so as one that may be replaced.
+MARK = ".loquet-site"
+
+
+def gather(work: Path) -> site_pages.Site:
+    site = site_pages.Site(ROOT)
+    for path in (ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md")), HERE / "README.md"):
+        site.include(path)
+    site.add("configuration.md", site_options.page(site_options.read(ROOT, work)), ROOT / "docs/configuration.md")
+    for header in sorted(ROOT.glob("client/include/*.h")):
+        site.include(header, site_api.page(header.name, header.read_text(encoding="utf-8")))
+    return site
+
+
+def build(work: Path) -> Path:
+    site = gather(work)
+    menu = re.findall(r"(\S+\.md)$", (HERE / "mkdocs.yml").read_text(encoding="utf-8"), re.M)
+    if faults := site.faults(menu):
+        sys.exit("\n".join(f"site: {fault}" for fault in faults))
+    site.write(work / "pages")
+    shutil.copy(HERE / "site.css", work / "pages")
+    (work / "mkdocs.yml").write_text(json.dumps({"INHERIT": str(HERE / "mkdocs.yml"), "docs_dir": "pages"}))
+    # Not --quiet: that would keep strict mode from seeing warnings.
+    subprocess.run([sys.executable, "-m", "mkdocs", "build"], cwd=work, check=True, capture_output=True, text=True)
+    (work / "site" / MARK).touch()
+    return work / "site"
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    default = Path(os.environ.get("LQ_BUILD") or ROOT / "build") / "site"
+    parser.add_argument("folder", nargs="?", type=Path, default=default, help="where to put it (default: build/site)")
+    folder = parser.parse_args().folder.resolve()
+    if folder.exists() and any(folder.iterdir()) and not (folder / MARK).exists():
+        sys.exit(f"site: {folder} holds something else than this site: name a new or empty folder")
+    with tempfile.TemporaryDirectory() as work:
+        built = build(Path(work))
+        shutil.rmtree(folder, ignore_errors=True)
+        shutil.copytree(built, folder, dirs_exist_ok=True)
+    print(f"The site is in {folder}")
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except subprocess.CalledProcessError as failed:
+        sys.exit(f"{failed.stderr}{failed.stdout}site: not built. If something is missing, run deploy/install-deps.sh build site")
+    except (OSError, ValueError) as fault:
+        sys.exit(f"site: {fault}")

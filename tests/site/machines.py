@@ -1,0 +1,42 @@
+"""The machines 10.0.0.N of the pages, as addresses in a test's own network, with the nodes that docs/operations.md starts on them."""
+
+import pathlib
+import re
+
+import lqpages
+from lqshell import Shell, run, typed
+
+PAGE = "docs/operations.md"
+
+
+def script(path, line):
+    pathlib.Path(path).write_text(f"#!/bin/sh\n{line}\n")
+    pathlib.Path(path).chmod(0o755)
+
+
+class Machines:
+    def __init__(self):
+        self.shell = Shell(PAGE)
+        run("ip", "address", "add", "10.0.0.1/24", "dev", "lo")
+        for node in (1, 2, 3):
+            self.start(node, node)
+        self.wait(1, 2, 3)
+
+    def start(self, node, machine, told=None):
+        """With the page's configuration; `told` has the lines that take the place of those for founding."""
+        folder = pathlib.Path(f"node{node}").resolve()
+        folder.mkdir(exist_ok=True)
+        text = lqpages.block(PAGE, "node_id").text.replace("node_id = 1", f"node_id = {node}").replace('"10.0.0.1:', f'"10.0.0.{machine}:')
+        if told:
+            text = re.sub(r"(?m)^(node_id|peer|bootstrap|initial_cluster) .*", "", text) + "".join(re.findall(r"\w+ = [^;]*;", told))
+        # A busy machine is to cause no election between two commands.
+        (folder / "loquetd.conf").write_text(text.replace("/var/lib/loquet", f"{folder}/data") + "election_ms = 2000;\n")
+        (command,) = lqpages.block(PAGE, "loquetd --config").commands
+        typed[command] += 1
+        self.shell.type(f"set -m; (cd node{node} && {command}) >node{node}/log 2>&1 & node{node}=$!")
+
+    def wait(self, *machines):
+        self.shell.until("loquet status --admin " + ",".join(f"10.0.0.{machine}" for machine in machines))
+
+    def kill(self, node):
+        self.shell.type(f"kill -KILL -- -$node{node}; wait $node{node}; while kill -0 -- -$node{node}; do sleep 0.05; done")

@@ -1,0 +1,85 @@
+"""The commands of docs/operations.md, with those that stand in its numbered steps."""
+
+import json
+import pathlib
+
+import lqpages
+from lqpages import covers
+from lqshell import Case, Shell, isolated, until
+from machines import PAGE, Machines, script
+
+
+def step(beginning):
+    found = [span for span in lqpages.spans(PAGE) if span.startswith(beginning)]
+    assert found, f"{PAGE} has no `{beginning}...`"
+    return found[0]
+
+
+class Operations(Case):
+    def begin(self):
+        self.machines, self.shell = Machines(), Shell(PAGE)
+        self.shell.section("Members")
+
+    def voters(self):
+        members = json.loads(self.shell.type("loquet member list --json"))["members"]
+        return sorted(member["node"] for member in members if member["role"] == "voter")
+
+    @covers(PAGE, "Start a cluster", "Members", "Planned maintenance")
+    @isolated
+    def test_start_and_maintenance(self):
+        self.begin()
+        script("report.sh", "echo reported")
+        self.assertIn("reported", self.shell.block("loquet status --admin"))
+        self.shell.type(step("loquet cluster raise"))
+        self.shell.section("Planned maintenance")
+        self.shell.until("loquet status | grep 'node 3 leads'")
+
+    def replace(self, machine):
+        self.begin()
+        self.machines.kill(2)
+        told = pathlib.Path("told")
+        self.shell.type(step(f"loquet member replace 2 4 10.0.0.{machine}") + " >told 2>&1 &")
+        until("the configuration", lambda: told.exists() and told.read_text().count(" = ") >= 3)
+        self.machines.start(4, machine, told.read_text())
+        self.shell.type("wait $! || ! cat told")
+        self.assertEqual(self.voters(), [1, 3, 4])
+
+    @isolated
+    def test_replace_a_machine(self):
+        self.replace(4)
+
+    @isolated
+    def test_replace_a_disk(self):
+        self.replace(2)
+
+    @isolated
+    def test_grow_and_shrink(self):
+        self.begin()
+        self.machines.start(4, 4, self.shell.type(step("loquet member add")))
+        self.machines.wait(1, 2, 3, 4)
+        self.shell.type(step("loquet member promote"))
+        self.assertEqual(self.voters(), [1, 2, 3, 4])
+        self.shell.type(step("loquet member remove"))
+        self.assertEqual(self.voters(), [1, 2, 3])
+
+    @isolated
+    def test_without_a_majority(self):
+        self.begin()
+        self.shell.type("loquet transfer 1; token=$(loquet acquire --endpoints 10.0.0.1 --wait 60 --lease 10m kept)")
+        for node in (1, 2, 3):
+            self.machines.kill(node)
+        self.shell.type("mv node1/data survivor")
+        self.shell.filled = {"NEWDIR": "node1/data", "DIR": "survivor", " N ": " 1 ", "HOST:PORT": "10.0.0.1:7312"}
+        self.shell.type(step("loquetd --inspect DIR"))
+        self.shell.type(step("loquetd --recover DIR"))
+        self.machines.start(1, 1)
+        self.machines.wait(1)
+        self.shell.type("loquet release --endpoints 10.0.0.1 kept $token")
+
+    @covers(PAGE, "Health checks")
+    @isolated
+    def test_health(self):
+        shell = Shell(PAGE)
+        shell.type("loquetd &")
+        shell.until("loquet ping")
+        self.assertIn("ok", shell.section("Health checks"))

@@ -1,0 +1,84 @@
+"""The commands of the README, and those that build with the installed library."""
+
+import os
+import pathlib
+import shutil
+
+import lqpages
+from lqpages import ROOT, covers
+from lqshell import BUILD, Case, Shell, isolated, run
+
+PAGE = "README.md"
+LIBRARY = "docs/client-library.md"
+JOB = """#include <loquet.h>
+#include <stdio.h>
+static void work(uint64_t token) { puts(token > 0 ? "worked" : "no token"); }
+static void stop_working(struct loquet_ticket *ticket, enum loquet_loss loss, void *context) {}
+int main(void) { \n%s }
+"""
+
+
+def shield(folder):
+    """What is written into the folder from now on stays in the test."""
+    upper, work = (pathlib.Path(f"{part}-{folder.name}").resolve() for part in ("upper", "work"))
+    upper.mkdir()
+    work.mkdir()
+    run("mount", "-t", "overlay", "-o", f"lowerdir={folder},upperdir={upper},workdir={work},userxattr", "overlay", folder)
+
+
+def at_the_top_of_the_source():
+    """A shell without Loquet in its PATH. The build that is there is used again, and not changed."""
+    shutil.rmtree("bin")
+    shield(ROOT)
+    if not BUILD.is_relative_to(ROOT):
+        shield(BUILD)
+    shell = Shell(PAGE)
+    shell.type(f"cd '{ROOT}' && rm -rf build/cluster && unset LOQUET LOQUETD")
+    return shell
+
+
+class Readme(Case):
+    @covers(PAGE, "Install, run, test", "Try a cluster")
+    @covers(LIBRARY, "Build with it")
+    @isolated
+    def test_from_the_source_to_a_cluster_and_a_program(self):
+        shell = at_the_top_of_the_source()
+        for folder in ("/usr/local", "/var/cache"):
+            run("mount", "-t", "tmpfs", "tmpfs", folder)
+        # This is root already, one of the tests, and on a machine whose list of libraries is to stay as it is.
+        shell.filled = {"sudo ldconfig": "ldconfig -X -C ~/cache && mount --bind ~/cache /etc/ld.so.cache", "sudo ": ""}
+        shell.filled["./tests/run.sh"] = "./tests/run.sh --list"
+        said = ""
+        for command in lqpages.commands_under(PAGE, "Install, run, test"):
+            said += shell.type(command, seconds=500)
+            if command.startswith("loquetd &"):
+                shell.until("loquet ping")
+        self.assertIn("one at a time\n", said)
+        self.build_a_program()
+        shell.type("kill $! && wait $!")
+        said = shell.section("Try a cluster")
+        self.assertRegex(said, r"(?s)\$ loquet locks\n.*web-1.*web-2.*http://127\.0\.0\.1:\d+/.*I alone do the backup.*3 of 3 answered")
+
+    def build_a_program(self):
+        shell = Shell(LIBRARY)
+        pathlib.Path("job.c").write_text(JOB % lqpages.block(LIBRARY, "#include").text.replace("10.0.0.1,", "127.0.0.1,"))
+        for command in lqpages.commands_under(LIBRARY, "Build with it"):
+            if command.startswith("find_package"):
+                lines = ["cmake_minimum_required(VERSION 3.25)", "project(job C)", "add_executable(job job.c)", *command.split("  ")]
+                pathlib.Path("CMakeLists.txt").write_text("\n".join(lines))
+                shell.filled[command] = "cmake -B made && cmake --build made && mv made/job a.out"
+            shell.type(command)
+            self.assertEqual(run("./a.out"), "worked\n")
+            os.remove("a.out")
+
+    @covers(PAGE, "Use")
+    @isolated
+    def test_use(self):
+        shell = Shell(PAGE)
+        shell.type("loquetd &")
+        shell.until("loquet ping")
+        shell.block("token=")
+        shell.type("loquet acquire --lease 10m nightly-report")
+        for command in lqpages.block(PAGE, "loquet locks").commands:
+            self.assertIn("nightly-report", shell.agree(command) if "force-release" in command else shell.type(command))
+        shell.type("loquet who nightly-report", status=76)

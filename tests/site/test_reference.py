@@ -1,0 +1,124 @@
+"""The commands in the pages of the command line, of HTTP and of the protocol."""
+
+import json
+import pathlib
+import re
+
+import lqpages
+from lqpages import covers
+from lqshell import Case, Shell, isolated, typed
+from machines import Machines, script
+
+PAGE = "docs/command-line.md"
+TOKEN = "1798150000000042"
+
+
+def single_server(page):
+    shell = Shell(page)
+    shell.type("loquetd &")
+    shell.until("loquet ping")
+    return shell
+
+
+def heads(text):
+    return {tuple(line.split()) for line in text.splitlines() if re.fullmatch(r"[A-Z ]{9,}", line)}
+
+
+class CommandLine(Case):
+    def begin(self):
+        self.machines, self.shell = Machines(), Shell(PAGE)
+        self.shell.type("export LOQUET_ENDPOINTS=10.0.0.1,10.0.0.2,10.0.0.3 LOQUET_ADMIN=10.0.0.1,10.0.0.2,10.0.0.3")
+
+    def example(self, beginning, said=None):
+        """Its tables have the columns that the page shows."""
+        said = said or self.shell.block(beginning)
+        self.assertLessEqual(heads(lqpages.block(PAGE, beginning).text), heads(said), said)
+        return said
+
+    def synopsis(self, line, **values):
+        """Runs a line of a synopsis with all that is optional, and the first of its alternatives."""
+        typed[line] += 1
+        command = re.sub(r"  .*|\[[A-Z]+\.\.\.\]|\|\S*|\.\.\.|[][]", "", line)
+        command = re.sub(r"\b[A-Z]+\b", lambda word: str(values[word[0]]), command)
+        return self.shell.type(command + {"top": " --count 1", "force-release": " --yes"}.get(command.split()[1], ""))
+
+    @covers(PAGE, "Command line")
+    @isolated
+    def test_synopsis(self):
+        self.begin()
+        values = dict(TIME="10m", COMMAND="true", PREFIX="key", NODE=2, S=1, N=2, DIR="folder")
+        for number, line in enumerate(lqpages.commands_under(PAGE, "Command line")):
+            if line.split()[1] not in ("acquire", "run"):
+                values["TOKEN"] = int(self.shell.type(f"loquet acquire --wait 60 --lease 10m key{number}"))
+            self.synopsis(line, KEY=f"key{number}", FILE=f"file{number}", **values)
+
+    @covers(PAGE, "loquet member")
+    @isolated
+    def test_member(self):
+        self.begin()
+        for line in lqpages.commands_under(PAGE, "loquet member"):
+            verb = line.split()[2]
+            said = self.synopsis(line, NODE=2 if verb == "transfer" else 4, OLD=3, NEW=5, ADDRESS=f"10.0.0.{4 + (verb == 'replace')}:7312")
+            if verb == "add":
+                self.machines.start(4, 4, said)
+                self.machines.start(5, 5, said.replace("= 4;", "= 5;").replace("10.0.0.4", "10.0.0.5"))
+                self.shell.type("LOQUET_ADMIN+=,10.0.0.4,10.0.0.5")
+        self.machines.wait(1, 2, 5)
+
+    @covers(PAGE, "Who holds a lock", "loquet locks", "loquet show", "loquet why", "loquet force-release", "loquet status")
+    @isolated
+    def test_looking(self):
+        self.begin()
+        shell = self.shell
+        shell.filled[TOKEN] = shell.type("loquet acquire --wait 60 --lease 3 nightly").strip()
+        shell.type("loquet acquire --name 'web-3/4711 deploy' --wait 60 --lease 10m nightly")
+        shell.type("loquet acquire --name db-1 --wait 10m nightly &")
+        shell.until("loquet show nightly | grep db-1")
+        acquire, who = lqpages.commands_under(PAGE, "Who holds a lock")
+        self.assertIn("'nightly' is held by web-3/4711 deploy", shell.type(acquire, status=75))
+        self.example("$ loquet acquire", shell.type(who))
+        for name in ("locks", "show", "status"):
+            self.example(f"$ loquet {name}")
+        self.assertIn("ran out", self.example("$ loquet why"))
+        self.example("$ loquet force-release", shell.agree(*lqpages.commands_under(PAGE, "loquet force-release")))
+        shell.type("wait $!")
+
+    @isolated
+    def test_configuration_file(self):
+        Machines()
+        pathlib.Path("loquet.conf").write_text(lqpages.block(PAGE, "endpoints =").text)
+        self.assertIn("token", json.loads(Shell().type("loquet acquire --config loquet.conf key")))
+
+    @covers(PAGE, "A cron job on several hosts")
+    @isolated
+    def test_cron(self):
+        shell = single_server(PAGE)
+        script("nightly", "echo ran")
+        shell.filled = {"0 2 * * *": "", "/usr/local/bin/": "./"}
+        (line,) = lqpages.commands_under(PAGE, "A cron job on several hosts")
+        self.assertEqual([shell.attempt(line), shell.attempt(line)], [(0, "ran\n"), (75, "")])
+
+    @covers(PAGE, "loquet bench")
+    @isolated
+    def test_bench(self):
+        shell = single_server(PAGE)
+        shell.filled["--seconds 10"] = "--seconds 1"
+        self.assertIn("\n0 errors", shell.section("loquet bench"))
+
+
+class WithoutAClient(Case):
+    @covers("docs/locks-api.md", "Locks over HTTP", "Release by force")
+    @isolated
+    def test_http(self):
+        shell = single_server("docs/locks-api.md")
+        self.assertIn(shell.type("loquet acquire --lease 10m nightly-report").strip(), shell.section("Locks over HTTP"))
+        shell.filled[TOKEN] = shell.type("loquet acquire --lease 10m nightly").strip()
+        shell.section("Release by force")
+        self.assertIn("web-3 hangs", shell.type("loquet why nightly"))
+
+    @covers("docs/protocol.md", "Frames")
+    @isolated
+    def test_frames(self):
+        shell = single_server("docs/protocol.md")
+        for answer in b"AT":
+            self.assertRegex(shell.section("Frames"), f"^00000000: {answer:x}")
