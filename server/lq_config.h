@@ -51,7 +51,7 @@ struct lq_config {
     char initial_cluster[LQ_CONFIG_LIST];
     char cluster_name[LQ_CONFIG_TEXT];
     char cluster_id[LQ_CONFIG_ID];
-    bool bootstrap;
+    bool bootstrap, disk_thread;
     uint64_t heartbeat_ms, election_ms, origin_timeout_ms;
     uint64_t segment_bytes, entry_bytes, outbox_bytes;
     uint64_t snapshot_entries, snapshot_bytes, trailing_entries;

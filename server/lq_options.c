@@ -124,6 +124,8 @@ static const struct lq_option options[] = {
            "waiters of a node that was silent for this long leave the queues"),
     BYTES("segment-bytes", LQ_GROUP_CLUSTER, "8M", 4096, UINT64_C(1) << 30, segment_bytes,
           "size of a journal file, a multiple of 512"),
+    SWITCH("disk-thread", LQ_GROUP_CLUSTER, false, disk_thread,
+           "have a thread write the journal, as where io_uring is not allowed"),
     BYTES("entry-bytes", LQ_GROUP_CLUSTER, "64K", 1024, UINT64_C(1) << 20, entry_bytes,
           "most commands that go into one log entry; the same at all nodes"),
     NUMBER("snapshot-entries", "N", LQ_GROUP_CLUSTER, "262144", 1, COUNT_MAX, snapshot_entries,

@@ -1,6 +1,7 @@
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
 #include "lq_file.h"
+#include "lq_log.h"
 #include "lq_mem.h"
 
 #include <dirent.h>
@@ -10,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -183,6 +185,16 @@ const struct lq_datadir_file *lq_datadir_files_find(const struct lq_datadir_file
 
 /* ---- Reading one. */
 
+/* See open_direct in lq_disk_ring.c. */
+static void await_writer(int fd, const char *name)
+{
+    if (flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+        lq_log(LQ_LOG_INFO, "waits for a write of an earlier process", LQ_TEXT("file", name));
+        while (flock(fd, LOCK_SH) != 0 && errno == EINTR) {
+        }
+    }
+}
+
 /* After a sync that failed the cache shows what is not on the disk, and the next sync says nothing
  * about it. So what is clean now is dropped, and what is read is what the disk has. */
 static int make_durable(int fd, enum lq_datadir_how how)
@@ -201,6 +213,9 @@ bool lq_datadir_read(struct lq_datadir *dir, const char *name, uint64_t max,
     int error = lq_file_open(dir->fd, name, O_RDONLY, &fd);
     const char *what = "open";
     bytes->len = 0;
+    if (error == 0 && how == LQ_DATADIR_DISTRUST) {
+        await_writer(fd, name);
+    }
     if (error == 0) {
         what = "sync";
         error = make_durable(fd, how);

@@ -58,11 +58,16 @@ void lq_disk_answer(struct lq_disk_op *op, enum lq_disk_answer_kind kind)
     op->answer.is_incoming = op->effect.snapshot.is_incoming;
 }
 
-void lq_disk_finish(struct lq_disk *disk, struct lq_disk_op *op)
+void lq_disk_hand_in(struct lq_disk *disk, struct lq_disk_op *op)
 {
     LQ_CHECK(pthread_mutex_lock(&disk->mutex) == 0);
     lq_list_append(&disk->finished, &op->in_queue);
     LQ_CHECK(pthread_mutex_unlock(&disk->mutex) == 0);
+}
+
+void lq_disk_finish(struct lq_disk *disk, struct lq_disk_op *op)
+{
+    lq_disk_hand_in(disk, op);
     LQ_CHECK(uv_async_send(&disk->async) == 0);
 }
 
@@ -123,10 +128,27 @@ static void follow_incoming(struct lq_disk *disk, const struct lq_effect *effect
     }
 }
 
+static void add_to_journal(struct lq_disk *disk, struct lq_disk_op *op)
+{
+    bool is_alone = disk->n_journal_ops++ == 0;
+    if (!is_alone) { /* no replica does that; but the order of a lane is promised */
+        lq_disk_ring_wait(disk);
+    }
+    if (!is_alone || disk->ring == NULL || op->effect.kind != LQ_EFFECT_WRITE || disk->has_failed ||
+        !lq_disk_ring_write(disk, op)) {
+        lq_disk_lane_add(&disk->journal_lane, op);
+    }
+}
+
 void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect)
 {
     struct lq_disk_op *op = new_op(disk, effect);
+    struct lq_disk_lane *lane = lane_of(disk, effect->kind);
     op->effect.bytes = NULL;
+    if (lane == &disk->journal_lane) {
+        add_to_journal(disk, op);
+        return;
+    }
     if (effect->kind == LQ_EFFECT_SNAPSHOT_WRITE) {
         follow_incoming(disk, effect);
         op->room = effect->len;
@@ -141,7 +163,7 @@ void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect)
     if (effect->kind == LQ_EFFECT_SNAPSHOT_WRITE && op->room > 0) {
         memcpy(op->bytes, effect->bytes, effect->len);
     }
-    lq_disk_lane_add(lane_of(disk, effect->kind), op);
+    lq_disk_lane_add(lane, op);
 }
 
 /* ---- Taking. */
@@ -176,11 +198,13 @@ bool lq_disk_take(struct lq_disk *disk, struct lq_disk_answer *ret_answer)
         recycle(disk, disk->taken);
         disk->taken = NULL;
     }
+    lq_disk_ring_look(disk);
     while (!disk->is_over && (op = next_finished(disk)) != NULL) {
         if (op == &disk->failure) {
             disk->is_over = true;
         } else if (op->has_answer) {
             disk->taken = op;
+            disk->n_journal_ops -= lane_of(disk, op->effect.kind) == &disk->journal_lane;
             count(disk, op);
         } else {
             recycle(disk, op);
@@ -258,7 +282,9 @@ static void on_closed(uv_handle_t *handle)
 void lq_disk_stop(struct lq_disk *disk)
 {
     disk->is_stopping = true;
+    lq_disk_ring_wait(disk);
     lq_disk_lane_join(&disk->journal_lane);
+    lq_disk_ring_close(disk);
     lq_disk_lane_join(&disk->files_lane);
     lq_disk_lane_join(&disk->snapshots_lane);
     lq_file_close(&disk->journal.fd);

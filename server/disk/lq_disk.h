@@ -59,6 +59,10 @@ struct lq_disk_counters {
  * there to be taken. Never NULL: failing to make a thread is the end of the process. */
 struct lq_disk *lq_disk_start(uv_loop_t *loop, const struct lq_datadir *dir);
 
+/* Before the first effect: has the journal written through io_uring, where that can be. The log says
+ * whether it is. */
+void lq_disk_use_ring(struct lq_disk *disk);
+
 /* Takes a disk effect: one from ALLOCATE to DELETE, or SNAPSHOT_*. Bytes of a WRITE or SEGMENT stay
  * the replica's and unchanged until its answer; others are copied. */
 void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect);

@@ -51,7 +51,7 @@ struct lq_disk_lane {
     bool is_poked; /* idle is to look again */
 };
 
-/* Of the journal's thread: the segment that is written now. */
+/* Of the journal's thread, or of the ring while that has nothing to do: the segment that is written now. */
 struct lq_disk_journal {
     int fd;                 /* -1: none yet */
     uint64_t number, bytes; /* of the open segment */
@@ -80,6 +80,7 @@ struct lq_disk {
     uv_async_t async;
     struct lq_disk_lane journal_lane, files_lane, snapshots_lane;
     struct lq_disk_journal journal;
+    struct lq_disk_ring *ring; /* NULL: it has none */
     struct lq_disk_spare spare;
     struct lq_disk_part parts[2]; /* by is_incoming */
     struct {
@@ -98,6 +99,7 @@ struct lq_disk {
     /* the loop's thread */
     struct lq_list free;
     struct lq_disk_op *taken; /* whose answer was handed out last */
+    size_t n_journal_ops;     /* submitted, and not taken back yet */
     bool is_over;             /* FAILED was taken */
     struct lq_disk_counters counters;
     uint64_t incoming_len; /* of the incoming snapshot's file, once all that was submitted is
@@ -120,6 +122,9 @@ void lq_disk_lane_join(struct lq_disk_lane *lane);
 /* Appends an operation to the finished ones and wakes the loop. */
 void lq_disk_finish(struct lq_disk *disk, struct lq_disk_op *op);
 
+/* The same in the loop, which is awake. */
+void lq_disk_hand_in(struct lq_disk *disk, struct lq_disk_op *op);
+
 /* Notes the answer of an operation. */
 void lq_disk_answer(struct lq_disk_op *op, enum lq_disk_answer_kind kind);
 
@@ -133,7 +138,25 @@ void lq_disk_journal_carry_out(struct lq_disk *disk, struct lq_disk_op *op);
 void lq_disk_files_carry_out(struct lq_disk *disk, struct lq_disk_op *op);
 void lq_disk_snapshots_carry_out(struct lq_disk *disk, struct lq_disk_op *op);
 
+/* A WRITE that began then is durable. */
+void lq_disk_journal_written(struct lq_disk *disk, struct lq_disk_op *op, uint64_t start_us);
+
 /* Makes a spare file ahead of its time, if one is wanted. */
 uint64_t lq_disk_spare_idle(struct lq_disk *disk);
+
+/* ---- lq_disk_ring.c. But for the write, each does nothing without a ring. */
+
+/* The journal's thread has written the open segment up to `end`. */
+void lq_disk_ring_prepare(struct lq_disk *disk, uint64_t end);
+
+/* Begins a WRITE while the journal's lane has nothing else. False: it is for the thread. */
+bool lq_disk_ring_write(struct lq_disk *disk, struct lq_disk_op *op);
+
+/* Finishes that write if it is over; or once it is. */
+void lq_disk_ring_look(struct lq_disk *disk);
+void lq_disk_ring_wait(struct lq_disk *disk);
+
+/* After the wait, and the end of the journal's thread. */
+void lq_disk_ring_close(struct lq_disk *disk);
 
 #endif

@@ -63,6 +63,13 @@ static int open_segment(struct lq_disk *disk, uint64_t number, const char *name)
     return error;
 }
 
+void lq_disk_journal_written(struct lq_disk *disk, struct lq_disk_op *op, uint64_t start_us)
+{
+    want_spare_in_time(disk, op->effect.write.offset + op->effect.write.len);
+    op->took_us = lq_clock_us() - start_us;
+    lq_disk_answer(op, LQ_DISK_WRITTEN);
+}
+
 static void write_batch(struct lq_disk *disk, struct lq_disk_op *op)
 {
     const struct lq_journal_write *write = &op->effect.write;
@@ -78,9 +85,8 @@ static void write_batch(struct lq_disk *disk, struct lq_disk_op *op)
         lq_disk_fail(disk, name, "write to the journal", error);
         return;
     }
-    want_spare_in_time(disk, write->offset + write->len);
-    op->took_us = lq_clock_us() - start_us;
-    lq_disk_answer(op, LQ_DISK_WRITTEN);
+    lq_disk_ring_prepare(disk, write->offset + write->len);
+    lq_disk_journal_written(disk, op, start_us);
 }
 
 /* ---- SEGMENT. */
@@ -146,6 +152,7 @@ static void next_segment(struct lq_disk *disk, struct lq_disk_op *op)
     disk->journal.fd = fd;
     disk->journal.number = op->effect.write.number;
     disk->journal.bytes = size_of(fd);
+    lq_disk_ring_prepare(disk, op->effect.write.offset + op->effect.write.len);
     want_spare(disk);
     lq_disk_answer(op, LQ_DISK_SEGMENT_READY);
 }

@@ -145,10 +145,13 @@ class Stalled(DiskCase):
         """A follower loses its power while a batch of many sectors is on the way to its disk: it says so and goes on."""
         node, key_ends = self.others[0], [b"-%d" % n + b"x" * 900 for n in range(20)]
         with lqwire.Connection(self.leader.client) as c:
-            node.layer.stall("sync", "segment-*")
+            last = self.leader.samples()['loquet_log_index{kind="last"}']
+            wait_until("no other batch is due", lambda: node.samples()['loquet_log_index{kind="durable"}'] >= last)
+            rule = node.layer.stall("sync", "segment-*")
             keys = [self.key() + end for end in key_ends]
             c.send(b"".join(lqwire.acquire_frame(key, self.owner(), lease=200) for key in keys))
             tokens = {answer.key: answer.token for answer in c.receive_many(len(keys))}
+            wait_until("it is on its way", lambda: rule.hits > 0)
             node.kill()
             node.layer.heal()
             node.layer.power_loss(self.random.getrandbits(32), "each")

@@ -4,11 +4,11 @@ if(LOQUET_SANITIZE)
     return()
 endif()
 add_library(lqfaults SHARED faults_book.c faults_control.c faults_data.c faults_hooks.c faults_names.c faults_paths.c
-                            faults_refused.c)
+                            faults_refused.c faults_ring.c)
 # Placed after lq_strict and in one piece, so that CMake does not drop any part as a repetition.
 add_library(lq_unfortified INTERFACE)
 target_compile_options(lq_unfortified INTERFACE "SHELL:-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=0")
-target_link_libraries(lqfaults PRIVATE lq_strict lq_unfortified ${CMAKE_DL_LIBS} pthread)
+target_link_libraries(lqfaults PRIVATE lq_strict lq_unfortified ${CMAKE_DL_LIBS} pthread PkgConfig::URING)
 
 # A clock that the system corrects, loaded in the same way.
 add_library(lqslew SHARED slew.c)

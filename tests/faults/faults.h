@@ -10,6 +10,7 @@
  *   faults_data.c      writes, sizes, syncs
  *   faults_names.c     creating, renaming, removing
  *   faults_hooks.c     the functions of libc that are replaced
+ *   faults_ring.c      writes through liburing
  *   faults_refused.c   those by which a file could be changed unseen: they end the process
  *
  * Rules of the house: a record is in the book before its effect is on the file, so a kill between

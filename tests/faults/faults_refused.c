@@ -249,7 +249,7 @@ static bool sort_by_name(long number, const long a[6], long *ret_result)
     }
 }
 
-/* Queues of work for the kernel can hide any write. */
+/* Queues of work for the kernel can hide any write. (liburing does not come by here.) */
 static void refuse_call(long number)
 {
     bool is_queue = number == SYS_io_uring_setup || number == SYS_io_setup || number == SYS_openat2;
