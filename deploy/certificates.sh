@@ -10,6 +10,8 @@
 #   --admin NAME[=KEY]          may do all: release by force, and without KEY change the cluster
 #   --revoke NAME               lock out every certificate that was made for NAME so far
 #   --renew                     make those that are named anew, although they are there
+#   --new-ca                    make another CA, which signs from now on; ca.pem has the old one, too
+#   --drop-old-ca               take the old one out of ca.pem, once all certificates are renewed
 #   --days N                    how long new certificates are valid (default 365; the CA: 3650)
 #   --dir DIR                   where all of it is kept (default ./certificates)
 set -euo pipefail
@@ -70,12 +72,13 @@ want() {
     kinds+=("$1") names+=("$name") details+=("$detail")
 }
 
-dir=certificates days=365 renews='' kinds=() names=() details=() revokes=()
+dir=certificates days=365 renews='' ca_step='' kinds=() names=() details=() revokes=()
 while [ $# -gt 0 ]; do
     case $1 in
     --*=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" && continue ;;
     -h | --help) usage && exit 0 ;;
     --renew) renews=yes && shift && continue ;;
+    --new-ca | --drop-old-ca) ca_step=$1 && shift && continue ;;
     --dir | --days | --node | --client | --viewer | --browser | --admin | --revoke) ;;
     *) give_up 64 "there is no option '$1': see --help" ;;
     esac
@@ -88,7 +91,7 @@ while [ $# -gt 0 ]; do
     esac
     shift 2
 done
-[ $((${#names[@]} + ${#revokes[@]})) -gt 0 ] || { usage >&2 && exit 64; }
+[ $((${#names[@]} + ${#revokes[@]} + ${#ca_step})) -gt 0 ] || { usage >&2 && exit 64; }
 [[ $days =~ ^[1-9][0-9]{0,3}$ && $days -le 3650 ]] || give_up 64 "--days takes a number from 1 to 3650, not '$days'"
 command -v openssl >/dev/null || give_up 1 "needs the program openssl: apt-get install openssl"
 dir=$(realpath -m -- "$dir")
@@ -126,14 +129,25 @@ sign() {
 make_ca() {
     sign "Loquet CA $(openssl rand -hex 4)" 3650 $'basicConstraints=critical,CA:true,pathlen:0\nkeyUsage=critical,keyCertSign,cRLSign' \
         -selfsign -keyfile key.pem
+    [ ! -e "$dir/ca.pem" ] || cat "$dir/ca.pem" >>cert.pem
     mv key.pem "$dir/ca.key"
     mv cert.pem "$dir/ca.pem"
+}
+
+drop_old_ca() {
+    local cert
+    openssl x509 -in "$dir/ca.pem" -out newest.pem
+    for cert in "$dir"/*/cert.pem; do
+        [ ! -e "$cert" ] || openssl verify -no_check_time -trusted newest.pem "$cert" >/dev/null 2>&1 ||
+            give_up 1 "$cert is still of the old CA: --renew or --revoke it first"
+    done
+    mv newest.pem "$dir/ca.pem"
 }
 
 make_certificate() {
     local name=$1 purpose=${purposes[$1]}
     local extensions=$'basicConstraints=critical,CA:false\nkeyUsage=critical,digitalSignature\nextendedKeyUsage=clientAuth'
-    [ "$purpose" = client ] || extensions+=$',serverAuth\nsubjectAltName='${purpose#node }
+    [ "$purpose" = client ] || extensions+=$',serverAuth\nsubjectAltName='"URI:loquet:$name,${purpose#node }"
     [ -e "$dir/ca.key" ] || give_up 1 "$dir/ca.key is missing: without it that CA signs nothing"
     sign "$name" "$days" "$extensions" -cert "$dir/ca.pem" -keyfile "$dir/ca.key"
     cat cert.pem >>"$dir/.issued/$name.pem"
@@ -152,15 +166,16 @@ make_bundle() (
         -keypbe PBE-SHA1-3DES -certpbe PBE-SHA1-3DES -macalg sha1 -out browser.p12
 )
 
-# allow KIND NAME KEY. A name that has that right on some keys does not get all of them by being named again.
+# allow KIND NAME KEY. Only a new name gets all keys without saying so: the rules of another may have been narrowed.
 allow() {
     local -A rights=([client]=lock [viewer]=see [browser]=see [admin]=admin)
-    local right=${rights[$1]}
-    if [ -z "$3" ] && grep -qiE "^\s*$right\s+${2//./\\.}\s" "$dir/rights"; then
-        return
+    local rule="${rights[$1]} $2 ${3:-*}"
+    if [ -z "$3" ] && [ -e "$dir/.issued/$2.for" ]; then
+        echo "the rights of $2 stay as they are; to add one, give NAME=KEY"
+    elif ! grep -qxF "$rule" "$dir/rights"; then
+        [ -z "$(tail -c 1 "$dir/rights")" ] || echo >>"$dir/rights"
+        printf '%s\n' "$rule" | tee -a "$dir/rights" | sed 's/^/new rule: /'
     fi
-    [ -z "$(tail -c 1 "$dir/rights")" ] || echo >>"$dir/rights"
-    grep -qxF "$right $2 ${3:-*}" "$dir/rights" || printf '%s\n' "$right $2 ${3:-*}" >>"$dir/rights"
 }
 
 revoke() {
@@ -208,21 +223,22 @@ exec 9<"$dir" && flock 9
 work=$(mktemp -d "$dir/.work.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 cd "$work"
-[ -e "$dir/ca.pem" ] || make_ca
+[[ -e $dir/ca.pem && $ca_step != --new-ca ]] || make_ca
 [ -e "$dir/rights" ] || echo '# RIGHT NAME KEY: see, lock or admin; a name or key that ends in * is a prefix.' >"$dir/rights"
-touch "$dir/revoked.pem"
+[ -e "$dir/revoked.pem" ] || echo '# Certificates that are locked out, or CRLs.' >"$dir/revoked.pem"
 for name in "${revokes[@]}"; do
     revoke "$name"
 done
 for i in "${!names[@]}"; do
     name=${names[i]} verb=kept
+    [ "${kinds[i]}" = node ] || allow "${kinds[i]}" "$name" "${details[i]}"
     if [ ! -e "$dir/$name/cert.pem" ] || [ -n "$renews" ]; then
         make_certificate "$name"
         verb=made
     fi
-    [ "${kinds[i]}" = node ] || allow "${kinds[i]}" "$name" "${details[i]}"
     [ "${kinds[i]}" != browser ] || [ -e "$dir/$name/browser.p12" ] || make_bundle "$name"
     echo "$verb $dir/$name/, valid until $(openssl x509 -noout -enddate -dateopt iso_8601 -in "$dir/$name/cert.pem" | cut -c10-19)"
 done
+[ "$ca_step" != --drop-old-ca ] || drop_old_ca
 fill_folders
 tell

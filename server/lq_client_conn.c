@@ -183,6 +183,7 @@ static bool read_once(struct lq_client_conn *link)
         lq_session_eof(link->session);
         break;
     case LQ_STREAM_BROKEN:
+        lq_security_broken(server->security, LQ_PORT_CLIENT, &link->stream);
         lq_client_conn_close(link);
         return false;
     }

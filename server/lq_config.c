@@ -97,10 +97,10 @@ static bool check_security(const struct lq_config *config, struct lq_config_erro
         why = "--ca, --peer-ca: need --cert and --key of this server";
     } else if (config->rights[0] != '\0' && !has_ca) {
         why = "--rights: needs --ca, since names come from the certificates of clients";
-    } else if (config->revoked[0] != '\0' && !has_any_ca) {
+    } else if (config->revoked[0] != '\0' && !has_ca) {
         why = "--revoked: needs --ca, since nobody is asked for a certificate without it";
-    } else if (config->node_id != 0 && has_cert && !has_any_ca) {
-        why = "--cert: a node needs --ca or --peer-ca too, to know the other nodes";
+    } else if (config->node_id != 0 && has_cert && !has_ca) {
+        why = "--cert: a node needs --ca too, to know clients and other nodes";
     } else if (strcmp(config->tls_min, "1.3") != 0 && strcmp(config->tls_min, "1.2") != 0) {
         why = "--tls-min: must be 1.3 or 1.2";
     }

@@ -53,6 +53,7 @@ void lq_admin_tunnel_close(struct lq_admin_tunnel *tunnel)
     if (tunnel->link != NULL) {
         tunnel->link->tunnel = NULL;
     }
+    lq_security_broken(tunnel->admin->user.security, LQ_PORT_ADMIN, &tunnel->client.stream);
     lq_list_remove(&tunnel->in_tunnels);
     tunnel->admin->n_tunnels--;
     uv_close((uv_handle_t *)&tunnel->timer, on_closed);

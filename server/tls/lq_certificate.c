@@ -117,6 +117,21 @@ bool lq_certificate_is_for(gnutls_x509_crt_t cert, const char *purpose)
     return false;
 }
 
+/* GnuTLS turns to the CN if there is neither a DNS name nor an address. */
+bool lq_certificate_is_of(gnutls_x509_crt_t cert, const char *host)
+{
+    int kind = 0;
+    for (unsigned i = 0; i < NAMES_MAX && kind != GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE; i++) {
+        uint8_t name[NAME_BYTES];
+        size_t len = sizeof name;
+        kind = gnutls_x509_crt_get_subject_alt_name(cert, i, name, &len, NULL);
+        if (kind == GNUTLS_SAN_DNSNAME || kind == GNUTLS_SAN_IPADDRESS) {
+            return gnutls_x509_crt_check_hostname(cert, host) != 0;
+        }
+    }
+    return false;
+}
+
 void lq_certificate_date(int64_t time_s, char ret_text[LQ_CERTIFICATE_DATE])
 {
     time_t time = (time_t)time_s;

@@ -32,6 +32,9 @@ void lq_certificate_names(gnutls_x509_crt_t cert, char ret_names[LQ_CERTIFICATE_
 /* Whether its extended key usage names that purpose, and its key may sign. */
 bool lq_certificate_is_for(gnutls_x509_crt_t cert, const char *purpose);
 
+/* Whether it is for that host, by a DNS name or address. The CN does not count, as with clients. */
+bool lq_certificate_is_of(gnutls_x509_crt_t cert, const char *host);
+
 void lq_certificate_date(int64_t time_s, char ret_text[LQ_CERTIFICATE_DATE]);
 
 #endif

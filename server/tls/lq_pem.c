@@ -53,9 +53,33 @@ static bool has_only_remarks(const gnutls_datum_t *text)
     return true;
 }
 
+/* Words may stand between blocks, as tools write them. But what looks like DER, UTF-16 or a block
+ * without its beginning was meant to count. */
+static const char *stray_in(const gnutls_datum_t *text)
+{
+    unsigned char *end = text->data + text->size;
+    int n_open = 0;
+    for (unsigned char *at = text->data; at < end; at++) {
+        size_t left = (size_t)(end - at);
+        if (*at < '\t') {
+            return "a part of it is not in PEM form, but DER or UTF-16";
+        }
+        n_open += left >= 11 && memcmp(at, "-----BEGIN ", 11) == 0;
+        n_open -= left >= 9 && memcmp(at, "-----END ", 9) == 0;
+        if (n_open < 0) {
+            return "a BEGIN line is missing or damaged";
+        }
+    }
+    return NULL;
+}
+
 const char *lq_pem_read(struct lq_pem *pem, const gnutls_datum_t *text)
 {
     unsigned char *end = text->data + text->size, *at = find(text->data, end, "-----BEGIN ");
+    const char *stray = stray_in(text);
+    if (stray != NULL) {
+        return stray;
+    }
     while (at != NULL) {
         unsigned char *next = find(at + 1, end, "-----BEGIN ");
         const char *why =

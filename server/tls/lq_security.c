@@ -4,6 +4,7 @@
 #include "lq_clock.h"
 #include "lq_list.h"
 #include "lq_log.h"
+#include "lq_option.h"
 
 #define DAY_S     86400
 #define WARN_DAYS 14
@@ -46,6 +47,17 @@ void lq_security_denied(struct lq_security *security, const char *address, const
         lq_log(LQ_LOG_WARN, msg, LQ_TEXT("name", names), LQ_TEXT("address", address),
                LQ_TEXT("right", lq_right_word(need->right)),
                lq_log_bytes(what, need->key, need->key_len));
+    }
+}
+
+void lq_security_broken(struct lq_security *security, enum lq_port_kind port,
+                        const struct lq_stream *stream)
+{
+    const struct lq_tls_fault *fault = lq_tls_fault(stream);
+    char address[LQ_STREAM_ADDRESS];
+    if (fault != NULL) {
+        lq_stream_address(stream->fd, address);
+        lq_security_refused(security, port, address, "", fault->why);
     }
 }
 
@@ -127,6 +139,15 @@ static void read_files(uv_work_t *work)
 {
     struct lq_security *security = LQ_CONTAINER(work, struct lq_security, work);
     security->read = lq_trust_load(security->config, &security->read_error);
+    if (security->read != NULL && security->read->is_revoked_empty &&
+        security->trust->n_revoked > 0) {
+        (void)lq_config_fail(
+            &security->read_error,
+            "--revoked %s: it is empty; to lift all revocations, write a line that begins with #",
+            security->config->revoked);
+        lq_trust_drop(security->read);
+        security->read = NULL;
+    }
 }
 
 static void on_read(uv_work_t *work, int status)

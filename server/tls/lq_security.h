@@ -59,6 +59,10 @@ void lq_security_refused(struct lq_security *security, enum lq_port_kind port, c
 void lq_security_denied(struct lq_security *security, const char *address, const char *names,
                         const struct lq_need *need);
 
+/* The same for a stream that ends, if TLS has failed on it. */
+void lq_security_broken(struct lq_security *security, enum lq_port_kind port,
+                        const struct lq_stream *stream);
+
 /* Whole days until then, rounded down. */
 int64_t lq_security_days(int64_t ends_s);
 

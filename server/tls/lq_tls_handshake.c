@@ -103,7 +103,7 @@ static bool judge(struct lq_tls *tls, const struct lq_pem *chain, struct lq_tls_
     lq_free(tls->identity);
     tls->identity = lq_trust_judge(tls->trust, tls->port, chain, ret_fault);
     return tls->identity != NULL &&
-           (tls->host == NULL || gnutls_x509_crt_check_hostname(chain->certs[0], tls->host) != 0 ||
+           (tls->host == NULL || lq_certificate_is_of(chain->certs[0], tls->host) ||
             lq_tls_fail(ret_fault, GNUTLS_A_BAD_CERTIFICATE,
                         "its certificate does not name the host %s", tls->host));
 }
@@ -134,7 +134,7 @@ bool lq_tls_is_of(const struct lq_stream *stream, const char *host)
 {
     struct lq_pem chain = {0};
     bool is_of = lq_tls_identity(stream) != NULL && read_chain(stream->tls->session, &chain) &&
-                 chain.n_certs > 0 && gnutls_x509_crt_check_hostname(chain.certs[0], host) != 0;
+                 chain.n_certs > 0 && lq_certificate_is_of(chain.certs[0], host);
     lq_pem_done(&chain);
     return is_of;
 }
@@ -193,5 +193,12 @@ enum lq_shake lq_tls_shake(struct lq_stream *stream)
         errno = tls->write_error;
         return LQ_SHAKE_ENDED;
     }
-    return tls->out.len > 0 ? LQ_SHAKE_WRITE : tls->is_shaken ? LQ_SHAKE_DONE : LQ_SHAKE_READ;
+    if (tls->out.len > 0 || !tls->is_shaken) {
+        return tls->out.len > 0 ? LQ_SHAKE_WRITE : LQ_SHAKE_READ;
+    }
+    gnutls_credentials_clear(
+        tls->session); /* so that an old connection keeps no old trust in memory */
+    lq_trust_drop(tls->trust);
+    tls->trust = NULL;
+    return LQ_SHAKE_DONE;
 }

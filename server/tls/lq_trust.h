@@ -45,6 +45,7 @@ struct lq_trust {
     struct lq_anchors clients, peers; /* without peer_ca, the first are for both */
     struct lq_cert_mark *revoked;     /* sorted */
     size_t n_revoked;
+    bool is_revoked_empty;    /* that file has no byte, as while it is overwritten */
     struct lq_rights *rights; /* NULL: all may do all */
     int64_t ends_s;           /* of the own certificate */
     int64_t ca_ends_s;        /* of the CA that ends first; INT64_MAX without any */

@@ -142,6 +142,7 @@ static const char *take_revoked(struct loading *loading, const gnutls_datum_t *t
     }
     lq_pem_done(&pem);
     trust->revoked = (struct lq_cert_mark *)marks.bytes;
+    trust->is_revoked_empty = text->size == 0;
     trust->n_revoked = marks.len / sizeof(struct lq_cert_mark);
     if (trust->revoked != NULL) {
         qsort(trust->revoked, trust->n_revoked, sizeof(struct lq_cert_mark), lq_cert_mark_compare);
@@ -205,6 +206,14 @@ static bool take_file(struct loading *loading, const char *option, const char *p
 
 /* ---- All together. */
 
+static bool has_odd_key(gnutls_x509_crt_t cert)
+{
+    unsigned bits = 0;
+    int kind = gnutls_x509_crt_get_pk_algorithm(cert, &bits);
+    return kind == GNUTLS_PK_DSA || kind == GNUTLS_PK_EDDSA_ED448 ||
+           bits < (kind == GNUTLS_PK_RSA || kind == GNUTLS_PK_RSA_PSS ? 2048 : 256);
+}
+
 /* As others will judge it: a wrong file is better found here than by the loss of all links. */
 static bool is_acceptable(const struct loading *loading, struct lq_tls_fault *ret_fault)
 {
@@ -213,6 +222,9 @@ static bool is_acceptable(const struct loading *loading, struct lq_tls_fault *re
     struct lq_address peer;
     if (!lq_trust_is_in_time(&loading->own, &loading->trust->ends_s, ret_fault)) {
         return false;
+    }
+    if (has_odd_key(cert)) {
+        return lq_tls_fail(ret_fault, 0, "its key is too weak, or not RSA, ECDSA or Ed25519");
     }
     if (loading->config->node_id == 0) {
         return lq_certificate_is_for(cert, GNUTLS_KP_TLS_WWW_SERVER) ||
@@ -225,7 +237,7 @@ static bool is_acceptable(const struct loading *loading, struct lq_tls_fault *re
     }
     lq_free(identity);
     return !lq_address_parse(loading->config->peer, &peer) ||
-           gnutls_x509_crt_check_hostname(cert, peer.host) != 0 ||
+           lq_certificate_is_of(cert, peer.host) ||
            lq_tls_fail(ret_fault, 0, "its certificate does not name the host of --peer, %s",
                        peer.host);
 }

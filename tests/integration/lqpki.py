@@ -96,9 +96,9 @@ class Authority:
             file.write(content)
         return path
 
-    def issue(self, name, names=(), usage=CLIENT, valid=(-DAY, 365 * DAY), self_signed=False):
+    def issue(self, name, names=(), usage=CLIENT, valid=(-DAY, 365 * DAY), self_signed=False, key=None):
         """`name` is the CN; `names` are DNS names, addresses and URIs; `valid` is in seconds from now."""
-        key = ec.generate_private_key(ec.SECP256R1())
+        key = key or ec.generate_private_key(ec.SECP256R1())
         draft = _draft(name, key, valid, False)
         if names:
             draft = draft.add_extension(x509.SubjectAlternativeName([_general_name(each) for each in names]), False)

@@ -2,6 +2,7 @@
 import socket
 import ssl
 
+from cryptography.hazmat.primitives.asymmetric import ec, ed448, ed25519, rsa
 from securecase import REFUSED, SecureCase, text_of, wait_until
 
 import lqpki
@@ -52,6 +53,13 @@ class Wrong(SecureCase):
         self.assertLogged(server, REFUSED, "does not speak TLS", port="client")
         self.assertFree(self.to(server, self.worker), b"k")
 
+    def test_a_forged_record_ends_its_connection(self):
+        server = self.single()
+        c = self.probed(server, self.worker)
+        socket.socket.sendall(c.sock, b"\x17\x03\x03\x00\x20" + bytes(32))
+        self.assertRaises(lqwire.Ended, c.ping)
+        self.assertLogged(server, REFUSED, "TLS failed")
+
     def test_tls_1_2_only_on_request(self):
         def old(files):
             context = files.context()
@@ -79,6 +87,11 @@ class Accepted(SecureCase):
         self.grant(self.to(server, nobody), b"k")
         self.assertEqual(self.ask(server, nobody, "GET", "/v1/lock?key=k")[1]["holding"][0]["name"], "127.0.0.1")
         self.assertEqual(self.ask(server, None, "GET", "/v1/status")[1]["error"], "tls")
+
+    def test_other_kinds_of_keys(self):
+        for key in (rsa.generate_private_key(65537, 2048), ec.generate_private_key(ec.SECP384R1()), ed25519.Ed25519PrivateKey.generate()):
+            self.install(self.ca.node(key=key))
+            self.grant(self.to(self.single(), self.ca.client(key=key)), b"k")
 
     def test_an_intermediate_ca_and_its_revocation(self):
         team = lqpki.Authority(self.folder, "team", parent=self.ca)
@@ -191,6 +204,10 @@ class Start(SecureCase):
             (self.flags + ["--ca", self.folder / "half"], "cut off"), (self.flags + ["--revoked", self.folder / "serials"], "PEM form"),
             (self.flags + ["--rights", self.folder / "none"], "No such file"), (self.flags + ["--rights", self.folder / "odd"], "line 1"),
             (self.flags + ["--rights", self.folder / "empty"], "it is empty"),
+            (self.flags[:2] + node + ["--peer-ca", good.ca], "a node needs --ca"),
+            (self.ca.node("localhost", hosts=()).flags() + node + ["--peer=localhost:1"], "does not name the host"),
+            (self.ca.node(key=rsa.generate_private_key(65537, 1024)).flags(), "too weak"),
+            (self.ca.node(key=ed448.Ed448PrivateKey.generate()).flags(), "not RSA, ECDSA or Ed25519"),
             (self.worker.flags(), "serverAuth"), (self.ca.wrong("expired", usage=lqpki.NODE).flags(), "expired at"),
             (self.ca.node(hosts=("elsewhere.example",)).flags() + node, "does not name the host of --peer"),
         ):

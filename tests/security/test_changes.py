@@ -1,6 +1,7 @@
 """Other files, and TLS itself, come to servers that hold locks."""
 import http.client
 import signal
+import ssl
 
 from securecase import REFUSED, SecureCase, text_of, wait_until
 
@@ -57,6 +58,17 @@ class Reload(SecureCase):
                 web.getresponse()
             self.assertAlert(server.address, stolen.context(), "CERTIFICATE_REVOKED")
             self.assertReleased(honest, key, token)
+
+    def test_no_revocation_is_passed_over_or_lifted_by_mistake(self):
+        first, second = text_of(self.worker.cert), text_of(self.ca.client().cert)
+        self.write(revoked=first)
+        server = self.single()
+        for more in (ssl.PEM_cert_to_DER_cert(second), second.encode("utf-16"), second[1:].encode(), None):
+            (self.folder / "revoked").write_bytes(first.encode() + more if more else b"")
+            self.assertFalse(self.reload(server), more)
+        self.write(revoked="#")
+        self.assertTrue(self.reload(server))
+        self.probed(server, self.worker)
 
     def test_also_one_that_was_in_its_handshake(self):
         server = self.single()

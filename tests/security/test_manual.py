@@ -15,7 +15,7 @@ sys.path.append(str(ROOT / "tests/page"))
 import pagecase  # noqa: E402
 
 PAGE = (ROOT / "docs/security.md").read_text()
-MAKE, CONF, USE, RIGHTS, RENEW, REVOKE, CURL, IMPORT, PROXY = map(textwrap.dedent, re.findall(r"\n\n((?:    .*\n)+)", PAGE))
+MAKE, CONF, USE, RIGHTS, RENEW, NEW_CA, REVOKE, CURL, IMPORT, PROXY = map(textwrap.dedent, re.findall(r"\n\n((?:    .*\n)+)", PAGE))
 
 
 class ManualCase(SecureCase):
@@ -59,6 +59,13 @@ class Manual(ManualCase):
             self.assertEqual(self.shell(USE), "one at a time\n")
             self.assertIn("worker lacks the right 'lock' on 'payroll'", self.shell(USE.replace("jobs/nightly", "payroll"), 79))
         self.assertAlert(nodes[2].client, stolen, "CERTIFICATE_REVOKED")
+        for change in NEW_CA.splitlines():
+            self.shell(change)
+            self.assertTrue(self.reload(*nodes))
+            self.shell(USE)
+        stolen.load_verify_locations(self.ops.ca)
+        self.assertAlert(nodes[2].client, stolen, "UNKNOWN_CA")
+        self.shell(USE.replace("jobs/nightly", "payroll"), 79)
         (self.made / "n1/rights").write_text(RIGHTS)
         self.assertTrue(self.reload(nodes[0]))
 
@@ -76,6 +83,12 @@ class Manual(ManualCase):
         ):
             self.assertIn(why, self.shell("deploy/certificates.sh --client new " + words, status))
         self.assertEqual(contents(), before)
+
+    def test_the_script_widens_no_right_and_locks_nobody_out(self):
+        (self.made / "rights").write_text("lock work* jobs/*\n")
+        self.shell(RENEW + REVOKE + "deploy/certificates.sh --new-ca --admin ops")
+        self.assertEqual((self.made / "n1/rights").read_text(), "lock work* jobs/*\n")
+        self.assertIn("still of the old CA", self.shell("deploy/certificates.sh --drop-old-ca", 1))
 
     def test_the_messages_are_the_servers(self):
         source = re.sub(r'"\s+"', "", "".join(path.read_text() for path in (ROOT / "server").rglob("*.c")))
