@@ -2,7 +2,7 @@
 # Installs what a fresh Debian 12 lacks to build, test and measure Loquet. Safe to run again: what is there is left
 # alone, and then nothing is asked of the network.
 #
-# usage: deploy/install-deps.sh [build] [test] [bench] [admin] [clients]     (no group: all of them)
+# usage: deploy/install-deps.sh [build] [test] [bench] [admin] [clients] [packages] [site] [roots]     (no group: all)
 #
 # Packages come from the sources that the system's own apt is set up with. Only for a libraft and a Go that are new enough,
 # Debian 12 needs its backports: where no source has them, the system's own entry is copied for them. Needs root, or sudo.
@@ -10,16 +10,25 @@ set -euo pipefail
 
 build=(gcc libc6-dev make cmake pkg-config libuv1-dev libsodium-dev libxxhash-dev libconfig-dev libjansson-dev
     libunistring-dev liblz4-dev libmicrohttpd-dev libcurl4-openssl-dev libssl-dev libgnutls28-dev openssl python3
-    'libraft-dev>=0.22.1')
+    libsystemd-dev liburing-dev 'libraft-dev>=0.22.1')
 test=(check libsubunit-dev libsqlite3-dev g++ valgrind libc6-dbg clang clang-tidy clang-format libclang-rt-dev python3
-    netcat-openbsd shellcheck git procps iproute2 nftables ethtool libfaketime zsh mandoc python3-cryptography)
+    netcat-openbsd shellcheck git procps iproute2 nftables ethtool libfaketime zsh mandoc python3-cryptography
+    strace socat curl xxd)
 bench=(libhiredis-dev redis-server libnghttp2-dev etcd-server python3)
 # To test the page and the metrics of the admin interface, and to check what is written in JavaScript and Python.
 admin=(chromium chromium-driver python3-selenium fonts-dejavu-core prometheus python3-yaml eslint node-typescript flake8
-    mypy)
+    mypy nginx libnss3-tools)
 # To check the clients in other languages. Go's race detector needs gcc. apt takes nothing from the backports unasked, not even
 # what golang-go depends on.
-clients=(gcc libc6-dev python3 'golang-go>=2:1.21~' 'golang-src>=2:1.21~')
+clients=(gcc libc6-dev python3 'golang-go>=2:1.21~' 'golang-src>=2:1.21~' flake8 mypy python3-build
+    python3-setuptools python3-wheel python3-venv python3-pip postgresql sqlite3)
+# A Node.js from elsewhere brings its own npm, and conflicts with Debian's.
+command -v node >/dev/null || clients+=(nodejs)
+command -v npm >/dev/null || clients+=(npm)
+packages=(build-essential debhelper dh-python pybuild-plugin-pyproject python3-setuptools python3-wheel)
+site=(mkdocs mkdocs-material python3-markdown-it python3-pygments)
+# To try packages and images in clean roots.
+roots=(debootstrap systemd-container lintian e2fsprogs busybox bubblewrap)
 
 say() {
     echo "install-deps: $*" >&2
@@ -162,7 +171,7 @@ disable_service() {
 }
 
 groups=("$@")
-[ ${#groups[@]} -gt 0 ] || groups=(build test bench admin clients)
+[ ${#groups[@]} -gt 0 ] || groups=(build test bench admin clients packages site roots)
 wanted=()
 for group in "${groups[@]}"; do
     case $group in
@@ -171,8 +180,11 @@ for group in "${groups[@]}"; do
     bench) wanted+=("${bench[@]}") ;;
     admin) wanted+=("${admin[@]}") ;;
     clients) wanted+=("${clients[@]}") ;;
+    packages) wanted+=("${packages[@]}") ;;
+    site) wanted+=("${site[@]}") ;;
+    roots) wanted+=("${roots[@]}") ;;
     -h | --help) usage && exit 0 ;;
-    *) give_up "no group is called '$group': give build, test, bench, admin or clients" ;;
+    *) give_up "no group is called '$group': see --help" ;;
     esac
 done
 
@@ -202,14 +214,12 @@ if ! install_without_services "${missing[@]}"; then
     tail -20 "$log" >&2
     give_up "apt-get could not install ${missing[*]}: see above. Without network, install them by other means"
 fi
-case " ${missing[*]} " in
-*" redis-server "*) disable_service redis-server redis ;;
-esac
-case " ${missing[*]} " in
-*" etcd-server "*) disable_service etcd etcd2 ;;
-esac
-case " ${missing[*]} " in
-*" prometheus "*) disable_service prometheus ;;
-esac
+for package in "${missing[@]}"; do
+    case $package in
+    redis-server) disable_service redis-server redis ;;
+    etcd-server) disable_service etcd etcd2 ;;
+    prometheus | nginx | postgresql) disable_service "$package" ;;
+    esac
+done
 mapfile -t missing < <(missing_of "${wanted[@]}")
 [ ${#missing[@]} -eq 0 ] || give_up "apt-get ended well, but these are still missing: ${missing[*]}"
