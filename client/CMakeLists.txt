@@ -20,6 +20,11 @@ else()
     target_sources(lq_client_driver PRIVATE tls/lq_tls_none.c)
 endif()
 
+if(LOQUET_TESTS) # so that compilers and linters see it
+    add_library(lq_client_no_tls OBJECT tls/lq_tls_none.c)
+    target_link_libraries(lq_client_no_tls PRIVATE lq_client_driver)
+endif()
+
 add_library(lq_client_block OBJECT loquet.c lq_client.c lq_lookup.c lq_open_with.c lq_ticket.c lq_worker.c)
 target_link_libraries(lq_client_block PUBLIC lq_client_driver)
 

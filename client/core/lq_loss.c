@@ -20,7 +20,7 @@ static bool blame(struct lq_core *core, struct lq_channel *channel, enum lq_why 
     if (is_excused(channel, why)) {
         return false;
     }
-    lq_secure_hold_back(core, channel, why, now_ms);
+    lq_secure_hold_back(core, channel, now_ms);
     if (channel->phase == LQ_CHANNEL_OPEN && channel->has_answered) {
         lq_channels_leave(core, channel);
         return false;
@@ -35,6 +35,7 @@ static bool blame(struct lq_core *core, struct lq_channel *channel, enum lq_why 
     }
     if (lq_dial_failed(&core->dial, now_ms)) {
         core->wants_lookup = true;
+        lq_secure_await_leader(core, now_ms);
     }
     return true;
 }

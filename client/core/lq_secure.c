@@ -183,18 +183,29 @@ bool lq_secure_spare_dial(struct lq_core *core, uint64_t now_ms)
 
 /* ---- Jitter. */
 
-void lq_secure_hold_back(struct lq_core *core, const struct lq_channel *channel, enum lq_why why,
-                         uint64_t now_ms)
+void lq_secure_hold_back(struct lq_core *core, const struct lq_channel *channel, uint64_t now_ms)
 {
-    if (!lq_channel_is_secure(channel) || channel->is_resting) {
-        return;
-    }
-    if (why == LQ_WHY_NO_LEADER && core->dial.n > 1) {
-        /* It will tell us when the election is over: to ask again and again only delays that. */
-        core->dial.backoff_ms = LQ_BACKOFF_MAX_MS;
-    }
-    if (channel->phase == LQ_CHANNEL_OPEN && core->n_queued_waits == 0) {
+    bool was_used = channel->phase == LQ_CHANNEL_OPEN && !channel->is_resting;
+
+    if (lq_channel_is_secure(channel) && was_used && core->n_queued_waits == 0) {
         core->waits_from_ms = now_ms + lq_dial_random(&core->dial) % LQ_JITTER_MS;
+    }
+}
+
+void lq_secure_await_leader(struct lq_core *core, uint64_t now_ms)
+{
+    struct lq_dial *dial = &core->dial;
+    const uint64_t half_ms = LQ_BACKOFF_MAX_MS / 2;
+
+    if (dial->n == 1 || !lq_dial_all_failed(dial, dial->failures - dial->n)) {
+        return; /* several servers may be behind one address; or one was left without a fault */
+    }
+    for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
+        const struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        if (channel->is_resting && lq_channel_is_secure(channel)) {
+            dial->not_before_ms = now_ms + half_ms + lq_dial_random(dial) % half_ms;
+            return;
+        }
     }
 }
 

@@ -55,9 +55,12 @@ bool lq_secure_spare_dial(struct lq_core *core, uint64_t now_ms);
 
 /* ---- Jitter. */
 
-/* A channel is lost, or begins to rest, because of `why`: so do those of many other clients. */
-void lq_secure_hold_back(struct lq_core *core, const struct lq_channel *channel, enum lq_why why,
-                         uint64_t now_ms);
+/* A channel is lost, or begins to rest: so do those of many other clients. */
+void lq_secure_hold_back(struct lq_core *core, const struct lq_channel *channel, uint64_t now_ms);
+
+/* A round has failed. If a channel rests, the pause is long from the start: its server will tell us
+ * when the election is over, and more handshakes only delay that. */
+void lq_secure_await_leader(struct lq_core *core, uint64_t now_ms);
 
 /* An acquire that waits is queued: the jitter must not take time that it needs. */
 void lq_secure_mind_wait(struct lq_core *core, const struct lq_ask *request);

@@ -5,6 +5,7 @@
 #include "server.h"
 
 #include <limits.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -218,38 +219,47 @@ static bool visit(void)
     return alive;
 }
 
-static void *read_files(void *is_over)
-{
-    struct loquet_options nowhere = options;
+static int pipe_fds[2];
+static atomic_bool is_let_go;
 
-    nowhere.endpoints = NULL;
-    while (!*(atomic_bool *)is_over) {
-        (void)loquet_open_with(&nowhere, NULL);
-    }
-    return NULL;
+/* Stays among OpenSSL's calls until the pipe ends. */
+static void *read_pipe(void *unused)
+{
+    char path[32];
+
+    (void)snprintf(path, sizeof path, "/dev/fd/%d", pipe_fds[0]);
+    (void)loquet_open_with(&(struct loquet_options){.size = sizeof options, .ca = path}, NULL);
+    return unused;
 }
 
-START_TEST(fork_while_a_thread_is_in_openssl)
+static void *end_pipe(void *unused)
 {
-    atomic_bool is_over = false;
-    pthread_t thread;
+    (void)usleep(200000);
+    is_let_go = true;
+    (void)close(pipe_fds[1]);
+    return unused;
+}
+
+START_TEST(fork_waits_for_a_thread_in_openssl)
+{
+    pthread_t reader, ender;
+    int status = -1;
+    pid_t child;
 
     server_start(&server);
-    ck_assert(visit());
-    ck_assert_int_eq(pthread_create(&thread, NULL, read_files, &is_over), 0);
-    for (int i = 0; i < 30; i++) {
-        int status = -1;
-        pid_t child = fork();
-        if (child == 0) {
-            (void)signal(SIGALRM, SIG_DFL);
-            (void)alarm(20);
-            _exit(visit() ? 0 : 1);
-        }
-        ck_assert_int_eq(waitpid(child, &status, 0), child);
-        ck_assert_int_eq(status, 0);
+    ck_assert(pipe(pipe_fds) == 0 && write(pipe_fds[1], "\n", 1) == 1);
+    ck_assert_int_eq(pthread_create(&reader, NULL, read_pipe, NULL), 0);
+    while (poll(&(struct pollfd){.fd = pipe_fds[0], .events = POLLIN}, 1, 0) > 0) {
+        (void)usleep(1000);
     }
-    is_over = true;
-    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    ck_assert_int_eq(pthread_create(&ender, NULL, end_pipe, NULL), 0);
+    child = fork();
+    if (child == 0) {
+        _exit(is_let_go && visit() ? 0 : 1);
+    }
+    ck_assert_int_eq(waitpid(child, &status, 0), child);
+    ck_assert_int_eq(status, 0);
+    ck_assert(pthread_join(reader, NULL) == 0 && pthread_join(ender, NULL) == 0 && visit());
 }
 END_TEST
 
@@ -266,7 +276,7 @@ int main(void)
     tcase_add_loop_test(tcase, unusable_options, 0, sizeof unusable / sizeof *unusable);
     tcase_add_test(tcase, files_are_read_again);
     if (!IS_SANITIZED) { /* the sanitizer's own malloc may hang in such a child */
-        tcase_add_test(tcase, fork_while_a_thread_is_in_openssl);
+        tcase_add_test(tcase, fork_waits_for_a_thread_in_openssl);
     }
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

@@ -368,7 +368,8 @@ START_TEST(self_connection)
     ck_assert_ptr_nonnull(submit(LQ_GOAL_ACQUIRE, "k"));
     channel = lq_core_next_dial(driver.cluster.core, lq_time_now_ms(), &unused);
     ck_assert_ptr_nonnull(channel);
-    ck_assert(!lq_socket_finish_dial(driver.cluster.core, channel, fd) && lq_core_is_closed(channel));
+    ck_assert(!lq_socket_finish_dial(driver.cluster.core, channel, fd) &&
+              lq_core_is_closed(channel));
     ck_assert_ptr_eq(lq_core_next_closed(driver.cluster.core, &io), channel);
     ck_assert(lq_driver_take(&driver, &outcome));
     ck_assert_int_eq(outcome.result, LOQUET_CLOSED);
