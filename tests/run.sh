@@ -24,6 +24,8 @@ parts='
     packages           both    900  -                          one     packages build test
     packages-bench     all     900  packages                   one     packages bench
     packages-admin     all     900  packages                   one     packages admin
+    packages-clients   all     900  packages                   one     packages clients
+    packages-deploy    all     900  packages-admin,packages-bench one     packages packages site roots
     build-release      both    600  packages                   one     build release
     quick-build        quick   600  packages                   one     build dev quick
     build-bench        all     600  build-release,packages-bench one     build release bench
@@ -38,7 +40,7 @@ parts='
     static-docs        both     60  packages                   tests   static check_docs.py
     static-layers      both     60  build-release              tests   layers
     static-tidy        all     900  build-dev,build-fuzz,build-planted tests   tidy
-    static-lint        all     300  packages-admin             tests   lint
+    static-lint        all     300  packages-deploy            tests   lint
     golden             both     60  build-release              tests   golden
     unit-release       both    180  build-release              tests   unit release
     quick-unit         quick   180  quick-build                tests   quick_unit
@@ -62,11 +64,23 @@ parts='
     judge              all     180  build-release              tests   judge
     cluster            all     400  build-release              tests   cluster
     cluster-matrix     all     180  build-release              tests   cluster_matrix
+    security           all     400  build-release,build-dev,packages-admin tests   security
+    tls-matrix         all     400  build-release              tests   with_tls tls_matrix
+    tls-cluster        all     300  build-release              tests   with_tls cluster test_failover test_backup
     page               all     600  build-release,packages-admin tests   admin page
     monitoring         all     600  build-release,packages-admin tests   admin monitoring
     upgrade            all     400  build-release,build-released tests   upgrade
     library            all     180  build-release              tests   library
     embed              all     300  packages                   tests   embed
+    client-python      all     300  build-release,packages-clients tests   client_check python
+    client-node        all     300  build-release,packages-clients tests   client_check node
+    client-go          all     300  build-release,packages-clients tests   client_check go
+    conformance        all     500  build-release,packages-clients tests   conformance run.py
+    clients-hurt       all     240  build-release,packages-clients tests   conformance hurt.py
+    clients-speed      all     120  build-release,packages-clients tests   conformance speed.py --rounds 1 --seconds 0.2 --no-goals
+    fencing            all     120  build-release,packages-clients tests   fencing
+    site               all     600  build-release,packages-deploy tests   admin site
+    containers         all     600  build-release,packages-deploy tests   containers
     jepsen             all     300  build-release,build-dev,build-planted tests   jepsen
     bench              all     120  build-bench                tests   bench
     quick-sim          quick   180  build-release,quick-build  tests   quick_sim

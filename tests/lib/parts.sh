@@ -364,19 +364,21 @@ jepsen_run() {
 }
 
 # What the failover runs are made of; then mixed runs, side by side as each has namespaces of its own: as shipped, with
-# sanitizers, and with clocks of different rates.
+# sanitizers and TLS, and with clocks of different rates.
 jepsen() {
     local seconds=${LQ_JEPSEN_SECONDS:-60} preset
     environment
     LOQUETD=$out/release/server/loquetd LQ_FAULTS_LIB=$out/release/tests/faults/liblqfaults.so tests/jepsen/run.py
     if [ -n "$long" ]; then
         tests/jepsen/run.sh --runs 60 --time 90
+        with_tls tests/jepsen/run.sh --runs 10 --time 90
         tests/jepsen/planted.py
         return
     fi
-    for preset in release dev planted; do
+    for preset in release planted; do
         jepsen_run "$preset" --with "$preset" --time "$seconds" --rate 300 &
     done
+    with_tls jepsen_run dev --with dev --time "$seconds" --rate 300 &
     wait
 }
 
@@ -396,6 +398,44 @@ embed() {
 cluster_matrix() {
     environment
     LOQUETD=$out/release/server/loquetd tests/cluster/matrix.py
+}
+
+# ---- TLS.
+
+security() {
+    environment
+    export LOQUET=$out/release/client/cli/loquet LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-3}"
+    LOQUETD=$out/dev/server/loquetd tests/integration/run.py --in tests/security
+}
+
+# with_tls COMMAND...: every server and client of it has a certificate.
+with_tls() {
+    LQ_TLS=1 "$@"
+}
+
+tls_matrix() {
+    cluster_matrix
+    integration release test_undeliverable test_caps.Unread
+}
+
+# ---- Clients in other languages, and what is shipped.
+
+client_check() {
+    environment
+    LQ_BUILD=$out LOQUETD=$out/release/server/loquetd "client/$1/check.sh"
+}
+
+conformance() {
+    environment
+    LQ_BUILD=$out LOQUETD=$out/release/server/loquetd "tests/conformance/$1" "${@:2}"
+}
+
+fencing() {
+    LQ_BUILD=$out tests/fencing/test_fencing.py
+}
+
+containers() {
+    LQ_BUILD=$out tests/containers/run.sh
 }
 
 bench() {

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""eslint and TypeScript's checker on the page, flake8 on all Python, mypy on the Python outside of tests/.
+"""eslint and TypeScript's checker on the page, flake8 on all Python, mypy on the Python outside of tests/ and client/.
+Each client has a check.sh of its own.
 
 usage: check_lint.py CACHE_FOLDER
 """
@@ -27,7 +28,7 @@ def main(cache):
         "eslint": ["/usr/bin/eslint", "--format=unix", PAGE],
         "tsc": ["/usr/bin/tsc", "--project", PAGE],
         "flake8": ["/usr/bin/flake8", *python],
-        "mypy": ["/usr/bin/mypy", "--cache-dir", cache, *(path for path in python if path.parts[0] != "tests")],
+        "mypy": ["/usr/bin/mypy", "--cache-dir", cache, *(path for path in python if path.parts[0] not in ("tests", "client"))],
     }
     tally = tree.Tally()
     for name, command in commands.items():
