@@ -67,6 +67,7 @@ parts='
     security           all     400  build-release,build-dev,packages-admin tests   security
     tls-matrix         all     400  build-release              tests   with_tls tls_matrix
     tls-cluster        all     300  build-release              tests   with_tls cluster test_failover test_backup
+    tls-library        all     400  build-release              tests   with_tls tls_library
     page               all     600  build-release,packages-admin tests   admin page
     monitoring         all     600  build-release,packages-admin tests   admin monitoring
     upgrade            all     400  build-release,build-released tests   upgrade

@@ -107,7 +107,7 @@ unit() {
     case $* in
     *valgrind)
         ctest_limit=580
-        leave_out=(-E client_package) # it builds programs
+        leave_out=(-E 'client_package|client_tls') # one builds programs, the others' handshakes would be too slow
         export LQ_LAUNCHER=$valgrind
         export CK_TIMEOUT_MULTIPLIER=20
         number LQ_SEEDS 1 20
@@ -387,7 +387,7 @@ library() {
     environment
     number LQ_LIBRARY_SECONDS 25 600
     export LQ_USERS=$out/release/tests/client/lq_users LQ_EXAMPLES=$out/release/client/examples
-    LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/client test_examples test_faults test_planned
+    LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/client test_examples test_faults test_planned "$@"
 }
 
 # The client library inside of other projects.
@@ -415,7 +415,14 @@ with_tls() {
 
 tls_matrix() {
     cluster_matrix
-    integration release test_undeliverable test_caps.Unread
+    integration release test_undeliverable test_caps.MaxRequests
+}
+
+tls_library() {
+    ctest_limit=170
+    number LQ_LIBRARY_SECONDS 12 600
+    run_ctest release -R '^unit\.client_(blocking|fork|holders|names|threads|uv|uv_fork|uv_holders)$'
+    library test_storm
 }
 
 # ---- Clients in other languages, and what is shipped.
