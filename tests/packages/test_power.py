@@ -12,7 +12,7 @@ CONFIGURING = ("execve", "/usr/bin/sync")
 MOMENTS = [UNPACKING, UNIT_WITHOUT_PROGRAM, CONFIGURING, None]
 if LONG:
     MOMENTS += [("/^rename", "/usr/bin/loquetd.dpkg-new"), ("execve", "/var/lib/dpkg/info/loquetd.postinst"),
-                ("execve", "/usr/bin/deb-systemd-helper"), ("execve", "/usr/sbin/loquet-restart")]
+                ("execve", "/usr/bin/deb-systemd-helper"), ("execve", "/usr/bin/systemd-sysusers")]
 
 ALONE = 'node_id = 1; data_dir = "/var/lib/loquet"; peer = "127.0.0.1:7312"; bootstrap = true; initial_cluster = "1=127.0.0.1:7312";'
 
