@@ -39,7 +39,7 @@ endif()
 
 find_package(OpenSSL 3 REQUIRED)
 add_executable(lq_bench
-    lq_bench.c options.c net.c conn.c tls.c load.c slot.c keys.c histogram.c cpu.c report.c
+    lq_bench.c options.c net.c conn.c tls.c load.c slot.c keys.c histogram.c timeline.c cpu.c report.c
     driver_loquet.c driver_redis.c driver_echo.c echo_server.c
     driver_etcd.c etcd_wire.c grpc.c pb.c
     driver_floor.c floor.c floor_node.c floor_peer.c floor_journal.c)
@@ -54,6 +54,7 @@ endif()
 enable_testing()
 add_test(NAME bench_tool COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_bench.py)
 add_test(NAME bench_drivers COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_drivers.py)
+add_test(NAME bench_reports COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_reports.py)
 set_tests_properties(bench_tool bench_drivers PROPERTIES ENVIRONMENT LQ_BENCH=$<TARGET_FILE:lq_bench> TIMEOUT 120)
 if(TARGET lq_test)
     add_executable(test_histogram test_histogram.c histogram.c)

@@ -1,120 +1,111 @@
 #!/usr/bin/python3
-"""Reads the reports that compare_cluster.sh left in a folder (SYSTEM-PLACE-CONNECTIONS-ROUND.json, and ...-contended-...),
-prints medians and ratios, and exits with 1 if a goal is missed. Ratios are medians of those of each round."""
+"""Prints the tables and goals of the results that compare_cluster.sh kept with --out, and exits with 1 if a goal is missed."""
 
-import glob
-import json
+import argparse
 import os
+import pathlib
+import statistics
 import sys
 
-from reports import check_clean, median, ratio, warn_if_disturbed
+import cluster_picture
+import cluster_results
+import cluster_tables
+import lqbench
+from cluster_results import BESIDE, by_connections, cpu_without_client, p95, series
+from goals import Goals
+from reports import check_clean, median, ratio, server_cpu, warn_if_disturbed
 
-# Connections: how many times as fast as etcd's the cluster's pairs must be, like with like.
-LEAST_TIMES_ETCD = {1: 1.6, 64: 5, 256: 5}
+# By connections, like with like.
+LEAST_TIMES_ETCD = {1: 1.6, 64: 8, 256: 8}
+LEAST_TIMES_FLOOR = {1: 1, 16: 1, 64: 0.85, 256: 0.85}
+MOST_CPU_TIMES_FLOOR = {256: 1.5}
+
 MOST_HAND_OVER_US = 600
+MOST_TAIL_TIMES = 2
 
-# What a series of the cluster is compared with.
-BESIDE = {
-    "loquet-leader": ("etcd-leader", "floor-leader"),
-    "loquet-spread": ("etcd-spread", "floor-relay"),
-}
-ORDER = ("etcd-leader", "etcd-spread", "loquet-leader", "loquet-spread", "floor-leader", "floor-relay")
-
-COLUMNS = (
-    ("pairs/s", lambda r: r["pairs_per_s"], "%.0f"),
-    ("acq. p50 µs", lambda r: r["acquire_us"]["p50"], "%.0f"),
-    ("p99 µs", lambda r: r["acquire_us"]["p99"], "%.0f"),
-    ("rel. p50 µs", lambda r: r["release_us"]["p50"], "%.0f"),
-    ("p99 µs", lambda r: r["release_us"]["p99"], "%.0f"),
-    ("CPU µs/pair", lambda r: r["server_cpu_us_per_pair"], "%.1f"),
-    ("server busy %", lambda r: r["server_busy"] * 100, "%.0f"),
-    ("client busy %", lambda r: r["client_busy"] * 100, "%.0f"),
-    ("others busy %", lambda r: r["others_busy"] * 100, "%.0f"),
-)
-CONTENDED_COLUMNS = (
-    COLUMNS[0],
-    ("handed p50 µs", lambda r: r["hand_over_us"]["p50"], "%.0f"),
-    ("p95 µs", lambda r: r["hand_over_us"]["p95"], "%.0f"),
-    COLUMNS[5],
-    COLUMNS[8],
-)
+PICTURE = "cluster-latency.svg"
+BEGIN = "<!-- compare_cluster.sh --write-docs writes from here -->\n"
+END = "<!-- to here -->\n"
 
 
-def load(folder):
-    """{connections, or "contended": {series: [report of round 1, report of round 2, ...]}}, connections ascending."""
-    found = {}
-    for path in glob.glob(os.path.join(glob.escape(folder), "*.json")):
-        series, shape, round_number = os.path.basename(path)[: -len(".json")].rsplit("-", 2)
-        key = shape if shape == "contended" else int(shape)
-        with open(path, encoding="utf-8") as f:
-            found.setdefault(key, {}).setdefault(series, {})[int(round_number)] = json.load(f)
-    return {
-        key: {s: [found[key][s][n] for n in sorted(found[key][s])] for s in ORDER if s in found[key]}
-        for key in sorted(found, key=lambda k: (k == "contended", k))
-    }
-
-
-def print_table(columns, by_series):
-    print("%-16s" % "" + "".join("%15s" % name for name, *_ in columns))
-    for series, reports in by_series.items():
-        print("%-16s" % series + "".join("%15s" % (form % median(reports, value)) for _, value, form in columns))
-
-
-def print_title(key, by_series):
-    reports = next(iter(by_series.values()))
-    shape = reports[0]["shape"]
-    what = "one shared key" if key == "contended" else "own keys"
-    print("\n%d connections, depth 1, %s of %d bytes, medians of %d rounds of %.0f s"
-          % (shape["connections"], what, shape["key_bytes"], len(reports), reports[0]["seconds"]))
-
-
-def judge_speed(connections, by_series):
-    """Prints the cluster's ratios; True if no goal is missed."""
-    good = True
-    for series, (etcd, floor) in BESIDE.items():
-        if series not in by_series:
+def judge_speed(goals: Goals, n: int, runs: dict) -> None:
+    for ours, (etcd, floor) in BESIDE.items():
+        if ours not in runs:
             continue
-        if floor in by_series:
-            print("%s: %.2f of %s" % (series, ratio(by_series[series], by_series[floor]), floor))
-        if etcd not in by_series:
-            continue
-        times = ratio(by_series[series], by_series[etcd])
-        least = LEAST_TIMES_ETCD.get(connections)
-        met = least is None or times >= least
-        goal = "" if least is None else ", goal at least %.1f: %s" % (least, "met" if met else "MISSED")
-        print("%s: %.1f times %s%s" % (series, times, etcd, goal))
-        good = good and met
-    return good
+        for theirs, least in ((floor, LEAST_TIMES_FLOOR), (etcd, LEAST_TIMES_ETCD)):
+            if theirs in runs and n in least:
+                goals.at_least("%s at %d: pairs/s over %s" % (ours, n, theirs), ratio(runs[ours], runs[theirs]), least[n], "%.2f")
+        if floor in runs and n in MOST_CPU_TIMES_FLOOR:
+            for what, cpu in (("server CPU", server_cpu), ("CPU with kernel", cpu_without_client)):
+                times = ratio(runs[ours], runs[floor], cpu)
+                goals.at_most("%s at %d: %s over %s" % (ours, n, what, floor), times, MOST_CPU_TIMES_FLOOR[n], "%.2f")
 
 
-def judge_hand_over(by_series):
-    good = True
-    for series in BESIDE:
-        if series in by_series:
-            p50 = median(by_series[series], CONTENDED_COLUMNS[1][1])
-            met = p50 < MOST_HAND_OVER_US
-            print("%s: hand-over %.0f µs, goal below %d: %s" % (series, p50, MOST_HAND_OVER_US, "met" if met else "MISSED"))
-            good = good and met
-    return good
+def judge_tails(goals: Goals, runs: dict) -> None:
+    """A tail that the floor has in the same round is the machine's. A case that did not happen proves nothing."""
+    bases = [max(map(p95, calm)) for calm in zip(*(runs[name] for name in ("loquet", "floor") if name in runs))]
+    for case, reports in runs.items():
+        if "events" in reports[0]:
+            times = statistics.median(p95(report) / base for report, base in zip(reports, bases))
+            goals.at_most("%s: p95 over the higher of calm and floor" % case, times, MOST_TAIL_TIMES, "%.2f")
+            goals.at_least("%s: rounds in which it happened" % case, sum(r["events"] > 0 for r in reports), len(reports), "%d")
 
 
-def show(folder):
-    """Prints everything; the exit status."""
-    shapes = load(folder)
-    if not shapes:
-        sys.exit("cluster_report: no reports in %s" % folder)
-    good = True
-    for key, by_series in shapes.items():
-        for reports in by_series.values():
-            check_clean(reports)
-        print_title(key, by_series)
-        print_table(CONTENDED_COLUMNS if key == "contended" else COLUMNS, by_series)
-        warn_if_disturbed(by_series)
-        good = (judge_hand_over(by_series) if key == "contended" else judge_speed(key, by_series)) and good
+def judge(results: dict) -> Goals:
+    goals = Goals()
+    for n, runs in by_connections(results).items():
+        judge_speed(goals, n, runs)
+    for name, reports in series(results, "contended").items():
+        if name in BESIDE:
+            goals.at_most("%s: hand-over p50, µs" % name, median(reports, lambda r: r["hand_over_us"]["p50"]), MOST_HAND_OVER_US, "%.0f")
+    judge_tails(goals, series(results, "tails"))
+    return goals
+
+
+def write_docs(results: dict, goals: Goals, folder: str) -> None:
+    page = pathlib.Path(folder, "benchmarks.md")
+    before, _, rest = page.read_text(encoding="utf-8").partition(BEGIN)
+    _, end, after = rest.partition(END)
+    if not end:
+        raise ValueError("%s lacks the lines %s and %s" % (page, BEGIN.strip(), END.strip()))
+    calm = series(results, "tails")
+    if not cluster_picture.SYSTEMS.keys() <= calm.keys():
+        raise ValueError("the picture needs the tails of loquet, etcd and floor, which this run did not measure")
+    missed = cluster_tables.table(["goal that is missed", "measured", "limit"], [row for good, *row in goals.rows if not good])
+    parts = [cluster_tables.text(results), "![Time of an acquire over a run: Loquet, the floor and etcd](%s)" % PICTURE,
+             missed or "All goals are met."]  # fmt: skip
+    page.with_name(PICTURE).write_text(cluster_picture.draw(calm, results["about"]["tail_duration"]), encoding="utf-8")
+    page.write_text("%s%s\n%s\n\n%s%s" % (before, BEGIN, "\n\n".join(parts), END, after), encoding="utf-8")
+
+
+def show(results: dict, docs: str | None = None) -> int:
+    """Prints everything, and writes it into the folder `docs`; the exit status."""
+    reports = [report for one in results["rounds"] for shape in one.values() for report in shape.values()]
+    check_clean(reports)
+    print("\n" + cluster_tables.text(results) + "\n")
+    warn_if_disturbed({"calm": [report for report in reports if "events" not in report]})
+    goals = judge(results)
+    good = goals.show()
+    if docs:
+        write_docs(results, goals, docs)
     return 0 if good else 1
 
 
+def add_docs_option(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--write-docs", nargs="?", const=os.path.join(lqbench.ROOT, "docs"), metavar="FOLDER",
+                        help="write the tables into benchmarks.md there, and %s beside it (docs/)" % PICTURE)  # fmt: skip
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("folder", help="what --out was")
+    add_docs_option(parser)
+    options = parser.parse_args()
+    try:
+        return show(cluster_results.load(options.folder), options.write_docs)
+    except (OSError, ValueError) as trouble:
+        sys.exit("cluster_report: %s" % trouble)
+
+
 if __name__ == "__main__":
-    if len(sys.argv) != 2:
-        sys.exit("usage: cluster_report.py FOLDER")
-    sys.exit(show(sys.argv[1]))
+    sys.exit(main())

@@ -7,6 +7,7 @@ lies in a folder of the caller, under `folder/<name>`.
 import json
 import os
 import re
+import signal
 import socket
 import subprocess
 import time
@@ -44,8 +45,9 @@ def environment():
 
 def fetch(url, body=None):
     """The body of the answer as bytes, or None if there is no good answer."""
+    request = urllib.request.Request(url, data=body, headers={"Content-Type": "application/json"})
     try:
-        with urllib.request.urlopen(urllib.request.Request(url, data=body), timeout=2) as answer:
+        with urllib.request.urlopen(request, timeout=2) as answer:
             return answer.read()
     except OSError:
         return None
@@ -55,6 +57,7 @@ class Cluster:
     """What the three have in common: processes with a log each, and a wait until they are ready."""
 
     name = None
+    stop_signal = signal.SIGKILL  # the data is thrown away, and a leader that stops in order waits for a successor
 
     def __init__(self, folder):
         self.folder = os.path.join(folder, self.name)
@@ -63,7 +66,7 @@ class Cluster:
 
     @property
     def pids(self):
-        return [process.pid for process in self.processes]
+        return [process.pid for process in self.processes[:NODES]]
 
     def __enter__(self):
         for attempt in range(PORT_TRIES):
@@ -119,7 +122,7 @@ class Cluster:
     def stop(self):
         for process in self.processes:
             if process.poll() is None:
-                process.terminate()
+                process.send_signal(self.stop_signal)
         for process in self.processes:
             try:
                 process.wait(STOP_SECONDS)
@@ -134,6 +137,10 @@ class Etcd(Cluster):
 
     name = "etcd"
 
+    def __init__(self, folder, program="etcd"):
+        super().__init__(folder)
+        self.program = program
+
     def start(self, folder):
         ports = free_ports(2 * NODES)
         clients = ["127.0.0.1:%d" % port for port in ports[:NODES]]
@@ -141,7 +148,7 @@ class Etcd(Cluster):
         os.makedirs(folder)
         for i in range(NODES):
             self.spawn(os.path.join(folder, "n%d.log" % i), [
-                "etcd", "--name", "n%d" % i, "--data-dir", os.path.join(folder, "n%d" % i),
+                self.program, "--name", "n%d" % i, "--data-dir", os.path.join(folder, "n%d" % i),
                 "--listen-client-urls", "http://" + clients[i], "--advertise-client-urls", "http://" + clients[i],
                 "--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i],
                 "--initial-cluster", ",".join("n%d=%s" % (j, peer) for j, peer in enumerate(peers)),
@@ -167,6 +174,7 @@ class Floor(Cluster):
     """The durable floor: one process starts the three nodes and says which they are."""
 
     name = "floor"
+    stop_signal = signal.SIGTERM  # it has to end its nodes
 
     def start(self, folder):
         os.makedirs(folder)
@@ -191,6 +199,10 @@ class Loquet(Cluster):
 
     name = "loquet"
 
+    def __init__(self, folder, *options):
+        super().__init__(folder)
+        self.options = options
+
     def start(self, folder):
         ports = free_ports(3 * NODES)
         clients, peers, admins = (["127.0.0.1:%d" % p for p in ports[i * NODES : (i + 1) * NODES]] for i in range(3))
@@ -199,10 +211,35 @@ class Loquet(Cluster):
             self.spawn(os.path.join(folder, "n%d.log" % i), [
                 find_loquetd(), "--node-id", str(i + 1), "--listen", clients[i], "--peer", peers[i],
                 "--admin", admins[i], "--data-dir", os.path.join(folder, "n%d" % i),
-                "--initial-cluster", ",".join("%d=%s" % (j + 1, peer) for j, peer in enumerate(peers)), "--bootstrap",
+                "--initial-cluster", ",".join("%d=%s" % (j + 1, peer) for j, peer in enumerate(peers)), "--bootstrap", *self.options,
             ])  # fmt: skip
         self.wait_for("readiness", lambda: all(fetch("http://%s/readyz" % a) is not None for a in admins))
-        self.leader_first(clients, self.wait_for("leader", lambda: self.leaders(admins))[0])
+        leader = self.wait_for("leader", lambda: self.leaders(admins))[0]
+        self.leader_first(clients, leader)
+        self.admins, self.leader_admin, self.leader_dir = admins, admins[leader], os.path.join(folder, "n%d" % leader)
+
+    def status(self):
+        """That of the leader."""
+        with urllib.request.urlopen("http://%s/v1/status" % self.leader_admin, timeout=READY_SECONDS) as answer:
+            return json.load(answer)
+
+    def role_of(self, node):
+        """None if it is no member."""
+        return next((member["role"] for member in self.status()["members"] if member["node"] == node), None)
+
+    def uses_io_uring(self):
+        with open(self.leader_dir + ".log", "rb") as f:
+            return b"the journal is written through io_uring" in f.read()
+
+    def start_further_node(self):
+        """It waits to be added. Its id and its peer address."""
+        node, peer = len(self.processes) + 1, "127.0.0.1:%d" % free_ports(1)[0]
+        data = os.path.join(self.folder, "further%d" % node)
+        self.spawn(data + ".log", [
+            find_loquetd(), "--node-id", str(node), "--listen", "127.0.0.1:0", "--peer", peer, "--admin", "127.0.0.1:0",
+            "--data-dir", data, "--cluster-id", self.status()["cluster_id"], *self.options,
+        ])  # fmt: skip
+        return node, peer
 
     @staticmethod
     def leaders(admins):

@@ -7,13 +7,16 @@ import json
 import os
 import sys
 
-from reports import check_clean, median, ratio, ratios, warn_if_disturbed
+from reports import check_clean, median, ratio, ratios, server_cpu, warn_if_disturbed
 
 PROTOCOLS = ("loquet", "redis", "echo")
 
 # Depth: the least median of Loquet's pairs/s over Redis', round by round. (At depth 1 both mostly pay for the kernel's
 # sockets, and a bare echo server is only a little ahead of Redis.)
 LEAST_RATIO = {1: 0.95, 16: 3.0}
+
+# Depth: the most server CPU for a pair over the echo server's, likewise. 1.1 is level with it: two runs differ by that much.
+MOST_CPU_TIMES_ECHO = {1: 1.1, 16: 1.3}
 
 COLUMNS = (
     ("pairs/s", lambda r: r["pairs_per_s"], "%.0f"),
@@ -65,6 +68,10 @@ def judge(depth, by_protocol):
     if depth in LEAST_RATIO:
         good = ratio(*pair) >= LEAST_RATIO[depth]
         print("%s  ratio %.2f, goal at least %.2f" % ("met   " if good else "MISSED", ratio(*pair), LEAST_RATIO[depth]))
+    if depth in MOST_CPU_TIMES_ECHO:
+        times, most = ratio(by_protocol["loquet"], by_protocol["echo"], server_cpu), MOST_CPU_TIMES_ECHO[depth]
+        print("%s  server CPU %.2f times echo's, goal at most %.2f" % ("met   " if times <= most else "MISSED", times, most))
+        good = good and times <= most
     cheaper = ours < theirs
     print("%s  server CPU %.2f µs/pair, goal less than Redis' %.2f" % ("met   " if cheaper else "MISSED", ours, theirs))
     return good and cheaper

@@ -38,10 +38,10 @@ static uint64_t all_ns(const struct lq_bench_pids *servers)
     return sum;
 }
 
-/* The first line of /proc/stat: user, nice, system, idle, iowait, irq, softirq, steal, in ticks. */
-static uint64_t machine_ns(void)
+/* The first line of /proc/stat begins with user, nice, system, idle and iowait. A tickless kernel measures idle time, while it may only sample the others: so busy is what is not idle. */
+static uint64_t idle_ns(void)
 {
-    enum { IDLE = 3, IOWAIT = 4, FIELDS = 8 };
+    enum { IDLE = 3, IOWAIT = 4, FIELDS = 5 };
     char line[256], *at = line + sizeof "cpu" - 1;
     uint64_t ticks = 0;
     FILE *f = fopen("/proc/stat", "re");
@@ -54,7 +54,7 @@ static uint64_t machine_ns(void)
         return 0;
     for (int i = 0; i < FIELDS; i++) {
         uint64_t n = strtoull(at, &at, 10);
-        if (i != IDLE && i != IOWAIT)
+        if (i == IDLE || i == IOWAIT)
             ticks += n;
     }
     return ticks * (1000000000U / (uint64_t)sysconf(_SC_CLK_TCK));
@@ -66,7 +66,7 @@ struct lq_bench_cpu_stamp lq_bench_cpu_now(const struct lq_bench_pids *servers)
         .wall_ns = lq_bench_net_now_ns(),
         .client_ns = read_clock(CLOCK_PROCESS_CPUTIME_ID),
         .server_ns = all_ns(servers),
-        .machine_ns = machine_ns(),
+        .idle_ns = idle_ns(),
     };
     return s;
 }
@@ -78,15 +78,17 @@ struct lq_bench_cpu_usage lq_bench_cpu_between(struct lq_bench_cpu_stamp begin,
         .seconds = (double)(end.wall_ns - begin.wall_ns) / 1e9,
         .client_s = (double)(end.client_ns - begin.client_ns) / 1e9,
         .server_s = -1,
+        .machine_s = -1,
         .others_s = -1,
     };
     if (begin.server_ns > 0 && end.server_ns >= begin.server_ns)
         u.server_s = (double)(end.server_ns - begin.server_ns) / 1e9;
-    if (u.server_s >= 0 && begin.machine_ns > 0 && end.machine_ns > 0) {
-        double all_s = (double)(end.machine_ns - begin.machine_ns) / 1e9;
+    if (u.server_s >= 0 && begin.idle_ns > 0 && end.idle_ns > 0) {
+        double idle_s = ((double)end.idle_ns - (double)begin.idle_ns) / 1e9;
+        double all_s = u.seconds * (double)sysconf(_SC_NPROCESSORS_ONLN) - idle_s;
         double ours_s = u.client_s + u.server_s;
-        u.others_s =
-            all_s > ours_s ? all_s - ours_s : 0; /* ticks are coarse: it may come out below */
+        u.machine_s = all_s > ours_s ? all_s : ours_s; /* ticks are coarse: it may come out below */
+        u.others_s = u.machine_s - ours_s;
     }
     return u;
 }

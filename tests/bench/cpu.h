@@ -9,14 +9,15 @@
 
 struct lq_bench_cpu_stamp {
     uint64_t wall_ns, client_ns, server_ns;
-    uint64_t machine_ns; /* all processors, time stolen by a hypervisor included */
+    uint64_t idle_ns; /* of all processors */
 };
 
 struct lq_bench_cpu_usage {
     double seconds; /* wall */
     double client_s;
-    double server_s; /* negative: not known */
-    double others_s; /* all other processes, which disturbed the run; negative: not known */
+    double server_s;  /* negative: not known */
+    double machine_s; /* all processors while not idle; negative: not known */
+    double others_s;  /* other processes and threads of the kernel; negative: not known */
 };
 
 /* Reads the clocks. `servers` are the server's processes: if there are none, or one of them can't

@@ -144,10 +144,12 @@ void lq_bench_load_measure(struct lq_bench_load *load)
     now_ns = turn_for(load, lq_bench_net_now_ns(), o->warmup_s);
     begin = lq_bench_cpu_now(&o->servers);
     load->phase = LQ_BENCH_PHASE_MEASURE;
+    lq_bench_timeline_start(&load->counts.timeline, begin.wall_ns, o->duration_s, o->slices);
     (void)turn_for(load, now_ns, o->duration_s);
     while (load->live > 0 && !has_results(load) && turn_patiently(load)) {
     }
     load->usage = lq_bench_cpu_between(begin, lq_bench_cpu_now(&o->servers));
+    lq_bench_timeline_stop(&load->counts.timeline);
     load->phase = LQ_BENCH_PHASE_DRAIN;
     finish(load);
 }

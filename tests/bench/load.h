@@ -25,6 +25,7 @@
 #include "driver.h"
 #include "histogram.h"
 #include "options.h"
+#include "timeline.h"
 
 enum lq_bench_slot_state {
     LQ_BENCH_SLOT_IDLE,
@@ -69,6 +70,7 @@ struct lq_bench_load_counts {
     uint64_t pairs;
     uint64_t timeouts, busy, not_held;
     struct lq_bench_histogram acquire, release, hand_over;
+    struct lq_bench_timeline timeline; /* of acquires */
 };
 
 struct lq_bench_load {

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "keys.h"
+#include "timeline.h"
 
 enum kind {
     FLAG,
@@ -57,6 +58,8 @@ static const struct spec specs[] = {
     {"then-load", FLAG, AT(then_load), 0, 0, NULL, "  run the load over that table"},
     {"seed", NUMBER, AT(seed), 0, UINT32_MAX, "N", "of the generator that chooses keys (1)"},
     {"json", FLAG, AT(json), 0, 0, NULL, "one JSON object on stdout instead of the table"},
+    {"slices", NUMBER, AT(slices), 1, LQ_BENCH_TIMELINE_MAX_SLICES, "N",
+     "  with the latency of acquires in N slices of the measured time"},
     {"floor", TEXT, AT(floor), 0, 0, "FOLDER", "be the durable floor instead, its files there, or"},
     {"echo-server", FLAG, AT(echo_server), 0, 0, NULL, "be the echo server instead;"},
     {"listen", TEXT, AT(listen), 0, 0, "HOST:PORT",

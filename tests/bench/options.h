@@ -55,6 +55,7 @@ struct lq_bench_options {
     struct lq_bench_pids servers;
     uint32_t hold; /* keys to acquire and keep before anything else */
     uint32_t seed;
+    uint32_t slices; /* of the timeline; 0: none */
     bool then_load;
     bool json;
     bool echo_server;

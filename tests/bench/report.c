@@ -117,6 +117,22 @@ static json_t *latency_json(const struct lq_bench_histogram *h)
     return o;
 }
 
+/* A slice without an answer is null. */
+static json_t *slices_json(const struct lq_bench_timeline *t)
+{
+    json_t *all = json_array();
+    for (uint32_t i = 0; i < t->n_slices; i++) {
+        const struct lq_bench_slice *s = &t->slices[i];
+        json_t *one = json_null();
+        if (s->count > 0)
+            one = json_pack("{s:I, s:f, s:f, s:f}", "count", (json_int_t)s->count, "p50",
+                            (double)s->p50_ns / 1e3, "p95", (double)s->p95_ns / 1e3, "max",
+                            (double)s->max_ns / 1e3);
+        json_array_append_new(all, one);
+    }
+    return all;
+}
+
 static json_t *shape_json(const struct lq_bench_options *o)
 {
     return json_pack("{s:s, s:I, s:I, s:s, s:I, s:I, s:I, s:I, s:I}", "target", o->target,
@@ -145,6 +161,12 @@ static void add_measured(json_t *root, const struct lq_bench_load *load)
                   number_or_null(busy(load, u->server_s)), "others_busy",
                   number_or_null(busy(load, u->others_s)), "timeouts", (json_int_t)c->timeouts,
                   "busy", (json_int_t)c->busy, "not_held", (json_int_t)c->not_held));
+    json_object_set_new(root, "machine_cpu_us_per_pair",
+                        number_or_null(per_pair_us(load, u->machine_s)));
+    /* By CLOCK_MONOTONIC, so that other programs can tell what fell into the measured time. */
+    json_object_set_new(root, "began_s", json_real((double)c->timeline.begin_ns / 1e9));
+    if (c->timeline.n_slices > 0)
+        json_object_set_new(root, "slices_us", slices_json(&c->timeline));
 }
 
 int lq_bench_report_json(const struct lq_bench_load *load)
@@ -162,7 +184,7 @@ int lq_bench_report_json(const struct lq_bench_load *load)
                       load->hold_seconds));
     if (measured(load))
         add_measured(root, load);
-    rv = json_dumpf(root, stdout, JSON_REAL_PRECISION(9));
+    rv = json_dumpf(root, stdout, JSON_REAL_PRECISION(12));
     json_decref(root);
     return rv != 0 || printf("\n") < 0 || fflush(stdout) != 0 ? -1 : 0;
 }

@@ -20,18 +20,26 @@ def median(reports, value):
     return statistics.median(value(r) for r in reports)
 
 
-def ratio(ours, theirs):
-    """The median of the ratios of pairs/s, round by round."""
-    return statistics.median(ratios(ours, theirs))
+def rate(report):
+    return report["pairs_per_s"]
 
 
-def ratios(ours, theirs):
-    return [a["pairs_per_s"] / b["pairs_per_s"] for a, b in zip(ours, theirs)]
+def server_cpu(report):
+    return report["server_cpu_us_per_pair"]
+
+
+def ratio(ours, theirs, value=rate):
+    """The median of the ratios, round by round."""
+    return statistics.median(ratios(ours, theirs, value))
+
+
+def ratios(ours, theirs, value=rate):
+    return [value(a) / value(b) for a, b in zip(ours, theirs)]
 
 
 def warn_if_disturbed(by_series):
     runs = [r for reports in by_series.values() for r in reports]
     disturbed = sum(1 for r in runs if r["others_busy"] > DISTURBED)
     if disturbed:
-        print("careful: in %d of %d runs other processes took more than %.0f %% of a processor"
+        print("careful: in %d of %d runs other processes and the kernel's threads took more than %.0f %% of a processor"
               % (disturbed, len(runs), DISTURBED * 100))  # fmt: skip

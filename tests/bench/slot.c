@@ -86,8 +86,10 @@ static void granted(struct lq_bench_load *load, struct lq_bench_slot *slot, uint
     }
     if (load->keys != NULL)
         watch_grant(load, slot, token, now_ns);
-    if (load->phase == LQ_BENCH_PHASE_MEASURE)
+    if (load->phase == LQ_BENCH_PHASE_MEASURE) {
         lq_bench_histogram_record(&load->counts.acquire, now_ns - slot->sent_ns);
+        lq_bench_timeline_record(&load->counts.timeline, now_ns, now_ns - slot->sent_ns);
+    }
     slot->token = token;
     send_release(load, slot, now_ns);
 }

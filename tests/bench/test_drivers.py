@@ -1,9 +1,7 @@
 #!/usr/bin/python3
 """Tests of lq_bench's drivers against the servers they are for, each started on free ports and in a temporary folder: the
-durable floor, and etcd where it is installed. And of the report that compares them. LQ_BENCH names the program."""
+durable floor, and etcd where it is installed. And of the script that compares them. LQ_BENCH names the program."""
 
-import copy
-import io
 import json
 import os
 import shutil
@@ -14,9 +12,8 @@ import sys
 import tempfile
 import threading
 import unittest
-from contextlib import redirect_stdout
 
-import cluster_report
+import cluster_results
 import clusters
 import lqbench
 
@@ -166,56 +163,6 @@ class NoEtcd(unittest.TestCase):
         self.assertIn("ended with status 0", self.attempt(answer))
 
 
-class Report(unittest.TestCase):
-    """Made-up reports: one round of each series."""
-
-    RUN = {
-        "shape": {"connections": 64, "key_bytes": 32}, "seconds": 5.0, "errors": 0, "timeouts": 0, "busy": 0, "not_held": 0,
-        "pairs": 1, "pairs_per_s": 0.0, "acquire_us": {"p50": 1.0, "p99": 2.0}, "release_us": {"p50": 1.0, "p99": 2.0},
-        "hand_over_us": {"p50": 100.0, "p95": 200.0}, "server_cpu_us_per_pair": 1.0, "server_busy": 0.5,
-        "client_busy": 0.5, "others_busy": 0.0,
-    }  # fmt: skip
-
-    def show(self, rates, **changes):
-        with tempfile.TemporaryDirectory() as folder:
-            for name, rate in rates.items():
-                report = copy.deepcopy(self.RUN)
-                report.update(changes, pairs_per_s=rate)
-                with open(os.path.join(folder, name + "-1.json"), "w", encoding="utf-8") as f:
-                    json.dump(report, f)
-            out = io.StringIO()
-            with redirect_stdout(out):
-                status = cluster_report.show(folder)
-        return status, out.getvalue()
-
-    def test_speed(self):
-        theirs = {"etcd-leader-64": 100.0, "floor-leader-64": 2000.0}
-        status, out = self.show({**theirs, "loquet-leader-64": 500.0})
-        self.assertEqual(status, 0)
-        self.assertIn("loquet-leader: 0.25 of floor-leader", out)
-        self.assertIn("loquet-leader: 5.0 times etcd-leader, goal at least 5.0: met", out)
-        status, out = self.show({**theirs, "loquet-leader-64": 490.0})
-        self.assertEqual(status, 1)
-        self.assertIn("MISSED", out)
-
-    def test_without_the_cluster(self):
-        status, out = self.show({"etcd-spread-1": 100.0, "floor-relay-1": 200.0})
-        self.assertEqual(status, 0)
-        self.assertNotIn("times", out)
-
-    def test_hand_over(self):
-        self.assertEqual(self.show({"loquet-spread-contended": 1.0})[0], 0)
-        slow = {"p50": 600.0, "p95": 700.0}
-        self.assertEqual(self.show({"loquet-spread-contended": 1.0}, hand_over_us=slow)[0], 1)
-
-    def test_a_run_with_refusals_is_not_compared(self):
-        with self.assertRaises(SystemExit):
-            self.show({"etcd-spread-1": 100.0}, timeouts=1)
-
-    def test_a_disturbed_run_is_told(self):
-        self.assertIn("in 1 of 1 runs", self.show({"etcd-spread-1": 1.0}, others_busy=0.3)[1])
-
-
 class Compare(unittest.TestCase):
     def compare(self, *options):
         command = [sys.executable, os.path.join(lqbench.HERE, "compare_cluster.py"), *map(str, options)]
@@ -225,12 +172,17 @@ class Compare(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             out = os.path.join(folder, "out")
             done = self.compare("--systems", "floor", "--rounds", 2, "--duration", 0.1, "--connections", "1,3", "--dir",
-                                folder, "--out", out)  # fmt: skip
+                                folder, "--out", out, "--tail-duration", 0.2)  # fmt: skip
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
             self.assertEqual(os.listdir(folder), ["out"], "something was left behind")
-            self.assertEqual(len(os.listdir(out)), 2 * 2 * 2)
-        self.assertIn("3 connections", done.stdout)
-        self.assertIn("floor-relay", done.stdout)
+            rounds = cluster_results.load(out)["rounds"]
+        self.assertEqual([sorted(shapes) for shapes in rounds], [["1", "3", "tails"]] * 2)
+        self.assertIn("floor, relay", done.stdout)
+        report = rounds[0]["tails"]["floor"]
+        slices = [piece for piece in report["slices_us"] if piece]
+        self.assertEqual(sum(piece["count"] for piece in slices), report["acquire_us"]["count"])
+        self.assertEqual(max(piece["max"] for piece in slices), report["acquire_us"]["max"])
+        self.assertGreater(report["machine_cpu_us_per_pair"], report["server_cpu_us_per_pair"])
 
     def test_bad_options(self):
         for options in (("--systems", "redis"), ("--rounds", 0), ("--connections", "1,none"), ("--rounds", "x"), ("--nonsense",)):

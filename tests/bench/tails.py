@@ -1,0 +1,122 @@
+"""Latency of a cluster while it has other work too.
+
+Each chore is a generator that runs in a thread beside the load until `over` is set. It yields two times of the monotonic clock
+for each event of which it has seen proof: the event lay between them. lq_bench tells its measured time by the same clock, and the
+report's "events" is the number of those inside it.
+"""
+
+import concurrent.futures
+import glob
+import json
+import os
+import threading
+import time
+import urllib.request
+from collections.abc import Callable, Iterator
+
+import clusters
+import lqbench
+
+POLL_SECONDS = 0.1
+SEGMENT_BYTES = "512K"
+SNAPSHOT_ENTRIES = 500
+
+Span = tuple[float, float]
+Measure = Callable[[clusters.Cluster], dict]
+
+
+def inside(report: dict, span: Span) -> bool:
+    return report["began_s"] <= span[0] and span[1] <= report["began_s"] + report["seconds"]
+
+
+def overlaps(report: dict, span: Span) -> bool:
+    """For work that fills its span, and may outlast the measured time."""
+    return report["began_s"] < span[1] and span[0] < report["began_s"] + report["seconds"]
+
+
+def changes(look: Callable[[], object], over: threading.Event) -> Iterator[Span]:
+    since, before = time.monotonic(), look()
+    while not over.wait(POLL_SECONDS):
+        asked, now = time.monotonic(), look()
+        if now != before:
+            yield since, time.monotonic()
+        since, before = asked, now
+
+
+def segments(cluster: clusters.Loquet, over: threading.Event) -> Iterator[Span]:
+    return changes(lambda: max(glob.glob("segment-*[0-9]", root_dir=cluster.leader_dir)), over)
+
+
+def snapshots(cluster: clusters.Loquet, over: threading.Event) -> Iterator[Span]:
+    return changes(lambda: cluster.status()["log"]["snapshot_index"], over)
+
+
+def scrapes(cluster: clusters.Loquet, over: threading.Event) -> Iterator[Span]:
+    while not over.wait(1):
+        since = time.monotonic()
+        if all(b"loquet_locks" in (clusters.fetch("http://%s/metrics" % admin) or b"") for admin in cluster.admins):
+            yield since, time.monotonic()
+
+
+def ordered_snapshots(cluster: clusters.Loquet, over: threading.Event) -> Iterator[Span]:
+    """The leader answers when it has taken one. The file is not read: that would be our work more than the server's."""
+    while not over.wait(0.01):
+        since, before = time.monotonic(), cluster.status()["log"]["snapshot_index"]
+        urllib.request.urlopen("http://%s/v1/snapshot" % cluster.leader_admin, timeout=60).close()
+        if cluster.status()["log"]["snapshot_index"] > before:
+            yield since, time.monotonic()
+
+
+def members(cluster: clusters.Loquet, over: threading.Event) -> Iterator[Span]:
+    """One new node after the other joins, becomes a voter and leaves."""
+    while True:
+        node, peer = cluster.start_further_node()
+        steps = (("", {"node": node, "address": peer}, "standby"), ("/%d/promote" % node, {}, "voter"), ("/%d/remove" % node, {}, None))
+        for path, body, role in steps:
+            if over.wait(0.3):
+                return
+            since = time.monotonic()
+            while cluster.role_of(node) != role:
+                clusters.fetch("http://%s/v1/members%s" % (cluster.leader_admin, path), json.dumps(body).encode())
+                if over.wait(POLL_SECONDS):
+                    return
+            yield since, time.monotonic()
+
+
+def during(cluster: clusters.Loquet, measure: Measure, chore: Callable, counts: Callable = inside) -> dict:
+    over = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        spans = pool.submit(list, chore(cluster, over))
+        try:
+            report = measure(cluster)
+        finally:
+            over.set()
+        return {**report, "events": sum(counts(report, span) for span in spans.result())}
+
+
+def hold(cluster: clusters.Loquet, locks: int) -> None:
+    lqbench.run("--target", cluster.addresses[0], "--hold", locks, "--lease", 255, "--connections", 16, "--depth", 256, "--wait", 0)
+
+
+def still_held(cluster: clusters.Loquet, locks: int) -> int:
+    held = cluster.status()["table"]["keys"]
+    if held < locks:
+        raise clusters.ClusterTrouble("only %d of %d locks were held to the end: take a shorter --tail-duration" % (held, locks))
+    return held
+
+
+def run(folder: str, measure: Measure, locks: int) -> Iterator[tuple[str, dict]]:
+    """The name and the report of each case."""
+    with clusters.Loquet(os.path.join(folder, "members")) as cluster:
+        yield "scrapes", during(cluster, measure, scrapes)
+        yield "members", during(cluster, measure, members)
+    with clusters.Loquet(os.path.join(folder, "segments"), "--segment-bytes", SEGMENT_BYTES) as cluster:
+        yield "segments", during(cluster, measure, segments)
+    with clusters.Loquet(os.path.join(folder, "snapshots"), "--snapshot-entries", str(SNAPSHOT_ENTRIES)) as cluster:
+        hold(cluster, locks // 10)
+        yield "snapshots", during(cluster, measure, snapshots)
+        still_held(cluster, locks // 10)
+    with clusters.Loquet(os.path.join(folder, "held")) as cluster:
+        hold(cluster, locks)  # This sets off a snapshot, so the case without one comes last.
+        yield "held-snapshots", during(cluster, measure, ordered_snapshots, overlaps)
+        yield "held", {**measure(cluster), "events": still_held(cluster, locks)}
