@@ -21,6 +21,9 @@ class Arguments(Case):
             with self.subTest(given), self.assertRaisesRegex(loquet.Invalid, words):
                 loquet.Client(given)
 
+    def test_a_port_alone_is_no_host(self):
+        self.assertRaisesRegex(loquet.Invalid, "a port alone", loquet.Client, "a 7400")
+
     def test_environment(self):
         with mock.patch.dict(os.environ, LOQUET_ENDPOINTS=self.endpoint + "\r\n", LOQUET_NAME="two\r\nlines", LOQUET_TLS_CA=""):
             with loquet.Client() as client, client.lock("k"):

@@ -30,6 +30,19 @@ def in_a_loop(test):
 
 class Asyncio(Case):
     @in_a_loop
+    async def test_a_task_that_is_cancelled_just_before_the_close_releases(self, client):
+        async def work():
+            async with client.lock("k"):
+                began.set()
+                await asyncio.Event().wait()
+
+        began, task = asyncio.Event(), asyncio.create_task(work())
+        await began.wait()
+        task.cancel()
+        await client.aclose()
+        self.assertIsNone(self.other.who("k"))
+
+    @in_a_loop
     async def test_loss_cancels_the_body_and_nothing_after_it(self, client):
         @client.locked("k", lease=3)
         async def job():

@@ -1,5 +1,8 @@
 """loquet.Client. What all clients must do on the wire is left to the conformance suite."""
 
+import asyncio
+import contextlib
+import functools
 import gc
 import pickle
 import queue
@@ -95,6 +98,27 @@ class Threads(Case):
         self.assertRaises(loquet.Invalid, self.client.locked, job)
         for lazy in (coroutine, lambda: (yield)):
             self.assertRaises(TypeError, self.client.locked("k"), lazy)
+
+    def test_another_decorator_hides_no_work_that_would_run_later(self):
+        def wrapped(function, finish=lambda result: result):
+            return functools.wraps(function)(lambda: finish(function()))
+
+        async def coroutine():
+            return loquet.current_lock().held
+
+        def generator():
+            yield loquet.current_lock().held
+
+        locked = self.client.locked("k")
+        for lazy in (wrapped(coroutine), wrapped(generator), contextlib.contextmanager(generator)):
+            self.assertRaisesRegex(TypeError, "after its lock was released", locked(lazy))
+        self.assertEqual((locked(wrapped(coroutine, asyncio.run))(), locked(wrapped(generator, list))()), (True, [True]))
+
+    def test_an_inner_block_does_not_release_under_the_outer(self):
+        with self.client.lock("k") as lock:
+            with self.assertRaisesRegex(loquet.Invalid, "already"), lock:
+                pass
+            lock.check()
 
     def test_close_ends_calls_and_tells_holders(self):
         lock = self.client.lock("k")

@@ -78,6 +78,7 @@ class Endpoint(NamedTuple):
 
 _MISTAKES = {
     r"[\"']": "leave out the quotes",
+    r"^[0-9]+$": "a port alone names no server",
     r";": "commas stand between endpoints",
     r"://": "leave out the scheme (TLS is used when ca or cert is given)",
     r"^\[[^]]*$": "a ']' is missing behind the IPv6 address",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import inspect
 import logging
-from collections.abc import Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from contextvars import ContextVar
 from typing import NoReturn
 
@@ -85,3 +85,12 @@ def as_current(lock: BaseLock) -> Iterator[None]:
 def refuse_generator(function: object) -> None:
     if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
         raise TypeError("a generator would run after its lock was released: take the lock inside it")
+
+
+def refuse_unstarted(function: Callable[..., object], result: object) -> None:
+    """Behind another decorator, only the result shows that the work has not begun."""
+    if inspect.iscoroutine(result):
+        result.close()
+        raise TypeError("a coroutine would run after its lock was released: use AsyncClient.locked")
+    if isinstance(result, (Iterator, AsyncIterator, contextlib.AbstractContextManager, contextlib.AbstractAsyncContextManager)):
+        refuse_generator(inspect.unwrap(function))

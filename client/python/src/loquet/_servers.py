@@ -70,18 +70,20 @@ class Servers:
             self.ring = self.ring[at:] + self.ring[:at]
 
     def all_deny(self, since: float) -> bool:
-        """Whether each endpoint has refused TLS since then, or just before. Its other addresses may be dead, like one of localhost."""
+        """Whether each endpoint has refused TLS since then, or just before.
+
+        Its other addresses may be dead, like one of localhost. But one that only lacks a leader is worth waiting for.
+        """
         denying = {server.endpoint for server in self.ring if server.is_denied() and since < server.not_before}
-        return all(server.fault and server.endpoint in denying for server in self.ring)
+        return all(each.fault and each.endpoint in denying and (each.is_denied() or not each.fault.reached) for each in self.ring)
 
     def explain(self) -> Fault:
         """Why nothing could be sent."""
         faults = [server.fault or Fault(Unavailable, f"{server.endpoint} did not answer in time")
                   for server in self.ring if server.fault or server.dials]
         faults.sort(key=lambda fault: not fault.reached)
-        denied = {fault.error for fault in faults if fault.reached} == {Denied}
         text = "; ".join(dict.fromkeys(fault.text for fault in faults)) or "the time was over before a server could be asked"
-        return Fault(Denied if denied else Unavailable, text)
+        return Fault(Denied if self.all_deny(-math.inf) else Unavailable, text)
 
     def look_up(self, endpoint: Endpoint) -> asyncio.Future[str | None]:
         """Finds the addresses of a name anew; the result is what went wrong. A name that is not found keeps those it had."""

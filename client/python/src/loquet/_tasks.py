@@ -179,7 +179,10 @@ class AsyncClient:
         engine = self._running() if self._engine and not self._closed else None
         self._closed = True
         if engine:
-            await engine.close()
+            try:
+                await asyncio.sleep(0)  # a task that was just cancelled leaves its block, and so releases
+            finally:
+                await engine.close()
 
     async def __aenter__(self) -> AsyncClient:
         return self

@@ -14,7 +14,7 @@ from ._arguments import File, Seconds, Settings, key_of, milliseconds, order_of,
 from ._errors import Closed, Invalid, LoquetError, Lost
 from ._holder import Holder, Status
 from ._lease import Lease
-from ._lock import BaseLock, as_current, refuse_generator
+from ._lock import BaseLock, as_current, refuse_generator, refuse_unstarted
 from ._runner import Runner
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -29,6 +29,7 @@ class Lock(BaseLock):
         self._client = client  # which therefore stays open while the lock is kept
         self._runner, self._on_lost = runner, on_lost
         self._lost = threading.Event()
+        self._entered = False
         lease.keep(self._tell, renews=renew)
 
     @property
@@ -55,6 +56,9 @@ class Lock(BaseLock):
 
     def __enter__(self) -> Lock:
         self.check()
+        if self._entered:
+            raise Invalid("this lock is in a 'with' already, whose end releases it")
+        self._entered = True
         return self
 
     def __exit__(self, kind: object, leaving: BaseException | None, traceback: object) -> None:
@@ -146,7 +150,9 @@ class Client:
             @functools.wraps(function)
             def guarded(*args: Any, **kwargs: Any) -> Any:
                 with self.lock(key, wait=wait, lease=lease, limit=limit, on_lost=on_lost) as lock, as_current(lock):
-                    return function(*args, **kwargs)
+                    result = function(*args, **kwargs)
+                    refuse_unstarted(function, result)
+                    return result
 
             return cast(F, guarded)
 
