@@ -80,7 +80,7 @@ export interface Lock {
   readonly check: () => void;
   /** Lets the lease count anew. A `lease` that is given also holds for later renewals. */
   renew(options?: { lease?: number | undefined }): Promise<void>;
-  /** Resolves to false if the token no longer held the key. Renewal ends even if this rejects. Safe to repeat. */
+  /** Resolves to false if the lock was lost or detached. Renewal ends even if this rejects. Safe to repeat. */
   release(): Promise<boolean>;
   /** Ends renewal without a release, and resolves to the token, for another process to adopt. */
   detach(): Promise<bigint>;

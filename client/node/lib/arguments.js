@@ -18,7 +18,8 @@ function wrong(name, rule, value) {
 
 /** A misspelt option would silently mean its default. @param {unknown} options @param {string[]} known */
 function checkOptions(options, known) {
-  if (typeof options !== 'object' || options === null) throw wrong('the options', 'an object', options);
+  const isPlain = Object.prototype.toString.call(options) === '[object Object]'; // a URL or a signal has no keys
+  if (!options || !isPlain) throw wrong('the options', `an object with ${known.join(', ')}`, options);
   const unknown = Object.keys(options).find((name) => !known.includes(name));
   if (unknown !== undefined) throw new InvalidError(`there is no option '${unknown}' here, only ${known.join(', ')}`);
 }
@@ -84,6 +85,7 @@ function parseEndpoint(given) {
   const refusal = (advice) => new InvalidError(`endpoint '${given.slice(0, 80)}': ${advice}`);
   const text = given.replace(/^(http|tcp):\/\//i, '').replace(/\/$/, '');
   if (/["']/.test(text)) throw refusal('leave out the quotes; write HOST:PORT');
+  if (/^\d+$/.test(text)) throw refusal('a port alone names no server; write HOST:PORT');
   if (text.includes(';')) throw refusal('commas stand between endpoints; write HOST:PORT,HOST:PORT');
   if (text.includes('://')) throw refusal('write HOST:PORT; the option tls switches TLS on');
   const match = /^(?:\[([^\]]*)\]|([^:]*))(?::([^:]*))?$/.exec(text);

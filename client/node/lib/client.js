@@ -3,6 +3,7 @@
 
 const os = require('node:os');
 const path = require('node:path');
+const { isGeneratorFunction } = require('node:util').types;
 const { Acquisition } = require('./acquire');
 const args = require('./arguments');
 const { ask, errorOf, release } = require('./ask');
@@ -63,6 +64,7 @@ class Client {
       return this.using(key, {}, options);
     }
     if (typeof work !== 'function') throw args.wrong('the work', 'a function', work);
+    if (isGeneratorFunction(work)) throw args.wrong('the work', 'no generator (it would run after the release)', work);
     return Lock.guard(await this.acquire(key, options), work, options?.signal);
   }
 

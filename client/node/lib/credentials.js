@@ -4,11 +4,14 @@
 const { X509Certificate, createPrivateKey } = require('node:crypto');
 const fs = require('node:fs');
 const net = require('node:net');
+const { resolve } = require('node:path');
 const tls = require('node:tls');
 const { checkOptions } = require('./arguments');
 const { InvalidError } = require('./errors');
 
 /** @import {TlsOptions} from '../index' */
+
+const PARTS = /** @type {const} */ (['cert', 'key', 'ca']);
 
 /** @param {NonNullable<TlsOptions['ca']>} source @returns {string | URL | undefined} nothing if it is PEM itself */
 function pathOf(source) {
@@ -67,6 +70,10 @@ class Credentials {
   constructor(sources) {
     this.#sources = sources;
     this.#load();
+    for (const name of PARTS) { // they are read again, perhaps after a chdir
+      const source = sources[name];
+      if (typeof source === 'string' && pathOf(source)) sources[name] = resolve(source);
+    }
   }
 
   /** @param {import('./servers').Server} server */
@@ -87,7 +94,7 @@ class Credentials {
 
   #load() {
     const sources = this.#sources;
-    const [cert, key, ca] = /** @type {const} */ (['cert', 'key', 'ca']).map((name) => (
+    const [cert, key, ca] = PARTS.map((name) => (
       withSource(sources, name, (source) => {
         const path = pathOf(source);
         if (path) return fs.readFileSync(path, 'utf8');

@@ -36,6 +36,9 @@ class Lock {
   /** Whether the servers have come to refuse a lease of this length, except to those who have it. */
   #capped = false;
   #ended = false;
+  #detached = false;
+  /** Whether an earlier release went unanswered, so that a later one may find its work done. */
+  #strayRelease = false;
   /** @type {LostError | undefined} */ #loss;
   /** @type {import('./faults').Fault | undefined} why the latest renewal failed */ #fault;
   /** @type {AbortController | undefined} for the work; made on demand, as it costs more than all the rest */ #work;
@@ -99,8 +102,11 @@ class Lock {
   }
 
   async release() {
+    if (this.#detached) return false;
     const result = await this.#releaseOnce();
+    if (this.#loss) return false;
     if (result.answer) return result.answer.op === 'R';
+    this.#strayRelease ||= result.doubt;
     this.#release = undefined; // so that it can be tried again
     throw errorOf(this.key, 'released', result);
   }
@@ -109,14 +115,15 @@ class Lock {
     while (this.#renewal) await this.#renewal.done; // it must not arrive after one of the next holder
     this.check();
     this.#end();
+    this.#detached = true;
     return this.token;
   }
 
   /** A release that fails is no failure of the work: that was done under the lock, which ends with its lease. */
   async [asyncDispose]() {
-    if (this.held) {
+    if (this.held || (this.#release && !this.#loss)) { // the work may have released it, and not looked at the result
       const { answer, doubt } = await this.#releaseOnce();
-      if (answer?.op === 'N' && !doubt) this.#lose(TAKEN, { certain: true });
+      if (answer?.op === 'N' && !doubt && !this.#strayRelease) this.#lose(TAKEN, { certain: true });
     } else if (this.#loss?.certain === false) {
       this.#releaseOnce(); // not awaited: the servers are probably out of reach
     }

@@ -95,8 +95,10 @@ class Servers {
     return this.#all.every((server) => server.failure > failures || server.refusedUntil > now());
   }
 
+  /** Of each endpoint. Its other addresses may be dead, like one of localhost. */
   allRefuseTls() {
-    return this.#all.every(({ fault }) => fault?.type === TlsError);
+    const refusing = new Set(this.#all.filter(({ fault }) => fault?.type === TlsError).map(({ endpoint }) => endpoint));
+    return this.#all.every(({ fault, endpoint }) => fault && !fault.leaderless && refusing.has(endpoint));
   }
 
   /** The fault that explains best why nothing can be sent. */

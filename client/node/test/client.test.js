@@ -16,6 +16,7 @@ test('endpoints as people type them', () => {
   for (const [text, message] of [
     ['', /no endpoint/], ['::1', /brackets/], ['a:0', /port/], ['a:', /port/], ['a:65536', /port/], [':1', /host/],
     ['a;b', /commas/], ['"a"', /quotes/], ['https://a', /option tls/], ['a,'.repeat(17), /more than 16/], [[1], /string/],
+    ['a 7400', /a port alone/], [new URL('tcp://a:1'), /an object/], [new Set(['a']), /an object/],
   ]) assert.throws(() => new Client(text), { code: 'LOQUET_INVALID', message });
 });
 
@@ -34,6 +35,8 @@ test('wrong arguments reject, and name the cause', async (t) => {
     [client.acquire('k', { limit: 2, shared: true }), /not both/],
     [client.acquire('k', { signal: new AbortController() }), /AbortSignal/],
     [client.acquire('k', { lease: 7_200_000 }), /max_lease/],
+    [client.acquire('k', AbortSignal.abort()), /an object/],
+    [client.using('k', async function* work() {}), /no generator/],
     [client.using('k', {}), /a function/],
     [client.using('k', () => {}, { wait: 5 }), /last argument/],
     [client.adopt('k', 17), /BigInt/],
@@ -85,6 +88,29 @@ test('a loss goes before what the work returns or throws', async (t) => {
     await assert.rejects(lock.renew(), (error) => error === signal.reason);
     throw cause;
   }), { ...lost, cause });
+});
+
+test('a loss that the work finds by its own release is not swallowed', async (t) => {
+  const { client } = await serve(t);
+  await assert.rejects(client.using('k', async (lock) => {
+    await client.release('k', lock.token);
+    await lock.release();
+  }), { code: 'LOQUET_LOST', certain: true });
+});
+
+test('the release of a lost lock is false, whatever the server says', async (t) => {
+  const { client } = await serve(t);
+  const lock = await client.acquire('k', { lease: 2000, renew: false });
+  await client.adopt('k', lock.token, { renew: false }); // so the server counts it for longer
+  await until(() => !lock.held);
+  assert.deepEqual([await lock.release(), (await client.who('k')).holders], [false, 0]);
+});
+
+test('a release in a finally leaves a detached lock to its next holder', async (t) => {
+  const { client } = await serve(t);
+  const lock = await client.acquire('k');
+  const next = await client.adopt('k', await lock.detach());
+  assert.deepEqual([await lock.release(), await next.release()], [false, true]);
 });
 
 test('an outage is no null, and a release in it no failure of the work', async (t) => {

@@ -4,6 +4,7 @@
 const assert = require('node:assert/strict');
 const dns = require('node:dns');
 const fs = require('node:fs');
+const net = require('node:net');
 const test = require('node:test');
 const { Client } = require('..');
 const { certify, folder, open, serve, serveTls, start } = require('./helpers');
@@ -57,13 +58,26 @@ test('a refusal ends even a long wait, with its reason', async (t) => {
     { code: 'LOQUET_TLS', message })));
 });
 
+test('a dead address of the same name does not hide a refusal', async (t) => {
+  const { port } = await serveTls(t, dir);
+  const broken = net.createServer((socket) => socket.destroy()).listen(port, '127.0.0.2');
+  t.after(() => broken.close());
+  const found = [{ address: '127.0.0.2' }, { address: '127.0.0.1' }];
+  t.mock.method(dns, 'lookup', (host, _, done) => setImmediate(done, null, found));
+  await assert.rejects(open(t, `locks:${port}`).acquire('k', { wait: 3_600_000, signal: AbortSignal.timeout(30_000) }),
+    { code: 'LOQUET_TLS' });
+});
+
 test('new connections take new files, unless these are unusable', async (t) => {
   const { endpoints } = await serveTls(t, dir);
-  const tls = files(folder());
+  const at = folder();
+  const tls = files(at);
   const take = (name, part) => fs.copyFileSync(`${dir}/${name}/${part}.pem`, tls[part]);
   take('web', 'cert');
   take('web', 'key');
-  const client = open(t, { endpoints, tls });
+  process.chdir(at);
+  const client = open(t, { endpoints, tls: files('.') });
+  process.chdir(__dirname); // as a daemon may
   const identity = (wait) => client.using('jobs/1', { wait }, async () => (await client.who('jobs/1')).holder.identity);
   take('batch', 'cert');
   assert.equal(await identity(0), 'web');
