@@ -173,10 +173,10 @@ uint64_t lq_replica_deadline(const struct lq_replica *replica)
     if (replica->stop != NULL) {
         return LQ_NEVER;
     }
-    if (lq_apply_can(replica) || lq_snapshots_are_busy(replica) ||
-        replica->snapshots.is_compacting) {
+    if (lq_apply_can(replica)) {
         return 0;
     }
+    deadline = lq_earlier(deadline, lq_snapshots_deadline(replica));
     deadline = lq_earlier(deadline, lq_skip_deadline(replica));
     deadline = lq_earlier(deadline, lq_peers_deadline(replica));
     deadline = lq_earlier(deadline, lq_lead_deadline(replica));

@@ -219,7 +219,7 @@ void lq_lead_owe(struct lq_replica *replica, const struct lq_outcome *outcome);
 
 void lq_snapshots_done(struct lq_replica *replica);
 void lq_snapshots_turn(struct lq_replica *replica);
-bool lq_snapshots_are_busy(const struct lq_replica *replica);
+uint64_t lq_snapshots_deadline(const struct lq_replica *replica);
 
 /* Whether the log has grown to twice of what a snapshot should have cut off. */
 bool lq_snapshots_are_overdue(const struct lq_replica *replica);

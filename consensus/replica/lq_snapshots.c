@@ -7,6 +7,14 @@
 /* Locks written in one turn: about a millisecond. */
 #define SLICE_LOCKS 1000
 
+/* Without hurry, so many in a millisecond: all nodes take their snapshots at the same time, and every
+ * commit would wait behind a slice at each of them. */
+#define CALM_LOCKS 128
+
+/* A snapshot for which a backup waits is spread over this time at most. The backup may have to wait for
+ * two. */
+#define BACKUP_MS 3000
+
 /* How long a disk without room for a snapshot is left alone. */
 #define RETRY_MS 5000
 
@@ -122,6 +130,7 @@ static void begin(struct lq_replica *replica)
     taking->members = replica->replay.members;
     taking->members_index = replica->replay.members_index;
     taking->offset = 0;
+    taking->slice_ms = replica->now_ms;
     taking->writer = lq_snapfile_begin(&head, &taking->file);
     taking->snapshot = lq_snapshot_begin(replica->table, &taking->state);
     replica->snapshots.bytes_at = replica->applied_bytes;
@@ -139,10 +148,26 @@ static void write_out(struct lq_replica *replica)
     }
 }
 
+/* SLICE_LOCKS: there is no time for a pause. */
+static uint64_t next_slice(const struct lq_replica *replica)
+{
+    const struct lq_snapshots *snapshots = &replica->snapshots;
+    uint64_t since_ms = replica->now_ms - snapshots->taking.slice_ms + 1;
+    uint64_t owed =
+        is_wanted(replica) ? lq_table_counts(replica->table).keys * since_ms / BACKUP_MS : 0;
+    if (owed >= SLICE_LOCKS ||
+        replica->applied_bytes - snapshots->bytes_at >= replica->options.snapshot_bytes / 2) {
+        return SLICE_LOCKS;
+    }
+    return owed > CALM_LOCKS ? owed : CALM_LOCKS;
+}
+
 static void step(struct lq_replica *replica)
 {
     struct lq_taking *taking = &replica->snapshots.taking;
-    bool is_complete = lq_snapshot_step(taking->snapshot, SLICE_LOCKS, &taking->state);
+    uint64_t n_locks = next_slice(replica);
+    bool is_complete = lq_snapshot_step(taking->snapshot, n_locks, &taking->state);
+    taking->slice_ms = replica->now_ms + (n_locks < SLICE_LOCKS);
     lq_snapfile_add(taking->writer, taking->state.bytes, taking->state.len, &taking->file);
     taking->state.len = 0;
     if (is_complete) {
@@ -163,9 +188,12 @@ static bool is_taking(const struct lq_replica *replica)
     return replica->snapshots.taking.snapshot != NULL && replica->effects.bytes < EFFECT_BYTES_MAX;
 }
 
-bool lq_snapshots_are_busy(const struct lq_replica *replica)
+uint64_t lq_snapshots_deadline(const struct lq_replica *replica)
 {
-    return is_taking(replica) || replica->snapshots.left != NULL;
+    if (replica->snapshots.left != NULL || replica->snapshots.is_compacting) {
+        return 0;
+    }
+    return is_taking(replica) ? replica->snapshots.taking.slice_ms : LQ_NEVER;
 }
 
 void lq_snapshots_turn(struct lq_replica *replica)
@@ -176,7 +204,7 @@ void lq_snapshots_turn(struct lq_replica *replica)
     if (lq_table_free_part(replica->snapshots.left, SLICE_LOCKS)) {
         replica->snapshots.left = NULL;
     }
-    if (is_taking(replica)) {
+    if (is_taking(replica) && replica->now_ms >= replica->snapshots.taking.slice_ms) {
         step(replica);
     }
     replica->snapshots.is_compacting = lq_engine_compact(replica->engine);

@@ -415,7 +415,7 @@ with_tls() {
 
 tls_matrix() {
     cluster_matrix
-    integration release test_undeliverable test_caps.MaxRequests
+    integration release test_undeliverable test_caps.MaxRequests test_hostile.NeverReads
 }
 
 tls_library() {

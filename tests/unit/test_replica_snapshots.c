@@ -460,6 +460,27 @@ START_TEST(a_snapshot_that_does_not_lead_on_is_followed_by_the_next)
 }
 END_TEST
 
+START_TEST(a_snapshot_leaves_time_for_commits)
+{
+    struct lq_snapshot_name name;
+    uint64_t index;
+    for (unsigned i = 0; i < 2000; i++) {
+        take_lock(8);
+        if (i % 200 == 0) {
+            lq_nodes_advance(&nodes, 4);
+        }
+    }
+    lq_nodes_advance(&nodes, 100);
+    index = lq_nodes_status(&nodes, 1).applied_index;
+    ck_assert(!lq_replica_want_snapshot(nodes.nodes[1].replica, index, &name));
+    take_locks(2);
+    ck_assert_uint_eq(n_locks_at(1), 2002);
+    ck_assert(!lq_replica_want_snapshot(nodes.nodes[1].replica, index, &name));
+    lq_nodes_advance(&nodes, 12);
+    ck_assert(lq_replica_want_snapshot(nodes.nodes[1].replica, index, &name));
+}
+END_TEST
+
 static Suite *snapshots_suite(void)
 {
     Suite *suite = suite_create("replica_snapshots");
@@ -468,6 +489,7 @@ static Suite *snapshots_suite(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, an_own_snapshot_without_room_is_tried_again_later);
     tcase_add_test(tcase, a_snapshot_is_taken_once_when_it_is_wanted);
+    tcase_add_test(tcase, a_snapshot_leaves_time_for_commits);
     tcase_add_test(tcase, a_failure_of_no_snapshot_is_nothing);
     tcase_add_test(tcase, the_two_newest_files_stay);
     tcase_add_test(tcase, a_large_snapshot_travels_in_pieces);
