@@ -37,7 +37,7 @@ type Config struct {
 
 	// These PEM files are read for each new connection, so they can be replaced while the client runs. With any of them the
 	// client uses TLS and nothing else; without CAFile it trusts the system's CAs. The defaults are $LOQUET_TLS_CERT,
-	// $LOQUET_TLS_KEY and $LOQUET_TLS_CA.
+	// $LOQUET_TLS_KEY and $LOQUET_TLS_CA. Without KeyFile the key is in CertFile.
 	CertFile, KeyFile, CAFile string
 
 	// TLS turns TLS on for credentials that are not in files. With it the environment names no files.

@@ -25,15 +25,16 @@ type credentials struct {
 // newCredentials returns nil if the client is not to use TLS.
 func newCredentials(config Config) (*credentials, *Error) {
 	c := &credentials{base: config.TLS.Clone(), cert: config.CertFile, key: config.KeyFile, ca: config.CAFile}
+	if c.key == "" {
+		c.key = c.cert
+	}
 	switch {
-	case c.cert != "" && c.key == "":
-		return nil, fail(ErrInvalid, "a certificate is given without its key: set KeyFile or LOQUET_TLS_KEY")
 	case c.cert == "" && c.key != "":
 		return nil, fail(ErrInvalid, "a key is given without its certificate: set CertFile or LOQUET_TLS_CERT")
 	case c.base == nil && c.cert == "" && c.ca == "":
 		return nil, nil
 	case c.base == nil:
-		c.base = &tls.Config{MinVersion: tls.VersionTLS12}
+		c.base = &tls.Config{MinVersion: tls.VersionTLS13}
 	}
 	if err := c.load(); err != nil {
 		return nil, fail(ErrInvalid, "TLS: %v", err).because(err)

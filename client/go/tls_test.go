@@ -86,7 +86,7 @@ func TestTLSFilesRotate(t *testing.T) {
 
 func TestTLSFilesThatAreWrong(t *testing.T) {
 	for words, config := range map[string]Config{
-		"without its key": {CertFile: "go.mod"}, "without its certificate": {KeyFile: "go.mod"},
+		"go.mod with key go.mod": {CertFile: "go.mod"}, "without its certificate": {KeyFile: "go.mod"},
 		"missing.pem": {CAFile: "missing.pem"}, "go.mod holds no certificate": {CAFile: "go.mod"},
 	} {
 		_, err := New(config)
