@@ -8,6 +8,7 @@ cd "$root"
 out=${LQ_BUILD:-$root/build}
 jobs=${LQ_JOBS:-2}
 long=${LQ_LONG:-}
+export GOCACHE=${GOCACHE:-$out/go-cache}
 valgrind='valgrind --quiet --error-exitcode=99 --leak-check=full --errors-for-leak-kinds=definite --num-callers=25'
 
 # Sets an environment variable unless the caller did: number NAME USUAL LONG
