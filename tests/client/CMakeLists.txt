@@ -24,7 +24,8 @@ loquet_client_test(uv_holders loquet_client_uv)
 loquet_client_test(uv_peer loquet_client_uv)
 loquet_client_test(tls loquet_client_uv LQ_TLS=1)
 loquet_client_test(tls_wire "loquet_client;OpenSSL::SSL" LQ_TLS=1)
-target_compile_definitions(test_client_tls PRIVATE IS_SANITIZED=$<BOOL:${LOQUET_SANITIZE}>)
+string(COMPARE NOTEQUAL "${LOQUET_SANITIZE}" "" is_sanitized)
+target_compile_definitions(test_client_tls PRIVATE IS_SANITIZED=${is_sanitized})
 
 # What ships is the plain library.
 if(NOT LOQUET_SANITIZE)

@@ -48,7 +48,8 @@ static enum lq_change_result raise_level(void *context)
     return result;
 }
 
-static const struct lq_admin_user user = {NULL, tell, change, replace, raise_level};
+static const struct lq_admin_user user = {
+    .view = tell, .change = change, .replace = replace, .raise = raise_level};
 
 /* The next line as a text of exactly its size; to be freed. */
 static char *take_line(const uint8_t **bytes, size_t *len)

@@ -41,7 +41,11 @@ static enum lq_change_result rig_raise(void *context)
 
 void rig_open_at(struct rig *rig, const char *address)
 {
-    struct lq_admin_user user = {rig, rig_view, rig_change, rig_replace, rig_raise};
+    struct lq_admin_user user = {.context = rig,
+                                 .view = rig_view,
+                                 .change = rig_change,
+                                 .replace = rig_replace,
+                                 .raise = rig_raise};
     struct sockaddr_in6 bound = {0};
     socklen_t len = sizeof bound;
     *rig = (struct rig){.result = LQ_CHANGE_STARTED};
