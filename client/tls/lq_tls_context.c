@@ -158,7 +158,7 @@ static bool configure(SSL_CTX *context, const struct lq_tls_client *client)
     (void)SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
     /* A system may put P-384 first: that doubles the cost, and the server asks for X25519 all the same.
      * Where one of these is not to be had, the system's list stays. */
-    (void)SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384");
+    (void)SSL_CTX_set1_groups_list(context, (char[]){"X25519:P-256:P-384"});
     (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     return SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&
            X509_VERIFY_PARAM_set_flags(checks, X509_V_FLAG_PARTIAL_CHAIN) == 1 &&
