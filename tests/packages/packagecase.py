@@ -57,7 +57,8 @@ class PackageCase(unittest.TestCase):
         def install(number):
             machine = Machine(self.network, number, disk)
             machine.offer(which)
-            follow(machine, "One server")
+            machine.sh("apt install ./loquetd_*.deb ./loquet_*.deb")
+            machine.until("loquet ping")  # 0.1.0 does not tell systemd when it serves
             return machine
 
         return at_once(install, numbers)

@@ -49,6 +49,7 @@ class Power(PackageCase):
         """Of a cluster of one, so that a lock can have come from this disk alone."""
         machine, = self.installed([1], "released")
         machine.sh("echo '%s' >>/etc/loquet/loquetd.conf && systemctl restart loquetd" % ALONE)
+        machine.until("loquet status")
         renew = "loquet renew --lease 255 held " + machine.sh("loquet acquire --wait 60 --lease 255 held 2>/dev/null")
         machine.offer("new")
         disk = os.path.join(disks.name, "released")
