@@ -62,8 +62,8 @@ class Credentials {
     const {
       cert = env.LOQUET_TLS_CERT?.trim(), key = env.LOQUET_TLS_KEY?.trim(), ca = env.LOQUET_TLS_CA?.trim(),
     } = given;
-    if (!cert !== !key) throw new InvalidError('a TLS cert and its key go together: give both, or neither');
-    return option || cert || ca ? new Credentials({ cert, key, ca }) : undefined;
+    if (key && !cert) throw new InvalidError('a TLS key is given without its cert');
+    return option || cert || ca ? new Credentials({ cert, key: key || cert, ca }) : undefined;
   }
 
   /** @param {TlsOptions} sources */

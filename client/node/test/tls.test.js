@@ -19,7 +19,8 @@ const web = files(`${dir}/web`);
 
 test('unusable files are named at once', () => {
   for (const [tls, message] of [
-    [{ cert: web.cert }, /go together/],
+    [{ cert: web.cert }, /cert.pem' holds no private key/],
+    [{ key: web.key }, /without its cert/],
     [{ ca: `${dir}/none` }, /ca '.*none' can't be read \(ENOENT\)/],
     [{ ca: web.key }, /holds no certificate/],
     [{ ...web, key: web.cert }, /holds no private key/],
@@ -39,6 +40,13 @@ test('rights, with PEM from memory and files from the environment', async (t) =>
   await start(t, process.execPath, ['-e', 'new (require("..").Client)().acquire("jobs/1")'], { cwd: __dirname, env })
     .succeeds();
   assert.equal((await client.who('jobs/1')).holder.identity, 'web');
+});
+
+test('the key may be in the file of the certificate', async (t) => {
+  const { endpoints } = await serveTls(t, dir);
+  const cert = `${folder()}/both.pem`;
+  fs.writeFileSync(cert, fs.readFileSync(web.key, 'utf8') + fs.readFileSync(web.cert, 'utf8'));
+  assert.ok(await open(t, { endpoints, tls: { cert, ca: web.ca } }).tryAcquire('jobs/1'));
 });
 
 test('a refusal ends even a long wait, with its reason', async (t) => {
