@@ -52,6 +52,8 @@ func parseEndpoint(text string) (endpoint, error) {
 	switch {
 	case strings.ContainsAny(text, `"'`):
 		return endpoint{}, errors.New("leave out the quotes; write HOST:PORT")
+	case text != "" && strings.Trim(text, "0123456789") == "":
+		return endpoint{}, errors.New("a port alone names no server; write HOST:PORT")
 	case strings.Contains(text, ";"):
 		return endpoint{}, errors.New("commas stand between endpoints; write HOST:PORT,HOST:PORT")
 	case strings.Contains(text, "://"):

@@ -140,11 +140,22 @@ func (p *pool) failed(s *server, why *Error) {
 	p.endHopeless()
 }
 
+// allRefuseTLS reports whether each endpoint does. Its other addresses may be dead, like one of localhost.
+func (p *pool) allRefuseTLS() bool {
+	for _, s := range p.servers {
+		refuses := func(other *server) bool { return other.endpoint == s.endpoint && other.refusesTLS() }
+		if s.why == nil || errors.Is(s.why, errNoLeader) || !slices.ContainsFunc(p.servers, refuses) {
+			return false
+		}
+	}
+	return true
+}
+
 // endHopeless ends queued requests for which each server has failed, if they try only once or TLS is to blame everywhere.
 func (p *pool) endHopeless() {
-	oldest, refused := p.failures, true
+	oldest, refused := p.failures, p.allRefuseTLS()
 	for _, s := range p.servers {
-		oldest, refused = min(oldest, s.failure), refused && s.refusesTLS()
+		oldest = min(oldest, s.failure)
 	}
 	why := p.obstacle()
 	for l := quickLane; l < lanes; l++ {
@@ -163,13 +174,13 @@ func (p *pool) endHopeless() {
 // obstacle says why requests are not sent. What a server said explains more than that another can't be reached.
 func (p *pool) obstacle() *Error {
 	var why *Error
-	kind := ErrTLS
+	kind := ErrUnavailable
+	if p.allRefuseTLS() {
+		kind = ErrTLS
+	}
 	for _, s := range p.servers {
 		if s.why != nil && (why == nil || s.refusesTLS() || errors.Is(s.why, errNoLeader)) {
 			why = s.why
-		}
-		if !s.refusesTLS() {
-			kind = ErrUnavailable
 		}
 	}
 	if why == nil {

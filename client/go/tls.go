@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 )
@@ -38,6 +39,11 @@ func newCredentials(config Config) (*credentials, *Error) {
 	}
 	if err := c.load(); err != nil {
 		return nil, fail(ErrInvalid, "TLS: %v", err).because(err)
+	}
+	for _, path := range []*string{&c.cert, &c.key, &c.ca} { // they are read again, perhaps after a chdir
+		if whole, err := filepath.Abs(*path); *path != "" && err == nil {
+			*path = whole
+		}
 	}
 	return c, nil
 }

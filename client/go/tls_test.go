@@ -1,8 +1,10 @@
 package loquet
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -71,6 +73,30 @@ func TestTLSRefusalsEndAWait(t *testing.T) {
 	} {
 		failsWith(t, receive(t, begin(background, open(t, config), "web/1", WaitForever())), words, ErrTLS)
 	}
+}
+
+func TestTLSRefusalBesideADeadAddress(t *testing.T) {
+	_, endpoint := setUpTLS(t)
+	_, port, _ := net.SplitHostPort(endpoint)
+	mute, err := net.Listen("tcp", "127.0.0.2:"+port)
+	ok(t, err)
+	defer mute.Close()
+	c := open(t, Config{Endpoints: "locks.invalid:" + port})
+	c.pool.resolve = func(context.Context, string) ([]string, error) { return []string{"127.0.0.2", "127.0.0.1"}, nil }
+	failsWith(t, receive(t, begin(background, c, "k", WaitForever())), "needs TLS", ErrTLS)
+}
+
+// It is not parallel, since the working directory is that of all tests.
+func TestTLSFilesAreFoundAfterAChdir(t *testing.T) {
+	a := authority(t.TempDir()).make(t, "--client", "web")
+	before, err := os.Getwd()
+	ok(t, err)
+	ok(t, os.Chdir(string(a)))
+	c, err := New(authority(".").config("locks.invalid", "web"))
+	ok(t, os.Chdir(before))
+	ok(t, err)
+	defer c.Close()
+	ok(t, c.pool.tls.load())
 }
 
 func TestTLSFilesRotate(t *testing.T) {
