@@ -82,6 +82,7 @@ parts='
     fencing            all     120  build-release,packages-clients tests   fencing
     site               all     600  build-release,packages-deploy tests   admin site
     containers         all     600  build-release,packages-deploy tests   containers
+    debian             all     900  packages-deploy            tests   debian
     jepsen             all     300  build-release,build-dev,build-planted tests   jepsen
     bench              all     120  build-bench                tests   bench
     quick-sim          quick   180  build-release,quick-build  tests   quick_sim

@@ -217,9 +217,11 @@ static bool has_odd_key(gnutls_x509_crt_t cert)
 /* As others will judge it: a wrong file is better found here than by the loss of all links. */
 static bool is_acceptable(const struct loading *loading, struct lq_tls_fault *ret_fault)
 {
-    gnutls_x509_crt_t cert = loading->own.certs[0];
+    gnutls_x509_crt_t cert;
     struct lq_identity *identity;
     struct lq_address peer;
+    LQ_CHECK(loading->own.certs != NULL);
+    cert = loading->own.certs[0];
     if (!lq_trust_is_in_time(&loading->own, &loading->trust->ends_s, ret_fault)) {
         return false;
     }

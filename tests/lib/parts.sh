@@ -442,6 +442,10 @@ fencing() {
     LQ_BUILD=$out tests/fencing/test_fencing.py
 }
 
+debian() {
+    LQ_BUILD=$out tests/packages/run.py
+}
+
 containers() {
     LQ_BUILD=$out tests/containers/run.sh
 }
