@@ -167,9 +167,9 @@ class NeverReads(LoquetCase):
             sent = self.pour(c)
             whole, part = divmod(sent, frame)
             self.assertEqual({c.receive() for _ in range(whole)}, {lqwire.timed_out(self.held, 1)})
-            if part:
-                c.send(lqwire.acquire_frame(self.held, 1)[part:])
-                self.assertEqual(c.receive(), lqwire.timed_out(self.held, 1))
+            rest = 256 - whole % 256  # of what pour() offered last: TLS may have begun with it
+            c.send((lqwire.acquire_frame(self.held, 1) * rest)[part:])
+            self.assertEqual(set(c.receive_many(rest)), {lqwire.timed_out(self.held, 1)})
         sleep_until(time.monotonic() + 2.5)  # and the clock of --unread-timeout was stopped
         self.assertEqual(c.ping(1), lqwire.pong(1))
 

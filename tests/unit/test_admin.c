@@ -138,6 +138,7 @@ START_TEST(status_has_all_that_the_view_has)
         "'ffffffffffffffff', 'uptime_ms': 1000, 'role': 'candidate', 'term': 10, 'leader': null, "
         "'ready': false, 'not_ready': 'the disk is full', 'stopping': false, 'serving': true, "
         "'boot': 11, 'incarnation': '18446744073709551615', 'connections': 38, "
+        "'security': null, "
         "'longest_turn_us': 44, 'log': {'first_index': 12, 'last_index': 13, 'durable_index': 14, "
         "'commit_index': 15, 'applied_index': 16, 'snapshot_index': 17, 'bytes': 21}, "
         "'queues': {'outbox_bytes': 19, 'held_requests': 20, 'effect_bytes': 22}, "
