@@ -203,6 +203,7 @@ struct lq_taking {
     bool is_finishing; /* all is written, not yet durable */
     bool is_dropped;   /* of no use any more when it is */
     uint64_t retry_ms; /* there was no room for one: not before this */
+    uint64_t n_keys;   /* at its beginning */
     uint64_t slice_ms; /* the next slice: not before this */
     struct lq_buffer state, file;
 };

@@ -130,6 +130,7 @@ static void begin(struct lq_replica *replica)
     taking->members = replica->replay.members;
     taking->members_index = replica->replay.members_index;
     taking->offset = 0;
+    taking->n_keys = lq_table_counts(replica->table).keys;
     taking->slice_ms = replica->now_ms;
     taking->writer = lq_snapfile_begin(&head, &taking->file);
     taking->snapshot = lq_snapshot_begin(replica->table, &taking->state);
@@ -153,8 +154,7 @@ static uint64_t next_slice(const struct lq_replica *replica)
 {
     const struct lq_snapshots *snapshots = &replica->snapshots;
     uint64_t since_ms = replica->now_ms - snapshots->taking.slice_ms + 1;
-    uint64_t owed =
-        is_wanted(replica) ? lq_table_counts(replica->table).keys * since_ms / BACKUP_MS : 0;
+    uint64_t owed = is_wanted(replica) ? snapshots->taking.n_keys * since_ms / BACKUP_MS : 0;
     if (owed >= SLICE_LOCKS ||
         replica->applied_bytes - snapshots->bytes_at >= replica->options.snapshot_bytes / 2) {
         return SLICE_LOCKS;

@@ -92,6 +92,7 @@ static bool is_usable(struct lq_disk_ring *ring)
 {
     if (ring->lack != NULL && !ring->is_given_up) {
         ring->is_given_up = true;
+        lq_file_close(&ring->fd);
         tell_thread(ring->lack, ring->error);
     }
     return ring->lack == NULL && ring->fd >= 0;
@@ -141,7 +142,7 @@ static void note_written(struct lq_disk *disk, struct lq_disk_op *op)
     }
 }
 
-/* The kernel has not tried: it is too old, wants another alignment, or can have no thread. */
+/* No fault of the disk: the kernel is too old, wants another alignment, or can have no thread. */
 static bool is_refusal(int result)
 {
     return result == -EINVAL || result == -EOPNOTSUPP || result == -EAGAIN || result == -ECANCELED;
