@@ -6,6 +6,7 @@ lies in a folder of the caller, under `folder/<name>`.
 
 import json
 import os
+import pathlib
 import re
 import signal
 import socket
@@ -228,8 +229,8 @@ class Loquet(Cluster):
         return next((member["role"] for member in self.status()["members"] if member["node"] == node), None)
 
     def uses_io_uring(self):
-        with open(self.leader_dir + ".log", "rb") as f:
-            return b"the journal is written through io_uring" in f.read()
+        logs = b"".join(path.read_bytes() for path in pathlib.Path(self.leader_dir).parent.glob("*.log"))
+        return b"written through io_uring" in logs and b"written by a thread" not in logs
 
     def start_further_node(self):
         """It waits to be added. Its id and its peer address."""

@@ -58,7 +58,7 @@ def cpu(setup: Setup, goals: Goals, n_rounds: int) -> None:
         with servers.started(mode) as plain, setup.started(mode) as secure:
             rounds = [(load(plain, {}, 0.4)["server_cpu_us_per_pair"],
                        load(secure, setup.client.environment(), 0.4)["server_cpu_us_per_pair"]) for _ in range(5 * n_rounds)]
-        goals.at_most(f"server CPU for a pair, TLS over plain: {mode}", ratio(f"CPU, {mode}", rounds), goal, "%.2f")
+        goals.at_most(f"server CPU for a pair, TLS over plain: {mode}", ratio(f"CPU, {mode}", rounds), goal, "%.3f")
 
 
 def memory(setup: Setup, goals: Goals, _: int) -> None:
@@ -84,13 +84,13 @@ def retry(address: tuple[str, int], files: lqpki.Files, seconds: float) -> None:
         threading.Thread(target=one).start()
 
 
-def strangers(setup: Setup, goals: Goals, n_rounds: int) -> None:
+def strangers_at(mode: str, setup: Setup, goals: Goals, n_rounds: int) -> None:
     def p99() -> float:
         return load(nodes, setup.client.environment(), 4)["acquire_us"]["p99"]
 
     rounds, rates = [], []
     for _ in range(n_rounds):
-        with setup.started("cluster") as nodes:
+        with setup.started(mode) as nodes:
             calm = p99()
             crowd = multiprocessing.Process(target=retry, args=(nodes[0].address, setup.ca.wrong("expired"), 60), daemon=True)
             crowd.start()
@@ -99,8 +99,13 @@ def strangers(setup: Setup, goals: Goals, n_rounds: int) -> None:
             rounds.append((calm, p99()))
             rates.append((nodes[0].samples()[REFUSED] - before) / (time.monotonic() - began))
             crowd.kill()
-    print("the leader refused %.0f a second" % statistics.median(rates))
-    goals.at_most("p99 of an acquire in a cluster, with them over without", ratio("p99", rounds), 2, "%.2f")
+    print(f"{mode}: refused %.0f a second" % statistics.median(rates))
+    goals.at_most(f"p99 of an acquire, with them over without: {mode}", ratio("p99", rounds), 2, "%.2f")
+
+
+def strangers(setup: Setup, goals: Goals, n_rounds: int) -> None:
+    for mode in servers.MODES:
+        strangers_at(mode, setup, goals, n_rounds)
 
 
 def main() -> int:

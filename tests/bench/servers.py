@@ -12,6 +12,7 @@ import clusters
 import lqbench
 
 sys.path[:0] = [os.path.join(os.path.dirname(lqbench.HERE), name) for name in ("integration", "cluster")]
+import lqadmin  # noqa: E402
 import lqcluster  # noqa: E402
 import lqserver  # noqa: E402
 import lqwire  # noqa: E402
@@ -34,7 +35,7 @@ def started(mode: str, options: Sequence[str] = (), program: Optional[str] = Non
         server.tls = tls
 
     if mode == "single":
-        server = Server(*options)
+        server = Server(*options) if tls is None else lqadmin.Single(*options)
         prepare(server)
         with server:
             yield [server]

@@ -231,7 +231,8 @@ START_TEST(frozen_server)
     began_ms = loquet_now_ms();
     ck_assert_int_eq(acquire("k", 1000, 30, &ticket), results[_i]);
     took_ms = loquet_now_ms() - began_ms;
-    ck_assert_msg(took_ms >= least_ms[_i] && took_ms < least_ms[_i] + SLACK_MS, "%llu ms",
+    /* The deadline is in whole milliseconds of another clock. */
+    ck_assert_msg(took_ms + 1 >= least_ms[_i] && took_ms < least_ms[_i] + SLACK_MS, "%llu ms",
                   (unsigned long long)took_ms);
     server_thaw(&server);
     loquet_ticket_free(take("b", 30));
