@@ -89,7 +89,7 @@ def pack_hello_2(hello):
 
 def pack_refusal(refusal):
     members(refusal, ("reason", "cluster"))
-    expect(refusal["reason"] in range(1, 9), "reason is not one of those that are known")
+    expect(refusal["reason"] in range(1, 11), "reason is not one of those that are known")
     version = 1 if refusal["reason"] < 8 else 2
     return struct.pack(">4sBBHQ", b"LQNR", version, refusal["reason"], 0, long(refusal, "cluster"))
 
@@ -122,7 +122,7 @@ def check_file(path):
     expect(len({vector["name"] for vector in content["vectors"]}) == len(content["vectors"]), "two of one name")
     kinds = {vector["message"]["kind"] for vector in content["vectors"] if "message" in vector}
     if "hello_2" in {place for vector in content["vectors"] for place in vector}:
-        expected_kinds, expected_reasons = set(), {8}
+        expected_kinds, expected_reasons = set(), {8, 9, 10}
     else:
         expected_kinds, expected_reasons = set(KINDS), set(range(1, 8))
     expect(kinds == expected_kinds, f"kinds without a vector: {expected_kinds - kinds}")
