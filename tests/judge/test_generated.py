@@ -37,7 +37,7 @@ class GeneratedTest(unittest.TestCase):
         for lie, rules in (simhistory.LIES | simhistory.SHARED_LIES).items():
             with self.subTest(lie):
                 caught = told = 0
-                for seed in range(SEED, SEED + 10 * SEEDS):
+                for seed in range(SEED, SEED + 50 * SEEDS):
                     world, case = self.judged(seed, lie, shares=lie in simhistory.SHARED_LIES)
                     told += world.server.lies_told
                     caught += any(violation.rule in rules for violation in case.violations)
