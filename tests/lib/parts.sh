@@ -109,6 +109,11 @@ unit() {
     *valgrind)
         ctest_limit=580
         leave_out=(-E 'client_package|client_tls') # one builds programs, the others' handshakes would be too slow
+        if [ -z "$long" ]; then # all of them would bring CI too close to its hour
+            local half=$((${LQ_SEED:-$RANDOM} & 1))
+            echo "every second program; LQ_SEED=$half takes the same"
+            leave_out+=(-I "$((half + 1)),,2")
+        fi
         export LQ_LAUNCHER=$valgrind
         export CK_TIMEOUT_MULTIPLIER=20
         number LQ_SEEDS 1 20
