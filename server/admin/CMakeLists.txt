@@ -2,7 +2,7 @@
 add_subdirectory(page)
 
 add_library(lq_admin STATIC
-    lq_admin.c lq_admin_change.c lq_admin_host.c lq_admin_http.c lq_admin_json.c lq_admin_level.c lq_admin_listen.c
+    lq_admin.c lq_admin_change.c lq_admin_host.c lq_admin_http.c lq_admin_json.c lq_admin_level.c lq_admin_link.c lq_admin_listen.c
     lq_admin_route.c lq_admin_view.c lq_admin_query.c lq_admin_job.c lq_admin_locks.c lq_admin_history.c
     lq_admin_access.c lq_admin_tunnel.c
     lq_admin_activity.c lq_admin_force.c lq_admin_snapshot.c lq_admin_metrics.c lq_exposition.c)

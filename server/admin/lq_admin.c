@@ -73,9 +73,7 @@ void lq_admin_run(struct lq_admin *admin)
 {
     uint64_t now_ms;
     lq_admin_jobs_step(admin);
-    admin->is_running = true;
-    (void)MHD_run(admin->daemon);
-    admin->is_running = false;
+    lq_admin_links_run(admin);
     now_ms = lq_clock_ms();
     cut_slow(admin, now_ms);
     if (admin->accept_again_ms <= now_ms) {
@@ -126,7 +124,7 @@ void lq_admin_stop(struct lq_admin *admin)
     (void)close(admin->fd);
     admin->fd = -1;
     lq_admin_jobs_step(admin);
-    (void)MHD_run(admin->daemon); /* their answers */
+    lq_admin_links_run(admin); /* their answers */
     MHD_stop_daemon(admin->daemon);
     LQ_CHECK(admin->n_links == 0);
     lq_admin_tunnels_stop(admin);
@@ -154,6 +152,7 @@ struct lq_admin *lq_admin_start(uv_loop_t *loop, int fd, const char *address,
     admin->timeout_ms = LQ_ADMIN_TIMEOUT_MS;
     lq_list_init(&admin->jobs);
     lq_list_init(&admin->links);
+    lq_list_init(&admin->pending);
     lq_list_init(&admin->tunnels);
     json_set_alloc_funcs(lq_malloc, lq_free);             /* so JSON never lacks memory either */
     LQ_CHECK(lq_address_parse(address, &admin->address)); /* the configuration checked it */

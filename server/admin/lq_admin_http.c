@@ -31,53 +31,66 @@ static struct lq_admin_link *link_of(struct MHD_Connection *connection)
     return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 }
 
-/* Its time begins anew. */
-static void refresh(struct lq_admin *admin, struct lq_admin_link *link)
-{
-    lq_list_remove(&link->in_links);
-    link->since_ms = lq_clock_ms();
-    lq_list_append(&admin->links, &link->in_links);
-}
-
 /* ---- Answers. */
 
-static void add_header(struct MHD_Response *response, const char *name, const char *value)
+static bool add_header(struct MHD_Response *response, const char *name, const char *value)
 {
-    LQ_CHECK(MHD_add_response_header(response, name, value) == MHD_YES);
+    return MHD_add_response_header(response, name, value) == MHD_YES;
 }
 
-/* Queues an answer and frees what it owns. MHD_NO closes the connection. */
-static enum MHD_Result reply(struct MHD_Connection *connection, struct lq_admin_answer answer)
+enum MHD_Result lq_admin_http_respond(struct MHD_Connection *connection, unsigned status,
+                                      struct MHD_Response *response, const char *type)
 {
+    bool is_queued;
+    if (response == NULL) {
+        return MHD_NO;
+    }
+    is_queued = add_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, type) &&
+                add_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store") &&
+                add_header(response, "X-Content-Type-Options", "nosniff") &&
+                MHD_queue_response(connection, status, response) == MHD_YES;
+    MHD_destroy_response(response);
+    return is_queued ? MHD_YES : MHD_NO;
+}
+
+/* NULL if libmicrohttpd fails to create it. */
+static struct MHD_Response *response_for(const struct lq_admin_answer *answer)
+{
+    const char *policy = answer->policy == NULL ? "default-src 'none'" : answer->policy;
     char *text;
     size_t len;
     struct MHD_Response *response;
-    enum MHD_Result result;
-    if (answer.json == NULL) {
-        text = lq_malloc(strlen(answer.text) + 2);
-        len = (size_t)(stpcpy(text, answer.text) - text);
+    if (answer->json == NULL) {
+        text = lq_malloc(strlen(answer->text) + 2);
+        len = (size_t)(stpcpy(text, answer->text) - text);
     } else {
-        text = json_dumps(answer.json, JSON_INDENT(2));
+        text = json_dumps(answer->json, JSON_INDENT(2));
         LQ_CHECK(text != NULL);
         len = strlen(text);
         text = lq_realloc(text, len + 2, 1);
     }
     text[len++] = '\n';
     response = MHD_create_response_from_buffer_with_free_callback(len, text, lq_free);
-    LQ_CHECK(response != NULL);
-    add_header(response, MHD_HTTP_HEADER_CONTENT_TYPE,
-               answer.type != NULL   ? answer.type
-               : answer.json == NULL ? "text/plain"
-                                     : "application/json");
-    add_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-    add_header(response, "X-Content-Type-Options", "nosniff");
-    add_header(response, "Content-Security-Policy",
-               answer.policy == NULL ? "default-src 'none'" : answer.policy);
-    if (answer.allow[0] != '\0') {
-        add_header(response, MHD_HTTP_HEADER_ALLOW, answer.allow);
+    if (response == NULL) {
+        lq_free(text);
+        return NULL;
     }
-    result = MHD_queue_response(connection, answer.status, response);
-    MHD_destroy_response(response);
+    if (!add_header(response, "Content-Security-Policy", policy) ||
+        (answer->allow[0] != '\0' && !add_header(response, MHD_HTTP_HEADER_ALLOW, answer->allow))) {
+        MHD_destroy_response(response);
+        return NULL;
+    }
+    return response;
+}
+
+/* Queues an answer and frees what it owns. MHD_NO closes the connection. */
+static enum MHD_Result reply(struct MHD_Connection *connection, struct lq_admin_answer answer)
+{
+    const char *type = answer.type != NULL   ? answer.type
+                       : answer.json == NULL ? "text/plain"
+                                             : "application/json";
+    enum MHD_Result result =
+        lq_admin_http_respond(connection, answer.status, response_for(&answer), type);
     json_decref(answer.json);
     lq_free(answer.memory);
     return result;
@@ -160,14 +173,14 @@ void lq_admin_http_suspend(struct MHD_Connection *connection)
 
 void lq_admin_http_resume(struct lq_admin *admin, struct MHD_Connection *connection)
 {
-    refresh(admin, link_of(connection));
+    lq_admin_link_refresh(admin, link_of(connection));
     MHD_resume_connection(connection);
 }
 
 void lq_admin_http_progress(struct lq_admin *admin, struct MHD_Connection *connection)
 {
     if (!lq_list_is_empty(&link_of(connection)->in_links)) {
-        refresh(admin, link_of(connection));
+        lq_admin_link_refresh(admin, link_of(connection));
     }
 }
 
@@ -213,8 +226,9 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     struct input *input = *request_context;
     struct lq_admin_request request = {.user = &admin->user, .method = method, .path = path};
     struct lq_admin_answer answer;
+    const struct lq_admin_link *link = link_of(connection);
     (void)version;
-    if (link_of(connection)->is_encrypted && link_of(connection)->tunnel == NULL) {
+    if (link == NULL || (link->is_encrypted && link->tunnel == NULL)) {
         return MHD_NO; /* left over from a client that may be locked out by now */
     }
     if (input == NULL) {
@@ -255,59 +269,18 @@ static void on_answered(void *context, struct MHD_Connection *connection, void *
         lq_free(input);
     }
     *request_context = NULL;
-    if (code == MHD_REQUEST_TERMINATED_COMPLETED_OK && !lq_list_is_empty(&link->in_links)) {
-        refresh(admin, link);
+    if (code == MHD_REQUEST_TERMINATED_COMPLETED_OK && link != NULL &&
+        !lq_list_is_empty(&link->in_links)) {
+        lq_admin_link_refresh(admin, link);
     }
-}
-
-static void on_connection(void *context, struct MHD_Connection *connection, void **socket_context,
-                          enum MHD_ConnectionNotificationCode code)
-{
-    struct lq_admin *admin = context;
-    struct lq_admin_link *link = *socket_context;
-    switch (code) {
-    case MHD_CONNECTION_NOTIFY_STARTED:
-        link = lq_calloc(1, sizeof *link);
-        link->since_ms = lq_clock_ms();
-        link->fd =
-            MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-        lq_stream_address(link->fd, link->address);
-        lq_list_append(&admin->links, &link->in_links);
-        admin->n_links++;
-        *socket_context = link;
-        return;
-    case MHD_CONNECTION_NOTIFY_CLOSED:
-        if (link->tunnel != NULL) {
-            lq_admin_tunnel_leave(link->tunnel);
-        }
-        lq_list_remove(&link->in_links);
-        lq_free(link);
-        admin->n_links--;
-        lq_admin_listen_resume(admin);
-        return;
-    }
-}
-
-/* Having no thread, the daemon tells of the connection before the call returns. It has no use for the
- * address. */
-struct lq_admin_link *lq_admin_http_add(struct lq_admin *admin, int fd)
-{
-    const struct sockaddr_in nobody = {.sin_family = AF_INET};
-    size_t n_before = admin->n_links;
-    if (MHD_add_connection(admin->daemon, fd, (const struct sockaddr *)&nobody, sizeof nobody) !=
-        MHD_YES) {
-        return NULL;
-    }
-    LQ_CHECK(admin->n_links == n_before + 1);
-    return LQ_CONTAINER(admin->links.prev, struct lq_admin_link, in_links);
 }
 
 struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin)
 {
     return MHD_start_daemon(MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME, 0,
                             NULL, NULL, on_request, admin, MHD_OPTION_NOTIFY_CONNECTION,
-                            on_connection, admin, MHD_OPTION_NOTIFY_COMPLETED, on_answered, admin,
-                            MHD_OPTION_CONNECTION_LIMIT, (unsigned)LQ_ADMIN_LINKS_MAX,
+                            lq_admin_link_notify, admin, MHD_OPTION_NOTIFY_COMPLETED, on_answered,
+                            admin, MHD_OPTION_CONNECTION_LIMIT, (unsigned)LQ_ADMIN_LINKS_MAX,
                             MHD_OPTION_CONNECTION_MEMORY_LIMIT, LQ_ADMIN_LINK_BYTES,
                             MHD_OPTION_END);
 }

@@ -64,6 +64,7 @@ struct lq_admin_link {
     uint64_t since_ms;       /* accepted, or its latest request was answered */
     int fd;                  /* libmicrohttpd's */
     char address[LQ_STREAM_ADDRESS];
+    bool has_input; /* its first byte was inspected */
     bool is_encrypted;
     struct lq_admin_tunnel *tunnel;   /* of such a one; NULL once that is closed */
     char names[LQ_CERTIFICATE_NAMES]; /* of its certificate, or empty */
@@ -84,7 +85,8 @@ struct lq_admin {
     struct lq_list tunnels;
     size_t n_tunnels;
     struct lq_list links;
-    size_t n_links; /* those that were cut included */
+    struct lq_list pending; /* links that libmicrohttpd has not reported as started yet */
+    size_t n_links;         /* including pending links and those that were cut */
     uint64_t timeout_ms;
     struct lq_list jobs; /* in the order in which they came */
     size_t n_jobs;
@@ -124,10 +126,27 @@ void lq_admin_tunnel_close(struct lq_admin_tunnel *tunnel);
 /* Closes all, after giving each client as much as it takes at once. */
 void lq_admin_tunnels_stop(struct lq_admin *admin);
 
-/* ---- lq_admin_http.c */
+/* ---- lq_admin_link.c */
 
 /* Hands a socket to libmicrohttpd. NULL: it was closed instead, which is a connection lost. */
-struct lq_admin_link *lq_admin_http_add(struct lq_admin *admin, int fd);
+struct lq_admin_link *lq_admin_link_add(struct lq_admin *admin, int fd);
+
+/* Lets libmicrohttpd read, dispatch and write whatever is ready. */
+void lq_admin_links_run(struct lq_admin *admin);
+
+/* Restarts the connection's timeout. */
+void lq_admin_link_refresh(struct lq_admin *admin, struct lq_admin_link *link);
+
+/* The callback for MHD_OPTION_NOTIFY_CONNECTION. */
+void lq_admin_link_notify(void *admin, struct MHD_Connection *connection, void **socket_context,
+                          enum MHD_ConnectionNotificationCode code);
+
+/* ---- lq_admin_http.c */
+
+/* Adds the common headers to `response`, queues it and releases it. Returns MHD_NO, which closes the
+ * connection, if that fails or `response` is NULL. */
+enum MHD_Result lq_admin_http_respond(struct MHD_Connection *connection, unsigned status,
+                                      struct MHD_Response *response, const char *type);
 
 /* Has the daemon call what is in this file. NULL when there is no memory or descriptor left. */
 struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin);

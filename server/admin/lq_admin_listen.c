@@ -57,7 +57,7 @@ static void accept_some(struct lq_admin *admin)
         if (admin->gate != NULL) {
             lq_gate_add(admin->gate, fd);
         } else {
-            (void)lq_admin_http_add(admin, fd);
+            (void)lq_admin_link_add(admin, fd);
         }
     }
 }
@@ -69,7 +69,7 @@ void lq_admin_listen_admit(struct lq_admin *admin)
         if (stream.tls != NULL) {
             lq_admin_tunnel_open(admin, stream);
         } else {
-            (void)lq_admin_http_add(admin, stream.fd);
+            (void)lq_admin_link_add(admin, stream.fd);
         }
     }
     if (!is_full(admin) && admin->accept_again_ms == LQ_NEVER) {

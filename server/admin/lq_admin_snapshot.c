@@ -103,23 +103,12 @@ static ssize_t on_block(void *context, uint64_t offset, char *bytes, size_t cap)
 
 enum MHD_Result lq_admin_snapshot_reply(struct lq_admin_job *job)
 {
-    static const char *const headers[][2] = {
-        {MHD_HTTP_HEADER_CONTENT_TYPE, "application/octet-stream"},
-        {MHD_HTTP_HEADER_CACHE_CONTROL, "no-store"},
-        {"X-Content-Type-Options", "nosniff"},
-    };
     struct MHD_Response *response;
-    enum MHD_Result result;
     LQ_CHECK(job->download != NULL && job->download->is_open);
     response = MHD_create_response_from_callback(job->download->file.len, BLOCK_BYTES, on_block,
                                                  job, NULL);
-    LQ_CHECK(response != NULL);
-    for (size_t i = 0; i < sizeof headers / sizeof *headers; i++) {
-        LQ_CHECK(MHD_add_response_header(response, headers[i][0], headers[i][1]) == MHD_YES);
-    }
-    result = MHD_queue_response(job->connection, MHD_HTTP_OK, response);
-    MHD_destroy_response(response);
-    return result;
+    return lq_admin_http_respond(job->connection, MHD_HTTP_OK, response,
+                                 "application/octet-stream");
 }
 
 void lq_admin_snapshot_drop(struct lq_admin_job *job)

@@ -168,7 +168,7 @@ void lq_admin_tunnel_open(struct lq_admin *admin, struct lq_stream stream)
     LQ_CHECK(uv_timer_init(admin->loop, &tunnel->timer) == 0);
     tunnel->timer.data = tunnel;
     tunnel->n_open = 1;
-    link = lq_admin_http_add(admin, pair[1]);
+    link = lq_admin_link_add(admin, pair[1]);
     if (link != NULL && open_side(tunnel, &tunnel->client) && open_side(tunnel, &tunnel->daemon)) {
         introduce(tunnel, link);
     } else {

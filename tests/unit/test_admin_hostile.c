@@ -272,7 +272,26 @@ START_TEST(who_says_too_little_is_cut_off)
     client_await_end(&rig, &client);
     ck_assert_int_eq(status_of(client.bytes), 200);
     client_close(&client);
+    rig_turn(&rig); /* libuv 1.45 runs timers after polling, so the shutdown is noticed only now */
     ck_assert_uint_eq(rig.admin->n_links, 0);
+    rig_close(&rig);
+}
+END_TEST
+
+START_TEST(a_tls_handshake_is_answered_in_plain_text)
+{
+    static const char hello[] = "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03";
+    struct rig rig;
+    struct client client;
+    rig_open(&rig);
+    client_open(&rig, &client);
+    if (_i == 1) {
+        rig_turn(&rig); /* accepted before the first byte arrives */
+    }
+    client_send(&rig, &client, hello, sizeof hello);
+    client_await_end(&rig, &client);
+    ck_assert_int_eq(status_of(client.bytes), 400);
+    client_close(&client);
     rig_close(&rig);
 }
 END_TEST
@@ -452,6 +471,7 @@ static Suite *hostile_suite(void)
     tcase_add_loop_test(tcase, random_bytes_do_no_harm, 0, 3);
     tcase_add_test(tcase, requests_in_a_row_are_answered_in_order);
     tcase_add_test(tcase, who_says_too_little_is_cut_off);
+    tcase_add_loop_test(tcase, a_tls_handshake_is_answered_in_plain_text, 0, 2);
     tcase_add_test(tcase, who_goes_on_asking_is_kept);
     tcase_add_test(tcase, who_fills_all_places_does_not_keep_them);
     tcase_add_test(tcase, more_than_there_are_places_for_are_all_answered);
