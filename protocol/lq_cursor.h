@@ -48,7 +48,7 @@ LQ_CURSOR_FN const uint8_t *lq_read_bytes(struct lq_reader *reader, size_t len)
 LQ_CURSOR_FN void lq_read_into(struct lq_reader *reader, void *ret_value, size_t len)
 {
     const uint8_t *bytes = lq_read_bytes(reader, len);
-    if (bytes != NULL) {
+    if (!reader->failed && len > 0) {
         memcpy(ret_value, bytes, len);
     }
 }

@@ -81,7 +81,8 @@ static void send_piece(struct lq_engine *engine, struct lq_engine_peer *peer,
                                                .bytes = entry->bytes};
     }
     peer->told_commit = message->commit;
-    engine->user.on_message(engine->user.context, peer->node, message, entries);
+    engine->user.on_message(engine->user.context, peer->node, message,
+                            message->count == 0 ? NULL : entries);
     if (entries != few) {
         lq_free(entries);
     }
