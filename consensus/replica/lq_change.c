@@ -335,7 +335,7 @@ static bool is_disk_bad(const struct lq_replica *replica)
 {
     uint64_t since_ms = lq_store_waiting_since(&replica->store);
     uint64_t long_ms = DISK_ELECTIONS * (uint64_t)replica->options.election_ms;
-    return replica->store.retry_ms != 0 ||
+    return lq_store_is_full(&replica->store) ||
            (since_ms != LQ_NEVER && replica->now_ms >= since_ms + long_ms);
 }
 

@@ -135,6 +135,9 @@ void lq_replica_snapshot_restored(struct lq_replica *replica, struct lq_restored
 void lq_replica_snapshot_read(struct lq_replica *replica, uint64_t offset, const uint8_t *bytes,
                               size_t len); /* len 0: it could not be read */
 
+/* Whether a disk effect is blocked until space is freed. Its answer follows as usual. */
+void lq_replica_waiting_for_space(struct lq_replica *replica, bool is_waiting);
+
 /* This node is about to stop in an orderly way: it hands leadership over and closes its origin.
  * lq_replica_has_left tells when that is done, or there is nobody to tell. */
 void lq_replica_leave(struct lq_replica *replica);

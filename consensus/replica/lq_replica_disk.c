@@ -5,21 +5,33 @@
 
 /* ---- The journal. */
 
+static void note_space(struct lq_replica *replica, bool was_full)
+{
+    if (lq_store_is_full(&replica->store) != was_full) {
+        lq_effects_note(&replica->effects, was_full ? LQ_NOTE_ROOM : LQ_NOTE_FULL, 0, 0);
+    }
+}
+
 void lq_replica_allocated(struct lq_replica *replica, uint64_t salt)
 {
-    if (replica->store.retry_ms != 0) {
-        replica->store.retry_ms = 0;
-        lq_effects_note(&replica->effects, LQ_NOTE_ROOM, 0, 0);
-    }
+    bool was_full = lq_store_is_full(&replica->store);
+    replica->store.retry_ms = 0;
+    note_space(replica, was_full);
     lq_store_allocated(&replica->store, salt);
 }
 
 void lq_replica_no_room(struct lq_replica *replica)
 {
-    if (replica->store.retry_ms == 0) {
-        lq_effects_note(&replica->effects, LQ_NOTE_FULL, 0, 0);
-    }
+    bool was_full = lq_store_is_full(&replica->store);
     lq_store_no_room(&replica->store, replica->now_ms);
+    note_space(replica, was_full);
+}
+
+void lq_replica_waiting_for_space(struct lq_replica *replica, bool is_waiting)
+{
+    bool was_full = lq_store_is_full(&replica->store);
+    replica->store.is_waiting_for_space = is_waiting;
+    note_space(replica, was_full);
 }
 
 void lq_replica_segment_ready(struct lq_replica *replica)

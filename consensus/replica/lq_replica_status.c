@@ -13,7 +13,7 @@ struct lq_replica_status lq_replica_status(const struct lq_replica *replica)
         .role = LQ_REPLICA_WAITING,
         .is_forming = !is_in_cluster(replica) && replica->options.bootstrap.n > 0,
         .is_serving = lq_home_is_serving(replica),
-        .is_full = replica->store.retry_ms != 0,
+        .is_full = lq_store_is_full(&replica->store),
         .level = lq_table_level(replica->table),
         .leader = replica->leader,
         .term = replica->term,
@@ -95,7 +95,7 @@ const char *lq_replica_not_ready(struct lq_replica *replica)
     if (!is_in_cluster(replica)) {
         return not_formed(replica);
     }
-    if (replica->store.retry_ms != 0) {
+    if (lq_store_is_full(&replica->store)) {
         return "its disk is full";
     }
     if (replica->leader == 0) {

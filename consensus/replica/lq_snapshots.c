@@ -112,7 +112,7 @@ static bool may_begin(const struct lq_replica *replica)
            !snapshots->receiving.is_finishing && !snapshots->receiving.is_loading &&
            !lq_engine_is_installing(replica->engine) &&
            replica->applied <= lq_engine_last_stored(replica->engine) &&
-           replica->store.retry_ms == 0;
+           !lq_store_is_full(&replica->store);
 }
 
 static void begin(struct lq_replica *replica)

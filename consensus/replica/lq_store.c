@@ -104,6 +104,11 @@ uint64_t lq_store_durable(const struct lq_store *store)
     return store->n_durable;
 }
 
+bool lq_store_is_full(const struct lq_store *store)
+{
+    return store->retry_ms != 0 || store->is_waiting_for_space;
+}
+
 uint64_t lq_store_backlog(const struct lq_store *store)
 {
     uint64_t flying = store->journal.is_in_flight ? store->journal.flying.used : 0;

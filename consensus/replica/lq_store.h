@@ -43,6 +43,7 @@ struct lq_store {
     struct lq_replaced *replaced;
     size_t n_replaced, replaced_cap;
     bool is_deleting;
+    bool is_waiting_for_space; /* see lq_replica_waiting_for_space */
 };
 
 /* Takes over a journal that was begun or resumed. */
@@ -55,6 +56,9 @@ void lq_store_done(struct lq_store *store);
 uint64_t lq_store_put(struct lq_store *store, const struct lq_journal_record *record);
 
 uint64_t lq_store_durable(const struct lq_store *store);
+
+/* Whether the disk lacks space for a new segment, or for an effect in progress. */
+bool lq_store_is_full(const struct lq_store *store);
 
 /* Bytes that wait for the disk. */
 uint64_t lq_store_backlog(const struct lq_store *store);

@@ -8,6 +8,7 @@
 #include "lq_check.h"
 #include "lq_disk_impl.h"
 #include "lq_file.h"
+#include "lq_log.h"
 #include "lq_mem.h"
 
 #include <stdio.h>
@@ -234,6 +235,22 @@ static void on_wake(uv_async_t *async)
     (void)async;
 }
 
+static bool start_lanes(struct lq_disk *disk)
+{
+    struct lq_disk_lane *lanes[] = {&disk->files_lane, &disk->snapshots_lane, &disk->journal_lane};
+    int error = 0;
+    for (size_t i = 0; i < sizeof lanes / sizeof *lanes; i++) {
+        int result = lq_disk_lane_start(lanes[i]);
+        error = error != 0 ? error : result;
+    }
+    if (error != 0) {
+        lq_log(LQ_LOG_ERROR,
+               "cannot start a disk thread; raise the task limit (ulimit -u, TasksMax)",
+               LQ_TEXT("reason", strerror(error)));
+    }
+    return error == 0;
+}
+
 struct lq_disk *lq_disk_start(uv_loop_t *loop, const struct lq_datadir *dir)
 {
     struct lq_disk *disk = lq_calloc(1, sizeof *disk);
@@ -255,9 +272,10 @@ struct lq_disk *lq_disk_start(uv_loop_t *loop, const struct lq_datadir *dir)
                                              .idle = lq_disk_spare_idle};
     disk->snapshots_lane = (struct lq_disk_lane){
         .disk = disk, .name = "lq-snapshots", .carry_out = lq_disk_snapshots_carry_out};
-    lq_disk_lane_start(&disk->files_lane);
-    lq_disk_lane_start(&disk->snapshots_lane);
-    lq_disk_lane_start(&disk->journal_lane);
+    if (!start_lanes(disk)) {
+        lq_disk_stop(disk);
+        return NULL;
+    }
     return disk;
 }
 

@@ -8,8 +8,8 @@
  *
  * An answer is given only when what it stands for is durable, directories included. A write or a
  * sync that failed is never tried again, since the page cache can't be trusted after it: FAILED is
- * the last answer, and the node stops. Only for want of room (ENOSPC, EDQUOT) there is a way on,
- * where the effect has one. */
+ * the last answer, and the node stops. A full disk (ENOSPC, EDQUOT) is the exception: ALLOCATE and
+ * snapshot writes report it in their answer; journal writes and removals wait for space. */
 #ifndef LQ_DISK_H
 #define LQ_DISK_H
 
@@ -56,7 +56,7 @@ struct lq_disk_counters {
 };
 
 /* Starts the threads. `dir` must stay open as long; the loop is woken up whenever an answer is
- * there to be taken. Never NULL: failing to make a thread is the end of the process. */
+ * there to be taken. Logs and returns NULL if a thread cannot be created. */
 struct lq_disk *lq_disk_start(uv_loop_t *loop, const struct lq_datadir *dir);
 
 /* Before the first effect: has the journal written through io_uring, where that can be. The log says
@@ -69,6 +69,9 @@ void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect);
 
 /* Fills the next answer, or returns false. */
 bool lq_disk_take(struct lq_disk *disk, struct lq_disk_answer *ret_answer);
+
+/* Whether an effect is blocked by a full disk. The loop is woken up when this changes. */
+bool lq_disk_is_waiting_for_space(const struct lq_disk *disk);
 
 struct lq_disk_counters lq_disk_counters(struct lq_disk *disk);
 

@@ -44,6 +44,8 @@ struct lq_disk_lane {
     uint64_t (*idle)(struct lq_disk *disk);
     _Atomic uint64_t pulse; /* counted before and after each piece of work: odd while at one */
     uint64_t seen_pulse;    /* by lq_disk_stalled, in the loop's thread */
+    atomic_bool is_full;    /* waiting for disk space in lq_disk_lane_retry */
+    bool is_started;
     pthread_t thread;
     pthread_mutex_t mutex; /* guards what follows */
     pthread_cond_t wake;
@@ -108,11 +110,20 @@ struct lq_disk {
 
 /* ---- lq_disk_lane.c: threads and queues. */
 
-void lq_disk_lane_start(struct lq_disk_lane *lane);
+/* Returns 0, or the errno of pthread_create. The lane must be joined in either case. */
+int lq_disk_lane_start(struct lq_disk_lane *lane);
 void lq_disk_lane_add(struct lq_disk_lane *lane, struct lq_disk_op *op);
 
 /* Lets the lane look whether there is something to be done while it is idle. */
 void lq_disk_lane_poke(struct lq_disk_lane *lane);
+
+/* Decides whether the lane's thread repeats a call that returned `error` (0 for success). If the
+ * disk is full, reports that to the loop, sleeps and returns true, unless the disk is stopping.
+ * Only for calls that redo all of their work, never for a bare sync (docs/decisions/0016). */
+bool lq_disk_lane_retry(struct lq_disk_lane *lane, int error);
+
+/* Removes a file, waiting for space if a copy-on-write file system needs some. 0, or an errno. */
+int lq_disk_lane_remove(struct lq_disk_lane *lane, const char *name);
 
 /* Waits until the thread has ended; disk->is_stopping is set already. */
 void lq_disk_lane_join(struct lq_disk_lane *lane);

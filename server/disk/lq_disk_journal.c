@@ -37,10 +37,15 @@ static uint64_t size_of(int fd)
     return fstat(fd, &status) == 0 && status.st_size > 0 ? (uint64_t)status.st_size : 0;
 }
 
+/* On a copy-on-write file system even an overwrite needs space. */
 static int write_durable(struct lq_disk *disk, int fd, const struct lq_journal_write *write)
 {
-    return lq_file_write_durable(fd, write->bytes, write->len, write->offset,
-                                 &disk->journal.is_plain);
+    int error;
+    do {
+        error = lq_file_write_durable(fd, write->bytes, write->len, write->offset,
+                                      &disk->journal.is_plain);
+    } while (lq_disk_lane_retry(&disk->journal_lane, error));
+    return error;
 }
 
 /* ---- WRITE. */
@@ -107,7 +112,9 @@ static bool begin_segment(struct lq_disk *disk, const struct lq_journal_write *h
         return false;
     }
     what = "rename the new file to";
-    error = lq_file_rename(disk->dir->fd, LQ_DISK_READY, name);
+    do {
+        error = lq_file_rename(disk->dir->fd, LQ_DISK_READY, name);
+    } while (lq_disk_lane_retry(&disk->journal_lane, error));
     if (error == 0) {
         what = "sync the directory of";
         error = lq_file_sync(disk->dir->fd);

@@ -3,6 +3,8 @@
  * in the queue. After a failure of any lane the operations are passed on without being touched. */
 #include "lq_check.h"
 #include "lq_disk_impl.h"
+#include "lq_file.h"
+#include "lq_store.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -79,8 +81,9 @@ static void *run(void *argument)
     return NULL;
 }
 
-void lq_disk_lane_start(struct lq_disk_lane *lane)
+int lq_disk_lane_start(struct lq_disk_lane *lane)
 {
+    int error;
     pthread_condattr_t attributes;
     sigset_t all, before;
     lq_list_init(&lane->queue);
@@ -91,9 +94,13 @@ void lq_disk_lane_start(struct lq_disk_lane *lane)
     LQ_CHECK(pthread_condattr_destroy(&attributes) == 0);
     /* Signals are the loop's. */
     LQ_CHECK(sigfillset(&all) == 0 && pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-    LQ_CHECK(pthread_create(&lane->thread, NULL, run, lane) == 0);
+    error = pthread_create(&lane->thread, NULL, run, lane);
     LQ_CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
-    (void)pthread_setname_np(lane->thread, lane->name);
+    lane->is_started = error == 0;
+    if (lane->is_started) {
+        (void)pthread_setname_np(lane->thread, lane->name);
+    }
+    return error;
 }
 
 void lq_disk_lane_add(struct lq_disk_lane *lane, struct lq_disk_op *op)
@@ -112,10 +119,45 @@ void lq_disk_lane_poke(struct lq_disk_lane *lane)
     LQ_CHECK(pthread_cond_signal(&lane->wake) == 0);
 }
 
+bool lq_disk_lane_retry(struct lq_disk_lane *lane, int error)
+{
+    struct lq_disk *disk = lane->disk;
+    bool is_full = lq_file_is_no_room(error);
+    struct timespec at;
+    if (atomic_exchange(&lane->is_full, is_full) != is_full) {
+        LQ_CHECK(uv_async_send(&disk->async) == 0);
+    }
+    if (!is_full) {
+        return false;
+    }
+    at = after_us(LQ_STORE_RETRY_MS * UINT64_C(1000));
+    lane->pulse++; /* the watchdog must not take this wait for a stall */
+    LQ_CHECK(pthread_mutex_lock(&lane->mutex) == 0);
+    while (!disk->is_stopping && pthread_cond_timedwait(&lane->wake, &lane->mutex, &at) == 0) {
+    }
+    LQ_CHECK(pthread_mutex_unlock(&lane->mutex) == 0);
+    lane->pulse++;
+    return !disk->is_stopping && !disk->has_failed;
+}
+
+int lq_disk_lane_remove(struct lq_disk_lane *lane, const char *name)
+{
+    int error;
+    do {
+        error = lq_file_remove(lane->disk->dir->fd, name);
+    } while (lq_disk_lane_retry(lane, error));
+    return error;
+}
+
+bool lq_disk_is_waiting_for_space(const struct lq_disk *disk)
+{
+    return disk->journal_lane.is_full || disk->files_lane.is_full || disk->snapshots_lane.is_full;
+}
+
 void lq_disk_lane_join(struct lq_disk_lane *lane)
 {
     lq_disk_lane_poke(lane);
-    LQ_CHECK(pthread_join(lane->thread, NULL) == 0);
+    LQ_CHECK(!lane->is_started || pthread_join(lane->thread, NULL) == 0);
     LQ_CHECK(pthread_cond_destroy(&lane->wake) == 0);
     LQ_CHECK(pthread_mutex_destroy(&lane->mutex) == 0);
 }

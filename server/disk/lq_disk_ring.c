@@ -148,6 +148,12 @@ static bool is_refusal(int result)
     return result == -EINVAL || result == -EOPNOTSUPP || result == -EAGAIN || result == -ECANCELED;
 }
 
+/* A direct write is short when space runs out in the middle. An I/O error fails all of it. */
+static bool is_out_of_space(const struct lq_disk_ring *ring, int result)
+{
+    return lq_file_is_no_room(-result) || (result > 0 && result < (int)ring->len);
+}
+
 static void end_write(struct lq_disk *disk, struct io_uring_cqe *end)
 {
     struct lq_disk_ring *ring = disk->ring;
@@ -160,6 +166,8 @@ static void end_write(struct lq_disk *disk, struct io_uring_cqe *end)
     if (is_refusal(result)) {
         ring->lack = "io_uring refuses a write";
         ring->error = -result;
+    }
+    if (is_refusal(result) || is_out_of_space(ring, result)) {
         lq_disk_lane_add(&disk->journal_lane, op);
         return;
     }
@@ -204,6 +212,12 @@ void lq_disk_use_ring(struct lq_disk *disk)
 {
     struct lq_disk_ring *ring = lq_calloc(1, sizeof *ring);
     int code = io_uring_queue_init(2, &ring->uring, 0);
+    if (code == 0) {
+        code = uv_poll_init(disk->async.loop, &ring->poll, ring->uring.ring_fd);
+        if (code != 0) {
+            io_uring_queue_exit(&ring->uring);
+        }
+    }
     if (code != 0) {
         tell_thread("io_uring is not allowed, or not there", -code);
         lq_free(ring);
@@ -212,7 +226,6 @@ void lq_disk_use_ring(struct lq_disk *disk)
     ring->fd = -1;
     ring->blocks = aligned_alloc(BLOCK, WRITE_MAX);
     LQ_CHECK(ring->blocks != NULL);
-    LQ_CHECK(uv_poll_init(disk->async.loop, &ring->poll, ring->uring.ring_fd) == 0);
     LQ_CHECK(uv_poll_start(&ring->poll, UV_READABLE, on_ready) == 0);
     ring->poll.data = disk;
     disk->ring = ring;

@@ -132,7 +132,7 @@ static void finish_part(struct lq_disk *disk, struct lq_disk_op *op)
 
 static void remove_file(struct lq_disk *disk, const char *name)
 {
-    int error = lq_file_remove(disk->dir->fd, name);
+    int error = lq_disk_lane_remove(&disk->snapshots_lane, name);
     if (error != 0) {
         lq_disk_fail(disk, name, "remove", error);
     }

@@ -126,7 +126,7 @@ static void remove_segment(struct lq_disk *disk, struct lq_disk_op *op)
     const char *what = "remove";
     int error;
     lq_datadir_segment_name(op->effect.number, name);
-    error = lq_file_remove(disk->dir->fd, name);
+    error = lq_disk_lane_remove(&disk->files_lane, name);
     if (error == 0) {
         what = "sync the directory of";
         error = lq_file_sync(disk->dir->fd);

@@ -69,6 +69,9 @@ void lq_node_take_disk(struct lq_node *node)
     while (!node->has_failed && lq_disk_take(node->disk, &answer)) {
         tell_replica(node, &answer);
     }
+    if (!node->has_failed) {
+        lq_replica_waiting_for_space(node->replica, lq_disk_is_waiting_for_space(node->disk));
+    }
 }
 
 /* ---- Notes. */

@@ -252,6 +252,9 @@ static bool start(struct lq_node *node, uv_loop_t *loop, const struct lq_config 
         return false;
     }
     node->disk = lq_disk_start(loop, &node->dir);
+    if (node->disk == NULL) {
+        return false;
+    }
     if (config->disk_thread) {
         lq_log(LQ_LOG_INFO, "the journal is written by a thread", LQ_TEXT("why", "--disk-thread"));
     } else {

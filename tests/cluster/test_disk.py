@@ -61,9 +61,16 @@ class Full(DiskCase):
                 self.assertEqual(end.how, "eof")
 
     def test_leader(self):
+        self.fill_leader("write allocate", errno.ENOSPC)
+
+    def test_leader_that_cannot_overwrite(self):
+        """As on a copy-on-write file system. The fault layer injects ENOSPC only when a file grows, but EDQUOT always."""
+        self.fill_leader("write", errno.EDQUOT, "segment-*")
+
+    def fill_leader(self, *fault):
         """It gives up leadership and says why; the others go on; with room it is well again."""
         ledger = self.ledger(*self.others)
-        full = self.leader.layer.fail("write allocate", errno.ENOSPC)
+        full = self.leader.layer.fail(*fault)
         self.logged(self.leader, "the disk is full")
         wait_until("another one leads", lambda: self.cluster.leader(other_than=self.leader) in self.others)
         wait_until("it is not ready", lambda: not self.leader.is_ready())

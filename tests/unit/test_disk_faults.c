@@ -136,7 +136,7 @@ static void break_disk(bool *which, int n, int error)
     fail_with = error;
 }
 
-/* ---- The journal: any failure is the end. */
+/* ---- The journal: any failure but a full disk is the end. */
 
 /* The disk with one segment in use and the next file ready, idle. */
 static void write_one_and_wait(void)
@@ -148,7 +148,7 @@ static void write_one_and_wait(void)
 
 START_TEST(a_journal_write_that_fails_is_the_end)
 {
-    static const int errors[] = {EIO, ENOSPC, EDQUOT, EFBIG};
+    static const int errors[] = {EIO, EROFS, EFBIG};
     write_one_and_wait();
     break_disk(&fail_durable, 1, errors[_i]);
     put_term(2);
@@ -226,6 +226,97 @@ START_TEST(an_interruption_is_no_failure)
 END_TEST
 
 /* ---- No room. */
+
+static void expect_wait_for_space(void)
+{
+    while (!lq_disk_is_waiting_for_space(disk)) {
+        ck_assert(!lq_disk_take(disk, &answer));
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    }
+    ck_assert(!lq_disk_take(disk, &answer));
+}
+
+static void free_space_and_expect(enum lq_disk_answer_kind kind)
+{
+    fail_with = 0;
+    expect_answer(kind);
+    ck_assert(!lq_disk_is_waiting_for_space(disk));
+}
+
+static void block_a_write(int error)
+{
+    write_one_and_wait();
+    break_disk(&fail_durable, 1, error);
+    put_term(2);
+    ck_assert(lq_journal_finish(&journal, &last_write));
+    submit_write();
+    expect_wait_for_space();
+}
+
+static void expect_recovered_term(uint64_t term)
+{
+    struct lq_recovery *recovery;
+    stop_disk();
+    recovery = recover_home(LQ_RECOVERY_GOOD);
+    ck_assert_uint_eq(lq_recovery_facts(recovery).term, term);
+    lq_recovery_free(recovery);
+}
+
+START_TEST(a_journal_write_waits_for_space)
+{
+    block_a_write(_i == 0 ? ENOSPC : EDQUOT);
+    free_space_and_expect(LQ_DISK_WRITTEN);
+    expect_recovered_term(2);
+}
+END_TEST
+
+START_TEST(stopping_ends_a_wait_for_space)
+{
+    block_a_write(ENOSPC);
+    expect_recovered_term(1);
+}
+END_TEST
+
+START_TEST(an_io_error_ends_a_wait_for_space)
+{
+    block_a_write(ENOSPC);
+    fail_with = EIO;
+    expect_failure(strerror(EIO));
+}
+END_TEST
+
+/* Header, rename, seal. */
+START_TEST(a_new_segment_waits_for_space)
+{
+    write_one_and_wait();
+    break_disk(_i == 1 ? &fail_renames : &fail_durable, _i == 2 ? 2 : 1, ENOSPC);
+    submit_segment();
+    expect_wait_for_space();
+    free_space_and_expect(LQ_DISK_SEGMENT_READY);
+    write_term(2);
+    expect_recovered_term(2);
+}
+END_TEST
+
+START_TEST(a_removal_waits_for_space)
+{
+    write_one_and_wait();
+    break_disk(&fail_removals, 1, ENOSPC);
+    submit((struct lq_effect){.kind = LQ_EFFECT_DELETE, .number = 1});
+    expect_wait_for_space();
+    free_space_and_expect(LQ_DISK_DELETED);
+}
+END_TEST
+
+/* A second sync could succeed without writing anything. */
+START_TEST(a_directory_sync_is_never_retried)
+{
+    write_one_and_wait();
+    break_disk(&fail_dir_syncs, 1, ENOSPC);
+    submit_segment();
+    expect_failure("can't sync the directory");
+}
+END_TEST
 
 START_TEST(no_room_for_a_segment_can_pass)
 {
@@ -422,12 +513,18 @@ static Suite *faults_suite(void)
     TCase *tcase = tcase_create("disk_faults");
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, set_up, disk_tear_down);
-    tcase_add_loop_test(tcase, a_journal_write_that_fails_is_the_end, 0, 4);
+    tcase_add_loop_test(tcase, a_journal_write_that_fails_is_the_end, 0, 3);
     tcase_add_loop_test(tcase, a_segment_that_fails_is_the_end, 0, 4);
     tcase_add_loop_test(tcase, a_removal_that_fails_is_the_end, 0, 2);
     tcase_add_test(tcase, a_missing_segment_is_the_end);
     tcase_add_loop_test(tcase, without_one_call_there_are_two, 0, 2);
     tcase_add_test(tcase, an_interruption_is_no_failure);
+    tcase_add_loop_test(tcase, a_journal_write_waits_for_space, 0, 2);
+    tcase_add_test(tcase, stopping_ends_a_wait_for_space);
+    tcase_add_test(tcase, an_io_error_ends_a_wait_for_space);
+    tcase_add_loop_test(tcase, a_new_segment_waits_for_space, 0, 3);
+    tcase_add_test(tcase, a_removal_waits_for_space);
+    tcase_add_test(tcase, a_directory_sync_is_never_retried);
     tcase_add_loop_test(tcase, no_room_for_a_segment_can_pass, 0, 4);
     tcase_add_loop_test(tcase, another_failure_to_allocate_is_the_end, 0, 4);
     tcase_add_loop_test(tcase, a_file_that_is_made_ahead_may_find_no_room, 0, 2);
