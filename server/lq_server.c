@@ -263,9 +263,13 @@ static void watch_signals(struct lq_server *server)
     (void)signal(SIGPIPE, SIG_IGN); /* standard error may be a pipe whose reader went away */
 }
 
-void lq_server_init_loop(struct lq_server *server)
+bool lq_server_init_loop(struct lq_server *server)
 {
-    LQ_CHECK(uv_loop_init(&server->loop) == 0);
+    int code = uv_loop_init(&server->loop);
+    if (code != 0) {
+        lq_log(LQ_LOG_ERROR, "cannot create the event loop", LQ_TEXT("reason", uv_strerror(code)));
+        return false;
+    }
     LQ_CHECK(uv_check_init(&server->loop, &server->check) == 0);
     LQ_CHECK(uv_idle_init(&server->loop, &server->idle) == 0);
     LQ_CHECK(uv_timer_init(&server->loop, &server->timer) == 0);
@@ -276,6 +280,7 @@ void lq_server_init_loop(struct lq_server *server)
     lq_rates_init(&server->rates);
     lq_notices_init(&server->notices, &server->loop);
     watch_signals(server);
+    return true;
 }
 
 void lq_server_close(struct lq_server *server)

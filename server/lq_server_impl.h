@@ -153,7 +153,7 @@ struct lq_table *lq_server_table(const struct lq_server *server);
 /* Has a turn follow without waiting. */
 void lq_server_wake(struct lq_server *server);
 
-void lq_server_init_loop(struct lq_server *server);
+bool lq_server_init_loop(struct lq_server *server); /* logs and returns false on failure */
 
 /* Closes all handles but those of connections; the loop ends when they are. */
 void lq_server_close(struct lq_server *server);

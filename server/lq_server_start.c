@@ -168,7 +168,6 @@ static struct lq_server *new_server(const struct lq_config *config)
     lq_monitor_init(&server->monitor, (size_t)config->history_bytes);
     server->monitor.on_loss = lq_notices_loss;
     server->monitor.context = &server->notices;
-    lq_server_init_loop(server);
     return server;
 }
 
@@ -185,9 +184,14 @@ static bool open_ports(struct lq_server *server, const struct lq_config *config)
 int lq_server_run(const struct lq_config *config)
 {
     struct lq_server *server = new_server(config);
-    bool is_started =
-        lq_server_start_security(server) && make_core(server, config) && open_ports(server, config);
+    bool is_started;
     int status;
+    if (!lq_server_init_loop(server)) {
+        free_server(server);
+        return 1;
+    }
+    is_started =
+        lq_server_start_security(server) && make_core(server, config) && open_ports(server, config);
     lq_turns_init(&server->turns, config->turn_stats);
     if (is_started) {
         lq_server_start_notify(server);

@@ -20,7 +20,7 @@ loquet_require(URING liburing 2.3 liburing-dev)
 loquet_require(LZ4 liblz4 1.9 liblz4-dev)
 loquet_require(MICROHTTPD libmicrohttpd 0.9.75 libmicrohttpd-dev)
 if(LOQUET_CLIENT)
-    loquet_require(CURL libcurl 7.74 libcurl4-openssl-dev)
+    loquet_require(CURL libcurl 7.87 libcurl4-openssl-dev)
 endif()
 
 add_library(lq_libraft INTERFACE)

@@ -32,6 +32,7 @@ struct lq_http {
     const struct lq_heed *heed;
     uint64_t began_ms;
     size_t n;
+    struct lq_http_call *calls[LQ_ENDPOINTS_MAX];
     CURL *curls[LQ_ENDPOINTS_MAX];
 };
 
@@ -55,8 +56,34 @@ static size_t on_bytes(char *bytes, size_t size, size_t count, void *context)
     return len;
 }
 
-#define SET(curl, option, value)                                                                   \
-    LQ_CHECK(curl_easy_setopt((curl), CURLOPT_##option, (value)) == CURLE_OK)
+static void fail(struct lq_http_call *call, const char *what, const char *why)
+{
+    if (!call->has_failed && !call->is_returned) {
+        call->has_failed = true;
+        (void)snprintf(call->reason, sizeof call->reason, "libcurl cannot %s: %s", what, why);
+    }
+}
+
+/* Which options exist depends on libcurl's version, features and TLS backend. */
+static void check_option(struct lq_http_call *call, const char *what, CURLcode code)
+{
+    if (code != CURLE_OK) {
+        fail(call, what, curl_easy_strerror(code));
+    }
+}
+
+#define SET(call, option, value)                                                                   \
+    check_option((call), "set CURLOPT_" #option,                                                   \
+                 curl_easy_setopt((call)->curl, CURLOPT_##option, (value)))
+
+static void start(const struct lq_http *http, struct lq_http_call *call)
+{
+    CURLMcode code = call->has_failed ? CURLM_OK : curl_multi_add_handle(http->multi, call->curl);
+    if (code != CURLM_OK) {
+        fail(call, "start the request", curl_multi_strerror(code));
+    }
+    call->maybe = !call->has_failed;
+}
 
 static struct curl_slist *make_headers(void)
 {
@@ -71,26 +98,30 @@ static struct curl_slist *make_headers(void)
 static CURL *open_call(const char *url, struct lq_http_call *call, struct curl_slist *headers)
 {
     CURL *curl = curl_easy_init();
-    LQ_CHECK(curl != NULL);
     call->curl = curl;
-    SET(curl, URL, url);
-    SET(curl, NOPROXY, "*"); /* admin interfaces are not reached through the environment's proxy */
-    SET(curl, NOSIGNAL, 1L);
-    SET(curl, QUICK_EXIT, 1L); /* don't wait at exit for a lookup that never ends */
-    SET(curl, CONNECTTIMEOUT_MS, (long)CONNECT_MS);
-    if (call->pour == NULL) {
-        SET(curl, TIMEOUT_MS, (long)(call->timeout_ms != 0 ? call->timeout_ms : LQ_HTTP_MS));
-    } else {
-        SET(curl, LOW_SPEED_LIMIT, 1L);
-        SET(curl, LOW_SPEED_TIME, STALL_S);
+    if (curl == NULL) {
+        fail(call, "start the request", curl_easy_strerror(CURLE_FAILED_INIT));
+        return NULL;
     }
-    SET(curl, WRITEFUNCTION, on_bytes);
-    SET(curl, WRITEDATA, call);
-    SET(curl, PRIVATE, call);
-    SET(curl, USERAGENT, "loquet/" LOQUET_VERSION);
+    SET(call, URL, url);
+    /* Ignore the environment's proxy. A libcurl without proxy support lacks the option. */
+    (void)curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
+    SET(call, NOSIGNAL, 1L);
+    SET(call, QUICK_EXIT, 1L); /* don't wait at exit for a lookup that never ends */
+    SET(call, CONNECTTIMEOUT_MS, (long)CONNECT_MS);
+    if (call->pour == NULL) {
+        SET(call, TIMEOUT_MS, (long)(call->timeout_ms != 0 ? call->timeout_ms : LQ_HTTP_MS));
+    } else {
+        SET(call, LOW_SPEED_LIMIT, 1L);
+        SET(call, LOW_SPEED_TIME, STALL_S);
+    }
+    SET(call, WRITEFUNCTION, on_bytes);
+    SET(call, WRITEDATA, call);
+    SET(call, PRIVATE, call);
+    SET(call, USERAGENT, "loquet/" LOQUET_VERSION);
     if (call->body != NULL) {
-        SET(curl, POSTFIELDS, call->body);
-        SET(curl, HTTPHEADER, headers);
+        SET(call, POSTFIELDS, call->body);
+        SET(call, HTTPHEADER, headers);
     }
     return curl;
 }
@@ -107,13 +138,13 @@ static void secure(struct lq_http_call *call, const char *address)
 
     (void)snprintf(call->handshake.host, sizeof call->handshake.host, "%.*s",
                    (int)strcspn(host, host == address ? ":" : "]"), host);
-    SET(call->curl, SSL_CTX_FUNCTION, on_context);
-    SET(call->curl, SSL_CTX_DATA, &call->handshake);
-    SET(call->curl, CAINFO, NULL); /* lq_trust_apply brings the CAs */
-    SET(call->curl, CAPATH, NULL);
-    SET(call->curl, SSL_ENABLE_ALPN, 0L);
-    SET(call->curl, SSL_SESSIONID_CACHE, 0L);
-    SET(call->curl, FORBID_REUSE, 1L); /* the connection points to this call */
+    SET(call, SSL_CTX_FUNCTION, on_context);
+    SET(call, SSL_CTX_DATA, &call->handshake);
+    SET(call, CAINFO, NULL); /* lq_trust_apply brings the CAs */
+    SET(call, CAPATH, NULL);
+    SET(call, SSL_ENABLE_ALPN, 0L);
+    SET(call, SSL_SESSIONID_CACHE, 0L);
+    SET(call, FORBID_REUSE, 1L); /* the connection points to this call */
 }
 
 /* ---- Results. */
@@ -171,6 +202,7 @@ static struct lq_http_call *finish(CURL *curl, CURLcode code)
 {
     struct lq_http_call *call;
     LQ_CHECK(curl_easy_getinfo(curl, CURLINFO_PRIVATE, (char **)&call) == CURLE_OK);
+    call->is_returned = true;
     if (code != CURLE_OK && call->handshake.why != LQ_WHY_NOTHING) {
         lq_trust_explain(&call->handshake, call->reason, sizeof call->reason);
         call->is_denied = true;
@@ -204,7 +236,6 @@ struct lq_http *lq_http_new(const struct lq_heed *heed)
     http->multi = curl_multi_init();
     http->heed = heed;
     http->began_ms = lq_time_now_ms();
-    LQ_CHECK(http->multi != NULL);
     return http;
 }
 
@@ -223,13 +254,33 @@ void lq_http_begin(struct lq_http *http, const char *address, const char *path,
                                   .timeout_ms = call->timeout_ms,
                                   .user = call->user,
                                   .pour = call->pour,
-                                  .maybe = true,
                                   .reason = TOO_LATE};
     http->curls[http->n] = open_call(url, call, http->headers);
-    if (lq_trust_is_on()) {
+    http->calls[http->n++] = call;
+    if (lq_trust_is_on() && !call->has_failed) {
         secure(call, address);
     }
-    LQ_CHECK(curl_multi_add_handle(http->multi, http->curls[http->n++]) == CURLM_OK);
+    start(http, call);
+}
+
+/* An error of the multi handle ends all calls in progress. Their requests may have been sent. */
+static void check_multi(const struct lq_http *http, CURLMcode code)
+{
+    for (size_t i = 0; code != CURLM_OK && i < http->n; i++) {
+        fail(http->calls[i], "complete the request", curl_multi_strerror(code));
+        (void)curl_multi_remove_handle(http->multi, http->curls[i]);
+    }
+}
+
+static struct lq_http_call *take_failed(const struct lq_http *http)
+{
+    for (size_t i = 0; i < http->n; i++) {
+        if (http->calls[i]->has_failed && !http->calls[i]->is_returned) {
+            http->calls[i]->is_returned = true;
+            return http->calls[i];
+        }
+    }
+    return NULL;
 }
 
 static void await(const struct lq_http *http, uint64_t wait_ms)
@@ -242,12 +293,12 @@ static void await(const struct lq_http *http, uint64_t wait_ms)
             fds[n++] = (struct curl_waitfd){.fd = http->heed->fds[i], .events = CURL_WAIT_POLLIN};
         }
     }
-    LQ_CHECK(curl_multi_poll(http->multi, fds, n, wait_ms < POLL_MS ? (int)wait_ms : POLL_MS,
-                             NULL) == CURLM_OK);
+    check_multi(http, curl_multi_poll(http->multi, fds, n,
+                                      wait_ms < POLL_MS ? (int)wait_ms : POLL_MS, NULL));
 }
 
-/* An admin port without TLS answers a handshake in plain, which tells us so. But one time in eight the
- * random bytes of the handshake make it close without a word. No request was sent yet. */
+/* An admin port without TLS answers a handshake in plain, which tells us so. But it may also close
+ * without a response (up to release 0.2.0, one time in eight). No request was sent yet. */
 static bool repeat(const struct lq_http *http, CURL *curl, CURLcode code)
 {
     struct lq_http_call *call;
@@ -258,8 +309,8 @@ static bool repeat(const struct lq_http *http, CURL *curl, CURLcode code)
         return false;
     }
     call->n_repeats++;
-    LQ_CHECK(curl_multi_remove_handle(http->multi, curl) == CURLM_OK);
-    LQ_CHECK(curl_multi_add_handle(http->multi, curl) == CURLM_OK);
+    (void)curl_multi_remove_handle(http->multi, curl); /* if this fails, so does start */
+    start(http, call);
     return true;
 }
 
@@ -268,9 +319,14 @@ struct lq_http_call *lq_http_next(struct lq_http *http, uint64_t until_ms)
     for (;;) {
         uint64_t now_ms = lq_time_now_ms();
         const CURLMsg *message;
-        int running, left;
+        struct lq_http_call *failed;
+        int running = 0, left;
 
-        LQ_CHECK(curl_multi_perform(http->multi, &running) == CURLM_OK);
+        check_multi(http, curl_multi_perform(http->multi, &running));
+        failed = take_failed(http);
+        if (failed != NULL) {
+            return failed;
+        }
         message = curl_multi_info_read(http->multi, &left);
         if (message != NULL && repeat(http, message->easy_handle, message->data.result)) {
             continue;
@@ -292,7 +348,7 @@ void lq_http_free(struct lq_http *http)
         return;
     }
     for (size_t i = 0; i < http->n; i++) {
-        LQ_CHECK(curl_multi_remove_handle(http->multi, http->curls[i]) == CURLM_OK);
+        (void)curl_multi_remove_handle(http->multi, http->curls[i]);
         curl_easy_cleanup(http->curls[i]);
     }
     (void)curl_multi_cleanup(http->multi);

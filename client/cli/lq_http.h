@@ -36,6 +36,8 @@ struct lq_http_call {
     size_t len;
     void *curl;
     unsigned n_repeats;
+    bool has_failed;  /* libcurl cannot carry it out */
+    bool is_returned; /* by lq_http_next */
     struct lq_handshake handshake;
 };
 
