@@ -44,3 +44,13 @@ configure_package_config_file(loquetConfig.cmake.in loquetConfig.cmake INSTALL_D
 write_basic_package_version_file(loquetConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/loquetConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/loquetConfigVersion.cmake
     DESTINATION ${LOQUET_CMAKE_DIR})
+
+# Only this very version of gcc can read its LTO bytecode, and any other fails on it. The archives have plain code too.
+if(LOQUET_LTO AND CMAKE_C_COMPILER_ID STREQUAL GNU)
+    install(CODE "set(objcopy \"${CMAKE_OBJCOPY}\")" CODE [[
+        foreach(file ${CMAKE_INSTALL_MANIFEST_FILES})
+            if(file MATCHES "/libloquet(_uv)?\\.a$")
+                execute_process(COMMAND ${objcopy} -R .gnu.lto_* -R .gnu.debuglto_* "$ENV{DESTDIR}${file}" COMMAND_ERROR_IS_FATAL ANY)
+            endif()
+        endforeach()]])
+endif()

@@ -176,6 +176,11 @@ class Libraries(unittest.TestCase):
         needed = set(re.findall(r"NEEDED\s+(\S+)", run("objdump", "-p", self.lib("libloquet.so"))))
         self.assertLessEqual(needed, {"libc.so.6", "libunistring.so.2", "libunistring.so.5", "libssl.so.3", "libcrypto.so.3"})
 
+    def test_archives_link_with_any_compiler(self):
+        """Another version of gcc fails on LTO bytecode, even without -flto."""
+        for name in ("libloquet.a", "libloquet_uv.a"):
+            self.assertFalse(".gnu.lto_" in run("objdump", "-h", self.lib(name)), name)
+
     def test_version_numbers(self):
         text = (HEADERS / "loquet.h").read_text(encoding="utf-8")
         numbers = [re.search(r"LOQUET_VERSION_%s +(\d+)" % part, text).group(1) for part in ("MAJOR", "MINOR", "PATCH")]
