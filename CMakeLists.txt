@@ -32,7 +32,7 @@ set(LOQUET_TLS AUTO CACHE STRING "TLS in the client library alone: ON, OFF, or A
 option(LOQUET_TESTS "Build the tests" ${LOQUET_SERVER})
 option(LOQUET_BENCH "Build the load generator (needs hiredis and nghttp2)" OFF)
 option(LOQUET_PLANTED "Faults that can be planted, to show that tests find them (tests/sim)" OFF)
-option(LOQUET_WERROR "Treat warnings as errors" OFF)
+option(LOQUET_WERROR "Treat warnings as errors, as tests/run.sh --all does" OFF)
 set(LOQUET_RAFT_PREFIX "" CACHE PATH
     "Folder of a static libraft, as tests/sim/raft_assertions.sh makes it; empty: the system's library")
 
@@ -43,9 +43,23 @@ target_compile_options(lq_strict INTERFACE
     -Wmissing-prototypes -Wpointer-arith -Wcast-qual -Wwrite-strings -Wundef -Wformat=2 -Wvla
     -Wswitch-enum -Wnull-dereference -fno-common -fno-strict-overflow)
 target_compile_definitions(lq_strict INTERFACE _GNU_SOURCE LOQUET_VERSION="${PROJECT_VERSION}")
-if(LOQUET_LTO AND CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
-    # gcc would clear and copy small structs and keys with string instructions, which take long to start.
-    target_compile_options(lq_strict INTERFACE -mstringop-strategy=libcall)
+
+# Adds those flags that this compiler supports for this architecture.
+include(CheckCompilerFlag)
+function(loquet_add_supported_flags)
+    set(CMAKE_REQUIRED_FLAGS -Werror) # clang only warns about some flags that it ignores
+    foreach(flag ${ARGN})
+        string(MAKE_C_IDENTIFIER "LOQUET_HAS${flag}" is_supported)
+        check_compiler_flag(C ${flag} ${is_supported})
+        if(${is_supported})
+            target_compile_options(lq_strict INTERFACE ${flag})
+        endif()
+    endforeach()
+endfunction()
+
+if(LOQUET_LTO)
+    # On x86, gcc would clear and copy small structs and keys with string instructions, which take long to start.
+    loquet_add_supported_flags(-mstringop-strategy=libcall)
 endif()
 if(LOQUET_WERROR)
     target_compile_options(lq_strict INTERFACE -Werror)
@@ -60,8 +74,8 @@ if(LOQUET_SANITIZE)
     target_compile_definitions(lq_strict INTERFACE LOQUET_FREES_ALL)
 endif()
 if(LOQUET_HARDEN)
-    target_compile_options(lq_strict INTERFACE -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3
-        -fstack-protector-strong -fstack-clash-protection -fcf-protection)
+    target_compile_options(lq_strict INTERFACE -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3)
+    loquet_add_supported_flags(-fstack-protector-strong -fstack-clash-protection -fcf-protection -mbranch-protection=standard)
     target_link_options(lq_strict INTERFACE -Wl,-z,relro,-z,now -Wl,-z,noexecstack)
 endif()
 if(LOQUET_LTO)
@@ -71,6 +85,17 @@ if(LOQUET_LTO)
         set(CMAKE_C_COMPILE_OPTIONS_IPO -flto=auto -ffat-lto-objects)
     endif()
 endif()
+# For a folder of many small test programs: optimising each would take longer than all else. The libraries that they link
+# stay optimised.
+macro(loquet_build_quickly)
+    if(CMAKE_INTERPROCEDURAL_OPTIMIZATION AND CMAKE_C_COMPILER_ID STREQUAL GNU)
+        set(CMAKE_INTERPROCEDURAL_OPTIMIZATION OFF)
+        add_compile_options(-Og -g1)
+        add_link_options(-fno-lto)
+    elseif(LOQUET_SANITIZE)
+        add_compile_options(-O0)
+    endif()
+endmacro()
 if(LOQUET_COVERAGE)
     target_compile_options(lq_strict INTERFACE --coverage -O0)
     target_link_options(lq_strict INTERFACE --coverage)

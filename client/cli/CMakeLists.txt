@@ -15,6 +15,9 @@ target_link_libraries(loquet PRIVATE lq_cli_core PkgConfig::CONFIG PkgConfig::CU
 install(TARGETS loquet RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
 # Completion, printed by the program itself, to where the shells look.
+if(NOT can_run_programs)
+    return()
+endif()
 function(loquet_completion shell file folder)
     add_custom_command(OUTPUT completion/${file}
         COMMAND ${CMAKE_COMMAND} -E make_directory completion

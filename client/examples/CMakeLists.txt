@@ -1,5 +1,6 @@
 # Programs to learn from, and to copy; tests/client/test_examples.py runs them.
 loquet_require(SQLITE sqlite3 3.40 libsqlite3-dev)
+loquet_build_quickly()
 foreach(name worker election fenced slots)
     add_executable(example_${name} ${name}.c)
     set_target_properties(example_${name} PROPERTIES OUTPUT_NAME ${name})

@@ -6,11 +6,12 @@ if(NOT Python3_Interpreter_FOUND)
 endif()
 
 set(headers ${CMAKE_CURRENT_SOURCE_DIR}/../include/loquet.h ${CMAKE_CURRENT_SOURCE_DIR}/../include/loquet_uv.h)
+list(JOIN CMAKE_CROSSCOMPILING_EMULATOR " " emulator)
 set(script ${CMAKE_CURRENT_SOURCE_DIR}/make_man.py)
 set(pages ${CMAKE_CURRENT_BINARY_DIR}/pages)
 add_custom_command(OUTPUT ${pages}/made
     COMMAND ${CMAKE_COMMAND} -E rm -rf ${pages}
-    COMMAND ${Python3_EXECUTABLE} -B ${script} ${pages} ${PROJECT_VERSION}
+    COMMAND ${CMAKE_COMMAND} -E env "LOQUET_EMULATOR=${emulator}" ${Python3_EXECUTABLE} -B ${script} ${pages} ${PROJECT_VERSION}
             $<TARGET_FILE:loquet> $<TARGET_FILE:loquetd> ${headers}
     COMMAND ${CMAKE_COMMAND} -E touch ${pages}/made
     DEPENDS loquet loquetd ${script} ${headers} VERBATIM)

@@ -8,6 +8,7 @@ loquet(1) and loquetd(8). The comments of the public HEADERs become section 3: a
 for each function or group of functions under one comment. Pages are written below FOLDER as man1/loquet.1 and so on.
 """
 
+import os
 import pathlib
 import re
 import subprocess
@@ -98,7 +99,8 @@ class Page:
 
 
 def help_of(*words):
-    return subprocess.run([*words, "--help"], check=True, capture_output=True, text=True).stdout
+    emulator = os.environ.get("LOQUET_EMULATOR", "").split()  # when cross-compiling
+    return subprocess.run([*emulator, *words, "--help"], check=True, capture_output=True, text=True).stdout
 
 
 def sections_of(text):

@@ -1,4 +1,5 @@
 # The client library against a real loquetd, and as it is installed; the core alone is tested in tests/unit.
+loquet_build_quickly()
 add_library(lq_client_rig STATIC server.c)
 target_include_directories(lq_client_rig PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_client_rig PUBLIC lq_test)

@@ -7,11 +7,7 @@ set(loquet_client_tests client)
 set(lq_cli_core_tests cli)
 set(lq_server_tests config log address stream turns tokens reserve datadir disk offline links admin node)
 
-# Optimising each of so many programs across all files would take longer than all else.
-if(CMAKE_INTERPROCEDURAL_OPTIMIZATION AND CMAKE_C_COMPILER_ID STREQUAL GNU)
-    set(CMAKE_INTERPROCEDURAL_OPTIMIZATION OFF)
-    add_link_options(-fno-lto)
-endif()
+loquet_build_quickly()
 
 # Words put before each test program, as a list: "valgrind;--quiet" for example, or tests/lib/launch.sh.
 set(LOQUET_TEST_LAUNCHER "" CACHE STRING "Command that runs the unit tests (a list), such as valgrind and its options")
