@@ -1,11 +1,14 @@
 #!/bin/bash
-# Installs what a fresh Debian 12 lacks to build, test and measure Loquet. Safe to run again: what is there is left
-# alone, and then nothing is asked of the network.
+# Installs what a fresh Debian 12 or 13 lacks to build, test and measure Loquet. Safe to run again: what is there is
+# left alone, and then nothing is asked of the network.
 #
-# usage: deploy/install-deps.sh [build] [test] [bench] [admin] [clients] [packages] [site] [roots]     (no group: all)
+# usage: deploy/install-deps.sh [GROUP]...
+#   build test bench admin clients packages site roots tarball smoke     all of these, if no group is named
+#   arm64                                                                for cross-compiling; adds that architecture to dpkg
 #
 # Packages come from the sources that the system's own apt is set up with. Only for a libraft and a Go that are new enough,
 # Debian 12 needs its backports: where no source has them, the system's own entry is copied for them. Needs root, or sudo.
+# On a system without apt it installs nothing, and lists what is missing.
 set -euo pipefail
 
 build=(gcc libc6-dev make cmake pkg-config libuv1-dev libsodium-dev libxxhash-dev libconfig-dev libjansson-dev
@@ -28,7 +31,14 @@ command -v npm >/dev/null || clients+=(npm)
 packages=(build-essential debhelper dh-python pybuild-plugin-pyproject python3-setuptools python3-wheel)
 site=(mkdocs mkdocs-material python3-markdown-it python3-pygments)
 # To try packages and images in clean roots.
-roots=(debootstrap systemd-container lintian e2fsprogs busybox bubblewrap)
+roots=(debootstrap systemd-container lintian e2fsprogs busybox bubblewrap btrfs-progs xfsprogs)
+tarball=(patchelf)
+# The part of "test" that the black-box tests of the admin port and of TLS need.
+smoke=(python3-cryptography strace)
+arm64=(gcc-aarch64-linux-gnu qemu-user {pkgconf,check,libsubunit-dev,libsqlite3-dev}:arm64)
+for package in "${build[@]}"; do
+    [[ $package != lib* ]] || arm64+=("${package/-dev/-dev:arm64}")
+done
 
 say() {
     echo "install-deps: $*" >&2
@@ -43,6 +53,17 @@ usage() {
     sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
 }
 
+# check_only REASON: exits, with 0 if everything was installed by other means, and otherwise with a list of what is needed.
+check_only() {
+    local report status=0
+    report=$("$(dirname "$0")/check-deps.sh" "${groups[@]}" 2>/dev/null) || status=$?
+    case $status in
+    0) exit 0 ;;
+    1) give_up "$*. Loquet needs:"$'\n'"$report" ;;
+    *) give_up "$*. This step needs these Debian packages: ${wanted[*]}" ;;
+    esac
+}
+
 # new_enough VERSION WANTED: WANTED is a package, or package>=version.
 new_enough() {
     case $2 in
@@ -53,7 +74,9 @@ new_enough() {
 # Prints those of its arguments that are not installed, or are too old.
 missing_of() {
     local there wanted version
-    there=$(dpkg-query -W -f '${db:Status-Status} ${Package} ${Version}\n' "${@%%>=*}" 2>/dev/null || true)
+    # Each package is listed as NAME:ARCHITECTURE, and a native one also as NAME.
+    there=$(dpkg-query -W -f '${db:Status-Status} ${Package}:${Architecture} ${Version}\n' "${@%%>=*}" 2>/dev/null |
+        sed -E "p; s/:(all|$(dpkg --print-architecture)) / /" || true)
     printf '%s\n' "$@" | sort -u | while read -r wanted; do
         version=$(sed -n "s/^installed ${wanted%%>=*} //p" <<<"$there" | head -1)
         if [ -z "$version" ] || ! new_enough "$version" "$wanted"; then
@@ -132,8 +155,8 @@ choose_versions() {
         choice_of "$package" >/dev/null || add_backports
         if ! choice=$(choice_of "$package"); then
             [ -z "$added" ] || "${root[@]}" rm -f "$added"
-            give_up "no package source has ${package%%>=*} ${package#*>=} or later. Debian 12 has it in bookworm-backports," \
-                "Debian 13 and Ubuntu 24.04 have it as it is; elsewhere install it by other means"
+            check_only "no package source has ${package%%>=*} ${package#*>=} or later. Debian 12 has it in bookworm-backports," \
+                "Debian 13 and Ubuntu 24.04 have it as it is"
         fi
         missing[i]=$choice
     done
@@ -148,8 +171,8 @@ install_without_services() {
         "${root[@]}" chmod 755 "$policy"
         ours=yes
     fi
-    "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "$@" >"$log" 2>&1 ||
-        status=$?
+    "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
+        -o DPkg::Lock::Timeout=600 "$@" >"$log" 2>&1 || status=$?
     if [ "$ours" = yes ]; then
         "${root[@]}" rm -f "$policy"
     fi
@@ -164,14 +187,14 @@ disable_service() {
     shift
     # Other names of the service, which the helper leaves.
     for alias; do
-        if [ "$(readlink "/etc/systemd/system/$alias.service")" = "/lib/systemd/system/$name" ]; then
+        if [[ $(readlink "/etc/systemd/system/$alias.service") == */lib/systemd/system/"$name" ]]; then
             "${root[@]}" rm -f "/etc/systemd/system/$alias.service"
         fi
     done
 }
 
 groups=("$@")
-[ ${#groups[@]} -gt 0 ] || groups=(build test bench admin clients packages site roots)
+[ ${#groups[@]} -gt 0 ] || groups=(build test bench admin clients packages site roots tarball smoke)
 wanted=()
 for group in "${groups[@]}"; do
     case $group in
@@ -183,13 +206,16 @@ for group in "${groups[@]}"; do
     packages) wanted+=("${packages[@]}") ;;
     site) wanted+=("${site[@]}") ;;
     roots) wanted+=("${roots[@]}") ;;
+    tarball) wanted+=("${tarball[@]}") ;;
+    smoke) wanted+=("${smoke[@]}") ;;
+    arm64) wanted+=("${arm64[@]}") ;;
     -h | --help) usage && exit 0 ;;
     *) give_up "no group is called '$group': see --help" ;;
     esac
 done
 
 if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
-    give_up "this is for Debian and its kin. On other systems install what these packages hold: ${wanted[*]}"
+    check_only "this system has no apt, so nothing can be installed automatically"
 fi
 
 mapfile -t missing < <(missing_of "${wanted[@]}")
@@ -208,11 +234,12 @@ fi
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 say "installing ${missing[*]}"
+[[ ${missing[*]} != *:arm64* ]] || "${root[@]}" dpkg --add-architecture arm64
 update_lists
 choose_versions
 if ! install_without_services "${missing[@]}"; then
     tail -20 "$log" >&2
-    give_up "apt-get could not install ${missing[*]}: see above. Without network, install them by other means"
+    check_only "apt-get could not install ${missing[*]}: see above"
 fi
 for package in "${missing[@]}"; do
     case $package in

@@ -20,20 +20,21 @@ usage() {
 
 # Debian's tools want debian/ at the top of a tree that they may write in.
 stage() {
-    local version maintainer seconds
+    local version maintainer seconds release
     mkdir "$work/loquet"
     tar -C "$top" -c --exclude=node_modules --exclude=__pycache__ CMakeLists.txt README.md client consensus deploy docs protocol server |
         tar -C "$work/loquet" -x --no-same-owner
     cd "$work/loquet"
     mv deploy/debian debian
     version=$(sed -n 's/^project(loquet VERSION \([0-9.]*\) .*/\1/p' CMakeLists.txt)
+    release=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
     seconds=${SOURCE_DATE_EPOCH:-$(git -C "$top" log -1 --format=%ct 2>/dev/null || date +%s)}
     maintainer=$(sed -n 's/^Maintainer: //p' debian/control)
     [ -z "${DEBEMAIL:-}" ] || maintainer="${DEBFULLNAME:-${maintainer% <*}} <$DEBEMAIL>"
     [[ ${DEBEMAIL:-} != *'<'* ]] || maintainer=$DEBEMAIL
     MAINTAINER=$maintainer perl -pi -e 's/^Maintainer: \K.*/$ENV{MAINTAINER}/' debian/control
-    printf 'loquet (%s) bookworm; urgency=medium\n\n  * Packages of Loquet %s.\n\n -- %s  %s\n' \
-        "$version" "$version" "$maintainer" "$(date -uR -d "@$seconds")" >debian/changelog
+    printf 'loquet (%s) %s; urgency=medium\n\n  * Packages of Loquet %s.\n\n -- %s  %s\n' \
+        "$version" "${release:-unstable}" "$version" "$maintainer" "$(date -uR -d "@$seconds")" >debian/changelog
 }
 
 case $#:${1:-} in
