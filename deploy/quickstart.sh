@@ -50,15 +50,9 @@ token_in() {
     grep -x -m1 '[0-9]*' "$1"
 }
 
-tell "Setting up and building (the first time takes a minute) ..."
+tell "Setting up and building (the first time takes a few minutes) ..."
 deploy/install-deps.sh build
-options=()
-[ -e "$build/CMakeCache.txt" ] || options=(-DLOQUET_TESTS=OFF) # the tests need more packages
-if ! { cmake --preset release -B "$build" "${options[@]}" &&
-    cmake --build "$build" -j "$(nproc)" --target loquetd loquet; } >"$scratch/log" 2>&1; then
-    tail -30 "$scratch/log" >&2
-    give_up "the build failed, see above"
-fi
+deploy/build.sh
 PATH=$build/server:$build/client/cli:$PATH
 
 tell "A cluster of three nodes, each a process with a disk of its own:"

@@ -6,6 +6,8 @@
 set -euo pipefail
 export LC_ALL=C
 umask 022
+# shellcheck source=../libraries.sh
+. "$(dirname "$0")/../libraries.sh"
 
 give_up() {
     echo "rootfs: $*" >&2
@@ -16,23 +18,12 @@ usage() {
     sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
 }
 
-libraries_of() {
-    local needed
-    needed=$(ldd "$@") || give_up "these must be programs of this system that load libraries: $*"
-    ! grep 'not found' <<<"$needed" >&2 || give_up "libraries are missing: run deploy/install-deps.sh build"
-    sed -n 's/^.*\s\(\/\S*\) (0x.*/\1/p' <<<"$needed" | sort -u
-}
-
 # Copies the licences of the packages that these files are from, and notes their versions for scanners of images.
 credit() {
-    local files file owners package packages=()
-    mapfile -t files < <(realpath "$@")
-    # dpkg knows some files by the names that they had before /lib and /bin moved into /usr.
-    owners=$(dpkg-query -S "${files[@]}" "${files[@]#/usr}" 2>/dev/null) || true
-    for file in "${files[@]}"; do
-        package=$(awk -v file="$file" '$2 == file || "/usr" $2 == file { print $1; exit }' <<<"$owners")
-        [ -n "$package" ] || give_up "$file is from no package, so its licence is not known"
-        packages+=("${package%:}")
+    local file package packages=()
+    for file; do
+        package=$(package_of "$file")
+        packages+=("$package")
         install -D -m 644 {,"$work"}"/usr/share/doc/${package%%:*}/copyright"
     done
     dpkg-query -s "${packages[@]}" | (cd "$work/var/lib/dpkg/status.d" && awk -v RS= '{ print >$2; close($2) }')

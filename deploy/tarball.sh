@@ -1,0 +1,84 @@
+#!/bin/bash
+# Builds a tarball of loquetd and loquet with every library that they load except glibc, and prints its path. It runs on
+# this architecture wherever glibc is at least as new as here, so build it on Debian 12.
+#
+# usage: deploy/tarball.sh [FOLDER]         (default: build/)
+#
+# Installs missing build dependencies, as root or with sudo.
+set -euo pipefail
+export LC_ALL=C
+umask 022
+
+top=$(cd "$(dirname "$0")/.." && pwd)
+build=${LQ_BUILD:-$top/build}
+# shellcheck source=libraries.sh
+. "$top/deploy/libraries.sh"
+
+give_up() {
+    echo "tarball: $*" >&2
+    exit 1
+}
+
+usage() {
+    sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
+}
+
+# bundle FILE: copies a library with its licence, unless it is part of glibc, which has to match the host's dynamic loader.
+bundle() {
+    local package
+    package=$(package_of "$1")
+    [ "${package%:*}" != libc6 ] || return 0
+    install -D -m 644 -t lib/loquet "$1"
+    install -D -m 644 "/usr/share/doc/${package%:*}/copyright" "licenses/${package%:*}"
+    dpkg-query -W -f '${Package}\t${source:Package}\t${source:Version}\n' "$package" >>licenses/versions.tsv
+}
+
+write_readme() {
+    local glibc
+    glibc=$(objdump -p bin/* lib/loquet/* | sed -n 's/.* GLIBC_\([0-9.]*\)$/\1/p' | sort -V | tail -1)
+    cat >README.txt <<EOF
+Loquet $version, a distributed lock service, for Linux on $(uname -m) with glibc $glibc or later.
+
+    bin/loquetd &
+    bin/loquet run --wait 10 nightly-report -- echo "one at a time"
+
+The web UI is at http://127.0.0.1:7313/. Both programs have --help.
+
+The programs load their libraries from ../lib/loquet. To install them, link to them or copy both folders:
+
+    cp -r bin lib /usr/local/
+
+System updates do not reach the bundled libraries. licenses/versions.tsv lists the Debian source package and version of each.
+EOF
+}
+
+case $#:${1:-} in
+1:-h | 1:--help) usage && exit 0 ;;
+0: | 1:[!-]*) out=$(realpath -m "${1:-$build}") ;;
+*) usage >&2 && exit 64 ;;
+esac
+mkdir -p "$out"
+"$top/deploy/install-deps.sh" build tarball
+"$top/deploy/build.sh"
+release=$(cd "$top" && realpath "$build/release")
+programs=("$release/server/loquetd" "$release/client/cli/loquet")
+read -r _ version _ < <("${programs[0]}" --version)
+name=loquet-$version-linux-$(dpkg --print-architecture)
+libraries=$(libraries_of "${programs[@]}")
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+mkdir "$work/$name"
+cd "$work/$name"
+install -D -s -t bin "${programs[@]}"
+while read -r library; do
+    bundle "$library"
+done <<<"$libraries"
+cp -r /usr/share/common-licenses licenses/
+# Unlike DT_RUNPATH, DT_RPATH also applies to indirect dependencies, so the libraries stay unmodified.
+# shellcheck disable=SC2016 # the dynamic loader expands $ORIGIN
+patchelf --force-rpath --set-rpath '$ORIGIN/../lib/loquet' bin/*
+write_readme
+tar -C "$work" --sort=name --owner=0 --group=0 -czf "$work/archive" "$name"
+mv "$work/archive" "$out/$name.tar.gz"
+echo "$out/$name.tar.gz"
