@@ -1,6 +1,6 @@
 #!/bin/bash
 # Fetches what a clean root lacks to install these packages, from that root's own sources, and makes an archive of it for
-# machines without a network. Fails if Debian 12 without backports does not have it all.
+# machines without a network. Fails if that release without backports does not have it all.
 #
 # usage: tests/packages/archive.sh ROOT FOLDER PACKAGE...         (absolute paths; a package is a name or a file)
 set -euo pipefail

@@ -1,6 +1,6 @@
-"""Machines with Debian 12 and a real systemd, on a network that reaches nothing else.
+"""Machines with Debian and a real systemd, on a network that reaches nothing else.
 
-A machine is the clean root (root.sh) and a disk of its own for its changes, an ext4 in a file. So a machine is cloned by
+A machine is the clean root (see run.py) and a disk of its own for its changes, an ext4 in a file. So a machine is cloned by
 copying that file, and a copy of a running one has just what a power failure would leave.
 """
 
@@ -8,6 +8,7 @@ import atexit
 import contextlib
 import os
 import pathlib
+import platform
 import shutil
 import signal
 import subprocess
@@ -17,9 +18,10 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 TOP = HERE.parent.parent
 BUILD = pathlib.Path(os.environ.get("LQ_BUILD") or TOP / "build").resolve()
-ROOT = BUILD / "debian-root"
-ARCHIVE = BUILD / "debian-archive"
-NEW = BUILD / "packages"
+RELEASE = os.environ.get("LQ_DEBIAN") or platform.freedesktop_os_release()["VERSION_CODENAME"]
+ROOT = BUILD / "roots" / (RELEASE + "-systemd")
+ARCHIVE = BUILD / ("archive-" + RELEASE)
+NEW = pathlib.Path(os.environ.get("LQ_PACKAGES") or BUILD / "packages")
 RELEASED = BUILD / "packages-released"
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
 

@@ -1,10 +1,11 @@
 #!/usr/bin/python3
 """Tests the Debian packages on clean machines with a real systemd, by the commands of docs/install.md. Needs root.
 
-usage: tests/packages/run.py [--built] [NAME]...
+usage: tests/packages/run.py [--prepare | --built] [NAME]...
 
-NAME picks the tests whose id contains it. Packages, clean root and archive are made first, in LQ_BUILD; --built takes
-those that are there. LQ_LONG=1 cuts the power at more moments.
+NAME picks the tests whose id contains it. Packages, clean root and archive are made first, in LQ_BUILD; --prepare does
+only that, and --built takes those that are there. LQ_LONG=1 adds the power cuts and the upgrade from 0.1.0.
+LQ_PACKAGES names a folder of packages that were built elsewhere, and LQ_DEBIAN their release.
 """
 
 import os
@@ -14,45 +15,56 @@ import sys
 import unittest
 
 sys.dont_write_bytecode = True
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 
 import manual  # noqa: E402
 import packagecase  # noqa: E402
-from machines import ARCHIVE, HERE, NEW, RELEASED, ROOT, TOP, call  # noqa: E402
+import quiet  # noqa: E402
+from machines import ARCHIVE, HERE, NEW, RELEASE, RELEASED, ROOT, TOP, call  # noqa: E402
+
+WITHOUT_LONG = ["test_contents.", "test_single.", "test_cluster."]
 
 
 def build():
-    call("bash", "-ec", "%s %s" % (manual.commands("Build the packages").strip(), shlex.quote(str(NEW))), cwd=TOP)
-    call(HERE / "released.sh", RELEASED)
+    RELEASED.mkdir(parents=True, exist_ok=True)
+    if not os.environ.get("LQ_PACKAGES"):
+        call("bash", "-ec", "%s %s" % (manual.commands("Build the packages").strip(), shlex.quote(str(NEW))), cwd=TOP, seconds=None)
+        if packagecase.LONG:
+            call(HERE / "released.sh", RELEASED, seconds=None)
+
+
+def bootstrap():
+    call(TOP / "tests/platforms/bootstrap.sh", RELEASE, ROOT, "--include=systemd,systemd-sysv,dbus,strace", seconds=None)
 
 
 def prepare():
-    packagecase.at_once(lambda step: step(), [build, lambda: call(HERE / "root.sh", ROOT)])
+    packagecase.at_once(lambda step: step(), [build, bootstrap])
     call(HERE / "archive.sh", ROOT, ARCHIVE, *NEW.glob("*.deb"), "prometheus", "gcc", "libc6-dev", "pkgconf")
 
 
 def all_commands_were_run():
-    left = set(manual.blocks()) - manual.taken
+    elsewhere = {"Build the packages", "Tarball"}  # by prepare() and by tests/platforms
+    if not packagecase.LONG:
+        elsewhere |= {"Upgrade", "After a power failure"}
+    left = {block for block in manual.blocks() if block[0] not in elsewhere} - manual.taken
     assert not left, "commands of docs/install.md that no test ran: %s" % sorted(left)
 
 
 def main(words):
-    names = [word for word in words if word != "--built"]
+    names = [word for word in words if word not in ("--prepare", "--built")]
     if os.geteuid() != 0 or any(name.startswith("-") for name in names):
         return __doc__
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     os.umask(0o022)
     if "--built" not in words:
         prepare()
-    loader = unittest.TestLoader()
-    loader.testNamePatterns = ["*%s*" % name for name in names] or None
-    suite = loader.discover(str(HERE))
-    if not words:
+    if "--prepare" in words:
+        return 0
+    suite = quiet.discover(str(HERE), names if names or packagecase.LONG else WITHOUT_LONG)
+    if not names:
         suite.addTest(unittest.FunctionTestCase(all_commands_were_run))
     with packagecase.disks:
-        result = unittest.TextTestRunner(sys.stdout, verbosity=2).run(suite)
-    failed = len({getattr(test, "test_case", test).id() for test, _ in result.failures + result.errors})
-    print("%d passed, %d failed" % (result.testsRun - failed, failed))
-    return 1 if failed or not result.testsRun else 0
+        return quiet.run_suite(suite)
 
 
 if __name__ == "__main__":

@@ -1,21 +1,20 @@
 #!/bin/bash
-# Makes a clean Debian 12 without backports: debootstrap's smallest, and what it takes to boot it and to look into it.
-# It comes from where this system's apt has Debian. Does nothing when FOLDER holds it already. Needs root.
+# Creates a bare Debian root (debootstrap's minbase) from the mirror that this system's apt uses. Does nothing if FOLDER
+# exists. Needs root.
 #
-# usage: tests/packages/root.sh FOLDER         (change nothing in it: lay an overlay on it, or copy it)
+# usage: tests/platforms/bootstrap.sh RELEASE FOLDER [DEBOOTSTRAP OPTION]...
+#
+# FOLDER is reused by later runs, so work in a copy or an overlay.
 set -euo pipefail
-
-release=bookworm
-more=(systemd systemd-sysv dbus strace)
 
 give_up() {
     [ ! -s "${log:-}" ] || tail -20 "$log" >&2
-    echo "root: $*" >&2
+    echo "bootstrap: $*" >&2
     exit 1
 }
 
-[ $# -eq 1 ] || { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" && exit 2; }
-root=$(realpath -m "$1")
+[ $# -ge 2 ] || { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" && exit 2; }
+root=$(realpath -m "$2")
 mkdir -p "${root%/*}"
 exec 9>"$root.lock"
 flock 9
@@ -31,8 +30,8 @@ trap 'rm -rf --one-file-system "$work"' EXIT
 log=$work/log
 # What debootstrap mounts ends with its namespace. Nothing here has to survive a power failure.
 export DPKG_FORCE=security-mac,downgrade,unsafe-io
-unshare --mount debootstrap --variant=minbase --include="$(IFS=, && echo "${more[*]}")" "$release" "$work/root" "$mirror" \
-    >"$log" 2>&1 || give_up "debootstrap failed"
+unshare --mount debootstrap --variant=minbase "${@:3}" "$1" "$work/root" "$mirror" >"$log" 2>&1 || give_up "debootstrap failed"
 rm -f "$work"/root/var/cache/apt/archives/*.deb "$work/root/etc/hostname" "$work/root/var/lib/dbus/machine-id"
 : >"$work/root/etc/machine-id"
+echo "127.0.0.1 localhost" >"$work/root/etc/hosts"
 mv "$work/root" "$root"

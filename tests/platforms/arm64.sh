@@ -1,0 +1,26 @@
+#!/bin/bash
+# Cross-compiles for arm64 and runs under qemu-user: golden vectors, unit tests, a cluster with x86-64 nodes, the quickstart.
+# Runs inside a Debian 13 root (run.sh arm64 trixie), because it installs arm64 libraries.
+set -euo pipefail
+
+native=$PWD/build/release
+export LQ_BUILD=$PWD/build/arm64
+
+if [ "${1:-}" != --emulated ]; then
+    [ "$(uname -m)" = x86_64 ] || { echo "needs an x86-64 host" && exit 77; }
+    deploy/install-deps.sh arm64
+    cmake --preset release -B "$LQ_BUILD/release" --toolchain "$PWD/deploy/arm64.cmake" -DLOQUET_WERROR=ON
+    cmake --build "$LQ_BUILD/release" -j "$(nproc)"
+    # Tests start arm64 programs themselves. A binfmt_misc of our own lets them, and leaves the host's as it is.
+    emulate=(unshare --map-users=all --map-groups=all --fork "--load-interp=$(cat /usr/share/qemu/binfmt.d/qemu-aarch64.conf)")
+    "${emulate[@]}" true || { echo "needs Linux 6.7 or later, for binfmt_misc in a user namespace" && exit 77; }
+    exec "${emulate[@]}" "$0" --emulated
+fi
+
+status=0
+tests/lib/parts.sh golden || status=1
+tests/lib/parts.sh unit release emulated || status=1
+LOQUETD=$native/server/loquetd LOQUETD_ARM64=$LQ_BUILD/release/server/loquetd PYTHONPATH=$PWD/tests/cluster \
+    tests/integration/run.py --in tests/platforms test_architectures || status=1
+tests/lib/parts.sh quickstart || status=1
+exit $status

@@ -1,0 +1,74 @@
+#!/bin/bash
+# Builds and tests this working tree in bare Debian roots, which are kept in build/roots. Needs root.
+#
+# usage: tests/platforms/run.sh STEP RELEASE         (RELEASE: bookworm, trixie or sid)
+#   bootstrap   create the bare root
+#   readme      run the quickstart and tests/run.sh in a fresh copy of the bare root
+#   build       install the dependencies and build the programs, with warnings as errors
+# After "build":
+#   smoke       run the quickstart, and the tests of the admin port and of TLS
+#   packages    build the Debian packages, and test them on machines of that release
+#   arm64       cross-compile, and test under qemu-user
+set -euo pipefail
+
+[ $# -eq 2 ] || { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" && exit 2; }
+cd "$(dirname "$0")/../.."
+release=$2
+bare=$(realpath -m "${LQ_BUILD:-build}/roots/$release")
+root=$bare-work
+
+inside() {
+    tests/platforms/enter.sh "$root" "$@"
+}
+
+bootstrap() {
+    tests/platforms/bootstrap.sh "$release" "$bare"
+}
+
+# Puts the working tree at /src in the root. An earlier build there is kept.
+copy_source() {
+    bootstrap
+    [ -e "$root/src" ] || { cp -aT "$bare" "$root" && mkdir "$root/src"; }
+    find "$root/src" -mindepth 1 -maxdepth 1 ! -name build -exec rm -rf {} +
+    git ls-files -z --cached --others --exclude-standard | tar -c --null --ignore-failed-read -T - | tar -x -C "$root/src"
+}
+
+readme() {
+    root=$bare-readme
+    rm -rf --one-file-system "$root"
+    copy_source
+    inside ./deploy/quickstart.sh
+    inside ./tests/run.sh
+    rm -rf --one-file-system "$root"
+}
+
+build() {
+    copy_source
+    inside deploy/install-deps.sh build smoke
+    inside cmake --preset release -DLOQUET_TESTS=OFF -DLOQUET_WERROR=ON
+    inside deploy/build.sh
+}
+
+smoke() {
+    inside tests/lib/parts.sh quickstart
+    inside tests/lib/parts.sh integration release test_see test_environment
+    inside tests/lib/parts.sh cli release test_tls
+    inside tests/lib/parts.sh security release test_certificates test_changes
+}
+
+packages() {
+    inside deploy/install-deps.sh packages
+    inside deploy/packages.sh
+    LQ_PACKAGES=$root/src/build/packages LQ_DEBIAN=$release tests/packages/run.py test_single test_cluster
+}
+
+arm64() {
+    inside tests/platforms/arm64.sh
+}
+
+case $1 in
+bootstrap | readme | build | smoke | packages | arm64) ;;
+*) echo "unknown step '$1'" >&2 && exit 2 ;;
+esac
+unshare --mount true 2>/dev/null || { echo "needs root and mount namespaces" && exit 77; }
+"$1"
