@@ -20,9 +20,7 @@ give_up() {
 }
 
 check() {
-    if "$@"; then
-        passed=$((passed + 1))
-    else
+    if ! "$@"; then
         failed=$((failed + 1))
         echo "FAILED: $*"
     fi
@@ -40,7 +38,7 @@ run_tests() {
     local log status=0
     log=$(go test -v -count=1 -vet=off -parallel 16 -timeout 5m . 2>&1) || status=$?
     passed=$((passed + $(grep -c '^--- PASS' <<<"$log")))
-    grep -vE '^ *(=== |--- PASS|PASS$)' <<<"$log"
+    sed -E '/^ *(=== |--- PASS|PASS$)/d; s/^ *--- SKIP: (\S+).*/skipped \1: see the log/' <<<"$log"
     return "$status"
 }
 

@@ -31,7 +31,7 @@ fi
 
 passed=0 failed=0
 step() {
-    if "$@"; then passed=$((passed + 1)); else failed=$((failed + 1)); fi
+    "$@" || failed=$((failed + 1))
 }
 
 cd "$root"
@@ -44,7 +44,8 @@ for file in "$here"/test/*.test.js; do
         count=$(grep -c '^not ok' <<<"$report") || count=1
         failed=$((failed + count))
     fi
-    passed=$((passed + $(grep -c '^ok' <<<"$report" || true)))
+    sed -nE 's/^ *ok [0-9]+ - (.*) # (SKIP|TODO) ?/skipped \1: /p' <<<"$report"
+    passed=$((passed + $(grep '^ok' <<<"$report" | grep -cvE ' # (SKIP|TODO)' || true)))
 done
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

@@ -10,6 +10,7 @@ when green. The last line is always `N passed, N failed`; exit status 0 if some 
 
 import concurrent.futures
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -36,10 +37,10 @@ def all_ids():
 
 
 def run_one(name):
-    """Runs one test in a session of its own, which is ended whole. Returns (name, seconds, what went wrong or None)."""
+    """Runs one test in a session of its own, which is ended whole. Returns (name, seconds, exit status, output)."""
     began = time.monotonic()
     process = subprocess.Popen(
-        [sys.executable, "-B", "-m", "unittest", "-q", name], cwd=HERE, start_new_session=True,
+        [sys.executable, "-B", "-m", "unittest", "-v", name], cwd=HERE, start_new_session=True,
         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace",
     )  # fmt: skip
     try:
@@ -51,7 +52,7 @@ def run_one(name):
         os.killpg(process.pid, signal.SIGKILL)
     except ProcessLookupError:
         pass
-    return name, time.monotonic() - began, None if process.returncode == 0 else out
+    return name, time.monotonic() - began, process.returncode, out
 
 
 def main():
@@ -62,17 +63,21 @@ def main():
             return 1
         os.environ[variable] = os.path.abspath(path)
     ids = [name for name in all_ids() if not sys.argv[1:] or any(wanted in name for wanted in sys.argv[1:])]
-    failed, times = 0, []
+    passed, failed, times = 0, 0, []
     with concurrent.futures.ThreadPoolExecutor(JOBS) as pool:
-        for name, seconds, trouble in pool.map(run_one, ids):
+        for name, seconds, status, out in pool.map(run_one, ids):
             times.append((seconds, name))
-            if trouble is not None:
+            if re.search(r"^(OK|NO TESTS RAN) \(skipped=", out, re.M):
+                print("skipped %s: %s" % (name, re.search(r"skipped ['\"](.*)['\"]$", out, re.M)[1]))
+            elif status == 0:
+                passed += 1
+            else:
                 failed += 1
-                print("FAILED %s\n%s" % (name, "".join("    %s\n" % line for line in trouble.splitlines())))
+                print("FAILED %s\n%s" % (name, "".join("    %s\n" % line for line in out.splitlines())))
     if os.environ.get("LOQUET_TEST_TIMES"):
         for seconds, name in sorted(times, reverse=True)[:15]:
             print("%6.2f s  %s" % (seconds, name))
-    print("%d passed, %d failed" % (len(ids) - failed, failed))
+    print("%d passed, %d failed" % (passed, failed))
     return 0 if ids and not failed else 1
 
 

@@ -12,6 +12,7 @@ import os
 import re
 import subprocess
 import sys
+import textwrap
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
@@ -48,8 +49,9 @@ def main(names):
             summary = SUMMARY.findall(out)
             good, bad = map(int, summary[-1]) if summary else (0, 1)
             if bad or process.returncode:
-                print("through %s:\n%s" % (name, out))
+                print("through %s:\n%s" % (name, textwrap.indent(out, "    ")))
                 bad = bad or 1
+            sys.stdout.writelines(re.findall(r"^skipped .*\n", out, re.M))
             passed += good
             failed += bad
         try:

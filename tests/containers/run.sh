@@ -18,8 +18,6 @@ if command -v micromamba >/dev/null; then
         echo "${packages[*]}" >"$tools/installed"
     fi
     export LQ_CONTAINER_TOOLS=yes PATH=$tools/bin:$PATH
-else
-    echo "NOT CHECKED, as micromamba is not in PATH: all of deploy/kubernetes, compose.tls.yaml, and whether Compose takes compose.yaml"
 fi
 
 export LQ_IMAGE=$out/image

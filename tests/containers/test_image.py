@@ -78,6 +78,7 @@ class Compose(Case):
         engine.type(f"loquet release {ENDPOINTS} kept {token}")
 
 
+@unittest.skipUnless(HAS_TOOLS, "needs micromamba in PATH")
 class ComposeWithTls(Case):
     @covers(PAGE, "Compose")
     @isolated
@@ -87,7 +88,3 @@ class ComposeWithTls(Case):
         engine.type(f"loquet run {ENDPOINTS} --wait 60 key -- true")
         engine.type("unset LOQUET_TLS_CERT LOQUET_TLS_KEY LOQUET_TLS_CA")
         self.assertIn("TLS", engine.type(f"! loquet acquire {ENDPOINTS} key"))
-
-
-def load_tests(loader, tests, pattern):
-    return tests if HAS_TOOLS else unittest.TestSuite(map(loader.loadTestsFromTestCase, (Image, Compose)))

@@ -44,6 +44,7 @@ def fail_at_once(fault):
     os._exit(1)
 
 
+@unittest.skipUnless(HAS_TOOLS, "needs micromamba in PATH")
 class Kubernetes(Case):
     @covers(PAGE, "Start", "Clients and their rights", "Restart and upgrade", "Replace a lost volume", "Backup", "Prometheus")
     @isolated
@@ -147,7 +148,3 @@ class Kubernetes(Case):
         until("leave for one to go", lambda: eviction("loquet-0") == 201)
         self.assertEqual(eviction("loquet-2"), 429)
         self.shell.type(f"{LOQUET} run --wait 60 work -- sleep 0")
-
-
-def load_tests(loader, tests, pattern):
-    return tests if HAS_TOOLS else unittest.TestSuite()

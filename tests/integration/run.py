@@ -78,6 +78,7 @@ class Result(unittest.TestResult):
         super().__init__()
         self.texts = {}
         self.seen = set()
+        self.skips = {}
 
     def startTest(self, test):
         super().startTest(test)
@@ -102,7 +103,7 @@ class Result(unittest.TestResult):
             )
 
     def addSkip(self, test, reason):
-        self.texts.setdefault(test.id(), []).append("skipped, and nothing may be skipped: " + reason)
+        self.skips[getattr(test, "test_case", test).id()] = reason
 
     def addUnexpectedSuccess(self, test):
         self.texts.setdefault(test.id(), []).append("unexpected success")
@@ -118,8 +119,8 @@ def work(ids, seconds):
         tests = unittest.defaultTestLoader.loadTestsFromNames(ids)
     tests.run(result)
     faulthandler.cancel_dump_traceback_later()
-    passed = sorted(result.seen - set(result.texts))
-    print(json.dumps({"passed": passed, "failed": result.texts, "notes": lqcase.notes}))
+    passed = sorted(result.seen - set(result.texts) - set(result.skips))
+    print(json.dumps({"passed": passed, "failed": result.texts, "skipped": result.skips, "notes": lqcase.notes}))
 
 
 # The side that starts workers.
@@ -177,6 +178,8 @@ class Runner:
 def show(outcome):
     for text in outcome["notes"]:
         print("note: %s" % text)
+    for name, reason in outcome.get("skipped", {}).items():
+        print("skipped %s: %s" % (name, reason))
     for name, texts in sorted(outcome["failed"].items()):
         print("FAILED %s" % name)
         for text in texts:

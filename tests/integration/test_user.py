@@ -1,4 +1,4 @@
-"""Started as root it binds its ports, then becomes another user for good. Needs root; otherwise a note says that it was left out."""
+"""Started as root it binds its ports, then becomes another user for good. Needs root."""
 
 import os
 import pwd
@@ -10,7 +10,7 @@ import unittest
 
 import lqserver
 import lqwire
-from lqcase import LoquetCase, notes
+from lqcase import LoquetCase
 
 NOBODY = pwd.getpwnam("nobody")
 
@@ -27,7 +27,6 @@ class UserTest(LoquetCase):
     def setUp(self):
         super().setUp()
         if os.geteuid() != 0:
-            notes.append("not root: becoming another user was not tested")
             self.skipTest("not root")
 
     def folder(self):

@@ -380,6 +380,8 @@ def main():
     with open(os.path.join(run.folder, "command.txt"), "w", encoding="utf-8") as file:
         print(command, file=file)
     print("seed %d: %s" % (options.seed, command), flush=True)
+    for kind, why in run.lacks.items():
+        print("skipped %s faults: %s" % (kind, why), flush=True)
     try:
         return run.go()
     except KeyboardInterrupt:  # it reached the nodes and the clients as well, so what they say now proves nothing

@@ -39,7 +39,7 @@ packages() {
 # build PRESET [quick | bench]: all of it, or what the preset is for; or what the quick run has of it; or the load
 # generators, too.
 build() {
-    local options=(-DLOQUET_TESTS=ON -DCMAKE_RULE_MESSAGES=OFF) targets=() file
+    local options=(-DLOQUET_TESTS=ON -DCMAKE_RULE_MESSAGES=OFF "-DLOQUET_WERROR=${LQ_WERROR:-ON}") targets=() file
     case $* in
     *quick)
         options+=(-DLOQUET_BENCH=OFF)
@@ -51,6 +51,7 @@ build() {
         ;;
     dev) options+=(-DLOQUET_BENCH=ON) ;;
     tsan)
+        targets=(--target loquetd)
         for file in blocking fork names threads uv; do
             targets+=(--target "test_client_$file")
         done
@@ -101,7 +102,7 @@ run_ctest() {
     fi
 }
 
-# unit PRESET [valgrind]: valgrind is about 30 times slower, and so has smaller numbers.
+# unit PRESET [valgrind | emulated]: both are many times slower, and so have smaller numbers.
 unit() {
     local selection=^unit leave_out=()
     ctest_limit=170
@@ -109,15 +110,18 @@ unit() {
     *valgrind)
         ctest_limit=580
         leave_out=(-E 'client_package|client_tls') # one builds programs, the others' handshakes would be too slow
-        if [ -z "$long" ]; then # all of them would bring CI too close to its hour
-            local half=$((${LQ_SEED:-$RANDOM} & 1))
-            echo "every second program; LQ_SEED=$half takes the same"
-            leave_out+=(-I "$((half + 1)),,2")
-        fi
         export LQ_LAUNCHER=$valgrind
         export CK_TIMEOUT_MULTIPLIER=20
         number LQ_SEEDS 1 20
         number LQ_OPS 1500 500000
+        number LQ_THREADS 100 1000
+        ;;
+    *emulated)
+        ctest_limit=580
+        leave_out=(-E client_package) # it builds programs with the host's compiler
+        export CK_TIMEOUT_MULTIPLIER=20
+        number LQ_SEEDS 2 20
+        number LQ_OPS 20000 500000
         number LQ_THREADS 100 1000
         ;;
     dev) export CK_TIMEOUT_MULTIPLIER=5 ;;
@@ -134,20 +138,28 @@ unit() {
 
 # The blocking client, whose threads share it, under ThreadSanitizer; the server is the plain one.
 client_tsan() {
-    local name log status=0
-    log=$(mktemp)
+    local name status=0
     number LQ_THREADS 200 1000
     for name in blocking fork names threads uv; do
-        LOQUETD=$out/release/server/loquetd CK_TIMEOUT_MULTIPLIER=5 "$out/tsan/tests/client/test_client_$name" \
-            >>"$log" 2>&1 || status=1
+        LOQUETD=$out/release/server/loquetd CK_TIMEOUT_MULTIPLIER=5 "$out/tsan/tests/client/test_client_$name" || status=1
     done
-    cat "$log"
-    awk -F '[:,]' '/%: Checks: / { n += $3; bad += $5 + $7 } END { print n - bad " passed, " bad + 0 " failed" }' "$log"
-    rm -f "$log"
     return $status
 }
 
-# ---- The simulator. A seed is one test.
+# The server's disk, resolver, handshake and reload threads under ThreadSanitizer. Reports go to files, so that one fails
+# the part even if its server was killed on purpose afterwards.
+server_tsan() {
+    local reports=$out/tsan/reports status=0
+    environment
+    rm -rf "$reports" && mkdir "$reports"
+    export TSAN_OPTIONS=log_path=$reports/loquetd LOQUET_TEST_JOBS=${LOQUET_TEST_JOBS:-3}
+    export LOQUETD=$out/tsan/server/loquetd LOQUET=$out/release/client/cli/loquet
+    security tsan test_changes test_certificates || status=1
+    tests/integration/run.py --in tests/cluster test_life test_backup test_ring.Ways.test_batches test_btrfs || status=1
+    ! grep -rh '' "$reports" && return $status
+}
+
+# ---- The simulator.
 
 # What loquet_sim prints, and at the end once more what failed, and its own last count as run.sh reads it.
 count_seeds() {
@@ -301,8 +313,7 @@ environment() {
 cli() {
     need tests/cli/run.py
     environment
-    if [ "$1" = release ]; then # it can't be loaded under sanitizers
-        need "$out/release/tests/faults/liblqslew.so"
+    if [ "$1" = release ] && [ -e "$out/release/tests/faults/liblqslew.so" ]; then # it can't be loaded under sanitizers
         export LQ_SLEW_LIB=$out/release/tests/faults/liblqslew.so
     fi
     LOQUETD=$out/$1/server/loquetd LOQUET=$out/$1/client/cli/loquet tests/cli/run.py "${@:2}"
@@ -360,6 +371,7 @@ upgrade() {
 jepsen_run() {
     local log=$out/jepsen-$1.log
     if tests/jepsen/jepsen.py --out "$out/jepsen" "${@:2}" >"$log" 2>&1; then
+        sed -n "s/^skipped /&$1 build, /p" "$log"
         echo "1 passed, 0 failed"
         rm -rf "$(tail -1 "$log")"
     else
@@ -411,7 +423,7 @@ cluster_matrix() {
 security() {
     environment
     export LOQUET=$out/release/client/cli/loquet LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-3}"
-    LOQUETD=$out/dev/server/loquetd tests/integration/run.py --in tests/security
+    LOQUETD=$out/$1/server/loquetd tests/integration/run.py --in tests/security "${@:2}"
 }
 
 # with_tls COMMAND...: every server and client of it has a certificate.
@@ -448,7 +460,7 @@ fencing() {
 }
 
 debian() {
-    LQ_BUILD=$out tests/packages/run.py
+    LQ_BUILD=$out tests/packages/run.py "$@"
 }
 
 containers() {
@@ -464,6 +476,21 @@ bench() {
 
 quickstart() {
     deploy/quickstart.sh
+    echo "1 passed, 0 failed"
+}
+
+runner() {
+    /usr/bin/python3 -m unittest discover --start-directory tests/runner
+}
+
+# ---- Other distributions and architectures.
+
+platform() {
+    LQ_BUILD=$out tests/platforms/run.sh "$@"
+}
+
+tarball() {
+    LQ_BUILD=$out tests/platforms/test_tarball.py
 }
 
 "$@"

@@ -8,6 +8,7 @@ import tree
 
 
 def main():
+    tree.require_llvm_14("clang-format")
     tally = tree.Tally()
     paths = tree.with_suffix(".c", ".h")
     result = subprocess.run(

@@ -29,6 +29,7 @@ def main(cache):
         "tsc": ["/usr/bin/tsc", "--project", PAGE],
         "flake8": ["/usr/bin/flake8", *python],
         "mypy": ["/usr/bin/mypy", "--cache-dir", cache, *(path for path in python if path.parts[0] not in ("tests", "client"))],
+        "mypy (runner)": ["/usr/bin/mypy", "--cache-dir", cache, "tests/runner/main.py"],
     }
     tally = tree.Tally()
     for name, command in commands.items():

@@ -60,6 +60,7 @@ def check(path, known, stamps):
 
 
 def main():
+    tree.require_llvm_14("clang-tidy")
     stamps = pathlib.Path(sys.argv[1])
     stamps.mkdir(parents=True, exist_ok=True)
     known = commands(sys.argv[2:])

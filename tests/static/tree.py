@@ -3,6 +3,7 @@ build folders when there is no git. Shared by the check_*.py beside it."""
 
 import pathlib
 import subprocess
+import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FOLDERS = ("protocol", "consensus", "server", "client", "tests")
@@ -34,6 +35,13 @@ def with_suffix(*suffixes):
 
 def read(path):
     return (ROOT / path).read_text(encoding="utf-8")
+
+
+def require_llvm_14(tool):
+    """Exits with the status of a skipped part unless the tool has the version that the source is kept clean for."""
+    if "version 14." not in subprocess.run([tool, "--version"], check=True, capture_output=True, text=True).stdout:
+        print(f"needs {tool} 14, as in Debian 12: other versions apply different rules")
+        sys.exit(77)
 
 
 class Tally:

@@ -1,0 +1,81 @@
+"""A running part: its process, time limit, log and clean-up."""
+
+import contextlib
+import os
+import pathlib
+import signal
+import subprocess
+import time
+
+import results
+from plan import Part
+
+
+def lower_priority() -> None:
+    os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
+    # With autogroups the kernel divides the CPU between sessions first, whatever the priority of their processes.
+    pathlib.Path("/proc/self/autogroup").write_text("19")
+
+
+class Job:
+    def __init__(self, part: Part, program: pathlib.Path, logs: pathlib.Path, limit_s: float) -> None:
+        self.part = part
+        self.log = logs / f"{part.name}.log"
+        self.limit_s = limit_s
+        self.charged_s = 0.0  # toward the limit
+        self.cpu_s = 0.0
+        self.started = time.monotonic()
+        self.mark = f"{os.getpid()}-{part.name}"
+        with self.log.open("w") as log:
+            self.process = subprocess.Popen(
+                [program, *part.command], env={**os.environ, "LQ_TEST_RUN": self.mark}, stdin=subprocess.DEVNULL,
+                stdout=log, stderr=log, preexec_fn=self.prepare_child)
+
+    def prepare_child(self) -> None:
+        for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP):  # ignored under nohup or "&", but tests send them
+            signal.signal(number, signal.SIG_DFL)
+        if self.part.kind == "batch":
+            os.setsid()
+            with contextlib.suppress(OSError):
+                lower_priority()
+        else:
+            os.setpgid(0, 0)  # the session stays, since sudo remembers a password per terminal
+
+    def marked_pids(self) -> list[int]:
+        """The part's processes, whatever group or session they moved to."""
+        pids = []
+        for name in filter(str.isdigit, os.listdir("/proc")):
+            with contextlib.suppress(OSError):
+                if f"LQ_TEST_RUN={self.mark}".encode() in pathlib.Path("/proc", name, "environ").read_bytes().split(b"\0"):
+                    pids.append(int(name))
+        return pids
+
+    def survivors(self, seconds: float) -> list[int]:
+        deadline = time.monotonic() + seconds
+        while (pids := self.marked_pids()) and time.monotonic() < deadline:
+            time.sleep(0.1)
+        return pids
+
+    def kill(self) -> None:
+        for number, seconds in ((signal.SIGTERM, 0), (signal.SIGKILL, 5)):
+            for pid in (*self.survivors(seconds), -self.process.pid):
+                with contextlib.suppress(OSError):
+                    os.kill(pid, number)
+        self.process.wait()
+
+    def poll(self) -> results.Result | None:
+        """The result, once the part has ended or was killed at its limit."""
+        pid, status, usage = os.wait4(self.process.pid, os.WNOHANG)
+        problem = ""
+        if pid:
+            self.process.returncode = os.waitstatus_to_exitcode(status)
+            self.cpu_s = usage.ru_utime + usage.ru_stime
+            if pids := self.survivors(1):
+                problem = "left processes behind: " + subprocess.getoutput("ps -o pid=,args= -p " + ",".join(map(str, pids)))
+        elif self.charged_s > self.limit_s:
+            problem = f"ran longer than {self.limit_s} s"
+        else:
+            return None
+        if problem:
+            self.kill()
+        return results.evaluate(self.part, self.log.read_text(errors="replace"), self.process.returncode, problem)

@@ -1,0 +1,80 @@
+"""Reads the log and exit status of a part, and adds up the results. No I/O."""
+
+import collections
+import dataclasses
+import re
+
+from plan import Part
+
+SKIP_STATUS = 77  # of a part that cannot run on this machine; its last line says why
+
+CTEST_PREFIX = re.compile(r"^\d+: ", re.M)
+PLAIN = re.compile(r"^(\d+) passed, (\d+) failed", re.M)
+CHECK = re.compile(r"^\d+%: Checks: (\d+), Failures: (\d+), Errors: (\d+)", re.M)
+UNITTEST = re.compile(r"^Ran (\d+) tests? in .*\n\n(?:OK|FAILED)(.*)", re.M)
+
+
+@dataclasses.dataclass
+class Result:
+    passed: int = 0
+    failed: int = 0
+    skipped: list[str] = dataclasses.field(default_factory=list)  # "test: reason"
+    retried: list[str] = dataclasses.field(default_factory=list)
+    problem: str = ""  # why the part failed
+    did_run: bool = True
+
+
+def read_log(log: str) -> Result:
+    log = CTEST_PREFIX.sub("", log)
+    result = Result(skipped=re.findall(r"^skipped (.+: .*)", log, re.M), retried=re.findall(r"^retried (.+: .*)", log, re.M))
+    for passed, failed in PLAIN.findall(log):
+        result.passed += int(passed)
+        result.failed += int(failed)
+    for total, failures, errors in CHECK.findall(log):
+        result.passed += int(total) - int(failures) - int(errors)
+        result.failed += int(failures) + int(errors)
+    for total, details in UNITTEST.findall(log):
+        others = {name: int(number) for name, number in re.findall(r"(\w[\w ]*)=(\d+)", details)}
+        result.passed += max(0, int(total) - sum(others.values()))
+        result.skipped += ["a unittest case: see the log"] * (others.pop("skipped", 0) + others.pop("expected failures", 0))
+        result.failed += sum(others.values())
+    return result
+
+
+def skipped_part(reason: str) -> Result:
+    return Result(skipped=[f"the whole part: {reason}"], did_run=False)
+
+
+def evaluate(part: Part, log: str, status: int, problem: str = "") -> Result:
+    """`problem` is what the runner itself saw go wrong, such as a timeout."""
+    if status == SKIP_STATUS and not problem and not read_log(log).failed:
+        return skipped_part(log.strip().rpartition("\n")[2])
+    result = Result() if part.counts == "-" else read_log(log)
+    if problem:
+        result.problem = problem
+    elif status != 0:
+        result.problem = f"exit status {status}"
+    elif result.failed:
+        result.problem = "some of its tests failed"
+    elif part.counts != "-" and not result.passed and not result.skipped:
+        result.problem = "ran no test"
+    if result.problem:
+        result.failed = max(result.failed, 1)
+    return result
+
+
+def summary(results: dict[Part, Result]) -> list[str]:
+    """The closing lines. Only test cases count as passed; every kind of failure counts as failed."""
+    passed: collections.Counter[str] = collections.Counter()
+    for part, result in results.items():
+        passed[part.counts] += result.passed
+    skipped = [f"skipped {part.name}: {text}" for part, result in results.items() for text in result.skipped]
+    retried = [f"retried {part.name}: {text}" for part, result in results.items() for text in result.retried]
+    return [
+        *skipped,
+        *retried,
+        *(f"FAILED {part.name}: {result.problem}" for part, result in results.items() if result.problem),
+        f"Not counted as passed: {len(skipped)} skipped, {len(retried)} retried, {passed['reruns']} reruns in other configurations, "
+        f"{passed['seeds']} simulator seeds, {passed['files']} static file checks",
+        f"{passed['tests']} passed, {sum(result.failed for result in results.values())} failed",
+    ]

@@ -1,0 +1,100 @@
+"""The runner reports every failure, and counts only test cases that passed."""
+
+import contextlib
+import io
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import main
+import plan
+import results
+
+ONE = "1 passed, 0 failed"
+
+
+def part(name, script="", kind="timed", counts="tests", needs=(), limit_s=60):
+    return plan.Part(name, "all", kind, limit_s, counts, needs, ("-c", script))
+
+
+def counts(log):
+    result = results.read_log(log)
+    return result.passed, result.failed, len(result.skipped), len(result.retried)
+
+
+class Plan(unittest.TestCase):
+    def test_selection_includes_indirect_needs(self):
+        parts = plan.parse("a long batch 1 - - x\nb long batch 1 - a x\nc all timed 1 tests b x\nd long timed 1 tests - x")
+        for run, patterns, names in (("all", [], "abc"), ("long", [], "abcd"), ("quick", ["[bd]"], "abd")):
+            self.assertEqual("".join(each.name for each in plan.select(parts, run, patterns)), names)
+        self.assertRaisesRegex(ValueError, "no part", plan.select, parts, "all", ["a", "e"])
+
+    def test_a_mistyped_row_is_refused(self):
+        for row in ("a al batch 1 - - x", "a all bach 1 - - x", "a all batch 1 test - x", "a all batch 1 - a x", "a all batch 1 - -"):
+            self.assertRaises(ValueError, plan.parse, row)
+
+    def test_only_a_timed_and_a_batch_part_overlap(self):
+        pairs = {(a, b) for a in plan.KINDS for b in plan.KINDS if plan.next_part([part("a", kind=a)], [part("b", kind=b)])}
+        self.assertEqual(pairs, {("timed", "batch"), ("batch", "timed")})
+
+    def test_a_part_waits_for_its_needs(self):
+        self.assertEqual(plan.next_part([part("a", needs=("b",)), part("c")], [part("b", kind="batch")]).name, "c")
+
+
+class Counting(unittest.TestCase):
+    def test_check_under_ctest(self):
+        self.assertEqual(counts("12: 70%: Checks: 10, Failures: 2, Errors: 1\n| 70%: Checks: 10, Failures: 2, Errors: 1"), (7, 3, 0, 0))
+
+    def test_no_python_runner_counts_a_skip_as_a_pass(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "test_sample.py").write_text(
+            "import unittest\nclass Sample(unittest.TestCase):\n"
+            " def test_a(self): pass\n def test_b(self): self.fail()\n def test_c(self): self.skipTest('why')\n")
+        tests = main.ROOT / "tests"
+        environment = {**os.environ, "LOQUETD": "/bin/true", "LOQUET": "/bin/true", "PYTHONPATH": f"{tests}/lib:{tests}/cli"}
+        for command in (["-m", "unittest"], ["-c", "import quiet; quiet.run('.', [])"], [tests / "integration/run.py", "--in", folder],
+                        ["-c", "import run; run.HERE = '.'; run.main()"]):
+            done = subprocess.run([sys.executable, "-B", *command], cwd=folder, env=environment, capture_output=True, text=True)
+            self.assertEqual(counts(done.stdout + done.stderr), (1, 1, 1, 0), done)
+
+    def test_only_tests_count_as_passed(self):
+        parts = {part(unit, counts=unit): f"{10 ** i} passed, 0 failed" for i, unit in enumerate(plan.UNITS)}
+        parts[part("flaky")] = "skipped a: b\nretried c: d\n1 passed, 0 failed, 1 skipped, 1 retried"
+        self.assertEqual(results.summary({each: results.evaluate(each, log, 0) for each, log in parts.items()}), [
+            "skipped flaky: a: b", "retried flaky: c: d",
+            "Not counted as passed: 1 skipped, 1 retried, 10 reruns in other configurations, 100 simulator seeds, 1000 static file checks",
+            "2 passed, 0 failed"])
+
+
+class Running(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def run_parts(self, *parts):
+        with contextlib.redirect_stdout(io.StringIO()):
+            done = main.run(list(parts), pathlib.Path("/bin/sh"), self.folder)
+        return [done[each] for each in parts]
+
+    def test_each_way_to_fail(self):
+        for script, problem in ((f"echo {ONE}; exit 3", "status 3"), ("echo 1 passed, 1 failed", "tests failed"), ("true", "no test"),
+                                ("echo 0 passed, 1 failed; exit 77", "status 77"), (f"echo {ONE}; setsid -f sleep 60", "sleep 60")):
+            first, second = self.run_parts(part("a", script), part("b", f"echo {ONE}", needs=("a",)))
+            self.assertIn(problem, first.problem)
+            self.assertEqual((first.failed, second.failed, second.passed), (1, 1, 0))
+
+    def test_the_time_limit(self):
+        for result in self.run_parts(*(part(kind, "sleep 60", kind, limit_s=0.2) for kind in plan.KINDS)):
+            self.assertIn("ran longer", result.problem)
+
+    def test_a_skipped_part_skips_its_dependents(self):
+        self.assertEqual(self.run_parts(part("a", "echo needs root; exit 77"), part("b", f"echo {ONE}", needs=("a",))),
+                         [results.skipped_part("needs root"), results.skipped_part("it needs a")])
+
+    def test_parts_really_overlap(self):
+        pipe = self.folder / "pipe"
+        os.mkfifo(pipe)
+        reader, _ = self.run_parts(part("a", f"cat {pipe}"), part("b", f"echo {ONE} >{pipe}", "batch", "-"))
+        self.assertEqual(reader, results.Result(passed=1))
