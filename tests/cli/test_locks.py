@@ -147,18 +147,21 @@ class Locks(TellerCase):
 
 class Whom(TellerCase):
     def test_the_leader_then_a_ready_node_then_the_furthest(self):
-        def tells(node, is_outdated):
-            answer = self.ask("locks")
-            return (answer["admin"], answer["outdated"]) == (node.admin, is_outdated)
+        def always_chosen(node, is_outdated):
+            answers = (self.ask("locks") for _ in range(10))
+            return all((answer["admin"], answer["outdated"]) == (node.admin, is_outdated) for answer in answers)
 
-        # On a busy machine the best node may be too slow now and then.
+        def assert_preferred(node, is_outdated, what):
+            # A node that answers 300 ms after another is rightly passed over, so a stall may break one series.
+            self.assertTrue(always_chosen(node, is_outdated) or always_chosen(node, is_outdated), what + " is not preferred")
+
         first, second, leader = self.tellers("follower", "follower", "leader")
-        self.until(lambda: tells(leader, False), "the leader tells")
+        assert_preferred(leader, False, "the leader")
         leader.cut_off()
         first.cut_off(index=5000)
-        self.until(lambda: tells(second, False), "the ready node tells")
+        assert_preferred(second, False, "the ready node")
         second.cut_off()
-        self.until(lambda: tells(first, True), "the furthest node tells")
+        assert_preferred(first, True, "the node with the highest index")
 
     def test_a_frozen_node_is_not_waited_for(self):
         def is_quick(words):
