@@ -43,7 +43,7 @@ class ManyConnections(LoquetCase):
                 else:
                     c.close()
             sleep_until(time.monotonic() + 2)
-        bystander.check(typical=5.0, worst=5.0)  # the kernel alone needs its time to bury so many
+        bystander.check(worst=5.0)  # the kernel alone needs its time to bury so many
 
 
 class FileLimit(LoquetCase):
