@@ -1,5 +1,6 @@
 """The judge on generated histories: those of a right server pass, each lie is caught, and big ones take seconds."""
 
+import collections
 import os
 import random
 import time
@@ -10,6 +11,44 @@ import simhistory
 
 SEED = int(os.environ.get("LOQUET_TEST_SEED") or time.time_ns() % (1 << 32))
 SEEDS = int(os.environ.get("LQ_JUDGE_SEEDS") or 4)
+
+# (server bug, seed, {rule: the fewest violations it must report}). A seed determines the history, so a lower count means a weaker
+# checker. After a change to the random draws in simhistory.py, pin new seeds and counts with the checker unchanged.
+PINNED = (
+    ("grants what is held", 1, {"certain leases": 59, "one holder": 81}),
+    ("ends leases early", 3, {"N": 2, "certain leases": 6, "one holder": 14}),
+    ("ends leases late", 1, {"late": 10}),
+    ("forgets a hold", 1, {"N": 18, "certain leases": 14, "one holder": 22}),
+    ("forgets a release", 1, {"R and K": 1, "T": 27, "late": 1}),
+    ("says K and does not renew", 1, {"N": 4, "certain leases": 3, "one holder": 9}),
+    ("says N for a holder", 1, {"N": 12}),
+    ("says R to everybody", 1, {"R and K": 10}),
+    ("gives tokens that fall", 1, {"tokens": 6}),
+    ("gives a token twice", 1, {"tokens": 19}),
+    ("serves the last first", 1, {"fifo": 211}),
+    ("lets in who does not wait", 1, {"fifo": 520}),
+    ("tells of old grants", 1, {"fresh": 3, "late": 8}),
+    ("says T and grants", 1, {"T": 387, "answers": 40, "late": 5}),
+    ("says T too early", 1, {"T": 55}),
+    ("grants the cancelled", 1, {"answers": 8}),
+    ("ignores cancels", 1, {"in time": 32}),
+    ("ignores the end of waits", 1, {"in time": 242}),
+    ("answers twice", 1, {"answers": 138}),
+    ("answers somebody else", 1, {"answers": 134}),
+    ("closes connections", 1, {"connections": 97}),
+    ("forgets a request", 1, {"in time": 76}),
+    ("falls silent at the end", 1, {"progress": 11}),
+    ("lets in one too many", 2, {"certain leases": 2, "one holder": 2}),
+    ("forgets the limits of the others", 1, {"certain leases": 5, "one holder": 6}),
+    ("lets readers pass a writer", 1, {"fifo": 747}),
+    ("refuses a reader among readers", 1, {"T": 6}),
+    ("forgets who waits behind one that left", 4, {"T": 1}),
+    ("forgets who waits behind one that left", 7, {"late": 2}),
+    ("says L and does not renew", 1, {"N": 7, "certain leases": 11, "one holder": 13}),
+    ("tells of holders that are gone", 1, {"W": 142}),
+    ("tells of another holder", 1, {"W": 152}),
+    ("forgets what it knew", 1, {"levels": 41}),
+)
 
 
 class GeneratedTest(unittest.TestCase):
@@ -32,18 +71,18 @@ class GeneratedTest(unittest.TestCase):
                     "levels"}  # fmt: skip
         self.assertLessEqual(expected | {"connections", "progress"}, looked)
 
-    def test_every_lie_is_caught(self):
-        """A history may be without an occasion that shows the lie; so many in a row mean a blind judge."""
-        for lie, rules in (simhistory.LIES | simhistory.SHARED_LIES).items():
-            with self.subTest(lie):
-                caught = told = 0
-                for seed in range(SEED, SEED + 50 * SEEDS):
-                    world, case = self.judged(seed, lie, shares=lie in simhistory.SHARED_LIES)
-                    told += world.server.lies_told
-                    caught += any(violation.rule in rules for violation in case.violations)
-                    if caught and seed >= SEED + SEEDS - 1:
-                        break
-                self.assertGreater(caught, 0, "from seed %d, told %d times" % (SEED, told))
+    def test_every_server_bug_has_a_pinned_seed(self):
+        bugs = simhistory.LIES | simhistory.SHARED_LIES
+        self.assertEqual({bug for bug, _, _ in PINNED}, set(bugs))
+        for bug, _, expected in PINNED:
+            self.assertTrue(any(expected.get(rule) for rule in bugs[bug]), bug)
+
+    def test_pinned_violations_are_reported(self):
+        for bug, seed, expected in PINNED:
+            with self.subTest(bug, seed=seed):
+                _, case = self.judged(seed, bug, shares=bug in simhistory.SHARED_LIES)
+                reported = collections.Counter(violation.rule for violation in case.violations)
+                self.assertGreaterEqual(reported, collections.Counter(expected))
 
     def test_a_hundred_thousand_operations(self):
         events = big_history(random.Random(SEED), 100_000)
