@@ -33,12 +33,15 @@ CALM_SECONDS = 1.0  # then for this long, in which each client that is due gets 
 
 
 class Run:
-    """One loss of the leader: after run(), `ms`, `by` (what the first grant was) and `case`."""
+    """One loss of the leader: after run(), `ms`, `by` (what the first grant was) and `case`.
 
-    def __init__(self, cluster, way, freeze_s, seed, folder):
+    `split_vote_ms` is the time allowed for a split vote. `extra_ms` is that time if the election took several terms, else 0."""
+
+    def __init__(self, cluster, way, freeze_s, seed, folder, split_vote_ms=0):
         self.cluster, self.way, self.freeze_s = cluster, way, freeze_s
         self.random = random.Random(seed)
         self.seed, self.folder = seed, folder
+        self.split_vote_ms, self.extra_ms = split_vote_ms, 0
         self.ms = self.by = self.case = self.load = None
 
     def run(self):
@@ -47,14 +50,15 @@ class Run:
         load = self.load = Load(self.folder, survivors, MIX, self.seed)
         try:
             load.wait_flowing()
+            term = leader.status()["term"]
             time.sleep(self.random.random() * 0.3)  # the random moment
             before, after = self._strike(load, leader)
-            self._let_go_on(load, leader)
+            self._let_go_on(load, leader, term)
             load.end()
         finally:
             load.kill()
             self._mend(leader)
-        self.case = load.judge(grace_ms=BOUNDS_MS[self.way][1], late_ms=LATE_MS)
+        self.case = load.judge(grace_ms=BOUNDS_MS[self.way][1] + self.extra_ms, late_ms=LATE_MS)
         self._measure(before, after)
         return self
 
@@ -69,11 +73,13 @@ class Run:
         load.healed(fault)  # what the clients of others may notice has its bound from here on
         return before, time.monotonic_ns()
 
-    def _let_go_on(self, load, leader):
+    def _let_go_on(self, load, leader, term):
         if self.way == "freeze":
             time.sleep(self.freeze_s)
             leader.thaw()  # an old leader comes back under load
         time.sleep(GO_ON_SECONDS)
+        if self.split_vote_ms and self.cluster.wait_for_leader().status()["term"] > term + 1:
+            self.extra_ms = self.split_vote_ms
         load.event("calm", within_s=CALM_SECONDS)
         time.sleep(CALM_SECONDS)
 
