@@ -6,6 +6,8 @@ import time
 
 from librarycase import LibraryCase
 from load import verdict
+from stalls import StallMonitor
+from unexcused import STALL_S, Schedule, Unexcused
 
 SECONDS = int(os.environ.get("LQ_LIBRARY_SECONDS") or (600 if os.environ.get("LQ_LONG") else 25))
 GRACE_MS = 3000  # what a fault may still cost a caller when it is over: the margin for an answer, and another connection
@@ -46,27 +48,36 @@ class Faults(LibraryCase):
         time.sleep(seconds)
         load.healed(fault)
 
-    def hurt(self, load, until):
+    def inject_burst(self, load, deadline):
         nodes = list(self.cluster.nodes.values())
         acts = (self.kill, self.freeze, self.cut, self.stall)
-        while time.monotonic() < until:
+        while True:
             self.random.choice(acts)(load, self.random.choice(nodes))
-            time.sleep(self.random.random() * 2)
+            pause = self.random.random()
+            if time.monotonic() + pause >= deadline:
+                return
+            time.sleep(pause)
 
     def test_nobody_is_told_what_is_not_so(self):
+        schedule = Schedule(SECONDS, GRACE_MS, self.enterContext(StallMonitor(STALL_S, disk=self.cluster.folder)))
         load = self.work()
         try:
             load.wait_flowing()
-            self.hurt(load, time.monotonic() + SECONDS)
-            self.cluster.wait_ready()
-            time.sleep(GRACE_MS / 1000)
+            for deadline in schedule.burst_deadlines():
+                self.inject_burst(load, deadline)
+                self.cluster.wait_ready()
+                schedule.wait_quiet()
             load.event("calm", within_s=6)  # a wait of 8 s may be over then
             load.wait_flowing()
             load.end()
         finally:
             load.kill()
+        load.events += schedule.stall_events()
         case = load.judge(grace_ms=GRACE_MS, late_ms=LATE_MS)
-        if case.violations:
-            self.fail("%s\nhistory: %s" % (verdict(case), load.keep("/tmp/lq-library-history")))
-        for rule in ("one holder", "certain leases", "T", "R and K", "connections"):
+        unexcused = Unexcused(case, lambda thread: "libloquet")
+        self.note(unexcused)
+        problems = unexcused.problems(schedule.min_unexcused_s)
+        if case.violations or problems:
+            self.fail("\n".join([*problems, verdict(case), "history: " + load.keep("/tmp/lq-library-history")]))
+        for rule in ("one holder", "certain leases", "T", "R and K"):
             self.assertGreater(case.checked[rule], 0, rule)

@@ -1,0 +1,108 @@
+"""Detects stalls of the machine from a separate process, so that a slow program under test cannot excuse itself.
+
+    with StallMonitor(0.1) as monitor:
+        ...
+    monitor.stalls                      # [(begin, end)] in seconds of time.monotonic(); each is added when it ends
+"""
+
+import asyncio
+import os
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+
+PROBE_INTERVAL_S = 0.05
+MAX_CPUS = 8
+
+
+class StallMonitor:
+    """Records delays above `threshold_s` in scheduling and, with `disk`, in syncing a file in that directory."""
+
+    def __init__(self, threshold_s, disk=""):
+        self.threshold_s, self.disk = threshold_s, disk
+        self.stalls = []
+        self._last_sample = {}  # probe -> time
+
+    def __enter__(self):
+        command = [sys.executable, os.path.abspath(__file__), self.disk]
+        self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        if self._process.stdout.readline() != b"ready\n":
+            raise RuntimeError("the stall monitor exited with status %d" % self._process.wait())
+        self._reader = threading.Thread(target=self._read, daemon=True)
+        self._reader.start()
+        return self
+
+    def __exit__(self, *unused):
+        with self._process:
+            self._process.kill()
+            self._reader.join()
+
+    def _read(self):
+        for line in self._process.stdout:
+            name, due, done = line.split()
+            self._record(name, float(due), float(done))
+
+    def _record(self, name, due, done):
+        if done - due > self.threshold_s:
+            self.stalls.append((due, done))
+        self._last_sample[name] = done
+
+    def watch_event_loop(self):
+        """Also records stalls of the running loop, for tests whose proxies or fake servers run on it."""
+        def tick(due):
+            now = time.monotonic()
+            self._record("event loop", due, now)
+            asyncio.get_running_loop().call_later(PROBE_INTERVAL_S, tick, now + PROBE_INTERVAL_S)
+
+        tick(time.monotonic())
+
+    def complete_until(self):
+        """Every stall that began before this time is in `stalls`."""
+        return min(self._last_sample.copy().values(), default=0)
+
+    def longest_since(self, moment):
+        """Duration of the longest stall that ended after `moment`, or 0."""
+        return max((end - begin for begin, end in self.stalls if end >= moment), default=0)
+
+
+# The monitor process.
+
+
+def probe(operation=lambda: None):
+    now = time.monotonic()
+    while True:
+        due = now + PROBE_INTERVAL_S
+        time.sleep(PROBE_INTERVAL_S)
+        operation()
+        now = time.monotonic()
+        os.write(sys.stdout.fileno(), b"%d %f %f\n" % (threading.get_native_id(), due, now))
+
+
+def probe_cpu(cpu):
+    os.sched_setaffinity(0, {cpu})  # a hypervisor may pause a single virtual CPU
+    probe()
+
+
+def probe_disk(directory):
+    def sync():
+        file.write(b"x")
+        os.fdatasync(file)
+
+    with tempfile.TemporaryFile(dir=directory, buffering=0) as file:
+        probe(sync)
+
+
+def main(disk):
+    """Prints a line per sample until standard input closes, so the process cannot outlive its parent."""
+    print("ready", flush=True)
+    for cpu in sorted(os.sched_getaffinity(0))[:MAX_CPUS]:
+        threading.Thread(target=probe_cpu, args=(cpu,), daemon=True).start()
+    if disk:
+        threading.Thread(target=probe_disk, args=(disk,), daemon=True).start()
+    sys.stdin.read()
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])

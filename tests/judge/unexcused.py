@@ -1,0 +1,98 @@
+"""Unexcused time in fault injection tests of client libraries.
+
+A library may use any node, so every fault excuses the unknown outcomes, lost locks and lateness of all callers until its grace
+period ends. Faults in close succession would excuse the whole run. `Schedule` therefore alternates bursts of faults with quiet
+periods, and `Unexcused` checks the part of the history that no fault covers.
+"""
+
+import collections
+import time
+
+from history import ANY_NODE, NS
+
+ROUND_S = 14  # approximate length of a burst, its grace period and its quiet period
+QUIET_S = 2.5  # unexcused time after each burst; longer than the leases that the workloads renew
+STALL_S = 0.25  # a stall of the machine this long can cause an election, or outlast a caller's shortest wait
+STALL_BUDGET_S = 8  # per round: the most time that stalls may excuse, including their grace periods
+MONITOR_TIMEOUT_S = 30
+MIN_CALLS = 5  # successful calls of each client in unexcused time
+
+
+def uncovered(begin, end, intervals):
+    """The length of the part of [begin, end] that lies in none of the intervals."""
+    total = 0
+    for low, high in sorted(intervals):
+        total += max(0, min(low, end) - begin)
+        begin = max(begin, high)
+    return total + max(0, end - begin)
+
+
+class Schedule:
+    """Divides `seconds` plus one grace period into rounds. `monitor` is a StallMonitor (tests/cluster/stalls.py)."""
+
+    def __init__(self, seconds, grace_ms, monitor):
+        self.grace_s, self.monitor = grace_ms / 1000, monitor
+        self.rounds = max(1, round((seconds + self.grace_s) / ROUND_S))
+        self.round_s = (seconds + self.grace_s) / self.rounds
+        self.min_unexcused_s = self.rounds * QUIET_S
+
+    def burst_deadlines(self):
+        """For each round from now on, the time.monotonic() at which to stop injecting faults."""
+        first = time.monotonic() + self.round_s - self.grace_s - QUIET_S
+        return [first + number * self.round_s for number in range(self.rounds)]
+
+    def wait_quiet(self):
+        """Call when a burst is healed. Blocks for the grace period and QUIET_S of unexcused time, which stalls can postpone
+        by at most their budget."""
+        begin = time.monotonic() + self.grace_s
+        deadline = begin + QUIET_S + self.rounds * STALL_BUDGET_S + MONITOR_TIMEOUT_S
+        while uncovered(begin, self.monitor.complete_until(), self._windows(self._excused_stalls())) < QUIET_S:
+            if time.monotonic() > deadline:
+                raise TimeoutError("the stall monitor stopped reporting")
+            time.sleep(0.05)
+
+    def stall_events(self):
+        """The stalls within the budget, as faults for the history."""
+        for number, (begin, end) in enumerate(self._excused_stalls()):
+            yield {"t": round(begin * NS), "e": "fault", "id": f"stall{number}", "what": "machine stall", "nodes": [ANY_NODE]}
+            yield {"t": round(end * NS), "e": "healed", "id": f"stall{number}"}
+
+    def _windows(self, stalls):
+        return [(begin, end + self.grace_s) for begin, end in stalls]
+
+    def _excused_stalls(self):
+        excused, budget = [], self.rounds * STALL_BUDGET_S
+        for begin, end in self.monitor.stalls:
+            cost = uncovered(begin, end + self.grace_s, self._windows(excused))
+            if cost <= budget:
+                excused.append((begin, end))
+                budget -= cost
+        return excused
+
+
+class Unexcused:
+    """What happened after the first fault of a checked history, outside all faults and their grace periods.
+    `client_of` maps a caller in the history to the name of its client library."""
+
+    def __init__(self, case, client_of):
+        history, grace = case.history, case.limits.grace_ms * 1_000_000
+        begin = history.faults[0].begin
+        self.seconds = uncovered(begin, history.end, [(fault.begin, fault.end + grace) for fault in history.faults]) / NS
+        self.calls = collections.Counter({client_of(conn.client): 0 for conn in history.connections.values()})
+        self.calls.update(client_of(call.conn.client) for call in history.acquires + history.touches
+                          if call.outcome in ("A", "R", "K") and call.sent > begin and not case.in_fault(call.sent, call.answered))
+        # The rule "connections" adds a fault's duration to the grace period for TCP retransmission. Loopback drops no packets.
+        self.failures = [conn.close_event for conn in history.connections.values()
+                         if conn.close_event and conn.close_event["why"] != "own" and not case.in_fault(conn.closed, conn.closed)]
+
+    def __str__(self):
+        return f"{self.seconds:.1f} s unexcused; successful calls: " + ", ".join(f"{name} {n}" for name, n in self.calls.items())
+
+    def problems(self, min_seconds):
+        """Reasons to fail the test, as text."""
+        found = [f"{name} completed only {n} calls in unexcused time" for name, n in self.calls.items() if n < MIN_CALLS]
+        if self.seconds < min_seconds:
+            found.append(f"only {self.seconds:.1f} s were unexcused, expected at least {min_seconds:g} s")
+        if self.failures:
+            found.append(f"{len(self.failures)} unknown outcomes or lost locks in unexcused time, such as {self.failures[0]}")
+        return found
