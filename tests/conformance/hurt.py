@@ -4,7 +4,7 @@
 
     tests/conformance/hurt.py [DRIVER...] [--seed N]
 
-Faults go on for LQ_HURT_SECONDS: 30, or 600 with LQ_LONG=1.
+Bursts of faults alternate with quiet periods for LQ_HURT_SECONDS: 30, or 600 with LQ_LONG=1.
 """
 
 import argparse
@@ -23,14 +23,15 @@ from case import Limits
 from history import ANY_NODE
 from judge import judge, tell
 from lqcluster import Cluster
-from program import Client, Program, Wrong, drivers
+from program import Client, Program, Wrong, drivers, summary
 from proxy import Proxy
 from scene import together, until
-from users import User, nanoseconds
+from stalls import StallMonitor
+from unexcused import STALL_S, Schedule, Unexcused
+from users import User
 
 SECONDS = float(os.environ.get("LQ_HURT_SECONDS") or (600 if os.environ.get("LQ_LONG") else 30))
 LIMITS = Limits(busy=False, grace_ms=3000, late_ms=5000)  # as for libloquet alone, in tests/client/test_faults.py
-BUSY = 0.25  # seconds of standing still that can spoil the shortest wait of a user
 CLIENTS = 2  # of each driver
 WAYS = (User.hurry, User.hurry, User.linger)  # the users of each client
 WORK = ("acquired", "released", "renewed", "kept", "held")  # each driver must have had each of these
@@ -41,6 +42,7 @@ class Harm:
 
     def __init__(self, cluster, proxies, events, seed):
         self.cluster, self.proxies, self.events, self.random = cluster, proxies, events, random.Random(seed)
+        self.acts = []
 
     async def _restart(self, node, end):
         await asyncio.to_thread(end)
@@ -75,18 +77,20 @@ class Harm:
     def put(self, kind, **fields):
         self.events.append({"t": time.monotonic_ns(), "e": kind, **fields})
 
-    async def go_on(self):
-        """In rounds of all kinds, mostly to the leader."""
-        end, acts = time.monotonic() + SECONDS, []
-        while time.monotonic() < end:
-            acts = acts or self.random.sample([self.kill, self.stop, self.freeze, self.no_majority, self.cut, self.stall], 6)
-            act, fault, node = acts.pop(), len(self.events), self.cluster[self.random.randint(1, 3)]
+    async def inject_burst(self, deadline):
+        """Cycles through all kinds of fault in random order, mostly at the leader."""
+        while True:
+            self.acts = self.acts or self.random.sample([self.kill, self.stop, self.freeze, self.no_majority, self.cut, self.stall], 6)
+            act, fault, node = self.acts.pop(), len(self.events), self.cluster[self.random.randint(1, 3)]
             if self.random.random() < 0.7:
                 node = await asyncio.to_thread(self.cluster.wait_for_leader)
             self.put("fault", id=fault, what=act.__name__, nodes=[node.id, ANY_NODE])
             await act(node)
             self.put("healed", id=fault)
-            await asyncio.sleep(self.random.uniform(0.5, 4))
+            pause = self.random.uniform(0.5, 2)
+            if time.monotonic() + pause >= deadline:
+                return
+            await asyncio.sleep(pause)
 
 
 async def all_work(done, when):
@@ -95,36 +99,30 @@ async def all_work(done, when):
         await until(f"{name} has {', '.join(WORK)} {when}", lambda: all(counts[what] > before[name][what] for what in WORK), 60)
 
 
-async def direct(harm, done):
+async def direct(harm, schedule, done):
     await all_work(done, "before the faults")
-    await harm.go_on()
-    await asyncio.sleep(LIMITS.grace_ms / 1000)
+    for deadline in schedule.burst_deadlines():
+        await harm.inject_burst(deadline)
+        await asyncio.to_thread(schedule.wait_quiet)
     harm.put("calm", within_s=6)
     await all_work(done, "after the faults")
 
 
-def stalls_as_faults(programs):
-    """A machine that stands still excuses what a fault does: a result that is late or decides nothing, but no lie."""
-    for number, (began, ended) in enumerate(stall for program in programs for stall in program.stalls if stall[1] - stall[0] > BUSY):
-        yield {"t": nanoseconds(began), "e": "fault", "id": f"busy{number}", "what": "busy machine", "nodes": [ANY_NODE]}
-        yield {"t": nanoseconds(ended), "e": "healed", "id": f"busy{number}"}
-
-
-async def record(cluster, chosen, seed):
+async def record(cluster, chosen, schedule, seed):
     """The history, and what each driver has done."""
     events, lives, seeds = [], [], random.Random(seed)
     done = {driver.name: collections.Counter() for driver in chosen}
     async with contextlib.AsyncExitStack() as stack:
         proxies = [await stack.enter_async_context(Proxy(node.client)) for node in cluster.nodes.values()]
         programs = [await stack.enter_async_context(Program(driver)) for driver in chosen]
+        schedule.monitor.watch_event_loop()
         for program in programs:
-            program.watch()
             for _ in range(CLIENTS):
                 client = await Client(program).open([proxy.address for proxy in proxies], **places.tls_files())
                 lives += [(User(client, events, done[program.driver.name], random.Random(seeds.random())), way) for way in WAYS]
-        directing = asyncio.create_task(direct(Harm(cluster, proxies, events, seed), done))
+        directing = asyncio.create_task(direct(Harm(cluster, proxies, events, seed), schedule, done))
         await together([directing, *(user.live(way, directing.done) for user, way in lives)])
-    events += stalls_as_faults(programs)
+    events += schedule.stall_events()
     return sorted(events, key=lambda event: event["t"]), done
 
 
@@ -139,16 +137,19 @@ def would_be_caught(events, name):
                for each in judge(forged, LIMITS).violations)
 
 
-def count_failures(events, done):
+def count_failures(events, schedule, done):
     case = judge(events, LIMITS)
     tell(case)
     faults = collections.Counter(event["what"] for event in events if event["e"] == "fault")
     print("faults: " + ", ".join(f"{count} {what}" for what, count in sorted(faults.items())))
-    if case.violations:
+    unexcused = Unexcused(case, lambda user: user.partition("/")[0])
+    problems = unexcused.problems(schedule.min_unexcused_s)
+    print(unexcused, *(f"FAILED: {problem}" for problem in problems), sep="\n")
+    if case.violations or problems:
         with tempfile.NamedTemporaryFile("w", prefix="lq-clients-history-", delete=False) as file:
             file.writelines(json.dumps(event) + "\n" for event in events)
         print(f"FAILED: the history is in {file.name}")
-    failed = int(bool(case.violations))
+    failed = int(bool(case.violations or problems))
     for name, counts in done.items():
         print(f"{name}: " + ", ".join(f"{count} {what}" for what, count in sorted(counts.items())))
         if counts["acquired"] < SECONDS / 2 or not would_be_caught(events, name):
@@ -165,13 +166,14 @@ def main():
     chosen = drivers(options.names)
     print(f"seed {options.seed}", flush=True)
     try:
-        with Cluster() as cluster:
-            events, done = asyncio.run(record(cluster, chosen, options.seed))
+        with Cluster() as cluster, StallMonitor(STALL_S, disk=cluster.folder) as monitor:
+            schedule = Schedule(SECONDS, LIMITS.grace_ms, monitor)
+            events, done = asyncio.run(record(cluster, chosen, schedule, options.seed))
     except Wrong as wrong:
-        print(f"FAILED: {wrong}\n0 passed, 1 failed")
+        print(f"FAILED: {wrong}\n{summary(failed=1)}")
         return 1
-    failed = count_failures(events, done)
-    print(f"{1 + len(done) - failed} passed, {failed} failed")
+    failed = count_failures(events, schedule, done)
+    print(summary(1 + len(done) - failed, failed))
     return 1 if failed else 0
 
 

@@ -14,7 +14,6 @@ from urllib.parse import quote, unquote
 from places import BUILD, C_BUILD, HERE, ROOT
 
 PATIENCE = 15  # seconds in which whatever must come has to come
-STALL = 0.1  # a failure may be the machine's if the suite or the driver stood still for so long
 TIMES = ("wait", "lease", "time")  # fields that are seconds here, and milliseconds on a line
 
 
@@ -29,6 +28,11 @@ class Lie(Wrong):
 def need(holds, complaint, kind=Wrong):
     if not holds:
         raise kind(complaint)
+
+
+def summary(passed=0, failed=0, skipped=0, retried=0):
+    """The closing line of a script. Each case is in exactly one count."""
+    return f"{passed} passed, {failed} failed, {skipped} skipped, {retried} retried"
 
 
 async def arrival(future, what, seconds=PATIENCE):
@@ -111,7 +115,7 @@ class Program:
     def __init__(self, driver):
         self.driver, self.calls, self.numbers = driver, {}, itertools.count(1)
         self.losses = collections.defaultdict(list)
-        self.troubles, self.stalls, self.watching = [], [], None
+        self.troubles = []
 
     async def __aenter__(self):
         self.errors = tempfile.TemporaryFile()
@@ -126,8 +130,6 @@ class Program:
         return self
 
     async def __aexit__(self, *unused):
-        if self.watching:
-            self.watching.cancel()
         self.process.stdin.close()
         await asyncio.wait([self.reading], timeout=PATIENCE)
         if not self.reading.done():
@@ -144,20 +146,6 @@ class Program:
     def echo(self):
         """A command that does nothing."""
         return self.call("cancel", call=0)
-
-    def watch(self):
-        """From now on `stalls` gets (from, to) for each time that this process or the driver stood still."""
-        async def go_on():
-            while True:
-                began = now()
-                await asyncio.sleep(STALL / 2)
-                await asyncio.shield(self.echo().over)
-                if now() - began > 1.5 * STALL:
-                    self.stalls.append((began, now()))
-        self.watching = asyncio.create_task(go_on())
-
-    def stalled_since(self, moment):
-        return bool(self.stalls) and self.stalls[-1][1] >= moment
 
     def call(self, verb, note=lambda text: None, **fields):
         call = Call(str(next(self.numbers)), verb, fields, note)

@@ -19,10 +19,12 @@ from time import monotonic as now
 import places  # noqa: F401
 import cases  # noqa: F401
 from mistakes import MISTAKES
-from program import STALL, Lie, Program, Wrong, drivers
-from scene import CASES, Scene, Skipped, together
+from program import Lie, Program, Wrong, drivers, summary
+from scene import CASES, Scene, Skipped, together, until
+from stalls import StallMonitor
 
 START_EVERY = 0.03  # seconds between the starts of cases, which then mostly wait
+STALL = 0.1  # a failed case is retried only if the machine or the suite stalled for this many seconds during it
 TRIES = 4
 STORY_LINES = 40
 
@@ -30,15 +32,19 @@ STORY_LINES = 40
 class Run:
     """Cases side by side, in one process of a driver."""
 
-    def __init__(self, program, counts):
-        self.program, self.counts = program, counts
+    def __init__(self, program, monitor, counts):
+        self.program, self.monitor, self.counts = program, monitor, counts
+        self.throttled_until = 0
         self.turn = asyncio.Lock()
 
     async def play(self, case, options):
         """The scene, with its complaints."""
         async with self.turn:  # a busy machine starts fewer
-            await asyncio.sleep(START_EVERY * (10 if self.program.stalled_since(now() - 1) else 1))
-            await self.program.echo().gives("ok", "unsupported")
+            is_busy = now() < self.throttled_until or self.monitor.longest_since(now() - 1)
+            await asyncio.sleep(START_EVERY * (10 if is_busy else 1))
+            echo = await self.program.echo().gives("ok", "unsupported")
+            if echo.ended - echo.began > STALL:
+                self.throttled_until = now() + 1
         scene = Scene(self.program, options)
         try:
             async with scene.cleanup:  # ports stay taken until the clients are closed: another case might get them
@@ -59,24 +65,29 @@ class Run:
 
     async def check(self, case, mistake=None):
         """The case must pass; with a mistake it must fail, for the right reason."""
-        title = f"{self.program.driver.name} {case.name}" + (f" with the mistake {mistake.name}" if mistake else "")
+        title = f"{self.program.driver.name}/{case.name}" + (f",mistake={mistake.name}" if mistake else "")
+        title, retries = title.replace(" ", "_"), []
         for tries_left in reversed(range(TRIES)):
             try:
                 scene = await self.play(case, {"mistake": mistake.name} if mistake else {})
-            except Skipped:
+            except Skipped as reason:
                 self.counts["skipped"] += 1
+                print(f"skipped {title}: {reason}", flush=True)
                 return
             complaint = "; ".join(map(str, scene.complaints[:3]))
             if (mistake.complaint in complaint) if mistake else not complaint:
-                self.counts["passed"] += 1
+                self.counts["retried" if retries else "passed"] += 1
+                if retries:
+                    print(f"retried {title}: {'; '.join(retries)}", flush=True)
                 return
-            await self.program.echo()
-            await asyncio.sleep(STALL)  # a stall is noted when it is over
-            if not self.program.stalled_since(scene.began) or not tries_left or any(isinstance(each, Lie) for each in scene.complaints):
+            complaint, failed_at = complaint or "it was not caught", now()
+            await until("a report from the stall monitor", lambda: self.monitor.complete_until() >= failed_at)
+            stall = self.monitor.longest_since(scene.began)
+            if not stall or not tries_left or any(isinstance(each, Lie) for each in scene.complaints):
                 break
-            print(f"again, as the machine stalled: {title}: {complaint}", flush=True)
+            retries.append(f"attempt {len(retries) + 1} failed after a machine stall of {stall:.2f} s ({complaint.splitlines()[-1]})")
         self.counts["failed"] += 1
-        print(f"FAILED {title}: {complaint or 'it was not caught'}", case.rule, *scene.story[-STORY_LINES:], sep="\n    ", flush=True)
+        print(f"FAILED {title}: {complaint}", case.rule, *retries, *scene.story[-STORY_LINES:], sep="\n    ", flush=True)
 
 
 def checks(driver, chosen):
@@ -86,28 +97,28 @@ def checks(driver, chosen):
     return [(CASES[each.case], mistake) for each in MISTAKES if CASES[each.case] in chosen for mistake in (None, each)]
 
 
-async def examine(driver, chosen, all_begun):
+async def examine(driver, chosen, monitor, all_begun):
     counts, began = collections.Counter(), now()
     try:
         async with Program(driver) as program:
-            run = Run(program, counts)
-            program.watch()
+            run = Run(program, monitor, counts)
             await together([*(run.check(*check) for check in checks(driver, chosen)), run.last(all_begun.set)])
     except Wrong as wrong:
         all_begun.set()
         counts["failed"] += 1
         print(f"FAILED {driver.name}: {wrong}")
-    print(f"{driver.name}: {counts['passed']} right, {counts['failed']} wrong, {counts['skipped']} skipped in {now() - began:.0f} s",
-          flush=True)
+    print(f"{driver.name}: {counts['passed']} right, {counts['failed']} wrong, {counts['skipped']} skipped, "
+          f"{counts['retried']} retried in {now() - began:.0f} s", flush=True)
     return counts
 
 
-async def examine_all(chosen_drivers, chosen):
+async def examine_all(chosen_drivers, chosen, monitor):
     """A driver begins while the last cases of the one before still wait."""
+    monitor.watch_event_loop()
     tasks = []
     for driver in chosen_drivers:
         all_begun = asyncio.Event()
-        tasks.append(asyncio.create_task(examine(driver, chosen, all_begun)))
+        tasks.append(asyncio.create_task(examine(driver, chosen, monitor, all_begun)))
         await all_begun.wait()
     return sum(await together(tasks), collections.Counter())
 
@@ -129,8 +140,10 @@ def main():
     most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
     chosen.sort(key=lambda case: zlib.crc32(case.name.encode()))  # those that need the processor do not come in a row
-    counts = asyncio.run(examine_all(drivers(options.names) + ([] if options.names else drivers(["planted"])), chosen))
-    print(f"{counts['passed']} passed, {counts['failed']} failed")
+    chosen_drivers = drivers(options.names) + ([] if options.names else drivers(["planted"]))
+    with StallMonitor(STALL) as monitor:
+        counts = asyncio.run(examine_all(chosen_drivers, chosen, monitor))
+    print(summary(**counts))
     return 1 if counts["failed"] or not counts["passed"] else 0
 
 

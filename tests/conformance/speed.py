@@ -15,7 +15,7 @@ import sys
 
 import places
 from lqcluster import Cluster
-from program import Client, Program, Wrong, drivers, need
+from program import Client, Program, Wrong, drivers, need, summary
 
 
 async def rate(client, options):
@@ -43,7 +43,7 @@ def main():
     parser.add_argument("--callers", type=int, default=1, help="threads or tasks that share the connection")
     parser.add_argument("--seconds", type=float, default=1, help="of each client in each round")
     parser.add_argument("--rounds", type=int, default=9)
-    parser.add_argument("--no-goals", action="store_true", help="only measure, as on a busy machine")
+    parser.add_argument("--no-goals", action="store_true", help="only measure, as on a busy machine; counts as one smoke test")
     options = parser.parse_args()
     if min(options.callers, options.seconds, options.rounds) <= 0:
         parser.error("callers, seconds and rounds must be more than 0")
@@ -52,7 +52,7 @@ def main():
         with Cluster() as cluster:
             rates = asyncio.run(measure(cluster.wait_for_leader().client, chosen, options))
     except Wrong as wrong:
-        print(f"FAILED: {wrong}\n0 passed, 1 failed")
+        print(f"FAILED: {wrong}\n{summary(failed=1)}")
         return 1
     failed = 0
     print("| client | pairs per second | share of C | least and most of the rounds | goal |\n| --- | --- | --- | --- | --- |")
@@ -62,7 +62,7 @@ def main():
         failed += share < goal and not options.no_goals
         print(f"| {driver.name} | {statistics.median(rates[driver.name]):,.0f} | {share:.2f} | {min(shares):.2f} to {max(shares):.2f} "
               f"| {goal or ''}{', missed' if share < goal else ''} |")
-    print(f"{len(chosen) - failed} passed, {failed} failed")
+    print(summary(1 if options.no_goals else len(chosen) - failed, failed))
     return 1 if failed else 0
 
 

@@ -8,7 +8,7 @@ from scene import Skipped, between, case, took, until
 
 async def start(s, **traits):
     if not s.program.can_cancel:
-        raise Skipped
+        raise Skipped("the client cannot cancel a call")
     return await s.start(**traits)
 
 
