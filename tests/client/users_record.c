@@ -10,6 +10,9 @@
 /* What is known of the end of a lease is exact to this. */
 #define INEXACT_MS 5
 
+/* Well below the 1.25 s after the deadline at which an unanswered acquire ends. */
+#define LATE_GRANT_MS 500
+
 uint64_t lq_user_now(void)
 {
     struct timespec now;
@@ -66,6 +69,14 @@ static void fail(const char *call, enum loquet_result result, const struct loque
     exit(1);
 }
 
+/* A grant that arrives just after the deadline is released and reported as indeterminate, which
+ * needs no fault. */
+static bool is_at_deadline(const struct lq_user *user, uint32_t wait_ms)
+{
+    uint64_t waited_ms = (lq_user_now() - user->asked) / 1000000;
+    return wait_ms > 0 && waited_ms + INEXACT_MS >= wait_ms && waited_ms < wait_ms + LATE_GRANT_MS;
+}
+
 enum loquet_result lq_record_acquire(struct lq_user *user, uint32_t wait_ms,
                                      struct loquet_cancel *cancel)
 {
@@ -100,7 +111,7 @@ enum loquet_result lq_record_acquire(struct lq_user *user, uint32_t wait_ms,
             result == LOQUET_TIMEOUT ? "T" : "B", user->key, owner);
         break;
     case LOQUET_INDETERMINATE: /* possible without a fault, too: the grant came while the caller gave up */
-        lq_record_close(user, cancel != NULL ? "own" : "unknown");
+        lq_record_close(user, cancel != NULL || is_at_deadline(user, wait_ms) ? "own" : "unknown");
         break;
     case LOQUET_DENIED:
     case LOQUET_INVALID:
