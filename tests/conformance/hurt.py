@@ -108,6 +108,12 @@ async def direct(harm, schedule, done):
     await all_work(done, "after the faults")
 
 
+async def connect(client):
+    """Clients connect on their first call, which can take longer than a user's shortest wait if all start at once."""
+    lock = await client.acquire("warm-up", wait=10).gives("ok")
+    await client.release(lock).gives("ok")
+
+
 async def record(cluster, chosen, schedule, seed):
     """The history, and what each driver has done."""
     events, lives, seeds = [], [], random.Random(seed)
@@ -119,6 +125,7 @@ async def record(cluster, chosen, schedule, seed):
         for program in programs:
             for _ in range(CLIENTS):
                 client = await Client(program).open([proxy.address for proxy in proxies], **places.tls_files())
+                await connect(client)
                 lives += [(User(client, events, done[program.driver.name], random.Random(seeds.random())), way) for way in WAYS]
         directing = asyncio.create_task(direct(Harm(cluster, proxies, events, seed), schedule, done))
         await together([directing, *(user.live(way, directing.done) for user, way in lives)])
