@@ -67,6 +67,19 @@ class StallMonitor:
         return max((end - begin for begin, end in self.stalls if end >= moment), default=0)
 
 
+def cpu_wait(work_s):
+    """How long a separate process now waits for a CPU during `work_s` of computation. The monitor cannot see an overloaded
+    machine, because the scheduler favours threads that mostly sleep."""
+    code = f"""
+from time import monotonic, process_time
+began, end = monotonic(), process_time() + {work_s}
+while process_time() < end:
+    pass
+print(monotonic() - began - {work_s})
+"""
+    return float(subprocess.check_output([sys.executable, "-S", "-c", code]))
+
+
 # The monitor process.
 
 

@@ -21,10 +21,10 @@ import cases  # noqa: F401
 from mistakes import MISTAKES
 from program import Lie, Program, Wrong, drivers, summary
 from scene import CASES, Scene, Skipped, together, until
-from stalls import StallMonitor
+from stalls import StallMonitor, cpu_wait
 
 START_EVERY = 0.03  # seconds between the starts of cases, which then mostly wait
-STALL = 0.1  # a failed case is retried only if the machine or the suite stalled for this many seconds during it
+STALL = 0.1  # a failed case is retried only if the machine or the suite stalled for this many seconds
 TRIES = 4
 STORY_LINES = 40
 
@@ -35,7 +35,7 @@ class Run:
     def __init__(self, program, monitor, counts):
         self.program, self.monitor, self.counts = program, monitor, counts
         self.throttled_until = 0
-        self.turn = asyncio.Lock()
+        self.turn, self.probing = asyncio.Lock(), asyncio.Lock()
 
     async def play(self, case, options):
         """The scene, with its complaints."""
@@ -63,6 +63,13 @@ class Run:
         async with self.turn:
             act()
 
+    async def stall_since(self, moment):
+        """The longest stall in seconds or, if there was none, the delay that the machine's current load causes."""
+        end = now()
+        await until("a report from the stall monitor", lambda: self.monitor.complete_until() >= end)
+        async with self.probing:  # concurrent probes would measure each other
+            return self.monitor.longest_since(moment) or await asyncio.to_thread(cpu_wait, STALL)
+
     async def check(self, case, mistake=None):
         """The case must pass; with a mistake it must fail, for the right reason."""
         title = f"{self.program.driver.name}/{case.name}" + (f",mistake={mistake.name}" if mistake else "")
@@ -80,10 +87,11 @@ class Run:
                 if retries:
                     print(f"retried {title}: {'; '.join(retries)}", flush=True)
                 return
-            complaint, failed_at = complaint or "it was not caught", now()
-            await until("a report from the stall monitor", lambda: self.monitor.complete_until() >= failed_at)
-            stall = self.monitor.longest_since(scene.began)
-            if not stall or not tries_left or any(isinstance(each, Lie) for each in scene.complaints):
+            complaint = complaint or "it was not caught"
+            if not tries_left or any(isinstance(each, Lie) for each in scene.complaints):
+                break
+            stall = await self.stall_since(scene.began)
+            if stall < STALL:
                 break
             retries.append(f"attempt {len(retries) + 1} failed after a machine stall of {stall:.2f} s ({complaint.splitlines()[-1]})")
         self.counts["failed"] += 1
