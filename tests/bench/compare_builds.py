@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Server CPU for a pair of acquire and release: one loquetd over another, or the same one with other options.
 
-    tests/upgrade/released.sh build/released
-    tests/bench/compare_builds.py build/released/bin/loquetd build/release/server/loquetd
+    tests/upgrade/released.sh --optimised build/baseline
+    tests/bench/compare_builds.py build/baseline/0.1.0/bin/loquetd build/release/server/loquetd
     tests/bench/compare_builds.py LOQUETD LOQUETD --new-args="--turn-stats"
 
 Both run all the time and get the load of 64 connections in turns, for short rounds, so that what disturbs one disturbs

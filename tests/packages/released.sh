@@ -8,7 +8,7 @@ set -euo pipefail
 [ $# -eq 1 ] || { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" && exit 2; }
 out=$(realpath -m "$1")
 cd "$(dirname "$0")/../.."
-commit=$(sed -n 's/^commit=\([0-9a-f]*\).*/\1/p' tests/upgrade/released.sh)
+commit=$(sed -n 's/^ *0\.1\.0=//p' tests/upgrade/released.sh)
 packaging=(deploy/{debian,prometheus,packages.sh,restart.sh,certificates.sh,loquet-backup.*})
 made_of="$commit $(find "${packaging[@]}" -type f -exec sha256sum {} + | sort | sha256sum)"
 [ "$(cat "$out/made-of" 2>/dev/null)" != "$made_of" ] || exit 0

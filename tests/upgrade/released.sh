@@ -1,13 +1,19 @@
 #!/bin/bash
-# Builds Loquet as it was released, for the tests that let both versions meet: server, command line and library, and
-# lq_users (tests/client), a program that is linked with that library. The source is taken from the history of this
-# repository, so nothing is fetched. Builds only when FOLDER does not hold that release yet.
+# Builds every release of Loquet for the upgrade tests, each into FOLDER/VERSION. The source is taken from the history of
+# this repository, so nothing is fetched. A release that FOLDER already holds is not built again.
 #
-# usage: tests/upgrade/released.sh FOLDER         (leaves bin, include and lib in it)
+#   bin, include, lib    server, command line and C library; in bin also the release's test programs
+#   source               its source tree: the other client libraries, and the sample configuration
+#
+# usage: tests/upgrade/released.sh [--optimised] FOLDER
+#   --optimised    with the flags that it shipped with, and without test programs: for benchmarks
+# Exits with 77 if the releases cannot run on this system.
 set -euo pipefail
 
-commit=ed3e6715a283d3447eb0d3a2815a5a5249e87a3c # 0.1.0
-preset=release # as it ships, so that its speed can be compared, too
+releases=(
+    0.1.0=ed3e6715a283d3447eb0d3a2815a5a5249e87a3c
+    0.2.0=0b10d7c8379c969f53db53792d3e8db50bc4de4a
+)
 
 give_up() {
     [ ! -s "${log:-}" ] || tail -20 "$log" >&2
@@ -15,25 +21,68 @@ give_up() {
     exit 1
 }
 
-[ $# -eq 1 ] || { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" && exit 2; }
-mkdir -p "$1"
-prefix=$(cd "$1" && pwd)
-cd "$(dirname "$0")/../.."
-[ "$(cat "$prefix/commit" 2>/dev/null)" != "$commit $preset" ] || exit 0
+step() {
+    "$@" >"$log" 2>&1 || give_up "$version does not build: $*"
+}
 
-git cat-file -e "$commit^{commit}" 2>/dev/null ||
-    give_up "the history here lacks commit $commit, which was released: fetch it (git fetch --unshallow)"
+# Links dynamically, so that LD_LIBRARY_PATH selects the library. build_c_program NAME SOURCE...
+build_c_program() {
+    step cc -D_GNU_SOURCE -I "$prefix/include" "${@:2}" -o "$prefix/bin/$1" -L "$prefix/lib" -lloquet -pthread
+}
+
+build_test_programs() {
+    local tests=$prefix/source/tests
+    if [ "$version" = 0.1.0 ]; then # it has no conformance drivers
+        # A pause between two locks: without it the threads use all the CPU they can get.
+        sed -i 's/acts\[user->kind\](user);/& lq_user_sleep_ms(20);/' "$tests/client/users_kinds.c"
+        build_c_program lq_users "$tests"/client/users*.c
+    else
+        build_c_program lq_conformance "$tests"/conformance/drivers/c/*.c
+        step env -C "$tests/conformance/drivers/go" go build -buildvcs=false -o "$prefix/bin/lq_conformance_go" .
+    fi
+}
+
+build_release() {
+    git cat-file -e "$commit^{commit}" 2>/dev/null ||
+        give_up "the history here lacks commit $commit, which was released: fetch it (git fetch --unshallow)"
+    rm -rf "$prefix"
+    mkdir -p "$prefix/source"
+    git archive "$commit" | tar -x -C "$prefix/source"
+    step cmake -S "$prefix/source" -B "$work/$version" "${flags[@]}" -DLOQUET_TESTS=OFF -DLOQUET_WERROR=OFF \
+        -DCMAKE_INSTALL_PREFIX="$prefix" -DCMAKE_INSTALL_LIBDIR=lib
+    step cmake --build "$work/$version" -j "${LQ_JOBS:-2}"
+    step cmake --install "$work/$version"
+    [ "$mode" = optimised ] || build_test_programs
+    : >"$log"
+}
+
+mode=quick
+flags=(-DCMAKE_BUILD_TYPE=Release '-DCMAKE_C_FLAGS_RELEASE=-O0 -DNDEBUG')
+if [ "${1:-}" = --optimised ]; then
+    mode=optimised
+    flags=(--preset release)
+    shift
+fi
+[[ $# -eq 1 && $1 != -* ]] || { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" && exit 2; }
+if pkg-config --atleast-version=1.0 libmicrohttpd; then
+    echo "released: needs Debian 12: 0.1.0 and 0.2.0 abort on the first admin request with libmicrohttpd 1.0 or later," \
+        "and this system has $(pkg-config --modversion libmicrohttpd)" >&2
+    exit 77
+fi
+
+folder=$(realpath -m "$1")
+script_hash=$(sha256sum <"$0")
+cd "$(dirname "$0")/../.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 log=$work/log
-mkdir "$work/source"
-git archive "$commit" | tar -x -C "$work/source"
-{
-    cmake -S "$work/source" -B "$work/build" -DLOQUET_TESTS=OFF --preset "$preset" -DLOQUET_WERROR=OFF \
-        -DCMAKE_INSTALL_PREFIX="$prefix" -DCMAKE_INSTALL_LIBDIR=lib
-    cmake --build "$work/build" -j "${LQ_JOBS:-2}"
-    cmake --install "$work/build"
-    cc -O2 -D_GNU_SOURCE -I "$prefix/include" "$work"/source/tests/client/users*.c -o "$prefix/bin/lq_users" \
-        -L "$prefix/lib" -lloquet -pthread
-} >"$log" 2>&1 || give_up "commit $commit does not build"
-echo "$commit $preset" >"$prefix/commit"
+for release in "${releases[@]}"; do
+    version=${release%=*}
+    commit=${release#*=}
+    prefix=$folder/$version
+    stamp="$commit $mode $script_hash"
+    if [ "$(cat "$prefix/stamp" 2>/dev/null)" != "$stamp" ]; then
+        build_release
+        echo "$stamp" >"$prefix/stamp"
+    fi
+done

@@ -1,17 +1,15 @@
 """A cluster that stays mixed, and clients of one version in front of servers of the other."""
 
 import itertools
-import os
-import subprocess
 
-from upgradecase import RELEASED, TODAY, Held, UpgradeCase, wait_until
+from upgradecase import BELOW_TODAYS_LEVEL, RELEASES, TODAY, V0_1_0, Held, for_releases, wait_until
 
 import lqwire
 
 MIX = "hot=8,churn=8,poll=4,long=8,dying=2,burst=4,cancel=4,stranger=4,crowd=2"
 
 
-class Mixed(UpgradeCase):
+class MixedCluster:
     """Each time another one of three is, or is not yet, of today's version."""
 
     options = ("--snapshot-entries=500", "--trailing-entries=100", "--segment-bytes=1M")
@@ -22,22 +20,44 @@ class Mixed(UpgradeCase):
                 self.become(node, TODAY)
         return [node for node in self.nodes() if node.program == TODAY.loquetd]
 
+
+@for_releases(RELEASES)
+class Mixed(MixedCluster):
     def test_old_frames_at_each_node(self):
         """With each node as the leader, since it writes what all others read."""
         self.mix(2)
         for leader in self.nodes():
             self.cluster.transfer(leader)
-            load = self.load(MIX, **{"keys": 64})
+            load = self.load(self.with_shared_locks(MIX), **{"keys": 64})
             load.wait_flowing(1 << 18)
             self.judged(load)
 
+    def test_a_node_that_lags_far_behind(self):
+        """Snapshots go either way."""
+        self.mix(1)
+        for late in self.nodes()[:2]:
+            last = late.status()["log"]["last_index"]
+            late.stop()
+            leader = self.cluster.wait_for_leader()
+            held = Held(leader, 500)
+            load = self.load("churn=32", [node for node in self.nodes() if node is not late], rate=4000)
+            wait_until("its log begins later", lambda: self.cluster.leader().status()["log"]["first_index"] > last + 1)
+            self.judged(load)
+            late.start().wait_ready()
+            self.cluster.transfer(late)
+            self.assertEqual(held.release(late), [])
+
+
+@for_releases(BELOW_TODAYS_LEVEL)
+class Status(MixedCluster):
     def test_status_tells_the_level_while_an_old_node_leads(self):
         self.mix(2)
         self.cluster.transfer(self.cluster[1])
-        admins = ",".join("%s:%d" % node.admin for node in self.nodes())
-        told = subprocess.run([os.environ["LOQUET"], "status", "--admin", admins], capture_output=True, text=True)
-        self.assertIn("node 1 is not ready for level 2", told.stdout)
+        self.assertIn("node 1 is not ready for level %d" % (self.release.level + 1), self.command(TODAY, "status").stdout)
 
+
+@for_releases([V0_1_0])
+class Level1(MixedCluster):
     def test_new_frames_are_refused(self):
         """F 3, and nothing came of it; whatever else is on that connection goes on."""
         todays = self.mix(1, 3)
@@ -58,23 +78,9 @@ class Mixed(UpgradeCase):
                 self.assertEqual((holder["token"], holder["name"], holder["held_ms"]), (str(token), None, None))
                 self.assertReleased(c, key, token)
 
-    def test_a_node_that_lags_far_behind(self):
-        """Snapshots go either way."""
-        self.mix(1)
-        for late in self.nodes()[:2]:
-            last = late.status()["log"]["last_index"]
-            late.stop()
-            leader = self.cluster.wait_for_leader()
-            held = Held(leader, 500)
-            load = self.load("churn=32", [node for node in self.nodes() if node is not late], rate=20000)
-            wait_until("its log begins later", lambda: self.cluster.leader().status()["log"]["first_index"] > last + 1)
-            self.judged(load)
-            late.start().wait_ready()
-            self.cluster.transfer(late)
-            self.assertEqual(held.release(late), [])
 
-
-class CommandLines(UpgradeCase):
+@for_releases(RELEASES)
+class CommandLines:
     """Scripts that were written for one version, in front of the other."""
 
     def check(self, version):
@@ -96,8 +102,8 @@ class CommandLines(UpgradeCase):
         self.assertEqual(status.returncode, 0, status.stdout + status.stderr)
 
     def test_either_in_front_of_either(self):
-        for version in (RELEASED, TODAY):
+        for version in (self.release, TODAY):
             self.check(version)
         for node in self.nodes():
             self.become(node, TODAY)
-        self.check(RELEASED)
+        self.check(self.release)

@@ -4,11 +4,12 @@ upgraded meanwhile. They are many threads with one blocking client each, whose r
 import json
 import os
 
-from upgradecase import FOLDER, LATE_MS, RELEASED, TODAY, Load, UpgradeCase, verdict
+from upgradecase import LATE_MS, TODAY, V0_1_0, Load, UpgradeCase, verdict
 
 # What a restart may still cost a caller when it is over: a grant that nobody heard of blocks its key for up to 5 s, and a
 # wait that ends just as that key is handed on has an unknown outcome.
 GRACE_MS = 6000
+FOLDER = V0_1_0.lib.parent
 LIBRARIES = {"released": os.path.join(FOLDER, "lib"), "today's": os.path.join(os.path.dirname(TODAY.loquet), "..")}
 
 
@@ -28,13 +29,15 @@ class ProgramLoad(Load):
 
 
 class Programs(UpgradeCase):
+    release = V0_1_0
+
     def check(self, library):
         folder = LIBRARIES[library]
         self.assertTrue(os.path.exists(os.path.join(folder, "libloquet.so.0")), folder)
         load = ProgramLoad(self.cluster.folder, self.nodes(), folder, self.random.getrandbits(32))
         self.addCleanup(load.kill)
         load.wait_flowing()
-        for version in (TODAY, RELEASED):
+        for version in (TODAY, V0_1_0):
             for node in self.random.sample(self.nodes(), 3):
                 self.become(node, version, load)
         load.end()

@@ -4,7 +4,7 @@ program is kept away from it."""
 import hashlib
 import os
 
-from upgradecase import RELEASED, TODAY, Held, UpgradeCase, wait_until
+from upgradecase import BELOW_TODAYS_LEVEL, RELEASES, TODAY, Held, for_releases
 
 import lqserver
 import lqwire
@@ -22,26 +22,15 @@ def contents(folder):
     return found
 
 
-class Raised(UpgradeCase):
-    def command(self, *arguments):
-        admins = ",".join("%s:%d" % node.admin for node in self.nodes())
-        return TODAY.run(*arguments, "--admin", admins, nodes=self.nodes())
-
-    def levels(self):
-        return [node.status()["level"]["active"] for node in self.nodes()]
-
+@for_releases(BELOW_TODAYS_LEVEL)
+class Raised:
     def upgrade(self):
         for node in self.nodes():
             self.become(node, TODAY)
 
-    def raise_level(self):
-        done = self.command("cluster", "raise")
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        wait_until("all know it", lambda: self.levels() == [2] * len(self.nodes()))
-
     def speaks_new_frames(self, node):
         with lqwire.Connection(node.client) as c:
-            self.assertEqual(c.probe().level, 2)
+            self.assertEqual(c.probe().level, TODAY.level)
             c.send(lqwire.name_frame(b"web-3/4711 deploy"))
             key, tokens = self.key(), []
             for _ in range(3):
@@ -62,14 +51,14 @@ class Raised(UpgradeCase):
         held = Held(self.nodes()[0], 1000)
         load = self.load("hot=8,churn=8,long=4,cancel=4,reader=8,slots=6")
         for node in self.nodes():
-            self.assertNotEqual(self.command("cluster", "raise").returncode, 0)
+            self.assertNotEqual(self.command(TODAY, "cluster", "raise").returncode, 0)
             self.become(node, TODAY, load)
-            self.works(RELEASED, node)
+            self.works(self.release, node)
         self.raise_level()
         load.wait_flowing()
         for node in self.nodes():
             self.speaks_new_frames(node)
-            self.works(RELEASED, node)
+            self.works(self.release, node)
         case = self.judged(load)
         self.assertGreater(sum(look.outcome == "W" for look in case.history.looks), 0)
         self.assertEqual(held.release(self.nodes()[1]), [])
@@ -90,7 +79,7 @@ class Raised(UpgradeCase):
         self.assertEqual(held.release(node), [])
 
     def run_released(self, node):
-        os.environ["LOQUETD"] = RELEASED.loquetd
+        os.environ["LOQUETD"] = self.release.loquetd
         try:
             return lqserver.run_to_exit(*node.options)
         finally:
@@ -104,7 +93,7 @@ class Raised(UpgradeCase):
         leader = self.cluster.wait_for_leader()
         late.configure("--cluster-id=%s" % leader.status()["cluster_id"])
         self.change("POST", "/v1/members", {"node": 4, "address": late.peer_text})
-        late.program = RELEASED.loquetd
+        late.program = self.release.loquetd
         late.start()
         refused = leader.wait_for_log(lambda pairs: "4" in (pairs.get("peer"), pairs.get("node")) and "why" in pairs, 20)
         self.assertIsNotNone(refused, leader.story() + late.story())
@@ -119,7 +108,21 @@ class Raised(UpgradeCase):
         self.speaks_new_frames(late)
 
 
+@for_releases(BELOW_TODAYS_LEVEL)
 class ShortLog(Raised):
     """The same where the entry that raised the level is in a snapshot soon."""
 
     options = ("--snapshot-entries=100", "--trailing-entries=10")
+
+
+@for_releases(RELEASES[:1])
+class EveryRelease:
+    def test_locks_survive_each_upgrade_and_raise(self):
+        held = []
+        for version in (*RELEASES[1:], TODAY):
+            held.append(Held(self.nodes()[0], 100))
+            for node in self.nodes():
+                self.become(node, version)
+            self.raise_level(version)
+        for locks in held:
+            self.assertEqual(locks.release(self.nodes()[1]), [])

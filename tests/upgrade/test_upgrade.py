@@ -1,13 +1,16 @@
 """A rolling upgrade under load, node after node, and the same back again: no client of a node that is up notices it, and
 what is held stays held."""
 
-from upgradecase import RELEASED, TODAY, Held, UpgradeCase
+from upgradecase import RELEASES, TODAY, Held, for_releases
 
 MIX = "hot=12,churn=12,poll=4,long=4,burst=4,cancel=4,stranger=4"
 HELD = 3000
 
 
-class Rolling(UpgradeCase):
+@for_releases(RELEASES)
+class Rolling:
+    spread = True
+
     def order(self, leader_first):
         """The leader at the time when its turn comes."""
         left = self.nodes()
@@ -19,18 +22,19 @@ class Rolling(UpgradeCase):
             yield node
 
     def roll(self, version, leader_first):
-        load = self.load(MIX)
+        load = self.load(self.with_shared_locks(MIX))
         for node in self.order(leader_first):
             self.become(node, version, load)
-            self.works(RELEASED, *self.nodes())
+            self.works(self.release, *self.nodes())
             self.works(TODAY, *self.nodes())
         load.event("calm", within_s=2)
         case = self.judged(load)
-        self.assertGreater(case.checked["connections"], 44, "nobody went elsewhere")
+        clients = {conn.client for conn in case.history.connections.values()}
+        self.assertGreater(case.checked["connections"], len(clients), "nobody went elsewhere")
 
     def there_and_back(self, leader_first):
         held = Held(self.nodes()[0], HELD)
-        for version in (TODAY, RELEASED):
+        for version in (TODAY, self.release):
             self.roll(version, leader_first)
             self.assertEqual(held.renew(self.nodes()[1]), [])
         self.assertEqual(held.release(self.nodes()[2]), [])

@@ -1,13 +1,15 @@
-"""The ground of the tests in which the released version and this one meet.
+"""The ground of the tests in which a released version and this one meet.
 
 The environment variable LQ_RELEASED names the folder that released.sh has made, LOQUETD and LOQUET the programs of today.
-A node of a cluster here can be started as either: `self.become(node, RELEASED)`, `self.become(node, TODAY)`.
+A node of a cluster here can be started as either: `self.become(node, self.release)`, `self.become(node, TODAY)`.
 """
 
 import itertools
 import os
+import re
 import subprocess
 import sys
+from pathlib import Path
 from typing import NamedTuple
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -23,12 +25,18 @@ import lqwire  # noqa: E402
 
 LATE_MS = 5000  # none of this is about slow disks
 LEASE_S = 255
+RATE = 1000  # requests per second of a load
+LONG = bool(os.environ.get("LQ_LONG"))
+ROOT = Path(HERE).parents[1]
 
 
 class Version(NamedTuple):
     name: str
+    level: int  # the highest feature level that it supports
     loquetd: str
     loquet: str
+    lib: Path  # the folder of libloquet.so
+    source: Path
 
     def run(self, *arguments, nodes, timeout=30):
         """The command line of this version, in front of these nodes."""
@@ -40,9 +48,36 @@ class Version(NamedTuple):
         )  # fmt: skip
 
 
-FOLDER = os.environ.get("LQ_RELEASED", "")
-RELEASED = Version("released", os.path.join(FOLDER, "bin/loquetd"), os.path.join(FOLDER, "bin/loquet"))
-TODAY = Version("today's", os.environ.get("LOQUETD", ""), os.environ.get("LOQUET", ""))
+def _released(name, level):
+    prefix = Path(os.environ.get("LQ_RELEASED", ""), name).absolute()
+    return Version(name, level, str(prefix / "bin/loquetd"), str(prefix / "bin/loquet"), prefix / "lib", prefix / "source")
+
+
+def _today():
+    level = int(re.search(r"#define LQ_LEVEL_MAX +(\d+)", (ROOT / "protocol/lq_level.h").read_text())[1])
+    loquet = os.environ.get("LOQUET", "")
+    return Version("today", level, os.environ.get("LOQUETD", ""), loquet, Path(loquet).absolute().parent.parent, ROOT)
+
+
+V0_1_0 = _released("0.1.0", 1)
+V0_2_0 = _released("0.2.0", 2)
+TODAY = _today()
+RELEASES = (V0_1_0, V0_2_0)
+SINCE_0_2_0 = RELEASES[1:]
+BELOW_TODAYS_LEVEL = [release for release in RELEASES if release.level < TODAY.level]
+
+
+def for_releases(releases):
+    """Class decorator: adds an UpgradeCase with the class's tests to its module for each release, such as Rolling_0_1_0."""
+
+    def add_cases(tests):
+        for release in releases:
+            name = "%s_%s" % (tests.__name__, release.name.replace(".", "_"))
+            case = type(name, (tests, UpgradeCase), {"release": release, "__module__": tests.__module__})
+            setattr(sys.modules[tests.__module__], name, case)
+        return tests
+
+    return add_cases
 
 
 _holders = itertools.count()
@@ -73,23 +108,43 @@ class Held:
 
 
 class UpgradeCase(ClusterCase):
-    """`self.cluster` is new for each test, and runs the released version."""
+    """`self.cluster` is new for each test, and runs `self.release`."""
 
-    first = RELEASED
+    release = None
     seconds = 240
 
     def setUp(self):
-        for version in (RELEASED, TODAY):
+        for version in (self.release, TODAY):
             for program in (version.loquetd, version.loquet):
                 self.assertTrue(os.access(program, os.X_OK), "no program %r: see the head of upgradecase.py" % program)
         self._names = itertools.count()
         super().setUp()
 
     def prepare(self, node):
-        node.program = self.first.loquetd
+        node.program = self.release.loquetd
 
     def nodes(self):
         return list(self.cluster.nodes.values())
+
+    def command(self, version, *arguments):
+        """Runs the command line of that version against the client and admin ports of all nodes."""
+        admins = ",".join("%s:%d" % node.admin for node in self.nodes())
+        return version.run(*arguments, "--admin", admins, nodes=self.nodes())
+
+    def raise_level(self, version=TODAY):
+        """Raises the feature level to the highest of `version`, which all nodes run."""
+
+        def levels():
+            return [node.see("status")["level"] for node in self.nodes()]
+
+        wait_until("all nodes are linked", lambda: all(each["active"] == version.level or not each["not_ready"] for each in levels()))
+        done = self.command(version, "cluster", "raise")
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        wait_until("all nodes are at the new level", lambda: all(each["active"] == version.level for each in levels()))
+
+    def with_shared_locks(self, mix):
+        """Adds readers and semaphores to a load's mix if the release supports them."""
+        return mix + ",reader=6,slots=4" if self.release.level >= 2 else mix
 
     def become(self, node, version, load=None):
         """Restarts the node as that version, as an operator does, and waits until it is ready. With a load only effects
@@ -104,6 +159,7 @@ class UpgradeCase(ClusterCase):
 
     def load(self, mix, nodes=None, **options):
         """Clients at work; ends with the test."""
+        options.setdefault("rate", RATE)
         load = Load(
             self.cluster.folder, nodes or self.nodes(), mix, self.random.getrandbits(32), str(next(self._names)), **options
         )
