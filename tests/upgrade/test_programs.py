@@ -1,55 +1,94 @@
-"""Programs that were linked with the released library, with that library and with today's, in front of clusters that are
-upgraded meanwhile. They are many threads with one blocking client each, whose results are judged (tests/client/users.h)."""
+"""Programs of each release, with its libraries and with today's, against a cluster that is upgraded, rolled back, and
+upgraded for good. A calm phase, in which no fault excuses anything, follows each of the three."""
 
-import json
+import collections
 import os
+import tempfile
+import time
 
-from upgradecase import LATE_MS, TODAY, V0_1_0, Load, UpgradeCase, verdict
+from outcomes import LATE_GRANT, LOST, UNKNOWN, blamed_fault, failures
+from programs import DriverLoad, ThreadLoad, drivers
+from upgradecase import LATE_MS, LONG, RELEASES, SINCE_0_2_0, TODAY, V0_1_0, V0_2_0, for_releases, verdict
 
-# What a restart may still cost a caller when it is over: a grant that nobody heard of blocks its key for up to 5 s, and a
-# wait that ends just as that key is handed on has an unknown outcome.
-GRACE_MS = 6000
-FOLDER = V0_1_0.lib.parent
-LIBRARIES = {"released": os.path.join(FOLDER, "lib"), "today's": os.path.join(os.path.dirname(TODAY.loquet), "..")}
-
-
-class ProgramLoad(Load):
-    """Its threads are of node 0, since the library goes where it likes: each restart excuses failures of theirs."""
-
-    def command(self, nodes, mix, seed, name, options):
-        """`mix`: the folder of the library."""
-        endpoints = ",".join("%s:%d" % node.client for node in nodes)
-        program = os.path.join(FOLDER, "bin", "lq_users")
-        return ["env", "LD_LIBRARY_PATH=" + mix, program, "--endpoints", endpoints, "--out", self.out, "--seed", str(seed)]
-
-    def fault(self, what, *nodes):
-        number = super().fault(what, *nodes)
-        self.events[-1]["nodes"].append(0)
-        return number
+# A node closes its connections before it exits. All that outlasts its restart is a reconnect backoff of at most 1 s.
+GRACE_MS = 1500
+CALM_SECONDS = 10 if LONG else 2.5  # longer than the 2 s lease of the locks that are renewed automatically
+# Late grants need no fault, but a key must change hands within a round trip of a waiter's deadline. Most runs have none.
+MAX_LATE_GRANTS = 5
 
 
-class Programs(UpgradeCase):
-    release = V0_1_0
+class Scenario:
+    spread = True
+    options = ("--segment-bytes=1M",)
 
-    def check(self, library):
-        folder = LIBRARIES[library]
-        self.assertTrue(os.path.exists(os.path.join(folder, "libloquet.so.0")), folder)
-        load = ProgramLoad(self.cluster.folder, self.nodes(), folder, self.random.getrandbits(32))
+    def setUp(self):
+        # With leases of 1 s, a slow fsync would be a fault that the history does not show.
+        self.data = self.enterContext(tempfile.TemporaryDirectory(dir="/dev/shm" if os.access("/dev/shm", os.W_OK) else None))
+        super().setUp()
+
+    def prepare(self, node):
+        super().prepare(node)
+        node.data_dir = os.path.join(self.data, str(node.id))
+
+    def roll(self, version, load):
+        for node in self.random.sample(self.nodes(), 3):
+            self.become(node, version, load)
+
+    def calm(self, load):
+        begin_ns = load.events[-1]["t"] + GRACE_MS * 1_000_000
+        time.sleep(max(0, begin_ns / 1e9 + CALM_SECONDS - time.monotonic()))
+        load.wait_for_grants(begin_ns)
+
+    def check(self, load, oldest_library):
         self.addCleanup(load.kill)
-        load.wait_flowing()
-        for version in (TODAY, V0_1_0):
-            for node in self.random.sample(self.nodes(), 3):
-                self.become(node, version, load)
+        load.wait_flowing().wait_for_grants(0)
+        for version in (TODAY, self.release):
+            self.roll(version, load)
+            self.calm(load)
+        self.roll(TODAY, load)
+        self.raise_level()
+        self.calm(load)
         load.end()
+
         case = load.judge(grace_ms=GRACE_MS, late_ms=LATE_MS)
+        found = {kind: [each for each in failures(case.history) if each.kind == kind] for kind in (LATE_GRANT, LOST, UNKNOWN)}
+        late = [each.event for each in found[LATE_GRANT]]
+        case.violations = [each for each in case.violations if not (each.rule == "connections" and each.events[-1] in late)]
         if case.violations:
             self.fail(verdict(case))
-        with open(load.out, encoding="utf-8") as history:
-            events = [json.loads(line) for line in history]
-        self.assertGreater(sum(event["e"] == "recv" for event in events), 100)
+        self.assertFalse(found[LOST], "locks were lost")
+        self.assertLessEqual(len(late), MAX_LATE_GRANTS, found[LATE_GRANT])
+        # A stopping node resolves every open call, unless it or the library is 0.1.0: then each caller may lose one.
+        stopped = [version for version in (self.release, TODAY, self.release) for _ in self.nodes()]
+        self.check_unknown(case, found[UNKNOWN], [load.callers if V0_1_0 in (each, oldest_library) else 0 for each in stopped])
+
+    def check_unknown(self, case, outcomes, limits):
+        by_restart = collections.defaultdict(list)
+        for outcome in outcomes:
+            by_restart[blamed_fault(case, outcome)].append(outcome)
+        self.assertFalse(by_restart[None], "unknown outcomes in a calm phase")
+        for index, limit in enumerate(limits):
+            self.assertLessEqual(len(by_restart[index]), limit, "unknown outcomes of restart %d: %s" % (index + 1, by_restart[index]))
+
+
+@for_releases(RELEASES if LONG else [V0_1_0])
+class Threads(Scenario):
+    """The C program of 0.1.0."""
+
+    def check_library(self, library):
+        self.check(ThreadLoad(self.cluster.folder, self.nodes(), library, self.random.getrandbits(32)), library)
 
     def test_with_the_released_library(self):
-        self.check("released")
+        self.check_library(V0_1_0)
 
     def test_with_todays_library(self):
-        self.check("today's")
+        self.check_library(TODAY)
+
+
+@for_releases(RELEASES if LONG else SINCE_0_2_0)
+class Drivers(Scenario):
+    """The C, Python, Node.js and Go programs of 0.2.0."""
+
+    def test_with_released_and_todays_libraries(self):
+        mix = drivers(V0_2_0, self.cluster.folder)
+        self.check(DriverLoad(self.cluster.folder, self.nodes(), mix, self.random.getrandbits(32), level=self.release.level), V0_2_0)

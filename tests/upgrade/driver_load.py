@@ -1,0 +1,91 @@
+"""Runs conformance drivers against a cluster until standard input ends, and records a history for the checker.
+
+The only argument is JSON: out, seed, addresses, level (of the cluster), and drivers, {name: entry as in a driver.json}.
+"""
+
+import asyncio
+import collections
+import contextlib
+import itertools
+import json
+import random
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "conformance"))
+
+from program import Client, Driver, Program, need  # noqa: E402
+from scene import together  # noqa: E402
+from users import ANSWERS, LEASE, User, nanoseconds  # noqa: E402
+
+HOUR = 3600
+
+_owners = itertools.count(1)
+
+
+class HistoryFile:
+    def __init__(self, file):
+        self.file = file
+
+    def append(self, event):
+        self.file.write(json.dumps(event) + "\n")
+
+
+class StrictUser(User):
+    """Never cancels, and records every unknown outcome of an acquire, also one at its deadline."""
+
+    def __init__(self, client, history, seed, level):
+        super().__init__(client, history, collections.Counter(), random.Random(seed))
+        self.level = level
+
+    async def acquire(self, key, limit, keep):
+        wait, limit = self.random.choice((0, 3)), limit if self.level >= 2 else 1
+        call = await self.client.acquire(key, wait=wait, lease=LEASE, limit=limit, keep=keep).gives("ok", "unknown", *ANSWERS)
+        request = {"key": key, "owner": next(_owners)}
+        self.put(call.began, "send", op="S", wait_ms=wait * 1000, lease_ms=LEASE * 1000, limit=limit, **request)
+        if call.word == "ok":
+            until = await self.client.certain_until(call)
+            self.put(call.ended, "recv", op="A", token=call["token"], until=nanoseconds(until), **request)
+        elif call.word == "unknown":
+            self.undecided("unknown")
+        else:
+            self.put(call.ended, "recv", op=ANSWERS[call.word], **request)
+        return call
+
+
+async def hold_throughout(client, finished):
+    """Holds a named, shared lock with a long lease for the whole run, then makes the calls that the users don't."""
+    name = client.program.driver.name
+    lock = await client.acquire(name, lease=HOUR, limit=2).gives("ok")
+    await finished
+    holder = await client.who(name).gives("ok")
+    need((holder["holders"], holder["limit"], holder.fields["name"].split()[-1]) == (1, 2, name), f"{name}: {holder.fields}")
+    await client.acquire(name, verb="try").gives("none")
+    await client.acquire(name, wait=1).gives("held")
+    if client.program.can_cancel:
+        waiting = client.acquire(name, wait=60)
+        await client.cancel(waiting)
+        await waiting.gives("cancelled")
+    adopted = await client.adopt(lock["token"], name).gives("ok")
+    await client.release(adopted).gives("ok")
+    await client.renew(lock).gives("lost")
+
+
+async def record(out, seed, addresses, level, drivers):
+    stdin = asyncio.StreamReader()
+    await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(stdin), sys.stdin)
+    finished = asyncio.create_task(stdin.read())
+    seeds, jobs = random.Random(seed), []
+    async with contextlib.AsyncExitStack() as stack:
+        history = HistoryFile(stack.enter_context(open(out, "w", encoding="ascii")))
+        for name, entry in drivers.items():
+            program = await stack.enter_async_context(Program(Driver(name, Path(out).parent, entry)))
+            client = await Client(program).open(map(tuple, addresses), name=name)
+            jobs += [StrictUser(client, history, seeds.random(), level).live(way, finished.done) for way in (User.hurry, User.linger)]
+            if level >= 2:
+                jobs.append(hold_throughout(client, finished))
+        await together(jobs)
+
+
+if __name__ == "__main__":
+    asyncio.run(record(**json.loads(sys.argv[1])))

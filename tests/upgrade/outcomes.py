@@ -1,0 +1,48 @@
+"""Finds and classifies the calls in a library's history that had no definite success or refusal."""
+
+import bisect
+from typing import NamedTuple
+
+NS = 1_000_000_000
+
+LATE_GRANT, UNKNOWN, LOST = "late grant", "unknown", "lost"
+
+# A library gives up on a silent server 1.25 s after the deadline. An unknown outcome between the deadline and that
+# limit means that the server did respond: with a grant.
+LATE_GRANT_NS = NS
+
+
+class Outcome(NamedTuple):
+    kind: str
+    event: dict
+    request: dict
+
+
+def is_late_grant(request, ended):
+    """Whether an unknown outcome is that of an acquire whose grant crossed its deadline: see test_late_grant.py."""
+    wait = getattr(request, "wait", 0)
+    return wait > 0 and 0.99 * wait <= ended - request.sent < wait + LATE_GRANT_NS
+
+
+def failures(history):
+    """The Outcomes of all unknown results and lost locks."""
+    for conn in history.connections.values():
+        if conn.close_event is None or conn.close_event["why"] == "own":
+            continue
+        request = conn.operations[-1]
+        if conn.close_event["why"] == "lost":
+            kind = LOST
+        else:
+            kind = LATE_GRANT if is_late_grant(request, conn.closed) else UNKNOWN
+        yield Outcome(kind, conn.close_event, request.event)
+    for touch in history.touches:
+        if touch.outcome == "N":
+            yield Outcome(LOST, touch.answer, touch.event)
+
+
+def blamed_fault(case, outcome):
+    """The index of the fault during which, or in whose grace period, the outcome came; None in a calm phase."""
+    moment = outcome.event["t"]
+    if not case.in_fault(moment, moment):
+        return None
+    return bisect.bisect_right(case.history.faults, moment, key=lambda fault: fault.begin) - 1
