@@ -234,10 +234,15 @@ fi
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 say "installing ${missing[*]}"
-[[ ${missing[*]} != *:arm64* ]] || "${root[@]}" dpkg --add-architecture arm64
+options=()
+if [[ ${missing[*]} == *:arm64* ]]; then
+    "${root[@]}" dpkg --add-architecture arm64
+    # In Debian 13 this man page differs between architectures, so dpkg refuses to install both.
+    options=(-o DPkg::Options::=--path-exclude=/usr/share/man/man3/libpsl.3.gz)
+fi
 update_lists
 choose_versions
-if ! install_without_services "${missing[@]}"; then
+if ! install_without_services "${options[@]}" "${missing[@]}"; then
     tail -20 "$log" >&2
     check_only "apt-get could not install ${missing[*]}: see above"
 fi
