@@ -57,6 +57,7 @@ while read -r module version; do
 done < <(sed -nE 's/^ *loquet_require\(\S+ (\S+) (\S+) .*/\1 \2/p' "$(dirname "$0")/../server/packages.cmake")
 if [ -n "$with_tests" ]; then
     need_programs c++ clang clang-format git openssl ps shellcheck
+    need "clang's sanitizer runtime (compiler-rt)" clang -fsanitize=address,undefined -xc -o /dev/null - <<<'int main(void) {}'
     need_library check 0.15
     need_library sqlite3 3
     need "/usr/bin/python3 3.11 or later, with the module 'cryptography'" \

@@ -53,15 +53,22 @@ usage() {
     sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
 }
 
-# check_only REASON: exits, with 0 if everything was installed by other means, and otherwise with a list of what is needed.
+# Succeeds if the groups were installed by other means, which it can tell only for "build" and "test". Leaves a list of what
+# Loquet needs in $needs.
+is_satisfied() {
+    local checked=(build)
+    [[ " ${groups[*]} " != *" test "* ]] || checked+=(test)
+    needs=$("$(dirname "$0")/check-deps.sh" "${checked[@]}" 2>&1) || return 1
+    if printf '%s\n' "${groups[@]}" | grep -qvxE 'build|test'; then
+        needs+=$'\n'"That is enough for: ${checked[*]}. The other groups work only on Debian 12 and 13."
+        return 1
+    fi
+}
+
+# check_only REASON: ends the script without installing anything.
 check_only() {
-    local report status=0
-    report=$("$(dirname "$0")/check-deps.sh" "${groups[@]}" 2>/dev/null) || status=$?
-    case $status in
-    0) exit 0 ;;
-    1) give_up "$*. Loquet needs:"$'\n'"$report" ;;
-    *) give_up "$*. This step needs these Debian packages: ${wanted[*]}" ;;
-    esac
+    is_satisfied || give_up "$*. Loquet needs:"$'\n'"$needs"
+    exit 0
 }
 
 # new_enough VERSION WANTED: WANTED is a package, or package>=version.
@@ -244,7 +251,7 @@ update_lists
 choose_versions
 if ! install_without_services "${options[@]}" "${missing[@]}"; then
     tail -20 "$log" >&2
-    check_only "apt-get could not install ${missing[*]}: see above"
+    give_up "apt-get could not install ${missing[*]}: see above. To install them by other means, see deploy/check-deps.sh"
 fi
 for package in "${missing[@]}"; do
     case $package in
