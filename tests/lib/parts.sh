@@ -356,14 +356,14 @@ admin() {
     LOQUETD=$out/release/server/loquetd tests/integration/run.py --in "tests/$1" "${@:2}"
 }
 
-# Both versions side by side: the released one, and this one.
+# The releases beside this version.
 released() {
     tests/upgrade/released.sh "$out/released"
 }
 
 upgrade() {
     environment
-    export LQ_RELEASED=$out/released LOQUET=$out/release/client/cli/loquet LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-2}"
+    export LQ_RELEASED=$out/released LOQUET=$out/release/client/cli/loquet LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-3}"
     LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/upgrade "$@"
 }
 
@@ -487,6 +487,10 @@ runner() {
 
 platform() {
     LQ_BUILD=$out tests/platforms/run.sh "$@"
+}
+
+without_apt() {
+    tests/platforms/test_dependencies.py
 }
 
 tarball() {

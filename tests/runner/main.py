@@ -75,7 +75,7 @@ class Parser(argparse.ArgumentParser):
 
 def main() -> int:
     parser = Parser()
-    for flag in ("--all", "--long", "--serial", "--list"):
+    for flag in ("--all", "--long", "--serial", "--strict", "--list"):
         parser.add_argument(flag, action="store_true")
     parser.add_argument("--only", action="append", default=[])
     options = parser.parse_args()
@@ -98,6 +98,7 @@ def main() -> int:
     logs.mkdir(parents=True, exist_ok=True)
     started = time.monotonic()
     done = run(parts, ROOT / "tests/lib/parts.sh", logs, LONG_FACTOR if options.long else 1, 1 if options.serial else 2)
+    results.require(done, {part.name for part in parts} if options.strict else set(options.only))
     print(f"Finished in {time.monotonic() - started:.0f} s." + (" This was the quick run; CI runs --all." if is_quick else ""))
     print("\n".join(results.summary(done)))
     return 1 if any(result.failed for result in done.values()) else 0

@@ -6,7 +6,10 @@ import re
 
 from plan import Part
 
-SKIP_STATUS = 77  # of a part that cannot run on this machine; its last line says why
+# A part that cannot run on this machine exits with 77, after a line that says what it needs. The status alone is not enough:
+# `loquet status` uses it for a degraded cluster.
+SKIP_STATUS = 77
+SKIP_LINE = re.compile(r"^(?:[\w-]+: )?(needs .*)\n*\Z", re.M)
 
 CTEST_PREFIX = re.compile(r"^\d+: ", re.M)
 PLAIN = re.compile(r"^(\d+) passed, (\d+) failed", re.M)
@@ -47,8 +50,8 @@ def skipped_part(reason: str) -> Result:
 
 def evaluate(part: Part, log: str, status: int, problem: str = "") -> Result:
     """`problem` is what the runner itself saw go wrong, such as a timeout."""
-    if status == SKIP_STATUS and not problem and not read_log(log).failed:
-        return skipped_part(log.strip().rpartition("\n")[2])
+    if status == SKIP_STATUS and not problem and not read_log(log).failed and (line := SKIP_LINE.search(log)):
+        return skipped_part(line[1])
     result = Result() if part.counts == "-" else read_log(log)
     if problem:
         result.problem = problem
@@ -56,11 +59,19 @@ def evaluate(part: Part, log: str, status: int, problem: str = "") -> Result:
         result.problem = f"exit status {status}"
     elif result.failed:
         result.problem = "some of its tests failed"
-    elif part.counts != "-" and not result.passed and not result.skipped:
-        result.problem = "ran no test"
+    elif part.counts != "-" and not result.passed:
+        result.did_run = False
+        result.problem = "" if result.skipped else "ran no test"
     if result.problem:
         result.failed = max(result.failed, 1)
     return result
+
+
+def require(results: dict[Part, Result], names: set[str]) -> None:
+    """Turns the skip of any of these parts into a failure."""
+    for part, result in results.items():
+        if part.name in names and not result.did_run and not result.problem:
+            result.failed, result.problem = 1, "it was skipped, but this run requires it"
 
 
 def summary(results: dict[Part, Result]) -> list[str]:

@@ -60,6 +60,12 @@ class Counting(unittest.TestCase):
             done = subprocess.run([sys.executable, "-B", *command], cwd=folder, env=environment, capture_output=True, text=True)
             self.assertEqual(counts(done.stdout + done.stderr), (1, 1, 1, 0), done)
 
+    def test_a_required_part_may_not_be_skipped(self):
+        for log, status in (("needs root\n", 77), ("skipped a: b\n0 passed, 0 failed\n", 0)):
+            done = {part(name): results.evaluate(part(name), log, status) for name in "ab"}
+            results.require(done, {"a"})
+            self.assertEqual([result.failed for result in done.values()], [1, 0])
+
     def test_only_tests_count_as_passed(self):
         parts = {part(unit, counts=unit): f"{10 ** i} passed, 0 failed" for i, unit in enumerate(plan.UNITS)}
         parts[part("flaky")] = "skipped a: b\nretried c: d\n1 passed, 0 failed, 1 skipped, 1 retried"
@@ -80,7 +86,8 @@ class Running(unittest.TestCase):
 
     def test_each_way_to_fail(self):
         for script, problem in ((f"echo {ONE}; exit 3", "status 3"), ("echo 1 passed, 1 failed", "tests failed"), ("true", "no test"),
-                                ("echo 0 passed, 1 failed; exit 77", "status 77"), (f"echo {ONE}; setsid -f sleep 60", "sleep 60")):
+                                ("echo 0 passed, 1 failed; echo needs x; exit 77", "status 77"), ("echo degraded; exit 77", "status 77"),
+                                (f"echo {ONE}; setsid -f sleep 60", "sleep 60")):
             first, second = self.run_parts(part("a", script), part("b", f"echo {ONE}", needs=("a",)))
             self.assertIn(problem, first.problem)
             self.assertEqual((first.failed, second.failed, second.passed), (1, 1, 0))
