@@ -119,6 +119,9 @@ static bool clean_up(struct reading *reading)
     for (size_t i = 0; i < reading->files.n; i++) {
         const char *name = reading->files.items[i].name;
         int error = is_useless(reading, i) ? lq_file_remove(reading->dir->fd, name) : 0;
+        if (lq_file_is_no_room(error)) {
+            continue; /* a leftover does no harm, and the next start tries again */
+        }
         if (error != 0) {
             return lq_datadir_fail_file(reading->dir, name, "remove", error);
         }

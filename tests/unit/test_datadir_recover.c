@@ -312,6 +312,18 @@ START_TEST(every_failure_is_told)
 }
 END_TEST
 
+START_TEST(no_space_to_remove_a_leftover_is_no_failure)
+{
+    write_segments(&rig.files);
+    write_file("spare-making.tmp", "x", 1);
+    fail_with = ENOSPC;
+    fail_at = 1;
+    lq_file_calls.unlinkat = remove_or_fail;
+    (void)facts_of(LQ_RECOVERY_GOOD);
+    ck_assert(exists("spare-making.tmp"));
+}
+END_TEST
+
 START_TEST(an_interruption_is_no_failure)
 {
     write_segments(&rig.files);
@@ -348,6 +360,7 @@ static Suite *recover_suite(void)
     tcase_add_test(tcase, looking_removes_and_syncs_nothing);
     tcase_add_test(tcase, a_snapshot_under_the_name_of_another_is_told);
     tcase_add_test(tcase, segments_of_another_cluster_are_refused);
+    tcase_add_test(tcase, no_space_to_remove_a_leftover_is_no_failure);
     tcase_add_loop_test(tcase, every_failure_is_told, 0, 3);
     tcase_add_test(tcase, an_interruption_is_no_failure);
     suite_add_tcase(suite, tcase);
