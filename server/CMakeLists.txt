@@ -2,10 +2,10 @@
 # parts: what all of them use, then disk, peers and admin interface side by side, the node that
 # they make up, and the server.
 add_library(lq_base STATIC
-    lq_clock.c lq_log.c lq_address.c lq_rates.c lq_turns.c lq_stream.c lq_listen.c lq_notices.c
+    lq_clock.c lq_log.c lq_address.c lq_rates.c lq_turns.c lq_stream.c lq_listen.c lq_notices.c lq_thread.c
     lq_config.c lq_config_cluster.c lq_config_env.c lq_config_file.c lq_option.c lq_options.c lq_user.c)
 target_include_directories(lq_base PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(lq_base PUBLIC lq_replica PkgConfig::UV PRIVATE PkgConfig::CONFIG PkgConfig::XXHASH)
+target_link_libraries(lq_base PUBLIC lq_replica PkgConfig::UV Threads::Threads PRIVATE PkgConfig::CONFIG PkgConfig::XXHASH)
 
 if(LOQUET_PLANTED)
     target_sources(lq_base PRIVATE lq_testing.c)

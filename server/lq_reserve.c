@@ -8,6 +8,7 @@
 #include "lq_local.h"
 #include "lq_log.h"
 #include "lq_mem.h"
+#include "lq_thread.h"
 #include "lq_tokenfile.h"
 
 /* Between two attempts after one that failed. */
@@ -16,7 +17,6 @@
 struct lq_reserve {
     struct lq_datadir dir;
     uv_loop_t *loop;
-    uv_work_t work;
     struct lq_backend *backend;
     uint64_t step, first;
     struct lq_tokens durable;
@@ -89,16 +89,15 @@ uint64_t lq_reserve_last(const struct lq_reserve *reserve)
 
 /* ---- Going on. */
 
-static void write_next(uv_work_t *work)
+static void write_next(void *context)
 {
-    struct lq_reserve *reserve = LQ_CONTAINER(work, struct lq_reserve, work);
+    struct lq_reserve *reserve = context;
     reserve->is_written = lq_tokenfile_write(&reserve->dir, &reserve->next);
 }
 
-static void on_written(uv_work_t *work, int status)
+static void on_written(void *context)
 {
-    struct lq_reserve *reserve = LQ_CONTAINER(work, struct lq_reserve, work);
-    LQ_CHECK(status == 0);
+    struct lq_reserve *reserve = context;
     reserve->is_writing = reserve->is_awaited = false;
     if (!reserve->is_written) {
         reserve->retry_ms = lq_clock_ms() + RETRY_MS;
@@ -125,7 +124,7 @@ static void write_ahead(struct lq_reserve *reserve, uint64_t last)
         .last = last,
         .clock_us = now_us > reserve->durable.clock_us ? now_us : reserve->durable.clock_us};
     reserve->is_writing = true;
-    LQ_CHECK(uv_queue_work(reserve->loop, &reserve->work, write_next, on_written) == 0);
+    lq_thread_offload(reserve->loop, write_next, on_written, reserve);
 }
 
 void lq_reserve_look(struct lq_reserve *reserve, struct lq_backend *backend, uint64_t now_ms)

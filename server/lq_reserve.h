@@ -1,5 +1,5 @@
 /* The tokens that a single server may give: those that its data directory remembers as given. More
- * are reserved ahead of their use, by a thread of libuv's pool, so that the loop never waits for the
+ * are reserved ahead of their use, by another thread, so that the loop never waits for the
  * disk. Where that fails, or is too slow, locks that are free stay so (BUSY), and what is held, or
  * waited for, goes on (lq_local.h). */
 #ifndef LQ_RESERVE_H

@@ -5,9 +5,9 @@
 #include "lq_disk_impl.h"
 #include "lq_file.h"
 #include "lq_store.h"
+#include "lq_thread.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <time.h>
 
 #define NS_PER_S 1000000000
@@ -85,17 +85,13 @@ int lq_disk_lane_start(struct lq_disk_lane *lane)
 {
     int error;
     pthread_condattr_t attributes;
-    sigset_t all, before;
     lq_list_init(&lane->queue);
     LQ_CHECK(pthread_mutex_init(&lane->mutex, NULL) == 0);
     LQ_CHECK(pthread_condattr_init(&attributes) == 0);
     LQ_CHECK(pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC) == 0);
     LQ_CHECK(pthread_cond_init(&lane->wake, &attributes) == 0);
     LQ_CHECK(pthread_condattr_destroy(&attributes) == 0);
-    /* Signals are the loop's. */
-    LQ_CHECK(sigfillset(&all) == 0 && pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-    error = pthread_create(&lane->thread, NULL, run, lane);
-    LQ_CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
+    error = lq_thread_start(&lane->thread, run, lane);
     lane->is_started = error == 0;
     if (lane->is_started) {
         (void)pthread_setname_np(lane->thread, lane->name);

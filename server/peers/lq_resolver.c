@@ -4,9 +4,9 @@
 #include "lq_check.h"
 #include "lq_list.h"
 #include "lq_mem.h"
+#include "lq_thread.h"
 
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -74,12 +74,7 @@ static void on_found(uv_async_t *found)
 static int start_thread(struct lq_resolver *resolver)
 {
     pthread_t thread;
-    sigset_t all, before;
-    int status;
-    /* Signals are the loop's. */
-    LQ_CHECK(sigfillset(&all) == 0 && pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-    status = pthread_create(&thread, NULL, look_up, resolver);
-    LQ_CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
+    int status = lq_thread_start(&thread, look_up, resolver);
     if (status == 0) {
         (void)pthread_setname_np(thread, "lq-names");
         (void)pthread_detach(thread);

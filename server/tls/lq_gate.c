@@ -2,9 +2,9 @@
 #include "lq_gate_impl.h"
 #include "lq_log.h"
 #include "lq_mem.h"
+#include "lq_thread.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -95,21 +95,16 @@ static void on_closed(uv_handle_t *handle)
     lq_free(gate);
 }
 
-/* 0, or an errno. Signals stay the loop's. */
+/* 0, or an errno. */
 static int start_thread(struct lq_gate *gate)
 {
-    sigset_t all, before;
-    int error;
     gate->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     gate->fresh = epoll_create1(EPOLL_CLOEXEC);
     gate->begun = epoll_create1(EPOLL_CLOEXEC);
     if (gate->bell < 0 || gate->fresh < 0 || gate->begun < 0) {
         return errno;
     }
-    LQ_CHECK(sigfillset(&all) == 0 && pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-    error = pthread_create(&gate->thread, NULL, lq_gate_run, gate);
-    LQ_CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
-    return error;
+    return lq_thread_start(&gate->thread, lq_gate_run, gate);
 }
 
 struct lq_gate *lq_gate_start(struct lq_security *security, enum lq_port_kind port, size_t max,

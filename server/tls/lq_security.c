@@ -5,6 +5,7 @@
 #include "lq_list.h"
 #include "lq_log.h"
 #include "lq_option.h"
+#include "lq_thread.h"
 
 #define DAY_S     86400
 #define WARN_DAYS 14
@@ -135,9 +136,9 @@ static void tell(struct lq_security *security, const char *msg)
     warn(security);
 }
 
-static void read_files(uv_work_t *work)
+static void read_files(void *context)
 {
-    struct lq_security *security = LQ_CONTAINER(work, struct lq_security, work);
+    struct lq_security *security = context;
     security->read = lq_trust_load(security->config, &security->read_error);
     if (security->read != NULL && security->read->is_revoked_empty &&
         security->trust->n_revoked > 0) {
@@ -150,11 +151,10 @@ static void read_files(uv_work_t *work)
     }
 }
 
-static void on_read(uv_work_t *work, int status)
+static void on_read(void *context)
 {
-    struct lq_security *security = LQ_CONTAINER(work, struct lq_security, work);
+    struct lq_security *security = context;
     struct lq_trust *before = security->trust;
-    LQ_CHECK(status == 0);
     security->is_reading = false;
     if (uv_is_closing((uv_handle_t *)&security->timer)) {
         lq_trust_drop(security->read);
@@ -181,7 +181,7 @@ void lq_security_reload(struct lq_security *security)
     security->reads_again = security->is_reading;
     if (!security->is_reading) {
         security->is_reading = true;
-        LQ_CHECK(uv_queue_work(security->timer.loop, &security->work, read_files, on_read) == 0);
+        lq_thread_offload(security->timer.loop, read_files, on_read, security);
     }
 }
 

@@ -27,7 +27,6 @@ struct lq_security {
     uv_timer_t timer;
     int64_t first_end_s; /* of the certificates of open connections, or earlier */
     uint64_t warn_at_ms;
-    uv_work_t work;
     bool is_reading, reads_again;
     struct lq_trust *read; /* these two are another thread's while it reads */
     struct lq_config_error read_error;

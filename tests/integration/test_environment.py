@@ -1,8 +1,10 @@
-"""A system that refuses a resource gets an error message, not an abort."""
+"""A system that refuses a resource causes an error message or a fallback, not an abort."""
 
 import os
+import signal
 import tempfile
 
+import lqpki
 from lqcase import LoquetCase
 from lqserver import Server, ServerTrouble
 
@@ -23,6 +25,13 @@ class Refused(LoquetCase):
 
     def test_no_descriptor_for_the_event_loop(self):
         self.assertRefused(self.without("epoll_create1", "ENFILE"), "cannot create the event loop")
+
+    def test_no_thread_for_a_reload(self):
+        files = lqpki.Authority(self.enterContext(tempfile.TemporaryDirectory())).node()
+        with self.without("clone,clone3", "EAGAIN:when=3+", *files.flags()) as server:  # each port has a handshake thread
+            server.send_signal(signal.SIGHUP)
+            self.assertTrue(server.wait_for_log(lambda pairs: "were reloaded" in pairs["msg"], 20), server.story())
+            server.stop()
 
     def test_no_disk_thread(self):
         for first_failure in (1, 2, 3):
