@@ -39,7 +39,7 @@ packages() {
 # build PRESET [quick | bench]: all of it, or what the preset is for; or what the quick run has of it; or the load
 # generators, too.
 build() {
-    local options=(-DLOQUET_TESTS=ON -DCMAKE_RULE_MESSAGES=OFF "-DLOQUET_WERROR=${LQ_WERROR:-ON}") targets=() file
+    local options=(-DLOQUET_TESTS=ON -DCMAKE_RULE_MESSAGES=OFF) targets=() file
     case $* in
     *quick)
         options+=(-DLOQUET_BENCH=OFF)

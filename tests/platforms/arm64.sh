@@ -9,10 +9,11 @@ export LQ_BUILD=$PWD/build/arm64
 if [ "${1:-}" != --emulated ]; then
     [ "$(uname -m)" = x86_64 ] || { echo "needs an x86-64 host" && exit 77; }
     deploy/install-deps.sh arm64
-    cmake --preset release -B "$LQ_BUILD/release" --toolchain "$PWD/deploy/arm64.cmake" -DLOQUET_WERROR=ON
+    cmake --preset release -B "$LQ_BUILD/release" --toolchain "$PWD/deploy/arm64.cmake"
     cmake --build "$LQ_BUILD/release" -j "$(nproc)"
     # Tests start arm64 programs themselves. A binfmt_misc of our own lets them, and leaves the host's as it is.
-    emulate=(unshare --map-users=all --map-groups=all --fork "--load-interp=$(cat /usr/share/qemu/binfmt.d/qemu-aarch64.conf)")
+    emulate=(unshare --map-users=all --map-groups=all --fork --mount-binfmt=/proc/sys/fs/binfmt_misc
+        "--load-interp=$(cat /usr/share/qemu/binfmt.d/qemu-aarch64.conf)")
     "${emulate[@]}" true || { echo "needs Linux 6.7 or later, for binfmt_misc in a user namespace" && exit 77; }
     exec "${emulate[@]}" "$0" --emulated
 fi

@@ -2,7 +2,7 @@
 # Runs a command as root inside another root file system, in /src, with a clean environment. The network is the host's.
 # All mounts and processes end with the command.
 #
-# usage: tests/platforms/enter.sh ROOT COMMAND [ARGUMENT]...
+# usage: tests/platforms/enter.sh ROOT [NAME=VALUE]... COMMAND [ARGUMENT]...
 set -euo pipefail
 
 [ $# -ge 2 ] || { sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0" && exit 2; }

@@ -16,9 +16,10 @@ cd "$(dirname "$0")/../.."
 release=$2
 bare=$(realpath -m "${LQ_BUILD:-build}/roots/$release")
 root=$bare-work
+settings=(LQ_WERROR=ON)
 
 inside() {
-    tests/platforms/enter.sh "$root" "$@"
+    tests/platforms/enter.sh "$root" "${settings[@]}" "$@"
 }
 
 bootstrap() {
@@ -34,7 +35,7 @@ copy_source() {
 }
 
 readme() {
-    root=$bare-readme
+    root=$bare-readme settings=()
     rm -rf --one-file-system "$root"
     copy_source
     inside ./deploy/quickstart.sh
@@ -45,7 +46,6 @@ readme() {
 build() {
     copy_source
     inside deploy/install-deps.sh build smoke
-    inside cmake --preset release -DLOQUET_TESTS=OFF -DLOQUET_WERROR=ON
     inside deploy/build.sh
 }
 
