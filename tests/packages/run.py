@@ -4,7 +4,7 @@
 usage: tests/packages/run.py [--prepare | --built] [NAME]...
 
 NAME picks the tests whose id contains it. Packages, clean root and archive are made first, in LQ_BUILD; --prepare does
-only that, and --built takes those that are there. LQ_LONG=1 adds the power cuts and the upgrade from 0.1.0.
+only that, and --built takes those that are there. LQ_LONG=1 cuts the power at more moments.
 LQ_PACKAGES names a folder of packages that were built elsewhere, and LQ_DEBIAN their release.
 """
 
@@ -22,15 +22,12 @@ import packagecase  # noqa: E402
 import quiet  # noqa: E402
 from machines import ARCHIVE, HERE, NEW, RELEASE, RELEASED, ROOT, TOP, call  # noqa: E402
 
-WITHOUT_LONG = ["test_contents.", "test_single.", "test_cluster."]
-
 
 def build():
     RELEASED.mkdir(parents=True, exist_ok=True)
     if not os.environ.get("LQ_PACKAGES"):
         call("bash", "-ec", "%s %s" % (manual.commands("Build the packages").strip(), shlex.quote(str(NEW))), cwd=TOP, seconds=None)
-        if packagecase.LONG:
-            call(HERE / "released.sh", RELEASED, seconds=None)
+        call(HERE / "released.sh", RELEASED, seconds=None)
 
 
 def bootstrap():
@@ -44,8 +41,6 @@ def prepare():
 
 def all_commands_were_run():
     elsewhere = {"Build the packages", "Tarball"}  # by prepare() and by tests/platforms
-    if not packagecase.LONG:
-        elsewhere |= {"Upgrade", "After a power failure"}
     left = {block for block in manual.blocks() if block[0] not in elsewhere} - manual.taken
     assert not left, "commands of docs/install.md that no test ran: %s" % sorted(left)
 
@@ -60,7 +55,7 @@ def main(words):
         prepare()
     if "--prepare" in words:
         return 0
-    suite = quiet.discover(str(HERE), names if names or packagecase.LONG else WITHOUT_LONG)
+    suite = quiet.discover(str(HERE), names)
     if not names:
         suite.addTest(unittest.FunctionTestCase(all_commands_were_run))
     with packagecase.disks:

@@ -19,6 +19,10 @@ import sys
 
 import tree
 
+# Most of the time goes into the few functions that use up the static analyser's budget of states. 225,000 is its default.
+MAX_NODES = 225_000 if os.environ.get("LQ_LONG") else 20_000
+BUDGET = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", f"max-nodes={MAX_NODES}")]
+
 
 def commands(build_folders):
     """{path relative to the tree: (build folder, arguments, folder to run in)}, the first folder winning."""
@@ -36,7 +40,7 @@ def stamp_of(path, arguments, folder):
     plain = [a for i, a in enumerate(arguments) if a not in ("-o", "-c") and arguments[i - 1] != "-o"]
     result = subprocess.run([*plain, "-MM"], cwd=folder, capture_output=True, text=True)
     headers = result.stdout.replace("\\\n", " ").partition(":")[2].split()
-    digest = hashlib.sha256(json.dumps(arguments).encode())
+    digest = hashlib.sha256(json.dumps(arguments + BUDGET).encode())
     for name in [tree.ROOT / ".clang-tidy", tree.ROOT / "tests/.clang-tidy", tree.ROOT / path, *headers]:
         digest.update(pathlib.Path(folder, name).read_bytes())
     return digest.hexdigest()
@@ -50,7 +54,7 @@ def check(path, known, stamps):
     if stamp.exists():
         return []
     result = subprocess.run(
-        ["clang-tidy", "--quiet", "-p", folder, str(path)], cwd=tree.ROOT, capture_output=True, text=True
+        ["clang-tidy", "--quiet", *BUDGET, "-p", folder, str(path)], cwd=tree.ROOT, capture_output=True, text=True
     )
     if result.returncode == 0:
         stamp.touch()
