@@ -29,6 +29,8 @@ struct lq_http_call {
     uint32_t timeout_ms; /* 0: LQ_HTTP_MS */
     bool maybe;          /* no answer, but the request may have arrived */
     bool is_denied;      /* for a right or a certificate, as `reason` says; nothing was done */
+    bool has_failed;     /* libcurl cannot carry it out */
+    bool is_returned;    /* by lq_http_next */
     long status;         /* of HTTP; 0: no answer */
     json_t *json;        /* the answer, if it is a JSON object; else NULL */
     char reason[LQ_HTTP_REASON_MAX]; /* why there is no answer, or no JSON */
@@ -36,8 +38,6 @@ struct lq_http_call {
     size_t len;
     void *curl;
     unsigned n_repeats;
-    bool has_failed;  /* libcurl cannot carry it out */
-    bool is_returned; /* by lq_http_next */
     struct lq_handshake handshake;
 };
 
