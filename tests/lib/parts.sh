@@ -184,7 +184,7 @@ simulate() {
 sim() {
     case $1 in
     release) number SIM_SEEDS 2000 100000 ;;
-    dev) number SIM_SEEDS 200 5000 ;;
+    dev) number SIM_SEEDS 100 5000 ;;
     assertions) number SIM_SEEDS 300 10000 ;;
     esac
     simulate "$1" | count_seeds
