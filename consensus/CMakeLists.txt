@@ -2,7 +2,7 @@
 add_library(lq_consensus STATIC
     lq_map.c lq_spans.c lq_pool.c
     lq_table.c lq_table_read.c lq_table_free.c lq_ahead.c lq_lock.c lq_grant.c lq_crowd.c lq_queue.c lq_names.c
-    lq_origin.c lq_digest.c lq_snapshot_write.c lq_snapshot_read.c
+    lq_origin.c lq_instance.c lq_digest.c lq_snapshot_write.c lq_snapshot_read.c
     lq_listing.c lq_search.c lq_monitor.c lq_history.c lq_hot.c lq_histogram.c
     lq_journal_encode.c lq_journal_fault.c lq_journal_record.c lq_journal_scan.c lq_journal_sector.c lq_journal_state.c
     lq_local.c lq_rights.c lq_session_rights.c

@@ -18,11 +18,12 @@ enum lq_answer_kind {
     LQ_ANSWER_CANCELLED, /* acquire: definitely not granted, and never will be */
     LQ_ANSWER_RELEASED,
     LQ_ANSWER_RENEWED,
+    LQ_ANSWER_UNCHANGED, /* X: the lease already ends later */
     LQ_ANSWER_NOT_HELD,
     LQ_ANSWER_FOUND,     /* W: what it asked for is in the request */
     LQ_ANSWER_REFUSED,   /* it was not done and never will be: this node can't decide */
     LQ_ANSWER_TOO_LONG,  /* the same: its lease is out of range */
-    LQ_ANSWER_TOO_EARLY, /* the same: W in quarantine */
+    LQ_ANSWER_TOO_EARLY, /* the same: quarantine */
     LQ_ANSWER_OVERDUE,   /* not final: the outcome did not become known in time */
     LQ_ANSWER_LOST,      /* the outcome will never be known: it may have happened or not */
 };
@@ -66,7 +67,8 @@ struct lq_backend {
     uint64_t now_ms; /* of the present turn; the hub sets it, since it may cancel before `begin` */
     uint8_t
         level; /* the active one (lq_level.h): what requests can be taken; `begin` may raise it */
-    bool is_ready; /* whether requests can be decided through it; `begin` may change that */
+    bool is_ready;     /* whether requests can be decided through it; `begin` may change that */
+    uint64_t instance; /* the cluster's instance id, 0: none or not known yet; `begin` may set it */
 };
 
 #endif

@@ -16,6 +16,7 @@ enum domain {
     DOMAIN_ORIGIN = 3,
     DOMAIN_TABLE = 4,
     DOMAIN_CROWD = 5,
+    DOMAIN_INSTANCE = 6,
 };
 
 #define FIELDS_MAX 96
@@ -132,12 +133,28 @@ static uint64_t hash_origin(const struct lq_origin *origin)
     return end(&hasher);
 }
 
+static uint64_t hash_instance(const struct lq_instance *instance)
+{
+    struct hasher hasher;
+    begin(&hasher, DOMAIN_INSTANCE);
+    lq_write_u64(&hasher.writer, instance->id);
+    lq_write_u64(&hasher.writer, instance->max_lease_ms);
+    lq_write_u64(&hasher.writer, instance->quarantine_ms);
+    lq_write_u64(&hasher.writer, instance->quarantine_since_ms);
+    lq_write_u8(&hasher.writer, instance->is_quarantined ? 1 : 0);
+    lq_write_u64(&hasher.writer, XXH3_64bits(instance->former_members, instance->former_len));
+    return end(&hasher);
+}
+
 /* Mixes the sum over locks and waiters with the origins and the global values. */
 static uint64_t finish(const struct lq_table *table, uint64_t sum)
 {
     struct hasher hasher;
     for (const struct lq_list *at = table->origins.next; at != &table->origins; at = at->next) {
         sum += hash_origin(LQ_CONTAINER(at, const struct lq_origin, in_table));
+    }
+    if (table->level >= 3) {
+        sum += hash_instance(&table->instance);
     }
     begin(&hasher, DOMAIN_TABLE);
     lq_write_u64(&hasher.writer, sum);

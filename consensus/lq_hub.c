@@ -34,6 +34,7 @@ struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backen
     hub->backend = backend;
     hub->is_ready = backend->is_ready;
     hub->level = backend->level;
+    hub->instance = backend->instance;
     lq_list_init(&hub->sessions);
     lq_list_init(&hub->touched);
     lq_list_init(&hub->progress);

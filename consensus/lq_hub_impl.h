@@ -27,8 +27,9 @@ struct lq_session {
     void *link;
     uint64_t id;
     enum lq_session_state state;
-    uint8_t error;   /* ENDING: the code of the E that comes last, or 0 for none */
-    bool has_probed; /* its client is told whether this server can decide (I) */
+    uint8_t error;      /* ENDING: the code of the E that comes last, or 0 for none */
+    bool has_probed;    /* its client is told whether this server can decide (I) */
+    bool knows_level_3; /* its probe also asked for the instance id (D) */
     bool
         knows_f; /* and can be told that a request was not done: it has probed, or sent S, L or W */
     bool is_held_back; /* a release or renewal waits in `carry` for a free place, or its turn */
@@ -58,10 +59,11 @@ struct lq_hub {
     uint64_t now_ms;                /* of the latest turn */
     uint64_t last_session_id;
     uint64_t n_sessions;
-    uint64_t n_heard; /* sessions that can still get answers */
-    bool is_ready;    /* as clients were told last */
-    uint8_t level;    /* the same */
-    bool turns_away;  /* the server is about to stop */
+    uint64_t n_heard;  /* sessions that can still get answers */
+    bool is_ready;     /* as clients were told last */
+    uint8_t level;     /* the same */
+    bool turns_away;   /* the server is about to stop */
+    uint64_t instance; /* as clients were told last */
     uint64_t unread_total;
     bool is_over_total; /* as of the latest turn */
     struct lq_hub_counters counters;
@@ -85,10 +87,10 @@ struct lq_hub {
 
 /* ---- lq_request.c: a request by itself. */
 
-/* Whether a frame with that op is one of level 2, whose sender knows F. */
+/* Whether a frame with that op is one of level 2 or later, whose sender knows F. */
 static inline bool lq_request_is_new(uint8_t op)
 {
-    return op == LQ_OP_SHARE || op == LQ_OP_EXTEND || op == LQ_OP_WHO;
+    return op == LQ_OP_SHARE || op == LQ_OP_WHO || lq_op_renews_in_ms(op);
 }
 
 /* Why such a frame can't become a request at the active level; NONE: it can. */

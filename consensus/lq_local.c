@@ -137,6 +137,9 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
     case LQ_OUTCOME_RENEWED:
         answer(local, submitted, LQ_ANSWER_RENEWED, 0);
         break;
+    case LQ_OUTCOME_UNCHANGED:
+        answer(local, submitted, LQ_ANSWER_UNCHANGED, 0);
+        break;
     case LQ_OUTCOME_CANCELLED:
         answer(local, addressee(local, outcome, NULL), LQ_ANSWER_CANCELLED, 0);
         break;
@@ -155,6 +158,7 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
     case LQ_OUTCOME_SKIPPED:
     case LQ_OUTCOME_REFUSED:
     case LQ_OUTCOME_CLOSED:
+    case LQ_OUTCOME_QUARANTINED:
         LQ_BUG("an outcome that a lone origin can't have");
     }
 }

@@ -42,13 +42,18 @@ static void answer(struct lq_apply *apply, enum lq_outcome_kind kind)
                     (struct lq_outcome){.kind = (uint8_t)kind, .origin = apply->command->origin});
 }
 
-/* Its waiters leave the queues, so that no key is handed to a dead client. */
-static void close_origin(struct lq_table *table, struct lq_origin *origin)
+void lq_origin_drop_waiters(struct lq_table *table, struct lq_origin *origin)
 {
     while (!lq_list_is_empty(&origin->waiters)) {
         lq_waiter_remove_run(table,
                              LQ_CONTAINER(origin->waiters.next, struct lq_waiter, in_origin));
     }
+}
+
+/* Its waiters leave the queues, so that no key is handed to a dead client. */
+static void close_origin(struct lq_table *table, struct lq_origin *origin)
+{
+    lq_origin_drop_waiters(table, origin);
     origin->is_open = false;
 }
 

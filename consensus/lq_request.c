@@ -1,6 +1,5 @@
 /* A request by itself: made of a frame, turned into a command, told in a frame why it failed, and
- * freed. A and S are one kind, and so are K and L: from here on only the refusal knows which it
- * was. */
+ * freed. A and S are one kind, and so are K, L and X: `asked_op` tells them apart. */
 #include "lq_request.h"
 
 #include "lq_check.h"
@@ -14,7 +13,7 @@
 
 /* ---- From a frame. */
 
-/* Whether the numbers of an S, L or W are what the protocol allows. What the cluster allows besides
+/* Whether the numbers of an S, L, X or W are what the protocol allows. What the cluster allows besides
  * is the table's to say. */
 static bool is_in_range(const struct lq_frame *frame)
 {
@@ -23,6 +22,7 @@ static bool is_in_range(const struct lq_frame *frame)
     case LQ_OP_SHARE:
         return is_lease && frame->wait_ms <= LQ_WAIT_MAX_MS && frame->limit > 0;
     case LQ_OP_EXTEND:
+    case LQ_OP_EXTEND_ONLY:
         return is_lease || frame->lease_ms == 0;
     case LQ_OP_WHO:
         return frame->index <= LQ_HOLDER_INDEX_MAX;
@@ -33,10 +33,10 @@ static bool is_in_range(const struct lq_frame *frame)
 
 enum lq_wire_reason lq_request_fault(const struct lq_frame *frame, uint8_t level)
 {
-    if (level < 2) {
+    if (level < (frame->op == LQ_OP_EXTEND_ONLY ? 3 : 2)) {
         return LQ_REASON_LEVEL;
     }
-    return is_in_range(frame) || frame->op == LQ_OP_EXTEND ? LQ_REASON_NONE : LQ_REASON_RANGE;
+    return is_in_range(frame) || lq_op_renews_in_ms(frame->op) ? LQ_REASON_NONE : LQ_REASON_RANGE;
 }
 
 /* Requests are allocated in a few sizes. */
@@ -52,7 +52,7 @@ static struct lq_pool *pool_for(struct lq_hub *hub, size_t key_len)
 
 static uint8_t kind_of(uint8_t op)
 {
-    return op == LQ_OP_SHARE ? LQ_OP_ACQUIRE : op == LQ_OP_EXTEND ? LQ_OP_RENEW : op;
+    return op == LQ_OP_SHARE ? LQ_OP_ACQUIRE : lq_op_renews_in_ms(op) ? LQ_OP_RENEW : op;
 }
 
 struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *frame,
@@ -62,7 +62,7 @@ struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *fra
     /* A frame has its times either in seconds or in milliseconds. */
     *request = (struct lq_request){.op = kind_of(frame->op),
                                    .asked_op = frame->op,
-                                   .is_unfit = frame->op == LQ_OP_EXTEND && !is_in_range(frame),
+                                   .is_unfit = lq_op_renews_in_ms(frame->op) && !is_in_range(frame),
                                    .limit = frame->limit == 0 ? 1 : frame->limit,
                                    .index = frame->index,
                                    .wait_ms = frame->wait_ms + 1000 * (uint32_t)frame->wait_s,
@@ -102,7 +102,7 @@ static uint8_t command_type(const struct lq_request *request)
     case LQ_OP_RELEASE:
         return request->force == NULL ? LQ_COMMAND_RELEASE : LQ_COMMAND_FORCE_RELEASE;
     case LQ_OP_RENEW:
-        return request->is_unfit ? LQ_COMMAND_LOOK : LQ_COMMAND_RENEW;
+        return request->is_unfit ? LQ_COMMAND_LOOK : lq_request_renewal_type(request);
     case LQ_OP_WHO:
         return LQ_COMMAND_LOOK;
     default:

@@ -31,9 +31,9 @@ struct lq_found {
 struct lq_request {
     /* ---- From the frame; nobody changes it, except that an undeliverable grant turns into its own
      * release. */
-    uint8_t op;       /* enum lq_op: A, R, K, C or W, for S and L the one of their kind */
+    uint8_t op;       /* enum lq_op: A, R, K, C or W, for S, L and X the one of their kind */
     uint8_t asked_op; /* the op of its frame */
-    bool is_unfit;    /* an L whose lease is out of range: it only waits for its refusal */
+    bool is_unfit;    /* an L or X whose lease is out of range: it only waits for its refusal */
     uint16_t key_len;
     uint16_t limit;
     uint16_t index; /* W */
@@ -75,16 +75,27 @@ struct lq_request {
     uint8_t key[];
 };
 
+static inline bool lq_op_renews_in_ms(uint8_t op)
+{
+    return op == LQ_OP_EXTEND || op == LQ_OP_EXTEND_ONLY;
+}
+
 /* Whether a frame with that op is a release or a renewal. */
 static inline bool lq_op_is_change(uint8_t op)
 {
-    return op == LQ_OP_RELEASE || op == LQ_OP_RENEW || op == LQ_OP_EXTEND;
+    return op == LQ_OP_RELEASE || op == LQ_OP_RENEW || lq_op_renews_in_ms(op);
 }
 
 /* Whether it is about a token: such requests are answered in their order. */
 static inline bool lq_request_is_change(const struct lq_request *request)
 {
     return request->op == LQ_OP_RELEASE || request->op == LQ_OP_RENEW;
+}
+
+/* The command that renews for it: an X must not shorten the lease when it is repeated, either. */
+static inline uint8_t lq_request_renewal_type(const struct lq_request *request)
+{
+    return request->asked_op == LQ_OP_EXTEND_ONLY ? LQ_COMMAND_EXTEND_ONLY : LQ_COMMAND_RENEW;
 }
 
 /* The command that a request becomes, which may not be a cancel. Origin and seq are the backend's to

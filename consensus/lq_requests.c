@@ -166,6 +166,8 @@ static uint8_t answer_op(enum lq_answer_kind kind)
         return LQ_OP_RELEASE;
     case LQ_ANSWER_RENEWED:
         return LQ_OP_RENEW;
+    case LQ_ANSWER_UNCHANGED:
+        return LQ_OP_EXTEND_ONLY;
     case LQ_ANSWER_NOT_HELD:
         return LQ_OP_NOT_HELD;
     case LQ_ANSWER_FOUND:
@@ -319,6 +321,7 @@ static void on_answer(struct lq_hub *hub, const struct lq_answer *answer)
     case LQ_ANSWER_CANCELLED:
     case LQ_ANSWER_RELEASED:
     case LQ_ANSWER_RENEWED:
+    case LQ_ANSWER_UNCHANGED:
     case LQ_ANSWER_NOT_HELD:
     case LQ_ANSWER_FOUND:
     case LQ_ANSWER_REFUSED:

@@ -11,12 +11,19 @@
 
 /* ---- Whether to ask here. */
 
+static void tell_instance(struct lq_session *session)
+{
+    lq_session_put(session,
+                   &(struct lq_frame){.op = LQ_OP_INSTANCE, .owner = session->hub->instance});
+}
+
 static void tell_ready(struct lq_session *session)
 {
     const struct lq_hub *hub = session->hub;
     const char *name = hub->options.name == NULL ? "" : hub->options.name;
+    uint8_t level = session->knows_level_3 || hub->level < 2 ? hub->level : 2;
     lq_session_put(session, &(struct lq_frame){.op = LQ_OP_INFO,
-                                               .level = hub->level,
+                                               .level = level,
                                                .ready = hub->is_ready,
                                                .key = (const uint8_t *)name,
                                                .key_len = (uint16_t)strcspn(name, "\n")});
@@ -39,7 +46,11 @@ void lq_session_greeted(struct lq_session *session, const struct lq_frame *frame
         return;
     }
     session->last_nonce = frame->owner;
-    if (frame->owner == LQ_PROBE_NONCE) {
+    if (frame->owner == LQ_PROBE_3_NONCE) {
+        session->knows_level_3 = true;
+        tell_instance(session);
+    }
+    if (frame->owner == LQ_PROBE_NONCE || frame->owner == LQ_PROBE_3_NONCE) {
         session->has_probed = session->knows_f = true;
         tell_ready(session);
     }
@@ -49,14 +60,20 @@ void lq_session_greeted(struct lq_session *session, const struct lq_frame *frame
 void lq_hub_tell_ready(struct lq_hub *hub)
 {
     bool is_ready = hub->backend->is_ready && !hub->turns_away;
-    if (is_ready == hub->is_ready && hub->backend->level == hub->level) {
+    bool is_news = is_ready != hub->is_ready || hub->backend->level != hub->level;
+    bool is_new_instance = hub->backend->instance != hub->instance;
+    if (!is_news && !is_new_instance) {
         return;
     }
     hub->is_ready = is_ready;
     hub->level = hub->backend->level;
+    hub->instance = hub->backend->instance;
     for (struct lq_list *at = hub->sessions.next; at != &hub->sessions; at = at->next) {
         struct lq_session *session = LQ_CONTAINER(at, struct lq_session, in_hub);
-        if (session->has_probed) {
+        if (is_new_instance && session->knows_level_3) {
+            tell_instance(session);
+        }
+        if (is_news && session->has_probed) {
             tell_ready(session);
         }
     }

@@ -14,6 +14,9 @@
  * All later levels write version 2, which has the same trailer and origins, and else:
  *
  *   header    version u8 = 2 | level u8 | reserved u8[6] = 0 | the rest as above
+ *   instance  id u64 | max_lease_ms u64 | quarantine_ms u64            from level 3, after the header
+ *             | quarantine_since_ms u64 | quarantined u8
+ *             | former members: len u16, bytes
  *   lock      token u64 | holders u16 | waiters u32 | key: len u16, bytes
  *   holder    token u64 | owner u64 | end_ms u64 | lease_ms u32 | limit u16
  *             | granted_ms u64 | node u32 | incarnation u64 | seq u64

@@ -19,6 +19,7 @@ static inline uint8_t lq_snapshot_version(uint8_t level)
 
 /* Sizes in bytes of the parts, see lq_snapshot.h; without keys and names. */
 #define LQ_SNAPSHOT_HEADER   36
+#define LQ_SNAPSHOT_INSTANCE 35
 #define LQ_SNAPSHOT_ORIGIN   21
 #define LQ_SNAPSHOT_LOCK     51
 #define LQ_SNAPSHOT_WAITER   21

@@ -294,6 +294,27 @@ static bool read_version(struct restore *restore)
                                  : restore->version == 2 && level >= 2 && level <= LQ_LEVEL_MAX;
 }
 
+static bool read_instance(struct restore *restore)
+{
+    struct lq_reader *reader = &restore->reader;
+    struct lq_instance instance = {.id = lq_read_u64(reader)};
+    uint8_t is_quarantined;
+    instance.max_lease_ms = lq_read_u64(reader);
+    instance.quarantine_ms = lq_read_u64(reader);
+    instance.quarantine_since_ms = lq_read_u64(reader);
+    is_quarantined = lq_read_u8(reader);
+    instance.is_quarantined = is_quarantined == 1;
+    instance.former_len = lq_read_u16(reader);
+    instance.former_members = lq_read_bytes(reader, instance.former_len);
+    if (reader->failed || instance.id == 0 || instance.max_lease_ms > LQ_LEASE_MAX_MS ||
+        instance.quarantine_ms > LQ_QUARANTINE_MAX_MS ||
+        instance.quarantine_since_ms > LQ_SNAPSHOT_NUMBER_MAX || is_quarantined > 1) {
+        return false;
+    }
+    lq_table_set_instance(restore->table, &instance);
+    return true;
+}
+
 static bool read_parts(struct restore *restore)
 {
     struct lq_reader *reader = &restore->reader;
@@ -308,6 +329,9 @@ static bool read_parts(struct restore *restore)
     }
     restore->table->time_ms = time_ms;
     restore->table->last_token = last_token;
+    if (restore->table->level >= 3 && !read_instance(restore)) {
+        return false;
+    }
     for (uint32_t i = 0; i < n_origins; i++) {
         if (!read_origin(restore)) {
             return false;
@@ -322,7 +346,7 @@ static bool read_parts(struct restore *restore)
             return false;
         }
     }
-    return true;
+    return !restore->table->instance.is_quarantined || restore->table->waiters.count == 0;
 }
 
 static int compare(uint64_t a, uint64_t b)

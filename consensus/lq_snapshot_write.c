@@ -31,6 +31,21 @@ static struct lq_writer room(struct lq_buffer *out, size_t len)
     return lq_writer_of(lq_buffer_extend(out, len), len);
 }
 
+static void write_instance(const struct lq_instance *instance, struct lq_buffer *out)
+{
+    struct lq_writer writer = room(out, LQ_SNAPSHOT_INSTANCE + (size_t)instance->former_len);
+    lq_write_u64(&writer, instance->id);
+    lq_write_u64(&writer, instance->max_lease_ms);
+    lq_write_u64(&writer, instance->quarantine_ms);
+    lq_write_u64(&writer, instance->quarantine_since_ms);
+    lq_write_u8(&writer, instance->is_quarantined ? 1 : 0);
+    lq_write_u16(&writer, instance->former_len);
+    if (instance->former_len > 0) {
+        lq_write_bytes(&writer, instance->former_members, instance->former_len);
+    }
+    LQ_CHECK(!writer.failed && writer.left == 0);
+}
+
 static void write_header(const struct lq_table *table, struct lq_buffer *out)
 {
     struct lq_writer writer = room(out, LQ_SNAPSHOT_HEADER);
@@ -195,6 +210,9 @@ struct lq_snapshot *lq_snapshot_begin(struct lq_table *table, struct lq_buffer *
     lq_heap_init(&snapshot->preserved);
     table->snapshot = snapshot;
     write_header(table, out);
+    if (table->level >= 3) {
+        write_instance(&table->instance, out);
+    }
     for (const struct lq_list *at = table->origins.next; at != &table->origins; at = at->next) {
         write_origin(LQ_CONTAINER(at, const struct lq_origin, in_table), out);
     }

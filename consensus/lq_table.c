@@ -192,24 +192,51 @@ static void release(struct lq_apply *apply)
     lq_lock_pass_on(apply, lock, grant);
 }
 
+static uint32_t rounded_ms(uint64_t lease_ms)
+{
+    return lq_span_ms(lq_span_length((uint32_t)lease_ms));
+}
+
+/* From level 3 the cap also bounds a renewal for the lease that the grant has. That lease was rounded
+ * up, and one just below a cap of whole seconds is rounded further than the cap itself. */
+static bool is_kept_too_long(const struct lq_apply *apply, const struct lq_grant *grant)
+{
+    uint64_t max_ms = apply->stamp->caps.lease_ms;
+    uint32_t has_ms = lq_span_ms(grant->length);
+    if (apply->command->lease_ms != 0 || apply->table->level < 3 || max_ms == 0 ||
+        has_ms <= max_ms) {
+        return false;
+    }
+    return max_ms <= LQ_LEASE_MIN_MS ||
+           (has_ms > rounded_ms(max_ms) && has_ms > rounded_ms(max_ms - 1));
+}
+
+/* RENEW and EXTEND_ONLY. */
 static void renew(struct lq_apply *apply)
 {
     const struct lq_command *command = apply->command;
     struct lq_lock *lock = find_lock(apply);
     struct lq_grant *grant = find_grant(apply, lock);
-    if (is_too_long(apply)) {
+    bool is_held = grant != NULL && grant->lease.end_ms > apply->stamp->time_ms;
+    enum lq_outcome_kind kind = LQ_OUTCOME_UNCHANGED;
+    uint16_t length;
+    if (is_too_long(apply) || (is_held && is_kept_too_long(apply, grant))) {
         answer(apply, LQ_OUTCOME_TOO_LONG);
         return;
     }
-    if (grant == NULL || grant->lease.end_ms <= apply->stamp->time_ms) {
+    if (!is_held) {
         lq_monitor_too_late(apply);
         answer(apply, LQ_OUTCOME_NOT_HELD);
         return;
     }
-    lq_lock_renew(apply, lock, grant,
-                  command->lease_ms == 0 ? grant->length : lq_span_length(command->lease_ms));
-    lq_outcomes_add(apply->outcomes, (struct lq_outcome){.kind = LQ_OUTCOME_RENEWED,
-                                                         .lease_ms = lq_span_ms(grant->length),
+    length = command->lease_ms == 0 ? grant->length : lq_span_length(command->lease_ms);
+    if (command->type == LQ_COMMAND_RENEW ||
+        lq_span_end(apply->stamp->time_ms, length) >= grant->lease.end_ms) {
+        lq_lock_renew(apply, lock, grant, length);
+        kind = LQ_OUTCOME_RENEWED;
+    }
+    lq_outcomes_add(apply->outcomes, (struct lq_outcome){.kind = (uint8_t)kind,
+                                                         .lease_ms = lq_span_ms(length),
                                                          .origin = command->origin,
                                                          .seq = command->seq,
                                                          .token = command->token,
@@ -274,6 +301,15 @@ static void admit(struct lq_apply *apply)
     }
 }
 
+/* A holder that a restored table knows may have been replaced since the backup, so the table can
+ * vouch for nobody. */
+static bool is_quarantined(const struct lq_apply *apply)
+{
+    uint8_t type = apply->command->type;
+    return apply->table->instance.is_quarantined &&
+           (type == LQ_COMMAND_ACQUIRE || type == LQ_COMMAND_LOOK || lq_command_is_renewal(type));
+}
+
 /* Commands of clients take effect exactly once, in the order of their origin. */
 static void apply_from_origin(struct lq_apply *apply)
 {
@@ -286,6 +322,10 @@ static void apply_from_origin(struct lq_apply *apply)
         return;
     }
     origin->last_seq = is_again ? origin->last_seq : command->seq;
+    if (is_quarantined(apply)) {
+        answer(apply, LQ_OUTCOME_QUARANTINED);
+        return;
+    }
     switch ((enum lq_command_type)command->type) {
     case LQ_COMMAND_ACQUIRE:
         acquire(apply, origin);
@@ -295,6 +335,7 @@ static void apply_from_origin(struct lq_apply *apply)
         release(apply);
         break;
     case LQ_COMMAND_RENEW:
+    case LQ_COMMAND_EXTEND_ONLY:
         renew(apply);
         break;
     case LQ_COMMAND_CANCEL:
@@ -307,6 +348,7 @@ static void apply_from_origin(struct lq_apply *apply)
     case LQ_COMMAND_ADMIT:
     case LQ_COMMAND_ORIGIN_OPEN:
     case LQ_COMMAND_ORIGIN_CLOSE:
+    case LQ_COMMAND_QUARANTINE:
         LQ_BUG("a command of the leader");
     }
 }
@@ -319,6 +361,7 @@ static bool is_well_formed(const struct lq_command *command)
     case LQ_COMMAND_ACQUIRE:
         return has_key && has_lease && command->limit >= 1;
     case LQ_COMMAND_RENEW:
+    case LQ_COMMAND_EXTEND_ONLY:
         return has_key && (has_lease || command->lease_ms == 0);
     case LQ_COMMAND_RELEASE:
     case LQ_COMMAND_FORCE_RELEASE:
@@ -329,6 +372,7 @@ static bool is_well_formed(const struct lq_command *command)
     case LQ_COMMAND_CANCEL:
     case LQ_COMMAND_ORIGIN_OPEN:
     case LQ_COMMAND_ORIGIN_CLOSE:
+    case LQ_COMMAND_QUARANTINE:
         return true;
     }
     return false;
@@ -350,6 +394,7 @@ void lq_table_apply_hashed(struct lq_table *table, const struct lq_command *comm
     case LQ_COMMAND_ACQUIRE:
     case LQ_COMMAND_RELEASE:
     case LQ_COMMAND_RENEW:
+    case LQ_COMMAND_EXTEND_ONLY:
     case LQ_COMMAND_CANCEL:
     case LQ_COMMAND_FORCE_RELEASE:
     case LQ_COMMAND_LOOK:
@@ -367,6 +412,9 @@ void lq_table_apply_hashed(struct lq_table *table, const struct lq_command *comm
     case LQ_COMMAND_ORIGIN_CLOSE:
         lq_origin_close(&apply);
         break;
+    case LQ_COMMAND_QUARANTINE:
+        lq_instance_quarantine(&apply);
+        break;
     }
 }
 
@@ -381,9 +429,18 @@ uint8_t lq_table_level(const struct lq_table *table)
     return table->level;
 }
 
-void lq_table_raise(struct lq_table *table, uint8_t level, uint64_t token)
+void lq_table_raise(struct lq_table *table, const struct lq_level_entry *entry)
 {
-    LQ_CHECK(level >= table->level && level <= LQ_LEVEL_MAX);
-    table->level = level;
-    table->last_token = token > table->last_token ? token : table->last_token;
+    LQ_CHECK(entry->level >= table->level && entry->level <= LQ_LEVEL_MAX);
+    if (table->level < 3 && entry->level >= 3) {
+        /* A quarantine needs empty queues; only new clusters ask for one. */
+        table->instance = (struct lq_instance){.id = entry->instance,
+                                               .max_lease_ms = entry->max_lease_ms,
+                                               .quarantine_ms = entry->quarantine_ms,
+                                               .quarantine_since_ms = entry->time_ms,
+                                               .is_quarantined = entry->quarantine_ms > 0 &&
+                                                                 table->waiters.count == 0};
+    }
+    table->level = entry->level;
+    table->last_token = entry->token > table->last_token ? entry->token : table->last_token;
 }

@@ -13,6 +13,7 @@
 #define LQ_TABLE_H
 
 #include "lq_command.h"
+#include "lq_level.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -44,7 +45,7 @@ enum lq_outcome_kind {
     LQ_OUTCOME_BUSY = 4,      /* ACQUIRE: a cap */
     LQ_OUTCOME_RELEASED = 5,  /* RELEASE, FORCE_RELEASE */
     LQ_OUTCOME_NOT_HELD = 6,  /* RELEASE, RENEW, FORCE_RELEASE */
-    LQ_OUTCOME_RENEWED = 7,   /* RENEW */
+    LQ_OUTCOME_RENEWED = 7,   /* RENEW, EXTEND_ONLY */
     LQ_OUTCOME_CANCELLED = 8, /* for the cancelled ACQUIRE: it left the queue */
     LQ_OUTCOME_NOT_QUEUED =
         9, /* CANCEL: nothing to take back; the acquire had its outcome before */
@@ -58,6 +59,10 @@ enum lq_outcome_kind {
     LQ_OUTCOME_LOOKED = 16,  /* LOOK: ask lq_table_holder now, before the next command */
     LQ_OUTCOME_TOO_LONG = 17, /* ACQUIRE, RENEW: the lease is above the cap; no effect */
     LQ_OUTCOME_ADMITTED = 18, /* ADMIT: GRANTED follows, for each waiter that was let in */
+    LQ_OUTCOME_UNCHANGED =
+        19, /* EXTEND_ONLY: the lease already ends later; fields as for RENEWED */
+    LQ_OUTCOME_QUARANTINED =
+        20, /* ACQUIRE (also a queued one), RENEW, EXTEND_ONLY, LOOK: not done */
 };
 
 /* What a command did, to itself and to others: addressed to the command (origin, seq) that it
@@ -258,9 +263,38 @@ enum lq_fate lq_table_fate(const struct lq_table *table, struct lq_origin_id ori
 
 uint8_t lq_table_level(const struct lq_table *table);
 
-/* Raises the level, which is not below the present one, and the last token to `token`, if that is
- * higher. */
-void lq_table_raise(struct lq_table *table, uint8_t level, uint64_t token);
+/* Raises the level, which is not below the present one, and the last token to the entry's, if that is
+ * higher. The first entry of level 3 also sets the instance's state. */
+void lq_table_raise(struct lq_table *table, const struct lq_level_entry *entry);
+
+/* ---- The cluster instance: state that level 3 adds. All of it is 0 at lower levels. */
+
+/* A restarted quarantine counts from this long after the other instance answered: it may have gone
+ * on granting until the next probe. Part of the state machine. */
+#define LQ_QUARANTINE_RESTART_MS 5000
+
+struct lq_instance {
+    uint64_t id;
+    uint64_t max_lease_ms;        /* of the latest entry; 0: no cap is known */
+    uint64_t quarantine_ms;       /* length of the quarantine; kept after its end, for a restart */
+    uint64_t quarantine_since_ms; /* table time from which it counts */
+    bool is_quarantined;          /* only releases succeed, and all queues are empty */
+    uint16_t former_len;
+    const uint8_t *former_members; /* of the cluster that this one was restored from, encoded
+                                      (lq_members.h); NULL: none are to be probed */
+};
+
+/* Valid until the next change of the table. */
+const struct lq_instance *lq_table_instance(const struct lq_table *table);
+
+/* Replaces that state, copying `former_members`. For restores: it is not a command. */
+void lq_table_set_instance(struct lq_table *table, const struct lq_instance *instance);
+
+/* Records the leader's max_lease from the header of an entry. Does nothing below level 3. */
+void lq_table_record_max_lease(struct lq_table *table, uint64_t max_lease_ms);
+
+/* The longest lease of any holder or waiter, 0 if there is none. Walks all waiters. */
+uint32_t lq_table_longest_lease_ms(const struct lq_table *table);
 
 /* ---- Another life, for forced recovery and restored backups. */
 

@@ -46,6 +46,7 @@ static void free_frame(struct lq_table *table)
     lq_map_done(&table->locks);
     lq_spans_done(&table->leases);
     lq_heap_done(&table->contended);
+    lq_free(table->former_members);
     lq_free(table->searches);
     lq_free(table->lister);
     lq_free(table);

@@ -142,6 +142,8 @@ struct lq_table {
     uint64_t last_token;
     uint64_t time_ms;
     uint64_t state_bytes;
+    struct lq_instance instance;
+    uint8_t *former_members; /* owned; the instance points here */
     uint8_t level;
     bool is_alone;                /* see lq_table_new_alone */
     struct lq_snapshot *snapshot; /* being written, or NULL */
@@ -425,6 +427,9 @@ struct lq_origin *lq_origin_find_open(const struct lq_table *table, struct lq_or
 void lq_origin_open(struct lq_apply *apply);
 void lq_origin_close(struct lq_apply *apply);
 
+/* Removes all waiters of that origin from their queues, without outcomes. */
+void lq_origin_drop_waiters(struct lq_table *table, struct lq_origin *origin);
+
 /* ---- lq_digest.c */
 
 /* What a holder, a crowd without its sharers, or a waiter at its place in the queue contributes to the
@@ -454,5 +459,10 @@ static inline void lq_digest_waiter_leave(struct lq_table *table, const struct l
 {
     table->digest -= table->is_alone ? 0 : lq_digest_waiter(table, waiter);
 }
+
+/* ---- lq_instance.c */
+
+/* Applies a QUARANTINE command. */
+void lq_instance_quarantine(struct lq_apply *apply);
 
 #endif

@@ -17,7 +17,8 @@
 #define SEGMENT_LEN_AT      28
 
 /* ---- Which fields a command has, in their order: w wait and l lease in seconds, W and L the same in
- * milliseconds, m limit, x index, o owner, t token, g target, n name, r reason, k key, i origin. */
+ * milliseconds, m limit, x index, o owner, t token, g target, n name, r reason, k key, i origin,
+ * a action. */
 
 static const char *fields_of(uint8_t type)
 {
@@ -39,6 +40,10 @@ static const char *fields_of(uint8_t type)
         return "i";
     case LQ_COMMAND_LOOK:
         return "xk";
+    case LQ_COMMAND_EXTEND_ONLY:
+        return "Ltnk";
+    case LQ_COMMAND_QUARANTINE:
+        return "a";
     }
     return NULL;
 }
@@ -114,6 +119,9 @@ static void write_field(struct lq_writer *writer, char field, const struct lq_co
         break;
     case 'x':
         lq_write_u16(writer, command->index);
+        break;
+    case 'a':
+        lq_write_u8(writer, command->action);
         break;
     case 'o':
         lq_write_u64(writer, command->owner);
@@ -359,10 +367,18 @@ static void read_reason(struct lq_reader *reader, struct lq_command *command)
 /* A lease in milliseconds; a renewal's may be 0. */
 static void read_lease(struct lq_reader *reader, struct lq_command *command)
 {
-    bool may_be_zero = command->type == LQ_COMMAND_RENEW;
+    bool may_be_zero = lq_command_is_renewal(command->type);
     command->lease_ms = lq_read_u32(reader);
     if ((command->lease_ms < LQ_LEASE_MIN_MS && !(may_be_zero && command->lease_ms == 0)) ||
         command->lease_ms > LQ_LEASE_MAX_MS) {
+        reader->failed = true;
+    }
+}
+
+static void read_action(struct lq_reader *reader, struct lq_command *command)
+{
+    command->action = lq_read_u8(reader);
+    if (command->action < LQ_QUARANTINE_RESTART || command->action > LQ_QUARANTINE_FORCE_END) {
         reader->failed = true;
     }
 }
@@ -390,6 +406,9 @@ static void read_field(struct lq_reader *reader, char field, struct lq_command *
         break;
     case 'x':
         command->index = lq_read_u16(reader);
+        break;
+    case 'a':
+        read_action(reader, command);
         break;
     case 'o':
         command->owner = lq_read_u64(reader);
@@ -442,7 +461,9 @@ static bool read_command(struct lq_commands *commands, struct lq_command *ret_co
     if (reader.failed || (is_long && !needs_long_form(&command))) {
         return false; /* there is one form for each command */
     }
-    if (is_long || command.type > LQ_COMMAND_FORCE_RELEASE) {
+    if (command.type > LQ_COMMAND_ADMIT) {
+        commands->level = 3;
+    } else if ((is_long || command.type > LQ_COMMAND_FORCE_RELEASE) && commands->level < 2) {
         commands->level = 2;
     }
     (void)lq_read_bytes(&commands->reader, (size_t)(reader.at - commands->reader.at));

@@ -15,6 +15,8 @@
  *               ORIGIN_OPEN, ORIGIN_CLOSE   node u32, incarnation u64
  *               LOOK                        index u16, key
  *               ADMIT                       key
+ *               EXTEND_ONLY                 lease_ms u32, token u64, name, key
+ *               QUARANTINE                  action u8
  *             or, with bit 7 of the type set, in its long form:
  *               ACQUIRE                     wait_ms u32, lease_ms u32, limit u16, owner u64,
  *                                           name, key
@@ -27,12 +29,13 @@
  *
  * `wait` and `lease` are seconds. A wait is ended by its origin; the table only shows it. Long
  * forms, LOOK, ADMIT and version 2 belong to level 2 (lq_level.h): they are written only once that is
- * active, and a command gets its long form only if the short one can't hold it.
+ * active, and a command gets its long form only if the short one can't hold it. EXTEND_ONLY and QUARANTINE
+ * belong to level 3.
  *
  * An origin's segment (kind 1) holds commands of that origin, numbered from first_seq on. It is
  * made by the origin, sent to the leader and copied into the entry as it is. A leader's segment
- * (kind 2) holds EXPIRE, ADMIT, ORIGIN_OPEN and ORIGIN_CLOSE; its node, incarnation and first_seq are
- * 0. */
+ * (kind 2) holds EXPIRE, ADMIT, QUARANTINE, ORIGIN_OPEN and ORIGIN_CLOSE; its node, incarnation and
+ * first_seq are 0. */
 #ifndef LQ_ENTRY_H
 #define LQ_ENTRY_H
 
@@ -102,7 +105,7 @@ struct lq_commands {
     struct lq_segment segment; /* the present one */
     const uint8_t *name;       /* the latest in the present one */
     uint8_t name_len;
-    uint8_t level; /* that what was read so far belongs to: 1 or 2 */
+    uint8_t level; /* that what was read so far belongs to */
 };
 
 enum lq_commands_next {

@@ -31,7 +31,7 @@ static const struct layout requests[] = {
     {LQ_OP_RENEW, 10, BODY_KEY, "lt"},    {LQ_OP_CANCEL, 9, BODY_KEY, "o"},
     {LQ_OP_PING, 9, BODY_NONE, "o"},      {LQ_OP_INFO, 1, BODY_TEXT, ""},
     {LQ_OP_SHARE, 19, BODY_KEY, "WLmo"},  {LQ_OP_EXTEND, 13, BODY_KEY, "Lt"},
-    {LQ_OP_WHO, 3, BODY_KEY, "x"},
+    {LQ_OP_WHO, 3, BODY_KEY, "x"},        {LQ_OP_EXTEND_ONLY, 13, BODY_KEY, "Lt"},
 };
 
 static const struct layout answers[] = {
@@ -46,6 +46,8 @@ static const struct layout answers[] = {
     {LQ_OP_INFO, 3, BODY_TEXT, "vy"},
     {LQ_OP_FAILED, 11, BODY_KEY, "fco"},
     {LQ_OP_WHO, 24, BODY_NAMED_KEY, "xhmqdLn"},
+    {LQ_OP_EXTEND_ONLY, 9, BODY_KEY, "t"},
+    {LQ_OP_INSTANCE, 9, BODY_NONE, "o"},
 };
 
 /* One direction of the protocol. */
@@ -328,7 +330,7 @@ const char *lq_wire_error_text(uint8_t code)
     case LQ_WIRE_OK:
         return "no error";
     case LQ_WIRE_UNKNOWN_OP:
-        return "unknown op: a request begins with A, R, K, C, P, I, S, L or W";
+        return "unknown op: a request begins with A, R, K, C, P, I, S, L, W or X";
     case LQ_WIRE_EMPTY_KEY:
         return "empty key: a key has 1 to 1024 bytes";
     case LQ_WIRE_KEY_TOO_LONG:

@@ -22,8 +22,11 @@ enum lq_op {
     LQ_OP_FAILED = 'F',   /* answer: that request certainly was not done */
     LQ_OP_SHARE =
         'S', /* request: acquire, with a limit of holders and times in ms; answered as A */
-    LQ_OP_EXTEND = 'L', /* request: renew, in ms; answered as K */
-    LQ_OP_WHO = 'W',    /* request and answer: who holds the key */
+    LQ_OP_EXTEND = 'L',      /* request: renew, in ms; answered as K */
+    LQ_OP_WHO = 'W',         /* request and answer: who holds the key */
+    LQ_OP_EXTEND_ONLY = 'X', /* request: an L that never shortens the lease; answer: the lease
+                                already ends later, so nothing changed */
+    LQ_OP_INSTANCE = 'D',    /* answer: the cluster's instance id */
 };
 
 /* The code of an error frame. */
@@ -50,11 +53,14 @@ enum lq_wire_reason {
     LQ_REASON_LEVEL = 3, /* the servers of this cluster do not all know that request yet */
     LQ_REASON_NO_LEADER = 4,
     LQ_REASON_STOPPING = 5,
-    LQ_REASON_QUARANTINE = 6, /* W: this server began a short while ago and can't know yet */
+    LQ_REASON_QUARANTINE = 6, /* locks of an earlier server or cluster may still be held */
 };
 
 /* The nonce of a P that asks for the frames I and F: "loquet?2". Others get neither. */
 #define LQ_PROBE_NONCE UINT64_C(0x6c6f717565743f32)
+
+/* The nonce that also asks for D, and for levels above 2 in I: "loquet?3". */
+#define LQ_PROBE_3_NONCE UINT64_C(0x6c6f717565743f33)
 
 /* In the answer W: the lock is older than the level that keeps the time of grants. */
 #define LQ_HELD_UNKNOWN UINT64_MAX
@@ -77,11 +83,11 @@ struct lq_frame {
         holders; /* answer W: how many there are; 0: the key is free, and only `waiters` counts */
     uint32_t waiters;  /* answer W */
     uint32_t wait_ms;  /* S */
-    uint32_t lease_ms; /* S; L: 0 is as long as the lease it has; answer W: what is left of it */
+    uint32_t lease_ms; /* S; L, X: 0 is as long as the lease it has; answer W: what is left of it */
     uint64_t held_ms;  /* answer W: since the grant; LQ_HELD_UNKNOWN */
     uint64_t owner; /* A, S, T, B, C: correlation of one acquire; P: its nonce; F: the number of the
-                          request: its owner or token */
-    uint64_t token; /* R, N, K, L, answer A: the fencing token */
+                          request: its owner or token; D: the instance id, 0 for none */
+    uint64_t token; /* R, N, K, L, X, answer A: the fencing token */
     const uint8_t
         *name; /* answer W: as `key`; first what the server knows, then, behind a blank, what
                             the client said of itself */

@@ -5,12 +5,15 @@
  *   1   release 0.1.0
  *   2   clients' names, times in milliseconds, several holders of a key, questions about locks,
  *       release of one grant by force
+ *   3   instance id, replicated quarantine, extend-only renewal, max_lease also bounds a renewal
+ *       for the current lease
  *
  * An entry of the type LQ_ENTRY_LEVEL raises it, when an operator asks for that and all members know
  * the new level (docs/operations.md, "Upgrade"). It also lifts the last token, so that a cluster
  * which is founded anew goes on above the tokens of the one before.
  *
- *   level entry   level u8 | reserved u8[7] = 0 | token u64: the next one is above it */
+ *   level entry   level u8 | reserved u8[7] = 0 | token u64: the next one is above it
+ *                 | from level 3: instance u64 | max_lease_ms u64 | time_ms u64 | quarantine_ms u64 */
 #ifndef LQ_LEVEL_H
 #define LQ_LEVEL_H
 
@@ -21,11 +24,16 @@
 #include <stdint.h>
 
 /* The highest level that this program knows. */
-#define LQ_LEVEL_MAX 2
+#define LQ_LEVEL_MAX 3
 
 struct lq_level_entry {
     uint8_t level;
     uint64_t token;
+    /* From level 3. */
+    uint64_t instance;      /* the cluster's instance id, not 0 */
+    uint64_t max_lease_ms;  /* the leader's; 0: no cap */
+    uint64_t time_ms;       /* table time at which the entry was made */
+    uint64_t quarantine_ms; /* a new cluster's quarantine, counted from time_ms; 0: none */
 };
 
 /* The last token of a cluster that begins when the wall clock shows `wall_us`: microseconds since

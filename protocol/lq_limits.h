@@ -48,6 +48,9 @@
  * for it. */
 #define LQ_LEASE_DEFAULT_MS 3600000
 
+/* The longest quarantine: above the longest lease with its rounding and the margin for clock drift. */
+#define LQ_QUARANTINE_MAX_MS (2 * LQ_LEASE_MAX_MS)
+
 /* ---- Caps of connections. */
 
 /* Open requests of one connection. */

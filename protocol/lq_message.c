@@ -18,7 +18,7 @@
 
 /* The last kind of an outcome that each of the two messages may have. */
 #define OUTCOME_KIND_LAST   15
-#define OUTCOME_2_KIND_LAST 18
+#define OUTCOME_2_KIND_LAST 20
 
 #define NUMBERS_MAX 6
 #define FLAGS_MAX   2

@@ -282,6 +282,8 @@ void lq_ask_answer(struct lq_core *core, struct lq_ask *request, const struct lq
     case LQ_OP_FAILED:
     case LQ_OP_SHARE:
     case LQ_OP_EXTEND:
+    case LQ_OP_EXTEND_ONLY:
+    case LQ_OP_INSTANCE:
         LQ_BUG("is matched with no request");
     }
 }

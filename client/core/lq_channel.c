@@ -131,6 +131,8 @@ static char kind_of(uint8_t op)
     case LQ_OP_CANCEL:
     case LQ_OP_ERROR:
     case LQ_OP_INFO:
+    case LQ_OP_EXTEND_ONLY:
+    case LQ_OP_INSTANCE:
     case LQ_OP_FAILED:
         return 0;
     }

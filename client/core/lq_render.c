@@ -25,6 +25,8 @@ uint64_t lq_ask_number(const struct lq_ask *request)
     case LQ_OP_ERROR:
     case LQ_OP_INFO:
     case LQ_OP_FAILED:
+    case LQ_OP_EXTEND_ONLY:
+    case LQ_OP_INSTANCE:
     case LQ_OP_SHARE:
         LQ_BUG("is no step");
     }

@@ -131,6 +131,7 @@ static void home_begin(struct lq_backend *backend, uint64_t now_ms)
     struct lq_home *home = &replica->home;
     LQ_CHECK(now_ms == replica->now_ms);
     backend->level = lq_table_level(replica->table);
+    backend->instance = lq_levels_instance(replica);
     if (can_number(replica)) {
         let_go(replica);
     } else if (!backend->is_ready) {

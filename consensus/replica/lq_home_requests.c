@@ -183,7 +183,7 @@ static bool is_worth_telling(struct lq_replica *replica, const struct lq_outcome
 static void confirm(struct lq_replica *replica, struct lq_request *request, uint64_t token)
 {
     const struct lq_caller *caller = request->caller;
-    struct lq_command renew = {.type = LQ_COMMAND_RENEW,
+    struct lq_command renew = {.type = lq_request_renewal_type(request),
                                .name_len = caller == NULL ? 0 : caller->len,
                                .name = caller == NULL ? NULL : caller->name,
                                .lease_ms = request->lease_ms,
@@ -217,7 +217,8 @@ static void renewed(struct lq_replica *replica, struct lq_request *request,
                     const struct lq_outcome *outcome)
 {
     if (!lq_request_is_heard(request) || is_worth_telling(replica, outcome)) {
-        finish(replica, request, LQ_ANSWER_RENEWED, 0);
+        finish(replica, request,
+               outcome->kind == LQ_OUTCOME_UNCHANGED ? LQ_ANSWER_UNCHANGED : LQ_ANSWER_RENEWED, 0);
     } else if (request->is_followed) {
         finish(replica, request, LQ_ANSWER_LOST, 0);
     } else {
@@ -238,12 +239,13 @@ static void looked(struct lq_replica *replica, struct lq_request *request)
     finish(replica, request, LQ_ANSWER_FOUND, 0);
 }
 
-/* A lease above the cap. If that befalls the renewal which should prove a grant or another renewal,
- * those took effect all the same. */
-static void too_long(struct lq_replica *replica, struct lq_request *request)
+/* The table refused the command. If that was the renewal which should confirm a grant or another
+ * renewal, those took effect all the same. */
+static void refused(struct lq_replica *replica, struct lq_request *request,
+                    enum lq_answer_kind kind)
 {
     bool is_first = request->backend_state == LQ_HOME_SENT;
-    finish(replica, request, is_first ? LQ_ANSWER_TOO_LONG : LQ_ANSWER_LOST, 0);
+    finish(replica, request, is_first ? kind : LQ_ANSWER_LOST, 0);
 }
 
 /* Whether a request can have this outcome: what the leader sends is not trusted. */
@@ -252,7 +254,7 @@ static bool is_outcome_of(const struct lq_request *request, uint8_t kind)
     bool is_acquire = request->op == LQ_OP_ACQUIRE && request->backend_state == LQ_HOME_SENT;
     bool is_release = request->op == LQ_OP_RELEASE;
     if (request->op == LQ_OP_WHO || request->is_unfit) {
-        return kind == LQ_OUTCOME_LOOKED;
+        return kind == LQ_OUTCOME_LOOKED || kind == LQ_OUTCOME_QUARANTINED;
     }
     switch (kind) {
     case LQ_OUTCOME_GRANTED:
@@ -267,7 +269,10 @@ static bool is_outcome_of(const struct lq_request *request, uint8_t kind)
         return !is_acquire && !is_release;
     case LQ_OUTCOME_NOT_HELD:
         return !is_acquire;
+    case LQ_OUTCOME_UNCHANGED:
+        return request->asked_op == LQ_OP_EXTEND_ONLY;
     case LQ_OUTCOME_TOO_LONG:
+    case LQ_OUTCOME_QUARANTINED:
         return !is_release;
     default:
         return false;
@@ -301,6 +306,7 @@ void lq_home_outcome(struct lq_replica *replica, const struct lq_outcome *outcom
                0);
         break;
     case LQ_OUTCOME_RENEWED:
+    case LQ_OUTCOME_UNCHANGED:
         if (request->op == LQ_OP_ACQUIRE) {
             granted(replica, request, outcome);
         } else {
@@ -314,7 +320,10 @@ void lq_home_outcome(struct lq_replica *replica, const struct lq_outcome *outcom
         looked(replica, request);
         break;
     case LQ_OUTCOME_TOO_LONG:
-        too_long(replica, request);
+        refused(replica, request, LQ_ANSWER_TOO_LONG);
+        break;
+    case LQ_OUTCOME_QUARANTINED:
+        refused(replica, request, request->is_unfit ? LQ_ANSWER_TOO_LONG : LQ_ANSWER_TOO_EARLY);
         break;
     case LQ_OUTCOME_QUEUED:
         request->was_queued = true;

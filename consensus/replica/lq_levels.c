@@ -82,15 +82,45 @@ static bool all_know(struct lq_replica *replica, uint8_t level)
 
 /* ---- Raising. */
 
+/* Whether no client was ever served. */
+static bool is_unused(const struct lq_replica *replica)
+{
+    struct lq_origin_state origin;
+    return !lq_table_next_origin(replica->table, 0, &origin);
+}
+
+uint64_t lq_levels_instance(const struct lq_replica *replica)
+{
+    if (lq_table_level(replica->table) >= 3) {
+        return lq_table_instance(replica->table)->id;
+    }
+    return is_unused(replica) ? 0 : replica->options.cluster;
+}
+
 void lq_replica_set_wall(struct lq_replica *replica, uint64_t wall_us)
 {
     replica->levels.wall_us = wall_us;
 }
 
+/* A cluster that has served keeps the id by which its clients know it already. */
+static struct lq_level_entry entry_for(struct lq_replica *replica, uint8_t level)
+{
+    const struct lq_replica_options *options = &replica->options;
+    struct lq_level_entry entry = {.level = level,
+                                   .token = lq_level_token(replica->levels.wall_us),
+                                   .instance = options->cluster,
+                                   .max_lease_ms = options->caps.lease_ms,
+                                   .time_ms = lq_replica_table_ms(replica)};
+    if (is_unused(replica)) {
+        entry.instance =
+            options->instance != 0 ? options->instance : lq_replica_random(replica, 1, UINT64_MAX);
+    }
+    return entry;
+}
+
 static bool append(struct lq_replica *replica, uint8_t level)
 {
-    struct lq_level_entry entry = {.level = level,
-                                   .token = lq_level_token(replica->levels.wall_us)};
+    struct lq_level_entry entry = entry_for(replica, level);
     struct lq_buffer bytes;
     bool is_taken;
     lq_buffer_init(&bytes);
@@ -122,13 +152,6 @@ enum lq_change_result lq_replica_raise(struct lq_replica *replica)
 }
 
 /* ---- New clusters. */
-
-/* Whether no client was ever served. */
-static bool is_unused(const struct lq_replica *replica)
-{
-    struct lq_origin_state origin;
-    return !lq_table_next_origin(replica->table, 0, &origin);
-}
 
 static bool is_founding(const struct lq_replica *replica)
 {
@@ -162,6 +185,17 @@ static enum lq_level_lack first_lack(struct lq_replica *replica, uint8_t level, 
     return LQ_LACKS_NOTHING;
 }
 
+static uint8_t highest_known(struct lq_replica *replica)
+{
+    uint8_t level = 2;
+    uint32_t node;
+    while (level < replica->options.level_max &&
+           first_lack(replica, level + 1, &node) == LQ_LACKS_NOTHING) {
+        level++;
+    }
+    return level;
+}
+
 /* In each turn of the leader. Turns come: the home asks for its origin again and again. */
 void lq_levels_turn(struct lq_replica *replica)
 {
@@ -178,7 +212,7 @@ void lq_levels_turn(struct lq_replica *replica)
     lack = first_lack(replica, 2, &node);
     if (lack == LQ_LACKS_NOTHING) {
         if (lq_level_token(levels->wall_us) > 0 || waited_ms >= UNKNOWN_MS) {
-            (void)append(replica, 2);
+            (void)append(replica, highest_known(replica));
         }
     } else if (waited_ms >= (lack == LQ_LACKS_RELEASE ? RELEASE_MS : UNKNOWN_MS)) {
         levels->is_settled = true;

@@ -71,6 +71,7 @@ static enum lq_replay_fault apply_commands(struct lq_replay *replay,
         commands.stamp.time_ms < lq_table_counts(replay->table).time_ms) {
         return LQ_REPLAY_COMMANDS;
     }
+    lq_table_record_max_lease(replay->table, commands.stamp.caps.lease_ms);
     do {
         next = read_ahead(replay->table, &commands, &ahead);
         if (commands.level > lq_table_level(replay->table)) {
@@ -111,9 +112,11 @@ static enum lq_replay_fault apply_level(struct lq_replay *replay,
     if (!lq_level_decode(entry->bytes, entry->len, &level) || level.level > LQ_LEVEL_MAX) {
         return LQ_REPLAY_LEVEL;
     }
+    if (LQ_PLANTED(LQ_PLANT_TOKENS_KEPT)) {
+        level.token = 0;
+    }
     if (level.level >= lq_table_level(replay->table)) {
-        lq_table_raise(replay->table, level.level,
-                       LQ_PLANTED(LQ_PLANT_TOKENS_KEPT) ? 0 : level.token);
+        lq_table_raise(replay->table, &level);
     }
     return LQ_REPLAY_OK;
 }

@@ -55,6 +55,7 @@ struct lq_replica_options {
     uint64_t outbox_bytes;      /* commands that wait for their outcome; beyond it requests wait */
     /* A new cluster serves no client before its table time is there; 0: at once. The leader's counts. */
     uint64_t quarantine_ms;
+    uint64_t instance; /* id for a cluster that this node creates: random; 0: drawn from `seed` */
     /* For tests: the highest level that this node knows. A lower one than LQ_LEVEL_MAX makes it behave
      * as a node of an earlier release; lq_recovery_limit does the same for what its disk holds. */
     uint8_t level_max;

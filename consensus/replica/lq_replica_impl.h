@@ -109,6 +109,9 @@ void lq_levels_logged(struct lq_replica *replica, uint64_t first);
 /* An entry that raises the level was applied. */
 void lq_levels_applied(struct lq_replica *replica);
 
+/* The instance id; 0: not known yet. Below level 3 it is the cluster id. */
+uint64_t lq_levels_instance(const struct lq_replica *replica);
+
 /* Whether origins may be opened: not before the first leader of a new cluster has raised its level,
  * or found that it can't, and not in the quarantine of a new cluster. */
 bool lq_levels_may_open(const struct lq_replica *replica);

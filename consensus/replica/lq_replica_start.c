@@ -316,6 +316,7 @@ struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
     take_journal_of(replica, recovery);
     replica->backend.level =
         lq_table_level(replica->table); /* clients may ask before a turn begins */
+    replica->backend.instance = lq_levels_instance(replica);
     lq_cluster_clock_init(&replica->clock, lq_raftlog_last(&replica->log).term,
                           lq_replica_last_stamp(replica), now_ms);
     make_engine(replica);

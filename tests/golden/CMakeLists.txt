@@ -7,7 +7,8 @@ add_executable(golden_messages golden_messages.c)
 target_link_libraries(golden_messages PRIVATE lq_golden lq_protocol)
 set(vectors ${CMAKE_CURRENT_SOURCE_DIR}/requests.json ${CMAKE_CURRENT_SOURCE_DIR}/answers.json
             ${CMAKE_CURRENT_SOURCE_DIR}/requests_probe.json ${CMAKE_CURRENT_SOURCE_DIR}/answers_probe.json
-            ${CMAKE_CURRENT_SOURCE_DIR}/requests_shared.json ${CMAKE_CURRENT_SOURCE_DIR}/answers_shared.json)
+            ${CMAKE_CURRENT_SOURCE_DIR}/requests_shared.json ${CMAKE_CURRENT_SOURCE_DIR}/answers_shared.json
+            ${CMAKE_CURRENT_SOURCE_DIR}/requests_level_3.json ${CMAKE_CURRENT_SOURCE_DIR}/answers_level_3.json)
 set(messages ${CMAKE_CURRENT_SOURCE_DIR}/messages.json ${CMAKE_CURRENT_SOURCE_DIR}/messages_hello.json)
 add_test(NAME golden.protocol COMMAND golden_frames ${vectors})
 add_test(NAME golden.files COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_golden.py ${vectors})

@@ -20,6 +20,7 @@ REQUESTS = {
     "S": (">cIIHQ", ("wait_ms", "lease_ms", "limit", "owner"), "key"),
     "L": (">cIQ", ("lease_ms", "token"), "key"),
     "W": (">cH", ("index",), "key"),
+    "X": (">cIQ", ("lease_ms", "token"), "key"),
 }
 ANSWERS = {
     "A": (">cQQ", ("token", "owner"), "key"),
@@ -33,10 +34,12 @@ ANSWERS = {
     "I": (">cBB", ("level", "ready"), "text"),
     "F": (">cBBQ", ("failed", "reason", "number"), "key"),
     "W": (">cHHHIQI", ("index", "holders", "limit", "waiters", "held", "left"), "key"),
+    "X": (">cQ", ("token",), "key"),
+    "D": (">cQ", ("instance",), None),
 }
 DIRECTIONS = {"request": REQUESTS, "answer": ANSWERS}
 missing = {direction: set(table) for direction, table in DIRECTIONS.items()}  # ops that no file had so far
-LONG = ("owner", "token", "nonce", "number", "held")
+LONG = ("owner", "token", "nonce", "number", "held", "instance")
 MAXIMA = {"limit": 65535, "index": 65535, "holders": 65535}  # u16; those of u32:
 MAXIMA.update(dict.fromkeys(("wait_ms", "lease_ms", "waiters", "left"), (1 << 32) - 1))
 KEY_MAX = 1024

@@ -48,7 +48,8 @@ static struct lq_frame frame_of(const json_t *json)
         .name_len = (uint8_t)json_string_length(name),
         .token = number_of(json, "token"),
         /* a frame has one of these, if any */
-        .owner = number_of(json, "owner") | number_of(json, "nonce") | number_of(json, "number"),
+        .owner = number_of(json, "owner") | number_of(json, "nonce") | number_of(json, "number") |
+                 number_of(json, "instance"),
     };
     if (key == NULL) {
         key = json_object_get(json, "text");

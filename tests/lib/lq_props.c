@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-const struct lq_direction lq_requests = {"request", "ARKCPISLW", lq_request_decode,
+const struct lq_direction lq_requests = {"request", "ARKCPISLWX", lq_request_decode,
                                          lq_request_encode};
-const struct lq_direction lq_answers = {"answer", "ARTBNKPEIFW", lq_answer_decode,
+const struct lq_direction lq_answers = {"answer", "ARTBNKPEIFWXD", lq_answer_decode,
                                         lq_answer_encode};
 
 /* ---- Drawing frames. */
@@ -84,7 +84,7 @@ struct lq_frame lq_props_draw(const struct lq_direction *direction, struct lq_ra
         frame.limit = (uint16_t)draw_u64(rand);
         frame.wait_ms = (uint32_t)draw_u64(rand);
     }
-    if (op == 'S' || op == 'L') {
+    if (op == 'S' || op == 'L' || (op == 'X' && asks)) {
         frame.lease_ms = (uint32_t)draw_u64(rand);
     }
     if (op == 'W') {
@@ -99,13 +99,13 @@ struct lq_frame lq_props_draw(const struct lq_direction *direction, struct lq_ra
         frame.name_len = (uint8_t)(lq_rand_below(rand, 3) == 0 ? 0 : strlen(client_name));
         frame.name = frame.name_len == 0 ? NULL : (const uint8_t *)client_name;
     }
-    if (strchr("ACPTBFS", op) != NULL) {
+    if (strchr("ACPTBFSD", op) != NULL) {
         frame.owner = draw_u64(rand);
     }
-    if (op == 'R' || op == 'K' || op == 'N' || op == 'L' || (op == 'A' && !asks)) {
+    if (strchr("RKNLX", op) != NULL || (op == 'A' && !asks)) {
         frame.token = draw_u64(rand);
     }
-    if (op != 'P') {
+    if (op != 'P' && op != 'D') {
         frame.key_len = draw_key(rand, op == 'E' || op == 'I' ? 0 : 1, ret_key);
     }
     return frame;

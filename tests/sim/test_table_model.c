@@ -252,7 +252,7 @@ static void raise(struct run *run)
     uint64_t token = run->draw.model.last_token + lq_rand_below(&run->draw.rand, 100) - 50;
     sim_model_raise(&run->draw.model, token);
     for (int i = 0; i < 2; i++) {
-        lq_table_raise(run->tables[i], 2, token);
+        lq_table_raise(run->tables[i], &(struct lq_level_entry){.level = 2, .token = token});
         LQ_HOT_ASSERT(lq_table_level(run->tables[i]) == 2);
     }
 }

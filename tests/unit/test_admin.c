@@ -154,7 +154,7 @@ START_TEST(status_has_all_that_the_view_has)
         "null, 'match_index': 0, 'full': false, 'queued_bytes': 0, 'sent_bytes': 0, "
         "'received_bytes': 0}], 'forming': [{'node': 1, 'met': true, 'reason': ''}, "
         "{'node': 2, 'met': false, 'reason': 'Connection refused'}], 'level': {'active': 45, "
-        "'highest': 2, 'not_ready': [{'node': 2, 'reason': 'it runs an earlier release'}, "
+        "'highest': 3, 'not_ready': [{'node': 2, 'reason': 'it runs an earlier release'}, "
         "{'node': 3, 'reason': 'it was not linked since this node started'}]}}");
     json_decref(json);
     rig_close(&rig);

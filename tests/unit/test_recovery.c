@@ -475,7 +475,7 @@ START_TEST(what_a_later_release_wrote_is_left_to_it)
         put_entry_of(2, 1, LQ_ENTRY_LAST + 1, something, sizeof something);
     } else {
         uint8_t level = _i == 1 ? LQ_LEVEL_MAX + 1 : LQ_LEVEL_MAX;
-        lq_level_put(&bytes, &(struct lq_level_entry){.level = level, .token = 7});
+        lq_level_put(&bytes, &(struct lq_level_entry){.level = level, .token = 7, .instance = 9});
         put_entry_of(2, 1, LQ_ENTRY_LEVEL, bytes.bytes, (uint32_t)bytes.len);
     }
     if (_i == 2) {

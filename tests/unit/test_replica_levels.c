@@ -192,7 +192,7 @@ START_TEST(an_operator_raises_the_level_once_all_are_ready)
     ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_STARTED);
     ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 100);
-    ck_assert(all_at(2));
+    ck_assert(all_at(LQ_LEVEL_MAX));
     ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_DONE);
     lq_nodes_advance(&nodes, 12000); /* the lease of the first lock is over */
     ck_assert_uint_gt(first_token(2), LQ_NODES_WALL_US);
@@ -257,7 +257,7 @@ START_TEST(a_level_that_was_not_committed_is_taken_back)
     lq_nodes_lead(&nodes, old);
     ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_STARTED); /* not: under way already */
     lq_nodes_advance(&nodes, 100);
-    ck_assert(all_at(2));
+    ck_assert(all_at(LQ_LEVEL_MAX));
 }
 END_TEST
 
@@ -319,7 +319,7 @@ START_TEST(no_entry_is_applied_ahead_of_its_level)
     entry.check = lq_journal_entry_check(2, 1, entry.type, bytes.bytes, bytes.len);
     ck_assert_int_eq(lq_replay_entry(&replay, 2, &entry), LQ_REPLAY_LEVEL);
     ck_assert_uint_eq(lq_table_counts(table).time_ms, 0);
-    lq_table_raise(table, 2, 0);
+    lq_table_raise(table, &(struct lq_level_entry){.level = 2});
     ck_assert_int_eq(lq_replay_entry(&replay, 2, &entry), LQ_REPLAY_OK);
     lq_replay_done(&replay);
     lq_buffer_done(&bytes);
@@ -358,7 +358,7 @@ START_TEST(the_level_outlives_a_restart)
         lq_nodes_kill(&nodes, id);
     }
     lq_nodes_form(&nodes, 3);
-    ck_assert(all_at(2));
+    ck_assert(all_at(LQ_LEVEL_MAX));
     ck_assert_uint_eq(first_token(1), LQ_NODES_WALL_US + 2);
     if (_i == 1) {
         an_earlier_release_refuses(1);

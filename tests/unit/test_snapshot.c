@@ -160,7 +160,7 @@ static void raise(struct bench *bench)
 {
     for (int i = 0; i < 2; i++) {
         if (bench->tables[i] != NULL) {
-            lq_table_raise(bench->tables[i], 2, 0);
+            lq_table_raise(bench->tables[i], &(struct lq_level_entry){.level = 2});
         }
     }
 }

@@ -67,7 +67,7 @@ static uint64_t digest_at_2(const char *words)
     struct lq_table_rig rig;
     uint64_t digest;
     lq_table_rig_init(&rig);
-    lq_table_raise(rig.table, 2, 0);
+    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
     (void)lq_table_rig_do(&rig, words);
     digest = lq_table_digest(rig.table);
     lq_table_rig_done(&rig);

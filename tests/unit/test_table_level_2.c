@@ -47,21 +47,22 @@ START_TEST(a_raise_changes_no_lock)
     DO("A 1 0 5 1 a; A 2 9 5 2 a", "1/1 granted 1; 2/1 queued");
     before_bytes = size();
     ck_assert_uint_eq(lq_table_level(rig.table), 1);
-    lq_table_raise(rig.table, 2, 100);
+    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2, .token = 100});
     ck_assert_uint_eq(lq_table_level(rig.table), 2);
     ck_assert_uint_eq(size(), before_bytes);
     ck_assert_uint_eq(lq_table_digest(rig.table), lq_table_digest_recomputed(rig.table));
     ck_assert_uint_eq(holder("a").granted_ms, LQ_NEVER);
     DO("K 1 5 1 a; R 1 1 a", "1/2 renewed; 1/3 released; 2/1 granted 101");
     ck_assert_uint_eq(holder("a").granted_ms, 1000);
-    lq_table_raise(rig.table, 2, 7); /* tokens never fall */
+    lq_table_raise(rig.table,
+                   &(struct lq_level_entry){.level = 2, .token = 7}); /* tokens never fall */
     DO("R 1 101 a; A 1 0 5 1 a", "1/4 released; 1/5 granted 102");
 }
 END_TEST
 
 START_TEST(leases_are_rounded_up)
 {
-    lq_table_raise(rig.table, 2, 0);
+    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
     DO("S 1 0 1001 1 1 a", "1/1 granted 1");
     ck_assert_uint_eq(rig.outcomes.items[0].lease_ms, 1008);
     ck_assert_uint_eq(holder("a").end_ms, 1000 + 1008 + 1);
@@ -78,7 +79,7 @@ END_TEST
 
 START_TEST(the_cap_on_leases)
 {
-    lq_table_raise(rig.table, 2, 0);
+    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
     rig.stamp.caps.lease_ms = 60001;
     DO("S 1 0 60002 1 1 a; S 1 0 60001 1 1 a; S 1 0 60002 1 1 a; S 1 9 60002 1 1 a",
        "1/1 too long; 1/2 granted 1; 1/3 too long; 1/4 too long");
@@ -90,7 +91,7 @@ END_TEST
 
 START_TEST(names_follow_their_acquire)
 {
-    lq_table_raise(rig.table, 2, 0);
+    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
     DO("I web-1; A 1 0 5 1 a; I web-2; A 1 9 5 1 a; I web-3; K 1 5 1 a; A 1 0 5 1 b",
        "1/1 granted 1; 1/2 queued; 1/3 renewed; 1/4 granted 2");
     assert_name("a", "web-1");
@@ -104,7 +105,7 @@ END_TEST
 START_TEST(a_name_weighs_once)
 {
     uint64_t plain_bytes = LQ_LOCK_BYTES + 1, name_bytes = LQ_NAME_BYTES + 5;
-    lq_table_raise(rig.table, 2, 0);
+    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
     DO("I web-1; A 1 0 5 1 a; A 1 0 5 1 b", "1/1 granted 1; 1/2 granted 2");
     ck_assert_uint_eq(size(), 2 * plain_bytes + name_bytes);
     DO("A 1 9 5 1 b; R 1 2 b; R 1 1 a", "1/3 queued; 1/4 released; 1/3 granted 3; 1/5 released");
@@ -121,7 +122,7 @@ END_TEST
 START_TEST(many_names)
 {
     char words[64];
-    lq_table_raise(rig.table, 2, 0);
+    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
     for (unsigned i = 0; i < 3000; i++) {
         (void)snprintf(words, sizeof words, "I client-%u; A 1 0 5 1 %u", i * 7 % 1000, i);
         (void)lq_table_rig_do(&rig, words);

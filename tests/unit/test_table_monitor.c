@@ -23,7 +23,7 @@ static void on_loss(void *context, const struct lq_event *event)
 static void setup(void)
 {
     lq_table_rig_init(&rig);
-    lq_table_raise(rig.table, 2, 0);
+    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
     lq_monitor_init(&monitor, LQ_HISTORY_BYTES_MIN);
     lq_monitor_attach(&monitor, rig.table, (struct lq_gap){.kind = LQ_GAP_START, .index = 7});
     monitor.index = 8;

@@ -12,7 +12,7 @@ static struct lq_table_rig rig;
 static void setup(void)
 {
     lq_table_rig_init(&rig);
-    lq_table_raise(rig.table, 2, 0);
+    lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
 }
 
 static void teardown(void)

@@ -321,6 +321,8 @@ void serve(int index, const struct lq_frame *frame)
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
     case LQ_OP_NOT_HELD:
+    case LQ_OP_EXTEND_ONLY:
+    case LQ_OP_INSTANCE:
     case LQ_OP_ERROR:
     case LQ_OP_FAILED:
         ck_abort_msg("no such request");

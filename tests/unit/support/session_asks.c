@@ -183,6 +183,8 @@ static bool is_answer_to(const struct lq_asks *asks, const struct lq_ask *ask,
     case LQ_OP_INFO:
     case LQ_OP_SHARE:
     case LQ_OP_EXTEND:
+    case LQ_OP_EXTEND_ONLY:
+    case LQ_OP_INSTANCE:
         break;
     }
     return false;

@@ -51,7 +51,9 @@ static struct lq_frame request_of(const char **at)
         key(at, &frame);
         break;
     case LQ_OP_PING:
-        frame.owner = strncmp(*at, " probe", 6) == 0 ? LQ_PROBE_NONCE : 0;
+        frame.owner = strncmp(*at, " probe3", 7) == 0  ? LQ_PROBE_3_NONCE
+                      : strncmp(*at, " probe", 6) == 0 ? LQ_PROBE_NONCE
+                                                       : 0;
         frame.owner = frame.owner == 0 ? lq_words_number(at) : frame.owner;
         *at += strcspn(*at, ";");
         break;
@@ -66,6 +68,7 @@ static struct lq_frame request_of(const char **at)
         key(at, &frame);
         break;
     case LQ_OP_EXTEND:
+    case LQ_OP_EXTEND_ONLY:
         frame.lease_ms = (uint32_t)lq_words_number(at);
         frame.token = lq_words_number(at);
         key(at, &frame);
@@ -79,6 +82,7 @@ static struct lq_frame request_of(const char **at)
     case LQ_OP_NOT_HELD:
     case LQ_OP_ERROR:
     case LQ_OP_FAILED:
+    case LQ_OP_INSTANCE:
         LQ_CHECK(false && "the op of a request");
     }
     return frame;
@@ -170,14 +174,20 @@ static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answe
     case LQ_OP_RELEASE:
     case LQ_OP_RENEW:
     case LQ_OP_NOT_HELD:
+    case LQ_OP_EXTEND_ONLY:
         write_words(text, "%c %" PRIu64 " %.*s", answer->op, answer->token, len, start);
         break;
     case LQ_OP_PING:
         if (answer->owner == LQ_PROBE_NONCE) {
             write_words(text, "P probe");
+        } else if (answer->owner == LQ_PROBE_3_NONCE) {
+            write_words(text, "P probe3");
         } else {
             write_words(text, "P %" PRIu64, answer->owner);
         }
+        break;
+    case LQ_OP_INSTANCE:
+        write_words(text, "D %" PRIu64, answer->owner);
         break;
     case LQ_OP_INFO:
         write_words(text, "I %u %u %.*s", answer->level, answer->ready, len, start);

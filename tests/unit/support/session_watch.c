@@ -141,6 +141,8 @@ static const char *check_answer(struct lq_watch *watch, struct watched *watched,
     case LQ_OP_FAILED:
     case LQ_OP_SHARE:
     case LQ_OP_EXTEND:
+    case LQ_OP_EXTEND_ONLY:
+    case LQ_OP_INSTANCE:
         break;
     case LQ_OP_WHO:
         return answer->index < answer->holders && answer->holders > answer->limit
