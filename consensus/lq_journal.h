@@ -55,7 +55,8 @@ struct lq_journal_record {
 uint64_t lq_journal_entry_check(uint64_t index, uint64_t term, uint8_t type, const uint8_t *bytes,
                                 size_t len);
 
-/* The longest payload of an entry that fits into a batch of segments of this size. */
+/* The longest payload of an entry that fits into a segment of this size. A longer entry gets a larger
+ * segment of its own. */
 size_t lq_journal_entry_max(uint64_t segment_bytes);
 
 /* ---- What the records add up to. The writer and the scan fold records in the same way. */
@@ -256,7 +257,7 @@ void lq_journal_done(struct lq_journal *journal);
 
 /* Adds a record to the batch that is being gathered and copies its bytes. Returns false, and
  * changes nothing, when the batch is as large as a segment can take: finish it first. A batch that
- * holds nothing takes any record, entries up to lq_journal_entry_max. Records must make sense after
+ * holds nothing takes any record, also one above lq_journal_entry_max. Records must make sense after
  * those before (indexes without a gap, terms that do not decrease, one vote per term, ...): a TERM
  * goes ahead of entries of that term. */
 bool lq_journal_put(struct lq_journal *journal, const struct lq_journal_record *record);
@@ -274,10 +275,14 @@ bool lq_journal_finish(struct lq_journal *journal, struct lq_journal_write *ret_
  * used again: the node stops. */
 void lq_journal_durable(struct lq_journal *journal);
 
+/* The size of the next segment's file: `segment_bytes`, or more if the batch that is being gathered is
+ * one oversized entry. Constant from a failed lq_journal_finish to lq_journal_begin_segment. */
+uint64_t lq_journal_next_segment_bytes(const struct lq_journal *journal);
+
 /* Begins the next segment while nothing is in flight. `salt` is random and not 0. The caller, in
  * this order:
- *   1. has a file of `segment_bytes`, allocated and zero, under a name that is no segment's; only
- *      this can fail for want of room, so it comes before the call;
+ *   1. has a file of lq_journal_next_segment_bytes, allocated and zero, under a name that is no
+ *      segment's; only this can fail for want of room, so it comes before the call;
  *   2. writes `ret_header` to it and makes it durable;
  *   3. renames it to the name of segment ret_header->number and makes the directory durable;
  *   4. writes `ret_seal` to segment ret_seal->number and makes it durable (len 0: there is none);

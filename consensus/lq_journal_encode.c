@@ -103,9 +103,8 @@ bool lq_journal_put(struct lq_journal *journal, const struct lq_journal_record *
     struct lq_journal_batch *batch = &journal->gathering;
     uint8_t head[LQ_RECORD_HEAD];
     size_t head_len = lq_journal_record_write(record, head);
-    size_t room = lq_batch_body_max(journal->segment_bytes) - batch->used;
-    if (record->len > room || head_len > room - record->len) {
-        LQ_CHECK(!lq_journal_is_empty(journal));
+    uint64_t used = (uint64_t)batch->used + head_len + record->len;
+    if (used > lq_batch_body_max(journal->segment_bytes) && !lq_journal_is_empty(journal)) {
         return false;
     }
     LQ_CHECK(lq_journal_state_fold(&journal->state, record) == LQ_JOURNAL_OK);
@@ -174,11 +173,18 @@ static struct lq_journal_write seal_segment(struct lq_journal *journal, uint64_t
     return sector_write(seal.number, lq_segment_data_end(journal->segment.bytes), journal->seal);
 }
 
+uint64_t lq_journal_next_segment_bytes(const struct lq_journal *journal)
+{
+    uint64_t needed = lq_batch_bytes(journal->gathering.used) + 2 * LQ_SECTOR; /* header, seal */
+    LQ_CHECK(needed <= LQ_JOURNAL_SEGMENT_MAX);
+    return needed > journal->segment_bytes ? needed : journal->segment_bytes;
+}
+
 void lq_journal_begin_segment(struct lq_journal *journal, uint64_t salt,
                               struct lq_journal_write *ret_header,
                               struct lq_journal_write *ret_seal)
 {
-    struct lq_journal_header header = {.segment_bytes = journal->segment_bytes,
+    struct lq_journal_header header = {.segment_bytes = lq_journal_next_segment_bytes(journal),
                                        .cluster = journal->cluster,
                                        .node = journal->node,
                                        .number = journal->segment.number + 1,

@@ -121,9 +121,9 @@ static void fly(struct lq_store *store)
 {
     struct lq_journal_write write;
     if (!lq_journal_finish(&store->journal, &write)) {
+        uint64_t len = lq_journal_next_segment_bytes(&store->journal);
         store->state = LQ_STORE_ALLOCATING;
-        lq_effects_put(store->effects, &(struct lq_effect){.kind = LQ_EFFECT_ALLOCATE,
-                                                           .len = store->journal.segment_bytes});
+        lq_effects_put(store->effects, &(struct lq_effect){.kind = LQ_EFFECT_ALLOCATE, .len = len});
         return;
     }
     store->state = LQ_STORE_WRITING;

@@ -129,7 +129,7 @@ static void begin_segment(struct lq_journal *journal, struct files *files)
     if (seal.len > 0) {
         memcpy(newest(files) + seal.offset, seal.bytes, seal.len);
     }
-    memcpy(add_file(files, header.number, (size_t)journal->segment_bytes), header.bytes,
+    memcpy(add_file(files, header.number, (size_t)journal->segment.bytes), header.bytes,
            header.len);
 }
 

@@ -235,6 +235,29 @@ START_TEST(a_batch_is_at_most_a_segment)
 }
 END_TEST
 
+/* A leader with larger segments makes such entries. */
+START_TEST(an_oversized_entry_gets_a_larger_segment)
+{
+    size_t most = lq_journal_entry_max(LQ_JOURNAL_SEGMENT_MIN);
+    struct rig rig;
+    rig_init(&rig, LQ_JOURNAL_SEGMENT_MIN, 0);
+    rig_put_term(&rig, 1, 0);
+    rig_flush(&rig);
+    rig_append(&rig, most + 1);
+    ck_assert(!rig_try(&rig, (struct lq_journal_record){.kind = LQ_JOURNAL_BOOT, .boot = 1}));
+    ck_assert_uint_eq(lq_journal_next_segment_bytes(&rig.journal),
+                      LQ_JOURNAL_SEGMENT_MIN + LQ_SECTOR);
+    rig_flush(&rig);
+    check_all(&rig);
+    rig_append(&rig, 1);
+    ck_assert_uint_eq(lq_journal_next_segment_bytes(&rig.journal), LQ_JOURNAL_SEGMENT_MIN);
+    rig_flush(&rig);
+    ck_assert_uint_eq(rig.files.n, 3);
+    check_all(&rig);
+    rig_done(&rig);
+}
+END_TEST
+
 /* Entries of random sizes in batches of random sizes, a batch gathering while one is in flight. */
 START_TEST(random_batches_come_back)
 {
@@ -455,6 +478,7 @@ int main(void)
     tcase_add_test(tcase, a_batch_takes_as_many_sectors_as_it_needs);
     tcase_add_test(tcase, a_batch_goes_to_the_next_segment_when_it_does_not_fit);
     tcase_add_test(tcase, a_batch_is_at_most_a_segment);
+    tcase_add_test(tcase, an_oversized_entry_gets_a_larger_segment);
     tcase_add_loop_test(tcase, random_batches_come_back, 0, 20);
     tcase_add_test(tcase, gathering_needs_no_memory_once_warm);
     tcase_add_test(tcase, old_segments_go_once_a_mark_covers_them);
