@@ -261,16 +261,22 @@ static void cancel(struct lq_apply *apply, const struct lq_origin *origin)
     }
 }
 
-/* The grant that an EXPIRE ends: it names the token, and the lease was not renewed meanwhile. */
+/* The grant that an EXPIRE ends: it names the token, and the lease was not renewed meanwhile. From
+ * level 3 on, the token is only a hint: the command ends whichever leases of its key are over. */
 static struct lq_grant *find_expired(const struct lq_apply *apply, struct lq_lock *lock)
 {
     struct lq_grant *grant = find_grant(apply, lock);
     if (LQ_PLANTED(LQ_PLANT_EXPIRE_ANY_TOKEN) && lock != NULL && grant == NULL) {
         return lq_grant_first(lock);
     }
-    if (grant == NULL || LQ_PLANTED(LQ_PLANT_EXPIRE_EARLY)) {
+    if (grant != NULL &&
+        (grant->lease.end_ms <= apply->stamp->time_ms || LQ_PLANTED(LQ_PLANT_EXPIRE_EARLY))) {
         return grant;
     }
+    if (lock == NULL || apply->table->level < 3 || LQ_PLANTED(LQ_PLANT_EXPIRE_FIRST_ONLY)) {
+        return NULL;
+    }
+    grant = lock->is_shared ? lq_crowd_ends_first(lock->crowd) : &lock->grant;
     return grant->lease.end_ms <= apply->stamp->time_ms ? grant : NULL;
 }
 

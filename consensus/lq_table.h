@@ -152,6 +152,19 @@ bool lq_table_due(const struct lq_table *table, enum lq_which which, uint64_t ti
 bool lq_table_key_due(const struct lq_table *table, const uint8_t *key, size_t key_len,
                       uint64_t time_ms, struct lq_command *ret_expire);
 
+/* Holders of one key whose lease has ended, the earliest first. */
+#define LQ_EXPIRED_LISTED 16
+
+struct lq_expired {
+    uint64_t tokens[LQ_EXPIRED_LISTED];
+    size_t n;
+    bool has_more; /* than are listed */
+};
+
+/* Lists those whose lease has ended at `time_ms`. The cost does not depend on how many there are. */
+void lq_table_key_expired(const struct lq_table *table, const uint8_t *key, size_t key_len,
+                          uint64_t time_ms, struct lq_expired *ret_expired);
+
 /* Calls `visit` with the EXPIREs of locks whose lease has ended at `time_ms`, at most `max` of
  * them, and returns for how many; changes nothing. The order is a function of the state; when there
  * are more than `max`, leases of every length have their share. A key stays valid until the next

@@ -62,6 +62,24 @@ bool lq_table_key_due(const struct lq_table *table, const uint8_t *key, size_t k
     return lock != NULL && due(lq_grant_ends_first(lock), time_ms, ret_expire);
 }
 
+void lq_table_key_expired(const struct lq_table *table, const uint8_t *key, size_t key_len,
+                          uint64_t time_ms, struct lq_expired *ret_expired)
+{
+    const struct lq_lock *lock = lock_of(table, key, key_len);
+    struct lq_heap_node *nodes[LQ_EXPIRED_LISTED + 1];
+    size_t n = 0;
+    if (lock != NULL && lock->is_shared) {
+        n = lq_heap_up_to(&lock->crowd->ends, time_ms, nodes, LQ_EXPIRED_LISTED + 1);
+        for (size_t i = 0; i < n && i < LQ_EXPIRED_LISTED; i++) {
+            ret_expired->tokens[i] = LQ_CONTAINER(nodes[i], struct lq_sharer, by_end)->grant.token;
+        }
+    } else if (lock != NULL && lock->grant.lease.end_ms <= time_ms) {
+        ret_expired->tokens[n++] = lock->grant.token;
+    }
+    ret_expired->has_more = n > LQ_EXPIRED_LISTED;
+    ret_expired->n = ret_expired->has_more ? LQ_EXPIRED_LISTED : n;
+}
+
 /* What is handed through to a caller's function. */
 struct due_visit {
     void (*visit)(void *context, const struct lq_command *expire);

@@ -55,6 +55,10 @@
 /* Largest encoded command: a FORCE_RELEASE with the longest name, reason and key. */
 #define LQ_COMMAND_MAX (13 + 2 * LQ_NAME_MAX + LQ_KEY_MAX)
 
+/* No command with a key of that length is longer than this; an EXPIRE or ADMIT, than the second. */
+#define LQ_COMMAND_BYTES(key_len) (LQ_COMMAND_MAX - LQ_KEY_MAX + (size_t)(key_len))
+#define LQ_EXPIRE_BYTES(key_len)  (11 + (size_t)(key_len))
+
 enum lq_segment_kind {
     LQ_SEGMENT_ORIGIN = 1,
     LQ_SEGMENT_LEADER = 2,

@@ -155,3 +155,22 @@ uint64_t lq_heap_first_ms(const struct lq_heap *heap)
 {
     return heap->count == 0 ? LQ_NEVER : entry(heap, 0)->at_ms;
 }
+
+/* A breadth-first walk, with the result as its queue. */
+size_t lq_heap_up_to(const struct lq_heap *heap, uint64_t at_ms, struct lq_heap_node **ret_nodes,
+                     size_t max)
+{
+    size_t n = 0;
+    if (max > 0 && heap->count > 0 && entry(heap, 0)->at_ms <= at_ms) {
+        ret_nodes[n++] = entry(heap, 0)->node;
+    }
+    for (size_t parent = 0; parent < n; parent++) {
+        size_t first = CHILDREN * ret_nodes[parent]->place + 1;
+        for (size_t i = first; i < first + CHILDREN && i < heap->count && n < max; i++) {
+            if (entry(heap, i)->at_ms <= at_ms) {
+                ret_nodes[n++] = entry(heap, i)->node;
+            }
+        }
+    }
+    return n;
+}

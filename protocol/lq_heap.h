@@ -53,6 +53,11 @@ struct lq_heap_node *lq_heap_first(const struct lq_heap *heap);
 /* The smallest time, or LQ_NEVER. */
 uint64_t lq_heap_first_ms(const struct lq_heap *heap);
 
+/* Fills `ret_nodes` with members whose time is at most `at_ms`, `max` of them at most, and returns how
+ * many. The first has the smallest time. Takes time in proportion to the result. */
+size_t lq_heap_up_to(const struct lq_heap *heap, uint64_t at_ms, struct lq_heap_node **ret_nodes,
+                     size_t max);
+
 static inline bool lq_heap_holds(const struct lq_heap_node *node)
 {
     return node->place != LQ_HEAP_OUT;

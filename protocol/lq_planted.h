@@ -30,7 +30,11 @@ enum lq_planted_fault {
     LQ_PLANT_LIMIT_FORGOTTEN = 22, /* after a cancel, waiters come in beyond the limit */
     LQ_PLANT_LEVEL_EARLY = 23,     /* entries have the form of level 2 before it is raised */
     LQ_PLANT_TOKENS_KEPT = 24,     /* the raise of the level lifts no tokens */
-    LQ_PLANT_LAST = LQ_PLANT_TOKENS_KEPT,
+    LQ_PLANT_ENTRY_UNBOUNDED = 25, /* EXPIRE commands inflate an entry beyond a segment */
+    LQ_PLANT_SEGMENT_FIXED = 26,   /* a node stops at an entry that exceeds its segments */
+    LQ_PLANT_EXPIRE_FIRST_ONLY = 27,   /* EXPIRE depends on the sharer whose lease ends first */
+    LQ_PLANT_EXPIRE_APPLIED_ONLY = 28, /* the leader overlooks leases in uncommitted entries */
+    LQ_PLANT_LAST = LQ_PLANT_EXPIRE_APPLIED_ONLY,
 };
 
 #ifdef LOQUET_PLANTED

@@ -127,7 +127,7 @@ static const struct lq_option options[] = {
     SWITCH("disk-thread", LQ_GROUP_CLUSTER, false, disk_thread,
            "have a thread write the journal, as where io_uring is not allowed"),
     BYTES("entry-bytes", LQ_GROUP_CLUSTER, "64K", 1024, UINT64_C(1) << 20, entry_bytes,
-          "most commands that go into one log entry; the same at all nodes"),
+          "most commands that go into one log entry; the leader's value counts"),
     NUMBER("snapshot-entries", "N", LQ_GROUP_CLUSTER, "262144", 1, COUNT_MAX, snapshot_entries,
            "log entries after which a snapshot is taken"),
     BYTES("snapshot-bytes", LQ_GROUP_CLUSTER, "64M", 4096, BYTES_MAX, snapshot_bytes,

@@ -41,7 +41,8 @@ void lq_lead_begin(struct lq_replica *replica)
     lead->is_leading = true;
     lead->is_ready = false;
     lead->first_index = lead->proposed = lead->ended_ms = 0;
-    lead->expires_index = lead->admits_index = 0;
+    lead->expires_index = lead->admits_index = lead->barrier_index = 0;
+    lead->is_own_first = false;
     lead->n_gathered = lead->n_entered = 0;
     lead->n_cursors = lead->n_orders = 0;
     lq_reach_begin(replica);
@@ -164,6 +165,7 @@ static void gather(struct lq_lead *lead, const uint8_t *bytes, size_t len)
     struct lq_piece *piece = lq_malloc(sizeof *piece + len);
     piece->len = len;
     memcpy(piece->bytes, bytes, len);
+    LQ_CHECK(lq_segment_open(&piece->rest, piece->bytes, len));
     lq_list_init(&piece->in_gathered);
     lq_list_append(&lead->gathered, &piece->in_gathered);
     lead->gathered_bytes += len;

@@ -12,6 +12,7 @@
 /* A segment of an origin that waits for its entry. */
 struct lq_piece {
     struct lq_list in_gathered;
+    struct lq_commands rest; /* the commands that are in no entry yet */
     size_t len;
     uint8_t bytes[];
 };

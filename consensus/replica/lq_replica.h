@@ -48,7 +48,7 @@ struct lq_replica_options {
     uint32_t election_ms;       /* silence before an election: this to twice this */
     uint32_t origin_timeout_ms; /* a silent node's waiters leave the queues after this */
     uint64_t segment_bytes;     /* of journal files */
-    uint32_t entry_bytes;       /* of commands in one entry; the same at all nodes */
+    uint32_t entry_bytes;       /* of clients' commands in one entry */
     uint64_t snapshot_entries;  /* entries between two snapshots */
     uint64_t snapshot_bytes;    /* or bytes of entries */
     uint64_t trailing_entries;  /* kept behind a snapshot, for followers that lag a little */

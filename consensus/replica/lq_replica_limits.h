@@ -15,6 +15,9 @@
 #define LQ_INFLIGHT_PAUSE_MS 20
 #define LQ_INFLIGHT_SLOW_MAX 64
 
+/* The largest entry of commands, however large journal segments are: half of a message between nodes. */
+#define LQ_ENTRY_MAX (UINT32_C(2) << 20)
+
 /* Tokens that a leader remembers while it puts an entry together: those whose lease it has ended.
  */
 #define LQ_EXPIRED_PLACES 256

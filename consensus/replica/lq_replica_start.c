@@ -118,11 +118,9 @@ static void on_entries(void *context, uint64_t first)
                                            .term = entry->term,
                                            .check = entry->check,
                                            .bytes = entry->bytes};
-        if (entry->len > lq_journal_entry_max(replica->options.segment_bytes)) {
-            lq_replica_stop(replica,
-                            "an entry of %u bytes does not fit into a journal segment: "
-                            "make segments as large as on the other nodes",
-                            entry->len);
+        if ((LQ_PLANTED(LQ_PLANT_SEGMENT_FIXED) || LQ_PLANTED(LQ_PLANT_ENTRY_UNBOUNDED)) &&
+            entry->len > lq_journal_entry_max(replica->options.segment_bytes)) {
+            lq_replica_stop(replica, "an entry of %u bytes exceeds a journal segment", entry->len);
             return;
         }
         (void)lq_store_put(&replica->store, &record);
@@ -286,10 +284,8 @@ static void begin_raft(struct lq_replica *replica, const struct lq_recovery_fact
     lq_replica_start_engine(replica, tail.term, tail.vote);
 }
 
-/* An entry holds segments of at most entry_bytes, or one that is a little larger, and as much again
- * of expiries, and of waiters let in. Where each of its commands meets a lease that is over, a segment of an origin grows
- * to eight times its bytes; it has at most half of entry_bytes. All of it must fit into a segment
- * of the journal. */
+/* Keeps entries small beside a journal segment, so that segments fill well and the leader rarely has
+ * to split a parcel. The hard limit of an entry is in lq_propose.c. */
 static void limit_entries(struct lq_replica_options *options)
 {
     size_t most = lq_journal_entry_max(options->segment_bytes) / 8;

@@ -172,10 +172,12 @@ struct lq_lead {
     uint64_t first_index; /* of this term's first entry, 0: not proposed yet */
     uint64_t proposed;    /* index of the latest entry of ours */
     uint64_t proposed_ms;
-    uint64_t pause_ms;       /* to be left between two entries */
-    uint64_t expires_index;  /* of the latest entry with ends of leases that nobody met */
-    uint64_t admits_index;   /* of the latest entry that lets waiters in */
-    uint64_t ended_ms;       /* leases that were over then are to be ended; 0: none */
+    uint64_t pause_ms;      /* to be left between two entries */
+    uint64_t expires_index; /* of the latest entry with ends of leases that nobody met */
+    uint64_t admits_index;  /* of the latest entry that lets waiters in */
+    uint64_t barrier_index; /* nothing is proposed until this entry is applied (lq_expiry.h) */
+    bool is_own_first; /* EXPIRE or ADMIT found no room: the next entry has no client commands */
+    uint64_t ended_ms; /* leases that were over then are to be ended; 0: none */
     uint64_t ended_behind;   /* once this number of segments were put into entries */
     struct lq_list gathered; /* struct lq_piece: segments of origins, in the order in which they
                                 came */

@@ -4,26 +4,23 @@
 #include "sim_checks_impl.h"
 
 #include <inttypes.h>
-#include <string.h>
 
-static bool is_met(const struct sim_handover *last, const struct lq_command *command)
+static bool has_key_of(const struct sim_handover *last, const struct lq_command *command)
 {
-    return (command->type == LQ_COMMAND_ACQUIRE || command->type == LQ_COMMAND_RELEASE ||
-            command->type == LQ_COMMAND_LOOK) &&
-           command->key_len == last->key_len && memcmp(command->key, last->key, last->key_len) == 0;
+    return command->key_len > 0 && sim_key_of(command->key, command->key_len) == last->key;
 }
 
 static void note(struct sim_handovers *handovers, const struct lq_command *expire,
                  const struct lq_outcome *granted)
 {
     struct sim_handover *handover;
-    if (handovers->n == SIM_HANDOVERS || expire->key_len > sizeof handover->key) {
+    if (handovers->n == SIM_HANDOVERS) {
         return;
     }
     handover = &handovers->items[handovers->n++];
-    *handover = (struct sim_handover){
-        .origin = granted->origin, .seq = granted->seq, .key_len = expire->key_len};
-    memcpy(handover->key, expire->key, expire->key_len);
+    *handover = (struct sim_handover){.origin = granted->origin,
+                                      .seq = granted->seq,
+                                      .key = sim_key_of(expire->key, expire->key_len)};
     handovers->n_new++;
 }
 
@@ -36,10 +33,12 @@ void sim_handover_command(struct sim_checks *checks, uint64_t index,
     if (handovers->index != index) {
         *handovers = (struct sim_handovers){.index = index};
     }
-    if (handovers->n_new > 0 && is_met(&handovers->items[handovers->n - 1], command)) {
-        handovers->n -= handovers->n_new;
+    if (handovers->n_new == 0 || !has_key_of(&handovers->items[handovers->n - 1], command)) {
+        handovers->n_new = 0;
+    } else if (command->type != LQ_COMMAND_EXPIRE) { /* several may precede one command */
+        handovers->n -= sim_meets_holders(command) ? handovers->n_new : 0;
+        handovers->n_new = 0;
     }
-    handovers->n_new = 0;
     for (size_t i = 0; i < n_outcomes && is_of_leader; i++) {
         if (outcomes[i].kind == LQ_OUTCOME_GRANTED) {
             note(handovers, command, &outcomes[i]);

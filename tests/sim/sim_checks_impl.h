@@ -30,8 +30,7 @@ struct sim_picture {
 struct sim_handover {
     struct lq_origin_id origin;
     uint64_t seq;
-    size_t key_len;
-    uint8_t key[SIM_KEY_NAME];
+    uint32_t key;
 };
 
 #define SIM_HANDOVERS 64
@@ -40,7 +39,7 @@ struct sim_handovers {
     uint64_t index;
     struct sim_handover items[SIM_HANDOVERS];
     size_t n;
-    size_t n_new; /* of them, by the very last command */
+    size_t n_new; /* of them, by the latest commands, on one key */
 };
 
 /* A question about a key, and what was so at its place in the log. */
@@ -163,6 +162,13 @@ void sim_log_applied(void *context, uint64_t index, const struct lq_stamp *stamp
                      const struct lq_command *command, const struct lq_outcome *outcomes,
                      size_t n_outcomes);
 
+/* Whether the outcome of a command depends on who holds its key. */
+static inline bool sim_meets_holders(const struct lq_command *command)
+{
+    return command->type == LQ_COMMAND_ACQUIRE || command->type == LQ_COMMAND_RELEASE ||
+           command->type == LQ_COMMAND_FORCE_RELEASE || command->type == LQ_COMMAND_LOOK;
+}
+
 /* A command is applied for the first time, with these outcomes. */
 void sim_handover_command(struct sim_checks *checks, uint64_t index,
                           const struct lq_command *command, const struct lq_outcome *outcomes,
@@ -204,6 +210,10 @@ const char *sim_fact_name(enum sim_fact_kind kind);
 void sim_who_looked(struct sim_checks *checks, const struct lq_command *command);
 
 void sim_leases_fact(struct sim_checks *checks, const struct sim_fact *fact);
+
+/* A command is about to take effect for the first time: it must not meet an expired holder. */
+void sim_leases_command(struct sim_checks *checks, const struct lq_command *command,
+                        const struct lq_stamp *stamp);
 
 /* An entry was applied to its end for the first time. */
 void sim_leases_entry(struct sim_checks *checks, const struct sim_entry *entry);

@@ -76,6 +76,7 @@ static void write_journal(struct lq_nodes_node *node, const struct lq_journal_wr
 {
     if (write->len > 0) {
         LQ_CHECK(write->number < LQ_NODES_SEGMENTS && node->segments[write->number] != NULL);
+        LQ_CHECK(write->offset + write->len <= node->segment_lens[write->number]);
         memcpy(node->segments[write->number] + write->offset, write->bytes, write->len);
     }
 }
@@ -110,10 +111,12 @@ static void act(struct lq_nodes *nodes, struct lq_nodes_node *node, const struct
     if (effect->kind == LQ_EFFECT_ALLOCATE && node->is_full) {
         lq_replica_no_room(replica);
     } else if (effect->kind == LQ_EFFECT_ALLOCATE) {
+        node->allocated_len = effect->len;
         lq_replica_allocated(replica, ++nodes->salt);
     } else if (effect->kind == LQ_EFFECT_SEGMENT) {
         LQ_CHECK(effect->write.number < LQ_NODES_SEGMENTS);
-        node->segments[effect->write.number] = lq_calloc(1, nodes->options.segment_bytes);
+        node->segments[effect->write.number] = lq_calloc(1, node->allocated_len);
+        node->segment_lens[effect->write.number] = node->allocated_len;
         write_journal(node, &effect->write);
         write_journal(node, &effect->seal);
         lq_replica_segment_ready(replica);
@@ -159,7 +162,8 @@ struct lq_recovery *lq_nodes_recover(const struct lq_nodes_node *node, uint64_t 
     }
     for (uint64_t number = 1; number < LQ_NODES_SEGMENTS; number++) {
         if (node->segments[number] != NULL) {
-            lq_recovery_segment(recovery, number, node->segments[number], 64 * LQ_SECTOR);
+            lq_recovery_segment(recovery, number, node->segments[number],
+                                node->segment_lens[number]);
         }
     }
     if (lq_recovery_is_refused(lq_recovery_end(recovery))) {

@@ -2,6 +2,7 @@
 
 #include "hot_assert.h"
 #include "lq_check.h"
+#include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_test.h"
 #include "replica_disk.h"
@@ -282,9 +283,10 @@ static bool read_clients(struct lq_nodes *nodes, uint32_t id)
     for (size_t i = 0; i < nodes->n_clients; i++) {
         struct lq_rig_client *client = nodes->clients[i];
         if (nodes->client_of[i] == id && is_readable(client)) {
-            lq_session_input(client->session, client->requests.at + client->arrived,
-                             client->requests.len - client->arrived);
-            client->arrived = client->requests.len;
+            size_t len = client->requests.len - client->arrived;
+            len = len < LQ_READ_BYTES ? len : LQ_READ_BYTES;
+            lq_session_input(client->session, client->requests.at + client->arrived, len);
+            client->arrived += len;
             was_any = true;
         }
     }

@@ -11,7 +11,7 @@
 
 #define LQ_NODES_MAX      5
 #define LQ_NODES_CLIENTS  64
-#define LQ_NODES_SEGMENTS 512
+#define LQ_NODES_SEGMENTS 4096
 #define LQ_NODES_PENDING  64
 #define LQ_NODES_NOTES    32
 
@@ -49,6 +49,8 @@ struct lq_nodes_node {
     char stop_text[256]; /* why it stopped; "" if it did not */
     uint64_t notes[LQ_NODES_NOTES];
     uint8_t *segments[LQ_NODES_SEGMENTS]; /* by number */
+    size_t segment_lens[LQ_NODES_SEGMENTS];
+    size_t allocated_len; /* of the file for the next segment */
     struct lq_nodes_file files[8];
     struct lq_effect pending[LQ_NODES_PENDING]; /* for the disk */
     size_t n_pending;

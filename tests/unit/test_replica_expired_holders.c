@@ -1,0 +1,168 @@
+/* A holder whose lease is over at an entry's stamp never blocks an acquire, appears in W or releases,
+ * whatever is still uncommitted when the leader makes that entry. Each test runs at every feature
+ * level that has shared locks. */
+#include "lq_force.h"
+#include "lq_level.h"
+#include "lq_test.h"
+#include "support/replica_rig.h"
+
+static struct lq_nodes nodes;
+static struct lq_rig_client *holder, *other;
+
+static void form(int level)
+{
+    lq_nodes_init(&nodes, 3);
+    nodes.options.level_max = (uint8_t)level;
+    (void)lq_nodes_form(&nodes, 3);
+    lq_nodes_lead(&nodes, 1);
+    holder = lq_nodes_connect(&nodes, 1);
+    other = lq_nodes_connect(&nodes, 1);
+}
+
+static void tear_down(void)
+{
+    lq_nodes_done(&nodes);
+}
+
+/* Node 1 keeps leading, but commits nothing while the followers' disks stall. */
+static void stall_commits(void)
+{
+    nodes.nodes[2].holds_disk = nodes.nodes[3].holds_disk = true;
+}
+
+static void resume_commits(void)
+{
+    lq_nodes_advance(&nodes, 5);
+    nodes.nodes[2].holds_disk = nodes.nodes[3].holds_disk = false;
+    lq_nodes_advance(&nodes, 50);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
+}
+
+enum request { ACQUIRE, WHO, RELEASE, FORCE_RELEASE, N_REQUESTS };
+
+/* The loop index of a test selects a feature level and the request that meets the expired holder. */
+#define LEVEL_OF(i)   (2 + (i) / N_REQUESTS)
+#define REQUEST_OF(i) ((enum request)((i) % N_REQUESTS))
+#define N_VARIANTS    ((LQ_LEVEL_MAX - 1) * N_REQUESTS)
+
+/* Sends the request while commits stall. The lease of `token` is over, and `n_live` holders remain. */
+static void assert_gone(enum request request, unsigned token, unsigned n_live)
+{
+    struct lq_force *force = NULL;
+    struct lq_frame answer;
+    if (request == ACQUIRE) {
+        lq_rig_say(other, "S 0 5000 %u 99 key", n_live + 1);
+    } else if (request == WHO) {
+        lq_rig_say(other, "W 0 key");
+    } else if (request == RELEASE) {
+        lq_rig_say(other, "R %u key", token);
+    } else {
+        struct lq_force_order order = {
+            (const uint8_t *)"key", 3, nodes.wall_us + token, "operator", "", ""};
+        force = lq_force_begin(nodes.nodes[1].hub, &order);
+    }
+    resume_commits();
+    if (force != NULL) {
+        ck_assert_int_eq(force->outcome, LQ_FORCE_NOT_HELD);
+        lq_force_drop(force);
+        return;
+    }
+    ck_assert(lq_rig_next(other, &answer));
+    ck_assert_int_eq(answer.op, "AWN"[request]);
+    ck_assert(request != WHO || answer.holders == n_live);
+}
+
+/* `n` holders share the key, with tokens 1 to n and leases of 2 s. The first lease ends 40 ms before
+ * the others. Returns 20 ms before that, with commits stalled. */
+static void share(unsigned n)
+{
+    for (unsigned i = 1; i <= n; i++) {
+        lq_rig_say(holder, "S 0 2000 %u %u key", n, i);
+        lq_nodes_advance(&nodes, i == 1 ? 40 : 0);
+    }
+    lq_nodes_advance(&nodes, 1940);
+    ck_assert_uint_eq(lq_rig_hear_count(holder, LQ_OP_ACQUIRE), n);
+    stall_commits();
+}
+
+START_TEST(the_first_sharer_is_being_renewed)
+{
+    form(LEVEL_OF(_i));
+    share(2);
+    lq_rig_say(holder, "L 30000 1 key");
+    lq_nodes_advance(&nodes, 100);
+    assert_gone(REQUEST_OF(_i), 2, 1);
+}
+END_TEST
+
+START_TEST(the_first_sharer_is_being_released)
+{
+    form(LEVEL_OF(_i));
+    share(2);
+    lq_rig_say(holder, "R 1 key");
+    lq_nodes_advance(&nodes, 100);
+    assert_gone(REQUEST_OF(_i), 2, 0);
+}
+END_TEST
+
+START_TEST(the_first_sharer_is_being_expired)
+{
+    form(LEVEL_OF(_i));
+    share(2);
+    lq_nodes_advance(&nodes, 100);
+    assert_gone(REQUEST_OF(_i), 2, 0);
+}
+END_TEST
+
+/* More leases look expired than the leader names one by one, and only the last one really is. */
+START_TEST(all_but_one_of_many_sharers_are_being_renewed)
+{
+    enum { N = 100 };
+    form(LEVEL_OF(_i));
+    share(N);
+    for (unsigned token = 1; token < N; token++) {
+        lq_rig_say(holder, "L 30000 %u key", token);
+    }
+    lq_nodes_advance(&nodes, 100);
+    assert_gone(REQUEST_OF(_i), N, N - 1);
+}
+END_TEST
+
+START_TEST(the_grant_is_uncommitted)
+{
+    form(LEVEL_OF(_i));
+    stall_commits();
+    lq_rig_say(holder, "A 0 1 1 key");
+    lq_nodes_advance(&nodes, 1001);
+    assert_gone(REQUEST_OF(_i), 1, 0);
+}
+END_TEST
+
+START_TEST(a_shortening_renewal_is_uncommitted)
+{
+    form(LEVEL_OF(_i));
+    lq_rig_say(holder, "A 0 60 1 key");
+    lq_nodes_advance(&nodes, 20);
+    LQ_HEARS(holder, "A 1 1 key");
+    stall_commits();
+    lq_rig_say(holder, "K 1 1 key");
+    lq_nodes_advance(&nodes, 1001);
+    assert_gone(REQUEST_OF(_i), 1, 0);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("expired holders");
+    TCase *tcase = tcase_create("expired holders");
+    (void)lq_test_seed();
+    tcase_add_checked_fixture(tcase, NULL, tear_down);
+    tcase_add_loop_test(tcase, the_first_sharer_is_being_renewed, 0, N_VARIANTS);
+    tcase_add_loop_test(tcase, the_first_sharer_is_being_released, 0, N_VARIANTS);
+    tcase_add_loop_test(tcase, the_first_sharer_is_being_expired, 0, N_VARIANTS);
+    tcase_add_loop_test(tcase, all_but_one_of_many_sharers_are_being_renewed, 0, N_VARIANTS);
+    tcase_add_loop_test(tcase, the_grant_is_uncommitted, 0, N_VARIANTS);
+    tcase_add_loop_test(tcase, a_shortening_renewal_is_uncommitted, 0, N_VARIANTS);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}
