@@ -79,6 +79,9 @@ uint64_t sim_end_us(const struct sim *sim);
 /* The longest lease that the cluster allows. */
 uint32_t sim_max_lease_ms(const struct sim *sim);
 
+/* Whether clients should use the longest keys and names. */
+bool sim_is_extreme(const struct sim *sim);
+
 /* How long a message takes one way between nodes that are far apart; 0: there are none. */
 uint64_t sim_far_us(const struct sim *sim);
 

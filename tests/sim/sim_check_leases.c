@@ -69,6 +69,26 @@ void sim_leases_fact(struct sim_checks *checks, const struct sim_fact *fact)
     }
 }
 
+void sim_leases_command(struct sim_checks *checks, const struct lq_command *command,
+                        const struct lq_stamp *stamp)
+{
+    uint32_t key =
+        sim_meets_holders(command) ? sim_key_of(command->key, command->key_len) : SIM_KEY_UNKNOWN;
+    for (size_t i = 0; key != SIM_KEY_UNKNOWN && i < checks->model.locks[key].n_holders; i++) {
+        const struct sim_model_holder *holder = &checks->model.locks[key].holders[i];
+        if (holder->end_ms <= stamp->time_ms) {
+            sim_fail(checks->sim,
+                     "expired holders: %s on key %u at table time %" PRIu64 " meets token %" PRIu64
+                     ", whose lease ended at %" PRIu64,
+                     command->type == LQ_COMMAND_ACQUIRE ? "an acquire"
+                     : command->type == LQ_COMMAND_LOOK  ? "a W"
+                                                         : "a release",
+                     key, stamp->time_ms, holder->token, holder->end_ms);
+            return;
+        }
+    }
+}
+
 /* Table time now, at whatever node has most of it. */
 static uint64_t latest_table_ms(const struct sim_checks *checks)
 {

@@ -136,7 +136,11 @@ static void define(struct sim_checks *checks, uint64_t index, const struct lq_st
                    size_t n_outcomes)
 {
     struct sim_model *model = &checks->model;
-    const char *fault = sim_model_apply(model, command, stamp);
+    const char *fault;
+    if (n_outcomes > 0 && outcomes[0].kind != LQ_OUTCOME_SKIPPED) {
+        sim_leases_command(checks, command, stamp);
+    }
+    fault = sim_model_apply(model, command, stamp);
     if (fault != NULL) {
         sim_fail(checks->sim, "model: entry %" PRIu64 ": %s with %s", index,
                  command_name(command->type), fault);

@@ -1,9 +1,11 @@
 /* What a client does of its own accord: one thing at a time, drawn from a list with weights. */
 #include "lq_frame.h"
+#include "lq_limits.h"
 #include "lq_mem.h"
 #include "sim_client_impl.h"
 
 #define BURST_MAX 20
+#define HERD_MAX  24
 
 static uint64_t below(struct sim_client *client, uint64_t n)
 {
@@ -79,6 +81,9 @@ struct sim_link *sim_client_link(struct sim_client *client)
     }
     if (chance(client, client->is_plain ? 40 : 90)) {
         sim_link_probe(client->link);
+        if (!client->is_plain && chance(client, sim_is_extreme(clients->sim) ? 80 : 10)) {
+            sim_link_name(client->link, sim_is_extreme(clients->sim) ? LQ_KEY_MAX : 12);
+        }
     }
     lq_list_append(&client->links, &client->link->in_list);
     return client->link;
@@ -91,9 +96,14 @@ static uint32_t hot_key(struct sim_client *client)
     return (uint32_t)below(client, SIM_HOT_KEYS);
 }
 
+_Static_assert(SIM_LONGEST_FIRST + SIM_LONGEST_KEYS <= SIM_KEYS - SIM_PROBE_KEYS, "disjoint keys");
+
 static uint32_t cold_key(struct sim_client *client)
 {
-    return (uint32_t)(SIM_HOT_KEYS + below(client, SIM_KEYS - SIM_HOT_KEYS - SIM_PROBE_KEYS));
+    if (sim_is_extreme(client->clients->sim) && chance(client, 30)) {
+        return (uint32_t)(SIM_LONGEST_FIRST + below(client, SIM_LONGEST_KEYS));
+    }
+    return (uint32_t)(SIM_HOT_KEYS + below(client, SIM_LONGEST_FIRST - SIM_HOT_KEYS));
 }
 
 static void acquire_hot(struct sim_client *client)
@@ -113,6 +123,30 @@ static void burst(struct sim_client *client)
         bool is_hot = chance(client, 40);
         sim_client_acquire(client, is_hot ? hot_key(client) : cold_key(client), below(client, 3));
     }
+}
+
+/* Leases that end at almost the same time: of several holders of one key, or of many keys. */
+static void herd(struct sim_client *client)
+{
+    uint64_t n = 2 + below(client, chance(client, 15) ? HERD_MAX - 1 : 4);
+    bool is_one_key = chance(client, 60);
+    uint32_t key = cold_key(client);
+    for (uint64_t i = 0; i < n; i++) {
+        sim_client_acquire_briefly(client, is_one_key ? key : cold_key(client));
+    }
+}
+
+/* Asks about its latest key again, perhaps while the acquire is still uncommitted. */
+static void ask_again(struct sim_client *client)
+{
+    const struct sim_link *link = client->link;
+    for (size_t i = link->n_pending; i > 0; i--) {
+        if (link->pending[i - 1].op == LQ_OP_ACQUIRE) {
+            sim_client_acquire_briefly(client, link->pending[i - 1].key);
+            return;
+        }
+    }
+    sim_client_acquire_briefly(client, cold_key(client));
 }
 
 static void cancel(struct sim_client *client)
@@ -195,9 +229,10 @@ static const struct {
     unsigned weight;
     void (*act)(struct sim_client *client);
 } doings[] = {
-    {400, acquire_hot}, {350, acquire_cold}, {20, burst},         {60, cancel},
-    {40, ping},         {40, look},          {40, use_old_token}, {30, close_hard},
-    {15, half_close},   {15, stop_reading},  {4, send_garbage},
+    {380, acquire_hot},  {260, acquire_cold}, {20, herd},       {60, ask_again},
+    {20, burst},         {60, cancel},        {40, ping},       {40, look},
+    {40, use_old_token}, {30, close_hard},    {15, half_close}, {15, stop_reading},
+    {4, send_garbage},
 };
 
 static unsigned total_weight(void)

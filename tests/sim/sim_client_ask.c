@@ -93,6 +93,22 @@ void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s
     sim_link_request(client->link, &request);
 }
 
+void sim_client_acquire_briefly(struct sim_client *client, uint32_t key)
+{
+    struct sim_pending request = {.op = LQ_OP_ACQUIRE,
+                                  .is_brief = true,
+                                  .limit = 1,
+                                  .lease_ms = LQ_LEASE_MIN_MS,
+                                  .key = key,
+                                  .owner = ++client->clients->last_owner};
+    if (sim_client_knows_more(client, client->link)) {
+        request.asked_op = LQ_OP_SHARE;
+        request.limit = UINT16_MAX;
+        request.lease_ms += (uint32_t)below(client, 16);
+    }
+    sim_link_request(client->link, &request);
+}
+
 /* Never for less than before: a renewal that was lost with its connection may come true later than
  * the next one, and would cut that short. */
 void sim_client_renew(struct sim_client *client, struct sim_link *link, struct sim_hold *hold)

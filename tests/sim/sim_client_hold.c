@@ -133,6 +133,28 @@ void sim_client_not_done(struct sim_client *client, const struct sim_pending *re
 
 /* ---- From grant to release. */
 
+/* Decides when the client will renew and release a new grant. */
+static void plan(struct sim_clients *clients, const struct sim_pending *request,
+                 struct sim_hold *hold)
+{
+    uint64_t now_us = sim_now(clients->sim), lease_us = request->lease_ms * SIM_MS;
+    hold->release_us = now_us + 1000 + sim_client_below(clients, 300 * SIM_MS);
+    if (request->is_brief) {
+        uint64_t last_us = request->sent_us + lease_us - 10 * SIM_MS +
+                           sim_client_below(clients, now_us - request->sent_us + 30 * SIM_MS);
+        bool renews = sim_client_chance(clients, 30);
+        hold->renew_us = renews ? last_us : UINT64_MAX;
+        hold->release_us = last_us + (renews ? 200 * SIM_MS : 0);
+    } else if (sim_client_chance(clients, 30)) {
+        hold->release_us = now_us + sim_client_below(clients, lease_us * 12 / 10);
+        hold->renew_us = sim_client_chance(clients, 60) ? now_us + lease_us / 3 : UINT64_MAX;
+    } else if (request->lease_ms <= LATE_RENEW_MS &&
+               sim_client_chance(clients, LATE_RENEW_PERCENT)) {
+        hold->renew_us = now_us + lease_us - sim_client_below(clients, 40 * SIM_MS);
+        hold->release_us = hold->renew_us + sim_client_below(clients, lease_us);
+    }
+}
+
 void sim_client_granted(struct sim_client *client, const struct sim_pending *request,
                         uint64_t token)
 {
@@ -149,15 +171,7 @@ void sim_client_granted(struct sim_client *client, const struct sim_pending *req
                               .key = request->key,
                               .lease_ms = request->lease_ms,
                               .renew_us = UINT64_MAX};
-    hold->release_us = now_us + 1000 + sim_client_below(clients, 300 * SIM_MS);
-    if (sim_client_chance(clients, 30)) {
-        hold->release_us = now_us + sim_client_below(clients, lease_us * 12 / 10);
-        hold->renew_us = sim_client_chance(clients, 60) ? now_us + lease_us / 3 : UINT64_MAX;
-    } else if (request->lease_ms <= LATE_RENEW_MS &&
-               sim_client_chance(clients, LATE_RENEW_PERCENT)) {
-        hold->renew_us = now_us + lease_us - sim_client_below(clients, 40 * SIM_MS);
-        hold->release_us = hold->renew_us + sim_client_below(clients, lease_us);
-    }
+    plan(clients, request, hold);
     be_certain(client, hold, certain_until(client, request->sent_us, request->lease_ms));
     if (now_us - request->sent_us > lease_us / 2) {
         send_renew(client, hold);

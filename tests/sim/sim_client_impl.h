@@ -98,6 +98,10 @@ bool sim_client_knows_more(struct sim_client *client, const struct sim_link *lin
 /* Gathers an acquire on its link, for as many holders and as long as the key is used for. */
 void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s);
 
+/* Gathers an acquire of about the shortest lease, shared if possible. The client will release or renew
+ * it at about the moment at which it ends. */
+void sim_client_acquire_briefly(struct sim_client *client, uint32_t key);
+
 /* Gathers a renewal of what it holds, for at least as long as before. */
 void sim_client_renew(struct sim_client *client, struct sim_link *link, struct sim_hold *hold);
 

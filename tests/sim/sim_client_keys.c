@@ -13,6 +13,10 @@ size_t sim_key_name(uint32_t key, uint8_t ret_name[SIM_KEY_NAME])
     int len = snprintf(text, sizeof text, "k%u%s", (unsigned)key,
                        key % LONG_EVERY == LONG_EVERY - 1 ? LONG_TAIL : "");
     memcpy(ret_name, text, (size_t)len);
+    if (key >= SIM_LONGEST_FIRST && key < SIM_LONGEST_FIRST + SIM_LONGEST_KEYS) {
+        memset(ret_name + len, '.', SIM_KEY_NAME - (size_t)len);
+        return SIM_KEY_NAME;
+    }
     return (size_t)len;
 }
 

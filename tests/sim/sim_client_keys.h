@@ -8,7 +8,11 @@
 
 #define SIM_KEYS        256
 #define SIM_KEY_UNKNOWN UINT32_MAX
-#define SIM_KEY_NAME    80 /* bytes enough for any name */
+#define SIM_KEY_NAME    1024 /* bytes enough for any name */
+
+/* Keys in this range have the longest names that the protocol allows. */
+#define SIM_LONGEST_FIRST 208
+#define SIM_LONGEST_KEYS  16
 
 /* Writes the name of a key below SIM_KEYS; returns its length. */
 size_t sim_key_name(uint32_t key, uint8_t ret_name[SIM_KEY_NAME]);

@@ -288,6 +288,13 @@ void sim_link_probe(struct sim_link *link)
     gather(link, &(struct lq_frame){.op = LQ_OP_PING, .owner = LQ_PROBE_NONCE});
 }
 
+void sim_link_name(struct sim_link *link, size_t len)
+{
+    uint8_t name[LQ_KEY_MAX];
+    memset(name, (int)('a' + link->number % 26), len);
+    gather(link, &(struct lq_frame){.op = LQ_OP_INFO, .key_len = (uint16_t)len, .key = name});
+}
+
 void sim_link_cancel(struct sim_link *link, struct sim_pending *request)
 {
     uint8_t name[SIM_KEY_NAME];

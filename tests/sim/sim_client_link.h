@@ -18,6 +18,7 @@ struct sim_pending {
     uint8_t asked_op; /* S in place of A, L of K; 0: the same */
     bool keeps_lease; /* L: for as long as the lease it has, which is `lease_ms` */
     bool is_unfit;    /* a number in it is out of range */
+    bool is_brief;    /* A: see sim_client_acquire_briefly */
     uint16_t limit;   /* A */
     uint16_t index;   /* W */
     uint32_t wait_ms, lease_ms;
@@ -67,6 +68,9 @@ uint64_t sim_link_request(struct sim_link *link, const struct sim_pending *reque
 
 /* Gathers the probe; before anything else, or at any time. */
 void sim_link_probe(struct sim_link *link);
+
+/* Gathers a name of `len` bytes, at most LQ_KEY_MAX, that no other client has. */
+void sim_link_name(struct sim_link *link, size_t len);
 
 /* Gathers the cancel of a pending acquire. */
 void sim_link_cancel(struct sim_link *link, struct sim_pending *request);

@@ -5,7 +5,6 @@
 #include "sim_clients.h"
 #include "sim_conn.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* The calm part is at most this long. */
@@ -113,27 +112,6 @@ static unsigned draw_n_nodes(struct sim *sim)
     return sizes[sim_between(sim, 0, sizeof sizes - 1)];
 }
 
-/* Small, so that segments, snapshots and compactions come often. */
-static void draw_replica_options(struct sim *sim)
-{
-    struct lq_replica_options *options = &sim->replica;
-    lq_replica_defaults(options);
-    options->cluster = lq_rand_next(&sim->rand) | 1;
-    options->segment_bytes = UINT64_C(16) * 1024 << sim_between(sim, 0, 5);
-    if (sim_percent(sim, 85)) {
-        options->snapshot_entries = UINT64_C(16) << sim_between(sim, 0, 5);
-        options->trailing_entries = options->snapshot_entries << sim_between(sim, 0, 1);
-    }
-    if (sim_percent(sim, 20)) {
-        options->outbox_bytes = UINT64_C(4096) << sim_between(sim, 0, 4);
-    }
-    for (unsigned id = 1; id <= sim->n_first; id++) {
-        char address[32];
-        (void)snprintf(address, sizeof address, "node%u:1", id);
-        (void)lq_members_add(&options->bootstrap, id, address, LQ_ROLE_VOTER);
-    }
-}
-
 struct sim *sim_new(const struct sim_options *options)
 {
     struct sim *sim = lq_calloc(1, sizeof *sim);
@@ -146,7 +124,7 @@ struct sim *sim_new(const struct sim_options *options)
     lq_list_init(&sim->conns);
     sim->n_first = options->n_nodes != 0 ? options->n_nodes : draw_n_nodes(sim);
     sim->load_per_minute = (unsigned)sim_between(sim, 200, 1000);
-    draw_replica_options(sim);
+    sim_config_init(sim);
     if (sim_percent(sim, 15)) { /* so slow that much happens between a write and its end */
         sim->disk_latency_us = 5000U << sim_between(sim, 0, 3);
     }

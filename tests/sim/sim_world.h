@@ -4,6 +4,7 @@
 
 #include "lq_list.h"
 #include "sim.h"
+#include "sim_config.h"
 #include "sim_disk.h"
 #include "sim_faults.h"
 #include "sim_network.h"
@@ -34,6 +35,7 @@ struct sim {
     bool is_calm;
 
     struct lq_replica_options replica; /* what all nodes have in common */
+    struct sim_config config;
     unsigned load_per_minute;
     uint32_t disk_latency_us;                 /* of all disks; 0: each has its own */
     unsigned n_nodes, n_first;                /* nodes so far; those that the cluster began with */

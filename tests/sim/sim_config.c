@@ -1,0 +1,58 @@
+#include "sim_config.h"
+
+#include "lq_journal.h"
+#include "lq_limits.h"
+#include "sim_world.h"
+
+#include <stdio.h>
+
+#define EXTREME_PERCENT 15
+
+static void draw_extreme_sizes(struct sim *sim, struct lq_replica_options *options)
+{
+    options->segment_bytes = sim_percent(sim, 70)
+                                 ? LQ_JOURNAL_SEGMENT_MIN + LQ_SECTOR * sim_between(sim, 0, 1)
+                                 : UINT64_C(64) << 10;
+    options->entry_bytes = sim_percent(sim, 30) ? 1024 : UINT32_C(1) << 20;
+    options->outbox_bytes = sim_percent(sim, 30) ? 4096 : UINT64_C(16) << 20;
+    options->caps.waiters_per_key = sim_percent(sim, 20) ? 1 : LQ_WAITERS_PER_KEY_DEFAULT;
+    options->caps.waiters = sim_percent(sim, 10) ? 1 : LQ_WAITERS_DEFAULT;
+}
+
+/* Small, so that segments, snapshots and compactions come often. */
+void sim_config_init(struct sim *sim)
+{
+    struct lq_replica_options *options = &sim->replica;
+    lq_replica_defaults(options);
+    options->cluster = lq_rand_next(&sim->rand) | 1;
+    options->segment_bytes = UINT64_C(16) * 1024 << sim_between(sim, 0, 5);
+    if (sim_percent(sim, 85)) {
+        options->snapshot_entries = UINT64_C(16) << sim_between(sim, 0, 5);
+        options->trailing_entries = options->snapshot_entries << sim_between(sim, 0, 1);
+    }
+    if (sim_percent(sim, 20)) {
+        options->outbox_bytes = UINT64_C(4096) << sim_between(sim, 0, 4);
+    }
+    sim->config.is_extreme = !sim->options.is_alike && sim_percent(sim, EXTREME_PERCENT);
+    if (sim->config.is_extreme) {
+        sim->config.is_mixed = sim_percent(sim, 50);
+        draw_extreme_sizes(sim, options);
+    }
+    for (unsigned id = 1; id <= sim->n_first; id++) {
+        char address[32];
+        (void)snprintf(address, sizeof address, "node%u:1", id);
+        (void)lq_members_add(&options->bootstrap, id, address, LQ_ROLE_VOTER);
+    }
+}
+
+void sim_config_vary(struct sim *sim, struct lq_replica_options *options)
+{
+    if (sim->config.is_mixed) {
+        draw_extreme_sizes(sim, options);
+    }
+}
+
+bool sim_is_extreme(const struct sim *sim)
+{
+    return sim->config.is_extreme;
+}
