@@ -204,7 +204,7 @@ static bool is_kept_too_long(const struct lq_apply *apply, const struct lq_grant
     uint64_t max_ms = apply->stamp->caps.lease_ms;
     uint32_t has_ms = lq_span_ms(grant->length);
     if (apply->command->lease_ms != 0 || apply->table->level < 3 || max_ms == 0 ||
-        has_ms <= max_ms) {
+        has_ms <= max_ms || LQ_PLANTED(LQ_PLANT_KEPT_LEASE_UNCAPPED)) {
         return false;
     }
     return max_ms <= LQ_LEASE_MIN_MS ||
@@ -230,7 +230,7 @@ static void renew(struct lq_apply *apply)
         return;
     }
     length = command->lease_ms == 0 ? grant->length : lq_span_length(command->lease_ms);
-    if (command->type == LQ_COMMAND_RENEW ||
+    if (command->type == LQ_COMMAND_RENEW || LQ_PLANTED(LQ_PLANT_EXTEND_SHORTENS) ||
         lq_span_end(apply->stamp->time_ms, length) >= grant->lease.end_ms) {
         lq_lock_renew(apply, lock, grant, length);
         kind = LQ_OUTCOME_RENEWED;

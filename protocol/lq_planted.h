@@ -34,7 +34,9 @@ enum lq_planted_fault {
     LQ_PLANT_SEGMENT_FIXED = 26,   /* a node stops at an entry that exceeds its segments */
     LQ_PLANT_EXPIRE_FIRST_ONLY = 27,   /* EXPIRE depends on the sharer whose lease ends first */
     LQ_PLANT_EXPIRE_APPLIED_ONLY = 28, /* the leader overlooks leases in uncommitted entries */
-    LQ_PLANT_LAST = LQ_PLANT_EXPIRE_APPLIED_ONLY,
+    LQ_PLANT_EXTEND_SHORTENS = 29,     /* an extend-only renewal shortens a lease */
+    LQ_PLANT_KEPT_LEASE_UNCAPPED = 30, /* L 0 and X 0 ignore a lowered max_lease */
+    LQ_PLANT_LAST = LQ_PLANT_KEPT_LEASE_UNCAPPED,
 };
 
 #ifdef LOQUET_PLANTED

@@ -76,8 +76,8 @@ bool sim_is_calm(const struct sim *sim);
 uint64_t sim_calm_us(const struct sim *sim);
 uint64_t sim_end_us(const struct sim *sim);
 
-/* The longest lease that the cluster allows. */
-uint32_t sim_max_lease_ms(const struct sim *sim);
+/* The longest lease that every node allows while it leads. */
+uint32_t sim_safe_lease_ms(const struct sim *sim);
 
 /* Whether clients should use the longest keys and names. */
 bool sim_is_extreme(const struct sim *sim);

@@ -152,7 +152,9 @@ static void answer_released(struct sim_checks *checks, const struct sim_request 
 static void answer_renewed(struct sim_checks *checks, const struct sim_request *request, uint8_t op)
 {
     const struct sim_grant *grant = sim_requests_grant(checks, request->token);
-    uint64_t us = op == LQ_OP_RENEW ? grant->renewed_us : grant->not_renewed_us;
+    uint64_t us = op == LQ_OP_RENEW         ? grant->renewed_us
+                  : op == LQ_OP_EXTEND_ONLY ? grant->unchanged_us
+                                            : grant->not_renewed_us;
     if (us == 0 || us < request->sent_us) {
         answer_fault(checks, request, op, "no such outcome was committed meanwhile");
     }
@@ -162,14 +164,26 @@ void sim_checks_refused(struct sim_checks *checks, uint64_t id, uint8_t reason)
 {
     const struct sim_request *request = sim_requests_at(checks, id);
     const struct sim_observed *node = &checks->nodes[request->node];
-    if (reason == LQ_REASON_RANGE && !request->is_unfit) {
+    if (reason == LQ_REASON_RANGE && !request->is_unfit && !request->may_exceed_cap) {
         answer_fault(checks, request, LQ_OP_FAILED, "out of range, it says");
     } else if (reason == LQ_REASON_LEVEL &&
                (request->asked_op == request->op && request->op != LQ_OP_WHO)) {
         answer_fault(checks, request, LQ_OP_FAILED, "all servers know that request");
+    } else if (reason == LQ_REASON_LEVEL && request->asked_op == LQ_OP_EXTEND_ONLY) {
+        answer_fault(checks, request, LQ_OP_FAILED, "the node had reported level 3");
     } else if (reason == LQ_REASON_LEVEL && node->level_us != 0 &&
                node->level_us < request->sent_us) {
         answer_fault(checks, request, LQ_OP_FAILED, "the level was raised before");
+    }
+}
+
+void sim_checks_instance(struct sim_checks *checks, uint32_t node, uint64_t instance)
+{
+    if (instance != 0 && checks->instance != 0 && instance != checks->instance) {
+        sim_fail(checks->sim, "instance: node %u reports %016" PRIx64 ", but it was %016" PRIx64,
+                 node, instance, checks->instance);
+    } else if (instance != 0) {
+        checks->instance = instance;
     }
 }
 
@@ -190,7 +204,8 @@ void sim_checks_answered(struct sim_checks *checks, uint64_t id, uint8_t op, uin
     } else if (request->op == LQ_OP_PING || request->op == LQ_OP_WHO) {
         is_possible = op == request->op;
     } else {
-        is_possible = op == request->op || op == LQ_OP_NOT_HELD;
+        is_possible = op == request->op || op == LQ_OP_NOT_HELD ||
+                      (op == LQ_OP_EXTEND_ONLY && request->asked_op == op);
     }
     if (!is_possible) {
         answer_fault(checks, request, op, "no answer to this");

@@ -72,6 +72,7 @@ void sim_holders_fact(struct sim_checks *checks, const struct sim_fact *fact)
     case SIM_FACT_RENEWED:
     case SIM_FACT_NOT_RELEASED:
     case SIM_FACT_NOT_RENEWED:
+    case SIM_FACT_UNCHANGED:
         break;
     }
 }

@@ -16,17 +16,18 @@
 static const char *command_name(uint8_t type)
 {
     static const char *const names[] = {
-        "?",           "ACQUIRE",      "RELEASE",       "RENEW", "CANCEL", "EXPIRE",
-        "ORIGIN_OPEN", "ORIGIN_CLOSE", "FORCE_RELEASE", "LOOK",  "ADMIT"};
+        "?",      "ACQUIRE",     "RELEASE",      "RENEW",         "CANCEL",
+        "EXPIRE", "ORIGIN_OPEN", "ORIGIN_CLOSE", "FORCE_RELEASE", "LOOK",
+        "ADMIT",  "EXTEND_ONLY", "QUARANTINE"};
     return type < sizeof names / sizeof *names ? names[type] : names[0];
 }
 
 static const char *outcome_name(uint8_t kind)
 {
     static const char *const names[] = {
-        "?",       "GRANTED",   "QUEUED",     "TIMEOUT",  "BUSY",    "RELEASED", "NOT_HELD",
-        "RENEWED", "CANCELLED", "NOT_QUEUED", "SKIPPED",  "OPENED",  "REFUSED",  "CLOSED",
-        "EXPIRED", "STALE",     "LOOKED",     "TOO_LONG", "ADMITTED"};
+        "?",       "GRANTED",   "QUEUED",     "TIMEOUT",  "BUSY",     "RELEASED",  "NOT_HELD",
+        "RENEWED", "CANCELLED", "NOT_QUEUED", "SKIPPED",  "OPENED",   "REFUSED",   "CLOSED",
+        "EXPIRED", "STALE",     "LOOKED",     "TOO_LONG", "ADMITTED", "UNCHANGED", "QUARANTINED"};
     return kind < sizeof names / sizeof *names ? names[kind] : names[0];
 }
 
@@ -253,12 +254,12 @@ static void follow_level(const struct sim_observed *node)
     struct sim_model *model = &node->checks->model;
     const struct lq_table *table = lq_replica_table(node->replica);
     uint64_t last_token = lq_table_counts(table).last_token;
-    if (!model->is_level_2 && lq_table_level(table) > 1) {
+    if (lq_table_level(table) > 1 + model->is_level_2 + model->is_level_3) {
         if (last_token < SIM_WALL_US) {
             sim_fail(node->checks->sim,
                      "tokens: the level is raised, and the last one stays %" PRIu64, last_token);
         }
-        sim_model_raise(model, last_token);
+        sim_model_raise(model, lq_table_level(table), last_token);
     }
 }
 

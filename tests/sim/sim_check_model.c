@@ -172,40 +172,60 @@ static void refuse(struct sim_model *model, struct sim_model_lock *lock,
                    const struct lq_command *command)
 {
     sim_model_tell(model, LQ_OUTCOME_NOT_HELD, command->origin, command->seq);
-    sim_model_fact(model, (struct sim_fact){.kind = command->type == LQ_COMMAND_RENEW
+    sim_model_fact(model, (struct sim_fact){.kind = lq_command_is_renewal(command->type)
                                                         ? SIM_FACT_NOT_RENEWED
                                                         : SIM_FACT_NOT_RELEASED,
                                             .key = sim_model_key(model, lock),
                                             .token = command->token});
 }
 
+/* Whether a renewal for the holder's present lease exceeds the cap: no lease up to the cap is rounded
+ * to such a length. */
+static bool is_kept_too_long(const struct sim_model *model, const struct sim_model_holder *holder,
+                             const struct lq_caps *caps)
+{
+    uint32_t cap_ms = (uint32_t)caps->lease_ms;
+    return model->is_level_3 && cap_ms != 0 && holder->lease_ms > rounded(cap_ms) &&
+           holder->lease_ms > rounded(cap_ms - 1);
+}
+
 static void renew(struct sim_model *model, struct sim_model_lock *lock,
                   const struct lq_command *command, const struct lq_caps *caps)
 {
     const struct sim_model_holder *found = sim_model_find(lock, command->token);
+    bool is_held = found != NULL && found->end_ms > model->time_ms, is_unchanged;
     struct sim_model_holder *holder;
     struct lq_outcome *outcome;
-    if (is_too_long(command, caps)) {
+    uint32_t lease_ms;
+    if (is_too_long(command, caps) ||
+        (is_held && command->lease_ms == 0 && is_kept_too_long(model, found, caps))) {
         sim_model_tell(model, LQ_OUTCOME_TOO_LONG, command->origin, command->seq);
         return;
     }
-    if (found == NULL || found->end_ms <= model->time_ms) {
+    if (!is_held) {
         refuse(model, lock, command);
         return;
     }
     holder = &lock->holders[found - lock->holders];
-    holder->lease_ms = command->lease_ms == 0 ? holder->lease_ms : rounded(command->lease_ms);
-    holder->end_ms = model->time_ms + holder->lease_ms + 1;
-    outcome = sim_model_tell(model, LQ_OUTCOME_RENEWED, command->origin, command->seq);
-    outcome->lease_ms = holder->lease_ms;
+    lease_ms = command->lease_ms == 0 ? holder->lease_ms : rounded(command->lease_ms);
+    is_unchanged =
+        command->type == LQ_COMMAND_EXTEND_ONLY && holder->end_ms > model->time_ms + lease_ms + 1;
+    if (!is_unchanged) {
+        holder->lease_ms = lease_ms;
+        holder->end_ms = model->time_ms + lease_ms + 1;
+    }
+    outcome = sim_model_tell(model, is_unchanged ? LQ_OUTCOME_UNCHANGED : LQ_OUTCOME_RENEWED,
+                             command->origin, command->seq);
+    outcome->lease_ms = lease_ms;
     outcome->token = command->token;
     outcome->stamp_ms = model->time_ms;
-    sim_model_fact(model, (struct sim_fact){.kind = SIM_FACT_RENEWED,
-                                            .limit = holder->limit,
-                                            .lease_ms = holder->lease_ms,
-                                            .key = sim_model_key(model, lock),
-                                            .owner = holder->owner,
-                                            .token = holder->token});
+    sim_model_fact(model,
+                   (struct sim_fact){.kind = is_unchanged ? SIM_FACT_UNCHANGED : SIM_FACT_RENEWED,
+                                     .limit = holder->limit,
+                                     .lease_ms = holder->lease_ms,
+                                     .key = sim_model_key(model, lock),
+                                     .owner = holder->owner,
+                                     .token = holder->token});
 }
 
 static void release(struct sim_model *model, struct sim_model_lock *lock,
@@ -225,12 +245,16 @@ static void release(struct sim_model *model, struct sim_model_lock *lock,
     sim_model_hand_on(model, lock);
 }
 
-/* It names one that is over, and ends all of the key that are. */
+/* Ends all leases of the key that are over; below level 3, only if it names one of them. */
 static void expire(struct sim_model *model, struct sim_model_lock *lock,
                    const struct lq_command *command)
 {
-    const struct sim_model_holder *holder = sim_model_find(lock, command->token);
-    if (holder != NULL && holder->end_ms <= model->time_ms) {
+    bool has_effect = false;
+    for (size_t i = 0; i < lock->n_holders; i++) {
+        has_effect |= lock->holders[i].end_ms <= model->time_ms &&
+                      (model->is_level_3 || lock->holders[i].token == command->token);
+    }
+    if (has_effect) {
         sim_model_tell(model, LQ_OUTCOME_EXPIRED, command->origin, command->seq);
         for (size_t i = lock->n_holders; i > 0; i--) {
             if (lock->holders[i - 1].end_ms <= model->time_ms) {
@@ -256,7 +280,7 @@ static void from_origin(struct sim_model *model, struct sim_model_lock *lock,
         acquire(model, lock, command, caps);
     } else if (command->type == LQ_COMMAND_CANCEL) {
         cancel(model, command);
-    } else if (command->type == LQ_COMMAND_RENEW) {
+    } else if (lq_command_is_renewal(command->type)) {
         renew(model, lock, command, caps);
     } else if (command->type == LQ_COMMAND_LOOK) {
         sim_model_tell(model, LQ_OUTCOME_LOOKED, command->origin, command->seq);

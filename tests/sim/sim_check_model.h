@@ -23,6 +23,7 @@ enum sim_fact_kind {
     SIM_FACT_RENEWED,
     SIM_FACT_NOT_RELEASED, /* a release, or a renewal, by who does not hold */
     SIM_FACT_NOT_RENEWED,
+    SIM_FACT_UNCHANGED, /* an extend-only renewal of a lease that ends later */
 };
 
 /* What a command did to an acquire or to a grant. */
@@ -72,7 +73,7 @@ struct sim_model_node {
 };
 
 struct sim_model {
-    bool is_level_2;
+    bool is_level_2, is_level_3; /* at least */
     struct sim_model_lock locks[SIM_KEYS];
     struct sim_model_node nodes[SIM_MODEL_NODES];
     uint64_t last_token, time_ms;
@@ -95,8 +96,8 @@ const struct sim_model_holder *sim_model_find(const struct sim_model_lock *lock,
 /* The smallest limit of the holders; UINT16_MAX when there are none. */
 uint16_t sim_model_limit(const struct sim_model_lock *lock);
 
-/* The level is 2 from now on, and the last token at least `token`. */
-void sim_model_raise(struct sim_model *model, uint64_t token);
+/* The level is `level`, 2 or more, from now on, and the last token at least `token`. */
+void sim_model_raise(struct sim_model *model, uint8_t level, uint64_t token);
 
 /* Whether there is room for the first waiter of this lock, who has not been let in yet. */
 bool sim_model_admits(const struct sim_model_lock *lock);

@@ -16,9 +16,10 @@ void sim_model_done(struct sim_model *model)
     lq_free(model->facts);
 }
 
-void sim_model_raise(struct sim_model *model, uint64_t token)
+void sim_model_raise(struct sim_model *model, uint8_t level, uint64_t token)
 {
     model->is_level_2 = true;
+    model->is_level_3 = level >= 3;
     model->last_token = token > model->last_token ? token : model->last_token;
 }
 

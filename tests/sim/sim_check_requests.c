@@ -44,9 +44,9 @@ struct sim_grant *sim_requests_grant(struct sim_checks *checks, uint64_t token)
 const char *sim_fact_name(enum sim_fact_kind kind)
 {
     static const char *const names[] = {
-        "nothing",   "queued",       "granted",    "timed out",         "busy",
-        "cancelled", "dropped",      "released",   "released by force", "expired",
-        "renewed",   "not released", "not renewed"};
+        "nothing",   "queued",       "granted",     "timed out",         "busy",
+        "cancelled", "dropped",      "released",    "released by force", "expired",
+        "renewed",   "not released", "not renewed", "unchanged"};
     return names[kind];
 }
 
@@ -80,7 +80,7 @@ void sim_requests_command(struct sim_checks *checks, const struct lq_command *co
         command_acquire(checks, command);
         return;
     }
-    if (command->type != LQ_COMMAND_RELEASE && command->type != LQ_COMMAND_RENEW) {
+    if (command->type != LQ_COMMAND_RELEASE && !lq_command_is_renewal(command->type)) {
         return;
     }
     grant = sim_requests_grant(checks, command->token);
@@ -181,6 +181,9 @@ void sim_requests_fact(struct sim_checks *checks, const struct sim_fact *fact)
         break;
     case SIM_FACT_NOT_RENEWED:
         sim_requests_grant(checks, fact->token)->not_renewed_us = now_us;
+        break;
+    case SIM_FACT_UNCHANGED:
+        sim_requests_grant(checks, fact->token)->unchanged_us = now_us;
         break;
     }
 }

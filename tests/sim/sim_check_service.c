@@ -106,7 +106,8 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
         uint64_t us = patience_us(request);
         patience = us < patience ? us : patience;
         oldest_us = request->sent_us < oldest_us ? request->sent_us : oldest_us;
-        if (request->is_slow_reader) {
+        /* A late answer cannot be confirmed under a new leader with a lower max_lease. */
+        if (request->is_slow_reader || request->may_exceed_cap) {
             return;
         }
     }

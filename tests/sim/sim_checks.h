@@ -3,7 +3,7 @@
  *
  *   log        sim_check_log.c       what one node applies at an index, all nodes apply
  *   model      sim_check_model.c     and it does what a plain lock table would do
- *   leases     sim_check_leases.c    no lease is cut short, no dead holder stays
+ *   leases     sim_check_leases.c    no lease is cut short, no dead holder stays or counts
  *   requests   sim_check_requests.c  what is committed was asked for, and takes effect once
  *              sim_check_answers.c   what a client is told was committed, in its time
  *   holders    sim_check_holders.c   never more of them than each allows; nobody overtakes
@@ -58,10 +58,11 @@ void sim_checks_end(struct sim_checks *checks);
 /* One request of a client that awaits an answer. Filled by the client but for the last part. */
 struct sim_request {
     uint64_t id;
-    uint8_t op;       /* A, R, K, W, P of enum lq_op */
-    uint8_t asked_op; /* S in place of A, L of K; else the same */
-    bool is_unfit;    /* a number in it is out of range: it must be refused */
-    uint16_t limit;   /* A */
+    uint8_t op;          /* A, R, K, W, P of enum lq_op */
+    uint8_t asked_op;    /* S in place of A, L or X of K; else the same */
+    bool is_unfit;       /* a number in it is out of range: it must be refused */
+    bool may_exceed_cap; /* its lease is above the max_lease of some nodes */
+    uint16_t limit;      /* A */
     uint32_t wait_ms, lease_ms;
     uint32_t node; /* where it was sent */
     uint32_t key;
@@ -86,6 +87,9 @@ void sim_checks_answered(struct sim_checks *checks, uint64_t id, uint8_t op, uin
 
 /* An F arrived: why; then comes sim_checks_answered. */
 void sim_checks_refused(struct sim_checks *checks, uint64_t id, uint8_t reason);
+
+/* A D arrived: all nodes report the same instance id, for ever, or 0. */
+void sim_checks_instance(struct sim_checks *checks, uint32_t node, uint64_t instance);
 
 /* A W arrived; then comes sim_checks_answered. */
 void sim_checks_found(struct sim_checks *checks, uint64_t id, const struct lq_frame *answer);

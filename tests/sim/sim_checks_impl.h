@@ -83,7 +83,7 @@ struct sim_grant {
     enum sim_fact_kind end;        /* how it ended, 0: it has not */
     uint64_t end_us;
     uint64_t renewed_us; /* the latest RENEWED, 0: none; and the like */
-    uint64_t not_released_us, not_renewed_us;
+    uint64_t not_released_us, not_renewed_us, unchanged_us;
 };
 
 /* A node, over all of its lives. */
@@ -153,6 +153,7 @@ struct sim_checks {
     uint64_t term_table_ms;
     bool has_term_entry;
 
+    uint64_t instance; /* the id that clients were told; 0: none yet */
     struct sim_store store;
     uint64_t watched_us; /* when open requests were last looked at */
 };

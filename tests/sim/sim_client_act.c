@@ -28,7 +28,7 @@ static void on_answer(struct sim_link *link, const struct sim_pending *request, 
     } else if (op == LQ_OP_FAILED && request->op != LQ_OP_ACQUIRE) {
         sim_client_not_done(client, request);
     } else if (request->op == LQ_OP_RENEW) {
-        sim_client_renewed(client, request, op == LQ_OP_RENEW);
+        sim_client_renewed(client, request, op != LQ_OP_NOT_HELD);
     }
 }
 
@@ -80,7 +80,10 @@ struct sim_link *sim_client_link(struct sim_client *client)
         return NULL;
     }
     if (chance(client, client->is_plain ? 40 : 90)) {
-        sim_link_probe(client->link);
+        if (!client->is_plain && client->number % 4 != 0) { /* the others are of release 0.2.0 */
+            sim_link_probe(client->link, LQ_PROBE_3_NONCE);
+        }
+        sim_link_probe(client->link, LQ_PROBE_NONCE);
         if (!client->is_plain && chance(client, sim_is_extreme(clients->sim) ? 80 : 10)) {
             sim_link_name(client->link, sim_is_extreme(clients->sim) ? LQ_KEY_MAX : 12);
         }

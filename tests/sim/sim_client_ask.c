@@ -45,14 +45,22 @@ static uint16_t draw_limit(struct sim_client *client, uint32_t key)
     }
 }
 
-static uint32_t draw_lease(struct sim_client *client, uint32_t lease_ms)
+static bool may_exceed_cap(const struct sim_client *client, uint32_t lease_ms)
 {
+    return lease_ms > sim_safe_lease_ms(client->clients->sim);
+}
+
+static uint32_t draw_lease(struct sim_client *client, uint32_t key, uint32_t lease_ms)
+{
+    if (key >= SIM_HOT_KEYS && may_exceed_cap(client, LONG_LEASE_MS) && chance(client, 40)) {
+        return sim_safe_lease_ms(client->clients->sim) - 500 + (uint32_t)below(client, 3000);
+    }
     return chance(client, 3)    ? 1000 + (uint32_t)below(client, LONG_LEASE_MS)
            : chance(client, 90) ? lease_ms + (uint32_t)below(client, 1000)
                                 : lease_ms;
 }
 
-/* A number that the protocol does not allow, or the cluster. */
+/* A number that the protocol does not allow. */
 static void spoil(struct sim_client *client, struct sim_pending *request)
 {
     request->is_unfit = true;
@@ -67,7 +75,7 @@ static void spoil(struct sim_client *client, struct sim_pending *request)
         request->lease_ms = (uint32_t)below(client, LQ_LEASE_MIN_MS);
         break;
     default:
-        request->lease_ms = sim_max_lease_ms(client->clients->sim) + 1;
+        request->lease_ms = LQ_LEASE_MAX_MS + 1;
         break;
     }
 }
@@ -84,7 +92,8 @@ void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s
     if (sim_client_knows_more(client, client->link)) {
         request.asked_op = LQ_OP_SHARE;
         request.limit = draw_limit(client, key);
-        request.lease_ms = draw_lease(client, request.lease_ms);
+        request.lease_ms = draw_lease(client, key, request.lease_ms);
+        request.may_exceed_cap = may_exceed_cap(client, request.lease_ms);
         request.wait_ms -= wait_s > 0 ? (uint32_t)below(client, 1000) : 0;
         if (chance(client, UNFIT_PERCENT)) {
             spoil(client, &request);
@@ -109,23 +118,56 @@ void sim_client_acquire_briefly(struct sim_client *client, uint32_t key)
     sim_link_request(client->link, &request);
 }
 
-/* Never for less than before: a renewal that was lost with its connection may come true later than
- * the next one, and would cut that short. */
-void sim_client_renew(struct sim_client *client, struct sim_link *link, struct sim_hold *hold)
+/* K or L. Never for less than before: a renewal that was lost with its connection may come true later
+ * than the next one, and would cut that short. */
+static bool draw_renewal(struct sim_client *client, const struct sim_link *link,
+                         struct sim_hold *hold, struct sim_pending *request)
 {
     uint64_t more_s = hold->lease_ms < 20000 ? 20 - hold->lease_ms / 1000 : 0;
-    struct sim_pending request = {
-        .op = LQ_OP_RENEW, .key = hold->key, .token = hold->token, .acquire = hold->acquire};
-    if (!sim_client_knows_more(client, link)) {
+    if (sim_client_knows_more(client, link)) {
+        request->asked_op = LQ_OP_EXTEND;
+        request->keeps_lease = !hold->is_unsure && chance(client, 30);
+        hold->lease_ms += request->keeps_lease ? 0 : (uint32_t)below(client, 1000 * more_s + 1);
+    } else if (may_exceed_cap(client, hold->lease_ms)) {
+        return false; /* a K above the cap may end the connection */
+    } else {
         hold->lease_ms = (hold->lease_ms + 999) / 1000 * 1000;
         hold->lease_ms += 1000 * (uint32_t)below(client, more_s + 1);
-    } else {
-        request.asked_op = LQ_OP_EXTEND;
-        request.keeps_lease = !hold->is_unsure && chance(client, 30);
-        hold->lease_ms += request.keeps_lease ? 0 : (uint32_t)below(client, 1000 * more_s + 1);
     }
-    request.lease_ms = hold->lease_ms;
+    request->lease_ms = hold->lease_ms;
+    return true;
+}
+
+/* X, of any length: neither it nor a late copy of an earlier one can cut the lease short. */
+static bool draw_extension(struct sim_client *client, const struct sim_link *link,
+                           struct sim_hold *hold, struct sim_pending *request)
+{
+    request->asked_op = LQ_OP_EXTEND_ONLY;
+    request->keeps_lease = chance(client, 30);
+    request->lease_ms = request->keeps_lease
+                            ? hold->shortest_ms
+                            : 1000 + (uint32_t)below(client, chance(client, 50) ? 1000 : 19000);
+    hold->shortest_ms =
+        request->lease_ms < hold->shortest_ms ? request->lease_ms : hold->shortest_ms;
+    hold->lease_ms = request->lease_ms > hold->lease_ms ? request->lease_ms : hold->lease_ms;
+    return link->level >= 3;
+}
+
+bool sim_client_renew(struct sim_client *client, struct sim_link *link, struct sim_hold *hold)
+{
+    struct sim_pending request = {
+        .op = LQ_OP_RENEW, .key = hold->key, .token = hold->token, .acquire = hold->acquire};
+    if (!hold->was_renewed) {
+        hold->extends_only = link->level >= 3 && chance(client, 60);
+    }
+    if (!(hold->extends_only ? draw_extension : draw_renewal)(client, link, hold, &request)) {
+        return false;
+    }
+    hold->was_renewed = true;
+    request.may_exceed_cap =
+        may_exceed_cap(client, request.keeps_lease ? hold->lease_ms : request.lease_ms);
     sim_link_request(link, &request);
+    return true;
 }
 
 void sim_client_look(struct sim_client *client, uint32_t key)

@@ -85,8 +85,7 @@ static void send_renew(struct sim_client *client, struct sim_hold *hold)
 {
     struct sim_link *link = sim_client_link(client);
     if (link != NULL && !hold->is_renewing) {
-        hold->is_renewing = true;
-        sim_client_renew(client, link, hold);
+        hold->is_renewing = sim_client_renew(client, link, hold);
         sim_link_flush(link);
     }
 }
@@ -105,6 +104,7 @@ void sim_client_renewed(struct sim_client *client, const struct sim_pending *req
 {
     struct sim_clients *clients = client->clients;
     struct sim_hold *hold = find(client, request->acquire);
+    uint64_t until_us;
     if (hold == NULL) {
         return; /* released in the meantime */
     }
@@ -115,7 +115,9 @@ void sim_client_renewed(struct sim_client *client, const struct sim_pending *req
         return;
     }
     hold->is_unsure = false;
-    be_certain(client, hold, certain_until(client, request->sent_us, request->lease_ms));
+    until_us = certain_until(client, request->sent_us, request->lease_ms);
+    be_certain(client, hold,
+               hold->extends_only && hold->certain_us > until_us ? hold->certain_us : until_us);
     hold->renew_us = sim_client_chance(clients, 50)
                          ? request->sent_us + request->lease_ms * SIM_MS / 2
                          : UINT64_MAX;
@@ -127,7 +129,8 @@ void sim_client_not_done(struct sim_client *client, const struct sim_pending *re
     if (hold != NULL && request->op == LQ_OP_RENEW) {
         hold->is_renewing = false;
         hold->is_unsure = true;
-        hold->renew_us = sim_now(client->clients->sim) + 100 * SIM_MS;
+        hold->renew_us =
+            sim_now(client->clients->sim) + (request->may_exceed_cap ? 2000 : 100) * SIM_MS;
     }
 }
 
@@ -145,6 +148,9 @@ static void plan(struct sim_clients *clients, const struct sim_pending *request,
         bool renews = sim_client_chance(clients, 30);
         hold->renew_us = renews ? last_us : UINT64_MAX;
         hold->release_us = last_us + (renews ? 200 * SIM_MS : 0);
+    } else if (request->may_exceed_cap) { /* its renewal may meet another leader */
+        hold->renew_us = now_us + sim_client_below(clients, lease_us * 9 / 10);
+        hold->release_us = hold->renew_us + 300 * SIM_MS;
     } else if (sim_client_chance(clients, 30)) {
         hold->release_us = now_us + sim_client_below(clients, lease_us * 12 / 10);
         hold->renew_us = sim_client_chance(clients, 60) ? now_us + lease_us / 3 : UINT64_MAX;
@@ -170,6 +176,7 @@ void sim_client_granted(struct sim_client *client, const struct sim_pending *req
                               .token = token,
                               .key = request->key,
                               .lease_ms = request->lease_ms,
+                              .shortest_ms = request->lease_ms,
                               .renew_us = UINT64_MAX};
     plan(clients, request, hold);
     be_certain(client, hold, certain_until(client, request->sent_us, request->lease_ms));

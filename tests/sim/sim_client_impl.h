@@ -19,13 +19,16 @@ struct sim_hold {
     uint64_t acquire; /* id of the request */
     uint64_t token;
     uint32_t key;
-    uint32_t lease_ms;
-    bool is_renewing;    /* a K awaits its answer */
-    bool is_unsure;      /* the latest one was not done: the lease may have another length */
-    uint64_t certain_us; /* true time until which it is certain to be held, as far as the client
+    uint32_t lease_ms;    /* the longest that was asked for */
+    uint32_t shortest_ms; /* and the shortest */
+    bool was_renewed;     /* a renewal was sent */
+    bool extends_only;    /* all its renewals are X */
+    bool is_renewing;     /* a K awaits its answer */
+    bool is_unsure;       /* the latest one was not done: the lease may have another length */
+    uint64_t certain_us;  /* true time until which it is certain to be held, as far as the client
                             knows */
-    uint64_t release_us; /* when it lets go */
-    uint64_t renew_us;   /* when it renews next; UINT64_MAX: never */
+    uint64_t release_us;  /* when it lets go */
+    uint64_t renew_us;    /* when it renews next; UINT64_MAX: never */
 };
 
 struct sim_client {
@@ -102,8 +105,8 @@ void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s
  * it at about the moment at which it ends. */
 void sim_client_acquire_briefly(struct sim_client *client, uint32_t key);
 
-/* Gathers a renewal of what it holds, for at least as long as before. */
-void sim_client_renew(struct sim_client *client, struct sim_link *link, struct sim_hold *hold);
+/* Gathers a renewal of what it holds; false if the link does not allow the frame that this takes. */
+bool sim_client_renew(struct sim_client *client, struct sim_link *link, struct sim_hold *hold);
 
 /* Gathers the question who holds the key, if it knows that. */
 void sim_client_look(struct sim_client *client, uint32_t key);
@@ -114,7 +117,7 @@ void sim_client_look(struct sim_client *client, uint32_t key);
 void sim_client_granted(struct sim_client *client, const struct sim_pending *request,
                         uint64_t token);
 
-/* A K was answered. */
+/* A renewal was answered. */
 void sim_client_renewed(struct sim_client *client, const struct sim_pending *request,
                         bool is_renewed);
 

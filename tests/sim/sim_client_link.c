@@ -52,7 +52,7 @@ static bool is_answer_to(const struct sim_pending *request, const struct lq_fram
         return frame->op == LQ_OP_WHO && request->index == frame->index && request->key == key;
     default: /* R and K of one token are answered in their order */
         return (frame->op == LQ_OP_RELEASE || frame->op == LQ_OP_RENEW ||
-                frame->op == LQ_OP_NOT_HELD) &&
+                frame->op == LQ_OP_EXTEND_ONLY || frame->op == LQ_OP_NOT_HELD) &&
                request->token == frame->token && request->key == key;
     }
 }
@@ -83,6 +83,29 @@ static void on_error(struct sim_link *link, const struct lq_frame *frame)
     end_pending(link);
 }
 
+static void on_instance(struct sim_link *link, uint64_t instance)
+{
+    if (!link->has_probed_3) {
+        sim_fail(link->sim, "frames: node %u sends D to a client that does not know it",
+                 link->node);
+    } else if (link->instance != 0 && instance == 0) {
+        sim_fail(link->sim, "instance: node %u takes its id back", link->node);
+    }
+    link->was_told_instance = true;
+    link->instance = instance;
+    sim_checks_instance(link->checks, link->node, instance);
+}
+
+static void check_level(struct sim_link *link, uint8_t level)
+{
+    if (level > 2 && !link->has_probed_3) {
+        sim_fail(link->sim, "frames: node %u reports level %u to a client that knows 2", link->node,
+                 level);
+    } else if (link->has_probed_3 && (level > 2 ? link->instance == 0 : !link->was_told_instance)) {
+        sim_fail(link->sim, "instance: node %u reports level %u before its id", link->node, level);
+    }
+}
+
 /* Whether the frame is one for those who have probed, and no answer to a request. */
 static bool is_news(struct sim_link *link, const struct lq_frame *frame)
 {
@@ -90,7 +113,12 @@ static bool is_news(struct sim_link *link, const struct lq_frame *frame)
         sim_fail(link->sim, "frames: node %u sends %c to a client that has not probed", link->node,
                  frame->op);
     }
+    if (frame->op == LQ_OP_INSTANCE) {
+        on_instance(link, frame->owner);
+        return true;
+    }
     if (frame->op == LQ_OP_INFO) {
+        check_level(link, frame->level);
         sim_trace(link->sim, "    client %u: node %u is %s", link->number, link->node,
                   frame->ready ? "ready" : "not ready");
         if (link->is_ready && !frame->ready && !link->is_slow) {
@@ -100,7 +128,8 @@ static bool is_news(struct sim_link *link, const struct lq_frame *frame)
         link->level = frame->level;
         return true;
     }
-    return frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_NONCE;
+    return frame->op == LQ_OP_PING &&
+           (frame->owner == LQ_PROBE_NONCE || frame->owner == LQ_PROBE_3_NONCE);
 }
 
 static void on_frame(struct sim_link *link, const struct lq_frame *frame)
@@ -264,6 +293,7 @@ uint64_t sim_link_request(struct sim_link *link, const struct sim_pending *reque
         &(struct sim_request){.op = request->op,
                               .asked_op = asked_op(request),
                               .is_unfit = request->is_unfit,
+                              .may_exceed_cap = request->may_exceed_cap,
                               .limit = request->limit,
                               .wait_ms = request->wait_ms,
                               .lease_ms = request->lease_ms,
@@ -282,10 +312,11 @@ uint64_t sim_link_request(struct sim_link *link, const struct sim_pending *reque
     return kept->id;
 }
 
-void sim_link_probe(struct sim_link *link)
+void sim_link_probe(struct sim_link *link, uint64_t nonce)
 {
     link->has_probed = true;
-    gather(link, &(struct lq_frame){.op = LQ_OP_PING, .owner = LQ_PROBE_NONCE});
+    link->has_probed_3 = link->has_probed_3 || nonce == LQ_PROBE_3_NONCE;
+    gather(link, &(struct lq_frame){.op = LQ_OP_PING, .owner = nonce});
 }
 
 void sim_link_name(struct sim_link *link, size_t len)

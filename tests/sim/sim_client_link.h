@@ -13,14 +13,15 @@
 
 /* A request that awaits its answer. */
 struct sim_pending {
-    uint64_t id;      /* the checks' */
-    uint8_t op;       /* A, R, K, W or P */
-    uint8_t asked_op; /* S in place of A, L of K; 0: the same */
-    bool keeps_lease; /* L: for as long as the lease it has, which is `lease_ms` */
-    bool is_unfit;    /* a number in it is out of range */
-    bool is_brief;    /* A: see sim_client_acquire_briefly */
-    uint16_t limit;   /* A */
-    uint16_t index;   /* W */
+    uint64_t id;         /* the checks' */
+    uint8_t op;          /* A, R, K, W or P */
+    uint8_t asked_op;    /* S in place of A, L or X of K; 0: the same */
+    bool keeps_lease;    /* L, X: for as long as the lease it has, at least `lease_ms` */
+    bool is_unfit;       /* a number in it is out of range */
+    bool may_exceed_cap; /* its lease is above the max_lease of some nodes */
+    bool is_brief;       /* A: see sim_client_acquire_briefly */
+    uint16_t limit;      /* A */
+    uint16_t index;      /* W */
     uint32_t wait_ms, lease_ms;
     bool is_cancelled;
     uint32_t key;
@@ -49,11 +50,14 @@ struct sim_link {
     uint32_t node;
     unsigned number; /* of the client, for the timeline */
     uint64_t since_us;
-    bool is_ending;  /* its client sent the eof, or bytes that make the node end it */
-    bool is_slow;    /* its client does not read all the time */
-    bool has_probed; /* and so hears whether the node can decide, and what was not done */
-    bool is_ready;   /* the node, as it said last */
-    uint8_t level;   /* the cluster's, as it said last; 0: it said nothing */
+    bool is_ending;    /* its client sent the eof, or bytes that make the node end it */
+    bool is_slow;      /* its client does not read all the time */
+    bool has_probed;   /* and so hears whether the node can decide, and what was not done */
+    bool has_probed_3; /* and hears the instance id, and levels above 2 */
+    bool was_told_instance;
+    uint64_t instance; /* as the node said last */
+    bool is_ready;     /* the node, as it said last */
+    uint8_t level;     /* the cluster's, as it said last; 0: it said nothing */
     struct lq_buffer in, out;
     struct sim_pending *pending; /* in the order sent */
     size_t n_pending, cap_pending;
@@ -66,8 +70,8 @@ struct sim_link *sim_link_open(struct sim *sim, struct sim_checks *checks, uint3
 /* Gathers a request; id, is_cancelled and sent_us are the link's. Returns its id. Nothing is gathered on a link that is ending. */
 uint64_t sim_link_request(struct sim_link *link, const struct sim_pending *request);
 
-/* Gathers the probe; before anything else, or at any time. */
-void sim_link_probe(struct sim_link *link);
+/* Gathers the probe with that nonce; before anything else, or at any time. */
+void sim_link_probe(struct sim_link *link, uint64_t nonce);
 
 /* Gathers a name of `len` bytes, at most LQ_KEY_MAX, that no other client has. */
 void sim_link_name(struct sim_link *link, size_t len);

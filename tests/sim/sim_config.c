@@ -6,7 +6,11 @@
 
 #include <stdio.h>
 
-#define EXTREME_PERCENT 15
+#define EXTREME_PERCENT   15
+#define MAX_LEASE_PERCENT 15
+
+/* Above every lease of the clients that know only A and K. */
+#define LOW_MAX_LEASE_MS 25000
 
 static void draw_extreme_sizes(struct sim *sim, struct lq_replica_options *options)
 {
@@ -33,6 +37,8 @@ void sim_config_init(struct sim *sim)
     if (sim_percent(sim, 20)) {
         options->outbox_bytes = UINT64_C(4096) << sim_between(sim, 0, 4);
     }
+    options->caps.lease_ms = LQ_LEASE_DEFAULT_MS;
+    sim->config.varies_max_lease = !sim->options.is_alike && sim_percent(sim, MAX_LEASE_PERCENT);
     sim->config.is_extreme = !sim->options.is_alike && sim_percent(sim, EXTREME_PERCENT);
     if (sim->config.is_extreme) {
         sim->config.is_mixed = sim_percent(sim, 50);
@@ -50,6 +56,14 @@ void sim_config_vary(struct sim *sim, struct lq_replica_options *options)
     if (sim->config.is_mixed) {
         draw_extreme_sizes(sim, options);
     }
+    if (sim->config.varies_max_lease && sim_percent(sim, 50)) {
+        options->caps.lease_ms = LOW_MAX_LEASE_MS;
+    }
+}
+
+uint32_t sim_safe_lease_ms(const struct sim *sim)
+{
+    return sim->config.varies_max_lease ? LOW_MAX_LEASE_MS : LQ_LEASE_DEFAULT_MS;
 }
 
 bool sim_is_extreme(const struct sim *sim)

@@ -6,8 +6,9 @@
 #include "sim.h"
 
 struct sim_config {
-    bool is_extreme; /* sizes of options and requests are at the ends of their ranges */
-    bool is_mixed;   /* extreme, and each start of a node draws its own sizes */
+    bool is_extreme;       /* sizes of options and requests are at the ends of their ranges */
+    bool is_mixed;         /* extreme, and each start of a node draws its own sizes */
+    bool varies_max_lease; /* each start of a node draws a high or a low one */
 };
 
 /* Draws what all nodes have in common. */

@@ -88,8 +88,8 @@ static void step(struct sim *sim)
         exchange(sim, old, LQ_LEVEL_MAX);
     } else if (may_go_back(sim) && sim_percent(sim, 40)) {
         exchange(sim, &sim->nodes[sim_between(sim, 1, sim->n_nodes)], 1);
-    } else if (sim->upgrade.will_raise && !is_raised(sim)) {
-        raise_level(sim);
+    } else if (sim->upgrade.will_raise && (!is_raised(sim) || sim_percent(sim, 15))) {
+        raise_level(sim); /* one level at a time, so that many runs stay at level 2 */
     }
 }
 

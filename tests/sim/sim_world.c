@@ -61,11 +61,6 @@ uint64_t sim_end_us(const struct sim *sim)
     return sim->end_us;
 }
 
-uint32_t sim_max_lease_ms(const struct sim *sim)
-{
-    return (uint32_t)sim->replica.caps.lease_ms;
-}
-
 uint64_t sim_far_us(const struct sim *sim)
 {
     return sim->network.far_us;

@@ -135,15 +135,15 @@ static uint64_t draw_target(struct table_draw *draw, const struct lq_command *co
     return below(draw, draw->model.nodes[command->origin.node].last_seq + 3);
 }
 
-/* LOOK and ADMIT are of level 2 only. */
+/* LOOK and ADMIT need level 2, EXTEND_ONLY level 3. */
 static enum lq_command_type draw_type(struct table_draw *draw)
 {
     static const uint8_t shares[] = {
         [LQ_COMMAND_ACQUIRE] = 44,     [LQ_COMMAND_RELEASE] = 17,      [LQ_COMMAND_RENEW] = 9,
         [LQ_COMMAND_CANCEL] = 8,       [LQ_COMMAND_EXPIRE] = 12,       [LQ_COMMAND_ORIGIN_OPEN] = 6,
         [LQ_COMMAND_ORIGIN_CLOSE] = 1, [LQ_COMMAND_FORCE_RELEASE] = 3, [LQ_COMMAND_LOOK] = 1,
-        [LQ_COMMAND_ADMIT] = 9};
-    uint64_t what = below(draw, draw->model.is_level_2 ? 110 : 100);
+        [LQ_COMMAND_ADMIT] = 9,        [LQ_COMMAND_EXTEND_ONLY] = 8};
+    uint64_t what = below(draw, draw->model.is_level_3 ? 118 : draw->model.is_level_2 ? 110 : 100);
     size_t type = LQ_COMMAND_ACQUIRE;
     while (what >= shares[type]) {
         what -= shares[type++];
@@ -176,7 +176,7 @@ static void draw_long_form(struct table_draw *draw, struct lq_command *command)
     if (command->type == LQ_COMMAND_ACQUIRE) {
         command->limit = limits[below(draw, sizeof limits / sizeof *limits)];
     }
-    if (command->type == LQ_COMMAND_RENEW && table_draw_chance(draw, 30)) {
+    if (lq_command_is_renewal(command->type) && table_draw_chance(draw, 30)) {
         command->lease_ms = 0;
     } else if (table_draw_chance(draw, 50)) {
         uint64_t range_ms = table_draw_chance(draw, 90) ? 4000 : LQ_LEASE_MAX_MS;

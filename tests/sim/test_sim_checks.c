@@ -96,6 +96,28 @@ START_TEST(an_outcome_that_a_lock_table_does_not_have)
 }
 END_TEST
 
+START_TEST(a_command_that_meets_an_expired_holder)
+{
+    static const uint8_t types[] = {LQ_COMMAND_ACQUIRE, LQ_COMMAND_RELEASE, LQ_COMMAND_LOOK};
+    (void)hold(1);
+    sim.now_us += 10001 * SIM_MS;
+    (void)send(_i == 0 ? LQ_OP_ACQUIRE : LQ_OP_RELEASE, 2, 1);
+    apply(command_of(types[_i], 2, 1));
+    fails("expired holders");
+}
+END_TEST
+
+START_TEST(two_instance_ids)
+{
+    sim_checks_instance(checks, 1, 7);
+    sim_checks_instance(checks, 2, 0);
+    sim_checks_instance(checks, 2, 7);
+    passes();
+    sim_checks_instance(checks, 3, 8);
+    fails("instance: node 3");
+}
+END_TEST
+
 /* One entry with several commands, as the first node applies it. */
 static void apply_together(const struct lq_command *commands, size_t n)
 {
@@ -527,6 +549,8 @@ static Suite *suite_of_checks(void)
     tcase_add_test(tcase, a_committed_entry_that_is_redefined_after_a_restart);
     tcase_add_test(tcase, an_index_that_comes_again);
     tcase_add_test(tcase, a_state_that_differs);
+    tcase_add_loop_test(tcase, a_command_that_meets_an_expired_holder, 0, 3);
+    tcase_add_test(tcase, two_instance_ids);
     tcase_add_test(tcase, an_outcome_that_a_lock_table_does_not_have);
     tcase_add_test(tcase, a_key_for_a_waiter_whose_cancel_is_there);
     tcase_add_test(tcase, a_key_for_a_waiter_whose_cancel_came_later);

@@ -1,5 +1,5 @@
 /* The lock table against the simulator's naive model of it (sim_check_model.h): long random histories
- * of all commands (table_draw.h), each of which begins at level 1 and is raised to level 2 on its way.
+ * of all commands (table_draw.h), each of which begins at level 1 and is raised to 2, then 3, on its way.
  * After each command every outcome, count, holder and deadline must be equal. Two tables with different
  * secrets are fed alike and must have equal digests; now and then the second is made anew of a snapshot
  * of the first. At the end every kind of outcome, and every cap, must have been met: else the test
@@ -40,7 +40,7 @@ struct run {
     struct table_draw draw;
     struct lq_table *tables[2];
     struct lq_outcomes outcomes[2];
-    uint64_t seen[LQ_OUTCOME_ADMITTED + 1];
+    uint64_t seen[LQ_OUTCOME_UNCHANGED + 1];
     uint64_t caps_hit[N_CAPS];
     uint64_t n_crowded; /* commands that left more than one holder */
 };
@@ -138,7 +138,16 @@ static void check_key_due(const struct run *run, const struct lq_table *table, s
     uint64_t now_ms = run->draw.stamp.time_ms;
     struct lq_command expire;
     bool is_due = lq_table_key_due(table, name, len, now_ms, &expire);
-    LQ_HOT_ASSERT(is_due == (dues_of(run, key).n > 0));
+    struct lq_expired expired;
+    struct dues dues = dues_of(run, key);
+    LQ_HOT_ASSERT(is_due == (dues.n > 0));
+    lq_table_key_expired(table, name, len, now_ms, &expired);
+    LQ_HOT_ASSERT(expired.has_more == (dues.n > LQ_EXPIRED_LISTED));
+    LQ_HOT_ASSERT(expired.n == (expired.has_more ? LQ_EXPIRED_LISTED : dues.n));
+    for (size_t i = 0; i < expired.n; i++) {
+        dues.tokens -= expired.tokens[i];
+    }
+    LQ_HOT_ASSERT(expired.has_more || dues.tokens == 0);
     LQ_HOT_ASSERT(!is_due ||
                   sim_model_find(table_draw_lock(&run->draw, key), expire.token)->end_ms <= now_ms);
 }
@@ -247,13 +256,14 @@ static void restore(struct run *run)
     lq_buffer_done(&bytes);
 }
 
-static void raise(struct run *run)
+static void raise(struct run *run, uint8_t level)
 {
     uint64_t token = run->draw.model.last_token + lq_rand_below(&run->draw.rand, 100) - 50;
-    sim_model_raise(&run->draw.model, token);
+    sim_model_raise(&run->draw.model, level, token);
     for (int i = 0; i < 2; i++) {
-        lq_table_raise(run->tables[i], &(struct lq_level_entry){.level = 2, .token = token});
-        LQ_HOT_ASSERT(lq_table_level(run->tables[i]) == 2);
+        lq_table_raise(run->tables[i],
+                       &(struct lq_level_entry){.level = level, .token = token, .instance = 1});
+        LQ_HOT_ASSERT(lq_table_level(run->tables[i]) == level);
     }
 }
 
@@ -290,8 +300,8 @@ static void live(struct run *run, uint64_t n_ops)
     }
     for (uint64_t op = 0; op < n_ops; op++) {
         step(run, op);
-        if (op == raised_at) {
-            raise(run);
+        if (op == raised_at || op == raised_at + HISTORY / 4) {
+            raise(run, op == raised_at ? 2 : 3);
         }
     }
     lq_table_free(run->tables[0]);
@@ -304,7 +314,7 @@ static void tell(const struct run *run, uint64_t n_ops)
 {
     printf("%llu commands, %llu of them left several holders; outcomes by kind:",
            (unsigned long long)n_ops, (unsigned long long)run->n_crowded);
-    for (size_t kind = 1; kind <= LQ_OUTCOME_ADMITTED; kind++) {
+    for (size_t kind = 1; kind <= LQ_OUTCOME_UNCHANGED; kind++) {
         printf(" %llu", (unsigned long long)run->seen[kind]);
     }
     for (size_t i = 0; i < N_CAPS; i++) {
@@ -324,7 +334,7 @@ START_TEST(equals_its_model)
         live(&run, n_ops - done < HISTORY ? n_ops - done : HISTORY);
     }
     tell(&run, n_ops);
-    for (size_t kind = 1; kind <= LQ_OUTCOME_ADMITTED && n_ops >= OPS_DEFAULT / 10; kind++) {
+    for (size_t kind = 1; kind <= LQ_OUTCOME_UNCHANGED && n_ops >= OPS_DEFAULT / 10; kind++) {
         ck_assert_msg(run.seen[kind] > 0, "outcome %zu was never met", kind);
     }
     for (size_t i = 0; i < N_CAPS && n_ops >= OPS_DEFAULT / 10; i++) {
