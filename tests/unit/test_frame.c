@@ -37,6 +37,11 @@ static const struct example examples[] = {
     {&lq_requests, BYTES("P\1\2\3\4\5\6\7\10\n"), {.op = 'P', .owner = NUMBER, KEY("")}},
     {&lq_requests, BYTES("Iweb-3/4711 deploy\n"), {.op = 'I', KEY("web-3/4711 deploy")}},
     {&lq_requests, BYTES("I\xFF\n"), {.op = 'I', KEY("\xFF")}},
+    {&lq_requests,
+     BYTES("X\0\0\3\xE8\1\2\3\4\5\6\7\10key\n"),
+     {.op = 'X', .lease_ms = 1000, .token = NUMBER, KEY("key")}},
+    {&lq_answers, BYTES("X\1\2\3\4\5\6\7\10key\n"), {.op = 'X', .token = NUMBER, KEY("key")}},
+    {&lq_answers, BYTES("D\1\2\3\4\5\6\7\10\n"), {.op = 'D', .owner = NUMBER, KEY("")}},
     {&lq_requests, BYTES("I\n"), {.op = 'I', KEY("")}},
     {&lq_answers,
      BYTES("A\1\2\3\4\5\6\7\10\x11\x12\x13\x14\x15\x16\x17\x18key\n"),
@@ -245,7 +250,7 @@ START_TEST(key_length_is_bounded_for_every_op)
         struct lq_frame frame;
         size_t used;
 
-        if (example->frame.op == 'P') {
+        if (example->frame.op == 'P' || example->frame.op == 'D') {
             continue;
         }
         memcpy(bytes, example->bytes, header);
