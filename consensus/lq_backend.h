@@ -16,6 +16,7 @@ enum lq_answer_kind {
     LQ_ANSWER_TIMEOUT,   /* acquire with wait 0: definitely not granted */
     LQ_ANSWER_BUSY,      /* acquire: definitely not granted, no room */
     LQ_ANSWER_CANCELLED, /* acquire: definitely not granted, and never will be */
+    LQ_ANSWER_WITHDRAWN, /* the same, before any leader saw it: the key may well be free */
     LQ_ANSWER_RELEASED,
     LQ_ANSWER_RENEWED,
     LQ_ANSWER_UNCHANGED, /* X: the lease already ends later */
@@ -48,7 +49,7 @@ struct lq_backend_ops {
      * taken. */
     void (*submit)(struct lq_backend *backend, struct lq_request *request);
 
-    /* Cancels an open acquire. CANCELLED follows, or GRANTED if the grant came first. */
+    /* Cancels an open acquire. CANCELLED or WITHDRAWN follows, or GRANTED if the grant came first. */
     void (*cancel)(struct lq_backend *backend, struct lq_request *request);
 
     /* All requests of the turn were submitted: does a slice of the work that can be put off. */

@@ -172,6 +172,7 @@ static uint8_t answer_op(enum lq_answer_kind kind)
         return LQ_OP_NOT_HELD;
     case LQ_ANSWER_FOUND:
     case LQ_ANSWER_OPEN:
+    case LQ_ANSWER_WITHDRAWN:
     case LQ_ANSWER_REFUSED:
     case LQ_ANSWER_TOO_LONG:
     case LQ_ANSWER_TOO_EARLY:
@@ -300,11 +301,23 @@ static void on_last(struct lq_hub *hub, const struct lq_answer *answer)
     lq_request_free(hub, request);
 }
 
+/* T would say that the key is held. Only a client that knows F can be told better. */
+static void on_withdrawn(struct lq_hub *hub, struct lq_request *request)
+{
+    if (request->dismissal == LQ_REASON_NONE && lq_request_takes_reasons(request)) {
+        request->dismissal = LQ_REASON_NO_LEADER;
+    }
+    on_last(hub, &(struct lq_answer){.request = request, .kind = LQ_ANSWER_CANCELLED});
+}
+
 static void on_answer(struct lq_hub *hub, const struct lq_answer *answer)
 {
     switch (answer->kind) {
     case LQ_ANSWER_OPEN:
         on_open(hub, answer->request);
+        break;
+    case LQ_ANSWER_WITHDRAWN:
+        on_withdrawn(hub, answer->request);
         break;
     case LQ_ANSWER_OVERDUE:
         hub->counters.overdue++;

@@ -60,7 +60,7 @@ static void home_cancel(struct lq_backend *backend, struct lq_request *request)
     struct lq_command cancel = {.type = LQ_COMMAND_CANCEL, .target = request->seq};
     if (request->backend_state == LQ_HOME_HELD) {
         unhold(replica, request);
-        lq_home_answer(replica, request, LQ_ANSWER_CANCELLED, 0);
+        lq_home_answer(replica, request, LQ_ANSWER_WITHDRAWN, 0);
         return;
     }
     if (request->by_seq.link == NULL || request->backend_state == LQ_HOME_CONFIRMING) {

@@ -60,6 +60,22 @@ START_TEST(a_node_without_a_leader_since_its_start)
 }
 END_TEST
 
+/* T would tell a script that the job runs elsewhere. Clients that do not know F can only get T. */
+START_TEST(a_wait_that_no_leader_saw_is_not_reported_as_held)
+{
+    lq_nodes_kill(&nodes, 1);
+    lq_nodes_kill(&nodes, 3);
+    lq_nodes_advance(&nodes, 100);
+    lq_rig_say(asker, "A 1 5 1 free; A 60 5 2 free");
+    lq_rig_say(other, "A 1 5 3 free");
+    lq_nodes_advance(&nodes, 500);
+    lq_rig_say(asker, "C 2 free");
+    lq_nodes_advance(&nodes, 600);
+    LQ_HEARS(asker, "F A 4 2 free; F A 4 1 free");
+    LQ_HEARS(other, "T 3 free");
+}
+END_TEST
+
 /* Clients of a node that lives do not notice that another one died. */
 START_TEST(an_election_is_no_news)
 {
@@ -224,6 +240,7 @@ static Suite *home_ready_suite(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, a_node_without_a_leader_since_its_start);
+    tcase_add_test(tcase, a_wait_that_no_leader_saw_is_not_reported_as_held);
     tcase_add_test(tcase, an_election_is_no_news);
     tcase_add_test(tcase, a_node_that_was_cut_off);
     tcase_add_test(tcase, a_pause_is_no_news);
