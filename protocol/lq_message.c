@@ -65,6 +65,7 @@ static const struct layout layouts[] = {
     [LQ_MESSAGE_CHUNK_RESULT] = {{AT(term), AT(index), AT(check), AT(offset)},
                                  {AT(is_refused)}, TAIL_FLAGS},
     [LQ_MESSAGE_OUTCOMES_2] = {{AT(term), AT(incarnation), AT(through)}, {0}, TAIL_OUTCOMES_2},
+    [LQ_MESSAGE_LAST_BOOT] = {{AT(boot)}, {0}, TAIL_NONE},
 };
 /* clang-format on */
 

@@ -29,6 +29,7 @@
  *     DIGEST         index u64, digest u64
  *     CHUNK          term u64, index u64, index_term u64, total u64, check u64, offset u64, bytes
  *     CHUNK_RESULT   term u64, index u64, check u64, next u64, flags u8 (1: refused)
+ *     LAST_BOOT      boot u64; the first message of a link, only to peers whose hello says level 3 or more
  *
  * `time_ms` is the sender's table time; `ping_ms` the sender's own clock, to be echoed; `echo_ms`
  * the latest ping_ms that the sender has from the receiver, 0 if none. They prove how fresh a
@@ -85,8 +86,8 @@ struct lq_hello {
     uint64_t cluster;
     uint32_t from, to;
     uint64_t boot;   /* of this life */
-    uint64_t before; /* of the last life before it that left more than its number on the disk, 0:
-                        none did */
+    uint64_t before; /* of the last active life before it (lq_life.h), 0: there is none. At level
+                        2: of the last one that left more than its number on the disk */
     uint64_t since;  /* of the first life behind that one */
     uint64_t near;   /* bit i: boot - 1 - i was a life of that disk, too */
 };
@@ -130,6 +131,7 @@ enum lq_message_kind {
     LQ_MESSAGE_CHUNK = 14,        /* a piece of the snapshot at (index, index_term) */
     LQ_MESSAGE_CHUNK_RESULT = 15, /* the piece wanted next; all were received when it is `total` */
     LQ_MESSAGE_OUTCOMES_2 = 16,
+    LQ_MESSAGE_LAST_BOOT = 17, /* the receiver's latest life in the sender's log or state */
 };
 
 static inline bool lq_message_has_outcomes(uint8_t kind)
@@ -175,6 +177,7 @@ struct lq_message {
     uint64_t index;                 /* REMOVED, DIGEST, CHUNK, CHUNK_RESULT */
     uint64_t index_term;            /* CHUNK */
     uint64_t digest;                /* DIGEST */
+    uint64_t boot;                  /* LAST_BOOT */
     uint64_t total, check;          /* CHUNK, CHUNK_RESULT (check): size and checksum of it all */
     uint64_t offset;                /* CHUNK; CHUNK_RESULT: the piece wanted next */
     uint32_t count;                 /* APPEND: entries; OUTCOMES: outcomes */
@@ -191,6 +194,13 @@ void lq_hello_put(struct lq_buffer *out, const struct lq_hello *hello);
 
 /* What is left of it in the first form. */
 struct lq_hello lq_hello_first_form(const struct lq_hello *hello);
+
+/* Whether an OLD_DISK refusal proves anything if it answers the first form of this hello. Release
+ * 0.2.0 also refuses a healthy node that has greeted it in both forms, if their `since` differs. */
+static inline bool lq_hello_trusts_first_form_refusal(const struct lq_hello *hello)
+{
+    return hello->level <= 1 || hello->since == hello->boot;
+}
 
 /* `reason` is one of enum lq_refusal_reason. */
 void lq_refusal_put(struct lq_buffer *out, const struct lq_refusal *refusal);

@@ -36,7 +36,9 @@ enum lq_planted_fault {
     LQ_PLANT_EXPIRE_APPLIED_ONLY = 28, /* the leader overlooks leases in uncommitted entries */
     LQ_PLANT_EXTEND_SHORTENS = 29,     /* an extend-only renewal shortens a lease */
     LQ_PLANT_KEPT_LEASE_UNCAPPED = 30, /* L 0 and X 0 ignore a lowered max_lease */
-    LQ_PLANT_LAST = LQ_PLANT_KEPT_LEASE_UNCAPPED,
+    LQ_PLANT_RESTARTS_HIDE_COPY = 31,  /* an old disk copy is accepted after many restarts */
+    LQ_PLANT_FALLBACK_IS_COPY = 32,    /* a first-form hello is taken for that of a copy */
+    LQ_PLANT_LAST = LQ_PLANT_FALLBACK_IS_COPY,
 };
 
 #ifdef LOQUET_PLANTED

@@ -181,6 +181,15 @@ static bool open_ports(struct lq_server *server, const struct lq_config *config)
            (is_admin_first || lq_server_start_admin(server));
 }
 
+static int exit_status(const struct lq_server *server, bool is_started)
+{
+    if (server->node != NULL && lq_node_has_failed(server->node) &&
+        (is_started || lq_node_is_old_copy(server->node))) {
+        return EXIT_FAILED;
+    }
+    return is_started ? 0 : 1;
+}
+
 int lq_server_run(const struct lq_config *config)
 {
     struct lq_server *server = new_server(config);
@@ -205,9 +214,7 @@ int lq_server_run(const struct lq_config *config)
     if (is_started) {
         lq_server_log_counters(server, "stopped");
     }
-    status = !is_started                                                ? 1
-             : server->node != NULL && lq_node_has_failed(server->node) ? EXIT_FAILED
-                                                                        : 0;
+    status = exit_status(server, is_started);
     free_server(server);
     return status;
 }

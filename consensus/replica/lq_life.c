@@ -1,5 +1,7 @@
 #include "lq_life.h"
 
+#include "lq_planted.h"
+
 /* The highest number that a new disk begins with: room for as many behind it. Numbers are kept in 32
  * bits of an incarnation. */
 #define FIRST_MAX (UINT64_C(1) << 30)
@@ -9,16 +11,20 @@
  * comes near it after a month. Another copy takes the same step once in 8192 times or less. */
 #define STEP_PART (UINT64_C(1) << 17)
 
-/* The step behind a life that left nothing: `near` covers a few of them. */
+/* The step after an inactive life: `near` covers a few of them. */
 #define SMALL_STEP_MAX 32
+
+/* A start writes two BOOT records (lq_boots.h). */
+#define STEP_MIN 2
 
 #define NEAR_BITS 64
 
 void lq_life_begin(struct lq_life *life, uint64_t boot)
 {
     uint64_t step = boot - life->boot;
-    bool is_unknown = life->boot == 0 && life->has_left; /* lives before it that nothing tells of */
-    if (life->boot == 0 || life->has_left) {
+    bool is_unknown =
+        life->boot == 0 && life->is_active; /* lives before it that nothing tells of */
+    if (life->boot == 0 || life->is_active) {
         *life = (struct lq_life){
             .boot = boot, .before = is_unknown ? boot - 1 : life->boot, .since = boot};
         return;
@@ -32,22 +38,24 @@ uint64_t lq_life_next(const struct lq_life *life, uint64_t random)
 {
     uint64_t most = SMALL_STEP_MAX;
     if (life->boot == 0) {
-        return 1 + random % FIRST_MAX;
+        most = FIRST_MAX;
+    } else if (life->is_active) {
+        most = life->boot < END ? (END - life->boot) / STEP_PART : 0;
     }
-    if (life->has_left) {
-        most = life->boot < END ? (END - life->boot) / STEP_PART + 1 : 1;
-    }
-    return life->boot + 1 + random % most;
+    return life->boot + STEP_MIN + (most > STEP_MIN ? random % (most - STEP_MIN + 1) : 0);
 }
 
 struct lq_life lq_life_of(const struct lq_hello *hello)
 {
     if (hello->level <= 1) {
         return (struct lq_life){
-            .boot = hello->boot, .before = hello->boot - 1, .since = hello->boot};
+            .boot = hello->boot, .before = hello->boot - 1, .since = hello->boot, .level = 1};
     }
-    return (struct lq_life){
-        .boot = hello->boot, .before = hello->before, .since = hello->since, .near = hello->near};
+    return (struct lq_life){.boot = hello->boot,
+                            .before = hello->before,
+                            .since = hello->since,
+                            .near = hello->near,
+                            .level = hello->level};
 }
 
 static bool is_near(const struct lq_life *life, uint64_t boot)
@@ -62,6 +70,14 @@ bool lq_life_knows(const struct lq_life *life, uint64_t boot)
         return true;
     }
     return boot >= life->since && boot < life->boot && life->boot - boot > NEAR_BITS;
+}
+
+bool lq_life_knows_logged(const struct lq_life *life, uint64_t boot)
+{
+    if (life->level < LQ_LIFE_ACTIVE_LEVEL || LQ_PLANTED(LQ_PLANT_RESTARTS_HIDE_COPY)) {
+        return lq_life_knows(life, boot);
+    }
+    return boot == life->boot || boot <= life->before;
 }
 
 bool lq_life_names(const struct lq_life *life, uint64_t boot)

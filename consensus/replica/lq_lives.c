@@ -7,7 +7,55 @@
 #include "lq_check.h"
 #include "lq_entry.h"
 #include "lq_mem.h"
+#include "lq_planted.h"
 #include "lq_replica_impl.h"
+
+#define IS_COPY                                                                                    \
+    "the data directory of this node is an old copy: what it promised the others since is gone "   \
+    "from it"
+
+/* ---- This node's own disk. */
+
+static void stop_as_copy(struct lq_replica *replica)
+{
+    replica->lives.is_old_copy |= replica->stop == NULL;
+    lq_replica_stop(replica, IS_COPY LQ_COME_BACK);
+}
+
+void lq_lives_stop_as_copy(struct lq_replica *replica, uint32_t node)
+{
+    replica->lives.is_old_copy |= replica->stop == NULL;
+    lq_replica_stop(replica, IS_COPY ", says node %u" LQ_COME_BACK, (unsigned)node);
+}
+
+/* Whether this disk has a life that some log records. */
+static bool has_own(const struct lq_replica *replica, uint64_t boot)
+{
+    return LQ_PLANTED(LQ_PLANT_RESTARTS_HIDE_COPY) ? lq_life_knows(&replica->boots.life, boot)
+                                                   : lq_boots_has_active(&replica->boots, boot);
+}
+
+void lq_lives_receive_last_boot(struct lq_replica *replica, uint32_t node, uint64_t boot)
+{
+    if (!has_own(replica, boot)) {
+        lq_lives_stop_as_copy(replica, node);
+    }
+}
+
+void lq_lives_activate(struct lq_replica *replica)
+{
+    const struct lq_journal_record repeated = {
+        .kind = LQ_JOURNAL_TERM,
+        .term = lq_engine_term(replica->engine),
+        .vote = LQ_PLANTED(LQ_PLANT_VOTE_FORGOTTEN) ? 0 : lq_engine_vote(replica->engine)};
+    replica->boots.life.is_active = true;
+    replica->lives.active_position = lq_store_put(&replica->store, &repeated);
+}
+
+bool lq_lives_is_activating(const struct lq_replica *replica)
+{
+    return lq_store_durable(&replica->store) < replica->lives.active_position;
+}
 
 /* ---- What the log tells. */
 
@@ -19,11 +67,6 @@ static struct lq_logged_life *logged(const struct lq_replica *replica, uint32_t 
         }
     }
     return NULL;
-}
-
-static void stop_as_copy(struct lq_replica *replica)
-{
-    lq_replica_stop(replica, LQ_IS_COPY LQ_COME_BACK);
 }
 
 /* A life of that node opened its origin. */
@@ -47,7 +90,7 @@ static void note(struct lq_replica *replica, struct lq_origin_id origin)
     if (peer != NULL) {
         peer->is_doubted = true;
     }
-    if (origin.node == replica->options.node && !lq_life_knows(&replica->life, boot)) {
+    if (origin.node == replica->options.node && !has_own(replica, boot)) {
         stop_as_copy(replica);
     }
 }
@@ -87,7 +130,7 @@ static uint64_t latest(const struct lq_replica *replica, uint32_t node)
 
 void lq_lives_check_own(struct lq_replica *replica)
 {
-    if (!lq_life_knows(&replica->life, latest(replica, replica->options.node))) {
+    if (!has_own(replica, latest(replica, replica->options.node))) {
         stop_as_copy(replica);
     }
 }
@@ -120,7 +163,7 @@ bool lq_lives_lost_disk(const struct lq_replica *replica, const struct lq_peer *
 
 bool lq_lives_is_over(const struct lq_replica *replica, const struct lq_peer *peer)
 {
-    return !lq_life_knows(&peer->life, latest(replica, peer->node));
+    return !lq_life_knows_logged(&peer->life, latest(replica, peer->node));
 }
 
 /* ---- Hellos. */
@@ -139,20 +182,37 @@ static enum lq_link_verdict judge_disk(const struct lq_replica *replica,
         !is_joining(replica, hello->from, hello->boot)) {
         return LQ_LINK_LOST_DISK;
     }
-    return lq_life_knows(&life, latest(replica, hello->from)) ? LQ_LINK_OK : LQ_LINK_OLD_DISK;
+    return lq_life_knows_logged(&life, latest(replica, hello->from)) ? LQ_LINK_OK
+                                                                     : LQ_LINK_OLD_DISK;
+}
+
+/* Whether the disk has a life that was refused as that of a copy. A late hello of an earlier life
+ * of the real disk is refused in the same way; then the log records a later life of that disk. */
+static bool has_refused_life(const struct lq_replica *replica, const struct lq_peer *peer,
+                             const struct lq_life *life)
+{
+    uint64_t logged_boot = latest(replica, peer->node);
+    return peer->copy != 0 && lq_life_names(life, peer->copy) &&
+           !(logged_boot > peer->copy && lq_life_names(life, logged_boot));
+}
+
+/* Whether two hellos with the same boot number come from different disks. The first form has no
+ * history to compare, and any node may fall back to it. */
+static bool is_twin(const struct lq_life *known, const struct lq_life *life)
+{
+    bool has_history = life->level > 1 || LQ_PLANTED(LQ_PLANT_FALLBACK_IS_COPY);
+    return life->boot == known->boot && known->level > 1 && has_history &&
+           life->since != known->since;
 }
 
 /* Whether a life that was linked here shows that this one is of a copy. One that was blank, or had just
  * founded the cluster, had nothing to lose: its disk may have been emptied since. */
-static bool is_copy(const struct lq_peer *peer, const struct lq_life *life)
+static bool is_copy(const struct lq_replica *replica, const struct lq_peer *peer,
+                    const struct lq_life *life)
 {
-    bool is_same = life->boot == peer->boot;
-    if (peer->copy != 0 && lq_life_names(life, peer->copy)) {
-        return true;
-    }
-    return peer->boot != 0 && !peer->is_new &&
-           (!lq_life_knows(life, peer->boot) ||
-            (is_same && peer->life.since != life->since && peer->level > 1));
+    return has_refused_life(replica, peer, life) ||
+           (peer->boot != 0 && !peer->is_new &&
+            (!lq_life_knows(life, peer->boot) || is_twin(&peer->life, life)));
 }
 
 /* Numbers of a blank disk begin anew, so a low one does not mean an earlier life: the disk is judged
@@ -167,11 +227,25 @@ enum lq_link_verdict lq_lives_judge(struct lq_replica *replica, const struct lq_
         is_earlier && !hello->is_blank ? LQ_LINK_OLD_LIFE : judge_disk(replica, hello);
     if (verdict == LQ_LINK_OK && is_earlier) {
         verdict = LQ_LINK_OLD_LIFE;
-    } else if (verdict == LQ_LINK_OK && peer != NULL && !hello->is_blank && is_copy(peer, &life)) {
+    } else if (verdict == LQ_LINK_OK && peer != NULL && !hello->is_blank &&
+               is_copy(replica, peer, &life)) {
         verdict = LQ_LINK_OLD_DISK;
     }
     if (verdict == LQ_LINK_OLD_DISK && peer != NULL && hello->level > 1) {
         peer->copy = life.boot;
     }
     return verdict;
+}
+
+void lq_lives_linked(struct lq_replica *replica, struct lq_peer *peer, const struct lq_hello *hello)
+{
+    const struct lq_message message = {.kind = LQ_MESSAGE_LAST_BOOT,
+                                       .boot = latest(replica, peer->node)};
+    if (hello->level > 1 || hello->boot != peer->life.boot) { /* else keep the known history */
+        peer->life = lq_life_of(hello);
+    }
+    if (message.boot != 0 && hello->level >= LQ_LIFE_ACTIVE_LEVEL &&
+        replica->options.level_max >= LQ_LIFE_ACTIVE_LEVEL) {
+        lq_peer_send(replica, peer, &message, NULL, NULL, false);
+    }
 }

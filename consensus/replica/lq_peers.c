@@ -182,13 +182,13 @@ static enum lq_link_verdict take_link(struct lq_replica *replica, const struct l
     peer->is_linked = true;
     peer->is_full = peer->is_refused = false;
     peer->boot = hello->boot;
-    peer->life = lq_life_of(hello);
     peer->is_doubted = false;
     peer->level = hello->level;
     peer->is_new = hello->is_blank || hello->is_fresh;
     peer->was_blank = hello->is_blank && !is_first_member(replica, hello->from);
     peer->ping_ms = 0;
     peer->heard_loop = replica->loop_ms;
+    lq_lives_linked(replica, peer, hello);
     if (is_member(replica, peer->node)) {
         lq_engine_peer_linked(replica->engine, peer->node, true);
     }
@@ -244,7 +244,7 @@ void lq_replica_link_refused(struct lq_replica *replica, uint32_t node, enum lq_
                         "this node was removed from the cluster, says node %u" LQ_COME_BACK,
                         (unsigned)node);
     } else if (reason == LQ_LINK_OLD_DISK) { /* others may not know, and let it vote */
-        lq_replica_stop(replica, LQ_IS_COPY ", says node %u" LQ_COME_BACK, (unsigned)node);
+        lq_lives_stop_as_copy(replica, node);
     }
 }
 

@@ -203,6 +203,9 @@ static bool dispatch(struct lq_replica *replica, uint32_t node, struct lq_messag
     case LQ_MESSAGE_CHUNK_RESULT:
         lq_transfer_result(replica, node, message);
         return true;
+    case LQ_MESSAGE_LAST_BOOT:
+        lq_lives_receive_last_boot(replica, node, message->boot);
+        return true;
     }
     return false;
 }
@@ -222,7 +225,9 @@ bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t
     if (!lq_message_decode(body, len, &message)) {
         return false;
     }
-    if (message.kind == LQ_MESSAGE_OUTCOMES_2 && replica->options.level_max < 2) {
+    if ((message.kind == LQ_MESSAGE_OUTCOMES_2 && replica->options.level_max < 2) ||
+        (message.kind == LQ_MESSAGE_LAST_BOOT &&
+         replica->options.level_max < LQ_LIFE_ACTIVE_LEVEL)) {
         return false;
     }
     if (is_removed(replica, peer)) {

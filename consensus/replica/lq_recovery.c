@@ -99,29 +99,12 @@ static struct lq_raftlog_point point_before(const struct lq_journal_state *state
     return point;
 }
 
-/* What a life left is told by the records behind its number. Of one that began in a segment that is
- * gone, it is taken for granted. */
-static void follow_lives(struct lq_recovery *recovery, const struct lq_journal_record *record)
-{
-    struct lq_life *life = &recovery->life;
-    uint64_t earlier = recovery->scan.header.tail.boot;
-    if (life->boot == 0 && earlier != 0) {
-        lq_life_begin(life, earlier);
-        life->has_left = true;
-    }
-    if (record->kind == LQ_JOURNAL_BOOT) {
-        lq_life_begin(life, record->boot);
-    } else {
-        life->has_left = true;
-    }
-}
-
 static void on_record(void *context, const struct lq_journal_record *record,
                       const struct lq_journal_state *state)
 {
     struct lq_recovery *recovery = context;
     struct lq_raftlog *log = &recovery->log;
-    follow_lives(recovery, record);
+    lq_boots_read(&recovery->boots, &recovery->scan, record);
     if (record->kind == LQ_JOURNAL_RESTART) {
         lq_raftlog_restart(log, (struct lq_raftlog_point){record->index, record->term});
         recovery->has_log = true;
@@ -262,10 +245,7 @@ enum lq_recovery_verdict lq_recovery_end(struct lq_recovery *recovery)
     if (verdict != LQ_RECOVERY_CORRUPT) {
         verdict = judge_entries(recovery, verdict);
     }
-    if (recovery->life.boot != recovery->scan.state.tail.boot) { /* only a header tells of it */
-        lq_life_begin(&recovery->life, recovery->scan.state.tail.boot);
-        recovery->life.has_left = true;
-    }
+    lq_boots_end(&recovery->boots, &recovery->scan);
     recovery->verdict = verdict;
     return verdict;
 }

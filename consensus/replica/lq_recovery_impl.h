@@ -2,7 +2,7 @@
 #ifndef LQ_RECOVERY_IMPL_H
 #define LQ_RECOVERY_IMPL_H
 
-#include "lq_life.h"
+#include "lq_boots.h"
 #include "lq_raftlog.h"
 #include "lq_recovery.h"
 #include "lq_table.h"
@@ -25,9 +25,9 @@ struct lq_recovery {
     struct lq_table *table; /* as of the snapshot, or NULL */
     bool has_log;           /* `log` was begun */
     struct lq_raftlog log;
-    struct lq_life life; /* the last one, as the journal tells it */
-    uint64_t lease_ms;   /* the highest cap on leases in the log, once that was replayed */
-    bool needs_restart;  /* the snapshot stands instead of what the journal holds */
+    struct lq_boots boots;
+    uint64_t lease_ms;  /* the highest cap on leases in the log, once that was replayed */
+    bool needs_restart; /* the snapshot stands instead of what the journal holds */
 };
 
 #endif

@@ -158,7 +158,9 @@ bool lq_replica_take(struct lq_replica *replica, struct lq_effect *ret_effect)
 {
     if (replica->stop != NULL && !replica->is_stop_told) {
         replica->is_stop_told = true;
-        *ret_effect = (struct lq_effect){.kind = LQ_EFFECT_STOP, .text = replica->stop};
+        *ret_effect = (struct lq_effect){.kind = LQ_EFFECT_STOP,
+                                         .text = replica->stop,
+                                         .is_old_copy = replica->lives.is_old_copy};
         return true;
     }
     if (replica->stop != NULL) {

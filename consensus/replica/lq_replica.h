@@ -182,7 +182,8 @@ enum lq_effect_kind {
     LQ_EFFECT_SNAPSHOT_READ,
     /* For the log of the shell. */
     LQ_EFFECT_NOTE,
-    /* Stop the process; `text` says why. Nothing else follows. */
+    /* Stop the process; `text` says why. Nothing else follows. With `is_old_copy`, the shell
+     * records durably that no node may start on this disk again. */
     LQ_EFFECT_STOP,
 };
 
@@ -230,6 +231,7 @@ struct lq_effect {
     enum lq_note note;
     uint64_t a, b;
     const char *text;
+    bool is_old_copy;
 };
 
 /* Ends the turn's gathering. */

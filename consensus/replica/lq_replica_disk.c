@@ -98,9 +98,9 @@ struct lq_hello lq_replica_hello(const struct lq_replica *replica, uint32_t to)
                              .from = replica->options.node,
                              .to = to,
                              .boot = replica->boot,
-                             .before = replica->life.before,
-                             .since = replica->life.since,
-                             .near = replica->life.near};
+                             .before = replica->boots.life.before,
+                             .since = replica->boots.life.since,
+                             .near = replica->boots.life.near};
     return hello.level == 1 ? lq_hello_first_form(&hello) : hello;
 }
 

@@ -16,10 +16,6 @@ __attribute__((format(printf, 2, 3))) void lq_replica_stop(struct lq_replica *re
 /* The end of what a removed node is told. */
 #define LQ_COME_BACK "; to come back it must be added under a new id, with an empty data directory"
 
-#define LQ_IS_COPY                                                                                 \
-    "the data directory of this node is an old copy: what it promised the others since is gone "   \
-    "from it"
-
 /* From `low` to `high`. */
 uint64_t lq_replica_random(struct lq_replica *replica, uint64_t low, uint64_t high);
 /* Looks whether role, term or leader changed, and acts on it. To be called after the engine was. */
@@ -74,6 +70,22 @@ void lq_lives_logged(struct lq_replica *replica, uint64_t first);
 
 /* Stops this node if log or state tell of a life of it that is not on its disk. */
 void lq_lives_check_own(struct lq_replica *replica);
+
+/* Stops this node because `node` has found that its disk is an old copy. */
+void lq_lives_stop_as_copy(struct lq_replica *replica, uint32_t node);
+
+/* Records in the journal that this life is active (lq_life.h). The life may ask to open its origin
+ * once lq_lives_is_activating is false again. */
+void lq_lives_activate(struct lq_replica *replica);
+bool lq_lives_is_activating(const struct lq_replica *replica);
+
+/* Takes note of the life in an accepted hello, and sends LAST_BOOT. To be called on a new link before
+ * any other message is sent, so that an old copy stops before it can vote or acknowledge. */
+void lq_lives_linked(struct lq_replica *replica, struct lq_peer *peer,
+                     const struct lq_hello *hello);
+
+/* The log of `node` records that life of this node. Stops this node if its disk lacks the life. */
+void lq_lives_receive_last_boot(struct lq_replica *replica, uint32_t node, uint64_t boot);
 
 /* Whether this node has too little of the log to tell a new peer from one that lost its disk. */
 bool lq_lives_is_new_here(const struct lq_replica *replica);

@@ -220,17 +220,23 @@ static void take_journal_of(struct lq_replica *replica, struct lq_recovery *reco
     lq_raftlog_init(&recovery->log, (struct lq_raftlog_point){0, 0});
 }
 
-/* The number of this life. Release 0.1.0 counts by one. */
-static void begin_life(struct lq_replica *replica, const struct lq_life *last)
+static bool tracks_active_lives(const struct lq_replica *replica)
 {
+    return replica->options.level_max >= LQ_LIFE_ACTIVE_LEVEL;
+}
+
+/* The number of this life. Release 0.1.0 counts by one. */
+static void begin_life(struct lq_replica *replica, const struct lq_boots *boots)
+{
+    const struct lq_life *last = &boots->life;
     uint64_t random = lq_replica_random(replica, 0, UINT64_MAX - 1);
     bool counts = replica->options.level_max == 1 && last->boot > 0;
-    replica->life = *last;
-    lq_life_begin(&replica->life, counts ? last->boot + 1 : lq_life_next(last, random));
-    replica->boot = replica->life.boot;
+    replica->boot = counts ? last->boot + 1 : lq_life_next(last, random);
+    replica->boots = *boots;
+    lq_boots_begin(&replica->boots, replica->boot);
+    replica->boots.life.is_active = !tracks_active_lives(replica);
     if (replica->options.level_max == 1) {
-        replica->life = (struct lq_life){
-            .boot = replica->boot, .before = replica->boot - 1, .since = replica->boot};
+        replica->boots.unknown_to = replica->boot - 1;
     }
     lq_lives_logged(replica, replica->applied + 1);
     lq_lives_check_own(replica);
@@ -253,6 +259,10 @@ static void put_first_records(struct lq_replica *replica, bool needs_restart)
         lq_replica_put_held(replica, &mark);
     } else if (name->index > tail.mark.index) {
         lq_replica_put_held(replica, &mark);
+    }
+    if (tracks_active_lives(replica)) { /* see lq_boots.h */
+        lq_replica_put_held(replica, &(struct lq_journal_record){.kind = LQ_JOURNAL_BOOT,
+                                                                 .boot = replica->boot - 1});
     }
     lq_replica_put_held(
         replica, &(struct lq_journal_record){.kind = LQ_JOURNAL_BOOT, .boot = replica->boot});
@@ -318,7 +328,7 @@ struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
     make_engine(replica);
     lq_home_init(replica);
     lq_lead_init(replica);
-    begin_life(replica, &recovery->life);
+    begin_life(replica, &recovery->boots);
     put_first_records(replica, recovery->needs_restart);
     begin_raft(replica, &facts);
     lq_apply_renew(replica);

@@ -2,12 +2,12 @@
 #ifndef LQ_REPLICA_STATE_H
 #define LQ_REPLICA_STATE_H
 
+#include "lq_boots.h"
 #include "lq_change.h"
 #include "lq_cluster_clock.h"
 #include "lq_effects.h"
 #include "lq_engine.h"
 #include "lq_heap.h"
-#include "lq_life.h"
 #include "lq_list.h"
 #include "lq_map.h"
 #include "lq_raftlog.h"
@@ -97,6 +97,8 @@ struct lq_logged_life {
 struct lq_lives {
     struct lq_logged_life *at;
     size_t n, cap;
+    uint64_t active_position; /* of the record that makes this node's own life active */
+    bool is_old_copy;         /* this node stops because its disk is an old copy */
 };
 
 /* ---- Elections that need not wait (lq_skip.c). */
@@ -275,8 +277,8 @@ struct lq_replica {
     char stop_text[384];
 
     bool is_formed;         /* it has a term: raft runs */
-    struct lq_life life;    /* this one */
-    uint64_t boot;          /* its number */
+    struct lq_boots boots;  /* this life and earlier ones */
+    uint64_t boot;          /* the number of this life */
     uint64_t boot_position; /* of its record */
     uint64_t hold_position; /* of the latest record that messages wait for */
 

@@ -5,6 +5,7 @@
  *   identity                      text: format version, cluster id, node id; written once
  *   segment-NUMBER                journal segments (lq_journal.h), number of 20 digits
  *   snapshot-INDEX-TERM           snapshot files (lq_snapfile.h), two numbers of 20 digits
+ *   old-copy                      present once the directory was found to be an old copy
  *   *.tmp                         not finished; removed at the start
  *
  * Nothing here runs while a node serves: opening and reading are done before its loop begins. All
@@ -46,6 +47,12 @@ bool lq_datadir_open_read_only(struct lq_datadir *dir, const char *path);
 
 /* Writes the identity of a directory that has none: durable with its name. */
 bool lq_datadir_identify(struct lq_datadir *dir, uint64_t cluster, uint32_t node);
+
+/* Records durably that the directory is an old copy; `reason` is for the operator. False: see `text`. */
+bool lq_datadir_mark_old_copy(struct lq_datadir *dir, const char *reason);
+
+/* Whether the directory has that mark. If so, `text` says what to do. */
+bool lq_datadir_is_old_copy(struct lq_datadir *dir);
 
 void lq_datadir_close(struct lq_datadir *dir);
 

@@ -11,6 +11,7 @@
 
 #define LQ_DATADIR_LOCK     "lock"
 #define LQ_DATADIR_IDENTITY "identity"
+#define LQ_DATADIR_OLD_COPY "old-copy"
 #define LQ_DATADIR_TOKENS   "tokens"
 #define LQ_DATADIR_TMP      ".tmp"
 

@@ -65,6 +65,11 @@ void lq_node_end(struct lq_node *node)
     node->is_awake = false;
 }
 
+bool lq_node_is_old_copy(const struct lq_node *node)
+{
+    return node->is_old_copy;
+}
+
 bool lq_node_has_failed(const struct lq_node *node)
 {
     return node->has_failed;

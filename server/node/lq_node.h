@@ -29,6 +29,9 @@ struct lq_node;
 struct lq_node *lq_node_start(uv_loop_t *loop, const struct lq_config *config,
                               struct lq_monitor *monitor, struct lq_security *security);
 
+/* Whether the node failed, now or in an earlier run, because its data directory is an old copy. */
+bool lq_node_is_old_copy(const struct lq_node *node);
+
 struct lq_backend *lq_node_backend(struct lq_node *node);
 
 struct lq_links *lq_node_links(const struct lq_node *node);

@@ -17,6 +17,17 @@ static void fail(struct lq_node *node, const char *text)
     }
 }
 
+static void stop(struct lq_node *node, const struct lq_effect *effect)
+{
+    if (effect->is_old_copy && !lq_datadir_mark_old_copy(&node->dir, effect->text)) {
+        lq_log(LQ_LOG_ERROR,
+               "cannot mark the data directory as an old copy: do not restart this node",
+               LQ_TEXT("why", node->dir.text));
+    }
+    node->is_old_copy = effect->is_old_copy;
+    fail(node, effect->text);
+}
+
 /* ---- The disk. */
 
 static uint64_t random_salt(void)
@@ -241,7 +252,7 @@ static void carry_out(struct lq_node *node, const struct lq_effect *effect)
         note(node, effect);
         break;
     case LQ_EFFECT_STOP:
-        fail(node, effect->text);
+        stop(node, effect);
         break;
     }
 }

@@ -36,6 +36,7 @@ struct lq_node {
     struct lq_effect write;  /* a batch that waits for what goes to the peers */
     bool has_write;
     bool is_awake; /* the present turn's clock was read */
+    bool is_old_copy;
     bool has_failed;
     bool is_handing_over, is_leaving;
     uint64_t hand_over_until_ms;

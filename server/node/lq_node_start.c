@@ -248,6 +248,10 @@ static bool start(struct lq_node *node, uv_loop_t *loop, const struct lq_config 
         return refuse(node->dir.text, config);
     }
     node->is_open = true;
+    node->is_old_copy = lq_datadir_is_old_copy(&node->dir);
+    if (node->is_old_copy) {
+        return refuse(node->dir.text, config);
+    }
     if (!know_identity(node, config) || !make_replica(node, config)) {
         return false;
     }

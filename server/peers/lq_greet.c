@@ -233,6 +233,22 @@ static void note_refused(struct lq_links_peer *peer, const char *address,
     lq_links_note_due(links);
 }
 
+/* Whether the refusal may be due to the first form of the hello alone. If so, the next attempt uses
+ * the second form, and the answer to that one counts. */
+static bool is_inconclusive(const struct lq_conn *conn, const struct lq_refusal *refusal)
+{
+    struct lq_hello mine = own_hello(conn->links, conn->peer->node);
+    return refusal->reason == LQ_REFUSAL_OLD_DISK && !conn->said_more &&
+           !lq_hello_trusts_first_form_refusal(&mine);
+}
+
+static void retry_second_form(struct lq_links_peer *peer)
+{
+    lq_links_note(peer, "the peer refused the first form of the hello; trying the second form");
+    lq_question_forget(peer);
+    lq_dialler_later(peer, peer->links->options.retry_max_ms);
+}
+
 static void take_refusal(struct lq_conn *conn, const struct lq_refusal *refusal)
 {
     struct lq_links_peer *peer = conn->peer;
@@ -240,6 +256,11 @@ static void take_refusal(struct lq_conn *conn, const struct lq_refusal *refusal)
     uint64_t again_ms = options->retry_max_ms;
     if (lq_links_tls_refusal(refusal->reason) != NULL) {
         lq_conn_end(conn, LQ_END_BAD, lq_links_tls_refusal(refusal->reason));
+        return;
+    }
+    if (is_inconclusive(conn, refusal)) {
+        lq_dialler_stop(peer);
+        retry_second_form(peer);
         return;
     }
     if (refusal->reason == LQ_REFUSAL_ANOTHER) {
@@ -306,6 +327,11 @@ bool lq_greet_is_refused(struct lq_conn *conn, const uint8_t *body, size_t len)
     char address[LQ_ADDRESS_TEXT];
     if (conn->is_dialled || !lq_refusal_decode(body, len, &refusal)) {
         return false;
+    }
+    if (is_inconclusive(conn, &refusal)) {
+        lq_conn_end(conn, LQ_END_CLOSED, "the peer refused the first form of the hello");
+        retry_second_form(peer);
+        return true;
     }
     memcpy(address, conn->address, sizeof address);
     lq_conn_end(conn, LQ_END_CLOSED, "it does not accept this node");

@@ -5,6 +5,9 @@ import os
 import shutil
 
 from clustercase import ClusterCase
+from lqcluster import wait_until
+
+import lqserver
 
 FAILED = 3  # exit status of a node that stopped itself for good
 
@@ -76,6 +79,43 @@ class OldDisk(ClusterCase):
 
     def test_that_was_started_before_the_others(self):
         self.try_copy(self.cluster.followers()[0], 2, lone_starts=5)
+
+    def start_alone(self, node):
+        """Returns the boot number of that start."""
+        node.start()
+        boot = wait_until("its boot number is durable", lambda: (node.status() or {}).get("boot"))
+        node.kill()
+        return boot
+
+    def test_that_is_restarted_until_its_boot_number_is_far_ahead(self):
+        """A hello lists only the 64 boot numbers before its own."""
+        node = self.cluster.followers()[0]
+        witness, other = (x for x in self.cluster.nodes.values() if x is not node)
+        self.cluster.stop()
+        self.start_alone(node)  # steps are small from here on, so a few restarts suffice
+        path = self.copy(node)
+        for _ in range(2):
+            self.start_alone(node)
+        self.cluster.start()
+        later = node.status()["boot"]
+        wait_until("the witness has that start on its disk", lambda: self.is_stored_at(witness, node))
+        key = self.grant_without(witness, node, other)
+        self.put_back(node, path)
+        while self.start_alone(node) <= later + 64:
+            pass
+        self.check_refused(node, witness, other, key)
+
+    def is_stored_at(self, witness, node):
+        return witness.status()["log"]["durable_index"] >= node.status()["log"]["applied_index"]
+
+    def test_that_was_refused_does_not_start_again(self):
+        """It might meet only nodes that cannot detect it."""
+        node = self.cluster.followers()[0]
+        self.try_copy(node, 1)
+        self.cluster.stop()
+        status, _, log = lqserver.run_to_exit(*node.options)
+        self.assertEqual(status, FAILED, log)
+        self.assertIn("is an old copy, as an earlier start recorded in %s/old-copy" % node.data_dir, log)
 
     def test_the_same_disk_is_taken(self):
         """A copy that nothing is missing from is as good as the disk."""

@@ -259,7 +259,7 @@ static void send_outcomes(struct input *input, uint32_t peer, struct lq_message 
 
 static void send_message(struct input *input, uint32_t peer)
 {
-    uint8_t kind = (uint8_t)(1 + take(input) % LQ_MESSAGE_OUTCOMES_2);
+    uint8_t kind = (uint8_t)(1 + take(input) % LQ_MESSAGE_LAST_BOOT);
     struct lq_message message = take_head(input, take(input));
     struct lq_buffer bytes;
     message.kind = kind;
@@ -276,6 +276,7 @@ static void send_message(struct input *input, uint32_t peer)
     message.last_term = take_near(input, before.term + 1);
     message.rejected = kind == LQ_MESSAGE_APPEND_RESULT ? take_near(input, 4) : 0;
     message.incarnation = take_near(input, before.incarnation + 4);
+    message.boot = before.boot;
     message.next_seq = take_near(input, 4);
     message.index = take_near(input, before.commit_index + 3);
     message.index_term = take_near(input, before.term + 1);

@@ -28,6 +28,7 @@ KINDS = {
     "DIGEST": (13, ("index", "digest"), ""),
     "CHUNK": (14, ("term", "index", "index_term", "total", "check", "offset"), "b"),
     "CHUNK_RESULT": (15, ("term", "index", "check", "next"), "f"),
+    "LAST_BOOT": (17, ("boot",), ""),
 }
 TIMES = ("time_ms", "ping_ms", "echo_ms")
 MESSAGE_MAX = 4 << 20

@@ -34,13 +34,14 @@ static const char *const kinds[] = {
     [LQ_MESSAGE_DIGEST] = "DIGEST",
     [LQ_MESSAGE_CHUNK] = "CHUNK",
     [LQ_MESSAGE_CHUNK_RESULT] = "CHUNK_RESULT",
+    [LQ_MESSAGE_LAST_BOOT] = "LAST_BOOT",
 };
 
 static uint8_t kind_of(const json_t *json)
 {
     const char *name = json_string_value(json_object_get(json, "kind"));
     for (size_t kind = 1; kind < sizeof kinds / sizeof *kinds; kind++) {
-        if (name != NULL && strcmp(name, kinds[kind]) == 0) {
+        if (name != NULL && kinds[kind] != NULL && strcmp(name, kinds[kind]) == 0) {
             return (uint8_t)kind;
         }
     }
@@ -119,6 +120,7 @@ static void message_of(const json_t *json, struct expected *ret_expected)
         .commit = number_of(json, "commit"),
         .rejected = number_of(json, "rejected"),
         .incarnation = number_of(json, "incarnation"),
+        .boot = number_of(json, "boot"),
         .next_seq = number_of(json, "next_seq"),
         .through = number_of(json, "through"),
         .index = number_of(json, "index"),

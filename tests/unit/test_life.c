@@ -1,107 +1,173 @@
 /* Lives of a disk: a node whose disk remembers all that it did is never refused, and one whose disk
- * was put back to a copy nearly always is. */
-#include "lq_life.h"
+ * was put back to a copy is, however often the copy is started. */
+#include "lq_boots.h"
 #include "lq_test.h"
 
-#include <string.h>
+#define ROUNDS 1000
+#define ALL    ROUNDS
 
-#define ROUNDS 3000
+/* Enough small steps to pass any large one. */
+#define MANY_STARTS 700
 
 static uint64_t seed;
 
 /* What happens, one letter each:
  *
  *   s  the node starts                    c  its disk is copied
- *   r  release 0.1.0 starts on it         b  the copy is put back
- *   w  its life leaves something          m  the others learn of its life
- *   ?  it says hello to others */
+ *   S  it starts many times               b  the copy is put back
+ *   p  release 0.2.0 starts on it         v  it votes in a new term
+ *   r  release 0.1.0 starts on it         o  it asks to open its origin, and nobody logs that
+ *   ?  it greets a node of this release   m  it asks, and the others log its life
+ *   !  it greets a node of 0.2.0          l  the others link with it, and remember that */
 static const struct {
     const char *story;
-    unsigned refused; /* of a thousand that say hello, at least; 0: not one */
+    unsigned refused; /* hellos, in a thousand rounds, at least; 0: not one */
 } stories[] = {
     /* Honest nodes. */
-    {"s?", 0},
-    {"sm?", 0},
-    {"smw?s?", 0},
-    {"smwsmws?", 0},
-    {"smwss?", 0},     /* it was killed before anybody heard of it */
-    {"smws?ssss?", 0}, /* many quick restarts */
-    {"smsmsmsmssssssssssssssssss?", 0},
-    {"smwsmssssssssssssssssssssss?", 0},
-    {"smwsmwsss?", 0},
-    {"smwcb?", 0}, /* a copy that is as good as the disk */
-    {"smwcbs?", 0},
-    {"smwrmwrmws?", 0}, /* taken back to release 0.1.0, and up again */
-    {"smwrmrmrms?", 0},
-    {"rmwrmws?wsmw?", 0},
-    {"rrrrms?", 0},
-    {"smsmrsrsrs?", 0},
+    {"s?!", 0},
+    {"sm?!", 0},
+    {"smv?!s?!", 0},
+    {"smvsmvs?!", 0},
+    {"smss?!", 0},     /* it was killed before anybody heard of it */
+    {"sms?ssss?!", 0}, /* quick restarts */
+    {"smS?!", 0},
+    {"smslS?!", 0},
+    {"smSlSvSoS?!m?!", 0},
+    {"smsmsmsmssssssssssssssssss?!", 0},
+    {"smvcb?!", 0}, /* a copy that is as good as the disk */
+    {"smvcbs?!", 0},
+    {"smvrmvrmvs?!", 0}, /* taken back to an earlier release, and up again */
+    {"smvrmrmrms?!", 0},
+    {"rmvrmvs?vsmv?!", 0},
+    {"rrrrms?!", 0},
+    {"smsmrsrsrs?!", 0},
+    {"pmS?!", 0}, /* those releases may be logged although they wrote nothing but their number */
+    {"pvppmppS?!", 0},
+    {"smp?!Slp?!mppp?!r?!s?!", 0},
     /* Copies. */
-    {"smwcsmwbs?", 990},
-    {"smwcsmwsmwbs?", 990},
-    {"smwcsmwbss?", 990}, /* the copy was started before, and reached nobody */
-    {"smwcsmwbssssssssssssssssssss?", 950},
-    {"smwcsmsmsmbs?", 990},
-    {"smwcrmwrmwbs?", 990},
-    {"rmwcrmwrmwbs?", 990},
-    {"rmwcsmwbs?", 990},
-    {"smwcsmwbr?", 990},   /* release 0.1.0 says no more than its number, which is low */
-    {"smwsmcsmwbs?", 900}, /* copied after a life that left nothing */
-    {"smwsmcsmwsmwbss?", 900},
+    {"smcsmbs?", ALL},
+    {"smcsmsmbs?", ALL},
+    {"smcsmbss?", ALL}, /* the copy was started before, and reached nobody */
+    {"smcsmbS?", ALL},
+    {"smcsmbsvsvSvS?", ALL}, /* or nodes that asked for its vote */
+    {"smcsmbsososos?", 990}, /* or a leader that does not know the later life */
+    {"smscsmbs?", ALL},      /* copied after a life that reached nobody */
+    {"smscsmbS?", ALL},
+    {"pmvcpmvbS?", ALL},
+    {"pmvcpmvbpvpvpvs?", 990},
+    {"smcrmrmbS?", ALL},
+    {"rmcrmrmbS?", ALL},
+    {"rmcsmbs?", ALL},
+    {"smcslbs?", 990}, /* only the memory of the others has the later life */
+    /* Earlier releases detect less. */
+    {"smcsmbs!", 990},
+    {"smcsmbssssssssssssssssssss!", 920},
+    {"smscsmbs!", 900},
+    {"smcsmbp?", 990},
+    {"smcsmbr?", 990}, /* release 0.1.0 says no more than its number, which is low */
 };
 
 struct disk {
-    struct lq_life life;
-    bool is_released; /* that program runs */
+    struct lq_boots boots;       /* as this release reads the journal */
+    struct lq_life released;     /* as 0.2.0 does: any record but BOOT makes a life active */
+    struct lq_journal_scan scan; /* counts the batches */
+    uint64_t term;
+    uint8_t level; /* of the program that runs */
 };
 
-/* Whether the others refuse it. */
-static bool say_hello(const struct disk *disk, uint64_t known)
+struct others {
+    uint64_t logged, linked; /* boot numbers */
+};
+
+static void put(struct disk *disk, struct lq_journal_record record)
 {
-    struct lq_hello hello = {.level = disk->is_released ? 1 : 2,
-                             .boot = disk->life.boot,
-                             .before = disk->life.before,
-                             .since = disk->life.since,
-                             .near = disk->life.near};
+    lq_boots_read(&disk->boots, &disk->scan, &record);
+    if (record.kind == LQ_JOURNAL_BOOT) {
+        lq_life_begin(&disk->released, record.boot);
+    } else {
+        disk->released.is_active = true;
+    }
+}
+
+static void put_term(struct disk *disk, uint64_t term)
+{
+    disk->term = term;
+    put(disk, (struct lq_journal_record){.kind = LQ_JOURNAL_TERM, .term = term});
+    disk->scan.seq++;
+}
+
+static void start(struct disk *disk, uint8_t level, struct lq_rand *rand)
+{
+    const struct lq_life *last = level == 3 ? &disk->boots.life : &disk->released;
+    uint64_t boot =
+        level == 1 && last->boot > 0 ? last->boot + 1 : lq_life_next(last, lq_rand_next(rand));
+    disk->level = level;
+    if (level == 3) {
+        put(disk, (struct lq_journal_record){.kind = LQ_JOURNAL_BOOT, .boot = boot - 1});
+    }
+    put(disk, (struct lq_journal_record){.kind = LQ_JOURNAL_BOOT, .boot = boot});
+    disk->scan.seq++;
+}
+
+static bool is_refused(const struct disk *disk, const struct others *others, uint8_t judge_level)
+{
+    const struct lq_life *own = disk->level == 3 ? &disk->boots.life : &disk->released;
+    struct lq_hello hello = {.level = disk->level < judge_level ? disk->level : judge_level,
+                             .boot = own->boot,
+                             .before = own->before,
+                             .since = own->since,
+                             .near = own->near};
     struct lq_life life = lq_life_of(&hello);
-    ck_assert(lq_life_names(&life, life.boot));
-    return !lq_life_knows(&life, known);
+    return !lq_life_knows(&life, others->linked) || !lq_life_knows_logged(&life, others->logged) ||
+           (hello.level == 3 && !lq_boots_has_active(&disk->boots, others->logged));
+}
+
+static void act(struct disk *disk, struct others *others, char event, struct lq_rand *rand)
+{
+    switch (event) {
+    case 's':
+    case 'S':
+        for (int i = 0; i < (event == 's' ? 1 : MANY_STARTS); i++) {
+            start(disk, 3, rand);
+        }
+        break;
+    case 'p':
+    case 'r':
+        start(disk, event == 'p' ? 2 : 1, rand);
+        break;
+    case 'v':
+        put_term(disk, disk->term + 1);
+        break;
+    case 'm':
+    case 'o':
+        if (disk->level == 3) {
+            put_term(disk, disk->term);
+        }
+        others->logged = event == 'm' ? disk->boots.life.boot : others->logged;
+        break;
+    case 'l':
+        others->linked = disk->boots.life.boot;
+        break;
+    default:
+        ck_abort_msg("no such event: %c", event);
+    }
 }
 
 /* Returns how many of its hellos were refused. */
 static unsigned tell(const char *story, struct lq_rand *rand)
 {
     struct disk disk = {0}, copy = {0};
-    uint64_t known = 0, boot;
+    struct others others = {0};
     unsigned n_refused = 0;
     for (; *story != '\0'; story++) {
-        switch (*story) {
-        case 's':
-        case 'r':
-            disk.is_released = *story == 'r';
-            boot = disk.is_released && disk.life.boot > 0
-                       ? disk.life.boot + 1
-                       : lq_life_next(&disk.life, lq_rand_next(rand));
-            ck_assert_uint_gt(boot, disk.life.boot);
-            lq_life_begin(&disk.life, boot);
-            break;
-        case 'w':
-            disk.life.has_left = true;
-            break;
-        case 'm':
-            known = disk.life.boot;
-            break;
-        case 'c':
+        if (*story == 'c') {
             copy = disk;
-            break;
-        case 'b':
+        } else if (*story == 'b') {
             disk = copy;
-            break;
-        case '?':
-            n_refused += say_hello(&disk, known);
-            break;
-        default:
-            ck_abort_msg("no such event: %c", *story);
+        } else if (*story == '?' || *story == '!') {
+            n_refused += is_refused(&disk, &others, *story == '?' ? 3 : 2);
+        } else {
+            act(&disk, &others, *story, rand);
         }
     }
     return n_refused;
@@ -114,8 +180,7 @@ START_TEST(copies_are_refused_and_nobody_else)
     for (int round = 0; round < ROUNDS; round++) {
         n_refused += tell(stories[_i].story, &rand);
     }
-    ck_assert_msg(stories[_i].refused == 0 ? n_refused == 0
-                                           : n_refused >= ROUNDS / 1000 * stories[_i].refused,
+    ck_assert_msg(stories[_i].refused == 0 ? n_refused == 0 : n_refused >= stories[_i].refused,
                   "%s: refused %u times of %d", stories[_i].story, n_refused, ROUNDS);
 }
 END_TEST
@@ -126,25 +191,62 @@ START_TEST(numbers_do_not_run_out)
     struct lq_rand rand = lq_rand_of(seed, 100);
     struct lq_life life = {0};
     unsigned n_wrong = 0;
-    for (int start = 0; start < 2000000; start++) {
+    for (int i = 0; i < 2000000; i++) {
         uint64_t boot = lq_life_next(&life, lq_rand_next(&rand));
-        n_wrong += boot <= life.boot || boot >= UINT64_C(1) << 31;
+        n_wrong += boot < life.boot + 2 || boot >= UINT64_C(1) << 31;
         lq_life_begin(&life, boot);
-        life.has_left = true;
+        life.is_active = true;
     }
     ck_assert_uint_eq(n_wrong, 0);
-    life = (struct lq_life){.boot = UINT64_C(1) << 31, .has_left = true};
-    ck_assert_uint_eq(lq_life_next(&life, lq_rand_next(&rand)), life.boot + 1);
+    life = (struct lq_life){.boot = UINT64_C(1) << 31, .is_active = true};
+    ck_assert_uint_eq(lq_life_next(&life, lq_rand_next(&rand)), life.boot + 2);
 }
 END_TEST
 
-/* Of a disk whose first lives nothing tells any more, all earlier numbers may have been there. */
+/* A restored journal has other records before its first BOOT: any earlier number may have been a life. */
 START_TEST(what_is_not_known_is_not_held_against_a_disk)
 {
-    struct lq_life life = {.has_left = true};
-    lq_life_begin(&life, 70);
-    ck_assert(lq_life_knows(&life, 70) && lq_life_knows(&life, 69) && lq_life_knows(&life, 1));
-    ck_assert(!lq_life_knows(&life, 71));
+    struct disk disk = {0};
+    const struct lq_life *life = &disk.boots.life;
+    put_term(&disk, 5);
+    put(&disk, (struct lq_journal_record){.kind = LQ_JOURNAL_BOOT, .boot = 70});
+    for (uint64_t boot = 1; boot <= 71; boot++) {
+        ck_assert_int_eq(lq_life_knows(life, boot), boot <= 70);
+        ck_assert_int_eq(lq_boots_has_active(&disk.boots, boot), boot <= 70);
+    }
+}
+END_TEST
+
+/* The oldest segment's header replaces the deleted records, also for a TERM that repeats. */
+START_TEST(deleted_segments_are_not_held_against_a_disk)
+{
+    struct disk disk = {.scan.header.tail = {.term = 5, .boot = 70}};
+    struct lq_rand rand = lq_rand_of(seed, 101);
+    uint64_t boot;
+    put(&disk, (struct lq_journal_record){.kind = LQ_JOURNAL_MARK});
+    start(&disk, 3, &rand);
+    boot = disk.boots.life.boot;
+    ck_assert(lq_boots_has_active(&disk.boots, 3) && lq_boots_has_active(&disk.boots, 70));
+    ck_assert(!lq_boots_has_active(&disk.boots, boot));
+    put_term(&disk, 5);
+    ck_assert(lq_boots_has_active(&disk.boots, boot));
+}
+END_TEST
+
+START_TEST(lives_beyond_the_kept_ones_are_not_held_against_a_disk)
+{
+    struct disk disk = {0};
+    struct lq_rand rand = lq_rand_of(seed, 102);
+    uint64_t boots[3 * LQ_BOOTS_KEPT];
+    for (size_t i = 0; i < 3 * LQ_BOOTS_KEPT; i++) {
+        start(&disk, 3, &rand);
+        put_term(&disk, 0);
+        boots[i] = disk.boots.life.boot;
+    }
+    for (size_t i = 0; i < 3 * LQ_BOOTS_KEPT; i++) {
+        ck_assert(lq_boots_has_active(&disk.boots, boots[i]));
+        ck_assert_int_eq(lq_boots_has_active(&disk.boots, boots[i] - 1), i < 2 * LQ_BOOTS_KEPT - 1);
+    }
 }
 END_TEST
 
@@ -157,6 +259,8 @@ int main(void)
                         (int)(sizeof stories / sizeof *stories));
     tcase_add_test(tests, numbers_do_not_run_out);
     tcase_add_test(tests, what_is_not_known_is_not_held_against_a_disk);
+    tcase_add_test(tests, deleted_segments_are_not_held_against_a_disk);
+    tcase_add_test(tests, lives_beyond_the_kept_ones_are_not_held_against_a_disk);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);
 }

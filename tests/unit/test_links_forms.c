@@ -142,6 +142,54 @@ START_TEST(an_old_dialler_is_answered_in_its_form)
 }
 END_TEST
 
+static void refuse_as_copy(int fd)
+{
+    struct lq_buffer bytes;
+    lq_buffer_init(&bytes);
+    lq_refusal_put(&bytes, &(struct lq_refusal){.reason = LQ_REFUSAL_OLD_DISK, .cluster = CLUSTER});
+    raw_send(fd, bytes.bytes, bytes.len);
+    lq_buffer_done(&bytes);
+    RUN_UNTIL(&rig, raw_is_closed(fd));
+    close(fd);
+}
+
+/* Release 0.2.0 refuses a healthy node in this way, whichever of the two has dialled. */
+START_TEST(a_refused_first_form_is_repeated_in_the_second)
+{
+    struct lq_hello hello;
+    int fd;
+    a->since = a->boot;
+    a->boot += 5;
+    close(take_hello(&hello));
+    fd = take_hello(&hello);
+    ck_assert_uint_eq(hello.level, 1);
+    if (_i == 1) {
+        close(fd);
+        fd = raw_connect(a->port);
+        raw_hello(fd, &old_hello);
+        RUN_UNTIL(&rig, a->told[2].is_linked);
+    }
+    refuse_as_copy(fd);
+    fd = take_hello(&hello);
+    ck_assert(hello.level == 2 && !hello.is_question);
+    ck_assert_uint_eq(a->told[2].refusals, 0);
+    refuse_as_copy(fd);
+    RUN_UNTIL(&rig, a->told[2].refusals == 1);
+    ck_assert_int_eq(a->told[2].refusal, LQ_LINK_OLD_DISK);
+}
+END_TEST
+
+/* Without earlier inactive lives, both forms say the same. */
+START_TEST(a_refused_first_form_counts_if_it_left_nothing_out)
+{
+    struct lq_hello hello;
+    close(take_hello(&hello));
+    refuse_as_copy(take_hello(&hello));
+    RUN_UNTIL(&rig, a->told[2].refusals == 1);
+    ck_assert_int_eq(a->told[2].refusal, LQ_LINK_OLD_DISK);
+}
+END_TEST
+
 /* ---- Once the log holds what the old node can't read. */
 
 START_TEST(an_old_node_is_not_dialled_in_its_form)
@@ -202,6 +250,8 @@ int main(void)
     tcase_add_test(tests, a_mistake_is_mended);
     tcase_add_test(tests, a_question_is_answered_and_makes_no_link);
     tcase_add_test(tests, an_old_dialler_is_answered_in_its_form);
+    tcase_add_loop_test(tests, a_refused_first_form_is_repeated_in_the_second, 0, 2);
+    tcase_add_test(tests, a_refused_first_form_counts_if_it_left_nothing_out);
     tcase_add_test(tests, an_old_node_is_not_dialled_in_its_form);
     tcase_add_test(tests, an_old_node_that_dials_is_closed);
     tcase_add_test(tests, a_newer_node_hears_why);

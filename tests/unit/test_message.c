@@ -9,7 +9,7 @@
 #include <signal.h>
 #include <string.h>
 
-#define KINDS     LQ_MESSAGE_OUTCOMES_2
+#define KINDS     LQ_MESSAGE_LAST_BOOT
 #define ITEMS_MAX 6
 #define BYTES_MAX 200
 
@@ -90,6 +90,7 @@ static const struct {
     [LQ_MESSAGE_CHUNK] = {{AT(term), AT(index), AT(index_term), AT(total), AT(check), AT(offset)}},
     [LQ_MESSAGE_CHUNK_RESULT] = {{AT(term), AT(index), AT(check), AT(offset)}},
     [LQ_MESSAGE_OUTCOMES_2] = {{AT(term), AT(incarnation), AT(through)}},
+    [LQ_MESSAGE_LAST_BOOT] = {{AT(boot)}},
 #undef AT
 };
 

@@ -38,7 +38,7 @@ struct lq_hello hello_of(const struct node *node, uint32_t to)
                              .from = node->id,
                              .to = to,
                              .boot = node->boot,
-                             .since = node->boot};
+                             .since = node->since != 0 ? node->since : node->boot};
 }
 
 static uint8_t user_level(void *context)

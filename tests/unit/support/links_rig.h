@@ -44,6 +44,7 @@ struct node {
     struct lq_links *links;
     uint32_t id;
     uint64_t boot, cluster;
+    uint64_t since;    /* of its hello; 0: the same as `boot` */
     uint8_t level;     /* 0 is 1: the first form of the hello */
     uint8_t log_level; /* that peers have to know */
     unsigned port;

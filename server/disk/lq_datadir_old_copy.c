@@ -1,0 +1,30 @@
+/* The file old-copy. A supervisor restarts a node that stopped as an old copy, and the node might then
+ * meet only peers that cannot detect the copy. The file keeps it from starting. Only its presence
+ * counts, and releases 0.1.0 and 0.2.0 ignore it. */
+#include "lq_datadir.h"
+#include "lq_datadir_impl.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+bool lq_datadir_mark_old_copy(struct lq_datadir *dir, const char *reason)
+{
+    char line[LQ_DATADIR_TEXT];
+    (void)snprintf(line, sizeof line, "%s\n", reason);
+    return lq_datadir_write(dir, LQ_DATADIR_OLD_COPY, line);
+}
+
+bool lq_datadir_is_old_copy(struct lq_datadir *dir)
+{
+    struct stat status;
+    if (fstatat(dir->fd, LQ_DATADIR_OLD_COPY, &status, AT_SYMLINK_NOFOLLOW) != 0) {
+        return false;
+    }
+    (void)lq_datadir_fail(dir,
+                          "the data directory of this node is an old copy, as an earlier start "
+                          "recorded in %s/" LQ_DATADIR_OLD_COPY "; to come back it must be added "
+                          "under a new id, with an empty data directory",
+                          dir->path);
+    return true;
+}
