@@ -403,5 +403,6 @@ void sim_disk_done(struct sim_disk *disk)
 {
     drop_ops(disk, false);
     sim_disk_wipe(disk);
+    sim_disk_drop_saved(disk);
     lq_free(disk->files);
 }

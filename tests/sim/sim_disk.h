@@ -45,6 +45,8 @@ struct sim_disk {
     struct sim_node *node;
     struct sim_file *files;
     size_t n_files, cap_files;
+    struct sim_file *saved; /* by sim_disk_save */
+    size_t n_saved;
     struct sim_lane lanes[SIM_N_LANES];
     uint32_t latency_us; /* of a write, usually */
     uint64_t stalled_until_us;
@@ -68,6 +70,11 @@ void sim_disk_crash(struct sim_disk *disk);
 
 /* Everything on it is lost. */
 void sim_disk_wipe(struct sim_disk *disk);
+
+/* Copies the files of a node that is down; puts that copy in place of the files; or discards it. */
+void sim_disk_save(struct sim_disk *disk);
+void sim_disk_restore(struct sim_disk *disk);
+void sim_disk_drop_saved(struct sim_disk *disk);
 
 /* Flips a random bit of a random durable file; false when there is none. */
 bool sim_disk_flip(struct sim_disk *disk);

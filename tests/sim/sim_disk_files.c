@@ -70,6 +70,41 @@ void sim_disk_wipe(struct sim_disk *disk)
     }
 }
 
+void sim_disk_save(struct sim_disk *disk)
+{
+    sim_disk_drop_saved(disk);
+    disk->saved = lq_calloc(disk->n_files + 1, sizeof *disk->saved);
+    for (; disk->n_saved < disk->n_files; disk->n_saved++) {
+        const struct sim_file *file = &disk->files[disk->n_saved];
+        struct sim_file *saved = &disk->saved[disk->n_saved];
+        *saved = *file;
+        saved->cap = file->len + 1;
+        saved->bytes = lq_malloc(saved->cap);
+        if (file->len > 0) {
+            memcpy(saved->bytes, file->bytes, file->len);
+        }
+    }
+}
+
+void sim_disk_restore(struct sim_disk *disk)
+{
+    sim_disk_wipe(disk);
+    lq_free(disk->files);
+    disk->files = disk->saved;
+    disk->n_files = disk->cap_files = disk->n_saved;
+    disk->saved = NULL;
+    disk->n_saved = 0;
+}
+
+void sim_disk_drop_saved(struct sim_disk *disk)
+{
+    while (disk->n_saved > 0) {
+        lq_free(disk->saved[--disk->n_saved].bytes);
+    }
+    lq_free(disk->saved);
+    disk->saved = NULL;
+}
+
 bool sim_disk_flip(struct sim_disk *disk)
 {
     struct sim_file *file;

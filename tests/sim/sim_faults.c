@@ -414,6 +414,9 @@ static const struct {
     [SIM_FAULT_TRANSFER] = {"transfer", strike_transfer, 3000},
     [SIM_FAULT_LEAVE] = {"leave", strike_leave, 8000},
     [SIM_FAULT_FAR] = {"far", strike_crash, 8000},
+    [SIM_FAULT_LOOP] = {"loop", sim_restarts_strike, 15000},
+    [SIM_FAULT_FALLBACK] = {"fallback", sim_restarts_strike_fallback, 1500},
+    [SIM_FAULT_COPY] = {"copy", sim_old_copy_strike, 8000},
 };
 
 const char *sim_faults_name(enum sim_fault fault)

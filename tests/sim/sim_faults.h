@@ -23,6 +23,9 @@ enum sim_fault {
     SIM_FAULT_TRANSFER,  /* leadership is transferred */
     SIM_FAULT_LEAVE,     /* a process is stopped in order and started again */
     SIM_FAULT_FAR,       /* one node is far from the others, all the time; now and then one dies */
+    SIM_FAULT_LOOP,      /* a process is restarted tens or hundreds of times */
+    SIM_FAULT_FALLBACK,  /* links fall back to the first form of the hello */
+    SIM_FAULT_COPY,      /* a disk is rolled back to an older copy */
     SIM_N_FAULTS,
 };
 

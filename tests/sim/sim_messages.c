@@ -44,11 +44,14 @@ static void send_one(struct sim *sim, uint32_t from, uint32_t to, const uint8_t 
     struct sim_network *network = &sim->network;
     struct sim_way *way = &network->ways[from][to];
     unsigned copies = strikes(sim, network->duplication) ? 2 : 1;
+    /* LAST_BOOT relies on TCP to arrive, and to arrive first. */
+    bool is_to_copy = sim->nodes[to].detected_by[from];
     /* Else it is meant for a process that is gone, of whatever release the present one is. */
     if (network->ways[to][from].connection == way->connection) {
         sim_upgrade_check_message(sim, from, to, body, len);
     }
-    if (strikes(sim, network->loss)) {
+    sim_old_copy_check_message(sim, from, to, body, len);
+    if (!is_to_copy && strikes(sim, network->loss)) {
         return;
     }
     for (unsigned i = 0; i < copies; i++) {
@@ -60,7 +63,7 @@ static void send_one(struct sim *sim, uint32_t from, uint32_t to, const uint8_t 
             sim_trace(sim, "%u -> %u  a message is damaged", from, to);
         }
         way->queued_bytes += len;
-        sim_network_move(sim, input, !strikes(sim, network->reordering));
+        sim_network_move(sim, input, is_to_copy || !strikes(sim, network->reordering));
     }
 }
 
@@ -112,7 +115,7 @@ bool sim_network_describe(const uint8_t *body, size_t len, char *ret_text, size_
     static const char *const names[] = {
         "?",       "vote",   "vote result", "append",       "appended", "timeout",
         "open",    "close",  "submit",      "resend",       "outcomes", "ping",
-        "removed", "digest", "chunk",       "chunk result", "outcomes"};
+        "removed", "digest", "chunk",       "chunk result", "outcomes", "last boot"};
     struct lq_message message;
     if (!lq_message_decode(body, len, &message) || message.kind == LQ_MESSAGE_PING ||
         message.kind == LQ_MESSAGE_DIGEST) {

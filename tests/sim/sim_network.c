@@ -10,6 +10,7 @@
 
 #include "lq_mem.h"
 #include "lq_message.h"
+#include "sim_checks.h"
 #include "sim_world.h"
 
 #include <inttypes.h>
@@ -30,7 +31,8 @@ static struct sim_way *way_of(struct sim *sim, uint32_t from, uint32_t to)
 
 static bool is_open(struct sim *sim, uint32_t a, uint32_t b)
 {
-    return !way_of(sim, a, b)->is_blocked && !way_of(sim, b, a)->is_blocked;
+    return !way_of(sim, a, b)->is_blocked && !way_of(sim, b, a)->is_blocked &&
+           sim->nodes[a].zone == sim->nodes[b].zone && sim->nodes[a].zone != SIM_ZONE_ALONE;
 }
 
 void sim_network_init(struct sim_network *network, struct sim *sim)
@@ -200,7 +202,8 @@ static void on_arrival(struct sim *sim, void *argument)
     lq_list_remove(&input->in_list);
     if (!way->is_blocked) {
         arrive(sim, input);
-    } else if (sim->network.drops_blocked && input->kind != SIM_INPUT_LINK_UP) {
+    } else if (sim->network.drops_blocked && input->kind != SIM_INPUT_LINK_UP &&
+               !sim->nodes[input->to].detected_by[input->from]) {
         sim_network_leave(sim, input);
         lq_free(input);
     } else {
@@ -210,13 +213,22 @@ static void on_arrival(struct sim *sim, void *argument)
 
 /* ---- Connections. */
 
+/* Whether a pair uses the first form although both know the second. loquetd falls back only while
+ * the log is at level 1. An old copy can't be told by that form, so it never uses it here. */
+static bool falls_back(const struct sim_node *a, const struct sim_node *b)
+{
+    return (a->falls_back || b->falls_back) && !a->is_wiped && !b->is_wiped &&
+           lq_replica_peer_level(a->replica) == 1 && lq_replica_peer_level(b->replica) == 1;
+}
+
 /* The hello of one end goes to the other. */
 static void say_hello(struct sim *sim, uint32_t from, uint32_t to, uint64_t connection)
 {
     struct sim_input *input = new_input(SIM_INPUT_LINK_UP, from, to, connection);
     struct sim_way *way = way_of(sim, from, to);
     input->hello = lq_replica_hello(sim->nodes[from].replica, to);
-    if (sim->nodes[to].level == 1) { /* it would refuse the other form */
+    if (sim->nodes[to].level == 1 || /* it would refuse the other form */
+        falls_back(&sim->nodes[from], &sim->nodes[to])) {
         input->hello = lq_hello_first_form(&input->hello);
     }
     way->connection = connection;
@@ -331,6 +343,18 @@ static void tell_removed(struct sim *sim, struct sim_node *node, uint32_t peer, 
     lq_buffer_done(&buffer);
 }
 
+/* The peer is told why, before the connection is closed. */
+static void tell_refusal(struct sim *sim, uint32_t node, const struct sim_input *hello,
+                         enum lq_link_verdict verdict)
+{
+    struct sim_input *input = new_input(SIM_INPUT_REFUSAL, node, hello->peer, hello->connection);
+    input->number = verdict;
+    sim_network_move(sim, input, true);
+    if (verdict == LQ_LINK_OLD_DISK) {
+        sim_old_copy_check_refusal(sim, node, &hello->hello);
+    }
+}
+
 void sim_network_link_up(struct sim *sim, struct sim_node *node, const struct sim_input *input)
 {
     static const char *const verdicts[] = {"ok",        "wrong cluster", "wrong node", "no member",
@@ -350,6 +374,8 @@ void sim_network_link_up(struct sim *sim, struct sim_node *node, const struct si
     }
     if (verdict == LQ_LINK_NOT_MEMBER) {
         tell_removed(sim, node, input->peer, input->connection);
+    } else {
+        tell_refusal(sim, node->id, input, verdict);
     }
     sim_network_close(sim, node->id, input->peer);
     way->may_refuse = false;
@@ -392,5 +418,35 @@ void sim_network_block(struct sim *sim, uint32_t from, uint32_t to, bool is_bloc
     }
     while ((link = lq_list_take(&way->held)) != NULL) {
         sim_network_move(sim, LQ_CONTAINER(link, struct sim_input, in_list), true);
+    }
+}
+
+static void tell_fault(struct sim *sim, uint32_t node, const char *what)
+{
+    if (sim->checks != NULL) {
+        sim_checks_node_fault(sim->checks, node, what);
+    }
+}
+
+void sim_network_break(struct sim *sim, uint32_t a, uint32_t b)
+{
+    if (way_of(sim, a, b)->connection != 0 || way_of(sim, b, a)->connection != 0) {
+        tell_fault(sim, a, "a link breaks");
+        tell_fault(sim, b, "a link breaks");
+        break_end(sim, a, b);
+        break_end(sim, b, a);
+    }
+}
+
+void sim_network_set_zone(struct sim *sim, uint32_t node, enum sim_zone zone)
+{
+    static const char *const names[] = {"with the others", "apart", "alone"};
+    sim_trace(sim, "%u   is %s", node, names[zone]);
+    tell_fault(sim, node, names[zone]);
+    sim->nodes[node].zone = zone;
+    for (uint32_t peer = 1; peer <= sim->n_nodes; peer++) {
+        if (sim->nodes[peer].zone != zone || zone == SIM_ZONE_ALONE) {
+            sim_network_break(sim, node, peer);
+        }
     }
 }

@@ -49,6 +49,12 @@ void sim_network_died(struct sim *sim, uint32_t node, enum sim_death death);
 
 void sim_network_block(struct sim *sim, uint32_t from, uint32_t to, bool is_blocked);
 
+/* The connection between two nodes, if there is one, is reset at both ends. */
+void sim_network_break(struct sim *sim, uint32_t a, uint32_t b);
+
+/* Moves a node to that zone, and breaks its connections with the nodes outside of it. */
+void sim_network_set_zone(struct sim *sim, uint32_t node, enum sim_zone zone);
+
 /* Puts an input on its way, from `from` to `to`, to arrive in order or at a time of its own. */
 void sim_network_move(struct sim *sim, struct sim_input *input, bool is_in_order);
 

@@ -15,6 +15,7 @@
 enum sim_input_kind {
     SIM_INPUT_LINK_UP,   /* peer, connection, hello */
     SIM_INPUT_LINK_DOWN, /* peer, flag: refused */
+    SIM_INPUT_REFUSAL,   /* peer, connection; number: its verdict */
     SIM_INPUT_LINK_FULL, /* peer, flag */
     SIM_INPUT_MESSAGE,   /* peer, connection, bytes; flag: damaged on its way */
     SIM_INPUT_DISK,      /* disk: which request, flag: no room; number: offset read, bytes */
@@ -31,6 +32,13 @@ struct sim_input {
     struct lq_hello hello;
     size_t len;
     uint8_t bytes[];
+};
+
+/* A node reaches only the nodes in its own zone. */
+enum sim_zone {
+    SIM_ZONE_MAIN,
+    SIM_ZONE_APART, /* an old copy, and a node that cannot detect it */
+    SIM_ZONE_ALONE, /* reaches nobody */
 };
 
 struct sim_node {
@@ -59,6 +67,12 @@ struct sim_node {
     bool dies_writing;    /* it is to die while something large is being written */
     unsigned dies_voting; /* so many times it dies right after it gave a vote */
     unsigned n_idle;      /* turns at the same time without any input */
+    enum sim_zone zone;
+    bool falls_back;           /* its links use the first form of the hello, where they can */
+    unsigned restarts_left;    /* steps of its restart loop; 0: it is in none */
+    uint64_t restart_boot_max; /* the loop ends above this boot number */
+    /* Its disk is an old copy, and the logs of these nodes have a start that the copy lacks. */
+    bool detected_by[SIM_NODES_MAX + 1];
     struct lq_replica *replica;
     struct lq_hub *hub;
     struct lq_list inputs;

@@ -248,7 +248,7 @@ bool sim_operator_can_lose(struct sim *sim, uint32_t node)
     const struct lq_members *members = members_of_leader(sim);
     uint32_t leader = sim_leader(sim);
     if (members == NULL || sim->faults.n_goals > 0 || sim->faults.n_lost >= 3 ||
-        lq_members_n_voters(members) < 3 ||
+        sim->mistakes.is_running || lq_members_n_voters(members) < 3 ||
         lq_replica_status(sim->nodes[leader].replica).applied_index < 20) {
         return false;
     }
@@ -281,7 +281,7 @@ void sim_operator_change(struct sim *sim)
     const struct lq_members *members = members_of_leader(sim);
     const struct lq_member *member;
     uint64_t draw = sim_between(sim, 0, 99);
-    if (members == NULL || members->n == 0 || sim->faults.n_goals > 0) {
+    if (members == NULL || members->n == 0 || sim->faults.n_goals > 0 || sim->mistakes.is_running) {
         return;
     }
     member = &members->items[sim_between(sim, 0, members->n - 1)];

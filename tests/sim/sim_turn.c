@@ -107,6 +107,9 @@ static void act_on(struct sim_node *node, const struct sim_input *input)
             lq_replica_link_down(node->replica, input->peer, input->flag);
         }
         break;
+    case SIM_INPUT_REFUSAL:
+        lq_replica_link_refused(node->replica, input->peer, (enum lq_link_verdict)input->number);
+        break;
     case SIM_INPUT_LINK_FULL:
         if (way->linked != 0) {
             lq_replica_link_full(node->replica, input->peer, input->flag);

@@ -7,6 +7,7 @@
 #include "sim_config.h"
 #include "sim_disk.h"
 #include "sim_faults.h"
+#include "sim_mistakes.h"
 #include "sim_network.h"
 #include "sim_node.h"
 #include "sim_queue.h"
@@ -42,6 +43,7 @@ struct sim {
     struct sim_node nodes[SIM_NODES_MAX + 1]; /* by id */
     struct sim_network network;
     struct sim_faults faults;
+    struct sim_mistakes mistakes;
     struct sim_upgrade upgrade;
     struct lq_list conns; /* of clients, with the server's side */
 

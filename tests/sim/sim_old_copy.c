@@ -1,0 +1,197 @@
+/* The operator copies a node's disk, runs the node again, and later puts the copy back. A supervisor
+ * restarts the copy many times while it reaches nobody, or only a peer that missed the later start.
+ * Then it meets the others, and must not take part.
+ *
+ * The scenario stays within what docs/operations.md promises: all nodes run this release, and the
+ * copy and the peers that cannot detect it have no quorum. */
+#include "lq_level.h"
+#include "sim_checks.h"
+#include "sim_world.h"
+
+#define STEP_US      (50 * SIM_MS)
+#define GIVE_UP_US   (15 * SIM_S)
+#define RESTARTS_MAX 400
+
+/* A hello lists this many boot numbers below its own. */
+#define NEAR_BOOTS 64
+
+/* ---- Checks. */
+
+static bool is_damaged(const struct sim_node *node)
+{
+    return node->is_wiped || node->is_flipped;
+}
+
+void sim_old_copy_check_message(struct sim *sim, uint32_t from, uint32_t to, const uint8_t *body,
+                                size_t len)
+{
+    struct lq_message message;
+    if (sim->nodes[from].detected_by[to] && !is_damaged(&sim->nodes[to]) &&
+        lq_message_decode(body, len, &message) &&
+        (message.kind == LQ_MESSAGE_VOTE_RESULT || message.kind == LQ_MESSAGE_APPEND_RESULT)) {
+        sim_fail(sim, "old copy: node %u answers node %u, whose log has a start that it lacks",
+                 from, to);
+    }
+}
+
+void sim_old_copy_check_refusal(struct sim *sim, uint32_t judge, const struct lq_hello *hello)
+{
+    const struct sim_node *node = &sim->nodes[hello->from];
+    if (node->is_up && !is_damaged(node) && lq_replica_status(node->replica).boot == hello->boot) {
+        sim_fail(sim, "old copy: node %u refuses node %u, whose disk was never rolled back", judge,
+                 node->id);
+    }
+}
+
+/* ---- Steps. */
+
+static void finish(struct sim *sim)
+{
+    struct sim_node *node = &sim->nodes[sim->mistakes.copy.node];
+    for (uint32_t id = 1; id <= sim->n_nodes; id++) {
+        if (sim->nodes[id].zone == SIM_ZONE_APART) {
+            sim_network_set_zone(sim, id, SIM_ZONE_MAIN);
+        }
+    }
+    sim_disk_drop_saved(&node->disk);
+    sim->mistakes = (struct sim_mistakes){0};
+    if (node->is_wiped && !sim->is_calm) {
+        sim_operator_replace(sim, node->id);
+    }
+}
+
+/* With five voters or more, one may miss the later start: it has no quorum with the copy. */
+static void set_one_apart(struct sim *sim, const struct sim_node *node, size_t n_voters)
+{
+    struct sim_node *other = &sim->nodes[sim_between(sim, 1, sim->n_nodes)];
+    if (n_voters >= 5 && other != node && other->zone == SIM_ZONE_MAIN) {
+        sim_network_set_zone(sim, other->id, SIM_ZONE_APART);
+    }
+}
+
+static void take_copy(struct sim *sim, struct sim_node *node)
+{
+    struct sim_old_copy *copy = &sim->mistakes.copy;
+    size_t n_voters = lq_members_n_voters(lq_replica_members(node->replica));
+    sim_trace(sim, "%u   its disk is copied", node->id);
+    sim_node_crash(node, SIM_DEATH_PROCESS);
+    sim_disk_save(&node->disk);
+    set_one_apart(sim, node, n_voters);
+    sim_node_start_at(node, sim->now_us + sim_between(sim, 1, 1000) * SIM_MS);
+    copy->step = SIM_COPY_LIVING;
+}
+
+static bool has_index(const struct sim_node *node, uint64_t applied, uint64_t durable)
+{
+    struct lq_replica_status status;
+    if (!node->is_up) {
+        return false;
+    }
+    status = lq_replica_status(node->replica);
+    return status.applied_index >= applied && status.durable_index >= applied &&
+           status.durable_index >= durable;
+}
+
+/* Whether the voters in reach have the later start, and all that the node has acknowledged. */
+static bool is_later_start_known(struct sim *sim, const struct sim_node *node)
+{
+    struct sim_old_copy *copy = &sim->mistakes.copy;
+    const struct lq_members *members = lq_replica_members(node->replica);
+    struct lq_replica_status status = lq_replica_status(node->replica);
+    if (!status.is_serving) {
+        return false;
+    }
+    if (copy->later_boot != status.boot) {
+        copy->later_boot = status.boot;
+        copy->open_index = status.applied_index;
+    }
+    for (size_t i = 0; i < members->n; i++) {
+        const struct sim_node *other = &sim->nodes[members->items[i].node];
+        if (members->items[i].role == LQ_ROLE_VOTER && other->zone != SIM_ZONE_APART &&
+            !has_index(other, copy->open_index, status.durable_index)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void put_back(struct sim *sim, struct sim_node *node)
+{
+    struct sim_old_copy *copy = &sim->mistakes.copy;
+    sim_trace(sim, "%u   fault: its disk is rolled back to the copy", node->id);
+    sim_node_crash(node, SIM_DEATH_PROCESS);
+    sim_disk_restore(&node->disk);
+    node->is_wiped = true;
+    sim->faults.n_lost++;
+    for (uint32_t id = 1; id <= sim->n_nodes; id++) {
+        node->detected_by[id] = has_index(&sim->nodes[id], copy->open_index, 0);
+    }
+    sim_network_set_zone(sim, node->id, SIM_ZONE_APART);
+    if (sim_percent(sim, 70)) { /* until its boot number has left the later one behind */
+        sim_restarts_begin(node, RESTARTS_MAX, copy->later_boot + NEAR_BOOTS);
+    } else {
+        sim_restarts_begin(node, (unsigned)sim_between(sim, 1, 20), UINT64_MAX);
+    }
+    copy->step = SIM_COPY_RESTARTING;
+}
+
+/* Some of the others are restarted first, so that only their logs can tell. */
+static void meet_others(struct sim *sim, const struct sim_node *node)
+{
+    struct sim_old_copy *copy = &sim->mistakes.copy;
+    for (uint32_t id = 1; id <= sim->n_nodes; id++) {
+        if (node->detected_by[id] && sim->nodes[id].is_up && sim_percent(sim, 40)) {
+            sim_node_crash(&sim->nodes[id], SIM_DEATH_PROCESS);
+            sim_node_start(&sim->nodes[id]);
+        }
+    }
+    sim_network_set_zone(sim, node->id, SIM_ZONE_MAIN);
+    copy->step = SIM_COPY_MEETING;
+    copy->end_us = sim->now_us + sim_between(sim, 500, 3000) * SIM_MS;
+}
+
+static void on_step(struct sim *sim, void *argument)
+{
+    struct sim_node *node = argument;
+    struct sim_old_copy *copy = &sim->mistakes.copy;
+    bool is_settled = node->is_up && node->restarts_left == 0;
+    if (sim->is_calm || sim->now_us >= copy->end_us) {
+        finish(sim);
+        return;
+    }
+    if (is_settled && copy->step == SIM_COPY_TAKING) {
+        take_copy(sim, node);
+    } else if (is_settled && copy->step == SIM_COPY_LIVING && is_later_start_known(sim, node)) {
+        put_back(sim, node);
+    } else if (node->restarts_left == 0 && copy->step == SIM_COPY_RESTARTING) {
+        meet_others(sim, node);
+    }
+    (void)sim_at(sim, sim->now_us + STEP_US, on_step, node);
+}
+
+static bool all_run_this_release(const struct sim *sim)
+{
+    for (uint32_t id = 1; id <= sim->n_nodes; id++) {
+        if (sim->nodes[id].level != LQ_LEVEL_MAX || sim->nodes[id].next_level != LQ_LEVEL_MAX) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void sim_old_copy_strike(struct sim *sim)
+{
+    struct sim_node *node = &sim->nodes[sim_between(sim, 1, sim->n_nodes)];
+    if (!node->is_up || node->is_removed || node->restarts_left > 0 || !all_run_this_release(sim) ||
+        !sim_operator_can_lose(sim, node->id)) {
+        return;
+    }
+    sim->upgrade.is_raising = true; /* no node goes back to an earlier release from now on */
+    sim->mistakes = (struct sim_mistakes){
+        .is_running = true,
+        .copy = {.step = SIM_COPY_TAKING, .node = node->id, .end_us = sim->now_us + GIVE_UP_US}};
+    if (sim_percent(sim, 30)) { /* the copy ends with a life that reached nobody */
+        sim_restarts_alone(node, 2);
+    }
+    on_step(sim, node);
+}

@@ -1,0 +1,100 @@
+/* Restart loops, and hellos that fall back to the first form. No disk is harmed here, so no node may
+ * be refused or stop. */
+#include "sim_checks.h"
+#include "sim_world.h"
+
+/* ---- Restart loops. */
+
+static void on_restart(struct sim *sim, void *argument)
+{
+    struct sim_node *node = argument;
+    uint64_t write_us = node->disk.latency_us + node->loop_us;
+    bool is_far_enough =
+        node->is_up && lq_replica_status(node->replica).boot > node->restart_boot_max;
+    if (sim->is_calm || node->is_gone || node->is_rotten || is_far_enough ||
+        --node->restarts_left == 0) {
+        node->restarts_left = 0;
+        if (node->zone == SIM_ZONE_ALONE) {
+            sim_node_crash(node, SIM_DEATH_PROCESS);
+            sim_network_set_zone(sim, node->id, SIM_ZONE_MAIN);
+            sim_node_start(node);
+        }
+        return;
+    }
+    sim_node_crash(node, SIM_DEATH_PROCESS);
+    sim_node_start(node);
+    /* Most lives make their boot number durable; some last long enough to link and to vote. */
+    (void)sim_at(sim,
+                 sim->now_us + sim_between(sim, write_us, 6 * write_us) +
+                     (sim_percent(sim, 5) ? sim_between(sim, 0, 100 * SIM_MS) : 0),
+                 on_restart, node);
+}
+
+void sim_restarts_begin(struct sim_node *node, unsigned count, uint64_t boot_max)
+{
+    if (node->restarts_left == 0) {
+        sim_trace(node->sim, "%u   is restarted up to %u times", node->id, count);
+        node->restarts_left = count + 1;
+        node->restart_boot_max = boot_max;
+        on_restart(node->sim, node);
+    }
+}
+
+/* A random node that is up and that no mistake or loop is busy with, or NULL. */
+static struct sim_node *draw_free(struct sim *sim)
+{
+    struct sim_node *node = &sim->nodes[sim_between(sim, 1, sim->n_nodes)];
+    bool is_free = node->is_up && node->restarts_left == 0 && node->zone == SIM_ZONE_MAIN;
+    return is_free && !node->is_rotten ? node : NULL;
+}
+
+void sim_restarts_alone(struct sim_node *node, unsigned count)
+{
+    sim_node_crash(node, SIM_DEATH_PROCESS);
+    sim_network_set_zone(node->sim, node->id, SIM_ZONE_ALONE);
+    sim_restarts_begin(node, count, UINT64_MAX);
+}
+
+void sim_restarts_strike(struct sim *sim)
+{
+    struct sim_node *node = draw_free(sim);
+    unsigned count = (unsigned)sim_between(sim, 5, sim_percent(sim, 10) ? 300 : 40);
+    if (node != NULL && sim_percent(sim, 40)) {
+        sim_restarts_alone(node, count);
+    } else if (node != NULL) {
+        sim_restarts_begin(node, count, UINT64_MAX);
+    }
+}
+
+/* ---- The first form of the hello. */
+
+static void break_links(struct sim *sim, const struct sim_node *node)
+{
+    for (uint32_t peer = 1; peer <= sim->n_nodes; peer++) {
+        sim_network_break(sim, node->id, peer);
+    }
+}
+
+/* As in loquetd, the node finds that its peers know the second form, and makes the links again. */
+static void on_fallback_over(struct sim *sim, void *argument)
+{
+    struct sim_node *node = argument;
+    node->falls_back = false;
+    break_links(sim, node);
+}
+
+void sim_restarts_strike_fallback(struct sim *sim)
+{
+    struct sim_node *node = draw_free(sim);
+    if (node == NULL || node->falls_back || lq_replica_peer_level(node->replica) > 1) {
+        return;
+    }
+    if (sim_percent(sim, 40)) {
+        sim_restarts_alone(node, (unsigned)sim_between(sim, 1, 3));
+        return;
+    }
+    sim_trace(sim, "%u   its links fall back to the first form of the hello", node->id);
+    node->falls_back = true;
+    break_links(sim, node);
+    (void)sim_at(sim, sim->now_us + 2 * SIM_S, on_fallback_over, node);
+}
