@@ -120,7 +120,9 @@ struct sim *sim_new(const struct sim_options *options)
     sim->n_first = options->n_nodes != 0 ? options->n_nodes : draw_n_nodes(sim);
     sim->load_per_minute = (unsigned)sim_between(sim, 200, 1000);
     sim_config_init(sim);
-    if (sim_percent(sim, 15)) { /* so slow that much happens between a write and its end */
+    if (sim->config.is_extreme) { /* a new segment for every few entries overloads a slow disk */
+        sim->disk_latency_us = 50U << sim_between(sim, 0, 5);
+    } else if (sim_percent(sim, 15)) { /* so slow that much happens between a write and its end */
         sim->disk_latency_us = 5000U << sim_between(sim, 0, 3);
     }
     sim_network_init(&sim->network, sim);

@@ -1,5 +1,5 @@
 /* No valid request stops a node under any valid configuration. A property test draws the options of
- * each node and the requests from the ends of their ranges. LQ_CASES is the number of cases. */
+ * each node and the requests from the ends of their ranges. LQ_SEEDS is the number of cases. */
 #include "lq_engine.h"
 #include "lq_force.h"
 #include "lq_journal.h"
@@ -337,7 +337,7 @@ int main(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, extreme_requests_under_extreme_options, 0,
-                        (int)lq_test_number("LQ_CASES", 40));
+                        (int)lq_test_number("LQ_SEEDS", 40));
     tcase_add_test(tcase, full_entries_do_not_starve_expiry);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

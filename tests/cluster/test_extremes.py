@@ -1,0 +1,43 @@
+"""Real nodes with options from the ends of their ranges, each node with other ones, serve the largest requests."""
+
+from clustercase import ClusterCase
+
+import lqwire
+
+OPTIONS = {
+    1: ["--segment-bytes=4096", "--entry-bytes=1024", "--outbox-bytes=4096", "--history-bytes=64K"],
+    2: ["--segment-bytes=4608", "--entry-bytes=1M", "--snapshot-bytes=4096", "--trailing-entries=0", "--disk-thread"],
+    3: ["--segment-bytes=8M", "--entry-bytes=1M", "--max-unread-bytes=4096", "--history-bytes=0"],
+}
+KEYS = 12
+
+
+class DifferentSegmentSizes(ClusterCase):
+    def prepare(self, node):
+        node.extra += OPTIONS[node.id]
+
+    def acquire_through(self, node):
+        """{key: token}"""
+        keys = [self.key().ljust(1024, b".") for _ in range(KEYS)]
+        c = self.to(node)
+        c.send(b"I" + b"n" * 1024 + b"\n" + b"".join(lqwire.acquire_frame(key, 1, 10, 255) for key in keys))
+        answers = c.receive_many(KEYS)
+        self.assertEqual({answer.op for answer in answers}, {"A"})
+        return {answer.key: answer.token for answer in answers}
+
+    def test_each_node_leads_and_all_recover(self):
+        nodes, held = list(self.cluster.nodes.values()), {}
+        for leader in nodes:
+            self.cluster.transfer(leader)
+            self.cluster.wait_ready()
+            for node in nodes:
+                held.update(self.acquire_through(node))
+        for node in nodes:
+            self.assertTrue(node.running(), node.story())
+            node.kill()
+        for node in nodes:
+            node.start()
+        self.cluster.wait_ready()
+        c = self.to(nodes[0])
+        c.send(b"".join(lqwire.release_frame(key, token) for key, token in held.items()))
+        self.assertEqual({answer.op for answer in c.receive_many(len(held))}, {"R"})
