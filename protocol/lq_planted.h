@@ -41,6 +41,12 @@ enum lq_planted_fault {
     LQ_PLANT_LAST = LQ_PLANT_FALLBACK_IS_COPY,
 };
 
+/* Faults in parts of loquetd that the simulator does not contain. Each has a test of its own. */
+enum lq_planted_server_fault {
+    LQ_SERVER_PLANT_RING_NOT_SYNCED = 101, /* journal writes through io_uring lack O_DSYNC */
+    LQ_SERVER_PLANT_LAST = LQ_SERVER_PLANT_RING_NOT_SYNCED,
+};
+
 #ifdef LOQUET_PLANTED
 extern int lq_planted; /* the one that is active */
 #define LQ_PLANTED(fault) (lq_planted == (fault))

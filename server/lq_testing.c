@@ -35,7 +35,7 @@ bool lq_testing_start(void)
 {
     long plant, ppm, offset_ms, slew_ppm;
 
-    if (!take("LQ_PLANT", LQ_PLANT_NONE, LQ_PLANT_LAST, &plant) ||
+    if (!take("LQ_PLANT", LQ_PLANT_NONE, LQ_SERVER_PLANT_LAST, &plant) ||
         !take("LQ_CLOCK_PPM", -PPM_MAX, PPM_MAX, &ppm) ||
         !take("LQ_CLOCK_OFFSET_MS", 0, OFFSET_MAX, &offset_ms) ||
         !take("LQ_CLOCK_SLEW_PPM", -SLEW_MAX, SLEW_MAX, &slew_ppm)) {

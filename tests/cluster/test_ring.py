@@ -1,6 +1,5 @@
 """Both ways to write the journal: which one a node takes, that it says so, and that they leave the same."""
 
-import ctypes
 import errno
 import fcntl
 import glob
@@ -9,17 +8,10 @@ import threading
 
 from layers import LayeredCase
 from lqcluster import Cluster
+from write_paths import RING, THREAD, has_ring
 
 import lqcase
 import lqwire
-
-RING, THREAD = "the journal is written through io_uring", "the journal is written by a thread"
-
-
-def has_ring():
-    fd = ctypes.CDLL(None).syscall(425, 1, ctypes.create_string_buffer(120))  # io_uring_setup
-    return fd >= 0 and os.close(fd) is None
-
 
 USUAL = RING if has_ring() else THREAD
 

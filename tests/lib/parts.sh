@@ -345,7 +345,7 @@ cluster() {
     environment
     number LQ_POWER_ROUNDS 6 100
     export LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-4}"
-    export LQ_FAULTS_LIB=$out/release/tests/faults/liblqfaults.so
+    export LQ_FAULTS_LIB=$out/release/tests/faults/liblqfaults.so LQ_PLANTED_LOQUETD=$out/planted/server/loquetd
     LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/cluster "$@"
 }
 

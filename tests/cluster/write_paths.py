@@ -1,0 +1,16 @@
+"""The two paths on which a node writes its journal, as its log names them, and whether this machine allows io_uring."""
+
+import ctypes
+import os
+
+RING, THREAD = "the journal is written through io_uring", "the journal is written by a thread"
+
+
+def has_ring():
+    fd = ctypes.CDLL(None).syscall(425, 1, ctypes.create_string_buffer(120))  # io_uring_setup
+    return fd >= 0 and os.close(fd) is None
+
+
+def paths_used(node):
+    """The paths that the node has reported since its last start."""
+    return {path for path in (RING, THREAD) if any(path in line for line in node.lines)}
