@@ -54,9 +54,10 @@ enum lq_outcome_kind {
     LQ_OUTCOME_OPENED = 11,  /* ORIGIN_OPEN: it is open now */
     LQ_OUTCOME_REFUSED = 12, /* ORIGIN_OPEN of a closed or lower incarnation */
     LQ_OUTCOME_CLOSED = 13,  /* ORIGIN_CLOSE: it is not open (any more) */
-    LQ_OUTCOME_EXPIRED = 14, /* EXPIRE: that grant ended, and all others of its key that were due */
-    LQ_OUTCOME_STALE = 15,   /* EXPIRE: another token, or renewed in between: no effect */
-    LQ_OUTCOME_LOOKED = 16,  /* LOOK: ask lq_table_holder now, before the next command */
+    LQ_OUTCOME_EXPIRED = 14, /* EXPIRE: all grants of its key that were due have ended */
+    LQ_OUTCOME_STALE =
+        15, /* EXPIRE: no effect. The named lease is not over; from level 3, none of its key is */
+    LQ_OUTCOME_LOOKED = 16,   /* LOOK: ask lq_table_holder now, before the next command */
     LQ_OUTCOME_TOO_LONG = 17, /* ACQUIRE, RENEW: the lease is above the cap; no effect */
     LQ_OUTCOME_ADMITTED = 18, /* ADMIT: GRANTED follows, for each waiter that was let in */
     LQ_OUTCOME_UNCHANGED =

@@ -6,7 +6,7 @@
  *   2   clients' names, times in milliseconds, several holders of a key, questions about locks,
  *       release of one grant by force
  *   3   instance id, replicated quarantine, extend-only renewal, max_lease also bounds a renewal
- *       for the current lease
+ *       for the current lease, EXPIRE ends the expired leases of its key whatever token it names
  *
  * An entry of the type LQ_ENTRY_LEVEL raises it, when an operator asks for that and all members know
  * the new level (docs/operations.md, "Upgrade"). It also lifts the last token, so that a cluster
