@@ -139,16 +139,8 @@ static void herd(struct sim_client *client)
     }
 }
 
-/* Asks about its latest key again, perhaps while the acquire is still uncommitted. */
-static void ask_again(struct sim_client *client)
+static void acquire_briefly(struct sim_client *client)
 {
-    const struct sim_link *link = client->link;
-    for (size_t i = link->n_pending; i > 0; i--) {
-        if (link->pending[i - 1].op == LQ_OP_ACQUIRE) {
-            sim_client_acquire_briefly(client, link->pending[i - 1].key);
-            return;
-        }
-    }
     sim_client_acquire_briefly(client, cold_key(client));
 }
 
@@ -232,7 +224,7 @@ static const struct {
     unsigned weight;
     void (*act)(struct sim_client *client);
 } doings[] = {
-    {380, acquire_hot},  {260, acquire_cold}, {20, herd},       {60, ask_again},
+    {380, acquire_hot},  {260, acquire_cold}, {20, herd},       {60, acquire_briefly},
     {20, burst},         {60, cancel},        {40, ping},       {40, look},
     {40, use_old_token}, {30, close_hard},    {15, half_close}, {15, stop_reading},
     {4, send_garbage},
@@ -263,6 +255,22 @@ void sim_client_act(struct sim_client *client)
     doings[i].act(client);
     if (client->link != NULL) {
         sim_link_flush(client->link);
+    }
+}
+
+void sim_client_insist(struct sim_client *client)
+{
+    struct sim_link *link = client->link;
+    uint64_t now_us = sim_now(client->clients->sim);
+    for (size_t i = 0; link != NULL && !link->is_ending && i < link->n_pending; i++) {
+        struct sim_pending *request = &link->pending[i];
+        if (request->is_brief && !request->was_repeated &&
+            now_us > request->sent_us + (request->lease_ms + 50) * SIM_MS) {
+            request->was_repeated = true;
+            sim_client_acquire(client, request->key, 0);
+            sim_link_flush(link);
+            return;
+        }
     }
 }
 

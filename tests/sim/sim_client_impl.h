@@ -87,6 +87,10 @@ bool sim_client_chance(struct sim_clients *clients, unsigned percent);
 /* One doing. */
 void sim_client_act(struct sim_client *client);
 
+/* If a brief acquire has had no answer for its whole lease, sends another acquire of that key. The
+ * first one may be in the log already, uncommitted, with a lease that is over. */
+void sim_client_insist(struct sim_client *client);
+
 /* In the calm part: towards the end. */
 void sim_client_wind_up(struct sim_client *client);
 

@@ -19,6 +19,7 @@ struct sim_pending {
     bool keeps_lease;    /* L, X: for as long as the lease it has, at least `lease_ms` */
     bool is_unfit;       /* a number in it is out of range */
     bool may_exceed_cap; /* its lease is above the max_lease of some nodes */
+    bool was_repeated;   /* A: see sim_client_insist */
     bool is_brief;       /* A: see sim_client_acquire_briefly */
     uint16_t limit;      /* A */
     uint16_t index;      /* W */

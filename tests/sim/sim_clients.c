@@ -46,6 +46,7 @@ static void tick(struct sim *sim, void *argument)
             sim_client_act(client);
             client->next_us = now_us + 1 + draw_think(client->clients);
         }
+        sim_client_insist(client);
         next_us = sim_client_tend(client, false);
         next_us = next_us < client->next_us ? next_us : client->next_us;
         next_us = next_us > now_us ? next_us : now_us + 1;
