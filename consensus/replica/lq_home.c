@@ -303,7 +303,7 @@ static bool is_asking(const struct lq_replica *replica)
 {
     const struct lq_home *home = &replica->home;
     return home->is_open == replica->is_leaving && home->id.incarnation != 0 &&
-           replica->leader != 0 && !lq_lives_is_activating(replica) &&
+           replica->leader != 0 && lq_lives_is_active(replica) &&
            lq_members_find(&replica->replay.members, replica->options.node) != NULL;
 }
 
@@ -314,10 +314,6 @@ static void ask(struct lq_replica *replica)
     struct lq_message message = {.kind = home->is_open ? LQ_MESSAGE_CLOSE : LQ_MESSAGE_OPEN,
                                  .incarnation = home->id.incarnation};
     if (!is_asking(replica) || replica->now_ms < home->asked_ms + ASK_MS) {
-        return;
-    }
-    if (!replica->boots.life.is_active) {
-        lq_lives_activate(replica);
         return;
     }
     home->asked_ms = replica->now_ms;
@@ -354,6 +350,7 @@ void lq_home_turn(struct lq_replica *replica)
     struct lq_home *home = &replica->home;
     watch_leader(replica);
     lq_home_judge(replica);
+    lq_lives_turn(replica);
     ask(replica);
     home->again_ms = 2 * lq_reach_trip_ms(replica);
     home->again_ms = home->again_ms > AGAIN_MS ? home->again_ms : AGAIN_MS;

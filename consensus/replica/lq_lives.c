@@ -42,19 +42,24 @@ void lq_lives_receive_last_boot(struct lq_replica *replica, uint32_t node, uint6
     }
 }
 
-void lq_lives_activate(struct lq_replica *replica)
+/* This does not wait until the node knows that it is a member: by then, a backlog of entries may be
+ * ahead of the record, and would keep the node from serving. */
+void lq_lives_turn(struct lq_replica *replica)
 {
-    const struct lq_journal_record repeated = {
-        .kind = LQ_JOURNAL_TERM,
-        .term = lq_engine_term(replica->engine),
-        .vote = LQ_PLANTED(LQ_PLANT_VOTE_FORGOTTEN) ? 0 : lq_engine_vote(replica->engine)};
+    struct lq_journal_record repeated = {.kind = LQ_JOURNAL_TERM};
+    if (replica->boots.life.is_active || replica->leader == 0) {
+        return;
+    }
+    repeated.term = lq_engine_term(replica->engine);
+    repeated.vote = LQ_PLANTED(LQ_PLANT_VOTE_FORGOTTEN) ? 0 : lq_engine_vote(replica->engine);
     replica->boots.life.is_active = true;
     replica->lives.active_position = lq_store_put(&replica->store, &repeated);
 }
 
-bool lq_lives_is_activating(const struct lq_replica *replica)
+bool lq_lives_is_active(const struct lq_replica *replica)
 {
-    return lq_store_durable(&replica->store) < replica->lives.active_position;
+    return replica->boots.life.is_active &&
+           lq_store_durable(&replica->store) >= replica->lives.active_position;
 }
 
 /* ---- What the log tells. */

@@ -74,10 +74,11 @@ void lq_lives_check_own(struct lq_replica *replica);
 /* Stops this node because `node` has found that its disk is an old copy. */
 void lq_lives_stop_as_copy(struct lq_replica *replica, uint32_t node);
 
-/* Records in the journal that this life is active (lq_life.h). The life may ask to open its origin
- * once lq_lives_is_activating is false again. */
-void lq_lives_activate(struct lq_replica *replica);
-bool lq_lives_is_activating(const struct lq_replica *replica);
+/* Once there is a leader, records in the journal that this life is active (lq_life.h). */
+void lq_lives_turn(struct lq_replica *replica);
+
+/* Whether that record is durable. Only then may the life ask to open its origin. */
+bool lq_lives_is_active(const struct lq_replica *replica);
 
 /* Takes note of the life in an accepted hello, and sends LAST_BOOT. To be called on a new link before
  * any other message is sent, so that an old copy stops before it can vote or acknowledge. */
