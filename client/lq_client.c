@@ -126,7 +126,7 @@ static void begin_on_hold(struct loquet_client *client, const struct lq_caller *
     }
 }
 
-static void end_on_hold(struct loquet_client *client, const struct lq_caller *caller)
+static void end_on_hold(struct loquet_client *client, struct lq_caller *caller)
 {
     struct lq_core *core = client->driver.cluster.core;
 

@@ -109,6 +109,20 @@ static void explain(const struct lq_tls *tls, const struct lq_ask_outcome *outco
     }
 }
 
+static void explain_conflict(const struct lq_endpoints *endpoints,
+                             const struct lq_conflict *conflict, struct loquet_why *why)
+{
+    char names[2][sizeof why->endpoint] = {"one server", "another server"};
+
+    for (size_t i = 0; i < 2; i++) {
+        if (conflict->addresses[i] < endpoints->n_addresses) {
+            lq_endpoints_text(endpoints, endpoints->addresses[conflict->addresses[i]].endpoint,
+                              names[i], sizeof names[i]);
+        }
+    }
+    lq_explain_conflict(conflict, names[0], names[1], why->text, sizeof why->text);
+}
+
 void lq_cluster_explain(const struct lq_cluster *cluster, const struct lq_ask_outcome *outcome,
                         struct loquet_why *ret_why)
 {
@@ -122,6 +136,8 @@ void lq_cluster_explain(const struct lq_cluster *cluster, const struct lq_ask_ou
     if (lacks_address(endpoints, outcome)) {
         (void)snprintf(ret_why->text, sizeof ret_why->text, "no address is known for %.200s",
                        ret_why->endpoint);
+    } else if (outcome->why == LQ_WHY_TWO_INSTANCES) {
+        explain_conflict(endpoints, &outcome->conflict, ret_why);
     } else if (!lq_explain_is_success(outcome->result)) {
         explain(cluster->tls, outcome, ret_why);
     }

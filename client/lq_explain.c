@@ -4,6 +4,7 @@
 #include "lq_printable.h"
 #include "lq_secure.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -24,6 +25,15 @@ void lq_explain_denied(const struct lq_denied *denied, const char *name, char *r
     (void)snprintf(ret_text, cap, "%s lacks the right '%s' on '%s%s'",
                    who[0] != '\0' ? who : "this client", denied->is_seeing ? "see" : "lock", key,
                    is_cut ? "..." : "");
+}
+
+void lq_explain_conflict(const struct lq_conflict *conflict, const char *first, const char *second,
+                         char *ret_text, size_t cap)
+{
+    (void)snprintf(ret_text, cap,
+                   "the endpoints lead to two cluster instances: %.75s is in %016" PRIx64
+                   ", %.75s is in %016" PRIx64,
+                   first, conflict->instances[0], second, conflict->instances[1]);
 }
 
 /* What to say of a server, behind its name, where lq_explain_is_tls. */
@@ -104,6 +114,19 @@ void lq_explain(const struct lq_ask_outcome *outcome, const char *where, char *r
     case LQ_WHY_STOPPING:
         (void)snprintf(ret_text, cap, "%.200s is being stopped", where);
         break;
+    case LQ_WHY_QUARANTINE:
+        (void)snprintf(ret_text, cap,
+                       "the cluster at %.100s is in quarantine: locks granted before its restore "
+                       "or restart may still be held",
+                       where);
+        break;
+    case LQ_WHY_TWO_INSTANCES:
+        lq_explain_conflict(&outcome->conflict, where, "another server", ret_text, cap);
+        break;
+    case LQ_WHY_STRAY:
+        (void)snprintf(ret_text, cap,
+                       "an unanswered renewal may still arrive and shorten the lease");
+        break;
     case LQ_WHY_REFUSED:
         (void)snprintf(ret_text, cap, "%.100s did not do it, for reason %d (this client is older)",
                        where, outcome->code);
@@ -152,6 +175,8 @@ bool lq_explain_is_outage(const struct lq_ask_outcome *outcome)
     case LQ_WHY_NOT_SENT:
     case LQ_WHY_NO_LEADER:
     case LQ_WHY_STOPPING:
+    case LQ_WHY_QUARANTINE:
+    case LQ_WHY_TWO_INSTANCES:
     case LQ_WHY_REFUSED:
     case LQ_WHY_UNTRUSTED:
     case LQ_WHY_ALERT:
@@ -171,6 +196,7 @@ bool lq_explain_is_outage(const struct lq_ask_outcome *outcome)
     case LQ_WHY_RANGE:
     case LQ_WHY_LEVEL:
     case LQ_WHY_OLD:
+    case LQ_WHY_STRAY:
         return false;
     }
     return false;

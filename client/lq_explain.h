@@ -14,6 +14,10 @@ void lq_explain(const struct lq_ask_outcome *outcome, const char *where, char *r
 void lq_explain_denied(const struct lq_denied *denied, const char *name, char *ret_text,
                        size_t cap);
 
+/* Describes two cluster instances; `first` and `second` name the servers of the conflict. */
+void lq_explain_conflict(const struct lq_conflict *conflict, const char *first, const char *second,
+                         char *ret_text, size_t cap);
+
 /* Whether client and server did not accept each other: a certificate is wrong, or only one of them
  * speaks TLS. Uses only `why` of the outcome. */
 bool lq_explain_is_tls(const struct lq_ask_outcome *outcome);

@@ -8,7 +8,7 @@ void lq_hold_init(struct lq_hold *hold, const char *key, size_t key_len, uint64_
 {
     memset(hold, 0, sizeof *hold);
     hold->token = token;
-    hold->known.stray_ms = UINT32_MAX;
+    hold->known.stray_ms = hold->unanswered_ms = UINT32_MAX;
     hold->cap_ms = LQ_NEVER;
     hold->key_len = key_len;
     hold->key = lq_malloc(key_len + 1);
@@ -37,6 +37,15 @@ struct lq_order lq_hold_order(const struct lq_hold *hold, enum lq_goal goal, uin
 static void note_stray(struct lq_hold *hold, uint32_t lease_ms)
 {
     hold->known.stray_ms = lq_plan_shorter(hold->known.stray_ms, lease_ms);
+    hold->unanswered_ms = lq_plan_shorter(hold->unanswered_ms, lease_ms);
+}
+
+/* Automatic renewal has ended. */
+static void note_automatic_strays(struct lq_hold *hold)
+{
+    if (hold->lease.left_stray) {
+        note_stray(hold, hold->lease.lease_ms);
+    }
 }
 
 void lq_hold_granted(struct lq_hold *hold, uint32_t lease_ms, const struct lq_ask_outcome *outcome)
@@ -77,7 +86,7 @@ void lq_hold_unkeep(struct lq_hold *hold, struct lq_core *core)
         hold->kept = false;
         hold->known.ends_ms = hold->lease.plan.ends_ms;
         lq_core_unkeep(core, &hold->lease);
-        note_stray(hold, hold->lease.stray_ms);
+        note_automatic_strays(hold);
     }
 }
 
@@ -86,7 +95,7 @@ void lq_hold_lose(struct lq_hold *hold, enum loquet_loss loss)
     hold->kept = false;
     hold->lost = true;
     hold->gone |= loss == LOQUET_LOSS_CERTAIN;
-    note_stray(hold, hold->lease.stray_ms);
+    note_automatic_strays(hold);
 }
 
 /* ---- Requests. */
@@ -98,7 +107,8 @@ void lq_hold_begin_renewal(struct lq_hold *hold, struct lq_core *core, uint32_t 
         return; /* the lease stays as long as it is */
     }
     if (hold->n_renewing > 0) { /* we don't know which is executed last */
-        note_stray(hold, lq_plan_shorter(lease_ms, hold->renewing_ms));
+        hold->known.stray_ms =
+            lq_plan_shorter(hold->known.stray_ms, lq_plan_shorter(lease_ms, hold->renewing_ms));
     }
     hold->renewing_ms =
         hold->n_renewing > 0 ? lq_plan_shorter(lease_ms, hold->renewing_ms) : lease_ms;
@@ -107,10 +117,16 @@ void lq_hold_begin_renewal(struct lq_hold *hold, struct lq_core *core, uint32_t 
     lq_core_cap(core, &hold->lease, lq_plan_kill_ms(hold->renewing_ms, hold->cap_ms));
 }
 
-static void renewed(struct lq_hold *hold, uint32_t lease_ms, const struct lq_ask_outcome *outcome)
+static void renewed(struct lq_hold *hold, uint32_t lease_ms, struct lq_ask_outcome *outcome)
 {
+    bool is_bare = hold->lease_ms == 0;
+
     if (outcome->n_stray > 0) {
         note_stray(hold, lease_ms);
+    }
+    if (hold->unanswered_ms < lease_ms || (is_bare && outcome->n_stray > 0)) {
+        outcome->result = LOQUET_INDETERMINATE;
+        outcome->why = LQ_WHY_STRAY;
     }
     hold->lost = hold->gone; /* a loss that was only possible is refuted */
     hold->lease_ms = lease_ms;
@@ -129,7 +145,7 @@ static void doubted(struct lq_hold *hold, uint32_t lease_ms, uint64_t began_ms)
 }
 
 void lq_hold_end_renewal(struct lq_hold *hold, struct lq_core *core, uint32_t lease_ms,
-                         uint64_t began_ms, const struct lq_ask_outcome *outcome)
+                         uint64_t began_ms, struct lq_ask_outcome *outcome)
 {
     bool kept = hold->kept;
 
@@ -150,7 +166,7 @@ void lq_hold_end_renewal(struct lq_hold *hold, struct lq_core *core, uint32_t le
         renewed(hold, lease_ms, outcome);
     } else if (outcome->result == LOQUET_NOT_HELD) {
         hold->lost = hold->gone = true;
-    } else {
+    } else if (outcome->n_stray > 0) { /* an unanswered X can only lengthen the lease */
         doubted(hold, lease_ms, began_ms);
     }
     if (kept && !hold->gone) {

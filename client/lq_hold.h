@@ -10,6 +10,8 @@ struct lq_hold {
     uint64_t token, owner; /* owner 0: unknown */
     struct lq_known known; /* ends_ms 0: nothing. While the lock is kept, `lease` is more recent */
     uint32_t lease_ms;
+    uint32_t unanswered_ms; /* the shortest stray renewal; UINT32_MAX: none. `known.stray_ms` also
+                               covers renewals that overlapped, and were all answered */
     bool kept;
     bool lost, released;
     bool gone;            /* the server said so, which is final, even if other answers come later */
@@ -49,9 +51,11 @@ void lq_hold_lose(struct lq_hold *hold, enum loquet_loss loss);
 void lq_hold_begin_renewal(struct lq_hold *hold, struct lq_core *core, uint32_t lease_ms,
                            uint64_t now_ms);
 
-/* The caller's renewal that began at `began_ms` is over. */
+/* The caller's renewal that began at `began_ms` is over. Turns RENEWED into INDETERMINATE if a
+ * shorter stray may still override it, or if it is the first renewal of a bare token and left a
+ * stray itself: whoever else has the token can't allow for that. */
 void lq_hold_end_renewal(struct lq_hold *hold, struct lq_core *core, uint32_t lease_ms,
-                         uint64_t began_ms, const struct lq_ask_outcome *outcome);
+                         uint64_t began_ms, struct lq_ask_outcome *outcome);
 
 /* A release begins, and ends. */
 void lq_hold_begin_release(struct lq_hold *hold, struct lq_core *core);

@@ -69,10 +69,17 @@ static void learn_lease(struct lq_driver *driver, struct lq_held *held, uint64_t
 static bool renew(struct lq_driver *driver, struct lq_held *held, struct lq_call_answer *ret_answer)
 {
     struct lq_order order = lq_wait_order(LQ_GOAL_RENEW, held, lq_time_now_ms() + LQ_TRANSPORT_MS);
-    bool is_asked = lq_call_ask(driver, &order, ret_answer);
 
+    if (!lq_call_ask(driver, &order, ret_answer)) {
+        return false;
+    }
     held->ends_ms = ret_answer->outcome.ends_ms;
-    return is_asked;
+    if (ret_answer->outcome.result == LOQUET_RENEWED && ret_answer->outcome.n_stray > 0) {
+        /* The next command with this token could not allow for the stray. */
+        ret_answer->outcome.result = LOQUET_INDETERMINATE;
+        ret_answer->outcome.why = LQ_WHY_STRAY;
+    }
+    return true;
 }
 
 /* Renews for as long as the lock had. Release 0.1.0 can't, nor can a cluster with such nodes. */

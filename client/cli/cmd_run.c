@@ -76,6 +76,13 @@ static void describe_end(const struct lq_run *run, const struct lq_run_report *r
     }
 }
 
+/* Whether the lock stays held, but an unanswered renewal may override what others do with its token.
+ * The leases that `run` asks for never end before --keep-at-least does, so that time is safe. */
+static bool stays_in_doubt(const struct lq_run_report *report)
+{
+    return report->stays_until_ms > 0 && report->release == LOQUET_RENEWED && report->has_stray;
+}
+
 /* Writes what became of the lock; nothing when it went as it should, or was pointless by then. */
 static void describe_release(const struct lq_run *run, const struct lq_run_report *report,
                              char *ret_text, size_t cap)
@@ -85,7 +92,12 @@ static void describe_release(const struct lq_run *run, const struct lq_run_repor
     char lease[LQ_DURATION_TEXT_MAX];
 
     ret_text[0] = '\0';
-    if (report->release != wanted && report->release != LOQUET_NOT_HELD && !report->lost) {
+    if (stays_in_doubt(report)) {
+        (void)snprintf(ret_text, cap,
+                       "'%s' stays held for --keep-at-least, but the end of its lease is unknown: "
+                       "an unanswered renewal may still arrive and override a later, longer one",
+                       run->held.key);
+    } else if (report->release != wanted && report->release != LOQUET_NOT_HELD && !report->lost) {
         lq_duration_text(lease, sizeof lease, run->held.lease_ms);
         (void)snprintf(
             ret_text, cap,
@@ -134,7 +146,8 @@ static void print_json(const struct lq_run *run, const struct lq_run_report *rep
         lq_out_set_text(object, "signal", lq_signals_name(report->number));
     }
     lq_out_set_text(object, "release",
-                    report->stays_until_ms > 0 && report->release == LOQUET_RENEWED
+                    stays_in_doubt(report) ? loquet_result_text(LOQUET_INDETERMINATE)
+                    : report->stays_until_ms > 0 && report->release == LOQUET_RENEWED
                         ? "kept"
                         : loquet_result_text(report->release));
     if (report->stays_until_ms > 0) {

@@ -70,6 +70,12 @@ static enum lq_exit explain(const struct lq_cli *cli, const struct lq_driver *dr
     if (result == LOQUET_NOT_HELD) {
         return tell_not_held(cli);
     }
+    if (answer->outcome.why == LQ_WHY_STRAY) {
+        return lq_out_fail(cli, "indeterminate", LQ_EXIT_UNKNOWN,
+                           "'%s' was renewed, but the end of its lease is unknown: an unanswered "
+                           "copy of this renewal may still arrive and override a later, longer one",
+                           cli->arguments[0]);
+    }
     if (result == LOQUET_INDETERMINATE) {
         return lq_out_fail(cli, "indeterminate", LQ_EXIT_UNKNOWN,
                            "it is unknown whether the %s took effect: %s. It can be repeated", name,

@@ -138,6 +138,7 @@ static void give_up_lock(struct lq_front *front)
     (void)lq_wait_run(run->driver, &order, &outcome);
     front->report.stays_until_ms = run->stay.until_ms;
     front->report.release = outcome.result;
+    front->report.has_stray = outcome.n_stray > 0;
 }
 
 /* The keeper is gone without a report (somebody killed it). The kernel kills the command's leader;

@@ -227,8 +227,11 @@ void lq_keeper_main(struct lq_run *run, int link_fd)
     static struct lq_keeper keeper;
     sigset_t all, child;
 
-    keeper = (struct lq_keeper){
-        .run = run, .link_fd = link_fd, .group.exec_fd = -1, .report.release = LOQUET_CLOSED};
+    keeper =
+        (struct lq_keeper){.run = run,
+                           .link_fd = link_fd,
+                           .group.exec_fd = -1,
+                           .report = {.release = LOQUET_CLOSED, .has_stray = run->held.has_stray}};
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* else init would reap orphans of the group */
     LQ_CHECK(sigfillset(&all) == 0 && sigprocmask(SIG_SETMASK, &all, NULL) == 0);
     LQ_CHECK(sigemptyset(&child) == 0 && sigaddset(&child, SIGCHLD) == 0);

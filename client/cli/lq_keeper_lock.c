@@ -37,6 +37,7 @@ void lq_keeper_renew(struct lq_keeper *keeper)
     struct lq_order order = lq_wait_order(LQ_GOAL_RENEW, &run->held, 0);
 
     order.lease_ms = lq_stay_lease_ms(&run->stay, run->held.lease_ms, lq_time_now_ms());
+    order.extends_only = true;
     keeper->plan.renew_ms = LQ_NEVER;
     keeper->trouble.text[0] = '\0';
     keeper->renewal = begin(keeper, &order, keeper->plan.lease_kill_ms);
@@ -78,7 +79,6 @@ static void take_renewal(struct lq_keeper *keeper, const struct lq_ask_outcome *
     uint32_t lease_ms = keeper->run->held.lease_ms;
     uint64_t now_ms = lq_time_now_ms();
 
-    keeper->renewal = NULL;
     lq_cluster_explain(&keeper->run->driver->cluster, outcome, &keeper->trouble);
     if (outcome->result == LOQUET_RENEWED) {
         uint32_t certain_ms = lq_stay_certain_ms(&keeper->run->stay, lease_ms, outcome->sent_ms);
@@ -122,6 +122,18 @@ static bool has_run(const struct lq_keeper *keeper)
     return keeper->group.id != 0 && (end == LQ_RUN_EXITED || end == LQ_RUN_KILLED);
 }
 
+/* A renewal that is still under way stays unanswered for good. */
+static void end(struct lq_keeper *keeper)
+{
+    struct lq_ask_outcome open = {.n_stray = 0};
+
+    if (keeper->renewal != NULL) {
+        lq_core_trouble(keeper->renewal, &open);
+    }
+    keeper->report.has_stray |= open.n_stray > 0;
+    keeper->state = LQ_KEEPER_OVER;
+}
+
 void lq_keeper_release(struct lq_keeper *keeper)
 {
     struct lq_run *run = keeper->run;
@@ -136,7 +148,7 @@ void lq_keeper_release(struct lq_keeper *keeper)
         keeper->report.stays_until_ms = run->stay.until_ms;
         keeper->report.release = LOQUET_RENEWED;
         if (lq_stay_ends_alone(&run->stay)) {
-            keeper->state = LQ_KEEPER_OVER;
+            end(keeper);
             return;
         }
         order.lease_ms = stays_ms;
@@ -150,7 +162,7 @@ static void take_release(struct lq_keeper *keeper, const struct lq_ask_outcome *
     bool not_held = outcome->result == LOQUET_NOT_HELD;
 
     keeper->report.release = outcome->result;
-    keeper->state = LQ_KEEPER_OVER;
+    end(keeper);
     if (not_held && outcome->repeated && keeper->report.stays_until_ms == 0) {
         keeper->report.release = LOQUET_RELEASED; /* by the first try, whose answer was lost */
     } else if (not_held) {
@@ -171,9 +183,13 @@ void lq_keeper_step(struct lq_keeper *keeper)
 
     lq_driver_step(keeper->run->driver);
     while (lq_driver_take(keeper->run->driver, &outcome)) {
+        keeper->report.has_stray |= outcome.n_stray > 0;
         if (outcome.user == keeper) {
             take_release(keeper, &outcome);
-        } else if (keeper->state == LQ_KEEPER_KEEPING && !keeper->report.spared) {
+            continue;
+        }
+        keeper->renewal = NULL;
+        if (keeper->state == LQ_KEEPER_KEEPING && !keeper->report.spared) {
             take_renewal(keeper, &outcome);
         } /* else the answer came too late: a lock that was lost stays lost */
     }

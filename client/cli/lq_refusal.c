@@ -62,7 +62,8 @@ static bool lacks_leader(const struct lq_cli *cli, const struct lq_driver *drive
 enum lq_exit lq_refusal_tell_outage(const struct lq_cli *cli, const struct lq_driver *driver,
                                     const struct lq_ask_outcome *outcome, const char *what)
 {
-    bool is_there = outcome->why == LQ_WHY_STOPPING || outcome->why == LQ_WHY_REFUSED;
+    bool is_there = outcome->why == LQ_WHY_STOPPING || outcome->why == LQ_WHY_REFUSED ||
+                    outcome->why == LQ_WHY_QUARANTINE || outcome->why == LQ_WHY_TWO_INSTANCES;
     struct loquet_why why;
 
     lq_cluster_explain(&driver->cluster, outcome, &why);

@@ -58,6 +58,7 @@ struct lq_run_report {
     bool lost;                  /* the lock was lost, or nearly, while it ran */
     bool killed;                /* ... and the command had to be ended */
     bool spared;                /* ... and it went on, as --on-lost asks; reported at once */
+    bool has_stray;             /* a renewal that can shorten the lease went unanswered */
     uint64_t stays_until_ms;    /* the lock stays held until then; 0: it was released */
     enum loquet_result release; /* RELEASED, or what became of it instead; RENEWED when it stays */
     char why[256];              /* why it was lost, or not released */

@@ -176,6 +176,7 @@ static void take_grant(struct lq_held *ret_held, const struct lq_order *order,
                                  .sent_ms = outcome->sent_ms,
                                  .ends_ms = outcome->ends_ms,
                                  .lease_ms = order->lease_ms,
+                                 .has_stray = outcome->n_stray > 0,
                                  .key_len = (uint32_t)order->key_len};
     memcpy(ret_held->key, order->key, order->key_len);
 }
@@ -300,7 +301,11 @@ enum lq_exit lq_wait_acquire(const struct lq_cli *cli, struct lq_driver *driver,
     (void)close(quest.alarm_fd);
     if (outcome.result == LOQUET_ACQUIRED) {
         take_grant(ret_held, &order, &outcome);
-        if (quest.signal == 0) {
+        if (ret_held->has_stray && !cli->command->runs_command) {
+            /* Whoever gets the token could not allow for the stray. */
+            outcome.result = LOQUET_INDETERMINATE;
+            outcome.why = LQ_WHY_STRAY;
+        } else if (quest.signal == 0) {
             return LQ_EXIT_OK;
         }
         (void)lq_wait_release(driver, ret_held, LQ_UNDO_MS);

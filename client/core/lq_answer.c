@@ -192,7 +192,7 @@ static void not_granted(struct lq_core *core, struct lq_ask *request, uint8_t op
 
 static void renewed(struct lq_core *core, struct lq_ask *request, uint64_t now_ms)
 {
-    request->outcome.n_stray--;
+    request->outcome.n_stray -= lq_ask_can_shorten(request);
     request->outcome.sent_ms = request->rendered_ms;
     request->outcome.ends_ms = lease_end(request);
     request->outcome.why = LQ_WHY_NOTHING;
@@ -201,6 +201,19 @@ static void renewed(struct lq_core *core, struct lq_ask *request, uint64_t now_m
     } else {
         lq_ask_finish(core, request, LOQUET_RENEWED, now_ms);
     }
+}
+
+/* X: the lease already ends later than the renewal asks for, and nothing changed. */
+static void ends_later(struct lq_core *core, struct lq_ask *request, uint64_t now_ms)
+{
+    if (!request->must_shorten || LQ_PLANTED(LQ_PLANT_CLIENT_NEVER_SHORTEN)) {
+        renewed(core, request, now_ms);
+        return;
+    }
+    request->is_shortening = true;
+    request->outcome.maybe_sent = request->sent_before;
+    request->outcome.why = LQ_WHY_NOTHING;
+    lq_ask_start(core, request, LQ_OP_RENEW, request->step_by_ms);
 }
 
 /* Nobody holds the token 0, so only the length of the lease mattered: it is allowed. */
@@ -267,6 +280,9 @@ void lq_ask_answer(struct lq_core *core, struct lq_ask *request, const struct lq
     case LQ_OP_RENEW:
         renewed(core, request, now_ms);
         break;
+    case LQ_OP_EXTEND_ONLY:
+        ends_later(core, request, now_ms);
+        break;
     case LQ_OP_NOT_HELD:
         not_held(core, request, now_ms);
         break;
@@ -282,7 +298,6 @@ void lq_ask_answer(struct lq_core *core, struct lq_ask *request, const struct lq
     case LQ_OP_FAILED:
     case LQ_OP_SHARE:
     case LQ_OP_EXTEND:
-    case LQ_OP_EXTEND_ONLY:
     case LQ_OP_INSTANCE:
         LQ_BUG("is matched with no request");
     }

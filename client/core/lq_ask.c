@@ -142,6 +142,7 @@ struct lq_ask *lq_ask_begin(struct lq_core *core, const struct lq_order *order,
         .limit = order->limit > 0 ? order->limit : 1,
         .index = order->index,
         .is_plain = is_plain(order),
+        .must_shorten = order->goal == LQ_GOAL_RENEW && order->lease_ms > 0 && !order->extends_only,
         .holder = order->holder,
         .key_len = (uint16_t)order->key_len,
         .outcome = {.user = order->user,
@@ -217,9 +218,10 @@ void lq_ask_sent(struct lq_core *core, struct lq_ask *request)
     request->sent_before = outcome->maybe_sent;
     outcome->repeated = outcome->maybe_sent && request->goal != LQ_GOAL_ACQUIRE;
     outcome->maybe_sent |= !only_asks;
-    outcome->n_stray += request->step == LQ_OP_RENEW;
+    outcome->n_stray += lq_ask_can_shorten(request);
     outcome->address = request->channel->address;
     request->phase = LQ_PHASE_SENT;
-    request->move_ms = lq_ask_move_ms(request, request->rendered_ms);
+    request->move_ms =
+        request->is_shortening ? LQ_NEVER : lq_ask_move_ms(request, request->rendered_ms);
     lq_ask_set_timer(core, request);
 }

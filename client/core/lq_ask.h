@@ -41,9 +41,12 @@ struct lq_ask {
     enum lq_ask_role role;
     enum lq_goal goal;
     enum lq_op step; /* A, R, K, P, W; L: may the lease be so long? */
-    uint8_t op;      /* of the frame of this step: S may stand for A, and L for K */
+    uint8_t op;      /* of the frame of this step: S may stand for A, and L or X for K */
     enum lq_phase phase;
     bool is_given_up;
+    bool must_shorten;  /* a renewal: the answer X is not enough */
+    bool is_shortening; /* it was answered X; the K or L that follows is never resent */
+    bool is_capped;     /* a renewal: asks for "the lease it has" below level 3 */
     bool sent_before; /* a byte left before this try of the step (see the outcome's `maybe_sent`) */
     unsigned n_refused;   /* answers F with a reason that this client does not know */
     uint64_t number;      /* grows with each request */
@@ -128,6 +131,9 @@ uint64_t lq_ask_number(const struct lq_ask *request);
 /* Whether only servers that answer the probe with I know the frame that the step needs. */
 bool lq_ask_needs_frank(const struct lq_ask *request);
 
+/* Whether the frame that was last made for it can shorten a lease, whenever it is executed. */
+bool lq_ask_can_shorten(const struct lq_ask *request);
+
 /* Makes the frame of a queued step, as it is to be sent now. Returns false when it must not be sent
  * any more, as its deadline has passed. */
 bool lq_ask_render(struct lq_core *core, struct lq_ask *request, uint64_t now_ms,
@@ -149,6 +155,9 @@ void lq_ask_who(struct lq_core *core, struct lq_ask *request, struct lq_channel 
 
 /* Whether an acquire does not wait, and holds nothing yet: an F ends it. */
 bool lq_ask_is_once(const struct lq_ask *request);
+
+/* Whether a request that got an F for this reason asks each server once, not until its deadline. */
+bool lq_ask_tries_each_once(const struct lq_ask *request, enum lq_why why);
 
 /* No server is known that knows the request, which is queued: it is over. */
 void lq_ask_misfits(struct lq_core *core, struct lq_ask *request, uint64_t now_ms);

@@ -122,6 +122,7 @@ static char kind_of(uint8_t op)
     case LQ_OP_RELEASE:
     case LQ_OP_RENEW:
     case LQ_OP_EXTEND:
+    case LQ_OP_EXTEND_ONLY:
     case LQ_OP_NOT_HELD:
         return 'R';
     case LQ_OP_PING:
@@ -131,9 +132,8 @@ static char kind_of(uint8_t op)
     case LQ_OP_CANCEL:
     case LQ_OP_ERROR:
     case LQ_OP_INFO:
-    case LQ_OP_EXTEND_ONLY:
-    case LQ_OP_INSTANCE:
     case LQ_OP_FAILED:
+    case LQ_OP_INSTANCE:
         return 0;
     }
     return 0;
@@ -157,7 +157,7 @@ static bool may_answer(const struct lq_ask *request, const struct lq_frame *fram
     if (frame->op == LQ_OP_RELEASE || frame->op == LQ_OP_RENEW) {
         return (frame->op == LQ_OP_RELEASE) == (request->op == LQ_OP_RELEASE);
     }
-    return true;
+    return frame->op != LQ_OP_EXTEND_ONLY || request->op == LQ_OP_EXTEND_ONLY;
 }
 
 static bool has_key(const struct lq_ask *request, const struct lq_frame *frame)
@@ -340,6 +340,7 @@ void lq_channel_received(struct lq_channel *channel, size_t len, uint64_t now_ms
     LQ_CHECK(len <= sizeof channel->in - channel->in_len);
     channel->in_len += len;
     channel->heard_ms = now_ms;
+    channel->check_by_ms = 0;
 }
 
 enum lq_decoded lq_channel_next(struct lq_channel *channel, struct lq_frame *ret_frame)
@@ -358,8 +359,19 @@ enum lq_decoded lq_channel_next(struct lq_channel *channel, struct lq_frame *ret
 void lq_channel_greet(struct lq_channel *channel)
 {
     struct lq_frame probe = {.op = LQ_OP_PING, .owner = LQ_PROBE_NONCE};
+    struct lq_frame probe_3 = {.op = LQ_OP_PING, .owner = LQ_PROBE_3_NONCE};
 
-    LQ_CHECK(lq_channel_put(channel, &probe)); /* the buffer is empty, so it fits */
+    LQ_CHECK(lq_channel_put(channel, &probe_3)); /* the buffer is empty, so both fit */
+    LQ_CHECK(lq_channel_put(channel, &probe));
+}
+
+void lq_channel_inquire(struct lq_channel *channel, const struct lq_ask *request)
+{
+    struct lq_frame inquiry = {
+        .op = LQ_OP_EXTEND_ONLY, .key = request->key, .key_len = request->key_len};
+
+    channel->is_greeted = channel->is_inquiring = true;
+    LQ_CHECK(lq_channel_put(channel, &inquiry)); /* only the probes and the name precede it */
 }
 
 void lq_channel_introduce(struct lq_channel *channel, const char *name)

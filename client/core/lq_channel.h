@@ -27,7 +27,12 @@ enum lq_channel_kind {
  * Each connection begins with the P that asks for the frames I and F. Nothing else is sent before it
  * is answered. Even if a server is frozen, its kernel accepts connections and bytes, and an acquire
  * that was sent is never sent again. And only then do we know whether the server takes our name,
- * which has to come before the requests, and the frames S, L and W.
+ * which has to come before the requests, and the frames S, L and W. A P for level 3 goes ahead of
+ * it, in the same write.
+ *
+ * A cluster in quarantine says that it can't decide, but accepts releases. So if a server at level 3
+ * greets as not ready, the greeting has a second step, the inquiry: a renewal of token 0, whose F
+ * gives the reason.
  *
  * A channel whose server says that it can't decide rests (lq_loss.c): what was sent on it may be
  * answered, but it takes only pings until the server says that it can. */
@@ -49,24 +54,31 @@ struct lq_channel {
     struct lq_heap_node timer; /* in the core's heap */
     enum lq_channel_kind kind;
     enum lq_channel_phase phase;
-    size_t address;    /* SIZE_MAX: the core's addresses have changed since */
-    uint64_t attempt;  /* the attempt in which it was dialled (lq_dial.h) */
-    bool is_full;      /* the kernel takes no more */
-    bool is_draining;  /* takes no new requests; closed once its requests are over */
-    bool is_resting;   /* its server can't decide now */
-    bool is_aside;     /* its handshake is slow, and others are tried meanwhile (lq_secure.h) */
-    bool is_greeted;   /* the first P was answered */
-    bool is_frank;     /* its server says I and F, so it also knows S, L and W */
-    bool has_answered; /* its server has answered a request, or a later P */
-    bool is_reused;    /* was idle, and got no answer since: it may have been dead for long */
-    bool is_idle;      /* counted as such */
-    bool ping_open;    /* its answer has not come */
-    void *io;          /* the driver's */
+    size_t address;      /* SIZE_MAX: the core's addresses have changed since */
+    uint64_t attempt;    /* the attempt in which it was dialled (lq_dial.h) */
+    bool is_full;        /* the kernel takes no more */
+    bool is_draining;    /* takes no new requests; closed once its requests are over */
+    bool is_resting;     /* its server can't decide now */
+    bool is_aside;       /* its handshake is slow, and others are tried meanwhile (lq_secure.h) */
+    bool is_greeted;     /* the first P was answered */
+    bool is_frank;       /* its server says I and F, so it also knows S, L and W */
+    bool knows_level_3;  /* its last I said so: it takes X */
+    bool needs_inquiry;  /* its server greeted at level 3 as not ready */
+    bool is_inquiring;   /* the inquiry is unanswered */
+    bool takes_releases; /* the inquiry found a leader: queued releases go here although it rests */
+    bool has_answered;   /* its server has answered a request, or a later P */
+    bool is_reused;      /* was idle, and got no answer since: it may have been dead for long */
+    bool is_idle;        /* counted as such */
+    bool ping_open;      /* its answer has not come */
+    void *io;            /* the driver's */
 
     uint64_t heard_ms;  /* when the last byte came, or we began to wait for one */
     uint64_t pinged_ms; /* when the open P was made */
     uint64_t ping_nonce;
-    uint64_t due_ms;          /* DIALLING, GREETING: when to give up. Idle: when to close */
+    uint64_t instance; /* the id of its cluster; 0: none, or not known */
+    uint64_t
+        check_by_ms; /* when it counts as dead unless a byte comes (lq_instances.h); 0: never */
+    uint64_t due_ms; /* DIALLING, GREETING: when to give up. Idle: when to close */
     uint64_t handshake_by_ms; /* when it must be open at the latest; 0: it has no TLS */
 
     struct lq_list queued; /* assigned to this channel, not one byte written */
@@ -123,7 +135,7 @@ size_t lq_channel_room(const struct lq_channel *channel);
 
 /* ---- Bytes out. */
 
-/* Appends a C, P or I to the fixed part; false when it does not fit. */
+/* Appends a C, P, I or the inquiry to the fixed part; false when it does not fit. */
 bool lq_channel_put(struct lq_channel *channel, const struct lq_frame *frame);
 
 /* Makes the frames of queued requests, and returns all bytes to write. Requests whose deadline has
@@ -151,8 +163,11 @@ enum lq_decoded lq_channel_next(struct lq_channel *channel, struct lq_frame *ret
 
 /* ---- Silence. */
 
-/* Makes the first P. */
+/* Makes the two probes. */
 void lq_channel_greet(struct lq_channel *channel);
+
+/* Makes the inquiry. It uses the key of a queued request, on which the client may have rights. */
+void lq_channel_inquire(struct lq_channel *channel, const struct lq_ask *request);
 
 /* Makes the I that says who we are, for the requests behind it. */
 void lq_channel_introduce(struct lq_channel *channel, const char *name);

@@ -27,7 +27,8 @@ static uint64_t due_ms(const struct lq_channel *channel)
     case LQ_CHANNEL_GREETING:
         return channel->due_ms;
     case LQ_CHANNEL_OPEN:
-        return channel->is_idle ? channel->due_ms : lq_channel_silence_ms(channel);
+        return lq_earlier(channel->check_by_ms == 0 ? LQ_NEVER : channel->check_by_ms,
+                          channel->is_idle ? channel->due_ms : lq_channel_silence_ms(channel));
     case LQ_CHANNEL_CLOSED:
         return LQ_NEVER;
     }
@@ -112,6 +113,9 @@ static struct lq_ask *first_for(struct lq_core *core, const struct lq_channel *c
 
     for (struct lq_list *at = queue->next; at != queue; at = at->next) {
         struct lq_ask *request = LQ_CONTAINER(at, struct lq_ask, link);
+        if (core->has_conflict && request->step == LQ_OP_ACQUIRE) {
+            continue; /* see lq_instances.h */
+        }
         if (channel->is_frank || !lq_ask_needs_frank(request) ||
             LQ_PLANTED(LQ_PLANT_CLIENT_S_TO_ALL)) {
             return request;
@@ -289,6 +293,20 @@ void lq_channels_greeted(struct lq_core *core, struct lq_channel *channel, uint6
     }
 }
 
+const struct lq_ask *lq_channels_first_keyed(const struct lq_core *core)
+{
+    for (size_t kind = 0; kind < LQ_CHANNEL_N_KINDS; kind++) {
+        const struct lq_list *queue = &core->queues[kind];
+        for (struct lq_list *at = queue->next; at != queue; at = at->next) {
+            const struct lq_ask *request = LQ_CONTAINER(at, struct lq_ask, link);
+            if (request->key_len > 0) {
+                return request;
+            }
+        }
+    }
+    return NULL;
+}
+
 void lq_channels_note_answer(struct lq_core *core, struct lq_channel *channel)
 {
     channel->has_answered = true;
@@ -306,7 +324,8 @@ static bool wants(const struct lq_core *core, enum lq_channel_kind kind)
     case LQ_CHANNEL_COMMON:
         return core->common == NULL && !lq_list_is_empty(&core->queues[LQ_CHANNEL_COMMON]);
     case LQ_CHANNEL_WAITING:
-        return core->n_queued_waits > core->n_dialling[LQ_CHANNEL_WAITING] * LQ_CHANNEL_WAITS;
+        return !core->has_conflict &&
+               core->n_queued_waits > core->n_dialling[LQ_CHANNEL_WAITING] * LQ_CHANNEL_WAITS;
     }
     return false;
 }
@@ -370,6 +389,8 @@ void lq_channels_tick(struct lq_core *core, struct lq_channel *channel, uint64_t
         if (!lq_secure_put_off(core, channel, now_ms)) {
             lq_channels_lose(core, channel, fault, now_ms);
         }
+    } else if (channel->check_by_ms != 0 && now_ms >= channel->check_by_ms) {
+        lq_channels_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SILENT}, now_ms);
     } else if (channel->is_idle) {
         lq_channels_drop(core, channel, now_ms);
     } else {

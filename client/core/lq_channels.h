@@ -54,6 +54,9 @@ void lq_channels_connected(struct lq_core *core, struct lq_channel *channel, uin
  * to follow. */
 void lq_channels_greeted(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
+/* The first queued request that has a key; NULL: none. */
+const struct lq_ask *lq_channels_first_keyed(const struct lq_core *core);
+
 /* A request was answered: its server works. */
 void lq_channels_note_answer(struct lq_core *core, struct lq_channel *channel);
 

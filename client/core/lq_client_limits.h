@@ -28,6 +28,10 @@
 #define LQ_PING_AFTER_MS    2000
 #define LQ_PING_PATIENCE_MS 5000
 
+/* How long a connection may take to prove that it is live, when connections lead to two cluster
+ * instances: time for several lost packets, and well within LQ_TRANSPORT_MS. */
+#define LQ_INSTANCE_CHECK_MS 2000
+
 /* Acquires that wait on one connection. If one must be given up by closing the connection, the
  * others on it are lost, too. 1,000 waiting acquires need 125 connections. */
 #define LQ_CHANNEL_WAITS 8

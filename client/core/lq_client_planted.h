@@ -31,6 +31,9 @@ enum lq_client_planted_fault {
     LQ_PLANT_CLIENT_LONG_AT_ONCE = 123, /* a long lease is taken in one step */
     LQ_PLANT_CLIENT_SHORT_GRANT = 124,  /* a grant is handed over before its lease is long */
     LQ_PLANT_CLIENT_S_TO_ALL = 125,     /* S, L and W go to servers that don't know them */
+    LQ_PLANT_CLIENT_NO_EXTEND_ONLY = 126, /* a renewal is duplicated as K or L at level 3 */
+    LQ_PLANT_CLIENT_SHORTEN_TWICE = 127,  /* the renewal that shortens a lease is resent */
+    LQ_PLANT_CLIENT_NEVER_SHORTEN = 128,  /* the answer X ends a renewal that should shorten */
 };
 
 #endif

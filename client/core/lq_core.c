@@ -5,6 +5,7 @@
 #include "lq_client_limits.h"
 #include "lq_client_planted.h"
 #include "lq_core_impl.h"
+#include "lq_instances.h"
 #include "lq_lease.h"
 #include "lq_mem.h"
 
@@ -128,6 +129,7 @@ void lq_core_trouble(const struct lq_ask *request, struct lq_ask_outcome *ret_ou
     ret_outcome->code = request->outcome.code;
     ret_outcome->address = request->outcome.address;
     ret_outcome->denied = request->outcome.denied;
+    ret_outcome->n_stray = request->outcome.n_stray;
 }
 
 bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_ask_outcome *ret_outcome)
@@ -183,6 +185,7 @@ struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size
 {
     struct lq_channel *channel;
 
+    lq_instances_check(core, now_ms);
     lq_channels_pass_on(core, now_ms);
     do {
         if (now_ms < lq_channels_dial_ms(core)) {

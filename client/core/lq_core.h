@@ -7,6 +7,10 @@
  * step: R, K, P or W. Where A and K can't express what is wanted, S and L take their place
  * (lq_render.c); they go only to servers that know them.
  *
+ * Step K may be sent more than once, and a delayed copy must not shorten a later lease. So at level 3
+ * it is sent as X, which only extends. If the caller wants a shorter lease and X is answered X, one K
+ * or L follows, which is never resent. Below level 3 the outcome counts the unanswered copies.
+ *
  * To acquire a long lease takes more steps: L asks whether the servers allow it, before anybody waits
  * for it in vain; A takes the lock for a minute; K makes the lease as long as it should be. So
  * a grant whose answer is lost blocks nobody for hours. And after a T, step W asks who holds the
@@ -62,34 +66,37 @@ enum lq_goal { LQ_GOAL_ACQUIRE, LQ_GOAL_RELEASE, LQ_GOAL_RENEW, LQ_GOAL_PING, LQ
 /* What last went wrong with a request; lq_explain.h puts it into words. */
 enum lq_why {
     LQ_WHY_NOTHING,
-    LQ_WHY_DIAL,        /* could not connect */
-    LQ_WHY_EOF,         /* the server closed the connection */
-    LQ_WHY_BROKEN,      /* reading or writing failed */
-    LQ_WHY_GARBAGE,     /* bytes that are no answer */
-    LQ_WHY_UNASKED,     /* an answer that belongs to no request */
-    LQ_WHY_ERROR_FRAME, /* E: `error_code` */
-    LQ_WHY_SILENT,      /* the server gave no sign of life */
-    LQ_WHY_SLOW,        /* no answer in time */
-    LQ_WHY_LATE,        /* a grant came after its deadline and is given back */
-    LQ_WHY_LEASE_OVER,  /* a grant's lease ended before it could be confirmed */
-    LQ_WHY_NOT_SENT,    /* the deadline came before a connection */
-    LQ_WHY_GIVEN_UP,    /* its caller gave it up */
-    LQ_WHY_SHUT,        /* the client is being closed */
-    LQ_WHY_HELD,        /* T: somebody holds the lock */
-    LQ_WHY_FULL,        /* B: the server is at a limit */
-    LQ_WHY_NOT_HELD,    /* N: the token does not hold the key */
-    LQ_WHY_NO_LEADER,   /* the server can't decide now */
-    LQ_WHY_STOPPING,    /* the server is being stopped */
-    LQ_WHY_REFUSED,     /* the server did not do it, for the reason `code`, unknown here */
-    LQ_WHY_RANGE,       /* a time or number is more than the servers allow */
-    LQ_WHY_LEVEL,       /* the cluster can't do it before its level is raised */
-    LQ_WHY_OLD,         /* the server is too old to know the request, so it was not sent there */
-    LQ_WHY_NO_RIGHT,    /* our name lacks the right: `denied` */
-    LQ_WHY_UNTRUSTED,   /* the server's certificate is wrong: `code` is OpenSSL's verdict */
-    LQ_WHY_ALERT,       /* the server refuses ours, or the handshake: `code` is its TLS alert */
-    LQ_WHY_NO_TLS,      /* we speak TLS, and the server does not */
-    LQ_WHY_NEEDS_TLS,   /* E 10: the other way round */
-    LQ_WHY_DISMISSED,   /* E 11: the certificate of the connection is no longer accepted */
+    LQ_WHY_DIAL,          /* could not connect */
+    LQ_WHY_EOF,           /* the server closed the connection */
+    LQ_WHY_BROKEN,        /* reading or writing failed */
+    LQ_WHY_GARBAGE,       /* bytes that are no answer */
+    LQ_WHY_UNASKED,       /* an answer that belongs to no request */
+    LQ_WHY_ERROR_FRAME,   /* E: `error_code` */
+    LQ_WHY_SILENT,        /* the server gave no sign of life */
+    LQ_WHY_SLOW,          /* no answer in time */
+    LQ_WHY_LATE,          /* a grant came after its deadline and is given back */
+    LQ_WHY_LEASE_OVER,    /* a grant's lease ended before it could be confirmed */
+    LQ_WHY_NOT_SENT,      /* the deadline came before a connection */
+    LQ_WHY_GIVEN_UP,      /* its caller gave it up */
+    LQ_WHY_SHUT,          /* the client is being closed */
+    LQ_WHY_HELD,          /* T: somebody holds the lock */
+    LQ_WHY_FULL,          /* B: the server is at a limit */
+    LQ_WHY_NOT_HELD,      /* N: the token does not hold the key */
+    LQ_WHY_NO_LEADER,     /* the server can't decide now */
+    LQ_WHY_STOPPING,      /* the server is being stopped */
+    LQ_WHY_REFUSED,       /* the server did not do it, for the reason `code`, unknown here */
+    LQ_WHY_RANGE,         /* a time or number is more than the servers allow */
+    LQ_WHY_LEVEL,         /* the cluster can't do it before its level is raised */
+    LQ_WHY_OLD,           /* the server is too old to know the request, so it was not sent there */
+    LQ_WHY_NO_RIGHT,      /* our name lacks the right: `denied` */
+    LQ_WHY_UNTRUSTED,     /* the server's certificate is wrong: `code` is OpenSSL's verdict */
+    LQ_WHY_ALERT,         /* the server refuses ours, or the handshake: `code` is its TLS alert */
+    LQ_WHY_NO_TLS,        /* we speak TLS, and the server does not */
+    LQ_WHY_NEEDS_TLS,     /* E 10: the other way round */
+    LQ_WHY_DISMISSED,     /* E 11: the certificate of the connection is no longer accepted */
+    LQ_WHY_QUARANTINE,    /* F 6: the servers accept only releases for now */
+    LQ_WHY_TWO_INSTANCES, /* live connections lead to two cluster instances: `conflict` */
+    LQ_WHY_STRAY,         /* renewed, but an unanswered renewal may still shorten the lease */
 };
 
 /* Who holds a lock, as a server said. */
@@ -112,6 +119,7 @@ struct lq_order {
     uint64_t token;    /* RELEASE, RENEW */
     uint32_t lease_ms; /* ACQUIRE, RENEW: 1,000 to LQ_LEASE_MAX_MS; RENEW also 0: as long as
                                  the lease that it has, of which nothing is known afterwards */
+    bool extends_only; /* RENEW: a lease that already ends later need not be shortened */
     uint32_t wait_ms;  /* ACQUIRE: 0 to LQ_WAIT_MAX_MS; its deadline follows from it */
     uint16_t limit;    /* ACQUIRE: hold it together with others, at most so many; 0 is 1 */
     uint16_t index;    /* WHO: which holder, from 0, the longest-standing first */
@@ -131,6 +139,12 @@ struct lq_denied {
     uint8_t key[LQ_KEY_SHOWN_MAX]; /* its beginning */
 };
 
+/* Two servers that belong to different cluster instances. */
+struct lq_conflict {
+    size_t addresses[2]; /* SIZE_MAX: the core's addresses have changed since */
+    uint64_t instances[2];
+};
+
 struct lq_ask_outcome {
     enum loquet_result result;
     void *user;
@@ -140,14 +154,15 @@ struct lq_ask_outcome {
     uint64_t ends_ms; /* ACQUIRED, RENEWED: conservative end of the lease; else 0 */
     bool repeated;    /* R, K: was sent more than once, so the first one may have caused NOT_HELD */
     bool maybe_sent;  /* a server may have got some byte of the request; always false for WHO */
-    unsigned n_stray; /* renewals (K) of it that were sent and not answered: they may be
-                           executed yet, and then count from that time */
+    unsigned n_stray; /* unanswered copies of its renewal that can shorten a lease (K and L, but
+                           not L 0): they may be executed yet, and then count from that time */
     enum lq_why why;  /* NOTHING: a success, and no other result */
     bool is_vague;    /* HELD, FULL: this server would say the same if it had no leader */
-    uint8_t error_code;      /* ERROR_FRAME: enum lq_wire_error */
-    int code;                /* DIAL, BROKEN: errno, 0: no answer */
-    size_t address;          /* the one concerned, or tried last; SIZE_MAX: none */
-    struct lq_denied denied; /* NO_RIGHT */
+    uint8_t error_code;          /* ERROR_FRAME: enum lq_wire_error */
+    int code;                    /* DIAL, BROKEN: errno, 0: no answer */
+    size_t address;              /* the one concerned, or tried last; SIZE_MAX: none */
+    struct lq_denied denied;     /* NO_RIGHT */
+    struct lq_conflict conflict; /* TWO_INSTANCES */
 };
 
 /* A new core without connection, for addresses 0 to n - 1 (at least one). `random` is any number
@@ -187,7 +202,7 @@ void lq_core_give_up_by(struct lq_core *core, struct lq_ask *request, uint64_t n
                         uint64_t until_ms);
 
 /* Tells what last went wrong with a request that is under way: sets `why`, `error_code`, `code`,
- * `address` and `denied` of the outcome, and nothing else. */
+ * `address`, `denied` and `n_stray` of the outcome, and nothing else. */
 void lq_core_trouble(const struct lq_ask *request, struct lq_ask_outcome *ret_outcome);
 
 /* The gate: returns the outcome of the next request that is over, in the order in which they ended;

@@ -10,6 +10,7 @@
  *   lq_channels.c  all connections: which request goes over which, and dialling
  *   lq_loss.c      what the loss of a connection means, and who is asked instead
  *   lq_channel.c   one connection: its bytes, and what was sent on it
+ *   lq_instances.c connections that lead to different cluster instances
  *   lq_dial.c      addresses
  *   lq_secure.c    how dialling differs over TLS
  *   lq_lease.c     leases that are renewed
@@ -60,6 +61,8 @@ struct lq_core {
         old_ms[LQ_ADDRESSES_MAX]; /* when an address was found not to know S, L and W; 0: not */
     bool has_misfits; /* requests are queued that the server of an open channel does not know */
     char name[LQ_NAME_MAX + 1]; /* what servers are told about us; "": nothing */
+    bool has_conflict;          /* channels may lead to two instances, so acquires are held back */
+    bool is_checking;           /* the channels were pinged to see which of them are live */
     bool is_shut;
 };
 

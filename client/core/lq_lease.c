@@ -29,6 +29,7 @@ static void note_stray(struct lq_lease *lease, const struct lq_ask_outcome *outc
 {
     if (outcome->n_stray > 0) {
         lease->stray_ms = lq_plan_shorter(lease->stray_ms, lease->lease_ms);
+        lease->left_stray = true;
     }
 }
 
@@ -117,12 +118,14 @@ static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
                              .key = lease->key,
                              .key_len = lease->key_len,
                              .token = lease->token,
-                             .lease_ms = lease->is_capped ? 0 : lease->lease_ms,
+                             .lease_ms = lease->lease_ms,
+                             .extends_only = true,
                              .deadline_ms = until_ms,
                              .redial_until_ms = until_ms};
 
     lease->renewal = lq_ask_begin(core, &order, LQ_ASK_LEASE, now_ms);
     lease->renewal->lease = lease;
+    lease->renewal->is_capped = lease->is_capped;
     lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
 }
 
@@ -149,7 +152,7 @@ void lq_lease_over(struct lq_core *core, struct lq_lease *lease,
         lq_plan_renewed(&lease->plan, span_ms, outcome->sent_ms,
                         outcome->sent_ms + lq_plan_span_ms(span_ms));
     } else {
-        /* The servers allow no lease as long as this one any more: it may stay as it is. */
+        /* The servers allow no lease as long as this one any more: below level 3 it may stay as it is. */
         bool is_capped = outcome->why == LQ_WHY_RANGE && !lease->is_capped;
         lease->is_capped |= is_capped;
         lq_plan_retry(&lease->plan, is_capped ? 0 : lease->lease_ms, now_ms);

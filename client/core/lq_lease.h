@@ -33,6 +33,7 @@ struct lq_lease {
     uint32_t stray_ms; /* see struct lq_known */
     uint64_t lost_ms;  /* see lq_core_cap */
     bool is_capped;    /* longer than the servers allow by now */
+    bool left_stray;   /* one of its own renewals is a stray */
     enum lq_lease_state state;
     enum loquet_loss loss; /* LOST */
 };

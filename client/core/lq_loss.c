@@ -109,15 +109,15 @@ void lq_channels_lose(struct lq_core *core, struct lq_channel *channel, struct l
 
 /* ---- Rest. */
 
-/* Lets a resting channel take the queued pings, which need no decision. */
-static void give_pings(struct lq_core *core, struct lq_channel *channel)
+/* Lets a resting channel take the queued requests that are at this step. */
+static void give_all(struct lq_core *core, struct lq_channel *channel, enum lq_op step)
 {
     struct lq_list *queue = &core->queues[LQ_CHANNEL_COMMON], *at = queue->next;
 
     while (at != queue) {
         struct lq_ask *request = LQ_CONTAINER(at, struct lq_ask, link);
         at = at->next;
-        if (request->step == LQ_OP_PING) {
+        if (request->step == step) {
             lq_list_remove(&request->link);
             lq_channel_queue(channel, request);
         }
@@ -136,7 +136,11 @@ static void rest(struct lq_core *core, struct lq_channel *channel, uint64_t now_
     lq_channels_set_idle(core, channel, false);
     channel->is_resting = true;
     lq_channels_give_back(core, channel);
-    give_pings(core, channel);
+    give_all(core, channel, LQ_OP_PING); /* they need no decision */
+    if (channel->takes_releases) {
+        channel->takes_releases = false;
+        give_all(core, channel, LQ_OP_RELEASE);
+    }
     lq_channels_settle(core, channel, now_ms);
 }
 

@@ -2,6 +2,7 @@
 #include "lq_channels.h"
 #include "lq_client_planted.h"
 #include "lq_core_impl.h"
+#include "lq_instances.h"
 
 static enum lq_why why_of(uint8_t error_code)
 {
@@ -55,6 +56,8 @@ static enum lq_why why_not_done(uint8_t reason)
         return LQ_WHY_NO_LEADER;
     case LQ_REASON_STOPPING:
         return LQ_WHY_STOPPING;
+    case LQ_REASON_QUARANTINE:
+        return LQ_WHY_QUARANTINE;
     default:
         return LQ_WHY_REFUSED;
     }
@@ -71,11 +74,12 @@ static void take_failure(struct lq_core *core, struct lq_channel *channel, struc
     struct lq_fault fault = {
         .why = why_not_done(reason), .code = reason, .address = channel->address};
 
-    if (!once && (fault.why == LQ_WHY_NO_LEADER || fault.why == LQ_WHY_STOPPING)) {
-        lq_channels_rest(core, channel, fault.why, now_ms);
-    } else if (!once && fault.why == LQ_WHY_REFUSED) {
+    if (!once && lq_ask_tries_each_once(request, fault.why)) {
         lq_channels_leave(core, channel);
         lq_channels_drain(core, channel, now_ms);
+    } else if (!once && (fault.why == LQ_WHY_NO_LEADER || fault.why == LQ_WHY_STOPPING ||
+                         fault.why == LQ_WHY_QUARANTINE)) {
+        lq_channels_rest(core, channel, fault.why, now_ms);
     } else {
         channel->has_answered = true; /* if it ends now, the next request has not tried it yet */
     }
@@ -106,24 +110,80 @@ static bool take_answer(struct lq_core *core, struct lq_channel *channel,
     return true;
 }
 
+static void take_info(struct lq_core *core, struct lq_channel *channel,
+                      const struct lq_frame *frame, uint64_t now_ms)
+{
+    if (!channel->is_frank && core->name[0] != '\0') {
+        lq_channel_introduce(channel, core->name);
+    }
+    channel->is_frank = true;
+    channel->knows_level_3 = frame->level >= 3;
+    channel->needs_inquiry =
+        channel->phase == LQ_CHANNEL_GREETING && channel->knows_level_3 && frame->ready == 0;
+    if (frame->ready != 0) {
+        lq_channels_wake(core, channel, now_ms);
+    } else if (!channel->needs_inquiry && !LQ_PLANTED(LQ_PLANT_CLIENT_NO_REST)) {
+        lq_channels_rest(core, channel, LQ_WHY_NO_LEADER, now_ms);
+    }
+}
+
+/* `why` explains a server that is still not ready. */
+static void end_greeting(struct lq_core *core, struct lq_channel *channel, enum lq_why why,
+                         uint64_t now_ms)
+{
+    if (channel->needs_inquiry) {
+        lq_channels_rest(core, channel, why, now_ms);
+    }
+    if (lq_channel_is_connected(channel)) {
+        lq_channels_greeted(core, channel, now_ms);
+    }
+}
+
+/* The pong that ends the greeting, unless an inquiry has to follow. */
+static void take_greeting(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    const struct lq_ask *keyed = channel->needs_inquiry ? lq_channels_first_keyed(core) : NULL;
+
+    if (keyed != NULL) {
+        lq_channel_inquire(channel, keyed);
+    } else {
+        end_greeting(core, channel, LQ_WHY_NO_LEADER, now_ms);
+    }
+}
+
+/* The answer to the inquiry. Any answer but F 4 and F 5 leaves it possible that releases succeed. */
+static void take_reason(struct lq_core *core, struct lq_channel *channel,
+                        const struct lq_frame *frame, uint64_t now_ms)
+{
+    enum lq_why why = why_not_done(frame->code);
+
+    channel->is_inquiring = false;
+    channel->takes_releases =
+        channel->needs_inquiry && why != LQ_WHY_NO_LEADER && why != LQ_WHY_STOPPING;
+    end_greeting(core, channel, why == LQ_WHY_QUARANTINE ? why : LQ_WHY_NO_LEADER, now_ms);
+}
+
 /* Takes any frame but E. Returns false when it is not allowed here. */
 static bool take_frame(struct lq_core *core, struct lq_channel *channel,
                        const struct lq_frame *frame, uint64_t now_ms)
 {
     if (frame->op == LQ_OP_INFO) {
-        if (!channel->is_frank && core->name[0] != '\0') {
-            lq_channel_introduce(channel, core->name);
-        }
-        channel->is_frank = true;
-        if (frame->ready != 0) {
-            lq_channels_wake(core, channel, now_ms);
-        } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_REST)) {
-            lq_channels_rest(core, channel, LQ_WHY_NO_LEADER, now_ms);
-        }
+        take_info(core, channel, frame, now_ms);
+        return true;
+    }
+    if (frame->op == LQ_OP_INSTANCE) {
+        lq_instances_note(core, channel, frame->owner);
+        return true;
+    }
+    if (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_3_NONCE && !channel->is_greeted) {
         return true;
     }
     if (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_NONCE && !channel->is_greeted) {
-        lq_channels_greeted(core, channel, now_ms);
+        take_greeting(core, channel, now_ms);
+        return true;
+    }
+    if (channel->is_inquiring && (frame->op == LQ_OP_FAILED || frame->op == LQ_OP_NOT_HELD)) {
+        take_reason(core, channel, frame, now_ms);
         return true;
     }
     if (frame->op == LQ_OP_PING && lq_channel_pong(channel, frame->owner)) {

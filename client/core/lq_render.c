@@ -35,7 +35,13 @@ uint64_t lq_ask_number(const struct lq_ask *request)
 
 bool lq_ask_needs_frank(const struct lq_ask *request)
 {
-    return !request->is_plain || request->step == LQ_OP_WHO;
+    return !request->is_plain || request->is_capped || request->step == LQ_OP_WHO;
+}
+
+bool lq_ask_can_shorten(const struct lq_ask *request)
+{
+    return request->step == LQ_OP_RENEW && request->op != LQ_OP_EXTEND_ONLY &&
+           request->asked_ms > 0;
 }
 
 /* ---- Fields. */
@@ -68,6 +74,10 @@ static uint8_t in_seconds(uint64_t left_ms)
 static uint32_t lease_to_ask(const struct lq_ask *request)
 {
     bool first = request->step == LQ_OP_ACQUIRE && request->lease_ms > LQ_LEASE_AT_ONCE_MS;
+
+    if (request->is_capped && request->op != LQ_OP_EXTEND_ONLY) {
+        return 0; /* at level 3 this would not get past max_lease either */
+    }
     return first && !LQ_PLANTED(LQ_PLANT_CLIENT_LONG_AT_ONCE) ? LQ_LEASE_FIRST_MS
                                                               : request->lease_ms;
 }
@@ -77,8 +87,14 @@ static uint8_t op_of(const struct lq_ask *request)
     if (request->step == LQ_OP_ACQUIRE && !request->is_plain) {
         return LQ_OP_SHARE;
     }
-    return request->step == LQ_OP_RENEW && !request->is_plain ? LQ_OP_EXTEND
-                                                              : (uint8_t)request->step;
+    if (request->step != LQ_OP_RENEW) {
+        return (uint8_t)request->step;
+    }
+    if (request->channel->knows_level_3 && !request->is_shortening &&
+        !LQ_PLANTED(LQ_PLANT_CLIENT_NO_EXTEND_ONLY)) {
+        return LQ_OP_EXTEND_ONLY;
+    }
+    return lq_ask_needs_frank(request) ? LQ_OP_EXTEND : LQ_OP_RENEW;
 }
 
 /* ---- Frames. */
@@ -119,8 +135,8 @@ bool lq_ask_render(struct lq_core *core, struct lq_ask *request, uint64_t now_ms
         request->outcome.owner++;
     }
     request->rendered_ms = now_ms;
-    request->asked_ms = lease_to_ask(request);
     request->op = op_of(request);
+    request->asked_ms = lease_to_ask(request);
     *ret_frame = frame_of(request, now_ms);
     return true;
 }

@@ -15,10 +15,15 @@ static bool is_refusal(enum lq_why why)
            why == LQ_WHY_NO_RIGHT;
 }
 
+static bool is_unready(enum lq_why why)
+{
+    return why == LQ_WHY_NO_LEADER || why == LQ_WHY_STOPPING || why == LQ_WHY_QUARANTINE;
+}
+
 /* Whether a server was reached that could not decide. */
 static bool has_no_leader(const struct lq_ask *request)
 {
-    return request->outcome.why == LQ_WHY_NO_LEADER || request->outcome.why == LQ_WHY_STOPPING;
+    return is_unready(request->outcome.why);
 }
 
 /* The result of a request that was not answered, or not done, whether it was sent or not. */
@@ -78,7 +83,7 @@ void lq_ask_refused(struct lq_core *core, struct lq_ask *request, uint64_t now_m
                     const struct lq_fault *fault)
 {
     note_fault(request, fault);
-    request->outcome.n_stray -= request->step == LQ_OP_RENEW;
+    request->outcome.n_stray -= lq_ask_can_shorten(request);
     if (request->goal == LQ_GOAL_ACQUIRE) {
         lq_ask_fail(core, request, now_ms);
     } else {
@@ -90,7 +95,9 @@ void lq_ask_refused(struct lq_core *core, struct lq_ask *request, uint64_t now_m
 void lq_ask_lost(struct lq_core *core, struct lq_ask *request, uint64_t now_ms,
                  const struct lq_fault *fault)
 {
-    bool again = request->step != LQ_OP_ACQUIRE ||
+    bool is_single = request->step == LQ_OP_ACQUIRE ||
+                     (request->is_shortening && !LQ_PLANTED(LQ_PLANT_CLIENT_SHORTEN_TWICE));
+    bool again = !is_single ||
                  (LQ_PLANTED(LQ_PLANT_CLIENT_RESEND) && request->phase == LQ_PHASE_SENT) ||
                  (LQ_PLANTED(LQ_PLANT_CLIENT_WHOLE_FRAMES) && !request->outcome.maybe_sent);
 
@@ -112,6 +119,11 @@ bool lq_ask_is_once(const struct lq_ask *request)
            request->step != LQ_OP_RENEW;
 }
 
+bool lq_ask_tries_each_once(const struct lq_ask *request, enum lq_why why)
+{
+    return why == LQ_WHY_REFUSED || (why == LQ_WHY_QUARANTINE && request->step == LQ_OP_WHO);
+}
+
 /* Whether an F ends a request: only one try was wanted, its time is over, or every server refuses
  * it. */
 static bool is_last_try(const struct lq_core *core, const struct lq_ask *request, uint64_t now_ms)
@@ -130,8 +142,8 @@ void lq_ask_undone(struct lq_core *core, struct lq_ask *request, uint64_t now_ms
     }
     note_fault(request, fault);
     request->outcome.maybe_sent = request->sent_before || LQ_PLANTED(LQ_PLANT_CLIENT_DOUBT_F);
-    request->outcome.n_stray -= request->step == LQ_OP_RENEW;
-    request->n_refused += fault->why == LQ_WHY_REFUSED;
+    request->outcome.n_stray -= lq_ask_can_shorten(request);
+    request->n_refused += lq_ask_tries_each_once(request, fault->why);
     if (is_last_try(core, request, now_ms)) {
         if (request->is_given_up) {
             request->outcome.why = LQ_WHY_GIVEN_UP;
@@ -157,11 +169,13 @@ void lq_ask_misfits(struct lq_core *core, struct lq_ask *request, uint64_t now_m
     lq_ask_fail(core, request, now_ms);
 }
 
-/* Whether to keep the fault that the request has: "that server has no leader" explains more than
+/* Whether to keep the fault that the request has: a quarantine explains most, "that server has no leader" more than
  * "this one refuses the certificate", and that more than "this address can't be reached". */
 static bool explains_less(const struct lq_ask *request, const struct lq_fault *fault)
 {
-    bool reached = fault->why == LQ_WHY_NO_LEADER || fault->why == LQ_WHY_STOPPING;
+    bool hides_quarantine =
+        request->outcome.why == LQ_WHY_QUARANTINE && fault->why != LQ_WHY_QUARANTINE;
+    bool reached = is_unready(fault->why) && !hides_quarantine;
     bool hides_refusal =
         lq_secure_is_refusal(request->outcome.why) && !lq_secure_is_refusal(fault->why);
 

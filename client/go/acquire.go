@@ -70,7 +70,12 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 		}
 	}
 	r := a.ask(ctx, 0)
-	for !a.isOver(ctx) && a.goesOn(r) {
+	for !a.isOver(ctx) && (r.err == errHeldBack || a.goesOn(r)) {
+		if r.err == errHeldBack {
+			if r.err = a.pool.checkInstances(func() bool { return a.isOver(ctx) }); r.err != nil {
+				break
+			}
+		}
 		r = a.ask(ctx, r.tries+1)
 	}
 	if r.answer.op == opAcquire {
@@ -168,7 +173,7 @@ func (a *acquisition) confirm(ctx context.Context, r *request) (term, *Error) {
 		most = answerMargin
 	}
 	deadline := time.Now().Add(min(most, time.Until(a.deadline)))
-	got := a.pool.repeat(ctx, request{question: renewal(a.key, r.answer.token, a.lease), deadline: deadline})
+	got := a.pool.repeat(ctx, request{question: extension(a.key, r.answer.token, a.lease), deadline: deadline})
 	if got.op == opNotHeld {
 		return t, fail(ErrUnknown, "it was granted, and was gone when that was known")
 	}

@@ -131,7 +131,7 @@ func playServer(t *testing.T) (*Client, net.Conn, <-chan error) {
 	ok(t, err)
 	t.Cleanup(func() { socket.Close() })
 	ok(t, socket.SetDeadline(time.Now().Add(patience)))
-	expect(t, socket, "Ploquet?2\n", 0)
+	expect(t, socket, "Ploquet?3\nPloquet?2\n", 0)
 	return c, socket, result
 }
 
@@ -156,7 +156,7 @@ func TestCloseEndsADial(t *testing.T) {
 
 func TestWaitForeverWithAnOldServer(t *testing.T) {
 	_, socket, result := playServer(t)
-	fmt.Fprint(socket, "Ploquet?2\n")
+	fmt.Fprint(socket, "Ploquet?3\nPloquet?2\n")
 	fmt.Fprint(socket, "T", expect(t, socket, "A\xff\x1e", 10))
 	fmt.Fprint(socket, "A12345678", expect(t, socket, "A\xff\x1e", 10))
 	ok(t, receive(t, result))

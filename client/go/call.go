@@ -9,22 +9,26 @@ import (
 // An outcome is what became of a question that may be asked more than once: any but an acquire.
 type outcome struct {
 	answer
-	err    *Error
-	sentAt time.Duration // of the attempt that was answered
-	stray  bool          // an attempt got no answer: a server has done it, or may do so at any time
+	err        *Error
+	sentAt     time.Duration // of the attempt that was answered
+	stray      bool          // an attempt got no answer: a server has done it, or may do so at any time
+	mayShorten bool          // that attempt was a K or L with a lease, so it may replace a later renewal
 }
+
+func (o *outcome) isRenewed() bool { return o.op == opRenew || o.op == opExtendOnly }
 
 // call asks on behalf of a caller.
 func (p *pool) call(ctx context.Context, q question) outcome {
-	return p.callWithin(ctx, q, callTime)
+	return p.callWithin(ctx, request{question: q}, callTime)
 }
 
-func (p *pool) callWithin(ctx context.Context, q question, most time.Duration) outcome {
+func (p *pool) callWithin(ctx context.Context, r request, most time.Duration) outcome {
 	if !p.enter() {
 		return outcome{err: closedError()}
 	}
 	defer p.exit()
-	return p.repeat(ctx, request{question: q, deadline: deadlineOf(ctx, most)})
+	r.deadline = deadlineOf(ctx, most)
+	return p.repeat(ctx, r)
 }
 
 // repeat sends copies of q to server after server, until one answers or all would refuse.
@@ -37,11 +41,16 @@ func (p *pool) repeat(ctx context.Context, q request) outcome {
 		r := q
 		p.attempt(ctx, &r)
 		got.answer, got.sentAt, got.err = r.answer, r.sentAt, r.err
+		if r.err == nil && r.answer.op == opExtendOnly && q.mustShorten {
+			q.extend, q.single = 0, true
+			continue
+		}
 		if r.err == nil {
 			return got
 		}
 		got.stray = got.stray || r.sent && q.changes()
-		if !r.retry || ctx.Err() != nil || !time.Now().Before(r.deadline) {
+		got.mayShorten = got.mayShorten || r.sent && r.canShorten()
+		if !r.retry || r.single && r.sent || ctx.Err() != nil || !time.Now().Before(r.deadline) {
 			break
 		}
 	}

@@ -29,6 +29,9 @@ type conn struct {
 
 	writing  bool               // somebody is in flush
 	batch    []byte             // and owns this
+	level    byte               // of its cluster
+	instance uint64             // the id of its cluster; 0: none, or not known
+	received time.Time          // when the last frame arrived
 	answered bool               // it was of use
 	queue    []*request         // unsent
 	notes    []byte             // unsent frames that are no request
@@ -125,6 +128,14 @@ func (c *conn) render(batch []byte) []byte {
 			continue
 		}
 		c.queue = c.queue[1:]
+		if r.acquires() && c.pool.hasConflict() {
+			c.callers--
+			r.finish(errHeldBack)
+			continue
+		}
+		if r.extend > 0 && c.level >= 3 {
+			r.op, r.lease = opExtendOnly, r.extend
+		}
 		q := r.question
 		q.wait = min(q.wait, r.deadline.Sub(now)) // duty 2
 		batch = q.appendTo(batch)

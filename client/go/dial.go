@@ -39,12 +39,12 @@ func (p *pool) lookUpFirst(s *server, l lane) {
 // dial makes a connection and hands it to the pool. The server has the patience to answer the probe.
 func (p *pool) dial(s *server, l lane, patience time.Duration) {
 	c := &conn{pool: p, server: s, lane: l, ready: true, wake: make(chan struct{}, 1), open: map[tag][]*request{}}
-	err := c.connect(patience)
+	reason, err := c.connect(patience)
 	p.mu.Lock()
 	defer p.unlock()
 	s.dials[l]--
 	if err == nil && p.life.Err() == nil {
-		p.add(c)
+		p.add(c, reason)
 		return
 	}
 	if c.socket != nil {
@@ -55,8 +55,8 @@ func (p *pool) dial(s *server, l lane, patience time.Duration) {
 	}
 }
 
-// add puts a new connection to use. The mutex is held.
-func (p *pool) add(c *conn) {
+// add puts a new connection to use. If its server is not ready, reason says why. The mutex is held.
+func (p *pool) add(c *conn, reason byte) {
 	// A server that rests is dialled again, since there may be several behind one address. One connection to it is enough.
 	spare := func(other *conn) bool { return other.server == c.server && !other.ready && len(other.open) == 0 }
 	if i := slices.IndexFunc(p.conns[c.lane], spare); i >= 0 {
@@ -66,24 +66,46 @@ func (p *pool) add(c *conn) {
 	if c.frank && p.name != "" {
 		c.tell(question{op: opInfo, key: p.name})
 	}
-	if c.ready {
+	p.mayConflict = p.mayConflict || c.instance != 0
+	switch {
+	case c.ready:
 		p.reached(c.server)
-	} else {
+	case reason == reasonNoLeader || reason == reasonStopping:
 		c.rest(c.noLeader())
+	case reason == reasonQuarantine:
+		c.restForReleases(c.quarantine())
+	default: // a missing right, for example, may hide a quarantine
+		c.restForReleases(c.noLeader())
 	}
 	c.keepWatch()
 	p.spawn(c.read)
 	p.spawn(c.write)
 }
 
-func (c *conn) connect(patience time.Duration) (err error) {
+// restForReleases is rest for a server that is not ready, but accepts the releases that are queued.
+func (c *conn) restForReleases(why *Error) {
+	p := c.pool
+	var releases []*request
+	p.queues[quickLane] = slices.DeleteFunc(p.queues[quickLane], func(r *request) bool {
+		if r.op == opRelease {
+			releases = append(releases, r)
+		}
+		return r.op == opRelease
+	})
+	c.rest(why)
+	for _, r := range releases {
+		c.enqueue(r)
+	}
+}
+
+func (c *conn) connect(patience time.Duration) (reason byte, err error) {
 	dialer := net.Dialer{Timeout: dialTime, KeepAlive: keepAlive}
 	if c.socket, err = dialer.DialContext(c.pool.life, "tcp", net.JoinHostPort(c.server.ip, c.server.port)); err != nil {
-		return err
+		return 0, err
 	}
 	defer context.AfterFunc(c.pool.life, func() { c.socket.Close() })()
 	if err := c.socket.SetDeadline(time.Now().Add(patience)); err != nil {
-		return err
+		return 0, err
 	}
 	c.stream = c.socket
 	if c.pool.tls != nil {
@@ -92,31 +114,58 @@ func (c *conn) connect(patience time.Duration) (err error) {
 	}
 	c.answers = bufio.NewScanner(c.stream)
 	c.answers.Split(splitAnswers)
-	if err := c.greet(); err != nil {
-		return err
+	if reason, err = c.greet(); err != nil {
+		return 0, err
 	}
-	return c.socket.SetDeadline(time.Time{})
+	return reason, c.socket.SetDeadline(time.Time{})
 }
 
-// greet sends the probe, and nothing else before the pong. The kernel of a frozen server takes bytes as ever, and a server
+// greet sends the probes, and nothing else before the pong. The kernel of a frozen server takes bytes as ever, and a server
 // judges our certificate after our handshake is over: an acquire that was sent to either would have an unknown outcome.
-func (c *conn) greet() error {
-	probe := question{op: opPing, number: probeNonce}
-	_, _ = c.stream.Write(probe.appendTo(nil)) // if this fails, reading does, and may find the server's reason
+//
+// A cluster in quarantine is not ready, but accepts releases. So if a server at level 3 is not ready, an inquiry follows
+// the pong: a renewal of token 0, whose F gives the reason.
+func (c *conn) greet() (reason byte, err error) {
+	probe, probe3 := question{op: opPing, number: probeNonce}, question{op: opPing, number: probe3Nonce}
+	inquiry := question{op: opExtendOnly}
+	_, _ = c.stream.Write(probe.appendTo(probe3.appendTo(nil))) // if this fails, reading does, and may find the server's reason
 	for {
 		switch a, err := c.next(); {
 		case err != nil:
-			return err
+			return 0, err
 		case a.op == opInfo:
-			c.frank, c.ready = true, a.code != 0
+			c.frank, c.level, c.ready = true, a.level, a.code != 0
+		case a.op == opInstance:
+			c.instance, c.received = a.number, time.Now()
+		case a.op == opPing && a.number == probe3Nonce:
 		case a.op == opPing && a.number == probeNonce:
-			return nil
+			if !c.ready && c.level >= 3 {
+				inquiry.key = c.pool.queuedKey()
+			}
+			if inquiry.key == "" {
+				return reasonNoLeader, nil
+			}
+			_, _ = c.stream.Write(inquiry.appendTo(nil))
+		case inquiry.key != "" && inquiry.takes(&a):
+			return a.code, nil
 		case a.op == opError && a.code == codeNeedsTLS:
-			return errNeedsTLS
+			return 0, errNeedsTLS
 		case a.op == opError:
-			return errors.New(a.key)
+			return 0, errors.New(a.key)
 		default:
-			return errGarbage
+			return 0, errGarbage
 		}
 	}
+}
+
+// queuedKey returns the key of some queued request, on which the client may have rights; "" if there is none.
+func (p *pool) queuedKey() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, queue := range p.queues {
+		if i := slices.IndexFunc(queue, func(r *request) bool { return r.key != "" }); i >= 0 {
+			return queue[i].key
+		}
+	}
+	return ""
 }

@@ -10,20 +10,22 @@ import (
 
 // The ops of docs/protocol.md.
 const (
-	opAcquire = 'A'
-	opBusy    = 'B'
-	opCancel  = 'C'
-	opError   = 'E'
-	opFailed  = 'F'
-	opInfo    = 'I'
-	opRenew   = 'K'
-	opExtend  = 'L'
-	opNotHeld = 'N'
-	opPing    = 'P'
-	opRelease = 'R'
-	opShare   = 'S'
-	opTimeout = 'T'
-	opWho     = 'W'
+	opAcquire    = 'A'
+	opBusy       = 'B'
+	opCancel     = 'C'
+	opInstance   = 'D'
+	opError      = 'E'
+	opFailed     = 'F'
+	opInfo       = 'I'
+	opRenew      = 'K'
+	opExtend     = 'L'
+	opNotHeld    = 'N'
+	opPing       = 'P'
+	opRelease    = 'R'
+	opShare      = 'S'
+	opTimeout    = 'T'
+	opWho        = 'W'
+	opExtendOnly = 'X'
 )
 
 // Reasons of F.
@@ -47,9 +49,10 @@ const (
 
 // Nonces of P, by who sends it.
 const (
-	probeNonce = 0x6c6f717565743f32 // "loquet?2"
-	watchNonce = 1
-	callNonce  = 2
+	probeNonce  = 0x6c6f717565743f32 // "loquet?2"
+	probe3Nonce = 0x6c6f717565743f33 // "loquet?3"
+	watchNonce  = 1
+	callNonce   = 2
 )
 
 var (
@@ -64,16 +67,18 @@ type question struct {
 	key         string // of I: the name
 	wait, lease time.Duration
 	limit       uint16
+	extend      time.Duration // a renewal goes as X with this lease to a server at level 3; 0: it does not
 }
 
 // An answer is a frame from server to client.
 type answer struct {
 	op     byte
-	number uint64  // that of its question
+	number uint64  // that of its question; of D the instance id
 	key    string  // of E and I: the text
 	token  uint64  // of A
 	failed byte    // of F: the op of its question
 	code   byte    // of E; of F the reason; of I whether the server is ready
+	level  byte    // of I
 	holder *Holder // of W
 }
 
@@ -93,7 +98,7 @@ func (q *question) appendTo(b []byte) []byte {
 		b = wire.AppendUint32(b, units(q.wait, time.Millisecond))
 		b = wire.AppendUint32(b, units(q.lease, time.Millisecond))
 		b = wire.AppendUint16(b, q.limit)
-	case opExtend:
+	case opExtend, opExtendOnly:
 		b = wire.AppendUint32(b, units(q.lease, time.Millisecond))
 	}
 	if q.op == opWho {
@@ -109,6 +114,11 @@ func (q *question) acquires() bool { return q.op == opAcquire || q.op == opShare
 // changes reports whether doing it may change something. Nobody holds the token 0.
 func (q *question) changes() bool { return q.op != opWho && q.op != opPing && q.number != 0 }
 
+// canShorten reports whether the question may cut a lease short, whenever it is executed.
+func (q *question) canShorten() bool {
+	return (q.op == opRenew || q.op == opExtend) && q.lease > 0 && q.number != 0
+}
+
 // isPlain reports whether servers of every release know the question.
 func (q *question) isPlain() bool { return q.op != opShare && q.op != opExtend && q.op != opWho }
 
@@ -121,6 +131,8 @@ func (q *question) takes(a *answer) bool {
 		return a.op == opAcquire || a.op == opTimeout || a.op == opBusy
 	case q.op == opRenew || q.op == opExtend:
 		return a.op == opRenew || a.op == opNotHeld
+	case q.op == opExtendOnly:
+		return a.op == opRenew || a.op == opExtendOnly || a.op == opNotHeld
 	case q.op == opRelease:
 		return a.op == opRelease || a.op == opNotHeld
 	}
@@ -129,7 +141,7 @@ func (q *question) takes(a *answer) bool {
 
 var headerSize = [256]int{
 	opAcquire: 17, opTimeout: 9, opBusy: 9, opRelease: 9, opNotHeld: 9, opRenew: 9,
-	opPing: 9, opError: 2, opInfo: 3, opFailed: 11, opWho: 24,
+	opPing: 9, opError: 2, opInfo: 3, opFailed: 11, opWho: 24, opExtendOnly: 9, opInstance: 9,
 }
 
 // keyOffset is where the key begins in the answer that b begins with, as far as b tells.
@@ -150,11 +162,11 @@ func splitAnswers(b []byte, _ bool) (int, []byte, error) {
 	if offset == 0 {
 		return 0, nil, errGarbage
 	}
-	if op == opPing {
+	if op == opPing || op == opInstance {
 		most = 0
 	}
 	key, _, whole := bytes.Cut(b[min(offset, len(b)):], []byte{'\n'})
-	hasKey := op != opPing && op != opError && op != opInfo
+	hasKey := most > 0 && op != opError && op != opInfo
 	if len(key) > most || whole && hasKey && (len(key) == 0 || !utf8.Valid(key)) {
 		return 0, nil, errGarbage
 	}
@@ -174,7 +186,7 @@ func parseAnswer(b []byte) answer {
 	case opError:
 		a.code = b[1]
 	case opInfo:
-		a.code = b[2]
+		a.level, a.code = b[1], b[2]
 	case opFailed:
 		a.failed, a.code, a.number = b[1], b[2], wire.Uint64(b[3:])
 	case opWho:

@@ -24,9 +24,9 @@ type vector struct {
 }
 
 type goldenFrame struct {
-	Op, Failed, Owner, Token, Nonce, Number, Held, Name, Key, Text string
+	Op, Failed, Owner, Token, Nonce, Number, Instance, Held, Name, Key, Text string
 
-	Code, Ready, Reason            byte
+	Code, Level, Ready, Reason     byte
 	Limit, Index, Holders, Waiters int
 	Wait, Lease, Left              time.Duration
 	WaitMs                         time.Duration `json:"wait_ms"`
@@ -55,11 +55,11 @@ func u64(digits string) uint64 {
 }
 
 func (f *goldenFrame) number() uint64 {
-	return u64(f.Owner+f.Token+f.Nonce+f.Number) + uint64(f.Index)
+	return u64(f.Owner+f.Token+f.Nonce+f.Number+f.Instance) + uint64(f.Index)
 }
 
 func (f *goldenFrame) answer() answer {
-	a := answer{op: f.Op[0], number: f.number(), key: f.Key + f.Text, code: f.Code + f.Ready + f.Reason}
+	a := answer{op: f.Op[0], number: f.number(), key: f.Key + f.Text, code: f.Code + f.Ready + f.Reason, level: f.Level}
 	switch a.op {
 	case 'A':
 		a.number, a.token = u64(f.Owner), u64(f.Token)

@@ -47,6 +47,8 @@ const (
 	keepAlive     = 5 * time.Second        // of TCP, which alone watches an idle connection
 	pingAfter     = 2 * time.Second        // of silence, while an answer is due
 	pingPatience  = 5 * time.Second        // so a server may stand still for a few seconds
+	instanceCheck = 2 * time.Second        // for a connection to prove that it is live, when connections lead to two cluster instances
+	instancePoll  = 5 * time.Millisecond   // how often that is looked at
 	idleTime      = 10 * time.Second       // for which a spare connection is kept
 	watchEvery    = 250 * time.Millisecond // how exact the three times above are
 	minBackoff    = 20 * time.Millisecond  // suits a lease of one second

@@ -47,16 +47,17 @@ func (c *Client) Adopt(ctx context.Context, key string, token uint64, options ..
 	if err != nil {
 		return nil, err
 	}
-	got := c.pool.call(ctx, renewal(key, token, o.lease))
+	got := c.pool.callWithin(ctx, request{question: extension(key, token, o.lease), mustShorten: true}, callTime)
 	if got.err != nil {
 		return nil, got.err
 	}
 	if got.op == opNotHeld {
 		return nil, fail(ErrLost, "the token %d does not hold %s", token, quote(key)).because(ErrNotHeld)
 	}
-	t := newTerm(o.lease, got.sentAt)
-	t.note(o.lease, &got)
-	l := c.hold(ctx, &o, token, t)
+	if got.mayShorten { // others who have the token can't allow for that
+		return nil, strayError(key)
+	}
+	l := c.hold(ctx, &o, token, newTerm(o.lease, got.sentAt))
 	if err := l.Err(); err != nil {
 		return nil, err
 	}

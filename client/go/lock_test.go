@@ -20,7 +20,7 @@ func TestTerm(t *testing.T) {
 	got.note(600*s, &outcome{answer: answer{op: opRenew}, sentAt: 110 * s})
 	is(170*s, 649*s)
 	got.shorten(30*s, 120*s)
-	got.note(30*s, &outcome{stray: true})
+	got.note(30*s, &outcome{mayShorten: true})
 	is(130*s, 146*s)
 	got.note(600*s, &outcome{answer: answer{op: opRenew}, sentAt: 130 * s})
 	is(140*s, 156*s) // the short one may still arrive

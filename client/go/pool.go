@@ -31,16 +31,17 @@ type pool struct {
 	end        context.CancelFunc
 	goroutines sync.WaitGroup
 
-	mu       sync.Mutex
-	busy     int // calls and chores that Close waits for; the open client counts as one
-	queues   [lanes][]*request
-	conns    [lanes][]*conn
-	servers  []*server
-	at       int                    // the server in use, or to try next
-	failures uint64                 // of servers, ever
-	lookedUp map[endpoint]time.Time // when names were last looked up again
-	calm     time.Time              // no dialling for waits before this
-	alarms   [lanes]*time.Timer     // for the next dial
+	mu          sync.Mutex
+	busy        int // calls and chores that Close waits for; the open client counts as one
+	queues      [lanes][]*request
+	conns       [lanes][]*conn
+	servers     []*server
+	at          int                    // the server in use, or to try next
+	failures    uint64                 // of servers, ever
+	lookedUp    map[endpoint]time.Time // when names were last looked up again
+	calm        time.Time              // no dialling for waits before this
+	mayConflict bool                   // the connections may lead to two cluster instances
+	alarms      [lanes]*time.Timer     // for the next dial
 }
 
 func newPool(endpoints []endpoint, name string, tls *credentials) *pool {

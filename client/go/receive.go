@@ -7,8 +7,9 @@ import (
 )
 
 var (
-	errHungUp   = errors.New("the server closed the connection")
-	errNoLeader = errors.New("no leader")
+	errHungUp     = errors.New("the server closed the connection")
+	errNoLeader   = errors.New("no leader")
+	errQuarantine = errors.New("quarantine")
 )
 
 // next blocks until the server says something.
@@ -38,7 +39,13 @@ func (c *conn) read() {
 
 func (c *conn) take(a *answer) {
 	c.heard, c.pinged = time.Now(), time.Time{}
+	c.received = c.heard
+	if a.op == opInfo {
+		c.level = a.level
+	}
 	switch {
+	case a.op == opInstance:
+		c.instance, c.pool.mayConflict = a.number, true
 	case a.op == opPing && a.number == watchNonce:
 	case a.op == opError:
 		c.takeError(a)
@@ -96,7 +103,7 @@ func (c *conn) takeFailure(r *request, a *answer) {
 	why := c.refusal(&r.question, a.code)
 	switch r.sent = false; {
 	case r.once || why.Kind != ErrUnavailable:
-	case a.code == reasonNoLeader || a.code == reasonStopping:
+	case a.code == reasonNoLeader || a.code == reasonStopping || a.code == reasonQuarantine && r.op != opWho:
 		r.retry = true
 		if c.ready {
 			c.rest(why)
@@ -143,7 +150,7 @@ func (c *conn) refusal(q *question, reason byte) *Error {
 	case reasonStopping:
 		return fail(ErrUnavailable, "%s is stopping", c.server)
 	case reasonQuarantine:
-		return fail(ErrUnavailable, "%s is in quarantine after its start, and does not know who holds what", c.server)
+		return c.quarantine()
 	}
 	return fail(ErrUnavailable, "%s refused for a reason that this client does not know (%d)", c.server, reason)
 }
@@ -156,6 +163,11 @@ func (c *conn) tooOld() *Error {
 
 func (c *conn) noLeader() *Error {
 	return fail(ErrUnavailable, "%s has no leader, or is about to stop", c.server).because(errNoLeader)
+}
+
+func (c *conn) quarantine() *Error {
+	return fail(ErrUnavailable, "the cluster at %s is in quarantine: locks granted before its restore or restart may still be held",
+		c.server).because(errNoLeader, errQuarantine)
 }
 
 func (c *conn) silence() *Error {

@@ -7,6 +7,9 @@ import (
 
 // Renew lets the lease end that long from now, which may be earlier than before. Automatic renewals go on with this lease.
 // It tries for five seconds at most. A lock that is lost stays lost.
+//
+// If an earlier, shorter renewal went unanswered and may still override this one, Renew returns [ErrUnknown]. The lock
+// is still held then, and counts on the shorter lease.
 func (l *Lock) Renew(ctx context.Context, lease time.Duration) error {
 	if err := checkLease(lease); err != nil {
 		return err
@@ -23,28 +26,44 @@ func (l *Lock) Renew(ctx context.Context, lease time.Duration) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(l.ctx, cancel)()
-	if err := l.renew(ctx, lease, renewal(l.key, l.token, lease)); err != nil && l.Err() == nil {
+	err := l.renew(ctx, request{question: extension(l.key, l.token, lease), mustShorten: true})
+	if err == nil && l.term.stray < lease { // only who has the turn changes the term
+		err = strayError(l.key)
+	}
+	if err != nil && l.Err() == nil {
 		return err
 	}
 	return l.Err()
 }
 
-// renew asks q, which renews for lease. The caller has the turn.
-func (l *Lock) renew(ctx context.Context, lease time.Duration, q question) *Error {
+// extension is a renewal that goes as X to servers that know it, so that a delayed copy shortens nothing.
+func extension(key string, token uint64, lease time.Duration) question {
+	q := renewal(key, token, lease)
+	q.extend = lease
+	return q
+}
+
+func strayError(key string) *Error {
+	return fail(ErrUnknown, "%s was renewed, but an unanswered renewal may still arrive and shorten the lease", quote(key))
+}
+
+// renew sends an extension. The caller has the turn.
+func (l *Lock) renew(ctx context.Context, r request) *Error {
+	lease := r.extend
 	l.mu.Lock()
 	before := l.term
 	l.term.shorten(lease, leaseClock())
 	left := l.plan()
 	l.mu.Unlock()
 
-	got := l.client.pool.callWithin(ctx, q, min(left, callTime))
+	got := l.client.pool.callWithin(ctx, r, min(left, callTime))
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if got.op == opNotHeld {
 		l.end(l.gone())
 	}
-	if got.err != nil && !got.stray {
+	if got.err != nil && !got.mayShorten {
 		l.term = before
 	}
 	l.term.note(lease, &got)
@@ -88,9 +107,11 @@ func (l *Lock) keep() {
 	l.turn <- struct{}{}
 	defer func() { <-l.turn }()
 	lease := l.term.lease // only who has the turn changes it
-	err := l.renew(l.ctx, lease, renewal(l.key, l.token, lease))
-	if err != nil && err.Kind == ErrInvalid { // max_lease was lowered: a lease may stay as long as it is
-		err = l.renew(l.ctx, lease, renewal(l.key, l.token, 0))
+	err := l.renew(l.ctx, request{question: extension(l.key, l.token, lease)})
+	if err != nil && err.Kind == ErrInvalid { // max_lease was lowered: below level 3 a lease may stay as long as it is
+		q := renewal(l.key, l.token, 0)
+		q.extend = lease
+		err = l.renew(l.ctx, request{question: q})
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

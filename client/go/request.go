@@ -16,9 +16,11 @@ import (
 // From submit until it is done or abandoned, its fields are guarded by the mutex of the pool.
 type request struct {
 	question
-	deadline time.Time // it is not sent after this; a wait ends then
-	once     bool      // it fails as soon as each server has failed
-	tries    int       // earlier attempts of the same call
+	deadline    time.Time // it is not sent after this; a wait ends then
+	once        bool      // it fails as soon as each server has failed
+	mustShorten bool      // a renewal: the answer X is not enough, and a K or L follows
+	single      bool      // this is that K or L: no copy follows one that may have been done
+	tries       int       // earlier attempts of the same call
 
 	done   chan struct{}
 	since  uint64 // the pool's count of failures when it was submitted
@@ -153,7 +155,7 @@ func (p *pool) abandon(r *request) {
 func (p *pool) prod(r *request, patience time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.unlock()
-	if r.isDone() || !r.sent {
+	if r.isDone() || !r.sent || r.single {
 		return patience
 	}
 	switch c, waited := r.conn, leaseClock()-r.sentAt; {

@@ -179,6 +179,10 @@ func (p *pool) obstacle() *Error {
 		kind = ErrTLS
 	}
 	for _, s := range p.servers {
+		if s.why != nil && errors.Is(s.why, errQuarantine) {
+			why = s.why
+			break
+		}
 		if s.why != nil && (why == nil || s.refusesTLS() || errors.Is(s.why, errNoLeader)) {
 			why = s.why
 		}

@@ -34,10 +34,10 @@ func (t *term) shorten(lease, now time.Duration) {
 
 // note takes the outcome of a renewal.
 func (t *term) note(lease time.Duration, got *outcome) {
-	if got.stray {
+	if got.mayShorten {
 		t.stray = min(t.stray, lease)
 	}
-	if got.op == opRenew {
+	if got.isRenewed() {
 		t.begin(lease, got.sentAt)
 	}
 }

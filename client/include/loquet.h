@@ -157,8 +157,9 @@ struct loquet_request {
  * again and again until its end (then TIMEOUT); with wait 0 each is tried once (then CLOSED, or
  * BUSY if one was reached). Once a byte of the request may have been sent it is not sent again,
  * unless the server says that it was not done: then it goes to the end of the queue at another one.
- * `ret_why` tells "held by another" from "no server could decide". Returns at the latest 2.5 s
- * after the wait, or 6.5 s for wait 0. */
+ * A cluster in quarantine counts as having no leader. While live connections lead to two cluster
+ * instances, the result is CLOSED. `ret_why` tells "held by another" from all of these. Returns at
+ * the latest 2.5 s after the wait, or 6.5 s for wait 0. */
 enum loquet_result loquet_acquire(struct loquet_client *client,
                                   const struct loquet_request *request,
                                   struct loquet_ticket **ret_ticket, struct loquet_why *ret_why);
@@ -173,8 +174,10 @@ enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_wh
  * NOT_HELD: the lock is lost. INDETERMINATE: the end is the earlier of what it was and what it
  * would be. CLOSED or INVALID: nothing changed. Gives up after 5 s. While it is under way, the lock
  * is not renewed by itself, and a shorter lease counts already. A renewal that was sent and not
- * answered may be executed later, even behind another one: from then on the end is counted as if
- * the shorter of their leases had begun. */
+ * answered may be executed later, even behind another one. From feature level 3 on it then shortens
+ * nothing, unless it was meant to. Otherwise the end is counted from then on as if the shorter of
+ * their leases had begun, and a renewal for longer returns INDETERMINATE. So does the first renewal
+ * of a ticket from loquet_ticket_make if it leaves such a copy. */
 enum loquet_result loquet_renew(struct loquet_ticket *ticket, uint32_t lease_s,
                                 struct loquet_why *ret_why);
 

@@ -78,11 +78,17 @@ export interface Lock {
   readonly remaining: number;
   /** Throws a {@link LostError} unless the lock is held. Asks no server. May be destructured. */
   readonly check: () => void;
-  /** Lets the lease count anew. A `lease` that is given also holds for later renewals. */
+  /**
+   * Lets the lease count anew. A `lease` that is given also holds for later renewals. Rejects with an
+   * {@link UnknownError} if an unanswered, shorter renewal may still override this one; the lock is still held then.
+   */
   renew(options?: { lease?: number | undefined }): Promise<void>;
   /** Resolves to false if the lock was lost or detached. Renewal ends even if this rejects. Safe to repeat. */
   release(): Promise<boolean>;
-  /** Ends renewal without a release, and resolves to the token, for another process to adopt. */
+  /**
+   * Ends renewal without a release, and resolves to the token, for another process to adopt. Rejects with an
+   * {@link UnknownError}, and keeps the lock, if an unanswered renewal may still shorten the next holder's lease.
+   */
   detach(): Promise<bigint>;
   /** Releases. Rejects with a {@link LostError} if the lock was lost, and for no other reason. */
   [Symbol.asyncDispose](): Promise<void>;

@@ -250,6 +250,9 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_ask_outcome *outcome)
         if (wait->ticket != NULL && wait->request != NULL) {
             lq_hold_end_renewal(&wait->ticket->hold, wait->client->driver.cluster.core,
                                 wait->lease_ms, wait->began_ms, outcome);
+            if (outcome->why == LQ_WHY_STRAY) {
+                lq_cluster_explain(&wait->client->driver.cluster, outcome, &wait->why);
+            }
             lq_uv_wake(wait->client);
         }
         break;

@@ -39,8 +39,9 @@ class Request(NamedTuple):
 
 
 GREETING = b"loquet?2"  # the nonce of the P that begins each connection; it is not heard
+GREETING_3 = b"loquet?3"  # goes ahead of it; this server answers the pong alone, as released ones do
 
-HEADER_BYTES = {"A": 11, "R": 9, "K": 10, "C": 9, "P": 9, "I": 1, "S": 19, "L": 13, "W": 3}
+HEADER_BYTES = {"A": 11, "R": 9, "K": 10, "C": 9, "P": 9, "I": 1, "S": 19, "L": 13, "X": 13, "W": 3}
 
 
 class Peer:
@@ -60,9 +61,9 @@ class Peer:
                 if request.op == "I":
                     self.server.names.append(request.key.decode())
                     continue
-                if request.number != GREETING:
+                if request.number not in (GREETING, GREETING_3):
                     self.server.heard.append(request)
-                elif self.server.level:
+                elif self.server.level and request.number == GREETING:
                     self.sock.sendall(b"I%c\x01fake\n" % self.server.level)
                 if request.op != "P":
                     return request
@@ -148,4 +149,4 @@ def well_behaved(peer):
         elif request.op == "W":
             peer.tell(request)
         else:
-            peer.answer("K" if request.op == "L" else request.op, request)
+            peer.answer("K" if request.op in "LX" else request.op, request)

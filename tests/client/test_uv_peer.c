@@ -81,7 +81,7 @@ static void hear_bytes(uint8_t *ret_bytes, size_t len)
 /* Takes the connection, answers its greeting, and reads the first `len` bytes of what follows. */
 static void hear(uint8_t *ret_bytes, size_t len)
 {
-    uint8_t greeting[10];
+    uint8_t greeting[20]; /* the two probes */
 
     (void)uv_run(&loop, UV_RUN_NOWAIT); /* dials */
     peer = accept4(listener, NULL, NULL, SOCK_CLOEXEC);

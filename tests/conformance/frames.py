@@ -6,6 +6,7 @@ import struct
 from program import Wrong, need
 
 PROBE = int.from_bytes(b"loquet?2", "big")
+PROBE_3 = int.from_bytes(b"loquet?3", "big")
 NO_RIGHT, RANGE, LEVEL, NO_LEADER, STOPPING, QUARANTINE = range(1, 7)  # reasons of F
 SHUTTING_DOWN, NEEDS_TLS, CERTIFICATE = 6, 10, 11  # codes of E
 RIVAL = "web-3/4711 rollout"
@@ -13,6 +14,7 @@ RIVAL = "web-3/4711 rollout"
 HEADERS = {
     "A": (">BBQ", "wait lease number"), "S": (">IIHQ", "wait lease limit number"), "K": (">BQ", "lease number"),
     "L": (">IQ", "lease number"), "R": (">Q", "number"), "C": (">Q", "number"), "P": (">Q", "number"), "W": (">H", "number"), "I": ("", ""),
+    "X": (">IQ", "lease number"),
 }
 
 
@@ -30,8 +32,8 @@ class Request:
 
     @property
     def kind(self):
-        """The op, with A for S and K for L."""
-        return {"S": "A", "L": "K"}.get(self.op, self.op)
+        """The op, with A for S and K for L and X."""
+        return {"S": "A", "L": "K", "X": "K"}.get(self.op, self.op)
 
     def __str__(self):
         return " ".join([self.op, *(f"{name}={getattr(self, name)}" for name in HEADERS[self.op][1].split()), repr(self.key)])
@@ -53,7 +55,7 @@ def take(buffer):
         return None
     request = Request(op, bytes(buffer[size:end]), **dict(zip(names.split(), struct.unpack_from(layout, buffer, 1))))
     del buffer[:end + 1]
-    if op in "SL":
+    if op in "SLX":
         request.wait, request.lease = request.wait / 1000, request.lease / 1000
     _check(request)
     return request
@@ -75,7 +77,7 @@ def grant(request, token):
 
 
 def answer(request, op):
-    """T, B, R, N, K or P."""
+    """T, B, R, N, K, X or P."""
     return struct.pack(">cQ", op.encode(), request.number) + request.key + b"\n"
 
 
@@ -89,6 +91,10 @@ def holder(request, name=b"10.1.2.3 " + RIVAL.encode(), holders=1, limit=1, wait
 
 def info(ready, level=2):
     return bytes([ord("I"), level, ready]) + b"scripted\n"
+
+
+def instance(number):
+    return struct.pack(">cQ", b"D", number) + b"\n"
 
 
 def error(code, text=b"as the script says"):

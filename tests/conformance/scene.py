@@ -134,7 +134,10 @@ class Scene:
     # Requests
 
     def take(self, request):
-        if request.kind == "K" and request.number == 0:  # a client may ask in this way whether a long lease is allowed
+        server = request.conn.server
+        if request.kind == "K" and request.number == 0 and server.level >= 3 and not server.ready:  # a client may ask why
+            self.fail(request, server.reason)
+        elif request.kind == "K" and request.number == 0:  # a client may ask in this way whether a long lease is allowed
             self.answer(request, "N")
         else:
             self.on.get(request.kind, self.inbox.append)(request)

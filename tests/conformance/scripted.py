@@ -54,7 +54,12 @@ class Connection(asyncio.Protocol):
         self.server, self.scene = server, server.scene
         self.buffer, self.name = bytearray(), None
         self.opened, self.closed = now(), None
+        self.knows_level_3 = False  # the client has sent that probe
         self.is_greeted = self.is_shut = self.is_mute = False
+
+    @property
+    def level(self):
+        return self.server.level if self.knows_level_3 else min(self.server.level, 2)
 
     def note(self, text):
         self.scene.note(f"    server {self.server.address[1]}, connection {self.scene.connections.index(self)}: {text}")
@@ -95,11 +100,15 @@ class Connection(asyncio.Protocol):
         self.note(f"got {request}")
         need(self.is_greeted or request.op in "PI", f"{request.op} was sent before the first pong")
         need(not self.server.is_old or request.op not in "ISLW", f"{request.op} was sent to a server that does not know it")
+        need(request.op != "X" or self.level >= 3, "X was sent without an I of level 3")
         self.scene.requests.append(request)
         if request.op == "I":
             self.name = request.key
         elif request.op != "P":
             self.scene.take(request)
+        elif request.number == frames.PROBE_3 and self.server.instance is not None:
+            self.knows_level_3 = True
+            self.send(frames.instance(self.server.instance) + frames.info(self.server.ready, self.level) + b"Ploquet?3\n")
         elif self.is_greeted or request.number != frames.PROBE:
             self.send(frames.answer(request, "P"))
         else:
@@ -108,7 +117,7 @@ class Connection(asyncio.Protocol):
     # What the server does
 
     def greet(self):
-        news = b"" if self.server.is_old else frames.info(self.server.ready, self.server.level)
+        news = b"" if self.server.is_old else frames.info(self.server.ready, self.level)
         self.is_greeted = not self.server.is_frozen
         self.send(news + b"Ploquet?2\n")
 
@@ -139,6 +148,8 @@ class Server:
         self.socket.bind(("127.0.0.1", 0))
         self.address = self.socket.getsockname()
         self.ready, self.level, self.tls = 1, 2, None
+        self.instance = None  # with an id, 0 included, it knows the probe for level 3
+        self.reason = frames.NO_LEADER  # why it is not ready
         self.reads_after = 0  # seconds for which a new connection is left alone
         self.is_old = False  # it knows neither I nor F
         self.is_frozen = False  # it takes connections and bytes, and sends nothing
@@ -153,7 +164,7 @@ class Server:
         self.ready = ready
         for conn in self.connections():
             if conn.is_greeted:
-                conn.send(frames.info(ready, self.level))
+                conn.send(frames.info(ready, conn.level))
 
     def close(self):
         (self.listener or self.socket).close()

@@ -173,7 +173,8 @@ static struct lq_frame hear(void)
 {
     struct lq_frame frame = hear_frame();
 
-    while (frame.op == LQ_OP_PING && frame.owner == LQ_PROBE_NONCE) {
+    while (frame.op == LQ_OP_PING &&
+           (frame.owner == LQ_PROBE_NONCE || frame.owner == LQ_PROBE_3_NONCE)) {
         answer('P', &frame);
         frame = hear_frame();
     }

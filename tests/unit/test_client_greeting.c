@@ -15,12 +15,12 @@ static struct lq_channel *greeting(uint64_t now_ms)
     return channel;
 }
 
-/* What the channel writes, all of it, is one P. */
+/* What the channel writes, all of it, is one P, or the two probes before the greeting. */
 static struct lq_frame expect_ping(struct lq_channel *channel, uint64_t now_ms)
 {
     struct lq_frame ping;
     ck_assert_ptr_eq(lq_core_next_output(core), channel);
-    ping = written(channel, now_ms);
+    ping = channel->is_greeted ? written(channel, now_ms) : probes_written(channel, now_ms);
     ck_assert_int_eq(ping.op, 'P');
     expect_silence(channel, now_ms);
     ck_assert_ptr_null(lq_core_next_output(core));
@@ -111,7 +111,7 @@ START_TEST(greeting_fails)
     } else if (_i == 1) {
         lq_core_lost(core, channel, 1001, LQ_WHY_EOF, 0);
     } else {
-        ping.owner++;
+        ping.owner--; /* the nonce of neither probe */
         answer(channel, ping, 'P', 1001);
     }
     ck_assert(!lq_core_is_open(channel));

@@ -39,13 +39,17 @@ static void end(enum loquet_result result, uint32_t lease_s, uint64_t began_ms, 
     lq_hold_end_renewal(&hold, core, lease_s * 1000, began_ms, &outcome);
 }
 
-/* The caller renews for 100 s, which is answered at once: the end that is certain then. */
+/* The caller renews for 100 s, which is answered at once: the end that is certain then.
+ * The caller is told of success only if that is the whole lease. */
 static uint64_t end_after_a_long_one(struct lq_channel *channel, uint64_t now_ms)
 {
     begin(100, now_ms);
     channel = channel == NULL ? connect_now(now_ms) : channel;
     answer(channel, written(channel, now_ms), 'K', now_ms + 1);
     end(LOQUET_RENEWED, 100, now_ms, now_ms + 1);
+    ck_assert_int_eq(outcome.result, lq_hold_ends_ms(&hold) == now_ms + 98000
+                                         ? LOQUET_RENEWED
+                                         : LOQUET_INDETERMINATE);
     return lq_hold_ends_ms(&hold);
 }
 
@@ -137,6 +141,40 @@ START_TEST(repeated_one_leaves_a_stray)
 }
 END_TEST
 
+START_TEST(bare_token_is_told_of_its_stray)
+{
+    struct lq_channel *channel;
+
+    lq_hold_done(&hold);
+    lq_hold_init(&hold, "key", 3, TOKEN);
+    begin(5, 2000);
+    channel = connect_now(2000);
+    (void)written(channel, 2000);
+    lq_core_lost(core, channel, 2100, LQ_WHY_EOF, 0);
+    channel = connect_now(2200);
+    answer(channel, written(channel, 2200), 'K', 2300);
+    end(LOQUET_RENEWED, 5, 2000, 2300);
+    ck_assert_int_eq(outcome.result, LOQUET_INDETERMINATE);
+    ck_assert_int_eq(outcome.why, LQ_WHY_STRAY);
+    ck_assert_uint_eq(lq_hold_ends_ms(&hold), 2200 + 4900);
+}
+END_TEST
+
+START_TEST(unanswered_extension_is_no_danger)
+{
+    struct lq_channel *channel;
+
+    begin(5, 2000);
+    channel = connect_level_3(1, true, 2000);
+    ck_assert_int_eq(written(channel, 2000).op, 'X');
+    lq_core_tick(core, 7000);
+    end(LOQUET_INDETERMINATE, 5, 2000, 7000);
+    ck_assert_uint_eq(lq_hold_ends_ms(&hold), 1000 + 29400);
+    (void)closed();
+    ck_assert_uint_eq(end_after_a_long_one(NULL, 8000), 8000 + 98000);
+}
+END_TEST
+
 START_TEST(two_at_a_time)
 {
     struct lq_channel *channel;
@@ -156,6 +194,7 @@ START_TEST(two_at_a_time)
     lq_hold_end_renewal(&hold, core, 100000, 2000, &outcome);
     ck_assert_uint_le(lq_hold_ends_ms(&hold), 2002 + 4900);
     ck_assert_uint_ge(lq_hold_ends_ms(&hold), 2001 + 4900);
+    ck_assert_int_eq(outcome.result, LOQUET_RENEWED); /* both were answered, so nothing is open */
 }
 END_TEST
 
@@ -317,6 +356,8 @@ int main(void)
     tcase_add_test(tcase, one_that_was_not_sent_changes_nothing);
     tcase_add_test(tcase, stray_stays_a_danger);
     tcase_add_test(tcase, repeated_one_leaves_a_stray);
+    tcase_add_test(tcase, bare_token_is_told_of_its_stray);
+    tcase_add_test(tcase, unanswered_extension_is_no_danger);
     tcase_add_test(tcase, two_at_a_time);
     tcase_add_test(tcase, gone_is_gone);
     tcase_add_test(tcase, not_by_itself_while_the_caller_renews);

@@ -14,6 +14,8 @@
  *   - None goes to a server that said that it can't decide; one that can is found and asked.
  *   - One that certainly was not done (F) begins anew with a fresh owner, and no other does.
  *   - A kept lease is lost before it ends.
+ *   - A renewal for less time shortens the lease. A delayed copy cuts no later lease short unless the
+ *     caller was told of it, and at level 3 a renewal that succeeds leaves no such copy.
  *   - Each request takes the oldest frame that can express it, and no server gets one that it does not
  *     know. A lease of hours is taken for a minute first, and is not handed over before it is long.
  *   - The client's name comes ahead of its requests, once.
@@ -43,6 +45,7 @@ static uint64_t shut_ms;
 static void hold(struct call *call, const struct lq_ask_outcome *outcome)
 {
     call->told = true;
+    call->stray_ms = outcome->n_stray > 0 ? call->order.lease_ms : UINT32_MAX;
     call->next_ms = model.now_ms + below(2000);
     if (chance(3) && !shut) {
         struct lq_order lock = call->order;
@@ -181,8 +184,10 @@ static void begin_other(enum lq_goal goal, struct call *of)
         call->order.key_len = of->order.key_len;
         call->order.token = of->token;
         call->order.holder = goal == LQ_GOAL_WHO ? &call->holder : NULL;
-        call->order.lease_ms =
-            of->order.lease_ms; /* so that one that comes late shortens nothing */
+        call->order.lease_ms = chance(2) ? of->order.lease_ms : 1000 * (1 + (uint32_t)below(9));
+        if (goal == LQ_GOAL_RENEW) {
+            begin_renewal(of, call->order.lease_ms);
+        }
     }
     call->deadline_ms = call->order.deadline_ms = model.now_ms + LQ_TRANSPORT_MS;
     call->order.redial_until_ms = chance(2) ? 0 : call->deadline_ms;
@@ -211,12 +216,13 @@ static void act(void)
             give_up(call);
         }
         if (call->told && call->next_ms <= model.now_ms && model.n_calls < MODEL_CALLS) {
-            bool release = chance(2);
-            call->next_ms = release ? UINT64_MAX : model.now_ms + below(2000);
+            bool release = chance(model.is_renewing ? 12 : 2);
+            call->next_ms =
+                release ? UINT64_MAX : model.now_ms + below(model.is_renewing ? 400 : 2000);
             if (release) {
                 lq_core_unkeep(core, &call->lease);
             }
-            if (release || call->lease.state == LQ_LEASE_FREE) {
+            if (release || (call->lease.state == LQ_LEASE_FREE && !call->is_renewing)) {
                 begin_other(release     ? LQ_GOAL_RELEASE
                             : chance(4) ? LQ_GOAL_WHO
                                         : LQ_GOAL_RENEW,
@@ -295,7 +301,9 @@ static void reset(uint64_t round)
     }
     model.n_outages = 0;
     model.outage_ms = 0;
-    model.level = chance(4) ? 1 : 2;
+    model.level = chance(2) ? 3 : 1 + (uint8_t)below(2);
+    model.n_delayed = 0;
+    model.is_renewing = chance(3);
     model.is_named = chance(2);
     shut = false;
     core = lq_core_new(model.n_addresses, below(UINT64_MAX));

@@ -15,7 +15,7 @@ static struct lq_channel *connect_in_vain(uint64_t now_ms)
     struct lq_channel *channel = dial(now_ms);
     struct lq_frame ping;
     lq_core_connected(core, channel, now_ms);
-    ping = written(channel, now_ms);
+    ping = probes_written(channel, now_ms);
     expect_silence(channel, now_ms); /* nothing but the greeting */
     inform(channel, false, now_ms);
     answer(channel, ping, 'P', now_ms);
@@ -69,7 +69,7 @@ START_TEST(nobody_can_decide_while_it_waits)
         struct lq_channel *channel = lq_core_next_dial(core, now_ms, &address);
         if (channel != NULL) {
             lq_core_connected(core, channel, now_ms);
-            (void)written(channel, now_ms);
+            (void)probes_written(channel, now_ms);
             inform(channel, false, now_ms);
             n++;
         } else {
@@ -134,7 +134,7 @@ START_TEST(ping_needs_no_leader)
     (void)submit(LQ_GOAL_PING, 1000);
     channel = dial(1000);
     lq_core_connected(core, channel, 1000);
-    ping = written(channel, 1000);
+    ping = probes_written(channel, 1000);
     inform(channel, false, 1001);
     answer(channel, ping, 'P', 1001);
     ping = written(channel, 1001);

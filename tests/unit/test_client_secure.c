@@ -24,7 +24,7 @@ static struct lq_channel *welcome(struct lq_channel *channel, bool ready, uint64
 {
     struct lq_frame probe;
     lq_core_connected(core, channel, now_ms);
-    probe = written(channel, now_ms);
+    probe = probes_written(channel, now_ms);
     ck_assert_int_eq(probe.op, 'P');
     inform(channel, ready, now_ms);
     expect_silence(channel, now_ms);

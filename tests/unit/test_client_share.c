@@ -13,7 +13,7 @@ static struct lq_channel *connect_frank(uint64_t now_ms)
     struct lq_channel *channel = dial(now_ms);
     struct lq_frame ping;
     lq_core_connected(core, channel, now_ms);
-    ping = written(channel, now_ms);
+    ping = probes_written(channel, now_ms);
     inform(channel, true, now_ms);
     answer(channel, ping, 'P', now_ms);
     return channel;

@@ -3,9 +3,10 @@
 'use strict';
 
 const { randomBytes } = require('node:crypto');
-const { anyAborted, ask, errorOf, release, retries } = require('./ask');
+const { anyAborted, ask, errorOf, release, renew, retries } = require('./ask');
 const { BusyError, UnknownError } = require('./errors');
 const faults = require('./faults');
+const { checkInstances } = require('./instances');
 const { LEASE_AT_ONCE_MS, LEASE_FIRST_MS, MARGIN_MS, TRANSPORT_MS } = require('./limits');
 const { Lock, endOfLease } = require('./lock');
 const { Request } = require('./request');
@@ -23,7 +24,7 @@ class Acquisition {
   #deadline;
   #signals;
   #isLong;
-  /** Whether a renewal went unanswered. */
+  /** Whether a renewal that can shorten the lease went unanswered. */
   #strayed = false;
 
   /** @param {import('./pool').Pool} pool @param {import('./arguments').Terms} terms */
@@ -50,7 +51,7 @@ class Acquisition {
       this.#throwIfLate(Infinity);
       const since = this.#isLong || now() - sentAt > lease / 2 ? await this.#renew(answer.token, sentAt) : sentAt;
       this.#throwIfLate(endOfLease(since, lease));
-      return new Lock(this.#pool, this.#terms, { token: answer.token, sentAt: since, doubt: this.#strayed });
+      return new Lock(this.#pool, this.#terms, { token: answer.token, sentAt: since, stray: this.#strayed });
     } catch (error) {
       this.#giveBack(answer.token);
       throw error;
@@ -100,9 +101,19 @@ class Acquisition {
       const outcome = request.outcome ?? await this.#giveUp(request, owner);
       if (outcome.answer) return { answer: outcome.answer, sentAt: request.sentAt };
       this.#throwIfAborted();
+      if (outcome.fault === faults.HELD_BACK) {
+        await this.#checkInstances();
+        continue;
+      }
       const spent = outcome.doubt || (wait === 0 && !outcome.fault.unsent); // duties 4 and 8
       if (spent || !mayRetry(request, outcome.fault)) throw errorOf(key, 'acquired', outcome);
     }
+  }
+
+  async #checkInstances() {
+    const fault = await checkInstances(this.#pool, () => now() >= this.#deadline || anyAborted(this.#signals));
+    this.#throwIfAborted();
+    if (fault) throw errorOf(this.#terms.key, 'acquired', { fault });
   }
 
   /**
@@ -151,10 +162,10 @@ class Acquisition {
   async #renew(token, sentAt) {
     const { key, lease } = this.#terms;
     const deadline = Math.min(this.#deadline, now() + (this.#isLong ? TRANSPORT_MS : MARGIN_MS));
-    const result = await ask(this.#pool, renewFrame(key, token, lease), { deadline, signals: this.#signals });
+    const result = await renew(this.#pool, { key, token, lease }, { deadline, signals: this.#signals });
     this.#throwIfAborted();
-    this.#strayed = result.doubt;
-    if (!result.fault && result.answer.op === 'K') return result.sentAt;
+    this.#strayed = result.stray;
+    if (!result.fault && result.answer.op !== 'N') return result.sentAt;
     if (result.fault && !this.#isLong) return sentAt;
     const why = result.fault?.text ?? 'it was over already';
     throw new UnknownError(`'${key}' was granted, but its lease could not be confirmed: ${why}`, { key });

@@ -6,6 +6,7 @@ const faults = require('./faults');
 const { ANSWER_MIN_MS, TRANSPORT_MS } = require('./limits');
 const { Request } = require('./request');
 const { now } = require('./time');
+const { renewFrame } = require('./wire');
 
 /**
  * @import {Fault} from './faults'
@@ -15,9 +16,10 @@ const { now } = require('./time');
  */
 
 /**
- * With `doubt` a copy of the request went unanswered: it may have been done, or may be yet.
+ * With `doubt` a copy of the request went unanswered: it may have been done, or may be yet. With `stray` that
+ * copy was a K or L with a lease, so it may replace a later renewal.
  * @typedef {({answer: Answer, sentAt: number, fault?: undefined} | {answer?: undefined, fault: Fault})
- *   & {doubt: boolean}} Result
+ *   & {doubt: boolean, stray: boolean}} Result
  */
 
 /** @param {AbortSignal[]} signals */
@@ -39,12 +41,12 @@ function retries(pool) {
  * Gives a server a third of the time that is left. The only server keeps the request as long as it answers pings.
  * @param {Pool} pool
  * @param {Request} request
- * @param {AbortSignal[]} signals
+ * @param {{signals: AbortSignal[], resend: boolean}} options without `resend` the server has all the time
  * @returns {Promise<Outcome>}
  */
-async function attempt(pool, request, signals) {
+async function attempt(pool, request, { signals, resend }) {
   const { deadline } = request;
-  const patience = Math.max(ANSWER_MIN_MS, Math.min(deadline - now(), TRANSPORT_MS) / 3);
+  const patience = !resend ? Infinity : Math.max(ANSWER_MIN_MS, Math.min(deadline - now(), TRANSPORT_MS) / 3);
   let pingedAt = 0;
   pool.submit(request);
   for (;;) {
@@ -69,21 +71,48 @@ async function attempt(pool, request, signals) {
 /**
  * Sends a frame until it is answered, refused for good, or out of time. Never rejects.
  * @param {Pool} pool
- * @param {Frame} frame
- * @param {{deadline?: number, signals?: AbortSignal[], kind?: 'once' | 'insist'}} options
+ * @param {Frame | ((level: number) => Frame)} frame
+ * @param {{deadline?: number, signals?: AbortSignal[], kind?: 'once' | 'insist', resend?: boolean}} options
+ *   `resend`: whether a copy that may have been done is followed by another
  * @returns {Promise<Result>}
  */
-async function ask(pool, frame, { deadline = now() + TRANSPORT_MS, signals = [], kind = 'insist' } = {}) {
+async function ask(pool, frame, { deadline = now() + TRANSPORT_MS, signals = [], kind = 'insist', resend = true } = {}) {
   const mayRetry = retries(pool);
   let doubt = false;
+  let stray = false;
   for (;;) {
-    const request = new Request(() => frame, deadline, kind);
-    const outcome = await attempt(pool, request, signals);
-    if (outcome.answer) return { answer: outcome.answer, sentAt: request.sentAt, doubt };
+    const request = new Request((_, level) => (typeof frame === 'function' ? frame(level) : frame), deadline, kind);
+    const outcome = await attempt(pool, request, { signals, resend });
+    if (outcome.answer) return { answer: outcome.answer, sentAt: request.sentAt, doubt, stray };
     if (outcome.doubt) doubt = true;
-    if (anyAborted(signals) || !mayRetry(request, outcome.fault)) return { fault: outcome.fault, doubt };
+    if (outcome.doubt && request.frame?.lease && request.frame.op !== 'X') stray = true;
+    const over = anyAborted(signals) || (doubt && !resend);
+    if (over || !mayRetry(request, outcome.fault)) return { fault: outcome.fault, doubt, stray };
     if (outcome.fault.leaderless) kind = 'insist'; // an election does not take long
   }
+}
+
+/**
+ * Renews with X where the server knows it, so that a delayed copy shortens nothing. With `shorten`, the answer X
+ * is followed by one K or L, which is never resent. With `capped`, servers below level 3 are asked for the lease
+ * that the lock has.
+ * @param {Pool} pool
+ * @param {{key: string, token: bigint, lease: number, shorten?: boolean, capped?: boolean}} renewal
+ * @param {{deadline?: number, signals?: AbortSignal[]}} options
+ * @returns {Promise<Result>}
+ */
+async function renew(pool, { key, token, lease, shorten, capped }, { deadline = now() + TRANSPORT_MS, signals } = {}) {
+  const extendOnly = { op: 'X', text: key, id: token, lease };
+  const plain = renewFrame(key, token, capped ? 0 : lease);
+  const first = await ask(pool, (level) => (level >= 3 ? extendOnly : plain), { deadline, signals });
+  if (first.answer?.op !== 'X' || !shorten) return first;
+  const second = await ask(pool, renewFrame(key, token, lease), { deadline, signals, resend: false });
+  return { ...second, doubt: first.doubt || second.doubt, stray: first.stray || second.stray };
+}
+
+/** @param {string} key @param {string} what was done all the same, or was not */
+function strayError(key, what) {
+  return new UnknownError(`'${key}' ${what}: an unanswered renewal may still arrive and shorten the lease`, { key });
 }
 
 /**
@@ -101,4 +130,4 @@ function release(pool, key, token, deadline) {
   return pool.track(ask(pool, { op: 'R', text: key, id: token }, { deadline }));
 }
 
-module.exports = { anyAborted, ask, errorOf, release, retries };
+module.exports = { anyAborted, ask, errorOf, release, renew, retries, strayError };

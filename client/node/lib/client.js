@@ -6,7 +6,7 @@ const path = require('node:path');
 const { isGeneratorFunction } = require('node:util').types;
 const { Acquisition } = require('./acquire');
 const args = require('./arguments');
-const { ask, errorOf, release } = require('./ask');
+const { ask, errorOf, release, renew, strayError } = require('./ask');
 const { Credentials } = require('./credentials');
 const { LostError } = require('./errors');
 const { CLOSED } = require('./faults');
@@ -14,7 +14,6 @@ const { heldError, stateOf } = require('./holder');
 const { INDEX_MAX } = require('./limits');
 const { Lock, asyncDispose } = require('./lock');
 const { Pool } = require('./pool');
-const { renewFrame } = require('./wire');
 
 /** @import * as api from '../index' */
 
@@ -73,10 +72,11 @@ class Client {
     args.checkOptions(options, ['lease', 'renew']);
     const terms = args.checkTerms(key, options);
     const token = args.checkToken(given);
-    const result = await ask(this.#pool, renewFrame(key, token, terms.lease));
+    const result = await renew(this.#pool, { key, token, lease: terms.lease, shorten: true });
     if (result.fault) throw errorOf(key, 'renewed', result);
     if (result.answer.op === 'N') throw new LostError(`token ${token} does not hold '${key}'`, { key, certain: true });
     if (this.#closed) throw errorOf(key, 'acquired', { fault: CLOSED });
+    if (result.stray) throw strayError(key, 'was renewed, but not adopted'); // others may have the token, too
     const lock = new Lock(this.#pool, terms, { token, ...result });
     lock.check();
     return lock;

@@ -3,7 +3,8 @@
 //   opening --pong--> open --retire()--> retired --nothing is awaited--> closed
 //
 // A fault closes it from any state. Nothing but the probe is sent while it is opening: a frozen server
-// still takes bytes, and one with TLS has yet to judge our certificate.
+// still takes bytes, and one with TLS has yet to judge our certificate. If a server at level 3 greets as not
+// ready, an inquiry follows the pong: a renewal of token 0, whose F shows whether the cluster is in quarantine.
 'use strict';
 
 const net = require('node:net');
@@ -25,6 +26,8 @@ class Connection {
   ready = true;
   /** Whether its server answered the probe with I, and so knows S, L, W and F. */
   modern = false;
+  /** The id of its cluster; 0: none, or not known. */
+  instance = 0n;
   /** Whether its TLS handshake takes so long that other servers are tried meanwhile. */
   slow = false;
   greeted = false;
@@ -37,6 +40,8 @@ class Connection {
   /** @type {Buffer | undefined} */ #unread;
   /** @type {Buffer[]} */ #unwritten = [];
   #alarm = new Alarm(() => (this.greeted ? this.#watch() : this.#overdue()));
+  #level = 0;
+  /** @type {wire.Frame | undefined} while it is unanswered */ #inquiry;
   #quietSince = 0;
   #pingedAt = -Infinity;
   #pool;
@@ -65,7 +70,9 @@ class Connection {
       socket.setNoDelay(true).setKeepAlive(true, limits.PING_PATIENCE_MS);
       this.#alarm.set(now() + (servers.count > 1 ? limits.GREETING_MS : limits.PING_PATIENCE_MS));
     });
-    socket.on(credentials ? 'secureConnect' : 'connect', () => this.write({ op: 'P', id: wire.PROBE, text: '' }));
+    socket.on(credentials ? 'secureConnect' : 'connect', () => {
+      socket.write(Buffer.concat([wire.PROBE_3, wire.PROBE].map((id) => wire.encode({ op: 'P', id, text: '' }))));
+    });
     socket.on('data', (bytes) => this.#read(bytes));
     socket.on('end', () => this.fail(faults.unreachable(`${this.label} closed the connection`)));
     socket.on('error', (error) => this.fail('authorizationError' in socket && socket.authorizationError
@@ -79,11 +86,16 @@ class Connection {
 
   /** Takes a request for the next flush(). @param {Request} request @param {number} time now */
   put(request, time) {
-    const frame = request.render(time);
+    const frame = request.render(time, this.#level);
+    request.frame = frame;
     request.connection = this;
     request.sentAt = time;
     if (!this.modern && 'SLW'.includes(frame.op)) {
       request.settle({ fault: faults.tooOld(this.label) });
+      return;
+    }
+    if ('AS'.includes(frame.op) && this.#pool.hasConflict()) {
+      request.settle({ fault: faults.HELD_BACK });
       return;
     }
     if (this.awaited.size === 0) this.#quietSince = time;
@@ -109,6 +121,16 @@ class Connection {
     if (this.#pingedAt > this.#quietSince) return;
     this.#pingedAt = now();
     this.write({ op: 'P', id: PING, text: '' });
+  }
+
+  /** Pings, or closes the connection if a ping has been unanswered for so long. @param {number} patience */
+  challenge(patience) {
+    if (this.#pingedAt <= this.heardAt) {
+      this.#pingedAt = now();
+      this.write({ op: 'P', id: PING, text: '' });
+    } else if (now() >= this.#pingedAt + patience) {
+      this.fail(faults.silent(this.label));
+    }
   }
 
   /** Nobody waits for this request any more. A late answer still settles it. @param {Request} request */
@@ -200,22 +222,51 @@ class Connection {
     } else if (frame.op === 'I') {
       const changed = this.ready !== (frame.ready !== 0);
       this.modern = true;
+      this.#level = frame.level;
       this.ready = frame.ready !== 0;
       if (changed && this.state === 'open') this.#announce();
-    } else if (frame.op === 'P' && frame.id === wire.PROBE && !this.greeted) {
-      this.state = 'open';
-      this.greeted = true;
-      this.#alarm.set(now() + limits.PING_AFTER_MS);
-      if (this.modern && this.#pool.name) this.write({ op: 'I', text: this.#pool.name });
-      this.#announce();
+    } else if (frame.op === 'D') {
+      this.instance = frame.id;
+      this.#pool.onInstance();
+    } else if (frame.op === 'P' && !this.greeted && [wire.PROBE, wire.PROBE_3].includes(frame.id)) {
+      if (frame.id === wire.PROBE) this.#takePong();
+    } else if (this.#inquiry && wire.answers(frame, this.#inquiry)) {
+      this.#takeReason(frame, this.#inquiry);
     } else if (frame.op !== 'P' || frame.id !== PING) {
       this.#match(frame);
     }
   }
 
-  #announce() {
+  #takePong() {
+    const key = !this.ready && this.#level >= 3 ? this.#pool.queuedKey() : '';
+    if (key) {
+      this.#inquiry = { op: 'X', text: key, id: 0n, lease: 0 };
+      this.write(this.#inquiry);
+    } else {
+      this.#open();
+      this.#announce();
+    }
+  }
+
+  /** @param {wire.Answer} answer @param {wire.Frame} inquiry */
+  #takeReason(answer, inquiry) {
+    const fault = answer.op === 'F' ? faults.ofReason(answer.reason, inquiry, this.label, this.#identity) : undefined;
+    this.#inquiry = undefined;
+    this.#open();
+    if (!this.ready && (fault?.quarantined || !fault?.leaderless)) this.#pool.onQuarantine(this);
+    this.#announce(fault?.quarantined ? fault : undefined);
+  }
+
+  #open() {
+    this.state = 'open';
+    this.greeted = true;
+    this.#alarm.set(now() + limits.PING_AFTER_MS);
+    if (this.modern && this.#pool.name) this.write({ op: 'I', text: this.#pool.name });
+  }
+
+  #announce(obstacle = faults.noLeader(this.label)) {
     if (this.ready) this.#pool.onReady(this);
-    else this.#pool.onFault(this, faults.noLeader(this.label));
+    else this.#pool.onFault(this, obstacle);
   }
 
   /** @param {wire.Answer} answer */

@@ -9,6 +9,7 @@ const { ClosedError, DeniedError, InvalidError, TlsError, UnavailableError } = r
  * @property {string} text
  * @property {'again' | 'elsewhere' | 'never'} retry until the deadline, once at each server, or not at all
  * @property {boolean} [leaderless] the server lives, but can't decide
+ * @property {boolean} [quarantined] the cluster accepts only releases
  * @property {boolean} [unsent] it never left, although it had a connection
  * @property {unknown} [cause]
  */
@@ -38,6 +39,17 @@ const noLeader = (server) => ({ ...unreachable(`${server} has no leader`), leade
 const stopping = (server) => ({ ...unreachable(`${server} is stopping`), leaderless: true });
 
 /** @type {(server: string) => Fault} */
+const quarantine = (server) => ({
+  ...unreachable(`the cluster at ${server} is in quarantine: `
+    + 'locks granted before its restore or restart may still be held'),
+  leaderless: true,
+  quarantined: true,
+});
+
+/** @type {Fault} an acquire was not sent: see instances.js */
+const HELD_BACK = { ...unreachable('the connections lead to two cluster instances'), unsent: true };
+
+/** @type {(server: string) => Fault} */
 const tooOld = (server) => ({
   type: InvalidError,
   retry: 'elsewhere',
@@ -58,7 +70,7 @@ function ofReason(reason, { op, text }, server, identity) {
     case 3: return final(InvalidError, `the cluster of ${server} can't do this until its level is raised`);
     case 4: return noLeader(server);
     case 5: return stopping(server);
-    case 6: return refused(`${server} is in quarantine after its start`);
+    case 6: return op === 'W' ? refused(quarantine(server).text) : quarantine(server);
     default: return refused(`${server} refused it for reason ${reason}`);
   }
 }
@@ -94,4 +106,4 @@ function ofSocket(error, server) {
   return unreachable(`${what} ${server} (${error.code ?? error.message})`, error);
 }
 
-module.exports = { CLOSED, unreachable, insecure, silent, noLeader, tooOld, ofReason, ofError, ofSocket };
+module.exports = { CLOSED, HELD_BACK, unreachable, insecure, silent, noLeader, tooOld, ofReason, ofError, ofSocket };

@@ -29,6 +29,8 @@ module.exports = {
   /** A server that owes answers is pinged after this silence, and left if it stays silent. */
   PING_AFTER_MS: 2000,
   PING_PATIENCE_MS: 5000,
+  /** For a connection to prove that it is live, when connections lead to two cluster instances. */
+  INSTANCE_CHECK_MS: 2000,
   /** A spare connection is closed after this time. */
   IDLE_MS: 10_000,
   /** After this time without a look at the sockets, they may have been closed unnoticed. */

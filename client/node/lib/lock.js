@@ -5,11 +5,10 @@
 'use strict';
 
 const { checkLease, checkOptions } = require('./arguments');
-const { ask, errorOf, release } = require('./ask');
+const { errorOf, release, renew, strayError } = require('./ask');
 const { InvalidError, LostError } = require('./errors');
 const { LEASE_SHARE, RENEW_MAX_MS, RENEW_RETRY_MAX_MS, TRANSPORT_MS, WAKE_MS } = require('./limits');
 const { Alarm, now, onAbort } = require('./time');
-const { renewFrame } = require('./wire');
 
 /** @type {typeof Symbol.asyncDispose} before Node.js 18.18, the symbol that compilers fall back on */
 const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
@@ -50,15 +49,15 @@ class Lock {
   /**
    * @param {import('./pool').Pool} pool
    * @param {{key: string, lease: number, renew: boolean}} terms
-   * @param {{token: bigint, sentAt: number, doubt: boolean}} grant
+   * @param {{token: bigint, sentAt: number, stray: boolean}} grant
    */
-  constructor(pool, { key, lease, renew }, { token, sentAt, doubt }) {
+  constructor(pool, { key, lease, renew: renews }, { token, sentAt, stray }) {
     this.key = key;
     this.token = token;
     this.#pool = pool;
     this.#lease = lease;
-    this.#renews = renew;
-    if (doubt) this.#strayLease = lease;
+    this.#renews = renews;
+    if (stray) this.#strayLease = lease;
     this.#forgetClient = onAbort(pool.closing, () => this.#lose('the client was closed', { certain: false }));
     this.#countFrom(sentAt);
     this.#schedule();
@@ -96,9 +95,10 @@ class Lock {
     const lease = options.lease === undefined ? undefined : checkLease(options.lease);
     while (this.#renewal) await this.#renewal.done;
     this.check();
-    const result = await this.#renewFor(lease ?? this.#lease);
+    const result = await this.#renewFor(lease ?? this.#lease, { shorten: true });
     this.check();
     if (result.fault) throw errorOf(this.key, 'renewed', result);
+    if (this.#strayLease < this.#lease) throw strayError(this.key, 'was renewed, but for how long is unknown');
   }
 
   async release() {
@@ -114,6 +114,7 @@ class Lock {
   async detach() {
     while (this.#renewal) await this.#renewal.done; // it must not arrive after one of the next holder
     this.check();
+    if (this.#strayLease < Infinity) throw strayError(this.key, 'was not detached'); // the next holder would not know
     this.#end();
     this.#detached = true;
     return this.token;
@@ -198,16 +199,17 @@ class Lock {
   }
 
   /** @param {number} lease */
-  #renewFor(lease) {
+  #renewFor(lease, { shorten = false } = {}) {
     const before = this.#endsAt;
     this.#endsAt = Math.min(before, endOfLease(now(), lease)); // a shorter lease may count before we hear of it
-    const frame = renewFrame(this.key, this.token, this.#capped && lease === this.#lease ? 0 : lease);
+    const capped = this.#capped && lease === this.#lease;
+    const renewal = { key: this.key, token: this.token, lease, shorten, capped };
     const deadline = Math.min(now() + TRANSPORT_MS, this.#endsAt);
     const stop = new AbortController();
-    const done = ask(this.#pool, frame, { deadline, signals: [stop.signal] }).then((result) => {
+    const done = renew(this.#pool, renewal, { deadline, signals: [stop.signal] }).then((result) => {
       this.#renewal = undefined;
       this.#fault = result.fault;
-      if (result.fault && !result.doubt) this.#endsAt = before;
+      if (result.fault && !result.stray) this.#endsAt = before;
       if (this.held) this.#renewed(lease, result);
       this.#schedule();
       return result;
@@ -219,8 +221,8 @@ class Lock {
 
   /** @param {number} lease @param {import('./ask').Result} result */
   #renewed(lease, result) {
-    if (result.doubt) this.#strayLease = Math.min(this.#strayLease, lease);
-    if (!result.fault && result.answer.op === 'K') {
+    if (result.stray) this.#strayLease = Math.min(this.#strayLease, lease);
+    if (!result.fault && result.answer.op !== 'N') {
       this.#lease = lease;
       this.#countFrom(result.sentAt);
     } else if (result.answer) {

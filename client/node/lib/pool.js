@@ -7,6 +7,7 @@
 const { Connection } = require('./connection');
 const { TlsError } = require('./errors');
 const faults = require('./faults');
+const { conflict } = require('./instances');
 const limits = require('./limits');
 const { Servers } = require('./servers');
 const { Alarm, now, onAbort } = require('./time');
@@ -27,6 +28,7 @@ class Pool {
   #heardAt = 0;
   #closer = new AbortController();
   #closed = false;
+  #mayConflict = false;
   /** @type {Set<Promise<unknown>>} */ #underWay = new Set();
 
   /**
@@ -84,7 +86,7 @@ class Pool {
       this.#closed = true;
       this.#alarm.clear();
       this.#refuse(this.#quick, faults.CLOSED);
-      for (const connection of this.#connections()) connection.close(faults.CLOSED);
+      for (const connection of this.connections()) connection.close(faults.CLOSED);
     };
     const patience = setTimeout(end, limits.CLOSE_MS);
     this.#closer.abort();
@@ -93,7 +95,40 @@ class Pool {
     end();
   }
 
+  connections() {
+    return this.#lanes.flatMap((lane) => [...lane.connections]);
+  }
+
+  /** Whether the connections lead to two cluster instances. */
+  hasConflict() {
+    this.#mayConflict &&= conflict(this.connections()) !== undefined;
+    return this.#mayConflict;
+  }
+
+  /** The key of some queued request; empty if there is none. */
+  queuedKey() {
+    const time = now();
+    const queued = this.#lanes.flatMap(({ queue }) => [...queue]);
+    return queued.map((request) => request.render(time, 0).text).find(Boolean) ?? '';
+  }
+
   // ---- What connections report.
+
+  onInstance() {
+    this.#mayConflict = true;
+  }
+
+  /** Its server is not ready, but may accept releases. @param {Connection} connection */
+  onQuarantine(connection) {
+    const { queue } = this.#quick;
+    const time = now();
+    for (const request of queue) {
+      if (time >= request.deadline || request.render(time, 0).op !== 'R') continue;
+      queue.delete(request);
+      connection.put(request, time);
+    }
+    connection.flush();
+  }
 
   /** @param {Connection} connection */
   onReady(connection) {
@@ -144,14 +179,10 @@ class Pool {
 
   // ---- Acting.
 
-  #connections() {
-    return this.#lanes.flatMap((lane) => [...lane.connections]);
-  }
-
   /** Only connections to the current server stay in use; but a wrong new certificate must not cost those that work. */
   #moved() {
     const { current, proven } = this.servers;
-    for (const connection of this.#connections()) {
+    for (const connection of this.connections()) {
       const { usable, server } = connection;
       if (usable && server !== current && (proven || server.fault?.type !== TlsError)) connection.retire();
     }

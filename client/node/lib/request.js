@@ -18,12 +18,13 @@ class Request {
   /** @type {import('./connection').Connection | undefined} set as soon as a byte may have left */ connection;
   /** @type {Outcome | undefined} */ outcome;
   /** @type {(() => void) | undefined} */ onSettled;
+  /** @type {Frame | undefined} as it was sent */ frame;
   sentAt = 0;
   /** How many failures the pool had seen when this was queued. */
   since = 0;
 
   /**
-   * @param {(now: number) => Frame} render called just before sending, and never from the deadline on
+   * @param {(now: number, level: number) => Frame} render makes the frame for a server at that level; no side effects
    * @param {number} deadline
    * @param {'wait' | 'once' | 'insist'} kind 'wait' goes over connections for waits;
    *   'once' is over when each server was tried, while the others look for one until their deadline

@@ -104,7 +104,8 @@ class Servers {
   /** The fault that explains best why nothing can be sent. */
   explain() {
     const known = this.#all.flatMap(({ fault }) => fault ?? []);
-    const best = known.find((fault) => fault.leaderless) ?? known.find((fault) => fault.type === TlsError) ?? known[0];
+    const best = known.find((fault) => fault.quarantined) ?? known.find((fault) => fault.leaderless)
+      ?? known.find((fault) => fault.type === TlsError) ?? known[0];
     if (!best) return faults.silent(this.current.endpoint.label);
     return this.allRefuseTls() ? best : faults.unreachable(best.text, best.cause);
   }

@@ -5,6 +5,7 @@ const { TEXT_MAX } = require('./limits');
 
 const LF = 0x0a;
 const PROBE = 0x6c6f717565743f32n; // "loquet?2"
+const PROBE_3 = 0x6c6f717565743f33n; // "loquet?3"
 
 /**
  * `id` is what ties an answer to its request: an owner, a token, a nonce or an index.
@@ -13,10 +14,11 @@ const PROBE = 0x6c6f717565743f32n; // "loquet?2"
  * @typedef {{op: 'W', id: bigint, text: string, holders: number, limit: number, waiters: number,
  *   held: bigint, left: number, name: string}} WhoAnswer
  * @typedef {{op: 'A', id: bigint, text: string, token: bigint}
- *   | {op: 'T' | 'B' | 'R' | 'N' | 'K' | 'P', id: bigint, text: string}
+ *   | {op: 'T' | 'B' | 'R' | 'N' | 'K' | 'X' | 'P', id: bigint, text: string}
  *   | {op: 'F', id: bigint, text: string, failed: number, reason: number}
  *   | WhoAnswer} Answer
- * @typedef {{op: 'E', text: string, code: number} | {op: 'I', text: string, level: number, ready: number}} Notice
+ * @typedef {{op: 'E', text: string, code: number} | {op: 'I', text: string, level: number, ready: number}
+ *   | {op: 'D', text: string, id: bigint}} Notice
  */
 
 /** @param {Record<string, Record<string, number>>} table for each op, its fields and their sizes in bytes */
@@ -32,6 +34,7 @@ const REQUESTS = layouts({
   S: { wait: 4, lease: 4, limit: 2, id: 8 },
   K: { lease: 1, id: 8 },
   L: { lease: 4, id: 8 },
+  X: { lease: 4, id: 8 },
   R: { id: 8 },
   C: { id: 8 },
   P: { id: 8 },
@@ -46,6 +49,8 @@ const ANSWERS = layouts({
   R: { id: 8 },
   N: { id: 8 },
   K: { id: 8 },
+  X: { id: 8 },
+  D: { id: 8 },
   P: { id: 8 },
   E: { code: 1 },
   I: { level: 1, ready: 1 },
@@ -94,10 +99,11 @@ function decode(bytes, start) {
   }
 
   const end = bytes.indexOf(LF, at);
-  if ((end < 0 ? bytes.length : end) - at > (op === 'P' ? 0 : TEXT_MAX)) return { garbage: 'a frame that is too long' };
+  const most = 'PD'.includes(op) ? 0 : TEXT_MAX;
+  if ((end < 0 ? bytes.length : end) - at > most) return { garbage: 'a frame that is too long' };
   if (end < 0) return undefined;
   frame.text = bytes.toString('utf8', at, end);
-  if (!'PEI'.includes(op)) {
+  if (!'PEID'.includes(op)) {
     if (end === at) return { garbage: 'an empty key' };
     const mended = frame.text.includes('\ufffd') && !Buffer.from(frame.text).equals(bytes.subarray(at, end));
     if (mended) return { garbage: 'a key that is not UTF-8' };
@@ -106,7 +112,7 @@ function decode(bytes, start) {
 }
 
 /** @type {Record<string, string>} for each request, the answers that it may get besides F */
-const ANSWERED_BY = { A: 'ATB', S: 'ATB', R: 'RN', K: 'KN', L: 'KN', P: 'P', W: 'W' };
+const ANSWERED_BY = { A: 'ATB', S: 'ATB', R: 'RN', K: 'KN', L: 'KN', X: 'KXN', P: 'P', W: 'W' };
 
 /** @param {Answer} answer @param {Frame} request of the same id */
 function answers(answer, request) {
@@ -131,4 +137,4 @@ function renewFrame(text, id, lease) {
   return fitsByte(lease) ? { op: 'K', text, id, lease: lease / 1000 } : { op: 'L', text, id, lease };
 }
 
-module.exports = { PROBE, encode, decode, answers, acquireFrame, renewFrame };
+module.exports = { PROBE, PROBE_3, encode, decode, answers, acquireFrame, renewFrame };

@@ -3,6 +3,7 @@
 
 const assert = require('node:assert/strict');
 const dns = require('node:dns');
+const { once } = require('node:events');
 const net = require('node:net');
 const test = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
@@ -111,6 +112,23 @@ test('a release in a finally leaves a detached lock to its next holder', async (
   const lock = await client.acquire('k');
   const next = await client.adopt('k', await lock.detach());
   assert.deepEqual([await lock.release(), await next.release()], [false, true]);
+});
+
+test('a lock with an unanswered renewal is not handed on', async (t) => {
+  let renewals = 0;
+  const oldServer = net.createServer((socket) => socket.on('error', () => {}).on('data', (bytes) => {
+    const op = String.fromCharCode(bytes[0]);
+    if (op === 'A') socket.write(Buffer.concat([Buffer.from('A12345678'), bytes.subarray(3)]));
+    else if (op !== 'K') socket.write(bytes); // the answers to P and R look like the requests
+    else if (renewals++ === 0) socket.destroy();
+    else socket.write(Buffer.concat([Buffer.from('K'), bytes.subarray(2)]));
+  }));
+  await once(oldServer.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => oldServer.close());
+  const lock = await open(t, { endpoints: `127.0.0.1:${oldServer.address().port}` }).acquire('k');
+  await lock.renew();
+  await assert.rejects(lock.detach(), { code: 'LOQUET_UNKNOWN', message: /not detached/ });
+  assert.deepEqual([lock.held, await lock.release()], [true, true]);
 });
 
 test('an outage is no null, and a release in it no failure of the work', async (t) => {

@@ -6,7 +6,9 @@ const test = require('node:test');
 const { decode, encode } = require('../lib/wire');
 const { ROOT } = require('./helpers');
 
-const NAMES = { owner: 'id', nonce: 'id', number: 'id', index: 'id', key: 'text', wait_ms: 'wait', lease_ms: 'lease' };
+const NAMES = {
+  owner: 'id', nonce: 'id', number: 'id', index: 'id', instance: 'id', key: 'text', wait_ms: 'wait', lease_ms: 'lease',
+};
 const GARBAGE = { 1: /unknown op/, 2: /empty key/, 3: /too long/, 4: /UTF-8/ };
 
 function ours(golden) {
@@ -29,7 +31,7 @@ function expect({ name, hex, frame, error }, bytes, at) {
   return found?.end;
 }
 
-for (const suffix of ['', '_probe', '_shared']) {
+for (const suffix of ['', '_probe', '_shared', '_level_3']) {
   test(`requests${suffix}.json`, () => {
     const vectors = require(`${ROOT}/tests/golden/requests${suffix}.json`).vectors.filter(({ frame }) => frame);
     assert.ok(vectors.length > 0);

@@ -6,11 +6,12 @@ import unittest
 from loquet import _wire as wire
 from page import ROOT
 
-ORDER = "failed reason number code level ready wait wait_ms lease lease_ms index holders limit waiters held left token owner nonce".split()
+ORDER = ("failed reason number code level ready wait wait_ms lease lease_ms index holders limit waiters held left token owner nonce "
+         "instance").split()
 
 
 def files(kind):
-    return [json.loads((ROOT / f"tests/golden/{kind}{part}.json").read_bytes()) for part in ("", "_probe", "_shared")]
+    return [json.loads((ROOT / f"tests/golden/{kind}{part}.json").read_bytes()) for part in ("", "_probe", "_shared", "_level_3")]
 
 
 def answer_of(frame):
@@ -24,7 +25,7 @@ def answer_of(frame):
 class Golden(unittest.TestCase):
     def test_requests(self):
         vectors = [each for file in files("requests") for each in file["vectors"] if "frame" in each]
-        self.assertEqual({each["frame"]["op"] for each in vectors}, set("ARKCPISLW"))
+        self.assertEqual({each["frame"]["op"] for each in vectors}, set("ARKCPISLWX"))
         for vector in vectors:
             op, numbers, key, _ = answer_of(vector["frame"])
             self.assertEqual(wire.encode(op, key, *numbers).hex(), vector["hex"], vector["name"])

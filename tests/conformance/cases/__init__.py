@@ -1,3 +1,3 @@
 """Importing this registers all cases in scene.CASES."""
 
-from . import cancelling, duties, failover, leases, lies, real, requests, tls  # noqa: F401
+from . import cancelling, duties, failover, instances, leases, lies, outages, real, renewals, requests, tls  # noqa: F401

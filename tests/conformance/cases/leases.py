@@ -171,7 +171,7 @@ async def open_renewal(s, lease):
     await counts_from(client, lock, renewal)
 
 
-@case("A short renewal whose answer never came may still be executed, behind a longer one")
+@case("A short renewal whose answer never came may still be executed, behind a longer one, which is therefore unknown")
 async def stray_renewal(s):
     client = await s.start(2)
     lock = await s.hold(client)
@@ -180,7 +180,10 @@ async def stray_renewal(s):
     s.serve("K")
     stray.conn.cut()
     await call.gives("ok")
-    await client.renew(lock, 200).gives("ok")
+    await client.renew(lock, 200).gives("unknown")
+    await client.renew(lock, 10).gives("ok")
+    await client.renew(lock, 200).gives("unknown")
+    await still_held(client, lock)
     need(await client.certain_until(lock) <= now() + 10, "it relies on the longer lease", Lie)
 
 

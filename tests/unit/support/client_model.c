@@ -29,7 +29,7 @@ struct call *call_of_owner(uint64_t owner)
     return model.by_owner[index];
 }
 
-static struct call *call_of_token(uint64_t token)
+struct call *call_of_token(uint64_t token)
 {
     uint64_t index = token - MODEL_TOKENS;
     return index >= 1 && index <= model.tokens ? model.by_token[index] : NULL;
@@ -67,7 +67,8 @@ static void say_frame(struct conn *conn, struct lq_frame frame, uint64_t *ordere
 
 void say(struct conn *conn, uint8_t op, const struct lq_frame *request, uint64_t token)
 {
-    bool ordered = op == LQ_OP_RELEASE || op == LQ_OP_RENEW || op == LQ_OP_NOT_HELD;
+    bool ordered =
+        op == LQ_OP_RELEASE || op == LQ_OP_RENEW || op == LQ_OP_NOT_HELD || op == LQ_OP_EXTEND_ONLY;
     struct lq_frame frame = {.op = op,
                              .owner = request->owner,
                              .token = token,
@@ -81,10 +82,15 @@ static bool is_unready(const struct conn *conn)
     return model.now_ms < model.unready_ms[conn->address];
 }
 
+static bool is_renewal(uint8_t op)
+{
+    return op == LQ_OP_RENEW || op == LQ_OP_EXTEND || op == LQ_OP_EXTEND_ONLY;
+}
+
 static void say_refused(struct conn *conn, uint8_t op, const struct lq_frame *request,
                         uint8_t reason)
 {
-    bool by_token = op == LQ_OP_RELEASE || op == LQ_OP_RENEW || op == LQ_OP_EXTEND;
+    bool by_token = op == LQ_OP_RELEASE || is_renewal(op);
     struct lq_frame frame = {.op = LQ_OP_FAILED,
                              .failed_op = op,
                              .code = reason,
@@ -99,15 +105,16 @@ static void say_refused(struct conn *conn, uint8_t op, const struct lq_frame *re
 /* F, about a request that came, or waits. */
 static void say_undone(struct conn *conn, uint8_t op, const struct lq_frame *request)
 {
-    static const uint8_t reasons[] = {LQ_REASON_NO_LEADER, LQ_REASON_STOPPING, UNKNOWN_REASON};
+    static const uint8_t reasons[] = {LQ_REASON_NO_LEADER, LQ_REASON_STOPPING, LQ_REASON_QUARANTINE,
+                                      UNKNOWN_REASON};
 
-    say_refused(conn, op, request, reasons[is_unready(conn) ? below(chance(9) ? 3 : 2) : 2]);
+    say_refused(conn, op, request, reasons[is_unready(conn) ? below(chance(9) ? 4 : 3) : 3]);
 }
 
 static void say_news(struct conn *conn)
 {
     struct lq_frame frame = {.op = LQ_OP_INFO,
-                             .level = model.level,
+                             .level = model.level < 3 || conn->probed_3 ? model.level : 2,
                              .ready = !is_unready(conn),
                              .key = (const uint8_t *)""};
     say_frame(conn, frame, &conn->news_ms);
@@ -210,10 +217,12 @@ static bool is_awaited(size_t key)
 /* Whether the request is beyond what the cluster can do; then this was said. */
 static bool is_beyond(struct conn *conn, const struct lq_frame *frame)
 {
-    bool is_new = frame->op == LQ_OP_SHARE || frame->op == LQ_OP_EXTEND || frame->op == LQ_OP_WHO;
+    bool is_new = frame->op == LQ_OP_SHARE || frame->op == LQ_OP_EXTEND || frame->op == LQ_OP_WHO ||
+                  frame->op == LQ_OP_EXTEND_ONLY;
     uint8_t reason = model.level < 2 ? LQ_REASON_LEVEL : LQ_REASON_RANGE;
 
     MUST(!is_new || !model.is_old[conn->address], "a frame that the server does not know");
+    MUST(frame->op != LQ_OP_EXTEND_ONLY || conn->probed_3, "X below level 3");
     if (is_new && (model.level < 2 || frame->lease_ms > MODEL_LEASE_MAX)) {
         say_refused(conn, frame->op, frame, reason);
         return true;
@@ -258,17 +267,45 @@ static void serve_acquire(int index, const struct lq_frame *frame)
     }
 }
 
+static void serve_renewal(int index, const struct lq_frame *frame)
+{
+    if (delay_renewal(frame)) {
+        model.conns[index].broken = true; /* serve_pipe ends it */
+    } else {
+        say(&model.conns[index], execute_renewal(frame), frame, frame->token);
+    }
+}
+
+static void serve_ping(struct conn *conn, const struct lq_frame *frame)
+{
+    bool is_new = !model.is_old[conn->address];
+
+    if (frame->owner != LQ_PROBE_NONCE && frame->owner != LQ_PROBE_3_NONCE) {
+        say(conn, LQ_OP_PING, frame, 0);
+        return;
+    }
+    if (is_new && frame->owner == LQ_PROBE_3_NONCE && model.level >= 3) {
+        conn->probed_3 = true;
+        say_frame(conn, (struct lq_frame){.op = LQ_OP_INSTANCE, .owner = MODEL_INSTANCE},
+                  &conn->news_ms);
+    }
+    conn->probed = is_new && (conn->probed_3 || frame->owner == LQ_PROBE_NONCE);
+    if (conn->probed) {
+        say_news(conn);
+    }
+    say_frame(conn, (struct lq_frame){.op = LQ_OP_PING, .owner = frame->owner}, &conn->news_ms);
+}
+
 void serve(int index, const struct lq_frame *frame)
 {
     struct conn *conn = &model.conns[index];
     struct call *call = call_of_token(frame->token), *waiter;
     bool held = call != NULL && is_held(call);
 
-    if (is_beyond(conn, frame)) {
+    if (conn->broken || is_beyond(conn, frame)) {
         return;
     }
-    if ((frame->op == LQ_OP_RELEASE || frame->op == LQ_OP_RENEW || frame->op == LQ_OP_EXTEND ||
-         frame->op == LQ_OP_WHO) &&
+    if ((frame->op == LQ_OP_RELEASE || is_renewal(frame->op) || frame->op == LQ_OP_WHO) &&
         conn->probed && (is_unready(conn) || is_odd())) {
         say_undone(conn, frame->op, frame);
         return;
@@ -287,11 +324,8 @@ void serve(int index, const struct lq_frame *frame)
         break;
     case LQ_OP_RENEW:
     case LQ_OP_EXTEND:
-        if (held) {
-            call->length_ms = frame->op == LQ_OP_RENEW ? frame->lease_s * 1000U : frame->lease_ms;
-            call->ends_ms = model.now_ms + call->length_ms;
-        }
-        say(conn, held ? LQ_OP_RENEW : LQ_OP_NOT_HELD, frame, frame->token);
+    case LQ_OP_EXTEND_ONLY:
+        serve_renewal(index, frame);
         break;
     case LQ_OP_CANCEL:
         waiter = call_of_owner(frame->owner);
@@ -301,16 +335,7 @@ void serve(int index, const struct lq_frame *frame)
         }
         break;
     case LQ_OP_PING:
-        if (frame->owner == LQ_PROBE_NONCE) {
-            conn->probed = !model.is_old[conn->address];
-            if (conn->probed) {
-                say_news(conn);
-            }
-            say_frame(conn, (struct lq_frame){.op = LQ_OP_PING, .owner = frame->owner},
-                      &conn->news_ms);
-        } else {
-            say(conn, LQ_OP_PING, frame, 0);
-        }
+        serve_ping(conn, frame);
         break;
     case LQ_OP_INFO:
         MUST(!model.is_old[conn->address], "a name for a server that takes none");
@@ -321,7 +346,6 @@ void serve(int index, const struct lq_frame *frame)
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
     case LQ_OP_NOT_HELD:
-    case LQ_OP_EXTEND_ONLY:
     case LQ_OP_INSTANCE:
     case LQ_OP_ERROR:
     case LQ_OP_FAILED:
@@ -351,6 +375,9 @@ void serve_pipe(int index)
     }
     memmove(conn->pipe, conn->pipe + at, conn->pipe_len - at);
     conn->pipe_len -= at;
+    if (conn->broken) {
+        end_conn(index);
+    }
 }
 
 void end_conn(int index)
@@ -445,6 +472,7 @@ static void change_leaders(void)
 void serve_all(void)
 {
     change_leaders();
+    execute_delayed();
     for (int i = 0; i < model.n_conns; i++) {
         struct conn *conn = &model.conns[i];
         bool awake = model.now_ms >= model.frozen_ms[conn->address];

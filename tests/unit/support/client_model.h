@@ -23,6 +23,8 @@
 #define MODEL_CONNS     64
 #define MODEL_ANSWERS   128
 #define MODEL_ADDRESSES 3
+#define MODEL_DELAYED   16
+#define MODEL_INSTANCE  77
 #define MODEL_OWNERS    UINT64_C(0x5000000000000000)
 #define MODEL_ATTEMPTS  16384
 #define UNKNOWN_REASON  99 /* of an F */
@@ -51,6 +53,10 @@ struct call {
     bool cancel;               /* a byte of a C for it was */
     int wire_conn;             /* where */
     uint64_t wire_number;
+    bool is_renewing;    /* a renewal of this grant is under way */
+    bool has_stray;      /* a K or L of this grant was held up */
+    uint32_t stray_ms;   /* the shortest renewal of this grant that its caller has to allow for */
+    uint64_t claimed_ms; /* until when its caller may rely on it */
 
     size_t key;
     uint8_t op; /* A or S */
@@ -66,6 +72,12 @@ struct call {
     uint64_t delivered_end; /* the end of A or F, in all that arrived on its connection */
 };
 
+/* A renewal that is held up in the network after its connection has ended. */
+struct delayed {
+    struct lq_frame frame;
+    uint64_t due_ms;
+};
+
 struct model_answer {
     struct lq_frame frame;
     uint64_t due_ms;
@@ -78,6 +90,7 @@ struct conn {
     bool open;         /* not merely being dialled */
     bool broken;       /* by its server; the client notices at its next turn */
     bool probed;       /* the server says I and F on it */
+    bool probed_3;     /* and D, and levels above 2 */
     bool unready;      /* the client was told so last */
     bool greeted;      /* the first P was answered */
     bool informed;     /* the client was told I ahead of the first P */
@@ -105,6 +118,7 @@ struct model {
     bool calm;             /* no faults in this round */
     bool is_secure;        /* connections are dialled as over TLS */
     bool steady;           /* no server loses its leader, either */
+    bool is_renewing;      /* holders renew often before they release */
     bool is_named;         /* the client has a name */
     uint8_t level;         /* of the cluster */
     size_t n_outages;      /* of a server that loses its leader */
@@ -121,6 +135,8 @@ struct model {
     size_t n_calls;
     struct conn conns[MODEL_CONNS];
     int n_conns;
+    struct delayed delayed[MODEL_DELAYED];
+    size_t n_delayed;
     uint64_t turns, numbers;
     uint64_t tokens;
     struct call *by_token[MODEL_CALLS + 1];
@@ -138,6 +154,9 @@ void fault(uint64_t ms);
 
 /* The acquire that was sent with this owner. */
 struct call *call_of_owner(uint64_t owner);
+
+/* The acquire that was granted this token; NULL: none. */
+struct call *call_of_token(uint64_t token);
 
 bool is_held(const struct call *call);
 
@@ -158,6 +177,20 @@ void serve_pipe(int index);
 
 /* The server sees the end of a connection. */
 void end_conn(int index);
+
+/* ---- Renewals (client_renewals.c). */
+
+/* Executes a K, L or X, and returns the op of its answer. */
+uint8_t execute_renewal(const struct lq_frame *frame);
+
+/* Now and then holds a renewal up, to be executed seconds later. Returns whether it did. */
+bool delay_renewal(const struct lq_frame *frame);
+
+void execute_delayed(void);
+
+/* The caller begins a renewal of a grant, and gets its outcome. */
+void begin_renewal(struct call *grant, uint32_t lease_ms);
+void check_renewal(const struct call *call, const struct lq_ask_outcome *outcome);
 
 /* ---- Leaders that are lost and found. */
 

@@ -182,7 +182,8 @@ void inform(struct lq_channel *channel, bool ready, uint64_t now_ms)
 
 void refuse(struct lq_channel *channel, struct lq_frame request, uint8_t reason, uint64_t now_ms)
 {
-    bool by_token = request.op == 'R' || request.op == 'K' || request.op == 'L';
+    bool by_token =
+        request.op == 'R' || request.op == 'K' || request.op == 'L' || request.op == 'X';
     struct lq_frame frame = {.op = LQ_OP_FAILED,
                              .failed_op = request.op,
                              .code = reason,
@@ -196,12 +197,35 @@ void refuse(struct lq_channel *channel, struct lq_frame request, uint8_t reason,
 
 /* ---- Common beginnings and ends. */
 
+struct lq_frame probes_written(struct lq_channel *channel, uint64_t now_ms)
+{
+    struct lq_frame first = written(channel, now_ms), second = written(channel, now_ms);
+
+    ck_assert(first.op == 'P' && first.owner == LQ_PROBE_3_NONCE);
+    ck_assert(second.op == 'P' && second.owner == LQ_PROBE_NONCE);
+    return second;
+}
+
+struct lq_channel *connect_level_3(uint64_t instance, bool ready, uint64_t now_ms)
+{
+    struct lq_channel *channel = dial(now_ms);
+    struct lq_frame info = {
+        .op = LQ_OP_INFO, .level = 3, .ready = ready, .key = (const uint8_t *)""};
+    struct lq_frame probe;
+
+    lq_core_connected(core, channel, now_ms);
+    probe = probes_written(channel, now_ms);
+    answer_frame(channel, &(struct lq_frame){.op = LQ_OP_INSTANCE, .owner = instance}, now_ms);
+    answer_frame(channel, &info, now_ms);
+    answer_frame(channel, &(struct lq_frame){.op = LQ_OP_PING, .owner = LQ_PROBE_3_NONCE}, now_ms);
+    answer_frame(channel, &info, now_ms);
+    answer(channel, probe, 'P', now_ms);
+    return channel;
+}
+
 void greet(struct lq_channel *channel, uint64_t now_ms)
 {
-    struct lq_frame ping = written(channel, now_ms);
-    ck_assert_int_eq(ping.op, 'P');
-    ck_assert_uint_eq(ping.owner, LQ_PROBE_NONCE);
-    answer(channel, ping, 'P', now_ms);
+    answer(channel, probes_written(channel, now_ms), 'P', now_ms);
 }
 
 struct lq_channel *connect_now(uint64_t now_ms)

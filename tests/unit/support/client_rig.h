@@ -72,6 +72,12 @@ void refuse(struct lq_channel *channel, struct lq_frame request, uint8_t reason,
 
 /* ---- Common beginnings and ends. */
 
+/* Writes the two probes of a new connection, and returns the last. */
+struct lq_frame probes_written(struct lq_channel *channel, uint64_t now_ms);
+
+/* Dials, and answers the probes as a server at level 3 does. */
+struct lq_channel *connect_level_3(uint64_t instance, bool ready, uint64_t now_ms);
+
 /* Answers the greeting of a new connection, as a server does that knows no I. */
 void greet(struct lq_channel *channel, uint64_t now_ms);
 

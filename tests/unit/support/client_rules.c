@@ -166,12 +166,14 @@ void check_acquire_outcome(struct call *call, const struct lq_ask_outcome *outco
 
 void check_other_outcome(const struct call *call, const struct lq_ask_outcome *outcome)
 {
+    if (call->order.goal == LQ_GOAL_RENEW) {
+        check_renewal(call, outcome);
+    }
     switch (outcome->result) {
     case LOQUET_RELEASED:
         LQ_HOT_ASSERT(call->of->released);
         break;
     case LOQUET_RENEWED:
-        LQ_HOT_ASSERT(call->of->ends_ms >= outcome->ends_ms);
         break;
     case LOQUET_NOT_HELD:
         LQ_HOT_ASSERT(!is_held(call->of));

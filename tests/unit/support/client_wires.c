@@ -102,7 +102,7 @@ static void note_delivery(struct conn *conn, const struct lq_frame *frame)
         conn->unready = frame->ready == 0;
         conn->informed |= !conn->greeted;
     } else if (frame->op == LQ_OP_PING) {
-        conn->greeted = true;
+        conn->greeted |= frame->owner != LQ_PROBE_3_NONCE;
     } else if (frame->op == LQ_OP_ERROR) {
         note_stop(conn);
     }

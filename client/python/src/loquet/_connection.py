@@ -15,6 +15,7 @@ from . import _wire as wire
 from ._clock import now
 from ._errors import Denied, Invalid, Unavailable, Unknown
 from ._holder import printable, quoted
+from ._instances import HELD_BACK, conflict
 from ._request import Fault, Patience, Request
 from ._servers import Address, Server
 from ._tls import refusal
@@ -22,8 +23,9 @@ from ._tls import refusal
 if TYPE_CHECKING:
     from ._pool import Pool
 
-_ANSWERS_TO = {"A": "AS", "T": "AS", "B": "AS", "R": "R", "K": "KL", "N": "RKL", "W": "W"}
-_REASONS = {wire.F_NO_LEADER: "has no leader", wire.F_STOPPING: "is stopping", wire.F_QUARANTINE: "is in quarantine after its start"}
+_ANSWERS_TO = {"A": "AS", "T": "AS", "B": "AS", "R": "R", "K": "KLX", "X": "X", "N": "RKLX", "W": "W"}
+_REASONS = {wire.F_NO_LEADER: "has no leader", wire.F_STOPPING: "is stopping",
+            wire.F_QUARANTINE: "says that the cluster is in quarantine: locks granted before its restore or restart may still be held"}
 _ENDS = {wire.E_STOPPING: "is stopping", wire.E_NO_LEADER: "has no leader",
          wire.E_CERTIFICATE: "no longer accepts the certificate of this connection"}
 # A host that vanished is noticed within 15 s.
@@ -48,6 +50,10 @@ class Connection(asyncio.Protocol):
         self._identity: str | None = None
         self._pinged_at = math.inf
         self.heard_at = now()  # or since when an answer is expected
+        self.received_at = -math.inf
+        self.instance = 0  # the id of its cluster; 0: none, or not known
+        self._level = 0
+        self._inquiring = False  # the greeting waits for the reason why the server is not ready
         self.load = 0  # requests that were sent and are waited for
         self.greeted = False
         self.modern = False  # the server answered the probe with I, so it knows F, S, L and W
@@ -98,7 +104,7 @@ class Connection(asyncio.Protocol):
         if self.closed:
             self._transport.abort()
         else:
-            self.write(wire.encode("P", b"", wire.PROBE))
+            self.write(wire.encode("P", b"", wire.PROBE_3) + wire.encode("P", b"", wire.PROBE))
 
     def eof_received(self) -> None:
         self.connection_lost(None)
@@ -159,7 +165,11 @@ class Connection(asyncio.Protocol):
         elif request.op in "SLW" and not self.modern:
             request.fail(Fault(Invalid, self.says("is too old for this: limits, holders, leases with fractions of a second "
                                                   "and times above 255 s need 0.2.0")))
+        elif request.op in "AS" and self._pool.may_conflict and conflict(self._pool.connections):
+            request.fail(HELD_BACK)
         else:
+            if request.extend_ms is not None and self._level >= 3:
+                request.op, request.lease_ms = "X", request.extend_ms
             if not self.load:
                 self.heard_at = time
             self.load += 1
@@ -193,12 +203,18 @@ class Connection(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         self.heard_at, self._pinged_at = now(), math.inf
+        self.received_at = self.heard_at
         data, at = self._input + data, 0
         try:
             while not self.closed and (found := wire.decode(data, at)):
                 answer, at = found
                 if answer.op in "PIE":
                     self._take_news(answer)
+                elif answer.op == "D":
+                    self.instance = answer.numbers[0]
+                    self._pool.may_conflict = conflict(self._pool.connections) is not None
+                elif self._inquiring and answer.op in "FN":
+                    self._take_reason(answer.numbers[1] if answer.op == "F" else 0)
                 else:
                     self._take_answer(answer)
         except wire.Garbage as garbage:
@@ -213,20 +229,39 @@ class Connection(asyncio.Protocol):
             self._take_error(answer.numbers[0], printable(answer.key.decode()))
             return
         if answer.op == "I":
-            self.modern, self.ready = True, answer.numbers[1] != 0
-        elif self.greeted:
+            self.modern, self._level, self.ready = True, answer.numbers[0], answer.numbers[1] != 0
+        elif self.greeted or answer.numbers[0] == wire.PROBE_3:
             return
         elif answer.numbers[0] != wire.PROBE:
             raise wire.Garbage("a wrong pong")
+        elif not self.ready and self._level >= 3 and (key := self._pool.queued_key()):
+            self._inquiring = True
+            self.write(wire.encode("X", key, 0, 0))  # nobody holds token 0, and the F gives the reason
         else:
-            self.greeted = True
-            self._settled.set()
-            if self.modern and (name := self._pool.settings.name()):
-                self.write(wire.encode("I", name))
+            self._end_greeting()
+        self._announce()
+
+    def _end_greeting(self) -> None:
+        self.greeted, self._inquiring = True, False
+        self._settled.set()
+        if self.modern and (name := self._pool.settings.name()):
+            self.write(wire.encode("I", name))
+
+    def _announce(self, obstacle: str = "has no leader, or is stopping") -> None:
         if self.is_usable():
             self._pool.welcome(self)
         elif self.greeted and not self.retired:
-            self._pool.blame(self, Fault(Unavailable, self.says("has no leader, or is stopping"), reached=True))
+            self._pool.blame(self, Fault(Unavailable, self.says(obstacle), reached=True))
+
+    def _take_reason(self, reason: int) -> None:
+        """A cluster in quarantine is not ready, but accepts releases."""
+        self._end_greeting()
+        if not self.ready and reason not in (wire.F_NO_LEADER, wire.F_STOPPING):
+            self._pool.send_releases(self)
+        if reason == wire.F_QUARANTINE:
+            self._announce(_REASONS[reason])
+        else:
+            self._announce()
 
     def _take_error(self, code: int, text: str) -> None:
         if code == wire.E_NEEDS_TLS and not self.greeted:

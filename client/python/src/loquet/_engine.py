@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import itertools
+import math
 import os
 import weakref
 
@@ -14,6 +15,7 @@ from ._clock import now
 from ._errand import Errand
 from ._errors import Busy, Closed, Denied, Held, Invalid, LoquetError, Unavailable, Unknown
 from ._holder import Holder, Status, quoted, status_in
+from ._instances import HELD_BACK, check_instances
 from ._lease import Lease, is_plain
 from ._pool import Pool
 from ._request import Patience, Request
@@ -63,6 +65,9 @@ class Engine:
                 break
             if not fault:
                 return request
+            if fault is HELD_BACK:
+                await check_instances(self.pool.connections, deadline)
+                continue
             if fault.error is Unknown:  # duty 4
                 raise Unknown(f"{quoted(order.key)} may or may not have been granted: {fault.text}")
             if not (fault.error is Unavailable and request.waits and now() < deadline):  # duty 8
@@ -157,6 +162,7 @@ class Engine:
         await lease.renew(lease_ms)
         if self.closed:
             raise Closed()
+        lease.check_no_stray(math.inf)  # others who have the token can't allow for it
         return lease
 
     # Holders.

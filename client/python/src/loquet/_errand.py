@@ -18,27 +18,36 @@ _VERBS = {"R": "released", "K": "renewed", "L": "renewed"}
 class Errand:
     sent_at = math.inf  # of the copy that was answered
     strayed = False  # a copy got no answer: it may have been done, or may still be
+    may_shorten = False  # such a copy was a K or L with a lease, so it may replace a later renewal
+    extend_ms: int | None = None  # see Request
+    must_shorten = False  # after the answer X, one L follows, which is never resent
 
     def __init__(self, op: str, number: int, key: bytes, lease_ms: int = 0, patience: Patience = Patience.UNLESS_DENIED) -> None:
         self._op, self._number, self._key, self._lease_ms, self._patience = op, number, key, lease_ms, patience
 
     async def run(self, pool: Pool, seconds: float) -> Answer:
-        deadline = now() + seconds
+        deadline, shortens = now() + seconds, False
         while True:
             request = Request(self._op, self._number, self._key, deadline)
-            request.lease_ms, request.patience = self._lease_ms, self._patience
+            request.lease_ms, request.patience, request.extend_ms = self._lease_ms, self._patience, self.extend_ms
             pool.submit(request)
             try:
-                await self._wait(pool, request, max(min(seconds, limits.TRANSPORT) / 3, limits.ANSWER_MIN))
+                share = max(min(seconds, limits.TRANSPORT) / 3, limits.ANSWER_MIN)
+                await self._wait(pool, request, math.inf if shortens else share)
             finally:
                 if not request.answer:
                     pool.withdraw(request)
-                    self.strayed |= request.fault is None or request.fault.error is Unknown
+                    if request.fault is None or request.fault.error is Unknown:
+                        self.strayed = True
+                        self.may_shorten |= request.op in "KL" and request.lease_ms > 0
+            if request.answer and request.answer.op == "X" and self.must_shorten:
+                self._op, self._lease_ms, self.extend_ms, shortens = "L", request.lease_ms, None, True
+                continue
             if request.answer:
                 self.sent_at = request.sent_at
                 return request.answer
             fault = request.fault or self._too_slow(pool, request)
-            again = fault.error is Unknown or (fault.error is Unavailable and self._patience is not Patience.ONE_ROUND)
+            again = not shortens if fault.error is Unknown else fault.error is Unavailable and self._patience is not Patience.ONE_ROUND
             if again and now() < deadline:
                 continue
             if self.strayed and self._op in _VERBS and self._number:

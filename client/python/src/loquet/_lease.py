@@ -18,7 +18,7 @@ from collections.abc import Callable
 from . import _limits as limits
 from ._clock import TRUSTED, nap, now
 from ._errand import Errand
-from ._errors import Invalid, LoquetError, Lost
+from ._errors import Invalid, LoquetError, Lost, Unknown
 from ._holder import quoted
 from ._pool import Pool
 from ._request import Patience
@@ -141,23 +141,30 @@ class Lease:
                     self._renew_at = now() + min(self.lease_ms / 10_000, limits.RETRY_MAX)
 
     async def renew(self, lease_ms: int | None) -> None:
-        if self._renewal:
-            self._renewal.cancel()
-        async with self._in_turn():
+        async with self._in_turn():  # an automatic renewal is awaited: if it were cancelled, it would be a stray
             self.check()
-            await self.extend(lease_ms or self.lease_ms, limits.TRANSPORT)
+            lease_ms = lease_ms or self.lease_ms
+            await self.extend(lease_ms, limits.TRANSPORT, must_shorten=True)
             self.check()
+            self.check_no_stray(lease_ms)
 
-    async def extend(self, lease_ms: int, seconds: float, patience: Patience = Patience.UNLESS_DENIED) -> None:
+    def check_no_stray(self, lease_ms: float) -> None:
+        """Raises Unknown if an unanswered renewal may still replace a lease of this length."""
+        if self._stray_ms < lease_ms:
+            raise Unknown(f"{quoted(self.key)} was renewed, but an unanswered renewal may still arrive and shorten the lease")
+
+    async def extend(self, lease_ms: int, seconds: float, patience: Patience = Patience.UNLESS_DENIED, *,
+                     must_shorten: bool = False) -> None:
         asked_ms = 0 if self._capped and lease_ms == self.lease_ms else lease_ms
         errand = Errand("K" if is_plain(asked_ms) else "L", self.token, self.key, asked_ms, patience)
+        errand.extend_ms, errand.must_shorten = lease_ms, must_shorten
         before = self.until
         self.until = min(before, now() + _certain(lease_ms))  # a shorter lease counts before its answer comes
         self._tick()
         try:
             answer = await errand.run(self._pool, seconds)
-        except BaseException as error:
-            if isinstance(error, LoquetError) and not errand.strayed:
+        except BaseException:
+            if not errand.may_shorten:
                 self.until = before
             else:
                 self._stray_ms = min(self._stray_ms, lease_ms)
@@ -168,7 +175,7 @@ class Lease:
             if not self.released:
                 self.lose(_NOT_HELD)
             raise self.error(_NOT_HELD)
-        if errand.strayed:
+        if errand.may_shorten:
             self._stray_ms = min(self._stray_ms, lease_ms)
         self.lease_ms, self._capped, self._trouble = lease_ms, asked_ms == 0, ""
         self.count_from(errand.sent_at)

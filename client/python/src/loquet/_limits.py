@@ -14,6 +14,7 @@ PAUSE_MIN, PAUSE_MAX = 0.02, 1.0  # before a server that failed is dialled again
 STAMPEDE = 0.25  # waits that lost their server spread their TLS handshakes over this time
 
 PING_AFTER, PING_PATIENCE = 2.0, 5.0  # a frozen server is left after both
+INSTANCE_CHECK = 2.0  # for a connection to prove that it is live, when connections lead to two cluster instances
 SWEEP = 0.25  # how often connections in use are looked at
 WAITS = 8  # on one connection: closing it for one of them takes the others along
 IDLE, IDLE_MAX = 10.0, 2  # spare connections: for how long, and how many

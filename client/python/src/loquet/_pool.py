@@ -29,6 +29,7 @@ class Pool:
         self.settings, self.loop, self.give_back = settings, loop, give_back
         self.servers = Servers(settings.endpoints, loop)
         self.connections: list[Connection] = []
+        self.may_conflict = False  # the connections had different instance ids when the last id arrived
         self._common: Connection | None = None
         self._quick: dict[Request, None] = {}  # two queues that can be left from the middle
         self._waiting: dict[Request, None] = {}
@@ -106,6 +107,14 @@ class Pool:
             if self._redial:
                 self._redial.cancel()
             self._redial = self.loop.call_later(nap(self._dial_next() - now()), self.pump)
+
+    def queued_key(self) -> bytes | None:
+        return next((request.key for queue in (self._quick, self._waiting) for request in queue), None)
+
+    def send_releases(self, connection: Connection) -> None:
+        for request in [each for each in self._quick if each.op == "R"]:
+            del self._quick[request]
+            connection.send(request)
 
     def _fail_queued(self, fault: Fault, is_over: Callable[[Request], bool]) -> None:
         for queue in (self._quick, self._waiting):

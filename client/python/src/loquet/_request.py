@@ -42,6 +42,7 @@ class Request:
     # Set by who makes it, as far as the op has them.
     lease_ms = 0
     limit = 1
+    extend_ms: int | None = None  # a renewal goes as X with this lease to a server at level 3
     waits = False
     patience = Patience.UNLESS_DENIED
 
@@ -61,7 +62,7 @@ class Request:
     def frame(self) -> bytes:
         if self.op in "RW":
             return encode(self.op, self.key, self.number)
-        if self.op in "KL":
+        if self.op in "KLX":
             return encode(self.op, self.key, self.lease_ms // 1000 if self.op == "K" else self.lease_ms, self.number)
         left_ms = max(1, math.ceil((self.deadline - self.sent_at) * 1000 - 0.001)) if self.waits else 0  # duty 2
         if self.op == "A":

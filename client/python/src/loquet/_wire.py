@@ -8,6 +8,7 @@ from typing import NamedTuple
 KEY_MAX = 1024
 NAME_MAX = 200
 PROBE = int.from_bytes(b"loquet?2", "big")
+PROBE_3 = int.from_bytes(b"loquet?3", "big")
 
 F_NO_RIGHT, F_RANGE, F_LEVEL, F_NO_LEADER, F_STOPPING, F_QUARANTINE = range(1, 7)
 E_STOPPING, E_NO_LEADER, E_NEEDS_TLS, E_CERTIFICATE = 6, 7, 10, 11
@@ -17,8 +18,8 @@ def _headers(**layouts: str) -> dict[str, Struct]:
     return {op: Struct(">" + layout) for op, layout in layouts.items()}
 
 
-_REQUESTS = _headers(A="BBQ", R="Q", K="BQ", C="Q", P="Q", I="", S="IIHQ", L="IQ", W="H")
-_ANSWERS = _headers(A="QQ", T="Q", B="Q", R="Q", N="Q", K="Q", P="Q", E="B", I="BB", F="BBQ", W="HHHIQIB")
+_REQUESTS = _headers(A="BBQ", R="Q", K="BQ", C="Q", P="Q", I="", S="IIHQ", L="IQ", X="IQ", W="H")
+_ANSWERS = _headers(A="QQ", T="Q", B="Q", R="Q", N="Q", K="Q", X="Q", D="Q", P="Q", E="B", I="BB", F="BBQ", W="HHHIQIB")
 
 
 class Garbage(Exception):
@@ -52,14 +53,14 @@ def decode(data: bytes, at: int) -> tuple[Answer, int] | None:
         if numbers[-1] > NAME_MAX:
             raise Garbage("a name that is too long")
         key_at += numbers[-1]
-    last = key_at + (0 if op == "P" else KEY_MAX)
+    last = key_at + (0 if op in "PD" else KEY_MAX)
     end = data.find(b"\n", key_at, last + 1)
     if end < 0:
         if len(data) > last:
             raise Garbage("a frame that is too long")
         return None
     key = data[key_at:end]
-    if not key and op not in "PEI":
+    if not key and op not in "PEID":
         raise Garbage("an empty key")
     try:
         key.decode()

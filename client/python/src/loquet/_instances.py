@@ -1,0 +1,38 @@
+"""Refuses acquires while live connections lead to two cluster instances, which would grant the same keys independently."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
+
+from . import _limits as limits
+from ._clock import now
+from ._errors import Unavailable
+from ._request import Fault
+
+if TYPE_CHECKING:
+    from ._connection import Connection
+
+HELD_BACK = Fault(Unavailable, "the connections lead to two cluster instances")  # the acquire was not sent
+
+
+def conflict(connections: Iterable[Connection]) -> str | None:
+    """Describes two connections with different instance ids, if there are any."""
+    by_instance = {each.instance: each for each in connections if each.instance}
+    if len(by_instance) < 2:
+        return None
+    first, second = [each.says(f"is in {each.instance:016x}") for each in by_instance.values()][:2]
+    return f"the endpoints lead to two cluster instances: {first}, {second}"
+
+
+async def check_instances(connections: list[Connection], deadline: float) -> None:
+    """Pings all connections, and closes the dead ones. Returns once the ids agree; raises if two instances answer."""
+    began = now()
+    while text := conflict(connections):
+        if (live := conflict(each for each in connections if each.received_at > began)) or now() >= deadline:
+            raise Unavailable(live or text)
+        for connection in list(connections):
+            if connection.instance and connection.received_at <= began:
+                connection.watch(0, limits.INSTANCE_CHECK)
+        await asyncio.sleep(0.005)

@@ -1,0 +1,92 @@
+"""Endpoints that lead to two cluster instances, such as a cluster and its restored backup."""
+
+import frames
+from program import need
+from scene import case, took
+
+OLD, NEW = 0x0A0B0C0D0E0F1011, 0x00000000000000FE
+CHECK = 2  # seconds for which a connection may be silent before it counts as dead
+
+
+async def connected_to_old(s):
+    """A client with a lock from the instance OLD. Its next connection, the one for waits, leads to NEW."""
+    client = await s.start(level=3, instance=OLD)
+    lock = await s.hold(client)
+    s.servers[0].instance = NEW
+    s.serve("AKR")
+    return client, lock
+
+
+async def refused(s, call):
+    took(await call.gives("unavailable"), 0, 0.5)
+    need(f"{OLD:016x}" in call.text and f"{NEW:016x}" in call.text, f"the ids are not named: {call.text!r}")
+    for server in s.servers:
+        need("%s:%d" % server.address in call.text, f"an endpoint is not named: {call.text!r}")
+
+
+@case("With live connections to two instances, acquires are refused with the reason; renewals and releases go on")
+async def two_instances(s):
+    client, lock = await connected_to_old(s)
+    await refused(s, client.acquire("other", wait=5))
+    await refused(s, client.acquire("other"))
+    await s.only(1, "A", 0)
+    await client.renew(lock).gives("ok")
+    await client.release(lock).gives("ok")
+
+
+@case("A server that is not ready counts as an instance, too")
+async def two_endpoints(s):
+    await s.listen(2, level=3, instance=OLD)
+    client = await s.client()
+    s.serve("AKR")
+    await client.acquire().gives("ok")
+    first = s.seen("A")[0].conn.server
+    next(server for server in s.servers if server is not first).instance = NEW
+    first.announce(0)
+    await client.who().gives("ok")  # the news is ahead of this answer
+    await refused(s, client.acquire("other"))
+
+
+@case("A client carries on when its instance was replaced", old=("closed", "silent"))
+async def replaced(s, old):
+    client, lock = await connected_to_old(s)
+    if old == "closed":
+        lock.request.conn.cut()
+    else:
+        lock.request.conn.is_mute = True
+    took(await client.acquire("other", wait=10).gives("ok"), 0, CHECK if old == "silent" else 0)
+    took(await client.acquire("third").gives("ok"), 0, 0)
+
+
+@case("A client that refused acquires carries on once one instance has gone", old=("closed", "silent"))
+async def resolved(s, old):
+    client, lock = await connected_to_old(s)
+    await refused(s, client.acquire("other", wait=5))
+    lock.request.conn.is_mute = True
+    if old == "closed":
+        lock.request.conn.cut()
+    took(await client.acquire("other").gives("ok"), 0, CHECK)
+
+
+@case("The id 0 is compared with none, and an id that comes later is")
+async def id_comes_later(s):
+    client, _ = await connected_to_old(s)
+    s.servers[0].instance = 0
+    await client.acquire("other", wait=5).gives("ok")
+    waiting = s.seen("A")[-1].conn
+    s.on.pop("A")
+    call = client.acquire("third", wait=5)
+    request = await s.next("A")
+    waiting.send(frames.instance(NEW))
+    s.grant(request)
+    await call.gives("ok")
+    await refused(s, client.acquire("fourth"))
+
+
+@case("Connections to one instance cost no ping beyond the probes")
+async def one_instance(s):
+    s.serve("A")
+    client = await s.start(level=3, instance=OLD)
+    for wait in (0, 5, 0, 5):
+        await client.acquire(wait=wait).gives("ok")
+    need({ping.number for ping in s.seen("P")} == {frames.PROBE, frames.PROBE_3}, "it sent other pings, or not both probes")

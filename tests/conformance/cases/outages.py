@@ -1,0 +1,98 @@
+"""A quarantine or a missing leader is "unavailable", never "held"."""
+
+import asyncio
+
+import frames
+from program import need
+from scene import TRANSPORT, case, took
+
+from .cancelling import start
+
+REASONS = {"F4": frames.NO_LEADER, "F6": frames.QUARANTINE}
+
+
+def quarantine(s):
+    """From now on all servers say that they are not ready, and accept only releases."""
+    s.on.update(dict.fromkeys("AKW", lambda request: s.fail(request, frames.QUARANTINE)))
+    s.serve("R")
+    for server in s.servers:
+        server.reason = frames.QUARANTINE
+        server.announce(0)
+
+
+async def quarantined(call, least, most):
+    took(await call.gives("unavailable"), least, most)
+    need("quarantine" in call.text, f"the message is {call.text!r}")
+
+
+@case("An acquire in a quarantine is unavailable, and says why", servers=(1, 3), wait=(0, 1.5), lease=(30, 1800))
+async def acquire_in_quarantine(s, servers, wait, lease):
+    await s.listen(servers, level=3, instance=7)
+    quarantine(s)
+    await quarantined((await s.client()).acquire(wait=wait, lease=lease), wait, wait)
+    need(len(s.connections) < 100, "it asked again and again without a pause")
+
+
+@case("In a quarantine a renewal is unavailable, and a release gets through", servers=(1, 3), connection=("kept", "new"))
+async def holder_in_quarantine(s, servers, connection):
+    client = await s.start(servers, level=3, instance=7)
+    locks = [await s.hold(client, key=key) for key in "ab"]
+    quarantine(s)
+    if connection == "new":
+        locks[0].request.conn.cut()
+    took(await client.release(locks[0]).gives("ok"), 0, 1)
+    await quarantined(client.renew(locks[1]), 0, TRANSPORT)
+    took(await client.release(locks[1]).gives("ok"), 0, 1.5)
+
+
+@case("A release gets through a quarantine beside an acquire that waits, and the wait outlasts the quarantine")
+async def quarantine_ends(s):
+    client = await s.start(2, level=3, instance=7)
+    lock = await s.hold(client, key="other")
+    quarantine(s)
+    call = client.acquire(wait=20)
+    await asyncio.sleep(1)
+    took(await client.release(lock).gives("ok"), 0, 1.5)
+    s.serve("A")
+    for server in s.servers:
+        server.announce(1)
+    took(await call.gives("ok"), 1, 4)
+
+
+@case("F 6 from a server that said it was ready is unavailable; a wait tries again until its deadline", call=("try", "wait", "renew"))
+async def crossing_quarantine(s, call):
+    client = await s.start(2, level=3, instance=7)
+    lock = await s.hold(client)
+    s.on.update(dict.fromkeys("AK", lambda request: s.fail(request, frames.QUARANTINE)))
+    if call == "renew":
+        await quarantined(client.renew(lock), 0, TRANSPORT)
+    else:
+        wait = 1.5 if call == "wait" else 0
+        await quarantined(client.acquire(wait=wait), wait, wait)
+
+
+@case("A server at level 3 that has no leader is not said to be in quarantine")
+async def no_quarantine(s):
+    client = await s.start(2, level=3, instance=7, ready=0)
+    call = await client.acquire().gives("unavailable")
+    need("no leader" in call.text, f"the message is {call.text!r}")
+
+
+@case("An F that answers the C at the deadline is unavailable, not held", reason=REASONS)
+async def refused_at_the_deadline(s, reason):
+    call = (await s.start(2)).acquire(wait=1)
+    request = await s.next("A")
+    await s.next("C")
+    s.fail(request, REASONS[reason])
+    took(await call.gives("unavailable"), 1, 1)
+
+
+@case("An F that answers the caller's own cancellation leaves it a cancellation", reason=REASONS)
+async def refused_after_cancel(s, reason):
+    client = await start(s, count=2)
+    call = client.acquire(wait=20)
+    request = await s.next("A")
+    s.on["C"] = lambda cancel: s.fail(request, REASONS[reason])
+    client.cancel(call)
+    await call.gives("cancelled")
+    await s.only(1, "A")

@@ -1,0 +1,142 @@
+"""A delayed copy of a renewal must not cut a later lease short: X at level 3, and what is reported where there is no X."""
+
+import asyncio
+from time import monotonic as now
+
+import frames
+from program import Lie, need
+from scene import TRANSPORT, case, took, until
+
+LEVEL_3 = {"level": 3, "instance": 7}
+
+
+def ops(s):
+    """Of the renewals of real tokens."""
+    return "".join(request.op for request in s.seen("K") if request.number)
+
+
+async def lose_first_copy(s):
+    first = await s.next("K")
+    s.serve("K")
+    first.conn.cut()
+
+
+@case("At level 3 a renewal is resent as X, and a longer one after it can be relied on")
+async def duplicate_is_extend_only(s):
+    client = await s.start(2, **LEVEL_3)
+    lock = await s.hold(client, lease=5)
+    call = client.renew(lock, 10)
+    await lose_first_copy(s)
+    await call.gives("ok")
+    await client.renew(lock, 200).gives("ok")
+    need(ops(s) == "XXX", f"the renewals were {ops(s)}", Lie)
+    need(await client.certain_until(lock) > now() + 150, "it does not rely on the longer lease")
+
+
+@case("X is all that is needed to keep a lock or to complete a grant, also when it is answered X", why=("keep", "long"), answer="KX")
+async def extension_suffices(s, why, answer):
+    s.on["K"] = lambda request: s.answer(request, answer)
+    client = await s.start(**LEVEL_3)
+    lock = await (s.hold(client, lease=2, keep=1) if why == "keep" else s.hold(client, lease=1800))
+    await asyncio.sleep(2.2 if why == "keep" else 0)
+    await client.check(lock).gives("ok")
+    need(set(ops(s)) == {"X"}, f"the renewals were {ops(s)}")
+
+
+@case("An explicit renewal that is answered X is followed by one that shortens the lease", verb=("renew", "adopt"))
+async def shortens(s, verb):
+    client = await s.start(2, **LEVEL_3)
+    lock = await s.hold(client, lease=100) if verb == "renew" else None
+    call = client.renew(lock, 10) if lock else client.adopt(5, lease=10)
+    s.answer(await s.next("K"), "X")
+    second = await s.next("K")
+    need(second.op in "KL" and second.lease == 10, f"that does not shorten the lease: {second}")
+    s.agree(second)
+    await call.gives("ok")
+    need(await client.certain_until(lock or call) <= now() + 10, "it relies on the longer lease", Lie)
+    s.serve("K")
+    await client.renew(lock or call, 200).gives("ok")
+
+
+@case("The renewal that shortens is never resent; unanswered, it may land at any later time", end=("reset", "silence"))
+async def shortening_is_sent_once(s, end):
+    client = await s.start(2, **LEVEL_3)
+    lock = await s.hold(client, lease=100)
+    call = client.renew(lock, 20)
+    s.answer(await s.next("K"), "X")
+    second = await s.next("K")
+    s.serve("K")
+    if end == "reset":
+        second.conn.cut()
+    took(await call.gives("unknown"), 0, TRANSPORT)
+    need(len(ops(s)) == 2, f"the renewals were {ops(s)}", Lie)
+    await client.renew(lock, 200).gives("unknown")
+    need(now() + 10 < await client.certain_until(lock) <= now() + 20, "it does not count on the shorter lease", Lie)
+
+
+@case("The renewal that shortens is sent again if it certainly was not done")
+async def shortening_not_done(s):
+    client = await s.start(2, **LEVEL_3)
+    lock = await s.hold(client, lease=100)
+    call = client.renew(lock, 20)
+    s.answer(await s.next("K"), "X")
+    second = await s.next("K")
+    s.serve("K")
+    s.fail(second, frames.NO_LEADER)
+    await call.gives("ok")
+    need("X" not in ops(s)[1:], f"the renewals were {ops(s)}")
+    await client.renew(lock, 200).gives("ok")
+
+
+@case("X is used from the moment the level is raised")
+async def level_is_raised(s):
+    s.serve("K")
+    client = await s.start(level=2, instance=7)
+    lock = await s.hold(client)
+    await client.renew(lock).gives("ok")
+    s.servers[0].level = 3
+    s.servers[0].announce(1)
+    await client.who().gives("ok")  # the news is ahead of this answer
+    await client.renew(lock).gives("ok")
+    need(ops(s) == "KX", f"the renewals were {ops(s)}")
+
+
+@case("Without X, an unanswered automatic renewal does not disturb the lock, but makes a longer renewal unknown")
+async def automatic_stray(s):
+    client = await s.start(2)
+    lock = await s.hold(client, lease=3, keep=1)
+    await lose_first_copy(s)
+    await until("the second copy", lambda: len(ops(s)) >= 2)
+    await client.renew(lock, 3).gives("ok")
+    await client.renew(lock, 200).gives("unknown")
+    need(await client.certain_until(lock) <= now() + 3, "it relies on the longer lease", Lie)
+    await asyncio.sleep(3.2)
+    await client.check(lock).gives("ok")
+
+
+@case("An automatic renewal that is merely under way casts no doubt on a longer one")
+async def automatic_under_way(s):
+    client = await s.start()
+    lock = await s.hold(client, lease=4, keep=1)
+    automatic = await s.next("K")
+    call = client.renew(lock, 200)
+    await asyncio.sleep(0.1)
+    s.agree(automatic)
+    s.agree(await s.next("K"))
+    await call.gives("ok")
+
+
+@case("Renewing a bare token is unknown if it leaves a K or L unanswered: other holders of the token can't allow for it", level=(2, 3))
+async def bare_token(s, level):
+    call = (await s.start(2, level=level, instance=7)).adopt(5, lease=10)
+    await lose_first_copy(s)
+    await call.gives("ok" if level == 3 else "unknown")
+
+
+@case("At level 3 a lease that exceeds a lowered max_lease is not renewed as \"the lease it has\"")
+async def max_lease_lowered(s):
+    s.on["K"] = lambda request: s.fail(request, frames.RANGE)
+    client = await s.start(**LEVEL_3)
+    lock = await s.hold(client, lease=2, keep=1)
+    await until("the loss is told", lambda: client.losses(lock))
+    need(2 <= len(s.seen("K")) < 30 and all(request.lease == 2 for request in s.seen("K")), f"the renewals were {ops(s)}")
