@@ -144,6 +144,11 @@ static void acquire_briefly(struct sim_client *client)
     sim_client_acquire_briefly(client, cold_key(client));
 }
 
+static void race_expiry(struct sim_client *client)
+{
+    sim_client_race_expiry(client, cold_key(client));
+}
+
 static void cancel(struct sim_client *client)
 {
     struct sim_link *link = client->link;
@@ -224,9 +229,19 @@ static const struct {
     unsigned weight;
     void (*act)(struct sim_client *client);
 } doings[] = {
-    {380, acquire_hot},  {260, acquire_cold}, {20, herd},       {60, acquire_briefly},
-    {20, burst},         {60, cancel},        {40, ping},       {40, look},
-    {40, use_old_token}, {30, close_hard},    {15, half_close}, {15, stop_reading},
+    {380, acquire_hot},
+    {230, acquire_cold},
+    {10, race_expiry},
+    {20, herd},
+    {60, acquire_briefly},
+    {20, burst},
+    {60, cancel},
+    {40, ping},
+    {40, look},
+    {40, use_old_token},
+    {30, close_hard},
+    {15, half_close},
+    {15, stop_reading},
     {4, send_garbage},
 };
 

@@ -13,6 +13,8 @@
 
 #define UNFIT_PERCENT 1
 
+#define RACING_WAITERS 5
+
 static uint64_t below(struct sim_client *client, uint64_t n)
 {
     return sim_client_below(client->clients, n);
@@ -116,6 +118,25 @@ void sim_client_acquire_briefly(struct sim_client *client, uint32_t key)
         request.lease_ms += (uint32_t)below(client, 16);
     }
     sim_link_request(client->link, &request);
+}
+
+void sim_client_race_expiry(struct sim_client *client, uint32_t key)
+{
+    struct sim_pending request = {.op = LQ_OP_ACQUIRE,
+                                  .asked_op = LQ_OP_SHARE,
+                                  .is_brief = true,
+                                  .limit = 1,
+                                  .lease_ms = LQ_LEASE_MIN_MS,
+                                  .key = key};
+    if (!sim_client_knows_more(client, client->link)) {
+        return;
+    }
+    for (uint32_t i = 0; i <= RACING_WAITERS; i++) {
+        request.owner = ++client->clients->last_owner;
+        sim_link_request(client->link, &request);
+        request.is_brief = false;
+        request.wait_ms = LQ_LEASE_MIN_MS + i;
+    }
 }
 
 /* K or L. Never for less than before: a renewal that was lost with its connection may come true later

@@ -109,6 +109,10 @@ void sim_client_acquire(struct sim_client *client, uint32_t key, uint64_t wait_s
  * it at about the moment at which it ends. */
 void sim_client_acquire_briefly(struct sim_client *client, uint32_t key);
 
+/* Gathers an acquire of the shortest lease, and waiters behind it whose waits end around the same
+ * millisecond as that lease. */
+void sim_client_race_expiry(struct sim_client *client, uint32_t key);
+
 /* Gathers a renewal of what it holds; false if the link does not allow the frame that this takes. */
 bool sim_client_renew(struct sim_client *client, struct sim_link *link, struct sim_hold *hold);
 
