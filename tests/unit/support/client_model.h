@@ -55,6 +55,7 @@ struct call {
     uint64_t wire_number;
     bool is_renewing;    /* a renewal of this grant is under way */
     bool has_stray;      /* a K or L of this grant was held up */
+    bool met_old;        /* a renewal of it went to a server from which no I had come */
     uint32_t stray_ms;   /* the shortest renewal of this grant that its caller has to allow for */
     uint64_t claimed_ms; /* until when its caller may rely on it */
 

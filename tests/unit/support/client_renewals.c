@@ -49,25 +49,15 @@ void begin_renewal(struct call *grant, uint32_t lease_ms)
     }
 }
 
-/* Whether every renewal can go as X. */
-static bool all_know_x(void)
-{
-    bool all = model.level >= 3;
-
-    for (size_t i = 0; i < model.n_addresses; i++) {
-        all &= !model.is_old[i];
-    }
-    return all;
-}
-
 void check_renewal(const struct call *call, const struct lq_ask_outcome *outcome)
 {
     struct call *grant = call->of;
     uint32_t lease_ms = call->order.lease_ms;
+    bool could_use_x = model.level >= 3 && !grant->met_old;
     bool is_renewed = outcome->result == LOQUET_RENEWED;
 
     grant->is_renewing = false;
-    if (outcome->n_stray > 0 && !(is_renewed && all_know_x())) {
+    if (outcome->n_stray > 0 && !(is_renewed && could_use_x)) {
         grant->stray_ms = lq_plan_shorter(grant->stray_ms, lease_ms);
     }
     if (!is_renewed) {

@@ -34,6 +34,8 @@ static void check_frames(struct conn *conn, int index, const uint8_t *bytes, siz
             conn->named = true;
         } else if (frame.op == LQ_OP_EXTEND && frame.token == 0) {
             note_check(&frame);
+        } else if (frame.op == LQ_OP_RENEW && !conn->informed) {
+            call_of_token(frame.token)->met_old = true;
         } else if (frame.op == LQ_OP_CANCEL) {
             call_of_owner(frame.owner)->cancel = true;
         }
@@ -130,7 +132,8 @@ static void note_delivery(struct conn *conn, const struct lq_frame *frame)
  */
 static void note_unread(const struct conn *conn, int index)
 {
-    uint64_t read = conn->in_total - conn->in_len;
+    size_t undecoded = conn->channel->in_len - conn->channel->in_used;
+    uint64_t read = conn->in_total - conn->in_len - undecoded;
 
     for (size_t i = 0; i < model.n_calls; i++) {
         struct call *call = &model.calls[i];
@@ -180,7 +183,7 @@ static void read_in(struct conn *conn, int index)
         conn->in_len -= n;
         lq_core_received(core, conn->channel, n, model.now_ms);
     }
-    if (conn->in_len > 0) {
+    if (!lq_core_is_open(conn->channel)) {
         note_unread(conn, index);
     }
 }
