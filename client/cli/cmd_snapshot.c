@@ -41,7 +41,11 @@ static json_t *object_of(const struct lq_cli *cli, const char *result, const cha
     lq_out_set_number(object, "bytes", backup->len);
     (void)json_object_set_new(object, "checksum", json_sprintf("%016" PRIx64, backup->check));
     lq_out_set_text(object, "cluster_id", backup->cluster_id);
+    lq_out_set_text(object, "instance_id", backup->instance_id);
     lq_out_set_number(object, "level", backup->level);
+    (void)json_object_set_new(
+        object, "max_lease_ms",
+        backup->max_lease_ms == 0 ? json_null() : json_integer((json_int_t)backup->max_lease_ms));
     lq_out_set_number(object, "index", backup->index);
     lq_out_set_number(object, "term", backup->term);
     lq_out_set_number(object, "locks", backup->locks);
@@ -58,6 +62,12 @@ static enum lq_exit print_facts(const char *path, const struct lq_backup *backup
     lq_out_line("bytes: %" PRIu64, backup->len);
     lq_out_line("checksum: %016" PRIx64 ", good", backup->check);
     lq_out_line("cluster: %s, level %u", backup->cluster_id, backup->level);
+    lq_out_line("instance: %s", backup->instance_id);
+    if (backup->max_lease_ms == 0) {
+        lq_out_line("max_lease: not recorded");
+    } else {
+        lq_out_line("max_lease: %" PRIu64 " s", (backup->max_lease_ms + 999) / 1000);
+    }
     lq_out_line("log: up to index %" PRIu64 " of term %" PRIu64, backup->index, backup->term);
     lq_out_line("locks: %" PRIu64, backup->locks);
     lq_out_line("last token: %" PRIu64, backup->last_token);
@@ -124,21 +134,27 @@ static enum lq_exit write_file(const struct lq_cli *cli, const struct lq_endpoin
 }
 
 static enum lq_exit tell_saved(const struct lq_cli *cli, const char *path,
-                               const struct lq_fetched *fetched, size_t n_removed)
+                               const struct lq_fetched *fetched, struct lq_shelf_pruned pruned)
 {
     const struct lq_backup *backup = &fetched->backup;
 
     if (cli->json) {
         json_t *object = object_of(cli, "saved", path, backup);
         lq_out_set_text(object, "admin", fetched->admin);
-        lq_out_set_number(object, "removed", n_removed);
+        lq_out_set_number(object, "removed", pruned.n_removed);
+        lq_out_set_number(object, "other_instances", pruned.n_foreign);
         return lq_out_end_json(object);
     }
     lq_out_line("saved %s: %s of cluster %s as of index %" PRIu64 ", %" PRIu64 " bytes from %s",
                 path, lq_words_count(backup->locks, "lock").text, backup->cluster_id, backup->index,
                 backup->len, fetched->admin);
-    if (n_removed > 0) {
-        lq_out_line("removed %s", lq_words_count(n_removed, "older snapshot").text);
+    if (pruned.n_removed > 0) {
+        lq_out_line("removed %s", lq_words_count(pruned.n_removed, "older snapshot").text);
+    }
+    if (pruned.n_foreign > 0) {
+        lq_out_line(
+            "kept %s of other cluster instances: remove them when they are no longer needed",
+            lq_words_count(pruned.n_foreign, "snapshot").text);
     }
     return lq_out_end();
 }
@@ -149,7 +165,7 @@ static enum lq_exit save(const struct lq_cli *cli, const char *given)
     static struct lq_fetched fetched;
     char named[PATH_MAX];
     const char *path = cli->keep == 0 ? given : named;
-    size_t n_removed = 0;
+    struct lq_shelf_pruned pruned = {0};
     enum lq_exit code;
     int error;
 
@@ -164,8 +180,8 @@ static enum lq_exit save(const struct lq_cli *cli, const char *given)
     if (code != LQ_EXIT_OK) {
         return code;
     }
-    error = cli->keep == 0 ? 0 : lq_shelf_prune(given, path, cli->keep, &n_removed);
-    return error == 0 ? tell_saved(cli, path, &fetched, n_removed)
+    error = cli->keep == 0 ? 0 : lq_shelf_prune(given, path, cli->keep, &pruned);
+    return error == 0 ? tell_saved(cli, path, &fetched, pruned)
                       : fail_file(cli, "saved, but cannot remove those before", path, error);
 }
 

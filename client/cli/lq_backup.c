@@ -12,7 +12,7 @@
 #define MAGIC          "LQSN"
 #define CHECK_LEN      8U
 #define TRAILER_LEN    16U
-#define STATE_HEAD_LEN 36U
+#define STATE_HEAD_LEN 52U /* from level 3: with the instance id and max_lease */
 #define UNPACK_LEN     ((size_t)256 * 1024)
 
 #define LATER     "is damaged, or of a later release than this program"
@@ -77,8 +77,10 @@ static bool read_head(struct lq_reader *reader, struct lq_backup *backup)
 
 /* ---- The state. */
 
-/* Whether this is one whole frame of `state_len` bytes. Only the first of them are kept. */
-static bool unpack(struct lq_reader frame, uint64_t state_len, uint8_t ret_head[STATE_HEAD_LEN])
+/* Unpacks until the frame ends or more than `limit` bytes have come, and keeps the first of them.
+ * Returns how many there were; `ret_is_whole`: the frame ended exactly with its input. */
+static uint64_t unpack(struct lq_reader frame, uint64_t limit, uint8_t ret_head[STATE_HEAD_LEN],
+                       bool *ret_is_whole)
 {
     uint8_t *scratch = lq_malloc(UNPACK_LEN);
     LZ4F_dctx *unpacker;
@@ -86,7 +88,7 @@ static bool unpack(struct lq_reader frame, uint64_t state_len, uint8_t ret_head[
     size_t hint = 1;
 
     LQ_CHECK(!LZ4F_isError(LZ4F_createDecompressionContext(&unpacker, LZ4F_VERSION)));
-    while (hint != 0 && len <= state_len) {
+    while (hint != 0 && len <= limit) {
         bool is_head = len < STATE_HEAD_LEN;
         size_t used = frame.left, made = is_head ? STATE_HEAD_LEN - (size_t)len : UNPACK_LEN;
         hint = LZ4F_decompress(unpacker, is_head ? ret_head + len : scratch, &made, frame.at, &used,
@@ -99,29 +101,65 @@ static bool unpack(struct lq_reader frame, uint64_t state_len, uint8_t ret_head[
     }
     (void)LZ4F_freeDecompressionContext(unpacker);
     lq_free(scratch);
-    return hint == 0 && frame.left == 0 && len == state_len && len >= STATE_HEAD_LEN;
+    *ret_is_whole = hint == 0 && frame.left == 0;
+    return len;
 }
 
-static const char *read_state(struct lq_reader frame, uint64_t state_len, struct lq_backup *backup)
+/* `len` bytes of state begin with `head`. */
+static const char *read_state_head(const uint8_t head[STATE_HEAD_LEN], uint64_t len,
+                                   struct lq_backup *backup)
 {
-    uint8_t head[STATE_HEAD_LEN] = {0}, version, level;
-    struct lq_reader reader = lq_reader_of(head, sizeof head);
+    struct lq_reader reader =
+        lq_reader_of(head, len < STATE_HEAD_LEN ? (size_t)len : STATE_HEAD_LEN);
+    uint8_t version = lq_read_u8(&reader), level = lq_read_u8(&reader);
 
-    if (!unpack(frame, state_len, head)) {
-        return SENSELESS;
-    }
-    version = lq_read_u8(&reader);
-    level = lq_read_u8(&reader);
     (void)lq_read_bytes(&reader, 6 + 8); /* reserved, and the table's time */
     backup->level = version == 1 ? 1 : level;
     backup->last_token = lq_read_u64(&reader);
     (void)lq_read_u32(&reader); /* origins */
     backup->locks = lq_read_u64(&reader);
-    LQ_CHECK(!reader.failed && reader.left == 0);
-    if (version > 2) {
+    if (!reader.failed && version > 2) {
         return LATER;
     }
-    return version == 0 || backup->level < version || backup->locks > state_len ? SENSELESS : NULL;
+    memcpy(backup->instance_id, backup->cluster_id, sizeof backup->instance_id);
+    if (backup->level >= 3) {
+        (void)snprintf(backup->instance_id, sizeof backup->instance_id, "%016" PRIx64,
+                       lq_read_u64(&reader));
+        backup->max_lease_ms = lq_read_u64(&reader);
+    }
+    return reader.failed || version == 0 || backup->level < version ||
+                   backup->max_lease_ms > INT64_MAX
+               ? SENSELESS
+               : NULL;
+}
+
+static const char *read_state(struct lq_reader frame, uint64_t state_len, struct lq_backup *backup)
+{
+    uint8_t head[STATE_HEAD_LEN] = {0};
+    const char *fault;
+    bool is_whole;
+
+    if (unpack(frame, state_len, head, &is_whole) != state_len || !is_whole) {
+        return SENSELESS;
+    }
+    fault = read_state_head(head, state_len, backup);
+    return fault == NULL && backup->locks > state_len ? SENSELESS : fault;
+}
+
+bool lq_backup_instance(const uint8_t *bytes, size_t len, char ret_instance_id[17])
+{
+    struct lq_reader reader = lq_reader_of(bytes, len);
+    struct lq_backup backup = {0};
+    uint8_t head[STATE_HEAD_LEN] = {0};
+    bool is_whole;
+
+    if (!read_head(&reader, &backup) ||
+        read_state_head(head, unpack(reader, STATE_HEAD_LEN - 1, head, &is_whole), &backup) !=
+            NULL) {
+        return false;
+    }
+    memcpy(ret_instance_id, backup.instance_id, sizeof backup.instance_id);
+    return true;
 }
 
 const char *lq_backup_read(const uint8_t *bytes, size_t len, struct lq_backup *ret_backup)

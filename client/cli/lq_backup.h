@@ -4,6 +4,7 @@
 #ifndef LQ_BACKUP_H
 #define LQ_BACKUP_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -12,7 +13,9 @@
 
 struct lq_backup {
     char cluster_id[17];
-    uint64_t index, term; /* of the last entry of the log that it includes */
+    char instance_id[17];  /* below level 3 the cluster id */
+    uint64_t max_lease_ms; /* 0: not recorded */
+    uint64_t index, term;  /* of the last entry of the log that it includes */
     uint8_t level;
     uint64_t locks, last_token;
     uint64_t len, check; /* of the file */
@@ -26,5 +29,9 @@ struct lq_backup {
 
 /* Returns NULL, or what is wrong with the file, to follow its name; `ret_backup` is undefined then. */
 const char *lq_backup_read(const uint8_t *bytes, size_t len, struct lq_backup *ret_backup);
+
+/* Reads only as much as tells the instance id, and checks no more than the header. False: the file does
+ * not tell. */
+bool lq_backup_instance(const uint8_t *bytes, size_t len, char ret_instance_id[17]);
 
 #endif

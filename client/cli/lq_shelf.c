@@ -65,12 +65,44 @@ int lq_shelf_name(const char *folder, char ret_path[PATH_MAX])
 }
 
 struct pruning {
-    int fd;            /* of the folder */
-    const char *saved; /* its name there */
-    uint32_t room;     /* for others */
-    size_t n_removed;
+    int fd;               /* of the folder */
+    const char *saved;    /* its name there */
+    uint32_t room;        /* for others */
+    char instance_id[17]; /* of the saved one */
+    struct lq_shelf_pruned counts;
     int error; /* the latest */
 };
+
+/* Returns 0 or the errno value; `ret_id` is "" for a file that does not tell. */
+static int read_instance(int folder_fd, const char *name, char ret_id[17])
+{
+    int fd = openat(folder_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK), error = 0;
+    struct stat facts;
+    void *bytes;
+
+    ret_id[0] = '\0';
+    if (fd < 0) {
+        return errno;
+    }
+    if (fstat(fd, &facts) == 0 && facts.st_size > 0) {
+        bytes = mmap(NULL, (size_t)facts.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+        error = bytes == MAP_FAILED ? errno : 0;
+        if (error == 0) {
+            (void)lq_backup_instance(bytes, (size_t)facts.st_size, ret_id);
+            (void)munmap(bytes, (size_t)facts.st_size);
+        }
+    }
+    (void)close(fd);
+    return error;
+}
+
+/* A file that can't be read may be another instance's, too. */
+static bool is_foreign(const struct pruning *pruning, const char *name)
+{
+    char id[17];
+    return read_instance(pruning->fd, name, id) != 0 ||
+           (id[0] != '\0' && strcmp(id, pruning->instance_id) != 0);
+}
 
 static void judge(struct pruning *pruning, const char *name)
 {
@@ -82,16 +114,19 @@ static void judge(struct pruning *pruning, const char *name)
         (is_draft && facts.st_mtime > time(NULL) - ABANDONED_S)) {
         return;
     }
-    if (!is_draft && pruning->room > 0) {
+    if (!is_draft && is_foreign(pruning, name)) {
+        pruning->counts.n_foreign++;
+    } else if (!is_draft && pruning->room > 0) {
         pruning->room--;
     } else if (unlinkat(pruning->fd, name, 0) == 0) {
-        pruning->n_removed += !is_draft;
+        pruning->counts.n_removed += !is_draft;
     } else if (errno != ENOENT) {
         pruning->error = errno;
     }
 }
 
-int lq_shelf_prune(const char *folder, const char *saved, uint32_t keep, size_t *n_removed)
+int lq_shelf_prune(const char *folder, const char *saved, uint32_t keep,
+                   struct lq_shelf_pruned *ret_pruned)
 {
     struct pruning pruning = {.fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
                               .saved = basename(saved),
@@ -104,7 +139,7 @@ int lq_shelf_prune(const char *folder, const char *saved, uint32_t keep, size_t 
     }
     /* Two that save at the same moment must not remove the files of each other. */
     (void)flock(pruning.fd, LOCK_EX);
-    if (faccessat(pruning.fd, pruning.saved, F_OK, 0) == 0) {
+    if (read_instance(pruning.fd, pruning.saved, pruning.instance_id) == 0) {
         n = scandirat(pruning.fd, ".", &entries, NULL, alphasort);
         pruning.error = n < 0 ? errno : 0;
     }
@@ -114,6 +149,6 @@ int lq_shelf_prune(const char *folder, const char *saved, uint32_t keep, size_t 
     }
     free(entries);
     (void)close(pruning.fd);
-    *n_removed = pruning.n_removed;
+    *ret_pruned = pruning.counts;
     return pruning.error;
 }

@@ -13,8 +13,16 @@ int lq_shelf_check(int fd, struct lq_backup *ret_backup, const char **ret_fault)
 /* Makes the folder if it is missing, and names a file in it by the present time. */
 int lq_shelf_name(const char *folder, char ret_path[PATH_MAX]);
 
+struct lq_shelf_pruned {
+    size_t n_removed;
+    size_t n_foreign; /* snapshots of other cluster instances, which stay */
+};
+
 /* Removes the oldest files with such names until `keep` are left; never the one at `saved`, whatever
- * the clock said of the others. Also drafts that were left behind long ago, which are not counted. */
-int lq_shelf_prune(const char *folder, const char *saved, uint32_t keep, size_t *n_removed);
+ * the clock said of the others. Only snapshots of the same instance count: those of a cluster that was
+ * created after a disaster must not push out the ones that could restore it. Also removes drafts that
+ * were left behind long ago, which are not counted. */
+int lq_shelf_prune(const char *folder, const char *saved, uint32_t keep,
+                   struct lq_shelf_pruned *ret_pruned);
 
 #endif
