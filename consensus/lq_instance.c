@@ -34,7 +34,7 @@ void lq_table_set_instance(struct lq_table *table, const struct lq_instance *ins
 
 void lq_table_record_max_lease(struct lq_table *table, uint64_t max_lease_ms)
 {
-    if (table->level >= 3) {
+    if (table->level >= 3 && max_lease_ms != 0) {
         table->instance.max_lease_ms = lq_earlier(max_lease_ms, LQ_LEASE_MAX_MS);
     }
 }

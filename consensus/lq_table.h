@@ -304,7 +304,8 @@ const struct lq_instance *lq_table_instance(const struct lq_table *table);
 /* Replaces that state, copying `former_members`. For restores: it is not a command. */
 void lq_table_set_instance(struct lq_table *table, const struct lq_instance *instance);
 
-/* Records the leader's max_lease from the header of an entry. Does nothing below level 3. */
+/* Records the leader's max_lease from the header of an entry. Does nothing below level 3, nor for 0: an
+ * entry that was made at level 1 may follow the raise. */
 void lq_table_record_max_lease(struct lq_table *table, uint64_t max_lease_ms);
 
 /* The longest lease of any holder or waiter, 0 if there is none. Walks all waiters. */

@@ -38,7 +38,8 @@ enum lq_planted_fault {
     LQ_PLANT_KEPT_LEASE_UNCAPPED = 30, /* L 0 and X 0 ignore a lowered max_lease */
     LQ_PLANT_RESTARTS_HIDE_COPY = 31,  /* an old disk copy is accepted after many restarts */
     LQ_PLANT_FALLBACK_IS_COPY = 32,    /* a first-form hello is taken for that of a copy */
-    LQ_PLANT_LAST = LQ_PLANT_FALLBACK_IS_COPY,
+    LQ_PLANT_FOUND_DESPITE_STATE = 33, /* an empty node creates a cluster that it knows exists */
+    LQ_PLANT_LAST = LQ_PLANT_FOUND_DESPITE_STATE,
 };
 
 /* Faults in parts of loquetd that the simulator does not contain. Each has a test of its own. */

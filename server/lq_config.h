@@ -52,6 +52,7 @@ struct lq_config {
     char cluster_name[LQ_CONFIG_TEXT];
     char cluster_id[LQ_CONFIG_ID];
     bool bootstrap, disk_thread;
+    uint64_t create_delay_ms;
     uint64_t heartbeat_ms, election_ms, origin_timeout_ms;
     uint64_t segment_bytes, entry_bytes, outbox_bytes;
     uint64_t snapshot_entries, snapshot_bytes, trailing_entries;
@@ -60,6 +61,7 @@ struct lq_config {
     /* Instead of serving. */
     char inspect[LQ_CONFIG_TEXT], recover[LQ_CONFIG_TEXT], restore[LQ_CONFIG_TEXT];
     char to[LQ_CONFIG_TEXT];
+    bool drill;
     bool json;
     bool check_config;
     bool help;

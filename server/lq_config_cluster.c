@@ -166,6 +166,9 @@ static bool check_offline(const struct lq_config *config, struct lq_config_error
     if (config->json && config->inspect[0] == '\0') {
         return lq_config_fail(ret_error, "--json: only goes with --inspect");
     }
+    if (!is_rebirth && config->drill) {
+        return lq_config_fail(ret_error, "--drill: only goes with --recover and --restore");
+    }
     if (!is_rebirth) {
         return config->to[0] == '\0' ||
                lq_config_fail(ret_error, "--to: only goes with --recover and --restore");

@@ -52,7 +52,8 @@ static const struct lq_option options[] = {
     BYTES("max-state-bytes", LQ_GROUP_BOTH, "2G", 4096, BYTES_MAX, max_state_bytes,
           "memory of the lock table; what would need more is answered busy"),
     TIME("max-lease", LQ_GROUP_BOTH, "1h", 1, SECONDS_MAX, max_lease_s,
-         "the longest lease; in a cluster that of the leader counts, so give all nodes the same"),
+         "the longest lease; in a cluster that of the leader counts, so give all nodes the same. "
+         "With --restore and --recover: that of the old cluster"),
     NUMBER("max-requests", "N", LQ_GROUP_BOTH, TEXT_OF(LQ_REQUESTS_DEFAULT), 1, COUNT_MAX,
            max_requests, "open requests of one connection; an acquire beyond it is answered busy"),
     BYTES("max-unread-bytes", LQ_GROUP_BOTH, "64M", 4096, BYTES_MAX, max_unread_bytes,
@@ -95,8 +96,8 @@ static const struct lq_option options[] = {
 
     TIME("quarantine", LQ_GROUP_BOTH, "0", 0, SECONDS_MAX, quarantine_s,
          "grant nothing for this long after the start, since a restart forgets locks whose holders "
-         "go on; use the longest lease of your clients. In a cluster: after it was founded; the "
-         "same at all first members"),
+         "go on; use the longest lease of your clients. In a cluster: at least this long after "
+         "it was created, restored or recovered; the same at all nodes"),
     NUMBER("sweep-ms", "MS", LQ_GROUP_SIMPLE, TEXT_OF(LQ_SWEEP_MS_DEFAULT), 1, 1000 * SECONDS_MAX,
            sweep_ms, "period in which expired keys that nobody waits for are removed"),
 
@@ -106,13 +107,16 @@ static const struct lq_option options[] = {
          "address of this node for the other nodes: as they reach it"),
     TEXT("peer-listen", "HOST:PORT", LQ_OPTION_ADDRESS, LQ_GROUP_CLUSTER, "", peer_listen,
          "where to listen for them, if that is another address (0.0.0.0:7312, say)"),
-    SWITCH("bootstrap", LQ_GROUP_CLUSTER, false, bootstrap,
-           "found a new cluster when the data directory is empty; the same at all first members"),
     TEXT("initial-cluster", "LIST", LQ_OPTION_LIST, LQ_GROUP_CLUSTER, "", initial_cluster,
-         "with --bootstrap: its first members, ID=HOST:PORT,ID=HOST:PORT,... (peer addresses), the "
-         "same at all of them"),
+         "the first members of a new cluster, ID=HOST:PORT,ID=HOST:PORT,... (peer addresses), the "
+         "same at all of them; empty nodes then wait for `loquet cluster init`"),
+    SWITCH("bootstrap", LQ_GROUP_CLUSTER, false, bootstrap,
+           "create the cluster without `loquet cluster init` whenever all first members are empty; "
+           "for demos only, since it also does so after the loss of all disks"),
+    NUMBER("create-delay-ms", "MS", LQ_GROUP_CLUSTER, "2000", 0, 600000, create_delay_ms,
+           "an empty node listens this long for an existing cluster before it helps create one"),
     TEXT("cluster-name", "TEXT", LQ_OPTION_TEXT, LQ_GROUP_CLUSTER, "loquet", cluster_name,
-         "with --bootstrap: tells this cluster from others; the same at all first members"),
+         "tells a new cluster from others; the same at all first members"),
     TEXT("cluster-id", "HEX", LQ_OPTION_ID, LQ_GROUP_CLUSTER, "", cluster_id,
          "with an empty data directory and without --bootstrap: the cluster to join, as `loquet "
          "status` shows it"),
@@ -145,6 +149,9 @@ static const struct lq_option options[] = {
     FLAG("restore", "FILE", LQ_GROUP_OFFLINE, restore,
          "the same out of a snapshot file that was put aside"),
     FLAG("to", "DIR", LQ_GROUP_OFFLINE, to, "the new data directory of --recover and --restore"),
+    SWITCH("drill", LQ_GROUP_OFFLINE, true, drill,
+           "with --restore and --recover: a rehearsal, which may serve while the old cluster runs; "
+           "keep real clients away from it"),
     SWITCH("json", LQ_GROUP_OFFLINE, true, json, "let --inspect print JSON"),
     SWITCH("check-config", LQ_GROUP_OFFLINE, true, check_config, "check all options, then exit"),
     SWITCH("help", LQ_GROUP_OFFLINE, true, help, "print this"),

@@ -71,6 +71,16 @@ static enum lq_change_result raise_level(void *context)
     return lq_replica_raise(replica_of(context));
 }
 
+static enum lq_init_result init(void *context, uint64_t cluster, uint64_t quarantine_ms)
+{
+    return lq_node_init(((struct lq_server *)context)->node, cluster, quarantine_ms);
+}
+
+static enum lq_change_result end_quarantine(void *context, enum lq_quarantine_action action)
+{
+    return lq_replica_end_quarantine(replica_of(context), action);
+}
+
 static int snapshot(void *context, uint64_t index, struct lq_snapshot_reader *ret_file)
 {
     return lq_node_snapshot(((struct lq_server *)context)->node, index, ret_file);
@@ -88,6 +98,8 @@ bool lq_server_start_admin(struct lq_server *server)
                                  .change = change,
                                  .replace = replace,
                                  .snapshot = snapshot,
+                                 .init = init,
+                                 .end_quarantine = end_quarantine,
                                  .raise = raise_level};
     int fd;
     if (address[0] == '\0') {

@@ -48,7 +48,11 @@ static int work_offline(const struct lq_config *config)
                                          .node = (uint32_t)config->node_id,
                                          .address = config->peer,
                                          .segment_bytes = config->segment_bytes,
-                                         .max_lease_s = config->max_lease_s};
+                                         .quarantine_s = config->quarantine_s,
+                                         .is_drill = config->drill};
+    if (lq_config_is_given(config, "max_lease")) {
+        options.max_lease_s = config->max_lease_s;
+    }
     if (config->inspect[0] != '\0') {
         return lq_offline_inspect(config->inspect, config->json, stdout);
     }

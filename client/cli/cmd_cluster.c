@@ -7,25 +7,45 @@
 #include <stdio.h>
 #include <string.h>
 
-static enum lq_exit print_success(const struct lq_cli *cli, const struct lq_member_outcome *outcome)
+/* A change that the leader makes. */
+struct action {
+    const char *name, *path;
+    const char *done, *not_done, *maybe; /* the beginnings of what is said */
+};
+
+static const struct action raise_level = {
+    .name = "raise",
+    .path = "/v1/cluster/raise",
+    .done = "the cluster has the highest level that its leader knows",
+    .not_done = "the level was not raised",
+    .maybe = "the level may have been raised, but was not seen to be"};
+
+static const struct action end_quarantine = {
+    .name = "end-quarantine",
+    .path = "/v1/cluster/end-quarantine",
+    .done = "the cluster is not in quarantine",
+    .not_done = "the quarantine was not ended",
+    .maybe = "the quarantine may have ended, but was not seen to"};
+
+static enum lq_exit print_success(const struct lq_cli *cli, const struct action *action,
+                                  const struct lq_member_outcome *outcome)
 {
     bool is_in_effect = outcome->end == LQ_MEMBER_IN_EFFECT;
     json_t *object;
     if (!cli->json) {
-        (void)printf("%s\n", is_in_effect
-                                 ? "done: the cluster has the highest level that its leader knows"
-                                 : "begun: repeat the command to see whether it is done");
+        (void)printf("%s: %s\n", is_in_effect ? "done" : "begun",
+                     is_in_effect ? action->done : "repeat the command to see whether it is done");
         return lq_out_end();
     }
     object = lq_out_object(cli, is_in_effect ? "done" : "begun");
-    lq_out_set_text(object, "action", "raise");
+    lq_out_set_text(object, "action", action->name);
     if (outcome->leader != 0) {
         lq_out_set_number(object, "leader", outcome->leader);
     }
     return lq_out_end_json(object);
 }
 
-/* Release 0.1.0 knows no such request, and answers that there is no such path. */
+/* A release that knows no such request answers that there is no such path. */
 static const char *why_refused(const struct lq_member_outcome *outcome)
 {
     return strncmp(outcome->message, "there is no '", strlen("there is no '")) == 0
@@ -33,63 +53,72 @@ static const char *why_refused(const struct lq_member_outcome *outcome)
                : outcome->message;
 }
 
-static enum lq_exit print_outcome(const struct lq_cli *cli, const struct lq_member_outcome *outcome)
+static enum lq_exit print_outcome(const struct lq_cli *cli, const struct action *action,
+                                  const struct lq_member_outcome *outcome)
 {
     switch (outcome->end) {
     case LQ_MEMBER_IN_EFFECT:
     case LQ_MEMBER_BEGUN:
-        return print_success(cli, outcome);
+        return print_success(cli, action, outcome);
     case LQ_MEMBER_BUSY:
-        return lq_out_fail(cli, "busy", LQ_EXIT_NOT_ACQUIRED, "the level was not raised: %s",
+        return lq_out_fail(cli, "busy", LQ_EXIT_NOT_ACQUIRED, "%s: %s", action->not_done,
                            outcome->message);
     case LQ_MEMBER_REFUSED:
-        return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "the level was not raised: %s",
+        return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "%s: %s", action->not_done,
                            why_refused(outcome));
     case LQ_MEMBER_DENIED:
-        return lq_trust_deny(cli, "the level was not raised", outcome->message);
+        return lq_trust_deny(cli, action->not_done, outcome->message);
     case LQ_MEMBER_NO_LEADER:
-        return lq_out_fail(cli, "no_leader", LQ_EXIT_UNAVAILABLE, "the level was not raised: %s",
+        return lq_out_fail(cli, "no_leader", LQ_EXIT_UNAVAILABLE, "%s: %s", action->not_done,
                            outcome->message);
     case LQ_MEMBER_UNREACHABLE:
         return lq_out_fail(cli, "unreachable", LQ_EXIT_UNAVAILABLE,
-                           "the level was not raised: no node answered. --admin or LOQUET_ADMIN "
-                           "says where to look. The last one: %s",
-                           outcome->message);
+                           "%s: no node answered. --admin or LOQUET_ADMIN says where to look. The "
+                           "last one: %s",
+                           action->not_done, outcome->message);
     case LQ_MEMBER_UNKNOWN:
         break;
     }
     return lq_out_fail(cli, "unknown", LQ_EXIT_UNKNOWN,
-                       "the level may have been raised, but was not seen to be: see loquet status. "
-                       "It is safe to repeat this%s%s",
+                       "%s: see loquet status. It is safe to repeat this%s%s", action->maybe,
                        outcome->message[0] == '\0' ? "" : ". Last: ", outcome->message);
 }
 
-static enum lq_exit raise_level(const struct lq_cli *cli)
+static enum lq_exit ask_leader(const struct lq_cli *cli, const struct action *action)
 {
     struct lq_endpoints admins;
     struct lq_member_outcome outcome;
     struct lq_member_change change = {.admins = &admins,
-                                      .path = "/v1/cluster/raise",
-                                      .body = "{}",
+                                      .path = action->path,
+                                      .body = cli->is_forced ? "{\"force\": true}" : "{}",
                                       .wait_ms = lq_member_wait_ms(cli)};
     if (!lq_where_admins(cli, &admins)) {
         return LQ_EXIT_USAGE;
     }
     lq_member_make(&change, &outcome);
-    return print_outcome(cli, &outcome);
+    return print_outcome(cli, action, &outcome);
 }
 
 const char *lq_cmd_cluster_action(size_t i)
 {
-    return i == 0 ? "raise" : NULL;
+    const char *names[] = {"init", end_quarantine.name, raise_level.name};
+    return i < sizeof names / sizeof *names ? names[i] : NULL;
 }
 
 enum lq_exit lq_cmd_cluster(const struct lq_cli *cli)
 {
-    if (strcmp(cli->arguments[0], "raise") != 0) {
+    const char *name = cli->arguments[0];
+    bool is_init = strcmp(name, "init") == 0, is_end = strcmp(name, end_quarantine.name) == 0;
+    if (!is_init && !is_end && strcmp(name, raise_level.name) != 0) {
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
-                           "unknown action '%.100s'. Try: loquet cluster --help",
-                           cli->arguments[0]);
+                           "unknown action '%.100s'. Try: loquet cluster --help", name);
     }
-    return raise_level(cli);
+    if (!is_init && (cli->used & LQ_CLI_QUARANTINE) != 0) {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--quarantine goes with init only");
+    }
+    if (!is_end && cli->is_forced) {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--force goes with end-quarantine only");
+    }
+    return is_init ? lq_cmd_cluster_init(cli)
+                   : ask_leader(cli, is_end ? &end_quarantine : &raise_level);
 }

@@ -1,9 +1,6 @@
 #include "lq_columns.h"
-#include "lq_health.h"
-#include "lq_http.h"
 #include "lq_out.h"
-#include "lq_security.h"
-#include "lq_text.h"
+#include "lq_survey.h"
 #include "lq_where.h"
 
 #include <inttypes.h>
@@ -20,57 +17,7 @@ static const struct lq_column columns[] = {
 /* The columns that a single server has nothing for. */
 static const size_t of_nodes[] = {1, 4, 5, 7, 8, 9};
 
-/* What all nodes answered, and what it means. */
-struct view {
-    size_t n;
-    struct lq_health_node nodes[LQ_ENDPOINTS_MAX];
-    struct lq_http_call calls[LQ_ENDPOINTS_MAX];
-    char admins[LQ_ENDPOINTS_MAX][LQ_ENDPOINT_TEXT_MAX];
-    struct lq_health health;
-    bool is_denied; /* by one of them */
-};
-
-/* Why an answer is no status: in the node's own words, if it has some. */
-static void explain(struct lq_http_call *call)
-{
-    if (call->reason[0] == '\0') {
-        lq_text_show(call->reason, sizeof call->reason, lq_http_why(call));
-    }
-}
-
-static void ask(const struct lq_endpoints *admins, struct view *view)
-{
-    int days;
-    view->n = admins->n;
-    lq_http_perform(admins, 0, "/v1/status", view->calls, admins->n);
-    for (size_t i = 0; i < admins->n; i++) {
-        struct lq_http_call *call = &view->calls[i];
-        struct lq_health_node *node = &view->nodes[i];
-        lq_endpoints_text(admins, i, view->admins[i], sizeof view->admins[i]);
-        *node = (struct lq_health_node){.admin = view->admins[i], .reason = call->reason};
-        if (call->status == 200 && lq_reply_status(call->json, &node->status)) {
-            node->json = call->json;
-        } else {
-            explain(call);
-            view->is_denied = view->is_denied || call->is_denied;
-        }
-    }
-    view->health = lq_health_of(view->nodes, view->n);
-    if (lq_trust_days(&days)) {
-        lq_security_look_at_end(&view->health, "the certificate of", "this client", days);
-    }
-}
-
-static void done(struct view *view)
-{
-    for (size_t i = 0; i < view->n; i++) {
-        lq_http_done(&view->calls[i]);
-    }
-    json_decref(view->health.problems);
-    json_decref(view->health.notes);
-}
-
-static enum lq_exit code_of(const struct view *view)
+static enum lq_exit code_of(const struct lq_survey *view)
 {
     const struct lq_health *health = &view->health;
     if (health->n_answered == 0) {
@@ -117,6 +64,9 @@ static void print_lines(const json_t *lines, size_t from)
 
 static void print_cluster(const struct lq_health *health)
 {
+    if (health->instance_id != NULL) {
+        lq_out_line("instance %s", health->instance_id);
+    }
     if (health->level == 0) {
         lq_out_line("cluster %s", health->cluster_id);
     } else {
@@ -124,7 +74,7 @@ static void print_cluster(const struct lq_health *health)
     }
 }
 
-static enum lq_exit print_text(const struct view *view)
+static enum lq_exit print_text(const struct lq_survey *view)
 {
     static struct lq_row rows[LQ_ENDPOINTS_MAX];
     const struct lq_health *health = &view->health;
@@ -160,7 +110,7 @@ static enum lq_exit print_text(const struct view *view)
 
 /* ---- For machines. */
 
-static json_t *nodes_of(const struct view *view)
+static json_t *nodes_of(const struct lq_survey *view)
 {
     json_t *nodes = json_array();
     for (size_t i = 0; i < view->n; i++) {
@@ -176,7 +126,7 @@ static json_t *nodes_of(const struct view *view)
     return nodes;
 }
 
-static enum lq_exit print_json(const struct lq_cli *cli, const struct view *view)
+static enum lq_exit print_json(const struct lq_cli *cli, const struct lq_survey *view)
 {
     const struct lq_health *health = &view->health;
     enum lq_exit code = code_of(view);
@@ -196,15 +146,15 @@ static enum lq_exit print_json(const struct lq_cli *cli, const struct view *view
 
 enum lq_exit lq_cmd_status(const struct lq_cli *cli)
 {
-    static struct view view;
+    static struct lq_survey view;
     static struct lq_endpoints admins;
     enum lq_exit code, written;
     if (!lq_where_admins(cli, &admins)) {
         return LQ_EXIT_USAGE;
     }
-    ask(&admins, &view);
+    lq_survey_take(&view, &admins);
     code = code_of(&view);
     written = cli->json ? print_json(cli, &view) : print_text(&view);
-    done(&view);
+    lq_survey_done(&view);
     return code == LQ_EXIT_OK ? written : code;
 }

@@ -61,6 +61,8 @@ struct lq_cli {
     const char *key_prefix;
     bool is_waiting, is_by_waiters, all; /* locks */
     bool yes;
+    bool is_forced;               /* cluster end-quarantine */
+    uint32_t quarantine_ms;       /* cluster init */
     const char *after, *reason;   /* NULL: not given */
     uint32_t rows, offset, count; /* 0: not given */
     uint32_t interval_ms;
@@ -94,6 +96,8 @@ enum lq_cli_option_set {
     LQ_CLI_SHARED = 65536,
     LQ_CLI_KEEP = 131072,
     LQ_CLI_STATE = 262144,
+    LQ_CLI_QUARANTINE = 524288,
+    LQ_CLI_END = 1048576, /* --force */
 };
 
 struct lq_cli_command {
@@ -131,6 +135,7 @@ enum lq_exit lq_cmd_ping(const struct lq_cli *cli);
 enum lq_exit lq_cmd_status(const struct lq_cli *cli);
 enum lq_exit lq_cmd_member(const struct lq_cli *cli);
 enum lq_exit lq_cmd_cluster(const struct lq_cli *cli);
+enum lq_exit lq_cmd_cluster_init(const struct lq_cli *cli);
 enum lq_exit lq_cmd_snapshot(const struct lq_cli *cli);
 enum lq_exit lq_cmd_fence(const struct lq_cli *cli);
 enum lq_exit lq_cmd_bench(const struct lq_cli *cli);

@@ -132,7 +132,7 @@ static void download(struct run *run, size_t at)
 
 static void survey(struct run *run)
 {
-    const char *cluster_id = NULL;
+    const char *cluster_id = ""; /* a node that waits for init has none */
     uint64_t index = 0;
 
     lq_http_perform(run->admins, 0, "/v1/status", run->calls, run->admins->n);
@@ -145,12 +145,12 @@ static void survey(struct run *run)
             blame(run, SILENT, admin, &run->calls[i]);
             continue;
         }
-        cluster_id = cluster_id == NULL ? status->cluster_id : cluster_id;
+        cluster_id = cluster_id[0] == '\0' ? status->cluster_id : cluster_id;
         if (status->is_single) {
             note(run, REFUSED, admin, "is a single server; only a cluster has snapshots", "");
             return;
         }
-        if (strcmp(cluster_id, status->cluster_id) != 0) {
+        if (status->cluster_id[0] != '\0' && strcmp(cluster_id, status->cluster_id) != 0) {
             note(run, REFUSED, admin, "is of another cluster than the nodes before it", "");
         } else if (!status->is_ready) {
             note(run, UNREADY, admin, "is not ready, so its state may be old: ", status->not_ready);

@@ -206,6 +206,18 @@ static const char *take_all(struct lq_cli *cli, const char *value)
     return NULL;
 }
 
+static const char *take_quarantine(struct lq_cli *cli, const char *value)
+{
+    return take_time(value, &cli->quarantine_ms);
+}
+
+static const char *take_force(struct lq_cli *cli, const char *value)
+{
+    (void)value;
+    cli->is_forced = true;
+    return NULL;
+}
+
 static const char *take_yes(struct lq_cli *cli, const char *value)
 {
     (void)value;
@@ -303,7 +315,7 @@ static const char *take_help(struct lq_cli *cli, const char *value)
 const struct lq_cli_option lq_cli_options[] = {
     {"wait", "TIME",
      "how long to wait, in seconds or like 30s, 10m, 2h: for a lock (default: one attempt), for "
-     "a change of members or a snapshot (default 60), or at a fence (default: no limit)",
+     "a change of the cluster or a snapshot (default 60), or at a fence (default: no limit)",
      LQ_CLI_WAIT, take_wait},
     {"no-wait", NULL, "do not wait until the change is in effect", LQ_CLI_NO_WAIT, take_no_wait},
     {"lease", "TIME", "free the lock after this time unless it is renewed (default 30)",
@@ -338,6 +350,14 @@ const struct lq_cli_option lq_cli_options[] = {
     {"reason", "TEXT", "why it is released by force, for log and history", LQ_CLI_FORCE,
      take_reason},
     {"yes", NULL, "do not ask back", LQ_CLI_FORCE, take_yes},
+    {"quarantine", "TIME",
+     "init: grant nothing for this long, since clients may still hold locks of an earlier server "
+     "or "
+     "cluster",
+     LQ_CLI_QUARANTINE, take_quarantine},
+    {"force", NULL,
+     "end-quarantine: also while another cluster answers, and never probe the former members again",
+     LQ_CLI_END, take_force},
     {"state", "FILE", "where the greatest token is kept; made if it is missing", LQ_CLI_STATE,
      take_state},
     {"keep", "N", "save into a folder, under the present time, and keep the latest N there",

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 
 __attribute__((format(printf, 2, 3))) static void add(json_t *problems, const char *format, ...)
@@ -54,29 +55,81 @@ static void tell_not_ready(json_t *problems, const struct lq_health_node *nodes,
     }
 }
 
-/* The id of the cluster of all nodes that answered; NULL when they are of several, or none
- * answered. */
-static const char *cluster_of(const struct lq_health_node *nodes, size_t n)
+typedef const char *id_of_status(const struct lq_reply_status *status);
+
+static const char *cluster_of(const struct lq_reply_status *status)
 {
-    const char *cluster_id = NULL;
-    for (size_t i = 0; i < n; i++) {
-        if (nodes[i].json != NULL && cluster_id == NULL) {
-            cluster_id = nodes[i].status.cluster_id;
-        } else if (nodes[i].json != NULL && strcmp(cluster_id, nodes[i].status.cluster_id) != 0) {
-            return NULL;
-        }
-    }
-    return cluster_id;
+    return status->cluster_id;
 }
 
-static void tell_clusters(json_t *problems, const struct lq_health_node *nodes, size_t n)
+static const char *instance_of(const struct lq_reply_status *status)
 {
-    add(problems, "these are nodes of different clusters");
+    return status->instance_id;
+}
+
+/* The id of all nodes that have one; "" if none has, NULL if they differ. */
+static const char *common_id(const struct lq_health_node *nodes, size_t n, id_of_status *id_of)
+{
+    const char *common = "";
     for (size_t i = 0; i < n; i++) {
-        if (nodes[i].json != NULL) {
-            add(problems, "node %" PRIu32 " at %s is of cluster %s", nodes[i].status.node,
-                nodes[i].admin, nodes[i].status.cluster_id);
+        const char *id = nodes[i].json == NULL ? "" : id_of(&nodes[i].status);
+        if (common[0] != '\0' && id[0] != '\0' && strcmp(common, id) != 0) {
+            return NULL;
         }
+        common = id[0] == '\0' ? common : id;
+    }
+    return common;
+}
+
+static void tell_different(json_t *problems, const struct lq_health_node *nodes, size_t n,
+                           id_of_status *id_of)
+{
+    const char *kind = id_of == cluster_of ? "cluster" : "cluster instance";
+    add(problems, "these are nodes of different %ss", kind);
+    for (size_t i = 0; i < n; i++) {
+        if (nodes[i].json != NULL && id_of(&nodes[i].status)[0] != '\0') {
+            add(problems, "node %" PRIu32 " at %s is of %s %s", nodes[i].status.node,
+                nodes[i].admin, kind, id_of(&nodes[i].status));
+        }
+    }
+}
+
+/* Once the cluster exists, `bootstrap` can only do harm. */
+static void look_at_bootstrap(json_t *notes, const struct lq_health_node *nodes, size_t n)
+{
+    char ids[LQ_REPLY_MEMBERS_MAX * 12] = "";
+    size_t len = 0, n_ids = 0;
+    for (size_t i = 0; i < n && len < sizeof ids; i++) {
+        if (json_is_true(json_object_get(nodes[i].json, "bootstrap")) &&
+            strcmp(nodes[i].status.role, "waiting") != 0) {
+            len += (size_t)snprintf(ids + len, sizeof ids - len, "%s%" PRIu32,
+                                    n_ids++ == 0 ? "" : ", ", nodes[i].status.node);
+        }
+    }
+    if (n_ids > 0) {
+        add(notes,
+            "remove bootstrap from the configuration of node%s %s: after a loss of all disks it "
+            "would create an empty cluster that grants held locks",
+            n_ids == 1 ? "" : "s", ids);
+    }
+}
+
+static void look_at_quarantine(json_t *notes, const struct lq_health_node *nodes, size_t n)
+{
+    bool is_active = false, sees_other = false;
+    for (size_t i = 0; i < n; i++) {
+        const json_t *quarantine = json_object_get(nodes[i].json, "quarantine");
+        is_active = is_active || json_is_true(json_object_get(quarantine, "active"));
+        sees_other = sees_other || json_is_object(json_object_get(quarantine, "other_instance"));
+    }
+    if (sees_other) {
+        add(notes,
+            "another cluster answers at the address of a former member: stop it. A backup is "
+            "restored on one machine only; empty the others and add them with loquet member "
+            "add");
+    } else if (is_active) {
+        add(notes, "if no client can still hold a lock of the earlier cluster, end the quarantine "
+                   "now: loquet cluster end-quarantine");
     }
 }
 
@@ -180,8 +233,9 @@ static void look_at_level(struct lq_health *health, const struct lq_health_node 
 
 struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n)
 {
-    struct lq_health health = {
-        .problems = json_array(), .notes = json_array(), .cluster_id = cluster_of(nodes, n)};
+    const char *cluster_id = common_id(nodes, n, cluster_of);
+    const char *instance_id = common_id(nodes, n, instance_of);
+    struct lq_health health = {.problems = json_array(), .notes = json_array()};
     for (size_t i = 0; i < n; i++) {
         if (nodes[i].json != NULL) {
             health.n_answered++;
@@ -192,16 +246,19 @@ struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n)
     tell_silent(health.problems, nodes, n);
     tell_not_ready(health.problems, nodes, n);
     if (health.n_single > 0) {
-        health.cluster_id = NULL;
         if (health.n_answered > 1) {
             tell_singles(health.problems, nodes, n);
         }
-    } else if (health.cluster_id != NULL) {
+    } else if (cluster_id == NULL || instance_id == NULL) {
+        tell_different(health.problems, nodes, n, cluster_id == NULL ? cluster_of : instance_of);
+    } else if (cluster_id[0] != '\0') {
+        health.cluster_id = cluster_id;
+        health.instance_id = instance_id[0] == '\0' ? NULL : instance_id;
         look_for_members(&health, nodes, n);
         look_at_level(&health, nodes, n);
-    } else if (health.n_answered > 0) {
-        tell_clusters(health.problems, nodes, n);
     }
+    look_at_quarantine(health.notes, nodes, n);
+    look_at_bootstrap(health.notes, nodes, n);
     if (health.leader == 0 && health.n_answered > health.n_single) {
         add(health.problems, "nobody leads the cluster");
     }

@@ -19,9 +19,10 @@ struct lq_health {
     size_t n_answered;
     size_t n_single; /* of these: servers that are of no cluster */
     uint64_t term;
-    uint32_t leader;        /* in the highest term that anybody knows; 0: unknown */
-    const char *cluster_id; /* of all that answered; NULL: they are of several, or none did */
-    unsigned level;         /* of that cluster; 0: unknown */
+    uint32_t leader;         /* in the highest term that anybody knows; 0: unknown */
+    const char *cluster_id;  /* of all that have one; NULL: they are of several, or none has */
+    const char *instance_id; /* the same */
+    unsigned level;          /* of that cluster; 0: unknown */
     /* What is wrong: sentences for people that name the node, beginning with the nodes that gave no
      * status. Empty when nothing is wrong. The caller owns it. */
     json_t *problems;

@@ -272,7 +272,7 @@ static void give_up(struct run *run, const struct round *round)
     }
 }
 
-static void pause_for(uint64_t pause_ms)
+void lq_member_pause(uint64_t pause_ms)
 {
     struct timespec pause = {.tv_sec = (time_t)(pause_ms / 1000),
                              .tv_nsec = (long)(pause_ms % 1000) * 1000000};
@@ -303,7 +303,8 @@ void lq_member_make(const struct lq_member_change *change, struct lq_member_outc
             give_up(&run, &round);
             return;
         }
-        pause_for(pause_ms < change->wait_ms - waited_ms ? pause_ms : change->wait_ms - waited_ms);
+        lq_member_pause(pause_ms < change->wait_ms - waited_ms ? pause_ms
+                                                               : change->wait_ms - waited_ms);
         pause_ms = pause_ms * 3 / 2 < PAUSE_MAX_MS ? pause_ms * 3 / 2 : PAUSE_MAX_MS;
     }
 }

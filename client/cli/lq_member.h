@@ -40,6 +40,9 @@ struct lq_member_outcome {
 /* How long to wait by what the command line says. */
 uint32_t lq_member_wait_ms(const struct lq_cli *cli);
 
+/* Sleeps between two rounds of requests. */
+void lq_member_pause(uint64_t pause_ms);
+
 /* Asks the nodes until one accepts the change, then waits until it is in effect or the time is
  * over. */
 void lq_member_make(const struct lq_member_change *change, struct lq_member_outcome *ret_outcome);

@@ -54,6 +54,13 @@ static bool take_text(const json_t *object, const char *name, const char **ret_t
     return *ret_text != NULL && strlen(*ret_text) == json_string_length(value);
 }
 
+/* A text, or "" for null. */
+static bool take_id(const json_t *object, const char *name, const char **ret_text)
+{
+    *ret_text = "";
+    return json_is_null(json_object_get(object, name)) || take_text(object, name, ret_text);
+}
+
 static bool take_bool(const json_t *object, const char *name, bool *ret_value)
 {
     const json_t *value = json_object_get(object, name);
@@ -80,8 +87,9 @@ static bool take_cluster(const json_t *json, struct lq_reply_status *status)
     const json_t *log = json_object_get(json, "log"), *members = json_object_get(json, "members");
     status->n_members = json_array_size(members);
     return json_is_array(members) && take_node(json, "node", &status->node) &&
-           take_leader(json, &status->leader) &&
-           take_text(json, "cluster_id", &status->cluster_id) &&
+           take_leader(json, &status->leader) && take_id(json, "cluster_id", &status->cluster_id) &&
+           (json_object_get(json, "instance_id") == NULL ||
+            take_id(json, "instance_id", &status->instance_id)) &&
            take_number(json, "term", &status->term) &&
            take_number(log, "last_index", &status->last_index) &&
            take_number(log, "commit_index", &status->commit_index) &&
@@ -90,8 +98,8 @@ static bool take_cluster(const json_t *json, struct lq_reply_status *status)
 
 bool lq_reply_status(const json_t *json, struct lq_reply_status *ret_status)
 {
-    *ret_status = (struct lq_reply_status){.cluster_id = "",
-                                           .is_single = lq_seen_says(json, "role", "single")};
+    *ret_status = (struct lq_reply_status){
+        .cluster_id = "", .instance_id = "", .is_single = lq_seen_says(json, "role", "single")};
     return take_server(json, ret_status) &&
            (ret_status->is_single || take_cluster(json, ret_status));
 }

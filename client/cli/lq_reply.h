@@ -20,6 +20,7 @@ json_t *lq_reply_parse(const char *text, size_t len);
 struct lq_reply_status {
     uint32_t node, leader; /* leader 0: unknown */
     const char *name, *cluster_id, *role, *not_ready;
+    const char *instance_id; /* "": not known; so is cluster_id before loquet cluster init */
     bool is_ready;
     bool is_single; /* no node of a cluster: what only those have is 0 or "" */
     uint64_t term, last_index, commit_index, applied_index;

@@ -192,14 +192,20 @@ const struct lq_cli_command lq_cli_commands[] = {
      .n_optional = 1,
      .run = lq_cmd_transfer},
     {.name = "cluster",
-     .usage = "raise",
-     .summary = "Let a cluster use what its new release can do",
-     .details =
-         "After all nodes of a cluster were upgraded, raise lets it store what only the new\n"
-         "release understands. There is no way back: nodes of the earlier release are\n"
-         "refused from then on. loquet status says who is not ready. Ask the admin\n"
-         "addresses of all nodes. It is safe to repeat.\n",
-     .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_NO_WAIT,
+     .usage = "ACTION",
+     .summary = "Create a cluster, end its quarantine, or raise its feature level",
+     .details = "Actions:\n"
+                "  init            creates a cluster of the empty nodes of initial_cluster. It\n"
+                "                  refuses if a node belongs to a cluster. Run it once, by hand:\n"
+                "                  never from a unit or job, which would run it again after the\n"
+                "                  loss of all disks, while clients still hold locks\n"
+                "  end-quarantine  lets a new or restored cluster grant locks now. Safe only when\n"
+                "                  no client can hold a lock of the earlier cluster any more\n"
+                "  raise           after all nodes were upgraded, lets the cluster store what\n"
+                "                  only the new release understands. There is no way back\n"
+                "\n"
+                "Give the admin addresses of all nodes. Each action is safe to repeat.\n",
+     .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_NO_WAIT | LQ_CLI_QUARANTINE | LQ_CLI_END,
      .n_arguments = 1,
      .action = lq_cmd_cluster_action,
      .run = lq_cmd_cluster},

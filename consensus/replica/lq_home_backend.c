@@ -88,6 +88,13 @@ static void let_go(struct lq_replica *replica)
     }
 }
 
+static enum lq_answer_kind refusal_of(const struct lq_replica *replica,
+                                      const struct lq_request *request)
+{
+    return request->op != LQ_OP_RELEASE && lq_quarantine_is_active(replica) ? LQ_ANSWER_TOO_EARLY
+                                                                            : LQ_ANSWER_REFUSED;
+}
+
 /* This node can't decide, perhaps for long: clients that can be told so ask another server. Answers
  * about a token keep their order, so a request that follows one that a leader may have seen waits
  * with that one. */
@@ -100,7 +107,7 @@ static void give_back(struct lq_replica *replica)
         if (lq_request_takes_reasons(request) &&
             (!is_change || !lq_home_is_behind(home, request))) {
             unhold(replica, request);
-            lq_home_answer(replica, request, LQ_ANSWER_REFUSED, 0);
+            lq_home_answer(replica, request, refusal_of(replica, request), 0);
             continue;
         }
         lq_list_remove(&request->in_held);

@@ -7,7 +7,7 @@
 #include "lq_mem.h"
 #include "lq_planted.h"
 
-/* While a lock is held and nothing else is logged, an empty entry this often keeps table time in
+/* While a lock is held or a quarantine lasts, and nothing else is logged, an empty entry this often keeps table time in
  * the log: a restart of all nodes loses no more. */
 #define IDLE_ENTRY_MS 1000
 
@@ -227,30 +227,38 @@ void lq_lead_ask_again(struct lq_replica *replica)
     }
 }
 
-/* ---- Orders: openings and closings of origins. */
+/* ---- Orders: openings and closings of origins, and the quarantine. */
 
 /* Puts an order in; false when it is there already, or can't be now. */
-static bool order(struct lq_replica *replica, enum lq_command_type type, struct lq_origin_id id)
+static bool order(struct lq_replica *replica, struct lq_command command)
 {
     struct lq_lead *lead = &replica->lead;
     for (size_t i = 0; i < lead->n_orders; i++) {
-        if (lead->orders[i].type == type && lead->orders[i].origin.node == id.node &&
-            lead->orders[i].origin.incarnation == id.incarnation) {
+        const struct lq_command *other = &lead->orders[i];
+        if (other->type == command.type && other->action == command.action &&
+            other->origin.node == command.origin.node &&
+            other->origin.incarnation == command.origin.incarnation) {
             return false;
         }
     }
     if (!lead->is_ready || lead->n_orders == sizeof lead->orders / sizeof lead->orders[0]) {
         return false;
     }
-    lead->orders[lead->n_orders++] = (struct lq_command){.type = (uint8_t)type, .origin = id};
+    lead->orders[lead->n_orders++] = command;
     return true;
+}
+
+bool lq_lead_order_quarantine(struct lq_replica *replica, enum lq_quarantine_action action)
+{
+    return order(replica,
+                 (struct lq_command){.type = LQ_COMMAND_QUARANTINE, .action = (uint8_t)action});
 }
 
 void lq_lead_open(struct lq_replica *replica, struct lq_origin_id id)
 {
-    if (id.incarnation != 0 && lq_levels_may_open(replica) &&
+    if (id.incarnation != 0 && !lq_levels_is_founding(replica) && lq_quarantine_may_open(replica) &&
         lq_members_find(&replica->replay.members, id.node) != NULL) {
-        (void)order(replica, LQ_COMMAND_ORIGIN_OPEN, id);
+        (void)order(replica, (struct lq_command){.type = LQ_COMMAND_ORIGIN_OPEN, .origin = id});
     }
 }
 
@@ -259,7 +267,8 @@ void lq_lead_close(struct lq_replica *replica, struct lq_origin_id id)
     struct lq_origin_state state;
     if (lq_table_origin(replica->table, id.node, &state) && state.is_open &&
         state.id.incarnation == id.incarnation) {
-        if (order(replica, LQ_COMMAND_ORIGIN_CLOSE, id) && id.node != replica->options.node) {
+        if (order(replica, (struct lq_command){.type = LQ_COMMAND_ORIGIN_CLOSE, .origin = id}) &&
+            id.node != replica->options.node) {
             lq_effects_note(&replica->effects, LQ_NOTE_ORIGIN_DEAD, id.node, 0);
         }
     }
@@ -317,6 +326,12 @@ void lq_lead_pay(struct lq_replica *replica, struct lq_peer *peer)
 
 /* ---- Time. */
 
+static bool keeps_time(const struct lq_replica *replica)
+{
+    return lq_table_counts(replica->table).keys > 0 ||
+           lq_table_instance(replica->table)->is_quarantined;
+}
+
 /* When table time will be at `table_ms`, by the own clock. */
 static uint64_t own_time_of(const struct lq_replica *replica, uint64_t table_ms)
 {
@@ -348,7 +363,7 @@ uint64_t lq_lead_deadline(const struct lq_replica *replica)
     if (due_ms != LQ_NEVER && replica->applied >= lead->expires_index) {
         deadline = own_time_of(replica, due_ms);
     }
-    if (lq_table_counts(replica->table).keys > 0) {
+    if (keeps_time(replica)) {
         deadline = lq_earlier(deadline, lead->proposed_ms + IDLE_ENTRY_MS);
     }
     return deadline > room_ms ? deadline : room_ms;
@@ -356,6 +371,5 @@ uint64_t lq_lead_deadline(const struct lq_replica *replica)
 
 bool lq_lead_is_idle_due(const struct lq_replica *replica)
 {
-    return replica->now_ms >= replica->lead.proposed_ms + IDLE_ENTRY_MS &&
-           lq_table_counts(replica->table).keys > 0;
+    return replica->now_ms >= replica->lead.proposed_ms + IDLE_ENTRY_MS && keeps_time(replica);
 }

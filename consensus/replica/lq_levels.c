@@ -48,8 +48,13 @@ void lq_levels_logged(struct lq_replica *replica, uint64_t first)
 
 void lq_levels_applied(struct lq_replica *replica)
 {
+    uint64_t quarantine_ms = lq_table_instance(replica->table)->quarantine_ms;
     lq_effects_note(&replica->effects, LQ_NOTE_LEVEL, lq_table_level(replica->table),
                     lq_table_counts(replica->table).last_token);
+    if (lq_table_level(replica->table) >= 3 && lq_levels_is_unused(replica) &&
+        quarantine_ms < replica->options.quarantine_ms) {
+        lq_effects_note(&replica->effects, LQ_NOTE_QUARANTINE_SHORT, quarantine_ms, 0);
+    }
 }
 
 /* ---- Who knows what. */
@@ -82,8 +87,7 @@ static bool all_know(struct lq_replica *replica, uint8_t level)
 
 /* ---- Raising. */
 
-/* Whether no client was ever served. */
-static bool is_unused(const struct lq_replica *replica)
+bool lq_levels_is_unused(const struct lq_replica *replica)
 {
     struct lq_origin_state origin;
     return !lq_table_next_origin(replica->table, 0, &origin);
@@ -94,7 +98,7 @@ uint64_t lq_levels_instance(const struct lq_replica *replica)
     if (lq_table_level(replica->table) >= 3) {
         return lq_table_instance(replica->table)->id;
     }
-    return is_unused(replica) ? 0 : replica->options.cluster;
+    return lq_levels_is_unused(replica) ? 0 : replica->options.cluster;
 }
 
 void lq_replica_set_wall(struct lq_replica *replica, uint64_t wall_us)
@@ -111,9 +115,10 @@ static struct lq_level_entry entry_for(struct lq_replica *replica, uint8_t level
                                    .instance = options->cluster,
                                    .max_lease_ms = options->caps.lease_ms,
                                    .time_ms = lq_replica_table_ms(replica)};
-    if (is_unused(replica)) {
+    if (lq_levels_is_unused(replica)) {
         entry.instance =
             options->instance != 0 ? options->instance : lq_replica_random(replica, 1, UINT64_MAX);
+        entry.quarantine_ms = options->quarantine_ms;
     }
     return entry;
 }
@@ -153,28 +158,21 @@ enum lq_change_result lq_replica_raise(struct lq_replica *replica)
 
 /* ---- New clusters. */
 
-static bool is_founding(const struct lq_replica *replica)
+bool lq_levels_is_founding(const struct lq_replica *replica)
 {
     return replica->options.level_max > 1 && lq_levels_in_log(replica) == 1 &&
-           !replica->levels.is_settled && is_unused(replica);
-}
-
-bool lq_levels_is_quarantined(const struct lq_replica *replica)
-{
-    return replica->options.quarantine_ms > 0 &&
-           lq_replica_table_ms(replica) < replica->options.quarantine_ms && is_unused(replica);
-}
-
-bool lq_levels_may_open(const struct lq_replica *replica)
-{
-    return !is_founding(replica) && !lq_levels_is_quarantined(replica);
+           !replica->levels.is_settled && lq_levels_is_unused(replica);
 }
 
 /* The first member that is not known to know the level: why, and which. One that died since counts as
- * ready. */
+ * ready. Only a release with level 3 can be initialized, so the first members of such a cluster all
+ * know it. */
 static enum lq_level_lack first_lack(struct lq_replica *replica, uint8_t level, uint32_t *ret_node)
 {
     const struct lq_members *members = lq_replica_members(replica);
+    if (replica->creation.is_initialized && level <= 3) {
+        return LQ_LACKS_NOTHING;
+    }
     for (size_t i = 0; i < members->n; i++) {
         enum lq_level_lack lack = lq_replica_lacks(replica, members->items[i].node, level);
         if (lack == LQ_LACKS_RELEASE || lack == LQ_LACKS_CONTACT) {
@@ -203,7 +201,7 @@ void lq_levels_turn(struct lq_replica *replica)
     enum lq_level_lack lack;
     uint32_t node = 0;
     uint64_t waited_ms;
-    if (!replica->lead.is_ready || !is_founding(replica)) {
+    if (!replica->lead.is_ready || !lq_levels_is_founding(replica)) {
         levels->found_ms = 0;
         return;
     }

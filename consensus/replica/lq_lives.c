@@ -111,9 +111,9 @@ void lq_lives_logged(struct lq_replica *replica, uint64_t first)
             !lq_entry_open(&commands, entry->bytes, entry->len)) {
             continue;
         }
-        while (
-            lq_commands_next(&commands, &command) == LQ_COMMANDS_ONE &&
-            (command.type == LQ_COMMAND_ORIGIN_OPEN || command.type == LQ_COMMAND_ORIGIN_CLOSE)) {
+        while (lq_commands_next(&commands, &command) == LQ_COMMANDS_ONE &&
+               (command.type == LQ_COMMAND_ORIGIN_OPEN || command.type == LQ_COMMAND_ORIGIN_CLOSE ||
+                command.type == LQ_COMMAND_QUARANTINE)) {
             if (command.type == LQ_COMMAND_ORIGIN_OPEN) {
                 note(replica, command.origin);
             }

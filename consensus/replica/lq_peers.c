@@ -163,6 +163,9 @@ static enum lq_link_verdict judge(struct lq_replica *replica, const struct lq_he
     if (hello->to != replica->options.node || hello->from == replica->options.node) {
         return LQ_LINK_WRONG_NODE;
     }
+    if (lq_creation_refuses(replica, hello->is_blank || hello->is_fresh)) {
+        return LQ_LINK_LOST_DISK;
+    }
     verdict = lq_lives_judge(replica, hello);
     return verdict == LQ_LINK_OK && hello->level < lq_replica_peer_level(replica)
                ? LQ_LINK_OLD_LEVEL
@@ -196,14 +199,16 @@ static enum lq_link_verdict take_link(struct lq_replica *replica, const struct l
         replica->home.handed_to = 0; /* what was handed on while there was no link is lost */
     }
     lq_peer_send(replica, peer, &(struct lq_message){.kind = LQ_MESSAGE_PING}, NULL, NULL, false);
-    lq_peers_try_to_form(replica);
+    lq_creation_try(replica);
     return LQ_LINK_OK;
 }
 
 enum lq_link_verdict lq_replica_link_up(struct lq_replica *replica, const struct lq_hello *hello)
 {
     const struct lq_hello heard = as_read(replica, hello);
-    enum lq_link_verdict verdict = judge(replica, &heard);
+    enum lq_link_verdict verdict;
+    (void)lq_replica_heard(replica, &heard);
+    verdict = judge(replica, &heard);
     return verdict == LQ_LINK_OK ? take_link(replica, &heard) : verdict;
 }
 
@@ -245,6 +250,8 @@ void lq_replica_link_refused(struct lq_replica *replica, uint32_t node, enum lq_
                         (unsigned)node);
     } else if (reason == LQ_LINK_OLD_DISK) { /* others may not know, and let it vote */
         lq_lives_stop_as_copy(replica, node);
+    } else if (reason == LQ_LINK_LOST_DISK) {
+        lq_creation_forbid(replica, node);
     }
 }
 
@@ -257,38 +264,6 @@ void lq_replica_link_full(struct lq_replica *replica, uint32_t node, bool is_ful
             lq_engine_peer_full(replica->engine, node, is_full);
         }
     }
-}
-
-void lq_peers_try_to_form(struct lq_replica *replica)
-{
-    const struct lq_members *members = &replica->options.bootstrap;
-    struct lq_buffer bytes;
-    if (replica->is_formed || members->n == 0 || replica->applied > 0) {
-        return;
-    }
-    for (size_t i = 0; i < members->n; i++) {
-        const struct lq_peer *peer = lq_peer_find(replica, members->items[i].node);
-        if (members->items[i].node != replica->options.node &&
-            (peer == NULL || !peer->is_linked || !peer->is_new)) {
-            return;
-        }
-    }
-    lq_buffer_init(&bytes);
-    lq_members_encode(members, &bytes);
-    lq_replica_put_held(replica, &(struct lq_journal_record){.kind = LQ_JOURNAL_TERM, .term = 1});
-    lq_raftlog_append(&replica->log, 1, LQ_ENTRY_MEMBERS,
-                      lq_journal_entry_check(1, 1, LQ_ENTRY_MEMBERS, bytes.bytes, bytes.len),
-                      bytes.bytes, bytes.len);
-    lq_replica_put_held(replica,
-                        &(struct lq_journal_record){.kind = LQ_JOURNAL_ENTRY,
-                                                    .type = LQ_ENTRY_MEMBERS,
-                                                    .len = (uint32_t)bytes.len,
-                                                    .index = 1,
-                                                    .term = 1,
-                                                    .check = lq_raftlog_at(&replica->log, 1)->check,
-                                                    .bytes = bytes.bytes});
-    lq_buffer_done(&bytes);
-    lq_replica_start_engine(replica, 1, 0);
 }
 
 /* ---- Timers. */
@@ -311,6 +286,9 @@ static void watch_origins(struct lq_replica *replica)
 /* What this node may learn only after a link was made, from the log. */
 static const char *fault_of(const struct lq_replica *replica, const struct lq_peer *peer)
 {
+    if (lq_creation_refuses(replica, peer->is_new)) {
+        return "it would create a cluster that exists already";
+    }
     if (lq_lives_lost_disk(replica, peer)) {
         return "it began blank, and is known by another life";
     }

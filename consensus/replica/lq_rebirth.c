@@ -3,7 +3,9 @@
 #include "lq_rebirth.h"
 
 #include "lq_check.h"
+#include "lq_heap.h"
 #include "lq_level.h"
+#include "lq_limits.h"
 #include "lq_recovery_impl.h"
 #include "lq_snapshot.h"
 
@@ -24,8 +26,10 @@ struct old_life {
     struct lq_table *table;
     uint64_t cluster;
     struct lq_raftlog_point last;
-    uint64_t term;    /* the highest that was seen */
-    uint64_t boot;    /* of this node, as far as its journal tells; 0: there is none */
+    uint64_t term;         /* the highest that was seen */
+    uint64_t boot;         /* of this node, as far as its journal tells; 0: there is none */
+    uint64_t max_lease_ms; /* the highest in its log; 0: there is none */
+    struct lq_members members;
     bool was_standby; /* or no member at all */
 };
 
@@ -160,6 +164,76 @@ static bool lift_tokens(struct lq_table *table, const struct lq_rebirth_options 
     return is_behind;
 }
 
+/* ---- Quarantine. */
+
+static uint64_t longer(uint64_t a_ms, uint64_t b_ms)
+{
+    return a_ms > b_ms ? a_ms : b_ms;
+}
+
+/* Level 1 has no max_lease: its leases last up to 255 s, whatever the option said. */
+static void find_longest_lease(struct lq_rebirth *rebirth, const struct old_life *old,
+                               const struct lq_rebirth_options *options)
+{
+    uint64_t max_ms = longer(lq_table_instance(old->table)->max_lease_ms, old->max_lease_ms);
+    max_ms = lq_earlier(longer(max_ms, options->max_lease_ms), LQ_LEASE_MAX_MS);
+    rebirth->is_lease_assumed = max_ms == 0;
+    max_ms = max_ms == 0 ? LQ_LEASE_DEFAULT_MS : max_ms;
+    if (rebirth->old_level == 1) {
+        max_ms = longer(max_ms, LQ_SECONDS_MAX * 1000);
+    }
+    rebirth->lease_ms = longer(max_ms, lq_table_longest_lease_ms(old->table));
+}
+
+/* Node ids of different clusters may collide, so the list gets its own. */
+static void add_former(struct lq_members *former, const struct lq_members *members,
+                       const char *own_address)
+{
+    for (size_t i = 0; i < members->n; i++) {
+        if (strcmp(members->items[i].address, own_address) != 0) {
+            (void)lq_members_add(former, (uint32_t)former->n + 1, members->items[i].address,
+                                 LQ_ROLE_SPARE);
+        }
+    }
+}
+
+/* The old cluster may itself be a restore whose quarantine was not over: that one still counts. */
+static void quarantine(struct lq_rebirth *rebirth, const struct old_life *old,
+                       const struct lq_rebirth_options *options)
+{
+    const struct lq_instance *before = lq_table_instance(old->table);
+    struct lq_members earlier;
+    struct lq_buffer former;
+    find_longest_lease(rebirth, old, options);
+    rebirth->quarantine_ms =
+        longer(rebirth->lease_ms + (rebirth->lease_ms + 99) / 100,
+               longer(options->quarantine_ms, before->is_quarantined ? before->quarantine_ms : 0));
+    if (!options->is_drill) {
+        add_former(&rebirth->former, &old->members, options->address);
+        if (before->is_quarantined && before->former_len > 0 &&
+            lq_members_decode(&earlier, before->former_members, before->former_len)) {
+            add_former(&rebirth->former, &earlier, options->address);
+        }
+    }
+    lq_buffer_init(&former);
+    if (rebirth->former.n > 0) {
+        lq_members_encode(&rebirth->former, &former);
+    }
+    lq_table_raise(old->table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX});
+    lq_table_set_instance(
+        old->table,
+        &(struct lq_instance){.id = options->cluster,
+                              .max_lease_ms = lq_earlier(rebirth->lease_ms, LQ_LEASE_MAX_MS),
+                              .quarantine_ms = rebirth->quarantine_ms,
+                              .quarantine_since_ms = lq_table_counts(old->table).time_ms,
+                              .is_quarantined = true,
+                              .former_len = (uint16_t)former.len,
+                              .former_members = former.bytes});
+    lq_buffer_done(&former);
+}
+
+/* ---- Both operations. */
+
 static bool make(struct lq_rebirth *rebirth, const struct old_life *old,
                  const struct lq_rebirth_options *options)
 {
@@ -175,8 +249,9 @@ static bool make(struct lq_rebirth *rebirth, const struct old_life *old,
     rebirth->index = old->last.index + 1;
     rebirth->term = (old->term > old->last.term ? old->term : old->last.term) + 1;
     rebirth->dropped = lq_table_counts(old->table).waiters;
+    rebirth->old_level = lq_table_level(old->table);
+    quarantine(rebirth, old, options); /* while the waiters are still there */
     is_clock_behind = lift_tokens(old->table, options);
-    rebirth->level = lq_table_level(old->table);
     rebirth->keys = lq_table_counts(old->table).keys;
     rebirth->last_token = lq_table_counts(old->table).last_token;
     write_snapshot(rebirth, old->table, options);
@@ -229,13 +304,12 @@ bool lq_rebirth_recover(struct lq_recovery *recovery, const struct lq_rebirth_op
                         struct lq_rebirth *ret)
 {
     struct old_life old = {0};
-    struct lq_members members;
     struct lq_table_counts counts;
     *ret = (struct lq_rebirth){0};
     if (!options_are_sound(ret, options) || !may_recover(ret, recovery, options)) {
         return false;
     }
-    if (!lq_recovery_replay(recovery, &members, &counts)) {
+    if (!lq_recovery_replay(recovery, &old.members, &counts)) {
         return refuse(ret, "%.300s", lq_recovery_text(recovery));
     }
     old.table = recovery->table;
@@ -243,8 +317,8 @@ bool lq_rebirth_recover(struct lq_recovery *recovery, const struct lq_rebirth_op
     old.last = lq_raftlog_last(&recovery->log);
     old.term = recovery->scan.state.tail.term;
     old.boot = recovery->scan.state.tail.boot;
-    ret->lease_ms = recovery->lease_ms;
-    old.was_standby = !lq_members_is_voter(&members, options->node);
+    old.max_lease_ms = recovery->lease_ms;
+    old.was_standby = !lq_members_is_voter(&old.members, options->node);
     return make(ret, &old, options);
 }
 
@@ -278,6 +352,7 @@ bool lq_rebirth_restore(const uint8_t *bytes, size_t len, const struct lq_rebirt
     old.cluster = head.cluster;
     old.last = (struct lq_raftlog_point){head.index, head.term};
     old.term = head.term;
+    old.members = head.members;
     is_done = make(ret, &old, options);
     lq_table_free(old.table);
     return is_done;

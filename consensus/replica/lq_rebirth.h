@@ -27,7 +27,9 @@
  *   - all origins are closed, so waiters leave the queues, and the boot counter is not below that
  *     of any life that this node id had, so the next life is a new origin;
  *   - locks stay held and leases go on from the last entry's time: time without a cluster does not
- *     count, so they end late rather than early. */
+ *     count, so they end late rather than early;
+ *   - the new cluster is at level 3 and in quarantine until every lease of the old one must have ended,
+ *     and it probes the old members' addresses (lq_quarantine.h). */
 #ifndef LQ_REBIRTH_H
 #define LQ_REBIRTH_H
 
@@ -50,6 +52,9 @@ struct lq_rebirth_options {
     uint64_t segment_bytes; /* of journal files, as in lq_replica_options */
     uint64_t salt;          /* random, not 0 */
     uint64_t wall_us;       /* the wall clock: microseconds since 1970 */
+    uint64_t max_lease_ms;  /* of the old cluster, as the operator gave it; 0: not given */
+    uint64_t quarantine_ms; /* the least that the operator wants */
+    bool is_drill;          /* the old members' addresses are not to be probed */
     uint8_t secret[16];     /* restore: keys hash maps; random */
 };
 
@@ -63,10 +68,13 @@ struct lq_rebirth {
     uint64_t keys;                  /* locks that stay held */
     uint64_t dropped;               /* waiters that left the queues */
     uint64_t last_token;            /* the next one is greater */
-    uint8_t level;                  /* see lq_level.h */
-    uint64_t lease_ms;              /* the longest that clients could have, as far as entries of the
-                                       log tell; 0: they don't */
-    char text[512];                 /* what was done, or why it was refused, for the operator */
+    uint8_t old_level;              /* see lq_level.h */
+    uint64_t lease_ms;              /* the longest that a client of the old cluster may have */
+    bool
+        is_lease_assumed; /* neither the state nor the operator gave max_lease: the default counts */
+    uint64_t quarantine_ms;
+    struct lq_members former; /* whose addresses the new cluster probes */
+    char text[512];           /* what was done, or why it was refused, for the operator */
 };
 
 /* Makes the files of a new cluster out of what `recovery` found, after its verdict; it takes the

@@ -104,6 +104,7 @@ void lq_replica_turn(struct lq_replica *replica)
     if (replica->stop != NULL) {
         return;
     }
+    lq_creation_try(replica);
     lq_engine_tick(replica->engine);
     lq_replica_watch_role(replica);
     lq_skip_turn(replica);
@@ -111,9 +112,17 @@ void lq_replica_turn(struct lq_replica *replica)
     lq_apply(replica);
     lq_change_turn(replica);
     lq_lead_turn(replica);
+    lq_quarantine_turn(replica);
     lq_home_turn(replica);
     lq_snapshots_turn(replica);
     lq_transfer_turn(replica);
+}
+
+void lq_replica_write(struct lq_replica *replica)
+{
+    if (!lq_creation_is_holding(replica)) {
+        lq_store_run(&replica->store, replica->now_ms);
+    }
 }
 
 void lq_replica_flush(struct lq_replica *replica)
@@ -124,7 +133,7 @@ void lq_replica_flush(struct lq_replica *replica)
     lq_apply_renew(replica); /* events of the next turn apply, too */
     lq_home_flush(replica);
     lq_lead_flush(replica);
-    lq_store_run(&replica->store, replica->now_ms);
+    lq_replica_write(replica);
     lq_peers_release(replica);
     lq_replica_watch_role(replica);
 }
@@ -179,6 +188,8 @@ uint64_t lq_replica_deadline(const struct lq_replica *replica)
         return 0;
     }
     deadline = lq_earlier(deadline, lq_snapshots_deadline(replica));
+    deadline = lq_earlier(deadline, lq_creation_deadline(replica));
+    deadline = lq_earlier(deadline, lq_quarantine_deadline(replica));
     deadline = lq_earlier(deadline, lq_skip_deadline(replica));
     deadline = lq_earlier(deadline, lq_peers_deadline(replica));
     deadline = lq_earlier(deadline, lq_lead_deadline(replica));

@@ -21,6 +21,7 @@
 #define LQ_REPLICA_H
 
 #include "lq_backend.h"
+#include "lq_creation.h"
 #include "lq_journal.h"
 #include "lq_members.h"
 #include "lq_message.h"
@@ -36,11 +37,14 @@
 struct lq_replica;
 
 struct lq_replica_options {
-    uint64_t cluster; /* id, not 0: nodes of other clusters are not talked to */
+    uint64_t cluster; /* id: nodes of other clusters are not talked to; 0: see lq_replica_init */
     uint32_t node;    /* this node's id, not 0 */
     /* Only for the first start of a new cluster: its members, the same at all of them. Empty for a
      * node that is added later. Ignored when the disk holds anything. */
     struct lq_members bootstrap;
+    enum lq_creation_record creation_record;
+    uint32_t
+        create_delay_ms; /* how long it listens for an existing cluster first (lq_creation.h) */
     struct lq_caps caps; /* used while this node leads */
     uint8_t secret[16];  /* keys hash maps; random */
     uint32_t seed;       /* random: of delays, and of a new disk's boot counter */
@@ -53,7 +57,7 @@ struct lq_replica_options {
     uint64_t snapshot_bytes;    /* or bytes of entries */
     uint64_t trailing_entries;  /* kept behind a snapshot, for followers that lag a little */
     uint64_t outbox_bytes;      /* commands that wait for their outcome; beyond it requests wait */
-    /* A new cluster serves no client before its table time is there; 0: at once. The leader's counts. */
+    /* The quarantine of a cluster that this node creates, and the least that it keeps as the leader. */
     uint64_t quarantine_ms;
     uint64_t instance; /* id for a cluster that this node creates: random; 0: drawn from `seed` */
     /* For tests: the highest level that this node knows. A lower one than LQ_LEVEL_MAX makes it behave
@@ -215,6 +219,11 @@ enum lq_note {
                                    lq_level_lack */
     LQ_NOTE_CLOCK = 16,         /* the level is raised, and the last token not lifted: a: the wall
                                    clock, which is wrong */
+    LQ_NOTE_CREATION_FORBIDDEN =
+        17,                        /* a: the node by which the cluster is known to exist. The shell
+                                        records this, and dials no peer from now on */
+    LQ_NOTE_QUARANTINE = 18,       /* a: 1 it has begun, 0 it has ended; b: ms left */
+    LQ_NOTE_QUARANTINE_SHORT = 19, /* the new cluster's is shorter than this node's option: a: ms */
 };
 
 struct lq_effect {
@@ -306,11 +315,11 @@ enum lq_replica_role {
 
 struct lq_replica_status {
     enum lq_replica_role role;
-    bool is_forming; /* it founds a cluster, and the first members have not all met */
-    bool is_serving; /* requests of clients are taken into the log: the origin is open */
-    bool is_full;    /* the disk is */
-    uint8_t level;   /* the active one */
-    uint32_t leader; /* 0: unknown */
+    bool is_serving;   /* requests of clients are taken into the log: the origin is open */
+    bool is_full;      /* the disk is */
+    uint8_t level;     /* the active one */
+    uint32_t leader;   /* 0: unknown */
+    uint64_t instance; /* the instance id; 0: not known yet */
     uint64_t term;
     uint64_t boot;        /* durable boot counter; 0: not durable yet */
     uint64_t incarnation; /* of the own origin */
@@ -328,6 +337,8 @@ struct lq_replica_status lq_replica_status(const struct lq_replica *replica);
  * could, as far as one can know: it takes requests, those before were committed, and the leader has
  * answered it within an election timeout or so; or it leads, and so has a majority. */
 const char *lq_replica_not_ready(struct lq_replica *replica);
+
+#define LQ_NOT_READY_QUARANTINE "the cluster is in quarantine: nothing is granted"
 
 /* Another node as this one sees it. */
 struct lq_replica_peer {

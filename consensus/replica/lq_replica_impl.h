@@ -21,6 +21,9 @@ uint64_t lq_replica_random(struct lq_replica *replica, uint64_t low, uint64_t hi
 /* Looks whether role, term or leader changed, and acts on it. To be called after the engine was. */
 void lq_replica_watch_role(struct lq_replica *replica);
 
+/* Starts writing what was put into the journal, unless this node may not yet. */
+void lq_replica_write(struct lq_replica *replica);
+
 /* Puts a record into the journal that messages wait for. */
 void lq_replica_put_held(struct lq_replica *replica, const struct lq_journal_record *record);
 
@@ -51,9 +54,6 @@ void lq_peers_release(struct lq_replica *replica);
 /* Pings, elections that need not wait, in each turn. */
 void lq_peers_turn(struct lq_replica *replica);
 uint64_t lq_peers_deadline(const struct lq_replica *replica);
-
-/* Forms the cluster once all its first members have met blank. */
-void lq_peers_try_to_form(struct lq_replica *replica);
 
 void lq_peers_free(struct lq_replica *replica);
 
@@ -125,13 +125,42 @@ void lq_levels_applied(struct lq_replica *replica);
 /* The instance id; 0: not known yet. Below level 3 it is the cluster id. */
 uint64_t lq_levels_instance(const struct lq_replica *replica);
 
-/* Whether origins may be opened: not before the first leader of a new cluster has raised its level,
- * or found that it can't, and not in the quarantine of a new cluster. */
-bool lq_levels_may_open(const struct lq_replica *replica);
-bool lq_levels_is_quarantined(const struct lq_replica *replica);
+/* Whether no origin was ever opened, and so no client served. */
+bool lq_levels_is_unused(const struct lq_replica *replica);
+
+/* Whether the first leader of a new cluster has yet to raise its level, or to find that it can't. */
+bool lq_levels_is_founding(const struct lq_replica *replica);
 
 /* The leader of a new cluster raises its level. */
 void lq_levels_turn(struct lq_replica *replica);
+
+/* ---- lq_creation.c */
+
+/* An empty node that is among the first members starts. */
+void lq_creation_start(struct lq_replica *replica);
+
+/* Whether nothing may be written to the disk yet. */
+bool lq_creation_is_holding(const struct lq_replica *replica);
+
+/* That node has shown that the cluster exists already. */
+void lq_creation_forbid(struct lq_replica *replica, uint32_t node);
+
+/* Whether a link must be refused because the peer would create the cluster with this node's help. */
+bool lq_creation_refuses(const struct lq_replica *replica, bool is_peer_new);
+
+/* Creates the cluster if this node may, and all first members have met. */
+void lq_creation_try(struct lq_replica *replica);
+uint64_t lq_creation_deadline(const struct lq_replica *replica);
+
+/* ---- lq_quarantine.c */
+
+bool lq_quarantine_is_active(const struct lq_replica *replica);
+
+/* Whether the leader may open origins. */
+bool lq_quarantine_may_open(const struct lq_replica *replica);
+
+void lq_quarantine_turn(struct lq_replica *replica);
+uint64_t lq_quarantine_deadline(const struct lq_replica *replica);
 
 /* ---- lq_skip.c */
 
@@ -221,6 +250,8 @@ void lq_lead_end(struct lq_replica *replica);   /* no longer */
 bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *bytes, size_t len);
 void lq_lead_open(struct lq_replica *replica, struct lq_origin_id id);
 void lq_lead_close(struct lq_replica *replica, struct lq_origin_id id);
+/* Returns false if it was ordered already, or can't be now. */
+bool lq_lead_order_quarantine(struct lq_replica *replica, enum lq_quarantine_action action);
 void lq_lead_applied(struct lq_replica *replica);
 void lq_lead_turn(struct lq_replica *replica);
 void lq_lead_flush(struct lq_replica *replica);

@@ -33,7 +33,7 @@ void lq_replica_defaults(struct lq_replica_options *options)
 const char *lq_replica_options_fault(const struct lq_replica_options *options)
 {
     const struct lq_members *first = &options->bootstrap;
-    if (options->cluster == 0 || options->node == 0) {
+    if ((options->cluster == 0 && first->n == 0) || options->node == 0) {
         return "the cluster id and the node id must not be 0";
     }
     if (options->level_max == 0 || options->level_max > LQ_LEVEL_MAX) {
@@ -278,8 +278,10 @@ static bool is_sole_voter(const struct lq_replica *replica, const struct lq_memb
 static void begin_raft(struct lq_replica *replica, const struct lq_recovery_facts *facts)
 {
     struct lq_journal_tail tail = replica->store.journal.state.tail;
-    if (tail.term == 0 && replica->options.bootstrap.n > 0) {
-        lq_peers_try_to_form(replica);
+    replica->creation.is_initialized =
+        replica->options.creation_record == LQ_CREATION_WAS_INITIALIZED;
+    if (tail.term == 0 && replica->applied == 0 && replica->options.bootstrap.n > 0) {
+        lq_creation_start(replica);
         return;
     }
     if (tail.term > 0 && is_sole_voter(replica, &facts->members)) {
@@ -314,7 +316,7 @@ struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
     replica->backend.ops = &lq_home_ops;
     replica->options = *options;
     limit_entries(&replica->options);
-    replica->now_ms = now_ms;
+    replica->now_ms = replica->quarantine.started_ms = now_ms;
     replica->random = options->seed;
     lq_effects_init(&replica->effects);
     lq_raftlog_init(&replica->log, (struct lq_raftlog_point){0, 0});
@@ -332,7 +334,7 @@ struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
     put_first_records(replica, recovery->needs_restart);
     begin_raft(replica, &facts);
     lq_apply_renew(replica);
-    lq_store_run(&replica->store, now_ms);
+    lq_replica_write(replica);
     return replica;
 }
 

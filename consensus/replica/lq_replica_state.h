@@ -87,6 +87,28 @@ struct lq_levels {
     bool is_settled;    /* the cluster was left at level 1 */
 };
 
+/* ---- Creating a cluster (lq_creation.c). */
+
+struct lq_creation {
+    enum lq_creation_state state;
+    bool is_initialized;
+    uint64_t listen_until_ms;
+    uint64_t existing_cluster, existing_until_ms; /* another cluster's node said hello */
+};
+
+/* ---- Quarantine (lq_quarantine.c). */
+
+struct lq_quarantine {
+    uint64_t started_ms;    /* when this node did */
+    uint64_t repeat_ms;     /* the end is not ordered again before this */
+    uint64_t other_cluster; /* of the instance that answered a probe last */
+    uint64_t other_until_ms;
+    char other_address[LQ_ADDRESS_MAX + 1];
+    bool is_restart_due; /* no restart was ordered since that answer */
+    bool has_probed_all;
+    bool was_active; /* as noted last */
+};
+
 /* ---- Lives (lq_lives.c): the latest of each node that this log tells of, applied or not. */
 
 struct lq_logged_life {
@@ -187,7 +209,7 @@ struct lq_lead {
     uint64_t n_gathered, n_entered; /* segments in this term, and how many of them left again */
     struct lq_cursor cursors[LQ_MEMBERS_MAX];
     size_t n_cursors;
-    /* Openings and closings to be proposed. */
+    /* Openings, closings and quarantine commands to be proposed. */
     struct lq_command orders[2 * LQ_MEMBERS_MAX];
     size_t n_orders;
     struct lq_buffer entry;              /* being put together */
@@ -295,6 +317,8 @@ struct lq_replica {
     uint32_t leader;
     struct lq_skip skip;
     struct lq_levels levels;
+    struct lq_creation creation;
+    struct lq_quarantine quarantine;
     struct lq_lives lives;
 
     struct lq_peer peers[LQ_MEMBERS_MAX + LQ_STRANGERS_MAX];

@@ -11,11 +11,11 @@ struct lq_replica_status lq_replica_status(const struct lq_replica *replica)
 {
     struct lq_replica_status status = {
         .role = LQ_REPLICA_WAITING,
-        .is_forming = !is_in_cluster(replica) && replica->options.bootstrap.n > 0,
         .is_serving = lq_home_is_serving(replica),
         .is_full = lq_store_is_full(&replica->store),
         .level = lq_table_level(replica->table),
         .leader = replica->leader,
+        .instance = lq_levels_instance(replica),
         .term = replica->term,
         .boot = replica->home.id.incarnation == 0 ? 0 : replica->boot,
         .incarnation = replica->home.id.incarnation,
@@ -83,8 +83,19 @@ static bool lags(const struct lq_replica *replica)
 
 static const char *not_formed(const struct lq_replica *replica)
 {
-    return replica->options.bootstrap.n > 0 ? "the first members have not all met yet"
-                                            : "it waits to be added to the cluster";
+    switch (replica->creation.state) {
+    case LQ_CREATION_AWAITS_INIT:
+        return "its data directory is empty: to create a new cluster, run loquet cluster init";
+    case LQ_CREATION_LISTENING:
+        return "it is listening for an existing cluster before it creates one";
+    case LQ_CREATION_FORMING:
+        return "the first members have not all met yet";
+    case LQ_CREATION_FORBIDDEN:
+        return "its disk was lost or emptied, and its cluster exists already: replace this node";
+    case LQ_CREATION_NONE:
+        break;
+    }
+    return "it waits to be added to the cluster";
 }
 
 const char *lq_replica_not_ready(struct lq_replica *replica)
@@ -101,8 +112,8 @@ const char *lq_replica_not_ready(struct lq_replica *replica)
     if (replica->leader == 0) {
         return "no leader is known";
     }
-    if (lq_levels_is_quarantined(replica)) {
-        return "the cluster is new and in quarantine: nothing is granted yet";
+    if (lq_quarantine_is_active(replica)) {
+        return LQ_NOT_READY_QUARANTINE;
     }
     if (!lq_home_is_serving(replica)) {
         return "its origin is not open yet";

@@ -18,6 +18,8 @@
  *   POST /v1/members/N/replace     {"node": 5, "address": "HOST:PORT"}: 5 takes the place of N
  *   POST /v1/members/N/remove      N leaves (DELETE /v1/members/N does the same)
  *   POST /v1/leader/transfer       {"node": N}, or {} for the voter that is furthest
+ *   POST /v1/cluster/init          {"cluster_id": HEX, "quarantine_ms": N}: at each first member
+ *   POST /v1/cluster/end-quarantine  {} or {"force": true}
  *   POST /v1/cluster/raise         the level of the cluster becomes the highest that all know
  *
  * Changes: 200 {"result": "done"}, 202 {"result": "started"}: ask again, or watch the members; 409
@@ -29,6 +31,7 @@
 #include "lq_disk.h"
 #include "lq_hub.h"
 #include "lq_links.h"
+#include "lq_quarantine.h"
 #include "lq_replica.h"
 #include "lq_snapshot_reader.h"
 #include "lq_table.h"
@@ -82,10 +85,14 @@ struct lq_node_record {
 struct lq_node_view {
     uint32_t node;    /* 0: a single server, which has of `replica` only level and time */
     const char *name; /* of the node, from its configuration */
-    uint64_t cluster;
+    uint64_t cluster; /* 0: it waits for init */
     uint64_t now_ms, started_ms;
     uint64_t wall_ms, started_wall_us;
     struct lq_replica_status replica;
+    struct lq_creation_status creation;
+    uint64_t members_hash; /* of the configured first members and the cluster's name */
+    struct lq_quarantine_status quarantine;
+    bool has_bootstrap;
     bool is_ready;
     const char *not_ready; /* why not */
     bool is_stopping;
@@ -112,6 +119,18 @@ struct lq_node_view {
 /* "single", "leader" and so on. */
 const char *lq_admin_role(const struct lq_node_view *view);
 
+#define LQ_OTHER_INSTANCE_ADVICE                                                                   \
+    "stop that node. A backup is restored on one machine only; empty the others and add them "     \
+    "with "                                                                                        \
+    "loquet member add. If the two clusters share no clients: loquet cluster end-quarantine "      \
+    "--force"
+
+enum lq_init_result {
+    LQ_INIT_DONE,
+    LQ_INIT_REFUSED, /* see lq_creation_allows_init */
+    LQ_INIT_DISK_FAILED,
+};
+
 struct lq_admin_user {
     void *context;
     struct lq_security *security; /* NULL: without TLS */
@@ -121,6 +140,8 @@ struct lq_admin_user {
     enum lq_change_result (*replace)(void *context, uint32_t old_node, uint32_t new_node,
                                      const char *address);
     enum lq_change_result (*raise)(void *context);
+    enum lq_init_result (*init)(void *context, uint64_t cluster, uint64_t quarantine_ms);
+    enum lq_change_result (*end_quarantine)(void *context, enum lq_quarantine_action action);
     /* As lq_node_snapshot. */
     int (*snapshot)(void *context, uint64_t index, struct lq_snapshot_reader *ret_file);
 };

@@ -9,6 +9,7 @@
  *   lq_admin_route.c    method and path -> handler
  *   lq_admin_view.c     handlers that tell
  *   lq_admin_change.c   handlers that change
+ *   lq_admin_instance.c creating a cluster, and its quarantine
  *   lq_admin_level.c    the level: telling and raising
  *   lq_admin_query.c    parameters
  *   lq_admin_job.c      requests that are answered later
@@ -356,6 +357,13 @@ struct lq_admin_answer lq_admin_no_body(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_result(const struct lq_admin_request *request,
                                        enum lq_change_result result);
 
+/* ---- lq_admin_instance.c */
+
+/* Adds instance_id, bootstrap, creation and quarantine to a node's status. */
+void lq_admin_set_instance(json_t *object, const struct lq_node_view *view);
+struct lq_admin_answer lq_admin_init(const struct lq_admin_request *request);
+struct lq_admin_answer lq_admin_end_quarantine(const struct lq_admin_request *request);
+
 /* ---- lq_admin_level.c */
 
 json_t *lq_admin_level(const struct lq_node_view *view);
@@ -372,6 +380,9 @@ void lq_admin_set_bool(json_t *object, const char *name, bool value);
 
 /* All 64 bits, in decimal, as a string: readers that keep numbers as doubles would round them. */
 void lq_admin_set_wide(json_t *object, const char *name, uint64_t number);
+
+/* A cluster or instance id in 16 hexadecimal digits, or null for 0. */
+void lq_admin_set_id(json_t *object, const char *name, uint64_t id);
 
 /* A node's id, or null for 0. */
 void lq_admin_set_node(json_t *object, const char *name, uint32_t node);

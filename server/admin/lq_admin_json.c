@@ -31,6 +31,11 @@ void lq_admin_set_wide(json_t *object, const char *name, uint64_t number)
     lq_admin_set(object, name, json_sprintf("%" PRIu64, number));
 }
 
+void lq_admin_set_id(json_t *object, const char *name, uint64_t id)
+{
+    lq_admin_set(object, name, id == 0 ? json_null() : json_sprintf("%016" PRIx64, id));
+}
+
 void lq_admin_set_node(json_t *object, const char *name, uint32_t node)
 {
     lq_admin_set(object, name, node == 0 ? json_null() : json_integer(node));

@@ -145,6 +145,15 @@ static void expose_cluster(struct lq_exposition *out, const struct lq_node_view 
     lq_expose(out, "gauge", "loquet_node_info", "Which node of which cluster this is.");
     lq_expose_sample(out, 1, "cluster_id=\"%016" PRIx64 "\",node=\"%" PRIu32 "\"", view->cluster,
                      view->node);
+    lq_expose(out, "gauge", "loquet_instance_info", "The cluster's instance id, once it is known.");
+    if (view->replica.instance != 0) {
+        lq_expose_sample(out, 1, "instance_id=\"%016" PRIx64 "\"", view->replica.instance);
+    }
+    lq_expose(out, "gauge", "loquet_quarantine_seconds",
+              "Time until the quarantine ends; 0 if there is none.");
+    lq_expose_fraction(out, 1000 * view->quarantine.left_ms);
+    lq_expose_gauge(out, "loquet_other_instance", view->quarantine.other_address != NULL,
+                    "1 if another cluster answers at the address of a former member.");
     lq_expose_gauge(out, "loquet_term", view->replica.term, "The term of the latest election.");
     lq_expose_gauge(out, "loquet_has_leader", view->replica.leader != 0, "1 if a leader is known.");
     lq_expose_counter(out, "loquet_leader_changes_total", view->record.leader_changes,

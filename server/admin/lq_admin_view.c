@@ -67,16 +67,11 @@ static json_t *members_of(const struct lq_node_view *view)
     return list;
 }
 
-static void set_cluster(json_t *object, const struct lq_node_view *view)
-{
-    lq_admin_set(object, "cluster_id", json_sprintf("%016" PRIx64, view->cluster));
-}
-
 struct lq_admin_answer lq_admin_members(const struct lq_admin_request *request)
 {
     const struct lq_node_view *view = request->view;
     json_t *object = json_object();
-    set_cluster(object, view);
+    lq_admin_set_id(object, "cluster_id", view->cluster);
     lq_admin_set_node(object, "node", view->node);
     lq_admin_set_node(object, "leader", view->replica.leader);
     lq_admin_set_number(object, "term", view->replica.term);
@@ -214,10 +209,11 @@ static void set_readiness(json_t *object, const struct lq_node_view *view)
 /* What a single server does not have. */
 static void set_node(json_t *object, const struct lq_node_view *view)
 {
-    set_cluster(object, view);
+    lq_admin_set_id(object, "cluster_id", view->cluster);
     lq_admin_set_node(object, "node", view->node);
     lq_admin_set_number(object, "term", view->replica.term);
     lq_admin_set_node(object, "leader", view->replica.leader);
+    lq_admin_set_instance(object, view);
     lq_admin_set_bool(object, "serving", view->replica.is_serving);
     lq_admin_set_number(object, "boot", view->replica.boot);
     lq_admin_set_wide(object, "incarnation", view->replica.incarnation);

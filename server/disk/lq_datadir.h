@@ -3,6 +3,7 @@
  *
  *   lock                          held by the process that uses the directory
  *   identity                      text: format version, cluster id, node id; written once
+ *   creation                      text: only while a cluster is being created, or may not be
  *   segment-NUMBER                journal segments (lq_journal.h), number of 20 digits
  *   snapshot-INDEX-TERM           snapshot files (lq_snapfile.h), two numbers of 20 digits
  *   old-copy                      present once the directory was found to be an old copy
@@ -13,6 +14,7 @@
 #ifndef LQ_DATADIR_H
 #define LQ_DATADIR_H
 
+#include "lq_creation.h"
 #include "lq_recovery.h"
 
 #include <stdbool.h>
@@ -53,6 +55,16 @@ bool lq_datadir_mark_old_copy(struct lq_datadir *dir, const char *reason);
 
 /* Whether the directory has that mark. If so, `text` says what to do. */
 bool lq_datadir_is_old_copy(struct lq_datadir *dir);
+
+struct lq_datadir_creation {
+    enum lq_creation_record record;
+    uint64_t members_hash;  /* initialized: lq_config_founded_id at that time */
+    uint64_t quarantine_ms; /* initialized */
+};
+
+/* False: see `text`. Writing is durable; writing LQ_CREATION_UNRECORDED removes the file. */
+bool lq_datadir_read_creation(struct lq_datadir *dir, struct lq_datadir_creation *ret_creation);
+bool lq_datadir_write_creation(struct lq_datadir *dir, const struct lq_datadir_creation *creation);
 
 void lq_datadir_close(struct lq_datadir *dir);
 

@@ -70,7 +70,8 @@ static void classify(struct lq_datadir_file *file)
         file->kind = LQ_DATADIR_IS_ALONE;
     } else if (is_temporary(name)) {
         file->kind = is_segment || is_snapshot || begins_with(name, SPARE) ||
-                             strcmp(name, LQ_DATADIR_IDENTITY LQ_DATADIR_TMP) == 0
+                             strcmp(name, LQ_DATADIR_IDENTITY LQ_DATADIR_TMP) == 0 ||
+                             strcmp(name, LQ_DATADIR_CREATION LQ_DATADIR_TMP) == 0
                          ? LQ_DATADIR_IS_UNFINISHED
                          : LQ_DATADIR_IS_FOREIGN;
     } else if (is_segment || is_snapshot) {
@@ -80,7 +81,8 @@ static void classify(struct lq_datadir_file *file)
         file->kind = is_exact(file) ? file->kind : LQ_DATADIR_IS_ODD;
     } else if (strcmp(name, LQ_DATADIR_TOKENS) == 0) {
         file->kind = LQ_DATADIR_IS_ALONE;
-    } else if (strcmp(name, LQ_DATADIR_LOCK) == 0 || strcmp(name, LQ_DATADIR_IDENTITY) == 0) {
+    } else if (strcmp(name, LQ_DATADIR_LOCK) == 0 || strcmp(name, LQ_DATADIR_IDENTITY) == 0 ||
+               strcmp(name, LQ_DATADIR_CREATION) == 0) {
         file->kind = LQ_DATADIR_IS_OWN;
     } else {
         file->kind = LQ_DATADIR_IS_FOREIGN;

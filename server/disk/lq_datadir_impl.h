@@ -11,6 +11,7 @@
 
 #define LQ_DATADIR_LOCK     "lock"
 #define LQ_DATADIR_IDENTITY "identity"
+#define LQ_DATADIR_CREATION "creation"
 #define LQ_DATADIR_OLD_COPY "old-copy"
 #define LQ_DATADIR_TOKENS   "tokens"
 #define LQ_DATADIR_TMP      ".tmp"
@@ -31,7 +32,7 @@ enum lq_datadir_kind {
     LQ_DATADIR_IS_SEGMENT,
     LQ_DATADIR_IS_SNAPSHOT,
     LQ_DATADIR_IS_UNFINISHED, /* a temporary file of ours */
-    LQ_DATADIR_IS_OWN,        /* lock, identity */
+    LQ_DATADIR_IS_OWN,        /* lock, identity, creation */
     LQ_DATADIR_IS_ALONE,      /* a single server's */
     LQ_DATADIR_IS_ODD,        /* begins like a file of ours, but no node gives such a name */
     LQ_DATADIR_IS_FOREIGN,

@@ -1,6 +1,5 @@
-/* Recover and restore: the old state is read, lq_rebirth makes the bytes of the new one, and they
- * are written into a directory beside the wanted one, durable, which gets its name last. Whatever
- * fails on the way, that directory is removed again, and nothing was done. */
+/* Recover and restore: the old state is read, lq_rebirth makes the bytes of the new one,
+ * lq_offline_write stores them, and the operator is told what to do next. */
 #include "lq_offline.h"
 
 #include "lq_address.h"
@@ -9,7 +8,7 @@
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
 #include "lq_file.h"
-#include "lq_limits.h"
+#include "lq_level.h"
 #include "lq_offline_impl.h"
 #include "lq_random.h"
 #include "lq_rebirth.h"
@@ -19,20 +18,6 @@
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
-
-/* The longest lease that a client of the old cluster may have got, and 1 % for clocks that differ, in
- * seconds (docs/decisions/0013-rebirth.md). */
-static uint64_t wait_s(const struct lq_offline_options *options, const struct lq_rebirth *rebirth,
-                       uint8_t level)
-{
-    uint64_t lease_s = (rebirth->lease_ms + 999) / 1000;
-    if (level == 1) {
-        lease_s = LQ_SECONDS_MAX;
-    } else if (options->max_lease_s > lease_s) {
-        lease_s = options->max_lease_s;
-    }
-    return lease_s + (lease_s + 99) / 100;
-}
 
 static bool is_valid(const struct lq_offline_options *options, FILE *out)
 {
@@ -64,43 +49,76 @@ static struct lq_rebirth_options rebirth_options(const struct lq_offline_options
                                      .address = options->address,
                                      .segment_bytes = options->segment_bytes,
                                      .salt = lq_random_id(),
-                                     .wall_us = lq_clock_wall_us()};
+                                     .wall_us = lq_clock_wall_us(),
+                                     .max_lease_ms = 1000 * options->max_lease_s,
+                                     .quarantine_ms = 1000 * options->quarantine_s,
+                                     .is_drill = options->is_drill};
     lq_random_fill(ret.secret, sizeof ret.secret);
     return ret;
 }
 
 /* ---- What is said. */
 
-static void say_start(const struct lq_offline_options *options, uint64_t cluster, FILE *out)
+static uint64_t seconds_of(uint64_t ms)
 {
-    (void)fprintf(out,
-                  "%d. Only then start node %" PRIu32 " with the data directory %s, which belongs "
-                  "to the user it runs as, with the peer address %s and without initial members: "
-                  "the directory says who it is. The id of the new cluster is %016" PRIx64 ".\n"
-                  "%d. Empty the data directories of the other nodes, and add each of them to the "
-                  "new cluster under an id that was never used.\n",
-                  3, options->node, options->to, options->address, cluster, 4);
+    return (ms + 999) / 1000;
 }
 
-static void say_stop(const struct lq_offline_options *options, const struct lq_rebirth *rebirth,
-                     FILE *out)
+static void say_quarantine(const struct lq_rebirth *rebirth, FILE *out)
 {
     (void)fprintf(out,
-                  "What to do next:\n"
-                  "1. Stop all nodes of the old cluster, and see that none of them starts again: "
-                  "the two clusters would give out the same locks.\n"
-                  "2. From the moment when the last one stopped, wait %" PRIu64 " s, the longest "
-                  "lease%s: until then a client may hold a lock that the new cluster does not know "
-                  "of.\n",
-                  wait_s(options, rebirth, rebirth->level),
-                  rebirth->level == 1 ? "" : " that max_lease allows");
-    if (wait_s(options, rebirth, 2) > wait_s(options, rebirth, rebirth->level)) {
-        (void)fprintf(
-            out,
-            "   If the level of the old cluster was raised after this state, wait %" PRIu64
-            " s: from then on, leases could be as long as max_lease.\n",
-            wait_s(options, rebirth, 2));
+                  "The new cluster is at level %d: releases before 0.3.0 cannot run it.\n"
+                  "It grants and renews nothing for %" PRIu64 " s after its start (quarantine), "
+                  "since clients may hold leases of up to %" PRIu64
+                  " s that it does not know of.\n",
+                  LQ_LEVEL_MAX, seconds_of(rebirth->quarantine_ms), seconds_of(rebirth->lease_ms));
+    if (rebirth->is_lease_assumed) {
+        (void)fputs(
+            "WARNING: this state does not record max_lease, so the default of 1h is assumed. "
+            "If the old cluster allowed longer leases, remove the new directory and repeat "
+            "this with --max-lease.\n",
+            out);
     }
+}
+
+static void say_probes(const struct lq_offline_options *options, const struct lq_rebirth *rebirth,
+                       FILE *out)
+{
+    if (options->is_drill) {
+        (void)fputs("This is a drill: it will serve even while the old cluster runs. Keep real "
+                    "clients away from it.\n",
+                    out);
+    } else if (rebirth->former.n > 0) {
+        (void)fputs("The quarantine starts over whenever another cluster answers at", out);
+        for (size_t i = 0; i < rebirth->former.n; i++) {
+            (void)fprintf(out, "%s %s", i == 0 ? "" : ",", rebirth->former.items[i].address);
+        }
+        (void)fputs(".\n", out);
+    }
+}
+
+static void say_next(const struct lq_offline_options *options, const struct lq_rebirth *rebirth,
+                     uint64_t cluster, FILE *out)
+{
+    say_quarantine(rebirth, out);
+    say_probes(options, rebirth, out);
+    (void)fprintf(
+        out,
+        "What to do next:\n"
+        "1. %s\n"
+        "2. Start node %" PRIu32 " with the data directory %s, which belongs to the user it runs "
+        "as, and the peer address %s. The id of the new cluster is %016" PRIx64 ".\n"
+        "3. Do not repeat this on the other machines: each would become a cluster of its own. "
+        "Empty "
+        "their data directories, and add each node under an id that was never used: loquet member "
+        "add.\n"
+        "4. Wait; loquet status shows the time left. If no client can hold a lock any more, end "
+        "the "
+        "quarantine early: loquet cluster end-quarantine.\n",
+        options->is_drill ? "Leave the old cluster as it is."
+                          : "Stop all nodes of the old cluster, and see that none of them starts "
+                            "again.",
+        options->node, options->to, options->address, cluster);
 }
 
 static void say_recovered(const struct lq_offline_options *options,
@@ -113,16 +131,14 @@ static void say_recovered(const struct lq_offline_options *options,
                   "%" PRIu64 ", index %" PRIu64 "; loquetd --inspect tells it of the others. If "
                   "another is ahead, remove %s and recover from that one. Never start two.\n",
                   rebirth->last_term, rebirth->last_index, options->to);
-    say_stop(options, rebirth, out);
-    say_start(options, cluster, out);
+    say_next(options, rebirth, cluster, out);
 }
 
 static void say_restored(const struct lq_offline_options *options, const struct lq_rebirth *rebirth,
                          uint64_t cluster, FILE *out)
 {
     (void)fprintf(out, "made %s out of %s: %s\n", options->to, options->from, rebirth->text);
-    say_stop(options, rebirth, out);
-    say_start(options, cluster, out);
+    say_next(options, rebirth, cluster, out);
 }
 
 /* ---- Recover. */

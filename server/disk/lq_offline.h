@@ -22,12 +22,14 @@ struct lq_offline_options {
     uint32_t node;       /* recover: the id of that directory's node; restore: any */
     const char *address; /* of the node in the new cluster, its peer address HOST:PORT */
     uint64_t segment_bytes;
-    uint64_t max_lease_s; /* what the nodes of the old cluster allowed */
+    uint64_t max_lease_s;  /* what the nodes of the old cluster allowed; 0: not given */
+    uint64_t quarantine_s; /* the least that is wanted */
+    bool is_drill;
 };
 
 /* Makes the data directory of a new cluster of one node, and says on `out` what was done, what was
  * lost, the new cluster id, and what to do next (the text of lq_rebirth and the steps of decision
- * 0013). Half an operation is none: it is written beside and renamed. Returns the exit status: 0,
+ * 0013). Half an operation is none: no node starts on it. Returns the exit status: 0,
  * or 1 with a message on `out`, nothing changed. */
 int lq_offline_recover(const struct lq_offline_options *options, FILE *out);
 int lq_offline_restore(const struct lq_offline_options *options, FILE *out);

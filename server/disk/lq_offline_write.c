@@ -1,5 +1,6 @@
-/* The new directory is made beside the wanted one, as PATH.XXXXXX, and takes its name when all of
- * it is durable. The rename fails, and so does nothing, when there is something in the way. */
+/* A directory that does not exist is made beside the wanted one, as PATH.XXXXXX, and takes its name
+ * when all of it is durable. One that exists may be a mount point, so it is filled in place. Either
+ * way the identity is written last: no node starts on a directory with files but no identity. */
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
 #include "lq_file.h"
@@ -32,13 +33,22 @@ static bool fill(struct lq_datadir *dir, const struct lq_rebirth_options *option
     int error;
     lq_datadir_snapshot_name(rebirth->index, rebirth->term, snapshot);
     lq_datadir_segment_name(1, segment);
-    if (!lq_datadir_identify(dir, options->cluster, options->node) ||
+    if (!lq_datadir_write_creation(dir, &(struct lq_datadir_creation){0}) ||
         !write_file(dir, snapshot, &rebirth->snapshot) ||
         !write_file(dir, segment, &rebirth->segment)) {
         return false;
     }
     error = lq_file_sync(dir->fd);
-    return error == 0 || lq_datadir_fail_file(dir, "", "sync", error);
+    return error == 0 ? lq_datadir_identify(dir, options->cluster, options->node)
+                      : lq_datadir_fail_file(dir, "", "sync", error);
+}
+
+static bool refuse_occupied(struct lq_datadir *dir, const char *to)
+{
+    return lq_datadir_fail(dir,
+                           "%s: is there already, and not an empty directory; give a path that "
+                           "does not exist, or an empty directory",
+                           to);
 }
 
 /* The directory gets its name, and the one above it is durable. */
@@ -47,14 +57,7 @@ static bool give_name(struct lq_datadir *dir, const char *to)
     int fd = -1;
     int error = rename(dir->path, to) == 0 ? 0 : errno;
     if (error == ENOTEMPTY || error == EEXIST || error == ENOTDIR) {
-        return lq_datadir_fail(dir,
-                               "%s: is there already, and not an empty directory; give a path "
-                               "that does not exist",
-                               to);
-    }
-    if (error == EBUSY || error == EXDEV) {
-        return lq_datadir_fail(dir, "%s: a file system is mounted there; give a path inside of it",
-                               to);
+        return refuse_occupied(dir, to);
     }
     if (error == 0) {
         (void)snprintf(dir->path, sizeof dir->path, "%s", to); /* shorter than the one before */
@@ -79,7 +82,6 @@ static void remove_all(struct lq_datadir *dir)
         }
     }
     lq_datadir_files_done(&files);
-    (void)rmdir(dir->path);
     memcpy(dir->text, text, sizeof text);
 }
 
@@ -98,8 +100,8 @@ static bool beside(const char *to, size_t room, char *ret_path)
     return true;
 }
 
-bool lq_offline_write(const char *to, const struct lq_rebirth_options *options,
-                      const struct lq_rebirth *rebirth, FILE *out)
+static bool write_beside(const char *to, const struct lq_rebirth_options *options,
+                         const struct lq_rebirth *rebirth, FILE *out)
 {
     struct lq_datadir dir;
     char path[sizeof dir.path];
@@ -118,6 +120,7 @@ bool lq_offline_write(const char *to, const struct lq_rebirth_options *options,
         is_done = fill(&dir, options, rebirth) && give_name(&dir, to);
         if (!is_done) {
             remove_all(&dir);
+            (void)rmdir(dir.path);
         }
         lq_datadir_close(&dir);
     } else {
@@ -127,4 +130,38 @@ bool lq_offline_write(const char *to, const struct lq_rebirth_options *options,
         (void)fprintf(out, "%s\n", dir.text);
     }
     return is_done;
+}
+
+static bool write_in_place(const char *to, const struct lq_rebirth_options *options,
+                           const struct lq_rebirth *rebirth, FILE *out)
+{
+    struct lq_datadir dir;
+    bool is_done = lq_datadir_open(&dir, to);
+    if (is_done) {
+        is_done = dir.has_identity ? refuse_occupied(&dir, to) : fill(&dir, options, rebirth);
+        if (!is_done && !dir.has_identity) {
+            remove_all(&dir);
+        }
+        lq_datadir_close(&dir);
+    }
+    if (!is_done) {
+        (void)fprintf(out, "%s\n", dir.text);
+    }
+    return is_done;
+}
+
+/* A node that waits for `loquet cluster init` leaves a lock file, which does not count. */
+static bool is_empty_directory(const char *path)
+{
+    struct lq_datadir dir;
+    bool is_empty = lq_datadir_open_read_only(&dir, path) && !dir.has_identity;
+    lq_datadir_close(&dir);
+    return is_empty;
+}
+
+bool lq_offline_write(const char *to, const struct lq_rebirth_options *options,
+                      const struct lq_rebirth *rebirth, FILE *out)
+{
+    return is_empty_directory(to) ? write_in_place(to, options, rebirth, out)
+                                  : write_beside(to, options, rebirth, out);
 }

@@ -57,6 +57,8 @@ void lq_node_end(struct lq_node *node)
     lq_replica_flush(node->replica);
     lq_node_record_turn(node);
     lq_node_carry_out(node);
+    lq_node_creation_turn(node);
+    lq_node_probes_turn(node);
     lq_links_flush(node->links);
     if (node->has_write) { /* the others have to write too, and their answer has further to go */
         node->has_write = false;

@@ -145,6 +145,21 @@ static void log_level_kept(const struct lq_effect *effect)
         LQ_NUMBER("member", effect->a));
 }
 
+static void log_quarantine(const struct lq_node *node, const struct lq_effect *effect)
+{
+    if (effect->note == LQ_NOTE_QUARANTINE_SHORT) {
+        lq_log(LQ_LOG_WARN,
+               "the new cluster has a shorter quarantine than this node's option: give all first "
+               "members the same",
+               LQ_NUMBER("quarantine_ms", effect->a));
+    } else if (effect->a != 0) {
+        lq_log(LQ_LOG_WARN, "the cluster is in quarantine: it grants and renews nothing",
+               LQ_NUMBER("left_ms", effect->b));
+    } else {
+        lq_log(LQ_LOG_INFO, "the quarantine has ended", LQ_NUMBER("node", node->id));
+    }
+}
+
 static void change_members(struct lq_node *node, uint64_t index)
 {
     const struct lq_members *members = lq_replica_members(node->replica);
@@ -212,6 +227,13 @@ static void note(struct lq_node *node, const struct lq_effect *effect)
         break;
     case LQ_NOTE_LEVEL_KEPT:
         log_level_kept(effect);
+        break;
+    case LQ_NOTE_CREATION_FORBIDDEN:
+        lq_node_forbid_creation(node, effect->a);
+        break;
+    case LQ_NOTE_QUARANTINE:
+    case LQ_NOTE_QUARANTINE_SHORT:
+        log_quarantine(node, effect);
         break;
     case LQ_NOTE_CLOCK:
         lq_log(LQ_LOG_WARN,

@@ -8,6 +8,7 @@
 #include "lq_disk.h"
 #include "lq_links.h"
 #include "lq_node.h"
+#include "lq_quarantine.h"
 #include "lq_replica.h"
 
 /* Entries of a leader that are not committed yet. Far fewer are on their way at a time. */
@@ -31,11 +32,17 @@ struct lq_node {
     struct lq_replica *replica;
     struct lq_disk *disk;
     struct lq_links *links;
-    uint64_t now_ms;         /* of the present turn */
-    struct lq_limiter skips; /* elections without waiting that were logged */
-    struct lq_effect write;  /* a batch that waits for what goes to the peers */
+    struct lq_datadir_creation creation; /* as the data directory records it */
+    uint64_t members_hash;               /* of the configured first members */
+    struct lq_links *probes;             /* of former members (lq_quarantine.h) */
+    uint64_t probes_ms;                  /* when their addresses are looked at again */
+    struct lq_limiter others;            /* other clusters that were logged */
+    uint64_t now_ms;                     /* of the present turn */
+    struct lq_limiter skips;             /* elections without waiting that were logged */
+    struct lq_effect write;              /* a batch that waits for what goes to the peers */
     bool has_write;
-    bool is_awake; /* the present turn's clock was read */
+    bool has_bootstrap; /* in its configuration */
+    bool is_awake;      /* the present turn's clock was read */
     bool is_old_copy;
     bool has_failed;
     bool is_handing_over, is_leaving;
@@ -49,6 +56,33 @@ struct lq_node {
     struct lq_members members; /* as the log was told last */
     char not_ready[512];
 };
+
+/* ---- lq_node_creation.c */
+
+/* Settles the cluster id of a directory that was just opened. False: it was logged why the node
+ * cannot start. */
+bool lq_node_identify(struct lq_node *node, const struct lq_config *config);
+
+/* Fills what the replica's options say about creating a cluster. */
+void lq_node_creation_options(const struct lq_node *node, const struct lq_config *config,
+                              struct lq_replica_options *options);
+
+/* False, and logged, if the first members have changed between init and the first entry. */
+bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery *recovery);
+
+/* See lq_links_user.heard. */
+bool lq_node_heard(void *context, const struct lq_hello *hello);
+
+/* Carries out LQ_NOTE_CREATION_FORBIDDEN. */
+void lq_node_forbid_creation(struct lq_node *node, uint64_t witness);
+
+/* Removes the record of an init once the log holds what it said. */
+void lq_node_creation_turn(struct lq_node *node);
+
+/* ---- lq_node_probes.c */
+
+void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_security *security);
+void lq_node_probes_turn(struct lq_node *node);
 
 /* ---- lq_node_effects.c */
 

@@ -15,55 +15,10 @@ static void fill_random(void *ret_bytes, size_t len)
     LQ_CHECK(getrandom(ret_bytes, len, 0) == (ssize_t)len);
 }
 
-/* ---- Identity. */
-
 static bool refuse(const char *msg, const struct lq_config *config)
 {
     lq_log(LQ_LOG_ERROR, msg, LQ_TEXT("data_dir", config->data_dir));
     return false;
-}
-
-/* A new data directory gets the identity that the configuration gives it. */
-static bool found_or_join(struct lq_node *node, const struct lq_config *config)
-{
-    node->cluster = config->bootstrap ? lq_config_founded_id(config) : lq_config_cluster_id(config);
-    if (node->cluster == 0) {
-        return refuse("the data directory is empty. To found a new cluster give --bootstrap and "
-                      "--initial-cluster; to join one, add this node there (loquet member add) and "
-                      "give its --cluster-id, which `loquet status` shows",
-                      config);
-    }
-    if (!lq_datadir_identify(&node->dir, node->cluster, node->id)) {
-        return refuse(node->dir.text, config);
-    }
-    return true;
-}
-
-/* What the directory is wins over the configuration, and a contradiction is told. */
-static bool know_identity(struct lq_node *node, const struct lq_config *config)
-{
-    char text[320];
-    uint64_t wanted = lq_config_cluster_id(config);
-    if (!node->dir.has_identity) {
-        return found_or_join(node, config);
-    }
-    node->cluster = node->dir.cluster;
-    if (node->dir.node != node->id) {
-        (void)snprintf(text, sizeof text,
-                       "the data directory is that of node %" PRIu32 ", not of node %" PRIu32
-                       ": give --node-id %" PRIu32 ", or another --data-dir",
-                       node->dir.node, node->id, node->dir.node);
-        return refuse(text, config);
-    }
-    if (wanted != 0 && wanted != node->cluster) {
-        (void)snprintf(text, sizeof text,
-                       "the data directory belongs to cluster %016" PRIx64
-                       ", not to the one of --cluster-id: give another --data-dir, or leave "
-                       "--cluster-id out",
-                       node->cluster);
-        return refuse(text, config);
-    }
-    return true;
 }
 
 /* ---- Recovery and replica. */
@@ -75,11 +30,8 @@ static struct lq_replica_options replica_options(const struct lq_node *node,
     lq_replica_defaults(&options);
     options.cluster = node->cluster;
     options.node = node->id;
-    if (config->bootstrap) {
-        options.bootstrap = config->first_members;
-    }
+    lq_node_creation_options(node, config, &options);
     options.caps = lq_config_caps(config);
-    options.quarantine_ms = 1000 * config->quarantine_s;
     options.heartbeat_ms = (uint32_t)config->heartbeat_ms;
     options.election_ms = (uint32_t)config->election_ms;
     options.origin_timeout_ms = (uint32_t)config->origin_timeout_ms;
@@ -139,6 +91,10 @@ static bool make_replica(struct lq_node *node, const struct lq_config *config)
     }
     if (lq_recovery_is_refused(verdict)) {
         (void)refuse(node->dir.text, config);
+        lq_recovery_free(recovery);
+        return false;
+    }
+    if (!lq_node_check_creation(node, recovery)) {
         lq_recovery_free(recovery);
         return false;
     }
@@ -223,14 +179,18 @@ static bool make_links(struct lq_node *node, uv_loop_t *loop, const struct lq_co
                                  .down = on_down,
                                  .full = on_full,
                                  .message = on_message,
-                                 .refused = on_refused};
+                                 .refused = on_refused,
+                                 .heard = lq_node_heard};
     struct lq_links_options options;
     lq_links_defaults(&options);
     options.node = node->id;
     options.cluster = node->cluster;
     options.security = security;
     node->links = lq_links_new(loop, &options, &user);
-    lq_links_set_members(node->links, lq_replica_members(node->replica));
+    if (lq_replica_creation(node->replica).state != LQ_CREATION_FORBIDDEN) {
+        lq_links_set_members(node->links, lq_replica_members(node->replica));
+    }
+    lq_node_probes_start(node, loop, security);
     return lq_links_listen(node->links,
                            config->peer_listen[0] == '\0' ? config->peer : config->peer_listen);
 }
@@ -252,7 +212,7 @@ static bool start(struct lq_node *node, uv_loop_t *loop, const struct lq_config 
     if (node->is_old_copy) {
         return refuse(node->dir.text, config);
     }
-    if (!know_identity(node, config) || !make_replica(node, config)) {
+    if (!lq_node_identify(node, config) || !make_replica(node, config)) {
         return false;
     }
     node->disk = lq_disk_start(loop, &node->dir);
@@ -272,6 +232,7 @@ struct lq_node *lq_node_start(uv_loop_t *loop, const struct lq_config *config,
 {
     struct lq_node *node = lq_calloc(1, sizeof *node);
     node->id = (uint32_t)config->node_id;
+    node->has_bootstrap = config->bootstrap;
     node->has_failed = !start(node, loop, config) || !make_links(node, loop, config, security);
     if (!node->has_failed) {
         node->members = *lq_replica_members(node->replica);
@@ -286,6 +247,10 @@ void lq_node_close(struct lq_node *node)
     if (node->links != NULL) {
         lq_links_close(node->links);
         node->links = NULL;
+    }
+    if (node->probes != NULL) {
+        lq_links_close(node->probes);
+        node->probes = NULL;
     }
     if (node->disk != NULL) {
         lq_disk_stop(node->disk);

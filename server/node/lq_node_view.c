@@ -5,6 +5,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 static void add_peer(struct lq_node *node, struct lq_node_view *view, uint32_t id)
 {
@@ -68,6 +69,34 @@ static const char *name_missing(struct lq_node *node, const struct lq_node_view 
     return node->not_ready;
 }
 
+static const char *describe_quarantine(struct lq_node *node, const struct lq_node_view *view)
+{
+    const struct lq_quarantine_status *quarantine = &view->quarantine;
+    if (quarantine->other_address != NULL) {
+        (void)snprintf(node->not_ready, sizeof node->not_ready,
+                       LQ_NOT_READY_QUARANTINE " while another cluster answers at %s",
+                       quarantine->other_address);
+    } else {
+        (void)snprintf(node->not_ready, sizeof node->not_ready,
+                       LQ_NOT_READY_QUARANTINE " for another %" PRIu64 " s",
+                       (quarantine->left_ms + 999) / 1000);
+    }
+    return node->not_ready;
+}
+
+static const char *describe_holding(struct lq_node *node, const struct lq_node_view *view,
+                                    const char *reason)
+{
+    if (view->creation.existing_cluster == 0) {
+        return reason;
+    }
+    (void)snprintf(node->not_ready, sizeof node->not_ready,
+                   "its data directory is empty, but cluster %016" PRIx64
+                   " contacts it: if its disk was lost or emptied, replace this node",
+                   view->creation.existing_cluster);
+    return node->not_ready;
+}
+
 /* A node that others refuse says so, rather than that it waits. */
 static const char *why_not_ready(struct lq_node *node, const struct lq_node_view *view)
 {
@@ -87,6 +116,13 @@ static const char *why_not_ready(struct lq_node *node, const struct lq_node_view
     if (text == NULL || node->is_handing_over) {
         return node->is_handing_over ? "it stops" : NULL;
     }
+    if (strcmp(text, LQ_NOT_READY_QUARANTINE) == 0) {
+        return describe_quarantine(node, view);
+    }
+    if (view->creation.state == LQ_CREATION_AWAITS_INIT ||
+        view->creation.state == LQ_CREATION_LISTENING) {
+        return describe_holding(node, view, text);
+    }
     if (node->refused_by == 0 || reasons[node->refused] == NULL) {
         return name_missing(node, view, text);
     }
@@ -104,6 +140,10 @@ void lq_node_look(struct lq_node *node, struct lq_node_view *view)
         .cluster = node->cluster,
         .now_ms = node->now_ms,
         .replica = lq_replica_status(node->replica),
+        .creation = lq_replica_creation(node->replica),
+        .members_hash = node->members_hash,
+        .has_bootstrap = node->has_bootstrap,
+        .quarantine = lq_replica_quarantine(node->replica),
         .is_stopping = node->is_handing_over,
         .members = members,
         .record = node->record,
@@ -113,7 +153,7 @@ void lq_node_look(struct lq_node *node, struct lq_node_view *view)
         add_peer(node, view, members->items[i].node);
         add_unready(node, view, members->items[i].node);
     }
-    for (size_t i = 0; i < members->n && view->replica.is_forming; i++) {
+    for (size_t i = 0; i < members->n && view->creation.state == LQ_CREATION_FORMING; i++) {
         add_first(node, view, members->items[i].node);
     }
     view->not_ready = why_not_ready(node, view);

@@ -93,12 +93,13 @@ void lq_dialler_stop(struct lq_links_peer *peer)
 static void give_up(struct lq_links_peer *peer, const char *why)
 {
     struct lq_links *links = peer->links;
+    bool is_probe = lq_links_are_probes(links); /* which expect that nobody answers */
     char key[LQ_LIMITER_KEY];
     drop_infos(peer);
-    peer->is_refused_due = peer->dial.saw_refused && !peer->dial.saw_other;
+    peer->is_refused_due = peer->dial.saw_refused && !peer->dial.saw_other && !is_probe;
     lq_question_forget(peer);
     (void)snprintf(key, sizeof key, "%" PRIu32 " %s", peer->node, why);
-    if (strcmp(peer->told, why) != 0 &&
+    if (!is_probe && strcmp(peer->told, why) != 0 &&
         lq_limiter_allows(&links->failures, key, lq_clock_ms(), LQ_REFUSED_LOG_MS)) {
         (void)snprintf(peer->told, sizeof peer->told, "%s", why);
         lq_log(LQ_LOG_INFO, "cannot reach a node", LQ_NUMBER("node", peer->node),

@@ -31,7 +31,7 @@ void lq_greet_say(struct lq_conn *conn, uint32_t to)
                     (conn->is_dialled ? !conn->peer->dial.falls_back : conn->hello.level > 1));
     conn->fell_back = conn->is_dialled && is_more && !conn->said_more;
     hello = conn->said_more ? hello : lq_hello_first_form(&hello);
-    hello.is_question = conn->asked != 0;
+    hello.is_question = conn->asked != 0 || lq_links_are_probes(conn->links);
     lq_buffer_init(&bytes);
     lq_hello_put(&bytes, &hello);
     lq_outqueue_add(&conn->out, bytes.bytes, bytes.len);
@@ -267,6 +267,9 @@ static void take_refusal(struct lq_conn *conn, const struct lq_refusal *refusal)
         again_ms =
             lq_backoff_next(peer->dial.delay_ms, options->retry_min_ms, options->retry_max_ms);
     }
+    if (refusal->reason == LQ_REFUSAL_ANOTHER && refusal->cluster == 0) {
+        lq_links_note(peer, "its data directory is empty, and it has not been initialized");
+    }
     note_refused(peer, conn->address, refusal);
     note_form(peer, conn);
     lq_dialler_stop(peer);
@@ -294,6 +297,20 @@ static void take_answer(struct lq_conn *conn, const struct lq_hello *hello)
 
 /* ---- Connections that came in. */
 
+/* Tells the node of a hello that came in. False: the connection has ended. */
+static bool is_heard(struct lq_conn *conn, const struct lq_hello *hello)
+{
+    struct lq_links_user *user = &conn->links->user;
+    if (user->heard == NULL) {
+        return true;
+    }
+    user->wake(user->context);
+    if (conn->state == LQ_CONN_WAITING && !user->heard(user->context, hello)) {
+        say_refusal(conn, LQ_REFUSAL_ANOTHER);
+    }
+    return conn->state == LQ_CONN_WAITING;
+}
+
 void lq_greet_first(struct lq_conn *conn, const uint8_t *body, size_t len)
 {
     struct lq_hello hello;
@@ -303,6 +320,10 @@ void lq_greet_first(struct lq_conn *conn, const uint8_t *body, size_t len)
     if (reason != 0) {
         conn->hello = hello;
         send_away(conn, reason);
+    } else if (lq_links_are_probes(conn->links)) {
+        lq_probe_answered(conn, body, len);
+    } else if (is_hello && !conn->is_dialled && !is_heard(conn, &hello)) {
+        return;
     } else if (conn->asked != 0) {
         lq_question_answered(conn, is_hello ? &hello : NULL);
     } else if (is_hello && hello.is_question) {

@@ -172,6 +172,22 @@ void lq_links_set_members(struct lq_links *links, const struct lq_members *membe
     }
 }
 
+void lq_links_set_cluster(struct lq_links *links, uint64_t cluster)
+{
+    links->options.cluster = cluster;
+}
+
+bool lq_links_has_tried_all(const struct lq_links *links)
+{
+    for (struct lq_list *at = links->peers.next; at != &links->peers; at = at->next) {
+        const struct lq_links_peer *peer = peer_of(at);
+        if (peer->is_member && peer->link == NULL && peer->text[0] == '\0') {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Those that are neither members nor linked are forgotten. */
 static void sweep(struct lq_links *links)
 {

@@ -55,6 +55,12 @@ struct lq_links_user {
     bool (*message)(void *context, uint32_t node, const uint8_t *body, size_t len);
     /* A node refused this one, whichever of the two dialled: its reason. */
     void (*refused)(void *context, uint32_t node, enum lq_link_verdict reason);
+    /* A hello came in, before anything is decided about it. False: the sender is to try again later.
+     * May be NULL. */
+    bool (*heard)(void *context, const struct lq_hello *hello);
+    /* Set for links that only probe their members (lq_probe.c), which use no other callback behind
+     * `level`: a node with state answered at that address. `cluster` is 0 if it did not say which. */
+    void (*probed)(void *context, const char *address, uint64_t cluster);
 };
 
 struct lq_links_options {
@@ -82,6 +88,12 @@ bool lq_links_listen(struct lq_links *links, const char *address);
 /* From now on these are dialled (but this node itself); links with others stay as they are, but are
  * not made again. An address that changed breaks the link. */
 void lq_links_set_members(struct lq_links *links, const struct lq_members *members);
+
+/* The node had no cluster id, and has one now. */
+void lq_links_set_cluster(struct lq_links *links, uint64_t cluster);
+
+/* Whether an attempt to reach each member has ended, in whatever way. */
+bool lq_links_has_tried_all(const struct lq_links *links);
 
 /* Queues whole messages; dropped when there is no link. Nothing is written before
  * lq_links_flush. */

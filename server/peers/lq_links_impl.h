@@ -5,6 +5,7 @@
  *   lq_greet     hello, refusal, which connection is kept
  *   lq_dialler   attempts to reach a peer
  *   lq_question  whether a peer knows more than the first form of the hello
+ *   lq_probe     who answers at an address, without making a link
  *   lq_port      the port on which peers come in
  *   lq_links_tls what TLS adds
  *
@@ -268,6 +269,16 @@ void lq_question_answered(struct lq_conn *conn, const struct lq_hello *hello);
 
 /* Answers the question of another node. */
 void lq_question_answer(struct lq_conn *conn, const struct lq_hello *hello);
+
+/* ---- lq_probe.c */
+
+static inline bool lq_links_are_probes(const struct lq_links *links)
+{
+    return links->user.probed != NULL;
+}
+
+/* The answer to a probe. May call the user. */
+void lq_probe_answered(struct lq_conn *conn, const uint8_t *body, size_t len);
 
 /* ---- lq_dialler.c */
 

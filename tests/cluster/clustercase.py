@@ -24,6 +24,9 @@ class ClusterCase(lqcase.LoquetCase):
         self.cluster = Cluster(self.n_nodes, self.options, self.prepare)
         self.addCleanup(self.cluster.kill)
         self.addCleanup(self.tell_story)
+        self.start_cluster()
+
+    def start_cluster(self):
         self.cluster.start()
 
     def prepare(self, node):

@@ -26,6 +26,7 @@ import lqserver  # noqa: E402
 
 READY_SECONDS = 20.0  # loose: a slow machine with sanitizers
 POLL_SECONDS = 0.005
+NO_CREATE_DELAY = "--create-delay-ms=0"  # no earlier cluster can be at these ports
 
 _random = random.SystemRandom()
 _reserved = []  # UDP sockets that reserve ports: the process that has the UDP port may use the TCP port
@@ -70,6 +71,7 @@ class Node(lqadmin.AdminServer):
         self.peer = ("127.0.0.1", free_port())
         self.admin = ("127.0.0.1", free_port())
         self.extra = list(options)
+        self.unknown_options = []  # left out, for a program of an earlier release
         self.environment = dict(environment or {})
 
     @property
@@ -85,7 +87,7 @@ class Node(lqadmin.AdminServer):
             "--listen=%s:%d" % self.client,
             "--peer=%s:%d" % self.peer,
             "--admin=%s:%d" % self.admin,
-            *founding,
+            *(option for option in founding if option not in self.unknown_options),
             *self.extra,
         ]
         return self
@@ -133,7 +135,7 @@ class Cluster:
             self.add_node(node_id)
         founding = "--initial-cluster=" + ",".join("%d=%s" % (x.id, x.peer_text) for x in self.nodes.values())
         for node in self.nodes.values():
-            node.configure("--bootstrap", founding)
+            node.configure("--bootstrap", founding, NO_CREATE_DELAY)
 
     def add_node(self, node_id):
         """A further node, which is not configured or started."""

@@ -3,50 +3,20 @@
 import concurrent.futures
 import glob
 import http.client
-import json
 import os
-import re
 import socket
 import subprocess
 import time
 
-from clustercase import ClusterCase
 from lqcluster import Node, wait_until
+from operatorcase import OperatorCase
 
-import lqserver
 import lqwire
 
 LONG = bool(os.environ.get("LQ_LONG"))
 
 
-class Case(ClusterCase):
-    def loquet(self, nodes, *words, code=0):
-        program = os.environ.get("LOQUET") or os.path.join(os.path.dirname(lqserver.find_program()), "../client/cli/loquet")
-        admins = ",".join("%s:%d" % node.admin for node in nodes)
-        result = subprocess.run([program, "--json", "--config=/dev/null", "--admin", admins, *words], capture_output=True, timeout=120)
-        self.assertEqual(result.returncode, code, result)
-        return json.loads(result.stdout)
-
-    def save(self, *nodes, name="backup"):
-        return self.loquet(nodes, "snapshot", "save", os.path.join(self.cluster.folder, name))
-
-    def restore(self, saved, node_id, *options):
-        """(a node that is not started yet, what the command said)"""
-        node = self.cluster.add_node(node_id).configure()
-        status, said = self.run_offline(
-            "--restore", saved["file"], "--to", node.data_dir, "--node-id=%d" % node_id, "--peer=" + node.peer_text, *options
-        )
-        self.assertEqual(status, 0, said)
-        return node, said
-
-    def run_offline(self, *words):
-        result = subprocess.run(
-            [lqserver.find_program(), *words], env=lqserver.environment(), capture_output=True, text=True, timeout=60
-        )
-        return result.returncode, result.stdout + result.stderr
-
-
-class Copy(Case):
+class Copy(OperatorCase):
     # Segments and snapshots come and go all the time.
     options = ("--segment-bytes=65536", "--snapshot-entries=100", "--trailing-entries=50")
 
@@ -72,13 +42,13 @@ class Copy(Case):
         self.addCleanup(new.kill)
         status, said = self.run_offline("--recover", copy, "--to", new_dir, "--node-id=1", "--peer=" + new.peer_text)
         self.assertEqual(status, 0, said)
-        new.configure().start().wait_ready()
+        self.end_quarantine(new.configure().start())
         self.assertTrue(self.held(new, key))
         self.assertReleased(self.to(new), key, token)
         self.assertGreater(self.grant(self.to(new), self.key()), token)
 
 
-class Restore(Case):
+class Restore(OperatorCase):
     def test_from_beginning_to_end(self):
         leader, (follower, dead) = self.cluster.wait_for_leader(), self.cluster.followers()
         c, kept, later = self.to(leader), self.key(), self.key()
@@ -95,45 +65,28 @@ class Restore(Case):
         leader.kill()
 
         first, said = self.restore(saved, 4)
-        self.assertIn("wait 3636 s", said)
+        self.assertIn("nothing for 3636 s", said)
         self.assertIn("1 locks held, 1 waiters dropped", said)
-        cluster_id = first.start().wait_ready().status()["cluster_id"]
+        cluster_id = first.start().status()["cluster_id"]
         self.assertNotEqual(cluster_id, saved["cluster_id"])
         for node_id in (5, 6):
             node = self.cluster.add_node(node_id).configure("--cluster-id=" + cluster_id)
             self.loquet(self.cluster.running(), "member", "add", str(node_id), node.peer_text)
-            node.start().wait_ready()
+            self.wait_for_quarantine(node.start())
             self.loquet(self.cluster.running(), "member", "promote", str(node_id))
         first.kill()
-        c = self.to(self.cluster.wait_for_leader().wait_ready())
+        self.assertUnavailable(self.cluster.wait_for_leader(), later)
+        c = self.to(self.end_quarantine(self.cluster.wait_for_leader()))
         self.assertEqual(c.renew(later, last), lqwire.not_held(later, last))
         self.assertReleased(c, kept, token)
         self.assertGreater(newer := self.grant(c, kept), last)
 
         self.cluster.stop()
         again, _ = self.restore(saved, 7)  # the same backup repeats no token
-        self.assertGreater(self.grant(self.to(again.start().wait_ready()), later), newer)
+        self.assertGreater(self.grant(self.to(self.end_quarantine(again.start())), later), newer)
 
 
-class Waiting(Case):
-    n_nodes = 1
-    options = ("--max-lease=2",)
-
-    def test_the_time_outlasts_a_lock_that_the_backup_lacks(self):
-        old, key = self.cluster[1], self.key()
-        saved, c = self.save(old), self.to(old)
-        self.assertNotEqual(c.share(key, self.owner(), lease_ms=2500).op, "A")
-        token, ends = self.grant(c, key, lease=2), time.monotonic() + 2
-        old.kill()
-        stopped = time.monotonic()
-        new, said = self.restore(saved, 2, *self.options)
-        begins = stopped + int(re.search(r"wait (\d+) s", said)[1])
-        self.assertGreater(begins, ends + 0.02)
-        time.sleep(max(0, begins - time.monotonic()))
-        self.assertGreater(self.grant(self.to(new.start().wait_ready()), key, lease=2), token)
-
-
-class Large(Case):
+class Large(OperatorCase):
     n_nodes = 1
     n_locks = 1_000_000 if LONG else 30_000
     options = ("--turn-stats", "--max-keys=2000000")

@@ -64,7 +64,7 @@ class Forming(lqcase.LoquetCase):
             advice = self.wait_for_line(node, msg)["advice"]
             self.assertIn("node 1 still has the old data", advice)
             self.assertIn("--recover", advice)
-        self.wait_for_status(cluster[2], lambda s: [x["met"] for x in s["forming"]] == [False, True, True])
+        self.wait_for_status(cluster[2], lambda s: s["creation"]["state"] == "forbidden")
 
     def test_data_of_an_earlier_cluster(self):
         cluster = self.found()

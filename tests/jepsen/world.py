@@ -128,7 +128,7 @@ class World:
             self.add_place(number)
         self.members.update(self.places)
         for place in self.places.values():
-            place.configure("--bootstrap", place.founding(self.places.values()), *self.options)
+            place.configure("--bootstrap", "--create-delay-ms=0", place.founding(self.places.values()), *self.options)
 
     def seconds(self):
         return time.monotonic() - self.began

@@ -2,6 +2,8 @@
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 /* Longer than a node takes to tell that it has no leader. */
@@ -57,6 +59,18 @@ START_TEST(a_node_without_a_leader_since_its_start)
     lq_nodes_start(&nodes, 3);
     lq_nodes_advance(&nodes, 2000);
     LQ_HEARS(asker, "I 2 0 ; I 2 1 ");
+}
+END_TEST
+
+/* Clients of 0.2.0 are told neither D nor a level that they do not know. */
+START_TEST(only_the_second_probe_learns_the_instance)
+{
+    char expected[80];
+    (void)snprintf(expected, sizeof expected, "D %" PRIu64 "; I 3 1 ; P probe3",
+                   lq_nodes_status(&nodes, 1).instance);
+    lq_rig_say(other, "P probe3");
+    lq_nodes_advance(&nodes, 5);
+    LQ_HEARS(other, expected);
 }
 END_TEST
 
@@ -241,6 +255,7 @@ static Suite *home_ready_suite(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, a_node_without_a_leader_since_its_start);
     tcase_add_test(tcase, a_wait_that_no_leader_saw_is_not_reported_as_held);
+    tcase_add_test(tcase, only_the_second_probe_learns_the_instance);
     tcase_add_test(tcase, an_election_is_no_news);
     tcase_add_test(tcase, a_node_that_was_cut_off);
     tcase_add_test(tcase, a_pause_is_no_news);

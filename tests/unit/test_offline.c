@@ -141,7 +141,7 @@ START_TEST(all_is_told_as_json)
     ck_assert_str_eq(json_string_value(json_object_get(object, "cluster")), "00000000000000c1");
     ck_assert_int_eq(json_integer_value(json_object_get(object, "term")), SEEN_TERM);
     ck_assert_int_eq(json_integer_value(json_object_get(object, "held_keys")), 2);
-    ck_assert_uint_eq(json_array_size(json_object_get(object, "members")), 2);
+    ck_assert_uint_eq(json_array_size(json_object_get(object, "members")), 3);
     member = json_array_get(json_object_get(object, "snapshots"), 0);
     ck_assert_int_eq(json_integer_value(json_object_get(member, "index")), 3);
     ck_assert_str_eq(json_string_value(json_object_get(member, "state")), "good");
@@ -238,9 +238,10 @@ START_TEST(a_survivor_is_recovered)
         ck_abort_msg("%s", said);
     }
     says(said, "up to log index 6 of term 2");
-    says(said, "wait 258 s");
+    says(said, "nothing for 3636 s after its start");
+    says(said, "WARNING: this state does not record max_lease");
     says(said, "here term 2, index 6");
-    says(said, "Empty the data directories of the other nodes");
+    says(said, "Do not repeat this on the other machines");
     check_new_home(NODE);
     after = read_file(segment_of(1));
     ck_assert_uint_eq(after.len, before.len);
@@ -260,8 +261,8 @@ START_TEST(a_backup_is_restored)
         ck_abort_msg("%s", said);
     }
     says(said, "up to log index 5 of term 1");
-    says(said, "wait 258 s");
-    says(said, "If the level of the old cluster was raised after this state, wait 7272 s");
+    says(said, "nothing for 7272 s after its start");
+    ck_assert_ptr_null(strstr(said, "WARNING"));
     check_new_home(9);
 }
 END_TEST
@@ -271,7 +272,7 @@ START_TEST(the_new_cluster_can_be_looked_at)
     ck_assert_int_eq(do_it(lq_offline_recover, options_of(home)), 0);
     (void)snprintf(home, sizeof home, "%s", new_home);
     ck_assert_int_eq(inspect(false), 0);
-    says(said, "level: 1\n");
+    says(said, "level: 3\n");
     says(said, "held_keys: 2\n");
     says(said, "waiters: 0\n");
     says(said, "member: node 3, address three.example:7000, role voter\n");

@@ -2,6 +2,7 @@
  * lq_recovery into a replica, which must serve, and have nothing to do with the old cluster. */
 #include "lq_frame.h"
 #include "lq_message.h"
+#include "lq_quarantine.h"
 #include "lq_replica.h"
 #include "support/rebirth_rig.h"
 
@@ -28,6 +29,7 @@ static void node_start(struct node *node, const struct lq_buffer *snapshot, uint
     memcpy(options.secret, secret, sizeof secret);
     node->now_ms += 1000;
     node->replica = lq_replica_new(&options, recovery, node->now_ms);
+    lq_replica_probed_all(node->replica);
     lq_recovery_free(recovery);
 }
 
@@ -121,6 +123,13 @@ static enum lq_answer_kind ask(struct node *node, enum lq_op op, const char *key
     return node->answer.kind;
 }
 
+static void end_quarantine(struct node *node)
+{
+    ck_assert_int_eq(ask(node, LQ_OP_ACQUIRE, "c", 0), LQ_ANSWER_TOO_EARLY);
+    ck_assert_int_eq(lq_replica_end_quarantine(node->replica, LQ_QUARANTINE_END),
+                     LQ_CHANGE_STARTED);
+}
+
 /* ---- What must hold after either operation. */
 
 /* All origins but the node's new one are closed, and nobody waits. */
@@ -153,7 +162,9 @@ static void check_held(const struct lq_table *table, struct lq_origin_id origin,
 static void check_new_life(struct node *node, uint64_t last_token)
 {
     const struct lq_table *table = lq_replica_table(node->replica);
-    run_for(node, 500);
+    run_for(node, 400);
+    end_quarantine(node);
+    run_for(node, 50);
     ck_assert_int_eq(lq_replica_status(node->replica).role, LQ_REPLICA_LEADER);
     ck_assert(lq_replica_status(node->replica).is_serving);
     ck_assert_uint_eq(lq_replica_members(node->replica)->n, 1);
@@ -217,6 +228,8 @@ START_TEST(the_state_is_that_of_the_log)
                      LQ_SNAPFILE_OK);
     back = lq_snapshot_restore(state.bytes, state.len, secret);
     lq_table_reborn(table, LQ_REBIRTH_TOKENS, 0);
+    lq_table_raise(table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX});
+    lq_table_set_instance(table, lq_table_instance(back));
     ck_assert_uint_eq(lq_table_digest(back), lq_table_digest(table));
     ck_assert_uint_eq(lq_table_counts(back).time_ms, 5000);
     lq_table_free(back);
@@ -237,6 +250,7 @@ START_TEST(lives_go_on)
     recover(&old.files, &backup, &first);
     node_init(&node, &first, NODE);
     run_for(&node, 500);
+    end_quarantine(&node);
     ck_assert_int_eq(ask(&node, LQ_OP_ACQUIRE, "c", 0), LQ_ANSWER_GRANTED);
     lq_replica_free(node.replica);
     node_start(&node, &first.snapshot, NODE);
@@ -320,6 +334,9 @@ START_TEST(old_and_new_do_not_mix)
     hello.is_blank = true;
     ck_assert_int_eq(lq_replica_link_up(node.replica, &hello), LQ_LINK_NOT_MEMBER);
     hello.from = 4;
+    ck_assert_int_eq(lq_replica_link_up(node.replica, &hello), LQ_LINK_OLD_LEVEL);
+    hello.level = LQ_LEVEL_MAX;
+    hello.since = hello.boot;
     ck_assert_int_eq(lq_replica_link_up(node.replica, &hello), LQ_LINK_OK);
     recovery = read_disk(NEW_CLUSTER, &old.files, NULL, LQ_RECOVERY_CORRUPT);
     ck_assert_ptr_nonnull(

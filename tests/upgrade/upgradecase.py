@@ -18,7 +18,7 @@ for folder in ("cluster", "integration"):
 
 from clustercase import ClusterCase  # noqa: E402
 from load import Load, verdict  # noqa: E402
-from lqcluster import wait_until  # noqa: E402, F401  (for the tests)
+from lqcluster import NO_CREATE_DELAY, wait_until  # noqa: E402, F401  (for the tests)
 
 import lqserver  # noqa: E402
 import lqwire  # noqa: E402
@@ -122,6 +122,7 @@ class UpgradeCase(ClusterCase):
 
     def prepare(self, node):
         node.program = self.release.loquetd
+        node.unknown_options = [NO_CREATE_DELAY]
 
     def nodes(self):
         return list(self.cluster.nodes.values())

@@ -125,6 +125,7 @@ struct lq_buffer file_of(struct lq_snapfile_head head, struct lq_table *table)
     struct lq_snapshot *snapshot;
     uint64_t total, check;
     ck_assert(lq_members_add(&head.members, 1, "one:1", LQ_ROLE_VOTER));
+    ck_assert(lq_members_add(&head.members, 2, "two:1", LQ_ROLE_VOTER));
     ck_assert(lq_members_add(&head.members, NODE, "three:1", LQ_ROLE_VOTER));
     writer = lq_snapfile_begin(&head, &file);
     snapshot = lq_snapshot_begin(table, &state);

@@ -1,0 +1,213 @@
+/* `loquet cluster init`: creates a cluster of empty nodes, once.
+ *
+ *   check   every node's status: none may belong to a cluster, and all first members must answer
+ *   assign  give each first member the same random cluster id, the lowest node first, so that of two
+ *           concurrent commands only one gets past that node
+ *   await   the members meet and elect a leader
+ *
+ * A command that is interrupted leaves some nodes with the id and the cluster unformed. Running it
+ * again completes it with that id. */
+#include "lq_check.h"
+#include "lq_init_plan.h"
+#include "lq_member.h"
+#include "lq_out.h"
+#include "lq_survey.h"
+#include "lq_time.h"
+#include "lq_where.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/random.h>
+
+#define POLL_MS 50
+
+#define NOT_CREATED "no cluster was created"
+
+struct init {
+    const struct lq_cli *cli;
+    struct lq_endpoints admins;
+    struct lq_survey survey;
+    struct lq_init_plan plan;
+    uint64_t until_ms;
+};
+
+/* Pauses before another round; false when the time is over. */
+static bool may_go_on(const struct init *init)
+{
+    if (lq_time_now_ms() >= init->until_ms) {
+        return false;
+    }
+    lq_member_pause(POLL_MS);
+    return true;
+}
+
+/* ---- Check. */
+
+static enum lq_exit tell_denied(const struct init *init)
+{
+    size_t at = 0;
+    while (!init->survey.calls[at].is_denied) {
+        at++;
+    }
+    return lq_trust_deny(init->cli, NOT_CREATED, init->survey.calls[at].reason);
+}
+
+static void warn_of_silent(const struct lq_survey *survey)
+{
+    for (size_t i = 0; i < survey->n; i++) {
+        if (survey->nodes[i].json == NULL) {
+            lq_out_warn("%s gave no status (%s). If it is a node of an earlier cluster, keep it "
+                        "stopped",
+                        survey->nodes[i].admin, survey->nodes[i].reason);
+        }
+    }
+}
+
+static enum lq_exit check(struct init *init)
+{
+    struct lq_init_plan *plan = &init->plan;
+    enum lq_exit code = LQ_EXIT_OK;
+    for (;;) {
+        lq_survey_take(&init->survey, &init->admins);
+        lq_init_plan(init->survey.nodes, init->survey.n, init->cli->quarantine_ms, plan);
+        if (plan->verdict != LQ_INIT_WAIT || init->survey.is_denied || !may_go_on(init)) {
+            break;
+        }
+        lq_survey_done(&init->survey);
+    }
+    if (plan->verdict == LQ_INIT_REFUSE) {
+        code = lq_out_fail(init->cli, "refused", LQ_EXIT_REFUSED, NOT_CREATED ": %s", plan->why);
+    } else if (init->survey.is_denied) {
+        code = tell_denied(init);
+    } else if (plan->verdict == LQ_INIT_WAIT) {
+        code = lq_out_fail(init->cli, "unreachable", LQ_EXIT_UNAVAILABLE, NOT_CREATED ": %s",
+                           plan->why);
+    } else {
+        warn_of_silent(&init->survey);
+    }
+    lq_survey_done(&init->survey);
+    return code;
+}
+
+/* ---- Assign. */
+
+static void draw_id(char ret_id[17])
+{
+    uint64_t id = 0;
+    while (id == 0) {
+        LQ_CHECK(getrandom(&id, sizeof id, 0) == (ssize_t)sizeof id);
+    }
+    (void)snprintf(ret_id, 17, "%016" PRIx64, id);
+}
+
+static enum lq_exit tell_incomplete(const struct init *init, const char *admin, const char *why)
+{
+    return lq_out_fail(init->cli, "unknown", LQ_EXIT_UNKNOWN,
+                       "cluster %s was not seen to form: %s: %s. Once that is mended, see loquet "
+                       "status; if a node still waits for init, repeat this command",
+                       init->plan.cluster_id, admin, why);
+}
+
+/* `is_untouched`: no node has the id yet. */
+static enum lq_exit assign_one(const struct init *init, size_t at, bool is_untouched)
+{
+    char body[96];
+    struct lq_http_call call = {.body = body};
+    enum lq_exit code = LQ_EXIT_OK;
+    (void)snprintf(body, sizeof body, "{\"cluster_id\": \"%s\", \"quarantine_ms\": %" PRIu64 "}",
+                   init->plan.cluster_id, init->plan.quarantine_ms);
+    lq_http_perform(&init->admins, at, "/v1/cluster/init", &call, 1);
+    if (is_untouched && call.is_denied) {
+        code = lq_trust_deny(init->cli, NOT_CREATED, call.reason);
+    } else if (is_untouched && call.status >= 400 && call.status <= 499) {
+        code = lq_out_fail(init->cli, "refused", LQ_EXIT_REFUSED, NOT_CREATED ": %s",
+                           lq_http_why(&call));
+    } else if (lq_reply_change(call.status, call.json).kind != LQ_REPLY_DONE) {
+        code = tell_incomplete(init, init->survey.admins[at], lq_http_why(&call));
+    }
+    lq_http_done(&call);
+    return code;
+}
+
+static enum lq_exit assign(struct init *init)
+{
+    bool is_new = init->plan.cluster_id[0] == '\0';
+    enum lq_exit code = LQ_EXIT_OK;
+    if (is_new) {
+        draw_id(init->plan.cluster_id);
+    }
+    for (size_t i = 0; i < init->plan.n_members && code == LQ_EXIT_OK; i++) {
+        code = assign_one(init, init->plan.members[i], is_new && i == 0);
+    }
+    return code;
+}
+
+/* ---- Await. */
+
+static const struct lq_health_node *first_not_running(const struct init *init)
+{
+    for (size_t i = 0; i < init->plan.n_members; i++) {
+        const struct lq_health_node *node = &init->survey.nodes[init->plan.members[i]];
+        if (!lq_init_is_running(node, init->plan.cluster_id)) {
+            return node;
+        }
+    }
+    return NULL;
+}
+
+static enum lq_exit await(struct init *init)
+{
+    const struct lq_health_node *late;
+    enum lq_exit code = LQ_EXIT_OK;
+    for (;;) {
+        lq_survey_take(&init->survey, &init->admins);
+        late = first_not_running(init);
+        if (late == NULL || !may_go_on(init)) {
+            break;
+        }
+        lq_survey_done(&init->survey);
+    }
+    if (late != NULL) {
+        code = tell_incomplete(init, late->admin,
+                               late->json == NULL ? late->reason : late->status.not_ready);
+    }
+    lq_survey_done(&init->survey);
+    return code;
+}
+
+static enum lq_exit tell_created(const struct init *init)
+{
+    const struct lq_init_plan *plan = &init->plan;
+    json_t *object;
+    if (init->cli->json) {
+        object = lq_out_object(init->cli, init->cli->no_wait ? "begun" : "done");
+        lq_out_set_text(object, "action", "init");
+        lq_out_set_text(object, "cluster_id", plan->cluster_id);
+        lq_out_set_number(object, "members", plan->n_members);
+        lq_out_set_number(object, "quarantine_ms", plan->quarantine_ms);
+        return lq_out_end_json(object);
+    }
+    lq_out_line("%s cluster %s with %zu node%s",
+                init->cli->no_wait ? "begun: creating" : "done: created", plan->cluster_id,
+                plan->n_members, plan->n_members == 1 ? "" : "s");
+    if (plan->quarantine_ms > 0) {
+        lq_out_line("it grants nothing for %" PRIu64 " s (quarantine)",
+                    (plan->quarantine_ms + 999) / 1000);
+    }
+    return lq_out_end();
+}
+
+enum lq_exit lq_cmd_cluster_init(const struct lq_cli *cli)
+{
+    static struct init init;
+    enum lq_exit code;
+    init.cli = cli;
+    init.until_ms = lq_time_now_ms() + lq_member_wait_ms(cli);
+    if (!lq_where_admins(cli, &init.admins)) {
+        return LQ_EXIT_USAGE;
+    }
+    code = check(&init);
+    code = code == LQ_EXIT_OK ? assign(&init) : code;
+    code = code == LQ_EXIT_OK && !cli->no_wait ? await(&init) : code;
+    return code == LQ_EXIT_OK ? tell_created(&init) : code;
+}

@@ -1,0 +1,208 @@
+#include "lq_quarantine.h"
+
+#include "lq_replica_impl.h"
+
+#include <stdio.h>
+
+/* How long a node waits for its first round of probes. A connection attempt takes 2 s at most, but a
+ * name lookup has no limit. */
+#define FIRST_ROUND_MS 3000
+
+/* An order that did not take effect is repeated after this long. */
+#define REPEAT_MS 100
+
+static uint64_t length_ms(const struct lq_replica *replica)
+{
+    uint64_t recorded_ms = lq_table_instance(replica->table)->quarantine_ms;
+    return recorded_ms > replica->options.quarantine_ms ? recorded_ms
+                                                        : replica->options.quarantine_ms;
+}
+
+/* Below level 3 a new cluster's quarantine counts from table time 0. */
+static uint64_t left_ms(const struct lq_replica *replica)
+{
+    uint64_t end_ms = lq_table_instance(replica->table)->quarantine_since_ms + length_ms(replica);
+    uint64_t table_ms = lq_replica_table_ms(replica);
+    return end_ms > table_ms ? end_ms - table_ms : 0;
+}
+
+bool lq_quarantine_is_active(const struct lq_replica *replica)
+{
+    if (lq_table_level(replica->table) >= 3) {
+        return lq_table_instance(replica->table)->is_quarantined;
+    }
+    return replica->options.quarantine_ms > 0 && replica->leader != 0 &&
+           lq_levels_is_unused(replica) && left_ms(replica) > 0;
+}
+
+static bool has_former_members(const struct lq_replica *replica)
+{
+    return lq_table_instance(replica->table)->former_len > 0;
+}
+
+static void former_members(const struct lq_replica *replica, struct lq_members *ret_members)
+{
+    const struct lq_instance *instance = lq_table_instance(replica->table);
+    if (instance->former_len == 0 ||
+        !lq_members_decode(ret_members, instance->former_members, instance->former_len)) {
+        ret_members->n = 0;
+    }
+}
+
+static bool sees_other(const struct lq_replica *replica)
+{
+    return has_former_members(replica) && replica->now_ms < replica->quarantine.other_until_ms;
+}
+
+static bool awaits_probes(const struct lq_replica *replica)
+{
+    return has_former_members(replica) && !replica->quarantine.has_probed_all &&
+           replica->now_ms < replica->quarantine.started_ms + FIRST_ROUND_MS;
+}
+
+struct lq_quarantine_status lq_replica_quarantine(const struct lq_replica *replica)
+{
+    struct lq_quarantine_status status = {.is_active = lq_quarantine_is_active(replica)};
+    struct lq_members former;
+    former_members(replica, &former);
+    status.n_former = former.n;
+    status.left_ms = status.is_active ? left_ms(replica) : 0;
+    if (sees_other(replica)) {
+        status.other_address = replica->quarantine.other_address;
+        status.other_cluster = replica->quarantine.other_cluster;
+    }
+    return status;
+}
+
+/* A cluster that has never served has no locks to release, so its requests can wait as they do without
+ * a leader. After a restart, another instance may be serving already. */
+bool lq_quarantine_may_open(const struct lq_replica *replica)
+{
+    if (lq_quarantine_is_active(replica)) {
+        return !lq_levels_is_unused(replica);
+    }
+    if (replica->options.quarantine_ms > 0 && lq_levels_is_unused(replica) &&
+        lq_levels_in_log(replica) > lq_table_level(replica->table)) {
+        return false; /* the entry that begins the quarantine is not applied yet */
+    }
+    return !awaits_probes(replica) && !sees_other(replica);
+}
+
+/* ---- Probes. */
+
+static const struct lq_member *member_at(const struct lq_replica *replica, const char *address)
+{
+    const struct lq_members *members = lq_replica_members(replica);
+    for (size_t i = 0; i < members->n; i++) {
+        if (strcmp(members->items[i].address, address) == 0) {
+            return &members->items[i];
+        }
+    }
+    return NULL;
+}
+
+static bool is_ours(struct lq_replica *replica, const char *address)
+{
+    const struct lq_member *member = member_at(replica, address);
+    const struct lq_peer *peer = member == NULL ? NULL : lq_peer_find(replica, member->node);
+    return (member != NULL && member->node == replica->options.node) ||
+           (peer != NULL && peer->is_linked);
+}
+
+void lq_replica_to_probe(struct lq_replica *replica, struct lq_members *ret_members)
+{
+    former_members(replica, ret_members);
+    for (size_t i = ret_members->n; i > 0; i--) {
+        if (is_ours(replica, ret_members->items[i - 1].address)) {
+            (void)lq_members_remove(ret_members, ret_members->items[i - 1].node);
+        }
+    }
+}
+
+/* A node that wants TLS does not name its cluster. At a member's address that is one of ours on which
+ * TLS has just been turned on. */
+void lq_replica_probe_answered(struct lq_replica *replica, const char *address, uint64_t cluster)
+{
+    struct lq_quarantine *quarantine = &replica->quarantine;
+    if (cluster == replica->options.cluster ||
+        (cluster == 0 && member_at(replica, address) != NULL)) {
+        return;
+    }
+    (void)snprintf(quarantine->other_address, sizeof quarantine->other_address, "%s", address);
+    quarantine->other_cluster = cluster;
+    quarantine->other_until_ms = replica->now_ms + LQ_QUARANTINE_RESTART_MS;
+    quarantine->is_restart_due = true;
+}
+
+void lq_replica_probed_all(struct lq_replica *replica)
+{
+    replica->quarantine.has_probed_all = true;
+}
+
+/* ---- The leader's orders. */
+
+enum lq_change_result lq_replica_end_quarantine(struct lq_replica *replica,
+                                                enum lq_quarantine_action action)
+{
+    bool is_forced = action == LQ_QUARANTINE_FORCE_END;
+    if (!replica->lead.is_leading || replica->stop != NULL) {
+        return LQ_CHANGE_NOT_LEADER;
+    }
+    if (!is_forced && sees_other(replica)) {
+        return LQ_CHANGE_INVALID;
+    }
+    if (!replica->lead.is_ready || lq_levels_is_founding(replica) ||
+        lq_levels_in_log(replica) > lq_table_level(replica->table) ||
+        (!is_forced && awaits_probes(replica))) {
+        return LQ_CHANGE_BUSY;
+    }
+    if (!lq_quarantine_is_active(replica) && !(is_forced && has_former_members(replica))) {
+        return LQ_CHANGE_DONE;
+    }
+    if (lq_table_level(replica->table) < 3) {
+        return LQ_CHANGE_INVALID;
+    }
+    (void)lq_lead_order_quarantine(replica, action);
+    return LQ_CHANGE_STARTED;
+}
+
+/* When the leader orders the end, by its own clock; LQ_NEVER: not as things stand. */
+static uint64_t expiry_ms(const struct lq_replica *replica)
+{
+    uint64_t due_ms;
+    if (!replica->lead.is_ready || !lq_table_instance(replica->table)->is_quarantined) {
+        return LQ_NEVER;
+    }
+    if (awaits_probes(replica) || sees_other(replica)) {
+        return replica->now_ms + REPEAT_MS;
+    }
+    due_ms = replica->now_ms + left_ms(replica);
+    return due_ms > replica->quarantine.repeat_ms ? due_ms : replica->quarantine.repeat_ms;
+}
+
+static void note_change(struct lq_replica *replica)
+{
+    bool is_active = lq_table_instance(replica->table)->is_quarantined;
+    if (is_active != replica->quarantine.was_active) {
+        replica->quarantine.was_active = is_active;
+        lq_effects_note(&replica->effects, LQ_NOTE_QUARANTINE, is_active,
+                        is_active ? left_ms(replica) : 0);
+    }
+}
+
+void lq_quarantine_turn(struct lq_replica *replica)
+{
+    struct lq_quarantine *quarantine = &replica->quarantine;
+    note_change(replica);
+    if (quarantine->is_restart_due && replica->lead.is_ready && sees_other(replica)) {
+        quarantine->is_restart_due = !lq_lead_order_quarantine(replica, LQ_QUARANTINE_RESTART);
+    } else if (expiry_ms(replica) <= replica->now_ms) {
+        quarantine->repeat_ms = replica->now_ms + REPEAT_MS;
+        (void)lq_lead_order_quarantine(replica, LQ_QUARANTINE_EXPIRE);
+    }
+}
+
+uint64_t lq_quarantine_deadline(const struct lq_replica *replica)
+{
+    return expiry_ms(replica);
+}

@@ -1,0 +1,198 @@
+/* The cluster instance: its id, its creation (lq_creation.h) and its quarantine (lq_quarantine.h). */
+#include "lq_admin_impl.h"
+#include "lq_limits.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ID_DIGITS 16
+
+/* ---- Status. */
+
+static const char *state_of(enum lq_creation_state state)
+{
+    switch (state) {
+    case LQ_CREATION_AWAITS_INIT:
+        return "awaits_init";
+    case LQ_CREATION_LISTENING:
+        return "listening";
+    case LQ_CREATION_FORMING:
+        return "forming";
+    case LQ_CREATION_FORBIDDEN:
+        return "forbidden";
+    case LQ_CREATION_NONE:
+        break;
+    }
+    return NULL;
+}
+
+static json_t *creation_of(const struct lq_node_view *view)
+{
+    const struct lq_creation_status *creation = &view->creation;
+    json_t *object;
+    if (creation->state == LQ_CREATION_NONE) {
+        return json_null();
+    }
+    object = json_object();
+    lq_admin_set_text(object, "state", state_of(creation->state));
+    lq_admin_set_bool(object, "initialized", creation->is_initialized);
+    lq_admin_set_id(object, "members_hash", view->members_hash);
+    lq_admin_set_number(object, "listen_left_ms", creation->listen_left_ms);
+    lq_admin_set_id(object, "existing_cluster", creation->existing_cluster);
+    lq_admin_set_number(object, "quarantine_ms", creation->quarantine_ms);
+    return object;
+}
+
+static json_t *quarantine_of(const struct lq_quarantine_status *quarantine)
+{
+    json_t *object = json_object(), *other = json_null();
+    if (quarantine->other_address != NULL) {
+        other = json_object();
+        lq_admin_set_text(other, "address", quarantine->other_address);
+        lq_admin_set_id(other, "cluster_id", quarantine->other_cluster);
+    }
+    lq_admin_set_bool(object, "active", quarantine->is_active);
+    lq_admin_set_number(object, "left_ms", quarantine->left_ms);
+    lq_admin_set_number(object, "former_members", quarantine->n_former);
+    lq_admin_set(object, "other_instance", other);
+    return object;
+}
+
+void lq_admin_set_instance(json_t *object, const struct lq_node_view *view)
+{
+    lq_admin_set_id(object, "instance_id", view->replica.instance);
+    lq_admin_set_bool(object, "bootstrap", view->has_bootstrap);
+    lq_admin_set(object, "creation", creation_of(view));
+    lq_admin_set(object, "quarantine", quarantine_of(&view->quarantine));
+}
+
+/* ---- Bodies. */
+
+struct body {
+    uint64_t cluster, quarantine_ms;
+    bool is_forced;
+};
+
+typedef struct lq_admin_answer take_field(const char *name, const json_t *value, struct body *body);
+
+static const struct lq_admin_answer no_fault = {.status = 0};
+
+static struct lq_admin_answer take_init_field(const char *name, const json_t *value,
+                                              struct body *body)
+{
+    const char *text = json_string_value(value);
+    json_int_t number = json_integer_value(value);
+    if (strcmp(name, "cluster_id") == 0) {
+        bool is_id = text != NULL && strlen(text) == ID_DIGITS &&
+                     strspn(text, "0123456789abcdefABCDEF") == ID_DIGITS;
+        body->cluster = is_id ? strtoull(text, NULL, 16) : 0;
+        return no_fault;
+    }
+    if (strcmp(name, "quarantine_ms") != 0) {
+        return LQ_ADMIN_INVALID("%s: there is no such field here", name);
+    }
+    if (!json_is_integer(value) || number < 0 || number > LQ_LEASE_MAX_MS) {
+        return LQ_ADMIN_INVALID("quarantine_ms: must be a whole number from 0 to %d",
+                                LQ_LEASE_MAX_MS);
+    }
+    body->quarantine_ms = (uint64_t)number;
+    return no_fault;
+}
+
+static struct lq_admin_answer take_end_field(const char *name, const json_t *value,
+                                             struct body *body)
+{
+    if (strcmp(name, "force") != 0) {
+        return LQ_ADMIN_INVALID("%s: there is no such field here", name);
+    }
+    body->is_forced = json_is_true(value);
+    return json_is_boolean(value) ? no_fault : LQ_ADMIN_INVALID("force: must be true or false");
+}
+
+static struct lq_admin_answer read_body(const struct lq_admin_request *request, take_field *take,
+                                        struct body *ret_body)
+{
+    struct lq_admin_answer fault = no_fault;
+    json_t *object = lq_admin_body(request, &fault), *value;
+    const char *name;
+    *ret_body = (struct body){0};
+    json_object_foreach(object, name, value)
+    {
+        fault = fault.status != 0 ? fault : take(name, value, ret_body);
+    }
+    json_decref(object);
+    return fault;
+}
+
+/* ---- Init. */
+
+static struct lq_admin_answer refuse_init(const struct lq_node_view *view)
+{
+    if (view->cluster != 0) {
+        return lq_admin_fault(MHD_HTTP_CONFLICT, "exists",
+                              "node %" PRIu32 " belongs to cluster %016" PRIx64 " already",
+                              view->node, view->cluster);
+    }
+    if (view->creation.existing_cluster != 0) {
+        return lq_admin_fault(MHD_HTTP_CONFLICT, "exists",
+                              "a running node of cluster %016" PRIx64 " contacts node %" PRIu32,
+                              view->creation.existing_cluster, view->node);
+    }
+    return lq_admin_fault(MHD_HTTP_CONFLICT, "busy",
+                          "node %" PRIu32 " is still listening for an existing cluster: ask again",
+                          view->node);
+}
+
+struct lq_admin_answer lq_admin_init(const struct lq_admin_request *request)
+{
+    const struct lq_admin_user *user = request->user;
+    const struct lq_node_view *view = request->view;
+    struct body body;
+    struct lq_admin_answer fault = read_body(request, take_init_field, &body);
+    if (fault.status != 0) {
+        return fault;
+    }
+    if (body.cluster == 0) {
+        return LQ_ADMIN_INVALID("cluster_id: must be 16 random hexadecimal digits, not all 0");
+    }
+    if (body.cluster == view->cluster && view->creation.is_initialized &&
+        body.quarantine_ms <= view->creation.quarantine_ms) {
+        return lq_admin_result(request, LQ_CHANGE_DONE);
+    }
+    switch (user->init(user->context, body.cluster, body.quarantine_ms)) {
+    case LQ_INIT_DONE:
+        return lq_admin_result(request, LQ_CHANGE_DONE);
+    case LQ_INIT_REFUSED:
+        return refuse_init(user->view(user->context));
+    case LQ_INIT_DISK_FAILED:
+        break;
+    }
+    return lq_admin_fault(MHD_HTTP_INTERNAL_SERVER_ERROR, "disk",
+                          "node %" PRIu32 " cannot write to its data directory: see its log",
+                          view->node);
+}
+
+/* ---- The end of the quarantine. */
+
+struct lq_admin_answer lq_admin_end_quarantine(const struct lq_admin_request *request)
+{
+    const struct lq_admin_user *user = request->user;
+    const char *other = request->view->quarantine.other_address;
+    struct body body;
+    struct lq_admin_answer fault = read_body(request, take_end_field, &body);
+    enum lq_change_result result;
+    if (fault.status != 0) {
+        return fault;
+    }
+    result = user->end_quarantine(user->context,
+                                  body.is_forced ? LQ_QUARANTINE_FORCE_END : LQ_QUARANTINE_END);
+    if (result != LQ_CHANGE_INVALID) {
+        return lq_admin_result(request, result);
+    }
+    return other != NULL
+               ? LQ_ADMIN_INVALID("another cluster answers at %s: " LQ_OTHER_INSTANCE_ADVICE, other)
+               : LQ_ADMIN_INVALID(
+                     "below level 3 the quarantine is the option of that name: restart "
+                     "the nodes without it");
+}

@@ -1,0 +1,177 @@
+/* Which cluster a node belongs to: what the data directory says, what the configuration says, and for
+ * an empty first member, the durable side of creating a cluster (lq_creation.h). */
+#include "lq_log.h"
+#include "lq_node_impl.h"
+#include "lq_random.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define EXISTING_LOG_MS 60000
+
+static bool refuse(const char *msg, const struct lq_node *node)
+{
+    lq_log(LQ_LOG_ERROR, msg, LQ_TEXT("data_dir", node->dir.path));
+    return false;
+}
+
+static bool is_first_member(const struct lq_node *node, const struct lq_config *config)
+{
+    return lq_members_find(&config->first_members, node->id) != NULL;
+}
+
+/* ---- At the start. */
+
+/* A record without an identity is what an interrupted init left. */
+static bool identify_empty(struct lq_node *node, const struct lq_config *config)
+{
+    node->cluster = config->bootstrap ? node->members_hash : lq_config_cluster_id(config);
+    if (node->cluster == 0 && !is_first_member(node, config)) {
+        return refuse("the data directory is empty. To create a cluster give --initial-cluster, "
+                      "with this node in it, and run `loquet cluster init` (or, for a demo, give "
+                      "--bootstrap); to join one, add this node there (loquet member add) and give "
+                      "its --cluster-id, which `loquet status` shows",
+                      node);
+    }
+    if (node->cluster == 0) {
+        lq_log(LQ_LOG_INFO, "waits for `loquet cluster init`", LQ_NUMBER("node", node->id));
+        return true;
+    }
+    return (lq_datadir_write_creation(&node->dir, &node->creation) &&
+            lq_datadir_identify(&node->dir, node->cluster, node->id)) ||
+           refuse(node->dir.text, node);
+}
+
+/* What the directory is wins over the configuration, and a contradiction is told. */
+bool lq_node_identify(struct lq_node *node, const struct lq_config *config)
+{
+    char text[320];
+    uint64_t wanted = lq_config_cluster_id(config);
+    node->members_hash = config->first_members.n == 0 ? 0 : lq_config_founded_id(config);
+    if (!node->dir.has_identity) {
+        return identify_empty(node, config);
+    }
+    node->cluster = node->dir.cluster;
+    if (node->dir.node != node->id) {
+        (void)snprintf(text, sizeof text,
+                       "the data directory is that of node %" PRIu32 ", not of node %" PRIu32
+                       ": give --node-id %" PRIu32 ", or another --data-dir. If this node replaces "
+                       "that one, empty the directory",
+                       node->dir.node, node->id, node->dir.node);
+        return refuse(text, node);
+    }
+    if (wanted != 0 && wanted != node->cluster) {
+        (void)snprintf(text, sizeof text,
+                       "the data directory belongs to cluster %016" PRIx64
+                       ", not to the one of --cluster-id: give another --data-dir, or leave "
+                       "--cluster-id out",
+                       node->cluster);
+        return refuse(text, node);
+    }
+    return lq_datadir_read_creation(&node->dir, &node->creation) || refuse(node->dir.text, node);
+}
+
+void lq_node_creation_options(const struct lq_node *node, const struct lq_config *config,
+                              struct lq_replica_options *options)
+{
+    enum lq_creation_record record = node->creation.record;
+    if (is_first_member(node, config) &&
+        (config->bootstrap || node->cluster == 0 || record != LQ_CREATION_UNRECORDED)) {
+        options->bootstrap = config->first_members;
+    }
+    options->creation_record = record;
+    options->create_delay_ms = (uint32_t)config->create_delay_ms;
+    options->instance = record == LQ_CREATION_WAS_INITIALIZED ? node->cluster : lq_random_id();
+    options->quarantine_ms = 1000 * config->quarantine_s > node->creation.quarantine_ms
+                                 ? 1000 * config->quarantine_s
+                                 : node->creation.quarantine_ms;
+}
+
+/* First members that wrote different first entries would never notice. */
+bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery *recovery)
+{
+    return node->creation.record != LQ_CREATION_WAS_INITIALIZED ||
+           node->creation.members_hash == node->members_hash ||
+           lq_recovery_facts(recovery).term > 0 ||
+           refuse(
+               "initial_cluster or cluster_name has changed since `loquet cluster init`, and the "
+               "cluster has not formed yet. Change it back; or empty the data directories of all "
+               "first members and run `loquet cluster init` again",
+               node);
+}
+
+/* ---- While it runs. Each of these writes blocks the loop, but happens once and before the node
+ * serves. */
+
+enum lq_init_result lq_node_init(struct lq_node *node, uint64_t cluster, uint64_t quarantine_ms)
+{
+    struct lq_creation_status status = lq_replica_creation(lq_node_replica(node));
+    struct lq_datadir_creation creation = {.record = LQ_CREATION_WAS_INITIALIZED,
+                                           .members_hash = node->members_hash,
+                                           .quarantine_ms = quarantine_ms > status.quarantine_ms
+                                                                ? quarantine_ms
+                                                                : status.quarantine_ms};
+    char id[LQ_CONFIG_ID];
+    if (!lq_creation_allows_init(&status)) {
+        return LQ_INIT_REFUSED;
+    }
+    if (!lq_datadir_write_creation(&node->dir, &creation) ||
+        !lq_datadir_identify(&node->dir, cluster, node->id)) {
+        (void)refuse(node->dir.text, node);
+        return LQ_INIT_DISK_FAILED;
+    }
+    node->creation = creation;
+    node->cluster = cluster;
+    lq_links_set_cluster(node->links, cluster);
+    lq_replica_init(node->replica, cluster, creation.quarantine_ms);
+    (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
+    lq_log(LQ_LOG_INFO, "was initialized as a first member of a new cluster",
+           LQ_TEXT("cluster", id), LQ_NUMBER("quarantine_ms", creation.quarantine_ms));
+    return LQ_INIT_DONE;
+}
+
+bool lq_node_heard(void *context, const struct lq_hello *hello)
+{
+    struct lq_node *node = context;
+    bool may_greet = lq_replica_heard(node->replica, hello);
+    char id[LQ_CONFIG_ID];
+    if (!may_greet && !hello->is_blank && !hello->is_fresh &&
+        lq_limiter_allows(&node->others, "existing", node->now_ms, EXISTING_LOG_MS)) {
+        (void)snprintf(id, sizeof id, "%016" PRIx64, hello->cluster);
+        lq_log(LQ_LOG_ERROR, "an existing cluster contacts this empty node",
+               LQ_TEXT("its_cluster", id),
+               LQ_TEXT("advice", "if this node's disk was lost or emptied, give it a new id: "
+                                 "loquet member replace"));
+    }
+    return may_greet;
+}
+
+void lq_node_forbid_creation(struct lq_node *node, uint64_t witness)
+{
+    lq_links_set_members(node->links, &(struct lq_members){0});
+    lq_log(LQ_LOG_ERROR,
+           "will not create a cluster: it exists already, so this node's disk was lost or emptied",
+           LQ_NUMBER("reported_by", witness),
+           LQ_TEXT("advice", "give this node a new id: loquet member replace. Without a quorum, "
+                             "recover from a survivor: loquetd --recover. To start over, stop all "
+                             "nodes and empty all data directories"));
+    node->creation = (struct lq_datadir_creation){.record = LQ_CREATION_WAS_FORBIDDEN};
+    if (!lq_datadir_write_creation(&node->dir, &node->creation)) {
+        (void)refuse(node->dir.text, node);
+    }
+}
+
+void lq_node_creation_turn(struct lq_node *node)
+{
+    struct lq_replica_status status;
+    if (node->creation.record != LQ_CREATION_WAS_INITIALIZED) {
+        return;
+    }
+    status = lq_replica_status(node->replica);
+    if (status.level >= 3 && status.durable_index >= status.applied_index) {
+        node->creation.record = LQ_CREATION_UNRECORDED;
+        if (!lq_datadir_write_creation(&node->dir, &node->creation)) {
+            (void)refuse(node->dir.text, node);
+        }
+    }
+}

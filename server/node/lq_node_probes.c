@@ -1,0 +1,85 @@
+/* The probes of a restored cluster's former members (lq_quarantine.h), as a second set of links that
+ * has no port. For any other cluster that set stays empty. */
+#include "lq_level.h"
+#include "lq_log.h"
+#include "lq_node_impl.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define REFRESH_MS   250
+#define OTHER_LOG_MS 10000
+
+/* Sender and receiver of a probe. No node accepts a link from itself, so a probe never becomes one. */
+#define NOBODY UINT32_MAX
+
+static void on_wake(void *context)
+{
+    lq_node_wake(context);
+}
+
+static bool can_greet(void *context)
+{
+    return !lq_node_has_failed(context);
+}
+
+static struct lq_hello hello(void *context, uint32_t to)
+{
+    const struct lq_node *node = context;
+    (void)to;
+    return (struct lq_hello){.level = LQ_LEVEL_MAX,
+                             .cluster = node->cluster,
+                             .from = NOBODY,
+                             .to = NOBODY,
+                             .boot = 1,
+                             .since = 1};
+}
+
+static uint8_t level(void *context)
+{
+    (void)context;
+    return 1; /* a node of any release counts */
+}
+
+static void on_probed(void *context, const char *address, uint64_t cluster)
+{
+    struct lq_node *node = context;
+    char id[LQ_CONFIG_ID];
+    lq_replica_probe_answered(node->replica, address, cluster);
+    if (cluster != node->cluster && lq_replica_quarantine(node->replica).other_address != NULL &&
+        lq_limiter_allows(&node->others, address, node->now_ms, OTHER_LOG_MS)) {
+        (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
+        lq_log(LQ_LOG_ERROR, "another cluster answers at the address of a former member",
+               LQ_TEXT("address", address), LQ_TEXT("its_cluster", cluster == 0 ? "unknown" : id),
+               LQ_TEXT("advice", LQ_OTHER_INSTANCE_ADVICE));
+    }
+}
+
+void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_security *security)
+{
+    struct lq_links_user user = {.context = node,
+                                 .wake = on_wake,
+                                 .can_greet = can_greet,
+                                 .hello = hello,
+                                 .level = level,
+                                 .probed = on_probed};
+    struct lq_links_options options;
+    lq_links_defaults(&options);
+    options.node = NOBODY;
+    options.security = security;
+    node->probes = lq_links_new(loop, &options, &user);
+}
+
+void lq_node_probes_turn(struct lq_node *node)
+{
+    struct lq_members former;
+    if (node->probes == NULL || node->now_ms < node->probes_ms) {
+        return;
+    }
+    node->probes_ms = node->now_ms + REFRESH_MS;
+    lq_replica_to_probe(node->replica, &former);
+    lq_links_set_members(node->probes, &former);
+    if (lq_replica_quarantine(node->replica).n_former > 0 && lq_links_has_tried_all(node->probes)) {
+        lq_replica_probed_all(node->replica);
+    }
+}

@@ -1,0 +1,53 @@
+"""A cluster test with an operator's tools: the command line, backups and restores."""
+
+import json
+import os
+import subprocess
+
+from clustercase import ClusterCase
+from lqcluster import wait_until
+
+import lqserver
+import lqwire
+
+F_QUARANTINE = 6
+
+
+class OperatorCase(ClusterCase):
+    def loquet(self, nodes, *words, code=0):
+        program = os.environ.get("LOQUET") or os.path.join(os.path.dirname(lqserver.find_program()), "../client/cli/loquet")
+        admins = ",".join("%s:%d" % node.admin for node in nodes)
+        result = subprocess.run([program, "--json", "--config=/dev/null", "--admin", admins, *words], capture_output=True, timeout=120)
+        self.assertEqual(result.returncode, code, result)
+        return json.loads(result.stdout)
+
+    def save(self, *nodes, name="backup"):
+        return self.loquet(nodes, "snapshot", "save", os.path.join(self.cluster.folder, name))
+
+    def restore(self, saved, node_id, *options):
+        """(a node that is not started yet, what the command said)"""
+        node = self.cluster.add_node(node_id).configure()
+        status, said = self.run_offline(
+            "--restore", saved["file"], "--to", node.data_dir, "--node-id=%d" % node_id, "--peer=" + node.peer_text, *options
+        )
+        self.assertEqual(status, 0, said)
+        return node, said
+
+    def run_offline(self, *words):
+        result = subprocess.run(
+            [lqserver.find_program(), *words], env=lqserver.environment(), capture_output=True, text=True, timeout=60
+        )
+        return result.returncode, result.stdout + result.stderr
+
+    def wait_for_quarantine(self, node):
+        """What the node's status says of it, once the node knows of it."""
+        return wait_until("the cluster is in quarantine", lambda: (found := node.status()["quarantine"])["active"] and found)
+
+    def end_quarantine(self, node, *options):
+        self.loquet([node], "cluster", "end-quarantine", *options)
+        return node.wait_ready()
+
+    def assertUnavailable(self, node, key):
+        """An acquire is refused because of the quarantine."""
+        owner = self.owner()
+        self.assertEqual(self.to(node).share(key, owner), lqwire.not_done("S", F_QUARANTINE, owner, key))

@@ -1,0 +1,88 @@
+/* The extend-only renewal X, and max_lease for a renewal by the current lease, through a follower. */
+#include "lq_test.h"
+#include "support/replica_rig.h"
+
+static struct lq_nodes nodes;
+static struct lq_rig_client *client;
+
+static void set_up(void)
+{
+    lq_nodes_init(&nodes, 3);
+}
+
+static void tear_down(void)
+{
+    lq_nodes_done(&nodes);
+}
+
+static void restart(uint64_t max_lease_ms)
+{
+    for (uint32_t id = 1; id <= 3 && nodes.nodes[id].replica != NULL; id++) {
+        lq_nodes_kill(&nodes, id);
+    }
+    nodes.options.caps.lease_ms = max_lease_ms;
+    client = lq_nodes_connect(&nodes, lq_nodes_form(&nodes, 3) % 3 + 1);
+}
+
+static void check_answer(const char *request, const char *answer)
+{
+    lq_rig_say(client, "%s", request);
+    lq_nodes_advance(&nodes, 50);
+    LQ_HEARS(client, answer);
+}
+
+START_TEST(x_never_shortens_and_l_does)
+{
+    restart(0);
+    check_answer("S 0 2000 1 7 key", "A 1 7 key");
+    check_answer("X 60000 1 key; X 2000 1 key; X 999 1 key; X 2000 2 key",
+                 "K 1 key; X 1 key; F X 2 1 key; N 2 key");
+    lq_nodes_advance(&nodes, 59000);
+    ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 1);
+    check_answer("X 0 1 key; L 2000 1 key", "K 1 key; K 1 key");
+    lq_nodes_advance(&nodes, 2100);
+    ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
+}
+END_TEST
+
+START_TEST(x_needs_level_3)
+{
+    nodes.options.level_max = 2;
+    restart(0);
+    check_answer("S 0 2000 1 7 key", "A 1 7 key");
+    check_answer("X 2000 1 key", "F X 3 1 key");
+}
+END_TEST
+
+/* 9,999 ms is within the cap, though it is rounded up to more. Level 2 must replay as it always did. */
+START_TEST(a_lowered_max_lease_bounds_a_renewal_by_0)
+{
+    nodes.options.level_max = (uint8_t)(2 + _i);
+    restart(3600000);
+    check_answer("S 0 3600000 1 7 long; S 0 9999 1 8 short", "A 1 7 long; A 2 8 short");
+    restart(10000);
+    check_answer("L 0 1 long; L 0 2 short",
+                 _i == 0 ? "K 1 long; K 2 short" : "F L 2 1 long; K 2 short");
+    lq_nodes_advance(&nodes, 20000);
+    ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "long"), 1);
+}
+END_TEST
+
+static Suite *extend_suite(void)
+{
+    Suite *suite = suite_create("extend");
+    TCase *tcase = tcase_create("extend");
+    tcase_set_timeout(tcase, 60);
+    tcase_add_checked_fixture(tcase, set_up, tear_down);
+    tcase_add_test(tcase, x_never_shortens_and_l_does);
+    tcase_add_test(tcase, x_needs_level_3);
+    tcase_add_loop_test(tcase, a_lowered_max_lease_bounds_a_renewal_by_0, 0, 2);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}
+
+int main(void)
+{
+    (void)lq_test_seed();
+    return lq_test_run(extend_suite());
+}

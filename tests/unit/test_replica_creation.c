@@ -1,0 +1,186 @@
+/* When empty nodes may create a cluster. */
+#include "lq_test.h"
+#include "support/replica_rig.h"
+
+#include "lq_quarantine.h"
+
+#define DELAY_MS 2000
+#define CREATED  UINT64_C(0x1234)
+
+static struct lq_nodes nodes;
+
+static void set_up(void)
+{
+    lq_nodes_init(&nodes, 3);
+}
+
+static void tear_down(void)
+{
+    lq_nodes_done(&nodes);
+}
+
+static struct lq_replica *replica_of(uint32_t id)
+{
+    return nodes.nodes[id].replica;
+}
+
+static void start_all(void)
+{
+    for (uint32_t id = 1; id <= 3; id++) {
+        lq_nodes_start(&nodes, id);
+    }
+}
+
+static enum lq_creation_state state_of(uint32_t id)
+{
+    return lq_replica_creation(replica_of(id)).state;
+}
+
+static bool allows_init(uint32_t id)
+{
+    struct lq_creation_status status = lq_replica_creation(replica_of(id));
+    return lq_creation_allows_init(&status);
+}
+
+/* What node 4 of that cluster says to node `to`. */
+static struct lq_hello survivor(uint64_t cluster, uint32_t to)
+{
+    return (struct lq_hello){
+        .level = LQ_LEVEL_MAX, .cluster = cluster, .from = 4, .to = to, .boot = 9, .since = 9};
+}
+
+static bool hears(uint32_t id, struct lq_hello hello)
+{
+    lq_replica_wake(replica_of(id), lq_nodes_own_ms(&nodes, id));
+    return lq_replica_heard(replica_of(id), &hello);
+}
+
+/* ---- loquet cluster init */
+
+START_TEST(empty_nodes_wait_for_init_and_write_nothing)
+{
+    nodes.options.cluster = 0;
+    start_all();
+    lq_nodes_advance(&nodes, 60000);
+    for (uint32_t id = 1; id <= 3; id++) {
+        ck_assert_int_eq(state_of(id), LQ_CREATION_AWAITS_INIT);
+        ck_assert_ptr_null(nodes.nodes[id].segments[1]);
+        lq_replica_wake(replica_of(id), lq_nodes_own_ms(&nodes, id));
+        lq_replica_init(replica_of(id), CREATED, 5000);
+        lq_rig_say(lq_nodes_connect(&nodes, id), "P 1"); /* so that it has a turn */
+    }
+    lq_nodes_advance(&nodes, 4900); /* the time spent waiting is no part of the quarantine */
+    ck_assert(lq_replica_quarantine(replica_of(1)).is_active);
+    lq_nodes_advance(&nodes, 2000);
+    for (uint32_t id = 1; id <= 3; id++) {
+        ck_assert_ptr_null(lq_replica_not_ready(replica_of(id)));
+        ck_assert_uint_eq(lq_nodes_status(&nodes, id).instance, CREATED);
+    }
+}
+END_TEST
+
+START_TEST(init_is_refused_while_an_existing_cluster_is_heard)
+{
+    struct lq_hello blank = survivor(CREATED, 1);
+    blank.is_blank = true; /* a first member that got its init earlier */
+    nodes.options.cluster = 0;
+    nodes.options.create_delay_ms = DELAY_MS;
+    lq_nodes_start(&nodes, 1);
+    ck_assert(!allows_init(1));
+    lq_nodes_advance(&nodes, DELAY_MS);
+    ck_assert(!hears(1, blank));
+    ck_assert(allows_init(1));
+    ck_assert(!hears(1, survivor(7, 1)));
+    ck_assert(!allows_init(1));
+    lq_nodes_advance(&nodes, 5000);
+    ck_assert(!hears(1, blank));
+    ck_assert(allows_init(1));
+}
+END_TEST
+
+/* ---- bootstrap */
+
+START_TEST(each_creation_is_another_instance)
+{
+    uint64_t first;
+    (void)lq_nodes_form(&nodes, 3);
+    first = lq_nodes_status(&nodes, 1).instance;
+    ck_assert_uint_ne(first, 0);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 3).instance, first);
+    tear_down();
+    set_up();
+    lq_nodes_advance(&nodes, 7); /* seeds of nodes depend on the time */
+    (void)lq_nodes_form(&nodes, 3);
+    ck_assert_uint_ne(lq_nodes_status(&nodes, 1).instance, first);
+}
+END_TEST
+
+START_TEST(a_raise_keeps_the_instance_id)
+{
+    nodes.options.level_max = 2;
+    (void)lq_nodes_form(&nodes, 3);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).instance, nodes.options.cluster);
+    nodes.options.level_max = 3;
+    for (uint32_t id = 1; id <= 3; id++) {
+        lq_nodes_kill(&nodes, id);
+    }
+    ck_assert_int_eq(lq_replica_raise(replica_of(lq_nodes_form(&nodes, 3))), LQ_CHANGE_STARTED);
+    lq_nodes_advance(&nodes, 100);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).level, 3);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).instance, nodes.options.cluster);
+}
+END_TEST
+
+START_TEST(nodes_listen_before_they_create)
+{
+    nodes.options.create_delay_ms = DELAY_MS;
+    start_all();
+    lq_nodes_advance(&nodes, DELAY_MS - 1);
+    ck_assert_int_eq(state_of(1), LQ_CREATION_LISTENING);
+    ck_assert(!hears(1, survivor(nodes.options.cluster + 1, 1)));
+    lq_nodes_advance(&nodes, 2000);
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 0);
+    lq_nodes_advance(&nodes, 3000); /* that other cluster has gone */
+    ck_assert_ptr_null(lq_replica_not_ready(replica_of(1)));
+}
+END_TEST
+
+/* By a hello or by a refusal; and the node must not help the two others to a majority either. */
+START_TEST(a_node_that_learns_of_its_cluster_never_creates_it)
+{
+    struct lq_hello hello;
+    lq_nodes_start(&nodes, 1);
+    lq_nodes_start(&nodes, 2);
+    lq_nodes_advance(&nodes, 100);
+    if (_i == 0) {
+        ck_assert(hears(1, survivor(nodes.options.cluster, 1)));
+    } else {
+        lq_replica_link_refused(replica_of(1), 4, LQ_LINK_LOST_DISK);
+    }
+    ck_assert_int_eq(state_of(1), LQ_CREATION_FORBIDDEN);
+    hello = lq_replica_hello(replica_of(2), 1);
+    ck_assert_int_eq(lq_replica_link_up(replica_of(1), &hello), LQ_LINK_LOST_DISK);
+}
+END_TEST
+
+static Suite *creation_suite(void)
+{
+    Suite *suite = suite_create("creation");
+    TCase *tcase = tcase_create("creation");
+    tcase_set_timeout(tcase, 60);
+    tcase_add_checked_fixture(tcase, set_up, tear_down);
+    tcase_add_test(tcase, empty_nodes_wait_for_init_and_write_nothing);
+    tcase_add_test(tcase, init_is_refused_while_an_existing_cluster_is_heard);
+    tcase_add_test(tcase, each_creation_is_another_instance);
+    tcase_add_test(tcase, a_raise_keeps_the_instance_id);
+    tcase_add_test(tcase, nodes_listen_before_they_create);
+    tcase_add_loop_test(tcase, a_node_that_learns_of_its_cluster_never_creates_it, 0, 2);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}
+
+int main(void)
+{
+    (void)lq_test_seed();
+    return lq_test_run(creation_suite());
+}

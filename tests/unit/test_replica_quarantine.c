@@ -1,0 +1,221 @@
+/* The replicated quarantine in a cluster of three, and its restart when another instance answers. */
+#include "lq_test.h"
+#include "support/replica_rig.h"
+
+#include "lq_quarantine.h"
+
+#define LENGTH_MS 20000
+#define OTHER     UINT64_C(0xBAD)
+
+static struct lq_nodes nodes;
+
+static void set_up(void)
+{
+    lq_nodes_init(&nodes, 3);
+}
+
+static void tear_down(void)
+{
+    lq_nodes_done(&nodes);
+}
+
+static struct lq_replica *replica_of(uint32_t id)
+{
+    return nodes.nodes[id].replica;
+}
+
+static void start_all(void)
+{
+    for (uint32_t id = 1; id <= 3; id++) {
+        lq_nodes_start(&nodes, id);
+    }
+}
+
+static struct lq_replica *leader(void)
+{
+    return replica_of(lq_nodes_leader(&nodes));
+}
+
+static struct lq_quarantine_status status(void)
+{
+    return lq_replica_quarantine(leader());
+}
+
+/* A cluster that serves, with the state of a restore whose quarantine is over. Node 2's address is
+ * among those of the former members. */
+static void form_as_restored(void)
+{
+    struct lq_members former = {0};
+    struct lq_buffer bytes = {0};
+    (void)lq_nodes_form(&nodes, 3);
+    lq_nodes_advance(&nodes, 500);
+    ck_assert(lq_members_add(&former, 1, "old:1", LQ_ROLE_SPARE));
+    ck_assert(lq_members_add(&former, 2, nodes.options.bootstrap.items[1].address, LQ_ROLE_SPARE));
+    lq_members_encode(&former, &bytes);
+    for (uint32_t id = 1; id <= 3; id++) {
+        struct lq_table *table = lq_replica_table(replica_of(id));
+        struct lq_instance instance = *lq_table_instance(table);
+        instance.quarantine_ms = LENGTH_MS;
+        instance.former_members = bytes.bytes;
+        instance.former_len = (uint16_t)bytes.len;
+        lq_table_set_instance(table, &instance);
+        lq_replica_probed_all(replica_of(id));
+    }
+    lq_buffer_done(&bytes);
+}
+
+static void other_answers(uint64_t for_ms)
+{
+    for (uint64_t ms = 0; ms < for_ms; ms += 1000) {
+        lq_replica_probe_answered(leader(), "old:1", OTHER);
+        lq_nodes_advance(&nodes, 1000);
+    }
+}
+
+/* ---- New clusters. */
+
+/* The option is gone after the restart, as that of `loquet cluster init` is. */
+START_TEST(it_survives_restarts_and_leader_changes)
+{
+    uint64_t left_ms;
+    nodes.options.quarantine_ms = LENGTH_MS;
+    start_all();
+    lq_nodes_advance(&nodes, 8000);
+    left_ms = status().left_ms;
+    ck_assert_uint_gt(left_ms, LENGTH_MS - 8000);
+    for (uint32_t id = 1; id <= 3; id++) {
+        lq_nodes_kill(&nodes, id);
+    }
+    lq_nodes_advance(&nodes, 60000); /* nothing tells a node how long it was down */
+    nodes.options.quarantine_ms = 0;
+    start_all();
+    lq_nodes_advance(&nodes, 2000);
+    lq_nodes_kill(&nodes, lq_nodes_leader(&nodes));
+    lq_nodes_advance(&nodes, left_ms - 2100);
+    ck_assert(status().is_active);
+    lq_nodes_advance(&nodes, 1800); /* up to a second was lost in the restart */
+    ck_assert(!status().is_active);
+    lq_nodes_advance(&nodes, 1000);
+    ck_assert_ptr_null(lq_replica_not_ready(leader()));
+}
+END_TEST
+
+START_TEST(an_operator_ends_it)
+{
+    struct lq_rig_client *client;
+    nodes.options.quarantine_ms = LENGTH_MS;
+    start_all();
+    lq_nodes_advance(&nodes, 2000);
+    client = lq_nodes_connect(&nodes, 2);
+    lq_rig_say(client, "S 9000 5000 1 7 key");
+    lq_nodes_advance(&nodes, 100);
+    LQ_HEARS(client, "F S 6 7 key");
+    ck_assert_int_eq(
+        lq_replica_end_quarantine(replica_of(lq_nodes_leader(&nodes) % 3 + 1), LQ_QUARANTINE_END),
+        LQ_CHANGE_NOT_LEADER);
+    ck_assert_int_eq(lq_replica_end_quarantine(leader(), LQ_QUARANTINE_END), LQ_CHANGE_STARTED);
+    lq_nodes_advance(&nodes, 1000);
+    ck_assert_int_eq(lq_replica_end_quarantine(leader(), LQ_QUARANTINE_END), LQ_CHANGE_DONE);
+    lq_rig_say(client, "S 0 5000 1 8 key");
+    lq_nodes_advance(&nodes, 100);
+    LQ_HEARS(client, "A 1 8 key");
+}
+END_TEST
+
+/* ---- Another instance. */
+
+START_TEST(only_releases_succeed_while_another_instance_answers)
+{
+    struct lq_rig_client *client, *plain;
+    form_as_restored();
+    client = lq_nodes_connect(&nodes, lq_nodes_leader(&nodes) % 3 + 1);
+    plain = lq_nodes_connect(&nodes, lq_nodes_leader(&nodes));
+    lq_rig_say(client, "S 0 200000 1 1 key; S 200000 5000 1 2 key");
+    lq_nodes_advance(&nodes, 100);
+    lq_rig_say(plain, "A 200 5 3 key");
+    lq_nodes_advance(&nodes, 100);
+    LQ_HEARS(client, "A 1 1 key");
+    other_answers(1000);
+    LQ_HEARS(client, "F S 6 2 key");
+    LQ_HEARS(plain, "B 3 key");
+    lq_rig_say(client, "S 0 5000 1 4 free; W 0 key; L 0 1 key; X 5000 1 key; K 5 1 key; R 1 key");
+    lq_nodes_advance(&nodes, 100);
+    LQ_HEARS(client, "F S 6 4 free; F W 6 0 key; F L 6 1 key; F X 6 1 key; F K 6 1 key; R 1 key");
+    ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
+}
+END_TEST
+
+/* Until it stopped, the other instance may have granted leases as long as the quarantine. */
+START_TEST(it_counts_from_the_last_answer)
+{
+    form_as_restored();
+    other_answers(3 * LENGTH_MS);
+    ck_assert_str_eq(status().other_address, "old:1");
+    ck_assert_int_eq(lq_replica_end_quarantine(leader(), LQ_QUARANTINE_END), LQ_CHANGE_INVALID);
+    lq_nodes_advance(&nodes, LENGTH_MS + LQ_QUARANTINE_RESTART_MS - 1100);
+    ck_assert(status().is_active);
+    ck_assert_ptr_null(status().other_address);
+    lq_nodes_advance(&nodes, 300);
+    ck_assert(!status().is_active);
+}
+END_TEST
+
+START_TEST(a_forced_end_stops_the_probes)
+{
+    struct lq_members former;
+    form_as_restored();
+    other_answers(1000);
+    ck_assert_int_eq(lq_replica_end_quarantine(leader(), LQ_QUARANTINE_FORCE_END),
+                     LQ_CHANGE_STARTED);
+    other_answers(2000); /* answers that were under way */
+    ck_assert(!status().is_active);
+    for (uint32_t id = 1; id <= 3; id++) {
+        lq_replica_to_probe(replica_of(id), &former);
+        ck_assert_uint_eq(former.n, 0);
+    }
+}
+END_TEST
+
+START_TEST(its_own_members_are_no_other_instance)
+{
+    const char *own = nodes.options.bootstrap.items[1].address;
+    struct lq_members former;
+    form_as_restored();
+    lq_nodes_lead(&nodes, 1);
+    lq_replica_to_probe(leader(), &former);
+    ck_assert_uint_eq(former.n, 1);
+    lq_nodes_kill(&nodes, 2);
+    lq_nodes_advance(&nodes, 100);
+    lq_replica_to_probe(leader(), &former);
+    ck_assert_uint_eq(former.n, 2);
+    lq_replica_probe_answered(leader(), own, nodes.options.cluster);
+    lq_replica_probe_answered(leader(), own, 0);
+    lq_nodes_advance(&nodes, 100);
+    ck_assert(!status().is_active);
+    lq_replica_probe_answered(leader(), own, OTHER);
+    lq_nodes_advance(&nodes, 100);
+    ck_assert(status().is_active);
+}
+END_TEST
+
+static Suite *quarantine_suite(void)
+{
+    Suite *suite = suite_create("quarantine");
+    TCase *tcase = tcase_create("quarantine");
+    tcase_set_timeout(tcase, 60);
+    tcase_add_checked_fixture(tcase, set_up, tear_down);
+    tcase_add_test(tcase, it_survives_restarts_and_leader_changes);
+    tcase_add_test(tcase, an_operator_ends_it);
+    tcase_add_test(tcase, only_releases_succeed_while_another_instance_answers);
+    tcase_add_test(tcase, it_counts_from_the_last_answer);
+    tcase_add_test(tcase, a_forced_end_stops_the_probes);
+    tcase_add_test(tcase, its_own_members_are_no_other_instance);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}
+
+int main(void)
+{
+    (void)lq_test_seed();
+    return lq_test_run(quarantine_suite());
+}

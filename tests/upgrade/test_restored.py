@@ -1,0 +1,34 @@
+"""A restored cluster, the released cluster that it replaces, and clients that cannot tell the two apart."""
+
+from upgradecase import RELEASES, TODAY, V0_2_0, for_releases, wait_until
+
+from operatorcase import OperatorCase
+
+UNAVAILABLE = 69
+
+
+@for_releases(RELEASES)
+class Restored:
+    def test_it_stops_granting_when_a_released_node_answers(self):
+        survivor, other = self.cluster[1], self.cluster[2]
+        self.cluster.stop()
+        new = self.cluster.add_node(9)
+        new.id, new.program = survivor.id, TODAY.loquetd
+        status, said = OperatorCase.run_offline(
+            self, "--recover", survivor.data_dir, "--to", new.data_dir, "--node-id=1", "--peer=" + new.peer_text
+        )
+        self.assertEqual(status, 0, said)
+        new.configure().start()
+        done = TODAY.run("cluster", "end-quarantine", "--admin", "%s:%d" % new.admin, nodes=[new])
+        self.assertEqual(done.returncode, 0, done.stderr)
+        for version in RELEASES:
+            self.works(version, new.wait_ready())
+        held = V0_2_0.run("acquire", "held", nodes=[new]).stdout.strip()
+
+        other.start()
+        wait_until("it is in quarantine again", lambda: new.status()["quarantine"]["active"])
+        self.assertEqual(new.status()["quarantine"]["other_instance"]["address"], other.peer_text)
+        for words in (("acquire", "free"), ("acquire", "--wait=0.5", "free"), ("renew", "held", held)):
+            self.assertEqual(V0_2_0.run(*words, nodes=[new]).returncode, UNAVAILABLE, words)
+        self.assertNotEqual(RELEASES[0].run("acquire", "free", nodes=[new]).returncode, 0)
+        self.assertEqual(V0_2_0.run("release", "held", held, nodes=[new]).returncode, 0)
