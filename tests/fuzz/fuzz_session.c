@@ -91,7 +91,9 @@ static void send_request(struct input *input, struct lq_rig_client *client)
     }
     if (frame.op == LQ_OP_PING) {
         frame.key_len = 0;
-        frame.owner = number < 128 ? frame.owner : LQ_PROBE_NONCE;
+        if (number >= 128) {
+            frame.owner = number % 2 == 0 ? LQ_PROBE_NONCE : LQ_PROBE_3_NONCE;
+        }
     }
     lq_rig_send(client, bytes, lq_request_encode(&frame, bytes, sizeof bytes));
 }
@@ -99,7 +101,7 @@ static void send_request(struct input *input, struct lq_rig_client *client)
 /* Those of several holders, and the name that comes with them; a few of their numbers are out of range. */
 static void send_shared(struct input *input, struct lq_rig_client *client)
 {
-    static const char ops[] = "SSLWI";
+    static const char ops[] = "SSLWIX";
     static const uint32_t waits_ms[] = {0, 1, 1500, 86400001}, leases_ms[] = {0, 999, 1000, 2001};
     static const uint16_t limits[] = {1, 2, 65535, 0};
     uint8_t bytes[LQ_FRAME_MAX], kind = take(input), spans = take(input), number = take(input);

@@ -25,7 +25,7 @@
 /* Actions on one server before it is given up for a new one. */
 #define EPISODE 400
 
-static const char ops[] = "ATBRKNPEIFW";
+static const char ops[] = "ATBRKNPEIFWXD";
 static const char *const keys[] = {
     "k", "j",
     ("a rather longer key, for the second size of request, which begins beyond "
@@ -143,7 +143,7 @@ static uint64_t draw_token(struct run *run, const char *key)
 static struct lq_frame draw_request(struct run *run)
 {
     const char *key = keys[below(run, run->n_keys)];
-    struct lq_frame frame = {.op = (uint8_t) "AAASSSRRRKLCPPIW"[below(run, 16)],
+    struct lq_frame frame = {.op = (uint8_t) "AAASSSRRRKLXCPPIW"[below(run, 17)],
                              .wait_s = (uint8_t)PICK(run, 0, 1, 2, 3, 255),
                              .lease_s = (uint8_t)PICK(run, 1, 1, 2, 3, 255),
                              .wait_ms = (uint32_t)PICK(run, 0, 0, 1, 700, 2000, 300000, 86400001),
@@ -159,7 +159,9 @@ static struct lq_frame draw_request(struct run *run)
         frame.owner -= frame.owner > 4 ? below(run, 4) : 0;
     }
     frame.key_len = frame.op == LQ_OP_PING ? 0 : frame.key_len;
-    frame.owner = frame.op == LQ_OP_PING && chance(run, 20) ? LQ_PROBE_NONCE : frame.owner;
+    if (frame.op == LQ_OP_PING && chance(run, 20)) {
+        frame.owner = PICK(run, LQ_PROBE_NONCE, LQ_PROBE_3_NONCE);
+    }
     return frame;
 }
 

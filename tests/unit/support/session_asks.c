@@ -69,9 +69,14 @@ static void find_twins(struct lq_asks *asks, struct lq_ask *ask, const uint8_t *
     }
 }
 
+static bool is_extend(uint8_t op)
+{
+    return op == LQ_OP_EXTEND || op == LQ_OP_EXTEND_ONLY;
+}
+
 static bool is_new(uint8_t op)
 {
-    return op == LQ_OP_SHARE || op == LQ_OP_EXTEND || op == LQ_OP_WHO;
+    return op == LQ_OP_SHARE || is_extend(op) || op == LQ_OP_WHO;
 }
 
 /* What an F calls the request by. */
@@ -90,7 +95,7 @@ static bool is_out_of_range(const struct lq_frame *frame)
     if (frame->op == LQ_OP_SHARE) {
         return !is_lease || frame->wait_ms > 86400000 || frame->limit == 0;
     }
-    return (frame->op == LQ_OP_EXTEND && !is_lease && frame->lease_ms != 0) ||
+    return (is_extend(frame->op) && !is_lease && frame->lease_ms != 0) ||
            (frame->op == LQ_OP_WHO && frame->index > 999);
 }
 
@@ -101,14 +106,16 @@ static void note_request(struct lq_asks *asks, const struct lq_frame *frame, uin
                          .key_at = (size_t)(frame->key - asks->client->requests.at),
                          .order = order,
                          .at_ms = now_ms,
-                         .kind = frame->op == LQ_OP_SHARE    ? LQ_OP_ACQUIRE
-                                 : frame->op == LQ_OP_EXTEND ? LQ_OP_RENEW
-                                                             : frame->op,
+                         .kind = frame->op == LQ_OP_SHARE ? LQ_OP_ACQUIRE
+                                 : is_extend(frame->op)   ? LQ_OP_RENEW
+                                                          : frame->op,
                          .is_unfit = is_out_of_range(frame),
                          .wait_ms = frame->wait_ms + 1000 * (uint32_t)frame->wait_s,
                          .lease_ms = frame->lease_ms + 1000 * (uint32_t)frame->lease_s,
                          .limit = frame->op == LQ_OP_SHARE ? frame->limit : 1};
-    asks->has_probed |= frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_NONCE;
+    asks->knows_d |= frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_3_NONCE;
+    asks->has_probed |=
+        asks->knows_d || (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_NONCE);
     asks->knows_f |= asks->has_probed || is_new(frame->op);
     if (frame->op == LQ_OP_CANCEL) {
         note_cancel(asks, frame);
@@ -168,6 +175,7 @@ static bool is_answer_to(const struct lq_asks *asks, const struct lq_ask *ask,
                has_key(asks, ask, answer);
     case LQ_OP_RELEASE:
     case LQ_OP_RENEW:
+    case LQ_OP_EXTEND_ONLY:
     case LQ_OP_NOT_HELD: /* the oldest of that token must fit, see lq_asks_take */
         return (asked == LQ_OP_RELEASE || asked == LQ_OP_RENEW) &&
                ask->frame.token == answer->token && has_key(asks, ask, answer);
@@ -183,7 +191,6 @@ static bool is_answer_to(const struct lq_asks *asks, const struct lq_ask *ask,
     case LQ_OP_INFO:
     case LQ_OP_SHARE:
     case LQ_OP_EXTEND:
-    case LQ_OP_EXTEND_ONLY:
     case LQ_OP_INSTANCE:
         break;
     }

@@ -11,7 +11,7 @@ struct lq_ask {
     size_t key_at;         /* offset in the client's requests */
     uint64_t order;        /* of arrival, among all clients */
     uint64_t at_ms;        /* of arrival */
-    uint8_t kind;          /* A, R, K, W or P: S is an A, and L a K */
+    uint8_t kind;          /* A, R, K, W or P: S is an A; L and X are a K */
     bool is_unfit;         /* a number is out of range: F 2 is the answer */
     uint32_t wait_ms;
     uint32_t lease_ms; /* what it surely is granted: of twins that were open together, the least */
@@ -28,6 +28,7 @@ struct lq_asks {
     size_t n, cap;
     bool has_probed; /* it may get I */
     bool knows_f;
+    bool knows_d;
     uint8_t fault; /* the code of its faulty frame, behind which nothing counts; or 0 */
 };
 

@@ -104,6 +104,9 @@ static const char *check_answer(struct lq_watch *watch, struct watched *watched,
                    ? NULL
                    : "an E that has no reason";
     }
+    if (answer->op == LQ_OP_INSTANCE) {
+        return watched->asks.knows_d ? NULL : "a D for a client that did not ask for it";
+    }
     if (answer->op == LQ_OP_INFO || answer->op == LQ_OP_FAILED) {
         if (answer->op == LQ_OP_INFO ? !watched->asks.has_probed : !watched->asks.knows_f) {
             return "a frame for those who have probed";
@@ -131,6 +134,8 @@ static const char *check_answer(struct lq_watch *watch, struct watched *watched,
     case LQ_OP_RENEW:
         lq_grants_renewed(&watch->grants, answer->token, now_ms, ask.lease_ms);
         return ask.kind == LQ_OP_RENEW ? NULL : "K for a release, or out of order";
+    case LQ_OP_EXTEND_ONLY: /* the lease is unchanged */
+        return ask.frame.op == LQ_OP_EXTEND_ONLY ? NULL : "X for another request, or out of order";
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
     case LQ_OP_NOT_HELD:
@@ -141,7 +146,6 @@ static const char *check_answer(struct lq_watch *watch, struct watched *watched,
     case LQ_OP_FAILED:
     case LQ_OP_SHARE:
     case LQ_OP_EXTEND:
-    case LQ_OP_EXTEND_ONLY:
     case LQ_OP_INSTANCE:
         break;
     case LQ_OP_WHO:
