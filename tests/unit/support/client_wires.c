@@ -200,6 +200,7 @@ static void talk_nonsense(struct conn *conn, int index)
     fault(6000);
     conn->in_len = lq_answer_encode(&frames[least + below(3 - least)], conn->in, sizeof conn->in);
     conn->in_total += conn->in_len;
+    conn->stopped |= conn->in[0] == LQ_OP_ERROR; /* nothing is executed after an E */
     read_in(conn, index);
 }
 
