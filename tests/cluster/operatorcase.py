@@ -15,9 +15,11 @@ F_QUARANTINE = 6
 
 class OperatorCase(ClusterCase):
     def loquet(self, nodes, *words, code=0):
+        return self.run_cli("--admin", ",".join("%s:%d" % node.admin for node in nodes), *words, code=code)
+
+    def run_cli(self, *words, code=0):
         program = os.environ.get("LOQUET") or os.path.join(os.path.dirname(lqserver.find_program()), "../client/cli/loquet")
-        admins = ",".join("%s:%d" % node.admin for node in nodes)
-        result = subprocess.run([program, "--json", "--config=/dev/null", "--admin", admins, *words], capture_output=True, timeout=120)
+        result = subprocess.run([program, "--json", "--config=/dev/null", *words], capture_output=True, timeout=120)
         self.assertEqual(result.returncode, code, result)
         return json.loads(result.stdout)
 

@@ -130,10 +130,13 @@ static void check_refusal(enum lq_why why)
 
 void check_acquire_outcome(struct call *call, const struct lq_ask_outcome *outcome)
 {
+    uint64_t late_ms =
+        LATE_MS + (call->order.holder != NULL ? LQ_WHO_MS : 0); /* W may follow a T */
+
     LQ_HOT_ASSERT(call->anew || outcome->owner == call->owner);
     LQ_HOT_ASSERT(outcome->maybe_sent == call->begun);
     if (call->begun && call->order.wait_ms > 0 && outcome->why != LQ_WHY_SILENT &&
-        model.now_ms > call->deadline_ms + LATE_MS && !had_fault(call)) {
+        model.now_ms > call->deadline_ms + late_ms && !had_fault(call)) {
         MUST(call->cancel, "no C at the deadline");
     }
     switch (outcome->result) {
