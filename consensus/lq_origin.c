@@ -155,6 +155,36 @@ void lq_table_reborn(struct lq_table *table, uint64_t token_raise, uint64_t toke
     table->last_token = token_floor > table->last_token ? token_floor : table->last_token;
 }
 
+/* No node has incarnation 0. The map of sharers by command does not hash the incarnation. */
+static void detach(struct lq_table *table, struct lq_grant *grant)
+{
+    lq_digest_grant_leave(table, grant);
+    grant->incarnation = 0;
+    lq_digest_grant_enter(table, grant);
+}
+
+void lq_table_forget_origins(struct lq_table *table, struct lq_origin_id first)
+{
+    LQ_CHECK(table->waiters.count == 0 && table->snapshot == NULL);
+    for (struct lq_list *at = table->in_order.next; at != &table->in_order; at = at->next) {
+        struct lq_lock *lock = LQ_CONTAINER(at, struct lq_lock, in_order);
+        if (!lock->is_shared) {
+            detach(table, &lock->grant);
+            continue;
+        }
+        for (struct lq_list *in = lock->crowd->sharers.next; in != &lock->crowd->sharers;
+             in = in->next) {
+            detach(table, &LQ_CONTAINER(in, struct lq_sharer, in_crowd)->grant);
+        }
+    }
+    for (struct lq_list *at = table->origins.next, *next; at != &table->origins; at = next) {
+        next = at->next;
+        lq_free(LQ_CONTAINER(at, struct lq_origin, in_table));
+    }
+    lq_list_init(&table->origins);
+    add_origin(table, first.node)->id = first;
+}
+
 bool lq_origin_restore(struct lq_table *table, struct lq_origin_id id, bool is_open,
                        uint64_t last_seq)
 {

@@ -319,6 +319,11 @@ uint32_t lq_table_longest_lease_ms(const struct lq_table *table);
  * same state on all replicas, or to the one that others copy. */
 void lq_table_reborn(struct lq_table *table, uint64_t token_raise, uint64_t token_floor);
 
+/* After lq_table_reborn, for a new cluster: frees all node ids for reuse, except that of `first`, which
+ * remains as a closed origin (a table without any has never served). Locks stay held, but no longer
+ * belong to a command, since a node that reuses an id repeats its predecessor's incarnations. */
+void lq_table_forget_origins(struct lq_table *table, struct lq_origin_id first);
+
 /* ---- Comparing. */
 
 /* A 64-bit digest of the state: equal states have equal digests on all machines. Kept up with each

@@ -252,6 +252,8 @@ static bool make(struct lq_rebirth *rebirth, const struct old_life *old,
     rebirth->old_level = lq_table_level(old->table);
     quarantine(rebirth, old, options); /* while the waiters are still there */
     is_clock_behind = lift_tokens(old->table, options);
+    lq_table_forget_origins(
+        old->table, (struct lq_origin_id){.node = options->node, .incarnation = boot << 32 | 1});
     rebirth->keys = lq_table_counts(old->table).keys;
     rebirth->last_token = lq_table_counts(old->table).last_token;
     write_snapshot(rebirth, old->table, options);

@@ -109,12 +109,9 @@ static void say_next(const struct lq_offline_options *options, const struct lq_r
         "2. Start node %" PRIu32 " with the data directory %s, which belongs to the user it runs "
         "as, and the peer address %s. The id of the new cluster is %016" PRIx64 ".\n"
         "3. Do not repeat this on the other machines: each would become a cluster of its own. "
-        "Empty "
-        "their data directories, and add each node under an id that was never used: loquet member "
-        "add.\n"
-        "4. Wait; loquet status shows the time left. If no client can hold a lock any more, end "
-        "the "
-        "quarantine early: loquet cluster end-quarantine.\n",
+        "Add each with an empty data directory and that cluster id: loquet member add.\n"
+        "4. Wait; loquet status shows the time left. If no client can hold a lock any more, "
+        "end the quarantine early: loquet cluster end-quarantine.\n",
         options->is_drill ? "Leave the old cluster as it is."
                           : "Stop all nodes of the old cluster, and see that none of them starts "
                             "again.",

@@ -79,6 +79,23 @@ class Others(OperatorCase):
         self.assertIn("restored on one machine only", " ".join(self.loquet(nodes, "status", code=77)["notes"]))
         self.assertIn("another cluster answers", self.loquet(nodes[:1], "cluster", "end-quarantine", code=78)["message"])
 
+    def test_the_other_machines_rejoin_under_their_ids(self):
+        first, *others = nodes = list(self.cluster.nodes.values())
+        saved = self.save(*nodes)
+        for node in nodes:
+            node.kill()
+            shutil.rmtree(node.data_dir)
+        self.run_offline("--restore", saved["file"], "--to", first.data_dir, "--node-id=1", "--peer=" + first.peer_text)
+        cluster_id = first.start().status()["cluster_id"]
+        for node in others:
+            node.configure("--cluster-id=" + cluster_id).start()
+            self.loquet([first, node], "member", "add", str(node.id), node.peer_text)
+            self.loquet([first, node], "member", "promote", str(node.id))
+        self.cluster.wait_ready()
+        first.kill()
+        self.cluster.wait_for_leader(other_than=first)
+        self.grant(self.to(others[0].wait_ready()), self.key(), lease=1)
+
     def test_the_old_cluster_returns_after_the_quarantine(self):
         old = list(self.cluster.nodes.values())
         saved = self.save(*old)

@@ -132,30 +132,27 @@ static void end_quarantine(struct node *node)
 
 /* ---- What must hold after either operation. */
 
-/* All origins but the node's new one are closed, and nobody waits. */
+/* The table knows no node but the new one, and nobody waits. */
 static void check_origins(const struct node *node)
 {
     const struct lq_table *table = lq_replica_table(node->replica);
-    uint64_t incarnation = lq_replica_status(node->replica).incarnation;
-    struct lq_origin_state origin = {0};
-    size_t n_open = 0;
-    while (lq_table_next_origin(table, origin.id.node, &origin)) {
-        n_open += origin.is_open;
-        ck_assert(!origin.is_open || origin.id.incarnation == incarnation);
-        ck_assert_uint_eq(origin.n_waiters, 0);
-    }
-    ck_assert_uint_eq(n_open, 1);
+    struct lq_origin_state origins[2];
+    ck_assert_uint_eq(lq_table_origins(table, origins, 2), 1);
+    ck_assert(origins[0].is_open);
+    ck_assert_uint_eq(origins[0].id.incarnation, lq_replica_status(node->replica).incarnation);
     ck_assert_uint_eq(lq_table_counts(table).waiters, 0);
 }
 
+/* A node that reuses the id of `origin` must not take the lock for the result of its own command. */
 static void check_held(const struct lq_table *table, struct lq_origin_id origin, uint64_t seq,
                        const char *key, uint64_t token, uint64_t stamp_ms)
 {
-    struct lq_outcome grant = {0};
-    ck_assert_int_eq(lq_table_fate(table, origin, seq, (const uint8_t *)key, strlen(key), &grant),
+    struct lq_holder holder;
+    struct lq_outcome grant;
+    ck_assert(lq_table_grant(table, (const uint8_t *)key, strlen(key), token, &holder));
+    ck_assert_uint_eq(holder.end_ms, stamp_ms + holder.lease_ms + 1);
+    ck_assert_int_ne(lq_table_fate(table, origin, seq, (const uint8_t *)key, strlen(key), &grant),
                      LQ_FATE_HOLDING);
-    ck_assert_uint_eq(grant.token, token);
-    ck_assert_uint_eq(grant.stamp_ms, stamp_ms);
 }
 
 /* The new node leads, serves, has the old locks, and gives each to another only after its lease. */
@@ -228,6 +225,7 @@ START_TEST(the_state_is_that_of_the_log)
                      LQ_SNAPFILE_OK);
     back = lq_snapshot_restore(state.bytes, state.len, secret);
     lq_table_reborn(table, LQ_REBIRTH_TOKENS, 0);
+    lq_table_forget_origins(table, (struct lq_origin_id){NODE, (uint64_t)BOOT << 32 | 1});
     lq_table_raise(table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX});
     lq_table_set_instance(table, lq_table_instance(back));
     ck_assert_uint_eq(lq_table_digest(back), lq_table_digest(table));
@@ -332,8 +330,6 @@ START_TEST(old_and_new_do_not_mix)
     ck_assert_int_eq(lq_replica_link_up(node.replica, &hello), LQ_LINK_WRONG_CLUSTER);
     hello.cluster = NEW_CLUSTER; /* emptied and configured for the new one, under the old id */
     hello.is_blank = true;
-    ck_assert_int_eq(lq_replica_link_up(node.replica, &hello), LQ_LINK_NOT_MEMBER);
-    hello.from = 4;
     ck_assert_int_eq(lq_replica_link_up(node.replica, &hello), LQ_LINK_OLD_LEVEL);
     hello.level = LQ_LEVEL_MAX;
     hello.since = hello.boot;
