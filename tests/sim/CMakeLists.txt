@@ -3,7 +3,7 @@ file(GLOB sim_files CONFIGURE_DEPENDS sim_client*.c sim_check*.c) # clients and 
 add_library(lq_sim STATIC
     sim_world.c sim_config.c sim_queue.c sim_trace.c
     sim_node.c sim_turn.c sim_disk.c sim_disk_files.c sim_network.c sim_messages.c sim_conn.c
-    sim_faults.c sim_operator.c sim_upgrade.c sim_restarts.c sim_old_copy.c ${sim_files})
+    sim_faults.c sim_operator.c sim_upgrade.c sim_restarts.c sim_old_copy.c sim_founders.c ${sim_files})
 target_include_directories(lq_sim PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_sim PUBLIC lq_replica lq_consensus lq_test)
 

@@ -417,6 +417,7 @@ static const struct {
     [SIM_FAULT_LOOP] = {"loop", sim_restarts_strike, 15000},
     [SIM_FAULT_FALLBACK] = {"fallback", sim_restarts_strike_fallback, 1500},
     [SIM_FAULT_COPY] = {"copy", sim_old_copy_strike, 8000},
+    [SIM_FAULT_FOUNDERS] = {"founders", sim_founders_strike, 8000},
 };
 
 const char *sim_faults_name(enum sim_fault fault)

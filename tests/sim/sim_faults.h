@@ -26,6 +26,7 @@ enum sim_fault {
     SIM_FAULT_LOOP,      /* a process is restarted tens or hundreds of times */
     SIM_FAULT_FALLBACK,  /* links fall back to the first form of the hello */
     SIM_FAULT_COPY,      /* a disk is rolled back to an older copy */
+    SIM_FAULT_FOUNDERS,  /* founders start on empty disks while later members run on */
     SIM_N_FAULTS,
 };
 
@@ -81,6 +82,9 @@ bool sim_operator_is_minority(const struct sim *sim, const bool *is_cut);
 
 /* A node of a new id takes the place of one whose disk is lost. */
 void sim_operator_replace(struct sim *sim, uint32_t node);
+
+/* Adds a voter, unless another change is under way or the cluster is large. */
+void sim_operator_grow(struct sim *sim);
 
 /* Something about the membership, drawn. */
 void sim_operator_change(struct sim *sim);

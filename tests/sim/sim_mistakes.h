@@ -23,6 +23,7 @@ struct sim_old_copy {
 struct sim_mistakes {
     bool is_running; /* one at a time; no other disk is lost and no member changes meanwhile */
     struct sim_old_copy copy;
+    uint64_t mount_us; /* when the founders get their real disks back (sim_founders.c) */
 };
 
 /* ---- sim_restarts.c */
@@ -51,5 +52,12 @@ void sim_old_copy_check_message(struct sim *sim, uint32_t from, uint32_t to, con
 
 /* Fails the run if the hello, which `judge` refused as that of an old copy, is a healthy node's. */
 void sim_old_copy_check_refusal(struct sim *sim, uint32_t judge, const struct lq_hello *hello);
+
+/* ---- sim_founders.c */
+
+void sim_founders_strike(struct sim *sim);
+
+/* Whether the scenario lets these two nodes connect now. */
+bool sim_founders_may_link(const struct sim_node *a, const struct sim_node *b);
 
 #endif

@@ -260,6 +260,10 @@ static void on_dialled(struct sim *sim, void *argument)
         lq_free(input);
         return;
     }
+    if (!sim_founders_may_link(&sim->nodes[from], &sim->nodes[to])) {
+        lq_free(input);
+        return;
+    }
     if (has_listener(sim, from)) {
         uint64_t connection = ++sim->network.n_connections;
         say_hello(sim, from, to, connection);
@@ -365,6 +369,7 @@ void sim_network_link_up(struct sim *sim, struct sim_node *node, const struct si
         return; /* broken meanwhile */
     }
     way->is_full = false;
+    node->has_met_survivor |= !input->hello.is_blank && !input->hello.is_fresh;
     verdict = lq_replica_link_up(node->replica, &input->hello);
     sim_trace(sim, "%u   link with %u (boot %" PRIu64 "%s): %s", node->id, input->peer,
               input->hello.boot, input->hello.is_blank ? ", blank" : "", verdicts[verdict]);

@@ -109,7 +109,7 @@ static void end_process(struct sim_node *node, enum sim_death death)
     node->is_leaving = node->was_told_to_stop = node->was_told_to_leave = false;
     node->is_silent = death == SIM_DEATH_MACHINE;
     node->crash_in = 0;
-    node->dies_writing = false;
+    node->dies_writing = node->has_met_survivor = false;
     sim_disk_crash(&node->disk);
     sim_conn_node_died(node, death);
     sim_network_died(sim, node->id, death);
@@ -135,7 +135,7 @@ void sim_node_crash(struct sim_node *node, enum sim_death death)
     }
     sim_trace(node->sim, "%u   CRASH%s", node->id,
               death == SIM_DEATH_MACHINE ? ", the machine too" : "");
-    if (node->sim->checks != NULL) {
+    if (node->sim->checks != NULL && !node->is_unmounted) {
         sim_checks_node_stopped(node->sim->checks, node->id, true);
     }
     end_process(node, death);
@@ -208,7 +208,7 @@ void sim_node_start(struct sim_node *node)
     node->replica = lq_replica_new(&options, recovery, node->now_ms);
     lq_recovery_free(recovery);
     node->hub = new_hub(node);
-    if (sim->checks != NULL) {
+    if (sim->checks != NULL && !node->is_unmounted) {
         sim_checks_node_started(sim->checks, node->id, node->replica);
     }
     sim_node_wake(node);
@@ -262,7 +262,7 @@ void sim_node_leave(struct sim_node *node)
 void sim_node_end_leave(struct sim_node *node)
 {
     sim_trace(node->sim, "%u   has stopped", node->id);
-    if (node->sim->checks != NULL) {
+    if (node->sim->checks != NULL && !node->is_unmounted) {
         sim_checks_node_stopped(node->sim->checks, node->id, false);
     }
     end_process(node, SIM_DEATH_PROCESS);

@@ -73,6 +73,10 @@ struct sim_node {
     uint64_t restart_boot_max; /* the loop ends above this boot number */
     /* Its disk is an old copy, and the logs of these nodes have a start that the copy lacks. */
     bool detected_by[SIM_NODES_MAX + 1];
+    /* It runs on an empty directory for a while, unseen by the checks (sim_founders.c). */
+    bool is_unmounted;
+    bool is_in_survivors_reach;
+    bool has_met_survivor; /* this process has had the hello of a node with state */
     struct lq_replica *replica;
     struct lq_hub *hub;
     struct lq_list inputs;

@@ -276,6 +276,16 @@ void sim_operator_replace(struct sim *sim, uint32_t node)
 
 /* ---- Changes. */
 
+void sim_operator_grow(struct sim *sim)
+{
+    const struct lq_members *members = members_of_leader(sim);
+    bool has_room = members != NULL && members->n < 7 && sim->faults.n_goals == 0;
+    uint32_t fresh = has_room ? new_node(sim) : 0;
+    if (fresh != 0) {
+        want(sim, SIM_GOAL_GROW, fresh);
+    }
+}
+
 void sim_operator_change(struct sim *sim)
 {
     const struct lq_members *members = members_of_leader(sim);
@@ -286,10 +296,7 @@ void sim_operator_change(struct sim *sim)
     }
     member = &members->items[sim_between(sim, 0, members->n - 1)];
     if (draw < 40 && members->n < 7) {
-        uint32_t fresh = new_node(sim);
-        if (fresh != 0) {
-            want(sim, SIM_GOAL_GROW, fresh);
-        }
+        sim_operator_grow(sim);
     } else if (has_lost(sim, members)) {
         return; /* fewer others must not make it the majority */
     } else if (draw < 65 && lq_members_n_voters(members) > 2 && replaces_at_once(sim)) {

@@ -1,0 +1,116 @@
+/* Several or all founders start on empty directories with `bootstrap` still set, as when their
+ * volumes are not mounted, while members that joined later run on with all state. The founders must
+ * not create a second cluster. After a while the operator mounts the real disks again.
+ *
+ * Founders that never hear of the cluster cannot know of it, so the network lets a survivor reach
+ * all of them, or just one, before they can all meet. */
+#include "sim_world.h"
+
+#define STEP_US (50 * SIM_MS)
+
+/* ---- The network. */
+
+static bool must_wait(const struct sim_node *node)
+{
+    return node->is_in_survivors_reach && !node->has_met_survivor;
+}
+
+bool sim_founders_may_link(const struct sim_node *a, const struct sim_node *b)
+{
+    if (a->is_unmounted && b->is_unmounted) {
+        return !must_wait(a) && !must_wait(b);
+    }
+    return (!a->is_unmounted || a->is_in_survivors_reach) &&
+           (!b->is_unmounted || b->is_in_survivors_reach);
+}
+
+/* ---- Steps. */
+
+static void unmount(struct sim *sim, struct sim_node *node, bool is_in_survivors_reach)
+{
+    sim_trace(sim, "%u   fault: its volume is not mounted", node->id);
+    sim_node_crash(node, SIM_DEATH_PROCESS);
+    sim_disk_save(&node->disk);
+    sim_disk_wipe(&node->disk);
+    node->is_unmounted = node->is_wiped = true;
+    node->is_in_survivors_reach = is_in_survivors_reach;
+    sim_node_start_at(node, sim->now_us + sim_between(sim, 1, 1000) * SIM_MS);
+}
+
+static void mount(struct sim *sim, struct sim_node *node)
+{
+    sim_trace(sim, "%u   its volume is mounted again", node->id);
+    sim_node_crash(node, SIM_DEATH_PROCESS);
+    sim_disk_restore(&node->disk);
+    node->is_unmounted = node->is_wiped = node->is_gone = false;
+    sim_node_start_at(node, sim->now_us + sim_between(sim, 1, 300) * SIM_MS);
+}
+
+static void on_step(struct sim *sim, void *argument)
+{
+    bool is_over = sim->is_calm || sim->now_us >= sim->mistakes.mount_us;
+    (void)argument;
+    for (uint32_t id = 1; id <= sim->n_first; id++) {
+        struct sim_node *node = &sim->nodes[id];
+        if (node->is_unmounted && node->is_up && !lq_replica_hello(node->replica, 0).is_blank) {
+            sim_fail(sim, "founders: node %u creates a second cluster on an empty disk", id);
+        }
+        if (node->is_unmounted && is_over) {
+            mount(sim, node);
+        }
+    }
+    if (is_over) {
+        sim->mistakes = (struct sim_mistakes){0};
+    } else {
+        (void)sim_at(sim, sim->now_us + STEP_US, on_step, NULL);
+    }
+}
+
+static bool has_survivor(const struct sim *sim)
+{
+    for (uint32_t id = sim->n_first + 1; id <= sim->n_nodes; id++) {
+        const struct sim_node *node = &sim->nodes[id];
+        if (node->is_up && !node->is_wiped && !node->is_removed &&
+            lq_replica_status(node->replica).is_serving) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool are_founders_healthy(const struct sim *sim)
+{
+    for (uint32_t id = 1; id <= sim->n_first; id++) {
+        const struct sim_node *node = &sim->nodes[id];
+        if (node->is_gone || node->is_wiped || node->is_removed || node->is_flipped ||
+            node->is_rotten) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void sim_founders_strike(struct sim *sim)
+{
+    uint32_t first = (uint32_t)sim_between(sim, 1, sim->n_first);
+    bool are_all_empty = sim_percent(sim, 75), are_all_reached = sim_percent(sim, 50);
+    /* A sole founder has nobody to wait for, so it creates a cluster before it can hear of one. */
+    if (sim->n_first < 2 || sim->mistakes.is_running || !are_founders_healthy(sim)) {
+        return;
+    }
+    if (!has_survivor(sim)) {
+        sim_operator_grow(sim);
+        return;
+    }
+    if (!sim->nodes[first].is_up || !sim_operator_can_lose(sim, first)) {
+        return;
+    }
+    sim->mistakes = (struct sim_mistakes){
+        .is_running = true, .mount_us = sim->now_us + sim_between(sim, 1500, 5000) * SIM_MS};
+    for (uint32_t id = 1; id <= sim->n_first; id++) {
+        if (id == first || are_all_empty || sim_percent(sim, 50)) {
+            unmount(sim, &sim->nodes[id], id == first || are_all_reached);
+        }
+    }
+    on_step(sim, NULL);
+}
