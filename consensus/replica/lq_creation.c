@@ -90,13 +90,15 @@ void lq_replica_init(struct lq_replica *replica, uint64_t cluster, uint64_t quar
     lq_creation_try(replica);
 }
 
+/* A hello is not enough: a node that knows of the existing cluster also says that it is empty, and
+ * refuses only after the answer. Its first message shows that it has accepted the link. */
 static bool have_all_met(struct lq_replica *replica)
 {
     const struct lq_members *members = &replica->options.bootstrap;
     for (size_t i = 0; i < members->n; i++) {
         const struct lq_peer *peer = lq_peer_find(replica, members->items[i].node);
         if (members->items[i].node != replica->options.node &&
-            (peer == NULL || !peer->is_linked || !peer->is_new)) {
+            (peer == NULL || !peer->is_linked || !peer->is_new || !peer->has_spoken)) {
             return false;
         }
     }

@@ -183,7 +183,7 @@ static enum lq_link_verdict take_link(struct lq_replica *replica, const struct l
     }
     peer->ready.len = peer->held.len = 0;
     peer->is_linked = true;
-    peer->is_full = peer->is_refused = false;
+    peer->is_full = peer->is_refused = peer->has_spoken = false;
     peer->boot = hello->boot;
     peer->is_doubted = false;
     peer->level = hello->level;
@@ -199,7 +199,6 @@ static enum lq_link_verdict take_link(struct lq_replica *replica, const struct l
         replica->home.handed_to = 0; /* what was handed on while there was no link is lost */
     }
     lq_peer_send(replica, peer, &(struct lq_message){.kind = LQ_MESSAGE_PING}, NULL, NULL, false);
-    lq_creation_try(replica);
     return LQ_LINK_OK;
 }
 

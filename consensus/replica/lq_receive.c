@@ -238,6 +238,10 @@ bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t
         (peer->is_doubted && lq_lives_is_over(replica, peer))) {
         return true; /* its messages are ignored; its link is closed later in the turn */
     }
+    if (!peer->has_spoken) {
+        peer->has_spoken = true;
+        lq_creation_try(replica);
+    }
     is_good = dispatch(replica, node, &message);
     lq_replica_watch_role(replica);
     hear(replica, peer, &message);

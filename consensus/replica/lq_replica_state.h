@@ -52,6 +52,7 @@ struct lq_peer {
     bool is_refused;          /* not linked, and its process is gone */
     bool is_new;              /* blank or fresh, as its hello said */
     bool was_blank;           /* as its hello said */
+    bool has_spoken;          /* a message came over the present link */
     bool is_doubted;          /* the log has told of a life of it since that was looked at */
     bool was_member;          /* of members that were applied here */
     uint8_t level;            /* the highest that it knows, as its last hello said; 0: unknown */

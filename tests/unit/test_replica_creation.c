@@ -163,6 +163,22 @@ START_TEST(a_node_that_learns_of_its_cluster_never_creates_it)
 }
 END_TEST
 
+/* Node 3 may know of the existing cluster: it would send the same hello, and refuse the answer. */
+START_TEST(hellos_alone_create_no_cluster)
+{
+    lq_nodes_cut(&nodes, 3, true); /* links stand, messages are lost */
+    start_all();
+    lq_nodes_advance(&nodes, 1000);
+    ck_assert_int_eq(state_of(1), LQ_CREATION_FORMING);
+    ck_assert_int_eq(state_of(2), LQ_CREATION_FORMING);
+    lq_nodes_cut(&nodes, 3, false);
+    lq_nodes_advance(&nodes, 2000);
+    for (uint32_t id = 1; id <= 3; id++) {
+        ck_assert(lq_nodes_status(&nodes, id).is_serving);
+    }
+}
+END_TEST
+
 static Suite *creation_suite(void)
 {
     Suite *suite = suite_create("creation");
@@ -175,6 +191,7 @@ static Suite *creation_suite(void)
     tcase_add_test(tcase, a_raise_keeps_the_instance_id);
     tcase_add_test(tcase, nodes_listen_before_they_create);
     tcase_add_loop_test(tcase, a_node_that_learns_of_its_cluster_never_creates_it, 0, 2);
+    tcase_add_test(tcase, hellos_alone_create_no_cluster);
     suite_add_tcase(suite, tcase);
     return suite;
 }
