@@ -22,7 +22,7 @@ HELLO_BYTES = 68
 def hello(cluster, from_node, to_node, boot, flags=0):
     """Of the first life on a disk."""
     lives = (boot, 0, boot, 0)
-    body = struct.pack(">4sBBBBQIIQQQQQ", b"LQND", 2, flags, 2, 0, cluster, from_node, to_node, *lives, 0)
+    body = struct.pack(">4sBBBBQIIQQQQQ", b"LQND", 2, flags, 3, 0, cluster, from_node, to_node, *lives, 0)
     return struct.pack(">I", len(body)) + body
 
 
