@@ -22,10 +22,10 @@ struct lq_boots {
     uint64_t active[LQ_BOOTS_KEPT]; /* boot numbers of earlier active lives, oldest first */
     size_t n_active;
     uint64_t unknown_to; /* any number up to this one may have been an active life */
+    uint64_t term, vote; /* of the latest TERM record, read or written */
     /* While the journal is read: */
     struct lq_life previous; /* `life` before the latest BOOT record */
     uint64_t boot_batch;     /* the batch of that record, from 1 on */
-    uint64_t term, vote;
 };
 
 /* Takes the next record that `scan` reports. `boots` starts zeroed. */

@@ -161,7 +161,6 @@ enum lq_engine_role {
 
 enum lq_engine_role lq_engine_role(const struct lq_engine *engine);
 uint64_t lq_engine_term(const struct lq_engine *engine);
-uint64_t lq_engine_vote(const struct lq_engine *engine);   /* in that term; 0: none */
 uint32_t lq_engine_leader(const struct lq_engine *engine); /* 0: unknown */
 uint64_t lq_engine_commit(const struct lq_engine *engine);
 uint64_t lq_engine_match(const struct lq_engine *engine, uint32_t node); /* 0: unknown */

@@ -39,11 +39,6 @@ uint64_t lq_engine_term(const struct lq_engine *engine)
     return raft_current_term(&engine->raft);
 }
 
-uint64_t lq_engine_vote(const struct lq_engine *engine)
-{
-    return raft_voted_for(&engine->raft);
-}
-
 uint32_t lq_engine_leader(const struct lq_engine *engine)
 {
     switch (engine->raft.state) {

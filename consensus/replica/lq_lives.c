@@ -46,12 +46,11 @@ void lq_lives_receive_last_boot(struct lq_replica *replica, uint32_t node, uint6
  * ahead of the record, and would keep the node from serving. */
 void lq_lives_turn(struct lq_replica *replica)
 {
-    struct lq_journal_record repeated = {.kind = LQ_JOURNAL_TERM};
+    const struct lq_journal_record repeated = {
+        .kind = LQ_JOURNAL_TERM, .term = replica->boots.term, .vote = replica->boots.vote};
     if (replica->boots.life.is_active || replica->leader == 0) {
         return;
     }
-    repeated.term = lq_engine_term(replica->engine);
-    repeated.vote = LQ_PLANTED(LQ_PLANT_VOTE_FORGOTTEN) ? 0 : lq_engine_vote(replica->engine);
     replica->boots.life.is_active = true;
     replica->lives.active_position = lq_store_put(&replica->store, &repeated);
 }

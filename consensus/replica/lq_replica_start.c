@@ -66,6 +66,10 @@ const char *lq_replica_options_fault(const struct lq_replica_options *options)
 void lq_replica_put_held(struct lq_replica *replica, const struct lq_journal_record *record)
 {
     replica->hold_position = lq_store_put(&replica->store, record);
+    if (record->kind == LQ_JOURNAL_TERM) {
+        replica->boots.term = record->term;
+        replica->boots.vote = record->vote;
+    }
 }
 
 static void on_term(void *context, uint64_t term, uint64_t vote)
