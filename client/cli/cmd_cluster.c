@@ -1,11 +1,14 @@
 /* `loquet cluster ACTION`: what concerns the cluster as a whole. */
 #include "lq_member.h"
 #include "lq_out.h"
+#include "lq_survey.h"
 #include "lq_trust.h"
 #include "lq_where.h"
 
 #include <stdio.h>
 #include <string.h>
+
+#define OLDER_LEADER "the node that leads runs an earlier release"
 
 /* A change that the leader makes. */
 struct action {
@@ -49,7 +52,7 @@ static enum lq_exit print_success(const struct lq_cli *cli, const struct action 
 static const char *why_refused(const struct lq_member_outcome *outcome)
 {
     return strncmp(outcome->message, "there is no '", strlen("there is no '")) == 0
-               ? "the node that leads runs an earlier release"
+               ? OLDER_LEADER
                : outcome->message;
 }
 
@@ -84,6 +87,17 @@ static enum lq_exit print_outcome(const struct lq_cli *cli, const struct action 
                        outcome->message[0] == '\0' ? "" : ". Last: ", outcome->message);
 }
 
+/* Such a leader would answer "done" for a lower level than the operator means. */
+static bool has_older_leader(const struct lq_endpoints *admins)
+{
+    struct lq_survey survey;
+    bool is_older;
+    lq_survey_take(&survey, admins);
+    is_older = survey.health.has_older_leader;
+    lq_survey_done(&survey);
+    return is_older;
+}
+
 static enum lq_exit ask_leader(const struct lq_cli *cli, const struct action *action)
 {
     struct lq_endpoints admins;
@@ -94,6 +108,9 @@ static enum lq_exit ask_leader(const struct lq_cli *cli, const struct action *ac
                                       .wait_ms = lq_member_wait_ms(cli)};
     if (!lq_where_admins(cli, &admins)) {
         return LQ_EXIT_USAGE;
+    }
+    if (action == &raise_level && has_older_leader(&admins)) {
+        return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "%s: " OLDER_LEADER, action->not_done);
     }
     lq_member_make(&change, &outcome);
     return print_outcome(cli, action, &outcome);

@@ -197,37 +197,50 @@ static void look_for_members(const struct lq_health *health, const struct lq_hea
     }
 }
 
-/* The level of the cluster, and what is missing for the next one, which is no problem. Servers of
- * release 0.1.0 say nothing of it. */
+/* Servers of release 0.1.0 say nothing of levels. */
+static json_int_t level_field(const struct lq_health_node *node, const char *name)
+{
+    return json_integer_value(json_object_get(json_object_get(node->json, "level"), name));
+}
+
+/* The level of the cluster, and what is missing for the highest one, which is no problem. Only a node
+ * of the latest release knows that, and the leader may run an earlier one. */
 static void look_at_level(struct lq_health *health, const struct lq_health_node *nodes, size_t n)
 {
     const struct lq_health_node *best = best_of(health, nodes, n);
-    const json_t *level = best == NULL ? NULL : json_object_get(best->json, "level");
     const json_t *unready;
-    json_int_t active;
-    for (size_t i = 0; i < n && level == NULL; i++) { /* the leader may be one of them */
-        best = &nodes[i];
-        level = json_object_get(best->json, "level");
+    json_int_t active, highest;
+    for (size_t i = 0; i < n; i++) {
+        if (best == NULL || level_field(&nodes[i], "highest") > level_field(best, "highest")) {
+            best = &nodes[i];
+        }
     }
-    unready = json_object_get(level, "not_ready");
-    active = json_integer_value(json_object_get(level, "active"));
+    active = best == NULL ? 0 : level_field(best, "active");
     if (active < 1 || active > 255) {
         return;
     }
     health->level = (unsigned)active;
-    if (json_integer_value(json_object_get(level, "highest")) <= active) {
+    highest = level_field(best, "highest");
+    if (highest <= active || highest > 255) {
         return;
     }
+    health->highest_level = (unsigned)highest;
+    unready = json_object_get(json_object_get(best->json, "level"), "not_ready");
     for (size_t i = 0; i < json_array_size(unready); i++) {
         const json_t *member = json_array_get(unready, i);
         const char *reason = json_string_value(json_object_get(member, "reason"));
         add(health->notes, "node %" JSON_INTEGER_FORMAT " is not ready for level %u: %s",
-            json_integer_value(json_object_get(member, "node")), health->level + 1,
+            json_integer_value(json_object_get(member, "node")), health->highest_level,
             reason == NULL ? "" : reason);
+    }
+    for (size_t i = 0; i < n; i++) {
+        health->has_older_leader |= nodes[i].json != NULL &&
+                                    nodes[i].status.node == health->leader &&
+                                    level_field(&nodes[i], "highest") < highest;
     }
     if (json_array_size(unready) == 0 && best->status.node == health->leader) {
         add(health->notes, "all members are ready for level %u: see loquet cluster --help",
-            health->level + 1);
+            health->highest_level);
     }
 }
 

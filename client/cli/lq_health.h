@@ -23,6 +23,8 @@ struct lq_health {
     const char *cluster_id;  /* of all that have one; NULL: they are of several, or none has */
     const char *instance_id; /* the same */
     unsigned level;          /* of that cluster; 0: unknown */
+    unsigned highest_level;  /* that a node knows; 0: none knows a higher one than `level` */
+    bool has_older_leader;   /* which does not know `highest_level` */
     /* What is wrong: sentences for people that name the node, beginning with the nodes that gave no
      * status. Empty when nothing is wrong. The caller owns it. */
     json_t *problems;

@@ -140,18 +140,15 @@ static bool append(struct lq_replica *replica, uint8_t level)
 
 enum lq_change_result lq_replica_raise(struct lq_replica *replica)
 {
-    uint8_t level = lq_levels_in_log(replica) + 1;
+    uint8_t level = replica->options.level_max;
     if (!replica->lead.is_leading || replica->stop != NULL) {
         return LQ_CHANGE_NOT_LEADER;
     }
-    if (level > replica->options.level_max) {
-        return lq_table_level(replica->table) + 1 == level ? LQ_CHANGE_DONE : LQ_CHANGE_STARTED;
+    if (lq_levels_in_log(replica) == level) {
+        return lq_table_level(replica->table) == level ? LQ_CHANGE_DONE : LQ_CHANGE_STARTED;
     }
     if (!all_know(replica, level)) {
         return LQ_CHANGE_INVALID;
-    }
-    while (level < replica->options.level_max && all_know(replica, level + 1)) {
-        level++;
     }
     return replica->lead.is_ready && append(replica, level) ? LQ_CHANGE_STARTED : LQ_CHANGE_BUSY;
 }

@@ -293,8 +293,8 @@ enum lq_level_lack {
 };
 enum lq_level_lack lq_replica_lacks(struct lq_replica *replica, uint32_t node, uint8_t level);
 
-/* Raises the level to the highest that all members know. On the leader; safe to repeat. INVALID: not
- * all are ready for the next one. */
+/* Raises the level to the highest that this node knows. On the leader; safe to repeat. INVALID: a member
+ * is not ready for it, and nothing changed. */
 enum lq_change_result lq_replica_raise(struct lq_replica *replica);
 
 /* ---- Backups. */

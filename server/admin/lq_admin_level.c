@@ -46,8 +46,7 @@ static struct lq_admin_answer refuse(const struct lq_node_view *view)
                                 text_of(view->unready[i].lack));
     }
     return lq_admin_fault(MHD_HTTP_BAD_REQUEST, "invalid",
-                          "not all members are ready for level %u: %s", view->replica.level + 1U,
-                          text);
+                          "not all members are ready for level %d: %s", LQ_LEVEL_MAX, text);
 }
 
 struct lq_admin_answer lq_admin_raise(const struct lq_admin_request *request)

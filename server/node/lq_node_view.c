@@ -43,9 +43,9 @@ static void add_first(struct lq_node *node, struct lq_node_view *view, uint32_t 
 
 static void add_unready(struct lq_node *node, struct lq_node_view *view, uint32_t id)
 {
-    uint8_t next = view->replica.level + 1;
-    enum lq_level_lack lack =
-        next > LQ_LEVEL_MAX ? LQ_LACKS_NOTHING : lq_replica_lacks(node->replica, id, next);
+    enum lq_level_lack lack = view->replica.level == LQ_LEVEL_MAX
+                                  ? LQ_LACKS_NOTHING
+                                  : lq_replica_lacks(node->replica, id, LQ_LEVEL_MAX);
     if (lack != LQ_LACKS_NOTHING) {
         view->unready[view->n_unready++] = (struct lq_node_unready){.node = id, .lack = lack};
     }

@@ -178,6 +178,9 @@ START_TEST(an_operator_raises_the_level_once_all_are_ready)
     ck_assert_int_eq(lq_replica_lacks(leader(), 2, 2), LQ_LACKS_NOTHING);
     ck_assert_int_eq(lq_replica_lacks(leader(), 3, 2), LQ_LACKS_RELEASE);
     ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_INVALID);
+    install(3, 2); /* no step to a level in between: that could not be undone */
+    lq_nodes_lead(&nodes, 1);
+    ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_INVALID);
     install(3, 0);
     lq_nodes_kill(&nodes, 3);
     lq_nodes_advance(&nodes, 10);
