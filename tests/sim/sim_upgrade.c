@@ -1,6 +1,6 @@
-/* Nodes of different releases. In half of the seeds the first nodes know only level 1, as release 0.1.0
- * does. An operator upgrades one after the other, takes some of them back as long as the level is not
- * raised, and raises it once all know the next one; in some runs never, or only in the calm part. */
+/* Nodes of different releases. In half of the seeds the first nodes know only level 1 or 2, like the
+ * releases 0.1.0 and 0.2.0. An operator upgrades one after the other, rolls some back as long as the
+ * level is not raised, and raises it once all are upgraded; in some runs never. */
 #include "sim_checks.h"
 #include "sim_world.h"
 
@@ -20,13 +20,16 @@ uint8_t sim_upgrade_draw(struct sim *sim, bool is_added)
     if (!sim->upgrade.is_mixed) {
         return LQ_LEVEL_MAX;
     }
-    return sim_percent(sim, is_added ? LATE_PERCENT : sim->upgrade.old_percent) ? 1 : LQ_LEVEL_MAX;
+    return sim_percent(sim, is_added ? LATE_PERCENT : sim->upgrade.old_percent)
+               ? sim->upgrade.old_level
+               : LQ_LEVEL_MAX;
 }
 
 static bool is_raised(struct sim *sim)
 {
     uint32_t leader = sim_leader(sim);
-    return leader != 0 && lq_replica_status(sim->nodes[leader].replica).level > 1;
+    return leader != 0 &&
+           lq_replica_status(sim->nodes[leader].replica).level > sim->upgrade.old_level;
 }
 
 /* Going back works until the level is raised; a new cluster raises it by itself if it can. */
@@ -35,7 +38,7 @@ static bool may_go_back(struct sim *sim)
     uint32_t leader = sim_leader(sim);
     return leader != 0 && !sim->upgrade.is_raising &&
            lq_replica_status(sim->nodes[leader].replica).applied_index > 20 &&
-           lq_replica_peer_level(sim->nodes[leader].replica) == 1;
+           lq_replica_peer_level(sim->nodes[leader].replica) <= sim->upgrade.old_level;
 }
 
 /* The node's program is exchanged: it stops, mostly in order, and starts with the other one. */
@@ -60,7 +63,7 @@ static void exchange(struct sim *sim, struct sim_node *node, uint8_t level)
 static struct sim_node *find_old(struct sim *sim)
 {
     for (uint32_t id = 1; id <= sim->n_nodes; id++) {
-        if (sim->nodes[id].next_level == 1 && !sim->nodes[id].is_gone) {
+        if (sim->nodes[id].next_level < LQ_LEVEL_MAX && !sim->nodes[id].is_gone) {
             return &sim->nodes[id];
         }
     }
@@ -87,9 +90,9 @@ static void step(struct sim *sim)
     if (old != NULL) {
         exchange(sim, old, LQ_LEVEL_MAX);
     } else if (may_go_back(sim) && sim_percent(sim, 40)) {
-        exchange(sim, &sim->nodes[sim_between(sim, 1, sim->n_nodes)], 1);
-    } else if (sim->upgrade.will_raise && (!is_raised(sim) || sim_percent(sim, 15))) {
-        raise_level(sim); /* one level at a time, so that many runs stay at level 2 */
+        exchange(sim, &sim->nodes[sim_between(sim, 1, sim->n_nodes)], sim->upgrade.old_level);
+    } else if (sim->upgrade.will_raise && !is_raised(sim)) {
+        raise_level(sim);
     }
 }
 
@@ -115,6 +118,7 @@ void sim_upgrade_init(struct sim *sim)
                                     .will_raise = sim_percent(sim, 80),
                                     .old_percent = sim_percent(sim, 70) ? 100 : 50,
                                     .next_us = sim_between(sim, 3, 20) * SIM_S};
+    upgrade->old_level = upgrade->is_mixed && sim_percent(sim, 50) ? 2 : 1;
     if (upgrade->is_mixed) {
         (void)sim_at(sim, STEP_US, on_step, NULL);
     }
@@ -122,32 +126,36 @@ void sim_upgrade_init(struct sim *sim)
 
 /* ---- What an old node is sent. */
 
-static bool is_readable(struct lq_commands *commands)
+static bool is_readable(struct lq_commands *commands, uint8_t level)
 {
     struct lq_command command;
     while (lq_commands_next(commands, &command) == LQ_COMMANDS_ONE) {
     }
-    return commands->level == 1;
+    return commands->level <= level;
 }
 
-static const char *fault_of(struct lq_message *message)
+static const char *fault_of(struct lq_message *message, uint8_t level)
 {
     struct lq_message_entry entry;
+    struct lq_level_entry raise;
     struct lq_commands commands;
-    if (message->kind == LQ_MESSAGE_OUTCOMES_2) {
-        return "outcomes in the form of level 2";
+    if ((message->kind == LQ_MESSAGE_OUTCOMES_2 && level < 2) ||
+        message->kind == LQ_MESSAGE_LAST_BOOT) {
+        return "a message of a higher level";
     }
     if (message->kind == LQ_MESSAGE_SUBMIT &&
-        lq_segment_open(&commands, message->bytes, message->len) && !is_readable(&commands)) {
-        return "commands of level 2";
+        lq_segment_open(&commands, message->bytes, message->len) &&
+        !is_readable(&commands, level)) {
+        return "commands of a higher level";
     }
     while (message->kind == LQ_MESSAGE_APPEND && lq_message_next_entry(message, &entry)) {
-        if (entry.type == LQ_ENTRY_LEVEL) {
+        if (entry.type == LQ_ENTRY_LEVEL && lq_level_decode(entry.bytes, entry.len, &raise) &&
+            raise.level > level) {
             return "an entry that raises the level";
         }
         if (entry.type == LQ_ENTRY_COMMANDS && lq_entry_open(&commands, entry.bytes, entry.len) &&
-            !is_readable(&commands)) {
-            return "an entry of level 2";
+            !is_readable(&commands, level)) {
+            return "an entry of a higher level";
         }
     }
     return NULL;
@@ -158,19 +166,20 @@ void sim_upgrade_check_message(struct sim *sim, uint32_t from, uint32_t to, cons
 {
     struct lq_message message;
     const char *fault;
-    if (sim->nodes[to].level > 1 || !lq_message_decode(body, len, &message)) {
+    if (sim->nodes[to].level == LQ_LEVEL_MAX || !lq_message_decode(body, len, &message)) {
         return;
     }
-    fault = fault_of(&message);
+    fault = fault_of(&message, sim->nodes[to].level);
     if (fault != NULL) {
-        sim_fail(sim, "levels: node %u sends %s to node %u, which knows only level 1", from, fault,
-                 to);
+        sim_fail(sim, "levels: node %u sends %s to node %u, which knows only level %u", from, fault,
+                 to, sim->nodes[to].level);
     }
 }
 
 void sim_upgrade_check_state(struct sim *sim, const struct sim_node *node)
 {
-    if (node->level == 1 && lq_table_level(lq_replica_table(node->replica)) > 1) {
-        sim_fail(sim, "levels: node %u knows only level 1, and has a state of level 2", node->id);
+    if (lq_table_level(lq_replica_table(node->replica)) > node->level) {
+        sim_fail(sim, "levels: node %u knows only level %u, and has a state of a higher one",
+                 node->id, node->level);
     }
 }

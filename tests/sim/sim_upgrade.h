@@ -8,6 +8,7 @@ struct sim_upgrade {
     bool is_mixed;        /* some nodes begin with an earlier release */
     bool will_raise;      /* the operator raises the level once all nodes know it */
     bool is_raising;      /* and has begun to: nobody is taken back any more */
+    uint8_t old_level;    /* the highest that the earlier release knows */
     unsigned old_percent; /* of the first nodes */
     uint64_t next_us;     /* the next step */
 };
