@@ -40,7 +40,7 @@ class Levels(CliCase):
 
     def test_what_is_wrong_is_said(self):
         dead = "127.0.0.1:%d" % self.free_port()
-        self.assertSays(self.loquet("cluster"), 64, "raise")
+        self.assertSays(self.loquet("cluster"), 64, "loquet cluster --help")
         self.assertSays(self.loquet("cluster", "lower"), 64, "'lower'")
         self.assertSays(self.loquet("cluster", "raise", "--admin", dead), 69, dead, "LOQUET_ADMIN")
         cluster = self.cluster(1)

@@ -59,7 +59,7 @@ class Completion(CliCase):
             ),
             (
                 self.commands(), {"member"}, {"release", "renew"}, ACTIONS, {"remove", "replace"},
-                {"raise"},
+                {"init", "end-quarantine", "raise"},
                 set(), set(), set(), set(), set(),
             ),
         ):  # fmt: skip

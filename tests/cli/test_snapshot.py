@@ -64,7 +64,7 @@ class Snapshot(CliCase):
 
     def test_save_and_inspect(self):
         wanted = {
-            "locks": 1, "token": self.token, "level": 2, "bytes": len(self.good), "cluster_id": self.node.status()["cluster_id"],
+            "locks": 1, "token": self.token, "level": 3, "bytes": len(self.good), "cluster_id": self.node.status()["cluster_id"],
             "checksum": self.good[-8:].hex(), "members": [{"node": 1, "address": self.node.peer_text, "role": "voter"}],
         }  # fmt: skip
         for facts in (self.facts, self.ask("snapshot", "inspect", self.file)):
@@ -77,7 +77,7 @@ class Snapshot(CliCase):
     def test_the_commands_of_the_page(self):
         page = (pathlib.Path(__file__).resolve().parents[2] / "docs/backup.md").read_text(encoding="utf-8")
         commands = re.findall(r"^ {4,}(?:\$ )?(loquetd?) (.*)\n((?: {4}.*\n)*)", page, re.M)
-        self.assertEqual(len(commands), 4)
+        self.assertEqual(len(commands), 3)
         for name, words, shown in commands:
             words = re.sub(r"/var/\S*/", "", words).replace("10.0.0.1", "127.0.0.1").split()
             out = subprocess.check_output([os.environ[name.upper()], *words], cwd=self.folder, env=self.environment, text=True)

@@ -37,7 +37,7 @@ class Probe(LoquetCase):
 
     def test_nothing_for_those_who_do_not_ask(self):
         c = self.connect()
-        for nonce in (lqwire.PROBE - 1, lqwire.PROBE + 1, int.from_bytes(b"loquet?1", "big")):
+        for nonce in (lqwire.PROBE - 1, lqwire.PROBE + 2, int.from_bytes(b"loquet?1", "big")):
             self.assertEqual(c.ping(nonce), lqwire.pong(nonce))
         self.assertQuiet(c)
 

@@ -121,4 +121,8 @@ class Level2Data:
             status, _, err = lqserver.run_to_exit(
                 "--restore", backup, "--to", node.data_dir, "--node-id", node_id, "--peer", node.peer_text)
             self.assertEqual(status, 0, err)
-            self.check_locks(node.start().wait_ready(), locks)
+            node.start()
+            wait_until("it is in quarantine", lambda: node.see("status")["quarantine"]["active"])
+            done = TODAY.run("cluster", "end-quarantine", "--admin", "%s:%d" % node.admin, nodes=[node])
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.check_locks(node.wait_ready(), locks)

@@ -30,7 +30,7 @@ class Raised:
 
     def speaks_new_frames(self, node):
         with lqwire.Connection(node.client) as c:
-            self.assertEqual(c.probe().level, TODAY.level)
+            self.assertEqual(c.probe().level, 2)  # the highest that this probe's clients know
             c.send(lqwire.name_frame(b"web-3/4711 deploy"))
             key, tokens = self.key(), []
             for _ in range(3):
