@@ -51,8 +51,9 @@ class Raised:
         held = Held(self.nodes()[0], 1000)
         load = self.load("hot=8,churn=8,long=4,cancel=4,reader=8,slots=6")
         for node in self.nodes():
-            self.assertNotEqual(self.command(TODAY, "cluster", "raise").returncode, 0)
             self.become(node, TODAY, load)
+            if node is not self.nodes()[-1]:
+                self.assertEqual(self.command(TODAY, "cluster", "raise").returncode, 78)
             self.works(self.release, node)
         self.raise_level()
         load.wait_flowing()
