@@ -403,7 +403,9 @@ static void decide(struct lq_conn *conn)
 
 static void judge(struct lq_conn *conn, uint64_t now_ms)
 {
-    switch (contest(conn, now_ms)) {
+    /* A hello for another node is refused as such, whatever links there are. */
+    bool is_misdirected = conn->hello.to != conn->links->options.node;
+    switch (is_misdirected ? LQ_CONTEST_TAKE : contest(conn, now_ms)) {
     case LQ_CONTEST_TAKE:
         decide(conn);
         break;
