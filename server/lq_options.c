@@ -147,7 +147,7 @@ static const struct lq_option options[] = {
          "make a new cluster of one node out of a survivor's data directory, when the majority is "
          "lost for good; needs --to, --node-id, --peer"),
     FLAG("restore", "FILE", LQ_GROUP_OFFLINE, restore,
-         "the same out of a snapshot file that was put aside"),
+         "the same out of a snapshot file that was put aside; - reads standard input"),
     FLAG("to", "DIR", LQ_GROUP_OFFLINE, to, "the new data directory of --recover and --restore"),
     SWITCH("drill", LQ_GROUP_OFFLINE, true, drill,
            "with --restore and --recover: a rehearsal, which may serve while the old cluster runs; "

@@ -190,11 +190,31 @@ int lq_offline_recover(const struct lq_offline_options *options, FILE *out)
 
 /* ---- Restore. */
 
-static bool read_backup(const char *path, struct lq_buffer *bytes, FILE *out)
+static int read_stdin(struct lq_buffer *bytes)
+{
+    uint8_t chunk[16384];
+    size_t len = sizeof chunk;
+    while (len == sizeof chunk) {
+        len = fread(chunk, 1, sizeof chunk, stdin);
+        if (len > LQ_DATADIR_SNAPSHOT_MAX - bytes->len) {
+            return EFBIG;
+        }
+        lq_buffer_add(bytes, chunk, len);
+    }
+    return ferror(stdin) ? errno : 0;
+}
+
+static int read_file(const char *path, struct lq_buffer *bytes)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     int error = fd < 0 ? errno : lq_file_read_all(fd, LQ_DATADIR_SNAPSHOT_MAX, bytes);
     lq_file_close(&fd);
+    return error;
+}
+
+static bool read_backup(const char *path, struct lq_buffer *bytes, FILE *out)
+{
+    int error = strcmp(path, "-") == 0 ? read_stdin(bytes) : read_file(path, bytes);
     if (error != 0) {
         (void)fprintf(out, "%s: can't read the snapshot file: %s\n", path, strerror(error));
     }
