@@ -6,6 +6,22 @@ from lqcluster import Cluster
 from pagecase import PageCase
 
 
+class NewCluster(PageCase):
+    def test_before_init_and_in_quarantine(self):
+        cluster = Cluster(1, options=["--create-delay-ms=0"])
+        self.addCleanup(cluster.__exit__)
+        node = cluster[1]
+        node.options.remove("--bootstrap")
+        self.open(node.start())
+        self.see("#health", "No cluster")
+        self.see("[role=alert]", "loquet cluster init")
+        self.see("#nodes", "not part of a cluster yet")
+        self.assertEqual(node.ask("POST", "/v1/cluster/init", {"cluster_id": "00000000000000c1", "quarantine_ms": 600000})[0], 200)
+        self.see("#health", "In quarantine")
+        self.see("[role=alert]", "for another", "Only releases")
+        self.see("#nodes", "Node 1")
+
+
 class Nodes(PageCase):
     def setUp(self):
         super().setUp()

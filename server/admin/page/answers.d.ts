@@ -9,6 +9,7 @@ interface Status {
   ready: boolean; not_ready: string; stopping: boolean;
   // A single server has none of these.
   node?: number; term?: number; members?: Member[]; peers?: Peer[];
+  creation?: { state: string } | null; quarantine?: { active: boolean };
 }
 
 interface Client { name: string | null; node: number | null }

@@ -13,6 +13,17 @@ function tell(state, tone, trouble) {
   document.title = `${state} · Loquet at ${location.host}`;
 }
 
+/** @param {Status} status of a server that is not ready @returns {string[]} its state, and advice */
+function describeNotReady(status) {
+  if (status.quarantine && status.quarantine.active) {
+    return ["In quarantine", " Only releases succeed, on all nodes."];
+  }
+  if (status.creation && status.creation.state === "awaits_init") {
+    return ["No cluster", " If a cluster existed before, its locks may still be held: see “Disaster recovery” in the documentation."];
+  }
+  return ["Not ready", status.role === "single" ? "" : " What you see may be outdated. Another node may know better."];
+}
+
 /** @param {Status} status */
 export function showHealth(status) {
   answeredAt = Date.now();
@@ -24,8 +35,8 @@ export function showHealth(status) {
     tell("Ready", "good", "");
   } else {
     const why = status.stopping ? "it is stopping" : status.not_ready;
-    const advice = single ? "" : " What you see may be outdated. Another node may know better.";
-    tell("Not ready", "warn", `This server is not ready: ${why}.${advice}`);
+    const [state, advice] = describeNotReady(status);
+    tell(state, "warn", `This server is not ready: ${why}.${advice}`);
   }
 }
 

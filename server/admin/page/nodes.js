@@ -37,7 +37,7 @@ export function showNodes(status) {
   const facts = `It has been up for ${duration(status.uptime_ms)} and has ${count(status.connections, "connection")}.`;
   if (!status.members) {
     render("nodes", el("p", "A single server."), el("p.note", facts));
-  } else if (status.members.length === 0) {
+  } else if (status.members.length === 0 || (status.creation && status.creation.state === "awaits_init")) {
     render("nodes", el("p", "This node is not part of a cluster yet."), el("p.note", facts));
   } else {
     render("nodes", el("ul", status.members.map(member => memberItem(status, member))),
