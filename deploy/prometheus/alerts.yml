@@ -3,7 +3,11 @@ groups:
   - name: loquet-service
     rules:
       - alert: LoquetUnavailable
-        expr: count by (cluster) (up{job="loquet"}) unless count by (cluster) (loquet_ready == 1)
+        # The next two alerts cover the cases that are excluded here.
+        expr: >-
+          count by (cluster) (up{job="loquet"}) unless count by (cluster) (loquet_ready == 1)
+          unless min by (cluster) (loquet_role{role="waiting"}) == 1
+          unless count by (cluster) (loquet_quarantine_seconds > 0 and loquet_has_leader == 1)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -12,7 +16,50 @@ groups:
             No lock is granted or renewed, unless it is only Prometheus that is cut off. `loquet status` tells which
             nodes answer and why they are not ready. Start those that are down, or repair the network between them: with
             more than half of the voters the cluster goes on by itself. Don't restart nodes that run. If the majority is
-            lost for good, see "Without a majority" in docs/operations.md.
+            lost for good, see "Disaster recovery" in docs/disaster-recovery.md.
+
+      - alert: LoquetNoCluster
+        expr: min by (cluster) (loquet_role{role="waiting"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Every node of {{ $labels.cluster }} that answers has an empty data directory'
+          description: >-
+            No lock is granted. For a new installation, run `loquet cluster init`. If the cluster existed before, do
+            not: clients may still hold its locks. Check that the disks are mounted and start the nodes that are down.
+            If the disks are lost, see "Disaster recovery" in docs/disaster-recovery.md.
+
+      - alert: LoquetQuarantine
+        expr: max by (cluster) (loquet_quarantine_seconds > 0 and loquet_has_leader == 1)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.cluster }} is in quarantine for another {{ $value | humanizeDuration }}'
+          description: >-
+            No lock is granted or renewed until the leases of the earlier cluster must have ended. The quarantine ends
+            by itself, and restarts do not shorten it. Before you end it early with `loquet cluster end-quarantine`,
+            read "Quarantine" in docs/disaster-recovery.md.
+
+      - alert: LoquetOtherInstance
+        expr: max by (cluster) (loquet_other_instance) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: 'Another cluster answers at the address of a former member of {{ $labels.cluster }}'
+          description: >-
+            A node of the old cluster runs again, or the backup was restored on several machines. The restored cluster
+            stays in quarantine meanwhile, but the other one may grant locks. `loquet status` names the address: stop
+            that node. See "If the old cluster comes back" in docs/disaster-recovery.md.
+
+      - alert: LoquetInstancesDiffer
+        expr: count by (cluster) (count by (cluster, instance_id) (loquet_instance_info)) > 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The nodes of {{ $labels.cluster }} report {{ $value }} different instance ids'
+          description: >-
+            They are separate clusters, which can grant the same lock to different clients. `loquet status` shows which
+            node belongs to which: stop all but those of one instance. If they are meant to be separate, give their
+            targets different values of the label `cluster`.
 
       - alert: LoquetNotScraped
         expr: absent(up{job="loquet"})
@@ -43,7 +90,8 @@ groups:
           summary: '{{ $labels.instance }} is not ready, while other nodes are'
           description: >-
             Its clients are sent to other nodes. Its `/readyz` gives the reason: usually it is cut off from the leader,
-            still catches up, or has a full disk. A restart cures none of these.
+            still catches up, has a full disk, or has lost its disk and must be replaced. A restart cures none of these,
+            and neither does `loquet cluster init`.
 
       - alert: LoquetNodeRestarting
         expr: changes(process_start_time_seconds{job="loquet"}[30m]) > 3
@@ -57,7 +105,7 @@ groups:
   - name: loquet-cluster
     rules:
       - alert: LoquetLinkDown
-        expr: count by (cluster, peer) (loquet_peer_up == 0)
+        expr: count by (cluster, peer) (loquet_peer_up == 0 unless on (cluster, instance) loquet_role{role="waiting"} == 1)
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -88,7 +136,7 @@ groups:
             Otherwise look at its disk writes, its processor, and the bandwidth from the leader.
 
       - alert: LoquetFewVoters
-        expr: max by (cluster) (loquet_members{role="voter"}) < 3
+        expr: max by (cluster) (loquet_members{role="voter"} unless on (cluster, instance) loquet_role{role="waiting"} == 1) < 3
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -98,7 +146,9 @@ groups:
             status` shows the members, `loquet member add` and `loquet member promote` complete them.
 
       - alert: LoquetUpgradeUnfinished
-        expr: max by (cluster) (loquet_level_highest) > max by (cluster) (loquet_level)
+        expr: >-
+          max by (cluster) (loquet_level_highest)
+          > max by (cluster) (loquet_level unless on (cluster, instance) loquet_role{role="waiting"} == 1)
         for: 7d
         labels: {severity: info}
         annotations:
@@ -208,7 +258,9 @@ groups:
   - name: loquet-clients
     rules:
       - alert: LoquetRefusingAcquires
-        expr: rate(loquet_busy_total[2m]) > 0
+        expr: >-
+          rate(loquet_busy_total[2m]) > 0 unless loquet_quarantine_seconds > 0
+          unless on (cluster, instance) loquet_role{role="waiting"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:

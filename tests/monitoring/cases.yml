@@ -5,9 +5,56 @@ LoquetUnavailable:
   fires:
     1 loquet_ready: 1 0+0x39
     2 loquet_ready: 1 0+0x39
+    # One node has lost its disk, and the other its leader during a quarantine.
+    1 loquet_role{role="waiting"}: 1x40
+    2 loquet_role{role="waiting"}: 0+0x40
+    2 loquet_quarantine_seconds: 3636x40
+    2 loquet_has_leader: 0+0x40
   silent:
     1 loquet_ready: 1 0 1x38
     2 loquet_ready: 1 0 1x38
+
+LoquetNoCluster:
+  step_s: 21600
+  fires:
+    1 loquet_role{role="waiting"}: 1x40
+    2 loquet_role{role="waiting"}: 1x40
+    # What else empty nodes report raises no other alert.
+    1 loquet_ready: 0+0x40
+    2 loquet_ready: 0+0x40
+    1 loquet_peer_up{peer="2"}: 0+0x40
+    1 loquet_members{role="voter"}: 0+0x40
+    1 loquet_level: 1x40
+    1 loquet_level_highest: 3x40
+  silent:
+    1 loquet_role{role="waiting"}: 1x40
+    2 loquet_role{role="waiting"}: 0+0x40
+
+LoquetQuarantine:
+  given:
+    1 loquet_has_leader: 1x40
+  fires:
+    1 loquet_quarantine_seconds: 3636-60x40
+    1 loquet_ready: 0+0x40
+    2 loquet_ready: 0+0x40
+    1 loquet_busy_total: 0+1x40
+  silent:
+    1 loquet_quarantine_seconds: 0 30 0+0x38
+
+LoquetOtherInstance:
+  fires:
+    1 loquet_other_instance: 0 1 0+0x38
+  silent:
+    1 loquet_other_instance: 0+0x40
+
+LoquetInstancesDiffer:
+  given:
+    1 loquet_instance_info{instance_id="a"}: 1x40
+  fires:
+    2 loquet_instance_info{instance_id="b"}: 1x40
+  silent:
+    2 loquet_instance_info{instance_id="b"}: 1 stale
+    2 loquet_instance_info{instance_id="a"}: _ 1x39
 
 LoquetNotScraped:
   fires:
