@@ -3,9 +3,10 @@
 #
 # usage: deploy/cluster.sh [--dir DIR] [--nodes N] [--port PORT] COMMAND [NODE...] [-- OPTION...]
 #
-#   start [NODE...]   starts nodes, all if none is named, and waits until they are ready. The first time this founds
-#                     a cluster of N nodes (3) in DIR, on free ports. With --port 7311, node 1 has 7311 for clients,
-#                     7312 for peers and 7313 for its page, node 2 has 7321 to 7323, and so on.
+#   start [NODE...]   starts nodes, all if none is named, and waits until they are ready. The first time, and only then,
+#                     it creates a cluster of N nodes (3) in DIR with `loquet cluster init`, on free ports.
+#                     With --port 7311, node 1 has 7311 for clients, 7312 for peers and 7313 for its page, node 2
+#                     has 7321 to 7323, and so on.
 #                     What follows -- are options of loquetd for these nodes: start -- --max-lease 2h. A node keeps
 #                     them until it is started with others; -- alone takes them away.
 #   stop [NODE...]    ends nodes in an orderly way, all if none is named
@@ -45,6 +46,7 @@ usage() {
 }
 
 # ---- What there is. DIR/members has a line per node: number, client, peer and admin address.
+# DIR/awaits-init exists until the cluster has been created.
 
 field() {
     awk -v node="$1" -v at="$2" '$1 == node { print $at }' "$dir/members"
@@ -122,6 +124,7 @@ found() {
     for ((node = 1; node <= wanted; node++)); do
         echo "$node 127.0.0.1:${ports[3 * node - 3]} 127.0.0.1:${ports[3 * node - 2]} 127.0.0.1:${ports[3 * node - 1]}"
     done >"$dir/members.new"
+    : >"$dir/awaits-init"
     mv "$dir/members.new" "$dir/members"
 }
 
@@ -137,7 +140,7 @@ check_options() {
         esac
     done
     # shellcheck disable=SC2086 # a list of options
-    said=$("$loquetd" --check-config --node-id=1 --data-dir="$dir/node1/data" --peer=127.0.0.1:7312 --bootstrap \
+    said=$("$loquetd" --check-config --node-id=1 --data-dir="$dir/node1/data" --peer=127.0.0.1:7312 \
         --initial-cluster=1=127.0.0.1:7312 ${LOQUET_CLUSTER_OPTIONS:-} "${options[@]}" 2>&1) || give_up "$said"
 }
 
@@ -158,24 +161,27 @@ launch() {
         print_options >"$dir/node$node/options"
     fi
     mapfile -d '' own <"$dir/node$node/options"
+    # No earlier cluster can exist, so the nodes need not listen for one.
+    [ ! -e "$dir/awaits-init" ] || local -x LOQUETD_CREATE_DELAY_MS=0
     # shellcheck disable=SC2086 # a list of options
     setsid "$loquetd" --node-id="$node" --name="node$node" --data-dir="$dir/node$node/data" \
         --listen="$(field "$node" 2)" --peer="$(field "$node" 3)" --admin="$(field "$node" 4)" \
-        --bootstrap --initial-cluster="$(members_option)" ${LOQUET_CLUSTER_OPTIONS:-} "${own[@]}" \
+        --initial-cluster="$(members_option)" ${LOQUET_CLUSTER_OPTIONS:-} "${own[@]}" \
         </dev/null >/dev/null 2>>"$dir/node$node/log" &
     echo $! >"$dir/node$node/pid"
     disown
 }
 
-is_ready() {
+# answers NODE PATH
+answers() {
     local address
     address=$(field "$1" 4)
     exec 3<>"/dev/tcp/${address%:*}/${address##*:}" || return 1
-    printf 'GET /readyz HTTP/1.0\r\nHost: localhost\r\n\r\n' >&3
+    printf 'GET %s HTTP/1.0\r\nHost: localhost\r\n\r\n' "$2" >&3
     timeout 1 head -1 <&3 | grep -q ' 200 '
 } 2>/dev/null
 
-# The body of the same answer is the reason.
+# The body of the answer is the reason.
 why_not_ready() {
     local address
     address=$(field "$1" 4)
@@ -184,10 +190,12 @@ why_not_ready() {
     timeout 1 tail -1 <&3
 } 2>/dev/null
 
-wait_until_ready() {
-    local node until=$((SECONDS + ready_seconds))
+# wait_for PATH NODE...
+wait_for() {
+    local path=$1 node until=$((SECONDS + ready_seconds))
+    shift
     for node; do
-        until is_ready "$node"; do
+        until answers "$node" "$path"; do
             kill -0 "$(cat "$dir/node$node/pid")" 2>/dev/null ||
                 give_up "node $node has ended: $(tail -3 "$dir/node$node/log")"
             [ $SECONDS -lt $until ] ||
@@ -195,6 +203,17 @@ wait_until_ready() {
             sleep 0.02
         done
     done
+}
+
+create() {
+    local node said
+    wait_for /livez "${nodes[@]}"
+    for node in $(all_nodes); do
+        pid_of "$node" >/dev/null || give_up "a new cluster needs all its nodes, and node $node does not run: deploy/cluster.sh start"
+    done
+    # Status 78: an earlier start was interrupted after it had created the cluster.
+    said=$("$loquet" cluster init --wait $ready_seconds --admin "$(list_of 4)" 2>&1) || [ $? -eq 78 ] || give_up "$said"
+    rm "$dir/awaits-init"
 }
 
 start() {
@@ -213,7 +232,8 @@ start() {
     for node in "${nodes[@]}"; do
         pid_of "$node" >/dev/null || launch "$node"
     done
-    wait_until_ready "${nodes[@]}"
+    [ ! -e "$dir/awaits-init" ] || create
+    wait_for /readyz "${nodes[@]}"
     [ -z "$is_new" ] || echo "$wanted nodes run. For loquet in this shell: eval \"\$(deploy/cluster.sh$where env)\""
     [ -z "$is_new" ] || echo "In a browser: $(pages 1)"
 }
@@ -359,7 +379,7 @@ destroy)
     for node in "${nodes[@]}"; do
         rm -rf "$dir/node$node"
     done
-    rm -f "$dir/members"
+    rm -f "$dir/members" "$dir/awaits-init"
     rmdir "$dir" 2>/dev/null || echo "cluster: $dir stays, since there are other things in it"
     ;;
 *) give_up "no command is called '$command': see --help" ;;

@@ -55,7 +55,7 @@ deploy/install-deps.sh build
 deploy/build.sh
 PATH=$build/server:$build/client/cli:$PATH
 
-tell "A cluster of three nodes, each a process with a disk of its own:"
+tell "A cluster of three nodes, each a process with a disk of its own. The first start runs 'loquet cluster init':"
 begin=$SECONDS
 show deploy/cluster.sh start
 show deploy/cluster.sh status

@@ -33,6 +33,16 @@ class ClusterScript(Case):
         self.assertRegex(shell.attempt(f"{CLUSTER} status")[1], r"two \*.*\n.*other.*\n.*node3")
 
     @isolated
+    def test_only_the_first_start_creates_a_cluster(self):
+        shell = Shell()
+        self.assertIn("node 2 does not run", shell.type(f"{CLUSTER} start 1", status=1))
+        shell.type(f"{CLUSTER} start && eval \"$({CLUSTER} env)\"")
+        self.assertNotIn("bootstrap", shell.type("loquet status"))
+        shell.type(f"{CLUSTER} kill 1 2 3 && rm -r 'my cluster'/node?/data")
+        shell.type(f"timeout 3 {CLUSTER} start", status=124)  # longer than create_delay_ms
+        self.assertEqual(shell.type("loquet status", status=77).count("run loquet cluster init"), 3)
+
+    @isolated
     def test_tls(self):
         shell = Shell()
         shell.type("eval $(deploy/certificates.sh --dir tls --node node=localhost --admin me | grep export)")
