@@ -10,7 +10,7 @@
 #
 # It asks through loquet(1), which must know the endpoints and admin addresses of all members, and a certificate that
 # may take that lock: see loquet.conf(5). A single server, which would forget its locks, and a node of a cluster of
-# fewer than three voters are left alone.
+# fewer than three voters or in quarantine are left alone. A node that waits for loquet cluster init is restarted at once.
 #
 # Exit status: 0 all were restarted, 1 some were not or did not come back, 64 wrong usage.
 set -euo pipefail
@@ -46,14 +46,27 @@ identify() {
     leave "it is a single server, which forgets its locks. When that does no harm: systemctl restart $unit"
 }
 
-check_configuration() {
-    local words variables said
+# Such a node has no identity yet, and holds nothing that a restart could lose.
+awaits_init() {
+    [[ $(systemctl show --property=StatusText --value "$unit") == *'run loquet cluster init'* ]]
+}
+
+# run_check [VARIABLE=VALUE]: checks the configuration as the next start would read it.
+run_check() {
+    local words variables
     mapfile -d '' words <"/proc/$pid/cmdline"
     mapfile -d '' variables < <(grep -z '^LOQUETD_' "/proc/$pid/environ")
-    said=$(cd / && setsid --wait setpriv --no-new-privs --init-groups --reuid "$(awk '/^Uid:/ { print $2 }' "/proc/$pid/status")" \
+    (cd / && setsid --wait setpriv --no-new-privs --init-groups --reuid "$(awk '/^Uid:/ { print $2 }' "/proc/$pid/status")" \
         --regid "$(awk '/^Gid:/ { print $2 }' "/proc/$pid/status")" \
-        env -i "${variables[@]}" "${program% (deleted)}" "${words[@]:1}" --check-config 2>&1 </dev/null) ||
-        leave "it would not start again: $said"
+        env -i "${variables[@]}" "$@" "${program% (deleted)}" "${words[@]:1}" --check-config 2>&1 </dev/null)
+}
+
+check_configuration() {
+    local said
+    said=$(run_check) || leave "it would not start again: $said"
+    # Only a node of a cluster accepts this option.
+    run_check LOQUETD_CLUSTER_NAME=any >/dev/null ||
+        leave "its configuration has no node_id, so it would start as a single server"
 }
 
 # ---- The cluster.
@@ -84,6 +97,7 @@ last_token() {
 # shellcheck disable=SC2016 # these variables are jq's
 readonly is_known='$self != null' \
     is_ready='$self.ready' \
+    is_quarantined='$self.quarantine.active' \
     asks_all='(.nodes | length) >= ($self.members | length)' \
     can_spare_one='[$self.members[] | select(.role == "voter")] | length >= 3' \
     is_whole='.exit == 0 and $self != null and [$self.members[].node] - [.nodes[].status.node] == []'
@@ -110,12 +124,20 @@ restart() (
     pid=$(systemctl show --property=MainPID --value "$unit")
     program=$(readlink "/proc/${pid:-0}/exe") || leave "it does not run: systemctl start $unit"
     [[ -z $outdated || $program == *' (deleted)' ]] || exit 0
+    if awaits_init; then
+        check_configuration
+        systemctl restart "$unit" || exit 1
+        say "$unit was restarted, and waits for loquet cluster init"
+        exit 0
+    fi
     identify
     check_configuration
     command -v loquet >/dev/null || leave "the program loquet is not installed"
     await "$is_known" 3 ||
         leave "loquet status does not reach it. Set admin and endpoints in /etc/loquet/loquet.conf. $(problems)"
     [ "$(ask "$asks_all")" = true ] || leave "admin in /etc/loquet/loquet.conf must name all members: $(problems)"
+    [ "$(ask "$is_quarantined")" != true ] ||
+        leave "its cluster is in quarantine, and cannot grant the lock $key. Try again when loquet status exits with 0"
     await "$is_ready" "$patience" || leave "not all members are ready: $(problems)"
     say "$unit waits for its turn"
     loquet run --no-json --wait "$turn_s" --lease 60 "$key" -- "$0" --with-the-lock "$unit" "$cluster" "$node" "$patience" "$(last_token)" &&

@@ -1,5 +1,8 @@
 # Three nodes on one host, to develop against: docs/containers.md. Their ports are published on loopback only, since
 # they ask nobody for a certificate; compose.tls.yaml changes that.
+#
+# Empty nodes wait until you create the cluster, once: docker compose exec node1 loquet cluster init
+# Never make that a service: it would run again after the loss of all volumes, while clients still hold locks.
 name: loquet
 
 x-node: &node
@@ -16,13 +19,15 @@ x-node: &node
     LOQUETD_LISTEN: 0.0.0.0:7311
     LOQUETD_PEER_LISTEN: 0.0.0.0:7312
     LOQUETD_ADMIN: 0.0.0.0:7313
-    LOQUETD_BOOTSTRAP: "true"
     LOQUETD_INITIAL_CLUSTER: 1=node1:7312,2=node2:7312,3=node3:7312
+    # Passed on from the shell, for nodes that join a restored cluster: docs/disaster-recovery.md.
+    LOQUETD_CLUSTER_ID:
     # For the command line inside of a container.
     LOQUET_ENDPOINTS: node1,node2,node3
     LOQUET_ADMIN: node1,node2,node3
+  # Not /readyz: `up --wait` would fail while the nodes wait for init or are in quarantine.
   healthcheck:
-    test: [CMD, wget, -q, -Y, "off", -O, "-", "http://127.0.0.1:7313/readyz"]
+    test: [CMD, wget, -q, -Y, "off", -O, "-", "http://127.0.0.1:7313/livez"]
     interval: 2s
     timeout: 3s
     retries: 5

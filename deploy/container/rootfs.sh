@@ -53,7 +53,7 @@ ln -s usr/bin "$work/bin"
 install -s "$2" "$work/usr/bin/loquetd"
 install -s "$3" "$work/usr/bin/loquet"
 install "$busybox" "$work/usr/bin/busybox"
-for tool in cat kill ls sh sleep tar wget; do
+for tool in cat kill ls mkdir mv sh sleep tar wget; do
     ln -s busybox "$work/usr/bin/$tool"
 done
 for library in "${libraries[@]}"; do

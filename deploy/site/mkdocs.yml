@@ -43,6 +43,7 @@ nav:
       - operations.md
       - security.md
       - backup.md
+      - disaster-recovery.md
       - seeing.md
       - source/deploy/prometheus/index.md
   - Reference:

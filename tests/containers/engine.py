@@ -1,9 +1,11 @@
-"""A shell in which the test plays `docker`, as far as docs/containers.md uses it. What it does not know is an error."""
+"""A shell in which the test plays `docker`, as far as the pages use it. What it does not know is an error."""
 
 import argparse
 import json
 import pathlib
+import re
 import shlex
+import shutil
 
 import lqshell
 import yaml
@@ -14,6 +16,21 @@ from runtime import HAS_TOOLS, Container, Image, Spec
 KNOWN = """image pull_policy restart read_only cap_drop security_opt stop_grace_period environment healthcheck command volumes ports
            networks group_add""".split()
 
+PROJECT = "loquet"
+
+
+def remove_volumes(names):
+    for name in names:
+        if pathlib.Path(name).exists():
+            shutil.rmtree(name)
+
+
+def mount(image, source, target):
+    """A new volume starts as a copy of what the image has there."""
+    if not pathlib.Path(source).exists():
+        run("cp", "-a", image.root / target[1:], source)
+    return source, target, False
+
 
 class Engine(lqshell.Shell):
     def __init__(self):
@@ -22,10 +39,11 @@ class Engine(lqshell.Shell):
         self.network = Network(lambda name: [found.host.address] if (found := self.containers.get(name)) else [])
 
     def attempt(self, command, seconds=lqshell.PATIENCE_S):
-        if not command.startswith("docker "):
+        if not (parts := re.fullmatch(r"(?:(\w+)=(\w+) )?docker (.*?)( <\S+)?", command)):
             return super().attempt(command, seconds)
         lqshell.typed[command] += 1
-        match shlex.split(command)[1:]:
+        variable, value, line, redirection = parts.groups("")
+        match shlex.split(line):
             case ["exec", name, *words] | ["compose", "exec", name, *words]:
                 return super().attempt(shlex.join(self.containers[name].inside(words)), seconds)
             case ["build", "-f", dockerfile, "-t", tag, "."]:
@@ -35,10 +53,17 @@ class Engine(lqshell.Shell):
             case ["stop", name]:
                 self.stop(name, 10)
             case ["compose", "up", "--wait"]:
-                self.up()
+                self.up({variable: self.filled.get(value, value)})
+            case ["compose", "run", "--rm", *words]:
+                return self.run_once(words, redirection)
             case ["compose", "down"]:
-                for name, service in self.services().items():
-                    self.stop(name, int(service["stop_grace_period"].removesuffix("s")))
+                self.down()
+            case ["compose", "down", "--volumes"]:
+                self.down()
+                remove_volumes(f"{PROJECT}_{name}" for name in self.services())
+            case ["volume", "rm", "-f", *names]:
+                assert not self.containers, "the volumes are in use"
+                remove_volumes(names)
             case _:
                 raise AssertionError(f"the test does not know: {command}")
         return 0, ""
@@ -73,21 +98,57 @@ class Engine(lqshell.Shell):
             return json.loads(self.type("docker-compose config --format json"))["services"]  # a warning would be no JSON
         return yaml.safe_load(pathlib.Path(self.variables()["COMPOSE_FILE"]).read_text())["services"]
 
-    def start_service(self, name, service):
+    def spec_of(self, name, service, variables):
+        """`variables` are those of the shell, which a variable without a value in the file passes on."""
         assert not (unknown := [key for key in service if service[key] and key not in KNOWN]), f"the test does not know {unknown}"
         image, mounts = self.images[service["image"]], []
         for volume in service["volumes"]:
-            if volume["type"] == "volume" and not pathlib.Path(volume["source"]).exists():
-                run("cp", "-a", image.root / volume["target"][1:], volume["source"])
-            mounts.append((volume["source"], volume["target"], volume.get("read_only")))
-        spec = Spec(name, service["command"], image.user, service.get("group_add", ()), service["environment"], mounts)
-        self.start(image, spec, [(port["host_ip"], port["published"], port["target"]) for port in service["ports"]])
+            if volume["type"] == "volume":
+                mounts.append(mount(image, f"{PROJECT}_{volume['source']}", volume["target"]))
+            else:
+                mounts.append((volume["source"], volume["target"], volume.get("read_only")))
+        environment = {key: variables.get(key) if value is None else value for key, value in service["environment"].items()}
+        environment = {key: value for key, value in environment.items() if value is not None}
+        return Spec(name, service["command"], image.user, service.get("group_add", ()), environment, mounts)
 
-    def up(self):
+    def start_service(self, name, service, variables=None):
+        """Recreates a container whose configuration has changed."""
+        spec = self.spec_of(name, service, variables or {})
+        if name in self.containers and self.containers[name].spec != spec:
+            self.stop_service(name, service)
+        if name not in self.containers:
+            ports = [(port["host_ip"], port["published"], port["target"]) for port in service["ports"]]
+            self.start(self.images[service["image"]], spec, ports)
+
+    def stop_service(self, name, service):
+        self.stop(name, int(service["stop_grace_period"].removesuffix("s")))
+
+    def run_once(self, words, redirection):
+        parser = argparse.ArgumentParser()
+        parser.add_argument("-T", action="store_true")
+        parser.add_argument("-v", action="append", default=[])
+        parser.add_argument("service")
+        parser.add_argument("command", nargs=argparse.REMAINDER)
+        given = parser.parse_args(words)
+        assert given.T or not redirection, "a terminal would garble the input"
+        service = self.services()[given.service]
+        image, spec = self.images[service["image"]], self.spec_of("once", service, {})
+        spec.command = ["sh", "-c", "trap 'exit 0' TERM; sleep 600 & wait"]
+        spec.mounts += [mount(image, *volume.split(":")) for volume in given.v]
+        self.start(image, spec, [])
+        result = super().attempt(f"cat{redirection} | {shlex.join(self.containers['once'].inside(given.command))}")
+        self.stop("once", 10)
+        return result
+
+    def down(self):
+        for name, service in self.services().items():
+            if name in self.containers:
+                self.stop_service(name, service)
+
+    def up(self, variables):
         services = self.services()
         for name, service in services.items():
-            if name not in self.containers:
-                self.start_service(name, service)
+            self.start_service(name, service, variables)
         for name, service in services.items():
             kind, *check = service["healthcheck"]["test"]
             assert kind == "CMD"

@@ -13,8 +13,12 @@ from lqshell import PATIENCE_S, run
 from network import Host, Network, in_background
 from runtime import Container, Spec, give
 
-# `kubectl -n NAMESPACE exec POD -- COMMAND` would need a kubelet's streams. All else is the real program's.
-KUBECTL = 'kubectl() { if [ "$3 $5" = "exec --" ]; then sh "exec.$2.$4" "${@:6}"; else command kubectl --warnings-as-errors "$@"; fi; }'
+# `kubectl -n NAMESPACE exec [-i] POD -- COMMAND` would need a kubelet's streams. All else is the real program's.
+KUBECTL = (
+    'kubectl() { if [ "$3 $5" = "exec --" ]; then sh "exec.$2.$4" "${@:6}" </dev/null; '
+    'elif [ "$3 $4 $6" = "exec -i --" ]; then cat | sh "exec.$2.$5" "${@:7}"; '
+    'else command kubectl --warnings-as-errors "$@"; fi; }'
+)
 
 
 def expand(text, environment):

@@ -5,10 +5,11 @@ import pathlib
 import re
 import unittest
 
+import disasters
 import lqpages
 from engine import Engine
 from lqpages import covers
-from lqshell import LOQUET, LOQUETD, Case, isolated, run, until
+from lqshell import LOQUET, LOQUETD, Case, isolated, run
 from runtime import HAS_TOOLS, show_logs
 
 PAGE = "docs/containers.md"
@@ -69,13 +70,45 @@ class Compose(Case):
         service = engine.services()["node1"]
         engine.start_service("node1", service)
         engine.wait_until_healthy("node1", engine.images[service["image"]].health)
-        until("questions for the others", lambda: {"node2", "node3"} <= engine.network.unknown)
-        self.assertFalse(engine.containers["node1"].succeeds(service["healthcheck"]["test"][1:]))
+        engine.type("docker compose exec node1 loquet cluster init --wait 1", status=69)
+        self.assertLessEqual({"node2", "node3"}, engine.network.unknown)
         self.assertIn("one at a time", engine.block("export COMPOSE_FILE"))
         token = engine.type(f"loquet acquire {ENDPOINTS} --wait 60 --lease 10m kept")
         engine.block("docker compose down")
         engine.type("docker compose up --wait")
+        engine.until("docker compose exec node1 loquet status")
         engine.type(f"loquet release {ENDPOINTS} kept {token}")
+
+    @isolated
+    def test_volumes_of_a_file_with_bootstrap(self):
+        engine = built(self)
+        engine.type(lqpages.commands_under(PAGE, "Compose")[0])
+        for name, service in engine.services().items():
+            service["environment"] = service["environment"] | {"LOQUETD_BOOTSTRAP": "true", "LOQUETD_CREATE_DELAY_MS": "0"}
+            engine.start_service(name, service)
+        engine.until("docker compose exec node1 loquet status")
+        token = engine.type(f"loquet acquire {ENDPOINTS} --wait 60 --lease 10m kept")
+        engine.type("docker compose up --wait")
+        engine.until("docker compose exec node1 loquet status")
+        self.assertNotIn("bootstrap", engine.type("docker compose exec node1 loquet status"))
+        engine.type("docker compose exec node1 loquet cluster init", status=78)
+        engine.type(f"loquet release {ENDPOINTS} kept {token}")
+
+    @covers(disasters.PAGE, *disasters.headings("Compose"))
+    @isolated
+    def test_disasters(self):
+        engine = built(self)
+        engine.block("export COMPOSE_FILE")
+        drill = disasters.Drill(self, engine, "Compose", "docker compose exec node1 loquet")
+        drill.hold("saved")
+        engine.type("loquet snapshot save --admin 127.0.0.1:7313,127.0.0.1:7323,127.0.0.1:7333 backup.snapshot")
+        engine.type("docker compose down --volumes")
+        engine.type("docker compose up --wait")
+        drill.check_that_empty_nodes_wait()
+        drill.rebuild("restore a backup")
+        drill.hold("later")
+        drill.rebuild("recover from a volume")
+        drill.start_over()
 
 
 @unittest.skipUnless(HAS_TOOLS, "needs micromamba in PATH")

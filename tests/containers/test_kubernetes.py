@@ -1,6 +1,7 @@
-"""The life of a cluster in Kubernetes, by the commands of its page. One test, as a control plane takes long to start."""
+"""The life of a cluster in Kubernetes, by the commands of its page. Few tests, as a control plane takes long to start."""
 
 import base64
+import concurrent.futures
 import json
 import math
 import os
@@ -10,6 +11,7 @@ import sys
 import threading
 import unittest
 
+import disasters
 import lqpages
 from control_plane import ControlPlane
 from kubelet import KUBECTL, Kubelet
@@ -46,17 +48,38 @@ def fail_at_once(fault):
 
 @unittest.skipUnless(HAS_TOOLS, "needs micromamba in PATH")
 class Kubernetes(Case):
+    def begin(self):
+        threading.excepthook = fail_at_once
+        self.addCleanup(show_logs)
+        self.kubelet = Kubelet({"registry.example.org/loquet:0.3.0": Image()})
+        self.api, self.shell = ControlPlane(), Shell(PAGE)
+        self.kubelet.join(self.api)
+        self.shell.type(KUBECTL)
+        self.start_before_names_resolve()
+
+    @covers(disasters.PAGE, *disasters.headings("Kubernetes"))
+    @isolated
+    def test_disasters(self):
+        self.begin()
+        drill = disasters.Drill(self, self.shell, "Kubernetes", LOQUET)
+        drill.hold("saved")
+        self.shell.section("Backup")
+        self.shell.type("kubectl -n locks delete persistentvolumeclaim,pod -l app.kubernetes.io/name=loquet")
+        drill.check_that_empty_nodes_wait()
+        drill.follow("stop the old cluster")
+        drill.rebuild("restore a backup")
+        drill.hold("later")
+        drill.follow("stop the old cluster")
+        drill.rebuild("recover from a volume")
+        drill.follow("stop the old cluster")
+        drill.start_over()
+        self.shell.type("kubectl -n locks rollout status statefulset/loquet && kubectl diff -k my-loquet")
+
     @covers(PAGE, "Start", "Clients and their rights", "Restart and upgrade", "Replace a lost volume", "Backup", "Prometheus")
     @isolated
     def test_life(self):
-        threading.excepthook = fail_at_once
-        self.addCleanup(show_logs)
-        self.kubelet = Kubelet({"registry.example.org/loquet:0.2.0": Image()})
-        self.api, self.shell = ControlPlane(), Shell(PAGE)
-        self.kubelet.join(self.api)
+        self.begin()
         self.api.define("monitoring.coreos.com", "ServiceMonitor")
-        self.shell.type(KUBECTL)
-        self.start_before_names_resolve()
         token = self.shell.type(f"{LOQUET} acquire --wait 60 --lease 1h kept")
         self.add_a_client()
         self.restart_under_load()
@@ -71,21 +94,24 @@ class Kubernetes(Case):
         self.shell.block("hosts=")
         OVERLAY.parent.mkdir()
         OVERLAY.write_text(lqpages.block(PAGE, "namespace:").text + ("" if IS_LONG else SHORT_DELAY))
-        apply, *commands = lqpages.block(PAGE, "kubectl apply").commands
+        apply, wait_for_admin, init, *commands = lqpages.block(PAGE, "kubectl apply").commands
         self.shell.type(apply)
+        self.shell.type(wait_for_admin)
+        creation = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(self.shell.type, init)
         names = {f"{name}.loquet-peers.locks.svc.cluster.local" for name in NODES}
         until("questions for all names", lambda: names <= self.kubelet.network.unknown)
         for name in NODES:
             until(name, lambda: (pod := self.kubelet.pods.get(name)) and pod.container and pod.probe("livenessProbe"))
             self.assertFalse(self.kubelet.pods[name].probe("readinessProbe"))
         self.kubelet.lag_s = 30 if IS_LONG else 1
+        creation.result()
         self.cluster_id = re.search(r"cluster (\w{16})", "".join(map(self.shell.type, commands)))[1]
         for endpoint in ("loquet.locks.svc", "loquet-0.loquet-peers.locks.svc"):
             self.shell.until(f"{LOQUET} ping --endpoints {endpoint}")
 
     def add_a_client(self):
         self.shell.block("deploy/certificates.sh --client")
-        self.shell.type("tar -C certificates -c billing | kubectl -n locks exec loquet-admin-0 -- tar -C /tmp -x")
+        self.shell.type("tar -C certificates -c billing | kubectl -n locks exec -i loquet-admin-0 -- tar -C /tmp -x")
         acquire = f"{LOQUET} acquire --cert /tmp/billing/cert.pem --key /tmp/billing/key.pem --endpoints"
         self.assertIn("lacks the right", self.shell.type(f"! {acquire} loquet billing/first"))
         for name in NODES:

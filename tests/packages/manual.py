@@ -1,18 +1,21 @@
-"""The commands of docs/install.md. Tests take them from here, and run.py sees that none is left out."""
+"""The commands of docs/install.md, and Debian's in docs/disaster-recovery.md. Tests take them from here, and run.py sees that
+none is left out."""
 
 import re
 import textwrap
 
 from machines import TOP
 
+PAGES = {"docs/install.md": r"^## (.*)\n", "docs/disaster-recovery.md": r"^### (Debian: .*)\n"}
+
 taken = set()
 
 
 def blocks():
     """{(heading, number from 0): commands}"""
-    _, *parts = re.split(r"^## (.*)\n", (TOP / "docs/install.md").read_text(), flags=re.M)
     return {(heading, number): textwrap.dedent(block)
-            for heading, text in zip(parts[::2], parts[1::2])
+            for page, pattern in PAGES.items()
+            for heading, text in re.findall(pattern + r"((?:[^#\n].*\n|\n)*)", (TOP / page).read_text(), re.M)
             for number, block in enumerate(re.findall(r"(?:^    .*\n)+", text, re.M))}
 
 

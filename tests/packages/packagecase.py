@@ -63,14 +63,13 @@ class PackageCase(unittest.TestCase):
 
         return at_once(install, numbers)
 
-    def found(self, nodes):
+    def configure(self, nodes):
         for node in nodes:
             follow(node, "Three nodes", 0)
             follow(node, "Three nodes", 1)
-        nodes[0].until(manual.commands("Three nodes", 2))
 
     def own_status(self, node):
-        return json.loads(node.until("loquet status --json --admin " + node.host))["nodes"][0]["status"]
+        return json.loads(node.until("loquet status --json --admin %s || [ $? = 77 ]" % node.host))["nodes"][0]["status"]
 
     def token(self, machine):
         return int(machine.sh("loquet run --wait 60 counter -- printenv LOQUET_TOKEN 2>/dev/null"))

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Builds packages of release 0.1.0, which had none: its code and its unit in today's packaging, not optimised. Builds only
-# when FOLDER does not hold them for this packaging yet.
+# Builds packages of release 0.1.0, which had none: its code and its unit in the packaging of 0.2.0, not optimised. Builds only
+# when FOLDER does not hold them yet.
 #
 # usage: tests/packages/released.sh FOLDER
 set -euo pipefail
@@ -9,14 +9,15 @@ set -euo pipefail
 out=$(realpath -m "$1")
 cd "$(dirname "$0")/../.."
 commit=$(sed -n 's/^ *0\.1\.0=//p' tests/upgrade/released.sh)
-packaging=(deploy/{debian,prometheus,packages.sh,restart.sh,certificates.sh,loquet-backup.*})
-made_of="$commit $(find "${packaging[@]}" -type f -exec sha256sum {} + | sort | sha256sum)"
+packaged=$(sed -n 's/^ *0\.2\.0=//p' tests/upgrade/released.sh)
+packaging=(deploy/{debian,prometheus,packages.sh,restart.sh,certificates.sh,loquet-backup.{service,timer}})
+made_of="$commit $packaged"
 [ "$(cat "$out/made-of" 2>/dev/null)" != "$made_of" ] || exit 0
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 git archive "$commit" | tar -x -C "$work"
-cp -a "${packaging[@]}" "$work/deploy/"
+git archive "$packaged" "${packaging[@]}" | tar -x -C "$work"
 DEB_BUILD_PROFILES=nopython DEB_CFLAGS_APPEND=-g0 DEB_BUILD_OPTIONS="noopt nostrip parallel=${LQ_JOBS:-2}" \
     "$work/deploy/packages.sh" "$out"
 echo "$made_of" >"$out/made-of"

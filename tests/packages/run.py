@@ -42,7 +42,7 @@ def prepare():
 def all_commands_were_run():
     elsewhere = {"Build the packages", "Tarball"}  # by prepare() and by tests/platforms
     left = {block for block in manual.blocks() if block[0] not in elsewhere} - manual.taken
-    assert not left, "commands of docs/install.md that no test ran: %s" % sorted(left)
+    assert not left, "commands of the manual that no test ran: %s" % sorted(left)
 
 
 def main(words):

@@ -1,4 +1,6 @@
-"""Three nodes as services: protected, watched, one replaced, a backup restored. The desk is a machine that is no node."""
+"""Three nodes as services: protected, watched, one replaced, and each disaster. The desk is a machine that is no node."""
+
+import re
 
 from packagecase import PackageCase, follow
 
@@ -10,12 +12,29 @@ class Cluster(PackageCase):
     def test_protected_watched_replaced_restored(self):
         *self.nodes, self.spare, self.desk = self.installed([1, 2, 3, 4, 9])
         self.first = self.nodes[0]
-        self.found(self.nodes)
+        self.configure(self.nodes)
+        self.wait_for_init()
+        follow(self.first, "Three nodes", 2)
         held = self.first.sh("loquet acquire --lease 1h held")
-        for step in (self.protect, self.reload, self.restart, self.watch, self.replace, self.back_up, self.restore):
+        for step in (self.protect, self.reload, self.restart, self.watch, self.replace, self.back_up, self.restore, self.recover):
             step()
             self.first.until("loquet status")
             self.first.sh("loquet renew --lease 1h held " + held)
+        self.start_over()
+
+    def wait_for_init(self):
+        """Neither the watchdog nor an upgrade minds."""
+        self.first.sh("""mkdir /run/systemd/system/loquetd.service.d && printf '[Service]\\nWatchdogSec=4\\n' >$_/short.conf
+                         systemctl daemon-reload""")
+        self.assertIn("was restarted, and waits for loquet cluster init", self.first.sh("apt install --reinstall ./loquetd_*.deb"))
+        self.assertWatchdogIsFed()
+        self.first.sh("loquet acquire --wait 1 held", 69)
+        self.first.sh("systemctl revert loquetd && loquet-restart")
+
+    def assertWatchdogIsFed(self):
+        fed = self.first.show("WatchdogTimestampMonotonic")
+        self.first.until("[ $(systemctl show --value -p WatchdogTimestampMonotonic loquetd) != %s ]" % fed)
+        self.assertEqual(self.first.show("NRestarts"), "0")
 
     def hand_certificates_to(self, node):
         for name in ("operator", "node%d" % node.number):
@@ -94,16 +113,46 @@ class Cluster(PackageCase):
         self.first.until("systemctl start loquet-backup")
         self.assertEqual(len(self.backups()), 3)
 
-    def restore(self):
-        """No client is left that holds a lock from after the backup, so the time to wait is read but not waited."""
-        last, backups = self.token(self.first), self.backups()
+    def stop_old_cluster(self):
+        self.last_token = self.token(self.first)
         for node in self.nodes:
-            follow(node, "Restore", 0)
+            node.sh("rm -rf /var/lib/loquet.old")
+            follow(node, "Debian: stop the old cluster")
+
+    def rebuild(self, heading):
+        cluster_id = re.search(r"new cluster is (\w{16})", follow(self.first, heading))[1]
+        for node in self.nodes[1:]:
+            follow(node, "Debian: add the other nodes", CLUSTER=cluster_id)
+        self.check_new_cluster()
+
+    def check_new_cluster(self):
+        self.assertVoters([1, 3, 4])
+        self.first.until("systemctl status loquetd | grep 'in quarantine'")
+        self.assertWatchdogIsFed()
+        self.assertIn("in quarantine", self.spare.sh("loquet acquire other", 69))
+        self.assertIn("is in quarantine, and cannot grant", self.first.sh("loquet-restart", 1))
+        self.first.sh("loquet cluster end-quarantine")
+        self.assertGreater(self.token(self.spare), self.last_token)
+        for node in self.nodes:
+            self.assertEqual(node.show("UnitFileState"), "enabled")
+            node.sh("! grep cluster_id /etc/loquet/loquetd.conf")
+
+    def restore(self):
+        backups = self.backups()
+        self.stop_old_cluster()
         self.first.sh("systemctl start loquet-backup", 1)
         self.assertEqual(self.backups(), backups)
-        self.assertRegex(follow(self.first, "Restore", 1), r"wait 36\d\d s")
-        follow(self.first, "Restore", 2)
-        for number, node in enumerate(self.nodes[1:], 5):
-            follow(node, "Restore", 3, N=number, CLUSTER=self.own_status(self.first)["cluster_id"])
-        self.assertVoters([1, 5, 6])
-        self.assertGreater(self.token(self.spare), last)
+        self.rebuild("Debian: restore a backup")
+
+    def recover(self):
+        self.stop_old_cluster()
+        self.rebuild("Debian: recover from a disk")
+
+    def start_over(self):
+        self.stop_old_cluster()
+        members = ",".join("%d=%s:7312" % (node.number, node.host) for node in self.nodes)
+        for node in self.nodes:
+            follow(node, "Debian: start over", 0, MEMBERS=members)
+        self.first.sh("loquet acquire --wait 3 held", 69)
+        follow(self.first, "Debian: start over", 1)
+        self.check_new_cluster()

@@ -24,7 +24,7 @@ class Single(PackageCase):
         self.assertEqual(machine.sh("stat -c %%U /proc/%s" % machine.show("MainPID")), "loquet")
         self.assertIn("one at a time", follow(machine, "One server"))
         self.assertEqual(machine.show("ActiveState", "loquet-backup.timer"), "inactive")
-        machine.sh("sed -E 's/^#(node_id|listen|bootstrap) /\\1 /' /etc/loquet/loquetd.conf >node.conf")
+        machine.sh("sed -E 's/^#(node_id|listen|initial_cluster) /\\1 /' /etc/loquet/loquetd.conf >node.conf")
         machine.sh("loquetd --config node.conf --election-ms 300 --check-config")  # an option for nodes alone
 
     def check_units(self, machine):
@@ -96,7 +96,7 @@ class Single(PackageCase):
                       systemctl enable --now loquetd && systemctl reload loquetd""")
         self.assertEqual(machine.show("StatusText"), "single server: ready")
         machine.sh("systemctl disable --now loquetd && rm /usr/local/bin/loquetd /etc/systemd/system/loquetd.service")
-        machine.sh("echo N | dpkg --install loquetd_*.deb loquet_*.deb")
+        machine.sh("dpkg --install loquetd_*.deb loquet_*.deb")
         self.assertIn("mine", machine.sh("loquet status --json"))
 
     def test_libraries(self):

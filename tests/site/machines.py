@@ -20,6 +20,7 @@ class Machines:
         run("ip", "address", "add", "10.0.0.1/24", "dev", "lo")
         for node in (1, 2, 3):
             self.start(node, node)
+        self.shell.type(lqpages.block(PAGE, "loquet cluster init").commands[0])
         self.wait(1, 2, 3)
 
     def start(self, node, machine, told=None):
@@ -28,9 +29,10 @@ class Machines:
         folder.mkdir(exist_ok=True)
         text = lqpages.block(PAGE, "node_id").text.replace("node_id = 1", f"node_id = {node}").replace('"10.0.0.1:', f'"10.0.0.{machine}:')
         if told:
-            text = re.sub(r"(?m)^(node_id|peer|bootstrap|initial_cluster) .*", "", text) + "".join(re.findall(r"\w+ = [^;]*;", told))
+            text = re.sub(r"(?m)^(node_id|peer|initial_cluster) .*", "", text) + "".join(re.findall(r"\w+ = [^;]*;", told))
         # A busy machine is to cause no election between two commands.
-        (folder / "loquetd.conf").write_text(text.replace("/var/lib/loquet", f"{folder}/data") + "election_ms = 2000;\n")
+        text += "election_ms = 2000; create_delay_ms = 0;\n"
+        (folder / "loquetd.conf").write_text(text.replace("/var/lib/loquet", f"{folder}/data"))
         (command,) = lqpages.block(PAGE, "loquetd --config").commands
         typed[command] += 1
         self.shell.type(f"set -m; (cd node{node} && {command}) >node{node}/log 2>&1 & node{node}=$!")

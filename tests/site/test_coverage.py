@@ -21,6 +21,8 @@ ELSEWHERE = {
     "docs/python.md": "client/python/tests/test_page.py",
     "docs/security.md": "tests/security/test_manual.py",
 }
+# So does tests/packages/manual.py with those under such headings.
+OF_PACKAGES = "Debian: "
 # Their commands take hours, and some run this very test.
 NOT_RUN = ("docs/benchmarks.md", "docs/testing.md")
 OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]*")
@@ -38,7 +40,7 @@ def covered():
 def uncovered(blocks):
     places = covered()
     own = [block for block in blocks if block.has_commands and block.page not in (*ELSEWHERE, *NOT_RUN)]
-    return [str(block) for block in own if (block.page, block.heading) not in places]
+    return [str(block) for block in own if (block.page, block.heading) not in places and not block.heading.startswith(OF_PACKAGES)]
 
 
 @functools.cache

@@ -29,7 +29,7 @@ class Operations(Case):
     def test_start_and_maintenance(self):
         self.begin()
         script("report.sh", "echo reported")
-        self.assertIn("reported", self.shell.block("loquet status --admin"))
+        self.assertIn("reported", "".join(map(self.shell.type, lqpages.block(PAGE, "loquet cluster init").commands[1:])))
         self.shell.type(step("loquet cluster raise"))
         self.shell.section("Planned maintenance")
         self.shell.until("loquet status | grep 'node 3 leads'")
@@ -61,20 +61,6 @@ class Operations(Case):
         self.assertEqual(self.voters(), [1, 2, 3, 4])
         self.shell.type(step("loquet member remove"))
         self.assertEqual(self.voters(), [1, 2, 3])
-
-    @isolated
-    def test_without_a_majority(self):
-        self.begin()
-        self.shell.type("loquet transfer 1; token=$(loquet acquire --endpoints 10.0.0.1 --wait 60 --lease 10m kept)")
-        for node in (1, 2, 3):
-            self.machines.kill(node)
-        self.shell.type("mv node1/data survivor")
-        self.shell.filled = {"NEWDIR": "node1/data", "DIR": "survivor", " N ": " 1 ", "HOST:PORT": "10.0.0.1:7312"}
-        self.shell.type(step("loquetd --inspect DIR"))
-        self.shell.type(step("loquetd --recover DIR"))
-        self.machines.start(1, 1)
-        self.machines.wait(1)
-        self.shell.type("loquet release --endpoints 10.0.0.1 kept $token")
 
     @covers(PAGE, "Health checks")
     @isolated

@@ -65,6 +65,19 @@ class CommandLine(Case):
                 self.shell.type("LOQUET_ADMIN+=,10.0.0.4,10.0.0.5")
         self.machines.wait(1, 2, 5)
 
+    @covers(PAGE, "loquet cluster")
+    @isolated
+    def test_cluster(self):
+        self.begin()
+        for node in (1, 2, 3):
+            self.machines.kill(node)
+        self.shell.type("rm -r node?/data")
+        for node in (1, 2, 3):
+            self.machines.start(node, node)
+        for line in lqpages.commands_under(PAGE, "loquet cluster"):
+            self.assertIn("done", self.synopsis(line, TIME="10m"))
+        self.machines.wait(1, 2, 3)
+
     @covers(PAGE, "Who holds a lock", "loquet locks", "loquet show", "loquet why", "loquet force-release", "loquet status")
     @isolated
     def test_looking(self):

@@ -5,8 +5,9 @@ kind: ConfigMap
 metadata:
   name: loquet
 data:
+  # Empty nodes wait for `loquet cluster init`. Run it once, by hand: a Job or init container would run it again after the
+  # loss of all volumes, while clients still hold locks.
   founding.conf: |
-    bootstrap = true;
     initial_cluster = "1=loquet-0.loquet-peers:7312,2=loquet-1.loquet-peers:7312,3=loquet-2.loquet-peers:7312";
   loquet-0.conf: |
     node_id = 1;

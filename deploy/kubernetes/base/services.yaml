@@ -1,4 +1,4 @@
-# A name for each pod. No node is ready before it has met the others, so the names must be there earlier.
+# A name for each pod. Peers and `loquet cluster init` must reach nodes that are not ready.
 apiVersion: v1
 kind: Service
 metadata:

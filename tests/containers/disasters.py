@@ -1,0 +1,75 @@
+"""Follows one platform's part of the disaster recovery page, and checks the cluster that each procedure leaves."""
+
+import json
+import re
+import time
+
+import lqpages
+from lqshell import until
+
+PAGE = "docs/disaster-recovery.md"
+EXAMPLE_ID = "0123456789abcdef"
+CREATE_DELAY_S = 2
+
+
+def headings(platform):
+    return {block.heading for block in lqpages.blocks(PAGE) if block.heading.startswith(platform + ": ")}
+
+
+class Drill:
+    """`loquet` is how the platform runs the command line."""
+
+    def __init__(self, case, shell, platform, loquet):
+        self.case, self.shell, self.platform, self.loquet = case, shell, platform, loquet
+        self.held, self.last_token = {}, 0
+        self.instances = {self.nodes()[0]["instance_id"]}
+
+    def follow(self, step):
+        return "".join(map(self.shell.type, lqpages.commands_under(PAGE, f"{self.platform}: {step}")))
+
+    def nodes(self):
+        """The status of each node that answers."""
+        report = json.loads(self.shell.attempt(f"{self.loquet} status --json")[1])
+        return [node["status"] for node in report.get("nodes", ()) if node.get("status")]
+
+    def wait_for_all(self, what, holds):
+        return until(what, lambda: len(nodes := self.nodes()) == 3 and all(map(holds, nodes)) and nodes)
+
+    def hold(self, key):
+        """Returns when every disk has the grant."""
+        token = int(self.shell.type(f"{self.loquet} acquire --wait 60 --lease 1h {key}"))
+        self.case.assertGreater(token, self.last_token)
+        self.held[key] = self.last_token = token
+        self.wait_for_all("the grant", lambda node: int(node["table"]["last_token"]) >= token)
+
+    def check_that_empty_nodes_wait(self):
+        self.wait_for_all("empty nodes", lambda node: node["cluster_id"] is None)
+        time.sleep(CREATE_DELAY_S)
+        self.shell.type(f"{self.loquet} acquire --wait 1 saved", status=69)
+        self.case.assertEqual([node["creation"]["state"] for node in self.nodes()], 3 * ["awaits_init"])
+
+    def rebuild(self, step):
+        self.shell.filled[EXAMPLE_ID] = re.search(r"new cluster is (\w{16})", self.follow(step))[1]
+        self.follow("add the other nodes")
+        self.check_new_cluster()
+
+    def start_over(self):
+        self.follow("start over")
+        self.held.clear()
+        self.check_new_cluster()
+        self.hold("saved")
+
+    def check_new_cluster(self):
+        def is_whole(node):
+            return [(member["node"], member["role"]) for member in node["members"]] == [(number, "voter") for number in (1, 2, 3)]
+
+        nodes = self.wait_for_all("three voters in quarantine", lambda node: is_whole(node) and node["quarantine"]["active"])
+        (instance,) = {node["instance_id"] for node in nodes}
+        self.case.assertNotIn(instance, self.instances)
+        self.instances.add(instance)
+        self.case.assertGreater(nodes[0]["quarantine"]["left_ms"], 3000_000)
+        self.shell.type(f"{self.loquet} cluster end-quarantine")
+        self.shell.until(f"{self.loquet} status")
+        self.shell.until(f"{self.loquet} ping")  # a Service follows the pods' readiness with a delay
+        for key, token in self.held.items():
+            self.shell.until(f"{self.loquet} renew --lease 1h {key} {token}")

@@ -1,0 +1,61 @@
+"""The general part of docs/disaster-recovery.md. tests/containers and tests/packages run the commands of the platforms."""
+
+import re
+
+import lqpages
+from lqpages import covers
+from lqshell import Case, Shell, isolated
+from machines import Machines
+
+PAGE = "docs/disaster-recovery.md"
+ACQUIRE = "loquet acquire --endpoints 10.0.0.1 --lease 10m"
+
+
+class Recovery(Case):
+    def lose_cluster(self):
+        """Leaves a backup and a copy of node 1's disk, each with the lock `kept`."""
+        self.machines, self.shell = Machines(), Shell(PAGE)
+        self.shell.filled = {"/var/lib/loquet.old": "survivor", "/var/lib/loquet": "node1/data"}
+        self.shell.type("export LOQUET_ADMIN=10.0.0.1,10.0.0.2,10.0.0.3")
+        self.shell.type(f"loquet transfer 1 && token=$({ACQUIRE} --wait 60 kept) && loquet snapshot save backup.snapshot")
+        for node in (1, 2, 3):
+            self.machines.kill(node)
+        self.shell.type("mv node1/data survivor && rm -r node[23]/data")
+
+    def wait_for_quarantine(self):
+        self.shell.until(f"({ACQUIRE} other || true) 2>&1 | grep 'in quarantine'")
+
+    @covers(PAGE, "Restore a backup", "Quarantine")
+    @isolated
+    def test_restore(self):
+        self.lose_cluster()
+        restore, add = lqpages.commands_under(PAGE, "Restore a backup")
+        cluster_id = re.search(r"new cluster is (\w{16})", self.shell.type(restore))[1]
+        self.machines.start(1, 1)
+        self.machines.start(2, 2, f'node_id = 2; peer = "10.0.0.2:7312"; cluster_id = "{cluster_id}";')
+        self.wait_for_quarantine()
+        self.assertIn("node 2 is a voter", self.shell.type(add))
+        self.shell.section("Quarantine")
+        self.machines.wait(1, 2)
+        self.shell.type("loquet release --endpoints 10.0.0.2 kept $token")
+
+    @covers(PAGE, "Recover from a surviving disk")
+    @isolated
+    def test_recover(self):
+        self.lose_cluster()
+        self.shell.section("Recover from a surviving disk")
+        self.machines.start(1, 1)
+        self.wait_for_quarantine()
+        self.shell.section("Quarantine")
+        self.shell.type("loquet release --endpoints 10.0.0.1 kept $token")
+
+    @covers(PAGE, "Start over")
+    @isolated
+    def test_start_over(self):
+        self.lose_cluster()
+        for node in (1, 2, 3):
+            self.machines.start(node, node)
+        self.shell.section("Start over")
+        self.shell.type(f"{ACQUIRE} --wait 1 kept", status=69)
+        self.shell.section("Quarantine")
+        self.shell.type(f"{ACQUIRE} --wait 60 kept")
