@@ -35,12 +35,12 @@ class CommandLine(Case):
         self.assertLessEqual(heads(lqpages.block(PAGE, beginning).text), heads(said), said)
         return said
 
-    def synopsis(self, line, **values):
+    def synopsis(self, line, status=0, **values):
         """Runs a line of a synopsis with all that is optional, and the first of its alternatives."""
         typed[line] += 1
         command = re.sub(r"  .*|\[[A-Z]+\.\.\.\]|\|\S*|\.\.\.|[][]", "", line)
         command = re.sub(r"\b[A-Z]+\b", lambda word: str(values[word[0]]), command)
-        return self.shell.type(command + {"top": " --count 1", "force-release": " --yes"}.get(command.split()[1], ""))
+        return self.shell.type(command + {"top": " --count 1", "force-release": " --yes"}.get(command.split()[1], ""), status)
 
     @covers(PAGE, "Command line")
     @isolated
@@ -50,7 +50,8 @@ class CommandLine(Case):
         for number, line in enumerate(lqpages.commands_under(PAGE, "Command line")):
             if line.split()[1] not in ("acquire", "run"):
                 values["TOKEN"] = int(self.shell.type(f"loquet acquire --wait 60 --lease 10m key{number}"))
-            self.synopsis(line, KEY=f"key{number}", FILE=f"file{number}", **values)
+            status = 78 if line.startswith("loquet cluster init") else 0  # the cluster exists already
+            self.synopsis(line, status, KEY=f"key{number}", FILE=f"file{number}", **values)
 
     @covers(PAGE, "loquet member")
     @isolated
