@@ -80,7 +80,11 @@ class PowerCase(LayeredCase):
 
     def check_loss_is_found(self, skips=False):
         """Checks that the test itself detects losses."""
-        found, case, story = self.round("nothing", skips)
+        try:
+            found, case, story = self.round("nothing", skips)
+        except lqserver.ServerTrouble as trouble:  # a node lost even the record of its start, which another kept
+            self.assertIn("is an old copy", str(trouble))
+            return
         self.assertTrue(any("and is free" in text for text in found), story)
         self.assertTrue(case.violations, story)
 
