@@ -141,7 +141,7 @@ static uint64_t hash_instance(const struct lq_instance *instance)
     lq_write_u64(&hasher.writer, instance->max_lease_ms);
     lq_write_u64(&hasher.writer, instance->quarantine_ms);
     lq_write_u64(&hasher.writer, instance->quarantine_since_ms);
-    lq_write_u8(&hasher.writer, instance->is_quarantined ? 1 : 0);
+    lq_write_u8(&hasher.writer, lq_instance_flags(instance));
     lq_write_u64(&hasher.writer, XXH3_64bits(instance->former_members, instance->former_len));
     return end(&hasher);
 }

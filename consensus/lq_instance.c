@@ -13,6 +13,13 @@
 
 #include <string.h>
 
+uint8_t lq_instance_flags(const struct lq_instance *instance)
+{
+    return (uint8_t)((instance->is_quarantined ? LQ_INSTANCE_QUARANTINED : 0) |
+                     (instance->is_restored ? LQ_INSTANCE_RESTORED : 0) |
+                     (instance->is_drill ? LQ_INSTANCE_DRILL : 0));
+}
+
 const struct lq_instance *lq_table_instance(const struct lq_table *table)
 {
     return &table->instance;
@@ -68,7 +75,7 @@ void lq_instance_quarantine(struct lq_apply *apply)
     struct lq_instance *instance = &table->instance;
     switch ((enum lq_quarantine_action)apply->command->action) {
     case LQ_QUARANTINE_RESTART:
-        if (instance->former_len > 0) { /* else a FORCE_END came first */
+        if (lq_instance_is_probing(instance)) { /* else a FORCE_END came first */
             restart(apply);
         }
         break;
@@ -81,7 +88,7 @@ void lq_instance_quarantine(struct lq_apply *apply)
         instance->is_quarantined = false;
         break;
     case LQ_QUARANTINE_FORCE_END:
-        instance->is_quarantined = false;
+        instance->is_quarantined = instance->is_restored = false;
         instance->former_len = 0;
         instance->former_members = NULL;
         break;

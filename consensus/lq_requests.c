@@ -183,12 +183,13 @@ static uint8_t answer_op(enum lq_answer_kind kind)
     return 0;
 }
 
-/* Why a request was not done. */
-static enum lq_wire_reason reason_of(enum lq_answer_kind kind)
+/* Why a request was not done. Clients of release 0.2.0 know F 6 only as an answer to W. */
+static enum lq_wire_reason reason_of(const struct lq_request *request, enum lq_answer_kind kind)
 {
-    return kind == LQ_ANSWER_TOO_LONG    ? LQ_REASON_RANGE
-           : kind == LQ_ANSWER_TOO_EARLY ? LQ_REASON_QUARANTINE
-                                         : LQ_REASON_NO_LEADER;
+    bool knows_quarantine = request->op == LQ_OP_WHO || request->session->knows_level_3;
+    return kind == LQ_ANSWER_TOO_LONG                        ? LQ_REASON_RANGE
+           : kind == LQ_ANSWER_TOO_EARLY && knows_quarantine ? LQ_REASON_QUARANTINE
+                                                             : LQ_REASON_NO_LEADER;
 }
 
 static void put_found(const struct lq_request *request)
@@ -223,7 +224,7 @@ static void put_answer(const struct lq_request *request, const struct lq_answer 
     } else if (answer->kind == LQ_ANSWER_FOUND) {
         put_found(request);
     } else {
-        lq_session_refuse(request->session, request, reason_of(answer->kind));
+        lq_session_refuse(request->session, request, reason_of(request, answer->kind));
     }
 }
 

@@ -298,17 +298,20 @@ static bool read_instance(struct restore *restore)
 {
     struct lq_reader *reader = &restore->reader;
     struct lq_instance instance = {.id = lq_read_u64(reader)};
-    uint8_t is_quarantined;
+    uint8_t flags;
     instance.max_lease_ms = lq_read_u64(reader);
     instance.quarantine_ms = lq_read_u64(reader);
     instance.quarantine_since_ms = lq_read_u64(reader);
-    is_quarantined = lq_read_u8(reader);
-    instance.is_quarantined = is_quarantined == 1;
+    flags = lq_read_u8(reader);
+    instance.is_quarantined = (flags & LQ_INSTANCE_QUARANTINED) != 0;
+    instance.is_restored = (flags & LQ_INSTANCE_RESTORED) != 0;
+    instance.is_drill = (flags & LQ_INSTANCE_DRILL) != 0;
     instance.former_len = lq_read_u16(reader);
     instance.former_members = lq_read_bytes(reader, instance.former_len);
     if (reader->failed || instance.id == 0 || instance.max_lease_ms > LQ_LEASE_MAX_MS ||
         instance.quarantine_ms > LQ_QUARANTINE_MAX_MS ||
-        instance.quarantine_since_ms > LQ_SNAPSHOT_NUMBER_MAX || is_quarantined > 1) {
+        instance.quarantine_since_ms > LQ_SNAPSHOT_NUMBER_MAX ||
+        flags != lq_instance_flags(&instance)) {
         return false;
     }
     lq_table_set_instance(restore->table, &instance);

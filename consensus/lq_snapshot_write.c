@@ -38,7 +38,7 @@ static void write_instance(const struct lq_instance *instance, struct lq_buffer 
     lq_write_u64(&writer, instance->max_lease_ms);
     lq_write_u64(&writer, instance->quarantine_ms);
     lq_write_u64(&writer, instance->quarantine_since_ms);
-    lq_write_u8(&writer, instance->is_quarantined ? 1 : 0);
+    lq_write_u8(&writer, lq_instance_flags(instance));
     lq_write_u16(&writer, instance->former_len);
     if (instance->former_len > 0) {
         lq_write_bytes(&writer, instance->former_members, instance->former_len);

@@ -293,10 +293,22 @@ struct lq_instance {
     uint64_t quarantine_ms;       /* length of the quarantine; kept after its end, for a restart */
     uint64_t quarantine_since_ms; /* table time from which it counts */
     bool is_quarantined;          /* only releases succeed, and all queues are empty */
+    bool is_restored;             /* from a backup or a survivor; cleared by FORCE_END */
+    bool is_drill;                /* restored, but it does not probe for other instances */
     uint16_t former_len;
     const uint8_t *former_members; /* of the cluster that this one was restored from, encoded
-                                      (lq_members.h); NULL: none are to be probed */
+                                      (lq_members.h); NULL: none */
 };
+
+enum { LQ_INSTANCE_QUARANTINED = 1, LQ_INSTANCE_RESTORED = 2, LQ_INSTANCE_DRILL = 4 };
+
+/* Its booleans, as snapshots and digests have them. */
+uint8_t lq_instance_flags(const struct lq_instance *instance);
+
+static inline bool lq_instance_is_probing(const struct lq_instance *instance)
+{
+    return instance->is_restored && !instance->is_drill;
+}
 
 /* Valid until the next change of the table. */
 const struct lq_instance *lq_table_instance(const struct lq_table *table);

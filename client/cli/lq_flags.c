@@ -206,9 +206,18 @@ static const char *take_all(struct lq_cli *cli, const char *value)
     return NULL;
 }
 
+/* It has to outlast a lease of a day. */
 static const char *take_quarantine(struct lq_cli *cli, const char *value)
 {
-    return take_time(value, &cli->quarantine_ms);
+    uint64_t time_ms;
+    if (!lq_duration_read(value, LQ_DURATION_MAX_MS, &time_ms)) {
+        return take_time(value, &cli->quarantine_ms);
+    }
+    if (time_ms > 2 * (uint64_t)DAY_MS) {
+        return "that is more than two days, which is the most";
+    }
+    cli->quarantine_ms = (uint32_t)time_ms;
+    return NULL;
 }
 
 static const char *take_force(struct lq_cli *cli, const char *value)

@@ -133,6 +133,24 @@ static void look_at_quarantine(json_t *notes, const struct lq_health_node *nodes
     }
 }
 
+static void look_at_restores(struct lq_health *health, const struct lq_health_node *nodes, size_t n)
+{
+    bool is_drill = false;
+    for (size_t i = 0; i < n; i++) {
+        const char *other = json_string_value(json_object_get(nodes[i].json, "replaced_by"));
+        is_drill = is_drill || json_is_true(json_object_get(nodes[i].json, "drill"));
+        if (other != NULL) {
+            add(health->problems,
+                "the restored cluster %.16s has taken the place of the cluster of node %" PRIu32
+                ": stop one of the two",
+                other, nodes[i].status.node);
+        }
+    }
+    if (is_drill) {
+        add(health->notes, "this cluster is a restore drill: keep real clients away from it");
+    }
+}
+
 static void tell_singles(json_t *problems, const struct lq_health_node *nodes, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -271,6 +289,7 @@ struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n)
         look_at_level(&health, nodes, n);
     }
     look_at_quarantine(health.notes, nodes, n);
+    look_at_restores(&health, nodes, n);
     look_at_bootstrap(health.notes, nodes, n);
     if (health.leader == 0 && health.n_answered > health.n_single) {
         add(health.problems, "nobody leads the cluster");

@@ -2,6 +2,7 @@
 
 #include "lq_check.h"
 #include "lq_planted.h"
+#include "lq_quarantine.h"
 #include "lq_replica_impl.h"
 
 /* Members dial an unreachable peer at least every second. After this long without a hello they are
@@ -67,7 +68,11 @@ bool lq_replica_heard(struct lq_replica *replica, const struct lq_hello *hello)
     if (creation->state == LQ_CREATION_NONE || hello->is_blank || hello->is_fresh) {
         return !lq_creation_is_holding(replica);
     }
-    if (hello->cluster == replica->options.cluster && hello->cluster != 0) {
+    /* A probe comes from a restore of the cluster that used this address. Any other foreign hello
+     * may be a stale address in an unrelated cluster. */
+    if (replica->options.cluster != 0 &&
+        (hello->cluster == replica->options.cluster ||
+         (lq_hello_is_probe(hello) && !creation->is_initialized))) {
         lq_creation_forbid(replica, hello->from);
     } else {
         creation->existing_cluster = hello->cluster;

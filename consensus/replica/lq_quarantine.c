@@ -11,11 +11,19 @@
 /* An order that did not take effect is repeated after this long. */
 #define REPEAT_MS 100
 
+static uint64_t longer(uint64_t a_ms, uint64_t b_ms)
+{
+    return a_ms > b_ms ? a_ms : b_ms;
+}
+
+/* max_lease may have been raised after the backup, or not be in it. The node's own option is then the
+ * best evidence of it. */
 static uint64_t length_ms(const struct lq_replica *replica)
 {
-    uint64_t recorded_ms = lq_table_instance(replica->table)->quarantine_ms;
-    return recorded_ms > replica->options.quarantine_ms ? recorded_ms
-                                                        : replica->options.quarantine_ms;
+    const struct lq_instance *instance = lq_table_instance(replica->table);
+    uint64_t lease_ms = instance->is_restored ? replica->options.caps.lease_ms : 0;
+    return longer(instance->quarantine_ms,
+                  longer(replica->options.quarantine_ms, lq_quarantine_for_ms(lease_ms)));
 }
 
 /* Below level 3 a new cluster's quarantine counts from table time 0. */
@@ -35,28 +43,37 @@ bool lq_quarantine_is_active(const struct lq_replica *replica)
            lq_levels_is_unused(replica) && left_ms(replica) > 0;
 }
 
-static bool has_former_members(const struct lq_replica *replica)
+static bool is_probing(const struct lq_replica *replica)
 {
-    return lq_table_instance(replica->table)->former_len > 0;
+    return lq_instance_is_probing(lq_table_instance(replica->table));
 }
 
+/* After a restore on new machines, only the configuration names those that may have restored the same
+ * backup. Node ids of the two lists collide, so the result has its own. */
 static void former_members(const struct lq_replica *replica, struct lq_members *ret_members)
 {
     const struct lq_instance *instance = lq_table_instance(replica->table);
+    const struct lq_members *configured = &replica->options.configured;
     if (instance->former_len == 0 ||
         !lq_members_decode(ret_members, instance->former_members, instance->former_len)) {
         ret_members->n = 0;
+    }
+    for (size_t i = 0; i < configured->n && is_probing(replica); i++) {
+        if (configured->items[i].node != replica->options.node) {
+            (void)lq_members_add(ret_members, (uint32_t)ret_members->n + 1,
+                                 configured->items[i].address, LQ_ROLE_SPARE);
+        }
     }
 }
 
 static bool sees_other(const struct lq_replica *replica)
 {
-    return has_former_members(replica) && replica->now_ms < replica->quarantine.other_until_ms;
+    return is_probing(replica) && replica->now_ms < replica->quarantine.other_until_ms;
 }
 
 static bool awaits_probes(const struct lq_replica *replica)
 {
-    return has_former_members(replica) && !replica->quarantine.has_probed_all &&
+    return is_probing(replica) && !replica->quarantine.has_probed_all &&
            replica->now_ms < replica->quarantine.started_ms + FIRST_ROUND_MS;
 }
 
@@ -65,6 +82,8 @@ struct lq_quarantine_status lq_replica_quarantine(const struct lq_replica *repli
     struct lq_quarantine_status status = {.is_active = lq_quarantine_is_active(replica)};
     struct lq_members former;
     former_members(replica, &former);
+    status.is_drill = lq_table_instance(replica->table)->is_drill;
+    status.is_probing = is_probing(replica);
     status.n_former = former.n;
     status.left_ms = status.is_active ? left_ms(replica) : 0;
     if (sees_other(replica)) {
@@ -74,12 +93,14 @@ struct lq_quarantine_status lq_replica_quarantine(const struct lq_replica *repli
     return status;
 }
 
-/* A cluster that has never served has no locks to release, so its requests can wait as they do without
- * a leader. After a restart, another instance may be serving already. */
+/* Only `bootstrap` gives a cluster an instance id that differs from its cluster id. There the option
+ * `quarantine` lets requests wait as they do without a leader, as in earlier releases. After a restart,
+ * another instance may be serving already. */
 bool lq_quarantine_may_open(const struct lq_replica *replica)
 {
     if (lq_quarantine_is_active(replica)) {
-        return !lq_levels_is_unused(replica);
+        return !lq_levels_is_unused(replica) ||
+               lq_table_instance(replica->table)->id == replica->options.cluster;
     }
     if (replica->options.quarantine_ms > 0 && lq_levels_is_unused(replica) &&
         lq_levels_in_log(replica) > lq_table_level(replica->table)) {
@@ -156,7 +177,7 @@ enum lq_change_result lq_replica_end_quarantine(struct lq_replica *replica,
         (!is_forced && awaits_probes(replica))) {
         return LQ_CHANGE_BUSY;
     }
-    if (!lq_quarantine_is_active(replica) && !(is_forced && has_former_members(replica))) {
+    if (!lq_quarantine_is_active(replica) && !(is_forced && is_probing(replica))) {
         return LQ_CHANGE_DONE;
     }
     if (lq_table_level(replica->table) < 3) {

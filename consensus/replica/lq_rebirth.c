@@ -6,6 +6,7 @@
 #include "lq_heap.h"
 #include "lq_level.h"
 #include "lq_limits.h"
+#include "lq_quarantine.h"
 #include "lq_recovery_impl.h"
 #include "lq_snapshot.h"
 
@@ -197,7 +198,7 @@ static void add_former(struct lq_members *former, const struct lq_members *membe
     }
 }
 
-/* The old cluster may itself be a restore whose quarantine was not over: that one still counts. */
+/* The old cluster may itself be a restore: its former members and an unfinished quarantine still count. */
 static void quarantine(struct lq_rebirth *rebirth, const struct old_life *old,
                        const struct lq_rebirth_options *options)
 {
@@ -206,11 +207,11 @@ static void quarantine(struct lq_rebirth *rebirth, const struct old_life *old,
     struct lq_buffer former;
     find_longest_lease(rebirth, old, options);
     rebirth->quarantine_ms =
-        longer(rebirth->lease_ms + (rebirth->lease_ms + 99) / 100,
+        longer(lq_quarantine_for_ms(rebirth->lease_ms),
                longer(options->quarantine_ms, before->is_quarantined ? before->quarantine_ms : 0));
     if (!options->is_drill) {
         add_former(&rebirth->former, &old->members, options->address);
-        if (before->is_quarantined && before->former_len > 0 &&
+        if (before->former_len > 0 &&
             lq_members_decode(&earlier, before->former_members, before->former_len)) {
             add_former(&rebirth->former, &earlier, options->address);
         }
@@ -227,6 +228,8 @@ static void quarantine(struct lq_rebirth *rebirth, const struct old_life *old,
                               .quarantine_ms = rebirth->quarantine_ms,
                               .quarantine_since_ms = lq_table_counts(old->table).time_ms,
                               .is_quarantined = true,
+                              .is_restored = true,
+                              .is_drill = options->is_drill,
                               .former_len = (uint16_t)former.len,
                               .former_members = former.bytes});
     lq_buffer_done(&former);

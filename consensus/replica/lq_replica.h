@@ -42,6 +42,8 @@ struct lq_replica_options {
     /* Only for the first start of a new cluster: its members, the same at all of them. Empty for a
      * node that is added later. Ignored when the disk holds anything. */
     struct lq_members bootstrap;
+    struct lq_members
+        configured; /* the first members of the configuration; a restored node probes them */
     enum lq_creation_record creation_record;
     uint32_t
         create_delay_ms; /* how long it listens for an existing cluster first (lq_creation.h) */

@@ -85,7 +85,8 @@ static const char *not_formed(const struct lq_replica *replica)
 {
     switch (replica->creation.state) {
     case LQ_CREATION_AWAITS_INIT:
-        return "its data directory is empty: to create a new cluster, run loquet cluster init";
+        return "its data directory is empty: to create a new cluster, run loquet cluster init; "
+               "after a loss of disks, restore a backup or add --quarantine";
     case LQ_CREATION_LISTENING:
         return "it is listening for an existing cluster before it creates one";
     case LQ_CREATION_FORMING:

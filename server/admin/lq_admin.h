@@ -92,6 +92,7 @@ struct lq_node_view {
     struct lq_creation_status creation;
     uint64_t members_hash; /* of the configured first members and the cluster's name */
     struct lq_quarantine_status quarantine;
+    uint64_t probed_by; /* a restored cluster that takes this one for its predecessor; 0: none */
     bool has_bootstrap;
     bool is_ready;
     const char *not_ready; /* why not */

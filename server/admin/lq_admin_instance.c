@@ -62,6 +62,8 @@ static json_t *quarantine_of(const struct lq_quarantine_status *quarantine)
 void lq_admin_set_instance(json_t *object, const struct lq_node_view *view)
 {
     lq_admin_set_id(object, "instance_id", view->replica.instance);
+    lq_admin_set_id(object, "replaced_by", view->probed_by);
+    lq_admin_set_bool(object, "drill", view->quarantine.is_drill);
     lq_admin_set_bool(object, "bootstrap", view->has_bootstrap);
     lq_admin_set(object, "creation", creation_of(view));
     lq_admin_set(object, "quarantine", quarantine_of(&view->quarantine));
@@ -92,9 +94,9 @@ static struct lq_admin_answer take_init_field(const char *name, const json_t *va
     if (strcmp(name, "quarantine_ms") != 0) {
         return LQ_ADMIN_INVALID("%s: there is no such field here", name);
     }
-    if (!json_is_integer(value) || number < 0 || number > LQ_LEASE_MAX_MS) {
+    if (!json_is_integer(value) || number < 0 || number > (json_int_t)LQ_QUARANTINE_MAX_MS) {
         return LQ_ADMIN_INVALID("quarantine_ms: must be a whole number from 0 to %d",
-                                LQ_LEASE_MAX_MS);
+                                LQ_QUARANTINE_MAX_MS);
     }
     body->quarantine_ms = (uint64_t)number;
     return no_fault;

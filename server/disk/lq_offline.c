@@ -70,7 +70,8 @@ static void say_quarantine(const struct lq_rebirth *rebirth, FILE *out)
                   "The new cluster is at level %d: releases before 0.3.0 cannot run it.\n"
                   "It grants and renews nothing for %" PRIu64 " s after its start (quarantine), "
                   "since clients may hold leases of up to %" PRIu64
-                  " s that it does not know of.\n",
+                  " s that it does not know of. A higher max_lease in the node's configuration "
+                  "lengthens that.\n",
                   LQ_LEVEL_MAX, seconds_of(rebirth->quarantine_ms), seconds_of(rebirth->lease_ms));
     if (rebirth->is_lease_assumed) {
         (void)fputs(
@@ -86,7 +87,7 @@ static void say_probes(const struct lq_offline_options *options, const struct lq
 {
     if (options->is_drill) {
         (void)fputs("This is a drill: it will serve even while the old cluster runs. Keep real "
-                    "clients away from it.\n",
+                    "clients away from it, and give every loquet command its --admin address.\n",
                     out);
     } else if (rebirth->former.n > 0) {
         (void)fputs("The quarantine starts over whenever another cluster answers at", out);
@@ -109,7 +110,8 @@ static void say_next(const struct lq_offline_options *options, const struct lq_r
         "2. Start node %" PRIu32 " with the data directory %s, which belongs to the user it runs "
         "as, and the peer address %s. The id of the new cluster is %016" PRIx64 ".\n"
         "3. Do not repeat this on the other machines: each would become a cluster of its own. "
-        "Add each with an empty data directory and that cluster id: loquet member add.\n"
+        "Add each with an empty data directory, that cluster id and no bootstrap: loquet member "
+        "add.\n"
         "4. Wait; loquet status shows the time left. If no client can hold a lock any more, "
         "end the quarantine early: loquet cluster end-quarantine.\n",
         options->is_drill ? "Leave the old cluster as it is."

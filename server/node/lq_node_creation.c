@@ -63,8 +63,8 @@ bool lq_node_identify(struct lq_node *node, const struct lq_config *config)
     if (wanted != 0 && wanted != node->cluster) {
         (void)snprintf(text, sizeof text,
                        "the data directory belongs to cluster %016" PRIx64
-                       ", not to the one of --cluster-id: give another --data-dir, or leave "
-                       "--cluster-id out",
+                       ", not to the one of --cluster-id. To join that cluster, empty the "
+                       "directory or give another --data-dir; else leave --cluster-id out",
                        node->cluster);
         return refuse(text, node);
     }
@@ -79,6 +79,7 @@ void lq_node_creation_options(const struct lq_node *node, const struct lq_config
         (config->bootstrap || node->cluster == 0 || record != LQ_CREATION_UNRECORDED)) {
         options->bootstrap = config->first_members;
     }
+    options->configured = config->first_members;
     options->creation_record = record;
     options->create_delay_ms = (uint32_t)config->create_delay_ms;
     options->instance = record == LQ_CREATION_WAS_INITIALIZED ? node->cluster : lq_random_id();
@@ -135,13 +136,20 @@ bool lq_node_heard(void *context, const struct lq_hello *hello)
     struct lq_node *node = context;
     bool may_greet = lq_replica_heard(node->replica, hello);
     char id[LQ_CONFIG_ID];
+    if (lq_hello_is_probe(hello) && hello->cluster != node->cluster &&
+        !lq_replica_hello(node->replica, 0).is_blank) {
+        lq_node_note_probe(node, hello->cluster);
+    }
     if (!may_greet && !hello->is_blank && !hello->is_fresh &&
         lq_limiter_allows(&node->others, "existing", node->now_ms, EXISTING_LOG_MS)) {
         (void)snprintf(id, sizeof id, "%016" PRIx64, hello->cluster);
         lq_log(LQ_LOG_ERROR, "an existing cluster contacts this empty node",
                LQ_TEXT("its_cluster", id),
-               LQ_TEXT("advice", "if this node's disk was lost or emptied, give it a new id: "
-                                 "loquet member replace"));
+               LQ_TEXT("advice", lq_hello_is_probe(hello)
+                                     ? "it was restored: start this node with its cluster_id and "
+                                       "without bootstrap, and run loquet member add"
+                                     : "if this node's disk was lost or emptied, give it a new id: "
+                                       "loquet member replace"));
     }
     return may_greet;
 }
@@ -151,10 +159,14 @@ void lq_node_forbid_creation(struct lq_node *node, uint64_t witness)
     lq_links_set_members(node->links, &(struct lq_members){0});
     lq_log(LQ_LOG_ERROR,
            "will not create a cluster: it exists already, so this node's disk was lost or emptied",
-           LQ_NUMBER("reported_by", witness),
-           LQ_TEXT("advice", "give this node a new id: loquet member replace. Without a quorum, "
-                             "recover from a survivor: loquetd --recover. To start over, stop all "
-                             "nodes and empty all data directories"));
+           LQ_NUMBER("reported_by", witness == LQ_PROBE_NODE ? 0 : witness),
+           LQ_TEXT("advice",
+                   witness == LQ_PROBE_NODE
+                       ? "it was restored: empty this data directory, start this node with the new "
+                         "cluster_id and without bootstrap, and run loquet member add"
+                       : "give this node a new id: loquet member replace. Without a quorum, "
+                         "recover from a survivor: loquetd --recover. To start over, stop all "
+                         "nodes and empty all data directories"));
     node->creation = (struct lq_datadir_creation){.record = LQ_CREATION_WAS_FORBIDDEN};
     if (!lq_datadir_write_creation(&node->dir, &node->creation)) {
         (void)refuse(node->dir.text, node);

@@ -36,6 +36,7 @@ struct lq_node {
     uint64_t members_hash;               /* of the configured first members */
     struct lq_links *probes;             /* of former members (lq_quarantine.h) */
     uint64_t probes_ms;                  /* when their addresses are looked at again */
+    uint64_t probed_by, probed_until_ms; /* a restored cluster that probed this node a moment ago */
     struct lq_limiter others;            /* other clusters that were logged */
     uint64_t now_ms;                     /* of the present turn */
     struct lq_limiter skips;             /* elections without waiting that were logged */
@@ -83,6 +84,9 @@ void lq_node_creation_turn(struct lq_node *node);
 
 void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_security *security);
 void lq_node_probes_turn(struct lq_node *node);
+
+/* A restored cluster probed this node, which has state of another one. */
+void lq_node_note_probe(struct lq_node *node, uint64_t cluster);
 
 /* ---- lq_node_effects.c */
 

@@ -10,8 +10,8 @@
 #define REFRESH_MS   250
 #define OTHER_LOG_MS 10000
 
-/* Sender and receiver of a probe. No node accepts a link from itself, so a probe never becomes one. */
-#define NOBODY UINT32_MAX
+/* Probes come about once a second. */
+#define PROBED_MS 5000
 
 static void on_wake(void *context)
 {
@@ -29,8 +29,8 @@ static struct lq_hello hello(void *context, uint32_t to)
     (void)to;
     return (struct lq_hello){.level = LQ_LEVEL_MAX,
                              .cluster = node->cluster,
-                             .from = NOBODY,
-                             .to = NOBODY,
+                             .from = LQ_PROBE_NODE,
+                             .to = LQ_PROBE_NODE,
                              .boot = 1,
                              .since = 1};
 }
@@ -65,7 +65,7 @@ void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_secur
                                  .probed = on_probed};
     struct lq_links_options options;
     lq_links_defaults(&options);
-    options.node = NOBODY;
+    options.node = LQ_PROBE_NODE;
     options.security = security;
     node->probes = lq_links_new(loop, &options, &user);
 }
@@ -79,7 +79,21 @@ void lq_node_probes_turn(struct lq_node *node)
     node->probes_ms = node->now_ms + REFRESH_MS;
     lq_replica_to_probe(node->replica, &former);
     lq_links_set_members(node->probes, &former);
-    if (lq_replica_quarantine(node->replica).n_former > 0 && lq_links_has_tried_all(node->probes)) {
+    if (lq_replica_quarantine(node->replica).is_probing && lq_links_has_tried_all(node->probes)) {
         lq_replica_probed_all(node->replica);
+    }
+}
+
+void lq_node_note_probe(struct lq_node *node, uint64_t cluster)
+{
+    char id[LQ_CONFIG_ID];
+    node->probed_by = cluster;
+    node->probed_until_ms = node->now_ms + PROBED_MS;
+    if (lq_limiter_allows(&node->others, "probed", node->now_ms, OTHER_LOG_MS)) {
+        (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
+        lq_log(LQ_LOG_ERROR, "a restored cluster has taken the place of this one",
+               LQ_TEXT("its_cluster", id),
+               LQ_TEXT("advice",
+                       "stop one of the two: each may grant locks that the other has granted"));
     }
 }

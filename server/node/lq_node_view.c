@@ -90,10 +90,11 @@ static const char *describe_holding(struct lq_node *node, const struct lq_node_v
     if (view->creation.existing_cluster == 0) {
         return reason;
     }
-    (void)snprintf(node->not_ready, sizeof node->not_ready,
-                   "its data directory is empty, but cluster %016" PRIx64
-                   " contacts it: if its disk was lost or emptied, replace this node",
-                   view->creation.existing_cluster);
+    (void)snprintf(
+        node->not_ready, sizeof node->not_ready,
+        "its data directory is empty, but cluster %016" PRIx64
+        " contacts it: replace this node; after a restore, give it that cluster_id and add it",
+        view->creation.existing_cluster);
     return node->not_ready;
 }
 
@@ -144,6 +145,7 @@ void lq_node_look(struct lq_node *node, struct lq_node_view *view)
         .members_hash = node->members_hash,
         .has_bootstrap = node->has_bootstrap,
         .quarantine = lq_replica_quarantine(node->replica),
+        .probed_by = node->now_ms < node->probed_until_ms ? node->probed_by : 0,
         .is_stopping = node->is_handing_over,
         .members = members,
         .record = node->record,

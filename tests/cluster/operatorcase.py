@@ -51,5 +51,6 @@ class OperatorCase(ClusterCase):
 
     def assertUnavailable(self, node, key):
         """An acquire is refused because of the quarantine."""
-        owner = self.owner()
-        self.assertEqual(self.to(node).share(key, owner), lqwire.not_done("S", F_QUARANTINE, owner, key))
+        owner, c = self.owner(), self.to(node)
+        c.probe_level_3()
+        self.assertEqual(c.share(key, owner), lqwire.not_done("S", F_QUARANTINE, owner, key))

@@ -68,8 +68,10 @@ class Init(Case):
         wait_until("they have listened", lambda: all(node.status()["creation"]["listen_left_ms"] == 0 for node in self.first))
         self.assertStates(self.first, "awaits_init")
         self.assertEqual(self.to(self.first[0]).share(key, self.owner()).op, "F")
-        self.assertNotEqual(self.init(self.first, "--quarantine=1h")["cluster_id"], created)
+        self.assertNotEqual(self.init(self.first, "--quarantine=87264s")["cluster_id"], created)
         self.assertUnavailable(self.first[2], key)
+        self.loquet(self.first, "member", "demote", "3")
+        self.loquet(self.first, "member", "promote", "3")
         self.loquet(self.first, "cluster", "end-quarantine")
         self.assertGreater(self.grant(self.to(self.first[2].wait_ready()), key), token)
 

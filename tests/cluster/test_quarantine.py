@@ -28,6 +28,7 @@ class Alone(OperatorCase):
         self.assertUnavailable(new, later)
         wait_until("it takes requests", lambda: new.status()["serving"])
         c = self.to(new)
+        self.assertEqual(c.probe_level_3(), int(new.status()["instance_id"], 16))
         self.assertEqual(c.prolong(kept, first), lqwire.not_done("L", F_QUARANTINE, first, kept))
         self.assertReleased(c, kept, first)
         self.assertRegex(new.ask("GET", "/readyz")[1], r"in quarantine.* for another \d s")
@@ -41,6 +42,13 @@ class Alone(OperatorCase):
         self.assertIn("nothing for 600 s", self.restore(saved, 2, "--quarantine=10m")[1])
         new, _ = self.restore(saved, 3)
         new.options.append("--quarantine=10m")
+        self.assertGreater(self.wait_for_quarantine(new.start())["left_ms"], 500000)
+
+    def test_max_lease_was_raised_after_the_backup(self):
+        saved = self.save(self.cluster[1])
+        self.cluster.stop()
+        new, _ = self.restore(saved, 2)
+        new.options.append("--max-lease=600")
         self.assertGreater(self.wait_for_quarantine(new.start())["left_ms"], 500000)
 
     def test_a_restore_fills_a_mount_point_but_no_directory_in_use(self):
@@ -79,6 +87,27 @@ class Others(OperatorCase):
         self.assertIn("restored on one machine only", " ".join(self.loquet(nodes, "status", code=77)["notes"]))
         self.assertIn("another cluster answers", self.loquet(nodes[:1], "cluster", "end-quarantine", code=78)["message"])
 
+    def test_a_restore_on_each_new_machine_grants_nothing(self):
+        saved = self.save(*self.cluster.running())
+        self.cluster.stop()
+        nodes = [self.restore(saved, node_id)[0] for node_id in (4, 5)]
+        for node in nodes:
+            node.configure("--initial-cluster=" + ",".join("%d=%s" % (each.id, each.peer_text) for each in nodes)).start()
+        for node in nodes:
+            self.wait_for_other(node)
+
+    def test_empty_nodes_with_bootstrap_remember_the_restored_cluster(self):
+        old = list(self.cluster.nodes.values())
+        saved = self.save(*old)
+        self.cluster.stop()
+        new = self.restore(saved, 4)[0].start().wait_ready()
+        shutil.rmtree(old[0].data_dir)
+        old[0].start()
+        wait_until("it will create no cluster", lambda: old[0].status()["creation"]["state"] == "forbidden")
+        new.stop()
+        old[0].stop()
+        self.assertEqual(old[0].start().status()["creation"]["state"], "forbidden")
+
     def test_the_other_machines_rejoin_under_their_ids(self):
         first, *others = nodes = list(self.cluster.nodes.values())
         saved = self.save(*nodes)
@@ -105,6 +134,7 @@ class Others(OperatorCase):
         old[1].start()
         self.assertEqual(self.wait_for_other(new), {"address": old[1].peer_text, "cluster_id": saved["cluster_id"]})
         self.assertUnavailable(new, self.key())
+        self.assertIn("has taken the place of", " ".join(self.loquet([old[1]], "status", code=77)["problems"]))
         self.assertIn("loquet_other_instance 1", new.ask("GET", "/metrics")[1])
         self.end_quarantine(new, "--force")
         new.stop()
@@ -124,3 +154,4 @@ class Others(OperatorCase):
         drill, said = self.restore(self.save(*self.cluster.running()), 4, "--drill")
         self.assertIn("This is a drill", said)
         self.grant(self.to(drill.start().wait_ready()), self.key(), lease=1)
+        self.assertIn("restore drill", " ".join(self.loquet([drill], "status")["notes"]))

@@ -184,7 +184,7 @@ class AnswerParser:
 
     # op byte -> size of the binary header with it; a byte of the header may be 0A, so it is consumed by its size
     HEADER_BYTES = {0x41: 17, 0x54: 9, 0x42: 9, 0x52: 9, 0x4E: 9, 0x4B: 9, 0x50: 9, 0x45: 2, 0x49: 3, 0x46: 11,
-                    0x57: 24}  # fmt: skip
+                    0x57: 24, 0x44: 9}  # fmt: skip
 
     def __init__(self):
         self._buffer = bytearray()
@@ -229,6 +229,8 @@ class AnswerParser:
         if op == "W":
             return AnswerParser._decode_holder(header, tail)
         number = int.from_bytes(header[1:9], "big")
+        if op == "D":
+            return Answer("D", owner=number)
         if op == "P":
             if tail:
                 raise ProtocolViolation("a pong with %r after its nonce" % tail)
@@ -462,6 +464,13 @@ class Connection:
         if news.op == "I":
             self.match(lambda a: a == pong(PROBE))
         return news
+
+    def probe_level_3(self):
+        """Returns the instance id."""
+        self.send(ping_frame(PROBE + 1))
+        instance = self.match(lambda a: a.op == "D").owner
+        self.match(lambda a: a == pong(PROBE + 1))
+        return instance
 
     def ping(self, nonce=0x70696E67):
         self.send(ping_frame(nonce))

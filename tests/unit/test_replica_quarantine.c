@@ -56,6 +56,7 @@ static void form_as_restored(void)
         struct lq_table *table = lq_replica_table(replica_of(id));
         struct lq_instance instance = *lq_table_instance(table);
         instance.quarantine_ms = LENGTH_MS;
+        instance.is_restored = true;
         instance.former_members = bytes.bytes;
         instance.former_len = (uint16_t)bytes.len;
         lq_table_set_instance(table, &instance);
@@ -109,7 +110,7 @@ START_TEST(an_operator_ends_it)
     client = lq_nodes_connect(&nodes, 2);
     lq_rig_say(client, "S 9000 5000 1 7 key");
     lq_nodes_advance(&nodes, 100);
-    LQ_HEARS(client, "F S 6 7 key");
+    LQ_HEARS(client, "F S 4 7 key"); /* it has not probed for level 3 */
     ck_assert_int_eq(
         lq_replica_end_quarantine(replica_of(lq_nodes_leader(&nodes) % 3 + 1), LQ_QUARANTINE_END),
         LQ_CHANGE_NOT_LEADER);
@@ -136,11 +137,11 @@ START_TEST(only_releases_succeed_while_another_instance_answers)
     lq_nodes_advance(&nodes, 100);
     LQ_HEARS(client, "A 1 1 key");
     other_answers(1000);
-    LQ_HEARS(client, "F S 6 2 key");
+    LQ_HEARS(client, "F S 4 2 key");
     LQ_HEARS(plain, "B 3 key");
     lq_rig_say(client, "S 0 5000 1 4 free; W 0 key; L 0 1 key; X 5000 1 key; K 5 1 key; R 1 key");
     lq_nodes_advance(&nodes, 100);
-    LQ_HEARS(client, "F S 6 4 free; F W 6 0 key; F L 6 1 key; F X 6 1 key; F K 6 1 key; R 1 key");
+    LQ_HEARS(client, "F S 4 4 free; F W 6 0 key; F L 4 1 key; F X 4 1 key; F K 4 1 key; R 1 key");
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
 }
 END_TEST

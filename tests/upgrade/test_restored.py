@@ -31,4 +31,4 @@ class Restored:
         for words in (("acquire", "free"), ("acquire", "--wait=0.5", "free"), ("renew", "held", held)):
             self.assertEqual(V0_2_0.run(*words, nodes=[new]).returncode, UNAVAILABLE, words)
         self.assertNotEqual(RELEASES[0].run("acquire", "free", nodes=[new]).returncode, 0)
-        self.assertEqual(V0_2_0.run("release", "held", held, nodes=[new]).returncode, 0)
+        self.assertEqual(TODAY.run("release", "held", held, nodes=[new]).returncode, 0)
