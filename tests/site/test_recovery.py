@@ -59,3 +59,16 @@ class Recovery(Case):
         self.shell.type(f"{ACQUIRE} --wait 1 kept", status=69)
         self.shell.section("Quarantine")
         self.shell.type(f"{ACQUIRE} --wait 60 kept")
+
+    @covers(PAGE, "Drills")
+    @isolated
+    def test_drill(self):
+        self.machines, self.shell = Machines(), Shell(PAGE)
+        self.shell.type("export LOQUET_ADMIN=10.0.0.1,10.0.0.2,10.0.0.3")
+        self.shell.type(f"loquet transfer 1 && {ACQUIRE} --wait 60 kept && loquet snapshot save backup.snapshot")
+        restore, start, look = lqpages.commands_under(PAGE, "Drills")
+        self.shell.type(restore)
+        self.shell.type(start)
+        self.shell.until(look)
+        self.assertIn("kept", self.shell.type(look))
+        self.shell.type("loquet status")
