@@ -83,15 +83,16 @@ static uint64_t outage_since(const struct sim_checks *checks, uint64_t us)
 }
 
 /* A session may be closed after an outage of that length while this request is open. */
-static uint64_t patience_us(const struct sim_request *request)
+static uint64_t patience_us(const struct sim_checks *checks, const struct sim_request *request)
 {
-    uint64_t lease_us = request->lease_ms * SIM_MS;
+    uint64_t lease_us = request->lease_ms * SIM_MS,
+             most_us = OUTAGE_US - 2 * sim_far_us(checks->sim);
     if (request->op == LQ_OP_RELEASE) {
         return OUTAGE_US;
     }
-    /* A grant that was made long ago is renewed before it is told; when that comes too late, the
+    /* A grant that was made long ago is renewed before it is told, which takes a round trip; when that comes too late, the
      * session ends. So it does when half of a renewed lease is over. */
-    return lease_us * 9 / 20 < OUTAGE_US ? lease_us * 9 / 20 : OUTAGE_US;
+    return lease_us * 9 / 20 < most_us ? lease_us * 9 / 20 : most_us;
 }
 
 void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_us, bool is_reset,
@@ -103,7 +104,7 @@ void sim_checks_closed(struct sim_checks *checks, uint32_t node, uint64_t since_
     }
     for (size_t i = 0; i < n_open; i++) {
         const struct sim_request *request = sim_requests_at(checks, open[i]);
-        uint64_t us = patience_us(request);
+        uint64_t us = patience_us(checks, request);
         patience = us < patience ? us : patience;
         oldest_us = request->sent_us < oldest_us ? request->sent_us : oldest_us;
         /* A late answer cannot be confirmed under a new leader with a lower max_lease. */
