@@ -18,6 +18,7 @@ ROUTES += [("GET", f"/v1/{route}?key={key}", "see", key) for route in ("lock", "
 ROUTES += [("POST", f"/v1/lock/release?key={key}", "admin", key) for key in KEYS]
 ROUTES += [("POST", f"/v1/members/9/{verb}", "admin", "*") for verb in ("promote", "demote", "replace", "remove")]
 ROUTES += [("POST", path, "admin", "*") for path in ("/v1/members", "/v1/leader/transfer", "/v1/cluster/raise")]
+ROUTES += [("POST", "/v1/cluster/" + action, "admin", "*") for action in ("init", "end-quarantine")]
 ROUTES += [("DELETE", "/v1/members/9", "admin", "*"), ("HEAD", "/v1/snapshot", "admin", "*")]
 
 
@@ -38,7 +39,9 @@ class Frames(SecureCase):
                 for frame, number, right, good in (
                     (lqwire.look_frame(key), 0, "see", "W"), (lqwire.acquire_frame(key, 7), 7, "lock", "T"),
                     (lqwire.share_frame(key, 8), 8, "lock", "T"), (lqwire.renew_frame(key, token), token, "lock", "K"),
-                    (lqwire.prolong_frame(key, token), token, "lock", "K"), (lqwire.release_frame(key, token), token, "lock", "R"),
+                    (lqwire.prolong_frame(key, token), token, "lock", "K"),
+                    (b"X" + lqwire.prolong_frame(key, token, 600000)[1:], token, "lock", "K"),
+                    (lqwire.release_frame(key, token), token, "lock", "R"),
                 ):
                     c.send(lqwire.cancel_frame(key, 1) + lqwire.name_frame(b"ops") + frame)
                     answer = c.match(lambda a: a.op != "I")
