@@ -34,10 +34,6 @@ static void check_leader(struct sim_observed *node, const struct lq_replica_stat
         checks->disturbed_us = sim_now(checks->sim);
         checks->is_disturbed = true;
     }
-    if (status->is_full) { /* it notices long after the disk is full, when it needs a segment */
-        checks->disturbed_us = sim_now(checks->sim);
-        checks->is_disturbed = true;
-    }
 }
 
 /* While one node leads, its table time goes as true time does. */
@@ -105,6 +101,10 @@ void sim_nodes_turn(struct sim_observed *node)
 {
     struct lq_replica_status status = lq_replica_status(node->replica);
     check_indexes(node, &status);
+    if (status.is_full) { /* it notices long after the disk is full, when it needs a segment */
+        node->checks->disturbed_us = sim_now(node->checks->sim);
+        node->checks->is_disturbed = true;
+    }
     if (status.role == LQ_REPLICA_LEADER) {
         check_leader(node, &status);
         check_clock(node, &status);
