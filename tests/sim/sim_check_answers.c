@@ -59,6 +59,9 @@ static bool is_fresh_by_table(const struct sim_checks *checks, const struct sim_
     const struct sim_model_holder *holder =
         sim_model_find(&checks->model.locks[grant->key], grant->token);
     uint64_t now_ms = leader_table_ms(checks);
+    if (now_ms == UINT64_MAX && sim_now(checks->sim) <= checks->led_us + 5 * SIM_MS) {
+        now_ms = checks->led_table_ms; /* the leader died while the answer was on its way */
+    }
     return holder != NULL && now_ms != UINT64_MAX &&
            now_ms + grant->lease_ms + 1 <=
                holder->end_ms + fresh_us(checks, grant->lease_ms) / SIM_MS;
@@ -69,7 +72,8 @@ static bool is_fresh(const struct sim_checks *checks, const struct sim_request *
                      const struct sim_grant *grant)
 {
     return request->is_slow_reader ||
-           sim_now(checks->sim) <= grant->upper_us + fresh_us(checks, request->lease_ms) ||
+           sim_now(checks->sim) <= grant->upper_us + fresh_us(checks, request->lease_ms) +
+                                       sim_lag_us(checks->sim, request->node) ||
            is_fresh_by_table(checks, grant);
 }
 

@@ -34,6 +34,13 @@ static void check_leader(struct sim_observed *node, const struct lq_replica_stat
         checks->disturbed_us = sim_now(checks->sim);
         checks->is_disturbed = true;
     }
+    if (status->term == checks->term) {
+        checks->led_us = sim_now(checks->sim);
+        checks->led_table_ms = status->table_ms;
+        if (status->is_full) { /* like a new leader, it begins to end leases when it can write */
+            checks->term_table_ms = status->table_ms;
+        }
+    }
 }
 
 /* While one node leads, its table time goes as true time does. */

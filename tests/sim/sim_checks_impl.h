@@ -141,9 +141,10 @@ struct sim_checks {
     struct sim_crowd queues[SIM_KEYS], holders[SIM_KEYS]; /* sim_check_holders.c */
 
     /* ---- sim_check_leases.c */
-    uint64_t lower_us;     /* entries applied from now on were stamped after this moment */
-    uint64_t disturbed_us; /* the latest disturbance of any node */
-    bool is_disturbed;     /* there was one */
+    uint64_t lower_us;             /* entries applied from now on were stamped after this moment */
+    uint64_t disturbed_us;         /* the latest disturbance of any node */
+    uint64_t led_us, led_table_ms; /* the latest turn of the newest leader, and its table time */
+    bool is_disturbed;             /* there was one */
 
     /* ---- sim_check_nodes.c */
     struct sim_index leaders; /* by term */

@@ -61,6 +61,8 @@ struct sim_node {
     uint64_t clock_offset_us;
     uint64_t start_event; /* a start that is scheduled, or 0 */
     uint64_t turn_event, turn_us;
+    uint64_t lag_us,
+        lagged_us;        /* how old the clock reading of its last interrupted turn was; when */
     uint64_t now_ms;      /* its clock in the latest turn */
     uint64_t loop_us;     /* from an input to the turn that acts on it */
     unsigned crash_in;    /* so many effects until it dies; 0: not planned */

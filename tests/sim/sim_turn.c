@@ -325,7 +325,12 @@ static uint64_t began_ms(const struct sim_node *node, uint64_t now_ms)
 
 void sim_node_turn(struct sim_node *node, uint64_t now_ms)
 {
-    lq_replica_wake(node->replica, began_ms(node, now_ms));
+    uint64_t first_ms = began_ms(node, now_ms);
+    if (now_ms - first_ms > 100) {
+        node->lag_us = (now_ms - first_ms) * SIM_MS;
+        node->lagged_us = node->sim->now_us;
+    }
+    lq_replica_wake(node->replica, first_ms);
     node->now_ms = now_ms;
     act_on_all(node);
     sim_conn_read_all(node);

@@ -50,6 +50,13 @@ bool sim_has_failed(const struct sim *sim)
     return sim->fault[0] != 0;
 }
 
+uint64_t sim_lag_us(const struct sim *sim, uint32_t node)
+{
+    (void)sim;
+    (void)node;
+    return 0;
+}
+
 uint64_t sim_far_us(const struct sim *sim)
 {
     (void)sim;
