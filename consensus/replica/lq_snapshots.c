@@ -107,6 +107,11 @@ bool lq_snapshots_are_overdue(const struct lq_replica *replica)
 static bool may_begin(const struct lq_replica *replica)
 {
     const struct lq_snapshots *snapshots = &replica->snapshots;
+    /* After a start from an older snapshot, because the newest was damaged, the journal's mark is ahead
+     * of the table for a while. A mark never goes back. */
+    if (replica->applied < replica->store.journal.state.tail.mark.index) {
+        return false;
+    }
     return snapshots->taking.snapshot == NULL && !snapshots->taking.is_finishing &&
            !snapshots->is_marking && replica->now_ms >= snapshots->taking.retry_ms &&
            !snapshots->receiving.is_finishing && !snapshots->receiving.is_loading &&
