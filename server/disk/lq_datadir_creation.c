@@ -52,15 +52,10 @@ bool lq_datadir_read_creation(struct lq_datadir *dir, struct lq_datadir_creation
 {
     char text[TEXT_MAX] = "";
     size_t len = 0;
-    int fd = -1;
-    int error = lq_file_open(dir->fd, LQ_DATADIR_CREATION, O_RDONLY, &fd);
+    int error = lq_datadir_read_text(dir, LQ_DATADIR_CREATION, text, sizeof text, &len);
     if (error == ENOENT) {
         *ret_creation = (struct lq_datadir_creation){.record = LQ_CREATION_UNRECORDED};
         return true;
-    }
-    if (error == 0) {
-        error = lq_file_read(fd, (uint8_t *)text, sizeof text - 1, 0, &len);
-        lq_file_close(&fd);
     }
     if (error != 0) {
         return lq_datadir_fail_file(dir, LQ_DATADIR_CREATION, "read", error);

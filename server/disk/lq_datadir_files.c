@@ -261,3 +261,15 @@ bool lq_datadir_write(struct lq_datadir *dir, const char *name, const char *text
     }
     return error == 0 || lq_datadir_fail_file(dir, name, "write", error);
 }
+
+int lq_datadir_read_text(const struct lq_datadir *dir, const char *name, char *ret_text, size_t cap,
+                         size_t *ret_len)
+{
+    int fd = -1;
+    int error = lq_file_open(dir->fd, name, O_RDONLY, &fd);
+    if (error == 0) {
+        error = lq_file_read(fd, (uint8_t *)ret_text, cap - 1, 0, ret_len);
+        lq_file_close(&fd);
+    }
+    return error;
+}

@@ -69,14 +69,9 @@ bool lq_datadir_read_identity(struct lq_datadir *dir)
 {
     char text[IDENTITY_TEXT] = "";
     size_t len = 0;
-    int fd = -1;
-    int error = lq_file_open(dir->fd, LQ_DATADIR_IDENTITY, O_RDONLY, &fd);
+    int error = lq_datadir_read_text(dir, LQ_DATADIR_IDENTITY, text, sizeof text, &len);
     if (error == ENOENT) {
         return true;
-    }
-    if (error == 0) {
-        error = lq_file_read(fd, (uint8_t *)text, sizeof text - 1, 0, &len);
-        lq_file_close(&fd);
     }
     if (error != 0) {
         return lq_datadir_fail_file(dir, LQ_DATADIR_IDENTITY, "read", error);

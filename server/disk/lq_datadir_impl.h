@@ -26,6 +26,10 @@ __attribute__((format(printf, 2, 3))) bool lq_datadir_fail(struct lq_datadir *di
 /* The same for a system call: what could not be done with which file, the error, what to do. */
 bool lq_datadir_fail_file(struct lq_datadir *dir, const char *name, const char *what, int error);
 
+/* Reads at most `cap` - 1 bytes of a file into a zeroed buffer. Returns 0 or an errno. */
+int lq_datadir_read_text(const struct lq_datadir *dir, const char *name, char *ret_text, size_t cap,
+                         size_t *ret_len);
+
 /* ---- lq_datadir_files.c: what there is. */
 
 enum lq_datadir_kind {

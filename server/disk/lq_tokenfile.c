@@ -12,15 +12,10 @@ static bool read_tokens(struct lq_datadir *dir, struct lq_tokens *ret_tokens)
 {
     char text[LQ_TOKENS_TEXT] = "";
     size_t len = 0;
-    int fd = -1;
-    int error = lq_file_open(dir->fd, LQ_DATADIR_TOKENS, O_RDONLY, &fd);
+    int error = lq_datadir_read_text(dir, LQ_DATADIR_TOKENS, text, sizeof text, &len);
     *ret_tokens = (struct lq_tokens){0};
     if (error == ENOENT) {
         return true;
-    }
-    if (error == 0) {
-        error = lq_file_read(fd, (uint8_t *)text, sizeof text - 1, 0, &len);
-        lq_file_close(&fd);
     }
     if (error != 0) {
         return lq_datadir_fail_file(dir, LQ_DATADIR_TOKENS, "read", error);
