@@ -23,6 +23,11 @@ static inline uint64_t lq_earlier(uint64_t a_ms, uint64_t b_ms)
     return a_ms < b_ms ? a_ms : b_ms;
 }
 
+static inline uint64_t lq_later(uint64_t a_ms, uint64_t b_ms)
+{
+    return a_ms > b_ms ? a_ms : b_ms;
+}
+
 struct lq_heap_entry;
 
 struct lq_heap {

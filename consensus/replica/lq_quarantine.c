@@ -11,19 +11,14 @@
 /* An order that did not take effect is repeated after this long. */
 #define REPEAT_MS 100
 
-static uint64_t longer(uint64_t a_ms, uint64_t b_ms)
-{
-    return a_ms > b_ms ? a_ms : b_ms;
-}
-
 /* max_lease may have been raised after the backup, or not be in it. The node's own option is then the
  * best evidence of it. */
 static uint64_t length_ms(const struct lq_replica *replica)
 {
     const struct lq_instance *instance = lq_table_instance(replica->table);
     uint64_t lease_ms = instance->is_restored ? replica->options.caps.lease_ms : 0;
-    return longer(instance->quarantine_ms,
-                  longer(replica->options.quarantine_ms, lq_quarantine_for_ms(lease_ms)));
+    return lq_later(instance->quarantine_ms,
+                    lq_later(replica->options.quarantine_ms, lq_quarantine_for_ms(lease_ms)));
 }
 
 /* Below level 3 a new cluster's quarantine counts from table time 0. */
@@ -198,7 +193,7 @@ static uint64_t expiry_ms(const struct lq_replica *replica)
         return replica->now_ms + REPEAT_MS;
     }
     due_ms = replica->now_ms + left_ms(replica);
-    return due_ms > replica->quarantine.repeat_ms ? due_ms : replica->quarantine.repeat_ms;
+    return lq_later(due_ms, replica->quarantine.repeat_ms);
 }
 
 static void note_change(struct lq_replica *replica)

@@ -167,23 +167,18 @@ static bool lift_tokens(struct lq_table *table, const struct lq_rebirth_options 
 
 /* ---- Quarantine. */
 
-static uint64_t longer(uint64_t a_ms, uint64_t b_ms)
-{
-    return a_ms > b_ms ? a_ms : b_ms;
-}
-
 /* Level 1 has no max_lease: its leases last up to 255 s, whatever the option said. */
 static void find_longest_lease(struct lq_rebirth *rebirth, const struct old_life *old,
                                const struct lq_rebirth_options *options)
 {
-    uint64_t max_ms = longer(lq_table_instance(old->table)->max_lease_ms, old->max_lease_ms);
-    max_ms = lq_earlier(longer(max_ms, options->max_lease_ms), LQ_LEASE_MAX_MS);
+    uint64_t max_ms = lq_later(lq_table_instance(old->table)->max_lease_ms, old->max_lease_ms);
+    max_ms = lq_earlier(lq_later(max_ms, options->max_lease_ms), LQ_LEASE_MAX_MS);
     rebirth->is_lease_assumed = max_ms == 0;
     max_ms = max_ms == 0 ? LQ_LEASE_DEFAULT_MS : max_ms;
     if (rebirth->old_level == 1) {
-        max_ms = longer(max_ms, LQ_SECONDS_MAX * 1000);
+        max_ms = lq_later(max_ms, LQ_SECONDS_MAX * 1000);
     }
-    rebirth->lease_ms = longer(max_ms, lq_table_longest_lease_ms(old->table));
+    rebirth->lease_ms = lq_later(max_ms, lq_table_longest_lease_ms(old->table));
 }
 
 /* Node ids of different clusters may collide, so the list gets its own. */
@@ -206,9 +201,9 @@ static void quarantine(struct lq_rebirth *rebirth, const struct old_life *old,
     struct lq_members earlier;
     struct lq_buffer former;
     find_longest_lease(rebirth, old, options);
-    rebirth->quarantine_ms =
-        longer(lq_quarantine_for_ms(rebirth->lease_ms),
-               longer(options->quarantine_ms, before->is_quarantined ? before->quarantine_ms : 0));
+    rebirth->quarantine_ms = lq_later(
+        lq_quarantine_for_ms(rebirth->lease_ms),
+        lq_later(options->quarantine_ms, before->is_quarantined ? before->quarantine_ms : 0));
     if (!options->is_drill) {
         add_former(&rebirth->former, &old->members, options->address);
         if (before->former_len > 0 &&
