@@ -6,7 +6,7 @@
 add_subdirectory(core)
 
 add_library(lq_client_driver OBJECT
-    lq_cluster.c lq_driver.c lq_endpoints.c lq_explain.c lq_fork.c lq_hold.c lq_holder.c lq_orders.c lq_printable.c
+    lq_cluster.c lq_driver.c lq_endpoints.c lq_error_text.c lq_fork.c lq_lock_state.c lq_holder.c lq_api_args.c lq_printable.c
     lq_socket.c lq_time.c)
 # include/ is for everybody; the rest is for the command line and the tests, and is not installed.
 target_include_directories(lq_client_driver PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
@@ -14,22 +14,22 @@ target_link_libraries(lq_client_driver PUBLIC lq_client_core PRIVATE lq_client_o
 add_library(lq_client_openssl INTERFACE)
 if(LOQUET_OPENSSL_FOUND)
     target_sources(lq_client_driver PRIVATE
-        tls/lq_tls.c tls/lq_tls_context.c tls/lq_tls_guard.c tls/lq_tls_session.c tls/lq_tls_words.c)
+        tls/lq_client_tls.c tls/lq_client_tls_context.c tls/lq_client_tls_fork.c tls/lq_client_tls_session.c tls/lq_client_tls_errors.c)
     target_link_libraries(lq_client_openssl INTERFACE OpenSSL::SSL)
 else()
-    target_sources(lq_client_driver PRIVATE tls/lq_tls_none.c)
+    target_sources(lq_client_driver PRIVATE tls/lq_client_tls_none.c)
 endif()
 
 if(LOQUET_TESTS) # so that compilers and linters see it
-    add_library(lq_client_no_tls OBJECT tls/lq_tls_none.c)
+    add_library(lq_client_no_tls OBJECT tls/lq_client_tls_none.c)
     target_link_libraries(lq_client_no_tls PRIVATE lq_client_driver)
 endif()
 
-add_library(lq_client_block OBJECT loquet.c lq_client.c lq_lookup.c lq_open_with.c lq_ticket.c lq_worker.c)
+add_library(lq_client_block OBJECT loquet.c lq_client.c lq_dns_refresh.c lq_open_with.c lq_ticket.c lq_worker.c)
 target_link_libraries(lq_client_block PUBLIC lq_client_driver)
 
 if(UV_FOUND)
-    add_library(lq_client_uv OBJECT uv/lq_uv.c uv/lq_uv_lookup.c uv/lq_uv_open_with.c uv/lq_uv_ticket.c uv/lq_uv_waits.c)
+    add_library(lq_client_uv OBJECT uv/lq_uv.c uv/lq_uv_lookup.c uv/lq_uv_open_with.c uv/lq_uv_ticket.c uv/lq_uv_requests.c)
     target_include_directories(lq_client_uv PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/uv)
     target_link_libraries(lq_client_uv PUBLIC lq_client_driver PkgConfig::UV)
 endif()

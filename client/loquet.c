@@ -2,11 +2,11 @@
  * share a client is in lq_client.h. */
 #include "loquet.h"
 
+#include "lq_api_args.h"
 #include "lq_check.h"
+#include "lq_dns_refresh.h"
 #include "lq_holder.h"
-#include "lq_lookup.h"
 #include "lq_mem.h"
-#include "lq_orders.h"
 #include "lq_ticket.h"
 #include "lq_time.h"
 
@@ -120,8 +120,8 @@ static bool set_up(struct loquet_client *client, const struct loquet_options *op
     return code == 0;
 }
 
-struct loquet_client *lq_client_open(const struct loquet_options *options, struct lq_tls *tls,
-                                     struct loquet_why *ret_why)
+struct loquet_client *lq_client_open(const struct loquet_options *options,
+                                     struct lq_client_tls *tls, struct loquet_why *ret_why)
 {
     struct loquet_client *client = make();
     struct loquet_why unused;
@@ -215,7 +215,7 @@ void loquet_close(struct loquet_client *client)
     (void)pthread_join(client->worker, NULL); /* waits for its callback, if one runs */
     lq_client_lock(client);
     wait_for_callers(client); /* one may have freed its ticket while the callback ran */
-    lq_lookup_forget(client);
+    lq_dns_refresh_forget(client);
     detach_tickets(client);
     lq_driver_done(&client->driver);
     LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
@@ -227,7 +227,7 @@ void loquet_close(struct loquet_client *client)
 /* A second gate, in the caller's own thread: the thread may have been woken late, or the client may
  * be closing. Releases a grant that comes too late, without waiting for the answer. */
 static bool is_late(struct loquet_client *client, const struct lq_order *acquire,
-                    uint64_t deadline_ms, struct lq_ask_outcome *outcome,
+                    uint64_t deadline_ms, struct lq_operation_outcome *outcome,
                     struct loquet_why *ret_why)
 {
     uint64_t now_ms = lq_time_now_ms();
@@ -244,12 +244,12 @@ static bool is_late(struct loquet_client *client, const struct lq_order *acquire
 }
 
 static struct loquet_ticket *make_ticket(struct loquet_client *client, const struct lq_order *order,
-                                         const struct lq_ask_outcome *outcome)
+                                         const struct lq_operation_outcome *outcome)
 {
     struct loquet_ticket *ticket =
         lq_ticket_new(client, order->key, order->key_len, outcome->token);
 
-    lq_hold_granted(&ticket->hold, order->lease_ms, outcome);
+    lq_lock_state_granted(&ticket->hold, order->lease_ms, outcome);
     return ticket;
 }
 
@@ -259,7 +259,7 @@ static enum loquet_result acquire(struct loquet_client *client, struct lq_order 
 {
     uint32_t limit_ms = order->wait_ms == 0 ? LQ_TRANSPORT_MS : order->wait_ms;
     uint64_t deadline_ms = lq_time_now_ms() + limit_ms;
-    struct lq_ask_outcome outcome;
+    struct lq_operation_outcome outcome;
     enum loquet_result result;
 
     lq_client_lock(client);
@@ -283,7 +283,7 @@ enum loquet_result loquet_acquire(struct loquet_client *client,
                                   struct loquet_ticket **ret_ticket, struct loquet_why *ret_why)
 {
     struct lq_order order;
-    const char *fault = lq_orders_read_request(request, lq_time_now_ms(), &order);
+    const char *fault = lq_api_args_read_request(request, lq_time_now_ms(), &order);
     const struct lq_tie tie = {.cancel = request->cancel, .is_old = true};
     struct loquet_why unused;
 
@@ -291,7 +291,7 @@ enum loquet_result loquet_acquire(struct loquet_client *client,
         return lq_fork_refuse(ret_why);
     }
     if (fault != NULL) {
-        return lq_orders_refuse(fault, ret_why);
+        return lq_api_args_refuse(fault, ret_why);
     }
     return acquire(client, &order, &tie, ret_ticket, ret_why == NULL ? &unused : ret_why);
 }
@@ -302,7 +302,7 @@ enum loquet_result loquet_lock(struct loquet_client *client,
 {
     struct loquet_lock_request known;
     struct lq_order order;
-    const char *fault = lq_orders_read_lock(request, lq_time_now_ms(), &known, &order);
+    const char *fault = lq_api_args_read_lock(request, lq_time_now_ms(), &known, &order);
     struct lq_holder holder = {.is_known = false};
     struct loquet_why unused, *why = ret_why == NULL ? &unused : ret_why;
     enum loquet_result result;
@@ -311,7 +311,7 @@ enum loquet_result loquet_lock(struct loquet_client *client,
         return lq_fork_refuse(ret_why);
     }
     if (fault != NULL) {
-        return lq_orders_refuse(fault, ret_why);
+        return lq_api_args_refuse(fault, ret_why);
     }
     order.holder = known.holder == NULL ? NULL : &holder;
     result = acquire(client, &order, &(struct lq_tie){.cancel = known.cancel}, ret_ticket, why);
@@ -326,16 +326,16 @@ enum loquet_result loquet_who(struct loquet_client *client, const char *key, siz
                               struct loquet_why *ret_why)
 {
     struct lq_holder holder;
-    struct lq_order order = lq_orders_who(key, key_len, index, &holder, lq_time_now_ms());
-    const char *fault = lq_orders_check_holder(ret_holder);
-    struct lq_ask_outcome outcome;
+    struct lq_order order = lq_api_args_who(key, key_len, index, &holder, lq_time_now_ms());
+    const char *fault = lq_api_args_check_holder(ret_holder);
+    struct lq_operation_outcome outcome;
     enum loquet_result result;
 
     if (lq_client_is_foreign(client)) {
         return lq_fork_refuse(ret_why);
     }
     if (fault != NULL) {
-        return lq_orders_refuse(fault, ret_why);
+        return lq_api_args_refuse(fault, ret_why);
     }
     lq_client_lock(client);
     result = lq_client_run(client, &order, NULL, &outcome, ret_why);
@@ -352,7 +352,7 @@ enum loquet_result loquet_ping(struct loquet_client *client, uint64_t *ret_round
     struct lq_order order = {.goal = LQ_GOAL_PING,
                              .deadline_ms = lq_time_now_ms() + LQ_TRANSPORT_MS};
     struct loquet_why unused, *why = ret_why == NULL ? &unused : ret_why;
-    struct lq_ask_outcome outcome = {.result = LOQUET_ALIVE};
+    struct lq_operation_outcome outcome = {.result = LOQUET_ALIVE};
     uint64_t began_us = 0;
 
     if (lq_client_is_foreign(client)) {

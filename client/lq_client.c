@@ -1,10 +1,10 @@
 /* How threads share a client; see lq_client.h. */
 #include "lq_client.h"
 
+#include "lq_api_args.h"
 #include "lq_check.h"
-#include "lq_lookup.h"
+#include "lq_dns_refresh.h"
 #include "lq_mem.h"
-#include "lq_orders.h"
 #include "lq_ticket.h"
 #include "lq_time.h"
 
@@ -19,12 +19,12 @@
 /* A thread in a call. */
 struct lq_caller {
     struct lq_list in_client, in_cancel;
-    struct lq_ask *request;
-    struct lq_hold *hold; /* NULL: none */
+    struct lq_operation *request;
+    struct lq_lock_state *hold; /* NULL: none */
     enum lq_goal goal;
     uint32_t lease_ms;
     uint64_t began_ms;
-    struct lq_ask_outcome outcome;
+    struct lq_operation_outcome outcome;
     bool over, sleeping, polling;
     pthread_cond_t outcome_came;
 };
@@ -120,9 +120,9 @@ static void begin_on_hold(struct loquet_client *client, const struct lq_caller *
     struct lq_core *core = client->driver.cluster.core;
 
     if (caller->goal == LQ_GOAL_RELEASE) {
-        lq_hold_begin_release(caller->hold, core);
+        lq_lock_state_begin_release(caller->hold, core);
     } else {
-        lq_hold_begin_renewal(caller->hold, core, caller->lease_ms, caller->began_ms);
+        lq_lock_state_begin_renewal(caller->hold, core, caller->lease_ms, caller->began_ms);
     }
 }
 
@@ -131,14 +131,14 @@ static void end_on_hold(struct loquet_client *client, struct lq_caller *caller)
     struct lq_core *core = client->driver.cluster.core;
 
     if (caller->goal == LQ_GOAL_RELEASE) {
-        lq_hold_end_release(caller->hold, caller->outcome.result);
+        lq_lock_state_end_release(caller->hold, caller->outcome.result);
     } else {
-        lq_hold_end_renewal(caller->hold, core, caller->lease_ms, caller->began_ms,
-                            &caller->outcome);
+        lq_lock_state_end_renewal(caller->hold, core, caller->lease_ms, caller->began_ms,
+                                  &caller->outcome);
     }
 }
 
-static void deliver(struct loquet_client *client, const struct lq_ask_outcome *outcome)
+static void deliver(struct loquet_client *client, const struct lq_operation_outcome *outcome)
 {
     struct lq_caller *caller = outcome->user;
 
@@ -163,7 +163,7 @@ void lq_client_turn(struct loquet_client *client)
 {
     struct lq_driver *driver = &client->driver;
     struct lq_core *core = driver->cluster.core;
-    struct lq_ask_outcome outcome;
+    struct lq_operation_outcome outcome;
     struct lq_lease *lease;
     enum loquet_loss loss;
     int rounds = 0;
@@ -178,7 +178,7 @@ void lq_client_turn(struct loquet_client *client)
         }
     } while (lq_driver_due_ms(driver) == 0 && ++rounds < ROUNDS_PER_TURN);
     if (lq_core_wants_lookup(core)) {
-        lq_lookup_start(client);
+        lq_dns_refresh_start(client);
     }
     if (!lq_list_is_empty(&client->lost)) {
         lq_client_nudge(client);
@@ -258,7 +258,7 @@ static void tie_caller(struct loquet_client *client, struct lq_caller *caller,
 }
 
 enum loquet_result lq_client_run(struct loquet_client *client, struct lq_order *order,
-                                 const struct lq_tie *tie, struct lq_ask_outcome *ret_outcome,
+                                 const struct lq_tie *tie, struct lq_operation_outcome *ret_outcome,
                                  struct loquet_why *ret_why)
 {
     struct lq_caller caller = {.outcome_came = PTHREAD_COND_INITIALIZER,
@@ -281,7 +281,7 @@ enum loquet_result lq_client_run(struct loquet_client *client, struct lq_order *
     lq_client_leave(client);
     *ret_outcome = caller.outcome;
     lq_cluster_explain(&client->driver.cluster, ret_outcome, ret_why);
-    return tie != NULL && tie->is_old ? ret_outcome->result : lq_orders_result(ret_outcome);
+    return tie != NULL && tie->is_old ? ret_outcome->result : lq_api_args_result(ret_outcome);
 }
 
 /* ---- Giving up. */

@@ -15,7 +15,7 @@
  * The worker is the client's own thread (lq_worker.c). It rests while nobody waits, or while a
  * caller polls. It polls for callers that sleep, and for automatic renewals and releases of late
  * grants. It runs callbacks, without the mutex; meanwhile a caller polls in its place. Names are
- * looked up again in another thread (lq_lookup.h), since that may take long.
+ * looked up again in another thread (lq_dns_refresh.h), since that may take long.
  *
  * All share one alarm. It is set to the earliest time at which something is due, and not moved to a
  * later time before it rings. So requests that are answered in time cost no system call for the
@@ -29,7 +29,7 @@
 
 #include <pthread.h>
 
-struct lq_lookup;
+struct lq_dns_refresh;
 
 struct loquet_client {
     unsigned process;      /* the process that opened it (lq_fork.h); never changes */
@@ -52,7 +52,7 @@ struct loquet_client {
     struct lq_list lost;            /* tickets whose callback it has to run */
     struct loquet_ticket *informed; /* whose callback runs now */
 
-    struct lq_lookup *lookup; /* of names, under way; NULL: none */
+    struct lq_dns_refresh *lookup; /* of names, under way; NULL: none */
 
     bool closing;
     uint64_t close_by_ms;   /* when closing must end; LQ_NEVER while not closing */
@@ -71,14 +71,15 @@ struct loquet_cancel {
 /* What a call belongs to besides its client. NULL: nothing. */
 struct lq_tie {
     struct loquet_cancel *cancel;
-    struct lq_hold *hold; /* being released or renewed; gets the outcome as soon as it comes */
-    bool is_old;          /* a call of 0.1.0, which knows no LOQUET_DENIED */
+    struct lq_lock_state
+        *hold;   /* being released or renewed; gets the outcome as soon as it comes */
+    bool is_old; /* a call of 0.1.0, which knows no LOQUET_DENIED */
 };
 
 /* See loquet_open_with; the options are of this library's size. Takes `tls` (or NULL), also when it
  * fails. */
-struct loquet_client *lq_client_open(const struct loquet_options *options, struct lq_tls *tls,
-                                     struct loquet_why *ret_why);
+struct loquet_client *lq_client_open(const struct loquet_options *options,
+                                     struct lq_client_tls *tls, struct loquet_why *ret_why);
 
 /* Whether it was opened before this process was forked. Then nothing else of it may be touched, not
  * even its mutex: all calls refuse. */
@@ -100,9 +101,9 @@ void lq_client_turn(struct loquet_client *client);
 void lq_client_poll(struct loquet_client *client);
 
 /* Submits a request and waits for its outcome, mostly without holding the mutex. Returns the
- * outcome's result (lq_orders_result), or INVALID without outcome; fills `ret_why` (or NULL). */
+ * outcome's result (lq_api_args_result), or INVALID without outcome; fills `ret_why` (or NULL). */
 enum loquet_result lq_client_run(struct loquet_client *client, struct lq_order *order,
-                                 const struct lq_tie *tie, struct lq_ask_outcome *ret_outcome,
+                                 const struct lq_tie *tie, struct lq_operation_outcome *ret_outcome,
                                  struct loquet_why *ret_why);
 
 /* Between these two calls a loquet_close in another thread does not free the client. */

@@ -1,8 +1,8 @@
 #include "lq_cluster.h"
 
+#include "lq_api_args.h"
 #include "lq_check.h"
-#include "lq_explain.h"
-#include "lq_orders.h"
+#include "lq_error_text.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -26,7 +26,7 @@ void lq_cluster_init(struct lq_cluster *cluster)
 void lq_cluster_done(struct lq_cluster *cluster)
 {
     lq_core_free(cluster->core);
-    lq_tls_close(cluster->tls);
+    lq_client_tls_close(cluster->tls);
     cluster->core = NULL;
     cluster->tls = NULL;
 }
@@ -47,7 +47,7 @@ void lq_cluster_set(struct lq_cluster *cluster, const struct lq_endpoints *endpo
     }
 }
 
-void lq_cluster_set_tls(struct lq_cluster *cluster, struct lq_tls *tls)
+void lq_cluster_set_tls(struct lq_cluster *cluster, struct lq_client_tls *tls)
 {
     LQ_CHECK(cluster->tls == NULL);
     cluster->tls = tls;
@@ -70,16 +70,16 @@ void lq_cluster_set_name(struct lq_cluster *cluster, const char *name)
     lq_core_set_name(cluster->core, text);
 }
 
-struct lq_ask *lq_cluster_submit(struct lq_cluster *cluster, struct lq_order *order,
-                                 uint64_t now_ms, struct loquet_why *ret_why)
+struct lq_operation *lq_cluster_submit(struct lq_cluster *cluster, struct lq_order *order,
+                                       uint64_t now_ms, struct loquet_why *ret_why)
 {
-    const char *fault = lq_orders_find_fault(order);
+    const char *fault = lq_api_args_find_fault(order);
 
     if (fault == NULL && cluster->core == NULL) {
         fault = "no endpoints were set";
     }
     if (fault != NULL) {
-        (void)lq_orders_refuse(fault, ret_why);
+        (void)lq_api_args_refuse(fault, ret_why);
         return NULL;
     }
     return lq_core_submit(cluster->core, order, now_ms);
@@ -87,15 +87,15 @@ struct lq_ask *lq_cluster_submit(struct lq_cluster *cluster, struct lq_order *or
 
 /* Whether connecting failed because the host's name was not found, or is still being looked up. */
 static bool lacks_address(const struct lq_endpoints *endpoints,
-                          const struct lq_ask_outcome *outcome)
+                          const struct lq_operation_outcome *outcome)
 {
     return outcome->address < endpoints->n_addresses &&
            endpoints->addresses[outcome->address].len == 0 &&
            (outcome->why == LQ_WHY_DIAL || outcome->why == LQ_WHY_NOT_SENT);
 }
 
-/* With the certificates at hand there is more to say than lq_explain knows. */
-static void explain(const struct lq_tls *tls, const struct lq_ask_outcome *outcome,
+/* With the certificates at hand there is more to say than lq_error_text knows. */
+static void explain(const struct lq_client_tls *tls, const struct lq_operation_outcome *outcome,
                     struct loquet_why *why)
 {
     const char *where = why->endpoint[0] != '\0' ? why->endpoint : "a server";
@@ -103,9 +103,9 @@ static void explain(const struct lq_tls *tls, const struct lq_ask_outcome *outco
     if (tls != NULL && (outcome->why == LQ_WHY_UNTRUSTED || outcome->why == LQ_WHY_ALERT)) {
         tls->calls->explain(tls, outcome, where, why->text, sizeof why->text);
     } else if (tls != NULL && outcome->why == LQ_WHY_NO_RIGHT) {
-        lq_explain_denied(&outcome->denied, tls->name, why->text, sizeof why->text);
+        lq_error_text_denied(&outcome->denied, tls->name, why->text, sizeof why->text);
     } else {
-        lq_explain(outcome, where, why->text, sizeof why->text);
+        lq_error_text(outcome, where, why->text, sizeof why->text);
     }
 }
 
@@ -120,11 +120,11 @@ static void explain_conflict(const struct lq_endpoints *endpoints,
                               names[i], sizeof names[i]);
         }
     }
-    lq_explain_conflict(conflict, names[0], names[1], why->text, sizeof why->text);
+    lq_error_text_conflict(conflict, names[0], names[1], why->text, sizeof why->text);
 }
 
-void lq_cluster_explain(const struct lq_cluster *cluster, const struct lq_ask_outcome *outcome,
-                        struct loquet_why *ret_why)
+void lq_cluster_explain(const struct lq_cluster *cluster,
+                        const struct lq_operation_outcome *outcome, struct loquet_why *ret_why)
 {
     const struct lq_endpoints *endpoints = &cluster->endpoints;
 
@@ -138,7 +138,7 @@ void lq_cluster_explain(const struct lq_cluster *cluster, const struct lq_ask_ou
                        ret_why->endpoint);
     } else if (outcome->why == LQ_WHY_TWO_INSTANCES) {
         explain_conflict(endpoints, &outcome->conflict, ret_why);
-    } else if (!lq_explain_is_success(outcome->result)) {
+    } else if (!lq_error_text_is_success(outcome->result)) {
         explain(cluster->tls, outcome, ret_why);
     }
 }

@@ -3,13 +3,13 @@
 #ifndef LQ_CLUSTER_H
 #define LQ_CLUSTER_H
 
+#include "lq_client_tls.h"
 #include "lq_core.h"
 #include "lq_endpoints.h"
-#include "lq_tls.h"
 
 struct lq_cluster {
-    struct lq_core *core; /* NULL until there are endpoints */
-    struct lq_tls *tls;   /* NULL: connections are plain */
+    struct lq_core *core;      /* NULL until there are endpoints */
+    struct lq_client_tls *tls; /* NULL: connections are plain */
     struct lq_endpoints endpoints;
 };
 
@@ -25,7 +25,7 @@ void lq_cluster_set(struct lq_cluster *cluster, const struct lq_endpoints *endpo
 
 /* All connections use `tls`, which the cluster owns from now on; NULL: they are plain. Once, before
  * the first request. */
-void lq_cluster_set_tls(struct lq_cluster *cluster, struct lq_tls *tls);
+void lq_cluster_set_tls(struct lq_cluster *cluster, struct lq_client_tls *tls);
 
 /* Sets what servers are told about this client; NULL: "HOST/PID PROGRAM", "": nothing. There must be
  * endpoints. */
@@ -33,11 +33,11 @@ void lq_cluster_set_name(struct lq_cluster *cluster, const char *name);
 
 /* Checks a caller's order, and begins it. NULL when an argument is invalid: nothing was begun, and
  * `ret_why` says what is wrong. */
-struct lq_ask *lq_cluster_submit(struct lq_cluster *cluster, struct lq_order *order,
-                                 uint64_t now_ms, struct loquet_why *ret_why);
+struct lq_operation *lq_cluster_submit(struct lq_cluster *cluster, struct lq_order *order,
+                                       uint64_t now_ms, struct loquet_why *ret_why);
 
 /* What became of a request, in words ("" for a success), and the endpoint concerned. */
-void lq_cluster_explain(const struct lq_cluster *cluster, const struct lq_ask_outcome *outcome,
-                        struct loquet_why *ret_why);
+void lq_cluster_explain(const struct lq_cluster *cluster,
+                        const struct lq_operation_outcome *outcome, struct loquet_why *ret_why);
 
 #endif

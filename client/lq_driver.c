@@ -16,7 +16,7 @@
 
 struct lq_driver_link {
     struct lq_channel *channel;
-    struct lq_tls_session *session; /* NULL: without TLS, or not connected yet */
+    struct lq_client_tls_session *session; /* NULL: without TLS, or not connected yet */
     void *watcher;
     size_t endpoint; /* that it leads to */
     size_t place;    /* in `links` */
@@ -124,13 +124,13 @@ enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char 
     return LOQUET_ALIVE;
 }
 
-struct lq_ask *lq_driver_submit(struct lq_driver *driver, struct lq_order *order,
-                                struct loquet_why *ret_why)
+struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_order *order,
+                                      struct loquet_why *ret_why)
 {
     return lq_cluster_submit(&driver->cluster, order, lq_time_now_ms(), ret_why);
 }
 
-bool lq_driver_take(struct lq_driver *driver, struct lq_ask_outcome *ret_outcome)
+bool lq_driver_take(struct lq_driver *driver, struct lq_operation_outcome *ret_outcome)
 {
     return lq_core_take(driver->cluster.core, lq_time_now_ms(), ret_outcome);
 }
@@ -156,7 +156,7 @@ static short wanted_events(const struct lq_driver *driver, const struct lq_drive
 static void finish_dial(struct lq_driver *driver, struct lq_driver_link *link)
 {
     struct lq_core *core = driver->cluster.core;
-    struct lq_tls *tls = driver->cluster.tls;
+    struct lq_client_tls *tls = driver->cluster.tls;
 
     if (!lq_socket_finish_dial(core, link->channel, link->fd)) {
         return;

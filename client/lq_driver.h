@@ -61,8 +61,8 @@ enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char 
 void lq_driver_resolved(struct lq_driver *driver, const struct lq_endpoints *endpoints);
 
 /* See lq_cluster_submit. */
-struct lq_ask *lq_driver_submit(struct lq_driver *driver, struct lq_order *order,
-                                struct loquet_why *ret_why);
+struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_order *order,
+                                      struct loquet_why *ret_why);
 
 /* Do all that can be done without blocking. A turn reads only sockets that were reported readable,
  * a step tries all sockets. */
@@ -70,7 +70,7 @@ void lq_driver_turn(struct lq_driver *driver);
 void lq_driver_step(struct lq_driver *driver);
 
 /* The next request that is over, see lq_core_take; false when there is none. */
-bool lq_driver_take(struct lq_driver *driver, struct lq_ask_outcome *ret_outcome);
+bool lq_driver_take(struct lq_driver *driver, struct lq_operation_outcome *ret_outcome);
 
 /* When a turn is due even if no socket has an event, or LQ_NEVER. */
 uint64_t lq_driver_due_ms(const struct lq_driver *driver);

@@ -2,9 +2,9 @@
  * its lease ends; freed. Its client may be closed before it is freed. */
 #include "lq_ticket.h"
 
+#include "lq_api_args.h"
 #include "lq_key.h"
 #include "lq_mem.h"
-#include "lq_orders.h"
 #include "lq_time.h"
 
 #include <string.h>
@@ -20,7 +20,7 @@ static struct loquet_ticket *make(struct loquet_client *client, const char *key,
     struct loquet_ticket *ticket = lq_calloc(1, sizeof *ticket);
 
     ticket->client = client;
-    lq_hold_init(&ticket->hold, key, key_len, token);
+    lq_lock_state_init(&ticket->hold, key, key_len, token);
     lq_list_init(&ticket->in_client);
     lq_list_init(&ticket->in_lost);
     return ticket;
@@ -39,7 +39,7 @@ struct loquet_ticket *lq_ticket_new(struct loquet_client *client, const char *ke
 
 void lq_ticket_lose(struct loquet_ticket *ticket, enum loquet_loss loss)
 {
-    lq_hold_lose(&ticket->hold, loss);
+    lq_lock_state_lose(&ticket->hold, loss);
     ticket->loss = loss;
     lq_list_remove(&ticket->in_lost); /* lost a second time before the first callback ran */
     if (ticket->on_lost != NULL) {
@@ -53,14 +53,14 @@ void lq_ticket_let_go_all(struct loquet_client *client)
 
     for (struct lq_list *at = tickets->next; at != tickets; at = at->next) {
         struct loquet_ticket *ticket = LQ_CONTAINER(at, struct loquet_ticket, in_client);
-        lq_hold_unkeep(&ticket->hold, core_of(ticket));
+        lq_lock_state_unkeep(&ticket->hold, core_of(ticket));
         lq_list_remove(&ticket->in_lost);
     }
 }
 
 void lq_ticket_detach(struct loquet_ticket *ticket)
 {
-    lq_hold_unkeep(&ticket->hold, core_of(ticket));
+    lq_lock_state_unkeep(&ticket->hold, core_of(ticket));
     lq_list_remove(&ticket->in_client);
     lq_list_remove(&ticket->in_lost);
     ticket->client = NULL;
@@ -75,7 +75,7 @@ bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *co
         return false;
     }
     lq_client_lock(client);
-    kept = !client->closing && lq_hold_keep(&ticket->hold, core_of(ticket), lq_time_now_ms());
+    kept = !client->closing && lq_lock_state_keep(&ticket->hold, core_of(ticket), lq_time_now_ms());
     if (kept) {
         lq_list_remove(&ticket->in_lost);
         ticket->on_lost = on_lost;
@@ -92,7 +92,7 @@ enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_wh
 {
     struct loquet_client *client = ticket->client;
     const struct lq_tie tie = {.hold = &ticket->hold, .is_old = true};
-    struct lq_ask_outcome outcome;
+    struct lq_operation_outcome outcome;
     struct lq_order order;
     enum loquet_result result;
 
@@ -101,7 +101,7 @@ enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_wh
     }
     lq_client_lock(client);
     lq_list_remove(&ticket->in_lost);
-    order = lq_hold_order(&ticket->hold, LQ_GOAL_RELEASE, lq_time_now_ms() + LQ_TRANSPORT_MS);
+    order = lq_lock_state_order(&ticket->hold, LQ_GOAL_RELEASE, lq_time_now_ms() + LQ_TRANSPORT_MS);
     result = lq_client_run(client, &order, &tie, &outcome, ret_why);
     lq_client_unlock(client);
     return result;
@@ -111,7 +111,7 @@ static enum loquet_result renew(struct loquet_ticket *ticket, uint32_t lease_ms,
                                 const struct lq_tie *tie, struct loquet_why *ret_why)
 {
     struct loquet_client *client = ticket->client;
-    struct lq_ask_outcome outcome;
+    struct lq_operation_outcome outcome;
     struct lq_order order;
     enum loquet_result result;
 
@@ -119,7 +119,7 @@ static enum loquet_result renew(struct loquet_ticket *ticket, uint32_t lease_ms,
         return lq_fork_refuse(ret_why);
     }
     lq_client_lock(client);
-    order = lq_hold_order(&ticket->hold, LQ_GOAL_RENEW, lq_time_now_ms() + LQ_TRANSPORT_MS);
+    order = lq_lock_state_order(&ticket->hold, LQ_GOAL_RENEW, lq_time_now_ms() + LQ_TRANSPORT_MS);
     if (lease_ms > 0) {
         order.lease_ms = lease_ms;
     }
@@ -141,10 +141,10 @@ enum loquet_result loquet_renew(struct loquet_ticket *ticket, uint32_t lease_s,
 {
     const struct lq_tie tie = {.hold = &ticket->hold, .is_old = true};
     uint32_t lease_ms;
-    const char *fault = lq_orders_read_lease(lease_s, &lease_ms);
+    const char *fault = lq_api_args_read_lease(lease_s, &lease_ms);
 
     if (fault != NULL && !lq_client_is_foreign(ticket->client)) {
-        return lq_orders_refuse(fault, ret_why);
+        return lq_api_args_refuse(fault, ret_why);
     }
     return renew(ticket, fault == NULL ? lease_ms : 0, &tie, ret_why);
 }
@@ -180,7 +180,7 @@ void loquet_ticket_free(struct loquet_ticket *ticket)
     client = ticket->client;
     if (client != NULL && !lq_client_is_foreign(client)) {
         lq_client_lock(client);
-        lq_hold_unkeep(&ticket->hold, core_of(ticket));
+        lq_lock_state_unkeep(&ticket->hold, core_of(ticket));
         lq_list_remove(&ticket->in_lost);
         lq_client_enter(client);
         while (client->informed == ticket) { /* the callback may still use the ticket */
@@ -190,7 +190,7 @@ void loquet_ticket_free(struct loquet_ticket *ticket)
         lq_client_leave(client);
         lq_client_unlock(client);
     }
-    lq_hold_done(&ticket->hold);
+    lq_lock_state_done(&ticket->hold);
     lq_free(ticket);
 }
 
@@ -240,7 +240,7 @@ uint64_t loquet_ticket_ends_ms(const struct loquet_ticket *ticket)
         return 0;
     }
     lq_client_lock(client);
-    ends_ms = lq_hold_ends_ms(&ticket->hold);
+    ends_ms = lq_lock_state_ends_ms(&ticket->hold);
     lq_client_unlock(client);
     return lq_time_as_boottime(ends_ms);
 }
@@ -254,7 +254,7 @@ bool loquet_ticket_is_held(const struct loquet_ticket *ticket)
         return false;
     }
     lq_client_lock(client);
-    held = lq_hold_is_certain(&ticket->hold, lq_time_now_ms());
+    held = lq_lock_state_is_certain(&ticket->hold, lq_time_now_ms());
     lq_client_unlock(client);
     return held;
 }

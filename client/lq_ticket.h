@@ -3,12 +3,12 @@
 #define LQ_TICKET_H
 
 #include "lq_client.h"
-#include "lq_hold.h"
+#include "lq_lock_state.h"
 
 struct loquet_ticket {
     struct loquet_client *client; /* NULL: closed */
     struct lq_list in_client;
-    struct lq_hold hold;
+    struct lq_lock_state hold;
     struct lq_list in_lost; /* waits for its callback */
     loquet_lost_fn *on_lost;
     void *context;

@@ -1,7 +1,7 @@
 #include "lq_time.h"
 
 #include "lq_check.h"
-#include "lq_steady.h"
+#include "lq_lease_clock.h"
 
 #include <sys/timerfd.h>
 #include <time.h>
@@ -10,12 +10,12 @@
  * most. */
 #define SOON_MS 20
 
-static int64_t read_system(void *context, enum lq_steady_clock clock)
+static int64_t read_system(void *context, enum lq_lease_clock_clock clock)
 {
     static const clockid_t ids[] = {
-        [LQ_STEADY_RAW] = CLOCK_MONOTONIC_RAW,
-        [LQ_STEADY_MONOTONIC] = CLOCK_MONOTONIC,
-        [LQ_STEADY_BOOTTIME] = CLOCK_BOOTTIME,
+        [LQ_LEASE_CLOCK_RAW] = CLOCK_MONOTONIC_RAW,
+        [LQ_LEASE_CLOCK_MONOTONIC] = CLOCK_MONOTONIC,
+        [LQ_LEASE_CLOCK_BOOTTIME] = CLOCK_BOOTTIME,
     };
     struct timespec now;
 
@@ -27,8 +27,8 @@ static int64_t read_system(void *context, enum lq_steady_clock clock)
 uint64_t lq_time_now_us(void)
 {
     /* This is about the machine, so all clients of the process share it. */
-    static struct lq_steady steady = LQ_STEADY_INIT;
-    return lq_steady_us(&steady, read_system, NULL);
+    static struct lq_lease_clock steady = LQ_LEASE_CLOCK_INIT;
+    return lq_lease_clock_us(&steady, read_system, NULL);
 }
 
 uint64_t lq_time_now_ms(void)
@@ -40,7 +40,7 @@ uint64_t lq_time_now_ms(void)
 
 uint64_t lq_time_boottime_ms(void)
 {
-    return (uint64_t)read_system(NULL, LQ_STEADY_BOOTTIME) / 1000000;
+    return (uint64_t)read_system(NULL, LQ_LEASE_CLOCK_BOOTTIME) / 1000000;
 }
 
 /* A time that is over on the kernel's clock before `ms` have really passed, however slow that clock

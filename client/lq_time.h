@@ -1,4 +1,4 @@
-/* The client's clock, that of leases (lq_steady.h), and alarms on it; and CLOCK_BOOTTIME, which is
+/* The client's clock, that of leases (lq_lease_clock.h), and alarms on it; and CLOCK_BOOTTIME, which is
  * what callers read. */
 #ifndef LQ_TIME_H
 #define LQ_TIME_H

@@ -1,5 +1,5 @@
 /* The interface between sessions and the lock table: one implementation applies at once
- * (lq_local.h, simple mode), another goes through the replicated log (cluster mode). The hub calls,
+ * (lq_local_backend.h, simple mode), another goes through the replicated log (cluster mode). The hub calls,
  * in each turn: begin, then submit and cancel as needed, then end; after each call it takes the
  * answers that are there. */
 #ifndef LQ_BACKEND_H
@@ -67,7 +67,7 @@ struct lq_backend {
     const struct lq_backend_ops *ops;
     uint64_t now_ms; /* of the present turn; the hub sets it, since it may cancel before `begin` */
     uint8_t
-        level; /* the active one (lq_level.h): what requests can be taken; `begin` may raise it */
+        level; /* the active one (lq_feature_level.h): what requests can be taken; `begin` may raise it */
     bool is_ready;     /* whether requests can be decided through it; `begin` may change that */
     uint64_t instance; /* the cluster's instance id, 0: none or not known yet; `begin` may set it */
 };

@@ -37,7 +37,7 @@ struct lq_grant *lq_grant_first(struct lq_lock *lock)
 
 const struct lq_grant *lq_grant_ends_first(const struct lq_lock *lock)
 {
-    return lock->is_shared ? lq_crowd_ends_first(lock->crowd) : &lock->grant;
+    return lock->is_shared ? lq_shared_holders_ends_first(lock->crowd) : &lock->grant;
 }
 
 /* Whether this command was granted. */

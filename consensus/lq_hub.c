@@ -42,7 +42,7 @@ struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backen
     lq_list_init(&hub->orphans);
     lq_list_init(&hub->stalled);
     lq_map_init(&hub->by_owner, lq_request_owner_hash, hub);
-    lq_spans_init(&hub->waits);
+    lq_deadlines_init(&hub->waits);
     lq_heap_init(&hub->stalls);
     for (int i = 0; i < REQUEST_SIZES; i++) {
         lq_pool_init(&hub->requests[i], offsetof(struct lq_request, key) + request_key_len[i],
@@ -92,7 +92,7 @@ void lq_hub_free(struct lq_hub *hub)
     free_requests(hub, &hub->orphans);
     free_sessions(hub);
     lq_map_done(&hub->by_owner);
-    lq_spans_done(&hub->waits);
+    lq_deadlines_done(&hub->waits);
     lq_heap_done(&hub->stalls);
     for (int i = 0; i < REQUEST_SIZES; i++) {
         lq_pool_done(&hub->requests[i]);
@@ -201,7 +201,7 @@ uint64_t lq_hub_deadline(const struct lq_hub *hub)
         !lq_list_is_empty(&hub->touched)) {
         return 0;
     }
-    deadline = lq_earlier(deadline, lq_spans_first_ms(&hub->waits));
+    deadline = lq_earlier(deadline, lq_deadlines_first_ms(&hub->waits));
     return lq_earlier(deadline, lq_heap_first_ms(&hub->stalls));
 }
 

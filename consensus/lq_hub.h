@@ -4,9 +4,9 @@
 #ifndef LQ_HUB_H
 #define LQ_HUB_H
 
+#include "lq_acl.h"
 #include "lq_backend.h"
 #include "lq_histogram.h"
-#include "lq_rights.h"
 #include "lq_session.h"
 
 #include <stdbool.h>
@@ -49,7 +49,7 @@ void lq_hub_free(struct lq_hub *hub);
 
 /* These count from now on, and stay the caller's; NULL: all may do all. The following turns cancel the
  * waits that they do not allow. */
-void lq_hub_set_rights(struct lq_hub *hub, const struct lq_rights *rights);
+void lq_hub_set_rights(struct lq_hub *hub, const struct lq_acl *rights);
 
 /* One turn at `now_ms`, which never decreases. Afterwards take the touched sessions. */
 void lq_hub_turn(struct lq_hub *hub, uint64_t now_ms);

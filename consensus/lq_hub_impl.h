@@ -1,4 +1,4 @@
-/* Inside of hub and sessions: what lq_hub.c, lq_session.c and lq_requests.c share. Nobody else
+/* Inside of hub and sessions: what lq_hub.c, lq_session.c and lq_request_lifecycle.c share. Nobody else
  * includes this. */
 #ifndef LQ_HUB_IMPL_H
 #define LQ_HUB_IMPL_H
@@ -55,8 +55,8 @@ struct lq_session {
 struct lq_hub {
     struct lq_hub_options options;
     struct lq_backend *backend;
-    const struct lq_rights *rights; /* NULL: all may do all */
-    uint64_t now_ms;                /* of the latest turn */
+    const struct lq_acl *rights; /* NULL: all may do all */
+    uint64_t now_ms;             /* of the latest turn */
     uint64_t last_session_id;
     uint64_t n_sessions;
     uint64_t n_heard;  /* sessions that can still get answers */
@@ -76,7 +76,7 @@ struct lq_hub {
     uint64_t n_fresh;
     uint64_t n_taken_in; /* frames since the latest turn */
     struct lq_map by_owner;
-    struct lq_spans waits;
+    struct lq_deadlines waits;
     struct lq_list stalled; /* sessions whose stall begins with the coming turn */
     struct lq_heap stalls;
     struct lq_pool requests[REQUEST_SIZES];
@@ -102,7 +102,7 @@ struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *fra
 
 void lq_request_free(struct lq_hub *hub, struct lq_request *request);
 
-/* ---- lq_requests.c: the life of requests between decoding and answer. */
+/* ---- lq_request_lifecycle.c: the life of requests between decoding and answer. */
 
 /* The hash of an open acquire in `by_owner`. */
 uint64_t lq_request_owner_hash(const struct lq_map_node *node, const void *hub);
@@ -135,10 +135,10 @@ uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget);
 /* Releases the grant that an unsent A announced to this session; nobody gets an answer to that. */
 void lq_requests_take_back(struct lq_session *session, const struct lq_frame *grant);
 
-/* ---- lq_force.c */
+/* ---- lq_force_release.c */
 
 /* Its request has had its last answer. */
-void lq_force_answer(struct lq_force *force, enum lq_answer_kind kind);
+void lq_force_answer(struct lq_force_release *force, enum lq_answer_kind kind);
 
 /* ---- lq_session.c */
 
@@ -191,7 +191,7 @@ void lq_session_watch(struct lq_session *session);
 /* Frees it, whatever state it is in. */
 void lq_session_free(struct lq_session *session);
 
-/* ---- lq_session_rights.c */
+/* ---- lq_session_acl.c */
 
 bool lq_session_may(const struct lq_session *session, const struct lq_frame *frame);
 
@@ -202,7 +202,7 @@ bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame);
 /* Cancels waits whose right was taken away; looks at `budget` of them, and returns what is left. */
 uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget);
 
-/* ---- lq_session_news.c: what clients are told besides outcomes. */
+/* ---- lq_session_notifications.c: what clients are told besides outcomes. */
 
 /* Answers a ping, and takes the client's name. A client that has probed is told whether this server
  * can decide, now and whenever that changes. */

@@ -1,4 +1,4 @@
-/* Listings of all locks come from a search (lq_search.c), and show the moment at which it ends.
+/* Listings of all locks come from a search (lq_prefix_search.c), and show the moment at which it ends.
  *
  * Queues come, go and change their length anywhere in that order. So for them a census visits every
  * queue that there was at its beginning, and keeps copies of the best. Whoever is about to change a
@@ -7,7 +7,7 @@
 
 #include "lq_check.h"
 #include "lq_mem.h"
-#include "lq_search.h"
+#include "lq_prefix_search.h"
 
 #include <string.h>
 
@@ -78,7 +78,7 @@ void lq_census_visit(struct lq_table *table, struct lq_queue *queue)
     lq_list_remove(&queue->in_queues);
     lq_list_append(&table->queues, &queue->in_queues);
     if (query->number != 0 && (query->after.token == 0 || is_before(query->after, place)) &&
-        lq_search_has_prefix(queue->lock, query)) {
+        lq_prefix_search_has_prefix(queue->lock, query)) {
         offer(table, queue->lock, place);
     }
 }
@@ -114,7 +114,7 @@ static bool list_all(struct lq_table *table, const struct lq_query *query, struc
                      uint64_t budget)
 {
     struct lq_lister *lister = table->lister;
-    const struct lq_search *search = lq_search_step(table, query, budget);
+    const struct lq_prefix_search *search = lq_prefix_search_step(table, query, budget);
     lister->query.number = 0;
     if (search == NULL) {
         return false;

@@ -63,13 +63,14 @@ static void begin_grant(struct lq_apply *apply, struct lq_grant *grant,
     grant->node = grantee->origin.node;
     grant->length = grantee->length;
     grant->limit = grantee->limit;
-    lq_spans_begin(&table->leases, &grant->lease, now_ms, grantee->length);
-    lq_outcomes_add(apply->outcomes, (struct lq_outcome){.kind = LQ_OUTCOME_GRANTED,
-                                                         .lease_ms = lq_span_ms(grantee->length),
-                                                         .origin = grantee->origin,
-                                                         .seq = grantee->seq,
-                                                         .token = grant->token,
-                                                         .stamp_ms = now_ms});
+    lq_deadlines_begin(&table->leases, &grant->lease, now_ms, grantee->length);
+    lq_outcomes_add(apply->outcomes,
+                    (struct lq_outcome){.kind = LQ_OUTCOME_GRANTED,
+                                        .lease_ms = lq_deadline_ms(grantee->length),
+                                        .origin = grantee->origin,
+                                        .seq = grantee->seq,
+                                        .token = grant->token,
+                                        .stamp_ms = now_ms});
     lq_monitor_granted(apply, grant, grantee->queued_ms);
 }
 
@@ -78,13 +79,13 @@ static void add_sharer(struct lq_apply *apply, struct lq_lock *lock,
 {
     struct lq_sharer *sharer = lq_sharer_new(lock, grantee->name);
     begin_grant(apply, &sharer->grant, grantee);
-    lq_crowd_enter(apply->table, sharer);
+    lq_shared_holders_enter(apply->table, sharer);
 }
 
 static void remove_sharer(struct lq_table *table, struct lq_grant *grant)
 {
-    lq_spans_remove(&table->leases, &grant->lease, grant->length);
-    lq_crowd_leave(table, LQ_CONTAINER(grant, struct lq_sharer, grant));
+    lq_deadlines_remove(&table->leases, &grant->lease, grant->length);
+    lq_shared_holders_leave(table, LQ_CONTAINER(grant, struct lq_sharer, grant));
 }
 
 /* Gives a lock without a holder its first one. */
@@ -96,7 +97,7 @@ static void occupy(struct lq_apply *apply, struct lq_lock *lock, const struct lq
         begin_grant(apply, &lock->grant, grantee);
         lq_digest_grant_enter(table, &lock->grant);
     } else {
-        lq_crowd_begin(lock, table->last_token + 1);
+        lq_shared_holders_begin(lock, table->last_token + 1);
         table->digest += lq_digest_crowd(lock);
         add_sharer(apply, lock, grantee);
     }
@@ -112,10 +113,10 @@ static void vacate(struct lq_table *table, struct lq_lock *lock)
     if (lock->is_shared) {
         remove_sharer(table, lq_grant_first(lock));
         table->digest -= lq_digest_crowd(lock);
-        lq_crowd_end(lock);
+        lq_shared_holders_end(lock);
     } else {
         lq_digest_grant_leave(table, &lock->grant);
-        lq_spans_remove(&table->leases, &lock->grant.lease, lock->grant.length);
+        lq_deadlines_remove(&table->leases, &lock->grant.lease, lock->grant.length);
         lq_name_drop(table, lock->name);
     }
 }
@@ -134,7 +135,7 @@ struct lq_lock *lq_lock_new(struct lq_table *table, const uint8_t *key, uint16_t
 {
     struct lq_lock *lock = lq_malloc(lock_size(key_len));
     *lock = (struct lq_lock){.key_len = key_len};
-    lq_span_init(&lock->grant.lease);
+    lq_deadline_init(&lock->grant.lease);
     lq_list_init(&lock->in_order);
     memcpy(lock->key, key, key_len);
     lq_map_insert(&table->locks, &lock->by_key, key_hash);
@@ -212,12 +213,12 @@ void lq_lock_pass_on(struct lq_apply *apply, struct lq_lock *lock, struct lq_gra
 
 void lq_lock_expire_sharers(struct lq_apply *apply, struct lq_lock *lock)
 {
-    struct lq_grant *grant = lq_crowd_ends_first(lock->crowd);
+    struct lq_grant *grant = lq_shared_holders_ends_first(lock->crowd);
     lq_lock_will_change(apply->table, lock);
     while (lock->crowd->count > 1 && grant->lease.end_ms <= apply->stamp->time_ms) {
         lq_monitor_ending(apply, grant);
         remove_sharer(apply->table, grant);
-        grant = lq_crowd_ends_first(lock->crowd);
+        grant = lq_shared_holders_ends_first(lock->crowd);
     }
     if (grant->lease.end_ms <= apply->stamp->time_ms) {
         lq_lock_pass_on(apply, lock, grant);
@@ -233,9 +234,9 @@ void lq_lock_renew(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant
     lq_lock_will_change(table, lock);
     lq_monitor_renewing(apply, grant, length);
     lq_digest_grant_leave(table, grant);
-    lq_spans_remove(&table->leases, &grant->lease, grant->length);
+    lq_deadlines_remove(&table->leases, &grant->lease, grant->length);
     grant->length = length;
-    lq_spans_begin(&table->leases, &grant->lease, apply->stamp->time_ms, length);
+    lq_deadlines_begin(&table->leases, &grant->lease, apply->stamp->time_ms, length);
     lq_digest_grant_enter(table, grant);
     if (lock->is_shared) {
         lq_heap_move(&lock->crowd->ends, &LQ_CONTAINER(grant, struct lq_sharer, grant)->by_end,

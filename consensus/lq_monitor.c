@@ -57,7 +57,7 @@ static inline void describe(const struct lq_apply *apply, const struct lq_grant 
                                                .token = grant->token,
                                                .since_ms = grant->granted_ms,
                                                .end_ms = grant->lease.end_ms,
-                                               .lease_ms = lq_span_ms(grant->length),
+                                               .lease_ms = lq_deadline_ms(grant->length),
                                                .node = grant->node,
                                                .key_len = lock->key_len,
                                                .by_len = command->name_len,
@@ -155,7 +155,7 @@ void lq_monitor_leaving(const struct lq_table *table, const struct lq_waiter *wa
     event = (struct lq_event){.facts = {.index = table->monitor->index,
                                         .time_ms = table->time_ms,
                                         .since_ms = waiter->queued_ms,
-                                        .lease_ms = lq_span_ms(waiter->length),
+                                        .lease_ms = lq_deadline_ms(waiter->length),
                                         .node = waiter->origin->id.node,
                                         .key_len = lock->key_len,
                                         .kind = (uint8_t)kind},
@@ -169,8 +169,8 @@ void lq_monitor_leaving(const struct lq_table *table, const struct lq_waiter *wa
 static void count_renewal(struct lq_monitor_counts *counts, const struct lq_grant *grant,
                           uint64_t now_ms)
 {
-    uint64_t used_ms = now_ms - lq_span_beginning(grant->lease.end_ms, grant->length);
-    uint64_t ppm = used_ms * 1000000 / lq_span_ms(grant->length);
+    uint64_t used_ms = now_ms - lq_deadline_beginning(grant->lease.end_ms, grant->length);
+    uint64_t ppm = used_ms * 1000000 / lq_deadline_ms(grant->length);
     counts->renewals++;
     counts->renewed_in[ppm == 0 ? 0 : (ppm - 1) / (1000000 / LQ_MONITOR_TENTHS)]++;
     counts->renewed_sum_ppm += ppm;
@@ -193,7 +193,7 @@ void lq_monitor_renewing(const struct lq_apply *apply, const struct lq_grant *gr
     }
     if (is_recording(monitor)) {
         describe(apply, grant, LQ_EVENT_RENEWED, &event);
-        event.facts.lease_ms = lq_span_ms(length);
+        event.facts.lease_ms = lq_deadline_ms(length);
         if (!is_by_holder(&event)) {
             lq_history_add(monitor->history, &event, apply->key_hash);
         }

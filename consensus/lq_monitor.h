@@ -6,7 +6,7 @@
 
 #include "lq_histogram.h"
 #include "lq_history.h"
-#include "lq_hot.h"
+#include "lq_hot_keys.h"
 #include "lq_table.h"
 
 #define LQ_MONITOR_GAPS   8

@@ -3,8 +3,8 @@
 #include "lq_request.h"
 
 #include "lq_check.h"
+#include "lq_feature_level.h"
 #include "lq_hub_impl.h"
-#include "lq_level.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_table.h"
@@ -71,7 +71,7 @@ struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *fra
                                    .owner = frame->owner,
                                    .token = frame->token,
                                    .caller = lq_caller_hold(caller)};
-    lq_span_init(&request->wait);
+    lq_deadline_init(&request->wait);
     lq_list_init(&request->in_session);
     lq_list_init(&request->in_fresh);
     lq_list_init(&request->same_owner);
@@ -85,7 +85,7 @@ void lq_request_free(struct lq_hub *hub, struct lq_request *request)
     if (request->found != NULL) {
         lq_free(request->found);
     }
-    lq_force_drop(request->force);
+    lq_force_release_drop(request->force);
     lq_caller_drop(request->caller);
     lq_pool_put(pool_for(hub, request->key_len), request);
 }
@@ -114,7 +114,7 @@ static uint8_t command_type(const struct lq_request *request)
 struct lq_command lq_request_command(const struct lq_request *request)
 {
     const struct lq_caller *caller = request->op == LQ_OP_WHO ? NULL : request->caller;
-    const struct lq_force *force = request->force;
+    const struct lq_force_release *force = request->force;
     return (struct lq_command){.type = command_type(request),
                                .name_len = caller == NULL ? 0 : caller->len,
                                .name = caller == NULL ? NULL : caller->name,
@@ -147,7 +147,7 @@ void lq_request_look(struct lq_request *request, const struct lq_table *table)
         bool is_known = holder.granted_ms != LQ_NEVER;
         found->limit = holder.limit;
         found->held_ms = is_known ? now_ms - holder.granted_ms : LQ_HELD_UNKNOWN;
-        found->left_ms = lq_span_left_ms(holder.end_ms, now_ms);
+        found->left_ms = lq_deadline_left_ms(holder.end_ms, now_ms);
         found->name_len = holder.name_len;
         if (holder.name_len > 0) {
             memcpy(found->name, holder.name, holder.name_len);

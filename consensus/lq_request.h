@@ -6,11 +6,11 @@
 
 #include "lq_caller.h"
 #include "lq_command.h"
-#include "lq_force.h"
+#include "lq_deadlines.h"
+#include "lq_force_release.h"
 #include "lq_frame.h"
 #include "lq_list.h"
 #include "lq_map.h"
-#include "lq_spans.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -43,14 +43,14 @@ struct lq_request {
     uint64_t token;
 
     /* ---- The hub's. */
-    bool is_open;               /* an acquire that waits and may be cancelled: in by_owner */
-    bool is_cancelled;          /* its cancel is under way */
-    bool is_silent;             /* if that succeeds, its session says E instead of T */
-    uint8_t dismissal;          /* if that succeeds, the reason of its F; NONE: it is told T */
-    struct lq_session *session; /* NULL: nobody is told the answer */
-    struct lq_caller *caller;   /* who asks; NULL: unknown, or the log can't hold it */
-    struct lq_force *force;     /* a release by force; else NULL */
-    uint64_t asked_ms;          /* when it was handed to the backend */
+    bool is_open;                   /* an acquire that waits and may be cancelled: in by_owner */
+    bool is_cancelled;              /* its cancel is under way */
+    bool is_silent;                 /* if that succeeds, its session says E instead of T */
+    uint8_t dismissal;              /* if that succeeds, the reason of its F; NONE: it is told T */
+    struct lq_session *session;     /* NULL: nobody is told the answer */
+    struct lq_caller *caller;       /* who asks; NULL: unknown, or the log can't hold it */
+    struct lq_force_release *force; /* a release by force; else NULL */
+    uint64_t asked_ms;              /* when it was handed to the backend */
     struct lq_list in_session; /* the session's open or cancelling requests; or the hub's orphans */
     struct lq_list in_fresh;   /* decoded, not yet handed to the backend */
     union {
@@ -58,7 +58,7 @@ struct lq_request {
         struct lq_map_node by_token; /* the backend's: numbered renewals */
     };
     struct lq_list same_owner; /* open acquires of the same session, owner and key, oldest first */
-    struct lq_span wait; /* open acquires: until their wait ends or their cancel is under way */
+    struct lq_deadline wait; /* open acquires: until their wait ends or their cancel is under way */
 
     /* ---- The backend's. */
     struct lq_map_node by_seq; /* numbered, and waiting for its outcome */

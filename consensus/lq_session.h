@@ -46,7 +46,7 @@ struct lq_session *lq_session_new(struct lq_hub *hub, void *link);
  * any input. */
 void lq_session_set_client(struct lq_session *session, const char *known);
 
-/* The same for a client with a certificate: its names (lq_rights.h), which stay the shell's and last
+/* The same for a client with a certificate: its names (lq_acl.h), which stay the shell's and last
  * until lq_session_closed. People see the first. A client without is not asked for rights. */
 void lq_session_set_names(struct lq_session *session, const char *names);
 

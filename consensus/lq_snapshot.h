@@ -50,7 +50,7 @@ bool lq_snapshot_step(struct lq_snapshot *snapshot, uint64_t budget, struct lq_b
 /* Frees the snapshot, complete or not; NULL is fine. */
 void lq_snapshot_end(struct lq_snapshot *snapshot);
 
-/* The level (lq_level.h) that one needs to know to read these bytes, if they are a snapshot. */
+/* The level (lq_feature_level.h) that one needs to know to read these bytes, if they are a snapshot. */
 uint8_t lq_snapshot_level(const uint8_t *bytes, size_t len);
 
 /* Makes a table from a whole snapshot. `secret` as in lq_table_new. Returns NULL when the bytes are

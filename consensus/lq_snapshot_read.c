@@ -1,8 +1,8 @@
 /* Making a table of a snapshot. The bytes may come from a disk or from another node, so each part
  * is checked where it is read; at the end the digest of the table that came of them has to be the
  * one that they name. */
+#include "lq_feature_level.h"
 #include "lq_key.h"
-#include "lq_level.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_snapshot_impl.h"
@@ -49,8 +49,8 @@ static uint16_t read_length(struct restore *restore)
 {
     uint32_t ms = restore->version == 1 ? 1000 * (uint32_t)lq_read_u8(&restore->reader)
                                         : lq_read_u32(&restore->reader);
-    uint16_t length = ms < LQ_LEASE_MIN_MS || ms > LQ_SPAN_MAX_MS ? 0 : lq_span_length(ms);
-    return lq_span_ms(length) == ms ? length : 0;
+    uint16_t length = ms < LQ_LEASE_MIN_MS || ms > LQ_SPAN_MAX_MS ? 0 : lq_deadline_length(ms);
+    return lq_deadline_ms(length) == ms ? length : 0;
 }
 
 static uint16_t read_limit(struct restore *restore)
@@ -87,10 +87,10 @@ static bool is_sound(const struct lq_table *table, const struct lq_grant *grant)
 {
     uint64_t end_ms = grant->lease.end_ms;
     return grant->token >= 1 && grant->token <= table->last_token && grant->length != 0 &&
-           grant->limit != 0 && end_ms >= lq_span_end(0, grant->length) &&
-           end_ms <= lq_span_end(table->time_ms, grant->length) &&
+           grant->limit != 0 && end_ms >= lq_deadline_end(0, grant->length) &&
+           end_ms <= lq_deadline_end(table->time_ms, grant->length) &&
            (grant->granted_ms == LQ_NEVER ||
-            grant->granted_ms <= lq_span_beginning(end_ms, grant->length));
+            grant->granted_ms <= lq_deadline_beginning(end_ms, grant->length));
 }
 
 /* Reads the fields of a holder, its name aside; false when they are not valid. */
@@ -144,14 +144,14 @@ static bool read_sharer(struct restore *restore, struct lq_lock *lock)
     lq_name_hold(restore->table, name);
     sharer = lq_sharer_new(lock, name);
     put_grant(restore, &sharer->grant, &fields);
-    lq_crowd_enter(restore->table, sharer);
+    lq_shared_holders_enter(restore->table, sharer);
     return true;
 }
 
 static bool read_sharers(struct restore *restore, struct lq_lock *lock, uint64_t token,
                          uint16_t n_holders)
 {
-    lq_crowd_begin(lock, token);
+    lq_shared_holders_begin(lock, token);
     restore->table->digest += lq_digest_crowd(lock);
     for (uint16_t i = 0; i < n_holders; i++) {
         if (!read_sharer(restore, lock)) {
@@ -399,7 +399,7 @@ static void start_leases(struct restore *restore)
     sort(restore, by_lease_end);
     for (size_t i = 0; i < restore->n_grants; i++) {
         struct lq_grant *grant = restore->grants[i];
-        lq_spans_resume(&restore->table->leases, &grant->lease, grant->length);
+        lq_deadlines_resume(&restore->table->leases, &grant->lease, grant->length);
     }
 }
 

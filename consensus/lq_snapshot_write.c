@@ -128,7 +128,7 @@ static void write_waiter_2(const struct lq_table *table, const struct lq_waiter 
     lq_write_u32(&writer, waiter->origin->id.node);
     lq_write_u64(&writer, waiter->seq);
     lq_write_u64(&writer, waiter->owner);
-    lq_write_u32(&writer, lq_span_ms(waiter->length));
+    lq_write_u32(&writer, lq_deadline_ms(waiter->length));
     lq_write_u16(&writer, waiter->limit);
     lq_write_u64(&writer, waiter->queued_ms);
     lq_write_u32(&writer, waiter->wait_ms);
@@ -143,7 +143,7 @@ static void write_holder(const struct lq_table *table, const struct lq_grant *gr
     lq_write_u64(&writer, grant->token);
     lq_write_u64(&writer, grant->owner);
     lq_write_u64(&writer, grant->lease.end_ms);
-    lq_write_u32(&writer, lq_span_ms(grant->length));
+    lq_write_u32(&writer, lq_deadline_ms(grant->length));
     lq_write_u16(&writer, grant->limit);
     lq_write_u64(&writer, grant->granted_ms);
     lq_write_u32(&writer, grant->node);

@@ -3,7 +3,7 @@
 #include "lq_table.h"
 
 #include "lq_check.h"
-#include "lq_level.h"
+#include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_planted.h"
@@ -38,7 +38,7 @@ struct lq_table *lq_table_new(const uint8_t secret[16], uint64_t first_token)
     lq_map_init(&table->by_token, lq_sharer_hash_token, table);
     lq_map_init(&table->by_command, lq_sharer_hash_command, table);
     lq_names_init(table);
-    lq_spans_init(&table->leases);
+    lq_deadlines_init(&table->leases);
     lq_heap_init(&table->contended);
     lq_list_init(&table->in_order);
     lq_list_init(&table->origins);
@@ -161,7 +161,7 @@ static void acquire(struct lq_apply *apply, struct lq_origin *origin)
                               .seq = command->seq,
                               .owner = command->owner,
                               .name = lq_name_find(apply->table, command->name, command->name_len),
-                              .length = lq_span_length(command->lease_ms),
+                              .length = lq_deadline_length(command->lease_ms),
                               .limit = command->limit};
     lq_monitor_asked(apply);
     acquire_as(apply, origin, &who);
@@ -194,7 +194,7 @@ static void release(struct lq_apply *apply)
 
 static uint32_t rounded_ms(uint64_t lease_ms)
 {
-    return lq_span_ms(lq_span_length((uint32_t)lease_ms));
+    return lq_deadline_ms(lq_deadline_length((uint32_t)lease_ms));
 }
 
 /* From level 3 the cap also bounds a renewal for the lease that the grant has. That lease was rounded
@@ -202,7 +202,7 @@ static uint32_t rounded_ms(uint64_t lease_ms)
 static bool is_kept_too_long(const struct lq_apply *apply, const struct lq_grant *grant)
 {
     uint64_t max_ms = apply->stamp->caps.lease_ms;
-    uint32_t has_ms = lq_span_ms(grant->length);
+    uint32_t has_ms = lq_deadline_ms(grant->length);
     if (apply->command->lease_ms != 0 || apply->table->level < 3 || max_ms == 0 ||
         has_ms <= max_ms || LQ_PLANTED(LQ_PLANT_KEPT_LEASE_UNCAPPED)) {
         return false;
@@ -229,14 +229,14 @@ static void renew(struct lq_apply *apply)
         answer(apply, LQ_OUTCOME_NOT_HELD);
         return;
     }
-    length = command->lease_ms == 0 ? grant->length : lq_span_length(command->lease_ms);
+    length = command->lease_ms == 0 ? grant->length : lq_deadline_length(command->lease_ms);
     if (command->type == LQ_COMMAND_RENEW || LQ_PLANTED(LQ_PLANT_EXTEND_SHORTENS) ||
-        lq_span_end(apply->stamp->time_ms, length) >= grant->lease.end_ms) {
+        lq_deadline_end(apply->stamp->time_ms, length) >= grant->lease.end_ms) {
         lq_lock_renew(apply, lock, grant, length);
         kind = LQ_OUTCOME_RENEWED;
     }
     lq_outcomes_add(apply->outcomes, (struct lq_outcome){.kind = (uint8_t)kind,
-                                                         .lease_ms = lq_span_ms(length),
+                                                         .lease_ms = lq_deadline_ms(length),
                                                          .origin = command->origin,
                                                          .seq = command->seq,
                                                          .token = command->token,
@@ -276,7 +276,7 @@ static struct lq_grant *find_expired(const struct lq_apply *apply, struct lq_loc
     if (lock == NULL || apply->table->level < 3 || LQ_PLANTED(LQ_PLANT_EXPIRE_FIRST_ONLY)) {
         return NULL;
     }
-    grant = lock->is_shared ? lq_crowd_ends_first(lock->crowd) : &lock->grant;
+    grant = lock->is_shared ? lq_shared_holders_ends_first(lock->crowd) : &lock->grant;
     return grant->lease.end_ms <= apply->stamp->time_ms ? grant : NULL;
 }
 

@@ -13,7 +13,7 @@
 #define LQ_TABLE_H
 
 #include "lq_command.h"
-#include "lq_level.h"
+#include "lq_feature_level.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -118,17 +118,17 @@ void lq_table_apply(struct lq_table *table, const struct lq_command *command,
 /* Commands that are looked ahead at a time. */
 #define LQ_AHEAD_MAX 32
 
-struct lq_ahead {
+struct lq_prefetch {
     struct lq_command commands[LQ_AHEAD_MAX]; /* the caller's */
     uint64_t key_hashes[LQ_AHEAD_MAX];
     size_t n; /* the caller's */
 };
 
 /* Fetches what the commands, which are well formed, will need; changes nothing. */
-void lq_table_look_ahead(const struct lq_table *table, struct lq_ahead *ahead);
+void lq_table_look_ahead(const struct lq_table *table, struct lq_prefetch *ahead);
 
 /* Applies the command at `i`, as lq_table_apply does. */
-void lq_table_apply_ahead(struct lq_table *table, const struct lq_ahead *ahead, size_t i,
+void lq_table_apply_ahead(struct lq_table *table, const struct lq_prefetch *ahead, size_t i,
                           const struct lq_stamp *stamp, struct lq_outcomes *outcomes);
 
 /* ---- Reading. */
@@ -273,7 +273,7 @@ enum lq_fate {
 enum lq_fate lq_table_fate(const struct lq_table *table, struct lq_origin_id origin, uint64_t seq,
                            const uint8_t *key, size_t key_len, struct lq_outcome *ret);
 
-/* ---- Levels, see lq_level.h. A new table is of level 1, one that is alone of the highest. */
+/* ---- Levels, see lq_feature_level.h. A new table is of level 1, one that is alone of the highest. */
 
 uint8_t lq_table_level(const struct lq_table *table);
 

@@ -13,7 +13,7 @@ static uint64_t free_lock(struct lq_lock *lock)
         while ((member = lq_list_take(&lock->crowd->sharers)) != NULL) {
             lq_free(LQ_CONTAINER(member, struct lq_sharer, in_crowd));
         }
-        lq_crowd_end(lock);
+        lq_shared_holders_end(lock);
     }
     lq_free(lock->queue);
     lq_free(lock);
@@ -44,7 +44,7 @@ static void free_frame(struct lq_table *table)
     lq_map_done(&table->by_token);
     lq_map_done(&table->by_command);
     lq_map_done(&table->locks);
-    lq_spans_done(&table->leases);
+    lq_deadlines_done(&table->leases);
     lq_heap_done(&table->contended);
     lq_free(table->former_members);
     lq_free(table->searches);

@@ -3,24 +3,24 @@
 #ifndef LQ_TABLE_IMPL_H
 #define LQ_TABLE_IMPL_H
 
+#include "lq_deadlines.h"
 #include "lq_heap.h"
 #include "lq_history.h"
 #include "lq_list.h"
 #include "lq_map.h"
-#include "lq_spans.h"
 #include "lq_table.h"
 
 /* One holder of a key: the acquire that was granted, and its lease. It stands in its lock if it is
  * alone by its limit (1), else in a sharer. Its name stands beside it, where it costs no padding. */
 struct lq_grant {
-    struct lq_span lease; /* has ended when table time is at or past its end */
+    struct lq_deadline lease; /* has ended when table time is at or past its end */
     uint64_t token;
     uint64_t owner;       /* of the acquire */
     uint64_t incarnation; /* of the acquire's origin */
     uint64_t seq;         /* of the acquire */
     uint64_t granted_ms;  /* LQ_NEVER: unknown, it was granted at level 1 */
     uint32_t node;        /* of the acquire's origin */
-    uint16_t length;      /* of the lease, see lq_spans.h */
+    uint16_t length;      /* of the lease, see lq_deadlines.h */
     uint16_t limit;
 };
 
@@ -41,10 +41,10 @@ struct lq_lock {
     struct lq_map_node by_key;
     struct lq_queue *queue; /* NULL: nobody waits */
     union {
-        struct lq_grant grant;  /* the only holder */
-        struct lq_crowd *crowd; /* is_shared: the holders */
+        struct lq_grant grant;           /* the only holder */
+        struct lq_shared_holders *crowd; /* is_shared: the holders */
     };
-    uint32_t name; /* of the only holder, see lq_names.c */
+    uint32_t name; /* of the only holder, see lq_name_intern.c */
     uint16_t key_len;
     bool is_shared;
     bool is_preserved : 1; /* by the snapshot that is being written */
@@ -53,7 +53,7 @@ struct lq_lock {
 };
 
 /* The holders of a key that let others in beside them: each has a limit above 1. */
-struct lq_crowd {
+struct lq_shared_holders {
     uint64_t token;         /* of the grant with which it began: what the lock is ordered by */
     struct lq_list sharers; /* by ascending token: the longest-standing first */
     uint32_t count;
@@ -104,7 +104,7 @@ struct lq_name_item {
     uint32_t next_free;   /* then: the next free one, or 0 */
 };
 
-/* Places for names that were used lately, see lq_names.c. */
+/* Places for names that were used lately, see lq_name_intern.c. */
 #define LQ_NAMES_RECENT 4096
 
 /* All names, by text and by number. The numbers are this table's own affair: a replica has others. */
@@ -134,11 +134,11 @@ struct lq_table {
     struct lq_map by_token;   /* struct lq_sharer */
     struct lq_map by_command; /* struct lq_sharer, by (origin, seq); not if the table is alone */
     struct lq_names names;
-    struct lq_spans leases;   /* struct lq_grant, all */
-    struct lq_heap contended; /* struct lq_queue, by the deadline of their locks */
-    struct lq_list in_order;  /* struct lq_lock, all, by lq_lock_token */
-    struct lq_list origins;   /* struct lq_origin, by ascending node */
-    struct lq_list admits;    /* struct lq_queue, those with room for their first waiter */
+    struct lq_deadlines leases; /* struct lq_grant, all */
+    struct lq_heap contended;   /* struct lq_queue, by the deadline of their locks */
+    struct lq_list in_order;    /* struct lq_lock, all, by lq_lock_token */
+    struct lq_list origins;     /* struct lq_origin, by ascending node */
+    struct lq_list admits;      /* struct lq_queue, those with room for their first waiter */
     uint64_t last_token;
     uint64_t time_ms;
     uint64_t state_bytes;
@@ -151,7 +151,7 @@ struct lq_table {
 
     /* For those who look on; no part of the state. */
     struct lq_monitor *monitor;   /* not owned; may be NULL, as the next two */
-    struct lq_searches *searches; /* see lq_search.c */
+    struct lq_searches *searches; /* see lq_prefix_search.c */
     struct lq_lister *lister;     /* see lq_listing.c */
     struct lq_list queues;        /* struct lq_queue, all */
     uint64_t census;              /* the number of the latest */
@@ -184,7 +184,7 @@ static inline void lq_outcomes_add(struct lq_outcomes *outcomes, struct lq_outco
     outcomes->items[outcomes->count++] = outcome;
 }
 
-/* ---- lq_names.c */
+/* ---- lq_name_intern.c */
 
 void lq_names_init(struct lq_table *table);
 void lq_names_done(struct lq_names *names);
@@ -309,26 +309,26 @@ const struct lq_grant *lq_grant_ends_first(const struct lq_lock *lock);
 const struct lq_grant *lq_grant_of_command(const struct lq_table *table, const struct lq_lock *lock,
                                            struct lq_origin_id origin, uint64_t seq);
 
-/* ---- lq_crowd.c: the holders of a shared lock. */
+/* ---- lq_shared_holders.c: the holders of a shared lock. */
 
 uint64_t lq_sharer_hash_token(const struct lq_map_node *node, const void *table);
 uint64_t lq_sharer_hash_command(const struct lq_map_node *node, const void *table);
 
 /* Makes a lock without holder a shared one, which the grant with this token will be the first of. */
-void lq_crowd_begin(struct lq_lock *lock, uint64_t token);
+void lq_shared_holders_begin(struct lq_lock *lock, uint64_t token);
 
 /* Frees the crowd, whose last sharer left. */
-void lq_crowd_end(struct lq_lock *lock);
+void lq_shared_holders_end(struct lq_lock *lock);
 
 /* A sharer for this lock, which is in no structure yet; takes over that its name is counted. */
 struct lq_sharer *lq_sharer_new(struct lq_lock *lock, uint32_t name);
 
 /* Adds a sharer whose grant is complete, or takes it out and frees it; its lease aside. */
-void lq_crowd_enter(struct lq_table *table, struct lq_sharer *sharer);
-void lq_crowd_leave(struct lq_table *table, struct lq_sharer *sharer);
+void lq_shared_holders_enter(struct lq_table *table, struct lq_sharer *sharer);
+void lq_shared_holders_leave(struct lq_table *table, struct lq_sharer *sharer);
 
 /* The sharer whose lease ends first. */
-static inline struct lq_grant *lq_crowd_ends_first(const struct lq_crowd *crowd)
+static inline struct lq_grant *lq_shared_holders_ends_first(const struct lq_shared_holders *crowd)
 {
     return &LQ_CONTAINER(lq_heap_first(&crowd->ends), struct lq_sharer, by_end)->grant;
 }
@@ -338,7 +338,7 @@ struct lq_sharer *lq_sharer_find(const struct lq_table *table, const struct lq_l
 struct lq_sharer *lq_sharer_of_command(const struct lq_table *table, const struct lq_lock *lock,
                                        struct lq_origin_id origin, uint64_t seq);
 
-/* ---- lq_queue.c: who waits. */
+/* ---- lq_wait_queue.c: who waits. */
 
 uint64_t lq_waiter_hash(const struct lq_map_node *node, const void *table);
 struct lq_waiter *lq_waiter_find(const struct lq_table *table, const struct lq_origin *origin,
@@ -383,7 +383,7 @@ void lq_monitor_ending(const struct lq_apply *apply, const struct lq_grant *gran
 void lq_monitor_leaving(const struct lq_table *table, const struct lq_waiter *waiter,
                         enum lq_event_kind kind);
 
-/* ---- lq_snapshot_write.c, lq_listing.c, lq_search.c: those who read the table in slices. */
+/* ---- lq_snapshot_write.c, lq_listing.c, lq_prefix_search.c: those who read the table in slices. */
 
 void lq_snapshot_keep(struct lq_snapshot *snapshot, struct lq_lock *lock);
 void lq_snapshot_pass(struct lq_snapshot *snapshot, struct lq_lock *lock);
@@ -460,7 +460,7 @@ static inline void lq_digest_waiter_leave(struct lq_table *table, const struct l
     table->digest -= table->is_alone ? 0 : lq_digest_waiter(table, waiter);
 }
 
-/* ---- lq_instance.c */
+/* ---- lq_cluster_instance.c */
 
 /* Applies a QUARANTINE command. */
 void lq_instance_quarantine(struct lq_apply *apply);

@@ -8,14 +8,14 @@ static struct lq_lock *lock_of(const struct lq_table *table, const uint8_t *key,
 
 uint64_t lq_table_next_deadline(const struct lq_table *table, enum lq_which which)
 {
-    return which == LQ_WHICH_ALL ? lq_spans_first_ms(&table->leases)
+    return which == LQ_WHICH_ALL ? lq_deadlines_first_ms(&table->leases)
                                  : lq_heap_first_ms(&table->contended);
 }
 
 /* The grant among those whose lease ends first, or NULL. */
 static const struct lq_grant *first_grant(const struct lq_table *table, enum lq_which which)
 {
-    struct lq_span *lease = lq_spans_first(&table->leases);
+    struct lq_deadline *lease = lq_deadlines_first(&table->leases);
     struct lq_heap_node *node = lq_heap_first(&table->contended);
     if (which == LQ_WHICH_ALL) {
         return lease == NULL ? NULL : LQ_CONTAINER(lease, struct lq_grant, lease);
@@ -86,7 +86,7 @@ struct due_visit {
     void *context;
 };
 
-static void visit_due(const struct lq_span *lease, void *argument)
+static void visit_due(const struct lq_deadline *lease, void *argument)
 {
     const struct due_visit *visit = argument;
     struct lq_command expire = expire_of(LQ_CONTAINER(lease, const struct lq_grant, lease));
@@ -98,7 +98,7 @@ size_t lq_table_due_all(const struct lq_table *table, uint64_t time_ms, size_t m
                         void *context)
 {
     struct due_visit all = {.visit = visit, .context = context};
-    return lq_spans_each_ended(&table->leases, time_ms, max, visit_due, &all);
+    return lq_deadlines_each_ended(&table->leases, time_ms, max, visit_due, &all);
 }
 
 /* ---- Holders. */
@@ -134,7 +134,7 @@ struct lq_holder lq_holder_of(const struct lq_table *table, const struct lq_gran
     holder.token = grant->token;
     holder.granted_ms = grant->granted_ms;
     holder.end_ms = grant->lease.end_ms;
-    holder.lease_ms = lq_span_ms(grant->length);
+    holder.lease_ms = lq_deadline_ms(grant->length);
     holder.node = grant->node;
     holder.own_limit = grant->limit;
     if (name != NULL) {
@@ -200,7 +200,7 @@ static struct lq_waiting waiting_of(const struct lq_table *table, const struct l
     const struct lq_name *name = lq_name_of(table, waiter->name);
     return (struct lq_waiting){.queued_ms = waiter->queued_ms,
                                .wait_ms = waiter->wait_ms,
-                               .lease_ms = lq_span_ms(waiter->length),
+                               .lease_ms = lq_deadline_ms(waiter->length),
                                .node = waiter->origin->id.node,
                                .limit = waiter->limit,
                                .name_len = name == NULL ? 0 : name->len,
@@ -273,12 +273,13 @@ enum lq_fate lq_table_fate(const struct lq_table *table, struct lq_origin_id ori
     if (grant == NULL) {
         return LQ_FATE_GONE;
     }
-    *ret = (struct lq_outcome){.kind = LQ_OUTCOME_GRANTED,
-                               .lease_ms = lq_span_ms(grant->length),
-                               .origin = origin,
-                               .seq = seq,
-                               .token = grant->token,
-                               .stamp_ms = lq_span_beginning(grant->lease.end_ms, grant->length)};
+    *ret =
+        (struct lq_outcome){.kind = LQ_OUTCOME_GRANTED,
+                            .lease_ms = lq_deadline_ms(grant->length),
+                            .origin = origin,
+                            .seq = seq,
+                            .token = grant->token,
+                            .stamp_ms = lq_deadline_beginning(grant->lease.end_ms, grant->length)};
     return LQ_FATE_HOLDING;
 }
 

@@ -28,7 +28,7 @@
  *   reason    len u8 | bytes
  *
  * `wait` and `lease` are seconds. A wait is ended by its origin; the table only shows it. Long
- * forms, LOOK, ADMIT and version 2 belong to level 2 (lq_level.h): they are written only once that is
+ * forms, LOOK, ADMIT and version 2 belong to level 2 (lq_feature_level.h): they are written only once that is
  * active, and a command gets its long form only if the short one can't hold it. EXTEND_ONLY and QUARANTINE
  * belong to level 3.
  *

@@ -23,7 +23,7 @@
  *     RESEND         term u64, incarnation u64, next_seq u64
  *     OUTCOMES       term u64, incarnation u64, through u64, outcomes u32,
  *                    then each: kind u8, lease u8, seq u64, token u64, stamp_ms u64
- *     OUTCOMES_2     the same with lease_ms u32 in place of lease; from level 2 on (lq_level.h)
+ *     OUTCOMES_2     the same with lease_ms u32 in place of lease; from level 2 on (lq_feature_level.h)
  *     PING           nothing
  *     REMOVED        index u64
  *     DIGEST         index u64, digest u64
@@ -81,12 +81,13 @@ struct lq_hello {
     bool is_blank;    /* it was never part of a cluster */
     bool is_fresh;    /* it is part of one in which nothing happened yet */
     bool is_question; /* it asks for the other's hello, and wants no link */
-    uint8_t level;    /* the highest that it knows (lq_level.h); 1: the first form, without what
+    uint8_t
+        level; /* the highest that it knows (lq_feature_level.h); 1: the first form, without what
                          follows `boot` */
     uint64_t cluster;
     uint32_t from, to;
     uint64_t boot;   /* of this life */
-    uint64_t before; /* of the last active life before it (lq_life.h), 0: there is none. At level
+    uint64_t before; /* of the last active life before it (lq_boot.h), 0: there is none. At level
                         2: of the last one that left more than its number on the disk */
     uint64_t since;  /* of the first life behind that one */
     uint64_t near;   /* bit i: boot - 1 - i was a life of that disk, too */

@@ -2,13 +2,13 @@
 # parts: what all of them use, then disk, peers and admin interface side by side, the node that
 # they make up, and the server.
 add_library(lq_base STATIC
-    lq_clock.c lq_log.c lq_address.c lq_rates.c lq_turns.c lq_stream.c lq_listen.c lq_notices.c lq_thread.c
-    lq_config.c lq_config_cluster.c lq_config_env.c lq_config_file.c lq_option.c lq_options.c lq_user.c)
+    lq_clock.c lq_log.c lq_address.c lq_clock_drift.c lq_loop_stats.c lq_stream.c lq_listen_socket.c lq_client_log.c lq_thread.c
+    lq_config.c lq_config_cluster.c lq_config_env.c lq_config_file.c lq_option.c lq_options.c lq_privileges.c)
 target_include_directories(lq_base PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_base PUBLIC lq_replica PkgConfig::UV Threads::Threads PRIVATE PkgConfig::CONFIG PkgConfig::XXHASH)
 
 if(LOQUET_PLANTED)
-    target_sources(lq_base PRIVATE lq_testing.c)
+    target_sources(lq_base PRIVATE lq_test_hooks.c)
 endif()
 
 add_subdirectory(tls)
@@ -17,8 +17,8 @@ add_subdirectory(peers)
 add_subdirectory(admin)
 add_subdirectory(node)
 
-add_library(lq_server STATIC lq_client_conn.c lq_listener.c lq_server.c lq_server_start.c lq_server_stop.c
-    lq_server_admin.c lq_server_security.c lq_notify.c lq_reserve.c)
+add_library(lq_server STATIC lq_client_conn.c lq_client_listener.c lq_server.c lq_server_start.c lq_server_stop.c
+    lq_server_admin.c lq_server_security.c lq_sd_notify.c lq_token_reserve.c)
 target_link_libraries(lq_server PUBLIC lq_node PRIVATE PkgConfig::SYSTEMD)
 
 add_executable(loquetd main.c)

@@ -1,7 +1,7 @@
 #include "lq_clock.h"
 
 #include "lq_check.h"
-#include "lq_steady.h"
+#include "lq_lease_clock.h"
 
 #include <time.h>
 
@@ -28,33 +28,33 @@ void lq_clock_distort(long ppm, uint64_t offset_ms, long slew_ppm)
 
 /* What a clock is ahead of the true one. The corrected ones share it, so that the machine does not
  * seem to sleep. */
-static int64_t ahead_ns(enum lq_steady_clock clock)
+static int64_t ahead_ns(enum lq_lease_clock_clock clock)
 {
     int64_t since_us = (read_ns(CLOCK_MONOTONIC_RAW) - distortion.from_ns) / 1000;
 
     switch (clock) {
-    case LQ_STEADY_RAW:
+    case LQ_LEASE_CLOCK_RAW:
         return distortion.offset_ns + since_us * distortion.ppm / 1000;
-    case LQ_STEADY_MONOTONIC:
-    case LQ_STEADY_BOOTTIME:
+    case LQ_LEASE_CLOCK_MONOTONIC:
+    case LQ_LEASE_CLOCK_BOOTTIME:
         return distortion.offset_ns + since_us * (distortion.ppm + distortion.slew_ppm) / 1000;
     }
     return 0;
 }
 #else
-static int64_t ahead_ns(enum lq_steady_clock clock)
+static int64_t ahead_ns(enum lq_lease_clock_clock clock)
 {
     (void)clock;
     return 0;
 }
 #endif
 
-static int64_t read_system(void *context, enum lq_steady_clock clock)
+static int64_t read_system(void *context, enum lq_lease_clock_clock clock)
 {
     static const clockid_t ids[] = {
-        [LQ_STEADY_RAW] = CLOCK_MONOTONIC_RAW,
-        [LQ_STEADY_MONOTONIC] = CLOCK_MONOTONIC,
-        [LQ_STEADY_BOOTTIME] = CLOCK_BOOTTIME,
+        [LQ_LEASE_CLOCK_RAW] = CLOCK_MONOTONIC_RAW,
+        [LQ_LEASE_CLOCK_MONOTONIC] = CLOCK_MONOTONIC,
+        [LQ_LEASE_CLOCK_BOOTTIME] = CLOCK_BOOTTIME,
     };
     (void)context;
     return read_ns(ids[clock]) + ahead_ns(clock);
@@ -62,8 +62,8 @@ static int64_t read_system(void *context, enum lq_steady_clock clock)
 
 uint64_t lq_clock_us(void)
 {
-    static struct lq_steady steady = LQ_STEADY_INIT;
-    return lq_steady_us(&steady, read_system, NULL);
+    static struct lq_lease_clock steady = LQ_LEASE_CLOCK_INIT;
+    return lq_lease_clock_us(&steady, read_system, NULL);
 }
 
 uint64_t lq_clock_ms(void)
@@ -73,8 +73,8 @@ uint64_t lq_clock_ms(void)
 
 struct lq_clock_rates lq_clock_rates(void)
 {
-    return (struct lq_clock_rates){.raw_ns = read_system(NULL, LQ_STEADY_RAW),
-                                   .corrected_ns = read_system(NULL, LQ_STEADY_MONOTONIC)};
+    return (struct lq_clock_rates){.raw_ns = read_system(NULL, LQ_LEASE_CLOCK_RAW),
+                                   .corrected_ns = read_system(NULL, LQ_LEASE_CLOCK_MONOTONIC)};
 }
 
 uint64_t lq_clock_wall_us(void)

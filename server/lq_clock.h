@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-/* Milliseconds of the clock of leases (lq_steady.h), rounded down: never goes back, runs at the
+/* Milliseconds of the clock of leases (lq_lease_clock.h), rounded down: never goes back, runs at the
  * rate of the hardware, and goes on while the machine is suspended. libuv's timers do neither of
  * the last two: who waits for a time of this clock looks again when they fire, and once a second.
  */

@@ -4,7 +4,7 @@
 
 #include "lq_check.h"
 #include "lq_clock.h"
-#include "lq_local.h"
+#include "lq_local_backend.h"
 #include "lq_log.h"
 #include "lq_mem.h"
 #include "lq_server_impl.h"
@@ -80,7 +80,7 @@ static void work(struct lq_server *server, uint64_t now_ms)
         lq_node_end(server->node);
     }
     if (server->reserve != NULL) {
-        lq_reserve_look(server->reserve, server->backend, now_ms);
+        lq_token_reserve_look(server->reserve, server->backend, now_ms);
     }
     server->n_calls = 0;
     while (server->n_calls < LQ_TURN_CALLS && !has_failed(server) &&
@@ -106,7 +106,7 @@ static void turn(struct lq_server *server)
     if (!uv_is_closing((uv_handle_t *)&server->check)) {
         arm(server, now_ms);
     }
-    lq_turns_note(&server->turns);
+    lq_loop_stats_note(&server->turns);
 }
 
 void lq_server_make_room(struct lq_server *server)
@@ -218,7 +218,7 @@ void lq_server_watch(struct lq_server *server, struct lq_client_conn *link)
 
 static void on_rates(uv_timer_t *timer)
 {
-    lq_rates_look(&LQ_CONTAINER(timer, struct lq_server, rates_timer)->rates);
+    lq_clock_drift_look(&LQ_CONTAINER(timer, struct lq_server, rates_timer)->rates);
 }
 
 struct lq_table *lq_server_table(const struct lq_server *server)
@@ -246,7 +246,7 @@ static void on_signal(uv_signal_t *handle, int signum)
     }
     if (signum == SIGUSR1) {
         lq_server_log_counters(server, "statistics");
-        lq_turns_log(&server->turns);
+        lq_loop_stats_log(&server->turns);
     } else if (!reloads) {
         lq_server_stop(server, signum);
     }
@@ -276,9 +276,10 @@ bool lq_server_init_loop(struct lq_server *server)
     LQ_CHECK(uv_timer_init(&server->loop, &server->watch) == 0);
     LQ_CHECK(uv_timer_init(&server->loop, &server->rates_timer) == 0);
     LQ_CHECK(uv_check_start(&server->check, on_check) == 0);
-    LQ_CHECK(uv_timer_start(&server->rates_timer, on_rates, LQ_RATES_MS, LQ_RATES_MS) == 0);
-    lq_rates_init(&server->rates);
-    lq_notices_init(&server->notices, &server->loop);
+    LQ_CHECK(uv_timer_start(&server->rates_timer, on_rates, LQ_CLOCK_DRIFT_MS, LQ_CLOCK_DRIFT_MS) ==
+             0);
+    lq_clock_drift_init(&server->rates);
+    lq_client_log_init(&server->notices, &server->loop);
     watch_signals(server);
     return true;
 }
@@ -291,8 +292,8 @@ void lq_server_close(struct lq_server *server)
     if (server->security != NULL) {
         lq_security_close(server->security);
     }
-    lq_notices_close(&server->notices);
-    lq_notify_close(&server->notify);
+    lq_client_log_close(&server->notices);
+    lq_sd_notify_close(&server->notify);
     if (server->node != NULL) {
         lq_node_close(server->node);
     }

@@ -1,9 +1,9 @@
 /* The admin interface of a server: when it starts, what it sees, and what it may ask for. A
  * service manager sees the same. */
 #include "lq_clock.h"
-#include "lq_level.h"
-#include "lq_listen.h"
-#include "lq_local.h"
+#include "lq_feature_level.h"
+#include "lq_listen_socket.h"
+#include "lq_local_backend.h"
 #include "lq_server_impl.h"
 
 static void look_at_single(const struct lq_server *server, struct lq_node_view *ret_view)
@@ -121,11 +121,12 @@ static const char *stalled(void *context)
     if (server->node != NULL) {
         return lq_node_stalled(server->node);
     }
-    return server->reserve != NULL && lq_reserve_is_stalled(server->reserve) ? "tokens" : NULL;
+    return server->reserve != NULL && lq_token_reserve_is_stalled(server->reserve) ? "tokens"
+                                                                                   : NULL;
 }
 
 void lq_server_start_notify(struct lq_server *server)
 {
-    struct lq_notify_user user = {.context = server, .view = look, .stalled = stalled};
-    lq_notify_start(&server->notify, &server->loop, &user);
+    struct lq_sd_notify_user user = {.context = server, .view = look, .stalled = stalled};
+    lq_sd_notify_start(&server->notify, &server->loop, &user);
 }

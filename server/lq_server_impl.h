@@ -1,20 +1,20 @@
-/* Inside of the server: what lq_server.c, lq_listener.c and lq_client_conn.c share. Nobody else
+/* Inside of the server: what lq_server.c, lq_client_listener.c and lq_client_conn.c share. Nobody else
  * includes this. */
 #ifndef LQ_SERVER_IMPL_H
 #define LQ_SERVER_IMPL_H
 
-#include "lq_gate.h"
+#include "lq_client_log.h"
+#include "lq_clock_drift.h"
+#include "lq_handshaker.h"
 #include "lq_hub.h"
 #include "lq_limits.h"
 #include "lq_list.h"
+#include "lq_loop_stats.h"
 #include "lq_node.h"
-#include "lq_notices.h"
-#include "lq_notify.h"
-#include "lq_rates.h"
-#include "lq_reserve.h"
+#include "lq_sd_notify.h"
 #include "lq_server.h"
 #include "lq_stream.h"
-#include "lq_turns.h"
+#include "lq_token_reserve.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -23,11 +23,11 @@
 struct lq_listener {
     struct lq_server *server;
     uv_poll_t poll;
-    struct lq_gate *gate;  /* NULL: without TLS */
-    uv_timer_t retry;      /* after running out of descriptors */
-    uint64_t next_warn_ms; /* the same trouble is told only now and then */
-    int fd;                /* -1: not listening (any more) */
-    bool is_paused;        /* as many connections as are allowed */
+    struct lq_handshaker *gate; /* NULL: without TLS */
+    uv_timer_t retry;           /* after running out of descriptors */
+    uint64_t next_warn_ms;      /* the same trouble is told only now and then */
+    int fd;                     /* -1: not listening (any more) */
+    bool is_paused;             /* as many connections as are allowed */
 };
 
 /* System calls for answers in one turn; further ones follow in the next. */
@@ -46,9 +46,9 @@ enum lq_stop_step {
 struct lq_server {
     uv_loop_t loop;
     const struct lq_config *config;
-    struct lq_node *node;       /* NULL in simple mode */
-    struct lq_backend *backend; /* the node's, or simple mode's table */
-    struct lq_reserve *reserve; /* NULL: a node, or a server without a data directory */
+    struct lq_node *node;             /* NULL in simple mode */
+    struct lq_backend *backend;       /* the node's, or simple mode's table */
+    struct lq_token_reserve *reserve; /* NULL: a node, or a server without a data directory */
     struct lq_hub *hub;
     struct lq_security *security; /* NULL: it has no certificate */
     struct lq_listener listener;
@@ -57,7 +57,7 @@ struct lq_server {
     uv_timer_t timer; /* the next deadline */
     uv_timer_t watch; /* looks at watched connections, while there are some */
     uv_timer_t rates_timer;
-    struct lq_rates rates;
+    struct lq_clock_drift rates;
     uv_signal_t signals[4];
     struct lq_list links;     /* all connections */
     struct lq_list lingering; /* those that were shut down, the oldest first */
@@ -68,11 +68,11 @@ struct lq_server {
     uint64_t wake_at_ms;    /* the deadline that the latest turn left */
     uint64_t stop_at_ms;    /* while stopping: when to go on; else LQ_NEVER */
     uint64_t stop_limit_ms; /* and when the present step is given up */
-    struct lq_turns turns;
+    struct lq_loop_stats turns;
     uint64_t started_ms, started_wall_us;
     struct lq_monitor monitor;
-    struct lq_notices notices;
-    struct lq_notify notify;
+    struct lq_client_log notices;
+    struct lq_sd_notify notify;
     struct lq_admin *admin;   /* NULL: it has none */
     struct lq_node_view view; /* the latest that the admin interface asked for */
     uint8_t buffer[LQ_READ_BYTES];
@@ -97,7 +97,7 @@ struct lq_client_conn {
     uint64_t looked_at_ms;     /* by the watch; at first, when that began */
 };
 
-/* ---- lq_listener.c */
+/* ---- lq_client_listener.c */
 
 /* Listens on `address`; false when that fails, which was logged. */
 bool lq_listener_start(struct lq_listener *listener, struct lq_server *server, const char *address);

@@ -1,11 +1,11 @@
 /* How a server starts: descriptors, loop, table or node, sessions, listener, signals; and its end. */
 #include "lq_check.h"
 #include "lq_clock.h"
-#include "lq_local.h"
+#include "lq_local_backend.h"
 #include "lq_log.h"
 #include "lq_mem.h"
 #include "lq_server_impl.h"
-#include "lq_tokens.h"
+#include "lq_token_state.h"
 
 #include <errno.h>
 #include <string.h>
@@ -62,10 +62,10 @@ static bool know_tokens(struct lq_server *server, const struct lq_config *config
                LQ_NUMBER("first_token", options->first_token));
         return true;
     }
-    server->reserve = lq_reserve_new(&server->loop, config->data_dir, LQ_TOKENS_STEP);
+    server->reserve = lq_token_reserve_new(&server->loop, config->data_dir, LQ_TOKENS_STEP);
     if (server->reserve != NULL) {
-        options->first_token = lq_reserve_first(server->reserve);
-        options->last_token = lq_reserve_last(server->reserve);
+        options->first_token = lq_token_reserve_first(server->reserve);
+        options->last_token = lq_token_reserve_last(server->reserve);
     }
     return server->reserve != NULL;
 }
@@ -96,7 +96,7 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
                                  .unread_total_max = config->max_unread_total_bytes,
                                  .unread_timeout_ms = config->unread_timeout_s * 1000,
                                  .name = config->name,
-                                 .on_bad_frame = lq_notices_bad_frame,
+                                 .on_bad_frame = lq_client_log_bad_frame,
                                  .context = &server->notices,
                                  .on_denied = lq_server_denied};
     read_secret(hub.secret);
@@ -122,8 +122,8 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
 static void remember_tokens(struct lq_server *server)
 {
     if (server->reserve != NULL) {
-        lq_reserve_free(server->reserve,
-                        lq_table_counts(lq_local_table(server->backend)).last_token);
+        lq_token_reserve_free(server->reserve,
+                              lq_table_counts(lq_local_table(server->backend)).last_token);
     }
 }
 
@@ -166,7 +166,7 @@ static struct lq_server *new_server(const struct lq_config *config)
     server->started_ms = lq_clock_ms();
     server->started_wall_us = lq_clock_wall_us();
     lq_monitor_init(&server->monitor, (size_t)config->history_bytes);
-    server->monitor.on_loss = lq_notices_loss;
+    server->monitor.on_loss = lq_client_log_loss;
     server->monitor.context = &server->notices;
     return server;
 }
@@ -201,7 +201,7 @@ int lq_server_run(const struct lq_config *config)
     }
     is_started =
         lq_server_start_security(server) && make_core(server, config) && open_ports(server, config);
-    lq_turns_init(&server->turns, config->turn_stats);
+    lq_loop_stats_init(&server->turns, config->turn_stats);
     if (is_started) {
         lq_server_start_notify(server);
     } else {
@@ -210,7 +210,7 @@ int lq_server_run(const struct lq_config *config)
     LQ_CHECK(uv_run(&server->loop, UV_RUN_DEFAULT) == 0);
     LQ_CHECK(uv_loop_close(&server->loop) == 0);
     remember_tokens(server);
-    lq_turns_log(&server->turns);
+    lq_loop_stats_log(&server->turns);
     if (is_started) {
         lq_server_log_counters(server, "stopped");
     }

@@ -63,7 +63,7 @@ void lq_server_stop(struct lq_server *server, int signum)
     }
     lq_log(LQ_LOG_INFO, "stopping", LQ_TEXT("signal", sigabbrev_np(signum)),
            LQ_NUMBER("connections", server->n_links));
-    lq_notify_stopping(&server->notify);
+    lq_sd_notify_stopping(&server->notify);
     if (server->node == NULL) {
         answer(server, now_ms);
         return;
@@ -132,7 +132,7 @@ static void leave(struct lq_server *server, uint64_t now_ms)
 void lq_server_go_on_stopping(struct lq_server *server, uint64_t now_ms)
 {
     if (server->node != NULL && lq_node_has_failed(server->node)) {
-        lq_notify_close(&server->notify); /* there is nothing to look at any more */
+        lq_sd_notify_close(&server->notify); /* there is nothing to look at any more */
         lq_listener_stop(&server->listener);
         if (close_links(server)) {
             lq_server_close(server);

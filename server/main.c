@@ -1,10 +1,10 @@
 #include "lq_config.h"
 #include "lq_log.h"
 #include "lq_offline.h"
+#include "lq_privileges.h"
 #include "lq_server.h"
-#include "lq_testing.h"
-#include "lq_trust.h"
-#include "lq_user.h"
+#include "lq_test_hooks.h"
+#include "lq_trust_store.h"
 
 #include <fcntl.h>
 #include <malloc.h>
@@ -67,21 +67,21 @@ static int work_offline(const struct lq_config *config)
 static bool check_files(const struct lq_config *config)
 {
     struct lq_config_error error;
-    struct lq_trust *trust = lq_trust_load(config, &error);
+    struct lq_trust_store *trust = lq_trust_store_load(config, &error);
     if (trust == NULL) {
         (void)fprintf(stderr, "loquetd: %s\n", error.text);
         return false;
     }
-    lq_trust_drop(trust);
+    lq_trust_store_drop(trust);
     return true;
 }
 
 /* What was read is valid in itself; whether the user and the files exist is up to the machine. */
 static int check_config(const struct lq_config *config)
 {
-    struct lq_user user;
+    struct lq_privileges user;
     char why[LQ_CONFIG_ERROR];
-    if (config->user[0] != '\0' && !lq_user_find(config->user, &user, why, sizeof why)) {
+    if (config->user[0] != '\0' && !lq_privileges_find(config->user, &user, why, sizeof why)) {
         (void)fprintf(stderr, "loquetd: --user: %s\n", why);
         return EXIT_USAGE;
     }
@@ -98,7 +98,7 @@ int main(int argc, char *argv[])
     struct lq_config_error error;
     set_up_memory();
     set_up_descriptors();
-    if (!lq_testing_start()) {
+    if (!lq_test_hooks_start()) {
         return EXIT_USAGE;
     }
     if (!lq_config_read(&config, argc, argv, environ, &error)) {
@@ -110,7 +110,7 @@ int main(int argc, char *argv[])
         return 0;
     }
     if (config.version) {
-        (void)printf("loquetd %s%s\n", LOQUET_VERSION, LQ_TESTING_WORDS);
+        (void)printf("loquetd %s%s\n", LOQUET_VERSION, LQ_TEST_HOOKS_WORDS);
         return 0;
     }
     if (config.inspect[0] != '\0' || config.recover[0] != '\0' || config.restore[0] != '\0') {
@@ -120,7 +120,7 @@ int main(int argc, char *argv[])
         return check_config(&config);
     }
     lq_log_set_level((enum lq_log_level)lq_log_level_of(config.log_level));
-    if (!lq_user_become(&config)) {
+    if (!lq_privileges_become(&config)) {
         return EXIT_FAILURE;
     }
     return lq_server_run(&config);

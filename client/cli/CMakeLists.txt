@@ -1,16 +1,16 @@
 # The command line: one file per command (cmd_*.c) behind the table in main.c. What needs no process, socket or terminal
 # is a library of its own, so that tests can link it.
-add_library(lq_cli_core STATIC lq_backup.c lq_board.c lq_columns.c lq_health.c lq_init_plan.c lq_latency.c lq_lists.c lq_number.c lq_query.c
-    lq_reply.c lq_security.c lq_seen.c lq_stay.c lq_story.c lq_text.c lq_whom.c lq_words.c)
+add_library(lq_cli_core STATIC lq_backup_verify.c lq_top_view.c lq_columns.c lq_health.c lq_init_plan.c lq_latency.c lq_lock_tables.c lq_number.c lq_query.c
+    lq_status_json.c lq_security_report.c lq_locks_json.c lq_min_hold.c lq_loss_reason.c lq_safe_text.c lq_holder_format.c lq_format.c)
 target_include_directories(lq_cli_core PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_cli_core PUBLIC loquet_client lq_conf PkgConfig::JANSSON PRIVATE lq_unistring PkgConfig::LZ4 PkgConfig::XXHASH)
 
 add_executable(loquet
     main.c cmd_acquire.c cmd_bench.c cmd_cluster.c cmd_cluster_init.c cmd_completion.c cmd_fence.c cmd_force_release.c cmd_locks.c cmd_member.c
     cmd_ping.c cmd_release.c cmd_renew.c cmd_run.c cmd_show.c cmd_snapshot.c cmd_status.c cmd_top.c cmd_version.c cmd_who.c cmd_why.c
-    lq_args.c lq_call.c lq_conf_file.c lq_draft.c lq_exit.c lq_fence.c lq_fetch.c lq_flags.c lq_front.c lq_group.c lq_help.c lq_http.c lq_keeper.c
-    lq_keeper_lock.c lq_kin.c lq_mark.c lq_member.c lq_out.c lq_refusal.c lq_run.c lq_screen.c lq_self.c lq_settings.c
-    lq_shelf.c lq_signals.c lq_sources.c lq_survey.c lq_tell.c lq_trust.c lq_tty.c lq_wait.c lq_where.c)
+    lq_args.c lq_single_request.c lq_conf_file.c lq_temp_file.c lq_exit.c lq_fence.c lq_download.c lq_flags.c lq_frontend.c lq_process_group.c lq_help.c lq_http.c lq_supervisor.c
+    lq_supervisor_lock.c lq_descendants.c lq_server_nonce.c lq_member_change.c lq_output.c lq_failure.c lq_run.c lq_screen.c lq_client_name.c lq_settings.c
+    lq_retention.c lq_signals.c lq_node_selector.c lq_status_poll.c lq_report.c lq_cli_tls.c lq_tty.c lq_blocking_request.c lq_server_addresses.c)
 target_link_libraries(loquet PRIVATE lq_cli_core PkgConfig::CONFIG PkgConfig::CURL OpenSSL::SSL PkgConfig::XXHASH)
 install(TARGETS loquet RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 

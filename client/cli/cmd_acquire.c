@@ -1,10 +1,10 @@
+#include "lq_blocking_request.h"
 #include "lq_duration.h"
-#include "lq_out.h"
-#include "lq_wait.h"
+#include "lq_output.h"
 
 #include <unistd.h>
 
-static bool print(const struct lq_cli *cli, const struct lq_held *held)
+static bool print(const struct lq_cli *cli, const struct lq_held_lock *held)
 {
     char lease[LQ_OUT_LEASE_MAX];
 
@@ -29,7 +29,7 @@ static bool print(const struct lq_cli *cli, const struct lq_held *held)
 
 /* Nobody will ever know the token, so the lock would only block others. Standard output can't be
  * used to say so, not even with --json. */
-static enum lq_exit give_back(struct lq_driver *driver, const struct lq_held *held)
+static enum lq_exit give_back(struct lq_driver *driver, const struct lq_held_lock *held)
 {
     char lease[LQ_DURATION_TEXT_MAX];
 
@@ -47,7 +47,7 @@ static enum lq_exit give_back(struct lq_driver *driver, const struct lq_held *he
 
 /* A signal came before we ended: its sender does not expect a lock to remain. */
 static enum lq_exit drop(const struct lq_cli *cli, struct lq_driver *driver,
-                         const struct lq_held *held, int signal)
+                         const struct lq_held_lock *held, int signal)
 {
     (void)lq_wait_release(driver, held, LQ_UNDO_MS);
     lq_out_note(cli, "loquet: '%s' was released again: signal %s", held->key,
@@ -57,7 +57,7 @@ static enum lq_exit drop(const struct lq_cli *cli, struct lq_driver *driver,
 
 /* Hands the lock to whoever reads the token. */
 static enum lq_exit hand_over(const struct lq_cli *cli, struct lq_driver *driver,
-                              const struct lq_signals *signals, const struct lq_held *held)
+                              const struct lq_signals *signals, const struct lq_held_lock *held)
 {
     int signal = lq_signals_await_output(signals, STDOUT_FILENO);
 
@@ -72,7 +72,7 @@ enum lq_exit lq_cmd_acquire(const struct lq_cli *cli)
 {
     static struct lq_driver driver;
     struct lq_signals signals;
-    struct lq_held held;
+    struct lq_held_lock held;
     enum lq_exit code;
 
     lq_driver_init(&driver);

@@ -6,16 +6,16 @@
  * before the time begins. When the time is over, or after a signal, pairs under way are still
  * completed before the result is printed; we don't wait long for a server that does not answer.
  * Time in which the process was stopped, as after Ctrl-Z, does not count. */
-#include "lq_call.h"
-#include "lq_explain.h"
+#include "lq_blocking_request.h"
+#include "lq_cli_tls.h"
+#include "lq_error_text.h"
 #include "lq_latency.h"
 #include "lq_mem.h"
-#include "lq_out.h"
+#include "lq_output.h"
+#include "lq_server_addresses.h"
 #include "lq_signals.h"
+#include "lq_single_request.h"
 #include "lq_time.h"
-#include "lq_trust.h"
-#include "lq_wait.h"
-#include "lq_where.h"
 
 #include <inttypes.h>
 #include <poll.h>
@@ -120,17 +120,17 @@ static enum lq_exit tell_unconnected(const struct bench *bench, const char *why)
 {
     static struct lq_driver driver;
     struct lq_order order = lq_wait_order(LQ_GOAL_PING, NULL, lq_time_now_ms() + END_US / 1000);
-    struct lq_call_answer answer;
-    enum lq_exit code = lq_call_open(bench->cli, &driver);
-    bool is_denied = code == LQ_EXIT_OK && lq_call_ask(&driver, &order, &answer) &&
-                     lq_explain_is_tls(&answer.outcome);
+    struct lq_single_request_answer answer;
+    enum lq_exit code = lq_single_request_open(bench->cli, &driver);
+    bool is_denied = code == LQ_EXIT_OK && lq_single_request_ask(&driver, &order, &answer) &&
+                     lq_error_text_is_tls(&answer.outcome);
 
     lq_driver_done(&driver);
     if (code != LQ_EXIT_OK) {
         return code;
     }
     if (is_denied) {
-        return lq_trust_deny(bench->cli, "nothing was measured", answer.why.text);
+        return lq_cli_tls_deny(bench->cli, "nothing was measured", answer.why.text);
     }
     return lq_out_fail(bench->cli, "closed", LQ_EXIT_UNAVAILABLE,
                        "connection %" PRIu32 " was not made: %s. Does loquetd run there? "
@@ -143,23 +143,23 @@ static enum lq_exit open_all(struct bench *bench)
 {
     const struct lq_cli *cli = bench->cli;
     static struct lq_endpoints endpoints;
-    struct loquet_options options = lq_trust_options(cli);
-    struct lq_tls *tls;
+    struct loquet_options options = lq_cli_tls_options(cli);
+    struct lq_client_tls *tls;
     struct loquet_why why = {0};
-    if (!lq_endpoints_parse(&endpoints, lq_where_endpoints(cli), LQ_ENDPOINTS_PORT, why.text,
-                            sizeof why.text)) {
-        return lq_where_fail(cli, LOQUET_INVALID, why.text);
+    if (!lq_endpoints_parse(&endpoints, lq_server_addresses_endpoints(cli), LQ_ENDPOINTS_PORT,
+                            why.text, sizeof why.text)) {
+        return lq_server_addresses_fail(cli, LOQUET_INVALID, why.text);
     }
-    if (!lq_trust_open(cli, &tls)) {
+    if (!lq_cli_tls_open(cli, &tls)) {
         return LQ_EXIT_USAGE;
     }
-    lq_tls_close(tls); /* each client reads the files itself */
+    lq_client_tls_close(tls); /* each client reads the files itself */
     for (; bench->n < cli->connections; bench->n++) {
         struct worker *worker = &bench->workers[bench->n];
         enum loquet_result result;
         worker->client = loquet_open_with(&options, &why);
         if (worker->client == NULL) {
-            return lq_where_fail(cli, LOQUET_CLOSED, why.text);
+            return lq_server_addresses_fail(cli, LOQUET_CLOSED, why.text);
         }
         result = loquet_ping(worker->client, &(uint64_t){0}, &why);
         if (result != LOQUET_ALIVE) {
@@ -315,7 +315,7 @@ static enum lq_exit tell(const struct bench *bench)
         }
     }
     if (sum.acquire.n == 0 && sum.lacks_right) {
-        return lq_trust_deny(bench->cli, "not one pair was made (see --key-prefix)", sum.error);
+        return lq_cli_tls_deny(bench->cli, "not one pair was made (see --key-prefix)", sum.error);
     }
     if (sum.acquire.n == 0 && sum.n_errors > 0) {
         return lq_out_fail(bench->cli, "failed", LQ_EXIT_UNAVAILABLE,

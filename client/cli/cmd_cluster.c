@@ -1,9 +1,9 @@
 /* `loquet cluster ACTION`: what concerns the cluster as a whole. */
-#include "lq_member.h"
-#include "lq_out.h"
-#include "lq_survey.h"
-#include "lq_trust.h"
-#include "lq_where.h"
+#include "lq_cli_tls.h"
+#include "lq_member_change.h"
+#include "lq_output.h"
+#include "lq_server_addresses.h"
+#include "lq_status_poll.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -70,7 +70,7 @@ static enum lq_exit print_outcome(const struct lq_cli *cli, const struct action 
         return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "%s: %s", action->not_done,
                            why_refused(outcome));
     case LQ_MEMBER_DENIED:
-        return lq_trust_deny(cli, action->not_done, outcome->message);
+        return lq_cli_tls_deny(cli, action->not_done, outcome->message);
     case LQ_MEMBER_NO_LEADER:
         return lq_out_fail(cli, "no_leader", LQ_EXIT_UNAVAILABLE, "%s: %s", action->not_done,
                            outcome->message);
@@ -90,11 +90,11 @@ static enum lq_exit print_outcome(const struct lq_cli *cli, const struct action 
 /* Such a leader would answer "done" for a lower level than the operator means. */
 static bool has_older_leader(const struct lq_endpoints *admins)
 {
-    struct lq_survey survey;
+    struct lq_status_poll survey;
     bool is_older;
-    lq_survey_take(&survey, admins);
+    lq_status_poll_take(&survey, admins);
     is_older = survey.health.has_older_leader;
-    lq_survey_done(&survey);
+    lq_status_poll_done(&survey);
     return is_older;
 }
 
@@ -106,7 +106,7 @@ static enum lq_exit ask_leader(const struct lq_cli *cli, const struct action *ac
                                       .path = action->path,
                                       .body = cli->is_forced ? "{\"force\": true}" : "{}",
                                       .wait_ms = lq_member_wait_ms(cli)};
-    if (!lq_where_admins(cli, &admins)) {
+    if (!lq_server_addresses_admins(cli, &admins)) {
         return LQ_EXIT_USAGE;
     }
     if (action == &raise_level && has_older_leader(&admins)) {

@@ -9,11 +9,11 @@
  * again completes it with that id. */
 #include "lq_check.h"
 #include "lq_init_plan.h"
-#include "lq_member.h"
-#include "lq_out.h"
-#include "lq_survey.h"
+#include "lq_member_change.h"
+#include "lq_output.h"
+#include "lq_server_addresses.h"
+#include "lq_status_poll.h"
 #include "lq_time.h"
-#include "lq_where.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,7 +26,7 @@
 struct init {
     const struct lq_cli *cli;
     struct lq_endpoints admins;
-    struct lq_survey survey;
+    struct lq_status_poll survey;
     struct lq_init_plan plan;
     uint64_t until_ms;
 };
@@ -49,10 +49,10 @@ static enum lq_exit tell_denied(const struct init *init)
     while (!init->survey.calls[at].is_denied) {
         at++;
     }
-    return lq_trust_deny(init->cli, NOT_CREATED, init->survey.calls[at].reason);
+    return lq_cli_tls_deny(init->cli, NOT_CREATED, init->survey.calls[at].reason);
 }
 
-static void warn_of_silent(const struct lq_survey *survey)
+static void warn_of_silent(const struct lq_status_poll *survey)
 {
     for (size_t i = 0; i < survey->n; i++) {
         if (survey->nodes[i].json == NULL) {
@@ -68,12 +68,12 @@ static enum lq_exit check(struct init *init)
     struct lq_init_plan *plan = &init->plan;
     enum lq_exit code = LQ_EXIT_OK;
     for (;;) {
-        lq_survey_take(&init->survey, &init->admins);
+        lq_status_poll_take(&init->survey, &init->admins);
         lq_init_plan(init->survey.nodes, init->survey.n, init->cli->quarantine_ms, plan);
         if (plan->verdict != LQ_INIT_WAIT || init->survey.is_denied || !may_go_on(init)) {
             break;
         }
-        lq_survey_done(&init->survey);
+        lq_status_poll_done(&init->survey);
     }
     if (plan->verdict == LQ_INIT_REFUSE) {
         code = lq_out_fail(init->cli, "refused", LQ_EXIT_REFUSED, NOT_CREATED ": %s", plan->why);
@@ -85,7 +85,7 @@ static enum lq_exit check(struct init *init)
     } else {
         warn_of_silent(&init->survey);
     }
-    lq_survey_done(&init->survey);
+    lq_status_poll_done(&init->survey);
     return code;
 }
 
@@ -118,7 +118,7 @@ static enum lq_exit assign_one(const struct init *init, size_t at, bool is_untou
                    init->plan.cluster_id, init->plan.quarantine_ms);
     lq_http_perform(&init->admins, at, "/v1/cluster/init", &call, 1);
     if (is_untouched && call.is_denied) {
-        code = lq_trust_deny(init->cli, NOT_CREATED, call.reason);
+        code = lq_cli_tls_deny(init->cli, NOT_CREATED, call.reason);
     } else if (is_untouched && call.status >= 400 && call.status <= 499) {
         code = lq_out_fail(init->cli, "refused", LQ_EXIT_REFUSED, NOT_CREATED ": %s",
                            lq_http_why(&call));
@@ -160,18 +160,18 @@ static enum lq_exit await(struct init *init)
     const struct lq_health_node *late;
     enum lq_exit code = LQ_EXIT_OK;
     for (;;) {
-        lq_survey_take(&init->survey, &init->admins);
+        lq_status_poll_take(&init->survey, &init->admins);
         late = first_not_running(init);
         if (late == NULL || !may_go_on(init)) {
             break;
         }
-        lq_survey_done(&init->survey);
+        lq_status_poll_done(&init->survey);
     }
     if (late != NULL) {
         code = tell_incomplete(init, late->admin,
                                late->json == NULL ? late->reason : late->status.not_ready);
     }
-    lq_survey_done(&init->survey);
+    lq_status_poll_done(&init->survey);
     return code;
 }
 
@@ -203,7 +203,7 @@ enum lq_exit lq_cmd_cluster_init(const struct lq_cli *cli)
     enum lq_exit code;
     init.cli = cli;
     init.until_ms = lq_time_now_ms() + lq_member_wait_ms(cli);
-    if (!lq_where_admins(cli, &init.admins)) {
+    if (!lq_server_addresses_admins(cli, &init.admins)) {
         return LQ_EXIT_USAGE;
     }
     code = check(&init);

@@ -4,7 +4,7 @@
  *
  * An option's values are completed when the table has them as "a|b|c", or as a FILE. */
 #include "lq_flags.h"
-#include "lq_out.h"
+#include "lq_output.h"
 
 #include <stdio.h>
 #include <string.h>

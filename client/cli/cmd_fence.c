@@ -7,9 +7,9 @@
 #include "lq_check.h"
 #include "lq_fence.h"
 #include "lq_number.h"
-#include "lq_out.h"
+#include "lq_output.h"
+#include "lq_safe_text.h"
 #include "lq_signals.h"
-#include "lq_text.h"
 #include "lq_time.h"
 
 #include <errno.h>

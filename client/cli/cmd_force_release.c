@@ -3,15 +3,15 @@
  * The request names the token that was shown, so however long the user thinks, no newer grant ends.
  * It is sent again only while it is certain that nothing was done. After a lost answer, "not held"
  * could be our own doing or not, so then we stop, and say that the outcome is unknown. */
-#include "lq_call.h"
 #include "lq_check.h"
-#include "lq_lists.h"
-#include "lq_out.h"
-#include "lq_reply.h"
-#include "lq_self.h"
-#include "lq_tell.h"
+#include "lq_client_name.h"
+#include "lq_format.h"
+#include "lq_lock_tables.h"
+#include "lq_output.h"
+#include "lq_report.h"
+#include "lq_single_request.h"
+#include "lq_status_json.h"
 #include "lq_time.h"
-#include "lq_words.h"
 
 #include <inttypes.h>
 #include <poll.h>
@@ -30,11 +30,11 @@ struct job {
     const struct lq_cli *cli;
     const char *key;
     uint64_t token; /* 0: not known yet */
-    struct lq_sources sources;
+    struct lq_node_selector sources;
     struct lq_source *source;
-    struct lq_seen_lock lock; /* until the next request */
-    struct lq_words who;      /* holds the grant */
-    json_t *facts;            /* of the grant, for the result */
+    struct lq_locks_json_lock lock; /* until the next request */
+    struct lq_format who;           /* holds the grant */
+    json_t *facts;                  /* of the grant, for the result */
 };
 
 /* ---- Looking. */
@@ -52,26 +52,26 @@ static bool may_try_again(uint64_t until_ms)
 /* Reads the lock from a node that is ready. */
 static enum lq_exit look(struct job *job, uint64_t until_ms)
 {
-    struct lq_query query = lq_query_of(LQ_SEEN_LOCK, job->key);
+    struct lq_query query = lq_query_of(LQ_LOCKS_JSON_LOCK, job->key);
 
     lq_query_number(&query, "token", job->token);
     lq_query_number(&query, "limit", HOLDERS_SHOWN);
     do {
-        job->source = lq_sources_ask(&job->sources, &query, LQ_SOURCES_BEST);
+        job->source = lq_node_selector_ask(&job->sources, &query, LQ_NODE_SELECTOR_BEST);
         if (job->source == NULL) {
-            struct lq_tell_failure failure = lq_tell_explain(&job->sources);
+            struct lq_report_failure failure = lq_report_explain(&job->sources);
             return lq_out_fail(job->cli, failure.result, failure.code, "nothing was released: %s",
                                failure.message);
         }
         if (job->source->as_of.is_ready) {
-            LQ_CHECK(lq_seen_lock(job->source->call.json, &job->lock));
+            LQ_CHECK(lq_locks_json_lock(job->source->call.json, &job->lock));
             return LQ_EXIT_OK;
         }
     } while (may_try_again(until_ms));
     return lq_out_fail(job->cli, "no_leader", LQ_EXIT_UNAVAILABLE,
                        "nothing was released: %s is not ready (%s). See: loquet status",
-                       lq_words_node(&job->source->as_of).text,
-                       lq_words_text(job->source->as_of.not_ready).text);
+                       lq_format_node(&job->source->as_of).text,
+                       lq_format_text(job->source->as_of.not_ready).text);
 }
 
 static enum lq_exit tell_not_held(const struct job *job)
@@ -79,7 +79,7 @@ static enum lq_exit tell_not_held(const struct job *job)
     enum lq_exit code =
         lq_out_fail(job->cli, "not_held", LQ_EXIT_NOT_HELD,
                     "nothing was released: token %" PRIu64 " does not hold %s (any more)",
-                    job->token, lq_words_key(job->key).text);
+                    job->token, lq_format_key(job->key).text);
     lq_out_note_why(job->cli, job->key, job->token);
     return code;
 }
@@ -90,36 +90,36 @@ static enum lq_exit tell_several(const struct job *job)
     json_t *more = json_object();
     enum lq_exit code;
 
-    lq_tell_take(more, job->source->call.json, fields);
+    lq_report_take(more, job->source->call.json, fields);
     code = lq_out_fail_more(job->cli, "several_holders", LQ_EXIT_USAGE, more,
                             "nothing was released: %s has %" PRIu64
                             " holders. Give the token of one behind the key%s",
-                            lq_words_key(job->key).text, job->lock.holders,
+                            lq_format_key(job->key).text, job->lock.holders,
                             job->lock.holders > job->lock.n_holding ? "; loquet show has all" : "");
     if (!job->cli->json) {
-        lq_lists_holders(stderr, job->lock.holding, job->lock.n_holding);
+        lq_lock_tables_holders(stderr, job->lock.holding, job->lock.n_holding);
     }
     return code;
 }
 
 /* ---- Asking back. */
 
-static void print_plan(const struct job *job, const struct lq_seen_holder *holder)
+static void print_plan(const struct job *job, const struct lq_locks_json_holder *holder)
 {
-    const struct lq_seen_lock *lock = &job->lock;
+    const struct lq_locks_json_lock *lock = &job->lock;
 
-    (void)fprintf(stderr, "This ends a grant of %s, %s:\n\n", lq_words_key(job->key).text,
-                  lq_words_as_of(&lock->as_of, job->source->address).text);
-    lq_lists_holders(stderr, holder, 1);
+    (void)fprintf(stderr, "This ends a grant of %s, %s:\n\n", lq_format_key(job->key).text,
+                  lq_format_as_of(&lock->as_of, job->source->address).text);
+    lq_lock_tables_holders(stderr, holder, 1);
     (void)fputc('\n', stderr);
     if (lock->holders > 1) {
         (void)fprintf(stderr, "The lock stays with %s.\n",
-                      lq_words_count(lock->holders - 1, "other holder").text);
+                      lq_format_count(lock->holders - 1, "other holder").text);
     }
     if (lock->n_queue > 0) {
         (void)fprintf(stderr, "It has %s; next is %s.\n",
-                      lq_words_count(lock->waiters, "waiter").text,
-                      lq_words_who(lock->queue[0].name, "a client without a name").text);
+                      lq_format_count(lock->waiters, "waiter").text,
+                      lq_format_who(lock->queue[0].name, "a client without a name").text);
     } else {
         (void)fprintf(stderr, "Nobody waits for it.\n");
     }
@@ -140,13 +140,13 @@ static bool is_confirmed(void)
            (strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0);
 }
 
-static enum lq_exit ask_back(const struct job *job, const struct lq_seen_holder *holder)
+static enum lq_exit ask_back(const struct job *job, const struct lq_locks_json_holder *holder)
 {
     if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1) {
         return lq_out_fail_more(job->cli, "unconfirmed", LQ_EXIT_USAGE, json_incref(job->facts),
                                 "nothing was released: there is no terminal to ask back at. Give "
                                 "--yes to take %s from %s, token %" PRIu64,
-                                lq_words_key(job->key).text, job->who.text, job->token);
+                                lq_format_key(job->key).text, job->who.text, job->token);
     }
     print_plan(job, holder);
     return is_confirmed() ? LQ_EXIT_OK
@@ -157,27 +157,27 @@ static enum lq_exit ask_back(const struct job *job, const struct lq_seen_holder 
 /* Settles which grant is to end. */
 static enum lq_exit choose(struct job *job)
 {
-    const struct lq_seen_lock *lock = &job->lock;
+    const struct lq_locks_json_lock *lock = &job->lock;
     const json_t *holding = json_object_get(job->source->call.json, "holding");
-    const struct lq_seen_holder *holder;
+    const struct lq_locks_json_holder *holder;
 
-    lq_tell_doubts(&job->sources, job->source);
+    lq_report_doubts(&job->sources, job->source);
     if (job->token == 0 && lock->holders > 1) {
         return tell_several(job);
     }
     if (job->token == 0 && lock->n_holding == 0) {
         return lq_out_fail(job->cli, "free", LQ_EXIT_NOT_HELD,
-                           "nothing was released: nobody holds %s", lq_words_key(job->key).text);
+                           "nothing was released: nobody holds %s", lq_format_key(job->key).text);
     }
-    holder = job->token == 0 ? &lock->holding[0] : lq_seen_holder_of(lock, job->token);
+    holder = job->token == 0 ? &lock->holding[0] : lq_locks_json_holder_of(lock, job->token);
     if (holder == NULL) {
         return tell_not_held(job);
     }
     job->token = holder->token;
-    job->who = lq_words_who(holder->name, "its holder");
+    job->who = lq_format_who(holder->name, "its holder");
     lq_out_set_text(job->facts, "key", job->key);
     lq_out_set_token(job->facts, job->token);
-    lq_tell_set(job->facts, "holder", json_array_get(holding, (size_t)(holder - lock->holding)));
+    lq_report_set(job->facts, "holder", json_array_get(holding, (size_t)(holder - lock->holding)));
     return job->cli->yes ? LQ_EXIT_OK : ask_back(job, holder);
 }
 
@@ -187,7 +187,7 @@ static enum lq_exit choose(struct job *job)
 static char *body_of(const struct job *job)
 {
     json_t *object = json_pack("{so ss ss*}", "token", json_sprintf("%" PRIu64, job->token), "by",
-                               lq_self_user(), "reason", job->cli->reason);
+                               lq_client_name_user(), "reason", job->cli->reason);
     char *body = json_dumps(object, JSON_COMPACT);
     LQ_CHECK(body != NULL);
     json_decref(object);
@@ -210,7 +210,7 @@ static enum lq_reply_force post(struct job *job)
     reply = call->status == 0 && !call->maybe ? LQ_REPLY_FORCE_UNAVAILABLE
                                               : lq_reply_force(call->status, call->json);
     if (reply != LQ_REPLY_FORCE_RELEASED) {
-        lq_sources_blame(job->source);
+        lq_node_selector_blame(job->source);
     }
     return reply;
 }
@@ -219,20 +219,20 @@ static enum lq_exit tell_released(const struct job *job)
 {
     json_t *object;
     if (!job->cli->json) {
-        lq_out_line("released %s by force from %s, token %" PRIu64, lq_words_key(job->key).text,
+        lq_out_line("released %s by force from %s, token %" PRIu64, lq_format_key(job->key).text,
                     job->who.text, job->token);
         return lq_out_end();
     }
     object = lq_out_object(job->cli, "released");
     LQ_CHECK(json_object_update(object, job->facts) == 0);
-    return lq_tell_end_json(object);
+    return lq_report_end_json(object);
 }
 
 static enum lq_exit tell(const struct job *job, enum lq_reply_force reply)
 {
     const char *address = job->source->address, *reason = job->source->call.reason;
     if (job->source->call.is_denied) {
-        return lq_trust_deny(job->cli, "nothing was released", reason);
+        return lq_cli_tls_deny(job->cli, "nothing was released", reason);
     }
     switch (reply) {
     case LQ_REPLY_FORCE_RELEASED:
@@ -257,7 +257,7 @@ static enum lq_exit tell(const struct job *job, enum lq_reply_force reply)
     return lq_out_fail_more(job->cli, "unknown", LQ_EXIT_UNKNOWN, json_incref(job->facts),
                             "it is unknown whether %s was released, or still will be (%s: %s). It "
                             "is safe to repeat this with the token %" PRIu64 " behind the key",
-                            lq_words_key(job->key).text, address, reason, job->token);
+                            lq_format_key(job->key).text, address, reason, job->token);
 }
 
 static enum lq_exit release(struct job *job)
@@ -281,7 +281,7 @@ enum lq_exit lq_cmd_force_release(const struct lq_cli *cli)
     static struct job job;
     enum lq_exit code;
 
-    if (!lq_call_token(cli, &job.token) || !lq_sources_init(&job.sources, cli)) {
+    if (!lq_single_request_token(cli, &job.token) || !lq_node_selector_init(&job.sources, cli)) {
         return LQ_EXIT_USAGE;
     }
     job.cli = cli;
@@ -296,6 +296,6 @@ enum lq_exit lq_cmd_force_release(const struct lq_cli *cli)
         code = release(&job);
     }
     json_decref(job.facts);
-    lq_sources_done(&job.sources);
+    lq_node_selector_done(&job.sources);
     return code;
 }

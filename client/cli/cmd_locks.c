@@ -1,12 +1,12 @@
 /* `loquet locks`: the locks that are held. Each page is printed as it comes, also as JSON, so a
  * million locks take no more memory than one page. */
 #include "lq_check.h"
+#include "lq_format.h"
 #include "lq_key.h"
-#include "lq_lists.h"
-#include "lq_out.h"
-#include "lq_tell.h"
-#include "lq_text.h"
-#include "lq_words.h"
+#include "lq_lock_tables.h"
+#include "lq_output.h"
+#include "lq_report.h"
+#include "lq_safe_text.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -16,14 +16,14 @@
 struct listing {
     const struct lq_cli *cli;
     const char *prefix;
-    struct lq_sources sources;
+    struct lq_node_selector sources;
     struct lq_source *source;
-    struct lq_seen_page page;
-    char after[LQ_SEEN_NEXT_MAX + 1];
+    struct lq_locks_json_page page;
+    char after[LQ_LOCKS_JSON_NEXT_MAX + 1];
     size_t widths[LQ_COLUMNS_MAX];
     uint64_t n_pages, n_locks;
     uint64_t first_index, first_time_ms, first_keys; /* of the first page */
-    struct lq_words outdated;                        /* why one of the pages may be */
+    struct lq_format outdated;                       /* why one of the pages may be */
 };
 
 /* ---- Asking. */
@@ -33,26 +33,27 @@ struct listing {
 static bool fetch(struct listing *listing)
 {
     const struct lq_cli *cli = listing->cli;
-    struct lq_query query = lq_query_of(LQ_SEEN_PAGE, NULL);
-    struct lq_query cheap = lq_query_of(LQ_SEEN_ACTIVITY, NULL);
+    struct lq_query query = lq_query_of(LQ_LOCKS_JSON_PAGE, NULL);
+    struct lq_query cheap = lq_query_of(LQ_LOCKS_JSON_ACTIVITY, NULL);
 
     lq_query_text(&query, "prefix", listing->prefix);
     lq_query_text(&query, "waiting", cli->is_waiting ? "true" : NULL);
     lq_query_text(&query, "sort", cli->is_by_waiters ? "waiters" : NULL);
     lq_query_number(&query, "limit",
                     cli->rows != 0 ? cli->rows
-                    : cli->all     ? LQ_SEEN_ROWS_MAX
+                    : cli->all     ? LQ_LOCKS_JSON_ROWS_MAX
                                    : ROWS);
     lq_query_text(&query, "after", listing->after);
     for (int tries = 0; tries < 2; tries++) {
         if (listing->source == NULL) {
-            listing->source = lq_sources_ask(&listing->sources, &cheap, LQ_SOURCES_BEST);
+            listing->source =
+                lq_node_selector_ask(&listing->sources, &cheap, LQ_NODE_SELECTOR_BEST);
         }
         if (listing->source == NULL) {
             return false;
         }
-        if (lq_sources_ask_one(&listing->sources, listing->source, &query, LQ_HTTP_SLOW_MS)) {
-            LQ_CHECK(lq_seen_page(listing->source->call.json, &listing->page));
+        if (lq_node_selector_ask_one(&listing->sources, listing->source, &query, LQ_HTTP_SLOW_MS)) {
+            LQ_CHECK(lq_locks_json_page(listing->source->call.json, &listing->page));
             return true;
         }
         listing->source = NULL;
@@ -62,27 +63,27 @@ static bool fetch(struct listing *listing)
 
 /* The age of the last exclusive lock, or NONE. A shared one keeps its place while its holders come
  * and go, so their age tells nothing of the locks behind it. */
-static uint64_t last_age_ms(const struct lq_seen_page *page)
+static uint64_t last_age_ms(const struct lq_locks_json_page *page)
 {
     for (size_t i = page->n; i > 0; i--) {
         if (page->rows[i - 1].is_exclusive) {
             return page->rows[i - 1].holder.held_ms;
         }
     }
-    return LQ_SEEN_NONE;
+    return LQ_LOCKS_JSON_NONE;
 }
 
 /* A key that changes hands moves to the end, so under load there may always be another page. We stop
  * at grants that are newer than the first page, or, where ages don't tell, after twice the table. */
 static bool has_caught_up(const struct listing *listing)
 {
-    const struct lq_seen_page *page = &listing->page;
+    const struct lq_locks_json_page *page = &listing->page;
     uint64_t held_ms = last_age_ms(page);
 
     if (listing->n_locks / 2 > listing->first_keys || listing->n_pages / 2 > listing->first_keys) {
         return true;
     }
-    return !listing->cli->is_by_waiters && held_ms != LQ_SEEN_NONE &&
+    return !listing->cli->is_by_waiters && held_ms != LQ_LOCKS_JSON_NONE &&
            listing->first_time_ms + held_ms < page->as_of.time_ms;
 }
 
@@ -92,26 +93,26 @@ static void print_json_page(const struct listing *listing)
 {
     json_t *part = json_object();
 
-    lq_tell_set(part, "locks", json_object_get(listing->source->call.json, "locks"));
+    lq_report_set(part, "locks", json_object_get(listing->source->call.json, "locks"));
     if (listing->n_pages == 0) {
         (void)printf("{\"locks\": [");
     } else if (listing->n_locks > 0 && listing->page.n > 0) {
         (void)printf(", ");
     }
-    lq_tell_print_members(json_object_get(part, "locks"));
+    lq_report_print_members(json_object_get(part, "locks"));
     json_decref(part);
 }
 
 /* Prints the page, and returns whether another one is to follow. */
 static bool take_page(struct listing *listing)
 {
-    const struct lq_seen_page *page = &listing->page;
+    const struct lq_locks_json_page *page = &listing->page;
     bool has_next = page->next[0] != '\0' && strcmp(page->next, listing->after) != 0;
 
     if (listing->cli->json) {
         print_json_page(listing);
     } else {
-        lq_lists_page(stdout, page, listing->widths);
+        lq_lock_tables_page(stdout, page, listing->widths);
     }
     if (listing->n_pages++ == 0) {
         listing->first_index = page->as_of.index;
@@ -119,7 +120,7 @@ static bool take_page(struct listing *listing)
         listing->first_keys = page->keys;
     }
     if (!page->as_of.is_ready) {
-        listing->outdated = lq_words_outdated(&page->as_of);
+        listing->outdated = lq_format_outdated(&page->as_of);
     }
     listing->n_locks += page->n;
     (void)snprintf(listing->after, sizeof listing->after, "%s", page->next);
@@ -129,9 +130,9 @@ static bool take_page(struct listing *listing)
 static enum lq_exit end_json(const struct listing *listing, json_t *object)
 {
     lq_out_set_number(object, "first_index", listing->first_index);
-    lq_tell_set(object, "outdated", json_boolean(listing->outdated.text[0] != '\0'));
+    lq_report_set(object, "outdated", json_boolean(listing->outdated.text[0] != '\0'));
     (void)printf("], ");
-    lq_tell_print_members(object);
+    lq_report_print_members(object);
     (void)puts("}");
     json_decref(object);
     return lq_out_end();
@@ -143,7 +144,7 @@ static void print_nothing(const struct listing *listing)
 
     (void)printf("no %slock", cli->after != NULL ? "further " : "");
     if (listing->prefix[0] != '\0') {
-        (void)printf(" whose key begins with %s", lq_words_key(listing->prefix).text);
+        (void)printf(" whose key begins with %s", lq_format_key(listing->prefix).text);
     }
     (void)printf(" is %s%s\n", cli->is_waiting || cli->is_by_waiters ? "waited for" : "held",
                  strpbrk(listing->prefix, "*?") != NULL ? " (a prefix is no pattern)" : "");
@@ -151,16 +152,16 @@ static void print_nothing(const struct listing *listing)
 
 static enum lq_exit end_text(const struct listing *listing)
 {
-    const struct lq_seen_page *page = &listing->page;
+    const struct lq_locks_json_page *page = &listing->page;
     char after[LQ_TEXT_QUOTED_MAX];
 
     if (listing->n_locks == 0 && page->next[0] == '\0') {
         print_nothing(listing);
     }
     lq_out_line("%" PRIu64 " shown; in all %s and %s, %s", listing->n_locks,
-                lq_words_count(page->keys, "lock").text,
-                lq_words_count(page->waiters, "waiter").text,
-                lq_words_as_of(&page->as_of, listing->source->address).text);
+                lq_format_count(page->keys, "lock").text,
+                lq_format_count(page->waiters, "waiter").text,
+                lq_format_as_of(&page->as_of, listing->source->address).text);
     if (listing->first_index != page->as_of.index) {
         lq_out_line("that is of the last of %" PRIu64 " pages; the first was as of index %" PRIu64,
                     listing->n_pages, listing->first_index);
@@ -172,7 +173,7 @@ static enum lq_exit end_text(const struct listing *listing)
                                       : "there are more: give --all, or",
                     after);
     }
-    lq_tell_doubts(&listing->sources, listing->source);
+    lq_report_doubts(&listing->sources, listing->source);
     if (page->as_of.is_ready && listing->outdated.text[0] != '\0') {
         lq_out_warn("of an earlier page: %s", listing->outdated.text);
     }
@@ -182,7 +183,7 @@ static enum lq_exit end_text(const struct listing *listing)
 /* No node answers any more, and a part is printed already. */
 static enum lq_exit break_off(const struct listing *listing)
 {
-    struct lq_tell_failure failure = lq_tell_explain(&listing->sources);
+    struct lq_report_failure failure = lq_report_explain(&listing->sources);
     char after[LQ_TEXT_QUOTED_MAX];
 
     if (listing->cli->json) {
@@ -207,7 +208,7 @@ static enum lq_exit list(struct listing *listing)
 
     for (bool has_next = true; has_next;) {
         if (!fetch(listing)) {
-            return listing->n_pages == 0 ? lq_tell_fail(&listing->sources) : break_off(listing);
+            return listing->n_pages == 0 ? lq_report_fail(&listing->sources) : break_off(listing);
         }
         has_next = take_page(listing);
         if (lq_out_end() != LQ_EXIT_OK) {
@@ -217,8 +218,8 @@ static enum lq_exit list(struct listing *listing)
     if (!listing->cli->json) {
         return end_text(listing);
     }
-    object = lq_tell_object(listing->cli, "ok", listing->source);
-    lq_tell_take(object, listing->source->call.json, fields);
+    object = lq_report_object(listing->cli, "ok", listing->source);
+    lq_report_take(object, listing->source->call.json, fields);
     return end_json(listing, object);
 }
 
@@ -233,18 +234,18 @@ enum lq_exit lq_cmd_locks(const struct lq_cli *cli)
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
                            "no key begins with %s: a key is 1 to 1024 bytes of UTF-8 without line "
                            "feed",
-                           lq_words_key(prefix).text);
+                           lq_format_key(prefix).text);
     }
     if (doubt != NULL) {
         lq_out_note(cli, "loquet: the prefix '%s' %s", prefix, doubt);
     }
-    if (!lq_sources_init(&listing.sources, cli)) {
+    if (!lq_node_selector_init(&listing.sources, cli)) {
         return LQ_EXIT_USAGE;
     }
     listing.cli = cli;
     listing.prefix = prefix;
     (void)snprintf(listing.after, sizeof listing.after, "%s", cli->after == NULL ? "" : cli->after);
     code = list(&listing);
-    lq_sources_done(&listing.sources);
+    lq_node_selector_done(&listing.sources);
     return code;
 }

@@ -1,14 +1,14 @@
 /* `loquet member ACTION`, and `loquet transfer`, short for the action that is needed most. Each
- * action in the table makes the path and body of a request; lq_member.c makes the change. */
+ * action in the table makes the path and body of a request; lq_member_change.c makes the change. */
 #include "lq_check.h"
 #include "lq_columns.h"
 #include "lq_http.h"
-#include "lq_member.h"
+#include "lq_locks_json.h"
+#include "lq_member_change.h"
 #include "lq_number.h"
-#include "lq_out.h"
-#include "lq_reply.h"
-#include "lq_seen.h"
-#include "lq_where.h"
+#include "lq_output.h"
+#include "lq_server_addresses.h"
+#include "lq_status_json.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -182,7 +182,7 @@ static enum lq_exit print_outcome(const struct job *job, const struct lq_member_
         return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "%s was refused: %s", job->action->name,
                            outcome->message);
     case LQ_MEMBER_DENIED:
-        return lq_trust_deny(cli, "nothing was changed", outcome->message);
+        return lq_cli_tls_deny(cli, "nothing was changed", outcome->message);
     case LQ_MEMBER_NO_LEADER:
         return lq_out_fail(cli, "no_leader", LQ_EXIT_UNAVAILABLE, "%s was not begun: %s",
                            job->action->name, outcome->message);
@@ -249,7 +249,7 @@ static bool tell_denial(const struct job *job, const struct lq_http_call *calls)
     for (size_t i = 0; i < job->admins.n; i++) {
         if (calls[i].is_denied) {
             lq_endpoints_text(&job->admins, i, address, sizeof address);
-            (void)lq_trust_deny(job->cli, address, calls[i].reason);
+            (void)lq_cli_tls_deny(job->cli, address, calls[i].reason);
             return true;
         }
     }
@@ -281,7 +281,7 @@ static enum lq_exit run_transfer(struct job *job)
             job->node = lq_reply_furthest(calls[i].json);
         }
     }
-    is_single = lq_seen_says(calls[0].json, "role", "single");
+    is_single = lq_locks_json_says(calls[0].json, "role", "single");
     finish_all(job, calls);
     if (!is_led && tell_denial(job, calls)) {
         return LQ_EXIT_DENIED;
@@ -360,7 +360,7 @@ static enum lq_exit run_list(struct job *job)
         code = print_list(job, &members[best], calls[best].json);
     } else if (tell_denial(job, calls)) {
         code = LQ_EXIT_DENIED;
-    } else if (lq_seen_says(calls[0].json, "error", "single")) {
+    } else if (lq_locks_json_says(calls[0].json, "error", "single")) {
         code = refuse_single(job);
     } else {
         lq_endpoints_text(&job->admins, 0, first, sizeof first);
@@ -401,7 +401,7 @@ static enum lq_exit run(const struct lq_cli *cli, const char *name, char **argum
         if (strcmp(actions[i].name, name) == 0) {
             struct job job = {.cli = cli, .action = &actions[i], .arguments = arguments};
             job.n_arguments = cli->n_arguments - (int)(arguments - cli->arguments);
-            if (!read_arguments(&job) || !lq_where_admins(cli, &job.admins)) {
+            if (!read_arguments(&job) || !lq_server_addresses_admins(cli, &job.admins)) {
                 return LQ_EXIT_USAGE;
             }
             return actions[i].run(&job);

@@ -1,7 +1,7 @@
-#include "lq_call.h"
-#include "lq_out.h"
+#include "lq_output.h"
+#include "lq_single_request.h"
 
-static enum lq_exit print(const struct lq_cli *cli, const struct lq_held *held)
+static enum lq_exit print(const struct lq_cli *cli, const struct lq_held_lock *held)
 {
     if (cli->json) {
         json_t *object = lq_out_object(cli, "released");
@@ -15,13 +15,13 @@ static enum lq_exit print(const struct lq_cli *cli, const struct lq_held *held)
 
 enum lq_exit lq_cmd_release(const struct lq_cli *cli)
 {
-    struct lq_held held;
-    struct lq_call_answer answer;
+    struct lq_held_lock held;
+    struct lq_single_request_answer answer;
     enum lq_exit code;
 
-    if (!lq_call_held(cli, &held)) {
+    if (!lq_single_request_held(cli, &held)) {
         return LQ_EXIT_USAGE;
     }
-    code = lq_call(cli, LQ_GOAL_RELEASE, &held, &answer);
+    code = lq_single_request(cli, LQ_GOAL_RELEASE, &held, &answer);
     return code == LQ_EXIT_OK ? print(cli, &held) : code;
 }

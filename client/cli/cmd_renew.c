@@ -1,13 +1,13 @@
 /* `loquet renew`: the lease counts anew from now, and is as long as it was unless --lease says
  * otherwise. Servers that can't do that yet get the default lease instead. */
-#include "lq_call.h"
+#include "lq_blocking_request.h"
 #include "lq_duration.h"
-#include "lq_out.h"
-#include "lq_plan.h"
+#include "lq_output.h"
+#include "lq_renewal_plan.h"
+#include "lq_single_request.h"
 #include "lq_time.h"
-#include "lq_wait.h"
 
-static enum lq_exit print(const struct lq_cli *cli, const struct lq_held *held)
+static enum lq_exit print(const struct lq_cli *cli, const struct lq_held_lock *held)
 {
     bool is_known = held->lease_ms > 0;
     char lease[LQ_OUT_LEASE_MAX] = "the lease is as long as it was";
@@ -49,28 +49,30 @@ static uint32_t asked_ms(uint64_t is_ms)
 /* Finds out how long a lease is that was renewed for as long as it had: the answer does not tell. A
  * server tells what is left of it, but not whose it is. So it stays unknown where several hold the
  * lock. */
-static void learn_lease(struct lq_driver *driver, struct lq_held *held, uint64_t sent_ms)
+static void learn_lease(struct lq_driver *driver, struct lq_held_lock *held, uint64_t sent_ms)
 {
     struct lq_order order = lq_wait_order(LQ_GOAL_WHO, held, lq_time_now_ms() + LQ_WHO_MS);
-    struct lq_call_answer answer;
+    struct lq_single_request_answer answer;
     struct lq_holder holder;
 
     order.holder = &holder;
-    if (!lq_call_ask(driver, &order, &answer) || !holder.is_known || holder.holders != 1) {
+    if (!lq_single_request_ask(driver, &order, &answer) || !holder.is_known ||
+        holder.holders != 1) {
         return;
     }
     /* What was left one round trip ago. */
     held->lease_ms = asked_ms(holder.left_ms + answer.round_trip_us / 1000);
     /* That is a guess, which may be too long: the end is no later than the server says. */
-    held->ends_ms =
-        sent_ms + lq_earlier(lq_plan_span_ms(held->lease_ms), lq_plan_span_ms(holder.left_ms));
+    held->ends_ms = sent_ms + lq_earlier(lq_renewal_plan_span_ms(held->lease_ms),
+                                         lq_renewal_plan_span_ms(holder.left_ms));
 }
 
-static bool renew(struct lq_driver *driver, struct lq_held *held, struct lq_call_answer *ret_answer)
+static bool renew(struct lq_driver *driver, struct lq_held_lock *held,
+                  struct lq_single_request_answer *ret_answer)
 {
     struct lq_order order = lq_wait_order(LQ_GOAL_RENEW, held, lq_time_now_ms() + LQ_TRANSPORT_MS);
 
-    if (!lq_call_ask(driver, &order, ret_answer)) {
+    if (!lq_single_request_ask(driver, &order, ret_answer)) {
         return false;
     }
     held->ends_ms = ret_answer->outcome.ends_ms;
@@ -84,7 +86,7 @@ static bool renew(struct lq_driver *driver, struct lq_held *held, struct lq_call
 
 /* Renews for as long as the lock had. Release 0.1.0 can't, nor can a cluster with such nodes. */
 static bool renew_as_it_was(const struct lq_cli *cli, struct lq_driver *driver,
-                            struct lq_held *held, struct lq_call_answer *ret_answer)
+                            struct lq_held_lock *held, struct lq_single_request_answer *ret_answer)
 {
     char lease[LQ_DURATION_TEXT_MAX];
 
@@ -108,19 +110,19 @@ enum lq_exit lq_cmd_renew(const struct lq_cli *cli)
 {
     static struct lq_driver driver;
     bool is_given = (cli->used & LQ_CLI_LEASE) != 0, is_asked;
-    struct lq_call_answer answer;
-    struct lq_held held;
+    struct lq_single_request_answer answer;
+    struct lq_held_lock held;
     enum lq_exit code;
 
-    if (!lq_call_held(cli, &held)) {
+    if (!lq_single_request_held(cli, &held)) {
         return LQ_EXIT_USAGE;
     }
-    code = lq_call_open(cli, &driver);
+    code = lq_single_request_open(cli, &driver);
     if (code != LQ_EXIT_OK) {
         return code;
     }
     is_asked =
         is_given ? renew(&driver, &held, &answer) : renew_as_it_was(cli, &driver, &held, &answer);
-    code = lq_call_end(cli, &driver, is_asked, &answer);
+    code = lq_single_request_end(cli, &driver, is_asked, &answer);
     return code == LQ_EXIT_OK ? print(cli, &held) : code;
 }

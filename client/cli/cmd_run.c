@@ -1,9 +1,9 @@
+#include "lq_blocking_request.h"
+#include "lq_descendants.h"
 #include "lq_duration.h"
-#include "lq_front.h"
-#include "lq_kin.h"
-#include "lq_out.h"
+#include "lq_frontend.h"
+#include "lq_output.h"
 #include "lq_time.h"
-#include "lq_wait.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -189,7 +189,7 @@ static enum lq_exit say(const struct lq_run *run, const struct lq_run_report *re
 
 /* ---- The run. */
 
-static bool export_lock(const struct lq_held *held)
+static bool export_lock(const struct lq_held_lock *held)
 {
     char token[24];
     (void)snprintf(token, sizeof token, "%" PRIu64, held->token);
@@ -212,15 +212,15 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
     if (!lq_signals_init(&signals)) {
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "no file descriptor left");
     }
-    run.had_children = lq_kin_exist(); /* done before acquiring, as it takes a while */
+    run.had_children = lq_descendants_exist(); /* done before acquiring, as it takes a while */
     code = lq_wait_acquire(cli, &driver, &signals, &run.held);
     if (code != LQ_EXIT_OK) {
         return code;
     }
-    lq_stay_begin(&run.stay, cli->keep_ms, lq_time_now_ms(), run.held.lease_ms);
+    lq_min_hold_begin(&run.stay, cli->keep_ms, lq_time_now_ms(), run.held.lease_ms);
     run.held.lease_ms = cli->lease_ms;
     run.argv = cli->arguments + 1;
-    if (!export_lock(&run.held) || !lq_front_run(&run, &report)) {
+    if (!export_lock(&run.held) || !lq_frontend_run(&run, &report)) {
         int error = errno;
         (void)lq_wait_release(&driver, &run.held, LQ_UNDO_MS);
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "'%s' was not started: %s", run.argv[0],

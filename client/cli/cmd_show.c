@@ -1,9 +1,9 @@
 /* `loquet show`: holders, queue and latest events of one key, all from one node. */
 #include "lq_check.h"
-#include "lq_lists.h"
-#include "lq_out.h"
-#include "lq_tell.h"
-#include "lq_words.h"
+#include "lq_format.h"
+#include "lq_lock_tables.h"
+#include "lq_output.h"
+#include "lq_report.h"
 
 #include <inttypes.h>
 
@@ -13,26 +13,26 @@ struct view {
     const struct lq_cli *cli;
     struct lq_source *source; /* with the answer about the lock */
     struct lq_source past;    /* the same node, with the answer about its history */
-    struct lq_seen_lock lock;
-    struct lq_seen_history history;
+    struct lq_locks_json_lock lock;
+    struct lq_locks_json_history history;
 };
 
 static void print_title(const struct view *view)
 {
-    const struct lq_seen_lock *lock = &view->lock;
+    const struct lq_locks_json_lock *lock = &view->lock;
 
-    (void)printf("%s ", lq_words_key(view->cli->arguments[0]).text);
+    (void)printf("%s ", lq_format_key(view->cli->arguments[0]).text);
     if (lock->holders == 0 && lock->waiters == 0) {
         (void)puts("is free");
         return;
     }
-    (void)printf("has %s", lq_words_count(lock->holders, "holder").text);
-    if (lock->limit == LQ_SEEN_SHARED) {
+    (void)printf("has %s", lq_format_count(lock->holders, "holder").text);
+    if (lock->limit == LQ_LOCKS_JSON_SHARED) {
         (void)printf(" (shared)");
-    } else if (lock->limit > 1 && lock->limit != LQ_SEEN_NONE) {
+    } else if (lock->limit > 1 && lock->limit != LQ_LOCKS_JSON_NONE) {
         (void)printf(" (of at most %" PRIu64 ")", lock->limit);
     }
-    (void)printf(" and %s\n", lq_words_count(lock->waiters, "waiter").text);
+    (void)printf(" and %s\n", lq_format_count(lock->waiters, "waiter").text);
 }
 
 /* Ends a list of which `n` of `total` were printed. */
@@ -50,36 +50,36 @@ static void end_list(const struct view *view, size_t n, uint64_t total)
 
 static void print_history(const struct view *view)
 {
-    const struct lq_seen_history *history = &view->history;
+    const struct lq_locks_json_history *history = &view->history;
 
     if (view->past.state != LQ_SOURCE_ANSWERED) {
         lq_out_line("the history could not be read: %s", view->past.call.reason);
         return;
     }
-    lq_lists_events(stdout, history);
+    lq_lock_tables_events(stdout, history);
     if (!history->is_enabled) {
         lq_out_line("the history is turned off (history_bytes = 0)");
     } else if (history->has_more) {
         lq_out_line("there are older events%s",
-                    history->n < LQ_SEEN_ROWS_MAX ? ": give more --rows" : "");
+                    history->n < LQ_LOCKS_JSON_ROWS_MAX ? ": give more --rows" : "");
     } else {
         lq_out_line("nothing %shappened to it in the %s that the history reaches back",
-                    history->n > 0 ? "else " : "", lq_words_span(history->reach_ms).text);
+                    history->n > 0 ? "else " : "", lq_format_span(history->reach_ms).text);
     }
 }
 
 static void print_text(const struct view *view)
 {
-    const struct lq_seen_lock *lock = &view->lock;
+    const struct lq_locks_json_lock *lock = &view->lock;
 
     print_title(view);
     (void)putchar('\n');
-    lq_lists_holders(stdout, lock->holding, lock->n_holding);
+    lq_lock_tables_holders(stdout, lock->holding, lock->n_holding);
     end_list(view, lock->n_holding, lock->holders);
-    lq_lists_queue(stdout, lock);
+    lq_lock_tables_queue(stdout, lock);
     end_list(view, lock->n_queue, lock->waiters);
     print_history(view);
-    lq_out_line("%s", lq_words_as_of(&lock->as_of, view->source->address).text);
+    lq_out_line("%s", lq_format_as_of(&lock->as_of, view->source->address).text);
     if (view->history.n > 0 && view->history.events[0].index > lock->as_of.index) {
         lq_out_line("the events are newer: as of index %" PRIu64, view->history.as_of.index);
     }
@@ -92,57 +92,57 @@ static enum lq_exit print_json(const struct view *view)
     static const char *const of_history[] = {"as_of",         "enabled", "more",   "reach_ms",
                                              "loss_reach_ms", "gaps",    "events", NULL};
     json_t *object =
-        lq_tell_object(view->cli, view->lock.holders > 0 ? "held" : "free", view->source);
+        lq_report_object(view->cli, view->lock.holders > 0 ? "held" : "free", view->source);
     json_t *history = json_null();
 
-    lq_tell_take(object, view->source->call.json, of_lock);
+    lq_report_take(object, view->source->call.json, of_lock);
     if (view->past.state == LQ_SOURCE_ANSWERED) {
         history = json_object();
-        lq_tell_take(history, view->past.call.json, of_history);
+        lq_report_take(history, view->past.call.json, of_history);
     }
     (void)json_object_set_new(object, "history", history);
-    return lq_tell_end_json(object);
+    return lq_report_end_json(object);
 }
 
-static enum lq_exit show(struct lq_sources *sources, struct view *view)
+static enum lq_exit show(struct lq_node_selector *sources, struct view *view)
 {
     const struct lq_cli *cli = view->cli;
-    struct lq_query lock = lq_query_of(LQ_SEEN_LOCK, cli->arguments[0]);
-    struct lq_query history = lq_query_of(LQ_SEEN_HISTORY, cli->arguments[0]);
+    struct lq_query lock = lq_query_of(LQ_LOCKS_JSON_LOCK, cli->arguments[0]);
+    struct lq_query history = lq_query_of(LQ_LOCKS_JSON_HISTORY, cli->arguments[0]);
     uint32_t rows = cli->rows != 0 ? cli->rows : ROWS;
 
     lq_query_number(&lock, "limit", rows);
     lq_query_number(&lock, "offset", cli->offset);
     lq_query_number(&history, "limit", rows);
-    view->source = lq_sources_ask(sources, &lock, LQ_SOURCES_BEST);
+    view->source = lq_node_selector_ask(sources, &lock, LQ_NODE_SELECTOR_BEST);
     if (view->source == NULL) {
-        return lq_tell_fail(sources);
+        return lq_report_fail(sources);
     }
-    LQ_CHECK(lq_seen_lock(view->source->call.json, &view->lock));
+    LQ_CHECK(lq_locks_json_lock(view->source->call.json, &view->lock));
     (void)snprintf(view->past.address, sizeof view->past.address, "%s", view->source->address);
-    if (lq_sources_ask_one(sources, &view->past, &history, LQ_HTTP_MS)) {
-        LQ_CHECK(lq_seen_history(view->past.call.json, &view->history));
+    if (lq_node_selector_ask_one(sources, &view->past, &history, LQ_HTTP_MS)) {
+        LQ_CHECK(lq_locks_json_history(view->past.call.json, &view->history));
     }
     if (cli->json) {
         return print_json(view);
     }
     print_text(view);
-    lq_tell_doubts(sources, view->source);
+    lq_report_doubts(sources, view->source);
     return lq_out_end();
 }
 
 enum lq_exit lq_cmd_show(const struct lq_cli *cli)
 {
-    static struct lq_sources sources;
+    static struct lq_node_selector sources;
     static struct view view;
     enum lq_exit code;
 
-    if (!lq_sources_init(&sources, cli)) {
+    if (!lq_node_selector_init(&sources, cli)) {
         return LQ_EXIT_USAGE;
     }
     view.cli = cli;
     code = show(&sources, &view);
     lq_http_done(&view.past.call);
-    lq_sources_done(&sources);
+    lq_node_selector_done(&sources);
     return code;
 }

@@ -1,9 +1,9 @@
 /* `loquet snapshot save|inspect`: backups of a cluster (docs/backup.md). */
-#include "lq_fetch.h"
-#include "lq_out.h"
-#include "lq_shelf.h"
-#include "lq_where.h"
-#include "lq_words.h"
+#include "lq_download.h"
+#include "lq_format.h"
+#include "lq_output.h"
+#include "lq_retention.h"
+#include "lq_server_addresses.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -95,7 +95,7 @@ static enum lq_exit inspect(const struct lq_cli *cli, const char *path)
     if (fd < 0) {
         return fail_file(cli, "cannot read", path, errno);
     }
-    error = lq_shelf_check(fd, &backup, &fault);
+    error = lq_retention_check(fd, &backup, &fault);
     (void)close(fd);
     if (error != 0) {
         return fail_file(cli, "cannot read", path, error);
@@ -112,7 +112,7 @@ static enum lq_exit inspect(const struct lq_cli *cli, const char *path)
 static enum lq_exit write_file(const struct lq_cli *cli, const struct lq_endpoints *admins,
                                const char *path, struct lq_fetched *ret_fetched)
 {
-    struct lq_draft draft;
+    struct lq_temp_file draft;
     struct stat facts;
     enum lq_exit code = LQ_EXIT_OK;
     int error;
@@ -124,17 +124,17 @@ static enum lq_exit write_file(const struct lq_cli *cli, const struct lq_endpoin
                                ? "a folder: give a file, or --keep N to have one named by the time"
                                : "a link, a device or a pipe: give a regular file");
     }
-    error = lq_draft_init(&draft, path);
+    error = lq_temp_file_init(&draft, path);
     if (error == 0) {
-        code = lq_fetch(cli, admins, &draft, ret_fetched);
-        error = code == LQ_EXIT_OK ? lq_draft_replace(&draft) : 0;
-        lq_draft_done(&draft);
+        code = lq_download(cli, admins, &draft, ret_fetched);
+        error = code == LQ_EXIT_OK ? lq_temp_file_replace(&draft) : 0;
+        lq_temp_file_done(&draft);
     }
     return error == 0 ? code : fail_file(cli, "cannot write", path, error);
 }
 
 static enum lq_exit tell_saved(const struct lq_cli *cli, const char *path,
-                               const struct lq_fetched *fetched, struct lq_shelf_pruned pruned)
+                               const struct lq_fetched *fetched, struct lq_retention_pruned pruned)
 {
     const struct lq_backup *backup = &fetched->backup;
 
@@ -146,15 +146,15 @@ static enum lq_exit tell_saved(const struct lq_cli *cli, const char *path,
         return lq_out_end_json(object);
     }
     lq_out_line("saved %s: %s of cluster %s as of index %" PRIu64 ", %" PRIu64 " bytes from %s",
-                path, lq_words_count(backup->locks, "lock").text, backup->cluster_id, backup->index,
-                backup->len, fetched->admin);
+                path, lq_format_count(backup->locks, "lock").text, backup->cluster_id,
+                backup->index, backup->len, fetched->admin);
     if (pruned.n_removed > 0) {
-        lq_out_line("removed %s", lq_words_count(pruned.n_removed, "older snapshot").text);
+        lq_out_line("removed %s", lq_format_count(pruned.n_removed, "older snapshot").text);
     }
     if (pruned.n_foreign > 0) {
         lq_out_line(
             "kept %s of other cluster instances: remove them when they are no longer needed",
-            lq_words_count(pruned.n_foreign, "snapshot").text);
+            lq_format_count(pruned.n_foreign, "snapshot").text);
     }
     return lq_out_end();
 }
@@ -165,14 +165,14 @@ static enum lq_exit save(const struct lq_cli *cli, const char *given)
     static struct lq_fetched fetched;
     char named[PATH_MAX];
     const char *path = cli->keep == 0 ? given : named;
-    struct lq_shelf_pruned pruned = {0};
+    struct lq_retention_pruned pruned = {0};
     enum lq_exit code;
     int error;
 
-    if (!lq_where_admins(cli, &admins)) {
+    if (!lq_server_addresses_admins(cli, &admins)) {
         return LQ_EXIT_USAGE;
     }
-    error = cli->keep == 0 ? 0 : lq_shelf_name(given, named);
+    error = cli->keep == 0 ? 0 : lq_retention_name(given, named);
     if (error != 0) {
         return fail_file(cli, "cannot make the folder", given, error);
     }
@@ -180,7 +180,7 @@ static enum lq_exit save(const struct lq_cli *cli, const char *given)
     if (code != LQ_EXIT_OK) {
         return code;
     }
-    error = cli->keep == 0 ? 0 : lq_shelf_prune(given, path, cli->keep, &pruned);
+    error = cli->keep == 0 ? 0 : lq_retention_prune(given, path, cli->keep, &pruned);
     return error == 0 ? tell_saved(cli, path, &fetched, pruned)
                       : fail_file(cli, "saved, but cannot remove those before", path, error);
 }

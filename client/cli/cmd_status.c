@@ -1,7 +1,7 @@
 #include "lq_columns.h"
-#include "lq_out.h"
-#include "lq_survey.h"
-#include "lq_where.h"
+#include "lq_output.h"
+#include "lq_server_addresses.h"
+#include "lq_status_poll.h"
 
 #include <inttypes.h>
 
@@ -17,7 +17,7 @@ static const struct lq_column columns[] = {
 /* The columns that a single server has nothing for. */
 static const size_t of_nodes[] = {1, 4, 5, 7, 8, 9};
 
-static enum lq_exit code_of(const struct lq_survey *view)
+static enum lq_exit code_of(const struct lq_status_poll *view)
 {
     const struct lq_health *health = &view->health;
     if (health->n_answered == 0) {
@@ -74,7 +74,7 @@ static void print_cluster(const struct lq_health *health)
     }
 }
 
-static enum lq_exit print_text(const struct lq_survey *view)
+static enum lq_exit print_text(const struct lq_status_poll *view)
 {
     static struct lq_row rows[LQ_ENDPOINTS_MAX];
     const struct lq_health *health = &view->health;
@@ -110,7 +110,7 @@ static enum lq_exit print_text(const struct lq_survey *view)
 
 /* ---- For machines. */
 
-static json_t *nodes_of(const struct lq_survey *view)
+static json_t *nodes_of(const struct lq_status_poll *view)
 {
     json_t *nodes = json_array();
     for (size_t i = 0; i < view->n; i++) {
@@ -126,7 +126,7 @@ static json_t *nodes_of(const struct lq_survey *view)
     return nodes;
 }
 
-static enum lq_exit print_json(const struct lq_cli *cli, const struct lq_survey *view)
+static enum lq_exit print_json(const struct lq_cli *cli, const struct lq_status_poll *view)
 {
     const struct lq_health *health = &view->health;
     enum lq_exit code = code_of(view);
@@ -146,15 +146,15 @@ static enum lq_exit print_json(const struct lq_cli *cli, const struct lq_survey 
 
 enum lq_exit lq_cmd_status(const struct lq_cli *cli)
 {
-    static struct lq_survey view;
+    static struct lq_status_poll view;
     static struct lq_endpoints admins;
     enum lq_exit code, written;
-    if (!lq_where_admins(cli, &admins)) {
+    if (!lq_server_addresses_admins(cli, &admins)) {
         return LQ_EXIT_USAGE;
     }
-    lq_survey_take(&view, &admins);
+    lq_status_poll_take(&view, &admins);
     code = code_of(&view);
     written = cli->json ? print_json(cli, &view) : print_text(&view);
-    lq_survey_done(&view);
+    lq_status_poll_done(&view);
     return code == LQ_EXIT_OK ? written : code;
 }

@@ -1,14 +1,14 @@
-/* `loquet top`: what goes on, anew each second. lq_board.c makes the picture.
+/* `loquet top`: what goes on, anew each second. lq_top_view.c makes the picture.
  *
  * The node is chosen for each picture, so one that dies costs a picture at most. If none answers at
  * the start, that is an error. Later the last picture stays, and the foot says how old it is. */
-#include "lq_board.h"
 #include "lq_check.h"
-#include "lq_out.h"
+#include "lq_format.h"
+#include "lq_output.h"
+#include "lq_report.h"
 #include "lq_screen.h"
-#include "lq_tell.h"
 #include "lq_time.h"
-#include "lq_words.h"
+#include "lq_top_view.h"
 
 #include <poll.h>
 #include <stdlib.h>
@@ -22,14 +22,14 @@
 
 struct top {
     const struct lq_cli *cli;
-    struct lq_sources sources;
+    struct lq_node_selector sources;
     const struct lq_source *source; /* of the board */
-    struct lq_board board;
+    struct lq_top_view board;
     json_t *activity, *queues, *oldest; /* what the board points into */
     uint64_t asked_ms, answered_ms;
     bool is_lost; /* the latest look got no answer */
     struct lq_screen screen;
-    struct lq_heed heed;
+    struct lq_interrupt heed;
 };
 
 /* ---- Asking. */
@@ -38,12 +38,12 @@ struct top {
 static json_t *ask_list(const struct top *top, struct lq_source *source, const char *sort,
                         size_t rows)
 {
-    struct lq_query query = lq_query_of(LQ_SEEN_PAGE, NULL);
+    struct lq_query query = lq_query_of(LQ_LOCKS_JSON_PAGE, NULL);
 
     rows = top->cli->rows != 0 ? top->cli->rows : rows;
     lq_query_text(&query, "sort", sort);
-    lq_query_number(&query, "limit", rows < LQ_SEEN_ROWS_MAX ? rows : LQ_SEEN_ROWS_MAX);
-    return lq_sources_ask_one(&top->sources, source, &query, LIST_MS)
+    lq_query_number(&query, "limit", rows < LQ_LOCKS_JSON_ROWS_MAX ? rows : LQ_LOCKS_JSON_ROWS_MAX);
+    return lq_node_selector_ask_one(&top->sources, source, &query, LIST_MS)
                ? json_incref(source->call.json)
                : NULL;
 }
@@ -57,17 +57,17 @@ static void forget(struct top *top)
 
 static void fill_board(struct top *top, const struct lq_source *source)
 {
-    struct lq_board *board = &top->board;
-    struct lq_seen_totals before = {0};
+    struct lq_top_view *board = &top->board;
+    struct lq_locks_json_totals before = {0};
 
     if (source == top->source && !top->is_lost) {
         before = board->activity.totals;
     }
-    LQ_CHECK(lq_seen_activity(top->activity, &board->activity));
+    LQ_CHECK(lq_locks_json_activity(top->activity, &board->activity));
     board->address = source->address;
-    board->growth = lq_board_growth(&before, &board->activity.totals);
-    board->has_lists =
-        lq_seen_page(top->queues, &board->queues) && lq_seen_page(top->oldest, &board->oldest);
+    board->growth = lq_top_view_growth(&before, &board->activity.totals);
+    board->has_lists = lq_locks_json_page(top->queues, &board->queues) &&
+                       lq_locks_json_page(top->oldest, &board->oldest);
     board->are_lists_denied = source->state == LQ_SOURCE_DENIED;
     top->source = source;
     top->answered_ms = lq_time_now_ms();
@@ -76,11 +76,11 @@ static void fill_board(struct top *top, const struct lq_source *source)
 /* The old board may be drawn while this waits, so it is replaced at the end, as a whole. */
 static void look(struct top *top, size_t rows)
 {
-    struct lq_query query = lq_query_of(LQ_SEEN_ACTIVITY, NULL);
+    struct lq_query query = lq_query_of(LQ_LOCKS_JSON_ACTIVITY, NULL);
     struct lq_source *source;
 
     top->asked_ms = lq_time_now_ms();
-    source = lq_sources_ask(&top->sources, &query, LQ_SOURCES_BEST);
+    source = lq_node_selector_ask(&top->sources, &query, LQ_NODE_SELECTOR_BEST);
     if (source != NULL) {
         json_t *activity = json_incref(source->call.json);
         json_t *queues = ask_list(top, source, "waiters", rows);
@@ -103,17 +103,17 @@ static int left_ms(const struct top *top)
 
 /* ---- On a screen. */
 
-static struct lq_words foot_of(const struct top *top)
+static struct lq_format foot_of(const struct top *top)
 {
-    const struct lq_seen_as_of *as_of = &top->board.activity.as_of;
-    struct lq_words foot = {" q quits "};
+    const struct lq_locks_json_as_of *as_of = &top->board.activity.as_of;
+    struct lq_format foot = {" q quits "};
 
     if (top->is_lost) {
-        lq_words_add(foot.text, sizeof foot.text,
-                     "| NO SERVER ANSWERS: this is %s old. Still trying ",
-                     lq_words_span(lq_time_now_ms() - top->answered_ms).text);
+        lq_format_add(foot.text, sizeof foot.text,
+                      "| NO SERVER ANSWERS: this is %s old. Still trying ",
+                      lq_format_span(lq_time_now_ms() - top->answered_ms).text);
     } else if (!as_of->is_ready) {
-        lq_words_add(foot.text, sizeof foot.text, "| %s ", lq_words_outdated(as_of).text);
+        lq_format_add(foot.text, sizeof foot.text, "| %s ", lq_format_outdated(as_of).text);
     }
     return foot;
 }
@@ -125,7 +125,7 @@ static void draw(const struct top *top)
     FILE *stream = open_memstream(&lines, &len);
 
     LQ_CHECK(stream != NULL);
-    lq_board_print(stream, &top->board, top->screen.width, top->screen.height - 1);
+    lq_top_view_print(stream, &top->board, top->screen.width, top->screen.height - 1);
     LQ_CHECK(fclose(stream) == 0);
     lq_screen_draw(&top->screen, lines, foot_of(top).text);
     free(lines);
@@ -147,13 +147,13 @@ static enum lq_exit run_on_screen(struct top *top)
     if (!lq_screen_init(&top->screen)) {
         return lq_out_fail(top->cli, "system", LQ_EXIT_SYSTEM, "no file descriptor left");
     }
-    top->heed = (struct lq_heed){.attend = attend, .context = top};
+    top->heed = (struct lq_interrupt){.attend = attend, .context = top};
     top->sources.heed = &top->heed;
     draw(top);
     while (attend(top)) {
         struct pollfd fds[] = {{.fd = top->heed.fds[0], .events = POLLIN},
                                {.fd = top->heed.fds[1], .events = POLLIN}};
-        if (poll(fds, LQ_HEED_FDS, left_ms(top)) == 0) {
+        if (poll(fds, LQ_INTERRUPT_FDS, left_ms(top)) == 0) {
             look(top, top->screen.height);
             if (!top->screen.is_over) {
                 draw(top);
@@ -167,16 +167,17 @@ static enum lq_exit run_on_screen(struct top *top)
 
 /* ---- One picture after the other. */
 
-static json_t *rates_of(const struct lq_seen_totals *growth)
+static json_t *rates_of(const struct lq_locks_json_totals *growth)
 {
     json_t *rates;
     if (growth->uptime_ms == 0) {
         return json_null();
     }
     rates = json_object();
-    for (size_t i = 0; i < LQ_SEEN_COUNTERS; i++) {
-        (void)json_object_set_new(rates, lq_seen_counters[i],
-                                  json_real(lq_board_rate(growth->counters[i], growth->uptime_ms)));
+    for (size_t i = 0; i < LQ_LOCKS_JSON_COUNTERS; i++) {
+        (void)json_object_set_new(
+            rates, lq_locks_json_counters[i],
+            json_real(lq_top_view_rate(growth->counters[i], growth->uptime_ms)));
     }
     return rates;
 }
@@ -188,26 +189,26 @@ static enum lq_exit print_json(const struct top *top)
     json_t *object = lq_out_object(top->cli, "ok");
 
     lq_out_set_text(object, "admin", top->board.address);
-    lq_tell_set(object, "outdated", json_boolean(!top->board.activity.as_of.is_ready));
-    lq_tell_take(object, top->activity, fields);
+    lq_report_set(object, "outdated", json_boolean(!top->board.activity.as_of.is_ready));
+    lq_report_take(object, top->activity, fields);
     (void)json_object_set_new(object, "per_second", rates_of(&top->board.growth));
-    lq_tell_set(object, "longest_queues", json_object_get(top->queues, "locks"));
-    lq_tell_set(object, "longest_held", json_object_get(top->oldest, "locks"));
-    return lq_tell_end_json(object);
+    lq_report_set(object, "longest_queues", json_object_get(top->queues, "locks"));
+    lq_report_set(object, "longest_held", json_object_get(top->oldest, "locks"));
+    return lq_report_end_json(object);
 }
 
 static enum lq_exit print(const struct top *top)
 {
     if (top->is_lost) {
-        return lq_tell_fail(&top->sources);
+        return lq_report_fail(&top->sources);
     }
     if (top->cli->json) {
         return print_json(top);
     }
     if (!top->board.activity.as_of.is_ready) {
-        lq_out_warn("%s", lq_words_outdated(&top->board.activity.as_of).text);
+        lq_out_warn("%s", lq_format_outdated(&top->board.activity.as_of).text);
     }
-    lq_board_print(stdout, &top->board, WIDTH, SIZE_MAX);
+    lq_top_view_print(stdout, &top->board, WIDTH, SIZE_MAX);
     if (top->cli->count > 1) {
         (void)putchar('\n');
     }
@@ -232,19 +233,19 @@ enum lq_exit lq_cmd_top(const struct lq_cli *cli)
     static struct top top;
     enum lq_exit code;
 
-    if (!lq_sources_init(&top.sources, cli)) {
+    if (!lq_node_selector_init(&top.sources, cli)) {
         return LQ_EXIT_USAGE;
     }
     top.cli = cli;
     look(&top, ROWS);
     if (top.is_lost) {
-        code = lq_tell_fail(&top.sources);
+        code = lq_report_fail(&top.sources);
     } else if (!cli->json && cli->count == 0 && lq_screen_is_possible()) {
         code = run_on_screen(&top);
     } else {
         code = run_in_lines(&top);
     }
     forget(&top);
-    lq_sources_done(&top.sources);
+    lq_node_selector_done(&top.sources);
     return code;
 }

@@ -1,5 +1,5 @@
 #include "lq_cli.h"
-#include "lq_out.h"
+#include "lq_output.h"
 
 enum lq_exit lq_cmd_version(const struct lq_cli *cli)
 {

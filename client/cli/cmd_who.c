@@ -1,13 +1,13 @@
 /* `loquet who`: who holds a lock, without trying to take it. */
-#include "lq_call.h"
+#include "lq_blocking_request.h"
 #include "lq_columns.h"
 #include "lq_duration.h"
 #include "lq_frame.h"
 #include "lq_holder.h"
-#include "lq_out.h"
+#include "lq_holder_format.h"
+#include "lq_output.h"
+#include "lq_single_request.h"
 #include "lq_time.h"
-#include "lq_wait.h"
-#include "lq_whom.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -68,10 +68,10 @@ static enum lq_exit print(const struct lq_cli *cli, const struct holders *holder
     object = lq_out_object(cli, "held");
     list = json_array();
     for (size_t i = 0; i < holders->n; i++) {
-        (void)json_array_append_new(list, lq_whom_object(&holders->items[i]));
+        (void)json_array_append_new(list, lq_holder_format_object(&holders->items[i]));
     }
     lq_out_set_text(object, "key", cli->arguments[0]);
-    lq_whom_count(object, &holders->items[0]);
+    lq_holder_format_count(object, &holders->items[0]);
     (void)json_object_set_new(object, "held_by", list);
     return lq_out_end_json(object);
 }
@@ -81,9 +81,9 @@ static enum lq_exit print(const struct lq_cli *cli, const struct holders *holder
 /* Asks for the holders one after the other, until there are no more. False when no file descriptor
  * is left. */
 static bool ask_all(const struct lq_cli *cli, struct lq_driver *driver, struct holders *ret_holders,
-                    struct lq_call_answer *ret_answer)
+                    struct lq_single_request_answer *ret_answer)
 {
-    struct lq_held key = {.key_len = (uint32_t)strlen(cli->arguments[0])};
+    struct lq_held_lock key = {.key_len = (uint32_t)strlen(cli->arguments[0])};
     uint16_t holders = 1; /* at least */
 
     memcpy(key.key, cli->arguments[0], key.key_len);
@@ -93,7 +93,7 @@ static bool ask_all(const struct lq_cli *cli, struct lq_driver *driver, struct h
             lq_wait_order(LQ_GOAL_WHO, &key, lq_time_now_ms() + LQ_TRANSPORT_MS);
         order.index = i;
         order.holder = holder;
-        if (!lq_call_ask(driver, &order, ret_answer)) {
+        if (!lq_single_request_ask(driver, &order, ret_answer)) {
             return false;
         }
         holders = ret_answer->outcome.result == LOQUET_ALIVE ? holder->holders : 0;
@@ -106,13 +106,13 @@ enum lq_exit lq_cmd_who(const struct lq_cli *cli)
 {
     static struct lq_driver driver;
     static struct holders holders;
-    struct lq_call_answer answer;
-    enum lq_exit code = lq_call_open(cli, &driver);
+    struct lq_single_request_answer answer;
+    enum lq_exit code = lq_single_request_open(cli, &driver);
 
     if (code != LQ_EXIT_OK) {
         return code;
     }
-    code = lq_call_end(cli, &driver, ask_all(cli, &driver, &holders, &answer), &answer);
+    code = lq_single_request_end(cli, &driver, ask_all(cli, &driver, &holders, &answer), &answer);
     if (code != LQ_EXIT_OK) {
         return code;
     }

@@ -1,46 +1,46 @@
-/* `loquet why`: gathers what all nodes know of a key; lq_story.c makes the sentence.
+/* `loquet why`: gathers what all nodes know of a key; lq_loss_reason.c makes the sentence.
  *
  * The lock is read before the histories, so a grant that ends in between is in both, and never in
  * neither. Slow nodes are left behind at first, and waited for only if the others don't know. */
-#include "lq_call.h"
 #include "lq_check.h"
-#include "lq_out.h"
-#include "lq_story.h"
-#include "lq_tell.h"
-#include "lq_words.h"
+#include "lq_format.h"
+#include "lq_loss_reason.h"
+#include "lq_output.h"
+#include "lq_report.h"
+#include "lq_single_request.h"
 
 /* Each node is asked for the latest events, for losses, and for the events of one grant. */
 #define HISTORIES_MAX (3 * LQ_ENDPOINTS_MAX)
 
 struct inquiry {
-    struct lq_sources sources;
+    struct lq_node_selector sources;
     struct lq_source best; /* a copy, as it was when it told of the lock */
     json_t *answers;       /* keeps alive all that the others point into */
-    struct lq_seen_lock lock;
-    struct lq_seen_history histories[HISTORIES_MAX];
-    struct lq_story_facts facts;
-    struct lq_story story;
+    struct lq_locks_json_lock lock;
+    struct lq_locks_json_history histories[HISTORIES_MAX];
+    struct lq_loss_reason_facts facts;
+    struct lq_loss_reason story;
 };
 
 /* ---- Asking. */
 
 static bool ask_lock(struct inquiry *inquiry)
 {
-    struct lq_sources *sources = &inquiry->sources;
-    struct lq_query query = lq_query_of(LQ_SEEN_LOCK, inquiry->facts.key);
+    struct lq_node_selector *sources = &inquiry->sources;
+    struct lq_query query = lq_query_of(LQ_LOCKS_JSON_LOCK, inquiry->facts.key);
     const struct lq_source *best;
 
     lq_query_number(&query, "token", inquiry->facts.token);
-    best = lq_sources_ask(sources, &query, LQ_SOURCES_ALL);
+    best = lq_node_selector_ask(sources, &query, LQ_NODE_SELECTOR_ALL);
     if (best == NULL) {
         return false;
     }
     inquiry->best = *best;
     LQ_CHECK(json_array_append(inquiry->answers, best->call.json) == 0);
-    LQ_CHECK(lq_seen_lock(best->call.json, &inquiry->lock));
+    LQ_CHECK(lq_locks_json_lock(best->call.json, &inquiry->lock));
     for (size_t i = 0; i < sources->n; i++) {
         struct lq_source *source = &sources->items[i];
-        if (lq_sources_are_apart(best, source)) {
+        if (lq_node_selector_are_apart(best, source)) {
             source->state = LQ_SOURCE_FOREIGN;
             (void)snprintf(source->call.reason, sizeof source->call.reason,
                            "is not of one cluster with %.100s", best->address);
@@ -52,13 +52,13 @@ static bool ask_lock(struct inquiry *inquiry)
 /* Adds a history of each node to the facts, and tells the story anew. */
 static void ask_histories(struct inquiry *inquiry, uint64_t token, const char *lost)
 {
-    struct lq_story_facts *facts = &inquiry->facts;
-    struct lq_query query = lq_query_of(LQ_SEEN_HISTORY, facts->key);
+    struct lq_loss_reason_facts *facts = &inquiry->facts;
+    struct lq_query query = lq_query_of(LQ_LOCKS_JSON_HISTORY, facts->key);
 
-    lq_query_number(&query, "limit", LQ_SEEN_ROWS_MAX);
+    lq_query_number(&query, "limit", LQ_LOCKS_JSON_ROWS_MAX);
     lq_query_number(&query, "token", token);
     lq_query_text(&query, "lost", lost);
-    (void)lq_sources_ask(&inquiry->sources, &query, LQ_SOURCES_AGAIN);
+    (void)lq_node_selector_ask(&inquiry->sources, &query, LQ_NODE_SELECTOR_AGAIN);
     facts->n_unreached = 0;
     for (size_t i = 0; i < inquiry->sources.n; i++) {
         const struct lq_source *source = &inquiry->sources.items[i];
@@ -68,12 +68,13 @@ static void ask_histories(struct inquiry *inquiry, uint64_t token, const char *l
         }
         LQ_CHECK(facts->n_histories < HISTORIES_MAX);
         LQ_CHECK(json_array_append(inquiry->answers, source->call.json) == 0);
-        LQ_CHECK(lq_seen_history(source->call.json, &inquiry->histories[facts->n_histories++]));
+        LQ_CHECK(
+            lq_locks_json_history(source->call.json, &inquiry->histories[facts->n_histories++]));
     }
-    lq_story_tell(facts, &inquiry->story);
+    lq_loss_reason_tell(facts, &inquiry->story);
 }
 
-static bool is_cut(const struct lq_story_facts *facts)
+static bool is_cut(const struct lq_loss_reason_facts *facts)
 {
     for (size_t i = 0; i < facts->n_histories; i++) {
         if (facts->histories[i].has_more) {
@@ -85,7 +86,7 @@ static bool is_cut(const struct lq_story_facts *facts)
 
 static bool inquire(struct inquiry *inquiry)
 {
-    struct lq_story_facts *facts = &inquiry->facts;
+    struct lq_loss_reason_facts *facts = &inquiry->facts;
 
     if (!ask_lock(inquiry)) {
         return false;
@@ -101,7 +102,7 @@ static bool inquire(struct inquiry *inquiry)
     return true;
 }
 
-static bool is_anybody_late(const struct lq_sources *sources)
+static bool is_anybody_late(const struct lq_node_selector *sources)
 {
     for (size_t i = 0; i < sources->n; i++) {
         if (sources->items[i].state == LQ_SOURCE_LATE) {
@@ -115,13 +116,13 @@ static bool is_anybody_late(const struct lq_sources *sources)
 
 static enum lq_exit print_text(const struct inquiry *inquiry)
 {
-    const struct lq_sources *sources = &inquiry->sources;
+    const struct lq_node_selector *sources = &inquiry->sources;
     enum lq_exit written;
 
     (void)puts(inquiry->story.sentence);
     written = lq_out_end();
     if (!inquiry->best.as_of.is_ready) {
-        lq_out_warn("%s", lq_words_outdated(&inquiry->best.as_of).text);
+        lq_out_warn("%s", lq_format_outdated(&inquiry->best.as_of).text);
     }
     for (size_t i = 0; i < sources->n; i++) {
         if (sources->items[i].state != LQ_SOURCE_ANSWERED) {
@@ -132,7 +133,7 @@ static enum lq_exit print_text(const struct inquiry *inquiry)
     return written;
 }
 
-static json_t *left_out(const struct lq_sources *sources)
+static json_t *left_out(const struct lq_node_selector *sources)
 {
     json_t *list = json_array();
     for (size_t i = 0; i < sources->n; i++) {
@@ -146,19 +147,19 @@ static json_t *left_out(const struct lq_sources *sources)
     return list;
 }
 
-static void set_event(json_t *object, const char *name, const struct lq_seen_event *event)
+static void set_event(json_t *object, const char *name, const struct lq_locks_json_event *event)
 {
     if (event != NULL) {
-        lq_tell_set(object, name, event->json);
+        lq_report_set(object, name, event->json);
     }
 }
 
 static enum lq_exit print_json(const struct inquiry *inquiry)
 {
-    const struct lq_story *story = &inquiry->story;
+    const struct lq_loss_reason *story = &inquiry->story;
     const json_t *holding = json_object_get(inquiry->best.call.json, "holding");
     json_t *object =
-        lq_tell_object(inquiry->sources.cli, lq_story_word(story->end), &inquiry->best);
+        lq_report_object(inquiry->sources.cli, lq_loss_reason_word(story->end), &inquiry->best);
 
     lq_out_set_text(object, "key", inquiry->facts.key);
     if (story->token != 0) {
@@ -166,17 +167,17 @@ static enum lq_exit print_json(const struct inquiry *inquiry)
     }
     lq_out_set_text(object, "message", story->sentence);
     if (story->holder != NULL) {
-        lq_tell_set(object, "holder",
-                    json_array_get(holding, (size_t)(story->holder - inquiry->lock.holding)));
+        lq_report_set(object, "holder",
+                      json_array_get(holding, (size_t)(story->holder - inquiry->lock.holding)));
     }
     set_event(object, "event", story->event);
     set_event(object, "late_renewal", story->late);
     set_event(object, "next", story->next);
     (void)json_object_set_new(object, "left_out", left_out(&inquiry->sources));
-    if (story->end == LQ_STORY_UNKNOWN) {
+    if (story->end == LQ_LOSS_REASON_UNKNOWN) {
         lq_out_set_number(object, "exit", LQ_EXIT_UNKNOWN);
     }
-    return lq_tell_end_json(object);
+    return lq_report_end_json(object);
 }
 
 /* ---- */
@@ -186,15 +187,16 @@ static enum lq_exit explain(struct inquiry *inquiry)
     bool is_told = inquire(inquiry);
     enum lq_exit written;
 
-    if (is_told && inquiry->story.end == LQ_STORY_UNKNOWN && is_anybody_late(&inquiry->sources)) {
+    if (is_told && inquiry->story.end == LQ_LOSS_REASON_UNKNOWN &&
+        is_anybody_late(&inquiry->sources)) {
         inquiry->sources.is_patient = true;
         is_told = inquire(inquiry);
     }
     if (!is_told) {
-        return lq_tell_fail(&inquiry->sources);
+        return lq_report_fail(&inquiry->sources);
     }
     written = inquiry->sources.cli->json ? print_json(inquiry) : print_text(inquiry);
-    return inquiry->story.end == LQ_STORY_UNKNOWN ? LQ_EXIT_UNKNOWN : written;
+    return inquiry->story.end == LQ_LOSS_REASON_UNKNOWN ? LQ_EXIT_UNKNOWN : written;
 }
 
 enum lq_exit lq_cmd_why(const struct lq_cli *cli)
@@ -202,14 +204,15 @@ enum lq_exit lq_cmd_why(const struct lq_cli *cli)
     static struct inquiry inquiry;
     enum lq_exit code;
 
-    inquiry.facts = (struct lq_story_facts){
+    inquiry.facts = (struct lq_loss_reason_facts){
         .key = cli->arguments[0], .lock = &inquiry.lock, .histories = inquiry.histories};
-    if (!lq_call_token(cli, &inquiry.facts.token) || !lq_sources_init(&inquiry.sources, cli)) {
+    if (!lq_single_request_token(cli, &inquiry.facts.token) ||
+        !lq_node_selector_init(&inquiry.sources, cli)) {
         return LQ_EXIT_USAGE;
     }
     inquiry.answers = json_array();
     code = explain(&inquiry);
     json_decref(inquiry.answers);
-    lq_sources_done(&inquiry.sources);
+    lq_node_selector_done(&inquiry.sources);
     return code;
 }

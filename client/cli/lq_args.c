@@ -2,9 +2,9 @@
 
 #include "lq_flags.h"
 #include "lq_key.h"
-#include "lq_out.h"
+#include "lq_output.h"
+#include "lq_safe_text.h"
 #include "lq_settings.h"
-#include "lq_text.h"
 #include "lq_time.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "lq_columns.h"
 
-#include "lq_text.h"
+#include "lq_safe_text.h"
 
 #include <stdarg.h>
 #include <string.h>

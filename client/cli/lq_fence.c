@@ -1,6 +1,6 @@
 #include "lq_fence.h"
 
-#include "lq_draft.h"
+#include "lq_temp_file.h"
 #include "lq_time.h"
 
 #include <errno.h>
@@ -57,7 +57,7 @@ int lq_fence_write(int fd, const char *path, uint64_t token)
     if (len != LINE_LEN) {
         return len < 0 ? errno : EIO;
     }
-    return fdatasync(fd) == 0 ? lq_draft_sync_name(path) : errno;
+    return fdatasync(fd) == 0 ? lq_temp_file_sync_name(path) : errno;
 }
 
 /* ---- Opening. */
@@ -65,21 +65,21 @@ int lq_fence_write(int fd, const char *path, uint64_t token)
 /* It is no failure if another process was faster. */
 static int create(const char *path)
 {
-    struct lq_draft draft;
+    struct lq_temp_file draft;
     char line[LINE_LEN + 1];
     mode_t mask = umask(0);
     int error;
 
     (void)umask(mask);
-    error = lq_draft_init(&draft, path);
+    error = lq_temp_file_init(&draft, path);
     if (error != 0) {
         return error;
     }
     (void)fchmod(draft.fd, 0666 & ~mask); /* as the files that it guards: users may share them */
     format(0, line);
-    error = lq_draft_add(&draft, line, LINE_LEN);
-    error = error == 0 ? lq_draft_create(&draft) : error;
-    lq_draft_done(&draft);
+    error = lq_temp_file_add(&draft, line, LINE_LEN);
+    error = error == 0 ? lq_temp_file_create(&draft) : error;
+    lq_temp_file_done(&draft);
     return error == EEXIST ? 0 : error;
 }
 

@@ -4,8 +4,8 @@
 #include "lq_duration.h"
 #include "lq_key.h"
 #include "lq_limits.h"
+#include "lq_locks_json.h"
 #include "lq_number.h"
-#include "lq_seen.h"
 
 #include <string.h>
 
@@ -116,8 +116,9 @@ static const char *take_connections(struct lq_cli *cli, const char *value)
 
 static const char *take_rows(struct lq_cli *cli, const char *value)
 {
-    return read_count(value, 1, LQ_SEEN_ROWS_MAX, &cli->rows) ? NULL
-                                                              : "give a whole number, 1 to 250";
+    return read_count(value, 1, LQ_LOCKS_JSON_ROWS_MAX, &cli->rows)
+               ? NULL
+               : "give a whole number, 1 to 250";
 }
 
 static const char *take_offset(struct lq_cli *cli, const char *value)
@@ -180,7 +181,7 @@ static const char *take_sort(struct lq_cli *cli, const char *value)
 static const char *take_after(struct lq_cli *cli, const char *value)
 {
     cli->after = value[0] == '\0' ? NULL : value;
-    return strlen(value) <= LQ_SEEN_NEXT_MAX ? NULL : "give what the page before named";
+    return strlen(value) <= LQ_LOCKS_JSON_NEXT_MAX ? NULL : "give what the page before named";
 }
 
 static const char *take_reason(struct lq_cli *cli, const char *value)

@@ -1,6 +1,6 @@
 #include "lq_health.h"
 
-#include "lq_security.h"
+#include "lq_security_report.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -294,6 +294,6 @@ struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n)
     if (health.leader == 0 && health.n_answered > health.n_single) {
         add(health.problems, "nobody leads the cluster");
     }
-    lq_security_look(&health, nodes, n);
+    lq_security_report_look(&health, nodes, n);
     return health;
 }

@@ -3,7 +3,7 @@
 #ifndef LQ_HEALTH_H
 #define LQ_HEALTH_H
 
-#include "lq_reply.h"
+#include "lq_status_json.h"
 
 #include <jansson.h>
 

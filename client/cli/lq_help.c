@@ -1,7 +1,7 @@
 #include "lq_help.h"
 
 #include "lq_flags.h"
-#include "lq_out.h"
+#include "lq_output.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,13 +1,13 @@
 #include "lq_http.h"
 
 #include "lq_check.h"
+#include "lq_client_name.h"
 #include "lq_limits.h"
+#include "lq_locks_json.h"
 #include "lq_mem.h"
 #include "lq_query.h"
-#include "lq_reply.h"
-#include "lq_seen.h"
-#include "lq_self.h"
-#include "lq_text.h"
+#include "lq_safe_text.h"
+#include "lq_status_json.h"
 #include "lq_time.h"
 
 #include <curl/curl.h>
@@ -29,7 +29,7 @@
 struct lq_http {
     CURLM *multi;
     struct curl_slist *headers; /* of a POST; NULL until there is one */
-    const struct lq_heed *heed;
+    const struct lq_interrupt *heed;
     uint64_t began_ms;
     size_t n;
     struct lq_http_call *calls[LQ_ENDPOINTS_MAX];
@@ -90,7 +90,7 @@ static struct curl_slist *make_headers(void)
     struct curl_slist *headers = curl_slist_append(NULL, "Content-Type: application/json");
     char by[sizeof "Loquet-By: " + LQ_NAME_MAX];
 
-    (void)snprintf(by, sizeof by, "Loquet-By: %s", lq_self_user());
+    (void)snprintf(by, sizeof by, "Loquet-By: %s", lq_client_name_user());
     LQ_CHECK(headers != NULL && curl_slist_append(headers, by) != NULL);
     return headers;
 }
@@ -129,7 +129,7 @@ static CURL *open_call(const char *url, struct lq_http_call *call, struct curl_s
 static CURLcode on_context(CURL *curl, void *context, void *handshake)
 {
     (void)curl;
-    return lq_trust_apply(context, handshake) ? CURLE_OK : CURLE_SSL_CONNECT_ERROR;
+    return lq_cli_tls_apply(context, handshake) ? CURLE_OK : CURLE_SSL_CONNECT_ERROR;
 }
 
 static void secure(struct lq_http_call *call, const char *address)
@@ -140,7 +140,7 @@ static void secure(struct lq_http_call *call, const char *address)
                    (int)strcspn(host, host == address ? ":" : "]"), host);
     SET(call, SSL_CTX_FUNCTION, on_context);
     SET(call, SSL_CTX_DATA, &call->handshake);
-    SET(call, CAINFO, NULL); /* lq_trust_apply brings the CAs */
+    SET(call, CAINFO, NULL); /* lq_cli_tls_apply brings the CAs */
     SET(call, CAPATH, NULL);
     SET(call, SSL_ENABLE_ALPN, 0L);
     SET(call, SSL_SESSIONID_CACHE, 0L);
@@ -187,12 +187,12 @@ static bool is_unsent(CURLcode code)
 /* A 403 for another reason, such as the name of the host, is none. */
 static void take_denial(struct lq_http_call *call)
 {
-    if (lq_seen_says(call->json, "error", "tls")) {
+    if (lq_locks_json_says(call->json, "error", "tls")) {
         call->handshake.why = LQ_WHY_NEEDS_TLS;
-        lq_trust_explain(&call->handshake, call->reason, sizeof call->reason);
+        lq_cli_tls_explain(&call->handshake, call->reason, sizeof call->reason);
         call->is_denied = true;
-    } else if (lq_seen_says(call->json, "error", "right") ||
-               lq_seen_says(call->json, "error", "certificate")) {
+    } else if (lq_locks_json_says(call->json, "error", "right") ||
+               lq_locks_json_says(call->json, "error", "certificate")) {
         lq_text_show(call->reason, sizeof call->reason, lq_http_why(call));
         call->is_denied = true;
     }
@@ -204,14 +204,14 @@ static struct lq_http_call *finish(CURL *curl, CURLcode code)
     LQ_CHECK(curl_easy_getinfo(curl, CURLINFO_PRIVATE, (char **)&call) == CURLE_OK);
     call->is_returned = true;
     if (code != CURLE_OK && call->handshake.why != LQ_WHY_NOTHING) {
-        lq_trust_explain(&call->handshake, call->reason, sizeof call->reason);
+        lq_cli_tls_explain(&call->handshake, call->reason, sizeof call->reason);
         call->is_denied = true;
         call->maybe = false;
         return call;
     }
     if (code != CURLE_OK) {
         const char *words = words_for(code, curl);
-        call->maybe = !is_unsent(code) && (call->handshake.is_over || !lq_trust_is_on());
+        call->maybe = !is_unsent(code) && (call->handshake.is_over || !lq_cli_tls_is_on());
         (void)snprintf(call->reason, sizeof call->reason, "%s", words == NULL ? "?" : words);
         return call;
     }
@@ -230,7 +230,7 @@ static struct lq_http_call *finish(CURL *curl, CURLcode code)
 
 /* ---- Several at once. */
 
-struct lq_http *lq_http_new(const struct lq_heed *heed)
+struct lq_http *lq_http_new(const struct lq_interrupt *heed)
 {
     struct lq_http *http = lq_calloc(1, sizeof *http);
     http->multi = curl_multi_init();
@@ -248,7 +248,7 @@ void lq_http_begin(struct lq_http *http, const char *address, const char *path,
     if (call->body != NULL && http->headers == NULL) {
         http->headers = make_headers();
     }
-    (void)snprintf(url, sizeof url, "%s://%s%s", lq_trust_is_on() ? "https" : "http", address,
+    (void)snprintf(url, sizeof url, "%s://%s%s", lq_cli_tls_is_on() ? "https" : "http", address,
                    path);
     *call = (struct lq_http_call){.body = call->body,
                                   .timeout_ms = call->timeout_ms,
@@ -257,7 +257,7 @@ void lq_http_begin(struct lq_http *http, const char *address, const char *path,
                                   .reason = TOO_LATE};
     http->curls[http->n] = open_call(url, call, http->headers);
     http->calls[http->n++] = call;
-    if (lq_trust_is_on() && !call->has_failed) {
+    if (lq_cli_tls_is_on() && !call->has_failed) {
         secure(call, address);
     }
     start(http, call);
@@ -285,10 +285,10 @@ static struct lq_http_call *take_failed(const struct lq_http *http)
 
 static void await(const struct lq_http *http, uint64_t wait_ms)
 {
-    struct curl_waitfd fds[LQ_HEED_FDS];
+    struct curl_waitfd fds[LQ_INTERRUPT_FDS];
     unsigned n = 0;
 
-    for (size_t i = 0; http->heed != NULL && i < LQ_HEED_FDS; i++) {
+    for (size_t i = 0; http->heed != NULL && i < LQ_INTERRUPT_FDS; i++) {
         if (http->heed->fds[i] >= 0) {
             fds[n++] = (struct curl_waitfd){.fd = http->heed->fds[i], .events = CURL_WAIT_POLLIN};
         }

@@ -1,10 +1,10 @@
-/* HTTP requests to admin interfaces, by libcurl. They are HTTPS if lq_trust_is_on. */
+/* HTTP requests to admin interfaces, by libcurl. They are HTTPS if lq_cli_tls_is_on. */
 #ifndef LQ_HTTP_H
 #define LQ_HTTP_H
 
+#include "lq_cli_tls.h"
 #include "lq_endpoints.h"
-#include "lq_heed.h"
-#include "lq_trust.h"
+#include "lq_interrupt.h"
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -48,7 +48,7 @@ void lq_http_perform(const struct lq_endpoints *endpoints, size_t first, const c
                      struct lq_http_call *calls, size_t n);
 
 /* The same in steps, for those who need not wait for all. `heed` may be NULL. */
-struct lq_http *lq_http_new(const struct lq_heed *heed);
+struct lq_http *lq_http_new(const struct lq_interrupt *heed);
 
 /* Begins one of at most LQ_ENDPOINTS_MAX calls, to "HOST:PORT". `call` must outlive `http`. */
 void lq_http_begin(struct lq_http *http, const char *address, const char *path,

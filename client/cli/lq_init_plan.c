@@ -1,6 +1,6 @@
 #include "lq_init_plan.h"
 
-#include "lq_seen.h"
+#include "lq_locks_json.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -34,7 +34,7 @@ static uint64_t number_of(const json_t *object, const char *name)
 /* An earlier init reached this node, and was interrupted before the cluster formed. */
 static bool is_initialized(const struct lq_health_node *node)
 {
-    return lq_seen_says(creation_of(node), "state", "forming") &&
+    return lq_locks_json_says(creation_of(node), "state", "forming") &&
            json_is_true(json_object_get(creation_of(node), "initialized"));
 }
 
@@ -65,7 +65,7 @@ static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *
                     "has state. Recover it with loquetd --recover, or stop all its nodes",
                     existing, status->node);
     }
-    if (!is_initialized(node) && !lq_seen_says(creation_of(node), "state", "awaits_init")) {
+    if (!is_initialized(node) && !lq_locks_json_says(creation_of(node), "state", "awaits_init")) {
         return halt(
             plan, LQ_INIT_REFUSE,
             "node %" PRIu32 " at %s was started with bootstrap or cluster_id, and is bound "

@@ -9,12 +9,12 @@
 /* RFC 3986, section 2.3. */
 #define UNRESERVED "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~"
 
-struct lq_query lq_query_of(enum lq_seen_route route, const char *key)
+struct lq_query lq_query_of(enum lq_locks_json_route route, const char *key)
 {
-    static const char *const paths[] = {[LQ_SEEN_PAGE] = "/v1/locks",
-                                        [LQ_SEEN_LOCK] = "/v1/lock",
-                                        [LQ_SEEN_HISTORY] = "/v1/history",
-                                        [LQ_SEEN_ACTIVITY] = "/v1/activity"};
+    static const char *const paths[] = {[LQ_LOCKS_JSON_PAGE] = "/v1/locks",
+                                        [LQ_LOCKS_JSON_LOCK] = "/v1/lock",
+                                        [LQ_LOCKS_JSON_HISTORY] = "/v1/history",
+                                        [LQ_LOCKS_JSON_ACTIVITY] = "/v1/activity"};
     struct lq_query query = {.route = route, .key = key};
 
     (void)snprintf(query.path, sizeof query.path, "%s", paths[route]);

@@ -2,19 +2,19 @@
 #ifndef LQ_QUERY_H
 #define LQ_QUERY_H
 
-#include "lq_seen.h"
+#include "lq_locks_json.h"
 
 /* A key and the `next` of a page, with three bytes for each of theirs, and a few numbers. */
 #define LQ_QUERY_MAX 4000
 
 struct lq_query {
-    enum lq_seen_route route;
+    enum lq_locks_json_route route;
     const char *key; /* that the answer has to be about; NULL: none. The caller's */
     char path[LQ_QUERY_MAX];
 };
 
 /* `key` is NULL for a page, and for the activity. */
-struct lq_query lq_query_of(enum lq_seen_route route, const char *key);
+struct lq_query lq_query_of(enum lq_locks_json_route route, const char *key);
 
 /* The path that ends a grant by force. */
 struct lq_query lq_query_release(const char *key);

@@ -1,6 +1,6 @@
 #include "lq_run.h"
 
-#include "lq_out.h"
+#include "lq_output.h"
 
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,11 +1,11 @@
 /* `loquet run` is two processes besides the command:
  *
- *   front   what the user started: signals, terminal, messages, exit code (lq_front.c)
+ *   front   what the user started: signals, terminal, messages, exit code (lq_frontend.c)
  *     |       ^
  *     | signals to pass on      | started, stopped, report
  *     v       |
  *   keeper  "lq-keeper", a process group of its own: renews the lock, is the parent of the command,
- *     |     ends its group by the clock, releases the lock when the group is gone (lq_keeper.c)
+ *     |     ends its group by the clock, releases the lock when the group is gone (lq_supervisor.c)
  *     v
  *   command  the leader of a third process group
  *
@@ -20,9 +20,9 @@
 
 #include "lq_cli.h"
 #include "lq_driver.h"
-#include "lq_held.h"
+#include "lq_held_lock.h"
+#include "lq_min_hold.h"
 #include "lq_signals.h"
-#include "lq_stay.h"
 
 #include <sys/types.h>
 
@@ -31,11 +31,11 @@ struct lq_run {
     const struct lq_cli *cli;
     struct lq_driver *driver; /* idle; its connections belong to the keeper from the fork on */
     struct lq_signals *signals;
-    struct lq_held held; /* its lease is that of --lease */
-    struct lq_stay stay; /* --keep-at-least */
-    char **argv;         /* the command, ends with NULL */
-    int tty_fd;          /* controlling terminal, -1: none */
-    bool foreground;     /* the command gets the terminal from the start */
+    struct lq_held_lock held; /* its lease is that of --lease */
+    struct lq_min_hold stay;  /* --keep-at-least */
+    char **argv;              /* the command, ends with NULL */
+    int tty_fd;               /* controlling terminal, -1: none */
+    bool foreground;          /* the command gets the terminal from the start */
     /* This process had children before the command. So processes outside of the command's group may
      * be theirs, and are left alone. */
     bool had_children;

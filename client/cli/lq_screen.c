@@ -1,7 +1,7 @@
 /* Only sequences that the VT100's heirs all know, so no terminfo is needed. */
 #include "lq_screen.h"
 
-#include "lq_text.h"
+#include "lq_safe_text.h"
 
 #include <poll.h>
 #include <stdio.h>

@@ -15,8 +15,8 @@
 #include "lq_flags.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
-#include "lq_out.h"
-#include "lq_text.h"
+#include "lq_output.h"
+#include "lq_safe_text.h"
 
 #include <errno.h>
 #include <libconfig.h>

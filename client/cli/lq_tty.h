@@ -19,7 +19,7 @@ bool lq_tty_is_ours(const struct lq_tty *tty);
 
 /* Whether a command should get the terminal at once: it is ours, and standard input and output are
  * terminals. In a pipeline other processes may need the terminal; a command that needs it gets it
- * when it asks (lq_front.c). */
+ * when it asks (lq_frontend.c). */
 bool lq_tty_is_wanted(const struct lq_tty *tty);
 
 /* Makes `group` the foreground group, if the terminal is ours. */

@@ -1,6 +1,6 @@
 #include "lq_args.h"
 #include "lq_help.h"
-#include "lq_out.h"
+#include "lq_output.h"
 #include "lq_settings.h"
 #include "lq_signals.h"
 

@@ -49,22 +49,22 @@ static struct lq_list *bucket(struct lq_channel *channel, uint64_t number)
     return &channel->sent[mixed % LQ_CHANNEL_BUCKETS];
 }
 
-static bool is_sent(const struct lq_ask *request)
+static bool is_sent(const struct lq_operation *request)
 {
     return request->phase == LQ_PHASE_SENT || request->phase == LQ_PHASE_CANCELLING;
 }
 
 /* Updates the counts of what was sent. */
-static void count(struct lq_channel *channel, const struct lq_ask *request, int change)
+static void count(struct lq_channel *channel, const struct lq_operation *request, int change)
 {
-    size_t *counter = request->role == LQ_ASK_GHOST ? &channel->n_ghosts : &channel->n_sent;
+    size_t *counter = request->role == LQ_OPERATION_GHOST ? &channel->n_ghosts : &channel->n_sent;
     *counter += (size_t)change;
     if (request->step == LQ_OP_ACQUIRE) {
         channel->n_sent_acquires += (size_t)change;
     }
 }
 
-void lq_channel_queue(struct lq_channel *channel, struct lq_ask *request)
+void lq_channel_queue(struct lq_channel *channel, struct lq_operation *request)
 {
     LQ_CHECK(channel->phase == LQ_CHANNEL_OPEN && request->phase == LQ_PHASE_QUEUED);
     request->channel = channel;
@@ -72,7 +72,7 @@ void lq_channel_queue(struct lq_channel *channel, struct lq_ask *request)
     channel->n_queued++;
 }
 
-void lq_channel_remove(struct lq_ask *request)
+void lq_channel_remove(struct lq_operation *request)
 {
     struct lq_channel *channel = request->channel;
 
@@ -87,14 +87,14 @@ void lq_channel_remove(struct lq_ask *request)
     request->channel = NULL;
 }
 
-void lq_channel_haunt(struct lq_ask *request)
+void lq_channel_haunt(struct lq_operation *request)
 {
     size_t size = sizeof *request + request->key_len;
-    struct lq_ask *ghost = lq_malloc(size);
+    struct lq_operation *ghost = lq_malloc(size);
 
-    LQ_CHECK(is_sent(request) && request->role != LQ_ASK_GHOST);
+    LQ_CHECK(is_sent(request) && request->role != LQ_OPERATION_GHOST);
     memcpy(ghost, request, size);
-    ghost->role = LQ_ASK_GHOST;
+    ghost->role = LQ_OPERATION_GHOST;
     ghost->timer.place = LQ_HEAP_OUT;
     lq_list_init(&ghost->all);
     lq_list_append(&request->link, &ghost->link); /* just before it */
@@ -102,10 +102,10 @@ void lq_channel_haunt(struct lq_ask *request)
     lq_channel_remove(request);
 }
 
-void lq_channel_make_ghost(struct lq_ask *request)
+void lq_channel_make_ghost(struct lq_operation *request)
 {
     count(request->channel, request, -1);
-    request->role = LQ_ASK_GHOST;
+    request->role = LQ_OPERATION_GHOST;
     count(request->channel, request, 1);
 }
 
@@ -149,7 +149,7 @@ static uint64_t number_of(const struct lq_frame *frame)
 }
 
 /* Whether a request can be answered so. An F names its op. */
-static bool may_answer(const struct lq_ask *request, const struct lq_frame *frame)
+static bool may_answer(const struct lq_operation *request, const struct lq_frame *frame)
 {
     if (frame->op == LQ_OP_FAILED) {
         return frame->failed_op == request->op;
@@ -160,7 +160,7 @@ static bool may_answer(const struct lq_ask *request, const struct lq_frame *fram
     return frame->op != LQ_OP_EXTEND_ONLY || request->op == LQ_OP_EXTEND_ONLY;
 }
 
-static bool has_key(const struct lq_ask *request, const struct lq_frame *frame)
+static bool has_key(const struct lq_operation *request, const struct lq_frame *frame)
 {
     return request->key_len == frame->key_len &&
            memcmp(request->key, frame->key, frame->key_len) == 0;
@@ -168,12 +168,12 @@ static bool has_key(const struct lq_ask *request, const struct lq_frame *frame)
 
 #ifdef LOQUET_PLANTED
 /* LQ_PLANT_CLIENT_ANY_OWNER: some acquire of that key. */
-static struct lq_ask *match_key(struct lq_channel *channel, const struct lq_frame *frame)
+static struct lq_operation *match_key(struct lq_channel *channel, const struct lq_frame *frame)
 {
     for (size_t i = 0; i < LQ_CHANNEL_BUCKETS; i++) {
         struct lq_list *list = &channel->sent[i];
         for (struct lq_list *at = list->next; at != list; at = at->next) {
-            struct lq_ask *request = LQ_CONTAINER(at, struct lq_ask, link);
+            struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
             if (kind_of(request->op) == 'A' && has_key(request, frame)) {
                 return request;
             }
@@ -185,7 +185,7 @@ static struct lq_ask *match_key(struct lq_channel *channel, const struct lq_fram
 
 /* The oldest request with the answer's number and key. The server answers R and K with the same
  * token in the order in which they were sent, so the answer belongs to the oldest. */
-struct lq_ask *lq_channel_match(struct lq_channel *channel, const struct lq_frame *frame)
+struct lq_operation *lq_channel_match(struct lq_channel *channel, const struct lq_frame *frame)
 {
     char kind = kind_of(frame->op == LQ_OP_FAILED ? frame->failed_op : frame->op);
     uint64_t number = number_of(frame);
@@ -197,8 +197,8 @@ struct lq_ask *lq_channel_match(struct lq_channel *channel, const struct lq_fram
     }
 #endif
     for (struct lq_list *at = list->next; at != list; at = at->next) {
-        struct lq_ask *request = LQ_CONTAINER(at, struct lq_ask, link);
-        if (kind_of(request->op) == kind && lq_ask_number(request) == number &&
+        struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+        if (kind_of(request->op) == kind && lq_operation_number(request) == number &&
             has_key(request, frame)) {
             return may_answer(request, frame) ? request : NULL;
         }
@@ -206,7 +206,7 @@ struct lq_ask *lq_channel_match(struct lq_channel *channel, const struct lq_fram
     return NULL;
 }
 
-struct lq_ask *lq_channel_only(struct lq_channel *channel)
+struct lq_operation *lq_channel_only(struct lq_channel *channel)
 {
     if (channel->n_sent != 1 || channel->n_ghosts > 0 || channel->ping_open ||
         !channel->is_greeted) {
@@ -214,7 +214,7 @@ struct lq_ask *lq_channel_only(struct lq_channel *channel)
     }
     for (size_t i = 0; i < LQ_CHANNEL_BUCKETS; i++) {
         if (!lq_list_is_empty(&channel->sent[i])) {
-            return LQ_CONTAINER(channel->sent[i].next, struct lq_ask, link);
+            return LQ_CONTAINER(channel->sent[i].next, struct lq_operation, link);
         }
     }
     LQ_BUG("what was sent is in a list");
@@ -273,10 +273,10 @@ const uint8_t *lq_channel_output(struct lq_core *core, struct lq_channel *channe
 
     keep_fixed(channel);
     while (at != &channel->queued) {
-        struct lq_ask *request = LQ_CONTAINER(at, struct lq_ask, link);
+        struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
         struct lq_frame frame;
         at = at->next;
-        if (lq_ask_render(core, request, now_ms, &frame)) {
+        if (lq_operation_render(core, request, now_ms, &frame)) {
             size_t len = lq_request_encode(&frame, channel->out + channel->out_len,
                                            sizeof channel->out - channel->out_len);
             if (len == 0) {
@@ -293,19 +293,19 @@ const uint8_t *lq_channel_output(struct lq_core *core, struct lq_channel *channe
 /* The first byte of the first queued request's frame was written. */
 static void sent_first(struct lq_core *core, struct lq_channel *channel)
 {
-    struct lq_ask *request = LQ_CONTAINER(channel->queued.next, struct lq_ask, link);
+    struct lq_operation *request = LQ_CONTAINER(channel->queued.next, struct lq_operation, link);
 
     channel->out_fixed = request->frame_end;
     channel->n_queued--;
     lq_list_remove(&request->link);
-    lq_ask_sent(core, request);
+    lq_operation_sent(core, request);
     if (LQ_PLANTED(LQ_PLANT_CLIENT_WHOLE_FRAMES) && channel->out_sent < channel->out_fixed) {
         request->outcome.maybe_sent = false;
     }
     if (channel->n_sent == 0) {
         channel->heard_ms = request->rendered_ms; /* silence is counted from here */
     }
-    lq_list_append(bucket(channel, lq_ask_number(request)), &request->link);
+    lq_list_append(bucket(channel, lq_operation_number(request)), &request->link);
     count(channel, request, 1);
 }
 
@@ -365,7 +365,7 @@ void lq_channel_greet(struct lq_channel *channel)
     LQ_CHECK(lq_channel_put(channel, &probe));
 }
 
-void lq_channel_inquire(struct lq_channel *channel, const struct lq_ask *request)
+void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *request)
 {
     struct lq_frame inquiry = {
         .op = LQ_OP_EXTEND_ONLY, .key = request->key, .key_len = request->key_len};

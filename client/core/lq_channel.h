@@ -14,7 +14,7 @@
 #include "lq_heap.h"
 #include "lq_list.h"
 
-struct lq_ask;
+struct lq_operation;
 
 enum lq_channel_kind {
     LQ_CHANNEL_COMMON,  /* for R, K, P, W and wait 0 */
@@ -34,7 +34,7 @@ enum lq_channel_kind {
  * greets as not ready, the greeting has a second step, the inquiry: a renewal of token 0, whose F
  * gives the reason.
  *
- * A channel whose server says that it can't decide rests (lq_loss.c): what was sent on it may be
+ * A channel whose server says that it can't decide rests (lq_channel_failure.c): what was sent on it may be
  * answered, but it takes only pings until the server says that it can. */
 enum lq_channel_phase {
     LQ_CHANNEL_DIALLING,
@@ -54,14 +54,14 @@ struct lq_channel {
     struct lq_heap_node timer; /* in the core's heap */
     enum lq_channel_kind kind;
     enum lq_channel_phase phase;
-    size_t address;      /* SIZE_MAX: the core's addresses have changed since */
-    uint64_t attempt;    /* the attempt in which it was dialled (lq_dial.h) */
-    bool is_full;        /* the kernel takes no more */
-    bool is_draining;    /* takes no new requests; closed once its requests are over */
-    bool is_resting;     /* its server can't decide now */
-    bool is_aside;       /* its handshake is slow, and others are tried meanwhile (lq_secure.h) */
-    bool is_greeted;     /* the first P was answered */
-    bool is_frank;       /* its server says I and F, so it also knows S, L and W */
+    size_t address;   /* SIZE_MAX: the core's addresses have changed since */
+    uint64_t attempt; /* the attempt in which it was dialled (lq_dial.h) */
+    bool is_full;     /* the kernel takes no more */
+    bool is_draining; /* takes no new requests; closed once its requests are over */
+    bool is_resting;  /* its server can't decide now */
+    bool is_aside;    /* its handshake is slow, and others are tried meanwhile (lq_tls_policy.h) */
+    bool is_greeted;  /* the first P was answered */
+    bool is_frank;    /* its server says I and F, so it also knows S, L and W */
     bool knows_level_3;  /* its last I said so: it takes X */
     bool needs_inquiry;  /* its server greeted at level 3 as not ready */
     bool is_inquiring;   /* the inquiry is unanswered */
@@ -77,8 +77,8 @@ struct lq_channel {
     uint64_t ping_nonce;
     uint64_t instance; /* the id of its cluster; 0: none, or not known */
     uint64_t
-        check_by_ms; /* when it counts as dead unless a byte comes (lq_instances.h); 0: never */
-    uint64_t due_ms; /* DIALLING, GREETING: when to give up. Idle: when to close */
+        check_by_ms; /* when it counts as dead unless a byte comes (lq_instance_guard.h); 0: never */
+    uint64_t due_ms;          /* DIALLING, GREETING: when to give up. Idle: when to close */
     uint64_t handshake_by_ms; /* when it must be open at the latest; 0: it has no TLS */
 
     struct lq_list queued; /* assigned to this channel, not one byte written */
@@ -109,23 +109,23 @@ bool lq_channel_is_secure(const struct lq_channel *channel);
 /* ---- Requests. */
 
 /* Puts a request at the end of the queue. */
-void lq_channel_queue(struct lq_channel *channel, struct lq_ask *request);
+void lq_channel_queue(struct lq_channel *channel, struct lq_operation *request);
 
 /* Takes a request, queued, sent or a ghost, away from its channel. */
-void lq_channel_remove(struct lq_ask *request);
+void lq_channel_remove(struct lq_operation *request);
 
 /* Takes a request that was sent away from its channel, and leaves a ghost in its place. */
-void lq_channel_haunt(struct lq_ask *request);
+void lq_channel_haunt(struct lq_operation *request);
 
 /* Makes a request that was sent a ghost. */
-void lq_channel_make_ghost(struct lq_ask *request);
+void lq_channel_make_ghost(struct lq_operation *request);
 
 /* The request that an answer belongs to, or NULL. Not for E, nor for answers to the channel's own
  * P. */
-struct lq_ask *lq_channel_match(struct lq_channel *channel, const struct lq_frame *frame);
+struct lq_operation *lq_channel_match(struct lq_channel *channel, const struct lq_frame *frame);
 
 /* If exactly one frame is unanswered, and it is that of a request: this request; else NULL. */
-struct lq_ask *lq_channel_only(struct lq_channel *channel);
+struct lq_operation *lq_channel_only(struct lq_channel *channel);
 
 /* Whether it carries requests that somebody waits for. */
 bool lq_channel_is_busy(const struct lq_channel *channel);
@@ -167,7 +167,7 @@ enum lq_decoded lq_channel_next(struct lq_channel *channel, struct lq_frame *ret
 void lq_channel_greet(struct lq_channel *channel);
 
 /* Makes the inquiry. It uses the key of a queued request, on which the client may have rights. */
-void lq_channel_inquire(struct lq_channel *channel, const struct lq_ask *request);
+void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *request);
 
 /* Makes the I that says who we are, for the requests behind it. */
 void lq_channel_introduce(struct lq_channel *channel, const char *name);

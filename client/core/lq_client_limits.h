@@ -99,7 +99,7 @@
 /* Bytes of a key that are shown in a message: enough to know it by. */
 #define LQ_KEY_SHOWN_MAX 60
 
-/* ---- TLS (lq_secure.h). */
+/* ---- TLS (lq_tls_policy.h). */
 
 /* How long a handshake and the first answer may take: as long as servers allow. */
 #define LQ_HANDSHAKE_MS 10000
@@ -138,7 +138,7 @@
  * milliseconds; the caller waits for it only if it wants to know. */
 #define LQ_WHO_MS 250
 
-/* ---- Work under a lease (lq_plan.h). */
+/* ---- Work under a lease (lq_renewal_plan.h). */
 
 /* KILL comes a tenth of the lease before its conservative end, within these bounds: time for a busy
  * machine to schedule us, and for the kernel to end the processes. */

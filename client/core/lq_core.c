@@ -1,11 +1,11 @@
 #include "lq_core.h"
 
-#include "lq_channels.h"
+#include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
 #include "lq_client_planted.h"
 #include "lq_core_impl.h"
-#include "lq_instances.h"
+#include "lq_instance_guard.h"
 #include "lq_lease.h"
 #include "lq_mem.h"
 
@@ -27,7 +27,7 @@ struct lq_core *lq_core_new(size_t n_addresses, uint64_t random)
         lq_list_init(&core->queues[i]);
     }
     lq_dial_init(&core->dial, n_addresses, random);
-    lq_secure_reset(core);
+    lq_tls_policy_reset(core);
     core->nonce = random;
     core->owner = lq_dial_random(&core->dial); /* so clients don't share owners */
     return core;
@@ -44,7 +44,7 @@ void lq_core_free(struct lq_core *core)
     while (lq_core_next_closed(core, &io) != NULL) {
     }
     while (!lq_list_is_empty(&core->all)) {
-        lq_ask_free(core, LQ_CONTAINER(core->all.next, struct lq_ask, all));
+        lq_operation_free(core, LQ_CONTAINER(core->all.next, struct lq_operation, all));
     }
     lq_heap_done(&core->asks);
     lq_heap_done(&core->channels);
@@ -76,14 +76,14 @@ void lq_core_set_name(struct lq_core *core, const char *name)
 void lq_core_set_addresses(struct lq_core *core, size_t n_addresses)
 {
     lq_dial_set(&core->dial, n_addresses);
-    lq_secure_reset(core);
+    lq_tls_policy_reset(core);
     memset(core->old_ms, 0, sizeof core->old_ms);
-    lq_channels_stop_dialling(core);
+    lq_channel_pool_stop_dialling(core);
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
         channel_at(at)->address = SIZE_MAX;
     }
     for (struct lq_list *at = core->all.next; at != &core->all; at = at->next) {
-        struct lq_ask *request = LQ_CONTAINER(at, struct lq_ask, all);
+        struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, all);
         request->outcome.address = SIZE_MAX;
         request->failures_seen = core->dial.failures; /* no new address was tried */
     }
@@ -103,26 +103,27 @@ static bool has_queued(const struct lq_core *core)
     return !lq_list_is_empty(&core->queues[LQ_CHANNEL_COMMON]) || core->n_queued_waits > 0;
 }
 
-struct lq_ask *lq_core_submit(struct lq_core *core, const struct lq_order *order, uint64_t now_ms)
+struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_order *order,
+                                    uint64_t now_ms)
 {
     if (!has_queued(core)) { /* its first round starts now */
         lq_dial_restart(&core->dial);
     }
-    return lq_ask_begin(core, order, LQ_ASK_CALLER, now_ms);
+    return lq_operation_begin(core, order, LQ_OPERATION_CALLER, now_ms);
 }
 
-void lq_core_give_up(struct lq_core *core, struct lq_ask *request, uint64_t now_ms)
+void lq_core_give_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
-    lq_ask_give_up(core, request, now_ms, now_ms + LQ_CANCEL_MARGIN_MS);
+    lq_operation_give_up(core, request, now_ms, now_ms + LQ_CANCEL_MARGIN_MS);
 }
 
-void lq_core_give_up_by(struct lq_core *core, struct lq_ask *request, uint64_t now_ms,
+void lq_core_give_up_by(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                         uint64_t until_ms)
 {
-    lq_ask_give_up(core, request, now_ms, until_ms);
+    lq_operation_give_up(core, request, now_ms, until_ms);
 }
 
-void lq_core_trouble(const struct lq_ask *request, struct lq_ask_outcome *ret_outcome)
+void lq_core_trouble(const struct lq_operation *request, struct lq_operation_outcome *ret_outcome)
 {
     ret_outcome->why = request->outcome.why;
     ret_outcome->error_code = request->outcome.error_code;
@@ -132,7 +133,7 @@ void lq_core_trouble(const struct lq_ask *request, struct lq_ask_outcome *ret_ou
     ret_outcome->n_stray = request->outcome.n_stray;
 }
 
-bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_ask_outcome *ret_outcome)
+bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_operation_outcome *ret_outcome)
 {
     struct lq_list *first = lq_list_take(&core->done);
 
@@ -140,7 +141,7 @@ bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_ask_outcome *
         return false;
     }
     core->n_done--;
-    lq_ask_take(core, LQ_CONTAINER(first, struct lq_ask, link), now_ms, ret_outcome);
+    lq_operation_take(core, LQ_CONTAINER(first, struct lq_operation, link), now_ms, ret_outcome);
     return true;
 }
 
@@ -157,13 +158,13 @@ void lq_core_shut(struct lq_core *core, uint64_t now_ms)
     }
     at = core->all.next;
     while (at != &core->all) { /* each step frees at most the present request */
-        struct lq_ask *request = LQ_CONTAINER(at, struct lq_ask, all);
-        bool chore = request->role == LQ_ASK_CHORE;
+        struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, all);
+        bool chore = request->role == LQ_OPERATION_CHORE;
         at = at->next;
         if (request->goal == LQ_GOAL_ACQUIRE) {
-            lq_ask_give_up(core, request, now_ms, now_ms + LQ_CANCEL_MARGIN_MS);
+            lq_operation_give_up(core, request, now_ms, now_ms + LQ_CANCEL_MARGIN_MS);
         } else {
-            lq_ask_hurry(core, request, now_ms + (chore ? LQ_UNDO_MS : LQ_CANCEL_MARGIN_MS));
+            lq_operation_hurry(core, request, now_ms + (chore ? LQ_UNDO_MS : LQ_CANCEL_MARGIN_MS));
         }
     }
 }
@@ -185,27 +186,27 @@ struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size
 {
     struct lq_channel *channel;
 
-    lq_instances_check(core, now_ms);
-    lq_channels_pass_on(core, now_ms);
+    lq_instance_guard_check(core, now_ms);
+    lq_channel_pool_pass_on(core, now_ms);
     do {
-        if (now_ms < lq_channels_dial_ms(core)) {
+        if (now_ms < lq_channel_pool_dial_ms(core)) {
             return NULL;
         }
-    } while (lq_secure_spare_dial(core, now_ms));
-    channel = lq_channels_dial(core, now_ms);
+    } while (lq_tls_policy_spare_dial(core, now_ms));
+    channel = lq_channel_pool_dial(core, now_ms);
     *ret_address = channel->address;
     return channel;
 }
 
 void lq_core_connected(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    lq_channels_connected(core, channel, now_ms);
+    lq_channel_pool_connected(core, channel, now_ms);
 }
 
 void lq_core_lost(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
                   enum lq_why why, int code)
 {
-    lq_channels_lose(core, channel, (struct lq_fault){.why = why, .code = code}, now_ms);
+    lq_channel_pool_lose(core, channel, (struct lq_fault){.why = why, .code = code}, now_ms);
 }
 
 struct lq_channel *lq_core_next_output(struct lq_core *core)
@@ -226,24 +227,24 @@ const uint8_t *lq_core_output(struct lq_core *core, struct lq_channel *channel, 
         return NULL;
     }
     bytes = lq_channel_output(core, channel, now_ms, ret_len);
-    lq_channels_note(core, channel);
+    lq_channel_pool_note(core, channel);
     return bytes;
 }
 
 void lq_core_wrote(struct lq_core *core, struct lq_channel *channel, size_t len)
 {
     lq_channel_wrote(core, channel, len);
-    lq_channels_note(core, channel);
+    lq_channel_pool_note(core, channel);
 }
 
 void lq_core_full(struct lq_core *core, struct lq_channel *channel)
 {
-    lq_channels_block(core, channel);
+    lq_channel_pool_block(core, channel);
 }
 
 void lq_core_writable(struct lq_core *core, struct lq_channel *channel)
 {
-    lq_channels_unblock(core, channel);
+    lq_channel_pool_unblock(core, channel);
 }
 
 bool lq_core_is_full(const struct lq_channel *channel)
@@ -271,7 +272,7 @@ bool lq_core_is_closed(const struct lq_channel *channel)
 static void close_idle(struct lq_core *core)
 {
     while (core->is_shut && lq_core_is_idle(core) && !lq_list_is_empty(&core->open)) {
-        lq_channels_drop(core, channel_at(core->open.next), 0);
+        lq_channel_pool_drop(core, channel_at(core->open.next), 0);
     }
 }
 
@@ -291,7 +292,7 @@ struct lq_channel *lq_core_next_closed(struct lq_core *core, void **ret_io)
 void lq_core_drop_all(struct lq_core *core, uint64_t now_ms)
 {
     while (!lq_list_is_empty(&core->open)) {
-        lq_channels_drop(core, channel_at(core->open.next), now_ms);
+        lq_channel_pool_drop(core, channel_at(core->open.next), now_ms);
     }
 }
 
@@ -310,10 +311,11 @@ void *lq_core_io(const struct lq_channel *channel)
 void lq_core_tick(struct lq_core *core, uint64_t now_ms)
 {
     while (lq_heap_first_ms(&core->asks) <= now_ms) {
-        lq_ask_tick(core, LQ_CONTAINER(lq_heap_first(&core->asks), struct lq_ask, timer), now_ms);
+        lq_operation_tick(
+            core, LQ_CONTAINER(lq_heap_first(&core->asks), struct lq_operation, timer), now_ms);
     }
     while (lq_heap_first_ms(&core->channels) <= now_ms) {
-        lq_channels_tick(
+        lq_channel_pool_tick(
             core, LQ_CONTAINER(lq_heap_first(&core->channels), struct lq_channel, timer), now_ms);
     }
     while (lq_heap_first_ms(&core->leases) <= now_ms) {
@@ -333,5 +335,5 @@ uint64_t lq_core_due_ms(const struct lq_core *core)
         !lq_list_is_empty(&core->ready) || !lq_list_is_empty(&core->closed)) {
         return 0;
     }
-    return lq_earlier(due_ms, lq_channels_dial_ms(core));
+    return lq_earlier(due_ms, lq_channel_pool_dial_ms(core));
 }

@@ -5,7 +5,7 @@
  * A request has a goal, and reaches it in steps, each one frame and its answer. ACQUIRE takes step
  * A, and after a long wait step K, which confirms the lease. RELEASE, RENEW, PING and WHO take one
  * step: R, K, P or W. Where A and K can't express what is wanted, S and L take their place
- * (lq_render.c); they go only to servers that know them.
+ * (lq_operation_encode.c); they go only to servers that know them.
  *
  * Step K may be sent more than once, and a delayed copy must not shorten a later lease. So at level 3
  * it is sent as X, which only extends. If the caller wants a shorter lease and X is answered X, one K
@@ -58,12 +58,12 @@
 #include <stdint.h>
 
 struct lq_core;
-struct lq_ask;     /* one request under way */
-struct lq_channel; /* one connection */
+struct lq_operation; /* one request under way */
+struct lq_channel;   /* one connection */
 
 enum lq_goal { LQ_GOAL_ACQUIRE, LQ_GOAL_RELEASE, LQ_GOAL_RENEW, LQ_GOAL_PING, LQ_GOAL_WHO };
 
-/* What last went wrong with a request; lq_explain.h puts it into words. */
+/* What last went wrong with a request; lq_error_text.h puts it into words. */
 enum lq_why {
     LQ_WHY_NOTHING,
     LQ_WHY_DIAL,          /* could not connect */
@@ -145,7 +145,7 @@ struct lq_conflict {
     uint64_t instances[2];
 };
 
-struct lq_ask_outcome {
+struct lq_operation_outcome {
     enum loquet_result result;
     void *user;
     uint64_t token;   /* of the request; ACQUIRED: the granted one */
@@ -191,24 +191,25 @@ bool lq_core_wants_lookup(struct lq_core *core);
 /* ---- Requests. */
 
 /* Begins a request, which the core owns. The pointer is valid until its outcome was taken. */
-struct lq_ask *lq_core_submit(struct lq_core *core, const struct lq_order *order, uint64_t now_ms);
+struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_order *order,
+                                    uint64_t now_ms);
 
 /* The caller gives up its acquire, which ends soon, as if its deadline were now. Its outcome still
  * comes. Other requests on its channel are not touched. Does nothing for other goals. */
-void lq_core_give_up(struct lq_core *core, struct lq_ask *request, uint64_t now_ms);
+void lq_core_give_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* The same for a caller that has more time: waits for the answer to C until `until_ms`. */
-void lq_core_give_up_by(struct lq_core *core, struct lq_ask *request, uint64_t now_ms,
+void lq_core_give_up_by(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                         uint64_t until_ms);
 
 /* Tells what last went wrong with a request that is under way: sets `why`, `error_code`, `code`,
  * `address`, `denied` and `n_stray` of the outcome, and nothing else. */
-void lq_core_trouble(const struct lq_ask *request, struct lq_ask_outcome *ret_outcome);
+void lq_core_trouble(const struct lq_operation *request, struct lq_operation_outcome *ret_outcome);
 
 /* The gate: returns the outcome of the next request that is over, in the order in which they ended;
  * false when there is none. The caller does not get a grant that comes here after its deadline, or
  * after the end of its lease (duty 5). */
-bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_ask_outcome *ret_outcome);
+bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_operation_outcome *ret_outcome);
 
 /* Begins a chore: releases a grant that nobody may use. It gives up at the end of the lease, or
  * after LQ_TRANSPORT_MS, for a long one LQ_LEASE_FIRST_MS (LQ_UNDO_MS once the client is being

@@ -1,32 +1,32 @@
 /* What the files of the core share. Nobody else includes this.
  *
  *   lq_core.c      the driver's calls
- *   lq_received.c  what servers say
- *   lq_ask.c       the life of one request
- *   lq_answer.c    what an answer means for it
- *   lq_undone.c    what it means that there is none
- *   lq_deadline.c  what happens to it at its deadline, and when its caller gives up
- *   lq_render.c    its steps as frames
- *   lq_channels.c  all connections: which request goes over which, and dialling
- *   lq_loss.c      what the loss of a connection means, and who is asked instead
+ *   lq_channel_receive.c  what servers say
+ *   lq_operation.c       the life of one request
+ *   lq_operation_response.c    what an answer means for it
+ *   lq_retry.c    what it means that there is none
+ *   lq_operation_deadline.c  what happens to it at its deadline, and when its caller gives up
+ *   lq_operation_encode.c    its steps as frames
+ *   lq_channel_pool.c  all connections: which request goes over which, and dialling
+ *   lq_channel_failure.c      what the loss of a connection means, and who is asked instead
  *   lq_channel.c   one connection: its bytes, and what was sent on it
- *   lq_instances.c connections that lead to different cluster instances
+ *   lq_instance_guard.c connections that lead to different cluster instances
  *   lq_dial.c      addresses
- *   lq_secure.c    how dialling differs over TLS
+ *   lq_tls_policy.c    how dialling differs over TLS
  *   lq_lease.c     leases that are renewed
- *   lq_plan.c      when they are
+ *   lq_renewal_plan.c      when they are
  */
 #ifndef LQ_CORE_IMPL_H
 #define LQ_CORE_IMPL_H
 
-#include "lq_ask.h"
 #include "lq_channel.h"
 #include "lq_core.h"
 #include "lq_dial.h"
 #include "lq_heap.h"
 #include "lq_limits.h"
 #include "lq_list.h"
-#include "lq_secure.h"
+#include "lq_operation.h"
+#include "lq_tls_policy.h"
 
 struct lq_core {
     struct lq_heap asks;     /* requests, by when they need attention */
@@ -51,7 +51,7 @@ struct lq_core {
     size_t n_idle; /* channels of LQ_CHANNEL_WAITING without a request that do not rest */
 
     struct lq_dial dial;
-    struct lq_secure_address addresses[LQ_ADDRESSES_MAX];
+    struct lq_tls_policy_address addresses[LQ_ADDRESSES_MAX];
     uint64_t waits_from_ms; /* nothing is dialled before for acquires that wait */
     uint64_t nonce;         /* of the last ping */
     uint64_t owner;         /* of the acquire that last began, or began anew */

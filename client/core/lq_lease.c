@@ -1,10 +1,10 @@
 #include "lq_lease.h"
 
-#include "lq_ask.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
 #include "lq_core_impl.h"
 #include "lq_mem.h"
+#include "lq_operation.h"
 
 #include <string.h>
 
@@ -25,10 +25,10 @@ static uint64_t due_ms(const struct lq_lease *lease)
 }
 
 /* Notes automatic renewals that were sent and not answered. */
-static void note_stray(struct lq_lease *lease, const struct lq_ask_outcome *outcome)
+static void note_stray(struct lq_lease *lease, const struct lq_operation_outcome *outcome)
 {
     if (outcome->n_stray > 0) {
-        lease->stray_ms = lq_plan_shorter(lease->stray_ms, lease->lease_ms);
+        lease->stray_ms = lq_renewal_plan_shorter(lease->stray_ms, lease->lease_ms);
         lease->left_stray = true;
     }
 }
@@ -36,7 +36,7 @@ static void note_stray(struct lq_lease *lease, const struct lq_ask_outcome *outc
 /* The length of lease that is certain. */
 static uint32_t certain_ms(const struct lq_lease *lease)
 {
-    return lq_plan_shorter(lease->lease_ms, lease->stray_ms);
+    return lq_renewal_plan_shorter(lease->lease_ms, lease->stray_ms);
 }
 
 /* Ends the automatic renewal and frees what it holds. */
@@ -46,7 +46,7 @@ static void stop(struct lq_core *core, struct lq_lease *lease)
     lq_heap_remove(&core->leases, &lease->timer);
     if (lease->renewal != NULL) {
         note_stray(lease, &lease->renewal->outcome);
-        lq_ask_disown(core, lease->renewal);
+        lq_operation_disown(core, lease->renewal);
         lease->renewal = NULL;
     }
     lq_free(lease->key);
@@ -79,7 +79,7 @@ void lq_core_keep(struct lq_core *core, struct lq_lease *lease, const struct lq_
                                .state = LQ_LEASE_KEPT};
     memcpy(lease->key, lock->key, lock->key_len);
     lq_list_init(&lease->link);
-    lq_plan_init(&lease->plan, certain_ms(lease), known->sent_ms, known->ends_ms);
+    lq_renewal_plan_init(&lease->plan, certain_ms(lease), known->sent_ms, known->ends_ms);
     lq_heap_insert(&core->leases, &lease->timer, due_ms(lease));
 }
 
@@ -123,7 +123,7 @@ static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
                              .deadline_ms = until_ms,
                              .redial_until_ms = until_ms};
 
-    lease->renewal = lq_ask_begin(core, &order, LQ_ASK_LEASE, now_ms);
+    lease->renewal = lq_operation_begin(core, &order, LQ_OPERATION_LEASE, now_ms);
     lease->renewal->lease = lease;
     lease->renewal->is_capped = lease->is_capped;
     lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
@@ -139,7 +139,7 @@ void lq_lease_tick(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms
 }
 
 void lq_lease_over(struct lq_core *core, struct lq_lease *lease,
-                   const struct lq_ask_outcome *outcome, uint64_t now_ms)
+                   const struct lq_operation_outcome *outcome, uint64_t now_ms)
 {
     lease->renewal = NULL;
     if (outcome->result == LOQUET_NOT_HELD) {
@@ -149,13 +149,13 @@ void lq_lease_over(struct lq_core *core, struct lq_lease *lease,
     note_stray(lease, outcome);
     if (outcome->result == LOQUET_RENEWED) {
         uint32_t span_ms = certain_ms(lease);
-        lq_plan_renewed(&lease->plan, span_ms, outcome->sent_ms,
-                        outcome->sent_ms + lq_plan_span_ms(span_ms));
+        lq_renewal_plan_renewed(&lease->plan, span_ms, outcome->sent_ms,
+                                outcome->sent_ms + lq_renewal_plan_span_ms(span_ms));
     } else {
         /* The servers allow no lease as long as this one any more: below level 3 it may stay as it is. */
         bool is_capped = outcome->why == LQ_WHY_RANGE && !lease->is_capped;
         lease->is_capped |= is_capped;
-        lq_plan_retry(&lease->plan, is_capped ? 0 : lease->lease_ms, now_ms);
+        lq_renewal_plan_retry(&lease->plan, is_capped ? 0 : lease->lease_ms, now_ms);
     }
     lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
 }

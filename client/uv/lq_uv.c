@@ -133,7 +133,7 @@ static void deliver_refused(struct loquet_uv *client)
     lq_list_init(&refused);
     lq_list_splice(&refused, &client->refused); /* callbacks may add others, for later */
     while ((member = lq_list_take(&refused)) != NULL) {
-        struct lq_ask_outcome outcome = {.result = LOQUET_INVALID};
+        struct lq_operation_outcome outcome = {.result = LOQUET_INVALID};
         lq_uv_wait_end(LQ_CONTAINER(member, struct loquet_uv_wait, in_refused), &outcome);
     }
 }
@@ -144,7 +144,7 @@ static void deliver_refused(struct loquet_uv *client)
 static void deliver(struct loquet_uv *client)
 {
     struct lq_core *core = client->driver.cluster.core;
-    struct lq_ask_outcome outcome;
+    struct lq_operation_outcome outcome;
     struct lq_lease *lease;
     enum loquet_loss loss;
 
@@ -296,7 +296,7 @@ static struct loquet_uv *make(uv_loop_t *loop)
 }
 
 struct loquet_uv *lq_uv_open(uv_loop_t *loop, const struct loquet_options *options,
-                             struct lq_tls *tls, struct loquet_why *ret_why)
+                             struct lq_client_tls *tls, struct loquet_why *ret_why)
 {
     struct lq_endpoints parsed;
     struct loquet_why unused, *why = ret_why == NULL ? &unused : ret_why;
@@ -306,7 +306,7 @@ struct loquet_uv *lq_uv_open(uv_loop_t *loop, const struct loquet_options *optio
     why->endpoint[0] = '\0';
     if (!lq_endpoints_parse(&parsed, options->endpoints, LQ_ENDPOINTS_PORT, why->text,
                             sizeof why->text)) {
-        lq_tls_close(tls);
+        lq_client_tls_close(tls);
         return NULL;
     }
     client = make(loop);
@@ -345,7 +345,7 @@ void loquet_uv_close(struct loquet_uv *client, loquet_uv_closed_fn *on_closed, v
     client->close_by_ms = lq_time_now_ms() + LQ_CLOSE_MS;
     for (struct lq_list *at = tickets->next; at != tickets; at = at->next) {
         struct loquet_uv_ticket *ticket = LQ_CONTAINER(at, struct loquet_uv_ticket, in_client);
-        lq_hold_unkeep(&ticket->hold, client->driver.cluster.core);
+        lq_lock_state_unkeep(&ticket->hold, client->driver.cluster.core);
     }
     lq_core_shut(client->driver.cluster.core, lq_time_now_ms());
     lq_uv_wake(client);

@@ -16,8 +16,8 @@
 
 #include "lq_driver.h"
 #include "lq_fork.h"
-#include "lq_hold.h"
 #include "lq_list.h"
+#include "lq_lock_state.h"
 
 struct lq_uv_lookup; /* names being looked up */
 
@@ -46,7 +46,7 @@ struct loquet_uv_ticket {
     struct loquet_uv *client; /* NULL: closed */
     struct lq_list in_client;
     struct lq_list waits; /* requests about it */
-    struct lq_hold hold;
+    struct lq_lock_state hold;
     loquet_uv_lost_fn *on_lost;
     void *context;
 };
@@ -54,7 +54,7 @@ struct loquet_uv_ticket {
 /* A request under way, of any kind. */
 struct loquet_uv_wait {
     struct loquet_uv *client;
-    struct lq_ask *request;
+    struct lq_operation *request;
     enum lq_goal goal;
     struct loquet_uv_ticket *ticket; /* NULL: freed meanwhile, or a ping */
     struct lq_list in_ticket, in_refused;
@@ -75,7 +75,7 @@ struct loquet_uv_wait {
 /* See loquet_uv_open_with; the options are of this library's size. Takes `tls` (or NULL), also when it
  * fails. */
 struct loquet_uv *lq_uv_open(uv_loop_t *loop, const struct loquet_options *options,
-                             struct lq_tls *tls, struct loquet_why *ret_why);
+                             struct lq_client_tls *tls, struct loquet_why *ret_why);
 
 /* Whether it was opened before this process was forked: then it refuses all requests, and closes
  * the descriptors that it shares with the parent. */
@@ -87,8 +87,8 @@ static inline bool lq_uv_is_foreign(const struct loquet_uv *client)
 /* Asks for a turn. */
 void lq_uv_wake(struct loquet_uv *client);
 
-/* A request is over (lq_uv_waits.c): its callback is called, and it is freed. */
-void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_ask_outcome *outcome);
+/* A request is over (lq_uv_requests.c): its callback is called, and it is freed. */
+void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *outcome);
 
 /* A lease that was kept is lost. */
 void lq_uv_ticket_lose(struct loquet_uv_ticket *ticket, enum loquet_loss loss);

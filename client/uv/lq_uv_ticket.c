@@ -11,7 +11,7 @@ struct loquet_uv_ticket *lq_uv_ticket_new(struct loquet_uv *client, const char *
     struct loquet_uv_ticket *ticket = lq_calloc(1, sizeof *ticket);
 
     ticket->client = client;
-    lq_hold_init(&ticket->hold, key, key_len, token);
+    lq_lock_state_init(&ticket->hold, key, key_len, token);
     lq_list_init(&ticket->waits);
     lq_list_append(&client->tickets, &ticket->in_client);
     return ticket;
@@ -22,7 +22,7 @@ bool loquet_uv_keep(struct loquet_uv_ticket *ticket, loquet_uv_lost_fn *on_lost,
     struct loquet_uv *client = ticket->client;
 
     if (client->closing || lq_uv_is_foreign(client) ||
-        !lq_hold_keep(&ticket->hold, client->driver.cluster.core, lq_time_now_ms())) {
+        !lq_lock_state_keep(&ticket->hold, client->driver.cluster.core, lq_time_now_ms())) {
         return false;
     }
     ticket->on_lost = on_lost;
@@ -33,7 +33,7 @@ bool loquet_uv_keep(struct loquet_uv_ticket *ticket, loquet_uv_lost_fn *on_lost,
 
 void lq_uv_ticket_lose(struct loquet_uv_ticket *ticket, enum loquet_loss loss)
 {
-    lq_hold_lose(&ticket->hold, loss);
+    lq_lock_state_lose(&ticket->hold, loss);
     if (ticket->on_lost != NULL) {
         ticket->on_lost(ticket, loss, ticket->context);
     }
@@ -60,13 +60,13 @@ void loquet_uv_ticket_free(struct loquet_uv_ticket *ticket)
         return;
     }
     if (ticket->client != NULL) {
-        lq_hold_unkeep(&ticket->hold, ticket->client->driver.cluster.core);
+        lq_lock_state_unkeep(&ticket->hold, ticket->client->driver.cluster.core);
         lq_list_remove(&ticket->in_client);
     }
     while ((member = lq_list_take(&ticket->waits)) != NULL) {
         LQ_CONTAINER(member, struct loquet_uv_wait, in_ticket)->ticket = NULL;
     }
-    lq_hold_done(&ticket->hold);
+    lq_lock_state_done(&ticket->hold);
     lq_free(ticket);
 }
 
@@ -106,10 +106,10 @@ static bool is_foreign(const struct loquet_uv_ticket *ticket)
 
 uint64_t loquet_uv_ticket_ends_ms(const struct loquet_uv_ticket *ticket)
 {
-    return is_foreign(ticket) ? 0 : lq_time_as_boottime(lq_hold_ends_ms(&ticket->hold));
+    return is_foreign(ticket) ? 0 : lq_time_as_boottime(lq_lock_state_ends_ms(&ticket->hold));
 }
 
 bool loquet_uv_ticket_is_held(const struct loquet_uv_ticket *ticket)
 {
-    return !is_foreign(ticket) && lq_hold_is_certain(&ticket->hold, lq_time_now_ms());
+    return !is_foreign(ticket) && lq_lock_state_is_certain(&ticket->hold, lq_time_now_ms());
 }

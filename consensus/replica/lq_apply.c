@@ -81,13 +81,13 @@ static void tell_digest(struct lq_replica *replica)
 
 static void route(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
-    const struct lq_home *home = &replica->home;
+    const struct lq_proposer *home = &replica->home;
     if (outcome->seq == 0) {
         return; /* of an order of the leader */
     }
     if (outcome->origin.node == home->id.node &&
         outcome->origin.incarnation == home->id.incarnation) {
-        lq_home_outcome(replica, outcome);
+        lq_proposer_outcome(replica, outcome);
     } else if (replica->lead.is_leading) {
         lq_lead_owe(replica, outcome);
     }
@@ -217,7 +217,7 @@ static void apply_entry(struct lq_replica *replica)
     if (replica->on_applied != NULL) {
         replica->on_applied(replica->on_applied_context, index, NULL, NULL, NULL, 0);
     }
-    lq_home_look(replica);
+    lq_proposer_look(replica);
     lq_lead_applied(replica);
     if (index % LQ_DIGEST_STEP == 0) {
         tell_digest(replica);
@@ -228,7 +228,7 @@ static void apply_entry(struct lq_replica *replica)
  * include. */
 static bool must_wait_for_disk(const struct lq_replica *replica)
 {
-    return lq_snapshots_are_overdue(replica) &&
+    return lq_snapshotter_are_overdue(replica) &&
            replica->applied >= lq_engine_last_stored(replica->engine);
 }
 

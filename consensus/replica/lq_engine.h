@@ -8,7 +8,7 @@
 #ifndef LQ_ENGINE_H
 #define LQ_ENGINE_H
 
-#include "lq_level.h"
+#include "lq_feature_level.h"
 #include "lq_members.h"
 #include "lq_message.h"
 #include "lq_raftlog.h"
@@ -23,7 +23,7 @@ enum lq_entry_type {
     LQ_ENTRY_COMMANDS = 1,
     LQ_ENTRY_BARRIER = 2, /* raft's own, at the beginning of a term */
     LQ_ENTRY_MEMBERS = 3,
-    LQ_ENTRY_LEVEL = 4, /* lq_level.h; unknown at level 1 */
+    LQ_ENTRY_LEVEL = 4, /* lq_feature_level.h; unknown at level 1 */
 };
 
 #define LQ_ENTRY_LAST LQ_ENTRY_LEVEL

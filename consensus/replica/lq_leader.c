@@ -45,7 +45,7 @@ void lq_lead_begin(struct lq_replica *replica)
     lead->is_own_first = false;
     lead->n_gathered = lead->n_entered = 0;
     lead->n_cursors = lead->n_orders = 0;
-    lq_reach_begin(replica);
+    lq_peer_rtt_begin(replica);
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];
         peer->heard_loop = replica->loop_ms; /* silence counts from the election on */
@@ -127,7 +127,7 @@ static void say_resend(struct lq_replica *replica, const struct lq_cursor *curso
 {
     struct lq_peer *peer = lq_peer_find(replica, cursor->id.node);
     if (cursor->id.node == replica->options.node) {
-        lq_home_resend(replica, cursor->last_seq + 1);
+        lq_proposer_resend(replica, cursor->last_seq + 1);
     } else if (peer != NULL) {
         lq_peer_send(replica, peer,
                      &(struct lq_message){.kind = LQ_MESSAGE_RESEND,

@@ -138,7 +138,7 @@ void lq_peers_release(struct lq_replica *replica)
 /* Whether the peer is one of those that this node forms the cluster with, or just did. */
 static bool is_first_member(const struct lq_replica *replica, uint32_t node)
 {
-    return lq_lives_is_new_here(replica) &&
+    return lq_rollback_is_new_here(replica) &&
            lq_members_find(&replica->options.bootstrap, node) != NULL;
 }
 
@@ -166,7 +166,7 @@ static enum lq_link_verdict judge(struct lq_replica *replica, const struct lq_he
     if (lq_creation_refuses(replica, hello->is_blank || hello->is_fresh)) {
         return LQ_LINK_LOST_DISK;
     }
-    verdict = lq_lives_judge(replica, hello);
+    verdict = lq_rollback_judge(replica, hello);
     return verdict == LQ_LINK_OK && hello->level < lq_replica_peer_level(replica)
                ? LQ_LINK_OLD_LEVEL
                : verdict;
@@ -179,7 +179,7 @@ static enum lq_link_verdict take_link(struct lq_replica *replica, const struct l
         return LQ_LINK_WRONG_NODE;
     }
     if (peer->boot != 0 && hello->boot > peer->boot && replica->leader == peer->node) {
-        lq_skip_leader_died(replica); /* that life of it is over */
+        lq_fast_election_leader_died(replica); /* that life of it is over */
     }
     peer->ready.len = peer->held.len = 0;
     peer->is_linked = true;
@@ -191,7 +191,7 @@ static enum lq_link_verdict take_link(struct lq_replica *replica, const struct l
     peer->was_blank = hello->is_blank && !is_first_member(replica, hello->from);
     peer->ping_ms = 0;
     peer->heard_loop = replica->loop_ms;
-    lq_lives_linked(replica, peer, hello);
+    lq_rollback_linked(replica, peer, hello);
     if (is_member(replica, peer->node)) {
         lq_engine_peer_linked(replica->engine, peer->node, true);
     }
@@ -228,7 +228,7 @@ void lq_replica_link_down(struct lq_replica *replica, uint32_t node, bool is_ref
         peer->refused_loop = replica->loop_ms;
     }
     if (is_refused && replica->leader == node) {
-        lq_skip_leader_died(replica);
+        lq_fast_election_leader_died(replica);
     }
 }
 
@@ -248,7 +248,7 @@ void lq_replica_link_refused(struct lq_replica *replica, uint32_t node, enum lq_
                         "this node was removed from the cluster, says node %u" LQ_COME_BACK,
                         (unsigned)node);
     } else if (reason == LQ_LINK_OLD_DISK) { /* others may not know, and let it vote */
-        lq_lives_stop_as_copy(replica, node);
+        lq_rollback_stop_as_copy(replica, node);
     } else if (reason == LQ_LINK_LOST_DISK) {
         lq_creation_forbid(replica, node);
     }
@@ -288,10 +288,10 @@ static const char *fault_of(const struct lq_replica *replica, const struct lq_pe
     if (lq_creation_refuses(replica, peer->is_new)) {
         return "it would create a cluster that exists already";
     }
-    if (lq_lives_lost_disk(replica, peer)) {
+    if (lq_rollback_lost_disk(replica, peer)) {
         return "it began blank, and is known by another life";
     }
-    if (peer->is_doubted && lq_lives_is_over(replica, peer)) {
+    if (peer->is_doubted && lq_rollback_is_over(replica, peer)) {
         return "the log tells of another life of it: this one is over, or its disk is an old copy";
     }
     return peer->level < lq_replica_peer_level(replica) ? "it does not know the level of the log"

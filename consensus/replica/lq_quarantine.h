@@ -1,5 +1,5 @@
 /* The quarantine of a new or restored cluster, as a node drives it. The replicated state is in the
- * table (lq_instance.c); the leader orders its end when the time is over or an operator asks.
+ * table (lq_cluster_instance.c); the leader orders its end when the time is over or an operator asks.
  *
  * A restored cluster must also not serve beside the one that it replaces, or beside a second restore
  * of the same backup. So the shell probes the addresses of the former members and of its configured first members. Whenever another instance

@@ -99,7 +99,7 @@ static bool receive_raft(struct lq_replica *replica, uint32_t node,
 
 static void receive_outcomes(struct lq_replica *replica, uint32_t node, struct lq_message *message)
 {
-    const struct lq_home *home = &replica->home;
+    const struct lq_proposer *home = &replica->home;
     struct lq_message_outcome item;
     if (message->incarnation != home->id.incarnation || node != replica->leader ||
         message->term != replica->term) {
@@ -109,14 +109,14 @@ static void receive_outcomes(struct lq_replica *replica, uint32_t node, struct l
         if (item.kind == LQ_OUTCOME_LOOKED) {
             continue; /* only the own table knows what there was to see */
         }
-        lq_home_outcome(replica, &(struct lq_outcome){.kind = item.kind,
-                                                      .lease_ms = item.lease_ms,
-                                                      .origin = home->id,
-                                                      .seq = item.seq,
-                                                      .token = item.token,
-                                                      .stamp_ms = item.stamp_ms});
+        lq_proposer_outcome(replica, &(struct lq_outcome){.kind = item.kind,
+                                                          .lease_ms = item.lease_ms,
+                                                          .origin = home->id,
+                                                          .seq = item.seq,
+                                                          .token = item.token,
+                                                          .stamp_ms = item.stamp_ms});
     }
-    lq_home_applied(replica, message->through);
+    lq_proposer_applied(replica, message->through);
 }
 
 /* Whether the peer was removed, as far as this node has applied the log. It may not know: raft
@@ -182,7 +182,7 @@ static bool dispatch(struct lq_replica *replica, uint32_t node, struct lq_messag
     case LQ_MESSAGE_RESEND:
         if (node == replica->leader && message->term == replica->term &&
             message->incarnation == replica->home.id.incarnation) {
-            lq_home_resend(replica, message->next_seq);
+            lq_proposer_resend(replica, message->next_seq);
         }
         return true;
     case LQ_MESSAGE_OUTCOMES:
@@ -204,7 +204,7 @@ static bool dispatch(struct lq_replica *replica, uint32_t node, struct lq_messag
         lq_transfer_result(replica, node, message);
         return true;
     case LQ_MESSAGE_LAST_BOOT:
-        lq_lives_receive_last_boot(replica, node, message->boot);
+        lq_rollback_receive_last_boot(replica, node, message->boot);
         return true;
     }
     return false;
@@ -227,15 +227,15 @@ bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t
     }
     if ((message.kind == LQ_MESSAGE_OUTCOMES_2 && replica->options.level_max < 2) ||
         (message.kind == LQ_MESSAGE_LAST_BOOT &&
-         replica->options.level_max < LQ_LIFE_ACTIVE_LEVEL)) {
+         replica->options.level_max < LQ_BOOT_ACTIVE_LEVEL)) {
         return false;
     }
     if (is_removed(replica, peer)) {
         tell_removed(replica, peer);
         return true;
     }
-    if (lq_lives_lost_disk(replica, peer) ||
-        (peer->is_doubted && lq_lives_is_over(replica, peer))) {
+    if (lq_rollback_lost_disk(replica, peer) ||
+        (peer->is_doubted && lq_rollback_is_over(replica, peer))) {
         return true; /* its messages are ignored; its link is closed later in the turn */
     }
     if (!peer->has_spoken) {

@@ -3,8 +3,8 @@
 #include "lq_check.h"
 #include "lq_engine.h"
 #include "lq_entry.h"
+#include "lq_feature_level.h"
 #include "lq_heap.h"
-#include "lq_level.h"
 #include "lq_mem.h"
 #include "lq_recovery_impl.h"
 #include "lq_replay.h"
@@ -104,7 +104,7 @@ static void on_record(void *context, const struct lq_journal_record *record,
 {
     struct lq_recovery *recovery = context;
     struct lq_raftlog *log = &recovery->log;
-    lq_boots_read(&recovery->boots, &recovery->scan, record);
+    lq_boot_history_read(&recovery->boots, &recovery->scan, record);
     if (record->kind == LQ_JOURNAL_RESTART) {
         lq_raftlog_restart(log, (struct lq_raftlog_point){record->index, record->term});
         recovery->has_log = true;
@@ -245,7 +245,7 @@ enum lq_recovery_verdict lq_recovery_end(struct lq_recovery *recovery)
     if (verdict != LQ_RECOVERY_CORRUPT) {
         verdict = judge_entries(recovery, verdict);
     }
-    lq_boots_end(&recovery->boots, &recovery->scan);
+    lq_boot_history_end(&recovery->boots, &recovery->scan);
     recovery->verdict = verdict;
     return verdict;
 }

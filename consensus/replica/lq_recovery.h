@@ -68,7 +68,7 @@ struct lq_recovery_facts lq_recovery_facts(const struct lq_recovery *recovery);
 bool lq_recovery_replay(struct lq_recovery *recovery, struct lq_members *ret_members,
                         struct lq_table_counts *ret_counts);
 
-/* The level of the state (lq_level.h), once that was put together. */
+/* The level of the state (lq_feature_level.h), once that was put together. */
 uint8_t lq_recovery_level(const struct lq_recovery *recovery);
 
 #endif

@@ -2,7 +2,7 @@
 #ifndef LQ_RECOVERY_IMPL_H
 #define LQ_RECOVERY_IMPL_H
 
-#include "lq_boots.h"
+#include "lq_boot_history.h"
 #include "lq_raftlog.h"
 #include "lq_recovery.h"
 #include "lq_table.h"
@@ -25,7 +25,7 @@ struct lq_recovery {
     struct lq_table *table; /* as of the snapshot, or NULL */
     bool has_log;           /* `log` was begun */
     struct lq_raftlog log;
-    struct lq_boots boots;
+    struct lq_boot_history boots;
     uint64_t lease_ms;  /* the highest cap on leases in the log, once that was replayed */
     bool needs_restart; /* the snapshot stands instead of what the journal holds */
 };

@@ -2,8 +2,8 @@
 
 #include "lq_engine.h"
 #include "lq_entry.h"
+#include "lq_feature_level.h"
 #include "lq_journal.h"
-#include "lq_level.h"
 #include "lq_planted.h"
 
 void lq_replay_init(struct lq_replay *replay, struct lq_table *table,
@@ -49,7 +49,7 @@ static void tell(struct lq_replay *replay, const struct lq_stamp *stamp,
 
 /* Reads the next commands, as many as are looked ahead at; LQ_COMMANDS_ONE when there may be more. */
 static enum lq_commands_next read_ahead(const struct lq_table *table, struct lq_commands *commands,
-                                        struct lq_ahead *ahead)
+                                        struct lq_prefetch *ahead)
 {
     enum lq_commands_next next = LQ_COMMANDS_ONE;
     ahead->n = 0;
@@ -65,7 +65,7 @@ static enum lq_replay_fault apply_commands(struct lq_replay *replay,
                                            const struct lq_raftlog_entry *entry)
 {
     struct lq_commands commands;
-    struct lq_ahead ahead;
+    struct lq_prefetch ahead;
     enum lq_commands_next next = LQ_COMMANDS_BAD;
     if (!lq_entry_open(&commands, entry->bytes, entry->len) ||
         commands.stamp.time_ms < lq_table_counts(replay->table).time_ms) {

@@ -77,7 +77,7 @@ void lq_replica_watch_role(struct lq_replica *replica)
     replica->term = term;
     replica->leader = leader;
     if (leader != 0) {
-        lq_skip_end(replica); /* a new one, or a new life of it */
+        lq_fast_election_end(replica); /* a new one, or a new life of it */
     }
     tell_role(replica);
     if (role == LQ_ENGINE_LEADER && !replica->lead.is_leading) {
@@ -107,14 +107,14 @@ void lq_replica_turn(struct lq_replica *replica)
     lq_creation_try(replica);
     lq_engine_tick(replica->engine);
     lq_replica_watch_role(replica);
-    lq_skip_turn(replica);
+    lq_fast_election_turn(replica);
     lq_peers_turn(replica);
     lq_apply(replica);
     lq_change_turn(replica);
     lq_lead_turn(replica);
     lq_quarantine_turn(replica);
-    lq_home_turn(replica);
-    lq_snapshots_turn(replica);
+    lq_proposer_turn(replica);
+    lq_snapshotter_turn(replica);
     lq_transfer_turn(replica);
 }
 
@@ -131,7 +131,7 @@ void lq_replica_flush(struct lq_replica *replica)
         return;
     }
     lq_apply_renew(replica); /* events of the next turn apply, too */
-    lq_home_flush(replica);
+    lq_proposer_flush(replica);
     lq_lead_flush(replica);
     lq_replica_write(replica);
     lq_peers_release(replica);
@@ -187,13 +187,13 @@ uint64_t lq_replica_deadline(const struct lq_replica *replica)
     if (lq_apply_can(replica)) {
         return 0;
     }
-    deadline = lq_earlier(deadline, lq_snapshots_deadline(replica));
+    deadline = lq_earlier(deadline, lq_snapshotter_deadline(replica));
     deadline = lq_earlier(deadline, lq_creation_deadline(replica));
     deadline = lq_earlier(deadline, lq_quarantine_deadline(replica));
-    deadline = lq_earlier(deadline, lq_skip_deadline(replica));
+    deadline = lq_earlier(deadline, lq_fast_election_deadline(replica));
     deadline = lq_earlier(deadline, lq_peers_deadline(replica));
     deadline = lq_earlier(deadline, lq_lead_deadline(replica));
-    deadline = lq_earlier(deadline, lq_home_deadline(replica));
+    deadline = lq_earlier(deadline, lq_proposer_deadline(replica));
     deadline = lq_earlier(deadline, lq_transfer_deadline(replica));
     deadline = lq_earlier(deadline, lq_change_deadline(replica));
     return lq_earlier(deadline, lq_store_deadline(&replica->store));

@@ -21,13 +21,13 @@
 #define LQ_REPLICA_H
 
 #include "lq_backend.h"
-#include "lq_creation.h"
+#include "lq_cluster_creation.h"
 #include "lq_journal.h"
 #include "lq_members.h"
 #include "lq_message.h"
 #include "lq_monitor.h"
 #include "lq_recovery.h"
-#include "lq_restored.h"
+#include "lq_snapshot_load.h"
 #include "lq_table.h"
 
 #include <stdbool.h>
@@ -46,7 +46,7 @@ struct lq_replica_options {
         configured; /* the first members of the configuration; a restored node probes them */
     enum lq_creation_record creation_record;
     uint32_t
-        create_delay_ms; /* how long it listens for an existing cluster first (lq_creation.h) */
+        create_delay_ms; /* how long it listens for an existing cluster first (lq_cluster_creation.h) */
     struct lq_caps caps; /* used while this node leads */
     uint8_t secret[16];  /* keys hash maps; random */
     uint32_t seed;       /* random: of delays, and of a new disk's boot counter */
@@ -137,8 +137,8 @@ void lq_replica_deleted(struct lq_replica *replica);
 void lq_replica_snapshot_finished(struct lq_replica *replica, bool is_incoming);
 void lq_replica_snapshot_failed(struct lq_replica *replica, bool is_incoming); /* no room */
 void lq_replica_snapshot_loaded(struct lq_replica *replica, const uint8_t *bytes, size_t len);
-/* The same after lq_restored_new; takes the table out of it if it is the one. */
-void lq_replica_snapshot_restored(struct lq_replica *replica, struct lq_restored *restored);
+/* The same after lq_snapshot_load_new; takes the table out of it if it is the one. */
+void lq_replica_snapshot_restored(struct lq_replica *replica, struct lq_snapshot_load *restored);
 void lq_replica_snapshot_read(struct lq_replica *replica, uint64_t offset, const uint8_t *bytes,
                               size_t len); /* len 0: it could not be read */
 
@@ -181,7 +181,7 @@ enum lq_effect_kind {
      */
     LQ_EFFECT_SNAPSHOT_DELETE,
     /* The whole temporary file of the incoming `snapshot`, which is verified before it is finished:
-     * lq_replica_snapshot_loaded; or, off the replica's thread, lq_restored_new with `state_max`
+     * lq_replica_snapshot_loaded; or, off the replica's thread, lq_snapshot_load_new with `state_max`
      * and `secret`, and lq_replica_snapshot_restored. */
     LQ_EFFECT_SNAPSHOT_LOAD,
     /* `len` bytes at `offset` of the finished file of `snapshot`: lq_replica_snapshot_read. */
@@ -284,7 +284,7 @@ enum lq_change_result lq_replica_change(struct lq_replica *replica, enum lq_chan
 enum lq_change_result lq_replica_replace(struct lq_replica *replica, uint32_t old_node,
                                          uint32_t new_node, const char *address);
 
-/* ---- Levels (lq_level.h). */
+/* ---- Levels (lq_feature_level.h). */
 
 /* Why a member is not known to be ready for a level. */
 enum lq_level_lack {

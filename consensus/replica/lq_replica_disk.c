@@ -47,7 +47,7 @@ void lq_replica_deleted(struct lq_replica *replica)
 /* The boot counter is durable: this life may serve. */
 static void begin_life(struct lq_replica *replica)
 {
-    struct lq_home *home = &replica->home;
+    struct lq_proposer *home = &replica->home;
     if (home->id.incarnation == 0 && lq_store_durable(&replica->store) >= replica->boot_position) {
         home->id = (struct lq_origin_id){.node = replica->options.node,
                                          .incarnation = replica->boot << 32 | 1};
@@ -63,7 +63,7 @@ void lq_replica_written(struct lq_replica *replica)
     }
     begin_life(replica);
     lq_peers_release(replica);
-    lq_snapshots_durable(replica);
+    lq_snapshotter_durable(replica);
     if (index > last && LQ_PLANTED(LQ_PLANT_STALE_WRITE)) {
         index = last;
     }

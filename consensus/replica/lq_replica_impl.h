@@ -60,57 +60,57 @@ void lq_peers_free(struct lq_replica *replica);
 /* Whether more than half of these voters are linked, or are this node. */
 bool lq_peers_has_majority(const struct lq_replica *replica, const struct lq_members *members);
 
-/* ---- lq_lives.c */
+/* ---- lq_rollback_detection.c */
 
 /* What a hello tells of the sender's disk. */
-enum lq_link_verdict lq_lives_judge(struct lq_replica *replica, const struct lq_hello *hello);
+enum lq_link_verdict lq_rollback_judge(struct lq_replica *replica, const struct lq_hello *hello);
 
 /* Entries from `first` on are in the log. May stop this node. */
-void lq_lives_logged(struct lq_replica *replica, uint64_t first);
+void lq_rollback_logged(struct lq_replica *replica, uint64_t first);
 
 /* Stops this node if log or state tell of a life of it that is not on its disk. */
-void lq_lives_check_own(struct lq_replica *replica);
+void lq_rollback_check_own(struct lq_replica *replica);
 
 /* Stops this node because `node` has found that its disk is an old copy. */
-void lq_lives_stop_as_copy(struct lq_replica *replica, uint32_t node);
+void lq_rollback_stop_as_copy(struct lq_replica *replica, uint32_t node);
 
-/* Once there is a leader, records in the journal that this life is active (lq_life.h). */
-void lq_lives_turn(struct lq_replica *replica);
+/* Once there is a leader, records in the journal that this life is active (lq_boot.h). */
+void lq_rollback_turn(struct lq_replica *replica);
 
 /* Whether that record is durable. Only then may the life ask to open its origin. */
-bool lq_lives_is_active(const struct lq_replica *replica);
+bool lq_rollback_is_active(const struct lq_replica *replica);
 
 /* Takes note of the life in an accepted hello, and sends LAST_BOOT. To be called on a new link before
  * any other message is sent, so that an old copy stops before it can vote or acknowledge. */
-void lq_lives_linked(struct lq_replica *replica, struct lq_peer *peer,
-                     const struct lq_hello *hello);
+void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
+                        const struct lq_hello *hello);
 
 /* The log of `node` records that life of this node. Stops this node if its disk lacks the life. */
-void lq_lives_receive_last_boot(struct lq_replica *replica, uint32_t node, uint64_t boot);
+void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, uint64_t boot);
 
 /* Whether this node has too little of the log to tell a new peer from one that lost its disk. */
-bool lq_lives_is_new_here(const struct lq_replica *replica);
+bool lq_rollback_is_new_here(const struct lq_replica *replica);
 
 /* Whether it knows that the peer was here before with another disk. */
-bool lq_lives_lost_disk(const struct lq_replica *replica, const struct lq_peer *peer);
+bool lq_rollback_lost_disk(const struct lq_replica *replica, const struct lq_peer *peer);
 
 /* Whether log or state tell of a life of that node which the linked one has not on its disk. */
-bool lq_lives_is_over(const struct lq_replica *replica, const struct lq_peer *peer);
+bool lq_rollback_is_over(const struct lq_replica *replica, const struct lq_peer *peer);
 
-/* ---- lq_reach.c */
+/* ---- lq_peer_rtt.c */
 
 /* Something took that long lately. */
 void lq_trip_note(struct lq_trip *trip, uint64_t took_ms, uint64_t now_ms);
 
 /* How long a message of this node takes to those who decide about it, and back: to the leader, or
  * from there to the voters that its majority needs. */
-uint64_t lq_reach_trip_ms(struct lq_replica *replica);
+uint64_t lq_peer_rtt_trip_ms(struct lq_replica *replica);
 
 /* The leader looks how far its followers are, and whether it has to leave them time. */
-void lq_reach_begin(struct lq_replica *replica);
-void lq_reach_turn(struct lq_replica *replica);
+void lq_peer_rtt_begin(struct lq_replica *replica);
+void lq_peer_rtt_turn(struct lq_replica *replica);
 
-/* ---- lq_levels.c */
+/* ---- lq_feature_levels.c */
 
 /* The highest level that this node's log holds, committed or not: peers that do not know it are
  * refused. */
@@ -134,7 +134,7 @@ bool lq_levels_is_founding(const struct lq_replica *replica);
 /* The leader of a new cluster raises its level. */
 void lq_levels_turn(struct lq_replica *replica);
 
-/* ---- lq_creation.c */
+/* ---- lq_cluster_creation.c */
 
 /* An empty node that is among the first members starts. */
 void lq_creation_start(struct lq_replica *replica);
@@ -162,19 +162,19 @@ bool lq_quarantine_may_open(const struct lq_replica *replica);
 void lq_quarantine_turn(struct lq_replica *replica);
 uint64_t lq_quarantine_deadline(const struct lq_replica *replica);
 
-/* ---- lq_skip.c */
+/* ---- lq_fast_election.c */
 
 /* The leader's process is gone. */
-void lq_skip_leader_died(struct lq_replica *replica);
+void lq_fast_election_leader_died(struct lq_replica *replica);
 
 /* Raft begins, with the vote that the disk has. */
-void lq_skip_start(struct lq_replica *replica, uint64_t vote);
+void lq_fast_election_start(struct lq_replica *replica, uint64_t vote);
 
 /* There is a leader. */
-void lq_skip_end(struct lq_replica *replica);
+void lq_fast_election_end(struct lq_replica *replica);
 
-void lq_skip_turn(struct lq_replica *replica);
-uint64_t lq_skip_deadline(const struct lq_replica *replica);
+void lq_fast_election_turn(struct lq_replica *replica);
+uint64_t lq_fast_election_deadline(const struct lq_replica *replica);
 
 /* ---- lq_apply.c */
 
@@ -196,48 +196,48 @@ bool lq_apply_can(const struct lq_replica *replica);
 /* A digest of another voter came. */
 void lq_apply_digest(struct lq_replica *replica, uint32_t node, uint64_t index, uint64_t digest);
 
-/* ---- lq_home.c */
+/* ---- lq_proposer.c */
 
-void lq_home_init(struct lq_replica *replica);
-void lq_home_done(struct lq_replica *replica);
-extern const struct lq_backend_ops lq_home_ops;
+void lq_proposer_init(struct lq_replica *replica);
+void lq_proposer_done(struct lq_replica *replica);
+extern const struct lq_backend_ops lq_proposer_ops;
 
 /* An outcome for the own origin, from the own table or from the leader. */
-void lq_home_outcome(struct lq_replica *replica, const struct lq_outcome *outcome);
+void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *outcome);
 
 /* Commands up to `seq` were applied somewhere where it counts. */
-void lq_home_applied(struct lq_replica *replica, uint64_t seq);
+void lq_proposer_applied(struct lq_replica *replica, uint64_t seq);
 
 /* The leader expects `next_seq`. */
-void lq_home_resend(struct lq_replica *replica, uint64_t next_seq);
+void lq_proposer_resend(struct lq_replica *replica, uint64_t next_seq);
 
 /* Looks at what the table says of the own origin, after an entry with orders. */
-void lq_home_look(struct lq_replica *replica);
+void lq_proposer_look(struct lq_replica *replica);
 
 /* Another state was installed: looks up every request in it. */
-void lq_home_reinstalled(struct lq_replica *replica);
+void lq_proposer_reinstalled(struct lq_replica *replica);
 
 /* Opens, hands on, hands on again, gives up: what is due. */
-void lq_home_turn(struct lq_replica *replica);
-void lq_home_flush(struct lq_replica *replica);
-uint64_t lq_home_deadline(const struct lq_replica *replica);
+void lq_proposer_turn(struct lq_replica *replica);
+void lq_proposer_flush(struct lq_replica *replica);
+uint64_t lq_proposer_deadline(const struct lq_replica *replica);
 
 /* Whether commands can be numbered now. */
-bool lq_home_is_serving(const struct lq_replica *replica);
+bool lq_proposer_is_serving(const struct lq_replica *replica);
 
-/* lq_home_ready.c: looks whether this node can decide, and tells the sessions. */
-void lq_home_judge(struct lq_replica *replica);
-uint64_t lq_home_judge_deadline(const struct lq_replica *replica);
+/* lq_proposer_ready.c: looks whether this node can decide, and tells the sessions. */
+void lq_proposer_judge(struct lq_replica *replica);
+uint64_t lq_proposer_judge_deadline(const struct lq_replica *replica);
 
-/* ---- lq_home_requests.c: requests and their answers. */
+/* ---- lq_proposer_requests.c: requests and their answers. */
 
-void lq_home_answer(struct lq_replica *replica, struct lq_request *request,
-                    enum lq_answer_kind kind, uint64_t token);
-void lq_home_drop_numbered(struct lq_replica *replica);
-uint64_t lq_home_patience(const struct lq_replica *replica);
+void lq_proposer_answer(struct lq_replica *replica, struct lq_request *request,
+                        enum lq_answer_kind kind, uint64_t token);
+void lq_proposer_drop_numbered(struct lq_replica *replica);
+uint64_t lq_proposer_patience(const struct lq_replica *replica);
 
 /* Numbers a command and puts it into the outbox; returns its number. */
-uint64_t lq_home_number(struct lq_replica *replica, struct lq_command *command);
+uint64_t lq_proposer_number(struct lq_replica *replica, struct lq_command *command);
 
 /* ---- lq_leader.c */
 
@@ -262,26 +262,26 @@ void lq_lead_propose_empty(struct lq_replica *replica);
 /* Owes an outcome to the origin of another node. */
 void lq_lead_owe(struct lq_replica *replica, const struct lq_outcome *outcome);
 
-/* ---- lq_snapshots.c */
+/* ---- lq_snapshotter.c */
 
-void lq_snapshots_done(struct lq_replica *replica);
-void lq_snapshots_turn(struct lq_replica *replica);
-uint64_t lq_snapshots_deadline(const struct lq_replica *replica);
+void lq_snapshotter_done(struct lq_replica *replica);
+void lq_snapshotter_turn(struct lq_replica *replica);
+uint64_t lq_snapshotter_deadline(const struct lq_replica *replica);
 
 /* Whether the log has grown to twice of what a snapshot should have cut off. */
-bool lq_snapshots_are_overdue(const struct lq_replica *replica);
-void lq_snapshots_durable(struct lq_replica *replica); /* more records are */
-void lq_snapshots_abort(struct lq_replica *replica);
+bool lq_snapshotter_are_overdue(const struct lq_replica *replica);
+void lq_snapshotter_durable(struct lq_replica *replica); /* more records are */
+void lq_snapshotter_abort(struct lq_replica *replica);
 
 /* Takes a table that is no longer the state, and frees it in slices. NULL: frees what is left of an
  * earlier one now. */
-void lq_snapshots_leave(struct lq_replica *replica, struct lq_table *table);
+void lq_snapshotter_leave(struct lq_replica *replica, struct lq_table *table);
 
 /* `finished` is the newest from now on; its mark goes into the journal. */
-void lq_snapshots_use(struct lq_replica *replica, const struct lq_finished *finished,
-                      enum lq_journal_kind mark);
+void lq_snapshotter_use(struct lq_replica *replica, const struct lq_finished *finished,
+                        enum lq_journal_kind mark);
 
-/* ---- lq_transfer.c */
+/* ---- lq_snapshot_transfer.c */
 
 void lq_transfer_want(struct lq_replica *replica, uint32_t node, struct lq_raftlog_point point);
 void lq_transfer_chunk(struct lq_replica *replica, uint32_t node, const struct lq_message *chunk);

@@ -1,6 +1,6 @@
 /* How a replica begins, what raft asks of it, and how it ends. */
 #include "lq_check.h"
-#include "lq_level.h"
+#include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_planted.h"
@@ -130,7 +130,7 @@ static void on_entries(void *context, uint64_t first)
         (void)lq_store_put(&replica->store, &record);
     }
     lq_levels_logged(replica, first);
-    lq_lives_logged(replica, first);
+    lq_rollback_logged(replica, first);
     observe_stamps(replica);
 }
 
@@ -164,7 +164,7 @@ void lq_replica_start_engine(struct lq_replica *replica, uint64_t term, uint64_t
                                     .members_index = newest->members_index};
     replica->is_formed = term > 0;
     lq_engine_start(replica->engine, &start, replica->now_ms);
-    lq_skip_start(replica, vote);
+    lq_fast_election_start(replica, vote);
     lq_replica_watch_role(replica);
 }
 
@@ -226,24 +226,24 @@ static void take_journal_of(struct lq_replica *replica, struct lq_recovery *reco
 
 static bool tracks_active_lives(const struct lq_replica *replica)
 {
-    return replica->options.level_max >= LQ_LIFE_ACTIVE_LEVEL;
+    return replica->options.level_max >= LQ_BOOT_ACTIVE_LEVEL;
 }
 
 /* The number of this life. Release 0.1.0 counts by one. */
-static void begin_life(struct lq_replica *replica, const struct lq_boots *boots)
+static void begin_life(struct lq_replica *replica, const struct lq_boot_history *boots)
 {
-    const struct lq_life *last = &boots->life;
+    const struct lq_boot *last = &boots->life;
     uint64_t random = lq_replica_random(replica, 0, UINT64_MAX - 1);
     bool counts = replica->options.level_max == 1 && last->boot > 0;
-    replica->boot = counts ? last->boot + 1 : lq_life_next(last, random);
+    replica->boot = counts ? last->boot + 1 : lq_boot_next(last, random);
     replica->boots = *boots;
-    lq_boots_begin(&replica->boots, replica->boot);
+    lq_boot_history_begin(&replica->boots, replica->boot);
     replica->boots.life.is_active = !tracks_active_lives(replica);
     if (replica->options.level_max == 1) {
         replica->boots.unknown_to = replica->boot - 1;
     }
-    lq_lives_logged(replica, replica->applied + 1);
-    lq_lives_check_own(replica);
+    lq_rollback_logged(replica, replica->applied + 1);
+    lq_rollback_check_own(replica);
 }
 
 /* The first batch of this life: what the snapshot means for the journal, and then its number, so
@@ -264,7 +264,7 @@ static void put_first_records(struct lq_replica *replica, bool needs_restart)
     } else if (name->index > tail.mark.index) {
         lq_replica_put_held(replica, &mark);
     }
-    if (tracks_active_lives(replica)) { /* see lq_boots.h */
+    if (tracks_active_lives(replica)) { /* see lq_boot_history.h */
         lq_replica_put_held(replica, &(struct lq_journal_record){.kind = LQ_JOURNAL_BOOT,
                                                                  .boot = replica->boot - 1});
     }
@@ -301,7 +301,7 @@ static void begin_raft(struct lq_replica *replica, const struct lq_recovery_fact
 }
 
 /* Keeps entries small beside a journal segment, so that segments fill well and the leader rarely has
- * to split a parcel. The hard limit of an entry is in lq_propose.c. */
+ * to split a parcel. The hard limit of an entry is in lq_entry_builder.c. */
 static void limit_entries(struct lq_replica_options *options)
 {
     size_t most = lq_journal_entry_max(options->segment_bytes) / 8;
@@ -317,7 +317,7 @@ struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
     struct lq_recovery_facts facts = lq_recovery_facts(recovery);
     LQ_CHECK(!lq_recovery_is_refused(recovery->verdict));
     LQ_CHECK(lq_replica_options_fault(options) == NULL);
-    replica->backend.ops = &lq_home_ops;
+    replica->backend.ops = &lq_proposer_ops;
     replica->options = *options;
     limit_entries(&replica->options);
     replica->now_ms = replica->quarantine.started_ms = now_ms;
@@ -332,7 +332,7 @@ struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
     lq_cluster_clock_init(&replica->clock, lq_raftlog_last(&replica->log).term,
                           lq_replica_last_stamp(replica), now_ms);
     make_engine(replica);
-    lq_home_init(replica);
+    lq_proposer_init(replica);
     lq_lead_init(replica);
     begin_life(replica, &recovery->boots);
     put_first_records(replica, recovery->needs_restart);
@@ -347,8 +347,8 @@ void lq_replica_free(struct lq_replica *replica)
     if (replica == NULL) {
         return;
     }
-    lq_snapshots_done(replica);
-    lq_home_done(replica);
+    lq_snapshotter_done(replica);
+    lq_proposer_done(replica);
     lq_lead_done(replica);
     lq_peers_free(replica);
     lq_free(replica->lives.at);

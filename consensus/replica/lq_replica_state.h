@@ -2,24 +2,24 @@
 #ifndef LQ_REPLICA_STATE_H
 #define LQ_REPLICA_STATE_H
 
-#include "lq_boots.h"
-#include "lq_change.h"
+#include "lq_boot_history.h"
 #include "lq_cluster_clock.h"
 #include "lq_effects.h"
 #include "lq_engine.h"
 #include "lq_heap.h"
 #include "lq_list.h"
+#include "lq_log_store.h"
 #include "lq_map.h"
+#include "lq_membership_change.h"
 #include "lq_raftlog.h"
 #include "lq_replay.h"
 #include "lq_replica.h"
 #include "lq_replica_limits.h"
 #include "lq_snapshot.h"
-#include "lq_store.h"
 
 /* ---- Peers (lq_peers.c). */
 
-/* The sending side of a snapshot transfer (lq_transfer.c). */
+/* The sending side of a snapshot transfer (lq_snapshot_transfer.c). */
 struct lq_sending {
     bool is_active;
     bool is_installed; /* the peer has it, and catches up by the log */
@@ -31,13 +31,13 @@ struct lq_sending {
     uint64_t moved_ms; /* when the peer asked for a new piece last */
 };
 
-/* How long something takes there and back (lq_reach.c). */
+/* How long something takes there and back (lq_peer_rtt.c). */
 struct lq_trip {
     uint64_t ms, risen_ms;
 };
 
 /* How far a follower is, while this node leads. */
-struct lq_reach {
+struct lq_peer_rtt {
     bool is_within;    /* it keeps up, and is waited for if it falls behind a little */
     uint64_t match;    /* what it has */
     uint64_t moved_ms; /* when `match` last grew, or was the whole log */
@@ -57,7 +57,7 @@ struct lq_peer {
     bool was_member;          /* of members that were applied here */
     uint8_t level;            /* the highest that it knows, as its last hello said; 0: unknown */
     uint64_t boot;            /* of the life that is, or was, linked */
-    struct lq_life life;      /* that one */
+    struct lq_boot life;      /* that one */
     uint64_t copy;            /* the latest life that was refused as one of a copy, 0: none was */
     uint64_t ping_ms;         /* its latest ping, to be echoed */
     uint64_t echoed_ms;       /* the latest of our pings that it has answered */
@@ -73,12 +73,12 @@ struct lq_peer {
     uint64_t outcomes_of; /* the incarnation that they are for */
     bool has_progress;
     struct lq_trip trip;
-    struct lq_reach reach;
+    struct lq_peer_rtt reach;
     struct lq_sending sending;
     uint64_t refused_until_ms; /* it refused a snapshot: no other before this */
 };
 
-/* ---- Levels (lq_levels.c). */
+/* ---- Levels (lq_feature_levels.c). */
 
 struct lq_levels {
     uint8_t logged;     /* by an entry that is not applied yet, 0: there is none */
@@ -88,7 +88,7 @@ struct lq_levels {
     bool is_settled;    /* the cluster was left at level 1 */
 };
 
-/* ---- Creating a cluster (lq_creation.c). */
+/* ---- Creating a cluster (lq_cluster_creation.c). */
 
 struct lq_creation {
     enum lq_creation_state state;
@@ -110,23 +110,23 @@ struct lq_quarantine {
     bool was_active; /* as noted last */
 };
 
-/* ---- Lives (lq_lives.c): the latest of each node that this log tells of, applied or not. */
+/* ---- Lives (lq_rollback_detection.c): the latest of each node that this log tells of, applied or not. */
 
 struct lq_logged_life {
     uint32_t node;
     uint64_t boot;
 };
 
-struct lq_lives {
+struct lq_rollback {
     struct lq_logged_life *at;
     size_t n, cap;
     uint64_t active_position; /* of the record that makes this node's own life active */
     bool is_old_copy;         /* this node stops because its disk is an old copy */
 };
 
-/* ---- Elections that need not wait (lq_skip.c). */
+/* ---- Elections that need not wait (lq_fast_election.c). */
 
-struct lq_skip {
+struct lq_fast_election {
     bool is_on;
     bool is_waking;       /* it has just started, and has not heard of a leader yet */
     bool has_started;     /* that is why, rather than a leader that died */
@@ -135,7 +135,7 @@ struct lq_skip {
     uint64_t at_ms;       /* when to try the next */
 };
 
-/* ---- This node's origin (lq_home.c): its clients' commands on their way through the log. */
+/* ---- This node's origin (lq_proposer.c): its clients' commands on their way through the log. */
 
 /* Commands of one turn, encoded as a segment: what is sent to the leader, again if need be. */
 struct lq_parcel {
@@ -147,9 +147,9 @@ struct lq_parcel {
     struct lq_segment_at at;
 };
 
-enum { LQ_HOME_TIMERS = 3 };
+enum { LQ_PROPOSER_TIMERS = 3 };
 
-struct lq_home {
+struct lq_proposer {
     struct lq_origin_id id; /* incarnation 0: the boot counter is not durable yet */
     bool is_open;
     uint64_t asked_ms;        /* when OPEN was asked for last */
@@ -176,7 +176,8 @@ struct lq_home {
     bool is_well;           /* this node could decide when that was looked at last, */
     uint64_t judged_ms;     /* which was then */
     uint64_t well_loop;     /* when it last could, in loop time */
-    struct lq_list timers[LQ_HOME_TIMERS]; /* requests by when patience ends, see lq_home_timer */
+    struct lq_list
+        timers[LQ_PROPOSER_TIMERS]; /* requests by when patience ends, see lq_proposer_timer */
     struct lq_answer *answers;
     size_t n_answers, answers_cap, n_taken;
     uint64_t handed_term; /* the leader's term to which parcels are handed */
@@ -217,7 +218,7 @@ struct lq_lead {
     uint64_t expired[LQ_EXPIRED_PLACES]; /* tokens whose EXPIRE it has */
 };
 
-/* ---- Snapshots of our own, and those that come (lq_snapshots.c, lq_transfer.c). */
+/* ---- Snapshots of our own, and those that come (lq_snapshotter.c, lq_snapshot_transfer.c). */
 
 struct lq_taking {
     struct lq_snapshot *snapshot; /* NULL: none is being taken */
@@ -253,7 +254,7 @@ struct lq_finished {
     struct lq_members members;
 };
 
-struct lq_snapshots {
+struct lq_snapshotter {
     struct lq_taking taking;
     struct lq_receiving receiving;
     struct lq_finished newest;       /* index 0: none */
@@ -299,11 +300,11 @@ struct lq_replica {
     bool is_stop_told;
     char stop_text[384];
 
-    bool is_formed;         /* it has a term: raft runs */
-    struct lq_boots boots;  /* this life and earlier ones */
-    uint64_t boot;          /* the number of this life */
-    uint64_t boot_position; /* of its record */
-    uint64_t hold_position; /* of the latest record that messages wait for */
+    bool is_formed;               /* it has a term: raft runs */
+    struct lq_boot_history boots; /* this life and earlier ones */
+    uint64_t boot;                /* the number of this life */
+    uint64_t boot_position;       /* of its record */
+    uint64_t hold_position;       /* of the latest record that messages wait for */
 
     uint64_t applied;
     uint64_t told_commit, told_commit_ms; /* what the leader said that is committed, and when: not
@@ -316,18 +317,18 @@ struct lq_replica {
     enum lq_engine_role role; /* as told last */
     uint64_t term;
     uint32_t leader;
-    struct lq_skip skip;
+    struct lq_fast_election skip;
     struct lq_levels levels;
     struct lq_creation creation;
     struct lq_quarantine quarantine;
-    struct lq_lives lives;
+    struct lq_rollback lives;
 
     struct lq_peer peers[LQ_MEMBERS_MAX + LQ_STRANGERS_MAX];
     size_t n_peers;
     uint64_t watched_loop; /* when the leader looked for dead origins last */
-    struct lq_home home;
+    struct lq_proposer home;
     struct lq_lead lead;
-    struct lq_snapshots snapshots;
+    struct lq_snapshotter snapshots;
     struct lq_seen_digest digests[LQ_MEMBERS_MAX];
     size_t n_digests;
 

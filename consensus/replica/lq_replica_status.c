@@ -11,7 +11,7 @@ struct lq_replica_status lq_replica_status(const struct lq_replica *replica)
 {
     struct lq_replica_status status = {
         .role = LQ_REPLICA_WAITING,
-        .is_serving = lq_home_is_serving(replica),
+        .is_serving = lq_proposer_is_serving(replica),
         .is_full = lq_store_is_full(&replica->store),
         .level = lq_table_level(replica->table),
         .leader = replica->leader,
@@ -67,7 +67,7 @@ static bool has_majority(struct lq_replica *replica)
  * all contacts may be well and the disks of a majority full or stuck all the same. */
 static bool is_held_up(const struct lq_replica *replica)
 {
-    const struct lq_home *home = &replica->home;
+    const struct lq_proposer *home = &replica->home;
     return !lq_list_is_empty(&home->outbox) &&
            replica->now_ms >= home->grown_ms + HELD_UP_ELECTIONS * replica->options.election_ms;
 }
@@ -116,7 +116,7 @@ const char *lq_replica_not_ready(struct lq_replica *replica)
     if (lq_quarantine_is_active(replica)) {
         return LQ_NOT_READY_QUARANTINE;
     }
-    if (!lq_home_is_serving(replica)) {
+    if (!lq_proposer_is_serving(replica)) {
         return "its origin is not open yet";
     }
     if (is_held_up(replica)) {

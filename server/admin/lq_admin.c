@@ -14,7 +14,7 @@
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_limits.h"
-#include "lq_listen.h"
+#include "lq_listen_socket.h"
 #include "lq_log.h"
 #include "lq_mem.h"
 
@@ -32,15 +32,15 @@ static uint64_t cut_at_ms(const struct lq_admin *admin)
     if (lq_list_is_empty(&admin->links)) {
         return LQ_NEVER;
     }
-    return LQ_CONTAINER(admin->links.next, struct lq_admin_link, in_links)->since_ms +
+    return LQ_CONTAINER(admin->links.next, struct lq_admin_conn, in_links)->since_ms +
            (is_crowded ? lq_earlier(admin->timeout_ms, LQ_ADMIN_CROWDED_MS) : admin->timeout_ms);
 }
 
 static void cut_slow(struct lq_admin *admin, uint64_t now_ms)
 {
     while (cut_at_ms(admin) <= now_ms) {
-        struct lq_admin_link *link =
-            LQ_CONTAINER(admin->links.next, struct lq_admin_link, in_links);
+        struct lq_admin_conn *link =
+            LQ_CONTAINER(admin->links.next, struct lq_admin_conn, in_links);
         lq_list_remove(&link->in_links);
         (void)shutdown(link->fd, SHUT_RDWR); /* may be closed by its client already */
         if (link->tunnel != NULL) {
@@ -128,7 +128,7 @@ void lq_admin_stop(struct lq_admin *admin)
     MHD_stop_daemon(admin->daemon);
     LQ_CHECK(admin->n_links == 0);
     lq_admin_tunnels_stop(admin);
-    lq_gate_stop(admin->gate);
+    lq_handshaker_stop(admin->gate);
 }
 
 /* ---- Starting. */

@@ -31,11 +31,11 @@
 #include "lq_disk.h"
 #include "lq_hub.h"
 #include "lq_links.h"
+#include "lq_loop_stats.h"
 #include "lq_quarantine.h"
 #include "lq_replica.h"
 #include "lq_snapshot_reader.h"
 #include "lq_table.h"
-#include "lq_turns.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -110,7 +110,7 @@ struct lq_node_view {
     const struct lq_security *security; /* NULL: without TLS */
     struct lq_disk_counters disk;
     struct lq_node_record record;
-    struct lq_turns turns;
+    struct lq_loop_stats turns;
     struct lq_caps caps;
     struct lq_table *locks;
     const struct lq_monitor *monitor;

@@ -10,7 +10,7 @@ bool lq_admin_allows(const struct lq_security *security, const char *names,
                      const struct lq_need *need)
 {
     return names == NULL || security->trust->rights == NULL ||
-           lq_rights_allow(security->trust->rights, names, need);
+           lq_acl_allow(security->trust->rights, names, need);
 }
 
 /* Ends at the end of a character. */
@@ -100,7 +100,7 @@ struct lq_admin_answer lq_admin_check_access(const struct lq_admin_request *requ
 json_t *lq_admin_security(const struct lq_node_view *view)
 {
     const struct lq_security *security = view->security;
-    const struct lq_trust *trust;
+    const struct lq_trust_store *trust;
     json_t *object;
     if (security == NULL) {
         return json_null();

@@ -1,6 +1,6 @@
 /* What happened to a key. docs/locks-api.md lists every field. */
 #include "lq_admin_impl.h"
-#include "lq_spans.h"
+#include "lq_deadlines.h"
 
 static const struct kind {
     const char *name;
@@ -20,9 +20,9 @@ static const struct kind {
 static void set_times(json_t *object, const struct lq_event_facts *facts)
 {
     const struct kind *kind = &kinds[facts->kind];
-    uint64_t renewed_ms = kind->has_ended
-                              ? lq_span_renewed_ms(facts->since_ms, facts->end_ms, facts->lease_ms)
-                              : LQ_NEVER;
+    uint64_t renewed_ms =
+        kind->has_ended ? lq_deadline_renewed_ms(facts->since_ms, facts->end_ms, facts->lease_ms)
+                        : LQ_NEVER;
     bool is_overdue = kind->has_ended && facts->end_ms <= facts->time_ms;
     lq_admin_set_number(object, "lease_ms", facts->lease_ms == 0 ? LQ_NEVER : facts->lease_ms);
     lq_admin_set_since(object, "held_ms", kind->was_held ? facts->since_ms : LQ_NEVER,

@@ -26,7 +26,7 @@ static const char *header_of(struct MHD_Connection *connection, const char *name
     return MHD_lookup_connection_value(connection, MHD_HEADER_KIND, name);
 }
 
-static struct lq_admin_link *link_of(struct MHD_Connection *connection)
+static struct lq_admin_conn *link_of(struct MHD_Connection *connection)
 {
     return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 }
@@ -117,7 +117,7 @@ static enum MHD_Result take_parameter(void *context, enum MHD_ValueKind kind, co
 static void take_head(struct MHD_Connection *connection, struct lq_admin_request *request)
 {
     const char *by = header_of(connection, "Loquet-By");
-    const struct lq_admin_link *link = link_of(connection);
+    const struct lq_admin_conn *link = link_of(connection);
     request->content_type = header_of(connection, MHD_HTTP_HEADER_CONTENT_TYPE);
     request->address = link->address;
     request->is_encrypted = link->is_encrypted;
@@ -173,14 +173,14 @@ void lq_admin_http_suspend(struct MHD_Connection *connection)
 
 void lq_admin_http_resume(struct lq_admin *admin, struct MHD_Connection *connection)
 {
-    lq_admin_link_refresh(admin, link_of(connection));
+    lq_admin_conn_refresh(admin, link_of(connection));
     MHD_resume_connection(connection);
 }
 
 void lq_admin_http_progress(struct lq_admin *admin, struct MHD_Connection *connection)
 {
     if (!lq_list_is_empty(&link_of(connection)->in_links)) {
-        lq_admin_link_refresh(admin, link_of(connection));
+        lq_admin_conn_refresh(admin, link_of(connection));
     }
 }
 
@@ -226,7 +226,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     struct input *input = *request_context;
     struct lq_admin_request request = {.user = &admin->user, .method = method, .path = path};
     struct lq_admin_answer answer;
-    const struct lq_admin_link *link = link_of(connection);
+    const struct lq_admin_conn *link = link_of(connection);
     (void)version;
     if (link == NULL || (link->is_encrypted && link->tunnel == NULL)) {
         return MHD_NO; /* left over from a client that may be locked out by now */
@@ -262,7 +262,7 @@ static void on_answered(void *context, struct MHD_Connection *connection, void *
                         enum MHD_RequestTerminationCode code)
 {
     struct lq_admin *admin = context;
-    struct lq_admin_link *link = link_of(connection);
+    struct lq_admin_conn *link = link_of(connection);
     struct input *input = *request_context;
     if (input != NULL) {
         lq_admin_job_free(input->job);
@@ -271,7 +271,7 @@ static void on_answered(void *context, struct MHD_Connection *connection, void *
     *request_context = NULL;
     if (code == MHD_REQUEST_TERMINATED_COMPLETED_OK && link != NULL &&
         !lq_list_is_empty(&link->in_links)) {
-        lq_admin_link_refresh(admin, link);
+        lq_admin_conn_refresh(admin, link);
     }
 }
 
@@ -279,7 +279,7 @@ struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin)
 {
     return MHD_start_daemon(MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME, 0,
                             NULL, NULL, on_request, admin, MHD_OPTION_NOTIFY_CONNECTION,
-                            lq_admin_link_notify, admin, MHD_OPTION_NOTIFY_COMPLETED, on_answered,
+                            lq_admin_conn_notify, admin, MHD_OPTION_NOTIFY_COMPLETED, on_answered,
                             admin, MHD_OPTION_CONNECTION_LIMIT, (unsigned)LQ_ADMIN_LINKS_MAX,
                             MHD_OPTION_CONNECTION_MEMORY_LIMIT, LQ_ADMIN_LINK_BYTES,
                             MHD_OPTION_END);

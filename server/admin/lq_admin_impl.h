@@ -2,18 +2,18 @@
  *
  *   lq_admin.c          life, loop, time limits
  *   lq_admin_listen.c   accepting
- *   lq_admin_tunnel.c   TLS in front of libmicrohttpd
+ *   lq_admin_tls_tunnel.c   TLS in front of libmicrohttpd
  *   lq_admin_access.c   who may ask what
  *   lq_admin_http.c     requests and answers, as libmicrohttpd has them
  *   lq_admin_host.c     which names of this server a request may use
  *   lq_admin_route.c    method and path -> handler
- *   lq_admin_view.c     handlers that tell
- *   lq_admin_change.c   handlers that change
+ *   lq_admin_status.c     handlers that tell
+ *   lq_admin_membership.c   handlers that change
  *   lq_admin_instance.c creating a cluster, and its quarantine
- *   lq_admin_level.c    the level: telling and raising
+ *   lq_admin_feature_level.c    the level: telling and raising
  *   lq_admin_query.c    parameters
  *   lq_admin_job.c      requests that are answered later
- *   lq_admin_locks.c, lq_admin_history.c, lq_admin_activity.c, lq_admin_force.c   handlers about locks
+ *   lq_admin_locks.c, lq_admin_history.c, lq_admin_activity.c, lq_admin_force_release.c   handlers about locks
  *   lq_admin_snapshot.c the state as a file
  *   lq_admin_metrics.c  for Prometheus
  *   lq_admin_json.c     values and faults as JSON */
@@ -22,9 +22,9 @@
 
 #include "lq_address.h"
 #include "lq_admin.h"
-#include "lq_contest.h"
-#include "lq_force.h"
-#include "lq_gate.h"
+#include "lq_force_release.h"
+#include "lq_handshaker.h"
+#include "lq_link_policy.h"
 #include "lq_list.h"
 #include "lq_listing.h"
 #include "lq_stream.h"
@@ -60,7 +60,7 @@
 #define LQ_ADMIN_PARAMETERS_MAX 8
 
 /* One connection. */
-struct lq_admin_link {
+struct lq_admin_conn {
     struct lq_list in_links; /* of those that were not cut, the one that is due first at the head */
     uint64_t since_ms;       /* accepted, or its latest request was answered */
     int fd;                  /* libmicrohttpd's */
@@ -76,13 +76,13 @@ struct lq_admin {
     struct lq_address address; /* as configured */
     uv_loop_t *loop;
     struct MHD_Daemon *daemon;
-    uv_poll_t poll;           /* the daemon's epoll descriptor */
-    uv_timer_t timer;         /* what is due next, of everything here */
-    uv_poll_t accepting;      /* the listening socket */
-    int fd;                   /* the listening socket; -1: none (any more) */
-    bool is_accepting;        /* `accepting` runs: there is room, and there are descriptors */
-    uint64_t accept_again_ms; /* after running out of descriptors; else LQ_NEVER */
-    struct lq_gate *gate;     /* NULL: without TLS */
+    uv_poll_t poll;             /* the daemon's epoll descriptor */
+    uv_timer_t timer;           /* what is due next, of everything here */
+    uv_poll_t accepting;        /* the listening socket */
+    int fd;                     /* the listening socket; -1: none (any more) */
+    bool is_accepting;          /* `accepting` runs: there is room, and there are descriptors */
+    uint64_t accept_again_ms;   /* after running out of descriptors; else LQ_NEVER */
+    struct lq_handshaker *gate; /* NULL: without TLS */
     struct lq_list tunnels;
     size_t n_tunnels;
     struct lq_list links;
@@ -114,7 +114,7 @@ void lq_admin_listen_resume(struct lq_admin *admin);
 /* Takes from the gate those for which there is room. */
 void lq_admin_listen_admit(struct lq_admin *admin);
 
-/* ---- lq_admin_tunnel.c */
+/* ---- lq_admin_tls_tunnel.c */
 
 /* Serves an encrypted stream, and owns it from now on. */
 void lq_admin_tunnel_open(struct lq_admin *admin, struct lq_stream stream);
@@ -127,19 +127,19 @@ void lq_admin_tunnel_close(struct lq_admin_tunnel *tunnel);
 /* Closes all, after giving each client as much as it takes at once. */
 void lq_admin_tunnels_stop(struct lq_admin *admin);
 
-/* ---- lq_admin_link.c */
+/* ---- lq_admin_conn.c */
 
 /* Hands a socket to libmicrohttpd. NULL: it was closed instead, which is a connection lost. */
-struct lq_admin_link *lq_admin_link_add(struct lq_admin *admin, int fd);
+struct lq_admin_conn *lq_admin_conn_add(struct lq_admin *admin, int fd);
 
 /* Lets libmicrohttpd read, dispatch and write whatever is ready. */
 void lq_admin_links_run(struct lq_admin *admin);
 
 /* Restarts the connection's timeout. */
-void lq_admin_link_refresh(struct lq_admin *admin, struct lq_admin_link *link);
+void lq_admin_conn_refresh(struct lq_admin *admin, struct lq_admin_conn *link);
 
 /* The callback for MHD_OPTION_NOTIFY_CONNECTION. */
-void lq_admin_link_notify(void *admin, struct MHD_Connection *connection, void **socket_context,
+void lq_admin_conn_notify(void *admin, struct MHD_Connection *connection, void **socket_context,
                           enum MHD_ConnectionNotificationCode code);
 
 /* ---- lq_admin_http.c */
@@ -272,7 +272,7 @@ struct lq_admin_job {
     struct lq_recall recall; /* history */
     const char *names;       /* activity: those of its request */
     struct lq_moment as_of;
-    struct lq_force *force;             /* a release; owned */
+    struct lq_force_release *force;     /* a release; owned */
     struct lq_admin_download *download; /* a snapshot; owned */
 
     struct lq_admin *admin;
@@ -323,7 +323,7 @@ enum MHD_Result lq_admin_snapshot_reply(struct lq_admin_job *job);
 /* Frees the job's download, if it has one. */
 void lq_admin_snapshot_drop(struct lq_admin_job *job);
 
-/* ---- lq_admin_view.c */
+/* ---- lq_admin_status.c */
 
 static inline bool lq_admin_is_single(const struct lq_node_view *view)
 {
@@ -341,7 +341,7 @@ struct lq_admin_answer lq_admin_readyz(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_status(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_members(const struct lq_admin_request *request);
 
-/* ---- lq_admin_change.c */
+/* ---- lq_admin_membership.c */
 
 struct lq_admin_answer lq_admin_add(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_promote(const struct lq_admin_request *request);
@@ -364,7 +364,7 @@ void lq_admin_set_instance(json_t *object, const struct lq_node_view *view);
 struct lq_admin_answer lq_admin_init(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_end_quarantine(const struct lq_admin_request *request);
 
-/* ---- lq_admin_level.c */
+/* ---- lq_admin_feature_level.c */
 
 json_t *lq_admin_level(const struct lq_node_view *view);
 struct lq_admin_answer lq_admin_raise(const struct lq_admin_request *request);

@@ -19,7 +19,7 @@ void lq_admin_job_free(struct lq_admin_job *job)
     if (job != NULL) {
         json_decref(job->answer.json);
         lq_buffer_done(&job->recall.found);
-        lq_force_drop(job->force);
+        lq_force_release_drop(job->force);
         lq_admin_snapshot_drop(job);
         lq_free(job);
     }

@@ -5,7 +5,7 @@
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_limits.h"
-#include "lq_listen.h"
+#include "lq_listen_socket.h"
 
 #include <errno.h>
 #include <sys/socket.h>
@@ -55,9 +55,9 @@ static void accept_some(struct lq_admin *admin)
             return;
         }
         if (admin->gate != NULL) {
-            lq_gate_add(admin->gate, fd);
+            lq_handshaker_add(admin->gate, fd);
         } else {
-            (void)lq_admin_link_add(admin, fd);
+            (void)lq_admin_conn_add(admin, fd);
         }
     }
 }
@@ -65,11 +65,11 @@ static void accept_some(struct lq_admin *admin)
 void lq_admin_listen_admit(struct lq_admin *admin)
 {
     struct lq_stream stream;
-    while (admin->gate != NULL && !is_full(admin) && lq_gate_take(admin->gate, &stream)) {
+    while (admin->gate != NULL && !is_full(admin) && lq_handshaker_take(admin->gate, &stream)) {
         if (stream.tls != NULL) {
             lq_admin_tunnel_open(admin, stream);
         } else {
-            (void)lq_admin_link_add(admin, stream.fd);
+            (void)lq_admin_conn_add(admin, stream.fd);
         }
     }
     if (!is_full(admin) && admin->accept_again_ms == LQ_NEVER) {
@@ -110,7 +110,7 @@ bool lq_admin_listen_start(struct lq_admin *admin)
     lq_admin_listen_resume(admin);
     if (security != NULL) {
         admin->gate =
-            lq_gate_start(security, LQ_PORT_ADMIN, security->handshakes_max, on_gate, admin);
+            lq_handshaker_start(security, LQ_PORT_ADMIN, security->handshakes_max, on_gate, admin);
     }
     return security == NULL || admin->gate != NULL;
 }

@@ -1,6 +1,6 @@
 /* Who holds locks, and who waits: a page of all, or one key. docs/locks-api.md lists every field. */
 #include "lq_admin_impl.h"
-#include "lq_spans.h"
+#include "lq_deadlines.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -14,9 +14,9 @@ static json_t *holder_of(const struct lq_node_view *view, const struct lq_holder
     lq_admin_set_origin(object, view, holder->node);
     lq_admin_set_since(object, "held_ms", holder->granted_ms, now_ms);
     lq_admin_set_number(object, "lease_ms", holder->lease_ms);
-    lq_admin_set_number(object, "left_ms", lq_span_left_ms(holder->end_ms, now_ms));
+    lq_admin_set_number(object, "left_ms", lq_deadline_left_ms(holder->end_ms, now_ms));
     lq_admin_set_since(object, "renewed_ago_ms",
-                       lq_span_renewed_ms(holder->granted_ms, holder->end_ms, holder->lease_ms),
+                       lq_deadline_renewed_ms(holder->granted_ms, holder->end_ms, holder->lease_ms),
                        now_ms);
     lq_admin_set_number(object, "limit", holder->own_limit);
     return object;

@@ -1,7 +1,7 @@
 /* GET /metrics, in the order of docs/metrics.md. Nothing here walks the locks. */
 #include "lq_admin_impl.h"
-#include "lq_exposition.h"
-#include "lq_level.h"
+#include "lq_feature_level.h"
+#include "lq_prometheus_text.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -11,7 +11,7 @@ static uint64_t us_of(uv_timeval_t time)
     return (uint64_t)time.tv_sec * 1000000 + (uint64_t)time.tv_usec;
 }
 
-static void expose_process(struct lq_exposition *out, const struct lq_node_view *view)
+static void expose_process(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     uv_rusage_t usage;
     size_t resident;
@@ -26,7 +26,7 @@ static void expose_process(struct lq_exposition *out, const struct lq_node_view 
     lq_expose_fraction(out, view->started_wall_us);
 }
 
-static void expose_server(struct lq_exposition *out, const struct lq_node_view *view)
+static void expose_server(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     static const char *const roles[] = {"single", "leader", "follower", "candidate", "waiting"};
     lq_expose(out, "gauge", "loquet_build_info", "The release of this server.");
@@ -48,7 +48,7 @@ static void expose_server(struct lq_exposition *out, const struct lq_node_view *
     lq_expose_counter(out, "loquet_turns_total", view->turns.count, "Turns of the loop.");
 }
 
-static void expose_table(struct lq_exposition *out, const struct lq_node_view *view)
+static void expose_table(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     lq_expose_gauge(out, "loquet_locks", view->table.keys, "Keys that are held.");
     lq_expose_gauge(out, "loquet_locks_limit", view->caps.keys, "The option max_keys.");
@@ -60,7 +60,7 @@ static void expose_table(struct lq_exposition *out, const struct lq_node_view *v
                     "The option max_state_bytes.");
 }
 
-static void expose_locks(struct lq_exposition *out, const struct lq_monitor_counts *counts)
+static void expose_locks(struct lq_prometheus_text *out, const struct lq_monitor_counts *counts)
 {
     static const uint64_t tenths[LQ_MONITOR_TENTHS] = {100000, 200000, 300000, 400000, 500000,
                                                        600000, 700000, 800000, 900000, 1000000};
@@ -89,7 +89,7 @@ static void expose_locks(struct lq_exposition *out, const struct lq_monitor_coun
                     "From the end of a lease to its expiry, where somebody waited.");
 }
 
-static void expose_clients(struct lq_exposition *out, const struct lq_hub_counters *hub)
+static void expose_clients(struct lq_prometheus_text *out, const struct lq_hub_counters *hub)
 {
     lq_expose_counter(out, "loquet_requests_total", hub->requests,
                       "Frames from clients of this server.");
@@ -111,7 +111,7 @@ static void expose_clients(struct lq_exposition *out, const struct lq_hub_counte
     lq_expose_sample(out, hub->lost, "reason=\"lost\"");
 }
 
-static void expose_security(struct lq_exposition *out, const struct lq_node_view *view)
+static void expose_security(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     const struct lq_security *security = view->security;
     lq_expose(out, "gauge", "loquet_certificate_end_time_seconds",
@@ -139,7 +139,7 @@ static void expose_security(struct lq_exposition *out, const struct lq_node_view
 
 /* ---- A node of a cluster. */
 
-static void expose_cluster(struct lq_exposition *out, const struct lq_node_view *view)
+static void expose_cluster(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     static const uint8_t roles[] = {LQ_ROLE_VOTER, LQ_ROLE_STANDBY, LQ_ROLE_SPARE};
     lq_expose(out, "gauge", "loquet_node_info", "Which node of which cluster this is.");
@@ -168,7 +168,7 @@ static void expose_cluster(struct lq_exposition *out, const struct lq_node_view 
     }
 }
 
-static void expose_log(struct lq_exposition *out, const struct lq_replica_status *replica)
+static void expose_log(struct lq_prometheus_text *out, const struct lq_replica_status *replica)
 {
     lq_expose(out, "gauge", "loquet_log_index", "Places in the replicated log.");
     lq_expose_sample(out, replica->first_index, "kind=\"first\"");
@@ -180,7 +180,7 @@ static void expose_log(struct lq_exposition *out, const struct lq_replica_status
     lq_expose_gauge(out, "loquet_log_bytes", replica->log_bytes, "Memory of the log.");
 }
 
-static void expose_peers(struct lq_exposition *out, const struct lq_node_view *view)
+static void expose_peers(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     uint64_t last = view->replica.last_index;
     lq_expose(out, "gauge", "loquet_peer_up", "1 if the link to that node stands.");
@@ -199,7 +199,7 @@ static void expose_peers(struct lq_exposition *out, const struct lq_node_view *v
     }
 }
 
-static void expose_disk(struct lq_exposition *out, const struct lq_node_view *view)
+static void expose_disk(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     lq_expose_times(out, "loquet_commit_seconds", &view->record.commits,
                     "From making an entry until a majority has it, while this node led.");
@@ -215,7 +215,7 @@ static void expose_disk(struct lq_exposition *out, const struct lq_node_view *vi
 struct lq_admin_answer lq_admin_metrics(const struct lq_admin_request *request)
 {
     const struct lq_node_view *view = request->view;
-    struct lq_exposition out = {0};
+    struct lq_prometheus_text out = {0};
     expose_server(&out, view);
     expose_process(&out, view);
     expose_table(&out, view);

@@ -14,7 +14,7 @@
 #ifndef LQ_DATADIR_H
 #define LQ_DATADIR_H
 
-#include "lq_creation.h"
+#include "lq_cluster_creation.h"
 #include "lq_recovery.h"
 
 #include <stdbool.h>

@@ -1,5 +1,5 @@
 /* The file creation: one line that says how far an empty node has come in creating a cluster
- * (lq_creation.h). Releases before 0.3.0 ignore it.
+ * (lq_cluster_creation.h). Releases before 0.3.0 ignore it.
  *
  *   initialized MEMBERS_HASH QUARANTINE_MS     until the cluster's first level entry is applied
  *   forbidden                                  until the directory is emptied

@@ -187,7 +187,7 @@ const struct lq_datadir_file *lq_datadir_files_find(const struct lq_datadir_file
 
 /* ---- Reading one. */
 
-/* See open_direct in lq_disk_ring.c. */
+/* See open_direct in lq_disk_uring.c. */
 static void await_writer(int fd, const char *name)
 {
     if (flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {

@@ -19,7 +19,7 @@
 
 static void free_results(struct lq_disk_op *op)
 {
-    lq_restored_free(op->answer.restored);
+    lq_snapshot_load_free(op->answer.restored);
     lq_free(op->bytes);
     op->answer.restored = NULL;
     op->bytes = NULL;
@@ -95,7 +95,7 @@ void lq_disk_fail(struct lq_disk *disk, const char *name, const char *what, int 
 
 /* ---- Submitting. */
 
-static struct lq_disk_lane *lane_of(struct lq_disk *disk, enum lq_effect_kind kind)
+static struct lq_disk_worker *lane_of(struct lq_disk *disk, enum lq_effect_kind kind)
 {
     switch (kind) {
     case LQ_EFFECT_SEGMENT:
@@ -133,18 +133,18 @@ static void add_to_journal(struct lq_disk *disk, struct lq_disk_op *op)
 {
     bool is_alone = disk->n_journal_ops++ == 0;
     if (!is_alone) { /* no replica does that; but the order of a lane is promised */
-        lq_disk_ring_wait(disk);
+        lq_disk_uring_wait(disk);
     }
     if (!is_alone || disk->ring == NULL || op->effect.kind != LQ_EFFECT_WRITE || disk->has_failed ||
-        !lq_disk_ring_write(disk, op)) {
-        lq_disk_lane_add(&disk->journal_lane, op);
+        !lq_disk_uring_write(disk, op)) {
+        lq_disk_worker_add(&disk->journal_lane, op);
     }
 }
 
 void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect)
 {
     struct lq_disk_op *op = new_op(disk, effect);
-    struct lq_disk_lane *lane = lane_of(disk, effect->kind);
+    struct lq_disk_worker *lane = lane_of(disk, effect->kind);
     op->effect.bytes = NULL;
     if (lane == &disk->journal_lane) {
         add_to_journal(disk, op);
@@ -164,7 +164,7 @@ void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect)
     if (effect->kind == LQ_EFFECT_SNAPSHOT_WRITE && op->room > 0) {
         memcpy(op->bytes, effect->bytes, effect->len);
     }
-    lq_disk_lane_add(lane, op);
+    lq_disk_worker_add(lane, op);
 }
 
 /* ---- Taking. */
@@ -199,7 +199,7 @@ bool lq_disk_take(struct lq_disk *disk, struct lq_disk_answer *ret_answer)
         recycle(disk, disk->taken);
         disk->taken = NULL;
     }
-    lq_disk_ring_look(disk);
+    lq_disk_uring_look(disk);
     while (!disk->is_over && (op = next_finished(disk)) != NULL) {
         if (op == &disk->failure) {
             disk->is_over = true;
@@ -237,10 +237,11 @@ static void on_wake(uv_async_t *async)
 
 static bool start_lanes(struct lq_disk *disk)
 {
-    struct lq_disk_lane *lanes[] = {&disk->files_lane, &disk->snapshots_lane, &disk->journal_lane};
+    struct lq_disk_worker *lanes[] = {&disk->files_lane, &disk->snapshots_lane,
+                                      &disk->journal_lane};
     int error = 0;
     for (size_t i = 0; i < sizeof lanes / sizeof *lanes; i++) {
-        int result = lq_disk_lane_start(lanes[i]);
+        int result = lq_disk_worker_start(lanes[i]);
         error = error != 0 ? error : result;
     }
     if (error != 0) {
@@ -264,13 +265,13 @@ struct lq_disk *lq_disk_start(uv_loop_t *loop, const struct lq_datadir *dir)
     LQ_CHECK(pthread_mutex_init(&disk->mutex, NULL) == 0);
     LQ_CHECK(uv_async_init(loop, &disk->async, on_wake) == 0);
     disk->async.data = disk;
-    disk->journal_lane = (struct lq_disk_lane){
+    disk->journal_lane = (struct lq_disk_worker){
         .disk = disk, .name = "lq-journal", .carry_out = lq_disk_journal_carry_out};
-    disk->files_lane = (struct lq_disk_lane){.disk = disk,
-                                             .name = "lq-files",
-                                             .carry_out = lq_disk_files_carry_out,
-                                             .idle = lq_disk_spare_idle};
-    disk->snapshots_lane = (struct lq_disk_lane){
+    disk->files_lane = (struct lq_disk_worker){.disk = disk,
+                                               .name = "lq-files",
+                                               .carry_out = lq_disk_files_carry_out,
+                                               .idle = lq_disk_spare_idle};
+    disk->snapshots_lane = (struct lq_disk_worker){
         .disk = disk, .name = "lq-snapshots", .carry_out = lq_disk_snapshots_carry_out};
     if (!start_lanes(disk)) {
         lq_disk_stop(disk);
@@ -300,11 +301,11 @@ static void on_closed(uv_handle_t *handle)
 void lq_disk_stop(struct lq_disk *disk)
 {
     disk->is_stopping = true;
-    lq_disk_ring_wait(disk);
-    lq_disk_lane_join(&disk->journal_lane);
-    lq_disk_ring_close(disk);
-    lq_disk_lane_join(&disk->files_lane);
-    lq_disk_lane_join(&disk->snapshots_lane);
+    lq_disk_uring_wait(disk);
+    lq_disk_worker_join(&disk->journal_lane);
+    lq_disk_uring_close(disk);
+    lq_disk_worker_join(&disk->files_lane);
+    lq_disk_worker_join(&disk->snapshots_lane);
     lq_file_close(&disk->journal.fd);
     lq_file_close(&disk->spare.fd);
     lq_file_close(&disk->reading.fd);

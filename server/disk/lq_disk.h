@@ -43,7 +43,7 @@ struct lq_disk_answer {
     uint64_t offset;
     const uint8_t *bytes; /* valid until the next lq_disk_take */
     size_t len;
-    struct lq_restored *restored; /* until then, too, but for what is taken out of it */
+    struct lq_snapshot_load *restored; /* until then, too, but for what is taken out of it */
     const char *text;
 };
 

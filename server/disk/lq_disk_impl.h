@@ -35,7 +35,7 @@ struct lq_disk_op {
     uint64_t took_us;
 };
 
-struct lq_disk_lane {
+struct lq_disk_worker {
     struct lq_disk *disk;
     const char *name;
     void (*carry_out)(struct lq_disk *disk, struct lq_disk_op *op);
@@ -44,7 +44,7 @@ struct lq_disk_lane {
     uint64_t (*idle)(struct lq_disk *disk);
     _Atomic uint64_t pulse; /* counted before and after each piece of work: odd while at one */
     uint64_t seen_pulse;    /* by lq_disk_stalled, in the loop's thread */
-    atomic_bool is_full;    /* waiting for disk space in lq_disk_lane_retry */
+    atomic_bool is_full;    /* waiting for disk space in lq_disk_worker_retry */
     bool is_started;
     pthread_t thread;
     pthread_mutex_t mutex; /* guards what follows */
@@ -80,9 +80,9 @@ struct lq_disk_part {
 struct lq_disk {
     const struct lq_datadir *dir;
     uv_async_t async;
-    struct lq_disk_lane journal_lane, files_lane, snapshots_lane;
+    struct lq_disk_worker journal_lane, files_lane, snapshots_lane;
     struct lq_disk_journal journal;
-    struct lq_disk_ring *ring; /* NULL: it has none */
+    struct lq_disk_uring *ring; /* NULL: it has none */
     struct lq_disk_spare spare;
     struct lq_disk_part parts[2]; /* by is_incoming */
     struct {
@@ -108,25 +108,25 @@ struct lq_disk {
                               written */
 };
 
-/* ---- lq_disk_lane.c: threads and queues. */
+/* ---- lq_disk_worker.c: threads and queues. */
 
 /* Returns 0, or the errno of pthread_create. The lane must be joined in either case. */
-int lq_disk_lane_start(struct lq_disk_lane *lane);
-void lq_disk_lane_add(struct lq_disk_lane *lane, struct lq_disk_op *op);
+int lq_disk_worker_start(struct lq_disk_worker *lane);
+void lq_disk_worker_add(struct lq_disk_worker *lane, struct lq_disk_op *op);
 
 /* Lets the lane look whether there is something to be done while it is idle. */
-void lq_disk_lane_poke(struct lq_disk_lane *lane);
+void lq_disk_worker_poke(struct lq_disk_worker *lane);
 
 /* Decides whether the lane's thread repeats a call that returned `error` (0 for success). If the
  * disk is full, reports that to the loop, sleeps and returns true, unless the disk is stopping.
  * Only for calls that redo all of their work, never for a bare sync (docs/decisions/0016). */
-bool lq_disk_lane_retry(struct lq_disk_lane *lane, int error);
+bool lq_disk_worker_retry(struct lq_disk_worker *lane, int error);
 
 /* Removes a file, waiting for space if a copy-on-write file system needs some. 0, or an errno. */
-int lq_disk_lane_remove(struct lq_disk_lane *lane, const char *name);
+int lq_disk_worker_remove(struct lq_disk_worker *lane, const char *name);
 
 /* Waits until the thread has ended; disk->is_stopping is set already. */
-void lq_disk_lane_join(struct lq_disk_lane *lane);
+void lq_disk_worker_join(struct lq_disk_worker *lane);
 
 /* ---- lq_disk.c. */
 
@@ -143,7 +143,7 @@ void lq_disk_answer(struct lq_disk_op *op, enum lq_disk_answer_kind kind);
  * which file. */
 void lq_disk_fail(struct lq_disk *disk, const char *name, const char *what, int error);
 
-/* ---- lq_disk_journal.c, lq_disk_spare.c, lq_disk_snapshots.c: what each thread does. */
+/* ---- lq_disk_journal.c, lq_disk_prealloc.c, lq_disk_snapshots.c: what each thread does. */
 
 void lq_disk_journal_carry_out(struct lq_disk *disk, struct lq_disk_op *op);
 void lq_disk_files_carry_out(struct lq_disk *disk, struct lq_disk_op *op);
@@ -155,19 +155,19 @@ void lq_disk_journal_written(struct lq_disk *disk, struct lq_disk_op *op, uint64
 /* Makes a spare file ahead of its time, if one is wanted. */
 uint64_t lq_disk_spare_idle(struct lq_disk *disk);
 
-/* ---- lq_disk_ring.c. But for the write, each does nothing without a ring. */
+/* ---- lq_disk_uring.c. But for the write, each does nothing without a ring. */
 
 /* The journal's thread has written the open segment up to `end`. */
-void lq_disk_ring_prepare(struct lq_disk *disk, uint64_t end);
+void lq_disk_uring_prepare(struct lq_disk *disk, uint64_t end);
 
 /* Begins a WRITE while the journal's lane has nothing else. False: it is for the thread. */
-bool lq_disk_ring_write(struct lq_disk *disk, struct lq_disk_op *op);
+bool lq_disk_uring_write(struct lq_disk *disk, struct lq_disk_op *op);
 
 /* Finishes that write if it is over; or once it is. */
-void lq_disk_ring_look(struct lq_disk *disk);
-void lq_disk_ring_wait(struct lq_disk *disk);
+void lq_disk_uring_look(struct lq_disk *disk);
+void lq_disk_uring_wait(struct lq_disk *disk);
 
 /* After the wait, and the end of the journal's thread. */
-void lq_disk_ring_close(struct lq_disk *disk);
+void lq_disk_uring_close(struct lq_disk *disk);
 
 #endif

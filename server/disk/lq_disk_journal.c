@@ -15,7 +15,7 @@ static void want_spare(struct lq_disk *disk)
     disk->journal.is_spare_due = false;
     if (disk->journal.bytes > 0) {
         disk->wanted = disk->journal.bytes;
-        lq_disk_lane_poke(&disk->files_lane);
+        lq_disk_worker_poke(&disk->files_lane);
     }
 }
 
@@ -44,7 +44,7 @@ static int write_durable(struct lq_disk *disk, int fd, const struct lq_journal_w
     do {
         error = lq_file_write_durable(fd, write->bytes, write->len, write->offset,
                                       &disk->journal.is_plain);
-    } while (lq_disk_lane_retry(&disk->journal_lane, error));
+    } while (lq_disk_worker_retry(&disk->journal_lane, error));
     return error;
 }
 
@@ -90,7 +90,7 @@ static void write_batch(struct lq_disk *disk, struct lq_disk_op *op)
         lq_disk_fail(disk, name, "write to the journal", error);
         return;
     }
-    lq_disk_ring_prepare(disk, write->offset + write->len);
+    lq_disk_uring_prepare(disk, write->offset + write->len);
     lq_disk_journal_written(disk, op, start_us);
 }
 
@@ -114,7 +114,7 @@ static bool begin_segment(struct lq_disk *disk, const struct lq_journal_write *h
     what = "rename the new file to";
     do {
         error = lq_file_rename(disk->dir->fd, LQ_DISK_READY, name);
-    } while (lq_disk_lane_retry(&disk->journal_lane, error));
+    } while (lq_disk_worker_retry(&disk->journal_lane, error));
     if (error == 0) {
         what = "sync the directory of";
         error = lq_file_sync(disk->dir->fd);
@@ -159,7 +159,7 @@ static void next_segment(struct lq_disk *disk, struct lq_disk_op *op)
     disk->journal.fd = fd;
     disk->journal.number = op->effect.write.number;
     disk->journal.bytes = size_of(fd);
-    lq_disk_ring_prepare(disk, op->effect.write.offset + op->effect.write.len);
+    lq_disk_uring_prepare(disk, op->effect.write.offset + op->effect.write.len);
     want_spare(disk);
     lq_disk_answer(op, LQ_DISK_SEGMENT_READY);
 }

@@ -132,7 +132,7 @@ static void finish_part(struct lq_disk *disk, struct lq_disk_op *op)
 
 static void remove_file(struct lq_disk *disk, const char *name)
 {
-    int error = lq_disk_lane_remove(&disk->snapshots_lane, name);
+    int error = lq_disk_worker_remove(&disk->snapshots_lane, name);
     if (error != 0) {
         lq_disk_fail(disk, name, "remove", error);
     }
@@ -198,7 +198,7 @@ static void load_part(struct lq_disk *disk, struct lq_disk_op *op)
     op->answer.bytes = op->bytes;
     op->answer.len = error == 0 ? len : 0;
     op->answer.restored =
-        lq_restored_new(op->bytes, op->answer.len, op->effect.state_max, op->effect.secret);
+        lq_snapshot_load_new(op->bytes, op->answer.len, op->effect.state_max, op->effect.secret);
 }
 
 void lq_disk_snapshots_carry_out(struct lq_disk *disk, struct lq_disk_op *op)

@@ -1,4 +1,4 @@
-/* Recover and restore: the old state is read, lq_rebirth makes the bytes of the new one,
+/* Recover and restore: the old state is read, lq_disaster_recovery makes the bytes of the new one,
  * lq_offline_write stores them, and the operator is told what to do next. */
 #include "lq_offline.h"
 
@@ -7,11 +7,11 @@
 #include "lq_clock.h"
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
+#include "lq_disaster_recovery.h"
+#include "lq_feature_level.h"
 #include "lq_file.h"
-#include "lq_level.h"
 #include "lq_offline_impl.h"
 #include "lq_random.h"
-#include "lq_rebirth.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -42,17 +42,17 @@ static bool is_valid(const struct lq_offline_options *options, FILE *out)
     return true;
 }
 
-static struct lq_rebirth_options rebirth_options(const struct lq_offline_options *options)
+static struct lq_disaster_recovery_options rebirth_options(const struct lq_offline_options *options)
 {
-    struct lq_rebirth_options ret = {.cluster = lq_random_id(),
-                                     .node = options->node,
-                                     .address = options->address,
-                                     .segment_bytes = options->segment_bytes,
-                                     .salt = lq_random_id(),
-                                     .wall_us = lq_clock_wall_us(),
-                                     .max_lease_ms = 1000 * options->max_lease_s,
-                                     .quarantine_ms = 1000 * options->quarantine_s,
-                                     .is_drill = options->is_drill};
+    struct lq_disaster_recovery_options ret = {.cluster = lq_random_id(),
+                                               .node = options->node,
+                                               .address = options->address,
+                                               .segment_bytes = options->segment_bytes,
+                                               .salt = lq_random_id(),
+                                               .wall_us = lq_clock_wall_us(),
+                                               .max_lease_ms = 1000 * options->max_lease_s,
+                                               .quarantine_ms = 1000 * options->quarantine_s,
+                                               .is_drill = options->is_drill};
     lq_random_fill(ret.secret, sizeof ret.secret);
     return ret;
 }
@@ -64,7 +64,7 @@ static uint64_t seconds_of(uint64_t ms)
     return (ms + 999) / 1000;
 }
 
-static void say_quarantine(const struct lq_rebirth *rebirth, FILE *out)
+static void say_quarantine(const struct lq_disaster_recovery *rebirth, FILE *out)
 {
     (void)fprintf(out,
                   "The new cluster is at level %d: releases before 0.3.0 cannot run it.\n"
@@ -82,8 +82,8 @@ static void say_quarantine(const struct lq_rebirth *rebirth, FILE *out)
     }
 }
 
-static void say_probes(const struct lq_offline_options *options, const struct lq_rebirth *rebirth,
-                       FILE *out)
+static void say_probes(const struct lq_offline_options *options,
+                       const struct lq_disaster_recovery *rebirth, FILE *out)
 {
     if (options->is_drill) {
         (void)fputs("This is a drill: it will serve even while the old cluster runs. Keep real "
@@ -98,8 +98,8 @@ static void say_probes(const struct lq_offline_options *options, const struct lq
     }
 }
 
-static void say_next(const struct lq_offline_options *options, const struct lq_rebirth *rebirth,
-                     uint64_t cluster, FILE *out)
+static void say_next(const struct lq_offline_options *options,
+                     const struct lq_disaster_recovery *rebirth, uint64_t cluster, FILE *out)
 {
     say_quarantine(rebirth, out);
     say_probes(options, rebirth, out);
@@ -121,7 +121,7 @@ static void say_next(const struct lq_offline_options *options, const struct lq_r
 }
 
 static void say_recovered(const struct lq_offline_options *options,
-                          const struct lq_rebirth *rebirth, uint64_t cluster, FILE *out)
+                          const struct lq_disaster_recovery *rebirth, uint64_t cluster, FILE *out)
 {
     (void)fprintf(out, "made %s out of %s: %s\n", options->to, options->from, rebirth->text);
     (void)fprintf(out,
@@ -133,8 +133,8 @@ static void say_recovered(const struct lq_offline_options *options,
     say_next(options, rebirth, cluster, out);
 }
 
-static void say_restored(const struct lq_offline_options *options, const struct lq_rebirth *rebirth,
-                         uint64_t cluster, FILE *out)
+static void say_restored(const struct lq_offline_options *options,
+                         const struct lq_disaster_recovery *rebirth, uint64_t cluster, FILE *out)
 {
     (void)fprintf(out, "made %s out of %s: %s\n", options->to, options->from, rebirth->text);
     say_next(options, rebirth, cluster, out);
@@ -166,8 +166,8 @@ static struct lq_recovery *read_survivor(const char *path, FILE *out)
 
 int lq_offline_recover(const struct lq_offline_options *options, FILE *out)
 {
-    struct lq_rebirth_options wanted = rebirth_options(options);
-    struct lq_rebirth rebirth = {0};
+    struct lq_disaster_recovery_options wanted = rebirth_options(options);
+    struct lq_disaster_recovery rebirth = {0};
     struct lq_recovery *recovery;
     bool is_done;
     if (!is_valid(options, out)) {
@@ -177,7 +177,7 @@ int lq_offline_recover(const struct lq_offline_options *options, FILE *out)
     if (recovery == NULL) {
         return 1;
     }
-    is_done = lq_rebirth_recover(recovery, &wanted, &rebirth);
+    is_done = lq_disaster_recovery_recover(recovery, &wanted, &rebirth);
     if (!is_done) {
         (void)fprintf(out, "%s: %s\n", options->from, rebirth.text);
     }
@@ -185,7 +185,7 @@ int lq_offline_recover(const struct lq_offline_options *options, FILE *out)
     if (is_done) {
         say_recovered(options, &rebirth, wanted.cluster, out);
     }
-    lq_rebirth_done(&rebirth);
+    lq_disaster_recovery_done(&rebirth);
     lq_recovery_free(recovery);
     return is_done ? 0 : 1;
 }
@@ -225,11 +225,11 @@ static bool read_backup(const char *path, struct lq_buffer *bytes, FILE *out)
 
 int lq_offline_restore(const struct lq_offline_options *options, FILE *out)
 {
-    struct lq_rebirth_options wanted = rebirth_options(options);
-    struct lq_rebirth rebirth = {0};
+    struct lq_disaster_recovery_options wanted = rebirth_options(options);
+    struct lq_disaster_recovery rebirth = {0};
     struct lq_buffer bytes = {0};
     bool is_done = is_valid(options, out) && read_backup(options->from, &bytes, out);
-    if (is_done && !lq_rebirth_restore(bytes.bytes, bytes.len, &wanted, &rebirth)) {
+    if (is_done && !lq_disaster_recovery_restore(bytes.bytes, bytes.len, &wanted, &rebirth)) {
         (void)fprintf(out, "%s: %s\n", options->from, rebirth.text);
         is_done = false;
     }
@@ -238,6 +238,6 @@ int lq_offline_restore(const struct lq_offline_options *options, FILE *out)
     if (is_done) {
         say_restored(options, &rebirth, wanted.cluster, out);
     }
-    lq_rebirth_done(&rebirth);
+    lq_disaster_recovery_done(&rebirth);
     return is_done ? 0 : 1;
 }

@@ -28,7 +28,7 @@ struct lq_offline_options {
 };
 
 /* Makes the data directory of a new cluster of one node, and says on `out` what was done, what was
- * lost, the new cluster id, and what to do next (the text of lq_rebirth and the steps of decision
+ * lost, the new cluster id, and what to do next (the text of lq_disaster_recovery and the steps of decision
  * 0013). Half an operation is none: no node starts on it. Returns the exit status: 0,
  * or 1 with a message on `out`, nothing changed. */
 int lq_offline_recover(const struct lq_offline_options *options, FILE *out);

@@ -26,8 +26,8 @@ static bool write_file(struct lq_datadir *dir, const char *name, const struct lq
     return error == 0 || lq_datadir_fail_file(dir, name, "write", error);
 }
 
-static bool fill(struct lq_datadir *dir, const struct lq_rebirth_options *options,
-                 const struct lq_rebirth *rebirth)
+static bool fill(struct lq_datadir *dir, const struct lq_disaster_recovery_options *options,
+                 const struct lq_disaster_recovery *rebirth)
 {
     char snapshot[LQ_DATADIR_NAME], segment[LQ_DATADIR_NAME];
     int error;
@@ -100,8 +100,8 @@ static bool beside(const char *to, size_t room, char *ret_path)
     return true;
 }
 
-static bool write_beside(const char *to, const struct lq_rebirth_options *options,
-                         const struct lq_rebirth *rebirth, FILE *out)
+static bool write_beside(const char *to, const struct lq_disaster_recovery_options *options,
+                         const struct lq_disaster_recovery *rebirth, FILE *out)
 {
     struct lq_datadir dir;
     char path[sizeof dir.path];
@@ -132,8 +132,8 @@ static bool write_beside(const char *to, const struct lq_rebirth_options *option
     return is_done;
 }
 
-static bool write_in_place(const char *to, const struct lq_rebirth_options *options,
-                           const struct lq_rebirth *rebirth, FILE *out)
+static bool write_in_place(const char *to, const struct lq_disaster_recovery_options *options,
+                           const struct lq_disaster_recovery *rebirth, FILE *out)
 {
     struct lq_datadir dir;
     bool is_done = lq_datadir_open(&dir, to);
@@ -159,8 +159,8 @@ static bool is_empty_directory(const char *path)
     return is_empty;
 }
 
-bool lq_offline_write(const char *to, const struct lq_rebirth_options *options,
-                      const struct lq_rebirth *rebirth, FILE *out)
+bool lq_offline_write(const char *to, const struct lq_disaster_recovery_options *options,
+                      const struct lq_disaster_recovery *rebirth, FILE *out)
 {
     return is_empty_directory(to) ? write_in_place(to, options, rebirth, out)
                                   : write_beside(to, options, rebirth, out);

@@ -1,10 +1,10 @@
 /* The data directory of a single server: a file `lock`, held by the process that uses the directory,
- * and a file `tokens` (lq_tokens.h). A node's directory is refused, as a node refuses this one. */
+ * and a file `tokens` (lq_token_state.h). A node's directory is refused, as a node refuses this one. */
 #ifndef LQ_TOKENFILE_H
 #define LQ_TOKENFILE_H
 
 #include "lq_datadir.h"
-#include "lq_tokens.h"
+#include "lq_token_state.h"
 
 #include <stdbool.h>
 

@@ -47,7 +47,7 @@ const char *lq_node_stalled(struct lq_node *node);
 /* Wakes the node, whose replica is about to be asked for a change. */
 struct lq_replica *lq_node_replica(struct lq_node *node);
 
-/* `loquet cluster init` at this node (lq_creation.h). */
+/* `loquet cluster init` at this node (lq_cluster_creation.h). */
 enum lq_init_result lq_node_init(struct lq_node *node, uint64_t cluster, uint64_t quarantine_ms);
 
 /* Opens the newest snapshot if it includes the log up to `index`; the caller closes it. Returns 0, or

@@ -1,5 +1,5 @@
 /* Which cluster a node belongs to: what the data directory says, what the configuration says, and for
- * an empty first member, the durable side of creating a cluster (lq_creation.h). */
+ * an empty first member, the durable side of creating a cluster (lq_cluster_creation.h). */
 #include "lq_log.h"
 #include "lq_node_impl.h"
 #include "lq_random.h"

@@ -3,9 +3,9 @@
 #define LQ_NODE_IMPL_H
 
 #include "lq_admin.h"
-#include "lq_contest.h"
 #include "lq_datadir.h"
 #include "lq_disk.h"
+#include "lq_link_policy.h"
 #include "lq_links.h"
 #include "lq_node.h"
 #include "lq_quarantine.h"
@@ -96,7 +96,7 @@ void lq_node_take_disk(struct lq_node *node);
 /* Carries out all effects of the replica. */
 void lq_node_carry_out(struct lq_node *node);
 
-/* ---- lq_node_record.c */
+/* ---- lq_node_stats.c */
 
 /* The replica has had its turn. */
 void lq_node_record_turn(struct lq_node *node);

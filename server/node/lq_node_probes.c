@@ -1,6 +1,6 @@
 /* The probes of a restored cluster's former members (lq_quarantine.h), as a second set of links that
  * has no port. For any other cluster that set stays empty. */
-#include "lq_level.h"
+#include "lq_feature_level.h"
 #include "lq_log.h"
 #include "lq_node_impl.h"
 

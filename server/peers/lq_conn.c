@@ -142,11 +142,11 @@ static void lose(struct lq_conn *conn, enum lq_end end, const char *why)
                LQ_TEXT("address", conn->address), LQ_TEXT("why", why));
     }
     lq_conn_close(conn);
-    lq_question_forget(peer);
+    lq_version_probe_forget(peer);
     if (end == LQ_END_BAD) {
-        lq_dialler_later(peer, conn->links->options.retry_max_ms);
+        lq_dialer_later(peer, conn->links->options.retry_max_ms);
     } else {
-        lq_dialler_again(peer);
+        lq_dialer_again(peer);
     }
     peer->since_ms = lq_clock_ms();
     lq_links_note_due(conn->links);
@@ -170,9 +170,9 @@ void lq_conn_end(struct lq_conn *conn, enum lq_end end, const char *why)
     case LQ_CONN_CONNECTING:
     case LQ_CONN_GREETING:
         if (conn->asked != 0) {
-            lq_question_answered(conn, NULL);
+            lq_version_probe_answered(conn, NULL);
         } else {
-            lq_dialler_unanswered(conn, end, why);
+            lq_dialer_unanswered(conn, end, why);
         }
         break;
     case LQ_CONN_WAITING:
@@ -292,7 +292,7 @@ void lq_conn_expire(struct lq_conn *conn)
     case LQ_CONN_UP:
         look_for_silence(conn);
         break;
-    case LQ_CONN_HELD: /* lq_greet_judge looks after them */
+    case LQ_CONN_HELD: /* lq_link_handshake_judge looks after them */
     case LQ_CONN_CLOSED:
         break;
     }
@@ -305,7 +305,7 @@ static void on_event(uv_poll_t *poll, int status, int events)
     if (conn->state == LQ_CONN_CONNECTING && conn->stream.tls != NULL) {
         lq_links_tls_shake(conn);
     } else if (conn->state == LQ_CONN_CONNECTING) {
-        lq_dialler_connected(conn);
+        lq_dialer_connected(conn);
     } else if (status < 0) {
         lq_conn_read_rest(conn);
     } else {

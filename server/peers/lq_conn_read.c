@@ -18,12 +18,12 @@ static void take_message(struct lq_conn *conn, const uint8_t *body, size_t len)
     struct lq_links_user *user = &conn->links->user;
     uint32_t node = conn->peer->node;
     bool is_message;
-    if (!conn->has_messages && lq_greet_is_refused(conn, body, len)) {
+    if (!conn->has_messages && lq_link_handshake_is_refused(conn, body, len)) {
         return;
     }
     conn->has_messages = true;
     if (conn->is_untold) {
-        lq_greet_tell_up(conn, "nothing");
+        lq_link_handshake_tell_up(conn, "nothing");
     }
     user->wake(user->context);
     if (conn->state != LQ_CONN_UP) {
@@ -40,7 +40,7 @@ static void take_body(struct lq_conn *conn, const uint8_t *body, size_t len)
     if (conn->state == LQ_CONN_UP) {
         take_message(conn, body, len);
     } else {
-        lq_greet_first(conn, body, len);
+        lq_link_handshake_first(conn, body, len);
     }
 }
 

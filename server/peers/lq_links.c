@@ -84,7 +84,7 @@ void lq_links_close(struct lq_links *links)
     }
     links->is_closing = true;
     for (struct lq_list *at = links->peers.next; at != &links->peers; at = at->next) {
-        lq_dialler_stop(peer_of(at));
+        lq_dialer_stop(peer_of(at));
     }
     while (!lq_list_is_empty(&links->conns)) {
         lq_conn_close(LQ_CONTAINER(links->conns.next, struct lq_conn, in_conns));
@@ -133,7 +133,7 @@ static void set_address(struct lq_links_peer *peer, const char *address)
     }
     (void)snprintf(peer->address, sizeof peer->address, "%s", address);
     if (was_known) {
-        lq_dialler_stop(peer);
+        lq_dialer_stop(peer);
         if (peer->link != NULL) {
             lq_conn_end(peer->link, LQ_END_CLOSED, "its address has changed");
         }
@@ -144,10 +144,10 @@ static void set_address(struct lq_links_peer *peer, const char *address)
 
 static void plan(struct lq_links_peer *peer)
 {
-    const struct lq_dialler *dial = &peer->dial;
+    const struct lq_dialer *dial = &peer->dial;
     if (peer->link == NULL && dial->conn == NULL && dial->resolving == NULL &&
         dial->at_ms == LQ_NEVER) {
-        lq_dialler_later(peer, 0);
+        lq_dialer_later(peer, 0);
         lq_links_note_due(peer->links);
     }
 }
@@ -158,7 +158,7 @@ void lq_links_set_members(struct lq_links *links, const struct lq_members *membe
         struct lq_links_peer *peer = peer_of(at);
         peer->is_member = lq_members_find(members, peer->node) != NULL;
         if (!peer->is_member) {
-            lq_dialler_stop(peer);
+            lq_dialer_stop(peer);
         }
     }
     for (size_t i = 0; i < members->n; i++) {
@@ -232,7 +232,7 @@ void lq_links_unlink(struct lq_links *links, uint32_t node, const char *text)
                LQ_TEXT("address", link->address), LQ_TEXT("why", text));
         lq_conn_linger(link);
         peer->since_ms = lq_clock_ms();
-        lq_dialler_later(peer, links->options.retry_max_ms);
+        lq_dialer_later(peer, links->options.retry_max_ms);
     }
 }
 
@@ -302,15 +302,15 @@ void lq_links_settle(struct lq_links *links)
         tell_down(peer_of(at));
     }
     if (links->n_held > 0 && !links->is_closing) {
-        lq_greet_judge(links);
+        lq_link_handshake_judge(links);
     }
     for (struct lq_list *at = links->peers.next; at != &links->peers; at = at->next) {
         struct lq_links_peer *peer = peer_of(at);
         if (peer->dial.at_ms <= now_ms && !links->is_closing) {
-            lq_dialler_start(peer);
+            lq_dialer_start(peer);
         }
-        if (lq_question_due(peer) <= now_ms && !links->is_closing) {
-            lq_question_ask(peer);
+        if (lq_version_probe_due(peer) <= now_ms && !links->is_closing) {
+            lq_version_probe_ask(peer);
         }
         tell_rest(peer);
     }
@@ -349,7 +349,7 @@ static void arm(struct lq_links *links)
     }
     for (struct lq_list *at = links->peers.next; at != &links->peers; at = at->next) {
         at_ms = lq_earlier(at_ms, peer_of(at)->dial.at_ms);
-        at_ms = lq_earlier(at_ms, lq_question_due(peer_of(at)));
+        at_ms = lq_earlier(at_ms, lq_version_probe_due(peer_of(at)));
     }
     lq_links_wake_at(links, at_ms);
 }

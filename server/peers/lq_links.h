@@ -58,7 +58,7 @@ struct lq_links_user {
     /* A hello came in, before anything is decided about it. False: the sender is to try again later.
      * May be NULL. */
     bool (*heard)(void *context, const struct lq_hello *hello);
-    /* Set for links that only probe their members (lq_probe.c), which use no other callback behind
+    /* Set for links that only probe their members (lq_instance_probe.c), which use no other callback behind
      * `level`: a node with state answered at that address. `cluster` is 0 if it did not say which. */
     void (*probed)(void *context, const char *address, uint64_t cluster);
 };

@@ -2,9 +2,9 @@
  *
  *   lq_links     the set: members, sending, what the node has to be told, the timer
  *   lq_conn      one connection: bytes in and out, states, how it ends
- *   lq_greet     hello, refusal, which connection is kept
- *   lq_dialler   attempts to reach a peer
- *   lq_question  whether a peer knows more than the first form of the hello
+ *   lq_link_handshake     hello, refusal, which connection is kept
+ *   lq_dialer   attempts to reach a peer
+ *   lq_version_probe  whether a peer knows more than the first form of the hello
  *   lq_probe     who answers at an address, without making a link
  *   lq_port      the port on which peers come in
  *   lq_links_tls what TLS adds
@@ -18,8 +18,8 @@
 
 #include "lq_address.h"
 #include "lq_buffer.h"
-#include "lq_contest.h"
-#include "lq_gate.h"
+#include "lq_handshaker.h"
+#include "lq_link_policy.h"
 #include "lq_links.h"
 #include "lq_list.h"
 #include "lq_outqueue.h"
@@ -150,7 +150,7 @@ void lq_conn_read_rest(struct lq_conn *conn);
 struct lq_resolver;
 
 /* Attempts to reach it. */
-struct lq_dialler {
+struct lq_dialer {
     struct lq_resolver *resolving; /* its name is being resolved */
     struct addrinfo *infos, *next; /* its addresses; the next one to be tried */
     struct addrinfo *tried;        /* the one being tried */
@@ -171,7 +171,7 @@ struct lq_links_peer {
     bool is_member;
     char address[LQ_ADDRESS_MAX + 1]; /* "": unknown */
     struct lq_conn *link;             /* NULL: none stands */
-    struct lq_dialler dial;
+    struct lq_dialer dial;
     /* What the user has to be told. */
     bool is_down_due, is_refused_due;
     enum lq_link_verdict verdict_due; /* OK: none */
@@ -193,8 +193,8 @@ struct lq_links {
     struct lq_list peers;
     struct lq_list conns; /* all that are not closed, the oldest first */
     uv_timer_t timer;
-    uint64_t timer_ms;    /* when it goes off, or LQ_NEVER */
-    struct lq_gate *gate; /* NULL: without TLS */
+    uint64_t timer_ms;          /* when it goes off, or LQ_NEVER */
+    struct lq_handshaker *gate; /* NULL: without TLS */
     uv_poll_t port;
     int port_fd;         /* -1: not listening */
     uint64_t port_at_ms; /* accepting goes on, LQ_NEVER: it does */
@@ -225,52 +225,52 @@ void lq_links_release(struct lq_links *links);
 
 uint64_t lq_links_random(struct lq_links *links);
 
-/* ---- lq_greet.c */
+/* ---- lq_link_handshake.c */
 
 /* Queues and writes the own hello, in the form that the other side knows. */
-void lq_greet_say(struct lq_conn *conn, uint32_t to);
+void lq_link_handshake_say(struct lq_conn *conn, uint32_t to);
 
 /* Logs that the link stands. */
-void lq_greet_tell_up(struct lq_conn *conn, const char *replaces);
+void lq_link_handshake_tell_up(struct lq_conn *conn, const char *replaces);
 
 /* The body that a connection WAITING or GREETING began with. May call the user. */
-void lq_greet_first(struct lq_conn *conn, const uint8_t *body, size_t len);
+void lq_link_handshake_first(struct lq_conn *conn, const uint8_t *body, size_t len);
 
 /* Judges all connections that are HELD. May call the user. */
-void lq_greet_judge(struct lq_links *links);
+void lq_link_handshake_judge(struct lq_links *links);
 
 /* Whether this first message over a link that came in is the refusal of a dialler; if so, the link
  * has ended. */
-bool lq_greet_is_refused(struct lq_conn *conn, const uint8_t *body, size_t len);
+bool lq_link_handshake_is_refused(struct lq_conn *conn, const uint8_t *body, size_t len);
 
 /* Closes a connection that is no link, and was not judged. Who said more than the first form gets an
  * answer: silence would tell that node that this one does not know it. */
-void lq_greet_turn_away(struct lq_conn *conn);
+void lq_link_handshake_turn_away(struct lq_conn *conn);
 
 /* The peer closed the connection of an attempt on this node's hello, and the log is beyond what it
  * can read. Returns why it is not reached. */
-const char *lq_greet_note_old(struct lq_links_peer *peer, const char *address);
+const char *lq_link_handshake_note_old(struct lq_links_peer *peer, const char *address);
 
-/* ---- lq_question.c */
+/* ---- lq_version_probe.c */
 
 /* The peer knows only the first form, as far as one can tell: it is asked again later. */
-void lq_question_plan(struct lq_links_peer *peer);
+void lq_version_probe_plan(struct lq_links_peer *peer);
 
 /* Its process is another one, or it has answered: nothing is known of it. */
-void lq_question_forget(struct lq_links_peer *peer);
+void lq_version_probe_forget(struct lq_links_peer *peer);
 
 /* When a question is due, and asking it. */
-uint64_t lq_question_due(const struct lq_links_peer *peer);
-void lq_question_ask(struct lq_links_peer *peer);
+uint64_t lq_version_probe_due(const struct lq_links_peer *peer);
+void lq_version_probe_ask(struct lq_links_peer *peer);
 
 /* The connection of a question is connected; and it is over, with the answer if there was one. */
-void lq_question_connected(struct lq_conn *conn);
-void lq_question_answered(struct lq_conn *conn, const struct lq_hello *hello);
+void lq_version_probe_connected(struct lq_conn *conn);
+void lq_version_probe_answered(struct lq_conn *conn, const struct lq_hello *hello);
 
 /* Answers the question of another node. */
-void lq_question_answer(struct lq_conn *conn, const struct lq_hello *hello);
+void lq_version_probe_answer(struct lq_conn *conn, const struct lq_hello *hello);
 
-/* ---- lq_probe.c */
+/* ---- lq_instance_probe.c */
 
 static inline bool lq_links_are_probes(const struct lq_links *links)
 {
@@ -280,34 +280,34 @@ static inline bool lq_links_are_probes(const struct lq_links *links)
 /* The answer to a probe. May call the user. */
 void lq_probe_answered(struct lq_conn *conn, const uint8_t *body, size_t len);
 
-/* ---- lq_dialler.c */
+/* ---- lq_dialer.c */
 
 /* Begins to connect; the descriptor, or -1 with errno when that fails at once. */
-int lq_dialler_connect(const struct sockaddr *address, socklen_t len);
+int lq_dialer_connect(const struct sockaddr *address, socklen_t len);
 
 /* The connection of an attempt ended before the answer came. */
-void lq_dialler_unanswered(struct lq_conn *conn, enum lq_end end, const char *why);
+void lq_dialer_unanswered(struct lq_conn *conn, enum lq_end end, const char *why);
 
 /* Begins an attempt, unless one runs or a link stands. From the loop. */
-void lq_dialler_start(struct lq_links_peer *peer);
+void lq_dialer_start(struct lq_links_peer *peer);
 
 /* The connection of an attempt is connected, or not. */
-void lq_dialler_connected(struct lq_conn *conn);
+void lq_dialer_connected(struct lq_conn *conn);
 
 /* It is ready for the hello. */
-void lq_dialler_greet(struct lq_conn *conn);
+void lq_dialer_greet(struct lq_conn *conn);
 
 /* It ended before it became a link, and is closed already: the next address is tried. */
-void lq_dialler_failed(struct lq_links_peer *peer, enum lq_end end, const char *why);
+void lq_dialer_failed(struct lq_links_peer *peer, enum lq_end end, const char *why);
 
 /* Ends an attempt, if one runs, without an outcome, and plans no other. */
-void lq_dialler_stop(struct lq_links_peer *peer);
+void lq_dialer_stop(struct lq_links_peer *peer);
 
 /* Plans the next attempt after `delay_ms`, less a part drawn at random. */
-void lq_dialler_later(struct lq_links_peer *peer, uint64_t delay_ms);
+void lq_dialer_later(struct lq_links_peer *peer, uint64_t delay_ms);
 
 /* Plans the first attempt after a link ended that had stood since peer->since_ms. */
-void lq_dialler_again(struct lq_links_peer *peer);
+void lq_dialer_again(struct lq_links_peer *peer);
 
 /* ---- lq_links_tls.c */
 
@@ -329,7 +329,7 @@ bool lq_links_tls_is_of(const struct lq_conn *conn, const struct lq_links_peer *
 /* 0 if who came in may speak as that node; else the reason of its refusal, which was logged. */
 uint8_t lq_links_tls_judge(const struct lq_conn *conn, uint32_t node);
 
-/* ---- lq_port.c */
+/* ---- lq_peer_listener.c */
 
 /* Goes on accepting after a pause whose end has come. */
 void lq_port_resume(struct lq_links *links);

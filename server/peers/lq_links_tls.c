@@ -1,5 +1,5 @@
 /* What TLS adds to links: the handshake of who dials, and that a node's certificate is for the host
- * that the members have for it. Who comes in has passed the gate (lq_port.c).
+ * that the members have for it. Who comes in has passed the gate (lq_peer_listener.c).
  *
  * A node that takes plain connections dials plain, since others may have no certificate yet; any other
  * dials TLS. Both ends of a pair dial, so two nodes that are one step apart always meet. */
@@ -56,7 +56,7 @@ void lq_links_tls_shake(struct lq_conn *conn)
     case LQ_SHAKE_DONE:
         why = lq_security_objection(conn->links->options.security, LQ_PORT_PEER, &conn->stream);
         if (why == NULL) {
-            lq_dialler_greet(conn);
+            lq_dialer_greet(conn);
         } else {
             lq_conn_end(conn, LQ_END_BAD, why);
         }

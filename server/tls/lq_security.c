@@ -19,7 +19,7 @@ const char *lq_port_word(enum lq_port_kind port)
 
 int64_t lq_security_days(int64_t ends_s)
 {
-    int64_t left_s = ends_s - lq_trust_now_s();
+    int64_t left_s = ends_s - lq_trust_store_now_s();
     return left_s / DAY_S - (left_s % DAY_S < 0);
 }
 
@@ -28,7 +28,7 @@ int64_t lq_security_days(int64_t ends_s)
 void lq_security_refused(struct lq_security *security, enum lq_port_kind port, const char *address,
                          const char *names, const char *why)
 {
-    const char *msg = lq_notices_take(security->notices, LQ_NOTICE_REFUSED);
+    const char *msg = lq_client_log_take(security->notices, LQ_NOTICE_REFUSED);
     security->n_refused[port]++;
     if (msg != NULL) {
         lq_log(LQ_LOG_WARN, msg, LQ_TEXT("port", lq_port_word(port)), LQ_TEXT("address", address),
@@ -39,7 +39,7 @@ void lq_security_refused(struct lq_security *security, enum lq_port_kind port, c
 void lq_security_denied(struct lq_security *security, const char *address, const char *names,
                         const struct lq_need *need)
 {
-    const char *msg = lq_notices_take(security->notices, LQ_NOTICE_DENIED);
+    const char *msg = lq_client_log_take(security->notices, LQ_NOTICE_DENIED);
     const char *what = need->kind == LQ_NEED_KEY      ? "key"
                        : need->kind == LQ_NEED_PREFIX ? "prefix"
                                                       : NULL;
@@ -66,7 +66,8 @@ const char *lq_security_objection(struct lq_security *security, enum lq_port_kin
                                   const struct lq_stream *stream)
 {
     const struct lq_identity *identity = lq_tls_identity(stream);
-    const char *why = identity == NULL ? NULL : lq_trust_objection(security->trust, port, identity);
+    const char *why =
+        identity == NULL ? NULL : lq_trust_store_objection(security->trust, port, identity);
     char address[LQ_STREAM_ADDRESS];
     if (why != NULL) {
         lq_stream_address(stream->fd, address);
@@ -115,7 +116,7 @@ static void on_second(uv_timer_t *timer)
     if (lq_clock_ms() >= security->warn_at_ms) {
         warn(security);
     }
-    if (lq_trust_now_s() > security->first_end_s) {
+    if (lq_trust_store_now_s() > security->first_end_s) {
         look_at_all(security);
     }
 }
@@ -124,7 +125,7 @@ static void on_second(uv_timer_t *timer)
 
 static void tell(struct lq_security *security, const char *msg)
 {
-    const struct lq_trust *trust = security->trust;
+    const struct lq_trust_store *trust = security->trust;
     char date[LQ_CERTIFICATE_DATE];
     lq_certificate_date(trust->ends_s, date);
     lq_log(LQ_LOG_INFO, msg, LQ_TEXT("certificate_ends", date),
@@ -132,21 +133,21 @@ static void tell(struct lq_security *security, const char *msg)
                                  : LQ_NUMBER("cas", trust->clients.n),
            LQ_NUMBER("revoked", trust->n_revoked),
            trust->rights == NULL ? LQ_TEXT("rules", "none: all may do all")
-                                 : LQ_NUMBER("rules", lq_rights_count(trust->rights)));
+                                 : LQ_NUMBER("rules", lq_acl_count(trust->rights)));
     warn(security);
 }
 
 static void read_files(void *context)
 {
     struct lq_security *security = context;
-    security->read = lq_trust_load(security->config, &security->read_error);
+    security->read = lq_trust_store_load(security->config, &security->read_error);
     if (security->read != NULL && security->read->is_revoked_empty &&
         security->trust->n_revoked > 0) {
         (void)lq_config_fail(
             &security->read_error,
             "--revoked %s: it is empty; to lift all revocations, write a line that begins with #",
             security->config->revoked);
-        lq_trust_drop(security->read);
+        lq_trust_store_drop(security->read);
         security->read = NULL;
     }
 }
@@ -154,10 +155,10 @@ static void read_files(void *context)
 static void on_read(void *context)
 {
     struct lq_security *security = context;
-    struct lq_trust *before = security->trust;
+    struct lq_trust_store *before = security->trust;
     security->is_reading = false;
     if (uv_is_closing((uv_handle_t *)&security->timer)) {
-        lq_trust_drop(security->read);
+        lq_trust_store_drop(security->read);
         return;
     }
     if (security->read == NULL) {
@@ -168,7 +169,7 @@ static void on_read(void *context)
         security->reload_error.text[0] = '\0';
         security->trust = security->read;
         look_at_all(security);
-        lq_trust_drop(before);
+        lq_trust_store_drop(before);
         tell(security, "certificates and rights were reloaded");
     }
     if (security->reads_again) {
@@ -190,7 +191,7 @@ bool lq_security_start(struct lq_security *security, uv_loop_t *loop)
     struct lq_config_error error;
     LQ_CHECK(uv_timer_init(loop, &security->timer) == 0);
     security->first_end_s = INT64_MAX;
-    security->trust = lq_trust_load(security->config, &error);
+    security->trust = lq_trust_store_load(security->config, &error);
     if (security->trust == NULL) {
         lq_log(LQ_LOG_ERROR, "cannot start", LQ_TEXT("why", error.text));
         return false;
@@ -207,5 +208,5 @@ void lq_security_close(struct lq_security *security)
 
 void lq_security_done(struct lq_security *security)
 {
-    lq_trust_drop(security->trust);
+    lq_trust_store_drop(security->trust);
 }

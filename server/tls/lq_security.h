@@ -4,7 +4,7 @@
 #ifndef LQ_SECURITY_H
 #define LQ_SECURITY_H
 
-#include "lq_notices.h"
+#include "lq_client_log.h"
 #include "lq_tls.h"
 
 #include <uv.h>
@@ -12,7 +12,7 @@
 struct lq_security {
     /* Set by its owner before lq_security_start. */
     const struct lq_config *config;
-    struct lq_notices *notices;
+    struct lq_client_log *notices;
     size_t handshakes_max; /* connections in a handshake, on the peer port and on the admin port */
     /* Another trust counts, or a certificate in use has expired: all connections are to be looked at
      * with lq_security_objection. */
@@ -20,7 +20,7 @@ struct lq_security {
     void *context;
 
     /* For all to read. */
-    struct lq_trust *trust;
+    struct lq_trust_store *trust;
     uint64_t n_refused[LQ_PORTS], n_denied[LQ_RIGHTS];
     struct lq_config_error reload_error; /* of the latest reload; empty: it went well */
 
@@ -28,7 +28,7 @@ struct lq_security {
     int64_t first_end_s; /* of the certificates of open connections, or earlier */
     uint64_t warn_at_ms;
     bool is_reading, reads_again;
-    struct lq_trust *read; /* these two are another thread's while it reads */
+    struct lq_trust_store *read; /* these two are another thread's while it reads */
     struct lq_config_error read_error;
 };
 

@@ -221,7 +221,7 @@ static void tls_close(struct lq_stream *stream)
 {
     struct lq_tls *tls = stream->tls;
     gnutls_deinit(tls->session);
-    lq_trust_drop(tls->trust);
+    lq_trust_store_drop(tls->trust);
     lq_buffer_done(&tls->in);
     lq_buffer_done(&tls->out);
     lq_free(tls->host);
@@ -232,14 +232,14 @@ static void tls_close(struct lq_stream *stream)
     *stream = (struct lq_stream){.fd = -1};
 }
 
-struct lq_tls *lq_tls_wrap(struct lq_stream *stream, struct lq_trust *trust, unsigned flags)
+struct lq_tls *lq_tls_wrap(struct lq_stream *stream, struct lq_trust_store *trust, unsigned flags)
 {
     static const struct lq_stream_ops ops = {
         .read = tls_read, .write = tls_write, .shutdown = tls_shutdown, .close = tls_close};
     struct lq_tls *tls = lq_calloc(1, sizeof *tls);
     LQ_CHECK(stream->tls == NULL);
     tls->fd = stream->fd;
-    tls->trust = lq_trust_hold(trust);
+    tls->trust = lq_trust_store_hold(trust);
     LQ_CHECK(gnutls_init(&tls->session, flags | GNUTLS_NONBLOCK | GNUTLS_NO_TICKETS) == 0);
     LQ_CHECK(gnutls_priority_set(tls->session, trust->priority) == 0);
     LQ_CHECK(gnutls_credentials_set(tls->session, GNUTLS_CRD_CERTIFICATE, trust->credentials) == 0);

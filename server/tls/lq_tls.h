@@ -4,7 +4,7 @@
 #define LQ_TLS_H
 
 #include "lq_stream.h"
-#include "lq_trust.h"
+#include "lq_trust_store.h"
 
 /* Begins every handshake, and no frame, hello or HTTP request. */
 #define LQ_TLS_FIRST_BYTE 0x16
@@ -19,8 +19,8 @@ enum lq_shake {
 
 /* Put TLS over a plain stream of which nothing was read; closing the stream frees all. Who dials
  * looks for a node at `host`. */
-void lq_tls_accept(struct lq_stream *stream, struct lq_trust *trust, enum lq_port_kind port);
-void lq_tls_dial(struct lq_stream *stream, struct lq_trust *trust, const char *host);
+void lq_tls_accept(struct lq_stream *stream, struct lq_trust_store *trust, enum lq_port_kind port);
+void lq_tls_dial(struct lq_stream *stream, struct lq_trust_store *trust, const char *host);
 
 /* Goes on with the handshake. Nothing may be read or written before DONE, nor after another end. */
 enum lq_shake lq_tls_shake(struct lq_stream *stream);

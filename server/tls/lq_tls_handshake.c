@@ -101,7 +101,7 @@ static bool read_chain(gnutls_session_t session, struct lq_pem *chain)
 static bool judge(struct lq_tls *tls, const struct lq_pem *chain, struct lq_tls_fault *ret_fault)
 {
     lq_free(tls->identity);
-    tls->identity = lq_trust_judge(tls->trust, tls->port, chain, ret_fault);
+    tls->identity = lq_trust_store_judge(tls->trust, tls->port, chain, ret_fault);
     return tls->identity != NULL &&
            (tls->host == NULL || lq_certificate_is_of(chain->certs[0], tls->host) ||
             lq_tls_fail(ret_fault, GNUTLS_A_BAD_CERTIFICATE,
@@ -154,17 +154,17 @@ static void prepare(struct lq_tls *tls, enum lq_port_kind port)
     gnutls_handshake_set_timeout(tls->session, 0); /* the caller's counts */
 }
 
-void lq_tls_accept(struct lq_stream *stream, struct lq_trust *trust, enum lq_port_kind port)
+void lq_tls_accept(struct lq_stream *stream, struct lq_trust_store *trust, enum lq_port_kind port)
 {
     struct lq_tls *tls = lq_tls_wrap(stream, trust, GNUTLS_SERVER);
     prepare(tls, port);
-    if (lq_trust_anchors(trust, port)->n > 0) {
+    if (lq_trust_store_anchors(trust, port)->n > 0) {
         gnutls_certificate_server_set_request(
             tls->session, needs_certificate(tls) ? GNUTLS_CERT_REQUIRE : GNUTLS_CERT_REQUEST);
     }
 }
 
-void lq_tls_dial(struct lq_stream *stream, struct lq_trust *trust, const char *host)
+void lq_tls_dial(struct lq_stream *stream, struct lq_trust_store *trust, const char *host)
 {
     struct lq_tls *tls =
         lq_tls_wrap(stream, trust, GNUTLS_CLIENT | GNUTLS_FORCE_CLIENT_CERT | GNUTLS_KEY_SHARE_TOP);
@@ -198,7 +198,7 @@ enum lq_shake lq_tls_shake(struct lq_stream *stream)
     }
     gnutls_credentials_clear(
         tls->session); /* so that an old connection keeps no old trust in memory */
-    lq_trust_drop(tls->trust);
+    lq_trust_store_drop(tls->trust);
     tls->trust = NULL;
     return LQ_SHAKE_DONE;
 }

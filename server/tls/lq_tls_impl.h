@@ -13,11 +13,11 @@ struct lq_tls {
         open_alert; /* the latest record of the handshake was this alert, not encrypted; else 0 */
     enum lq_stream_result end; /* of the input, behind `in`; OK: it has none yet */
     int read_error, write_error;
-    struct lq_view sealed;  /* during a read: what came, and is not decrypted yet */
-    struct lq_buffer in;    /* decrypted, and more than was asked for */
-    struct lq_buffer out;   /* encrypted, and not taken by the kernel */
-    size_t out_plain_len;   /* what that stands for */
-    struct lq_trust *trust; /* until the handshake is done */
+    struct lq_view sealed;        /* during a read: what came, and is not decrypted yet */
+    struct lq_buffer in;          /* decrypted, and more than was asked for */
+    struct lq_buffer out;         /* encrypted, and not taken by the kernel */
+    size_t out_plain_len;         /* what that stands for */
+    struct lq_trust_store *trust; /* until the handshake is done */
     enum lq_port_kind port;
     char *host; /* NULL: it came in */
     struct lq_identity *identity;
@@ -25,7 +25,7 @@ struct lq_tls {
 };
 
 /* Makes the session, as GNUTLS_SERVER or GNUTLS_CLIENT. */
-struct lq_tls *lq_tls_wrap(struct lq_stream *stream, struct lq_trust *trust, unsigned flags);
+struct lq_tls *lq_tls_wrap(struct lq_stream *stream, struct lq_trust_store *trust, unsigned flags);
 
 /* OK: the kernel has all that was encrypted. */
 enum lq_stream_result lq_tls_flush(struct lq_tls *tls);

@@ -16,7 +16,7 @@
 #define MANY 300
 
 static struct lq_driver driver;
-static struct lq_ask_outcome outcome;
+static struct lq_operation_outcome outcome;
 static struct loquet_why why;
 
 /* Takes one connection; answers pings, and acquires with T. */
@@ -115,12 +115,12 @@ static void start(const char *file, const char *server_name)
 {
     struct loquet_options options = {.ca = "ca", .server_name = server_name};
     const char *folder = getenv("LQ_PKI");
-    struct lq_tls *tls = NULL;
+    struct lq_client_tls *tls = NULL;
     char endpoint[32];
 
     ck_assert(folder != NULL && chdir(folder) == 0);
     (void)snprintf(endpoint, sizeof endpoint, "127.0.0.1:%d", peer_start(file));
-    ck_assert_msg(lq_tls_open(&options, &tls, &why), "%s", why.text);
+    ck_assert_msg(lq_client_tls_open(&options, &tls, &why), "%s", why.text);
     lq_driver_init(&driver);
     lq_cluster_set_tls(&driver.cluster, tls);
     ck_assert_int_eq(lq_driver_set_endpoints(&driver, endpoint, &why), LOQUET_ALIVE);

@@ -5,7 +5,7 @@
 
 #include "lq_check.h"
 #include "lq_core_impl.h"
-#include "lq_explain.h"
+#include "lq_error_text.h"
 #include "lq_lease.h"
 
 #define CALLS_MAX 48
@@ -13,9 +13,9 @@
 struct call {
     struct lq_order order;
     struct lq_holder holder;
-    struct lq_ask *request; /* NULL: its outcome was taken */
-    uint64_t owner;         /* the last one, when its outcome was taken */
-    uint64_t token;         /* of what was acquired */
+    struct lq_operation *request; /* NULL: its outcome was taken */
+    uint64_t owner;               /* the last one, when its outcome was taken */
+    uint64_t token;               /* of what was acquired */
     uint64_t sent_ms, ends_ms;
     bool is_acquired, is_kept;
     uint8_t said[256]; /* answers that the servers sent for it, by op */
@@ -60,7 +60,7 @@ static inline bool is_result_of(enum lq_goal goal, enum loquet_result result)
 
 /* A certain outcome must come from a server's answer. TIMEOUT, BUSY and CLOSED may also mean: never
  * sent, or not done (F). */
-static inline void check_said(const struct call *call, const struct lq_ask_outcome *outcome)
+static inline void check_said(const struct call *call, const struct lq_operation_outcome *outcome)
 {
     switch (outcome->result) {
     case LOQUET_ACQUIRED:
@@ -102,7 +102,7 @@ static inline void check_said(const struct call *call, const struct lq_ask_outco
 
 static inline void take_outcomes(void)
 {
-    struct lq_ask_outcome outcome;
+    struct lq_operation_outcome outcome;
     struct lq_lease *lease;
     enum loquet_loss loss;
     while (lq_core_take(core, now_ms, &outcome)) {
@@ -110,7 +110,7 @@ static inline void take_outcomes(void)
         LQ_CHECK(call->request != NULL);
         call->request = NULL;
         LQ_CHECK(is_result_of(call->order.goal, outcome.result));
-        LQ_CHECK(lq_explain_is_success(outcome.result) == (outcome.why == LQ_WHY_NOTHING));
+        LQ_CHECK(lq_error_text_is_success(outcome.result) == (outcome.why == LQ_WHY_NOTHING));
         check_said(call, &outcome);
         call->owner = outcome.owner;
         call->is_acquired = outcome.result == LOQUET_ACQUIRED;

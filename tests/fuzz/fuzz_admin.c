@@ -5,7 +5,7 @@
  * then lines: method, path with parameters, content type, host; the rest is the body. */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
-#include "lq_local.h"
+#include "lq_local_backend.h"
 #include "lq_mem.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* The command line's reader of snapshot files, beside the server's. The input is tried as a file, as
  * the state in a good file, and as changes to a good file whose checksums are then made right. */
-#include "lq_backup.h"
+#include "lq_backup_verify.h"
 #include "lq_check.h"
 #include "lq_cursor.h"
 #include "lq_snapfile.h"

@@ -2,7 +2,7 @@
  * answer anything. What is accepted is complete and keeps to its limits. The first byte chooses the
  * status of HTTP, the rest is the body. */
 #include "lq_check.h"
-#include "lq_reply.h"
+#include "lq_status_json.h"
 
 #include <string.h>
 

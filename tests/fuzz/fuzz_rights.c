@@ -1,20 +1,20 @@
 /* A file of rights that is any bytes: it is refused with a line, or each right includes those below it
  * and each prefix its keys. */
+#include "lq_acl.h"
 #include "lq_check.h"
-#include "lq_rights.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
-static bool allows(const struct lq_rights *rights, enum lq_right right, enum lq_need_kind kind)
+static bool allows(const struct lq_acl *rights, enum lq_right right, enum lq_need_kind kind)
 {
-    return lq_rights_allow(rights, "web-1 worker",
-                           &(struct lq_need){right, kind, (const uint8_t *)"jobs/a", 6});
+    return lq_acl_allow(rights, "web-1 worker",
+                        &(struct lq_need){right, kind, (const uint8_t *)"jobs/a", 6});
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
-    struct lq_rights_fault fault = {0};
-    struct lq_rights *rights = lq_rights_new(bytes, len, &fault);
+    struct lq_acl_fault fault = {0};
+    struct lq_acl *rights = lq_acl_new(bytes, len, &fault);
     LQ_CHECK(rights != NULL || (fault.why != NULL && fault.line >= 1 && fault.line <= len));
     for (enum lq_right right = LQ_RIGHT_SEE; rights != NULL && right <= LQ_RIGHT_ADMIN; right++) {
         bool has_key = allows(rights, right, LQ_NEED_KEY);
@@ -22,6 +22,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
         LQ_CHECK(!has_key || allows(rights, right, LQ_NEED_SOME));
         LQ_CHECK(!has_key || allows(rights, LQ_RIGHT_SEE, LQ_NEED_KEY));
     }
-    lq_rights_free(rights);
+    lq_acl_free(rights);
     return 0;
 }

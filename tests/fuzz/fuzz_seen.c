@@ -1,13 +1,13 @@
 /* What the command line makes of answers about locks. The input is one JSON object, which is read as
  * the answer of every route. Whatever is accepted becomes tables, a picture and sentences, and none
  * of them has a character that a terminal obeys. */
-#include "lq_board.h"
 #include "lq_check.h"
 #include "lq_key.h"
-#include "lq_lists.h"
+#include "lq_lock_tables.h"
+#include "lq_loss_reason.h"
 #include "lq_query.h"
-#include "lq_reply.h"
-#include "lq_story.h"
+#include "lq_status_json.h"
+#include "lq_top_view.h"
 
 #include <stdlib.h>
 
@@ -15,42 +15,45 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
 static void try_board(FILE *stream, const json_t *json, size_t size)
 {
-    static struct lq_board board = {.address = "here"};
+    static struct lq_top_view board = {.address = "here"};
 
-    board.has_lists = lq_seen_page(json, &board.queues) && lq_seen_page(json, &board.oldest);
+    board.has_lists =
+        lq_locks_json_page(json, &board.queues) && lq_locks_json_page(json, &board.oldest);
     if (board.has_lists) {
-        struct lq_query query = lq_query_of(LQ_SEEN_PAGE, NULL);
+        struct lq_query query = lq_query_of(LQ_LOCKS_JSON_PAGE, NULL);
         size_t widths[LQ_COLUMNS_MAX] = {0};
-        lq_lists_page(stream, &board.oldest, widths);
+        lq_lock_tables_page(stream, &board.oldest, widths);
         lq_query_text(&query, "after", board.oldest.next);
         (void)fputs(query.path, stream);
     }
-    if (lq_seen_activity(json, &board.activity)) {
-        struct lq_seen_totals before = {.n_bounds = board.activity.totals.n_bounds, .uptime_ms = 5};
-        board.growth = lq_board_growth(&before, &board.activity.totals);
-        lq_board_print(stream, &board, size % 251, size % 31);
+    if (lq_locks_json_activity(json, &board.activity)) {
+        struct lq_locks_json_totals before = {.n_bounds = board.activity.totals.n_bounds,
+                                              .uptime_ms = 5};
+        board.growth = lq_top_view_growth(&before, &board.activity.totals);
+        lq_top_view_print(stream, &board, size % 251, size % 31);
     }
 }
 
 static void try_story(FILE *stream, const json_t *json)
 {
-    static struct lq_seen_lock lock;
-    static struct lq_seen_history history;
-    static struct lq_story story;
-    struct lq_story_facts facts = {.lock = &lock, .histories = &history};
+    static struct lq_locks_json_lock lock;
+    static struct lq_locks_json_history history;
+    static struct lq_loss_reason story;
+    struct lq_loss_reason_facts facts = {.lock = &lock, .histories = &history};
 
-    if (!lq_seen_lock(json, &lock) || !lq_seen_history(json, &history)) {
+    if (!lq_locks_json_lock(json, &lock) || !lq_locks_json_history(json, &history)) {
         return;
     }
-    lq_lists_holders(stream, lock.holding, lock.n_holding);
-    lq_lists_queue(stream, &lock);
-    lq_lists_events(stream, &history);
+    lq_lock_tables_holders(stream, lock.holding, lock.n_holding);
+    lq_lock_tables_queue(stream, &lock);
+    lq_lock_tables_events(stream, &history);
     facts.key = lock.key.bytes;
     facts.n_histories = 1;
     for (facts.token = 0; facts.token < 5; facts.token++) {
-        lq_story_tell(&facts, &story);
+        lq_loss_reason_tell(&facts, &story);
         LQ_CHECK(facts.token == 0 || story.token == facts.token);
-        LQ_CHECK((story.end == LQ_STORY_UNKNOWN) == (story.event == NULL && story.holder == NULL));
+        LQ_CHECK((story.end == LQ_LOSS_REASON_UNKNOWN) ==
+                 (story.event == NULL && story.holder == NULL));
         (void)fputs(story.sentence, stream);
     }
 }

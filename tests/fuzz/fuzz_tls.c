@@ -12,16 +12,16 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
-static struct lq_trust *the_trust(void)
+static struct lq_trust_store *the_trust(void)
 {
     static const struct lq_config config = {.cert = LQ_FUZZ_FILES "/cert",
                                             .key = LQ_FUZZ_FILES "/key",
                                             .ca = LQ_FUZZ_FILES "/ca",
                                             .tls_min = "1.2"};
-    static struct lq_trust *trust;
+    static struct lq_trust_store *trust;
     struct lq_config_error error;
     if (trust == NULL) {
-        trust = lq_trust_load(&config, &error);
+        trust = lq_trust_store_load(&config, &error);
         LQ_CHECK(trust != NULL);
     }
     return trust;
@@ -95,7 +95,7 @@ static void judge(const gnutls_datum_t *input)
     struct lq_tls_fault fault = {0};
     LQ_CHECK(gnutls_x509_crt_init(&cert) == 0);
     if (gnutls_x509_crt_import(cert, input, GNUTLS_X509_FMT_DER) == 0) {
-        struct lq_identity *identity = lq_trust_judge(
+        struct lq_identity *identity = lq_trust_store_judge(
             the_trust(), LQ_PORT_CLIENT, &(struct lq_pem){.certs = &cert, .n_certs = 1}, &fault);
         LQ_CHECK(identity == NULL ? fault.why[0] != '\0'
                                   : strcmp(identity->names, "localhost") == 0);

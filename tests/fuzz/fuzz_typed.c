@@ -4,7 +4,7 @@
 #include "lq_duration.h"
 #include "lq_mem.h"
 #include "lq_number.h"
-#include "lq_text.h"
+#include "lq_safe_text.h"
 
 #include <string.h>
 #include <unistr.h>

@@ -4,7 +4,7 @@
 # all their cases run in one process, in half the time.
 if [ -n "${LQ_LAUNCHER:-}" ]; then
     case ${1##*/} in
-    test_engine* | test_replica* | test_home* | test_links* | test_admin* | test_members* | test_snapshot*)
+    test_engine* | test_replica* | test_proposer* | test_links* | test_admin* | test_members* | test_snapshot*)
         export CK_FORK=no
         ;;
     *_fork) # what threads of the parent held is lost in a child, whoever wrote it

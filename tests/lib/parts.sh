@@ -28,7 +28,7 @@ need() {
 }
 
 # The unit tests that the quick run has under sanitizers: those that read bytes from outside or draw whole histories.
-quick_units=(admin_hostile client_random config datadir entry frame_stream home_fate journal_damage journal_forged
+quick_units=(admin_hostile client_random config datadir entry frame_stream proposer_reconnect journal_damage journal_forged
     links_hostile members message message_hello replica_replace session_random session_unsent snapfile table_model)
 
 # packages GROUP...

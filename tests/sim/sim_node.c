@@ -3,8 +3,8 @@
 #include "sim_world.h"
 
 #include "lq_heap.h"
+#include "lq_lease_clock.h"
 #include "lq_mem.h"
-#include "lq_steady.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -30,13 +30,13 @@ struct moment {
     uint64_t real_us;
 };
 
-static int64_t read_clock(void *context, enum lq_steady_clock clock)
+static int64_t read_clock(void *context, enum lq_lease_clock_clock clock)
 {
     const struct moment *moment = context;
     const struct sim_node *node = moment->node;
     int64_t real_us = (int64_t)moment->real_us, ppm = node->rate_ppm;
 
-    if (clock != LQ_STEADY_RAW) {
+    if (clock != LQ_LEASE_CLOCK_RAW) {
         ppm += node->rate_ppm < 0 ? SLEW_PPM : -SLEW_PPM;
     }
     return (real_us + (int64_t)node->clock_offset_us + real_us * ppm / 1000000) * 1000;
@@ -44,9 +44,9 @@ static int64_t read_clock(void *context, enum lq_steady_clock clock)
 
 static uint64_t clock_us(const struct sim_node *node, uint64_t real_us)
 {
-    struct lq_steady steady = LQ_STEADY_INIT; /* no machine sleeps here */
+    struct lq_lease_clock steady = LQ_LEASE_CLOCK_INIT; /* no machine sleeps here */
     struct moment moment = {.node = node, .real_us = real_us};
-    return lq_steady_us(&steady, read_clock, &moment);
+    return lq_lease_clock_us(&steady, read_clock, &moment);
 }
 
 static uint64_t clock_ms(const struct sim_node *node)

@@ -4,7 +4,7 @@
  *
  * The scenario stays within what docs/operations.md promises: all nodes run this release, and the
  * copy and the peers that cannot detect it have no quorum. */
-#include "lq_level.h"
+#include "lq_feature_level.h"
 #include "sim_checks.h"
 #include "sim_world.h"
 

@@ -6,7 +6,7 @@
 
 #include "lq_engine.h"
 #include "lq_entry.h"
-#include "lq_level.h"
+#include "lq_feature_level.h"
 #include "lq_message.h"
 #include "lq_table.h"
 

@@ -241,8 +241,8 @@ END_TEST
 
 START_TEST(trouble_of_a_request_under_way)
 {
-    struct lq_ask_outcome trouble = {.token = 5};
-    struct lq_ask *request = acquire(60000, 30, 1000);
+    struct lq_operation_outcome trouble = {.token = 5};
+    struct lq_operation *request = acquire(60000, 30, 1000);
     struct lq_channel *channel = dial(1000);
     int io = 0;
     void *got;

@@ -85,7 +85,7 @@ static void teardown(void)
 
 /* ---- The client's side. */
 
-static struct lq_ask *submit(enum lq_goal goal, const char *key)
+static struct lq_operation *submit(enum lq_goal goal, const char *key)
 {
     struct lq_order order = {.goal = goal,
                              .key = key,
@@ -97,10 +97,10 @@ static struct lq_ask *submit(enum lq_goal goal, const char *key)
 }
 
 /* Steps until an outcome comes. */
-static struct lq_ask_outcome await_outcome(void)
+static struct lq_operation_outcome await_outcome(void)
 {
     uint64_t by_ms = lq_time_now_ms() + PATIENCE_MS;
-    struct lq_ask_outcome outcome;
+    struct lq_operation_outcome outcome;
 
     while (lq_driver_step(&driver), !lq_driver_take(&driver, &outcome)) {
         nfds_t n;
@@ -279,7 +279,7 @@ START_TEST(same_addresses)
     static struct lq_endpoints first, again, other;
     struct lq_order order = {
         .goal = LQ_GOAL_ACQUIRE, .key = "k", .key_len = 1, .lease_ms = 30000, .wait_ms = 100};
-    struct lq_ask_outcome outcome;
+    struct lq_operation_outcome outcome;
 
     close_fd(&listener);
     ck_assert(lq_endpoints_parse(&first, "127.0.0.1:1,127.0.0.2:1", NULL, why.text, 100));
@@ -355,7 +355,7 @@ START_TEST(self_connection)
 {
     struct sockaddr_in address;
     struct lq_channel *channel;
-    struct lq_ask_outcome outcome;
+    struct lq_operation_outcome outcome;
     size_t unused;
     void *io;
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);

@@ -178,7 +178,7 @@ END_TEST
 START_TEST(given_up_while_being_confirmed)
 {
     struct lq_frame frame;
-    struct lq_ask *request = acquire(60000, 30, 1000);
+    struct lq_operation *request = acquire(60000, 30, 1000);
     struct lq_channel *channel = connect_now(1000), *common;
     frame = written(channel, 1000);
     answer(channel, frame, 'A', 17000);

@@ -1,5 +1,5 @@
 /* The client's core with servers at level 3: extend-only renewals, instance ids, and quarantine. */
-#include "lq_explain.h"
+#include "lq_error_text.h"
 #include "support/client_rig.h"
 
 static void expect_why(enum loquet_result result, enum lq_why why, uint64_t now_ms)
@@ -134,7 +134,7 @@ START_TEST(two_live_instances_refuse_acquires)
     expect_nothing(110);
     answer_ping(old, 120);
     expect_why(LOQUET_CLOSED, LQ_WHY_TWO_INSTANCES, 120);
-    ck_assert(!outcome.maybe_sent && lq_explain_is_outage(&outcome));
+    ck_assert(!outcome.maybe_sent && lq_error_text_is_outage(&outcome));
     ck_assert(outcome.conflict.instances[0] == 1 && outcome.conflict.instances[1] == 2);
     (void)submit(LQ_GOAL_RENEW, 200);
     answer(old, written(old, 200), 'K', 200);
@@ -191,7 +191,7 @@ START_TEST(acquire_learns_of_the_quarantine_unsent)
     (void)acquire(0, 30, 0);
     expect_silence(connect_unready(LQ_REASON_QUARANTINE, 0), 0);
     expect_why(LOQUET_BUSY, LQ_WHY_QUARANTINE, 0);
-    ck_assert(lq_explain_is_outage(&outcome));
+    ck_assert(lq_error_text_is_outage(&outcome));
 }
 END_TEST
 
@@ -239,7 +239,7 @@ END_TEST
 START_TEST(f_after_the_cancel_is_not_held)
 {
     bool is_quarantine = (_i & 1) != 0, is_given_up = (_i & 2) != 0;
-    struct lq_ask *request = acquire(1000, 30, 0);
+    struct lq_operation *request = acquire(1000, 30, 0);
     struct lq_channel *channel = connect_level_3(1, true, 0);
     struct lq_frame frame = written(channel, 0);
 
@@ -254,7 +254,7 @@ START_TEST(f_after_the_cancel_is_not_held)
                : is_quarantine ? LQ_WHY_QUARANTINE
                                : LQ_WHY_NO_LEADER,
                1010);
-    ck_assert(lq_explain_is_outage(&outcome) == !is_given_up);
+    ck_assert(lq_error_text_is_outage(&outcome) == !is_given_up);
 }
 END_TEST
 

@@ -25,7 +25,7 @@
  * many hundreds of rounds. LQ_SEED: the seed. LQ_PLANT: a planted fault (lq_client_planted.h), in
  * builds with LOQUET_PLANTED. */
 #include "lq_client_planted.h"
-#include "lq_explain.h"
+#include "lq_error_text.h"
 #include "support/client_wires.h"
 
 #include <stdlib.h>
@@ -42,7 +42,7 @@ static uint64_t shut_ms;
 /* ---- Outcomes. */
 
 /* What the caller does with its lock. */
-static void hold(struct call *call, const struct lq_ask_outcome *outcome)
+static void hold(struct call *call, const struct lq_operation_outcome *outcome)
 {
     call->told = true;
     call->stray_ms = outcome->n_stray > 0 ? call->order.lease_ms : UINT32_MAX;
@@ -58,7 +58,7 @@ static void hold(struct call *call, const struct lq_ask_outcome *outcome)
 
 static void take_outcomes(void)
 {
-    struct lq_ask_outcome outcome;
+    struct lq_operation_outcome outcome;
     enum loquet_loss loss;
     struct lq_lease *lease;
 
@@ -66,7 +66,7 @@ static void take_outcomes(void)
         struct call *call = outcome.user;
         MUST(!call->done, "two outcomes");
         MUST(model.now_ms <= call->by_ms, "an outcome that comes too late");
-        MUST(lq_explain_is_success(outcome.result) == (outcome.why == LQ_WHY_NOTHING),
+        MUST(lq_error_text_is_success(outcome.result) == (outcome.why == LQ_WHY_NOTHING),
              "no success and no reason, or both");
         call->done = true;
         call->result = outcome.result;

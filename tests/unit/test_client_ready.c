@@ -240,7 +240,7 @@ END_TEST
 START_TEST(refused_behind_the_deadline)
 {
     struct lq_frame frame;
-    struct lq_ask *request = acquire(2000, 30, 1000);
+    struct lq_operation *request = acquire(2000, 30, 1000);
     struct lq_channel *channel = connect_now(1000);
     frame = written(channel, 1000);
     if (_i == 0) {

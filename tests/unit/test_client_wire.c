@@ -39,7 +39,7 @@ END_TEST
 /* C and P stand behind what was begun, and before what was not. */
 START_TEST(cancel_stands_between_begun_and_not_begun)
 {
-    struct lq_ask *first = acquire(60000, 30, 1000);
+    struct lq_operation *first = acquire(60000, 30, 1000);
     struct lq_channel *channel = connect_now(1000);
     (void)acquire(60000, 30, 1000);
     write_some(channel, 1000, 5);
@@ -81,7 +81,7 @@ END_TEST
 /* A server that does not read: whatever is given up, the output stays bounded. */
 START_TEST(nobody_reads)
 {
-    struct lq_ask *requests[40];
+    struct lq_operation *requests[40];
     struct lq_channel *channel;
     for (int i = 0; i < 40; i++) {
         static uint8_t key[LQ_KEY_MAX];

@@ -1,7 +1,7 @@
 /* Reading a data directory at a start: what is found, what is refused with which words, what is
  * made durable, and what is removed. */
 #include "support/datadir_rig.h"
-#include "support/rebirth_rig.h"
+#include "support/disaster_recovery_rig.h"
 
 static struct rig rig;
 

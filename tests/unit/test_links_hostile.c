@@ -180,7 +180,7 @@ START_TEST(a_replayed_hello_changes_nothing)
     struct lq_hello hello = hello_of(b, 1);
     unsigned before = log_lines(&rig, "");
     raw_hello(fd, &hello);
-    run_for(&rig, LQ_CONTEST_ALIVE_MS + 50);
+    run_for(&rig, LQ_LINK_POLICY_ALIVE_MS + 50);
     ck_assert(!raw_is_closed(fd));
     check_unharmed();
     RUN_UNTIL(&rig, raw_waiting(fd) == LQ_REFUSAL_BYTES);

@@ -2,7 +2,7 @@
  * it. */
 #include "lq_offline.h"
 #include "support/datadir_rig.h"
-#include "support/rebirth_rig.h"
+#include "support/disaster_recovery_rig.h"
 
 #include <jansson.h>
 #include <sys/file.h>

@@ -1,8 +1,8 @@
 /* A holder whose lease is over at an entry's stamp never blocks an acquire, appears in W or releases,
  * whatever is still uncommitted when the leader makes that entry. Each test runs at every feature
  * level that has shared locks. */
-#include "lq_force.h"
-#include "lq_level.h"
+#include "lq_feature_level.h"
+#include "lq_force_release.h"
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -48,7 +48,7 @@ enum request { ACQUIRE, WHO, RELEASE, FORCE_RELEASE, N_REQUESTS };
 /* Sends the request while commits stall. The lease of `token` is over, and `n_live` holders remain. */
 static void assert_gone(enum request request, unsigned token, unsigned n_live)
 {
-    struct lq_force *force = NULL;
+    struct lq_force_release *force = NULL;
     struct lq_frame answer;
     if (request == ACQUIRE) {
         lq_rig_say(other, "S 0 5000 %u 99 key", n_live + 1);
@@ -57,14 +57,14 @@ static void assert_gone(enum request request, unsigned token, unsigned n_live)
     } else if (request == RELEASE) {
         lq_rig_say(other, "R %u key", token);
     } else {
-        struct lq_force_order order = {
+        struct lq_force_release_order order = {
             (const uint8_t *)"key", 3, nodes.wall_us + token, "operator", "", ""};
-        force = lq_force_begin(nodes.nodes[1].hub, &order);
+        force = lq_force_release_begin(nodes.nodes[1].hub, &order);
     }
     resume_commits();
     if (force != NULL) {
-        ck_assert_int_eq(force->outcome, LQ_FORCE_NOT_HELD);
-        lq_force_drop(force);
+        ck_assert_int_eq(force->outcome, LQ_FORCE_RELEASE_NOT_HELD);
+        lq_force_release_drop(force);
         return;
     }
     ck_assert(lq_rig_next(other, &answer));

@@ -1,9 +1,9 @@
 /* No valid request stops a node under any valid configuration. A property test draws the options of
  * each node and the requests from the ends of their ranges. LQ_SEEDS is the number of cases. */
 #include "lq_engine.h"
-#include "lq_force.h"
+#include "lq_feature_level.h"
+#include "lq_force_release.h"
 #include "lq_journal.h"
-#include "lq_level.h"
 #include "lq_test.h"
 #include "support/hot_assert.h"
 #include "support/replica_rig.h"
@@ -201,14 +201,14 @@ static void force_release(const struct grant *grant)
 {
     char text[LQ_NAME_MAX + 1];
     const char *key = key_text(grant->key);
-    struct lq_force_order order = {.key = (const uint8_t *)key,
-                                   .key_len = strlen(key),
-                                   .token = nodes.wall_us + grant->token,
-                                   .address = "operator",
-                                   .by = text,
-                                   .reason = text};
+    struct lq_force_release_order order = {.key = (const uint8_t *)key,
+                                           .key_len = strlen(key),
+                                           .token = nodes.wall_us + grant->token,
+                                           .address = "operator",
+                                           .by = text,
+                                           .reason = text};
     (void)snprintf(text, sizeof text, "%0*d", LQ_NAME_MAX, 1);
-    lq_force_drop(lq_force_begin(nodes.nodes[PICK(1, 2, 3)].hub, &order));
+    lq_force_release_drop(lq_force_release_begin(nodes.nodes[PICK(1, 2, 3)].hub, &order));
 }
 
 /* One request about each grant, the latest grant first. */

@@ -6,8 +6,8 @@
 
 #include "lq_engine.h"
 #include "lq_entry.h"
+#include "lq_feature_level.h"
 #include "lq_journal.h"
-#include "lq_level.h"
 #include "lq_replay.h"
 
 static struct lq_nodes nodes;

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* How long a disk without room for a snapshot is left alone (lq_snapshots.c). */
+/* How long a disk without room for a snapshot is left alone (lq_snapshotter.c). */
 #define RETRY_MS 5000
 
 /* A follower asks anew for what did not come: raft's patience. */

@@ -2,7 +2,7 @@
  * conversations are written: support/session_text.h. More by theme in test_session_*.c. */
 #include "lq_limits.h"
 #include "lq_test.h"
-#include "support/session_trio.h"
+#include "support/session_three_clients.h"
 
 #include <string.h>
 

@@ -1,10 +1,10 @@
 /* S, L and W over the local backend, beside clients that know none of them. Frames are written as in
  * support/session_text.h: S wait lease limit owner key, L lease token key, W index key. */
-#include "lq_level.h"
+#include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_test.h"
 #include "support/session_script.h"
-#include "support/session_trio.h"
+#include "support/session_three_clients.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
  * for at once. */
 #include "lq_limits.h"
 #include "lq_test.h"
-#include "support/session_trio.h"
+#include "support/session_three_clients.h"
 
 #define N_WAITERS 20000u
 

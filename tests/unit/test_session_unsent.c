@@ -1,7 +1,7 @@
 /* Grants that nobody can have heard of, because the connection was gone before one byte of them was
  * sent, are released at once; all others stand. */
 #include "lq_test.h"
-#include "support/session_trio.h"
+#include "support/session_three_clients.h"
 
 #include <stdio.h>
 

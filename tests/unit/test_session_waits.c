@@ -3,7 +3,7 @@
 #include "lq_heap.h"
 #include "lq_limits.h"
 #include "lq_test.h"
-#include "support/session_trio.h"
+#include "support/session_three_clients.h"
 
 /* ---- Waits. */
 

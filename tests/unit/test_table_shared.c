@@ -1,7 +1,7 @@
 /* Several holders of a key (docs/protocol.md, "More than one holder, and longer times"): who fits, who
  * waits, and that whoever is at the head of the queue comes in after every event that makes room. */
+#include "lq_feature_level.h"
 #include "lq_heap.h"
-#include "lq_level.h"
 #include "lq_test.h"
 #include "support/table_rig.h"
 

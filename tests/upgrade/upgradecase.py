@@ -54,7 +54,7 @@ def _released(name, level):
 
 
 def _today():
-    level = int(re.search(r"#define LQ_LEVEL_MAX +(\d+)", (ROOT / "protocol/lq_level.h").read_text())[1])
+    level = int(re.search(r"#define LQ_LEVEL_MAX +(\d+)", (ROOT / "protocol/lq_feature_level.h").read_text())[1])
     loquet = os.environ.get("LOQUET", "")
     return Version("today", level, os.environ.get("LOQUETD", ""), loquet, Path(loquet).absolute().parent.parent, ROOT)
 

@@ -6,7 +6,7 @@
 
 #include "lq_admin_impl.h"
 #include "lq_clock.h"
-#include "lq_listen.h"
+#include "lq_listen_socket.h"
 #include "lq_log.h"
 #include "lq_mem.h"
 #include "lq_test.h"

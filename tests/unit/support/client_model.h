@@ -36,8 +36,8 @@ extern const char *const model_keys[MODEL_KEYS];
 /* One request of the caller. The lower half is what the servers did with it, if it is an acquire. */
 struct call {
     struct lq_order order;
-    struct lq_ask *request; /* while it is under way */
-    struct call *of;        /* release, renewal: of this grant */
+    struct lq_operation *request; /* while it is under way */
+    struct call *of;              /* release, renewal: of this grant */
     struct lq_lease lease;
     struct lq_holder holder; /* what it was told */
     uint64_t submitted_ms, deadline_ms;
@@ -191,7 +191,7 @@ void execute_delayed(void);
 
 /* The caller begins a renewal of a grant, and gets its outcome. */
 void begin_renewal(struct call *grant, uint32_t lease_ms);
-void check_renewal(const struct call *call, const struct lq_ask_outcome *outcome);
+void check_renewal(const struct call *call, const struct lq_operation_outcome *outcome);
 
 /* ---- Leaders that are lost and found. */
 

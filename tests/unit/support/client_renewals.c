@@ -43,13 +43,14 @@ void execute_delayed(void)
 void begin_renewal(struct call *grant, uint32_t lease_ms)
 {
     grant->is_renewing = true;
-    grant->claimed_ms = lq_earlier(grant->claimed_ms, model.now_ms + lq_plan_span_ms(lease_ms));
+    grant->claimed_ms =
+        lq_earlier(grant->claimed_ms, model.now_ms + lq_renewal_plan_span_ms(lease_ms));
     if (grant->lease.left_stray) {
-        grant->stray_ms = lq_plan_shorter(grant->stray_ms, grant->order.lease_ms);
+        grant->stray_ms = lq_renewal_plan_shorter(grant->stray_ms, grant->order.lease_ms);
     }
 }
 
-void check_renewal(const struct call *call, const struct lq_ask_outcome *outcome)
+void check_renewal(const struct call *call, const struct lq_operation_outcome *outcome)
 {
     struct call *grant = call->of;
     uint32_t lease_ms = call->order.lease_ms;
@@ -58,15 +59,15 @@ void check_renewal(const struct call *call, const struct lq_ask_outcome *outcome
 
     grant->is_renewing = false;
     if (outcome->n_stray > 0 && !(is_renewed && could_use_x)) {
-        grant->stray_ms = lq_plan_shorter(grant->stray_ms, lease_ms);
+        grant->stray_ms = lq_renewal_plan_shorter(grant->stray_ms, lease_ms);
     }
     if (!is_renewed) {
         return;
     }
     MUST(!grant->has_stray || grant->stray_ms != UINT32_MAX, "a K or L is still under way");
-    LQ_HOT_ASSERT(outcome->ends_ms == outcome->sent_ms + lq_plan_span_ms(lease_ms));
-    grant->claimed_ms =
-        outcome->sent_ms + lq_plan_span_ms(lq_plan_shorter(lease_ms, grant->stray_ms));
+    LQ_HOT_ASSERT(outcome->ends_ms == outcome->sent_ms + lq_renewal_plan_span_ms(lease_ms));
+    grant->claimed_ms = outcome->sent_ms +
+                        lq_renewal_plan_span_ms(lq_renewal_plan_shorter(lease_ms, grant->stray_ms));
     MUST(grant->ends_ms >= grant->claimed_ms, "the end that is told lies behind the lease");
     MUST(!model.steady || grant->ends_ms <= model.now_ms + lease_ms, "a lease was not shortened");
 }

@@ -1,7 +1,7 @@
 #include "client_rig.h"
 
 struct lq_core *core;
-struct lq_ask_outcome outcome;
+struct lq_operation_outcome outcome;
 uint64_t last_owner;
 
 void use_addresses(size_t n)
@@ -41,7 +41,7 @@ struct lq_order order_of(enum lq_goal goal, uint64_t now_ms)
                              .redial_until_ms = now_ms + 3000};
 }
 
-struct lq_ask *acquire(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms)
+struct lq_operation *acquire(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms)
 {
     struct lq_order order = order_of(LQ_GOAL_ACQUIRE, now_ms);
     last_owner++;
@@ -51,7 +51,7 @@ struct lq_ask *acquire(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms)
     return lq_core_submit(core, &order, now_ms);
 }
 
-struct lq_ask *submit(enum lq_goal goal, uint64_t now_ms)
+struct lq_operation *submit(enum lq_goal goal, uint64_t now_ms)
 {
     struct lq_order order = order_of(goal, now_ms);
     return lq_core_submit(core, &order, now_ms);

@@ -16,8 +16,8 @@
 #define TOKEN UINT64_C(0x0A0B0C0D0E0F1011)
 
 extern struct lq_core *core;
-extern struct lq_ask_outcome outcome; /* the last one taken */
-extern uint64_t last_owner;           /* of the last acquire that was begun */
+extern struct lq_operation_outcome outcome; /* the last one taken */
+extern uint64_t last_owner;                 /* of the last acquire that was begun */
 
 void use_addresses(size_t n);
 
@@ -29,9 +29,9 @@ void teardown(void);
 
 struct lq_order order_of(enum lq_goal goal, uint64_t now_ms);
 
-struct lq_ask *acquire(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms);
+struct lq_operation *acquire(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms);
 
-struct lq_ask *submit(enum lq_goal goal, uint64_t now_ms);
+struct lq_operation *submit(enum lq_goal goal, uint64_t now_ms);
 
 void expect(enum loquet_result result, uint64_t now_ms);
 

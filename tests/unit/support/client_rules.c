@@ -62,13 +62,13 @@ void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
     }
 }
 
-static void check_acquired(struct call *call, const struct lq_ask_outcome *outcome)
+static void check_acquired(struct call *call, const struct lq_operation_outcome *outcome)
 {
     MUST(call->token != 0 && outcome->token == call->token, "the token of another");
     MUST(is_held(call), "handed over outside of its lease");
     MUST(outcome->ends_ms <= call->ends_ms, "the end that is told lies behind the lease");
     MUST(model.now_ms < call->deadline_ms, "handed over after its deadline");
-    MUST(outcome->ends_ms - outcome->sent_ms == lq_plan_span_ms(call->order.lease_ms),
+    MUST(outcome->ends_ms - outcome->sent_ms == lq_renewal_plan_span_ms(call->order.lease_ms),
          "a shorter lease than was asked for");
     LQ_HOT_ASSERT(model.now_ms < outcome->ends_ms);
 }
@@ -83,7 +83,7 @@ static bool had_outage(const struct call *call)
     return model.n_outages > 0 && call->submitted_ms <= model.outage_ms + 1000;
 }
 
-static void check_indeterminate(struct call *call, const struct lq_ask_outcome *outcome)
+static void check_indeterminate(struct call *call, const struct lq_operation_outcome *outcome)
 {
     bool late = call->delivered_ms != 0 &&
                 (call->given_up || shut || model.now_ms >= call->deadline_ms ||
@@ -128,7 +128,7 @@ static void check_refusal(enum lq_why why)
          "refused for no reason");
 }
 
-void check_acquire_outcome(struct call *call, const struct lq_ask_outcome *outcome)
+void check_acquire_outcome(struct call *call, const struct lq_operation_outcome *outcome)
 {
     uint64_t late_ms =
         LATE_MS + (call->order.holder != NULL ? LQ_WHO_MS : 0); /* W may follow a T */
@@ -167,7 +167,7 @@ void check_acquire_outcome(struct call *call, const struct lq_ask_outcome *outco
     }
 }
 
-void check_other_outcome(const struct call *call, const struct lq_ask_outcome *outcome)
+void check_other_outcome(const struct call *call, const struct lq_operation_outcome *outcome)
 {
     if (call->order.goal == LQ_GOAL_RENEW) {
         check_renewal(call, outcome);

@@ -16,9 +16,9 @@ extern bool shut;
 /* A byte of an acquire's frame leaves. */
 void check_acquire(struct conn *conn, int index, const struct lq_frame *frame);
 
-void check_acquire_outcome(struct call *call, const struct lq_ask_outcome *outcome);
+void check_acquire_outcome(struct call *call, const struct lq_operation_outcome *outcome);
 
-void check_other_outcome(const struct call *call, const struct lq_ask_outcome *outcome);
+void check_other_outcome(const struct call *call, const struct lq_operation_outcome *outcome);
 
 /* What reached the client and was not handed over was given back, if nothing stood in the way. */
 void check_given_back(void);

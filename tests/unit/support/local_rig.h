@@ -3,7 +3,7 @@
 #define LQ_LOCAL_RIG_H
 
 #include "lq_frame.h"
-#include "lq_local.h"
+#include "lq_local_backend.h"
 
 #include <stddef.h>
 

@@ -7,7 +7,7 @@
 #define LQ_SESSION_RIG_H
 
 #include "lq_hub.h"
-#include "lq_local.h"
+#include "lq_local_backend.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 #include "session_script.h"
 
-#include "lq_level.h"
+#include "lq_feature_level.h"
 #include "lq_limits.h"
 
 struct lq_script lq_script;

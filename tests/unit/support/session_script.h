@@ -4,7 +4,7 @@
 #define LQ_SESSION_SCRIPT_H
 
 #include "lq_backend.h"
-#include "session_trio.h"
+#include "session_three_clients.h"
 
 #define LQ_SCRIPT_MAX 32
 

@@ -3,8 +3,8 @@
 #include "lq_check.h"
 #include "lq_frame.h"
 #include "lq_limits.h"
-#include "session_asks.h"
 #include "session_grants.h"
+#include "session_requests.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -72,7 +72,7 @@ uint64_t lq_watch_seen(const struct lq_watch *watch, uint8_t op)
 /* ---- Answers. */
 
 static void note_granted(struct lq_watch *watch, const struct watched *watched,
-                         const struct lq_ask *ask)
+                         const struct lq_operation *ask)
 {
     bool is_left = watched->client->had_eof || watched->client->session == NULL;
     if (watched->is_loose || ask->has_twin || is_left) { /* who leaves may be served first */
@@ -92,7 +92,7 @@ static const char *check_answer(struct lq_watch *watch, struct watched *watched,
                                 const struct lq_frame *answer)
 {
     uint64_t now_ms = watch->rig->now_ms;
-    struct lq_ask ask;
+    struct lq_operation ask;
     watch->seen[answer->op]++;
     if (watched->is_over) {
         return "an answer after E";
@@ -216,7 +216,7 @@ static bool is_judged(const struct watched *watched)
 static const char *check_fifo(const struct lq_watch *watch, const struct watched *watched)
 {
     for (size_t i = 0; i < watched->asks.n; i++) {
-        const struct lq_ask *ask = &watched->asks.items[i];
+        const struct lq_operation *ask = &watched->asks.items[i];
         const uint8_t *key = lq_ask_key(&watched->asks, ask);
         for (size_t j = 0; j < watch->n_granted && !ask->has_twin && ask->kind == LQ_OP_ACQUIRE;
              j++) {
@@ -319,7 +319,7 @@ static const char *check_quiet(const struct lq_watch *watch)
             return "a request without answer at the end of input";
         }
         for (size_t j = 0; j < watched->asks.n && is_served; j++) {
-            const struct lq_ask *ask = &watched->asks.items[j];
+            const struct lq_operation *ask = &watched->asks.items[j];
             if (lq_ask_is_quick(ask) && !ask->has_twin) {
                 return "a request without answer";
             }
@@ -368,7 +368,7 @@ static const char *check_ended(const struct watched *watched)
         return "a fault without E";
     }
     for (size_t i = 0; i < watched->asks.n && watched->client->end == LQ_RIG_CLOSED; i++) {
-        const struct lq_ask *ask = &watched->asks.items[i];
+        const struct lq_operation *ask = &watched->asks.items[i];
         bool is_told_apart = !watched->is_loose && !ask->has_twin;
         if (!watched->is_over || (is_told_apart && lq_ask_is_quick(ask))) {
             return "a request without answer at the end";

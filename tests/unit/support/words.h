@@ -9,6 +9,6 @@
 const char *lq_words_next(const char **at);
 
 /* The same for a decimal number. */
-uint64_t lq_words_number(const char **at);
+uint64_t lq_format_number(const char **at);
 
 #endif

@@ -1,0 +1,184 @@
+#include "lq_backup_verify.h"
+
+#include "lq_check.h"
+#include "lq_cursor.h"
+#include "lq_mem.h"
+
+#include <inttypes.h>
+#include <lz4frame.h>
+#include <stdio.h>
+#include <xxhash.h>
+
+#define MAGIC          "LQSN"
+#define CHECK_LEN      8U
+#define TRAILER_LEN    16U
+#define STATE_HEAD_LEN 52U /* from level 3: with the instance id and max_lease */
+#define UNPACK_LEN     ((size_t)256 * 1024)
+
+#define LATER     "is damaged, or of a later release than this program"
+#define SENSELESS "is damaged: its checksum is right, but its content makes no sense"
+
+/* ---- The header. */
+
+static uint64_t read_little(struct lq_reader *reader)
+{
+    return __builtin_bswap64(lq_read_u64(reader));
+}
+
+static bool read_member(struct lq_reader *reader, struct lq_backup_member *ret_member)
+{
+    static const char *const roles[] = {"standby", "voter", "spare"};
+    uint64_t node = read_little(reader);
+    size_t len = strnlen((const char *)reader->at, reader->left);
+    const uint8_t *address = lq_read_bytes(reader, len + 1);
+    uint8_t role = lq_read_u8(reader);
+
+    if (reader->failed || node == 0 || node > UINT32_MAX || len > LQ_BACKUP_ADDRESS_MAX ||
+        role >= sizeof roles / sizeof *roles) {
+        return false;
+    }
+    *ret_member = (struct lq_backup_member){.node = (uint32_t)node, .role = roles[role]};
+    memcpy(ret_member->address, address, len);
+    return true;
+}
+
+static bool read_members(struct lq_reader reader, struct lq_backup *backup)
+{
+    uint8_t format = lq_read_u8(&reader);
+    uint64_t n = read_little(&reader);
+    bool is_good = format == 1 && n >= 1 && n <= LQ_BACKUP_MEMBERS_MAX;
+
+    while (is_good && backup->n_members < n) {
+        is_good = read_member(&reader, &backup->members[backup->n_members++]);
+    }
+    return is_good;
+}
+
+static bool read_head(struct lq_reader *reader, struct lq_backup *backup)
+{
+    const uint8_t *start = lq_read_bytes(reader, 8), *members; /* magic and version */
+    uint32_t members_len;
+    size_t len;
+
+    (void)snprintf(backup->cluster_id, sizeof backup->cluster_id, "%016" PRIx64,
+                   lq_read_u64(reader));
+    backup->index = lq_read_u64(reader);
+    backup->term = lq_read_u64(reader);
+    (void)lq_read_u64(reader); /* since when these are the members */
+    members_len = lq_read_u32(reader);
+    members = lq_read_bytes(reader, members_len);
+    if (reader->failed || backup->index > INT64_MAX || backup->term > INT64_MAX) {
+        return false;
+    }
+    len = (size_t)(reader->at - start);
+    return lq_read_u64(reader) == XXH3_64bits(start, len) &&
+           read_members(lq_reader_of(members, members_len), backup);
+}
+
+/* ---- The state. */
+
+/* Unpacks until the frame ends or more than `limit` bytes have come, and keeps the first of them.
+ * Returns how many there were; `ret_is_whole`: the frame ended exactly with its input. */
+static uint64_t unpack(struct lq_reader frame, uint64_t limit, uint8_t ret_head[STATE_HEAD_LEN],
+                       bool *ret_is_whole)
+{
+    uint8_t *scratch = lq_malloc(UNPACK_LEN);
+    LZ4F_dctx *unpacker;
+    uint64_t len = 0;
+    size_t hint = 1;
+
+    LQ_CHECK(!LZ4F_isError(LZ4F_createDecompressionContext(&unpacker, LZ4F_VERSION)));
+    while (hint != 0 && len <= limit) {
+        bool is_head = len < STATE_HEAD_LEN;
+        size_t used = frame.left, made = is_head ? STATE_HEAD_LEN - (size_t)len : UNPACK_LEN;
+        hint = LZ4F_decompress(unpacker, is_head ? ret_head + len : scratch, &made, frame.at, &used,
+                               NULL);
+        if (LZ4F_isError(hint) || (made == 0 && used == 0)) {
+            break;
+        }
+        len += made;
+        (void)lq_read_bytes(&frame, used);
+    }
+    (void)LZ4F_freeDecompressionContext(unpacker);
+    lq_free(scratch);
+    *ret_is_whole = hint == 0 && frame.left == 0;
+    return len;
+}
+
+/* `len` bytes of state begin with `head`. */
+static const char *read_state_head(const uint8_t head[STATE_HEAD_LEN], uint64_t len,
+                                   struct lq_backup *backup)
+{
+    struct lq_reader reader =
+        lq_reader_of(head, len < STATE_HEAD_LEN ? (size_t)len : STATE_HEAD_LEN);
+    uint8_t version = lq_read_u8(&reader), level = lq_read_u8(&reader);
+
+    (void)lq_read_bytes(&reader, 6 + 8); /* reserved, and the table's time */
+    backup->level = version == 1 ? 1 : level;
+    backup->last_token = lq_read_u64(&reader);
+    (void)lq_read_u32(&reader); /* origins */
+    backup->locks = lq_read_u64(&reader);
+    if (!reader.failed && version > 2) {
+        return LATER;
+    }
+    memcpy(backup->instance_id, backup->cluster_id, sizeof backup->instance_id);
+    if (backup->level >= 3) {
+        (void)snprintf(backup->instance_id, sizeof backup->instance_id, "%016" PRIx64,
+                       lq_read_u64(&reader));
+        backup->max_lease_ms = lq_read_u64(&reader);
+    }
+    return reader.failed || version == 0 || backup->level < version ||
+                   backup->max_lease_ms > INT64_MAX
+               ? SENSELESS
+               : NULL;
+}
+
+static const char *read_state(struct lq_reader frame, uint64_t state_len, struct lq_backup *backup)
+{
+    uint8_t head[STATE_HEAD_LEN] = {0};
+    const char *fault;
+    bool is_whole;
+
+    if (unpack(frame, state_len, head, &is_whole) != state_len || !is_whole) {
+        return SENSELESS;
+    }
+    fault = read_state_head(head, state_len, backup);
+    return fault == NULL && backup->locks > state_len ? SENSELESS : fault;
+}
+
+bool lq_backup_instance(const uint8_t *bytes, size_t len, char ret_instance_id[17])
+{
+    struct lq_reader reader = lq_reader_of(bytes, len);
+    struct lq_backup backup = {0};
+    uint8_t head[STATE_HEAD_LEN] = {0};
+    bool is_whole;
+
+    if (!read_head(&reader, &backup) ||
+        read_state_head(head, unpack(reader, STATE_HEAD_LEN - 1, head, &is_whole), &backup) !=
+            NULL) {
+        return false;
+    }
+    memcpy(ret_instance_id, backup.instance_id, sizeof backup.instance_id);
+    return true;
+}
+
+const char *lq_backup_read(const uint8_t *bytes, size_t len, struct lq_backup *ret_backup)
+{
+    struct lq_reader reader, trailer;
+    uint64_t state_len;
+
+    if (len < TRAILER_LEN || memcmp(bytes, MAGIC, strlen(MAGIC)) != 0) {
+        return len == 0 ? "is empty" : "is no snapshot of Loquet";
+    }
+    if (bytes[strlen(MAGIC)] != 1) {
+        return LATER;
+    }
+    reader = lq_reader_of(bytes, len - TRAILER_LEN);
+    trailer = lq_reader_of(bytes + reader.left, TRAILER_LEN);
+    state_len = lq_read_u64(&trailer);
+    *ret_backup = (struct lq_backup){.len = len, .check = lq_read_u64(&trailer)};
+    if (XXH3_64bits(bytes, len - CHECK_LEN) != ret_backup->check) {
+        return "is damaged or cut short: its checksum is wrong";
+    }
+    return read_head(&reader, ret_backup) ? read_state(reader, state_len, ret_backup) : SENSELESS;
+}

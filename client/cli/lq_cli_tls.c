@@ -1,0 +1,173 @@
+#include "lq_cli_tls.h"
+
+#include "lq_check.h"
+#include "lq_error_text.h"
+#include "lq_output.h"
+#include "lq_server_addresses.h"
+
+#include <curl/curl.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <string.h>
+
+static struct lq_client_tls *ours; /* NULL: all is plain */
+
+/* ---- The files. */
+
+struct loquet_options lq_cli_tls_options(const struct lq_cli *cli)
+{
+    return (struct loquet_options){.size = sizeof(struct loquet_options),
+                                   .endpoints = lq_server_addresses_endpoints(cli),
+                                   .cert = cli->cert,
+                                   .key = cli->key,
+                                   .ca = cli->ca};
+}
+
+bool lq_cli_tls_open(const struct lq_cli *cli, struct lq_client_tls **ret_tls)
+{
+    struct loquet_options options = lq_cli_tls_options(cli);
+    struct loquet_why why;
+
+    if (lq_client_tls_open(&options, ret_tls, &why)) {
+        return true;
+    }
+    (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
+                      "%s. The files for TLS are named by --cert, --key and --ca, by "
+                      "LOQUET_TLS_CERT and the like, or in a configuration file",
+                      why.text);
+    return false;
+}
+
+bool lq_cli_tls_begin(const struct lq_cli *cli)
+{
+    const char *library;
+
+    LQ_CHECK(ours == NULL);
+    if (!lq_cli_tls_open(cli, &ours)) {
+        return false;
+    }
+    library = curl_version_info(CURLVERSION_NOW)->ssl_version;
+    if (ours != NULL && (library == NULL || strstr(library, "OpenSSL/") != library)) {
+        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
+                          "TLS to admin ports needs a libcurl that is built with OpenSSL");
+        return false;
+    }
+    return true;
+}
+
+bool lq_cli_tls_is_on(void)
+{
+    return ours != NULL;
+}
+
+bool lq_cli_tls_days(int *ret_days)
+{
+    const X509 *own = ours == NULL ? NULL : SSL_CTX_get0_certificate(lq_client_tls_context(ours));
+    int seconds;
+
+    if (own == NULL || ASN1_TIME_diff(ret_days, &seconds, NULL, X509_get0_notAfter(own)) != 1) {
+        return false;
+    }
+    *ret_days -= seconds < 0;
+    return true;
+}
+
+/* ---- A connection. */
+
+/* Alerts that say that the server will not have us, unlike those of a connection that breaks. */
+static bool is_refusal(int alert)
+{
+    return (alert >= SSL_AD_HANDSHAKE_FAILURE && alert <= SSL_AD_ACCESS_DENIED) ||
+           alert == SSL_AD_DECRYPT_ERROR || alert == SSL_AD_PROTOCOL_VERSION ||
+           alert == SSL_AD_CERTIFICATE_REQUIRED;
+}
+
+/* libcurl has one error for most of these, so we watch the handshake ourselves. */
+static void on_step(const SSL *ssl, int where, int value)
+{
+    struct lq_handshake *handshake = SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl));
+    long verdict = SSL_get_verify_result(ssl);
+
+    if (where == SSL_CB_HANDSHAKE_DONE) {
+        handshake->is_over = true;
+    } else if (verdict != X509_V_OK) {
+        handshake->why = LQ_WHY_UNTRUSTED;
+        handshake->code = (int)verdict;
+    } else if (where == SSL_CB_READ_ALERT && is_refusal(value & 0xFF)) {
+        handshake->why = LQ_WHY_ALERT;
+        handshake->code = value & 0xFF;
+    } else if (!handshake->is_over &&
+               ERR_GET_REASON(ERR_peek_error()) == SSL_R_WRONG_VERSION_NUMBER) {
+        handshake->why = LQ_WHY_NO_TLS;
+    }
+}
+
+/* "fe80::1%eth0" and "example.org." stand in certificates without their ends. */
+static bool expect_host(X509_VERIFY_PARAM *checks, char *host)
+{
+    size_t len = strcspn(host, "%");
+    bool is_address;
+
+    host[len - (len > 0 && host[len - 1] == '.')] = '\0';
+    if (host[0] == '\0' || host[0] == '.') {
+        return false; /* OpenSSL would take any host, or any in a domain */
+    }
+    is_address = X509_VERIFY_PARAM_set1_ip_asc(checks, host) == 1;
+    ERR_clear_error();
+    return is_address || X509_VERIFY_PARAM_set1_host(checks, host, 0) == 1;
+}
+
+static bool copy_certificate(SSL_CTX *context, SSL_CTX *model)
+{
+    X509 *own = SSL_CTX_get0_certificate(model);
+    STACK_OF(X509) *chain = NULL;
+
+    (void)SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
+    return own == NULL ||
+           (SSL_CTX_get0_chain_certs(model, &chain) == 1 &&
+            SSL_CTX_use_cert_and_key(context, own, SSL_CTX_get0_privatekey(model), chain, 1) == 1);
+}
+
+bool lq_cli_tls_apply(SSL_CTX *context, struct lq_handshake *handshake)
+{
+    SSL_CTX *model = lq_client_tls_context(ours);
+
+    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, SSL_CTX_get_verify_callback(model));
+    SSL_CTX_set_info_callback(context, on_step);
+    /* Not the context's usual store, to which libcurl may add the CAs of the system. */
+    return SSL_CTX_set1_verify_cert_store(context, SSL_CTX_get_cert_store(model)) == 1 &&
+           SSL_CTX_set_app_data(context, handshake) == 1 &&
+           SSL_CTX_set_min_proto_version(context, SSL_CTX_get_min_proto_version(model)) == 1 &&
+           SSL_CTX_set1_param(context, SSL_CTX_get0_param(model)) == 1 &&
+           expect_host(SSL_CTX_get0_param(context), handshake->host) &&
+           copy_certificate(context, model);
+}
+
+/* ---- Words. */
+
+void lq_cli_tls_explain(const struct lq_handshake *handshake, char *ret_text, size_t cap)
+{
+    struct lq_operation_outcome outcome = {
+        .result = LOQUET_CLOSED, .why = handshake->why, .code = handshake->code};
+
+    if (outcome.why == LQ_WHY_UNTRUSTED || outcome.why == LQ_WHY_ALERT) {
+        ours->calls->explain(ours, &outcome, "the server", ret_text, cap);
+    } else {
+        lq_error_text(&outcome, "the server", ret_text, cap);
+    }
+}
+
+const char *lq_cli_tls_advice(const struct lq_cli *cli)
+{
+    if (cli->cert != NULL) {
+        return "";
+    }
+    return cli->ca == NULL ? " (--ca, --cert and --key are not given)"
+                           : " (--cert and --key are not given)";
+}
+
+enum lq_exit lq_cli_tls_deny(const struct lq_cli *cli, const char *what, const char *why)
+{
+    return lq_out_fail(cli, "denied", LQ_EXIT_DENIED, "%s: %s%s", what, why,
+                       lq_cli_tls_advice(cli));
+}

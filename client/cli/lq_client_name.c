@@ -1,0 +1,208 @@
+#include "lq_client_name.h"
+
+#include "lq_safe_text.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* Arguments of a process that we look at; its script is among the first of them. */
+#define WORDS_MAX 16
+
+/* Flag of a process that was forked and has not run another program since (linux/sched.h). */
+#define PF_FORKNOEXEC 0x40
+
+/* Subshells within subshells that we look through. */
+#define SUBSHELLS_MAX 16
+
+/* ---- Programs. */
+
+/* The name of a program without its folder, and without the dash of a login shell. */
+static const char *base_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    const char *name = slash != NULL && slash[1] != '\0' ? slash + 1 : path;
+    return name[0] == '-' && name[1] != '\0' ? name + 1 : name;
+}
+
+static bool is_among(const char *name, const char *const *words)
+{
+    for (; *words != NULL; words++) {
+        size_t len = strlen(*words);
+        /* Versions are a part of the name: python3.11 */
+        if (strncmp(name, *words, len) == 0 &&
+            name[len + strspn(name + len, "0123456789.")] == '\0') {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_shell(const char *name)
+{
+    static const char *const shells[] = {"sh",  "bash", "dash",    "ash",
+                                         "ksh", "zsh",  "busybox", NULL};
+    return is_among(name, shells);
+}
+
+/* Whether a program only runs another one, which its arguments name. */
+static bool is_carrier(const char *name)
+{
+    static const char *const carriers[] = {
+        "python", "perl",    "ruby",   "node",  "php",  "java",   "env",     "nice",
+        "ionice", "timeout", "stdbuf", "nohup", "sudo", "setsid", "chronic", NULL};
+    return is_shell(name) || is_among(name, carriers);
+}
+
+static bool is_file(const char *path)
+{
+    struct stat status;
+    return stat(path, &status) == 0 && S_ISREG(status.st_mode);
+}
+
+/* What a person would call a command: for "bash -e /opt/nightly.sh --all" nightly.sh. A script is
+ * known by being a file, and stands behind options and numbers ("nice -n 5"): so no other argument
+ * is taken for it. */
+static const char *program_of(char *const *words)
+{
+    const char *name = base_name(words[0]);
+    int i = 1;
+
+    if (!is_carrier(name)) {
+        return name;
+    }
+    while (i < WORDS_MAX && words[i] != NULL && strchr("-0123456789", words[i][0]) != NULL &&
+           !is_file(words[i])) {
+        i++;
+    }
+    return i < WORDS_MAX && words[i] != NULL && is_file(words[i]) ? base_name(words[i]) : name;
+}
+
+/* ---- Other processes. */
+
+struct process {
+    pid_t pid, parent;
+    bool is_fork;               /* runs the same program as its parent */
+    char text[4096];            /* its arguments, one behind the other */
+    char *words[WORDS_MAX + 1]; /* they end with NULL; none: it is unknown */
+};
+
+/* Reads a file of /proc; returns how many bytes it has, at most cap - 1, and ends them with 0. */
+static size_t read_file(pid_t pid, const char *name, char *ret_text, size_t cap)
+{
+    char path[48];
+    ssize_t len = -1;
+    int fd;
+
+    (void)snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0) {
+        len = read(fd, ret_text, cap - 1);
+        (void)close(fd);
+    }
+    ret_text[len > 0 ? len : 0] = '\0';
+    return len > 0 ? (size_t)len : 0;
+}
+
+/* Reads parent and flags out of /proc/PID/stat, whose fields are numbers behind name and state. */
+static void read_stat(struct process *process)
+{
+    enum { PARENT = 1, FLAGS = 6, FIELDS };
+    unsigned long fields[FIELDS] = {0};
+    char *at;
+
+    (void)read_file(process->pid, "stat", process->text, sizeof process->text);
+    at = strrchr(process->text, ')'); /* the name before it may hold anything */
+    if (at != NULL && strlen(at) > 3) {
+        at += 3;
+        for (int i = PARENT; i < FIELDS; i++) {
+            fields[i] = strtoul(at, &at, 10);
+        }
+    }
+    process->parent = (pid_t)fields[PARENT];
+    process->is_fork = (fields[FLAGS] & PF_FORKNOEXEC) != 0;
+}
+
+static void look_at(pid_t pid, struct process *ret_process)
+{
+    struct process *process = ret_process;
+    size_t len;
+    int n = 0;
+
+    *process = (struct process){.pid = pid};
+    read_stat(process);
+    len = read_file(pid, "cmdline", process->text, sizeof process->text);
+    for (size_t at = 0; at < len && n < WORDS_MAX; at += strlen(process->text + at) + 1) {
+        process->words[n++] = process->text + at;
+    }
+}
+
+/* The process that called us. A subshell, such as that of $(loquet acquire KEY), ends as soon as we
+ * do, so it stands for the shell that made it. */
+static void find_caller(struct process *ret_process)
+{
+    look_at(getppid(), ret_process);
+    for (int i = 0; i < SUBSHELLS_MAX && ret_process->is_fork && ret_process->words[0] != NULL &&
+                    is_shell(base_name(ret_process->words[0]));
+         i++) {
+        look_at(ret_process->parent, ret_process);
+    }
+}
+
+/* ---- */
+
+/* Writes the name that is made of host, process and program. */
+static void describe(const struct lq_cli *cli, char *ret_name, size_t cap)
+{
+    static struct process caller;
+    char host[HOST_NAME_MAX + 1] = "", name[PATH_MAX + HOST_NAME_MAX + 32];
+    const char *program = "loquet";
+    pid_t pid = getpid();
+
+    (void)gethostname(host, sizeof host - 1);
+    if (cli->command->runs_command) {
+        program = program_of(cli->arguments + 1);
+    } else {
+        find_caller(&caller);
+        if (caller.words[0] != NULL && caller.pid > 0) {
+            program = program_of(caller.words);
+            pid = caller.pid;
+        }
+    }
+    (void)snprintf(name, sizeof name, "%s/%d %s", host, pid, program);
+    lq_text_show(ret_name, cap, name);
+}
+
+void lq_client_name_name(const struct lq_cli *cli, char *ret_name, size_t cap)
+{
+    if (cli->name != NULL) {
+        lq_text_show(ret_name, cap, cli->name);
+    } else {
+        describe(cli, ret_name, cap);
+    }
+}
+
+const char *lq_client_name_user(void)
+{
+    static char shown[LQ_NAME_MAX + 1];
+    char host[HOST_NAME_MAX + 1] = "", text[sizeof shown];
+    const char *user = getuid() == 0 ? getenv("SUDO_USER") : NULL;
+
+    if (user == NULL || user[0] == '\0') {
+        const struct passwd *entry = getpwuid(getuid());
+        user = entry == NULL ? NULL : entry->pw_name;
+    }
+    (void)gethostname(host, sizeof host - 1);
+    if (user == NULL) { /* as in many containers */
+        (void)snprintf(text, sizeof text, "%u@%s", getuid(), host);
+    } else {
+        (void)snprintf(text, sizeof text, "%.100s@%s", user, host);
+    }
+    lq_text_show(shown, sizeof shown, text);
+    return shown;
+}

@@ -1,0 +1,204 @@
+/* In rounds: all nodes are asked for their status, then those that are ready, one after the other, for
+ * a snapshot. It has to include the highest commit index of the first round, so that of a follower is
+ * as good as the leader's; and a node that needed longer than one request has it ready for the next. */
+#include "lq_download.h"
+
+#include "lq_http.h"
+#include "lq_locks_json.h"
+#include "lq_output.h"
+#include "lq_retention.h"
+#include "lq_status_json.h"
+#include "lq_time.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <string.h>
+
+/* Without --wait: how long to go on during an election, and while a node works on it. */
+#define GRACE_MS 4000
+#define BUSY_MS  60000
+
+#define PAUSE_MS 200
+
+/* The largest file that loquetd restores. */
+#define FILE_MAX (UINT64_C(64) << 30)
+
+/* How asking a node ended. Of all nodes, the one that is latest here counts. */
+enum end { SILENT, OLD, DENIED, UNREADY, DAMAGED, BUSY, REFUSED, UNWRITTEN, SAVED };
+
+static const struct {
+    const char *result;
+    enum lq_exit code;
+} failures[] = {
+    [SILENT] = {"unreachable", LQ_EXIT_UNAVAILABLE},
+    [OLD] = {"unsupported", LQ_EXIT_UNAVAILABLE},
+    [DENIED] = {"denied", LQ_EXIT_DENIED},
+    [UNREADY] = {"unavailable", LQ_EXIT_UNAVAILABLE},
+    [DAMAGED] = {"damaged", LQ_EXIT_DAMAGED},
+    [BUSY] = {"busy", LQ_EXIT_NOT_ACQUIRED},
+    [REFUSED] = {"refused", LQ_EXIT_REFUSED},
+    [UNWRITTEN] = {"file", LQ_EXIT_FILE},
+};
+
+struct run {
+    const struct lq_endpoints *admins;
+    const struct lq_temp_file *draft;
+    struct lq_fetched *fetched;
+    uint64_t index; /* 0: no node was ready yet */
+    /* Of the present round. */
+    struct lq_http_call calls[LQ_ENDPOINTS_MAX];
+    struct lq_reply_status statuses[LQ_ENDPOINTS_MAX];
+    enum end end;
+    char message[1200];
+    /* Of the present download. */
+    uint64_t len;
+    int error;
+};
+
+static void note(struct run *run, enum end end, const char *where, const char *what,
+                 const char *why)
+{
+    if (end >= run->end) {
+        run->end = end;
+        (void)snprintf(run->message, sizeof run->message, "%.600s: %s%.400s", where, what, why);
+    }
+}
+
+static void blame(struct run *run, enum end end, const char *admin, const struct lq_http_call *call)
+{
+    note(run, call->is_denied ? DENIED : end, admin, "", lq_http_why(call));
+}
+
+/* ---- One node. */
+
+static bool pour(void *context, const char *bytes, size_t len)
+{
+    struct run *run = context;
+    run->len += len;
+    run->error = run->len > FILE_MAX ? EFBIG : lq_temp_file_add(run->draft, bytes, len);
+    return run->error == 0;
+}
+
+static void check(struct run *run, const char *admin, const char *cluster_id)
+{
+    struct lq_backup *backup = &run->fetched->backup;
+    const char *fault = NULL;
+
+    run->error = lq_retention_check(run->draft->fd, backup, &fault);
+    if (run->error != 0) {
+        return;
+    }
+    if (fault == NULL &&
+        (backup->index < run->index || strcmp(backup->cluster_id, cluster_id) != 0)) {
+        fault = "is an old snapshot, or one of another cluster";
+    }
+    if (fault != NULL) {
+        note(run, DAMAGED, admin, "what it sent ", fault);
+        return;
+    }
+    if (run->end == DAMAGED) {
+        lq_out_warn("%s; another node had a good one", run->message);
+    }
+    run->end = SAVED;
+}
+
+static void download(struct run *run, size_t at)
+{
+    struct lq_http_call call = {.pour = pour, .user = run};
+    char *admin = run->fetched->admin, path[64];
+
+    lq_endpoints_text(run->admins, at, admin, sizeof run->fetched->admin);
+    (void)snprintf(path, sizeof path, "/v1/snapshot?index=%" PRIu64, run->index);
+    run->len = 0;
+    run->error = lq_temp_file_clear(run->draft);
+    if (run->error == 0) {
+        lq_http_perform(run->admins, at, path, &call, 1);
+    }
+    if (call.status == 200) {
+        check(run, admin, run->statuses[at].cluster_id);
+    } else if (call.status == 404) {
+        note(run, OLD, admin, "runs an earlier release, which hands out no snapshot", "");
+    } else {
+        blame(run, lq_locks_json_says(call.json, "error", "busy") ? BUSY : UNREADY, admin, &call);
+    }
+    if (run->error != 0) {
+        note(run, UNWRITTEN, run->draft->path, "", strerrordesc_np(run->error));
+    }
+    lq_http_done(&call);
+}
+
+/* ---- All of them. */
+
+static void survey(struct run *run)
+{
+    const char *cluster_id = ""; /* a node that waits for init has none */
+    uint64_t index = 0;
+
+    lq_http_perform(run->admins, 0, "/v1/status", run->calls, run->admins->n);
+    for (size_t i = 0; i < run->admins->n; i++) {
+        struct lq_reply_status *status = &run->statuses[i];
+        char admin[LQ_ENDPOINT_TEXT_MAX];
+        lq_endpoints_text(run->admins, i, admin, sizeof admin);
+        if (run->calls[i].status != 200 || !lq_reply_status(run->calls[i].json, status)) {
+            status->is_ready = false;
+            blame(run, SILENT, admin, &run->calls[i]);
+            continue;
+        }
+        cluster_id = cluster_id[0] == '\0' ? status->cluster_id : cluster_id;
+        if (status->is_single) {
+            note(run, REFUSED, admin, "is a single server; only a cluster has snapshots", "");
+            return;
+        }
+        if (status->cluster_id[0] != '\0' && strcmp(cluster_id, status->cluster_id) != 0) {
+            note(run, REFUSED, admin, "is of another cluster than the nodes before it", "");
+        } else if (!status->is_ready) {
+            note(run, UNREADY, admin, "is not ready, so its state may be old: ", status->not_ready);
+        } else if (status->commit_index > index) {
+            index = status->commit_index;
+        }
+    }
+    run->index = run->index == 0 ? index : run->index;
+}
+
+static void ask_round(struct run *run)
+{
+    run->end = SILENT;
+    survey(run);
+    for (size_t i = 0; i < run->admins->n && run->end < REFUSED; i++) {
+        if (run->statuses[i].is_ready) {
+            download(run, i);
+        }
+    }
+    for (size_t i = 0; i < run->admins->n; i++) {
+        lq_http_done(&run->calls[i]);
+    }
+}
+
+static uint64_t patience_ms(const struct lq_cli *cli, enum end end)
+{
+    uint64_t usual_ms = end == BUSY ? BUSY_MS : end == UNREADY ? GRACE_MS : 0;
+    bool may_pass = usual_ms > 0 || end == SILENT;
+    return may_pass && (cli->used & LQ_CLI_WAIT) != 0 ? cli->wait_ms : usual_ms;
+}
+
+enum lq_exit lq_download(const struct lq_cli *cli, const struct lq_endpoints *admins,
+                         const struct lq_temp_file *draft, struct lq_fetched *ret_fetched)
+{
+    struct run run = {.admins = admins, .draft = draft, .fetched = ret_fetched};
+
+    ask_round(&run);
+    while (lq_time_now_ms() - cli->began_ms < patience_ms(cli, run.end)) {
+        (void)poll(NULL, 0, PAUSE_MS);
+        ask_round(&run);
+    }
+    if (run.end == SAVED) {
+        return LQ_EXIT_OK;
+    }
+    if (run.end == DENIED) {
+        return lq_cli_tls_deny(cli, "nothing was saved", run.message);
+    }
+    return lq_out_fail(
+        cli, failures[run.end].result, failures[run.end].code, "nothing was saved: %s%s",
+        run.message, run.end == SILENT ? ". --admin or LOQUET_ADMIN says where the nodes are" : "");
+}

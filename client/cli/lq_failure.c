@@ -1,0 +1,228 @@
+#include "lq_failure.h"
+
+#include "lq_blocking_request.h"
+#include "lq_check.h"
+#include "lq_cli_tls.h"
+#include "lq_duration.h"
+#include "lq_error_text.h"
+#include "lq_holder.h"
+#include "lq_holder_format.h"
+#include "lq_output.h"
+#include "lq_time.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* A server without a leader answers an acquire with wait 0 after this long, others after their
+ * whole wait. A leader that refuses answers sooner. */
+#define HOPE_MS 1000
+
+/* A server that can decide does so within this time. An election takes less. */
+#define DECISION_MS 1500
+
+/* Whether a server can decide about a key. Only a leader can say which token holds it. So we
+ * release token 0, which nobody can hold: the answer "not held" proves that there is a leader. */
+static bool can_decide(const struct lq_driver *driver, const char *key, size_t address)
+{
+    static struct lq_driver other; /* knows only that server */
+    struct lq_endpoints endpoints = driver->cluster.endpoints;
+    struct lq_held_lock nobodys = {.key_len = (uint32_t)strlen(key)};
+    struct lq_operation_outcome outcome;
+
+    memcpy(nobodys.key, key, nobodys.key_len);
+    endpoints.addresses[0] = endpoints.addresses[address];
+    endpoints.n_addresses = 1;
+    lq_driver_init(&other);
+    lq_driver_resolved(&other, &endpoints);
+    lq_cluster_set_tls(&other.cluster, driver->cluster.tls);
+    outcome = lq_wait_release(&other, &nobodys, DECISION_MS);
+    lq_driver_drop(&other);
+    other.cluster.tls = NULL; /* it was only lent */
+    lq_driver_done(&other);
+    return outcome.result == LOQUET_NOT_HELD;
+}
+
+/* Release 0.1.0 gives the same answer for "I have no leader" as for "held by another" or "no room".
+ * Returns whether such a server meant that it has no leader. */
+static bool lacks_leader(const struct lq_cli *cli, const struct lq_driver *driver,
+                         const struct lq_operation_outcome *outcome)
+{
+    uint64_t took_ms = lq_time_now_ms() - cli->began_ms;
+    bool is_refused = outcome->why == LQ_WHY_HELD || outcome->why == LQ_WHY_FULL;
+
+    if (!is_refused || !outcome->is_vague ||
+        outcome->address >= driver->cluster.endpoints.n_addresses ||
+        took_ms < (cli->wait_ms == 0 ? HOPE_MS : cli->wait_ms)) {
+        return false;
+    }
+    return outcome->result == LOQUET_BUSY ||
+           !can_decide(driver, cli->arguments[0], outcome->address);
+}
+
+enum lq_exit lq_refusal_tell_outage(const struct lq_cli *cli, const struct lq_driver *driver,
+                                    const struct lq_operation_outcome *outcome, const char *what)
+{
+    bool is_there = outcome->why == LQ_WHY_STOPPING || outcome->why == LQ_WHY_REFUSED ||
+                    outcome->why == LQ_WHY_QUARANTINE || outcome->why == LQ_WHY_TWO_INSTANCES;
+    struct loquet_why why;
+
+    lq_cluster_explain(&driver->cluster, outcome, &why);
+    if (lq_error_text_is_tls(outcome)) {
+        return lq_cli_tls_deny(cli, what, why.text);
+    }
+    if (outcome->why == LQ_WHY_NO_LEADER) {
+        return lq_out_fail(cli, "no_leader", LQ_EXIT_UNAVAILABLE, "%s: %s. See: loquet status",
+                           what, why.text);
+    }
+    if (is_there) {
+        return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE, "%s: %s", what, why.text);
+    }
+    return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE,
+                       "%s: %s. Does loquetd run there? --endpoints or LOQUET_ENDPOINTS says where "
+                       "to look",
+                       what, why.text);
+}
+
+enum lq_exit lq_refusal_tell_unable(const struct lq_cli *cli, const struct lq_driver *driver,
+                                    const struct lq_operation_outcome *outcome, const char *what)
+{
+    bool is_yet = outcome->why == LQ_WHY_LEVEL || outcome->why == LQ_WHY_OLD;
+    struct loquet_why why;
+
+    lq_cluster_explain(&driver->cluster, outcome, &why);
+    if (outcome->why == LQ_WHY_NO_RIGHT) {
+        return lq_cli_tls_deny(cli, what, why.text);
+    }
+    return lq_out_fail(cli, is_yet ? "unsupported" : "invalid",
+                       is_yet ? LQ_EXIT_UNAVAILABLE : LQ_EXIT_USAGE, "%s: %s", what, why.text);
+}
+
+/* ---- Held by others. */
+
+/* Writes why the lock was not acquired, as far as the servers told. */
+static void describe_held(const struct lq_cli *cli, const struct lq_holder *holder, char *ret_text,
+                          size_t cap)
+{
+    const char *key = cli->arguments[0];
+    bool is_known = holder->is_known && holder->holders > 0;
+    char whom[LQ_HOLDER_FORMAT_MAX], wait[LQ_DURATION_TEXT_MAX];
+
+    lq_holder_describe(whom, sizeof whom, holder);
+    lq_duration_text(wait, sizeof wait, cli->wait_ms);
+    if (cli->wait_ms > 0) {
+        (void)snprintf(ret_text, cap, "'%s' did not become free within %s%s%s", key, wait,
+                       is_known ? ": it is held by " : "", is_known ? whom : "");
+    } else if (is_known) {
+        (void)snprintf(ret_text, cap, "'%s' is held by %s", key, whom);
+    } else {
+        (void)snprintf(ret_text, cap, "'%s' is held by another. --wait S waits for it", key);
+    }
+}
+
+/* The holder as it is told with --json. */
+static json_t *holder_fields(const struct lq_holder *holder)
+{
+    json_t *fields = json_object();
+
+    LQ_CHECK(fields != NULL);
+    if (holder->is_known && holder->holders > 0) {
+        lq_holder_format_count(fields, holder);
+        LQ_CHECK(json_object_set_new(fields, "holder", lq_holder_format_object(holder)) == 0);
+    }
+    return fields;
+}
+
+static enum lq_exit tell_held(const struct lq_cli *cli, const struct lq_holder *holder)
+{
+    char text[LOQUET_KEY_MAX + LQ_HOLDER_FORMAT_MAX + 80], detail[LQ_HOLDER_FORMAT_MAX];
+
+    if (cli->quiet && !cli->json) {
+        return LQ_EXIT_NOT_ACQUIRED;
+    }
+    describe_held(cli, holder, text, sizeof text);
+    (void)lq_out_fail_more(cli, "timeout", LQ_EXIT_NOT_ACQUIRED,
+                           cli->json ? holder_fields(holder) : NULL, "%s", text);
+    if (cli->verbose && !cli->json && holder->is_known && holder->holders > 0) {
+        lq_holder_format_detail(detail, sizeof detail, holder);
+        lq_out_warn("%s", detail);
+    }
+    return LQ_EXIT_NOT_ACQUIRED;
+}
+
+/* Reports that a server decided against the acquire. */
+static enum lq_exit tell_decision(const struct lq_cli *cli, enum loquet_result result,
+                                  const struct lq_holder *holder)
+{
+    if (result == LOQUET_BUSY) {
+        return lq_out_fail(cli, "busy", LQ_EXIT_NOT_ACQUIRED,
+                           "'%s' was not acquired: the server is at a limit of its keys, waiters "
+                           "or memory. Try again later",
+                           cli->arguments[0]);
+    }
+    return tell_held(cli, holder);
+}
+
+/* ---- */
+
+static enum lq_exit tell_doubt(const struct lq_cli *cli, const struct lq_driver *driver,
+                               const struct lq_operation_outcome *outcome)
+{
+    uint32_t lease_ms = cli->keep_ms > cli->lease_ms ? cli->keep_ms : cli->lease_ms;
+    char lease[LQ_DURATION_TEXT_MAX];
+    struct loquet_why why;
+
+    lq_duration_text(lease, sizeof lease, lease_ms);
+    lq_cluster_explain(&driver->cluster, outcome, &why);
+    return lq_out_fail(cli, "indeterminate", LQ_EXIT_UNKNOWN,
+                       "it is unknown whether '%s' was acquired: %s. If it was, it is free again "
+                       "in %s at the latest",
+                       cli->arguments[0], why.text, lease);
+}
+
+/* Whether every server knows such a time: whole seconds in one byte. */
+static bool is_plain(uint32_t time_ms)
+{
+    return time_ms % 1000 == 0 && time_ms <= LOQUET_LEASE_MAX * 1000;
+}
+
+/* The option that asks for more than the servers can do, to follow "was not acquired". */
+static const char *cause_of(const struct lq_cli *cli, enum lq_why why)
+{
+    if (why == LQ_WHY_NO_RIGHT) {
+        return "";
+    }
+    if (why == LQ_WHY_RANGE) {
+        return cli->keep_ms > cli->lease_ms ? " with such a --keep-at-least"
+                                            : " with such a --lease";
+    }
+    return cli->is_shared                   ? " with --shared"
+           : cli->limit > 1                 ? " with --limit"
+           : !is_plain(cli->keep_ms)        ? " with such a --keep-at-least"
+           : !is_plain(cli->lease_ms)       ? " with such a --lease"
+           : cli->wait_ms > LOQUET_WAIT_MAX ? " with such a --wait"
+                                            : "";
+}
+
+enum lq_exit lq_refusal_tell(const struct lq_cli *cli, const struct lq_driver *driver,
+                             const struct lq_operation_outcome *outcome,
+                             const struct lq_holder *holder)
+{
+    struct lq_operation_outcome clear = *outcome;
+    char what[LOQUET_KEY_MAX + 80];
+
+    clear.why = lacks_leader(cli, driver, outcome) ? LQ_WHY_NO_LEADER : clear.why;
+    (void)snprintf(what, sizeof what, "'%s' was not acquired", cli->arguments[0]);
+    if (clear.result == LOQUET_INVALID) {
+        (void)snprintf(what, sizeof what, "'%s' was not acquired%s", cli->arguments[0],
+                       cause_of(cli, clear.why));
+        return lq_refusal_tell_unable(cli, driver, &clear, what);
+    }
+    if (clear.result != LOQUET_TIMEOUT && clear.result != LOQUET_BUSY &&
+        clear.result != LOQUET_CLOSED) {
+        return tell_doubt(cli, driver, &clear);
+    }
+    if (!lq_error_text_is_outage(&clear)) {
+        return tell_decision(cli, clear.result, holder);
+    }
+    return lq_refusal_tell_outage(cli, driver, &clear, what);
+}

@@ -1,0 +1,87 @@
+#include "lq_holder_format.h"
+
+#include "lq_check.h"
+#include "lq_duration.h"
+#include "lq_frame.h"
+#include "lq_holder.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+/* ---- Words. */
+
+/* Appends a text, as far as there is room. */
+__attribute__((format(printf, 3, 4))) static void append(char *text, size_t cap, const char *format,
+                                                         ...)
+{
+    size_t len = strlen(text);
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text + len, cap - len, format, arguments);
+    va_end(arguments);
+}
+
+void lq_holder_format_detail(char *ret_text, size_t cap, const struct lq_holder *holder)
+{
+    char address[sizeof holder->name], left[LQ_DURATION_TEXT_MAX];
+    const char *name;
+
+    lq_holder_split(holder, address, sizeof address, &name);
+    lq_duration_about(left, sizeof left, holder->left_ms);
+    (void)snprintf(ret_text, cap, "holders: %u", holder->holders);
+    if (holder->limit < UINT16_MAX) {
+        append(ret_text, cap, " of at most %u", holder->limit);
+    }
+    if (address[0] != '\0') {
+        append(ret_text, cap, "; address: %s", address);
+    }
+    if (name[0] != '\0') {
+        append(ret_text, cap, "; calls itself: %s", name);
+    }
+    append(ret_text, cap, "; its lease ends in %s if it is not renewed", left);
+}
+
+/* ---- JSON. */
+
+static void set(json_t *object, const char *name, json_t *value)
+{
+    LQ_CHECK(json_object_set_new(object, name, value) == 0); /* out of memory */
+}
+
+/* Adds a text unless it is empty. */
+static void set_text(json_t *object, const char *name, const char *text)
+{
+    if (text[0] != '\0') {
+        json_t *value = json_string(text);
+        set(object, name, value == NULL ? json_string("(not UTF-8)") : value);
+    }
+}
+
+json_t *lq_holder_format_object(const struct lq_holder *holder)
+{
+    char address[sizeof holder->name], held_for[LQ_DURATION_TEXT_MAX];
+    json_t *object = json_object();
+    const char *name;
+
+    LQ_CHECK(object != NULL);
+    lq_holder_split(holder, address, sizeof address, &name);
+    set_text(object, "name", name);
+    set_text(object, "address", address);
+    if (holder->held_ms != LQ_HELD_UNKNOWN) {
+        lq_duration_about(held_for, sizeof held_for, holder->held_ms);
+        set(object, "held_ms", json_integer((json_int_t)holder->held_ms));
+        set_text(object, "held_for", held_for);
+    }
+    set(object, "left_ms", json_integer(holder->left_ms));
+    return object;
+}
+
+void lq_holder_format_count(json_t *object, const struct lq_holder *holder)
+{
+    set(object, "holders", json_integer(holder->holders));
+    if (holder->holders > 0) {
+        set(object, "limit", json_integer(holder->limit));
+    }
+    set(object, "waiters", json_integer(holder->waiters));
+}

@@ -1,0 +1,173 @@
+#include "lq_lock_tables.h"
+
+#include "lq_format.h"
+#include "lq_safe_text.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* A key that is wider pushes the rest of its own line aside, and not the whole table. */
+#define KEY_COLUMNS 60
+
+#define COUNT(array) (sizeof(array) / sizeof *(array))
+
+static struct lq_row rows[LQ_LOCKS_JSON_ROWS_MAX];
+
+static void set(char ret_cell[LQ_CELL_MAX], struct lq_format words)
+{
+    _Static_assert(sizeof words.text <= LQ_CELL_MAX, "words fit a cell");
+    memcpy(ret_cell, words.text, strlen(words.text) + 1);
+}
+
+/* ---- Locks. */
+
+void lq_lock_tables_set_holder(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_row *lock)
+{
+    set(ret_cell, lq_format_who(lock->holder.name, "?"));
+    if (lock->holders > 1) {
+        lq_format_add(ret_cell, LQ_CELL_MAX, " and %" PRIu64 " more", lock->holders - 1);
+    }
+}
+
+void lq_lock_tables_page(FILE *stream, const struct lq_locks_json_page *page,
+                         size_t widths[LQ_COLUMNS_MAX])
+{
+    static const struct lq_column columns[] = {{"KEY", false},
+                                               {"HELD FOR", true},
+                                               {"LEASE LEFT", true},
+                                               {"WAITERS", true},
+                                               {"HOLDER", false}};
+    static char keys[LQ_LOCKS_JSON_ROWS_MAX][LQ_TEXT_QUOTED_MAX];
+    bool is_first = widths[0] == 0;
+
+    if (page->n == 0) {
+        return;
+    }
+    for (size_t i = 0; i < page->n; i++) {
+        const struct lq_locks_json_row *lock = &page->rows[i];
+        lq_text_quote(keys[i], lock->key.bytes, lock->key.len);
+        lq_columns_set(rows[i].cells[0], "%s",
+                       lq_text_width(keys[i]) <= KEY_COLUMNS ? keys[i] : "");
+        set(rows[i].cells[1], lq_format_span(lock->holder.held_ms));
+        set(rows[i].cells[2], lq_format_left(lock->holder.left_ms));
+        set(rows[i].cells[3], lq_format_number(lock->waiters));
+        lq_lock_tables_set_holder(rows[i].cells[4], lock);
+    }
+    lq_columns_widen(columns, COUNT(columns), rows, page->n, widths);
+    if (is_first) {
+        lq_columns_print_heads(stream, columns, COUNT(columns), widths);
+    }
+    for (size_t i = 0; i < page->n; i++) {
+        const char *texts[] = {keys[i], rows[i].cells[1], rows[i].cells[2], rows[i].cells[3],
+                               rows[i].cells[4]};
+        lq_columns_print_line(stream, columns, COUNT(columns), widths, texts);
+    }
+}
+
+/* ---- One lock. The last column is the node, which a single server does not have. */
+
+static void set_renewal(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_holder *holder)
+{
+    if (holder->renewed_ago_ms != LQ_LOCKS_JSON_NONE) {
+        lq_columns_set(ret_cell, "%s ago", lq_format_span(holder->renewed_ago_ms).text);
+    } else {
+        lq_columns_set(ret_cell, "%s", holder->held_ms == LQ_LOCKS_JSON_NONE ? "?" : "never");
+    }
+}
+
+void lq_lock_tables_holders(FILE *stream, const struct lq_locks_json_holder *holders, size_t n)
+{
+    static const struct lq_column columns[] = {
+        {"HOLDER", false}, {"TOKEN", false},  {"HELD FOR", true}, {"LEASE", true},
+        {"LEFT", true},    {"RENEWED", true}, {"NODE", true}};
+    bool has_nodes = false;
+
+    for (size_t i = 0; i < n; i++) {
+        set(rows[i].cells[0], lq_format_who(holders[i].name, "?"));
+        lq_columns_set(rows[i].cells[1], "%" PRIu64, holders[i].token);
+        set(rows[i].cells[2], lq_format_span(holders[i].held_ms));
+        set(rows[i].cells[3], lq_format_lease(holders[i].lease_ms));
+        set(rows[i].cells[4], lq_format_left(holders[i].left_ms));
+        set_renewal(rows[i].cells[5], &holders[i]);
+        set(rows[i].cells[6], lq_format_number(holders[i].node));
+        has_nodes = has_nodes || holders[i].node != LQ_LOCKS_JSON_NONE;
+    }
+    if (n > 0) {
+        lq_columns_print(stream, columns, COUNT(columns) - !has_nodes, rows, n);
+    }
+}
+
+static void set_limit(char ret_cell[LQ_CELL_MAX], uint64_t limit)
+{
+    if (limit == 1 || limit == LQ_LOCKS_JSON_SHARED) {
+        lq_columns_set(ret_cell, "%s", limit == 1 ? "alone" : "shared");
+    } else {
+        lq_columns_set(ret_cell, "limit %s", lq_format_number(limit).text);
+    }
+}
+
+void lq_lock_tables_queue(FILE *stream, const struct lq_locks_json_lock *lock)
+{
+    static const struct lq_column columns[] = {
+        {"POSITION", true}, {"WAITER", false},   {"WAITED", true}, {"GIVES UP IN", true},
+        {"LEASE", true},    {"WANTS IT", false}, {"NODE", true}};
+    bool has_nodes = lock->as_of.node != LQ_LOCKS_JSON_NONE;
+
+    for (size_t i = 0; i < lock->n_queue; i++) {
+        const struct lq_locks_json_waiter *waiter = &lock->queue[i];
+        set(rows[i].cells[0], lq_format_number(waiter->position));
+        set(rows[i].cells[1], lq_format_who(waiter->name, "?"));
+        set(rows[i].cells[2], lq_format_span(waiter->waited_ms));
+        set(rows[i].cells[3], lq_format_span(waiter->wait_left_ms));
+        set(rows[i].cells[4], lq_format_lease(waiter->lease_ms));
+        set_limit(rows[i].cells[5], waiter->limit);
+        set(rows[i].cells[6], lq_format_number(waiter->node));
+    }
+    if (lock->n_queue > 0) {
+        lq_columns_print(stream, columns, COUNT(columns) - !has_nodes, rows, lock->n_queue);
+    }
+}
+
+/* ---- Events. */
+
+static void add_detail(char cell[LQ_CELL_MAX], const char *what, struct lq_format words)
+{
+    lq_format_add(cell, LQ_CELL_MAX, "%s%s %s", cell[0] == '\0' ? "" : ", ", what, words.text);
+}
+
+static void set_details(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_event *event)
+{
+    ret_cell[0] = '\0';
+    if (event->waited_ms != LQ_LOCKS_JSON_NONE) {
+        add_detail(ret_cell, "waited", lq_format_span(event->waited_ms));
+    }
+    if (event->held_ms != LQ_LOCKS_JSON_NONE) {
+        add_detail(ret_cell, "held for", lq_format_span(event->held_ms));
+    }
+    if (event->kind == LQ_LOCKS_JSON_FORCED ||
+        (event->by[0] != '\0' && strcmp(event->by, event->name) != 0)) {
+        add_detail(ret_cell, "by", lq_format_who(event->by, "?"));
+    }
+    if (event->reason[0] != '\0') {
+        add_detail(ret_cell, "reason:", lq_format_text(event->reason));
+    }
+}
+
+void lq_lock_tables_events(FILE *stream, const struct lq_locks_json_history *history)
+{
+    static const struct lq_column columns[] = {
+        {"AGO", true}, {"EVENT", false}, {"TOKEN", false}, {"CLIENT", false}, {"", false}};
+
+    for (size_t i = 0; i < history->n; i++) {
+        const struct lq_locks_json_event *event = &history->events[i];
+        set(rows[i].cells[0], lq_format_span(event->ago_ms));
+        set(rows[i].cells[1], lq_format_text(event->word));
+        set(rows[i].cells[2],
+            lq_format_number(event->token == 0 ? LQ_LOCKS_JSON_NONE : event->token));
+        set(rows[i].cells[3], lq_format_who(event->name, "-"));
+        set_details(rows[i].cells[4], event);
+    }
+    if (history->n > 0) {
+        lq_columns_print(stream, columns, COUNT(columns), rows, history->n);
+    }
+}

@@ -1,0 +1,310 @@
+/* How a change is made. Only the leader makes changes, and each is safe to repeat. So, in rounds:
+ *
+ *   POST to one node after the other, the one that led last first, until one is the leader
+ *     done      -> is it in effect? see below
+ *     started   -> next round
+ *     busy      -> next round
+ *     refused   -> over
+ *     nobody    -> perhaps there is an election: next round, but not for long
+ *
+ * "done" tells what the leader's log says, which a change of leader could still undo. The change is
+ * in effect once a leader of the same term has committed its log up to where that log ended at
+ * "done": a leader never removes anything from its own log. So the leader's status is read after
+ * each "done". If two statuses in a row have the same `term`, the "done" between them was of that
+ * term, too. `pledge` is then the end of the log. When a later commit index reaches it, the change
+ * is in effect. */
+#include "lq_member_change.h"
+
+#include "lq_http.h"
+#include "lq_safe_text.h"
+#include "lq_status_json.h"
+#include "lq_time.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+/* Pause between rounds. A change takes a few ms in an idle cluster, but long if a table is
+ * copied. */
+#define PAUSE_MIN_MS 20
+#define PAUSE_MAX_MS 500
+
+/* An election takes less than this. If for this long nobody leads or gives a clear answer,
+ * something else is wrong. */
+#define GRACE_MS 4000
+
+struct run {
+    const struct lq_member_change *change;
+    struct lq_member_outcome *outcome;
+    size_t at; /* whom to ask first */
+    bool is_begun, is_maybe, is_told;
+    uint64_t began_ms;
+    uint64_t term, pledge; /* see above; 0: none */
+    uint64_t lost_ms;      /* since when the leader is a node that does not answer; 0: it is not */
+};
+
+/* The result of one round. */
+struct round {
+    enum lq_reply_kind kind; /* STRANGE: no answer that counts */
+    size_t n_answered;
+    char denial[400];     /* of a node, for a right or a certificate; or "" */
+    uint32_t leader;      /* somebody says that this node leads; 0: nobody does */
+    bool is_leader_asked; /* but it answered, too, so an election is likely under way */
+    uint32_t asked[LQ_ENDPOINTS_MAX];
+};
+
+__attribute__((format(printf, 2, 3))) static void say(struct run *run, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(run->outcome->message, sizeof run->outcome->message, format, arguments);
+    va_end(arguments);
+}
+
+/* ---- A round. */
+
+static void take_reply(struct run *run, struct round *round, size_t at, struct lq_http_call *call)
+{
+    struct lq_reply_change reply = lq_reply_change(call->status, call->json);
+    char address[LQ_ENDPOINT_TEXT_MAX];
+    lq_endpoints_text(run->change->admins, at, address, sizeof address);
+    if (call->is_denied) { /* another node may have other files */
+        (void)snprintf(round->denial, sizeof round->denial, "%.77s: %s", address, call->reason);
+        return;
+    }
+    if (call->status == 0 || reply.kind == LQ_REPLY_STRANGE) {
+        /* A strange answer may come from a proxy that passed the request on. */
+        run->is_maybe = run->is_maybe || call->maybe || call->status != 0;
+        say(run, "%s: %s", address,
+            call->reason[0] == '\0' ? "answered something else: is that a loquetd's admin port?"
+                                    : call->reason);
+        return;
+    }
+    round->asked[round->n_answered++] = reply.node;
+    round->kind = reply.kind;
+    if (reply.kind == LQ_REPLY_NOT_LEADER) {
+        round->leader = reply.leader != 0 ? reply.leader : round->leader;
+        return;
+    }
+    run->at = at;
+    if (reply.message != NULL) {
+        say(run, "%s", reply.message);
+    }
+}
+
+/* Asks one node after the other until one accepts the change or refuses it. */
+static struct round ask_round(struct run *run)
+{
+    struct round round = {.kind = LQ_REPLY_STRANGE};
+    size_t n = run->change->admins->n, first = run->at;
+    for (size_t i = 0; i < n; i++) {
+        struct lq_http_call call = {.body = run->change->body};
+        size_t at = (first + i) % n;
+        lq_http_perform(run->change->admins, at, run->change->path, &call, 1);
+        take_reply(run, &round, at, &call);
+        lq_http_done(&call);
+        if (round.kind != LQ_REPLY_STRANGE && round.kind != LQ_REPLY_NOT_LEADER) {
+            break;
+        }
+    }
+    for (size_t i = 0; i < round.n_answered; i++) {
+        round.is_leader_asked = round.is_leader_asked || round.asked[i] == round.leader;
+    }
+    return round;
+}
+
+/* ---- Is it in effect? */
+
+/* Looks at the status of the node that answered last. Returns whether the change is in effect. */
+static bool take_status(struct run *run, const struct lq_reply_status *status)
+{
+    bool leads = lq_reply_leads(status);
+    lq_text_show(run->outcome->cluster_id, sizeof run->outcome->cluster_id, status->cluster_id);
+    run->outcome->leader = leads ? status->node : status->leader;
+    if (!leads || status->term != run->term) {
+        run->term = leads ? status->term : 0;
+        run->pledge = 0;
+        return false;
+    }
+    if (run->pledge == 0) {
+        run->pledge = status->last_index;
+    }
+    return status->commit_index >= run->pledge;
+}
+
+static bool ask_status(struct run *run)
+{
+    struct lq_http_call call = {0};
+    struct lq_reply_status status;
+    bool is_in_effect = false;
+    lq_http_perform(run->change->admins, run->at, "/v1/status", &call, 1);
+    if (call.status == 200 && lq_reply_status(call.json, &status)) {
+        is_in_effect = take_status(run, &status);
+    }
+    lq_http_done(&call);
+    return is_in_effect;
+}
+
+/* ---- What comes of it. */
+
+static bool end(struct run *run, enum lq_member_end end)
+{
+    run->outcome->end = end;
+    return true;
+}
+
+static void tell_begun(struct run *run)
+{
+    if (!run->is_told && run->change->on_begun != NULL) {
+        run->change->on_begun(run->change->context, run->outcome->cluster_id);
+    }
+    run->is_told = true;
+}
+
+/* The leader has begun the change, or says that it is done. */
+static bool follow(struct run *run, const struct round *round)
+{
+    bool is_in_effect;
+    run->is_begun = true;
+    run->lost_ms = 0;
+    if (round->kind == LQ_REPLY_DONE && run->change->transfer_to != 0) {
+        run->outcome->leader = run->change->transfer_to;
+        return end(run, LQ_MEMBER_IN_EFFECT);
+    }
+    is_in_effect = ask_status(run) && round->kind == LQ_REPLY_DONE;
+    if (round->kind != LQ_REPLY_DONE) {
+        run->pledge = 0;
+    }
+    tell_begun(run);
+    if (is_in_effect) {
+        return end(run, LQ_MEMBER_IN_EFFECT);
+    }
+    return run->change->wait_ms == 0 && end(run, LQ_MEMBER_BEGUN);
+}
+
+static void say_where(struct run *run, uint32_t leader)
+{
+    say(run,
+        "node %" PRIu32 " leads, and did not answer or is not among those asked: give its admin "
+        "address with --admin or LOQUET_ADMIN",
+        leader);
+}
+
+/* The change was begun, but for a while the leader has not been among the nodes that answer, so
+ * waiting is useless. */
+static bool is_lost(struct run *run, const struct round *round)
+{
+    uint64_t now_ms = lq_time_now_ms();
+    if (round->leader == 0 || round->is_leader_asked) {
+        run->lost_ms = 0;
+        return false;
+    }
+    say_where(run, round->leader);
+    if (run->lost_ms == 0) {
+        run->lost_ms = now_ms;
+    }
+    return now_ms - run->lost_ms >= GRACE_MS;
+}
+
+/* No node accepted the change. */
+static bool miss(struct run *run, const struct round *round)
+{
+    bool all_answered = round->n_answered == run->change->admins->n;
+    uint64_t waited_ms = lq_time_now_ms() - run->began_ms;
+    bool is_over = run->change->wait_ms == 0 || waited_ms >= GRACE_MS;
+    run->pledge = run->term = 0;
+    run->outcome->leader = round->leader;
+    if (round->leader != 0 && round->leader == run->change->transfer_to) {
+        return end(run, LQ_MEMBER_IN_EFFECT);
+    }
+    if (round->denial[0] != '\0' && (round->n_answered == 0 || (is_over && !run->is_begun))) {
+        say(run, "%s", round->denial);
+        return end(run, run->is_begun || run->is_maybe ? LQ_MEMBER_UNKNOWN : LQ_MEMBER_DENIED);
+    }
+    if (run->is_begun) { /* so we are waiting: with --no-wait the run would be over already */
+        return is_lost(run, round) && end(run, LQ_MEMBER_UNKNOWN);
+    }
+    if (run->is_maybe) {
+        return is_over && end(run, LQ_MEMBER_UNKNOWN);
+    }
+    if (round->n_answered == 0) {
+        return end(run, LQ_MEMBER_UNREACHABLE);
+    }
+    if (round->leader == 0) {
+        say(run, "no leader is known (is more than half of the voters up?)");
+    } else {
+        say_where(run, round->leader);
+    }
+    if (is_over || (all_answered && round->leader != 0 && !round->is_leader_asked)) {
+        return end(run, LQ_MEMBER_NO_LEADER);
+    }
+    return false;
+}
+
+/* Acts upon the result of a round. Returns whether the run is over. */
+static bool conclude(struct run *run, const struct round *round)
+{
+    switch (round->kind) {
+    case LQ_REPLY_DONE:
+    case LQ_REPLY_STARTED:
+        return follow(run, round);
+    case LQ_REPLY_BUSY:
+        run->pledge = run->term = 0;
+        return run->change->wait_ms == 0 && end(run, LQ_MEMBER_BUSY);
+    case LQ_REPLY_REFUSED:
+        return end(run, LQ_MEMBER_REFUSED);
+    case LQ_REPLY_NOT_LEADER:
+    case LQ_REPLY_STRANGE:
+        break;
+    }
+    return miss(run, round);
+}
+
+/* The time is over. */
+static void give_up(struct run *run, const struct round *round)
+{
+    if (run->is_begun || run->is_maybe) {
+        (void)end(run, LQ_MEMBER_UNKNOWN);
+    } else {
+        (void)end(run, round->kind == LQ_REPLY_BUSY ? LQ_MEMBER_BUSY : LQ_MEMBER_NO_LEADER);
+    }
+}
+
+void lq_member_pause(uint64_t pause_ms)
+{
+    struct timespec pause = {.tv_sec = (time_t)(pause_ms / 1000),
+                             .tv_nsec = (long)(pause_ms % 1000) * 1000000};
+    (void)nanosleep(&pause, NULL);
+}
+
+uint32_t lq_member_wait_ms(const struct lq_cli *cli)
+{
+    if (cli->no_wait) {
+        return 0;
+    }
+    return (cli->used & LQ_CLI_WAIT) != 0 ? cli->wait_ms : LQ_CLI_CHANGE_WAIT_MS;
+}
+
+void lq_member_make(const struct lq_member_change *change, struct lq_member_outcome *ret_outcome)
+{
+    struct run run = {.change = change, .outcome = ret_outcome, .began_ms = lq_time_now_ms()};
+    uint64_t pause_ms = PAUSE_MIN_MS;
+    *ret_outcome = (struct lq_member_outcome){.end = LQ_MEMBER_UNKNOWN};
+    for (;;) {
+        struct round round = ask_round(&run);
+        uint64_t waited_ms;
+        if (conclude(&run, &round)) {
+            return;
+        }
+        waited_ms = lq_time_now_ms() - run.began_ms;
+        if (waited_ms >= change->wait_ms) {
+            give_up(&run, &round);
+            return;
+        }
+        lq_member_pause(pause_ms < change->wait_ms - waited_ms ? pause_ms
+                                                               : change->wait_ms - waited_ms);
+        pause_ms = pause_ms * 3 / 2 < PAUSE_MAX_MS ? pause_ms * 3 / 2 : PAUSE_MAX_MS;
+    }
+}

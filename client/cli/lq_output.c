@@ -1,0 +1,252 @@
+#include "lq_output.h"
+
+#include "lq_check.h"
+#include "lq_duration.h"
+#include "lq_safe_text.h"
+#include "lq_time.h"
+
+#include <errno.h>
+#include <float.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdarg.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+/* A line for people: a key of full length and what is said of it. */
+#define LINE_MAX_BYTES 1600
+
+static void set(json_t *object, const char *name, json_t *value)
+{
+    LQ_CHECK(json_object_set_new(object, name, value) == 0); /* out of memory, or no UTF-8 */
+}
+
+json_t *lq_out_object(const struct lq_cli *cli, const char *result)
+{
+    json_t *object = json_object();
+    const char *doubt = lq_out_doubt(cli);
+    LQ_CHECK(object != NULL);
+    set(object, "command", cli->command == NULL ? json_null() : json_string(cli->command->name));
+    set(object, "result", json_string(result));
+    if (doubt != NULL) {
+        set(object, "warning", json_sprintf("the key %s", doubt));
+    }
+    return object;
+}
+
+void lq_out_set_text(json_t *object, const char *name, const char *text)
+{
+    json_t *value = json_string(text);
+    set(object, name, value == NULL ? json_string("(not UTF-8)") : value);
+}
+
+void lq_out_set_number(json_t *object, const char *name, uint64_t number)
+{
+    set(object, name, json_integer((json_int_t)number));
+}
+
+void lq_out_set_token(json_t *object, uint64_t token)
+{
+    if (token <= INT64_MAX) {
+        lq_out_set_number(object, "token", token);
+    } else {
+        set(object, "token", json_sprintf("%" PRIu64, token));
+    }
+}
+
+void lq_out_set_lease(json_t *object, uint32_t lease_ms)
+{
+    set(object, "lease_s",
+        lease_ms % 1000 == 0 ? json_integer(lease_ms / 1000) : json_real(lease_ms / 1000.0));
+}
+
+/* The wall clock's time of `ends_ms`. For people only: no decision depends on it. */
+static time_t wall_time(uint64_t ends_ms)
+{
+    int64_t left_ms = (int64_t)(ends_ms - lq_time_now_ms());
+    return time(NULL) + (time_t)(left_ms / 1000);
+}
+
+static uint64_t left_ms(uint64_t ends_ms)
+{
+    uint64_t now_ms = lq_time_now_ms();
+    return ends_ms > now_ms ? ends_ms - now_ms : 0;
+}
+
+void lq_out_set_end(json_t *object, uint64_t ends_ms)
+{
+    time_t when = wall_time(ends_ms);
+    struct tm utc;
+    char text[32] = "";
+
+    if (gmtime_r(&when, &utc) != NULL) {
+        (void)strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &utc);
+    }
+    lq_out_set_number(object, "ends_in_ms", left_ms(ends_ms));
+    lq_out_set_text(object, "ends_at", text);
+}
+
+void lq_out_lease_text(uint32_t lease_ms, uint64_t ends_ms, char *ret_text, size_t cap)
+{
+    time_t when = wall_time(ends_ms);
+    uint64_t left = left_ms(ends_ms);
+    char lease[LQ_DURATION_TEXT_MAX], rest[LQ_DURATION_TEXT_MAX], text[32] = "?";
+    struct tm local;
+
+    lq_duration_text(lease, sizeof lease, lease_ms);
+    if (left <= LOQUET_LEASE_MAX * 1000) {
+        (void)snprintf(rest, sizeof rest, "%" PRIu64 ".%" PRIu64 " s", left / 1000,
+                       left / 100 % 10);
+    } else {
+        lq_duration_about(rest, sizeof rest, left);
+    }
+    if (localtime_r(&when, &local) != NULL) {
+        (void)strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S", &local);
+    }
+    (void)snprintf(ret_text, cap, "lease %s, ends %s (in %s)", lease, text, rest);
+}
+
+bool lq_out_print(FILE *stream, json_t *object)
+{
+    bool written =
+        json_dumpf(object, stream, JSON_REAL_PRECISION(DBL_DIG)) == 0 && fputc('\n', stream) != EOF;
+    json_decref(object);
+    return fflush(stream) == 0 && written;
+}
+
+/* ---- Text. */
+
+__attribute__((format(printf, 3, 0))) static void print_line(FILE *stream, const char *before,
+                                                             const char *format, va_list arguments)
+{
+    char line[LINE_MAX_BYTES], shown[LINE_MAX_BYTES * 4];
+    (void)vsnprintf(line, sizeof line, format, arguments);
+    lq_text_show(shown, sizeof shown, line);
+    (void)fprintf(stream, "%s%s\n", before, shown);
+}
+
+void lq_out_line(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    print_line(stdout, "", format, arguments);
+    va_end(arguments);
+}
+
+void lq_out_warn(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    print_line(stderr, "loquet: ", format, arguments);
+    va_end(arguments);
+}
+
+void lq_out_note(const struct lq_cli *cli, const char *format, ...)
+{
+    va_list arguments;
+    if (cli->json || !(cli->verbose || isatty(STDERR_FILENO) == 1)) {
+        return;
+    }
+    va_start(arguments, format);
+    print_line(stderr, "", format, arguments);
+    va_end(arguments);
+}
+
+void lq_out_note_why(const struct lq_cli *cli, const char *key, uint64_t token)
+{
+    char quoted[LQ_TEXT_QUOTED_MAX];
+    lq_text_quote(quoted, key, strlen(key));
+    lq_out_note(cli, "loquet: to see what became of it: loquet why %s%s %" PRIu64,
+                key[0] == '-' ? "-- " : "", quoted, token);
+}
+
+const char *lq_out_doubt(const struct lq_cli *cli)
+{
+    bool has_key = cli->command != NULL && cli->command->has_key && cli->n_arguments > 0;
+    return has_key ? lq_text_doubt(cli->arguments[0]) : NULL;
+}
+
+/* ---- Ends. */
+
+static bool has_reader_left(void)
+{
+    struct pollfd output = {.fd = STDOUT_FILENO};
+    return poll(&output, 1, 0) == 1 && (output.revents & (POLLERR | POLLHUP)) != 0;
+}
+
+enum lq_exit lq_out_end(void)
+{
+    /* If an earlier write has failed, its errno is gone. */
+    int error = fflush(stdout) != 0   ? errno
+                : ferror(stdout) == 0 ? 0
+                : has_reader_left()   ? EPIPE
+                                      : EIO;
+    if (error == 0) {
+        return LQ_EXIT_OK;
+    }
+    if (error != EPIPE) { /* a reader that has left needs no message */
+        lq_out_warn("the output could not be written: %s", strerrordesc_np(error));
+    }
+    return LQ_EXIT_OUTPUT;
+}
+
+enum lq_exit lq_out_end_json(json_t *object)
+{
+    (void)lq_out_print(stdout, object);
+    return lq_out_end();
+}
+
+static void print_failure(const struct lq_cli *cli, const char *result, enum lq_exit code,
+                          json_t *more, const char *message)
+{
+    const struct lq_cli_command *command = cli->command;
+    json_t *object = lq_out_object(cli, result);
+    if (cli->n_arguments > 0 && (command->has_key || command->action != NULL)) {
+        lq_out_set_text(object, command->has_key ? "key" : "action", cli->arguments[0]);
+    }
+    lq_out_set_text(object, "message", message);
+    lq_out_set_number(object, "exit", (uint64_t)code);
+    LQ_CHECK(more == NULL || json_object_update(object, more) == 0);
+    if (command != NULL && command->runs_command) {
+        (void)lq_out_print(stderr, object);
+    } else {
+        (void)lq_out_end_json(object);
+    }
+}
+
+static enum lq_exit fail(const struct lq_cli *cli, const char *result, enum lq_exit code,
+                         json_t *more, const char *message)
+{
+    if (cli->json) {
+        print_failure(cli, result, code, more, message);
+    } else {
+        lq_out_warn("%s", message);
+    }
+    json_decref(more);
+    return code;
+}
+
+enum lq_exit lq_out_fail(const struct lq_cli *cli, const char *result, enum lq_exit code,
+                         const char *format, ...)
+{
+    char message[LINE_MAX_BYTES];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(message, sizeof message, format, arguments);
+    va_end(arguments);
+    return fail(cli, result, code, NULL, message);
+}
+
+enum lq_exit lq_out_fail_more(const struct lq_cli *cli, const char *result, enum lq_exit code,
+                              json_t *more, const char *format, ...)
+{
+    char message[LINE_MAX_BYTES];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(message, sizeof message, format, arguments);
+    va_end(arguments);
+    return fail(cli, result, code, more, message);
+}

@@ -1,0 +1,148 @@
+#include "lq_report.h"
+
+#include "lq_check.h"
+#include "lq_format.h"
+#include "lq_number.h"
+#include "lq_output.h"
+#include "lq_server_addresses.h"
+
+#define SAY(failure, ...) lq_format_add((failure)->message, sizeof(failure)->message, __VA_ARGS__)
+
+#define NAMED_MAX 5 /* addresses in a message */
+
+/* ---- No answer. */
+
+static void explain_silence(const struct lq_node_selector *sources,
+                            struct lq_report_failure *failure)
+{
+    size_t n_named = 0;
+
+    SAY(failure, "no server told of its locks (");
+    for (size_t i = 0; i < sources->n && n_named < NAMED_MAX; i++) {
+        const struct lq_source *source = &sources->items[i];
+        if (source->state > LQ_SOURCE_ANSWERED) {
+            SAY(failure, "%s%s: %s", n_named++ == 0 ? "" : "; ", source->address,
+                source->call.reason);
+        }
+    }
+    SAY(failure, "). --admin or LOQUET_ADMIN says where the admin ports are; a single server of "
+                 "release 0.1.0 has none");
+}
+
+struct lq_report_failure lq_report_explain(const struct lq_node_selector *sources)
+{
+    struct lq_report_failure failure = {"unreachable", LQ_EXIT_UNAVAILABLE, ""};
+    const struct lq_source *worst = &sources->items[0];
+    const char *endpoints = lq_server_addresses_endpoints(sources->cli);
+
+    for (size_t i = 1; i < sources->n; i++) {
+        worst = sources->items[i].state > worst->state ? &sources->items[i] : worst;
+    }
+    if (sources->is_mark_denied || worst->state == LQ_SOURCE_DENIED) {
+        failure = (struct lq_report_failure){"denied", LQ_EXIT_DENIED, ""};
+        SAY(&failure, "%.300s: %s%s", sources->is_mark_denied ? endpoints : worst->address,
+            sources->is_mark_denied ? sources->unmarked : worst->call.reason,
+            lq_cli_tls_advice(sources->cli));
+    } else if (sources->unmarked[0] != '\0') {
+        SAY(&failure,
+            "no server answers at the endpoints %.300s (%s), so it is unknown whether the admin "
+            "address %s is theirs. --endpoints or LOQUET_ENDPOINTS says where the client ports are",
+            endpoints, sources->unmarked, worst->address);
+    } else if (worst->state == LQ_SOURCE_FOREIGN) {
+        failure = (struct lq_report_failure){"other_server", LQ_EXIT_REFUSED, ""};
+        SAY(&failure,
+            "the server with the admin address %s is not among those that answer at the endpoints "
+            "%.300s. Give --admin and --endpoints of the same server; its log has both",
+            worst->address, endpoints);
+    } else if (worst->state == LQ_SOURCE_OLD) {
+        failure.result = "unsupported";
+        SAY(&failure, "the server at %s %s. Upgrade it", worst->address, worst->call.reason);
+    } else if (worst->state == LQ_SOURCE_INVALID) {
+        failure = (struct lq_report_failure){"invalid", LQ_EXIT_USAGE, ""};
+        SAY(&failure, "%s refused the question: %s", worst->address, worst->call.reason);
+    } else {
+        explain_silence(sources, &failure);
+    }
+    return failure;
+}
+
+enum lq_exit lq_report_fail(const struct lq_node_selector *sources)
+{
+    struct lq_report_failure failure = lq_report_explain(sources);
+    return lq_out_fail(sources->cli, failure.result, failure.code, "%s", failure.message);
+}
+
+/* ---- An answer. */
+
+void lq_report_doubts(const struct lq_node_selector *sources, const struct lq_source *source)
+{
+    if (sources->cli->json) {
+        return;
+    }
+    (void)fflush(stdout);
+    if (!source->as_of.is_ready) {
+        lq_out_warn("%s", lq_format_outdated(&source->as_of).text);
+    }
+    for (size_t i = 0; i < sources->n; i++) {
+        if (lq_node_selector_are_apart(source, &sources->items[i])) {
+            lq_out_warn("%s is left out: it is not of one cluster with %s",
+                        sources->items[i].address, source->address);
+        }
+    }
+}
+
+json_t *lq_report_object(const struct lq_cli *cli, const char *result,
+                         const struct lq_source *source)
+{
+    json_t *object = lq_out_object(cli, result);
+    lq_out_set_text(object, "admin", source->address);
+    lq_report_set(object, "as_of", json_object_get(source->call.json, "as_of"));
+    lq_report_set(object, "outdated", json_boolean(!source->as_of.is_ready));
+    return object;
+}
+
+/* Tokens are in holders and events, which stand alone, in lists, or in locks. */
+static void convert_tokens(json_t *value)
+{
+    const char *text = json_string_value(json_object_get(value, "token"));
+    json_t *holder = json_object_get(value, "holder");
+    uint64_t token;
+
+    if (text != NULL && lq_number_token(text, &token) == NULL) {
+        lq_out_set_token(value, token);
+    }
+    if (holder != NULL) {
+        convert_tokens(holder);
+    }
+    for (size_t i = 0; i < json_array_size(value); i++) {
+        convert_tokens(json_array_get(value, i));
+    }
+}
+
+void lq_report_set(json_t *object, const char *name, const json_t *value)
+{
+    json_t *copy = value == NULL ? json_null() : json_deep_copy(value);
+    convert_tokens(copy);
+    LQ_CHECK(json_object_set_new(object, name, copy) == 0); /* out of memory */
+}
+
+void lq_report_take(json_t *object, const json_t *answer, const char *const *names)
+{
+    for (; *names != NULL; names++) {
+        lq_report_set(object, *names, json_object_get(answer, *names));
+    }
+}
+
+void lq_report_print_members(const json_t *json)
+{
+    (void)json_dumpf(json, stdout, JSON_EMBED | JSON_ENSURE_ASCII | JSON_REAL_PRECISION(7));
+}
+
+enum lq_exit lq_report_end_json(json_t *object)
+{
+    (void)putchar('{');
+    lq_report_print_members(object);
+    (void)puts("}");
+    json_decref(object);
+    return lq_out_end();
+}

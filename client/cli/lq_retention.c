@@ -1,0 +1,154 @@
+#include "lq_retention.h"
+
+#include "lq_check.h"
+#include "lq_temp_file.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#define TWO   "[0-9][0-9]"
+#define SAVED "loquet-" TWO TWO TWO TWO "T" TWO TWO TWO "." TWO "[0-9]Z.snapshot"
+#define DRAFT LQ_TEMP_FILE_PREFIX "??????"
+
+/* Nobody is at work on a draft that was not written for longer than the longest --wait. */
+#define ABANDONED_S ((time_t)25 * 3600)
+
+int lq_retention_check(int fd, struct lq_backup *ret_backup, const char **ret_fault)
+{
+    struct stat facts;
+    void *bytes;
+
+    if (fstat(fd, &facts) != 0) {
+        return errno;
+    }
+    if (facts.st_size == 0) {
+        *ret_fault = lq_backup_read(NULL, 0, ret_backup);
+        return 0;
+    }
+    bytes = mmap(NULL, (size_t)facts.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+    if (bytes == MAP_FAILED) {
+        return errno;
+    }
+    *ret_fault = lq_backup_read(bytes, (size_t)facts.st_size, ret_backup);
+    (void)munmap(bytes, (size_t)facts.st_size);
+    return 0;
+}
+
+int lq_retention_name(const char *folder, char ret_path[PATH_MAX])
+{
+    int error = mkdir(folder, 0700) == 0 ? lq_temp_file_sync_name(folder) : errno;
+    struct timespec now;
+    struct tm utc;
+    char stamp[32];
+
+    if (error != 0 && error != EEXIST) {
+        return error;
+    }
+    LQ_CHECK(clock_gettime(CLOCK_REALTIME, &now) == 0 && gmtime_r(&now.tv_sec, &utc) != NULL);
+    LQ_CHECK(strftime(stamp, sizeof stamp, "%Y%m%dT%H%M%S", &utc) > 0);
+    return snprintf(ret_path, PATH_MAX, "%s%sloquet-%s.%03ldZ.snapshot", folder,
+                    folder[strlen(folder) - 1] == '/' ? "" : "/", stamp,
+                    now.tv_nsec / 1000000) < PATH_MAX
+               ? 0
+               : ENAMETOOLONG;
+}
+
+struct pruning {
+    int fd;               /* of the folder */
+    const char *saved;    /* its name there */
+    uint32_t room;        /* for others */
+    char instance_id[17]; /* of the saved one */
+    struct lq_retention_pruned counts;
+    int error; /* the latest */
+};
+
+/* Returns 0 or the errno value; `ret_id` is "" for a file that does not tell. */
+static int read_instance(int folder_fd, const char *name, char ret_id[17])
+{
+    int fd = openat(folder_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK), error = 0;
+    struct stat facts;
+    void *bytes;
+
+    ret_id[0] = '\0';
+    if (fd < 0) {
+        return errno;
+    }
+    if (fstat(fd, &facts) == 0 && facts.st_size > 0) {
+        bytes = mmap(NULL, (size_t)facts.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+        error = bytes == MAP_FAILED ? errno : 0;
+        if (error == 0) {
+            (void)lq_backup_instance(bytes, (size_t)facts.st_size, ret_id);
+            (void)munmap(bytes, (size_t)facts.st_size);
+        }
+    }
+    (void)close(fd);
+    return error;
+}
+
+/* A file that can't be read may be another instance's, too. */
+static bool is_foreign(const struct pruning *pruning, const char *name)
+{
+    char id[17];
+    return read_instance(pruning->fd, name, id) != 0 ||
+           (id[0] != '\0' && strcmp(id, pruning->instance_id) != 0);
+}
+
+static void judge(struct pruning *pruning, const char *name)
+{
+    bool is_draft = fnmatch(DRAFT, name, 0) == 0;
+    struct stat facts;
+
+    if ((!is_draft && fnmatch(SAVED, name, 0) != 0) || strcmp(name, pruning->saved) == 0 ||
+        fstatat(pruning->fd, name, &facts, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(facts.st_mode) ||
+        (is_draft && facts.st_mtime > time(NULL) - ABANDONED_S)) {
+        return;
+    }
+    if (!is_draft && is_foreign(pruning, name)) {
+        pruning->counts.n_foreign++;
+    } else if (!is_draft && pruning->room > 0) {
+        pruning->room--;
+    } else if (unlinkat(pruning->fd, name, 0) == 0) {
+        pruning->counts.n_removed += !is_draft;
+    } else if (errno != ENOENT) {
+        pruning->error = errno;
+    }
+}
+
+int lq_retention_prune(const char *folder, const char *saved, uint32_t keep,
+                       struct lq_retention_pruned *ret_pruned)
+{
+    struct pruning pruning = {.fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
+                              .saved = basename(saved),
+                              .room = keep - 1};
+    struct dirent **entries = NULL;
+    int n = 0;
+
+    if (pruning.fd < 0) {
+        return errno;
+    }
+    /* Two that save at the same moment must not remove the files of each other. */
+    (void)flock(pruning.fd, LOCK_EX);
+    if (read_instance(pruning.fd, pruning.saved, pruning.instance_id) == 0) {
+        n = scandirat(pruning.fd, ".", &entries, NULL, alphasort);
+        pruning.error = n < 0 ? errno : 0;
+    }
+    while (n-- > 0) { /* the newest first */
+        judge(&pruning, entries[n]->d_name);
+        free(entries[n]);
+    }
+    free(entries);
+    (void)close(pruning.fd);
+    *ret_pruned = pruning.counts;
+    return pruning.error;
+}

@@ -1,0 +1,233 @@
+#include "lq_safe_text.h"
+
+#include "lq_check.h"
+#include "lq_mem.h"
+
+#include <inttypes.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unictype.h>
+#include <uniname.h>
+#include <uninorm.h>
+#include <unistr.h>
+#include <uniwidth.h>
+
+/* Whether a terminal would obey the character, or it would mislead the reader. */
+static bool is_unseen(ucs4_t character)
+{
+    return uc_is_cntrl(character) || uc_is_property_bidi_control(character) ||
+           character == 0x2028 || character == 0x2029; /* separators of lines and paragraphs */
+}
+
+/* The character at `at`; returns how many bytes it has, 0 at the end, -1 when it is not UTF-8. */
+static int next(const char *at, ucs4_t *ret_character)
+{
+    const uint8_t *bytes = (const uint8_t *)at;
+    return *at == '\0' ? 0 : u8_mbtoucr(ret_character, bytes, strnlen(at, 4));
+}
+
+void lq_text_show(char *ret_text, size_t cap, const char *text)
+{
+    char *to = ret_text, *end = ret_text + cap;
+    ucs4_t character;
+    int len;
+    while ((len = next(text, &character)) != 0) {
+        char shown[LQ_TEXT_SHOWN_MAX + 1];
+        if (len < 0) {
+            (void)snprintf(shown, sizeof shown, "\\x%02x", (uint8_t)*text);
+        } else if (is_unseen(character)) {
+            (void)snprintf(shown, sizeof shown,
+                           character < 0x100 ? "\\x%02" PRIx32 : "\\u%04" PRIx32, character);
+        } else {
+            *stpncpy(shown, text, (size_t)len) = '\0';
+        }
+        if (strlen(shown) >= (size_t)(end - to)) {
+            break;
+        }
+        to = stpcpy(to, shown);
+        text += len < 0 ? 1 : len;
+    }
+    *to = '\0';
+}
+
+size_t lq_text_width(const char *text)
+{
+    int width = u8_strwidth((const uint8_t *)text, "UTF-8");
+    return width < 0 ? 0 : (size_t)width;
+}
+
+size_t lq_text_fit(const char *text, size_t width)
+{
+    size_t at = 0, used = 0;
+    ucs4_t character;
+    int len;
+    while ((len = next(text + at, &character)) > 0) {
+        int columns = uc_width(character, "UTF-8");
+        used += columns < 0 ? 0 : (size_t)columns;
+        if (used > width) {
+            break;
+        }
+        at += (size_t)len;
+    }
+    return at;
+}
+
+void lq_text_shorten(char *text, size_t width)
+{
+    size_t whole = lq_text_width(text), end_width = (width - 3) / 2;
+    char *dots, *end;
+
+    LQ_CHECK(width >= 3);
+    if (whole <= width) {
+        return;
+    }
+    dots = text + lq_text_fit(text, width - 3 - end_width);
+    end = text + lq_text_fit(text, whole - end_width);
+    if (lq_text_width(end) > end_width) { /* the cut is inside of a wide character */
+        end += lq_text_fit(end, 2);
+    }
+    memmove(dots + 3, end, strlen(end) + 1); /* what goes has more than 3 columns, and so bytes */
+    memset(dots, '.', 3);
+}
+
+/* What it takes to write a character in a word of a shell. */
+enum quoting { PLAIN, QUOTED, ESCAPED };
+
+static enum quoting quoting_of(const char *bytes, size_t len, size_t *ret_len)
+{
+    ucs4_t character;
+    int used = u8_mbtoucr(&character, (const uint8_t *)bytes, len);
+
+    *ret_len = used < 0 ? 1 : (size_t)used;
+    if (used < 0 || is_unseen(character) || character == '\'') {
+        return ESCAPED;
+    }
+    if (character < 0x80) {
+        return uc_is_alnum(character) || strchr("%+,-./:@_", (int)character) != NULL ? PLAIN
+                                                                                     : QUOTED;
+    }
+    return uc_is_property_white_space(character) ||
+                   uc_is_property_default_ignorable_code_point(character)
+               ? ESCAPED
+               : PLAIN;
+}
+
+void lq_text_quote(char ret_text[LQ_TEXT_QUOTED_MAX], const char *bytes, size_t len)
+{
+    static const char *const opening[] = {[PLAIN] = "", [QUOTED] = "'", [ESCAPED] = "$'"};
+    enum quoting whole = PLAIN;
+    size_t used;
+    char *to;
+
+    LQ_CHECK(len <= LQ_KEY_MAX);
+    for (size_t at = 0; at < len; at += used) {
+        enum quoting quoting = quoting_of(bytes + at, len - at, &used);
+        whole = quoting > whole ? quoting : whole;
+    }
+    to = stpcpy(ret_text, opening[whole]);
+    for (size_t at = 0; at < len; at += used) {
+        enum quoting quoting = quoting_of(bytes + at, len - at, &used);
+        if (whole == ESCAPED && (bytes[at] == '\'' || bytes[at] == '\\')) {
+            *to++ = '\\';
+            *to++ = bytes[at];
+        } else if (quoting != ESCAPED) {
+            to = mempcpy(to, bytes + at, used);
+        } else {
+            for (size_t i = 0; i < used; i++) {
+                to += snprintf(to, sizeof "\\x00", "\\x%02x", (uint8_t)bytes[at + i]);
+            }
+        }
+    }
+    (void)stpcpy(to, whole == PLAIN ? "" : "'");
+}
+
+void lq_text_odd(char *ret_text, size_t cap, const char *text)
+{
+    ucs4_t character;
+    int len;
+    ret_text[0] = '\0';
+    while ((len = next(text, &character)) > 0) {
+        char name[UNINAME_MAX];
+        if (character < ' ' || character > '~') {
+            (void)snprintf(ret_text, cap, " (it has a %s in it, U+%04" PRIX32 ")",
+                           unicode_character_name(character, name) == NULL ? "control character"
+                                                                           : name,
+                           character);
+            return;
+        }
+        text += len;
+    }
+    if (len < 0) {
+        (void)snprintf(ret_text, cap, " (it is no UTF-8)");
+    }
+}
+
+void lq_text_odd_line(char *ret_text, size_t cap, const char *text, int line)
+{
+    char *copy;
+    for (; line > 1 && strchr(text, '\n') != NULL; line--) {
+        text = strchr(text, '\n') + 1;
+    }
+    copy = lq_malloc(strcspn(text, "\r\n") + 1);
+    *stpncpy(copy, text, strcspn(text, "\r\n")) = '\0';
+    lq_text_odd(ret_text, cap, copy);
+    lq_free(copy);
+}
+
+bool lq_text_is_dashed(const char *text)
+{
+    ucs4_t character;
+    return next(text, &character) > 1 && uc_is_property_dash(character);
+}
+
+bool lq_text_has_blank(const char *text)
+{
+    ucs4_t character;
+    int len;
+    while ((len = next(text, &character)) > 0) {
+        if (uc_is_property_white_space(character) || uc_is_property_zero_width(character)) {
+            return true;
+        }
+        text += len;
+    }
+    return false;
+}
+
+/* Whether a text is in NFC, as keyboards of most systems type it. True for what is not UTF-8.
+ */
+static bool is_composed(const char *text)
+{
+    const uint8_t *bytes = (const uint8_t *)text;
+    size_t len = strlen(text), composed_len;
+    uint8_t *composed = u8_check(bytes, len) != NULL
+                            ? NULL
+                            : u8_normalize(UNINORM_NFC, bytes, len, NULL, &composed_len);
+    bool is_same = composed == NULL || (composed_len == len && memcmp(composed, text, len) == 0);
+    free(composed);
+    return is_same;
+}
+
+static bool is_blank(char byte)
+{
+    return byte == ' ' || byte == '\t' || byte == '\r';
+}
+
+const char *lq_text_doubt(const char *key)
+{
+    size_t len = strlen(key);
+    if (len > 0 && key[len - 1] == '\r') {
+        return "ends with a carriage return, as lines of Windows do";
+    }
+    if (len > 0 && (is_blank(key[0]) || is_blank(key[len - 1]))) {
+        return "begins or ends with a blank";
+    }
+    if (lq_text_is_dashed(key)) {
+        return "begins with a dash that is not the one of options";
+    }
+    if (!is_composed(key)) {
+        return "is not in NFC, the usual form of Unicode: typed elsewhere it may be another key";
+    }
+    return NULL;
+}

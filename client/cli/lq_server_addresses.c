@@ -1,0 +1,149 @@
+#include "lq_server_addresses.h"
+
+#include "lq_cli_tls.h"
+#include "lq_mem.h"
+#include "lq_output.h"
+#include "lq_safe_text.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define DEFAULT_ENDPOINTS "127.0.0.1:7311"
+#define DEFAULT_ADMIN     "127.0.0.1:7313"
+
+#define HTTPS     "https://"
+#define ERROR_MAX 256
+
+const char *lq_server_addresses_endpoints(const struct lq_cli *cli)
+{
+    const char *text = cli->endpoints != NULL ? cli->endpoints : getenv("LOQUET_ENDPOINTS");
+    return text == NULL || *text == '\0' ? DEFAULT_ENDPOINTS : text;
+}
+
+/* The host becomes part of a URL, so characters with a meaning there are refused. */
+static bool is_plain(const char *host)
+{
+    return host[strcspn(host, "/?#@%\\\"<>")] == '\0' && !lq_text_has_blank(host);
+}
+
+static bool check_hosts(const struct lq_cli *cli, const char *origin,
+                        const struct lq_endpoints *admins)
+{
+    char odd[LQ_TEXT_ODD_MAX];
+    for (size_t i = 0; i < admins->n; i++) {
+        if (!is_plain(admins->items[i].host)) {
+            lq_text_odd(odd, sizeof odd, admins->items[i].host);
+            (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: '%.80s' is no name of a host%s",
+                              origin, admins->items[i].host, odd);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* With TLS, "https://" may stand before an address. */
+static bool parse_admins(const char *text, struct lq_endpoints *ret_admins, char ret_why[ERROR_MAX])
+{
+    char *copy = lq_malloc(strlen(text) + 1), *scheme;
+    bool is_read = false;
+
+    memcpy(copy, text, strlen(text) + 1);
+    while ((scheme = strcasestr(copy, HTTPS)) != NULL && lq_cli_tls_is_on()) {
+        memset(scheme, ' ', strlen(HTTPS));
+    }
+    if (scheme != NULL) {
+        (void)snprintf(ret_why, ERROR_MAX, HTTPS " does not turn TLS on: give --ca or --cert");
+    } else {
+        is_read = lq_endpoints_parse(ret_admins, copy, LQ_CLI_ADMIN_PORT, ret_why, ERROR_MAX);
+    }
+    lq_free(copy);
+    return is_read;
+}
+
+bool lq_server_addresses_admins(const struct lq_cli *cli, struct lq_endpoints *ret_admins)
+{
+    const char *origin = cli->admin != NULL ? cli->admin_origin : "LOQUET_ADMIN";
+    const char *text = cli->admin != NULL ? cli->admin : getenv("LOQUET_ADMIN");
+    char why[ERROR_MAX], odd[LQ_TEXT_ODD_MAX];
+    text = text == NULL || *text == '\0' ? DEFAULT_ADMIN : text;
+    if (!lq_cli_tls_begin(cli)) {
+        return false;
+    }
+    if (!parse_admins(text, ret_admins, why)) {
+        lq_text_odd(odd, sizeof odd, text);
+        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: %s%s", origin, why, odd);
+        return false;
+    }
+    return check_hosts(cli, origin, ret_admins);
+}
+
+/* Where a list was given; a later place wins. */
+enum place { NOWHERE, IN_FILE, IN_VARIABLE, IN_OPTION };
+
+static enum place place_of(const struct lq_cli *cli, unsigned option, const char *variable,
+                           const char *text)
+{
+    const char *value = getenv(variable);
+    if ((cli->used & option) != 0) {
+        return IN_OPTION;
+    }
+    if (value != NULL && value[0] != '\0') {
+        return IN_VARIABLE;
+    }
+    return text != NULL ? IN_FILE : NOWHERE;
+}
+
+static enum place place_of_admins(const struct lq_cli *cli)
+{
+    return place_of(cli, LQ_CLI_ADMIN, "LOQUET_ADMIN", cli->admin);
+}
+
+bool lq_server_addresses_endpoints_decide(const struct lq_cli *cli)
+{
+    enum place place = place_of(cli, LQ_CLI_SERVER, "LOQUET_ENDPOINTS", cli->endpoints);
+    return place == IN_OPTION || place > place_of_admins(cli);
+}
+
+static void add_host(struct lq_endpoints *admins, const struct lq_endpoint *endpoint)
+{
+    for (size_t i = 0; i < admins->n; i++) {
+        if (strcmp(admins->items[i].host, endpoint->host) == 0) {
+            return;
+        }
+    }
+    admins->items[admins->n] = *endpoint;
+    memcpy(admins->items[admins->n++].port, LQ_CLI_ADMIN_PORT, sizeof LQ_CLI_ADMIN_PORT);
+}
+
+bool lq_server_addresses_both(const struct lq_cli *cli, struct lq_endpoints *ret_endpoints,
+                              struct lq_endpoints *ret_admins)
+{
+    char why[ERROR_MAX];
+
+    if (!lq_endpoints_parse(ret_endpoints, lq_server_addresses_endpoints(cli), LQ_ENDPOINTS_PORT,
+                            why, sizeof why)) {
+        (void)lq_server_addresses_fail(cli, LOQUET_INVALID, why);
+        return false;
+    }
+    if (place_of_admins(cli) != NOWHERE) {
+        return lq_server_addresses_admins(cli, ret_admins);
+    }
+    *ret_admins = (struct lq_endpoints){0};
+    for (size_t i = 0; i < ret_endpoints->n; i++) {
+        add_host(ret_admins, &ret_endpoints->items[i]);
+    }
+    return check_hosts(cli, "the endpoints", ret_admins) && lq_cli_tls_begin(cli);
+}
+
+enum lq_exit lq_server_addresses_fail(const struct lq_cli *cli, enum loquet_result result,
+                                      const char *why)
+{
+    const char *origin = cli->endpoints != NULL ? cli->endpoints_origin : "LOQUET_ENDPOINTS";
+    char odd[LQ_TEXT_ODD_MAX];
+    lq_text_odd(odd, sizeof odd, lq_server_addresses_endpoints(cli));
+    if (result == LOQUET_INVALID) {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: %s%s", origin, why, odd);
+    }
+    return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE,
+                       "%s%s. Check the name in %s, or give an address", why, odd, origin);
+}

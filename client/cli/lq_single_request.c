@@ -1,0 +1,158 @@
+#include "lq_single_request.h"
+
+#include "lq_blocking_request.h"
+#include "lq_failure.h"
+#include "lq_number.h"
+#include "lq_output.h"
+#include "lq_safe_text.h"
+#include "lq_time.h"
+
+#include <stdio.h>
+#include <string.h>
+
+bool lq_single_request_held(const struct lq_cli *cli, struct lq_held_lock *ret_held)
+{
+    const char *key = cli->arguments[0], *text = cli->arguments[1];
+    char odd[LQ_TEXT_ODD_MAX];
+    uint64_t token;
+    const char *fault = lq_number_token(text, &token);
+
+    if (fault != NULL) {
+        lq_text_odd(odd, sizeof odd, text);
+        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "'%.100s' is no token: %s%s", text, fault,
+                          odd);
+        return false;
+    }
+    *ret_held = (struct lq_held_lock){
+        .token = token, .lease_ms = cli->lease_ms, .key_len = (uint32_t)strlen(key)};
+    memcpy(ret_held->key, key, ret_held->key_len);
+    return true;
+}
+
+bool lq_single_request_token(const struct lq_cli *cli, uint64_t *ret_token)
+{
+    struct lq_held_lock held = {0};
+
+    if (cli->n_arguments > 1 && !lq_single_request_held(cli, &held)) {
+        return false;
+    }
+    if (cli->n_arguments > 1 && held.token == 0) {
+        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "0 is no token: no grant ever has it");
+        return false;
+    }
+    *ret_token = held.token;
+    return true;
+}
+
+static enum lq_exit tell_not_held(const struct lq_cli *cli)
+{
+    const char *doubt = lq_out_doubt(cli);
+    uint64_t token;
+
+    (void)lq_out_fail(cli, "not_held", LQ_EXIT_NOT_HELD,
+                      "this token does not hold '%s': it was released, or its lease ended%s%s",
+                      cli->arguments[0], doubt == NULL ? "" : ". The key ",
+                      doubt == NULL ? "" : doubt);
+    if (cli->n_arguments > 1 && lq_number_token(cli->arguments[1], &token) == NULL) {
+        lq_out_note_why(cli, cli->arguments[0], token);
+    }
+    return LQ_EXIT_NOT_HELD;
+}
+
+/* Says why the request was not done. */
+static enum lq_exit explain(const struct lq_cli *cli, const struct lq_driver *driver,
+                            const struct lq_single_request_answer *answer)
+{
+    enum loquet_result result = answer->outcome.result;
+    const char *name = cli->command->name;
+    char what[40];
+
+    if (result == LOQUET_NOT_HELD) {
+        return tell_not_held(cli);
+    }
+    if (answer->outcome.why == LQ_WHY_STRAY) {
+        return lq_out_fail(cli, "indeterminate", LQ_EXIT_UNKNOWN,
+                           "'%s' was renewed, but the end of its lease is unknown: an unanswered "
+                           "copy of this renewal may still arrive and override a later, longer one",
+                           cli->arguments[0]);
+    }
+    if (result == LOQUET_INDETERMINATE) {
+        return lq_out_fail(cli, "indeterminate", LQ_EXIT_UNKNOWN,
+                           "it is unknown whether the %s took effect: %s. It can be repeated", name,
+                           answer->why.text);
+    }
+    if (result == LOQUET_INVALID && answer->outcome.why == LQ_WHY_ERROR_FRAME) {
+        return lq_out_fail(cli, "invalid", LQ_EXIT_UNAVAILABLE, "%s was refused: %s", name,
+                           answer->why.text);
+    }
+    (void)snprintf(what, sizeof what, "%s was not done", name);
+    if (result == LOQUET_INVALID) {
+        return lq_refusal_tell_unable(cli, driver, &answer->outcome, what);
+    }
+    return lq_refusal_tell_outage(cli, driver, &answer->outcome, what);
+}
+
+/* ---- In steps. */
+
+enum lq_exit lq_single_request_open(const struct lq_cli *cli, struct lq_driver *driver)
+{
+    lq_driver_init(driver);
+    return lq_wait_set_endpoints(cli, driver);
+}
+
+bool lq_single_request_ask(struct lq_driver *driver, struct lq_order *order,
+                           struct lq_single_request_answer *ret_answer)
+{
+    uint64_t began_us = lq_time_now_us();
+
+    if (!lq_wait_run(driver, order, &ret_answer->outcome)) {
+        return false;
+    }
+    ret_answer->round_trip_us = lq_time_now_us() - began_us;
+    lq_cluster_explain(&driver->cluster, &ret_answer->outcome, &ret_answer->why);
+    return true;
+}
+
+enum lq_exit lq_single_request_end(const struct lq_cli *cli, struct lq_driver *driver,
+                                   bool is_asked, const struct lq_single_request_answer *answer)
+{
+    enum lq_exit code = LQ_EXIT_OK;
+
+    if (!is_asked) {
+        code = lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "no file descriptor left");
+    } else if (lq_exit_of(answer->outcome.result) != LQ_EXIT_OK) {
+        code = explain(cli, driver, answer);
+    }
+    lq_driver_done(driver);
+    return code;
+}
+
+/* ---- As a whole. */
+
+/* Runs the request. A ping is run twice: the first one connects, the second one is measured. */
+static bool run(struct lq_driver *driver, enum lq_goal goal, const struct lq_held_lock *held,
+                struct lq_single_request_answer *ret_answer)
+{
+    int n = goal == LQ_GOAL_PING ? 2 : 1;
+    struct lq_order order = lq_wait_order(goal, held, lq_time_now_ms() + LQ_TRANSPORT_MS);
+    bool is_asked = true;
+
+    ret_answer->outcome.result = LOQUET_ALIVE;
+    for (int i = 0; i < n && is_asked && lq_exit_of(ret_answer->outcome.result) == LQ_EXIT_OK;
+         i++) {
+        is_asked = lq_single_request_ask(driver, &order, ret_answer);
+    }
+    return is_asked;
+}
+
+enum lq_exit lq_single_request(const struct lq_cli *cli, enum lq_goal goal,
+                               const struct lq_held_lock *held,
+                               struct lq_single_request_answer *ret_answer)
+{
+    static struct lq_driver driver;
+    enum lq_exit code = lq_single_request_open(cli, &driver);
+
+    return code == LQ_EXIT_OK ? lq_single_request_end(
+                                    cli, &driver, run(&driver, goal, held, ret_answer), ret_answer)
+                              : code;
+}

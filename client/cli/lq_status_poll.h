@@ -1,0 +1,21 @@
+/* The status of every node that was named, asked at one moment. */
+#ifndef LQ_STATUS_POLL_H
+#define LQ_STATUS_POLL_H
+
+#include "lq_health.h"
+#include "lq_http.h"
+
+struct lq_status_poll {
+    size_t n;
+    struct lq_health_node nodes[LQ_ENDPOINTS_MAX];
+    struct lq_http_call calls[LQ_ENDPOINTS_MAX];
+    char admins[LQ_ENDPOINTS_MAX][LQ_ENDPOINT_TEXT_MAX];
+    struct lq_health health;
+    bool is_denied; /* by one of them */
+};
+
+/* Asks all at once. Free with lq_status_poll_done. */
+void lq_status_poll_take(struct lq_status_poll *survey, const struct lq_endpoints *admins);
+void lq_status_poll_done(struct lq_status_poll *survey);
+
+#endif

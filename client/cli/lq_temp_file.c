@@ -1,0 +1,123 @@
+#include "lq_temp_file.h"
+
+#include "lq_check.h"
+#include "lq_exit.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static const int signals[] = {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGXFSZ};
+
+#define N_SIGNALS (sizeof signals / sizeof *signals)
+
+static char draft_path[PATH_MAX];
+static struct sigaction before[N_SIGNALS];
+
+static void on_signal(int number)
+{
+    if (number != SIGXFSZ) { /* with that one the write fails, and tells more */
+        (void)unlink(draft_path);
+        _exit(LQ_EXIT_SIGNAL + number);
+    }
+}
+
+static void catch_signals(void)
+{
+    for (size_t i = 0; i < N_SIGNALS; i++) {
+        LQ_CHECK(sigaction(signals[i], NULL, &before[i]) == 0);
+        LQ_CHECK(before[i].sa_handler == SIG_IGN || signal(signals[i], on_signal) != SIG_ERR);
+    }
+}
+
+static void restore_signals(void)
+{
+    for (size_t i = 0; i < N_SIGNALS; i++) {
+        LQ_CHECK(sigaction(signals[i], &before[i], NULL) == 0);
+    }
+}
+
+int lq_temp_file_init(struct lq_temp_file *draft, const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    int folder_len = slash == NULL ? 0 : (int)(slash + 1 - path), error = 0;
+
+    if (snprintf(draft_path, PATH_MAX, "%.*s" LQ_TEMP_FILE_PREFIX "XXXXXX", folder_len, path) >=
+        PATH_MAX) {
+        return ENAMETOOLONG;
+    }
+    catch_signals();
+    *draft = (struct lq_temp_file){.path = path, .fd = mkostemp(draft_path, O_CLOEXEC | O_APPEND)};
+    if (draft->fd < 0) {
+        error = errno;
+        restore_signals();
+    }
+    return error;
+}
+
+int lq_temp_file_add(const struct lq_temp_file *draft, const void *bytes, size_t len)
+{
+    for (size_t at = 0; at < len;) {
+        ssize_t n = write(draft->fd, (const char *)bytes + at, len - at);
+        if (n <= 0) {
+            return n < 0 ? errno : EIO;
+        }
+        at += (size_t)n;
+    }
+    return 0;
+}
+
+int lq_temp_file_clear(const struct lq_temp_file *draft)
+{
+    return ftruncate(draft->fd, 0) == 0 ? 0 : errno;
+}
+
+int lq_temp_file_sync_name(const char *path)
+{
+    char real[PATH_MAX];
+    int fd, error;
+
+    if (realpath(path, real) == NULL) {
+        return errno;
+    }
+    fd = open(dirname(real), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) {
+        return errno;
+    }
+    error = fsync(fd) == 0 || errno == EINVAL ? 0 : errno; /* not all file systems sync folders */
+    (void)close(fd);
+    return error;
+}
+
+int lq_temp_file_replace(const struct lq_temp_file *draft)
+{
+    if (fsync(draft->fd) != 0 || rename(draft_path, draft->path) != 0) {
+        return errno;
+    }
+    return lq_temp_file_sync_name(draft->path);
+}
+
+/* Some file systems lack the one way, some the other. */
+int lq_temp_file_create(const struct lq_temp_file *draft)
+{
+    if (fsync(draft->fd) != 0 ||
+        (renameat2(AT_FDCWD, draft_path, AT_FDCWD, draft->path, RENAME_NOREPLACE) != 0 &&
+         (errno == EEXIST || link(draft_path, draft->path) != 0))) {
+        return errno;
+    }
+    return lq_temp_file_sync_name(draft->path);
+}
+
+void lq_temp_file_done(struct lq_temp_file *draft)
+{
+    (void)close(draft->fd);
+    draft->fd = -1;
+    (void)unlink(draft_path);
+    restore_signals();
+}

@@ -1,0 +1,399 @@
+#include "lq_channel_pool.h"
+
+#include "lq_check.h"
+#include "lq_client_planted.h"
+#include "lq_core_impl.h"
+#include "lq_mem.h"
+
+/* ---- Lists and timers. */
+
+static void set_timer(struct lq_core *core, struct lq_channel *channel, uint64_t at_ms)
+{
+    bool is_set = lq_heap_holds(&channel->timer);
+
+    if (at_ms == LQ_NEVER && is_set) {
+        lq_heap_remove(&core->channels, &channel->timer);
+    } else if (at_ms != LQ_NEVER && is_set) {
+        lq_heap_move(&core->channels, &channel->timer, at_ms);
+    } else if (at_ms != LQ_NEVER) {
+        lq_heap_insert(&core->channels, &channel->timer, at_ms);
+    }
+}
+
+static uint64_t due_ms(const struct lq_channel *channel)
+{
+    switch (channel->phase) {
+    case LQ_CHANNEL_DIALLING:
+    case LQ_CHANNEL_GREETING:
+        return channel->due_ms;
+    case LQ_CHANNEL_OPEN:
+        return lq_earlier(channel->check_by_ms == 0 ? LQ_NEVER : channel->check_by_ms,
+                          channel->is_idle ? channel->due_ms : lq_channel_silence_ms(channel));
+    case LQ_CHANNEL_CLOSED:
+        return LQ_NEVER;
+    }
+    return LQ_NEVER;
+}
+
+/* Puts `link` before `list`, which is the end of a list or one of its members, or takes it out. */
+static void list_if(struct lq_list *list, struct lq_list *link, bool belongs)
+{
+    if (!belongs) {
+        lq_list_remove(link);
+    } else if (lq_list_is_empty(link)) {
+        lq_list_append(list, link);
+    }
+}
+
+void lq_channel_pool_note(struct lq_core *core, struct lq_channel *channel)
+{
+    bool roomy = channel->kind == LQ_CHANNEL_WAITING && lq_channel_room(channel) > 0;
+    bool ready = lq_channel_has_output(channel) && !channel->is_full;
+
+    list_if(&core->ready, &channel->ready, ready);
+    /* Channels in use stand first and are filled first, so that idle ones can be closed. */
+    list_if(channel->is_idle ? &core->roomy : core->roomy.next, &channel->roomy, roomy);
+    set_timer(core, channel, due_ms(channel));
+}
+
+void lq_channel_pool_set_idle(struct lq_core *core, struct lq_channel *channel, bool idle)
+{
+    if (idle != channel->is_idle && !channel->is_resting) {
+        core->n_idle += idle ? 1 : (size_t)-1;
+    }
+    channel->is_idle = idle;
+}
+
+/* A few channels for waiting acquires are kept for a while when no acquire waits on them. So are
+ * resting channels, since their server tells them first when it can decide again. */
+static void note_idleness(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    bool may_idle = channel->kind == LQ_CHANNEL_WAITING || channel->is_resting;
+    bool idle = may_idle && channel->phase == LQ_CHANNEL_OPEN && !lq_channel_is_busy(channel);
+
+    if (idle == channel->is_idle) {
+        return;
+    }
+    lq_channel_pool_set_idle(core, channel, idle);
+    if (idle) {
+        channel->due_ms = now_ms + LQ_CHANNEL_IDLE_MS;
+        lq_list_remove(&channel->roomy); /* to the end, see lq_channel_pool_note */
+    }
+}
+
+void lq_channel_pool_settle(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    if (channel->phase == LQ_CHANNEL_CLOSED) {
+        return;
+    }
+    if (channel->phase == LQ_CHANNEL_OPEN && channel->n_sent == 0 && channel->has_answered) {
+        channel->is_reused = true;
+    }
+    note_idleness(core, channel, now_ms);
+    if ((channel->is_draining && !lq_channel_is_busy(channel)) ||
+        (channel->is_idle && !channel->is_resting && core->n_idle > LQ_CHANNEL_IDLE_MAX)) {
+        lq_channel_pool_drop(core, channel, now_ms);
+        return;
+    }
+    lq_channel_pool_note(core, channel);
+}
+
+/* ---- Which request goes over which channel. */
+
+static enum lq_channel_kind kind_of(const struct lq_operation *request)
+{
+    bool waits = request->step == LQ_OP_ACQUIRE && request->wait_ms > 0;
+    return waits ? LQ_CHANNEL_WAITING : LQ_CHANNEL_COMMON;
+}
+
+/* The first request in the queue that the channel's server knows; NULL: none. */
+static struct lq_operation *first_for(struct lq_core *core, const struct lq_channel *channel)
+{
+    struct lq_list *queue = &core->queues[channel->kind];
+
+    for (struct lq_list *at = queue->next; at != queue; at = at->next) {
+        struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+        if (core->has_conflict && request->step == LQ_OP_ACQUIRE) {
+            continue; /* see lq_instance_guard.h */
+        }
+        if (channel->is_frank || !lq_operation_needs_frank(request) ||
+            LQ_PLANTED(LQ_PLANT_CLIENT_S_TO_ALL)) {
+            return request;
+        }
+        core->has_misfits = true;
+    }
+    return NULL;
+}
+
+static void give(struct lq_core *core, struct lq_channel *channel, struct lq_operation *request)
+{
+    lq_list_remove(&request->link);
+    core->n_queued_waits -= channel->kind == LQ_CHANNEL_WAITING;
+    lq_channel_queue(channel, request);
+}
+
+static void assign_common(struct lq_core *core)
+{
+    struct lq_channel *channel = core->common;
+    struct lq_operation *request;
+
+    if (channel == NULL || channel->phase != LQ_CHANNEL_OPEN ||
+        lq_list_is_empty(&core->queues[LQ_CHANNEL_COMMON])) {
+        return;
+    }
+    while ((request = first_for(core, channel)) != NULL) {
+        give(core, channel, request);
+    }
+    lq_channel_pool_note(core, channel);
+}
+
+/* A channel with room, to the address in use. Channels to other addresses take no more. */
+static struct lq_channel *roomy_channel(struct lq_core *core)
+{
+    while (!lq_list_is_empty(&core->roomy)) {
+        struct lq_channel *channel = LQ_CONTAINER(core->roomy.next, struct lq_channel, roomy);
+        if (channel->address == core->dial.at) {
+            return channel;
+        }
+        channel->is_draining = true;
+        channel->due_ms = 1; /* long past; 0 would mean that there is something to drain */
+        lq_channel_pool_note(core, channel);
+    }
+    return NULL;
+}
+
+void lq_channel_pool_assign(struct lq_core *core)
+{
+    struct lq_list *queue = &core->queues[LQ_CHANNEL_WAITING];
+    struct lq_channel *channel;
+    struct lq_operation *request;
+
+    assign_common(core);
+    while (!lq_list_is_empty(queue) && (channel = roomy_channel(core)) != NULL &&
+           (request = first_for(core, channel)) != NULL) {
+        give(core, channel, request);
+        lq_channel_pool_set_idle(core, channel, false);
+        lq_channel_pool_note(core, channel);
+    }
+}
+
+/* Requests stay in the order in which they began, even when they come back from a channel: a
+ * release must not overtake the renewal before it. */
+static void insert(struct lq_core *core, struct lq_operation *request)
+{
+    enum lq_channel_kind kind = kind_of(request);
+    struct lq_list *queue = &core->queues[kind], *next = queue;
+
+    while (next->prev != queue &&
+           LQ_CONTAINER(next->prev, struct lq_operation, link)->number > request->number) {
+        next = next->prev;
+    }
+    lq_list_append(next, &request->link); /* before it */
+    if (kind == LQ_CHANNEL_WAITING) {
+        core->n_queued_waits++;
+        lq_tls_policy_mind_wait(core, request);
+    }
+}
+
+void lq_channel_pool_enqueue(struct lq_core *core, struct lq_operation *request)
+{
+    LQ_CHECK(request->phase == LQ_PHASE_QUEUED && request->channel == NULL);
+    insert(core, request);
+    lq_channel_pool_assign(core);
+}
+
+void lq_channel_pool_give_back(struct lq_core *core, struct lq_channel *channel)
+{
+    struct lq_list *member;
+
+    while ((member = lq_list_take(&channel->queued)) != NULL) {
+        struct lq_operation *request = LQ_CONTAINER(member, struct lq_operation, link);
+        request->channel = NULL;
+        insert(core, request);
+    }
+    channel->n_queued = 0;
+}
+
+void lq_channel_pool_withdraw(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    struct lq_channel *channel = request->channel;
+
+    if (channel != NULL) {
+        lq_channel_remove(request);
+        lq_channel_pool_settle(core, channel, now_ms);
+    } else if (!lq_list_is_empty(&request->link)) {
+        lq_list_remove(&request->link);
+        core->n_queued_waits -= kind_of(request) == LQ_CHANNEL_WAITING;
+    }
+}
+
+/* ---- Events. */
+
+void lq_channel_pool_block(struct lq_core *core, struct lq_channel *channel)
+{
+    channel->is_full = true;
+    if (channel->kind == LQ_CHANNEL_WAITING) {
+        lq_channel_pool_give_back(core, channel);
+    }
+    lq_channel_pool_note(core, channel);
+    lq_channel_pool_assign(core);
+}
+
+void lq_channel_pool_unblock(struct lq_core *core, struct lq_channel *channel)
+{
+    if (channel->phase != LQ_CHANNEL_CLOSED && channel->is_full) {
+        channel->is_full = false;
+        lq_channel_pool_note(core, channel);
+        lq_channel_pool_assign(core);
+    }
+}
+
+/* The channel takes requests from now on. */
+static void open_channel(struct lq_core *core, struct lq_channel *channel)
+{
+    core->n_dialling[channel->kind]--;
+    channel->phase = LQ_CHANNEL_OPEN;
+    if (channel->attempt == core->dial.attempt) {
+        lq_dial_connected(&core->dial);
+    }
+}
+
+void lq_channel_pool_connected(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    if (channel->phase != LQ_CHANNEL_DIALLING) {
+        return;
+    }
+    channel->heard_ms = now_ms;
+    lq_channel_greet(channel);
+    if (lq_channel_is_secure(channel)) {
+        channel->phase = LQ_CHANNEL_GREETING;
+        lq_tls_policy_heard(core, channel, now_ms);
+    } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_GREETING)) {
+        channel->phase = LQ_CHANNEL_GREETING;
+        channel->due_ms = now_ms + (core->dial.n > 1 ? LQ_GREETING_MS : LQ_TRANSPORT_MS);
+    } else {
+        open_channel(core, channel);
+    }
+    lq_channel_pool_settle(core, channel, now_ms);
+    lq_channel_pool_assign(core);
+}
+
+void lq_channel_pool_greeted(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    channel->is_greeted = true;
+    lq_tls_policy_note(core, &(struct lq_fault){.address = channel->address}, now_ms);
+    if (channel->address != SIZE_MAX) {
+        core->old_ms[channel->address] = channel->is_frank ? 0 : now_ms;
+    }
+    if (channel->phase == LQ_CHANNEL_GREETING) {
+        open_channel(core, channel); /* something listens there; maybe not a working server */
+        if (core->dial.is_proven) {
+            lq_tls_policy_drop_others(core, now_ms);
+        }
+    }
+}
+
+const struct lq_operation *lq_channel_pool_first_keyed(const struct lq_core *core)
+{
+    for (size_t kind = 0; kind < LQ_CHANNEL_N_KINDS; kind++) {
+        const struct lq_list *queue = &core->queues[kind];
+        for (struct lq_list *at = queue->next; at != queue; at = at->next) {
+            const struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+            if (request->key_len > 0) {
+                return request;
+            }
+        }
+    }
+    return NULL;
+}
+
+void lq_channel_pool_note_answer(struct lq_core *core, struct lq_channel *channel)
+{
+    channel->has_answered = true;
+    channel->is_reused = false;
+    if (channel->address == core->dial.at && !channel->is_resting) {
+        lq_dial_succeeded(&core->dial);
+    }
+}
+
+/* ---- Dialling. */
+
+static bool wants(const struct lq_core *core, enum lq_channel_kind kind)
+{
+    switch (kind) {
+    case LQ_CHANNEL_COMMON:
+        return core->common == NULL && !lq_list_is_empty(&core->queues[LQ_CHANNEL_COMMON]);
+    case LQ_CHANNEL_WAITING:
+        return !core->has_conflict &&
+               core->n_queued_waits > core->n_dialling[LQ_CHANNEL_WAITING] * LQ_CHANNEL_WAITS;
+    }
+    return false;
+}
+
+uint64_t lq_channel_pool_dial_ms(const struct lq_core *core)
+{
+    size_t most = core->dial.is_proven ? LQ_CHANNEL_DIALS : 1;
+    size_t n = core->n_dialling[LQ_CHANNEL_COMMON] + core->n_dialling[LQ_CHANNEL_WAITING];
+    uint64_t from_ms = core->dial.not_before_ms;
+
+    if (n < most && wants(core, LQ_CHANNEL_COMMON)) {
+        return from_ms;
+    }
+    if (n < most && wants(core, LQ_CHANNEL_WAITING)) {
+        return from_ms > core->waits_from_ms ? from_ms : core->waits_from_ms;
+    }
+    return LQ_NEVER;
+}
+
+void lq_channel_pool_count_dial(struct lq_core *core, struct lq_channel *channel)
+{
+    channel->kind = LQ_CHANNEL_WAITING;
+    if (wants(core, LQ_CHANNEL_COMMON) || (core->common == NULL && core->n_queued_waits == 0)) {
+        channel->kind = LQ_CHANNEL_COMMON;
+        core->common = channel;
+    }
+    channel->attempt = core->dial.attempt;
+    core->n_dialling[channel->kind]++;
+}
+
+struct lq_channel *lq_channel_pool_dial(struct lq_core *core, uint64_t now_ms)
+{
+    struct lq_channel *channel = lq_channel_new(core->dial.at);
+
+    lq_channel_pool_count_dial(core, channel);
+    channel->due_ms = now_ms + LQ_DIAL_MS;
+    lq_list_append(&core->open, &channel->link);
+    set_timer(core, channel, channel->due_ms);
+    return channel;
+}
+
+/* ---- Time. */
+
+static void tick_silence(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    if (now_ms >= lq_channel_silence_ms(channel)) {
+        if (channel->ping_open) {
+            lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SILENT}, now_ms);
+            return;
+        }
+        lq_channel_ping(core, channel, now_ms);
+    }
+    lq_channel_pool_settle(core, channel, now_ms);
+}
+
+void lq_channel_pool_tick(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    if (lq_channel_is_dialling(channel)) {
+        bool reached = channel->phase == LQ_CHANNEL_GREETING || lq_channel_is_secure(channel);
+        struct lq_fault fault = {.why = reached ? LQ_WHY_SILENT : LQ_WHY_DIAL};
+        if (!lq_tls_policy_put_off(core, channel, now_ms)) {
+            lq_channel_pool_lose(core, channel, fault, now_ms);
+        }
+    } else if (channel->check_by_ms != 0 && now_ms >= channel->check_by_ms) {
+        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SILENT}, now_ms);
+    } else if (channel->is_idle) {
+        lq_channel_pool_drop(core, channel, now_ms);
+    } else {
+        tick_silence(core, channel, now_ms);
+    }
+}

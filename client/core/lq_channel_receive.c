@@ -1,0 +1,220 @@
+/* What a server says on a connection, frame by frame. */
+#include "lq_channel_pool.h"
+#include "lq_client_planted.h"
+#include "lq_core_impl.h"
+#include "lq_instance_guard.h"
+
+static enum lq_why why_of(uint8_t error_code)
+{
+    switch (error_code) {
+    case LQ_WIRE_NO_LEADER:
+        return LQ_WHY_NO_LEADER;
+    case LQ_WIRE_SHUTTING_DOWN:
+        return LQ_WHY_STOPPING;
+    case LQ_WIRE_NEEDS_TLS:
+        return LQ_WHY_NEEDS_TLS;
+    case LQ_WIRE_CERTIFICATE:
+        return LQ_WHY_DISMISSED;
+    default:
+        return LQ_WHY_ERROR_FRAME;
+    }
+}
+
+/* E: the server closes the connection. If the frame of a release or renewal was at fault, that
+ * request was not executed, and never will be. We only know which frame was at fault if just one
+ * was unanswered. */
+static void take_error(struct lq_core *core, struct lq_channel *channel,
+                       const struct lq_frame *frame, uint64_t now_ms)
+{
+    struct lq_operation *only = lq_channel_only(channel);
+    struct lq_fault fault = {
+        .why = why_of(frame->code), .error_code = frame->code, .address = channel->address};
+
+    /* A server that knows F sends all answers before it closes, so unanswered requests were not
+     * done. */
+    fault.is_certain = channel->is_frank && fault.why != LQ_WHY_ERROR_FRAME;
+    if (only != NULL && fault.why == LQ_WHY_ERROR_FRAME &&
+        (only->step == LQ_OP_RELEASE || only->step == LQ_OP_RENEW)) {
+        struct lq_fault own = fault;
+        own.why = frame->code == LQ_WIRE_NO_RIGHT ? LQ_WHY_NO_RIGHT : fault.why;
+        lq_channel_remove(only);
+        lq_operation_refused(core, only, now_ms, &own);
+    }
+    lq_channel_pool_lose(core, channel, fault, now_ms);
+}
+
+static enum lq_why why_not_done(uint8_t reason)
+{
+    switch (reason) {
+    case LQ_REASON_NO_RIGHT:
+        return LQ_WHY_NO_RIGHT;
+    case LQ_REASON_RANGE:
+        return LQ_WHY_RANGE;
+    case LQ_REASON_LEVEL:
+        return LQ_WHY_LEVEL;
+    case LQ_REASON_NO_LEADER:
+        return LQ_WHY_NO_LEADER;
+    case LQ_REASON_STOPPING:
+        return LQ_WHY_STOPPING;
+    case LQ_REASON_QUARANTINE:
+        return LQ_WHY_QUARANTINE;
+    default:
+        return LQ_WHY_REFUSED;
+    }
+}
+
+/* F: a request certainly was not done. With wait 0 it ends, and says nothing about other requests:
+ * an election may be under way. It also ends if all servers of the cluster would refuse it. Else it
+ * goes to another server. If the server can't decide, so do its other requests; if it had a reason
+ * that is unknown here, the next server may accept this one. */
+static void take_failure(struct lq_core *core, struct lq_channel *channel,
+                         struct lq_operation *request, uint8_t reason, uint64_t now_ms)
+{
+    bool once = lq_operation_is_once(request);
+    struct lq_fault fault = {
+        .why = why_not_done(reason), .code = reason, .address = channel->address};
+
+    if (!once && lq_operation_tries_each_once(request, fault.why)) {
+        lq_channel_pool_leave(core, channel);
+        lq_channel_pool_drain(core, channel, now_ms);
+    } else if (!once && (fault.why == LQ_WHY_NO_LEADER || fault.why == LQ_WHY_STOPPING ||
+                         fault.why == LQ_WHY_QUARANTINE)) {
+        lq_channel_pool_rest(core, channel, fault.why, now_ms);
+    } else {
+        channel->has_answered = true; /* if it ends now, the next request has not tried it yet */
+    }
+    lq_operation_undone(core, request, now_ms, &fault);
+}
+
+/* Takes an answer to a request. Returns false when it belongs to none. */
+static bool take_answer(struct lq_core *core, struct lq_channel *channel,
+                        const struct lq_frame *frame, uint64_t now_ms)
+{
+    struct lq_operation *request = lq_channel_match(channel, frame);
+
+    if (request == NULL) {
+        return false;
+    }
+    lq_channel_remove(request);
+    if (frame->op == LQ_OP_FAILED) {
+        take_failure(core, channel, request, frame->code, now_ms);
+        return true;
+    }
+    request->outcome.is_vague = !channel->is_frank;
+    if (frame->op == LQ_OP_TIMEOUT && channel->is_frank &&
+        lq_operation_wants_holder(core, request)) {
+        lq_operation_who(core, request, channel, now_ms);
+    } else {
+        lq_operation_answer(core, request, frame, now_ms);
+    }
+    lq_channel_pool_note_answer(core, channel);
+    return true;
+}
+
+static void take_info(struct lq_core *core, struct lq_channel *channel,
+                      const struct lq_frame *frame, uint64_t now_ms)
+{
+    if (!channel->is_frank && core->name[0] != '\0') {
+        lq_channel_introduce(channel, core->name);
+    }
+    channel->is_frank = true;
+    channel->knows_level_3 = frame->level >= 3;
+    channel->needs_inquiry =
+        channel->phase == LQ_CHANNEL_GREETING && channel->knows_level_3 && frame->ready == 0;
+    if (frame->ready != 0) {
+        lq_channel_pool_wake(core, channel, now_ms);
+    } else if (!channel->needs_inquiry && !LQ_PLANTED(LQ_PLANT_CLIENT_NO_REST)) {
+        lq_channel_pool_rest(core, channel, LQ_WHY_NO_LEADER, now_ms);
+    }
+}
+
+/* `why` explains a server that is still not ready. */
+static void end_greeting(struct lq_core *core, struct lq_channel *channel, enum lq_why why,
+                         uint64_t now_ms)
+{
+    if (channel->needs_inquiry) {
+        lq_channel_pool_rest(core, channel, why, now_ms);
+    }
+    if (lq_channel_is_connected(channel)) {
+        lq_channel_pool_greeted(core, channel, now_ms);
+    }
+}
+
+/* The pong that ends the greeting, unless an inquiry has to follow. */
+static void take_greeting(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    const struct lq_operation *keyed =
+        channel->needs_inquiry ? lq_channel_pool_first_keyed(core) : NULL;
+
+    if (keyed != NULL) {
+        lq_channel_inquire(channel, keyed);
+    } else {
+        end_greeting(core, channel, LQ_WHY_NO_LEADER, now_ms);
+    }
+}
+
+/* The answer to the inquiry. Any answer but F 4 and F 5 leaves it possible that releases succeed. */
+static void take_reason(struct lq_core *core, struct lq_channel *channel,
+                        const struct lq_frame *frame, uint64_t now_ms)
+{
+    enum lq_why why = why_not_done(frame->code);
+
+    channel->is_inquiring = false;
+    channel->takes_releases =
+        channel->needs_inquiry && why != LQ_WHY_NO_LEADER && why != LQ_WHY_STOPPING;
+    end_greeting(core, channel, why == LQ_WHY_QUARANTINE ? why : LQ_WHY_NO_LEADER, now_ms);
+}
+
+/* Takes any frame but E. Returns false when it is not allowed here. */
+static bool take_frame(struct lq_core *core, struct lq_channel *channel,
+                       const struct lq_frame *frame, uint64_t now_ms)
+{
+    if (frame->op == LQ_OP_INFO) {
+        take_info(core, channel, frame, now_ms);
+        return true;
+    }
+    if (frame->op == LQ_OP_INSTANCE) {
+        lq_instance_guard_note(core, channel, frame->owner);
+        return true;
+    }
+    if (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_3_NONCE && !channel->is_greeted) {
+        return true;
+    }
+    if (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_NONCE && !channel->is_greeted) {
+        take_greeting(core, channel, now_ms);
+        return true;
+    }
+    if (channel->is_inquiring && (frame->op == LQ_OP_FAILED || frame->op == LQ_OP_NOT_HELD)) {
+        take_reason(core, channel, frame, now_ms);
+        return true;
+    }
+    if (frame->op == LQ_OP_PING && lq_channel_pong(channel, frame->owner)) {
+        lq_channel_pool_note_answer(core, channel);
+        return true;
+    }
+    return take_answer(core, channel, frame, now_ms);
+}
+
+void lq_core_received(struct lq_core *core, struct lq_channel *channel, size_t len, uint64_t now_ms)
+{
+    enum lq_decoded decoded = LQ_DECODED_MORE;
+    struct lq_frame frame;
+
+    lq_channel_received(channel, len, now_ms);
+    if (channel->is_aside) {
+        lq_tls_policy_heard(core, channel, now_ms);
+    }
+    while (lq_channel_is_connected(channel) &&
+           (decoded = lq_channel_next(channel, &frame)) == LQ_DECODED_FRAME) {
+        if (frame.op == LQ_OP_ERROR) {
+            take_error(core, channel, &frame, now_ms);
+        } else if (!take_frame(core, channel, &frame, now_ms)) {
+            lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_UNASKED}, now_ms);
+        }
+    }
+    if (decoded == LQ_DECODED_BAD) {
+        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_GARBAGE}, now_ms);
+    }
+    lq_channel_pool_settle(core, channel, now_ms);
+    lq_channel_pool_assign(core);
+}

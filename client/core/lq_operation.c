@@ -1,0 +1,228 @@
+#include "lq_operation.h"
+
+#include "lq_channel_pool.h"
+#include "lq_check.h"
+#include "lq_client_limits.h"
+#include "lq_client_planted.h"
+#include "lq_core_impl.h"
+#include "lq_lease.h"
+#include "lq_limits.h"
+#include "lq_mem.h"
+
+#include <string.h>
+
+/* ---- Timers. */
+
+/* When lq_operation_tick has something to do. */
+static uint64_t due_ms(const struct lq_operation *request)
+{
+    switch (request->phase) {
+    case LQ_PHASE_QUEUED:
+    case LQ_PHASE_CANCELLING:
+        return request->step_by_ms;
+    case LQ_PHASE_SENT:
+        return request->step == LQ_OP_ACQUIRE ? request->step_by_ms
+                                              : lq_earlier(request->step_by_ms, request->move_ms);
+    case LQ_PHASE_GRANTED:
+    case LQ_PHASE_DONE:
+        return LQ_NEVER;
+    }
+    return LQ_NEVER;
+}
+
+void lq_operation_set_timer(struct lq_core *core, struct lq_operation *request)
+{
+    uint64_t at_ms = due_ms(request);
+    bool is_set = lq_heap_holds(&request->timer);
+
+    if (at_ms == LQ_NEVER && is_set) {
+        lq_heap_remove(&core->asks, &request->timer);
+    } else if (at_ms != LQ_NEVER && is_set) {
+        lq_heap_move(&core->asks, &request->timer, at_ms);
+    } else if (at_ms != LQ_NEVER) {
+        lq_heap_insert(&core->asks, &request->timer, at_ms);
+    }
+}
+
+/* ---- Beginning and end. */
+
+static enum lq_op first_step(const struct lq_order *order)
+{
+    switch (order->goal) {
+    case LQ_GOAL_ACQUIRE:
+        return order->lease_ms > LQ_LEASE_AT_ONCE_MS ? LQ_OP_EXTEND : LQ_OP_ACQUIRE;
+    case LQ_GOAL_RELEASE:
+        return LQ_OP_RELEASE;
+    case LQ_GOAL_RENEW:
+        return LQ_OP_RENEW;
+    case LQ_GOAL_PING:
+        return LQ_OP_PING;
+    case LQ_GOAL_WHO:
+        return LQ_OP_WHO;
+    }
+    LQ_BUG("an order has a goal");
+}
+
+/* Whether A and K can express it: whole seconds in one byte, and nobody beside the holder. */
+static bool is_plain(const struct lq_order *order)
+{
+    bool fits = order->lease_ms % 1000 == 0 && order->lease_ms <= LQ_SECONDS_MAX * 1000 &&
+                order->wait_ms <= LQ_SECONDS_MAX * 1000 && order->limit <= 1;
+
+    return fits && (order->goal != LQ_GOAL_RENEW || order->lease_ms > 0);
+}
+
+void lq_operation_start(struct lq_core *core, struct lq_operation *request, enum lq_op step,
+                        uint64_t by_ms)
+{
+    request->step = step;
+    request->step_by_ms = by_ms;
+    request->phase = LQ_PHASE_QUEUED;
+    request->failures_seen = core->dial.failures;
+    lq_operation_set_timer(core, request);
+    lq_channel_pool_enqueue(core, request);
+}
+
+static void append_done(struct lq_core *core, struct lq_operation *request, enum lq_phase phase)
+{
+    LQ_CHECK(request->channel == NULL && request->role == LQ_OPERATION_CALLER);
+    request->phase = phase;
+    lq_operation_set_timer(core, request);
+    lq_list_append(&core->done, &request->link);
+    core->n_done++;
+}
+
+void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
+                         enum loquet_result result, uint64_t now_ms)
+{
+    request->outcome.result = result;
+    if (result != LOQUET_ACQUIRED && result != LOQUET_RENEWED) {
+        request->outcome.ends_ms = 0;
+    }
+    switch (request->role) {
+    case LQ_OPERATION_CALLER:
+        append_done(core, request, LQ_PHASE_DONE);
+        return;
+    case LQ_OPERATION_LEASE:
+        lq_lease_over(core, request->lease, &request->outcome, now_ms);
+        break;
+    case LQ_OPERATION_CHORE:
+        break;
+    case LQ_OPERATION_GHOST:
+        LQ_BUG("nobody waits for a ghost");
+    }
+    lq_operation_free(core, request);
+}
+
+void lq_operation_grant(struct lq_core *core, struct lq_operation *request)
+{
+    append_done(core, request, LQ_PHASE_GRANTED);
+}
+
+struct lq_operation *lq_operation_begin(struct lq_core *core, const struct lq_order *order,
+                                        enum lq_operation_role role, uint64_t now_ms)
+{
+    bool acquire = order->goal == LQ_GOAL_ACQUIRE;
+    uint32_t limit_ms = order->wait_ms == 0 ? LQ_TRANSPORT_MS : order->wait_ms;
+    struct lq_operation *request = lq_malloc(sizeof *request + order->key_len);
+
+    LQ_CHECK(order->key_len <= LQ_KEY_MAX && order->wait_ms <= LQ_WAIT_MAX_MS);
+    LQ_CHECK(order->lease_ms <= LQ_LEASE_MAX_MS);
+    if (acquire && order->wait_ms == 0 && LQ_PLANTED(LQ_PLANT_CLIENT_ZERO_FOREVER)) {
+        limit_ms = LOQUET_WAIT_MAX;
+    }
+    *request = (struct lq_operation){
+        .timer.place = LQ_HEAP_OUT,
+        .role = role,
+        .goal = order->goal,
+        .number = ++core->n_begun,
+        .deadline_ms = acquire ? now_ms + limit_ms : order->deadline_ms,
+        .redial_until_ms = order->redial_until_ms,
+        .wait_ms = acquire ? order->wait_ms : 0,
+        .lease_ms = order->lease_ms,
+        .limit = order->limit > 0 ? order->limit : 1,
+        .index = order->index,
+        .is_plain = is_plain(order),
+        .must_shorten = order->goal == LQ_GOAL_RENEW && order->lease_ms > 0 && !order->extends_only,
+        .holder = order->holder,
+        .key_len = (uint16_t)order->key_len,
+        .outcome = {.user = order->user,
+                    .token = acquire ? 0 : order->token,
+                    .owner = acquire ? ++core->owner : 0,
+                    .address = SIZE_MAX},
+    };
+    if (order->key_len > 0) {
+        memcpy(request->key, order->key, order->key_len);
+    }
+    lq_list_init(&request->link);
+    lq_list_append(&core->all, &request->all);
+    core->n_requests++;
+    if (order->goal == LQ_GOAL_PING) {
+        request->nonce = ++core->nonce;
+    }
+    if (order->holder != NULL) {
+        *order->holder = (struct lq_holder){.is_known = false};
+    }
+    if (core->is_shut && role == LQ_OPERATION_CALLER) {
+        request->outcome.why = LQ_WHY_SHUT;
+        lq_operation_finish(core, request, LOQUET_CLOSED, now_ms);
+    } else {
+        lq_operation_start(core, request, first_step(order), request->deadline_ms);
+    }
+    return request;
+}
+
+void lq_operation_free(struct lq_core *core, struct lq_operation *request)
+{
+    LQ_CHECK(request->channel == NULL);
+    if (lq_heap_holds(&request->timer)) {
+        lq_heap_remove(&core->asks, &request->timer);
+    }
+    if (request->role != LQ_OPERATION_GHOST) {
+        lq_list_remove(&request->all);
+        core->n_requests--;
+    }
+    lq_list_remove(&request->link);
+    lq_free(request);
+}
+
+void lq_operation_disown(struct lq_core *core, struct lq_operation *request)
+{
+    request->lease = NULL;
+    if (request->phase == LQ_PHASE_SENT) {
+        lq_list_remove(&request->all);
+        core->n_requests--;
+        lq_heap_remove(&core->asks, &request->timer);
+        lq_channel_make_ghost(request);
+        lq_channel_pool_settle(core, request->channel, request->rendered_ms);
+        return;
+    }
+    if (request->channel != NULL) {
+        lq_channel_remove(request);
+    }
+    lq_operation_free(core, request);
+}
+
+/* ---- Sending. */
+
+uint64_t lq_operation_move_ms(const struct lq_operation *request, uint64_t now_ms)
+{
+    uint64_t third_ms = (request->step_by_ms - now_ms) / 3;
+    return now_ms + (third_ms < LQ_ANSWER_MIN_MS ? LQ_ANSWER_MIN_MS : third_ms);
+}
+
+void lq_operation_sent(struct lq_core *core, struct lq_operation *request)
+{
+    struct lq_operation_outcome *outcome = &request->outcome;
+    bool only_asks = request->step == LQ_OP_EXTEND || request->step == LQ_OP_WHO;
+
+    request->sent_before = outcome->maybe_sent;
+    outcome->repeated = outcome->maybe_sent && request->goal != LQ_GOAL_ACQUIRE;
+    outcome->maybe_sent |= !only_asks;
+    outcome->n_stray += lq_operation_can_shorten(request);
+    outcome->address = request->channel->address;
+    request->phase = LQ_PHASE_SENT;
+    request->move_ms =
+        request->is_shortening ? LQ_NEVER : lq_operation_move_ms(request, request->rendered_ms);
+    lq_operation_set_timer(core, request);
+}

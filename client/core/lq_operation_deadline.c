@@ -1,0 +1,205 @@
+/* What happens to a request at its deadline, when its answer is slow, and when its caller gives
+ * up. */
+#include "lq_channel_pool.h"
+#include "lq_check.h"
+#include "lq_client_limits.h"
+#include "lq_client_planted.h"
+#include "lq_core_impl.h"
+#include "lq_operation.h"
+
+/* ---- Giving up. */
+
+/* Drops a request that was sent, and leaves a ghost for its late answer. */
+static void abandon(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    struct lq_channel *channel = request->channel;
+
+    lq_channel_haunt(request);
+    lq_channel_pool_settle(core, channel, now_ms);
+}
+
+/* An acquire's deadline came, or its caller gave up, while it was sent (duty 3). */
+static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t until_ms)
+{
+    struct lq_frame frame = {.op = LQ_OP_CANCEL,
+                             .owner = request->outcome.owner,
+                             .key = request->key,
+                             .key_len = request->key_len};
+
+    LQ_CHECK(request->phase == LQ_PHASE_SENT && request->step == LQ_OP_ACQUIRE);
+    if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CANCEL)) {
+        /* If there is no room, no byte has left for long, so no answer would come either. */
+        (void)lq_channel_put(request->channel, &frame);
+    }
+    request->outcome.why = LQ_WHY_SLOW;
+    request->phase = LQ_PHASE_CANCELLING;
+    request->step_by_ms = until_ms;
+    lq_operation_set_timer(core, request);
+    lq_channel_pool_note(core, request->channel);
+}
+
+/* Ends an acquire, given up by its caller, that is nowhere: it never took step A, or it is past
+ * it. */
+static void end_given_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    if (lq_operation_is_refused(request)) {
+        lq_operation_end_refused(core, request, now_ms);
+    } else if (request->step == LQ_OP_RENEW) {
+        lq_operation_late(core, request, now_ms);
+    } else {
+        request->outcome.why = core->is_shut ? LQ_WHY_SHUT : LQ_WHY_GIVEN_UP;
+        lq_operation_finish(core, request, LOQUET_TIMEOUT, now_ms);
+    }
+}
+
+static void give_up_queued(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    lq_channel_pool_withdraw(core, request, now_ms);
+    end_given_up(core, request, now_ms);
+}
+
+void lq_operation_give_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                          uint64_t until_ms)
+{
+    if (request->goal != LQ_GOAL_ACQUIRE || request->is_given_up) {
+        return;
+    }
+    request->is_given_up = true;
+    request->deadline_ms = lq_earlier(request->deadline_ms, now_ms);
+    switch (request->phase) {
+    case LQ_PHASE_QUEUED:
+        give_up_queued(core, request, now_ms);
+        break;
+    case LQ_PHASE_SENT:
+        if (request->step == LQ_OP_ACQUIRE) {
+            /* With wait 0, step_by_ms is the transport deadline, which stays. */
+            cancel(core, request,
+                   request->wait_ms == 0 ? lq_earlier(until_ms, request->step_by_ms) : until_ms);
+        } else {
+            abandon(core, request, now_ms);
+            end_given_up(core, request, now_ms);
+        }
+        break;
+    case LQ_PHASE_CANCELLING:
+        request->step_by_ms = lq_earlier(request->step_by_ms, until_ms);
+        lq_operation_set_timer(core, request);
+        break;
+    case LQ_PHASE_GRANTED: /* the gate will refuse it */
+    case LQ_PHASE_DONE:
+        break;
+    }
+}
+
+void lq_operation_hurry(struct lq_core *core, struct lq_operation *request, uint64_t by_ms)
+{
+    if (request->phase == LQ_PHASE_QUEUED || request->phase == LQ_PHASE_SENT) {
+        request->step_by_ms = lq_earlier(request->step_by_ms, by_ms);
+        lq_operation_set_timer(core, request);
+    }
+}
+
+/* ---- Time. */
+
+/* The margin for the answer to C is over. Closes the session (duty 3), unless the caller gave up
+ * and other requests use the session, which must not suffer. */
+static void end_margin(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    struct lq_channel *channel = request->channel;
+    bool shared = channel->n_sent + channel->n_queued > 1;
+
+    if (LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLOSE) || (request->is_given_up && shared)) {
+        lq_channel_haunt(request);
+        if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLOSE)) {
+            lq_channel_pool_drain(core, channel, now_ms);
+        }
+        lq_operation_fail(core, request, now_ms);
+    } else {
+        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SLOW}, now_ms);
+    }
+}
+
+/* R, K or P got no answer for a while. If there is another address, the request is sent there. If
+ * not, a ping shows whether the connection is dead; if it is, a new one is made. */
+static void move(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    struct lq_channel *channel = request->channel;
+
+    if (core->dial.n > 1) {
+        lq_channel_haunt(request);
+        request->phase = LQ_PHASE_QUEUED;
+        request->outcome.why = LQ_WHY_SLOW;
+        request->failures_seen = core->dial.failures;
+        lq_operation_set_timer(core, request);
+        lq_channel_pool_leave(core, channel);
+        lq_channel_pool_drain(core, channel, now_ms);
+        lq_channel_pool_enqueue(core, request);
+        return;
+    }
+    if (channel->heard_ms <= request->rendered_ms && channel->ping_open &&
+        now_ms >= channel->pinged_ms + LQ_ANSWER_MIN_MS) {
+        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SILENT}, now_ms);
+        return;
+    }
+    lq_channel_ping(core, channel, now_ms);
+    request->move_ms = lq_operation_move_ms(request, now_ms);
+    lq_operation_set_timer(core, request);
+    lq_channel_pool_settle(core, channel, now_ms);
+}
+
+/* The deadline of a step that was sent. */
+static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    struct lq_channel *channel = request->channel;
+
+    if (request->step == LQ_OP_ACQUIRE && LQ_PLANTED(LQ_PLANT_CLIENT_SURE_TIMEOUT)) {
+        request->outcome.why = LQ_WHY_SLOW;
+        abandon(core, request, now_ms);
+        lq_operation_finish(core, request, LOQUET_TIMEOUT, now_ms);
+    } else if (request->step == LQ_OP_ACQUIRE && request->wait_ms > 0) {
+        cancel(core, request, now_ms + LQ_ANSWER_MARGIN_MS);
+    } else if (request->step == LQ_OP_ACQUIRE) { /* duty 7: this was the transport deadline */
+        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SLOW}, now_ms);
+    } else {
+        bool is_slow = now_ms >= request->rendered_ms + LQ_ANSWER_MIN_MS; /* else it had no time */
+        request->outcome.why = LQ_WHY_SLOW;
+        abandon(core, request, now_ms);
+        if (is_slow) {
+            lq_channel_pool_leave(core, channel);
+            lq_channel_pool_drain(core, channel, now_ms);
+        }
+        lq_operation_fail(core, request, now_ms);
+    }
+}
+
+void lq_operation_tick(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    bool over = now_ms >= request->step_by_ms;
+
+    switch (request->phase) {
+    case LQ_PHASE_QUEUED:
+        if (over) {
+            lq_channel_pool_withdraw(core, request, now_ms);
+            if (request->outcome.why == LQ_WHY_NOTHING) {
+                request->outcome.why = LQ_WHY_NOT_SENT;
+                request->outcome.address = core->dial.at;
+            }
+            lq_operation_fail(core, request, now_ms);
+        }
+        break;
+    case LQ_PHASE_SENT:
+        if (over) {
+            end_sent(core, request, now_ms);
+        } else if (request->step != LQ_OP_ACQUIRE && now_ms >= request->move_ms) {
+            move(core, request, now_ms);
+        }
+        break;
+    case LQ_PHASE_CANCELLING:
+        if (over) {
+            end_margin(core, request, now_ms);
+        }
+        break;
+    case LQ_PHASE_GRANTED:
+    case LQ_PHASE_DONE:
+        break;
+    }
+}

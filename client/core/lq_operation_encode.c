@@ -1,0 +1,142 @@
+/* The steps of requests as frames. */
+#include "lq_channel_pool.h"
+#include "lq_check.h"
+#include "lq_client_planted.h"
+#include "lq_core_impl.h"
+#include "lq_operation.h"
+
+uint64_t lq_operation_number(const struct lq_operation *request)
+{
+    switch (request->step) {
+    case LQ_OP_ACQUIRE:
+        return request->outcome.owner;
+    case LQ_OP_RELEASE:
+    case LQ_OP_RENEW:
+    case LQ_OP_EXTEND:
+        return request->outcome.token;
+    case LQ_OP_PING:
+        return request->nonce;
+    case LQ_OP_WHO:
+        return request->index;
+    case LQ_OP_CANCEL:
+    case LQ_OP_TIMEOUT:
+    case LQ_OP_BUSY:
+    case LQ_OP_NOT_HELD:
+    case LQ_OP_ERROR:
+    case LQ_OP_INFO:
+    case LQ_OP_FAILED:
+    case LQ_OP_EXTEND_ONLY:
+    case LQ_OP_INSTANCE:
+    case LQ_OP_SHARE:
+        LQ_BUG("is no step");
+    }
+    LQ_BUG("a request has a step");
+}
+
+bool lq_operation_needs_frank(const struct lq_operation *request)
+{
+    return !request->is_plain || request->is_capped || request->step == LQ_OP_WHO;
+}
+
+bool lq_operation_can_shorten(const struct lq_operation *request)
+{
+    return request->step == LQ_OP_RENEW && request->op != LQ_OP_EXTEND_ONLY &&
+           request->asked_ms > 0;
+}
+
+/* ---- Fields. */
+
+/* The time that an acquire has left; 0: it does not wait. */
+static uint64_t wait_left(const struct lq_operation *request, uint64_t now_ms)
+{
+    uint64_t left_ms = request->deadline_ms - now_ms;
+
+    if (request->wait_ms == 0) {
+        return LQ_PLANTED(LQ_PLANT_CLIENT_WAIT_ONE) ? 1 : 0;
+    }
+    if (LQ_PLANTED(LQ_PLANT_CLIENT_FRESH_WAIT)) {
+        left_ms = request->wait_ms;
+    }
+    if (LQ_PLANTED(LQ_PLANT_CLIENT_SEND_LATE) && now_ms >= request->deadline_ms) {
+        left_ms = 1;
+    }
+    LQ_CHECK(left_ms > 0 && left_ms <= LQ_WAIT_MAX_MS);
+    return left_ms;
+}
+
+/* In whole seconds, as A wants it: rounded up (duty 2). */
+static uint8_t in_seconds(uint64_t left_ms)
+{
+    return (uint8_t)((left_ms + (LQ_PLANTED(LQ_PLANT_CLIENT_ROUND_DOWN) ? 0 : 999)) / 1000);
+}
+
+/* The lease to ask for: that of an acquire may have to be made longer once it is granted. */
+static uint32_t lease_to_ask(const struct lq_operation *request)
+{
+    bool first = request->step == LQ_OP_ACQUIRE && request->lease_ms > LQ_LEASE_AT_ONCE_MS;
+
+    if (request->is_capped && request->op != LQ_OP_EXTEND_ONLY) {
+        return 0; /* at level 3 this would not get past max_lease either */
+    }
+    return first && !LQ_PLANTED(LQ_PLANT_CLIENT_LONG_AT_ONCE) ? LQ_LEASE_FIRST_MS
+                                                              : request->lease_ms;
+}
+
+static uint8_t op_of(const struct lq_operation *request)
+{
+    if (request->step == LQ_OP_ACQUIRE && !request->is_plain) {
+        return LQ_OP_SHARE;
+    }
+    if (request->step != LQ_OP_RENEW) {
+        return (uint8_t)request->step;
+    }
+    if (request->channel->knows_level_3 && !request->is_shortening &&
+        !LQ_PLANTED(LQ_PLANT_CLIENT_NO_EXTEND_ONLY)) {
+        return LQ_OP_EXTEND_ONLY;
+    }
+    return lq_operation_needs_frank(request) ? LQ_OP_EXTEND : LQ_OP_RENEW;
+}
+
+/* ---- Frames. */
+
+static struct lq_frame frame_of(const struct lq_operation *request, uint64_t now_ms)
+{
+    uint64_t left_ms = request->step == LQ_OP_ACQUIRE ? wait_left(request, now_ms) : 0;
+
+    return (struct lq_frame){
+        .op = request->op,
+        .wait_s = request->op == LQ_OP_ACQUIRE ? in_seconds(left_ms) : 0,
+        .wait_ms = (uint32_t)left_ms,
+        .lease_s = request->is_plain ? (uint8_t)(request->asked_ms / 1000) : 0,
+        .lease_ms = request->asked_ms,
+        .limit = request->limit,
+        .index = request->index,
+        .owner = request->step == LQ_OP_PING ? request->nonce : request->outcome.owner,
+        .token = request->outcome.token,
+        .key = request->key,
+        .key_len = request->key_len,
+    };
+}
+
+bool lq_operation_render(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                         struct lq_frame *ret_frame)
+{
+    LQ_CHECK(request->phase == LQ_PHASE_QUEUED);
+    if (LQ_PLANTED(LQ_PLANT_CLIENT_FRESH_DEADLINE) && request->step == LQ_OP_ACQUIRE &&
+        request->wait_ms > 0) {
+        request->step_by_ms = request->deadline_ms = now_ms + request->wait_ms;
+        lq_operation_set_timer(core, request);
+    }
+    if (now_ms >= request->step_by_ms && !LQ_PLANTED(LQ_PLANT_CLIENT_SEND_LATE)) {
+        lq_operation_tick(core, request, now_ms); /* ends it: its deadline has passed (duty 3) */
+        return false;
+    }
+    if (LQ_PLANTED(LQ_PLANT_CLIENT_FRESH_OWNER) && request->step == LQ_OP_ACQUIRE) {
+        request->outcome.owner++;
+    }
+    request->rendered_ms = now_ms;
+    request->op = op_of(request);
+    request->asked_ms = lease_to_ask(request);
+    *ret_frame = frame_of(request, now_ms);
+    return true;
+}

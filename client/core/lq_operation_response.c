@@ -1,0 +1,306 @@
+/* What an answer means for a request; and the gate. */
+#include "lq_channel_pool.h"
+#include "lq_check.h"
+#include "lq_client_limits.h"
+#include "lq_client_planted.h"
+#include "lq_core_impl.h"
+#include "lq_operation.h"
+#include "lq_renewal_plan.h"
+
+#include <string.h>
+
+/* ---- Grants. */
+
+void lq_core_give_back(struct lq_core *core, const struct lq_order *acquire, uint64_t token,
+                       uint64_t now_ms)
+{
+    bool is_long = acquire->lease_ms > LQ_LEASE_AT_ONCE_MS; /* it may block others for hours */
+    uint64_t most_ms = is_long ? LQ_LEASE_FIRST_MS : LQ_TRANSPORT_MS;
+    uint64_t until_ms =
+        now_ms + lq_earlier(acquire->lease_ms, core->is_shut ? LQ_UNDO_MS : most_ms);
+    struct lq_order order = {.goal = LQ_GOAL_RELEASE,
+                             .key = acquire->key,
+                             .key_len = acquire->key_len,
+                             .token = token,
+                             .deadline_ms = until_ms,
+                             .redial_until_ms = until_ms};
+
+    if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CHORE)) {
+        (void)lq_operation_begin(core, &order, LQ_OPERATION_CHORE, now_ms);
+    }
+}
+
+static void give_back(struct lq_core *core, const struct lq_operation *request, uint64_t token,
+                      uint64_t now_ms)
+{
+    struct lq_order acquire = {
+        .key = request->key, .key_len = request->key_len, .lease_ms = request->lease_ms};
+
+    lq_core_give_back(core, &acquire, token, now_ms);
+}
+
+void lq_operation_late(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    give_back(core, request, request->outcome.token, now_ms);
+    request->outcome.why = LQ_WHY_LATE;
+    lq_operation_finish(core, request, LOQUET_INDETERMINATE, now_ms);
+}
+
+/* Whether its lease is taken in two steps. */
+static bool is_long(const struct lq_operation *request)
+{
+    return request->lease_ms > LQ_LEASE_AT_ONCE_MS;
+}
+
+/* Whether the caller may still get the grant. */
+static bool is_in_time(const struct lq_operation *request, uint64_t now_ms)
+{
+    return now_ms < request->deadline_ms && now_ms < request->outcome.ends_ms;
+}
+
+/* The time until which the caller can rely on the lease: counted from the sending of the frame that
+ * began it. */
+static uint64_t lease_end(const struct lq_operation *request)
+{
+    return request->rendered_ms + lq_renewal_plan_span_ms(request->asked_ms);
+}
+
+/* A lock is granted, and its lease has to count anew, or to become longer: step K. */
+static void renew_grant(struct lq_core *core, struct lq_operation *request, uint64_t most_ms,
+                        uint64_t now_ms)
+{
+    uint64_t by_ms = lq_earlier(now_ms + most_ms, request->deadline_ms);
+
+    request->redial_until_ms = is_long(request) ? by_ms : 0;
+    lq_operation_start(core, request, LQ_OP_RENEW, by_ms);
+}
+
+static void granted(struct lq_core *core, struct lq_operation *request, uint64_t token,
+                    uint64_t now_ms)
+{
+    struct lq_operation_outcome *outcome = &request->outcome;
+    bool cancelling = request->phase == LQ_PHASE_CANCELLING;
+
+    if (LQ_PLANTED(LQ_PLANT_CLIENT_LEASE_FROM_ANSWER)) {
+        request->rendered_ms = now_ms;
+    }
+    outcome->token = token;
+    outcome->sent_ms = request->rendered_ms;
+    outcome->ends_ms = lease_end(request);
+    if (cancelling || now_ms >= request->deadline_ms) {
+        lq_operation_late(core, request, now_ms);
+    } else if (request->lease_ms > request->asked_ms && !LQ_PLANTED(LQ_PLANT_CLIENT_SHORT_GRANT)) {
+        renew_grant(core, request, LQ_TRANSPORT_MS, now_ms);
+    } else if (now_ms - request->rendered_ms > request->lease_ms / 2) {
+        /* It waited long, so we don't know when its lease began. A K makes the lease count anew. */
+        renew_grant(core, request, LQ_ANSWER_MARGIN_MS, now_ms);
+    } else {
+        lq_operation_grant(core, request);
+    }
+}
+
+void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    if (!is_in_time(request, now_ms)) {
+        lq_operation_late(core, request, now_ms);
+    } else if (is_long(request)) { /* a minute is not what the caller asked for */
+        give_back(core, request, request->outcome.token, now_ms);
+        lq_operation_finish(core, request, LOQUET_INDETERMINATE, now_ms);
+    } else {
+        lq_operation_grant(core, request);
+    }
+}
+
+void lq_operation_take(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                       struct lq_operation_outcome *ret_outcome)
+{
+    if (request->phase == LQ_PHASE_GRANTED) {
+        bool in_time = is_in_time(request, now_ms) || LQ_PLANTED(LQ_PLANT_CLIENT_NO_GATE);
+        request->outcome.result = in_time ? LOQUET_ACQUIRED : LOQUET_INDETERMINATE;
+        request->outcome.why = in_time ? LQ_WHY_NOTHING : LQ_WHY_LATE;
+        if (!in_time) { /* duty 5 */
+            give_back(core, request, request->outcome.token, now_ms);
+            request->outcome.ends_ms = 0;
+        }
+    }
+    *ret_outcome = request->outcome;
+    lq_operation_free(core, request);
+}
+
+/* ---- Who holds it. */
+
+bool lq_operation_wants_holder(const struct lq_core *core, const struct lq_operation *request)
+{
+    return request->goal == LQ_GOAL_ACQUIRE && request->role == LQ_OPERATION_CALLER &&
+           request->holder != NULL && !request->is_given_up && !core->is_shut;
+}
+
+void lq_operation_who(struct lq_core *core, struct lq_operation *request,
+                      struct lq_channel *channel, uint64_t now_ms)
+{
+    request->step = LQ_OP_WHO;
+    request->phase = LQ_PHASE_QUEUED;
+    request->refused_by = channel->address;
+    request->step_by_ms = now_ms + LQ_WHO_MS;
+    lq_operation_set_timer(core, request);
+    lq_channel_queue(channel, request);
+}
+
+bool lq_operation_is_refused(const struct lq_operation *request)
+{
+    return request->goal == LQ_GOAL_ACQUIRE && request->step == LQ_OP_WHO;
+}
+
+void lq_operation_end_refused(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    request->outcome.why = LQ_WHY_HELD;
+    request->outcome.address = request->refused_by;
+    lq_operation_finish(core, request, LOQUET_TIMEOUT, now_ms);
+}
+
+static void note_holder(struct lq_holder *holder, const struct lq_frame *frame)
+{
+    *holder = (struct lq_holder){.is_known = true,
+                                 .holders = frame->holders,
+                                 .limit = frame->limit,
+                                 .waiters = frame->waiters,
+                                 .held_ms = frame->held_ms,
+                                 .left_ms = frame->lease_ms,
+                                 .name_len = frame->name_len};
+    if (frame->name_len > 0) {
+        memcpy(holder->name, frame->name, frame->name_len);
+    }
+}
+
+/* ---- Answers. */
+
+/* T or B: final, however late it comes (duty 6). */
+static void not_granted(struct lq_core *core, struct lq_operation *request, uint8_t op,
+                        uint64_t now_ms)
+{
+    enum loquet_result result = op == LQ_OP_TIMEOUT ? LOQUET_TIMEOUT : LOQUET_BUSY;
+
+    if (LQ_PLANTED(LQ_PLANT_CLIENT_DOUBT_ALL) && request->phase == LQ_PHASE_CANCELLING) {
+        result = LOQUET_INDETERMINATE;
+    }
+    if (request->is_given_up) {
+        request->outcome.why = LQ_WHY_GIVEN_UP;
+    } else {
+        request->outcome.why = op == LQ_OP_TIMEOUT ? LQ_WHY_HELD : LQ_WHY_FULL;
+    }
+    request->outcome.is_vague &= op == LQ_OP_BUSY || request->wait_ms > 0;
+    lq_operation_finish(core, request, result, now_ms);
+}
+
+static void renewed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    request->outcome.n_stray -= lq_operation_can_shorten(request);
+    request->outcome.sent_ms = request->rendered_ms;
+    request->outcome.ends_ms = lease_end(request);
+    request->outcome.why = LQ_WHY_NOTHING;
+    if (request->goal == LQ_GOAL_ACQUIRE) {
+        lq_operation_grant(core, request);
+    } else {
+        lq_operation_finish(core, request, LOQUET_RENEWED, now_ms);
+    }
+}
+
+/* X: the lease already ends later than the renewal asks for, and nothing changed. */
+static void ends_later(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    if (!request->must_shorten || LQ_PLANTED(LQ_PLANT_CLIENT_NEVER_SHORTEN)) {
+        renewed(core, request, now_ms);
+        return;
+    }
+    request->is_shortening = true;
+    request->outcome.maybe_sent = request->sent_before;
+    request->outcome.why = LQ_WHY_NOTHING;
+    lq_operation_start(core, request, LQ_OP_RENEW, request->step_by_ms);
+}
+
+/* Nobody holds the token 0, so only the length of the lease mattered: it is allowed. */
+static void allowed(struct lq_core *core, struct lq_operation *request)
+{
+    request->n_refused = 0;
+    request->outcome.why = LQ_WHY_NOTHING;
+    lq_operation_start(core, request, LQ_OP_ACQUIRE, request->deadline_ms);
+}
+
+static void not_held(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    bool acquire = request->goal == LQ_GOAL_ACQUIRE;
+    request->outcome.why = acquire ? LQ_WHY_LEASE_OVER : LQ_WHY_NOT_HELD;
+    lq_operation_finish(core, request, acquire ? LOQUET_INDETERMINATE : LOQUET_NOT_HELD, now_ms);
+}
+
+static void told(struct lq_core *core, struct lq_operation *request, const struct lq_frame *frame,
+                 uint64_t now_ms)
+{
+    if (request->holder != NULL) {
+        note_holder(request->holder, frame);
+    }
+    if (lq_operation_is_refused(request)) {
+        lq_operation_end_refused(core, request, now_ms);
+    } else {
+        request->outcome.why = LQ_WHY_NOTHING;
+        lq_operation_finish(core, request, LOQUET_ALIVE, now_ms);
+    }
+}
+
+static void succeed(struct lq_core *core, struct lq_operation *request, enum loquet_result result,
+                    uint64_t now_ms)
+{
+    request->outcome.why = LQ_WHY_NOTHING;
+    lq_operation_finish(core, request, result, now_ms);
+}
+
+void lq_operation_answer(struct lq_core *core, struct lq_operation *request,
+                         const struct lq_frame *frame, uint64_t now_ms)
+{
+    if (request->role == LQ_OPERATION_GHOST) {
+        if (frame->op == LQ_OP_ACQUIRE) {
+            give_back(core, request, frame->token, now_ms);
+        }
+        lq_operation_free(core, request);
+        return;
+    }
+    if (request->step == LQ_OP_EXTEND) {
+        allowed(core, request);
+        return;
+    }
+    switch ((enum lq_op)frame->op) {
+    case LQ_OP_ACQUIRE:
+        granted(core, request, frame->token, now_ms);
+        break;
+    case LQ_OP_TIMEOUT:
+    case LQ_OP_BUSY:
+        not_granted(core, request, frame->op, now_ms);
+        break;
+    case LQ_OP_RELEASE:
+        succeed(core, request, LOQUET_RELEASED, now_ms);
+        break;
+    case LQ_OP_RENEW:
+        renewed(core, request, now_ms);
+        break;
+    case LQ_OP_EXTEND_ONLY:
+        ends_later(core, request, now_ms);
+        break;
+    case LQ_OP_NOT_HELD:
+        not_held(core, request, now_ms);
+        break;
+    case LQ_OP_PING:
+        succeed(core, request, LOQUET_ALIVE, now_ms);
+        break;
+    case LQ_OP_WHO:
+        told(core, request, frame, now_ms);
+        break;
+    case LQ_OP_CANCEL:
+    case LQ_OP_ERROR:
+    case LQ_OP_INFO:
+    case LQ_OP_FAILED:
+    case LQ_OP_SHARE:
+    case LQ_OP_EXTEND:
+    case LQ_OP_INSTANCE:
+        LQ_BUG("is matched with no request");
+    }
+}

@@ -1,0 +1,207 @@
+/* What it means for a request that no answer will come, or that it certainly was not done: it is sent
+ * again, or it is over. */
+#include "lq_channel_pool.h"
+#include "lq_client_limits.h"
+#include "lq_client_planted.h"
+#include "lq_core_impl.h"
+#include "lq_operation.h"
+
+#include <string.h>
+
+/* Whether the servers refused the request for good, so that others would, too. */
+static bool is_refusal(enum lq_why why)
+{
+    return why == LQ_WHY_RANGE || why == LQ_WHY_LEVEL || why == LQ_WHY_OLD ||
+           why == LQ_WHY_NO_RIGHT;
+}
+
+static bool is_unready(enum lq_why why)
+{
+    return why == LQ_WHY_NO_LEADER || why == LQ_WHY_STOPPING || why == LQ_WHY_QUARANTINE;
+}
+
+/* Whether a server was reached that could not decide. */
+static bool has_no_leader(const struct lq_operation *request)
+{
+    return is_unready(request->outcome.why);
+}
+
+/* The result of a request that was not answered, or not done, whether it was sent or not. */
+static enum loquet_result unanswered(const struct lq_operation *request, uint64_t now_ms)
+{
+    if (request->outcome.maybe_sent && request->goal != LQ_GOAL_PING) {
+        return LOQUET_INDETERMINATE;
+    }
+    if (is_refusal(request->outcome.why)) {
+        return LOQUET_INVALID;
+    }
+    if (request->is_given_up || (request->wait_ms > 0 && now_ms >= request->deadline_ms)) {
+        return LOQUET_TIMEOUT;
+    }
+    if (request->goal == LQ_GOAL_ACQUIRE &&
+        (has_no_leader(request) || request->outcome.why == LQ_WHY_REFUSED)) {
+        return LOQUET_BUSY;
+    }
+    return LOQUET_CLOSED;
+}
+
+void lq_operation_fail(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    if (lq_operation_is_refused(request)) {
+        lq_operation_end_refused(core, request, now_ms);
+    } else if (request->goal == LQ_GOAL_ACQUIRE && request->step == LQ_OP_RENEW) {
+        lq_operation_unconfirmed(core, request, now_ms);
+    } else {
+        lq_operation_finish(core, request, unanswered(request, now_ms), now_ms);
+    }
+}
+
+static void note_fault(struct lq_operation *request, const struct lq_fault *fault)
+{
+    request->outcome.why = fault->why;
+    request->outcome.error_code = fault->error_code;
+    request->outcome.code = fault->code;
+    request->outcome.address = fault->address;
+    if (fault->why == LQ_WHY_NO_RIGHT) {
+        struct lq_denied *denied = &request->outcome.denied;
+        denied->is_seeing = request->step == LQ_OP_WHO;
+        denied->key_len = request->key_len;
+        memcpy(denied->key, request->key,
+               request->key_len < sizeof denied->key ? request->key_len : sizeof denied->key);
+    }
+}
+
+/* Queues a request, which is in no queue or channel, to be sent once more. */
+static void queue_again(struct lq_core *core, struct lq_operation *request)
+{
+    request->phase = LQ_PHASE_QUEUED;
+    lq_operation_set_timer(core, request);
+    lq_channel_pool_enqueue(core, request);
+}
+
+void lq_operation_refused(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                          const struct lq_fault *fault)
+{
+    note_fault(request, fault);
+    request->outcome.n_stray -= lq_operation_can_shorten(request);
+    if (request->goal == LQ_GOAL_ACQUIRE) {
+        lq_operation_fail(core, request, now_ms);
+    } else {
+        bool certain = !request->outcome.repeated;
+        lq_operation_finish(core, request, certain ? LOQUET_INVALID : LOQUET_INDETERMINATE, now_ms);
+    }
+}
+
+void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                       const struct lq_fault *fault)
+{
+    bool is_single = request->step == LQ_OP_ACQUIRE ||
+                     (request->is_shortening && !LQ_PLANTED(LQ_PLANT_CLIENT_SHORTEN_TWICE));
+    bool again = !is_single ||
+                 (LQ_PLANTED(LQ_PLANT_CLIENT_RESEND) && request->phase == LQ_PHASE_SENT) ||
+                 (LQ_PLANTED(LQ_PLANT_CLIENT_WHOLE_FRAMES) && !request->outcome.maybe_sent);
+
+    note_fault(request, fault);
+    if (!again || lq_operation_is_refused(request) ||
+        now_ms >= request->step_by_ms) { /* A is never sent again (duty 4) */
+        lq_operation_fail(core, request, now_ms);
+        return;
+    }
+    if (!fault->is_counted) {
+        request->failures_seen = core->dial.failures;
+    }
+    queue_again(core, request);
+}
+
+bool lq_operation_is_once(const struct lq_operation *request)
+{
+    return request->goal == LQ_GOAL_ACQUIRE && request->wait_ms == 0 &&
+           request->step != LQ_OP_RENEW;
+}
+
+bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_why why)
+{
+    return why == LQ_WHY_REFUSED || (why == LQ_WHY_QUARANTINE && request->step == LQ_OP_WHO);
+}
+
+/* Whether an F ends a request: only one try was wanted, its time is over, or every server refuses
+ * it. */
+static bool is_last_try(const struct lq_core *core, const struct lq_operation *request,
+                        uint64_t now_ms)
+{
+    return lq_operation_is_once(request) || lq_operation_is_refused(request) ||
+           is_refusal(request->outcome.why) || request->phase == LQ_PHASE_CANCELLING ||
+           now_ms >= request->step_by_ms || request->n_refused >= core->dial.n;
+}
+
+void lq_operation_undone(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                         const struct lq_fault *fault)
+{
+    if (request->role == LQ_OPERATION_GHOST) {
+        lq_operation_free(core, request);
+        return;
+    }
+    note_fault(request, fault);
+    request->outcome.maybe_sent = request->sent_before || LQ_PLANTED(LQ_PLANT_CLIENT_DOUBT_F);
+    request->outcome.n_stray -= lq_operation_can_shorten(request);
+    request->n_refused += lq_operation_tries_each_once(request, fault->why);
+    if (is_last_try(core, request, now_ms)) {
+        if (request->is_given_up) {
+            request->outcome.why = LQ_WHY_GIVEN_UP;
+        }
+        lq_operation_fail(core, request, now_ms);
+        return;
+    }
+    if (request->step == LQ_OP_ACQUIRE && !LQ_PLANTED(LQ_PLANT_CLIENT_SAME_OWNER)) {
+        request->outcome.owner = ++core->owner;
+    }
+    if (!fault->is_counted) {
+        request->failures_seen = core->dial.failures;
+    }
+    queue_again(core, request);
+}
+
+void lq_operation_misfits(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+{
+    const struct lq_fault fault = {.why = LQ_WHY_OLD, .address = core->dial.at};
+
+    note_fault(request, &fault);
+    lq_channel_pool_withdraw(core, request, now_ms);
+    lq_operation_fail(core, request, now_ms);
+}
+
+/* Whether to keep the fault that the request has: a quarantine explains most, "that server has no leader" more than
+ * "this one refuses the certificate", and that more than "this address can't be reached". */
+static bool explains_less(const struct lq_operation *request, const struct lq_fault *fault)
+{
+    bool hides_quarantine =
+        request->outcome.why == LQ_WHY_QUARANTINE && fault->why != LQ_WHY_QUARANTINE;
+    bool reached = is_unready(fault->why) && !hides_quarantine;
+    bool hides_refusal =
+        lq_tls_policy_is_refusal(request->outcome.why) && !lq_tls_policy_is_refusal(fault->why);
+
+    return (has_no_leader(request) || hides_refusal) && !reached &&
+           fault->address != request->outcome.address;
+}
+
+void lq_operation_not_connected(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                                const struct lq_fault *fault)
+{
+    bool all_tried = lq_dial_all_failed(&core->dial, request->failures_seen);
+    bool is_acquired = request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_EXTEND;
+    bool is_hopeless = request->role == LQ_OPERATION_CALLER && lq_tls_policy_all_refuse(core);
+
+    if (lq_operation_is_refused(request)) {
+        return; /* its time is short */
+    }
+    if (!explains_less(request, fault)) {
+        note_fault(request, fault);
+    }
+    if (!is_acquired && has_no_leader(request)) {
+        return; /* go on until the deadline: an election does not take long */
+    }
+    if (all_tried && (is_hopeless || now_ms >= request->redial_until_ms)) {
+        lq_channel_pool_withdraw(core, request, now_ms);
+        lq_operation_fail(core, request, now_ms);
+    }
+}

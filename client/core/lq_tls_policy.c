@@ -1,0 +1,218 @@
+#include "lq_tls_policy.h"
+
+#include "lq_channel_pool.h"
+#include "lq_check.h"
+#include "lq_core_impl.h"
+
+void lq_tls_policy_reset(struct lq_core *core)
+{
+    for (size_t i = 0; i < LQ_ADDRESSES_MAX; i++) {
+        core->addresses[i] = (struct lq_tls_policy_address){.endpoint = i};
+    }
+}
+
+void lq_core_set_endpoint(struct lq_core *core, size_t address, size_t endpoint)
+{
+    LQ_CHECK(address < core->dial.n && endpoint < LQ_ADDRESSES_MAX);
+    core->addresses[address].endpoint = endpoint;
+}
+
+/* ---- Slow handshakes. */
+
+static void be_patient(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    uint64_t span_ms = channel->phase == LQ_CHANNEL_GREETING ? LQ_VERDICT_MS : LQ_GREETING_MS;
+    uint64_t until_ms = core->dial.n > 1 && !channel->is_aside ? now_ms + span_ms : LQ_NEVER;
+
+    channel->due_ms = lq_earlier(until_ms, channel->handshake_by_ms);
+    lq_channel_pool_note(core, channel);
+}
+
+void lq_core_securing(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    if (channel->phase == LQ_CHANNEL_DIALLING && !lq_channel_is_secure(channel)) {
+        lq_dial_scatter(&core->dial);
+        channel->handshake_by_ms = now_ms + LQ_HANDSHAKE_MS;
+        be_patient(core, channel, now_ms);
+    }
+}
+
+static void set_aside(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    LQ_CHECK(lq_channel_is_dialling(channel) && !channel->is_aside);
+    core->n_dialling[channel->kind]--;
+    if (core->common == channel) {
+        core->common = NULL;
+    }
+    channel->is_aside = true;
+    be_patient(core, channel, now_ms);
+}
+
+static void take_up(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    LQ_CHECK(channel->is_aside && channel->address == core->dial.at);
+    channel->is_aside = false;
+    lq_channel_pool_count_dial(core, channel);
+    be_patient(core, channel, now_ms);
+}
+
+/* Goes on to another address. Handshakes are set aside, and what has not got as far is closed. */
+static void turn_to(struct lq_core *core, size_t address, uint64_t now_ms)
+{
+    struct lq_list *at = core->open.next;
+
+    lq_dial_try(&core->dial, address);
+    while (at != &core->open) {
+        struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        at = at->next;
+        if (!lq_channel_is_dialling(channel) || channel->is_aside) {
+            continue;
+        }
+        if (lq_channel_is_secure(channel)) {
+            set_aside(core, channel, now_ms);
+        } else {
+            lq_channel_pool_drop(core, channel, now_ms);
+        }
+    }
+}
+
+bool lq_tls_policy_put_off(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    const struct lq_fault silence = {.why = LQ_WHY_SILENT, .address = channel->address};
+
+    if (now_ms >= channel->handshake_by_ms) {
+        return false;
+    }
+    set_aside(core, channel, now_ms);
+    if (channel->attempt == core->dial.attempt) {
+        turn_to(core, lq_dial_next(&core->dial), now_ms);
+    }
+    if (core->addresses[channel->address].refusal.why == LQ_WHY_NOTHING) { /* that says more */
+        lq_channel_pool_tell_queued(core, &silence, now_ms);
+    }
+    return true;
+}
+
+void lq_tls_policy_heard(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    if (!channel->is_aside) {
+        be_patient(core, channel, now_ms);
+        return;
+    }
+    if (!core->dial.is_proven) {
+        turn_to(core, channel->address, now_ms);
+    }
+    if (channel->address == core->dial.at) {
+        take_up(core, channel, now_ms);
+    } else {
+        lq_channel_pool_drop(core, channel, now_ms);
+    }
+}
+
+void lq_tls_policy_drop_others(struct lq_core *core, uint64_t now_ms)
+{
+    struct lq_list *at = core->open.next;
+
+    while (at != &core->open) {
+        struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        at = at->next;
+        if (channel->is_aside && channel->address != core->dial.at) {
+            lq_channel_pool_drop(core, channel, now_ms);
+        }
+    }
+}
+
+/* ---- Refusals. */
+
+bool lq_tls_policy_is_refusal(enum lq_why why)
+{
+    return why == LQ_WHY_UNTRUSTED || why == LQ_WHY_ALERT || why == LQ_WHY_NO_TLS ||
+           why == LQ_WHY_NEEDS_TLS;
+}
+
+void lq_tls_policy_note(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms)
+{
+    struct lq_tls_policy_address *address;
+
+    if (fault->address == SIZE_MAX) {
+        return;
+    }
+    address = &core->addresses[fault->address];
+    *address = (struct lq_tls_policy_address){.endpoint = address->endpoint};
+    if (lq_tls_policy_is_refusal(fault->why)) {
+        address->refusal = *fault;
+        address->shunned_until_ms =
+            now_ms + LQ_SHUN_MS * 3 / 4 + lq_dial_random(&core->dial) % (LQ_SHUN_MS / 2);
+    }
+}
+
+bool lq_tls_policy_all_refuse(const struct lq_core *core)
+{
+    uint64_t all = 0, refusing = 0;
+
+    _Static_assert(LQ_ADDRESSES_MAX <= 64, "a bit for each endpoint");
+    for (size_t i = 0; i < core->dial.n; i++) {
+        uint64_t bit = UINT64_C(1) << core->addresses[i].endpoint;
+        all |= bit;
+        refusing |= core->addresses[i].refusal.why != LQ_WHY_NOTHING ? bit : 0;
+    }
+    return refusing == all;
+}
+
+bool lq_tls_policy_spare_dial(struct lq_core *core, uint64_t now_ms)
+{
+    const struct lq_tls_policy_address *address = &core->addresses[core->dial.at];
+
+    for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
+        struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        if (channel->is_aside && channel->address == core->dial.at) {
+            take_up(core, channel, now_ms);
+            return true;
+        }
+    }
+    if (now_ms >= address->shunned_until_ms) {
+        return false;
+    }
+    if (lq_dial_failed(&core->dial, now_ms)) {
+        core->dial.not_before_ms = lq_earlier(core->dial.not_before_ms, address->shunned_until_ms);
+        core->wants_lookup |= !lq_tls_policy_all_refuse(core);
+    }
+    lq_channel_pool_tell_queued(core, &address->refusal, now_ms);
+    return true;
+}
+
+/* ---- Jitter. */
+
+void lq_tls_policy_hold_back(struct lq_core *core, const struct lq_channel *channel,
+                             uint64_t now_ms)
+{
+    bool was_used = channel->phase == LQ_CHANNEL_OPEN && !channel->is_resting;
+
+    if (lq_channel_is_secure(channel) && was_used && core->n_queued_waits == 0) {
+        core->waits_from_ms = now_ms + lq_dial_random(&core->dial) % LQ_JITTER_MS;
+    }
+}
+
+void lq_tls_policy_await_leader(struct lq_core *core, uint64_t now_ms)
+{
+    struct lq_dial *dial = &core->dial;
+    const uint64_t half_ms = LQ_BACKOFF_MAX_MS / 2;
+
+    if (dial->n == 1 || !lq_dial_all_failed(dial, dial->failures - dial->n)) {
+        return; /* several servers may be behind one address; or one was left without a fault */
+    }
+    for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
+        const struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        if (channel->is_resting && lq_channel_is_secure(channel)) {
+            dial->not_before_ms = now_ms + half_ms + lq_dial_random(dial) % half_ms;
+            return;
+        }
+    }
+}
+
+void lq_tls_policy_mind_wait(struct lq_core *core, const struct lq_operation *request)
+{
+    if (request->deadline_ms < core->waits_from_ms + LQ_DIAL_MS) {
+        core->waits_from_ms = 0;
+    }
+}

@@ -1,0 +1,158 @@
+#include "lq_api_args.h"
+
+#include "lq_client_limits.h"
+#include "lq_key.h"
+#include "lq_limits.h"
+#include "lq_tls_policy.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* ---- Structs that begin with their size. */
+
+/* No version has a struct as large: such a size is what happened to be in the caller's memory. */
+#define SIZED_MAX 4096
+
+static bool is_size(size_t size)
+{
+    return size >= sizeof size && size <= SIZED_MAX;
+}
+
+/* Copies a caller's struct into one of this library's, which is `len` long. What the caller's lacks
+ * is zero. */
+static const char *copy_sized(void *ret_to, size_t len, const void *from)
+{
+    size_t size;
+
+    memcpy(&size, from, sizeof size);
+    if (!is_size(size)) {
+        return "the size of a struct is not set";
+    }
+    for (size_t i = len; i < size; i++) {
+        if (((const char *)from)[i] != 0) {
+            return "the program asks for something that this version of libloquet does not know";
+        }
+    }
+    memset(ret_to, 0, len);
+    memcpy(ret_to, from, size < len ? size : len);
+    return NULL;
+}
+
+const char *lq_api_args_read_options(const struct loquet_options *options,
+                                     struct loquet_options *ret_options)
+{
+    return copy_sized(ret_options, sizeof *ret_options, options);
+}
+
+const char *lq_api_args_check_holder(const struct loquet_holder *holder)
+{
+    return is_size(holder->size) ? NULL : "the size of a struct is not set";
+}
+
+/* ---- Requests. */
+
+static size_t len_of(const char *key, size_t key_len)
+{
+    return key_len == 0 && key != NULL ? strlen(key) : key_len;
+}
+
+const char *lq_api_args_read_lease(uint32_t lease_s, uint32_t *ret_lease_ms)
+{
+    if (lease_s < 1 || lease_s > LOQUET_LEASE_MAX) {
+        return "a lease is 1 to 255 seconds";
+    }
+    *ret_lease_ms = lease_s * 1000;
+    return NULL;
+}
+
+const char *lq_api_args_read_request(const struct loquet_request *request, uint64_t now_ms,
+                                     struct lq_order *ret_order)
+{
+    const char *fault;
+
+    *ret_order =
+        (struct lq_order){.goal = LQ_GOAL_ACQUIRE,
+                          .key = request->key,
+                          .key_len = len_of(request->key, request->key_len),
+                          .wait_ms = request->wait_ms,
+                          .redial_until_ms = request->wait_ms == 0 ? 0 : now_ms + request->wait_ms};
+    fault = lq_api_args_read_lease(request->lease_s, &ret_order->lease_ms);
+    if (fault == NULL && request->wait_ms > LOQUET_WAIT_MAX) {
+        fault = "a wait is at most 255 seconds";
+    }
+    return fault;
+}
+
+const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uint64_t now_ms,
+                                  struct loquet_lock_request *ret_request,
+                                  struct lq_order *ret_order)
+{
+    const char *fault = copy_sized(ret_request, sizeof *ret_request, request);
+
+    if (fault != NULL) {
+        return fault;
+    }
+    if (ret_request->limit > UINT16_MAX) {
+        return "a limit is at most 65535";
+    }
+    if (ret_request->holder != NULL) {
+        fault = lq_api_args_check_holder(ret_request->holder);
+    }
+    *ret_order = (struct lq_order){
+        .goal = LQ_GOAL_ACQUIRE,
+        .key = ret_request->key,
+        .key_len = len_of(ret_request->key, ret_request->key_len),
+        .wait_ms = ret_request->wait_ms,
+        .lease_ms = ret_request->lease_ms,
+        .limit = (uint16_t)ret_request->limit,
+        .redial_until_ms = ret_request->wait_ms == 0 ? 0 : now_ms + ret_request->wait_ms};
+    return fault;
+}
+
+struct lq_order lq_api_args_who(const char *key, size_t key_len, uint32_t index,
+                                struct lq_holder *holder, uint64_t now_ms)
+{
+    return (struct lq_order){.goal = LQ_GOAL_WHO,
+                             .key = key,
+                             .key_len = len_of(key, key_len),
+                             .index = index > UINT16_MAX ? UINT16_MAX : (uint16_t)index,
+                             .holder = holder,
+                             .deadline_ms = now_ms + LQ_TRANSPORT_MS,
+                             .redial_until_ms = now_ms + LQ_TRANSPORT_MS};
+}
+
+enum loquet_result lq_api_args_refuse(const char *fault, struct loquet_why *ret_why)
+{
+    if (ret_why != NULL) {
+        (void)snprintf(ret_why->text, sizeof ret_why->text, "%s", fault);
+        ret_why->endpoint[0] = '\0';
+    }
+    return LOQUET_INVALID;
+}
+
+enum loquet_result lq_api_args_result(const struct lq_operation_outcome *outcome)
+{
+    bool is_denied = (outcome->result == LOQUET_INVALID && outcome->why == LQ_WHY_NO_RIGHT) ||
+                     (outcome->result == LOQUET_CLOSED && lq_tls_policy_is_refusal(outcome->why));
+
+    return is_denied ? LOQUET_DENIED : outcome->result;
+}
+
+const char *lq_api_args_find_fault(const struct lq_order *order)
+{
+    bool keyed = order->goal != LQ_GOAL_PING;
+    bool leased =
+        order->goal == LQ_GOAL_ACQUIRE || (order->goal == LQ_GOAL_RENEW && order->lease_ms > 0);
+
+    if (keyed && (order->key == NULL || !lq_key_is_valid(order->key, order->key_len))) {
+        return "a key is 1 to 1024 bytes of UTF-8 without line feed";
+    }
+    if (leased && (order->lease_ms < LQ_LEASE_MIN_MS || order->lease_ms > LQ_LEASE_MAX_MS)) {
+        return "a lease is 1 second to 24 hours";
+    }
+    if (order->wait_ms > LQ_WAIT_MAX_MS) {
+        return "a wait is at most 24 hours";
+    }
+    return order->index > LQ_HOLDER_INDEX_MAX ? "only the first 1000 holders can be asked for"
+                                              : NULL;
+}

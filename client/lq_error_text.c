@@ -1,0 +1,225 @@
+#include "lq_error_text.h"
+
+#include "lq_frame.h"
+#include "lq_printable.h"
+#include "lq_tls_policy.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* The text for an errno of a socket; 0: it took too long. */
+static const char *error_text(int code)
+{
+    const char *text = code == 0 ? "no answer" : strerrordesc_np(code);
+    return text == NULL ? "unknown error" : text;
+}
+
+void lq_error_text_denied(const struct lq_denied *denied, const char *name, char *ret_text,
+                          size_t cap)
+{
+    bool is_cut = denied->key_len > sizeof denied->key;
+    char who[128], key[sizeof denied->key + 1];
+
+    lq_printable_copy(who, sizeof who, name, strlen(name));
+    lq_printable_copy(key, sizeof key, denied->key, is_cut ? sizeof denied->key : denied->key_len);
+    (void)snprintf(ret_text, cap, "%s lacks the right '%s' on '%s%s'",
+                   who[0] != '\0' ? who : "this client", denied->is_seeing ? "see" : "lock", key,
+                   is_cut ? "..." : "");
+}
+
+void lq_error_text_conflict(const struct lq_conflict *conflict, const char *first,
+                            const char *second, char *ret_text, size_t cap)
+{
+    (void)snprintf(ret_text, cap,
+                   "the endpoints lead to two cluster instances: %.75s is in %016" PRIx64
+                   ", %.75s is in %016" PRIx64,
+                   first, conflict->instances[0], second, conflict->instances[1]);
+}
+
+/* What to say of a server, behind its name, where lq_error_text_is_tls. */
+static const char *tls_text(enum lq_why why)
+{
+    if (why == LQ_WHY_NO_TLS) {
+        return "does not speak TLS: give it a certificate, or this client neither ca nor cert";
+    }
+    if (why == LQ_WHY_NEEDS_TLS) {
+        return "speaks only TLS: give the client its CA, a certificate and a key";
+    }
+    return why == LQ_WHY_DISMISSED ? "no longer accepts this client's certificate"
+                                   : "and this client do not accept each other's certificates";
+}
+
+void lq_error_text(const struct lq_operation_outcome *outcome, const char *where, char *ret_text,
+                   size_t cap)
+{
+    const char *error = error_text(outcome->code);
+    const char *doubt = outcome->is_vague ? ", or the cluster has no leader" : "";
+
+    ret_text[0] = '\0';
+    switch (outcome->why) {
+    case LQ_WHY_NOTHING:
+        break;
+    case LQ_WHY_DIAL:
+        (void)snprintf(ret_text, cap, "could not connect to %.200s: %s", where, error);
+        break;
+    case LQ_WHY_EOF:
+        (void)snprintf(ret_text, cap, "%.200s closed the connection", where);
+        break;
+    case LQ_WHY_BROKEN:
+        (void)snprintf(ret_text, cap, "the connection to %.200s broke: %s", where, error);
+        break;
+    case LQ_WHY_GARBAGE:
+    case LQ_WHY_UNASKED:
+        (void)snprintf(ret_text, cap, "%.200s does not speak the protocol (is it a loquetd?)",
+                       where);
+        break;
+    case LQ_WHY_ERROR_FRAME:
+        (void)snprintf(ret_text, cap, "%.80s answered with error %d: %s", where,
+                       outcome->error_code, lq_wire_error_text(outcome->error_code));
+        break;
+    case LQ_WHY_SILENT:
+    case LQ_WHY_SLOW:
+        (void)snprintf(ret_text, cap, "no answer from %.200s", where);
+        break;
+    case LQ_WHY_LATE:
+        (void)snprintf(ret_text, cap, "the grant came too late and was given back");
+        break;
+    case LQ_WHY_LEASE_OVER:
+        (void)snprintf(ret_text, cap, "the lease ended before the grant could be confirmed");
+        break;
+    case LQ_WHY_NOT_SENT:
+        (void)snprintf(ret_text, cap, "no connection to %.200s in time", where);
+        break;
+    case LQ_WHY_GIVEN_UP:
+        (void)snprintf(ret_text, cap, "it was given up");
+        break;
+    case LQ_WHY_SHUT:
+        (void)snprintf(ret_text, cap, "the client is being closed");
+        break;
+    case LQ_WHY_HELD:
+        (void)snprintf(ret_text, cap, "it is held by another%s", doubt);
+        break;
+    case LQ_WHY_FULL:
+        (void)snprintf(ret_text, cap, "%.100s is at a limit of its keys, waiters or memory%s",
+                       where, doubt);
+        break;
+    case LQ_WHY_NOT_HELD:
+        (void)snprintf(ret_text, cap, "this token does not hold it%s",
+                       outcome->repeated ? " any more: the first request, whose answer was lost, "
+                                           "may have released it, or its lease ended"
+                                         : ": it was released, or its lease ended");
+        break;
+    case LQ_WHY_NO_LEADER:
+        (void)snprintf(ret_text, cap, "%.200s has no leader that could decide", where);
+        break;
+    case LQ_WHY_STOPPING:
+        (void)snprintf(ret_text, cap, "%.200s is being stopped", where);
+        break;
+    case LQ_WHY_QUARANTINE:
+        (void)snprintf(ret_text, cap,
+                       "the cluster at %.100s is in quarantine: locks granted before its restore "
+                       "or restart may still be held",
+                       where);
+        break;
+    case LQ_WHY_TWO_INSTANCES:
+        lq_error_text_conflict(&outcome->conflict, where, "another server", ret_text, cap);
+        break;
+    case LQ_WHY_STRAY:
+        (void)snprintf(ret_text, cap,
+                       "an unanswered renewal may still arrive and shorten the lease");
+        break;
+    case LQ_WHY_REFUSED:
+        (void)snprintf(ret_text, cap, "%.100s did not do it, for reason %d (this client is older)",
+                       where, outcome->code);
+        break;
+    case LQ_WHY_RANGE:
+        (void)snprintf(ret_text, cap,
+                       "the servers allow no lease as long as this (their option max_lease)");
+        break;
+    case LQ_WHY_LEVEL:
+        (void)snprintf(ret_text, cap,
+                       "the cluster can't do this yet: upgrade all of its servers, then raise its "
+                       "level (loquet cluster raise)");
+        break;
+    case LQ_WHY_OLD:
+        (void)snprintf(ret_text, cap, "%.100s is too old for this: upgrade it", where);
+        break;
+    case LQ_WHY_NO_RIGHT:
+        lq_error_text_denied(&outcome->denied, "", ret_text, cap);
+        break;
+    case LQ_WHY_UNTRUSTED:
+    case LQ_WHY_ALERT:
+    case LQ_WHY_NO_TLS:
+    case LQ_WHY_NEEDS_TLS:
+    case LQ_WHY_DISMISSED:
+        (void)snprintf(ret_text, cap, "%.100s %s", where, tls_text(outcome->why));
+        break;
+    }
+}
+
+bool lq_error_text_is_tls(const struct lq_operation_outcome *outcome)
+{
+    return lq_tls_policy_is_refusal(outcome->why) || outcome->why == LQ_WHY_DISMISSED;
+}
+
+bool lq_error_text_is_outage(const struct lq_operation_outcome *outcome)
+{
+    switch (outcome->why) {
+    case LQ_WHY_DIAL:
+    case LQ_WHY_EOF:
+    case LQ_WHY_BROKEN:
+    case LQ_WHY_GARBAGE:
+    case LQ_WHY_UNASKED:
+    case LQ_WHY_ERROR_FRAME:
+    case LQ_WHY_SILENT:
+    case LQ_WHY_SLOW:
+    case LQ_WHY_NOT_SENT:
+    case LQ_WHY_NO_LEADER:
+    case LQ_WHY_STOPPING:
+    case LQ_WHY_QUARANTINE:
+    case LQ_WHY_TWO_INSTANCES:
+    case LQ_WHY_REFUSED:
+    case LQ_WHY_UNTRUSTED:
+    case LQ_WHY_ALERT:
+    case LQ_WHY_NO_TLS:
+    case LQ_WHY_NEEDS_TLS:
+    case LQ_WHY_DISMISSED:
+        return true;
+    case LQ_WHY_NOTHING:
+    case LQ_WHY_NO_RIGHT:
+    case LQ_WHY_LATE:
+    case LQ_WHY_LEASE_OVER:
+    case LQ_WHY_GIVEN_UP:
+    case LQ_WHY_SHUT:
+    case LQ_WHY_HELD:
+    case LQ_WHY_FULL:
+    case LQ_WHY_NOT_HELD:
+    case LQ_WHY_RANGE:
+    case LQ_WHY_LEVEL:
+    case LQ_WHY_OLD:
+    case LQ_WHY_STRAY:
+        return false;
+    }
+    return false;
+}
+
+bool lq_error_text_is_success(enum loquet_result result)
+{
+    switch (result) {
+    case LOQUET_ACQUIRED:
+    case LOQUET_RELEASED:
+    case LOQUET_RENEWED:
+    case LOQUET_ALIVE:
+        return true;
+    case LOQUET_TIMEOUT:
+    case LOQUET_BUSY:
+    case LOQUET_NOT_HELD:
+    case LOQUET_INDETERMINATE:
+    case LOQUET_CLOSED:
+    case LOQUET_INVALID:
+    case LOQUET_DENIED:
+        return false;
+    }
+    return false;
+}

@@ -1,0 +1,173 @@
+/* The files are read when a client is opened, and before a connection if one has changed: all or none.
+ * What can't be used, such as a new certificate beside the old key, leaves things as they are, and is
+ * tried again with the next connection. */
+#include "lq_api_args.h"
+#include "lq_client_tls_impl.h"
+#include "lq_list.h"
+#include "lq_mem.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+static void stamp_files(const struct lq_client_tls_client *client, struct stat *ret_stamps)
+{
+    for (size_t i = 0; i < LQ_CLIENT_TLS_N_FILES; i++) {
+        if (client->paths[i] == NULL || stat(client->paths[i], &ret_stamps[i]) != 0) {
+            ret_stamps[i] = (struct stat){.st_mode = S_IFREG};
+        }
+    }
+}
+
+static bool is_same(const struct stat *one, const struct stat *other)
+{
+    return one->st_dev == other->st_dev && one->st_ino == other->st_ino &&
+           one->st_size == other->st_size && one->st_ctim.tv_sec == other->st_ctim.tv_sec &&
+           one->st_ctim.tv_nsec == other->st_ctim.tv_nsec;
+}
+
+static bool has_new_files(const struct lq_client_tls_client *client)
+{
+    struct stat stamps[LQ_CLIENT_TLS_N_FILES];
+    bool changed = false;
+
+    stamp_files(client, stamps);
+    for (size_t i = 0; i < LQ_CLIENT_TLS_N_FILES; i++) {
+        if (!S_ISREG(stamps[i].st_mode) || !S_ISREG(client->stamps[i].st_mode)) {
+            return false; /* a pipe can be read only once */
+        }
+        changed |= !is_same(&stamps[i], &client->stamps[i]);
+    }
+    return changed;
+}
+
+static bool read_files(struct lq_client_tls_client *client)
+{
+    struct stat stamps[LQ_CLIENT_TLS_N_FILES];
+    SSL_CTX *context;
+
+    stamp_files(client, stamps);
+    lq_client_tls_enter();
+    context = lq_client_tls_context_new(client);
+    if (context != NULL) {
+        SSL_CTX_free(client->context); /* its sessions keep it for as long as they need it */
+        client->context = context;
+        memcpy(client->stamps, stamps, sizeof stamps);
+        lq_client_tls_context_name(context, client->tls.name, sizeof client->tls.name);
+    }
+    lq_client_tls_leave();
+    return context != NULL;
+}
+
+SSL_CTX *lq_client_tls_context(struct lq_client_tls *tls)
+{
+    struct lq_client_tls_client *client = LQ_CONTAINER(tls, struct lq_client_tls_client, tls);
+
+    client->fault[0] = '\0';
+    if (has_new_files(client)) {
+        (void)read_files(client);
+    }
+    return client->context;
+}
+
+static struct lq_client_tls_session *begin(struct lq_client_tls *tls, struct lq_core *core,
+                                           struct lq_channel *channel, int fd, const char *host)
+{
+    const struct lq_client_tls_client *client = LQ_CONTAINER(tls, struct lq_client_tls_client, tls);
+
+    return lq_client_tls_session_begin(lq_client_tls_context(tls), core, channel, fd,
+                                       client->server_name[0] != '\0' ? client->server_name : host);
+}
+
+static void close_client(struct lq_client_tls *tls)
+{
+    struct lq_client_tls_client *client = LQ_CONTAINER(tls, struct lq_client_tls_client, tls);
+
+    lq_client_tls_enter();
+    SSL_CTX_free(client->context);
+    lq_client_tls_leave();
+    for (size_t i = 0; i < LQ_CLIENT_TLS_N_FILES; i++) {
+        lq_free(client->paths[i]);
+    }
+    lq_free(client);
+}
+
+/* A copy that means the same after chdir. Links stay: to change one is a way to replace the file. */
+static char *anchor(const char *path)
+{
+    char folder[PATH_MAX], *copy;
+    bool is_relative;
+    size_t cap;
+
+    if (!lq_client_tls_is_given(path)) {
+        return NULL;
+    }
+    is_relative = path[0] != '/' && getcwd(folder, sizeof folder) != NULL;
+    cap = (is_relative ? strlen(folder) + 1 : 0) + strlen(path) + 1;
+    copy = lq_malloc(cap);
+    (void)snprintf(copy, cap, "%s%s%s", is_relative ? folder : "", is_relative ? "/" : "", path);
+    return copy;
+}
+
+static const char *find_fault(const struct loquet_options *options)
+{
+    static const char of_host[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:";
+    const char *name = options->server_name;
+
+    if (lq_client_tls_is_given(options->key) && !lq_client_tls_is_given(options->cert)) {
+        return "a key is given without its certificate (cert)";
+    }
+    if (name != NULL &&
+        (strlen(name) > LQ_HOST_MAX || name[strspn(name, of_host)] != '\0' || name[0] == '.')) {
+        return "server_name must be a host's name or address, without blanks or brackets";
+    }
+    return NULL;
+}
+
+static struct lq_client_tls_client *make(const struct loquet_options *options)
+{
+    static const struct lq_client_tls_calls calls = {.begin = begin,
+                                                     .receive = lq_client_tls_session_receive,
+                                                     .transmit = lq_client_tls_session_transmit,
+                                                     .is_full = lq_client_tls_session_is_full,
+                                                     .end = lq_client_tls_session_end,
+                                                     .explain = lq_client_tls_words_explain,
+                                                     .close = close_client};
+    struct lq_client_tls_client *client = lq_calloc(1, sizeof *client);
+
+    client->tls.calls = &calls;
+    client->paths[LQ_CLIENT_TLS_CERT] = anchor(options->cert);
+    client->paths[LQ_CLIENT_TLS_KEY] =
+        anchor(lq_client_tls_is_given(options->key) ? options->key : options->cert);
+    client->paths[LQ_CLIENT_TLS_CA] = anchor(options->ca);
+    if (options->server_name != NULL) {
+        (void)snprintf(client->server_name, sizeof client->server_name, "%s", options->server_name);
+    }
+    return client;
+}
+
+bool lq_client_tls_open(const struct loquet_options *options, struct lq_client_tls **ret_tls,
+                        struct loquet_why *ret_why)
+{
+    const char *fault = find_fault(options);
+    struct lq_client_tls_client *client;
+
+    if (fault != NULL) {
+        (void)lq_api_args_refuse(fault, ret_why);
+        return false;
+    }
+    if (!lq_client_tls_is_wanted(options)) {
+        *ret_tls = NULL;
+        return true;
+    }
+    client = make(options);
+    if (!read_files(client)) {
+        (void)lq_api_args_refuse(client->fault, ret_why);
+        close_client(&client->tls);
+        return false;
+    }
+    *ret_tls = &client->tls;
+    return true;
+}

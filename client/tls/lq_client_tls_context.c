@@ -1,0 +1,231 @@
+#include "lq_client_tls_impl.h"
+#include "lq_printable.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+/* Of a longer path the end is shown, so that there is room for the reason. */
+#define PATH_SHOWN_MAX 140
+
+/* ---- Files. Each function returns what is wrong with one, or NULL. */
+
+static const char *last_error(void)
+{
+    const char *text = ERR_reason_error_string(ERR_peek_last_error());
+    return text == NULL ? "OpenSSL can't use it" : text;
+}
+
+/* Without this OpenSSL would ask at the terminal. `context` is NULL, or learns that it wanted to. */
+static int give_no_password(char *ret_password, int cap, int is_writing, void *context)
+{
+    (void)is_writing;
+    memset(ret_password, 0, (size_t)cap);
+    if (context != NULL) {
+        *(bool *)context = true;
+    }
+    return -1;
+}
+
+static bool add_certificate(SSL_CTX *context, enum lq_client_tls_file file, X509 *certificate)
+{
+    if (file == LQ_CLIENT_TLS_CA) {
+        return X509_STORE_add_cert(SSL_CTX_get_cert_store(context), certificate) == 1;
+    }
+    if (SSL_CTX_get0_certificate(context) == NULL) {
+        return SSL_CTX_use_certificate(context, certificate) == 1;
+    }
+    return SSL_CTX_add1_chain_cert(context, certificate) == 1;
+}
+
+static const char *take_certificates(SSL_CTX *context, enum lq_client_tls_file file, BIO *text)
+{
+    X509 *certificate;
+    size_t n = 0;
+
+    while ((certificate = PEM_read_bio_X509_AUX(text, NULL, give_no_password, NULL)) != NULL) {
+        bool added = add_certificate(context, file, certificate);
+        X509_free(certificate);
+        if (!added) {
+            return last_error();
+        }
+        n++;
+    }
+    if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
+        return "a certificate in it is damaged, or cut off";
+    }
+    return n == 0 ? "it has no certificate in PEM form" : NULL;
+}
+
+static const char *take_key(SSL_CTX *context, BIO *text)
+{
+    bool has_password = false;
+    EVP_PKEY *key = PEM_read_bio_PrivateKey(text, NULL, give_no_password, &has_password);
+    const char *fault = NULL;
+
+    if (key == NULL) {
+        return has_password ? "it needs a password: take that off with 'openssl pkey'"
+                            : "it has no private key in PEM form";
+    }
+    if (X509_check_private_key(SSL_CTX_get0_certificate(context), key) != 1) {
+        fault = "it does not belong to the certificate";
+    } else if (SSL_CTX_use_PrivateKey(context, key) != 1) {
+        fault = last_error();
+    }
+    EVP_PKEY_free(key);
+    return fault;
+}
+
+static const char *copy_bytes(int fd, BIO *text)
+{
+    uint8_t bytes[4096];
+    const char *fault = NULL;
+    ssize_t n;
+
+    while (fault == NULL && (n = read(fd, bytes, sizeof bytes)) != 0) {
+        if (n < 0) {
+            fault = errno == EINTR ? NULL : strerrordesc_np(errno);
+        } else if (BIO_write(text, bytes, (int)n) != n || BIO_pending(text) > LQ_TLS_FILE_MAX) {
+            fault = "it is too large";
+        }
+    }
+    OPENSSL_cleanse(bytes, sizeof bytes);
+    return fault;
+}
+
+static const char *take_file(SSL_CTX *context, enum lq_client_tls_file file, const char *path)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+    const char *fault;
+    BIO *text;
+
+    if (fd < 0) {
+        return strerrordesc_np(errno);
+    }
+    text = BIO_new(BIO_s_secmem());
+    fault = text == NULL ? last_error() : copy_bytes(fd, text);
+    (void)close(fd);
+    if (fault == NULL) {
+        (void)BIO_set_mem_eof_return(text, 0);
+        fault = file == LQ_CLIENT_TLS_KEY ? take_key(context, text)
+                                          : take_certificates(context, file, text);
+    }
+    BIO_free(text);
+    return fault;
+}
+
+/* ---- Contexts. */
+
+static void set_fault(struct lq_client_tls_client *client, enum lq_client_tls_file file,
+                      const char *fault)
+{
+    static const char roles[LQ_CLIENT_TLS_N_FILES][12] = {"certificate", "key", "CA"};
+    const char *path = client->paths[file];
+    size_t len = strlen(path), cut = len > PATH_SHOWN_MAX ? len - PATH_SHOWN_MAX : 0;
+    char shown[PATH_SHOWN_MAX + 1];
+
+    if (strstr(path, "-----BEGIN") != NULL) { /* it may be a secret */
+        (void)snprintf(client->fault, sizeof client->fault,
+                       "the %s must be the path of a file, not its content", roles[file]);
+        return;
+    }
+    lq_printable_copy(shown, sizeof shown, path + cut, len - cut);
+    (void)snprintf(client->fault, sizeof client->fault, "can't use the %s '%s%s': %.80s",
+                   roles[file], cut > 0 ? "..." : "", shown, fault);
+}
+
+/* To OpenSSL a certificate that names no use is good for all. A server's must say that it is one. */
+static int verify(int is_good, X509_STORE_CTX *store)
+{
+    if (is_good == 1 && X509_STORE_CTX_get_error_depth(store) == 0 &&
+        (X509_get_extension_flags(X509_STORE_CTX_get0_cert(store)) & EXFLAG_XKUSAGE) == 0) {
+        X509_STORE_CTX_set_error(store, X509_V_ERR_INVALID_PURPOSE);
+        return 0;
+    }
+    return is_good;
+}
+
+static bool configure(SSL_CTX *context, const struct lq_client_tls_client *client)
+{
+    X509_VERIFY_PARAM *checks = SSL_CTX_get0_param(context);
+
+    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, verify);
+    X509_VERIFY_PARAM_set_hostflags(checks, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT |
+                                                X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+    (void)SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+    /* A system may put P-384 first: that doubles the cost, and the server asks for X25519 all the same.
+     * Where one of these is not to be had, the system's list stays. */
+    (void)SSL_CTX_set1_groups_list(context, (char[]){"X25519:P-256:P-384"});
+    (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+    return SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&
+           X509_VERIFY_PARAM_set_flags(checks, X509_V_FLAG_PARTIAL_CHAIN) == 1 &&
+           (client->paths[LQ_CLIENT_TLS_CA] != NULL ||
+            SSL_CTX_set_default_verify_paths(context) == 1);
+}
+
+SSL_CTX *lq_client_tls_context_new(struct lq_client_tls_client *client)
+{
+    SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+
+    if (context == NULL || !configure(context, client)) {
+        (void)snprintf(client->fault, sizeof client->fault, "can't set up TLS: %s", last_error());
+        goto fail;
+    }
+    for (enum lq_client_tls_file file = LQ_CLIENT_TLS_CERT; file <= LQ_CLIENT_TLS_CA; file++) {
+        const char *path = client->paths[file];
+        const char *fault = path == NULL ? NULL : take_file(context, file, path);
+        if (fault != NULL) {
+            set_fault(client, file, fault);
+            goto fail;
+        }
+    }
+    return context;
+fail:
+    SSL_CTX_free(context);
+    return NULL;
+}
+
+/* ---- Names. */
+
+static void write_name(const ASN1_STRING *name, char *ret_name, size_t cap)
+{
+    unsigned char *bytes = NULL;
+    int len = ASN1_STRING_to_UTF8(&bytes, name);
+    size_t n = 0;
+
+    for (int i = 0; i < len && cap - n >= sizeof "%XX"; i++) {
+        bool is_plain = bytes[i] > ' ' && bytes[i] != 0x7F;
+        n += (size_t)snprintf(ret_name + n, cap - n, is_plain ? "%c" : "%%%02X", bytes[i]);
+    }
+    OPENSSL_free(bytes);
+}
+
+void lq_client_tls_context_name(const SSL_CTX *context, char *ret_name, size_t cap)
+{
+    const X509 *certificate = SSL_CTX_get0_certificate(context);
+    const X509_NAME *subject;
+    GENERAL_NAMES *names;
+    int place;
+
+    ret_name[0] = '\0';
+    if (certificate == NULL) {
+        return;
+    }
+    names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    for (int i = 0; i < sk_GENERAL_NAME_num(names) && ret_name[0] == '\0'; i++) {
+        const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
+        if (name->type == GEN_URI || name->type == GEN_DNS) {
+            write_name(name->d.ia5, ret_name, cap);
+        }
+    }
+    GENERAL_NAMES_free(names);
+    subject = X509_get_subject_name(certificate);
+    place = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+    if (ret_name[0] == '\0' && place >= 0) {
+        write_name(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, place)), ret_name, cap);
+    }
+}

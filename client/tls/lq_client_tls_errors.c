@@ -1,0 +1,107 @@
+#include "lq_client_tls_impl.h"
+#include "lq_printable.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* What is wrong with a server's certificate. */
+static const char *verdict_text(const struct lq_client_tls_client *client, int verdict)
+{
+    switch (verdict) {
+    case X509_V_ERR_CERT_HAS_EXPIRED:
+        return "it has expired, or that of its CA has";
+    case X509_V_ERR_CERT_NOT_YET_VALID:
+        return "it is not valid yet (are the clocks right?)";
+    case X509_V_ERR_HOSTNAME_MISMATCH:
+    case X509_V_ERR_IP_ADDRESS_MISMATCH:
+        return client->server_name[0] != '\0' ? "it is for another host than server_name"
+                                              : "it is for another host";
+    case X509_V_ERR_INVALID_PURPOSE:
+        return "it lacks the key usage serverAuth";
+    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+        return "it is self-signed, not from a CA that this client trusts";
+    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+    case X509_V_ERR_CERT_SIGNATURE_FAILURE:
+        return client->paths[LQ_CLIENT_TLS_CA] != NULL
+                   ? "it is from a CA that this client does not trust"
+                   : "it is from a CA that the system does not trust: give the client its ca";
+    default:
+        return X509_verify_cert_error_string(verdict);
+    }
+}
+
+/* One alert stands for several faults: we look ourselves. */
+static const char *bad_text(const struct lq_client_tls_client *client)
+{
+    const X509 *own = SSL_CTX_get0_certificate(client->context);
+
+    if (own != NULL && X509_cmp_current_time(X509_get0_notBefore(own)) > 0) {
+        return "it is not valid yet";
+    }
+    return client->tls.name[0] == '\0' ? "it has no name"
+                                       : "it is not valid yet by the server's clock, or malformed";
+}
+
+/* What is wrong with ours (docs/protocol.md, "TLS and rights"); NULL: the alert is not about it. */
+static const char *alert_text(const struct lq_client_tls_client *client, int alert)
+{
+    switch (alert) {
+    case SSL_AD_CERTIFICATE_EXPIRED:
+        return "it has expired";
+    case SSL_AD_BAD_CERTIFICATE:
+        return bad_text(client);
+    case SSL_AD_UNKNOWN_CA:
+    case SSL_AD_DECRYPT_ERROR: /* a CA of the same name, with another key */
+        return "it is from a CA that the server does not trust, or self-signed";
+    case SSL_AD_UNSUPPORTED_CERTIFICATE:
+        return "it lacks the key usage clientAuth";
+    case SSL_AD_CERTIFICATE_REVOKED:
+        return "it is revoked";
+    case SSL_AD_CERTIFICATE_UNKNOWN:
+    case SSL_AD_ACCESS_DENIED:
+        return "the server's log says why";
+    default:
+        return NULL;
+    }
+}
+
+static void explain_alert(const struct lq_client_tls_client *client, int alert, const char *where,
+                          char *ret_text, size_t cap)
+{
+    const char *fault = alert_text(client, alert);
+
+    if (alert == SSL_AD_CERTIFICATE_REQUIRED) {
+        (void)snprintf(ret_text, cap, "%.100s requires a certificate: give the client cert and key",
+                       where);
+    } else if (alert == SSL_AD_PROTOCOL_VERSION) {
+        (void)snprintf(ret_text, cap, "%.100s does not speak TLS 1.3", where);
+    } else if (fault != NULL) {
+        (void)snprintf(ret_text, cap, "%.100s refuses this client's certificate: %s", where, fault);
+    } else {
+        (void)snprintf(ret_text, cap, "%.100s refuses the TLS handshake: %s (alert %d)", where,
+                       SSL_alert_desc_string_long(alert), alert);
+    }
+}
+
+void lq_client_tls_words_explain(const struct lq_client_tls *tls,
+                                 const struct lq_operation_outcome *outcome, const char *where,
+                                 char *ret_text, size_t cap)
+{
+    const struct lq_client_tls_client *client = (const void *)tls; /* its first member */
+    char reason[256], all[sizeof reason + sizeof client->fault + 32];
+
+    lq_client_tls_enter();
+    if (outcome->why == LQ_WHY_UNTRUSTED) {
+        (void)snprintf(reason, sizeof reason, "the certificate of %.100s is not accepted: %s",
+                       where, verdict_text(client, outcome->code));
+    } else {
+        explain_alert(client, outcome->code, where, reason, sizeof reason);
+    }
+    lq_client_tls_leave();
+    (void)snprintf(all, sizeof all, "%s%s%s", reason,
+                   client->fault[0] != '\0' ? "; the old files are in use: " : "", client->fault);
+    lq_printable_copy(ret_text, cap, all, strlen(all));
+}

@@ -1,0 +1,269 @@
+/* One connection. OpenSSL sees two buffers in memory, never the socket: so there is no SIGPIPE, and we
+ * know what has left.
+ *
+ * A record that was made can't be taken back, as the next one depends on it. So frames stay with the
+ * core, certainly unsent, until nothing is left over and the kernel has room. Then they go into one
+ * record, and count as sent unless the kernel answers that the connection is gone: a server can do
+ * nothing with a part of a record.
+ *
+ * All that was read is decrypted at once, since poll does not tell of bytes in a buffer. No
+ * close_notify is sent or needed: frames have their own ends. */
+#include "lq_client_tls_impl.h"
+#include "lq_mem.h"
+#include "lq_socket.h"
+#include "lq_time.h"
+
+#include <errno.h>
+#include <openssl/err.h>
+#include <string.h>
+
+_Static_assert(LQ_CHANNEL_OUT_MAX <= SSL3_RT_MAX_PLAIN_LENGTH, "one write is one record");
+
+struct lq_client_tls_session {
+    struct lq_core *core;
+    struct lq_channel *channel;
+    SSL *ssl;
+    BIO *in, *out;   /* belong to `ssl` */
+    size_t out_sent; /* bytes of `out` that the kernel has taken */
+    int fd;
+    bool is_full;     /* it did not take them all */
+    bool has_heard;   /* a byte came */
+    bool has_content; /* a byte came inside of TLS: we are accepted */
+};
+
+static void lose(struct lq_client_tls_session *session, enum lq_why why, int code)
+{
+    lq_core_lost(session->core, session->channel, lq_time_now_ms(), why, code);
+}
+
+/* Gives the kernel what it takes. Returns 0, or the errno of a connection that is gone. */
+static int flush(struct lq_client_tls_session *session)
+{
+    char *bytes = NULL;
+    size_t len = (size_t)BIO_get_mem_data(session->out, &bytes);
+    ssize_t n;
+
+    if (len == 0) {
+        return 0;
+    }
+    n = send(session->fd, bytes + session->out_sent, len - session->out_sent, MSG_NOSIGNAL);
+    if (n < 0 && !lq_socket_is_temporary(errno)) {
+        return errno;
+    }
+    session->out_sent += n > 0 ? (size_t)n : 0;
+    session->is_full = session->out_sent < len;
+    if (!session->is_full) {
+        session->out_sent = 0;
+        (void)BIO_reset(session->out);
+    }
+    return 0;
+}
+
+/* A call of OpenSSL returned `result`, which is no success: it needs more bytes, or this is the end. */
+static void take_failure(struct lq_client_tls_session *session, int result)
+{
+    int error = SSL_get_error(session->ssl, result);
+    int alert = ERR_GET_REASON(ERR_peek_error()) - SSL_AD_REASON_OFFSET;
+    long verdict = SSL_get_verify_result(session->ssl);
+
+    if (error == SSL_ERROR_WANT_READ) {
+        return;
+    }
+    (void)flush(session); /* our alert, for the server's log */
+    if (error == SSL_ERROR_ZERO_RETURN) {
+        lose(session, LQ_WHY_EOF, 0);
+    } else if (verdict != X509_V_OK) {
+        lose(session, LQ_WHY_UNTRUSTED, (int)verdict);
+    } else if (!session->has_content && alert > 0 && alert <= UINT8_MAX &&
+               alert != SSL_AD_INTERNAL_ERROR && alert != SSL_AD_BAD_RECORD_MAC) {
+        lose(session, LQ_WHY_ALERT, alert);
+    } else {
+        lose(session, LQ_WHY_BROKEN, EPROTO);
+    }
+}
+
+/* ---- Reading. */
+
+static void shake_hands(struct lq_client_tls_session *session)
+{
+    int result = SSL_connect(session->ssl);
+
+    if (result == 1) {
+        lq_core_connected(session->core, session->channel, lq_time_now_ms());
+    } else {
+        take_failure(session, result);
+    }
+}
+
+static void decrypt(struct lq_client_tls_session *session)
+{
+    while (lq_core_is_open(session->channel) &&
+           (BIO_pending(session->in) > 0 || SSL_has_pending(session->ssl) == 1)) {
+        size_t cap;
+        uint8_t *space = lq_core_space(session->core, session->channel, &cap);
+        int n = SSL_read(session->ssl, space, (int)cap);
+        if (n <= 0) {
+            take_failure(session, n);
+            return;
+        }
+        session->has_content = true;
+        lq_core_received(session->core, session->channel, (size_t)n, lq_time_now_ms());
+    }
+}
+
+static void take_bytes(struct lq_client_tls_session *session, const uint8_t *bytes, int len)
+{
+    if (!session->has_heard && bytes[0] != SSL3_RT_HANDSHAKE && bytes[0] != SSL3_RT_ALERT) {
+        lose(session, LQ_WHY_NO_TLS, 0);
+        return;
+    }
+    session->has_heard = true;
+    if (BIO_write(session->in, bytes, len) != len) {
+        lose(session, LQ_WHY_BROKEN, ENOMEM);
+        return;
+    }
+    if (!lq_core_is_open(session->channel)) {
+        shake_hands(session);
+    }
+    decrypt(session);
+}
+
+static void read_socket(struct lq_client_tls_session *session)
+{
+    uint8_t bytes[LQ_CHANNEL_IN_MAX];
+
+    for (int i = 0; i < LQ_READS_PER_TURN && !lq_core_is_closed(session->channel); i++) {
+        ssize_t n = recv(session->fd, bytes, sizeof bytes, 0);
+        if (n > 0) {
+            take_bytes(session, bytes, (int)n);
+        } else if (n == 0) {
+            lose(session, LQ_WHY_EOF, 0);
+        } else if (!lq_socket_is_temporary(errno)) {
+            lose(session, LQ_WHY_BROKEN, errno);
+        }
+        if (n < (ssize_t)sizeof bytes) {
+            return;
+        }
+    }
+}
+
+/* ---- Writing. */
+
+/* Flushes; false: the channel is lost. */
+static bool write_socket(struct lq_client_tls_session *session)
+{
+    int code = flush(session);
+
+    if (code != 0) {
+        read_socket(session); /* the server may have said why */
+        lose(session, LQ_WHY_BROKEN, code);
+    }
+    return code == 0;
+}
+
+/* Returns whether another may follow. */
+static bool write_record(struct lq_client_tls_session *session)
+{
+    size_t len;
+    const uint8_t *bytes = lq_core_output(session->core, session->channel, lq_time_now_ms(), &len);
+
+    if (len == 0) {
+        return false;
+    }
+    if (session->is_full || !lq_socket_is_writable(session->fd)) {
+        lq_core_full(session->core, session->channel);
+        return false;
+    }
+    if (SSL_write(session->ssl, bytes, (int)len) != (int)len) {
+        lose(session, LQ_WHY_BROKEN, EPROTO);
+        return false;
+    }
+    if (!write_socket(session)) {
+        return false;
+    }
+    lq_core_wrote(session->core, session->channel, len);
+    return true;
+}
+
+/* ---- For the driver. */
+
+/* "fe80::1%eth0" and "example.org." stand in certificates without their ends. */
+static bool expect_host(SSL *ssl, const char *host)
+{
+    char name[LQ_HOST_MAX + 1];
+    size_t len = strcspn(host, "%");
+    bool is_address;
+
+    len -= len > 0 && host[len - 1] == '.';
+    if (len == 0 || len > LQ_HOST_MAX || host[0] == '.') {
+        return false; /* OpenSSL would take any host, or any in a domain */
+    }
+    memcpy(name, host, len);
+    name[len] = '\0';
+    is_address = X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name) == 1;
+    ERR_clear_error();
+    return is_address ||
+           (SSL_set1_host(ssl, name) == 1 && SSL_set_tlsext_host_name(ssl, name) == 1);
+}
+
+static bool set_up(struct lq_client_tls_session *session, SSL_CTX *context, const char *host)
+{
+    session->ssl = SSL_new(context);
+    if (session->ssl == NULL) {
+        return false;
+    }
+    session->in = BIO_new(BIO_s_mem());
+    session->out = BIO_new(BIO_s_mem());
+    SSL_set_bio(session->ssl, session->in, session->out);
+    return session->in != NULL && session->out != NULL && expect_host(session->ssl, host);
+}
+
+struct lq_client_tls_session *lq_client_tls_session_begin(SSL_CTX *context, struct lq_core *core,
+                                                          struct lq_channel *channel, int fd,
+                                                          const char *host)
+{
+    struct lq_client_tls_session *session = lq_malloc(sizeof *session);
+
+    *session = (struct lq_client_tls_session){.core = core, .channel = channel, .fd = fd};
+    lq_core_securing(core, channel, lq_time_now_ms());
+    lq_client_tls_enter();
+    if (set_up(session, context, host)) {
+        shake_hands(session);
+        (void)write_socket(session);
+    } else {
+        lose(session, LQ_WHY_DIAL, EPROTO);
+    }
+    lq_client_tls_leave();
+    return session;
+}
+
+void lq_client_tls_session_receive(struct lq_client_tls_session *session)
+{
+    lq_client_tls_enter();
+    read_socket(session);
+    if (!lq_core_is_closed(session->channel)) {
+        (void)write_socket(session);
+    }
+    lq_client_tls_leave();
+}
+
+void lq_client_tls_session_transmit(struct lq_client_tls_session *session)
+{
+    lq_client_tls_enter();
+    while (write_record(session)) {
+    }
+    lq_client_tls_leave();
+}
+
+bool lq_client_tls_session_is_full(const struct lq_client_tls_session *session)
+{
+    return session->is_full;
+}
+
+void lq_client_tls_session_end(struct lq_client_tls_session *session)
+{
+    lq_client_tls_enter();
+    SSL_free(session->ssl);
+    lq_client_tls_leave();
+    lq_free(session);
+}

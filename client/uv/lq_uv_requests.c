@@ -1,0 +1,272 @@
+/* Requests of the client on a libuv loop, from the call to the callback. */
+#include "lq_api_args.h"
+#include "lq_check.h"
+#include "lq_holder.h"
+#include "lq_mem.h"
+#include "lq_time.h"
+#include "lq_uv.h"
+
+/* ---- Beginning. */
+
+static struct loquet_uv_wait *new_wait(struct loquet_uv *client, enum lq_goal goal, void *context)
+{
+    struct loquet_uv_wait *wait = lq_calloc(1, sizeof *wait);
+
+    wait->client = client;
+    wait->goal = goal;
+    wait->context = context;
+    wait->began_ms = lq_time_now_ms();
+    wait->began_us = lq_time_now_us();
+    lq_list_init(&wait->in_ticket);
+    lq_list_init(&wait->in_refused);
+    client->n_waits++;
+    return wait;
+}
+
+/* `fault` is what is wrong with the order already; NULL: nothing. */
+static void submit(struct loquet_uv_wait *wait, struct lq_order *order, const char *fault)
+{
+    struct loquet_uv *client = wait->client;
+
+    order->user = wait;
+    wait->lease_ms = order->lease_ms;
+    if (lq_uv_is_foreign(client)) {
+        (void)lq_fork_refuse(&wait->why);
+    } else if (fault != NULL) {
+        (void)lq_api_args_refuse(fault, &wait->why);
+    } else {
+        wait->request = lq_driver_submit(&client->driver, order, &wait->why);
+    }
+    if (wait->request == NULL) {
+        lq_list_append(&client->refused, &wait->in_refused);
+    }
+    lq_uv_wake(client);
+}
+
+static struct loquet_uv_wait *acquire(struct loquet_uv_wait *wait, struct lq_order *order,
+                                      const char *fault, loquet_uv_acquired_fn *on_done)
+{
+    wait->on_acquired = on_done;
+    submit(wait, order, fault);
+    if (wait->request != NULL) { /* else the key may be invalid */
+        wait->ticket = lq_uv_ticket_new(wait->client, order->key, order->key_len, 0);
+    }
+    return wait;
+}
+
+struct loquet_uv_wait *loquet_uv_acquire(struct loquet_uv *client,
+                                         const struct loquet_request *request,
+                                         loquet_uv_acquired_fn *on_done, void *context)
+{
+    struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_ACQUIRE, context);
+    struct lq_order order;
+    const char *fault = lq_api_args_read_request(request, wait->began_ms, &order);
+
+    LQ_CHECK(request->cancel == NULL);
+    wait->is_old = true;
+    return acquire(wait, &order, fault, on_done);
+}
+
+struct loquet_uv_wait *loquet_uv_lock(struct loquet_uv *client,
+                                      const struct loquet_lock_request *request,
+                                      loquet_uv_acquired_fn *on_done, void *context)
+{
+    struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_ACQUIRE, context);
+    struct loquet_lock_request known;
+    struct lq_order order;
+    const char *fault = lq_api_args_read_lock(request, wait->began_ms, &known, &order);
+
+    if (fault == NULL && known.holder != NULL) {
+        wait->ret_holder = known.holder;
+        order.holder = wait->holder = lq_calloc(1, sizeof *wait->holder);
+    }
+    LQ_CHECK(fault != NULL || known.cancel == NULL);
+    return acquire(wait, &order, fault, on_done);
+}
+
+void loquet_uv_give_up(struct loquet_uv_wait *wait)
+{
+    struct loquet_uv *client = wait->client;
+
+    if (wait->request != NULL) {
+        lq_core_give_up(client->driver.cluster.core, wait->request, lq_time_now_ms());
+        lq_uv_wake(client);
+    }
+}
+
+/* A request about a ticket. */
+static void ask(struct loquet_uv_ticket *ticket, struct loquet_uv_wait *wait,
+                struct lq_order *order, const char *fault)
+{
+    wait->ticket = ticket;
+    lq_list_append(&ticket->waits, &wait->in_ticket);
+    submit(wait, order, fault);
+}
+
+void loquet_uv_release(struct loquet_uv_ticket *ticket, loquet_uv_done_fn *on_done, void *context)
+{
+    struct loquet_uv_wait *wait = new_wait(ticket->client, LQ_GOAL_RELEASE, context);
+    struct lq_order order =
+        lq_lock_state_order(&ticket->hold, LQ_GOAL_RELEASE, wait->began_ms + LQ_TRANSPORT_MS);
+
+    wait->on_done = on_done;
+    wait->is_old = true;
+    lq_lock_state_begin_release(&ticket->hold, ticket->client->driver.cluster.core);
+    ask(ticket, wait, &order, NULL);
+}
+
+static struct loquet_uv_wait *renew(struct loquet_uv_ticket *ticket, uint32_t lease_ms,
+                                    const char *fault, loquet_uv_done_fn *on_done, void *context)
+{
+    struct loquet_uv_wait *wait = new_wait(ticket->client, LQ_GOAL_RENEW, context);
+    struct lq_order order =
+        lq_lock_state_order(&ticket->hold, LQ_GOAL_RENEW, wait->began_ms + LQ_TRANSPORT_MS);
+
+    wait->on_done = on_done;
+    if (lease_ms > 0) {
+        order.lease_ms = lease_ms;
+    }
+    ask(ticket, wait, &order, fault);
+    if (wait->request != NULL) {
+        lq_lock_state_begin_renewal(&ticket->hold, ticket->client->driver.cluster.core,
+                                    order.lease_ms, wait->began_ms);
+    }
+    return wait;
+}
+
+void loquet_uv_renew(struct loquet_uv_ticket *ticket, uint32_t lease_s, loquet_uv_done_fn *on_done,
+                     void *context)
+{
+    uint32_t lease_ms = 0;
+    const char *fault = lq_api_args_read_lease(lease_s, &lease_ms);
+
+    renew(ticket, lease_ms, fault, on_done, context)->is_old = true;
+}
+
+void loquet_uv_renew_ms(struct loquet_uv_ticket *ticket, uint32_t lease_ms,
+                        loquet_uv_done_fn *on_done, void *context)
+{
+    (void)renew(ticket, lease_ms, NULL, on_done, context);
+}
+
+void loquet_uv_who(struct loquet_uv *client, const char *key, size_t key_len, uint32_t index,
+                   loquet_uv_told_fn *on_done, void *context)
+{
+    struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_WHO, context);
+    struct lq_order order;
+
+    wait->holder = lq_calloc(1, sizeof *wait->holder);
+    wait->on_told = on_done;
+    order = lq_api_args_who(key, key_len, index, wait->holder, wait->began_ms);
+    submit(wait, &order, NULL);
+}
+
+static void submit_ping(struct loquet_uv_wait *wait)
+{
+    struct lq_order order = {.goal = LQ_GOAL_PING, .deadline_ms = wait->began_ms + LQ_TRANSPORT_MS};
+
+    wait->began_us = lq_time_now_us();
+    submit(wait, &order, NULL);
+}
+
+void loquet_uv_ping(struct loquet_uv *client, loquet_uv_alive_fn *on_done, void *context)
+{
+    struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_PING, context);
+
+    wait->on_alive = on_done;
+    submit_ping(wait);
+}
+
+/* ---- Ending. */
+
+static enum loquet_result result_of(const struct loquet_uv_wait *wait,
+                                    const struct lq_operation_outcome *outcome)
+{
+    return wait->is_old ? outcome->result : lq_api_args_result(outcome);
+}
+
+static void end_who(const struct loquet_uv_wait *wait, enum loquet_result result)
+{
+    struct loquet_holder holder = {.size = sizeof holder};
+
+    lq_holder_give(wait->holder, &holder);
+    wait->on_told(wait->context, result, &holder, &wait->why);
+}
+
+static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_outcome *outcome)
+{
+    struct loquet_uv_ticket *ticket = wait->ticket;
+
+    if (wait->ret_holder != NULL) {
+        struct lq_order order = {0};
+        if (ticket != NULL) {
+            order = lq_lock_state_order(&ticket->hold, LQ_GOAL_ACQUIRE, 0);
+        }
+        lq_holder_tell(wait->holder, &order, wait->ret_holder, &wait->why);
+    }
+    if (outcome->result == LOQUET_ACQUIRED) {
+        lq_lock_state_granted(&ticket->hold, wait->lease_ms, outcome);
+    } else {
+        loquet_uv_ticket_free(ticket);
+        ticket = NULL;
+    }
+    wait->on_acquired(wait->context, result_of(wait, outcome), ticket, &wait->why);
+}
+
+/* A ping is done twice: the first one connects, the second one is measured. */
+static bool ping_again(struct loquet_uv_wait *wait, enum loquet_result result)
+{
+    if (result != LOQUET_ALIVE || wait->measuring) {
+        return false;
+    }
+    wait->measuring = true;
+    submit_ping(wait);
+    return true;
+}
+
+void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *outcome)
+{
+    if (wait->goal == LQ_GOAL_PING && ping_again(wait, outcome->result)) {
+        return;
+    }
+    lq_list_remove(&wait->in_ticket);
+    wait->client->n_waits--;
+    if (wait->request != NULL && lq_uv_is_foreign(wait->client)) {
+        (void)lq_fork_refuse(&wait->why);
+        outcome->result = LOQUET_INDETERMINATE; /* only the parent gets the answer */
+    } else if (wait->request != NULL) {
+        lq_cluster_explain(&wait->client->driver.cluster, outcome, &wait->why);
+    }
+    switch (wait->goal) {
+    case LQ_GOAL_ACQUIRE:
+        end_acquire(wait, outcome);
+        break;
+    case LQ_GOAL_RELEASE:
+        if (wait->ticket != NULL) {
+            lq_lock_state_end_release(&wait->ticket->hold, outcome->result);
+        }
+        break;
+    case LQ_GOAL_RENEW:
+        if (wait->ticket != NULL && wait->request != NULL) {
+            lq_lock_state_end_renewal(&wait->ticket->hold, wait->client->driver.cluster.core,
+                                      wait->lease_ms, wait->began_ms, outcome);
+            if (outcome->why == LQ_WHY_STRAY) {
+                lq_cluster_explain(&wait->client->driver.cluster, outcome, &wait->why);
+            }
+            lq_uv_wake(wait->client);
+        }
+        break;
+    case LQ_GOAL_WHO:
+        end_who(wait, result_of(wait, outcome));
+        break;
+    case LQ_GOAL_PING:
+        wait->on_alive(wait->context, outcome->result, lq_time_now_us() - wait->began_us,
+                       &wait->why);
+        break;
+    }
+    if (wait->on_done != NULL) {
+        wait->on_done(wait->context, result_of(wait, outcome), &wait->why);
+    }
+    lq_free(wait->holder);
+    lq_free(wait);
+}

@@ -1,0 +1,270 @@
+#include "lq_acl.h"
+
+#include "lq_key.h"
+#include "lq_mem.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct span {
+    const uint8_t *bytes;
+    size_t len;
+};
+
+struct pattern {
+    struct span text; /* without the star */
+    bool is_prefix;
+};
+
+struct rule {
+    enum lq_right right;
+    struct pattern name, key;
+};
+
+struct lq_acl {
+    struct rule *rules; /* those with exact names first, by name */
+    size_t n, n_exact, cap;
+    uint8_t text[];
+};
+
+const char *lq_right_word(enum lq_right right)
+{
+    static const char *const words[LQ_RIGHTS] = {"see", "lock", "admin"};
+    return words[right];
+}
+
+static int compare(struct span a, struct span b)
+{
+    return a.len != b.len ? (a.len < b.len ? -1 : 1) : memcmp(a.bytes, b.bytes, a.len);
+}
+
+static bool begins_with(struct span text, struct span prefix)
+{
+    return text.len >= prefix.len && memcmp(text.bytes, prefix.bytes, prefix.len) == 0;
+}
+
+/* Takes what stands before the first of these two bytes off `rest`, and that byte too. */
+static struct span take_until(struct span *rest, uint8_t one, uint8_t other)
+{
+    struct span taken = {rest->bytes, 0};
+    size_t used;
+    while (taken.len < rest->len && rest->bytes[taken.len] != one &&
+           rest->bytes[taken.len] != other) {
+        taken.len++;
+    }
+    used = taken.len + (taken.len < rest->len);
+    *rest = (struct span){rest->bytes + used, rest->len - used};
+    return taken;
+}
+
+/* ---- Reading. */
+
+static bool is_blank(uint8_t byte)
+{
+    return byte == ' ' || byte == '\t';
+}
+
+static struct span trimmed(struct span text)
+{
+    while (text.len > 0 && is_blank(text.bytes[0])) {
+        text = (struct span){text.bytes + 1, text.len - 1};
+    }
+    while (text.len > 0 && is_blank(text.bytes[text.len - 1])) {
+        text.len--;
+    }
+    return text;
+}
+
+static struct span take_word(struct span *line)
+{
+    struct span word = take_until(line, ' ', '\t');
+    *line = trimmed(*line);
+    return word;
+}
+
+static struct span take_line(struct span *rest)
+{
+    struct span line = take_until(rest, '\n', '\r');
+    if (rest->len > 0 && line.bytes[line.len] == '\r' && rest->bytes[0] == '\n') {
+        (void)take_until(rest, '\n', '\n');
+    }
+    return trimmed(line);
+}
+
+static bool read_right(struct span word, enum lq_right *ret_right)
+{
+    for (enum lq_right right = LQ_RIGHT_SEE; right <= LQ_RIGHT_ADMIN; right++) {
+        const char *wanted = lq_right_word(right);
+        size_t at = 0;
+        while (at < word.len && (word.bytes[at] | 0x20) == wanted[at]) {
+            at++;
+        }
+        if (at == word.len && wanted[at] == '\0') {
+            *ret_right = right;
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct pattern pattern_of(struct span text)
+{
+    bool is_prefix = text.bytes[text.len - 1] == '*';
+    return (struct pattern){{text.bytes, text.len - is_prefix}, is_prefix};
+}
+
+static bool has_remark(struct span key)
+{
+    for (size_t i = 1; i < key.len; i++) {
+        if (key.bytes[i] == '#' && is_blank(key.bytes[i - 1])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* What looks like a glob, a quotation or a remark would silently be a key that nobody uses. */
+static const char *fault_of(const struct rule *rule)
+{
+    struct span name = rule->name.text, key = rule->key.text;
+    if (has_remark(key)) {
+        return "a remark needs a line of its own: the key goes to the end of the line";
+    }
+    if (name.bytes[0] == '"' || name.bytes[0] == '\'' || key.bytes[0] == '"' ||
+        key.bytes[0] == '\'') {
+        return "name and key stand without quotes; a blank in a name is written %20";
+    }
+    if (memchr(name.bytes, '*', name.len) != NULL || memchr(key.bytes, '*', key.len) != NULL) {
+        return "a * can only stand at the end of a name or key";
+    }
+    if (key.len > 0 && !lq_key_is_valid(key.bytes, key.len)) {
+        return "a key is at most 1024 bytes of UTF-8";
+    }
+    return NULL;
+}
+
+static const char *add_rule(struct lq_acl *rights, struct span line)
+{
+    struct span right, name;
+    struct rule rule;
+    if (memchr(line.bytes, '\0', line.len) != NULL) {
+        return "it has a NUL byte: save the file as UTF-8, not UTF-16";
+    }
+    right = take_word(&line);
+    name = take_word(&line);
+    if (!read_right(right, &rule.right)) {
+        return "a rule begins with see, lock or admin, and a blank";
+    }
+    if (line.len == 0) {
+        return "a rule is RIGHT NAME KEY, such as: lock worker jobs/*";
+    }
+    rule.name = pattern_of(name);
+    rule.key = pattern_of(line);
+    if (rights->n == rights->cap) {
+        rights->cap *= 2;
+        rights->rules = lq_realloc(rights->rules, rights->cap, sizeof rule);
+    }
+    rights->rules[rights->n++] = rule;
+    rights->n_exact += !rule.name.is_prefix;
+    return fault_of(&rule);
+}
+
+static int by_name(const void *one, const void *other)
+{
+    const struct pattern *a = &((const struct rule *)one)->name;
+    const struct pattern *b = &((const struct rule *)other)->name;
+    return a->is_prefix != b->is_prefix ? a->is_prefix - b->is_prefix : compare(a->text, b->text);
+}
+
+struct lq_acl *lq_acl_new(const uint8_t *text, size_t len, struct lq_acl_fault *ret_fault)
+{
+    static const uint8_t order_mark[] = {0xef, 0xbb, 0xbf};
+    struct lq_acl *rights = lq_calloc(1, sizeof *rights + len);
+    struct span rest = {memcpy(rights->text, text, len), len};
+    rights->cap = 16;
+    rights->rules = lq_calloc(rights->cap, sizeof *rights->rules);
+    if (begins_with(rest, (struct span){order_mark, sizeof order_mark})) {
+        rest = (struct span){rest.bytes + sizeof order_mark, len - sizeof order_mark};
+    }
+    for (size_t number = 1; rest.len > 0; number++) {
+        struct span line = take_line(&rest);
+        const char *why = line.len == 0 || line.bytes[0] == '#' ? NULL : add_rule(rights, line);
+        if (why != NULL) {
+            *ret_fault = (struct lq_acl_fault){number, why};
+            lq_acl_free(rights);
+            return NULL;
+        }
+    }
+    qsort(rights->rules, rights->n, sizeof *rights->rules, by_name);
+    return rights;
+}
+
+void lq_acl_free(struct lq_acl *rights)
+{
+    if (rights != NULL) {
+        lq_free(rights->rules);
+        lq_free(rights);
+    }
+}
+
+size_t lq_acl_count(const struct lq_acl *rights)
+{
+    return rights->n;
+}
+
+/* ---- Asking. */
+
+static bool meets(const struct rule *rule, const struct lq_need *need)
+{
+    struct span key = {need->key, need->key_len};
+    if (rule->right < need->right) {
+        return false;
+    }
+    if (need->kind == LQ_NEED_SOME) {
+        return true;
+    }
+    return rule->key.is_prefix ? begins_with(key, rule->key.text)
+                               : need->kind == LQ_NEED_KEY && compare(key, rule->key.text) == 0;
+}
+
+static size_t first_not_below(const struct lq_acl *rights, struct span name)
+{
+    size_t low = 0, high = rights->n_exact;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (compare(rights->rules[middle].name.text, name) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+static bool allows_name(const struct lq_acl *rights, struct span name, const struct lq_need *need)
+{
+    const struct rule *rules = rights->rules;
+    for (size_t i = first_not_below(rights, name);
+         i < rights->n_exact && compare(rules[i].name.text, name) == 0; i++) {
+        if (meets(&rules[i], need)) {
+            return true;
+        }
+    }
+    for (size_t i = rights->n_exact; i < rights->n; i++) {
+        if (begins_with(name, rules[i].name.text) && meets(&rules[i], need)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool lq_acl_allow(const struct lq_acl *rights, const char *names, const struct lq_need *need)
+{
+    struct span rest = {(const uint8_t *)names, strlen(names)};
+    while (rest.len > 0) {
+        if (allows_name(rights, take_until(&rest, ' ', ' '), need)) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,123 @@
+/* Locks stand in a list by their tokens, and join it only at its end. So what a search has passed can
+ * only lose locks, and if the search is told of that, what it found stays right for ever. It is kept:
+ * who asks the same once a second pays only for the locks that came since.
+ *
+ * Locks that a search points to are marked, so that all others leave without a look at it. */
+#include "lq_prefix_search.h"
+
+#include "lq_mem.h"
+
+#include <string.h>
+
+struct lq_searches {
+    uint64_t n_steps;
+    struct lq_prefix_search items[LQ_SEARCHES_KEPT];
+};
+
+bool lq_prefix_search_has_prefix(const struct lq_lock *lock, const struct lq_query *query)
+{
+    return lock->key_len >= query->prefix_len &&
+           memcmp(lock->key, query->prefix, query->prefix_len) == 0;
+}
+
+/* The search has looked at all locks up to this link. */
+static void set_seen(const struct lq_table *table, struct lq_prefix_search *search,
+                     struct lq_list *link)
+{
+    search->seen = NULL;
+    if (link != &table->in_order) {
+        search->seen = lq_lock_of_link(link);
+        search->seen->is_searched = true;
+    }
+}
+
+/* How many of the locks found have a token up to this one. */
+static size_t count_up_to(const struct lq_prefix_search *search, uint64_t token)
+{
+    size_t low = 0, high = search->n;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (lq_lock_token(search->found[middle]) <= token) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+void lq_searches_forget(struct lq_table *table, struct lq_lock *lock)
+{
+    for (size_t i = 0; i < LQ_SEARCHES_KEPT; i++) {
+        struct lq_prefix_search *search = &table->searches->items[i];
+        size_t n = count_up_to(search, lq_lock_token(lock));
+        if (n > 0 && search->found[n - 1] == lock) {
+            memmove(search->found + n - 1, search->found + n,
+                    (search->n - n) * sizeof *search->found);
+            search->n--;
+        }
+        if (search->seen == lock) {
+            set_seen(table, search, lock->in_order.prev);
+        }
+    }
+    lock->is_searched = false;
+}
+
+/* The last lock up to that token that any search knows, or NULL: a page begins where the one before
+ * ended, without walking there. */
+static struct lq_lock *nearest(const struct lq_searches *searches, uint64_t token)
+{
+    struct lq_lock *best = NULL;
+    for (size_t i = 0; i < LQ_SEARCHES_KEPT; i++) {
+        const struct lq_prefix_search *search = &searches->items[i];
+        size_t n = count_up_to(search, token);
+        if (n > 0 && (best == NULL || lq_lock_token(search->found[n - 1]) > lq_lock_token(best))) {
+            best = search->found[n - 1];
+        }
+    }
+    return best;
+}
+
+/* The search that was kept for it, or a new one in place of that which was not used for longest. */
+static struct lq_prefix_search *search_for(struct lq_searches *searches,
+                                           const struct lq_query *query)
+{
+    struct lq_prefix_search *oldest = &searches->items[0];
+    for (size_t i = 0; i < LQ_SEARCHES_KEPT; i++) {
+        struct lq_prefix_search *search = &searches->items[i];
+        if (search->after == query->after.token && search->prefix_len == query->prefix_len &&
+            memcmp(search->prefix, query->prefix, query->prefix_len) == 0) {
+            return search;
+        }
+        oldest = search->used < oldest->used ? search : oldest;
+    }
+    oldest->seen = nearest(searches, query->after.token);
+    oldest->n = 0;
+    oldest->after = query->after.token;
+    oldest->prefix_len = query->prefix_len;
+    memcpy(oldest->prefix, query->prefix, query->prefix_len);
+    return oldest;
+}
+
+const struct lq_prefix_search *lq_prefix_search_step(struct lq_table *table,
+                                                     const struct lq_query *query, uint64_t budget)
+{
+    struct lq_prefix_search *search;
+    struct lq_list *at;
+    if (table->searches == NULL) {
+        table->searches = lq_calloc(1, sizeof *table->searches);
+    }
+    search = search_for(table->searches, query);
+    search->used = ++table->searches->n_steps;
+    at = search->seen == NULL ? &table->in_order : &search->seen->in_order;
+    for (; budget > 0 && search->n <= query->limit && at->next != &table->in_order; budget--) {
+        struct lq_lock *lock = lq_lock_of_link(at->next);
+        at = at->next;
+        if (lq_prefix_search_has_prefix(lock, query) && lq_lock_token(lock) > search->after) {
+            lock->is_searched = true;
+            search->found[search->n++] = lock;
+        }
+    }
+    set_seen(table, search, at);
+    return search->n > query->limit || at->next == &table->in_order ? search : NULL;
+}

@@ -1,0 +1,459 @@
+/* The life of a request: made of a frame, queued for the turn (fresh), handed to the backend,
+ * perhaps open for a while (an acquire that waits), answered once, freed. Every request but a
+ * cancel counts against its connection's cap until then. The three ways out of waiting (grant,
+ * timeout, cancel) meet in the backend, which answers once. */
+#include "lq_check.h"
+#include "lq_hub_impl.h"
+#include "lq_limits.h"
+#include "lq_planted.h"
+#include "lq_request.h"
+
+#include <sodium/crypto_shorthash.h>
+#include <string.h>
+
+/* ---- Open acquires by owner, for C. Equal ones (same connection, owner and key) stand behind the
+ * first of them, so that a client that sends many does not lengthen the chains of the map. */
+
+static uint64_t owner_hash(const struct lq_hub *hub, const struct lq_request *request)
+{
+    uint8_t bytes[2 * sizeof(uint64_t) + LQ_KEY_MAX];
+    uint64_t hash;
+    memcpy(bytes, &request->session->id, sizeof(uint64_t));
+    memcpy(bytes + sizeof(uint64_t), &request->owner, sizeof(uint64_t));
+    memcpy(bytes + 2 * sizeof(uint64_t), request->key, request->key_len);
+    (void)crypto_shorthash((unsigned char *)&hash, bytes, 2 * sizeof(uint64_t) + request->key_len,
+                           hub->options.secret);
+    return hash;
+}
+
+uint64_t lq_request_owner_hash(const struct lq_map_node *node, const void *hub)
+{
+    return owner_hash(hub, LQ_CONTAINER(node, const struct lq_request, by_owner));
+}
+
+/* The oldest open acquire with the session, owner and key of `like`, which have that hash, or NULL. */
+static struct lq_request *find_open(const struct lq_hub *hub, const struct lq_request *like,
+                                    uint64_t hash)
+{
+    struct lq_map_node *node = lq_map_chain(&hub->by_owner, hash);
+    for (; node != NULL; node = node->next) {
+        struct lq_request *request = LQ_CONTAINER(node, struct lq_request, by_owner);
+        if (request->session == like->session && request->owner == like->owner &&
+            request->key_len == like->key_len &&
+            memcmp(request->key, like->key, like->key_len) == 0) {
+            return request;
+        }
+    }
+    return NULL;
+}
+
+static void list_by_owner(struct lq_hub *hub, struct lq_request *request)
+{
+    uint64_t hash = owner_hash(hub, request);
+    struct lq_request *first = find_open(hub, request, hash);
+    if (first != NULL) {
+        lq_list_append(&first->same_owner, &request->same_owner);
+    } else {
+        lq_map_insert(&hub->by_owner, &request->by_owner, hash);
+    }
+}
+
+static void unlist_by_owner(struct lq_hub *hub, struct lq_request *request)
+{
+    struct lq_list *next = request->same_owner.next;
+    bool is_first = request->by_owner.link != NULL;
+    bool has_more = !lq_list_is_empty(&request->same_owner);
+    lq_list_remove(&request->same_owner);
+    if (is_first) {
+        lq_map_remove(&hub->by_owner, &request->by_owner);
+    }
+    if (is_first && has_more) {
+        lq_map_insert(&hub->by_owner, &LQ_CONTAINER(next, struct lq_request, same_owner)->by_owner,
+                      owner_hash(hub, request));
+    }
+}
+
+/* ---- In. */
+
+static void queue(struct lq_hub *hub, struct lq_request *request)
+{
+    lq_list_append(&hub->fresh, &request->in_fresh);
+    hub->n_fresh++;
+}
+
+/* Who asks, if commands can tell it: at level 1 they can't. */
+static struct lq_caller *caller_of(const struct lq_session *session)
+{
+    return session->hub->backend->level > 1 ? session->caller : NULL;
+}
+
+void lq_requests_add(struct lq_hub *hub, struct lq_session *session, const struct lq_frame *frame)
+{
+    struct lq_request *request = lq_request_new(hub, frame, caller_of(session));
+    request->session = session;
+    session->n_fresh++;
+    if (frame->op != LQ_OP_CANCEL) {
+        lq_list_append(&session->requests, &request->in_session);
+        session->n_open++;
+        session->n_changes += lq_op_is_change(frame->op);
+    }
+    queue(hub, request);
+}
+
+void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request)
+{
+    lq_list_append(&hub->orphans, &request->in_session);
+    queue(hub, request);
+}
+
+void lq_requests_take_back(struct lq_session *session, const struct lq_frame *grant)
+{
+    struct lq_hub *hub = session->hub;
+    struct lq_request *request = lq_request_new(hub, grant, caller_of(session));
+    request->op = LQ_OP_RELEASE;
+    hub->counters.taken_back++;
+    lq_requests_add_orphan(hub, request);
+}
+
+/* ---- Out. */
+
+static void end_wait(struct lq_hub *hub, struct lq_request *request)
+{
+    if (lq_deadline_is_running(&request->wait)) {
+        lq_deadlines_remove_exact(&hub->waits, &request->wait, request->wait_ms);
+    }
+}
+
+/* The request has had its last answer: it leaves its session and all lists. */
+static void forget(struct lq_hub *hub, struct lq_request *request)
+{
+    struct lq_session *session = request->session;
+    end_wait(hub, request);
+    if (request->is_open) {
+        unlist_by_owner(hub, request);
+    }
+    lq_list_remove(&request->in_session);
+    if (session != NULL) {
+        request->session = NULL;
+        session->n_changes -= lq_op_is_change(request->asked_op);
+        lq_session_request_done(session);
+    }
+}
+
+/* Whether anybody can still get its answer. */
+static bool is_heard(const struct lq_session *session)
+{
+    return session != NULL && lq_session_is_heard(session);
+}
+
+bool lq_request_is_heard(const struct lq_request *request)
+{
+    return is_heard(request->session);
+}
+
+/* The frame that an answer usually is; 0: another one. */
+static uint8_t answer_op(enum lq_answer_kind kind)
+{
+    switch (kind) {
+    case LQ_ANSWER_GRANTED:
+        return LQ_OP_ACQUIRE;
+    case LQ_ANSWER_TIMEOUT:
+    case LQ_ANSWER_CANCELLED:
+        return LQ_OP_TIMEOUT;
+    case LQ_ANSWER_BUSY:
+        return LQ_OP_BUSY;
+    case LQ_ANSWER_RELEASED:
+        return LQ_OP_RELEASE;
+    case LQ_ANSWER_RENEWED:
+        return LQ_OP_RENEW;
+    case LQ_ANSWER_UNCHANGED:
+        return LQ_OP_EXTEND_ONLY;
+    case LQ_ANSWER_NOT_HELD:
+        return LQ_OP_NOT_HELD;
+    case LQ_ANSWER_FOUND:
+    case LQ_ANSWER_OPEN:
+    case LQ_ANSWER_WITHDRAWN:
+    case LQ_ANSWER_REFUSED:
+    case LQ_ANSWER_TOO_LONG:
+    case LQ_ANSWER_TOO_EARLY:
+    case LQ_ANSWER_OVERDUE:
+    case LQ_ANSWER_LOST:
+        break;
+    }
+    return 0;
+}
+
+/* Why a request was not done. Clients of release 0.2.0 know F 6 only as an answer to W. */
+static enum lq_wire_reason reason_of(const struct lq_request *request, enum lq_answer_kind kind)
+{
+    bool knows_quarantine = request->op == LQ_OP_WHO || request->session->knows_level_3;
+    return kind == LQ_ANSWER_TOO_LONG                        ? LQ_REASON_RANGE
+           : kind == LQ_ANSWER_TOO_EARLY && knows_quarantine ? LQ_REASON_QUARANTINE
+                                                             : LQ_REASON_NO_LEADER;
+}
+
+static void put_found(const struct lq_request *request)
+{
+    const struct lq_found *found = request->found;
+    lq_session_put(request->session, &(struct lq_frame){.op = LQ_OP_WHO,
+                                                        .index = request->index,
+                                                        .holders = found->n_holders,
+                                                        .limit = found->limit,
+                                                        .waiters = found->n_waiters,
+                                                        .held_ms = found->held_ms,
+                                                        .lease_ms = found->left_ms,
+                                                        .name_len = found->name_len,
+                                                        .name = found->name,
+                                                        .key = request->key,
+                                                        .key_len = request->key_len});
+}
+
+static void put_answer(const struct lq_request *request, const struct lq_answer *answer)
+{
+    uint8_t op = answer_op(answer->kind);
+    if (answer->kind == LQ_ANSWER_CANCELLED && request->dismissal != LQ_REASON_NONE) {
+        lq_session_refuse(request->session, request, (enum lq_wire_reason)request->dismissal);
+    } else if (op != 0) {
+        bool is_grant = answer->kind == LQ_ANSWER_GRANTED;
+        lq_session_put(request->session,
+                       &(struct lq_frame){.op = op,
+                                          .owner = request->owner,
+                                          .token = is_grant ? answer->token : request->token,
+                                          .key = request->key,
+                                          .key_len = request->key_len});
+    } else if (answer->kind == LQ_ANSWER_FOUND) {
+        put_found(request);
+    } else {
+        lq_session_refuse(request->session, request, reason_of(request, answer->kind));
+    }
+}
+
+/* The request stays open (reported again when it moves from quarantine into a queue). If its
+ * session began to end after the request was decoded, the request is cancelled in its turn. */
+static void on_open(struct lq_hub *hub, struct lq_request *request)
+{
+    if (request->is_open || request->is_cancelled) {
+        return;
+    }
+    request->is_open = true;
+    lq_deadlines_begin_exact(&hub->waits, &request->wait, hub->now_ms, request->wait_ms);
+    list_by_owner(hub, request);
+    if (request->session->state != LQ_SESSION_OPEN) {
+        lq_list_remove(&request->in_session);
+        lq_list_append(&request->session->requests, &request->in_session);
+        lq_session_schedule_progress(request->session);
+    }
+}
+
+/* The client can't be told what became of its request, so it gets no more answers: the end of its
+ * connection tells it that the outcome is unknown. */
+static void on_unknown(const struct lq_request *request)
+{
+    if (is_heard(request->session)) {
+        lq_session_abort(request->session);
+    }
+}
+
+/* Whether a grant is for nobody: its connection is gone, or ended while the request was in a queue.
+ * A client that closed its connection can't be told from one that still reads, so its waiting
+ * requests must be cancelled: otherwise a key could be locked for a dead client. */
+static bool is_for_nobody(const struct lq_request *request, const struct lq_answer *answer)
+{
+    const struct lq_session *session = request->session;
+    return answer->kind == LQ_ANSWER_GRANTED &&
+           (!is_heard(session) || (request->was_queued && lq_session_is_over(session)));
+}
+
+/* For those who are not its client. */
+static void note_outcome(struct lq_hub *hub, const struct lq_answer *answer)
+{
+    const struct lq_request *request = answer->request;
+    struct lq_hub_counters *counters = &hub->counters;
+    if (request->op == LQ_OP_ACQUIRE) {
+        lq_histogram_add(answer->kind == LQ_ANSWER_GRANTED ? &counters->until_granted
+                                                           : &counters->until_not_granted,
+                         1000 * (hub->now_ms - request->asked_ms));
+    } else if (request->force != NULL) {
+        lq_force_answer(request->force, answer->kind);
+    }
+}
+
+/* A grant for nobody becomes its own release; everything else ends here. */
+static void on_last(struct lq_hub *hub, const struct lq_answer *answer)
+{
+    struct lq_request *request = answer->request;
+    struct lq_session *session = request->session;
+    bool is_lost = is_for_nobody(request, answer);
+    note_outcome(hub, answer);
+    if (is_heard(session) && is_lost) {
+        put_answer(request, &(struct lq_answer){.kind = LQ_ANSWER_TIMEOUT});
+    } else if (is_heard(session) && !is_lost &&
+               !(request->is_silent && answer->kind == LQ_ANSWER_CANCELLED)) {
+        put_answer(request, answer);
+    }
+    forget(hub, request);
+    if (is_lost && !LQ_PLANTED(LQ_PLANT_KEEP_FOR_NOBODY)) {
+        request->op = LQ_OP_RELEASE;
+        request->token = answer->token;
+        hub->counters.taken_back++;
+        lq_requests_add_orphan(hub, request);
+        return;
+    }
+    lq_request_free(hub, request);
+}
+
+/* T would say that the key is held. Only a client that knows F can be told better. */
+static void on_withdrawn(struct lq_hub *hub, struct lq_request *request)
+{
+    if (request->dismissal == LQ_REASON_NONE && lq_request_takes_reasons(request)) {
+        request->dismissal = LQ_REASON_NO_LEADER;
+    }
+    on_last(hub, &(struct lq_answer){.request = request, .kind = LQ_ANSWER_CANCELLED});
+}
+
+static void on_answer(struct lq_hub *hub, const struct lq_answer *answer)
+{
+    switch (answer->kind) {
+    case LQ_ANSWER_OPEN:
+        on_open(hub, answer->request);
+        break;
+    case LQ_ANSWER_WITHDRAWN:
+        on_withdrawn(hub, answer->request);
+        break;
+    case LQ_ANSWER_OVERDUE:
+        hub->counters.overdue++;
+        on_unknown(answer->request);
+        break;
+    case LQ_ANSWER_LOST:
+        hub->counters.lost += !answer->request->is_overdue;
+        on_unknown(answer->request); /* from here on the session gets no answers */
+        on_last(hub, answer);
+        break;
+    case LQ_ANSWER_GRANTED:
+    case LQ_ANSWER_TIMEOUT:
+    case LQ_ANSWER_BUSY:
+    case LQ_ANSWER_CANCELLED:
+    case LQ_ANSWER_RELEASED:
+    case LQ_ANSWER_RENEWED:
+    case LQ_ANSWER_UNCHANGED:
+    case LQ_ANSWER_NOT_HELD:
+    case LQ_ANSWER_FOUND:
+    case LQ_ANSWER_REFUSED:
+    case LQ_ANSWER_TOO_LONG:
+    case LQ_ANSWER_TOO_EARLY:
+        on_last(hub, answer);
+        break;
+    }
+}
+
+void lq_requests_take_answers(struct lq_hub *hub)
+{
+    struct lq_answer answer;
+    while (hub->backend->ops->take(hub->backend, &answer)) {
+        on_answer(hub, &answer);
+    }
+}
+
+/* ---- Cancelling. */
+
+void lq_requests_cancel(struct lq_hub *hub, struct lq_request *request)
+{
+    struct lq_session *session = request->session;
+    lq_list_remove(&request->in_session);
+    lq_list_append(&session->cancelling, &request->in_session);
+    if (request->is_cancelled) {
+        return;
+    }
+    request->is_cancelled = true;
+    end_wait(hub, request);
+    unlist_by_owner(hub, request); /* the next C with this owner and key is for another acquire */
+    request->is_open = false;
+    hub->backend->ops->cancel(hub->backend, request);
+    lq_requests_take_answers(hub);
+}
+
+/* C: cancels the open acquire that it names. If there is none, that acquire was answered
+ * already. */
+static void execute_cancel(struct lq_hub *hub, struct lq_request *request)
+{
+    struct lq_request *named = find_open(hub, request, owner_hash(hub, request));
+    if (named != NULL) {
+        lq_requests_cancel(hub, named);
+    }
+    lq_request_free(hub, request);
+}
+
+/* Hands a list of fresh requests to the backend. */
+static void submit(struct lq_hub *hub, struct lq_list *batch)
+{
+    struct lq_list *member;
+    while ((member = lq_list_take(batch)) != NULL) {
+        struct lq_request *request = LQ_CONTAINER(member, struct lq_request, in_fresh);
+        struct lq_session *session = request->session;
+        if (request->op == LQ_OP_CANCEL) {
+            execute_cancel(hub, request);
+        } else {
+            request->asked_ms = hub->now_ms;
+            hub->backend->ops->submit(hub->backend, request);
+            lq_requests_take_answers(hub);
+        }
+        if (session != NULL) {
+            session->n_fresh--;
+        }
+    }
+}
+
+void lq_requests_submit_last(struct lq_hub *hub)
+{
+    struct lq_list last, *next;
+    lq_list_init(&last);
+    for (struct lq_list *at = hub->fresh.next; at != &hub->fresh; at = next) {
+        const struct lq_session *session =
+            LQ_CONTAINER(at, const struct lq_request, in_fresh)->session;
+        next = at->next;
+        if (session != NULL && lq_session_is_left(session)) {
+            lq_list_remove(at);
+            lq_list_append(&last, at);
+            hub->n_fresh--;
+        }
+    }
+    submit(hub, &last);
+}
+
+void lq_requests_submit(struct lq_hub *hub)
+{
+    struct lq_list batch;
+    lq_list_init(&batch);
+    lq_list_splice(&batch, &hub->fresh);
+    hub->n_fresh = 0;
+    submit(hub, &batch);
+}
+
+void lq_requests_time_out(struct lq_hub *hub)
+{
+    for (int i = 0; i < LQ_TURN_TIMEOUTS && lq_deadlines_first_ms(&hub->waits) <= hub->now_ms;
+         i++) {
+        lq_requests_cancel(hub,
+                           LQ_CONTAINER(lq_deadlines_first(&hub->waits), struct lq_request, wait));
+    }
+}
+
+uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget)
+{
+    while (budget > 0 && !lq_list_is_empty(&session->requests)) {
+        struct lq_request *request =
+            LQ_CONTAINER(session->requests.next, struct lq_request, in_session);
+        budget--;
+        if (request->op == LQ_OP_ACQUIRE && request->is_open) {
+            bool is_sent_away =
+                session->error == LQ_WIRE_SHUTTING_DOWN || session->error == LQ_WIRE_CERTIFICATE;
+            request->dismissal = is_sent_away ? LQ_REASON_STOPPING : LQ_REASON_NONE;
+            request->is_silent = session->error != 0 && !is_sent_away;
+            lq_requests_cancel(session->hub, request);
+        } else {
+            lq_list_remove(&request->in_session);
+            lq_list_append(&session->cancelling, &request->in_session);
+        }
+    }
+    return budget;
+}

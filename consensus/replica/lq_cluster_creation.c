@@ -1,0 +1,153 @@
+#include "lq_cluster_creation.h"
+
+#include "lq_check.h"
+#include "lq_planted.h"
+#include "lq_quarantine.h"
+#include "lq_replica_impl.h"
+
+/* Members dial an unreachable peer at least every second. After this long without a hello they are
+ * taken to be gone. */
+#define EXISTING_MS 3000
+
+void lq_creation_start(struct lq_replica *replica)
+{
+    const struct lq_replica_options *options = &replica->options;
+    struct lq_creation *creation = &replica->creation;
+    creation->listen_until_ms = replica->now_ms + options->create_delay_ms;
+    if (options->cluster == 0) {
+        creation->state = LQ_CREATION_AWAITS_INIT;
+    } else if (options->creation_record == LQ_CREATION_WAS_FORBIDDEN) {
+        creation->state = LQ_CREATION_FORBIDDEN;
+    } else if (creation->is_initialized || options->create_delay_ms == 0) {
+        creation->state = LQ_CREATION_FORMING;
+    } else {
+        creation->state = LQ_CREATION_LISTENING;
+    }
+    lq_creation_try(replica);
+}
+
+bool lq_creation_is_holding(const struct lq_replica *replica)
+{
+    return replica->creation.state == LQ_CREATION_AWAITS_INIT ||
+           replica->creation.state == LQ_CREATION_LISTENING;
+}
+
+struct lq_creation_status lq_replica_creation(const struct lq_replica *replica)
+{
+    const struct lq_creation *creation = &replica->creation;
+    uint64_t now_ms = replica->now_ms;
+    bool is_listening = lq_creation_is_holding(replica) && now_ms < creation->listen_until_ms;
+    return (struct lq_creation_status){
+        .state = creation->state,
+        .is_initialized = creation->is_initialized,
+        .listen_left_ms = is_listening ? creation->listen_until_ms - now_ms : 0,
+        .existing_cluster = now_ms < creation->existing_until_ms ? creation->existing_cluster : 0,
+        .quarantine_ms = replica->options.quarantine_ms};
+}
+
+/* ---- Signs of an existing cluster. */
+
+void lq_creation_forbid(struct lq_replica *replica, uint32_t node)
+{
+    enum lq_creation_state state = replica->creation.state;
+    if ((state == LQ_CREATION_LISTENING || state == LQ_CREATION_FORMING) &&
+        !LQ_PLANTED(LQ_PLANT_FOUND_DESPITE_STATE)) {
+        replica->creation.state = LQ_CREATION_FORBIDDEN;
+        lq_effects_note(&replica->effects, LQ_NOTE_CREATION_FORBIDDEN, node, 0);
+    }
+}
+
+bool lq_creation_refuses(const struct lq_replica *replica, bool is_peer_new)
+{
+    return replica->creation.state == LQ_CREATION_FORBIDDEN && is_peer_new;
+}
+
+bool lq_replica_heard(struct lq_replica *replica, const struct lq_hello *hello)
+{
+    struct lq_creation *creation = &replica->creation;
+    if (creation->state == LQ_CREATION_NONE || hello->is_blank || hello->is_fresh) {
+        return !lq_creation_is_holding(replica);
+    }
+    /* A probe comes from a restore of the cluster that used this address. Any other foreign hello
+     * may be a stale address in an unrelated cluster. */
+    if (replica->options.cluster != 0 &&
+        (hello->cluster == replica->options.cluster ||
+         (lq_hello_is_probe(hello) && !creation->is_initialized))) {
+        lq_creation_forbid(replica, hello->from);
+    } else {
+        creation->existing_cluster = hello->cluster;
+        creation->existing_until_ms = replica->now_ms + EXISTING_MS;
+    }
+    return !lq_creation_is_holding(replica);
+}
+
+/* ---- Creating. */
+
+void lq_replica_init(struct lq_replica *replica, uint64_t cluster, uint64_t quarantine_ms)
+{
+    struct lq_creation_status status = lq_replica_creation(replica);
+    LQ_CHECK(lq_creation_allows_init(&status) && cluster != 0);
+    replica->options.cluster = replica->options.instance = cluster;
+    replica->options.quarantine_ms = quarantine_ms;
+    replica->store.journal.cluster = cluster; /* no segment has been begun yet */
+    replica->creation.state = LQ_CREATION_FORMING;
+    replica->creation.is_initialized = true;
+    lq_creation_try(replica);
+}
+
+/* A hello is not enough: a node that knows of the existing cluster also says that it is empty, and
+ * refuses only after the answer. Its first message shows that it has accepted the link. */
+static bool have_all_met(struct lq_replica *replica)
+{
+    const struct lq_members *members = &replica->options.bootstrap;
+    for (size_t i = 0; i < members->n; i++) {
+        const struct lq_peer *peer = lq_peer_find(replica, members->items[i].node);
+        if (members->items[i].node != replica->options.node &&
+            (peer == NULL || !peer->is_linked || !peer->is_new || !peer->has_spoken)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Every first member writes the same first entry: the list of members, in term 1. */
+static void create(struct lq_replica *replica)
+{
+    struct lq_journal_record entry = {
+        .kind = LQ_JOURNAL_ENTRY, .type = LQ_ENTRY_MEMBERS, .index = 1, .term = 1};
+    struct lq_buffer bytes;
+    lq_buffer_init(&bytes);
+    lq_members_encode(&replica->options.bootstrap, &bytes);
+    entry.bytes = bytes.bytes;
+    entry.len = (uint32_t)bytes.len;
+    entry.check = lq_journal_entry_check(1, 1, LQ_ENTRY_MEMBERS, bytes.bytes, bytes.len);
+    lq_replica_put_held(replica, &(struct lq_journal_record){.kind = LQ_JOURNAL_TERM, .term = 1});
+    lq_raftlog_append(&replica->log, 1, LQ_ENTRY_MEMBERS, entry.check, bytes.bytes, bytes.len);
+    lq_replica_put_held(replica, &entry);
+    lq_buffer_done(&bytes);
+    replica->creation.state = LQ_CREATION_NONE;
+    lq_replica_start_engine(replica, 1, 0);
+}
+
+static uint64_t quiet_from_ms(const struct lq_creation *creation)
+{
+    return creation->listen_until_ms > creation->existing_until_ms ? creation->listen_until_ms
+                                                                   : creation->existing_until_ms;
+}
+
+void lq_creation_try(struct lq_replica *replica)
+{
+    struct lq_creation *creation = &replica->creation;
+    if (creation->state == LQ_CREATION_LISTENING && replica->now_ms >= quiet_from_ms(creation)) {
+        creation->state = LQ_CREATION_FORMING;
+    }
+    if (creation->state == LQ_CREATION_FORMING && have_all_met(replica)) {
+        create(replica);
+    }
+}
+
+uint64_t lq_creation_deadline(const struct lq_replica *replica)
+{
+    return replica->creation.state == LQ_CREATION_LISTENING ? quiet_from_ms(&replica->creation)
+                                                            : LQ_NEVER;
+}

@@ -1,0 +1,368 @@
+/* Both operations find an old life (a table, and where it stood in which cluster), check that it
+ * can go on, and write down the new one. */
+#include "lq_disaster_recovery.h"
+
+#include "lq_check.h"
+#include "lq_feature_level.h"
+#include "lq_heap.h"
+#include "lq_limits.h"
+#include "lq_quarantine.h"
+#include "lq_recovery_impl.h"
+#include "lq_snapshot.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+/* Indexes and terms that no cluster reaches; a file that says more is not ours. Tokens and boot
+ * counters must leave room for the life to come. */
+#define POINT_MAX (UINT64_C(1) << 61)
+#define TOKEN_MAX (UINT64_MAX / 4)
+#define BOOT_MAX  (UINT32_MAX / 2)
+
+#define SLICE_LOCKS 100000
+
+struct old_life {
+    struct lq_table *table;
+    uint64_t cluster;
+    struct lq_raftlog_point last;
+    uint64_t term;         /* the highest that was seen */
+    uint64_t boot;         /* of this node, as far as its journal tells; 0: there is none */
+    uint64_t max_lease_ms; /* the highest in its log; 0: there is none */
+    struct lq_members members;
+    bool was_standby; /* or no member at all */
+};
+
+__attribute__((format(printf, 2, 3))) static bool refuse(struct lq_disaster_recovery *rebirth,
+                                                         const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(rebirth->text, sizeof rebirth->text, format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+/* ---- What is not done. */
+
+static bool options_are_sound(struct lq_disaster_recovery *rebirth,
+                              const struct lq_disaster_recovery_options *options)
+{
+    struct lq_members members = {0};
+    if (options->cluster == 0) {
+        return refuse(rebirth, "the new cluster needs an id that is not 0");
+    }
+    if (options->node == 0) {
+        return refuse(rebirth, "the node needs an id that is not 0");
+    }
+    return lq_members_add(&members, options->node, options->address, LQ_ROLE_VOTER) ||
+           refuse(rebirth, "the node needs an address of the form HOST:PORT, at most %d characters",
+                  LQ_ADDRESS_MAX);
+}
+
+/* The boot counter that is to stand in the new journal: the next start uses the one after it. */
+static uint64_t boot_of(const struct old_life *old, uint32_t node)
+{
+    struct lq_origin_state origin;
+    uint64_t boot = old->boot > 0 ? old->boot : 1;
+    if (lq_table_origin(old->table, node, &origin) && origin.id.incarnation >> 32 > boot) {
+        boot = origin.id.incarnation >> 32;
+    }
+    return boot;
+}
+
+static bool can_go_on(struct lq_disaster_recovery *rebirth, const struct old_life *old,
+                      const struct lq_disaster_recovery_options *options)
+{
+    if (options->cluster == old->cluster) {
+        return refuse(rebirth,
+                      "the new cluster needs an id of its own: %016" PRIx64 " is the old one's",
+                      old->cluster);
+    }
+    if (old->last.index == 0 || old->last.term == 0) {
+        return refuse(rebirth, "there is no state: this node was never part of a cluster");
+    }
+    if (old->last.index > POINT_MAX || old->last.term > POINT_MAX || old->term > POINT_MAX) {
+        return refuse(rebirth, "the index or term of the log is beyond what a cluster can reach");
+    }
+    if (lq_table_counts(old->table).last_token > TOKEN_MAX) {
+        return refuse(rebirth, "the last token is so high that it can't be raised");
+    }
+    return boot_of(old, options->node) <= BOOT_MAX ||
+           refuse(rebirth, "the boot counter of node %" PRIu32 " is beyond what a node can reach",
+                  options->node);
+}
+
+/* ---- The new files. */
+
+static void write_snapshot(struct lq_disaster_recovery *rebirth, struct lq_table *table,
+                           const struct lq_disaster_recovery_options *options)
+{
+    struct lq_snapfile_head head = {.cluster = options->cluster,
+                                    .index = rebirth->index,
+                                    .term = rebirth->term,
+                                    .members_index = rebirth->index};
+    struct lq_buffer state;
+    struct lq_snapfile_writer *writer;
+    struct lq_snapshot *snapshot;
+    uint64_t total, check;
+    bool is_complete;
+    LQ_CHECK(lq_members_add(&head.members, options->node, options->address, LQ_ROLE_VOTER));
+    lq_buffer_init(&state);
+    writer = lq_snapfile_begin(&head, &rebirth->snapshot);
+    snapshot = lq_snapshot_begin(table, &state);
+    do {
+        is_complete = lq_snapshot_step(snapshot, SLICE_LOCKS, &state);
+        lq_snapfile_add(writer, state.bytes, state.len, &rebirth->snapshot);
+        state.len = 0;
+    } while (!is_complete);
+    lq_snapfile_end(writer, &rebirth->snapshot, &total, &check);
+    LQ_CHECK(total == rebirth->snapshot.len);
+    lq_snapshot_end(snapshot);
+    lq_snapfile_free(writer);
+    lq_buffer_done(&state);
+}
+
+static void place(struct lq_buffer *segment, const struct lq_journal_write *write)
+{
+    LQ_CHECK(write->number == 1 && write->offset <= segment->len &&
+             write->len <= segment->len - write->offset);
+    memcpy(segment->bytes + write->offset, write->bytes, write->len);
+}
+
+/* A journal that knows nothing but how far the old life went, and where the snapshot stands. */
+static void write_segment(struct lq_disaster_recovery *rebirth, uint64_t boot,
+                          const struct lq_disaster_recovery_options *options)
+{
+    const struct lq_journal_record records[] = {
+        {.kind = LQ_JOURNAL_TERM, .term = rebirth->term},
+        {.kind = LQ_JOURNAL_RESTART, .index = rebirth->index, .term = rebirth->term},
+        {.kind = LQ_JOURNAL_BOOT, .boot = boot},
+    };
+    size_t len = (size_t)options->segment_bytes;
+    struct lq_journal journal;
+    struct lq_journal_write header, seal, batch;
+    lq_journal_init(&journal, options->cluster, options->node, options->segment_bytes);
+    memset(lq_buffer_extend(&rebirth->segment, len), 0, len);
+    for (size_t i = 0; i < sizeof records / sizeof records[0]; i++) {
+        LQ_CHECK(lq_journal_put(&journal, &records[i]));
+    }
+    lq_journal_begin_segment(&journal, options->salt, &header, &seal);
+    LQ_CHECK(seal.len == 0);
+    place(&rebirth->segment, &header);
+    LQ_CHECK(lq_journal_finish(&journal, &batch));
+    place(&rebirth->segment, &batch);
+    lq_journal_durable(&journal);
+    lq_journal_done(&journal);
+}
+
+/* Returns whether the wall clock was of no use for it. */
+static bool lift_tokens(struct lq_table *table, const struct lq_disaster_recovery_options *options)
+{
+    uint64_t token = lq_level_token(options->wall_us);
+    bool is_behind = token <= lq_table_counts(table).last_token;
+    lq_table_reborn(table, is_behind ? LQ_DISASTER_RECOVERY_TOKENS : 0, token);
+    return is_behind;
+}
+
+/* ---- Quarantine. */
+
+/* Level 1 has no max_lease: its leases last up to 255 s, whatever the option said. */
+static void find_longest_lease(struct lq_disaster_recovery *rebirth, const struct old_life *old,
+                               const struct lq_disaster_recovery_options *options)
+{
+    uint64_t max_ms = lq_later(lq_table_instance(old->table)->max_lease_ms, old->max_lease_ms);
+    max_ms = lq_earlier(lq_later(max_ms, options->max_lease_ms), LQ_LEASE_MAX_MS);
+    rebirth->is_lease_assumed = max_ms == 0;
+    max_ms = max_ms == 0 ? LQ_LEASE_DEFAULT_MS : max_ms;
+    if (rebirth->old_level == 1) {
+        max_ms = lq_later(max_ms, LQ_SECONDS_MAX * 1000);
+    }
+    rebirth->lease_ms = lq_later(max_ms, lq_table_longest_lease_ms(old->table));
+}
+
+/* Node ids of different clusters may collide, so the list gets its own. */
+static void add_former(struct lq_members *former, const struct lq_members *members,
+                       const char *own_address)
+{
+    for (size_t i = 0; i < members->n; i++) {
+        if (strcmp(members->items[i].address, own_address) != 0) {
+            (void)lq_members_add(former, (uint32_t)former->n + 1, members->items[i].address,
+                                 LQ_ROLE_SPARE);
+        }
+    }
+}
+
+/* The old cluster may itself be a restore: its former members and an unfinished quarantine still count. */
+static void quarantine(struct lq_disaster_recovery *rebirth, const struct old_life *old,
+                       const struct lq_disaster_recovery_options *options)
+{
+    const struct lq_instance *before = lq_table_instance(old->table);
+    struct lq_members earlier;
+    struct lq_buffer former;
+    find_longest_lease(rebirth, old, options);
+    rebirth->quarantine_ms = lq_later(
+        lq_quarantine_for_ms(rebirth->lease_ms),
+        lq_later(options->quarantine_ms, before->is_quarantined ? before->quarantine_ms : 0));
+    if (!options->is_drill) {
+        add_former(&rebirth->former, &old->members, options->address);
+        if (before->former_len > 0 &&
+            lq_members_decode(&earlier, before->former_members, before->former_len)) {
+            add_former(&rebirth->former, &earlier, options->address);
+        }
+    }
+    lq_buffer_init(&former);
+    if (rebirth->former.n > 0) {
+        lq_members_encode(&rebirth->former, &former);
+    }
+    lq_table_raise(old->table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX});
+    lq_table_set_instance(
+        old->table,
+        &(struct lq_instance){.id = options->cluster,
+                              .max_lease_ms = lq_earlier(rebirth->lease_ms, LQ_LEASE_MAX_MS),
+                              .quarantine_ms = rebirth->quarantine_ms,
+                              .quarantine_since_ms = lq_table_counts(old->table).time_ms,
+                              .is_quarantined = true,
+                              .is_restored = true,
+                              .is_drill = options->is_drill,
+                              .former_len = (uint16_t)former.len,
+                              .former_members = former.bytes});
+    lq_buffer_done(&former);
+}
+
+/* ---- Both operations. */
+
+static bool make(struct lq_disaster_recovery *rebirth, const struct old_life *old,
+                 const struct lq_disaster_recovery_options *options)
+{
+    uint64_t boot;
+    bool is_clock_behind;
+    if (!can_go_on(rebirth, old, options)) {
+        return false;
+    }
+    boot = boot_of(old, options->node);
+    rebirth->old_cluster = old->cluster;
+    rebirth->last_index = old->last.index;
+    rebirth->last_term = old->last.term;
+    rebirth->index = old->last.index + 1;
+    rebirth->term = (old->term > old->last.term ? old->term : old->last.term) + 1;
+    rebirth->dropped = lq_table_counts(old->table).waiters;
+    rebirth->old_level = lq_table_level(old->table);
+    quarantine(rebirth, old, options); /* while the waiters are still there */
+    is_clock_behind = lift_tokens(old->table, options);
+    lq_table_forget_origins(
+        old->table, (struct lq_origin_id){.node = options->node, .incarnation = boot << 32 | 1});
+    rebirth->keys = lq_table_counts(old->table).keys;
+    rebirth->last_token = lq_table_counts(old->table).last_token;
+    write_snapshot(rebirth, old->table, options);
+    write_segment(rebirth, boot, options);
+    (void)snprintf(rebirth->text, sizeof rebirth->text,
+                   "node %" PRIu32 " is the new cluster %016" PRIx64 ": the state of cluster "
+                   "%016" PRIx64 " up to log index %" PRIu64 " of term %" PRIu64 ", %" PRIu64
+                   " locks held, %" PRIu64 " waiters dropped, tokens go on above %" PRIu64
+                   "; what the old cluster did after that is lost%s%s",
+                   options->node, options->cluster, old->cluster, old->last.index, old->last.term,
+                   rebirth->keys, rebirth->dropped, rebirth->last_token,
+                   old->was_standby ? " (this node was no voter there: is there no better one?)"
+                                    : "",
+                   is_clock_behind ? ". The wall clock of this machine stands before the tokens of "
+                                     "the old cluster: set it, or a cluster that is made from the "
+                                     "same state again repeats tokens of this one"
+                                   : "");
+    return true;
+}
+
+/* ---- From the disk of a survivor. */
+
+static bool may_recover(struct lq_disaster_recovery *rebirth, const struct lq_recovery *recovery,
+                        const struct lq_disaster_recovery_options *options)
+{
+    const struct lq_journal_header *header = &recovery->scan.header;
+    switch (recovery->verdict) {
+    case LQ_RECOVERY_BLANK:
+        return refuse(rebirth, "there is no state: the disk is blank");
+    case LQ_RECOVERY_CORRUPT:
+        return refuse(rebirth,
+                      "the disk is damaged (%.300s). Take another survivor; if there is none, "
+                      "restore from a snapshot file",
+                      recovery->text);
+    case LQ_RECOVERY_LATER:
+        return refuse(rebirth, "%.300s", recovery->text);
+    case LQ_RECOVERY_GOOD:
+    case LQ_RECOVERY_TORN:
+        break;
+    }
+    if (header->node != options->node) {
+        return refuse(rebirth, "this is the disk of node %" PRIu64 ", not of node %" PRIu32,
+                      header->node, options->node);
+    }
+    return !recovery->has_snapshot || recovery->snapshot.cluster == header->cluster ||
+           refuse(rebirth, "the snapshot is of another cluster than the journal");
+}
+
+bool lq_disaster_recovery_recover(struct lq_recovery *recovery,
+                                  const struct lq_disaster_recovery_options *options,
+                                  struct lq_disaster_recovery *ret)
+{
+    struct old_life old = {0};
+    struct lq_table_counts counts;
+    *ret = (struct lq_disaster_recovery){0};
+    if (!options_are_sound(ret, options) || !may_recover(ret, recovery, options)) {
+        return false;
+    }
+    if (!lq_recovery_replay(recovery, &old.members, &counts)) {
+        return refuse(ret, "%.300s", lq_recovery_text(recovery));
+    }
+    old.table = recovery->table;
+    old.cluster = recovery->scan.header.cluster;
+    old.last = lq_raftlog_last(&recovery->log);
+    old.term = recovery->scan.state.tail.term;
+    old.boot = recovery->scan.state.tail.boot;
+    old.max_lease_ms = recovery->lease_ms;
+    old.was_standby = !lq_members_is_voter(&old.members, options->node);
+    return make(ret, &old, options);
+}
+
+/* ---- From a backup. */
+
+bool lq_disaster_recovery_restore(const uint8_t *bytes, size_t len,
+                                  const struct lq_disaster_recovery_options *options,
+                                  struct lq_disaster_recovery *ret)
+{
+    struct lq_snapfile_head head;
+    struct lq_buffer state;
+    enum lq_snapfile_fault fault;
+    struct old_life old = {0};
+    uint64_t check;
+    bool is_later, is_done;
+    *ret = (struct lq_disaster_recovery){0};
+    if (!options_are_sound(ret, options)) {
+        return false;
+    }
+    lq_buffer_init(&state);
+    fault = lq_snapfile_read(bytes, len, UINT64_MAX, &head, &state, &check);
+    if (fault != LQ_SNAPFILE_OK) {
+        return refuse(ret, "the snapshot is not good: %s", lq_snapfile_fault_text(fault));
+    }
+    is_later = lq_snapshot_level(state.bytes, state.len) > LQ_LEVEL_MAX;
+    old.table = is_later ? NULL : lq_snapshot_restore(state.bytes, state.len, options->secret);
+    lq_buffer_done(&state);
+    if (old.table == NULL) {
+        return refuse(ret, is_later ? "the snapshot is of a later release of loquetd: use that one"
+                                    : "the snapshot is not good: its state makes no sense");
+    }
+    old.cluster = head.cluster;
+    old.last = (struct lq_raftlog_point){head.index, head.term};
+    old.term = head.term;
+    old.members = head.members;
+    is_done = make(ret, &old, options);
+    lq_table_free(old.table);
+    return is_done;
+}
+
+void lq_disaster_recovery_done(struct lq_disaster_recovery *rebirth)
+{
+    lq_buffer_done(&rebirth->snapshot);
+    lq_buffer_done(&rebirth->segment);
+}

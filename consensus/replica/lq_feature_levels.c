@@ -1,0 +1,216 @@
+/* Levels: which one this node's log holds, which members know the next one, and who raises it: an
+ * operator, or the first leader of a new cluster. What a level is, is told in protocol/lq_feature_level.h.
+ *
+ * A new cluster begins at level 1, and its first leader raises that before any origin is opened, so
+ * that nothing is granted ahead of the entry, which lifts the last token to the wall clock. Thus the
+ * tokens of a cluster that is founded anew are above those of the one before. It can't be done while
+ * a first member is not known to know more, or the clock is wrong. A leader waits a little for that:
+ * what a peer said first may be the hello of an earlier release, and a clock may be set soon after a
+ * machine started. Then it goes on without. */
+#include "lq_check.h"
+#include "lq_feature_level.h"
+#include "lq_replica_impl.h"
+
+/* How long the first leader waits: time enough for a node to start again, or, where a peer seems to
+ * be of an earlier release, to be asked once more. */
+#define UNKNOWN_MS 3000
+#define RELEASE_MS 1000
+
+/* ---- The log. */
+
+uint8_t lq_levels_in_log(const struct lq_replica *replica)
+{
+    uint8_t active = lq_table_level(replica->table);
+    return replica->levels.logged > active ? replica->levels.logged : active;
+}
+
+/* New entries may stand in the place of others, which are gone, and with them the level that they
+ * raised. What is applied stays. */
+void lq_levels_logged(struct lq_replica *replica, uint64_t first)
+{
+    struct lq_levels *levels = &replica->levels;
+    uint64_t last = lq_raftlog_last(&replica->log).index;
+    if (first <= levels->logged_at) {
+        levels->logged = 0;
+        levels->logged_at = 0;
+        first = replica->applied + 1;
+    }
+    for (uint64_t index = first; index <= last; index++) {
+        const struct lq_raftlog_entry *entry = lq_raftlog_at(&replica->log, index);
+        struct lq_level_entry level;
+        if (entry->type == LQ_ENTRY_LEVEL) {
+            LQ_CHECK(lq_level_decode(entry->bytes, entry->len, &level));
+            levels->logged = level.level;
+            levels->logged_at = index;
+        }
+    }
+}
+
+void lq_levels_applied(struct lq_replica *replica)
+{
+    uint64_t quarantine_ms = lq_table_instance(replica->table)->quarantine_ms;
+    lq_effects_note(&replica->effects, LQ_NOTE_LEVEL, lq_table_level(replica->table),
+                    lq_table_counts(replica->table).last_token);
+    if (lq_table_level(replica->table) >= 3 && lq_levels_is_unused(replica) &&
+        quarantine_ms < replica->options.quarantine_ms) {
+        lq_effects_note(&replica->effects, LQ_NOTE_QUARANTINE_SHORT, quarantine_ms, 0);
+    }
+}
+
+/* ---- Who knows what. */
+
+enum lq_level_lack lq_replica_lacks(struct lq_replica *replica, uint32_t node, uint8_t level)
+{
+    const struct lq_peer *peer = lq_peer_find(replica, node);
+    if (node == replica->options.node) {
+        return replica->options.level_max >= level ? LQ_LACKS_NOTHING : LQ_LACKS_RELEASE;
+    }
+    if (peer == NULL || peer->level == 0) {
+        return LQ_LACKS_CONTACT;
+    }
+    if (peer->level < level) {
+        return LQ_LACKS_RELEASE;
+    }
+    return peer->is_linked ? LQ_LACKS_NOTHING : LQ_LACKS_LINK;
+}
+
+static bool all_know(struct lq_replica *replica, uint8_t level)
+{
+    const struct lq_members *members = lq_replica_members(replica);
+    for (size_t i = 0; i < members->n; i++) {
+        if (lq_replica_lacks(replica, members->items[i].node, level) != LQ_LACKS_NOTHING) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* ---- Raising. */
+
+bool lq_levels_is_unused(const struct lq_replica *replica)
+{
+    struct lq_origin_state origin;
+    return !lq_table_next_origin(replica->table, 0, &origin);
+}
+
+uint64_t lq_levels_instance(const struct lq_replica *replica)
+{
+    if (lq_table_level(replica->table) >= 3) {
+        return lq_table_instance(replica->table)->id;
+    }
+    return lq_levels_is_unused(replica) ? 0 : replica->options.cluster;
+}
+
+void lq_replica_set_wall(struct lq_replica *replica, uint64_t wall_us)
+{
+    replica->levels.wall_us = wall_us;
+}
+
+/* A cluster that has served keeps the id by which its clients know it already. */
+static struct lq_level_entry entry_for(struct lq_replica *replica, uint8_t level)
+{
+    const struct lq_replica_options *options = &replica->options;
+    struct lq_level_entry entry = {.level = level,
+                                   .token = lq_level_token(replica->levels.wall_us),
+                                   .instance = options->cluster,
+                                   .max_lease_ms = options->caps.lease_ms,
+                                   .time_ms = lq_replica_table_ms(replica)};
+    if (lq_levels_is_unused(replica)) {
+        entry.instance =
+            options->instance != 0 ? options->instance : lq_replica_random(replica, 1, UINT64_MAX);
+        entry.quarantine_ms = options->quarantine_ms;
+    }
+    return entry;
+}
+
+static bool append(struct lq_replica *replica, uint8_t level)
+{
+    struct lq_level_entry entry = entry_for(replica, level);
+    struct lq_buffer bytes;
+    bool is_taken;
+    lq_buffer_init(&bytes);
+    lq_level_put(&bytes, &entry);
+    is_taken = lq_engine_submit(replica->engine, LQ_ENTRY_LEVEL, bytes.bytes, bytes.len);
+    lq_buffer_done(&bytes);
+    if (is_taken && entry.token == 0) {
+        lq_effects_note(&replica->effects, LQ_NOTE_CLOCK, replica->levels.wall_us, 0);
+    }
+    return is_taken;
+}
+
+enum lq_change_result lq_replica_raise(struct lq_replica *replica)
+{
+    uint8_t level = replica->options.level_max;
+    if (!replica->lead.is_leading || replica->stop != NULL) {
+        return LQ_CHANGE_NOT_LEADER;
+    }
+    if (lq_levels_in_log(replica) == level) {
+        return lq_table_level(replica->table) == level ? LQ_CHANGE_DONE : LQ_CHANGE_STARTED;
+    }
+    if (!all_know(replica, level)) {
+        return LQ_CHANGE_INVALID;
+    }
+    return replica->lead.is_ready && append(replica, level) ? LQ_CHANGE_STARTED : LQ_CHANGE_BUSY;
+}
+
+/* ---- New clusters. */
+
+bool lq_levels_is_founding(const struct lq_replica *replica)
+{
+    return replica->options.level_max > 1 && lq_levels_in_log(replica) == 1 &&
+           !replica->levels.is_settled && lq_levels_is_unused(replica);
+}
+
+/* The first member that is not known to know the level: why, and which. One that died since counts as
+ * ready. Only a release with level 3 can be initialized, so the first members of such a cluster all
+ * know it. */
+static enum lq_level_lack first_lack(struct lq_replica *replica, uint8_t level, uint32_t *ret_node)
+{
+    const struct lq_members *members = lq_replica_members(replica);
+    if (replica->creation.is_initialized && level <= 3) {
+        return LQ_LACKS_NOTHING;
+    }
+    for (size_t i = 0; i < members->n; i++) {
+        enum lq_level_lack lack = lq_replica_lacks(replica, members->items[i].node, level);
+        if (lack == LQ_LACKS_RELEASE || lack == LQ_LACKS_CONTACT) {
+            *ret_node = members->items[i].node;
+            return lack;
+        }
+    }
+    return LQ_LACKS_NOTHING;
+}
+
+static uint8_t highest_known(struct lq_replica *replica)
+{
+    uint8_t level = 2;
+    uint32_t node;
+    while (level < replica->options.level_max &&
+           first_lack(replica, level + 1, &node) == LQ_LACKS_NOTHING) {
+        level++;
+    }
+    return level;
+}
+
+/* In each turn of the leader. Turns come: the home asks for its origin again and again. */
+void lq_levels_turn(struct lq_replica *replica)
+{
+    struct lq_levels *levels = &replica->levels;
+    enum lq_level_lack lack;
+    uint32_t node = 0;
+    uint64_t waited_ms;
+    if (!replica->lead.is_ready || !lq_levels_is_founding(replica)) {
+        levels->found_ms = 0;
+        return;
+    }
+    levels->found_ms = levels->found_ms == 0 ? replica->now_ms : levels->found_ms;
+    waited_ms = replica->now_ms - levels->found_ms;
+    lack = first_lack(replica, 2, &node);
+    if (lack == LQ_LACKS_NOTHING) {
+        if (lq_level_token(levels->wall_us) > 0 || waited_ms >= UNKNOWN_MS) {
+            (void)append(replica, highest_known(replica));
+        }
+    } else if (waited_ms >= (lack == LQ_LACKS_RELEASE ? RELEASE_MS : UNKNOWN_MS)) {
+        levels->is_settled = true;
+        lq_effects_note(&replica->effects, LQ_NOTE_LEVEL_KEPT, node, lack);
+    }
+}

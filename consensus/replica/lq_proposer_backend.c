@@ -1,0 +1,205 @@
+/* The sessions' backend in cluster mode: requests come in and are numbered or held, waits are
+ * cancelled, patience ends, answers go out. */
+#include "lq_check.h"
+#include "lq_frame.h"
+#include "lq_planted.h"
+#include "lq_proposer_impl.h"
+
+/* Requests numbered, or given up, in one turn; the rest follows in the next. */
+#define TURN_REQUESTS 2048
+
+static struct lq_replica *replica_of(struct lq_backend *backend)
+{
+    return LQ_CONTAINER(backend, struct lq_replica, backend);
+}
+
+static bool can_number(const struct lq_replica *replica)
+{
+    return lq_proposer_is_serving(replica) && replica->home.has_way &&
+           replica->home.outbox_bytes < replica->options.outbox_bytes;
+}
+
+static void hold(struct lq_replica *replica, struct lq_request *request)
+{
+    request->backend_state = LQ_PROPOSER_HELD;
+    lq_list_append(&replica->home.held, &request->in_held);
+    replica->home.n_held++;
+    lq_proposer_set_timer(replica, request,
+                          lq_request_is_change(request) ? LQ_PROPOSER_TIMER_CHANGE
+                          : request->wait_ms == 0       ? LQ_PROPOSER_TIMER_BUSY
+                                                        : LQ_PROPOSER_NO_TIMER);
+}
+
+static void unhold(struct lq_replica *replica, struct lq_request *request)
+{
+    lq_list_remove(&request->in_held);
+    replica->home.n_held--;
+    lq_proposer_unlist_by_token(&replica->home, request);
+    lq_proposer_set_timer(replica, request, LQ_PROPOSER_NO_TIMER);
+}
+
+static void home_submit(struct lq_backend *backend, struct lq_request *request)
+{
+    struct lq_replica *replica = replica_of(backend);
+    lq_list_init(&request->in_held);
+    lq_list_init(&request->in_timer);
+    request->is_overdue = request->is_followed = false;
+    if (request->op == LQ_OP_ACQUIRE && request->wait_ms > 0) {
+        lq_proposer_answer(replica, request, LQ_ANSWER_OPEN, 0); /* its wait runs from now */
+    }
+    if (replica->home.n_held == 0 && can_number(replica)) {
+        lq_proposer_number_request(replica, request);
+    } else {
+        hold(replica, request);
+    }
+}
+
+static void home_cancel(struct lq_backend *backend, struct lq_request *request)
+{
+    struct lq_replica *replica = replica_of(backend);
+    struct lq_command cancel = {.type = LQ_COMMAND_CANCEL, .target = request->seq};
+    if (request->backend_state == LQ_PROPOSER_HELD) {
+        unhold(replica, request);
+        lq_proposer_answer(replica, request, LQ_ANSWER_WITHDRAWN, 0);
+        return;
+    }
+    if (request->by_seq.link == NULL || request->backend_state == LQ_PROPOSER_CONFIRMING) {
+        return; /* its answer is on its way */
+    }
+    (void)lq_proposer_number(replica, &cancel);
+    lq_proposer_set_timer(replica, request, LQ_PROPOSER_TIMER_ACQUIRE);
+    if (LQ_PLANTED(LQ_PLANT_TAKEN_BACK)) {
+        lq_proposer_outcome(
+            replica, &(struct lq_outcome){.kind = LQ_OUTCOME_CANCELLED, .seq = request->seq});
+    }
+}
+
+/* What was held back for want of a leader or of room. */
+static void let_go(struct lq_replica *replica)
+{
+    struct lq_proposer *home = &replica->home;
+    lq_list_splice(&home->passed, &home->held);
+    lq_list_splice(&home->held, &home->passed);
+    for (int i = 0; i < TURN_REQUESTS && !lq_list_is_empty(&home->held) && can_number(replica);
+         i++) {
+        struct lq_request *request = LQ_CONTAINER(home->held.next, struct lq_request, in_held);
+        unhold(replica, request);
+        lq_proposer_number_request(replica, request);
+    }
+}
+
+static enum lq_answer_kind refusal_of(const struct lq_replica *replica,
+                                      const struct lq_request *request)
+{
+    return request->op != LQ_OP_RELEASE && lq_quarantine_is_active(replica) ? LQ_ANSWER_TOO_EARLY
+                                                                            : LQ_ANSWER_REFUSED;
+}
+
+/* This node can't decide, perhaps for long: clients that can be told so ask another server. Answers
+ * about a token keep their order, so a request that follows one that a leader may have seen waits
+ * with that one. */
+static void give_back(struct lq_replica *replica)
+{
+    struct lq_proposer *home = &replica->home;
+    for (int i = 0; i < TURN_REQUESTS && !lq_list_is_empty(&home->held); i++) {
+        struct lq_request *request = LQ_CONTAINER(home->held.next, struct lq_request, in_held);
+        bool is_change = lq_request_is_change(request);
+        if (lq_request_takes_reasons(request) &&
+            (!is_change || !lq_proposer_is_behind(home, request))) {
+            unhold(replica, request);
+            lq_proposer_answer(replica, request, refusal_of(replica, request), 0);
+            continue;
+        }
+        lq_list_remove(&request->in_held);
+        lq_list_append(&home->passed, &request->in_held);
+        if (is_change) {
+            lq_proposer_list_by_token(home, request);
+        }
+    }
+}
+
+static void lose_patience(struct lq_replica *replica, struct lq_request *request)
+{
+    if (request->backend_state == LQ_PROPOSER_HELD) {
+        unhold(replica, request);
+        lq_proposer_answer(replica, request, LQ_ANSWER_REFUSED, 0);
+    } else if (request->op == LQ_OP_WHO) {
+        lq_proposer_give_up(replica, request);
+    } else {
+        lq_proposer_set_timer(replica, request, LQ_PROPOSER_NO_TIMER);
+        request->is_overdue = true;
+        lq_proposer_answer(replica, request, LQ_ANSWER_OVERDUE, 0);
+    }
+}
+
+static void home_begin(struct lq_backend *backend, uint64_t now_ms)
+{
+    struct lq_replica *replica = replica_of(backend);
+    struct lq_proposer *home = &replica->home;
+    LQ_CHECK(now_ms == replica->now_ms);
+    backend->level = lq_table_level(replica->table);
+    backend->instance = lq_levels_instance(replica);
+    if (can_number(replica)) {
+        let_go(replica);
+    } else if (!backend->is_ready) {
+        give_back(replica);
+    }
+    for (int i = 0; i < LQ_PROPOSER_TIMERS; i++) {
+        for (int n = 0; n < TURN_REQUESTS && !lq_list_is_empty(&home->timers[i]); n++) {
+            struct lq_request *first =
+                LQ_CONTAINER(home->timers[i].next, struct lq_request, in_timer);
+            if (first->patience_ms > now_ms) {
+                break;
+            }
+            lose_patience(replica, first);
+        }
+    }
+}
+
+static void home_end(struct lq_backend *backend)
+{
+    (void)backend; /* lq_replica_flush does it, after the hub's turn */
+}
+
+static bool home_take(struct lq_backend *backend, struct lq_answer *ret_answer)
+{
+    struct lq_proposer *home = &replica_of(backend)->home;
+    if (home->n_taken == home->n_answers) {
+        home->n_taken = home->n_answers = 0;
+        return false;
+    }
+    *ret_answer = home->answers[home->n_taken++];
+    return true;
+}
+
+static uint64_t home_deadline(const struct lq_backend *backend)
+{
+    return lq_replica_deadline(LQ_CONTAINER(backend, const struct lq_replica, backend));
+}
+
+const struct lq_backend_ops lq_proposer_ops = {
+    .begin = home_begin,
+    .submit = home_submit,
+    .cancel = home_cancel,
+    .end = home_end,
+    .take = home_take,
+    .deadline = home_deadline,
+};
+
+uint64_t lq_proposer_patience(const struct lq_replica *replica)
+{
+    const struct lq_proposer *home = &replica->home;
+    uint64_t deadline = LQ_NEVER;
+    for (int i = 0; i < LQ_PROPOSER_TIMERS; i++) {
+        if (!lq_list_is_empty(&home->timers[i])) {
+            deadline = lq_earlier(
+                deadline,
+                LQ_CONTAINER(home->timers[i].next, const struct lq_request, in_timer)->patience_ms);
+        }
+    }
+    if (can_number(replica) ? home->n_held > 0
+                            : !replica->backend.is_ready && !lq_list_is_empty(&home->held)) {
+        return 0;
+    }
+    return deadline;
+}

@@ -1,0 +1,257 @@
+/* Which life of a peer says hello, and whether its disk is the one that it had: a disk that was lost,
+ * or put back to an older copy, has forgotten what it voted and acknowledged.
+ *
+ * What this node knows of others' lives is in its memory, for as long as it runs; and in its log and
+ * state, where each life opens its origin. An entry proves that a life was there, whether it is ever
+ * applied or not. (If none of those that are up remembers the later life, nothing can tell.) */
+#include "lq_check.h"
+#include "lq_entry.h"
+#include "lq_mem.h"
+#include "lq_planted.h"
+#include "lq_replica_impl.h"
+
+#define IS_COPY                                                                                    \
+    "the data directory of this node is an old copy: what it promised the others since is gone "   \
+    "from it"
+
+/* ---- This node's own disk. */
+
+static void stop_as_copy(struct lq_replica *replica)
+{
+    replica->lives.is_old_copy |= replica->stop == NULL;
+    lq_replica_stop(replica, IS_COPY LQ_COME_BACK);
+}
+
+void lq_rollback_stop_as_copy(struct lq_replica *replica, uint32_t node)
+{
+    replica->lives.is_old_copy |= replica->stop == NULL;
+    lq_replica_stop(replica, IS_COPY ", says node %u" LQ_COME_BACK, (unsigned)node);
+}
+
+/* Whether this disk has a life that some log records. */
+static bool has_own(const struct lq_replica *replica, uint64_t boot)
+{
+    return LQ_PLANTED(LQ_PLANT_RESTARTS_HIDE_COPY)
+               ? lq_boot_knows(&replica->boots.life, boot)
+               : lq_boot_history_has_active(&replica->boots, boot);
+}
+
+void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, uint64_t boot)
+{
+    if (!has_own(replica, boot)) {
+        lq_rollback_stop_as_copy(replica, node);
+    }
+}
+
+/* This does not wait until the node knows that it is a member: by then, a backlog of entries may be
+ * ahead of the record, and would keep the node from serving. */
+void lq_rollback_turn(struct lq_replica *replica)
+{
+    const struct lq_journal_record repeated = {
+        .kind = LQ_JOURNAL_TERM, .term = replica->boots.term, .vote = replica->boots.vote};
+    if (replica->boots.life.is_active || replica->leader == 0) {
+        return;
+    }
+    replica->boots.life.is_active = true;
+    replica->lives.active_position = lq_store_put(&replica->store, &repeated);
+}
+
+bool lq_rollback_is_active(const struct lq_replica *replica)
+{
+    return replica->boots.life.is_active &&
+           lq_store_durable(&replica->store) >= replica->lives.active_position;
+}
+
+/* ---- What the log tells. */
+
+static struct lq_logged_life *logged(const struct lq_replica *replica, uint32_t node)
+{
+    for (size_t i = 0; i < replica->lives.n; i++) {
+        if (replica->lives.at[i].node == node) {
+            return &replica->lives.at[i];
+        }
+    }
+    return NULL;
+}
+
+/* A life of that node opened its origin. */
+static void note(struct lq_replica *replica, struct lq_origin_id origin)
+{
+    struct lq_rollback *lives = &replica->lives;
+    struct lq_logged_life *life = logged(replica, origin.node);
+    struct lq_peer *peer = lq_peer_find(replica, origin.node);
+    uint64_t boot = origin.incarnation >> 32;
+    if (life == NULL) {
+        if (lives->n == lives->cap) {
+            lives->cap = lives->cap == 0 ? LQ_MEMBERS_MAX : 2 * lives->cap;
+            lives->at = lq_realloc(lives->at, lives->cap, sizeof *lives->at);
+        }
+        life = &lives->at[lives->n++];
+        *life = (struct lq_logged_life){.node = origin.node};
+    }
+    if (boot > life->boot) {
+        life->boot = boot;
+    }
+    if (peer != NULL) {
+        peer->is_doubted = true;
+    }
+    if (origin.node == replica->options.node && !has_own(replica, boot)) {
+        stop_as_copy(replica);
+    }
+}
+
+/* Openings stand at the head of an entry, so no more of it is read. */
+void lq_rollback_logged(struct lq_replica *replica, uint64_t first)
+{
+    for (uint64_t index = first; index <= lq_raftlog_last(&replica->log).index; index++) {
+        const struct lq_raftlog_entry *entry = lq_raftlog_at(&replica->log, index);
+        struct lq_commands commands;
+        struct lq_command command;
+        if (entry->type != LQ_ENTRY_COMMANDS ||
+            !lq_entry_open(&commands, entry->bytes, entry->len)) {
+            continue;
+        }
+        while (lq_commands_next(&commands, &command) == LQ_COMMANDS_ONE &&
+               (command.type == LQ_COMMAND_ORIGIN_OPEN || command.type == LQ_COMMAND_ORIGIN_CLOSE ||
+                command.type == LQ_COMMAND_QUARANTINE)) {
+            if (command.type == LQ_COMMAND_ORIGIN_OPEN) {
+                note(replica, command.origin);
+            }
+        }
+    }
+}
+
+/* The latest life of that node of which log or state tell, 0: they tell of none. */
+static uint64_t latest(const struct lq_replica *replica, uint32_t node)
+{
+    const struct lq_logged_life *life = logged(replica, node);
+    struct lq_origin_state origin;
+    uint64_t boot = life == NULL ? 0 : life->boot;
+    if (lq_table_origin(replica->table, node, &origin) && origin.id.incarnation >> 32 > boot) {
+        boot = origin.id.incarnation >> 32;
+    }
+    return boot;
+}
+
+void lq_rollback_check_own(struct lq_replica *replica)
+{
+    if (!has_own(replica, latest(replica, replica->options.node))) {
+        stop_as_copy(replica);
+    }
+}
+
+/* ---- Disks that were lost. */
+
+/* Whether a peer may have had a blank disk when it linked: it was never here before, or it has
+ * joined since and opened its origin in this life. Any other voter, or known node, has lost its
+ * disk, and its votes with it. */
+static bool is_joining(const struct lq_replica *replica, uint32_t node, uint64_t boot)
+{
+    struct lq_origin_state origin;
+    if (lq_table_origin(replica->table, node, &origin)) {
+        return origin.id.incarnation >> 32 == boot;
+    }
+    return !lq_members_is_voter(lq_engine_members(replica->engine), node);
+}
+
+bool lq_rollback_is_new_here(const struct lq_replica *replica)
+{
+    struct lq_hello mine = lq_replica_hello(replica, 0);
+    return mine.is_blank || mine.is_fresh;
+}
+
+bool lq_rollback_lost_disk(const struct lq_replica *replica, const struct lq_peer *peer)
+{
+    return peer->was_blank && !lq_rollback_is_new_here(replica) &&
+           !is_joining(replica, peer->node, peer->boot);
+}
+
+bool lq_rollback_is_over(const struct lq_replica *replica, const struct lq_peer *peer)
+{
+    return !lq_boot_knows_logged(&peer->life, latest(replica, peer->node));
+}
+
+/* ---- Hellos. */
+
+/* What log and state tell of the peer's disk. */
+static enum lq_link_verdict judge_disk(const struct lq_replica *replica,
+                                       const struct lq_hello *hello)
+{
+    struct lq_boot life = lq_boot_of(hello);
+    struct lq_origin_state origin;
+    if (lq_table_origin(replica->table, hello->from, &origin) &&
+        lq_members_find(&replica->replay.members, hello->from) == NULL) {
+        return LQ_LINK_NOT_MEMBER;
+    }
+    if (hello->is_blank && !lq_rollback_is_new_here(replica) &&
+        !is_joining(replica, hello->from, hello->boot)) {
+        return LQ_LINK_LOST_DISK;
+    }
+    return lq_boot_knows_logged(&life, latest(replica, hello->from)) ? LQ_LINK_OK
+                                                                     : LQ_LINK_OLD_DISK;
+}
+
+/* Whether the disk has a life that was refused as that of a copy. A late hello of an earlier life
+ * of the real disk is refused in the same way; then the log records a later life of that disk. */
+static bool has_refused_life(const struct lq_replica *replica, const struct lq_peer *peer,
+                             const struct lq_boot *life)
+{
+    uint64_t logged_boot = latest(replica, peer->node);
+    return peer->copy != 0 && lq_boot_names(life, peer->copy) &&
+           !(logged_boot > peer->copy && lq_boot_names(life, logged_boot));
+}
+
+/* Whether two hellos with the same boot number come from different disks. The first form has no
+ * history to compare, and any node may fall back to it. */
+static bool is_twin(const struct lq_boot *known, const struct lq_boot *life)
+{
+    bool has_history = life->level > 1 || LQ_PLANTED(LQ_PLANT_FALLBACK_IS_COPY);
+    return life->boot == known->boot && known->level > 1 && has_history &&
+           life->since != known->since;
+}
+
+/* Whether a life that was linked here shows that this one is of a copy. One that was blank, or had just
+ * founded the cluster, had nothing to lose: its disk may have been emptied since. */
+static bool is_copy(const struct lq_replica *replica, const struct lq_peer *peer,
+                    const struct lq_boot *life)
+{
+    return has_refused_life(replica, peer, life) ||
+           (peer->boot != 0 && !peer->is_new &&
+            (!lq_boot_knows(life, peer->boot) || is_twin(&peer->life, life)));
+}
+
+/* Numbers of a blank disk begin anew, so a low one does not mean an earlier life: the disk is judged
+ * first. */
+enum lq_link_verdict lq_rollback_judge(struct lq_replica *replica, const struct lq_hello *hello)
+{
+    const struct lq_boot life = lq_boot_of(hello);
+    struct lq_peer *peer = lq_peer_find(replica, hello->from);
+    bool is_earlier =
+        peer != NULL && life.boot < peer->boot && lq_boot_knows(&peer->life, life.boot);
+    enum lq_link_verdict verdict =
+        is_earlier && !hello->is_blank ? LQ_LINK_OLD_LIFE : judge_disk(replica, hello);
+    if (verdict == LQ_LINK_OK && is_earlier) {
+        verdict = LQ_LINK_OLD_LIFE;
+    } else if (verdict == LQ_LINK_OK && peer != NULL && !hello->is_blank &&
+               is_copy(replica, peer, &life)) {
+        verdict = LQ_LINK_OLD_DISK;
+    }
+    if (verdict == LQ_LINK_OLD_DISK && peer != NULL && hello->level > 1) {
+        peer->copy = life.boot;
+    }
+    return verdict;
+}
+
+void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
+                        const struct lq_hello *hello)
+{
+    const struct lq_message message = {.kind = LQ_MESSAGE_LAST_BOOT,
+                                       .boot = latest(replica, peer->node)};
+    if (hello->level > 1 || hello->boot != peer->life.boot) { /* else keep the known history */
+        peer->life = lq_boot_of(hello);
+    }
+    if (message.boot != 0 && hello->level >= LQ_BOOT_ACTIVE_LEVEL &&
+        replica->options.level_max >= LQ_BOOT_ACTIVE_LEVEL) {
+        lq_peer_send(replica, peer, &message, NULL, NULL, false);
+    }
+}

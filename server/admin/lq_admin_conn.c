@@ -1,0 +1,116 @@
+/* Connections of the admin port, from the accepted socket until libmicrohttpd closes it:
+ *
+ *   lq_admin_conn_add -> pending -> started -> closed
+ *                           \-> dropped */
+#include "lq_admin_impl.h"
+#include "lq_clock.h"
+#include "lq_mem.h"
+
+#include <sys/socket.h>
+
+#define TLS_HANDSHAKE_RECORD 0x16
+
+void lq_admin_conn_refresh(struct lq_admin *admin, struct lq_admin_conn *link)
+{
+    lq_list_remove(&link->in_links);
+    link->since_ms = lq_clock_ms();
+    lq_list_append(&admin->links, &link->in_links);
+}
+
+static void free_link(struct lq_admin *admin, struct lq_admin_conn *link)
+{
+    if (link->tunnel != NULL) {
+        lq_admin_tunnel_leave(link->tunnel);
+    }
+    lq_list_remove(&link->in_links);
+    lq_free(link);
+    admin->n_links--;
+    lq_admin_listen_resume(admin);
+}
+
+static struct lq_admin_conn *find_pending(struct lq_admin *admin, int fd)
+{
+    for (struct lq_list *at = admin->pending.next; at != &admin->pending; at = at->next) {
+        struct lq_admin_conn *link = LQ_CONTAINER(at, struct lq_admin_conn, in_links);
+        if (link->fd == fd) {
+            return link;
+        }
+    }
+    return NULL;
+}
+
+/* NULL: the link was dropped already. Its client is unknown then, so the socket is shut down. */
+static struct lq_admin_conn *start_link(struct lq_admin *admin, struct MHD_Connection *connection)
+{
+    int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    struct lq_admin_conn *link = find_pending(admin, fd);
+    if (link == NULL) {
+        (void)shutdown(fd, SHUT_RDWR);
+    } else {
+        lq_admin_conn_refresh(admin, link);
+    }
+    return link;
+}
+
+void lq_admin_conn_notify(void *admin, struct MHD_Connection *connection, void **socket_context,
+                          enum MHD_ConnectionNotificationCode code)
+{
+    if (code == MHD_CONNECTION_NOTIFY_STARTED) {
+        *socket_context = start_link(admin, connection);
+    } else if (code == MHD_CONNECTION_NOTIFY_CLOSED && *socket_context != NULL) {
+        free_link(admin, *socket_context);
+    }
+}
+
+/* libmicrohttpd 0.9 reports a connection as started inside MHD_add_connection, 1.0 in the next
+ * MHD_run. Both have the same soname. So the link is created first, and is pending until then. */
+struct lq_admin_conn *lq_admin_conn_add(struct lq_admin *admin, int fd)
+{
+    const struct sockaddr_in unused = {.sin_family = AF_INET};
+    struct lq_admin_conn *link = lq_calloc(1, sizeof *link);
+    link->fd = fd;
+    lq_stream_address(fd, link->address);
+    lq_list_append(&admin->pending, &link->in_links);
+    admin->n_links++;
+    if (MHD_add_connection(admin->daemon, fd, (const struct sockaddr *)&unused, sizeof unused) ==
+        MHD_YES) {
+        return link;
+    }
+    link = find_pending(admin, fd); /* already freed if it was started and closed again */
+    if (link != NULL) {
+        free_link(admin, link);
+    }
+    return NULL;
+}
+
+/* A plain response is how a TLS client learns that this port has no TLS. libmicrohttpd 1.0 would
+ * close the connection without one. */
+static void reject_handshake(struct lq_admin_conn *link)
+{
+    static const char response[] = "HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n";
+    uint8_t bytes[4096];
+    if (link->has_input || recv(link->fd, bytes, 1, MSG_PEEK) != 1) {
+        return;
+    }
+    link->has_input = true;
+    /* Closing with unread bytes would reset the connection. */
+    if (bytes[0] == TLS_HANDSHAKE_RECORD && recv(link->fd, bytes, sizeof bytes, 0) > 0) {
+        (void)send(link->fd, response, sizeof response - 1, MSG_NOSIGNAL);
+        (void)shutdown(link->fd, SHUT_RDWR);
+    }
+}
+
+void lq_admin_links_run(struct lq_admin *admin)
+{
+    struct lq_list *dropped;
+    for (struct lq_list *at = admin->links.next; at != &admin->links; at = at->next) {
+        reject_handshake(LQ_CONTAINER(at, struct lq_admin_conn, in_links));
+    }
+    admin->is_running = true;
+    (void)MHD_run(admin->daemon);
+    admin->is_running = false;
+    /* libmicrohttpd closes a connection that it cannot start without reporting it. */
+    while ((dropped = lq_list_take(&admin->pending)) != NULL) {
+        free_link(admin, LQ_CONTAINER(dropped, struct lq_admin_conn, in_links));
+    }
+}

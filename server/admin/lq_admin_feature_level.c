@@ -1,0 +1,62 @@
+/* The level of the cluster (lq_feature_level.h): what the status tells of it, and raising it. */
+#include "lq_admin_impl.h"
+#include "lq_feature_level.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+static const char *text_of(enum lq_level_lack lack)
+{
+    switch (lack) {
+    case LQ_LACKS_NOTHING:
+        return "";
+    case LQ_LACKS_RELEASE:
+        return "it runs an earlier release";
+    case LQ_LACKS_CONTACT:
+        return "it was not linked since this node started";
+    case LQ_LACKS_LINK:
+        return "it is down";
+    }
+    return "unknown";
+}
+
+json_t *lq_admin_level(const struct lq_node_view *view)
+{
+    json_t *object = json_object(), *list = json_array();
+    for (size_t i = 0; i < view->n_unready; i++) {
+        json_t *member = json_object();
+        lq_admin_set_node(member, "node", view->unready[i].node);
+        lq_admin_set_text(member, "reason", text_of(view->unready[i].lack));
+        (void)json_array_append_new(list, member);
+    }
+    lq_admin_set_number(object, "active", view->replica.level);
+    lq_admin_set_number(object, "highest", LQ_LEVEL_MAX);
+    lq_admin_set(object, "not_ready", list);
+    return object;
+}
+
+/* Names those who are not ready. */
+static struct lq_admin_answer refuse(const struct lq_node_view *view)
+{
+    char text[LQ_MEMBERS_MAX * 72] = "";
+    size_t len = 0;
+    for (size_t i = 0; i < view->n_unready && len < sizeof text; i++) {
+        len += (size_t)snprintf(text + len, sizeof text - len, "%snode %" PRIu32 " (%s)",
+                                i == 0 ? "" : ", ", view->unready[i].node,
+                                text_of(view->unready[i].lack));
+    }
+    return lq_admin_fault(MHD_HTTP_BAD_REQUEST, "invalid",
+                          "not all members are ready for level %d: %s", LQ_LEVEL_MAX, text);
+}
+
+struct lq_admin_answer lq_admin_raise(const struct lq_admin_request *request)
+{
+    struct lq_admin_answer fault = lq_admin_no_body(request);
+    enum lq_change_result result;
+    if (fault.status != 0) {
+        return fault;
+    }
+    result = request->user->raise(request->user->context);
+    return result == LQ_CHANGE_INVALID ? refuse(request->user->view(request->user->context))
+                                       : lq_admin_result(request, result);
+}

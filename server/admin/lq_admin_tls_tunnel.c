@@ -1,0 +1,206 @@
+/* HTTPS: libmicrohttpd gets one end of a socket pair, and what it reads and writes there is carried
+ * from and to the encrypted stream. Its own TLS would judge certificates on the loop, in another way
+ * than the other ports, and could not share a port with plain probes.
+ *
+ * A tunnel ends when libmicrohttpd has closed its end and the client has all that came before; or when
+ * the client breaks, is cut, or does not take that rest in time. */
+#include "lq_admin_impl.h"
+#include "lq_check.h"
+#include "lq_mem.h"
+
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* Pieces that go one way in one round of the loop. */
+#define PIECES 8
+
+struct side {
+    struct lq_stream stream;
+    uv_poll_t poll;
+    bool has_ended; /* nothing more is read from it */
+    size_t at, len; /* of what was read from it, and is not written to the other side yet */
+    uint8_t bytes[16384];
+};
+
+struct lq_admin_tunnel {
+    struct lq_admin *admin;
+    struct lq_list in_tunnels;
+    struct lq_admin_conn *link; /* NULL: libmicrohttpd has closed its end */
+    uv_timer_t timer;           /* runs from then on */
+    unsigned n_open;            /* handles */
+    struct side client, daemon;
+};
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct lq_admin_tunnel *tunnel = handle->data;
+    if (--tunnel->n_open == 0) {
+        lq_free(tunnel);
+    }
+}
+
+static void close_side(struct side *side)
+{
+    if (side->poll.data != NULL) {
+        uv_close((uv_handle_t *)&side->poll, on_closed);
+    }
+    side->stream.ops->close(&side->stream);
+}
+
+void lq_admin_tunnel_close(struct lq_admin_tunnel *tunnel)
+{
+    if (tunnel->link != NULL) {
+        tunnel->link->tunnel = NULL;
+    }
+    lq_security_broken(tunnel->admin->user.security, LQ_PORT_ADMIN, &tunnel->client.stream);
+    lq_list_remove(&tunnel->in_tunnels);
+    tunnel->admin->n_tunnels--;
+    uv_close((uv_handle_t *)&tunnel->timer, on_closed);
+    close_side(&tunnel->client);
+    close_side(&tunnel->daemon);
+}
+
+/* ---- Carrying. */
+
+/* False: `to` takes nothing any more. */
+static bool carry(struct side *from, struct side *to)
+{
+    for (int i = 0; i < PIECES && !from->has_ended; i++) {
+        enum lq_stream_result result = LQ_STREAM_OK;
+        size_t len = 0;
+        if (from->len == 0) {
+            from->at = 0;
+            result =
+                from->stream.ops->read(&from->stream, from->bytes, sizeof from->bytes, &from->len);
+        }
+        if (result == LQ_STREAM_EOF || result == LQ_STREAM_BROKEN) {
+            from->has_ended = true;
+            to->stream.ops->shutdown(&to->stream);
+        }
+        if (result != LQ_STREAM_OK) {
+            break;
+        }
+        result = to->stream.ops->write(
+            &to->stream, &(struct lq_view){from->bytes + from->at, from->len}, 1, &len);
+        from->at += len;
+        from->len -= len;
+        if (result != LQ_STREAM_OK) {
+            return result == LQ_STREAM_BLOCKED;
+        }
+    }
+    return true;
+}
+
+static void on_event(uv_poll_t *poll, int status, int events);
+
+static void ask(struct side *side, const struct side *other)
+{
+    bool reads = !side->has_ended && side->len == 0;
+    bool writes = !other->has_ended && (other->len > 0 || other->stream.has_input);
+    LQ_CHECK(uv_poll_start(&side->poll, (reads ? UV_READABLE : 0) | (writes ? UV_WRITABLE : 0),
+                           on_event) == 0);
+}
+
+static void on_over(uv_timer_t *timer)
+{
+    struct lq_admin_tunnel *tunnel = timer->data;
+    lq_admin_tunnel_close(tunnel);
+    lq_admin_run(tunnel->admin);
+}
+
+/* An error of a descriptor shows when it is read or written. */
+static void on_event(uv_poll_t *poll, int status, int events)
+{
+    struct lq_admin_tunnel *tunnel = poll->data;
+    (void)status;
+    (void)events;
+    if (!carry(&tunnel->client, &tunnel->daemon)) {
+        tunnel->client.has_ended = true; /* an answer may still be there */
+    }
+    if (!carry(&tunnel->daemon, &tunnel->client) || tunnel->daemon.has_ended) {
+        on_over(&tunnel->timer);
+        return;
+    }
+    ask(&tunnel->client, &tunnel->daemon);
+    ask(&tunnel->daemon, &tunnel->client);
+}
+
+/* ---- Its life. */
+
+static bool open_side(struct lq_admin_tunnel *tunnel, struct side *side)
+{
+    if (uv_poll_init_socket(tunnel->admin->loop, &side->poll, side->stream.fd) != 0) {
+        return false;
+    }
+    side->poll.data = tunnel;
+    tunnel->n_open++;
+    return uv_poll_start(&side->poll, UV_READABLE, on_event) == 0;
+}
+
+static void introduce(struct lq_admin_tunnel *tunnel, struct lq_admin_conn *link)
+{
+    const struct lq_identity *identity = lq_tls_identity(&tunnel->client.stream);
+    tunnel->link = link;
+    link->tunnel = tunnel;
+    link->is_encrypted = true;
+    lq_stream_address(tunnel->client.stream.fd, link->address);
+    if (identity != NULL) {
+        memcpy(link->names, identity->names, strlen(identity->names) + 1);
+    }
+}
+
+void lq_admin_tunnel_open(struct lq_admin *admin, struct lq_stream stream)
+{
+    struct lq_admin_tunnel *tunnel;
+    struct lq_admin_conn *link;
+    int pair[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) != 0) {
+        stream.ops->close(&stream);
+        return;
+    }
+    tunnel = lq_calloc(1, sizeof *tunnel);
+    tunnel->admin = admin;
+    tunnel->client.stream = stream;
+    tunnel->daemon.stream = lq_stream_of(pair[0]);
+    lq_list_append(&admin->tunnels, &tunnel->in_tunnels);
+    admin->n_tunnels++;
+    LQ_CHECK(uv_timer_init(admin->loop, &tunnel->timer) == 0);
+    tunnel->timer.data = tunnel;
+    tunnel->n_open = 1;
+    link = lq_admin_conn_add(admin, pair[1]);
+    if (link != NULL && open_side(tunnel, &tunnel->client) && open_side(tunnel, &tunnel->daemon)) {
+        introduce(tunnel, link);
+    } else {
+        lq_admin_tunnel_close(tunnel);
+    }
+}
+
+void lq_admin_tunnel_leave(struct lq_admin_tunnel *tunnel)
+{
+    tunnel->link = NULL;
+    LQ_CHECK(uv_timer_start(&tunnel->timer, on_over, tunnel->admin->timeout_ms, 0) == 0);
+}
+
+void lq_admin_check_certificates(struct lq_admin *admin)
+{
+    for (struct lq_list *at = admin->tunnels.next, *next; at != &admin->tunnels; at = next) {
+        struct lq_admin_tunnel *tunnel = LQ_CONTAINER(at, struct lq_admin_tunnel, in_tunnels);
+        next = at->next;
+        if (lq_security_objection(admin->user.security, LQ_PORT_ADMIN, &tunnel->client.stream) !=
+            NULL) {
+            lq_admin_tunnel_close(tunnel);
+        }
+    }
+    lq_admin_run(admin);
+}
+
+void lq_admin_tunnels_stop(struct lq_admin *admin)
+{
+    while (!lq_list_is_empty(&admin->tunnels)) {
+        struct lq_admin_tunnel *tunnel =
+            LQ_CONTAINER(admin->tunnels.next, struct lq_admin_tunnel, in_tunnels);
+        (void)carry(&tunnel->daemon, &tunnel->client);
+        lq_admin_tunnel_close(tunnel);
+    }
+}

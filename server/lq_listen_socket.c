@@ -1,0 +1,209 @@
+#include "lq_listen_socket.h"
+
+#include "lq_address.h"
+#include "lq_check.h"
+#include "lq_log.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* Sockets that were bound in advance: for clients, peers and admin. */
+#define BOUND_MAX 3
+
+static struct {
+    const char *address;
+    int fd;
+} bound[BOUND_MAX];
+static size_t n_bound;
+
+/* A socket bound to one resolved address, or -1 with errno. */
+static int bind_to(const struct addrinfo *info)
+{
+    int on = 1, error;
+    int fd = socket(info->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0) {
+        return -1;
+    }
+    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
+        bind(fd, info->ai_addr, info->ai_addrlen) != 0) {
+        error = errno;
+        (void)close(fd);
+        errno = error;
+        return -1;
+    }
+    return fd;
+}
+
+static int listen_on(int fd, int backlog)
+{
+    int error;
+    if (fd >= 0 && listen(fd, backlog) != 0) {
+        error = errno;
+        (void)close(fd);
+        errno = error;
+        return -1;
+    }
+    return fd;
+}
+
+static const char *advice_for(int error)
+{
+    switch (error) {
+    case EADDRINUSE:
+        return "another process listens there, perhaps another loquetd: `ss -ltnp` shows which. "
+               "Stop it, or take another port";
+    case EADDRNOTAVAIL:
+        return "this host has no such address. If it is reached by it all the same (through NAT, "
+               "or as a container), listen on 0.0.0.0; for the other nodes that is --peer-listen";
+    case EACCES:
+    case EPERM:
+        return "a port below 1024 takes root, who may go on as --user NAME, or the capability "
+               "CAP_NET_BIND_SERVICE";
+    case EAFNOSUPPORT:
+        return "this host has no IPv6: give an IPv4 address";
+    default:
+        return "take another address or port";
+    }
+}
+
+static void log_failure(const char *address, const char *setting, int error)
+{
+    lq_log(LQ_LOG_ERROR, "cannot listen", LQ_TEXT("address", address), LQ_TEXT("setting", setting),
+           LQ_TEXT("reason", strerror(error)), LQ_TEXT("advice", advice_for(error)));
+}
+
+static void log_doing_without(const char *address, const char *setting, int error)
+{
+    lq_log(LQ_LOG_WARN, "cannot listen on a default address, and goes on without it",
+           LQ_TEXT("address", address), LQ_TEXT("setting", setting),
+           LQ_TEXT("reason", strerror(error)),
+           LQ_TEXT("advice", "give that setting another address, or an empty one"));
+}
+
+static bool is_loopback(const struct sockaddr *address)
+{
+    const struct sockaddr_in *v4 = (const struct sockaddr_in *)(const void *)address;
+    const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)(const void *)address;
+    return address->sa_family == AF_INET6 ? IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr)
+                                          : ntohl(v4->sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
+}
+
+static bool is_number(const char *host)
+{
+    uint8_t bytes[sizeof(struct in6_addr)];
+    return inet_pton(AF_INET, host, bytes) == 1 || inet_pton(AF_INET6, host, bytes) == 1;
+}
+
+/* A name may stand for less than one thinks: for the first of several addresses, or, as some
+ * systems have it in /etc/hosts, for this host alone. */
+static void check_name(const char *address, const char *setting, const struct addrinfo *infos,
+                       const struct addrinfo *taken)
+{
+    bool is_meant = strncmp(address, "localhost", strlen("localhost")) == 0;
+    if (infos->ai_next != NULL) {
+        lq_log(LQ_LOG_WARN,
+               "the name to listen on has several addresses, and only one of them is taken: give "
+               "that address itself, or 0.0.0.0 or [::] for all",
+               LQ_TEXT("address", address), LQ_TEXT("setting", setting));
+    }
+    if (!is_meant && is_loopback(taken->ai_addr)) {
+        lq_log(LQ_LOG_WARN,
+               "nobody but this host can connect: the name to listen on stands for a loopback "
+               "address here, see /etc/hosts. Give an address, or 0.0.0.0 (--peer-listen for the "
+               "other nodes)",
+               LQ_TEXT("address", address), LQ_TEXT("setting", setting));
+    }
+}
+
+/* Bound to the first address that this host has; with a backlog it listens, too. */
+static int open_first(const struct addrinfo *infos, int backlog, const struct addrinfo **ret_taken)
+{
+    int fd = -1;
+    errno = EADDRNOTAVAIL;
+    for (const struct addrinfo *info = infos; info != NULL; info = info->ai_next) {
+        fd = bind_to(info);
+        fd = backlog == 0 ? fd : listen_on(fd, backlog);
+        *ret_taken = info;
+        if (fd >= 0 || errno == EADDRINUSE) { /* who has the port is who clients would find */
+            break;
+        }
+    }
+    return fd;
+}
+
+static int open_socket(const char *address, const char *setting, int backlog,
+                       void (*tell)(const char *address, const char *setting, int error))
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE}, *infos;
+    const struct addrinfo *taken = NULL;
+    struct lq_address parsed;
+    int fd, error;
+    LQ_CHECK(lq_address_parse(address, &parsed)); /* the configuration checked it */
+    error = getaddrinfo(parsed.host, parsed.port, &hints, &infos);
+    if (error != 0) {
+        lq_log(LQ_LOG_ERROR, "cannot resolve the address to listen on", LQ_TEXT("address", address),
+               LQ_TEXT("setting", setting), LQ_TEXT("reason", gai_strerror(error)));
+        return -1;
+    }
+    fd = open_first(infos, backlog, &taken);
+    if (fd < 0) {
+        tell(address, setting, errno);
+    } else if (!is_number(parsed.host)) {
+        check_name(address, setting, infos, taken);
+    }
+    freeaddrinfo(infos);
+    return fd;
+}
+
+bool lq_listen_bind(const char *address, const char *setting)
+{
+    int fd = open_socket(address, setting, 0, log_failure);
+    LQ_CHECK(n_bound < BOUND_MAX);
+    if (fd >= 0) {
+        bound[n_bound].address = address;
+        bound[n_bound++].fd = fd;
+    }
+    return fd >= 0;
+}
+
+int lq_listen_open(const char *address, const char *setting, int backlog)
+{
+    for (size_t i = 0; i < n_bound; i++) {
+        int fd = bound[i].fd;
+        if (fd >= 0 && strcmp(bound[i].address, address) == 0) {
+            bound[i].fd = -1;
+            fd = listen_on(fd, backlog);
+            if (fd < 0) {
+                log_failure(address, setting, errno);
+            }
+            return fd;
+        }
+    }
+    return open_socket(address, setting, backlog, log_failure);
+}
+
+int lq_listen_try(const char *address, const char *setting, int backlog)
+{
+    return open_socket(address, setting, backlog, log_doing_without);
+}
+
+void lq_listen_log(int fd, const char *msg)
+{
+    struct sockaddr_storage address;
+    socklen_t len = sizeof address;
+    char text[LQ_ADDRESS_TEXT] = "unknown";
+    if (getsockname(fd, (struct sockaddr *)&address, &len) == 0) {
+        lq_address_format((struct sockaddr *)&address, len, text);
+    }
+    lq_log(LQ_LOG_INFO, msg, LQ_TEXT("address", text));
+}
+
+bool lq_listen_has_run_out(int error)
+{
+    return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
+}

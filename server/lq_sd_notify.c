@@ -1,0 +1,163 @@
+/* The watchdog is fed from a timer, which shows that the loop turns, and only when each thread that
+ * works on the disk was idle or has finished something since the feeding before. Commits don't
+ * count: a node without a majority or with a full disk is well, and a restart would mend nothing. */
+#include "lq_sd_notify.h"
+
+#include "lq_check.h"
+#include "lq_list.h"
+#include "lq_log.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <systemd/sd-daemon.h>
+
+/* Between two looks, unless the watchdog's time asks for less. */
+#define LOOK_MS            1000
+#define LOOKS_PER_WATCHDOG 4
+
+/* Work that takes longer is named in status and log. */
+#define STALL_MS 3000
+
+/* ---- The status text. */
+
+static bool is_linked(const struct lq_node_view *view, uint32_t node)
+{
+    for (size_t i = 0; i < view->n_peers; i++) {
+        if (view->peers[i].node == node) {
+            return view->peers[i].link.is_up;
+        }
+    }
+    return node == view->node;
+}
+
+static void describe_node(const struct lq_node_view *view, char ret_text[LQ_SD_NOTIFY_TEXT])
+{
+    unsigned n_voters = 0, n_linked = 0;
+    const char *state = "ready, with a majority";
+    for (size_t i = 0; i < view->members->n; i++) {
+        const struct lq_member *member = &view->members->items[i];
+        if (member->role == LQ_ROLE_VOTER) {
+            n_voters++;
+            n_linked += is_linked(view, member->node) ? 1 : 0;
+        }
+    }
+    if (!view->is_ready) {
+        state = n_voters > 0 && 2 * n_linked <= n_voters ? "not ready, no majority" : "not ready";
+    }
+    (void)snprintf(ret_text, LQ_SD_NOTIFY_TEXT,
+                   "node %" PRIu32 ", %s: %s (%u of %u voters linked)%s%s", view->node,
+                   lq_admin_role(view), state, n_linked, n_voters, view->is_ready ? "" : ": ",
+                   view->is_ready ? "" : view->not_ready);
+}
+
+static void describe(const struct lq_node_view *view, char ret_text[LQ_SD_NOTIFY_TEXT])
+{
+    if (view->is_stopping) {
+        (void)snprintf(ret_text, LQ_SD_NOTIFY_TEXT, "stopping");
+    } else if (view->node != 0) {
+        describe_node(view, ret_text);
+    } else if (view->is_ready) {
+        (void)snprintf(ret_text, LQ_SD_NOTIFY_TEXT, "single server: ready");
+    } else {
+        (void)snprintf(ret_text, LQ_SD_NOTIFY_TEXT, "single server: not ready: %s",
+                       view->not_ready);
+    }
+    /* A reason may quote a peer, and a line feed would begin another order to the manager. */
+    for (char *at = ret_text; *at != '\0'; at++) {
+        if (*at < ' ' || *at > '~') {
+            *at = '?';
+        }
+    }
+}
+
+/* ---- Telling. */
+
+/* `news` is whole lines, or empty. */
+static void tell(struct lq_sd_notify *notify, const char *news, const char *status)
+{
+    int code;
+    if (news[0] == '\0' && strcmp(status, notify->status) == 0) {
+        return;
+    }
+    code = sd_notifyf(0, "%sSTATUS=%s", news, status);
+    if (code >= 0) {
+        (void)snprintf(notify->status, sizeof notify->status, "%s", status);
+    } else if (!notify->has_complained) {
+        lq_log(LQ_LOG_WARN, "cannot tell the service manager", LQ_TEXT("reason", strerror(-code)),
+               LQ_TEXT("setting", "NOTIFY_SOCKET"));
+    }
+    notify->has_complained = code < 0;
+}
+
+static void tell_state(struct lq_sd_notify *notify, const char *news)
+{
+    char status[LQ_SD_NOTIFY_TEXT];
+    describe(notify->user.view(notify->user.context), status);
+    tell(notify, news, status);
+}
+
+static void tell_stall(struct lq_sd_notify *notify, const char *thread)
+{
+    char status[LQ_SD_NOTIFY_TEXT];
+    if (!notify->is_stalled) {
+        lq_log(LQ_LOG_WARN, "the disk does not respond", LQ_TEXT("thread", thread));
+    }
+    notify->is_stalled = true;
+    (void)snprintf(status, sizeof status, "the disk does not respond (thread %s)", thread);
+    tell(notify, "", status);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct lq_sd_notify *notify = LQ_CONTAINER(timer, struct lq_sd_notify, timer);
+    const char *thread = notify->user.stalled(notify->user.context);
+    uint64_t silent_ms = uv_now(timer->loop) - notify->responded_ms;
+    if (thread != NULL) {
+        if (silent_ms >= STALL_MS) {
+            tell_stall(notify, thread);
+        }
+        return;
+    }
+    if (notify->is_stalled) {
+        lq_log(LQ_LOG_INFO, "the disk responds again", LQ_NUMBER("ms", silent_ms));
+    }
+    notify->is_stalled = false;
+    notify->responded_ms = uv_now(timer->loop);
+    tell_state(notify, notify->has_watchdog ? "WATCHDOG=1\n" : "");
+}
+
+void lq_sd_notify_start(struct lq_sd_notify *notify, uv_loop_t *loop,
+                        const struct lq_sd_notify_user *user)
+{
+    const char *socket = getenv("NOTIFY_SOCKET");
+    uint64_t watchdog_us = 0, look_ms = LOOK_MS;
+    if (socket == NULL || socket[0] == '\0') {
+        return;
+    }
+    *notify =
+        (struct lq_sd_notify){.user = *user, .is_started = true, .responded_ms = uv_now(loop)};
+    notify->has_watchdog = sd_watchdog_enabled(0, &watchdog_us) > 0;
+    if (notify->has_watchdog) {
+        look_ms = lq_earlier(look_ms, watchdog_us / 1000 / LOOKS_PER_WATCHDOG + 1);
+    }
+    LQ_CHECK(uv_timer_init(loop, &notify->timer) == 0);
+    LQ_CHECK(uv_timer_start(&notify->timer, on_timer, look_ms, look_ms) == 0);
+    tell_state(notify, "READY=1\n");
+}
+
+void lq_sd_notify_stopping(struct lq_sd_notify *notify)
+{
+    if (notify->is_started) {
+        tell(notify, "STOPPING=1\n", "stopping");
+    }
+}
+
+void lq_sd_notify_close(struct lq_sd_notify *notify)
+{
+    if (notify->is_started) {
+        notify->is_started = false;
+        uv_close((uv_handle_t *)&notify->timer, NULL);
+    }
+}

@@ -1,0 +1,168 @@
+/* What the admin interface sees of a node. */
+#include "lq_clock.h"
+#include "lq_feature_level.h"
+#include "lq_node_impl.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+static void add_peer(struct lq_node *node, struct lq_node_view *view, uint32_t id)
+{
+    struct lq_node_peer *peer = &view->peers[view->n_peers];
+    struct lq_replica_peer seen = {.echo_age_ms = LQ_NEVER};
+    if (id == node->id || view->n_peers == sizeof view->peers / sizeof *view->peers) {
+        return;
+    }
+    view->n_peers++;
+    (void)lq_replica_peer(node->replica, id, &seen);
+    *peer = (struct lq_node_peer){.node = id,
+                                  .link = lq_links_status(node->links, id),
+                                  .heard_ms = seen.echo_age_ms,
+                                  .match_index = seen.match_index};
+}
+
+/* The first members meet: all of them must be linked, and must have just begun. */
+static void add_first(struct lq_node *node, struct lq_node_view *view, uint32_t id)
+{
+    struct lq_node_first *first = &view->firsts[view->n_firsts++];
+    struct lq_replica_peer seen = {0};
+    *first = (struct lq_node_first){.node = id};
+    (void)lq_replica_peer(node->replica, id, &seen);
+    for (size_t i = 0; i < view->n_peers && first->missing == NULL; i++) {
+        if (view->peers[i].node != id) {
+            continue;
+        }
+        if (!view->peers[i].link.is_up) {
+            first->missing = view->peers[i].link.text;
+        } else if (!seen.is_new) {
+            first->missing = "its data directory is not empty";
+        }
+    }
+}
+
+static void add_unready(struct lq_node *node, struct lq_node_view *view, uint32_t id)
+{
+    enum lq_level_lack lack = view->replica.level == LQ_LEVEL_MAX
+                                  ? LQ_LACKS_NOTHING
+                                  : lq_replica_lacks(node->replica, id, LQ_LEVEL_MAX);
+    if (lack != LQ_LACKS_NOTHING) {
+        view->unready[view->n_unready++] = (struct lq_node_unready){.node = id, .lack = lack};
+    }
+}
+
+/* The reason, and behind it those that are missing. */
+static const char *name_missing(struct lq_node *node, const struct lq_node_view *view,
+                                const char *reason)
+{
+    size_t cap = sizeof node->not_ready;
+    size_t len = (size_t)snprintf(node->not_ready, cap, "%s", reason);
+    const char *before = ": ";
+    for (size_t i = 0; i < view->n_firsts && len < cap; i++) {
+        const struct lq_node_first *first = &view->firsts[i];
+        if (first->missing != NULL) {
+            len += (size_t)snprintf(node->not_ready + len, cap - len, "%snode %" PRIu32 " (%s)",
+                                    before, first->node, first->missing);
+            before = ", ";
+        }
+    }
+    return node->not_ready;
+}
+
+static const char *describe_quarantine(struct lq_node *node, const struct lq_node_view *view)
+{
+    const struct lq_quarantine_status *quarantine = &view->quarantine;
+    if (quarantine->other_address != NULL) {
+        (void)snprintf(node->not_ready, sizeof node->not_ready,
+                       LQ_NOT_READY_QUARANTINE " while another cluster answers at %s",
+                       quarantine->other_address);
+    } else {
+        (void)snprintf(node->not_ready, sizeof node->not_ready,
+                       LQ_NOT_READY_QUARANTINE " for another %" PRIu64 " s",
+                       (quarantine->left_ms + 999) / 1000);
+    }
+    return node->not_ready;
+}
+
+static const char *describe_holding(struct lq_node *node, const struct lq_node_view *view,
+                                    const char *reason)
+{
+    if (view->creation.existing_cluster == 0) {
+        return reason;
+    }
+    (void)snprintf(
+        node->not_ready, sizeof node->not_ready,
+        "its data directory is empty, but cluster %016" PRIx64
+        " contacts it: replace this node; after a restore, give it that cluster_id and add it",
+        view->creation.existing_cluster);
+    return node->not_ready;
+}
+
+/* A node that others refuse says so, rather than that it waits. */
+static const char *why_not_ready(struct lq_node *node, const struct lq_node_view *view)
+{
+    static const char *const reasons[] = {
+        [LQ_LINK_OK] = NULL,
+        [LQ_LINK_WRONG_CLUSTER] =
+            "cluster-name or initial-cluster differ, or one of the two has old data; see the log",
+        [LQ_LINK_WRONG_NODE] =
+            "its address leads to another node, or it does not know this one; see the log",
+        [LQ_LINK_NOT_MEMBER] = "this node was removed from the cluster",
+        [LQ_LINK_LOST_DISK] = "the disk of this node was lost or emptied; see the log",
+        [LQ_LINK_OLD_DISK] = "the data directory of this node is an old copy",
+        [LQ_LINK_OLD_LIFE] = NULL,
+        [LQ_LINK_OLD_LEVEL] = "the release of this node can't read the log any more; see the log",
+    };
+    const char *text = lq_replica_not_ready(node->replica);
+    if (text == NULL || node->is_handing_over) {
+        return node->is_handing_over ? "it stops" : NULL;
+    }
+    if (strcmp(text, LQ_NOT_READY_QUARANTINE) == 0) {
+        return describe_quarantine(node, view);
+    }
+    if (view->creation.state == LQ_CREATION_AWAITS_INIT ||
+        view->creation.state == LQ_CREATION_LISTENING) {
+        return describe_holding(node, view, text);
+    }
+    if (node->refused_by == 0 || reasons[node->refused] == NULL) {
+        return name_missing(node, view, text);
+    }
+    (void)snprintf(node->not_ready, sizeof node->not_ready, "node %" PRIu32 " refuses it: %s",
+                   node->refused_by, reasons[node->refused]);
+    return node->not_ready;
+}
+
+void lq_node_look(struct lq_node *node, struct lq_node_view *view)
+{
+    const struct lq_members *members = lq_replica_members(node->replica);
+    lq_node_wake(node);
+    *view = (struct lq_node_view){
+        .node = node->id,
+        .cluster = node->cluster,
+        .now_ms = node->now_ms,
+        .replica = lq_replica_status(node->replica),
+        .creation = lq_replica_creation(node->replica),
+        .members_hash = node->members_hash,
+        .has_bootstrap = node->has_bootstrap,
+        .quarantine = lq_replica_quarantine(node->replica),
+        .probed_by = node->now_ms < node->probed_until_ms ? node->probed_by : 0,
+        .is_stopping = node->is_handing_over,
+        .members = members,
+        .record = node->record,
+        .disk = lq_disk_counters(node->disk),
+    };
+    for (size_t i = 0; i < members->n; i++) {
+        add_peer(node, view, members->items[i].node);
+        add_unready(node, view, members->items[i].node);
+    }
+    for (size_t i = 0; i < members->n && view->creation.state == LQ_CREATION_FORMING; i++) {
+        add_first(node, view, members->items[i].node);
+    }
+    view->not_ready = why_not_ready(node, view);
+    view->is_ready = view->not_ready == NULL;
+}
+
+const char *lq_node_stalled(struct lq_node *node)
+{
+    return lq_disk_stalled(node->disk);
+}

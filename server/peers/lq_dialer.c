@@ -1,0 +1,335 @@
+/* Attempts to reach a peer.
+ *
+ *   planned -> resolving -> connecting -> greeting -> the link stands
+ *      ^           |            |  next address  |
+ *      +-----------+------------+----------------+     each failure waits longer, with jitter
+ *
+ * A peer that closes the connection on the hello without a word is tried again at once with the first
+ * form of it, which is all that nodes of release 0.1.0 know. Only a whole hello counts that was read
+ * and then answered by an orderly end: a process that dies, or a port without one behind it, mostly
+ * shows in another way. What was wrong all the same is found out later (lq_version_probe.c).
+ *
+ * The name is resolved at each attempt, so that a peer may move; numbers take no detour through
+ * threads. When a link breaks, the first attempt follows at once: that its port is refused is how
+ * the node learns, in a moment, that the peer's process is gone. It is told so only if not one of
+ * the addresses led to anything else than a refusal. */
+#include "lq_check.h"
+#include "lq_clock.h"
+#include "lq_heap.h"
+#include "lq_links_impl.h"
+#include "lq_log.h"
+#include "lq_resolver.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <linux/sockios.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+static void try_next(struct lq_links_peer *peer);
+
+/* ---- When. */
+
+void lq_dialer_later(struct lq_links_peer *peer, uint64_t delay_ms)
+{
+    peer->dial.delay_ms = delay_ms;
+    peer->dial.at_ms = LQ_NEVER;
+    if (peer->is_member) {
+        peer->dial.at_ms = lq_clock_ms() + lq_backoff_draw(delay_ms, lq_links_random(peer->links));
+        lq_links_wake_at(peer->links, peer->dial.at_ms);
+    }
+}
+
+static uint64_t next_delay(const struct lq_links_peer *peer)
+{
+    const struct lq_links_options *options = &peer->links->options;
+    return lq_backoff_next(peer->dial.delay_ms, options->retry_min_ms, options->retry_max_ms);
+}
+
+/* A link that breaks as soon as it is made is not made again in a hurry. */
+void lq_dialer_again(struct lq_links_peer *peer)
+{
+    uint64_t now_ms = lq_clock_ms(), calm_ms = peer->links->options.retry_max_ms;
+    if (now_ms >= peer->since_ms + calm_ms) {
+        peer->dial.delay_ms = 0;
+    }
+    if (peer->dial.quick_ms == 0 || now_ms >= peer->dial.quick_ms + calm_ms) {
+        peer->dial.quick_ms = now_ms;
+        lq_dialer_later(peer, 0);
+    } else {
+        lq_dialer_later(peer, next_delay(peer));
+    }
+}
+
+/* ---- The end of an attempt. */
+
+static void drop_infos(struct lq_links_peer *peer)
+{
+    if (peer->dial.infos != NULL) {
+        freeaddrinfo(peer->dial.infos);
+    }
+    peer->dial.infos = peer->dial.next = peer->dial.tried = NULL;
+}
+
+void lq_dialer_stop(struct lq_links_peer *peer)
+{
+    struct lq_dialer *dial = &peer->dial;
+    dial->at_ms = LQ_NEVER;
+    drop_infos(peer);
+    if (dial->resolving != NULL) {
+        lq_resolver_close(dial->resolving);
+        dial->resolving = NULL;
+    }
+    if (dial->conn != NULL) {
+        lq_conn_close(dial->conn);
+    }
+}
+
+/* Every address failed. What is new is logged, but not each turn of causes that take turns. */
+static void give_up(struct lq_links_peer *peer, const char *why)
+{
+    struct lq_links *links = peer->links;
+    bool is_probe = lq_links_are_probes(links); /* which expect that nobody answers */
+    char key[LQ_LIMITER_KEY];
+    drop_infos(peer);
+    peer->is_refused_due = peer->dial.saw_refused && !peer->dial.saw_other && !is_probe;
+    lq_version_probe_forget(peer);
+    (void)snprintf(key, sizeof key, "%" PRIu32 " %s", peer->node, why);
+    if (!is_probe && strcmp(peer->told, why) != 0 &&
+        lq_limiter_allows(&links->failures, key, lq_clock_ms(), LQ_REFUSED_LOG_MS)) {
+        (void)snprintf(peer->told, sizeof peer->told, "%s", why);
+        lq_log(LQ_LOG_INFO, "cannot reach a node", LQ_NUMBER("node", peer->node),
+               LQ_TEXT("address", peer->address), LQ_TEXT("why", why));
+    }
+    lq_links_note(peer, why);
+    lq_dialer_later(peer, next_delay(peer));
+    lq_links_note_due(peer->links);
+}
+
+void lq_dialer_failed(struct lq_links_peer *peer, enum lq_end end, const char *why)
+{
+    if (end == LQ_END_RESET) {
+        peer->dial.saw_refused = true;
+    } else {
+        peer->dial.saw_other = true;
+    }
+    if (peer->dial.next == NULL) {
+        give_up(peer, why);
+    } else {
+        try_next(peer);
+    }
+}
+
+/* Whether the other side read all of a hello that it may not know, and closed. */
+static bool was_not_known(const struct lq_conn *conn, enum lq_end end)
+{
+    int unread = 0;
+    return conn->state == LQ_CONN_GREETING && conn->said_more && conn->stream.tls == NULL &&
+           end == LQ_END_CLOSED && conn->in.len == 0 && conn->out.len == 0 &&
+           ioctl(conn->stream.fd, SIOCOUTQ, &unread) == 0 && unread == 0;
+}
+
+void lq_dialer_unanswered(struct lq_conn *conn, enum lq_end end, const char *why)
+{
+    struct lq_links_peer *peer = conn->peer;
+    struct lq_links_user *user = &conn->links->user;
+    bool falls_back = was_not_known(conn, end);
+    char address[LQ_ADDRESS_TEXT];
+    memcpy(address, conn->address, sizeof address);
+    lq_conn_close(conn);
+    if (!falls_back) {
+        lq_dialer_failed(peer, end, why);
+    } else if (user->level(user->context) > 1) {
+        lq_dialer_failed(peer, end, lq_link_handshake_note_old(peer, address));
+        if (peer->dial.conn == NULL) {
+            lq_dialer_later(peer, LQ_OLD_RETRY_MS);
+        }
+    } else {
+        peer->dial.falls_back = true;
+        peer->dial.next = peer->dial.tried;
+        try_next(peer);
+    }
+}
+
+/* ---- Connecting. */
+
+/* Whether this host has no way there at all: such an address tells nothing of the peer. */
+static bool is_pointless(int error)
+{
+    return error == ENETUNREACH || error == EAFNOSUPPORT || error == EADDRNOTAVAIL;
+}
+
+static void note_error(struct lq_links_peer *peer, int error)
+{
+    if (error == ECONNREFUSED || error == ECONNRESET) {
+        peer->dial.saw_refused = true;
+    } else if (!is_pointless(error)) {
+        peer->dial.saw_other = true;
+    }
+}
+
+int lq_dialer_connect(const struct sockaddr *address, socklen_t len)
+{
+    int error, fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd >= 0 && connect(fd, address, len) != 0 && errno != EINPROGRESS) {
+        error = errno;
+        (void)close(fd);
+        errno = error;
+        return -1;
+    }
+    return fd;
+}
+
+/* NULL with errno when that fails at once. */
+static struct lq_conn *connect_to(struct lq_links *links, const struct addrinfo *info)
+{
+    int fd = lq_dialer_connect(info->ai_addr, info->ai_addrlen);
+    struct lq_conn *conn;
+    if (fd < 0) {
+        return NULL;
+    }
+    conn =
+        lq_conn_new(links, lq_stream_tcp(fd), LQ_CONN_CONNECTING, info->ai_addr, info->ai_addrlen);
+    errno = ENOBUFS;
+    return conn;
+}
+
+static void try_next(struct lq_links_peer *peer)
+{
+    int error = 0;
+    while (peer->dial.next != NULL) {
+        struct addrinfo *info = peer->dial.next;
+        struct lq_conn *conn = connect_to(peer->links, info);
+        error = errno;
+        peer->dial.next = info->ai_next;
+        peer->dial.tried = info;
+        if (conn != NULL) {
+            conn->peer = peer;
+            peer->dial.conn = conn;
+            return;
+        }
+        note_error(peer, error);
+    }
+    give_up(peer, strerror(error));
+}
+
+/* A port in the range that the kernel takes for outgoing connections may be answered by the dialler
+ * itself, when nobody listens there. */
+static bool is_own_echo(int fd)
+{
+    struct sockaddr_storage here, there;
+    socklen_t here_len = sizeof here, there_len = sizeof there;
+    return getsockname(fd, (struct sockaddr *)&here, &here_len) == 0 &&
+           getpeername(fd, (struct sockaddr *)&there, &there_len) == 0 && here_len == there_len &&
+           memcmp(&here, &there, here_len) == 0;
+}
+
+static int error_of(const struct lq_conn *conn)
+{
+    int error = 0;
+    socklen_t len = sizeof error;
+    LQ_CHECK(getsockopt(conn->stream.fd, SOL_SOCKET, SO_ERROR, &error, &len) == 0);
+    return error == 0 && is_own_echo(conn->stream.fd) ? ECONNREFUSED : error;
+}
+
+void lq_dialer_greet(struct lq_conn *conn)
+{
+    struct lq_links *links = conn->links;
+    lq_conn_move(conn, LQ_CONN_GREETING, lq_clock_ms() + LQ_GREETING_MS);
+    links->user.wake(links->user.context);
+    if (conn->state == LQ_CONN_GREETING) {
+        lq_link_handshake_say(conn, conn->peer->node);
+    }
+}
+
+void lq_dialer_connected(struct lq_conn *conn)
+{
+    struct lq_links_peer *peer = conn->peer;
+    int error = error_of(conn);
+    if (conn->asked != 0) {
+        if (error == 0) {
+            lq_version_probe_connected(conn);
+        } else {
+            lq_version_probe_answered(conn, NULL);
+        }
+        return;
+    }
+    if (error == 0) {
+        if (!lq_links_tls_dial(conn)) {
+            lq_dialer_greet(conn);
+        }
+        return;
+    }
+    lq_conn_close(conn);
+    note_error(peer, error);
+    if (peer->dial.next == NULL) {
+        give_up(peer, strerror(error));
+    } else {
+        try_next(peer);
+    }
+}
+
+/* ---- Resolving. */
+
+static void take_infos(struct lq_links_peer *peer, struct addrinfo *infos)
+{
+    peer->dial.infos = peer->dial.next = infos;
+    try_next(peer);
+}
+
+static void on_resolved(void *context, int code, struct addrinfo *infos)
+{
+    struct lq_links_peer *peer = context;
+    struct lq_links *links = peer->links;
+    char why[sizeof peer->text];
+    peer->dial.resolving = NULL;
+    if (code == 0) {
+        take_infos(peer, infos);
+    } else {
+        (void)snprintf(why, sizeof why, "cannot resolve its name: %s", gai_strerror(code));
+        give_up(peer, why);
+    }
+    lq_links_settle(links);
+}
+
+static void resolve(struct lq_links_peer *peer, const struct lq_address *address)
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST}, *infos;
+    if (getaddrinfo(address->host, address->port, &hints, &infos) == 0) {
+        take_infos(peer, infos);
+        return;
+    }
+    peer->dial.resolving =
+        lq_resolver_start(peer->links->loop, address->host, address->port, on_resolved, peer);
+    if (peer->dial.resolving == NULL) {
+        give_up(peer, "no thread is left to resolve its name");
+    }
+}
+
+void lq_dialer_start(struct lq_links_peer *peer)
+{
+    struct lq_links *links = peer->links;
+    struct lq_dialer *dial = &peer->dial;
+    struct lq_address address;
+    links->user.wake(links->user.context);
+    dial->at_ms = LQ_NEVER;
+    if (links->is_closing || !peer->is_member || peer->link != NULL || dial->conn != NULL ||
+        dial->resolving != NULL) {
+        return;
+    }
+    if (!links->user.can_greet(links->user.context)) {
+        lq_dialer_later(peer, links->options.retry_min_ms);
+        return;
+    }
+    dial->saw_refused = dial->saw_other = false;
+    dial->falls_back = lq_clock_ms() < dial->ask_ms;
+    if (lq_address_parse(peer->address, &address)) {
+        resolve(peer, &address);
+    } else {
+        give_up(peer, "its address is not of the form HOST:PORT");
+    }
+}

@@ -1,0 +1,456 @@
+/* Hello and refusal: who the other side is, and whether it becomes the link.
+ *
+ * Of a connection that came in, the hello is held until it can be answered: this node knows its own
+ * boot counter, and no other connection with the same peer has to be waited for (lq_link_policy.h).
+ * Then the node judges it. The answer is the own hello, and the link stands; or a refusal. Of a
+ * connection that was dialled, the answer is judged at once, since the other side has decided. */
+#include "lq_check.h"
+#include "lq_clock.h"
+#include "lq_heap.h"
+#include "lq_link_refusal.h"
+#include "lq_links_impl.h"
+#include "lq_log.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* What this node says of itself to that one. */
+static struct lq_hello own_hello(const struct lq_links *links, uint32_t to)
+{
+    return links->user.hello(links->user.context, to);
+}
+
+void lq_link_handshake_say(struct lq_conn *conn, uint32_t to)
+{
+    struct lq_hello hello = own_hello(conn->links, to);
+    bool is_more = hello.level > 1;
+    struct lq_buffer bytes;
+    conn->said_more =
+        is_more && (conn->asked != 0 ||
+                    (conn->is_dialled ? !conn->peer->dial.falls_back : conn->hello.level > 1));
+    conn->fell_back = conn->is_dialled && is_more && !conn->said_more;
+    hello = conn->said_more ? hello : lq_hello_first_form(&hello);
+    hello.is_question = conn->asked != 0 || lq_links_are_probes(conn->links);
+    lq_buffer_init(&bytes);
+    lq_hello_put(&bytes, &hello);
+    lq_outqueue_add(&conn->out, bytes.bytes, bytes.len);
+    lq_buffer_done(&bytes);
+    lq_conn_write(conn);
+}
+
+static void id_text(uint64_t cluster, char ret_text[20])
+{
+    (void)snprintf(ret_text, 20, "%016" PRIx64, cluster);
+}
+
+/* What lines about a refusal by that node are counted under. */
+static void refused_by_key(uint32_t node, char ret_key[LQ_LIMITER_KEY])
+{
+    (void)snprintf(ret_key, LQ_LIMITER_KEY, "by %" PRIu32, node);
+}
+
+static void say_refusal(struct lq_conn *conn, uint8_t reason)
+{
+    const struct lq_refusal refusal = {
+        .reason = reason,
+        .cluster = reason == LQ_REFUSAL_NEEDS_TLS ? 0 : conn->links->options.cluster};
+    struct lq_buffer bytes;
+    lq_buffer_init(&bytes);
+    lq_refusal_put(&bytes, &refusal);
+    lq_outqueue_add(&conn->out, bytes.bytes, bytes.len);
+    lq_buffer_done(&bytes);
+    lq_conn_linger(conn);
+}
+
+/* Says why and ends; but not to a node that does not know the reason: its log would blame this one. */
+static void send_away(struct lq_conn *conn, uint8_t reason)
+{
+    if (reason > LQ_REFUSAL_ANOTHER && conn->hello.level <= 1) {
+        lq_conn_close(conn);
+    } else {
+        say_refusal(conn, reason);
+    }
+}
+
+static void refuse(struct lq_conn *conn, uint8_t reason, const struct lq_link_refusal_words *words)
+{
+    struct lq_links *links = conn->links;
+    char key[LQ_LIMITER_KEY], host[LQ_ADDRESS_TEXT], cluster[20];
+    lq_conn_host(conn, host);
+    (void)snprintf(key, sizeof key, "%" PRIu32 " %u %.40s", conn->hello.from, reason, host);
+    if (lq_limiter_allows(&links->refusals, key, lq_clock_ms(), LQ_REFUSED_LOG_MS)) {
+        id_text(conn->hello.cluster, cluster);
+        lq_log(LQ_LOG_WARN, "refused a node", LQ_NUMBER("node", conn->hello.from),
+               LQ_TEXT("address", conn->address), LQ_TEXT("its_cluster", cluster),
+               LQ_TEXT("why", words->why), LQ_TEXT("advice", words->advice));
+    }
+    send_away(conn, reason);
+}
+
+void lq_link_handshake_turn_away(struct lq_conn *conn)
+{
+    if (conn->state == LQ_CONN_HELD && conn->hello.level > 1) {
+        say_refusal(conn, LQ_REFUSAL_ANOTHER);
+    } else {
+        lq_conn_close(conn);
+    }
+}
+
+const char *lq_link_handshake_note_old(struct lq_links_peer *peer, const char *address)
+{
+    static const char why[] = "its release can't read the log any more: that is of a higher level";
+    struct lq_hello mine = own_hello(peer->links, peer->node), theirs = {.from = peer->node};
+    struct lq_link_refusal_words words;
+    char key[LQ_LIMITER_KEY];
+    lq_link_refusal_of_other(LQ_LINK_OLD_LEVEL, &mine, &theirs, &words);
+    (void)snprintf(key, sizeof key, "%" PRIu32 " old", peer->node);
+    if (lq_limiter_allows(&peer->links->refusals, key, lq_clock_ms(), LQ_REFUSED_LOG_MS)) {
+        lq_log(LQ_LOG_WARN, "refused a node", LQ_NUMBER("node", peer->node),
+               LQ_TEXT("address", address), LQ_TEXT("why", words.why),
+               LQ_TEXT("advice", words.advice));
+    }
+    return why;
+}
+
+static void refuse_verdict(struct lq_conn *conn, enum lq_link_verdict verdict)
+{
+    struct lq_hello mine = own_hello(conn->links, conn->hello.from);
+    struct lq_links_peer *peer = lq_links_find(conn->links, conn->hello.from);
+    struct lq_link_refusal_words words;
+    lq_link_refusal_of_other(verdict, &mine, &conn->hello, &words);
+    if (verdict == LQ_LINK_OLD_LEVEL && peer != NULL) {
+        lq_links_note(peer, words.why); /* nobody else tells */
+    }
+    refuse(conn, lq_link_refusal_reason(verdict), &words);
+}
+
+static void refuse_another(struct lq_conn *conn)
+{
+    static const struct lq_link_refusal_words words = {
+        .why = "the link with that node stands and lives",
+        .advice = "none needed; if this goes on, look for two processes with that node-id"};
+    refuse(conn, LQ_REFUSAL_ANOTHER, &words);
+}
+
+void lq_link_handshake_tell_up(struct lq_conn *conn, const char *replaces)
+{
+    conn->is_untold = false;
+    lq_log(LQ_LOG_INFO, "link up", LQ_NUMBER("node", conn->peer->node),
+           LQ_TEXT("address", conn->address),
+           LQ_TEXT("dialled_by", conn->is_dialled ? "this node" : "the peer"),
+           LQ_TEXT("replaces", replaces));
+}
+
+/* Whether that node refused this one a moment ago. */
+static bool has_refused(const struct lq_links *links, uint32_t node)
+{
+    char key[LQ_LIMITER_KEY];
+    refused_by_key(node, key);
+    return lq_limiter_knows(&links->refusals, key, lq_clock_ms());
+}
+
+/* What the peer knows, as its answer on that connection tells. */
+static void note_form(struct lq_links_peer *peer, const struct lq_conn *conn)
+{
+    if (!conn->fell_back) {
+        lq_version_probe_forget(peer);
+    } else if (peer->dial.ask_ms <= lq_clock_ms()) {
+        lq_version_probe_plan(peer);
+    } else {
+        lq_links_wake_at(peer->links, peer->dial.ask_ms);
+    }
+}
+
+/* The node has accepted it: it is the link. */
+static void establish(struct lq_conn *conn)
+{
+    struct lq_links_peer *peer = lq_links_get(conn->links, conn->hello.from);
+    struct lq_conn *older = peer->link;
+    if (peer->dial.conn == conn) {
+        peer->dial.conn = NULL;
+    }
+    lq_dialer_stop(peer);
+    if (older != NULL) {
+        lq_conn_close(older);
+    }
+    peer->link = conn;
+    conn->peer = peer;
+    note_form(peer, conn);
+    peer->is_down_due = peer->is_refused_due = peer->is_told_full = false;
+    peer->verdict_due = LQ_LINK_OK;
+    peer->text[0] = peer->told[0] = '\0';
+    peer->since_ms = conn->heard_ms = lq_clock_ms();
+    lq_conn_move(conn, LQ_CONN_UP, conn->heard_ms + conn->links->options.silence_ms);
+    conn->is_untold = has_refused(conn->links, peer->node);
+    if (!conn->is_untold) {
+        lq_link_handshake_tell_up(conn, older == NULL ? "nothing" : "an older link");
+    }
+    if (!conn->is_dialled) {
+        lq_link_handshake_say(conn, peer->node);
+    }
+}
+
+/* Asks the node. False: the connection was closed in the meantime. */
+static bool ask_node(struct lq_conn *conn, enum lq_link_verdict *ret_verdict)
+{
+    struct lq_links_user *user = &conn->links->user;
+    enum lq_conn_state state = conn->state;
+    user->wake(user->context);
+    if (conn->state != state) {
+        return false;
+    }
+    *ret_verdict = user->up(user->context, &conn->hello);
+    return conn->state == state;
+}
+
+/* ---- A connection that was dialled. */
+
+/* A peer that refused this node, in whatever way. */
+static void note_refused(struct lq_links_peer *peer, const char *address,
+                         const struct lq_refusal *refusal)
+{
+    struct lq_links *links = peer->links;
+    struct lq_hello mine = own_hello(links, peer->node);
+    enum lq_link_verdict verdict = lq_link_refusal_of(refusal->reason);
+    struct lq_link_refusal_words words;
+    char key[LQ_LIMITER_KEY], cluster[20];
+    if (refusal->cluster != links->options.cluster && verdict != LQ_LINK_WRONG_CLUSTER) {
+        verdict = LQ_LINK_OK; /* a node of another cluster can have no other reason */
+    }
+    if (verdict != LQ_LINK_OK) {
+        peer->verdict_due = verdict;
+        lq_link_refusal_of_self(verdict, &mine, &words);
+        lq_links_note(peer, words.why);
+        refused_by_key(peer->node, key);
+        id_text(refusal->cluster, cluster);
+        if (lq_limiter_allows(&links->refusals, key, lq_clock_ms(), LQ_REFUSED_LOG_MS)) {
+            lq_log(LQ_LOG_ERROR, "refused by a node", LQ_NUMBER("node", peer->node),
+                   LQ_TEXT("address", address), LQ_TEXT("its_cluster", cluster),
+                   LQ_TEXT("why", words.why), LQ_TEXT("advice", words.advice));
+        }
+    }
+    lq_links_note_due(links);
+}
+
+/* Whether the refusal may be due to the first form of the hello alone. If so, the next attempt uses
+ * the second form, and the answer to that one counts. */
+static bool is_inconclusive(const struct lq_conn *conn, const struct lq_refusal *refusal)
+{
+    struct lq_hello mine = own_hello(conn->links, conn->peer->node);
+    return refusal->reason == LQ_REFUSAL_OLD_DISK && !conn->said_more &&
+           !lq_hello_trusts_first_form_refusal(&mine);
+}
+
+static void retry_second_form(struct lq_links_peer *peer)
+{
+    lq_links_note(peer, "the peer refused the first form of the hello; trying the second form");
+    lq_version_probe_forget(peer);
+    lq_dialer_later(peer, peer->links->options.retry_max_ms);
+}
+
+static void take_refusal(struct lq_conn *conn, const struct lq_refusal *refusal)
+{
+    struct lq_links_peer *peer = conn->peer;
+    const struct lq_links_options *options = &conn->links->options;
+    uint64_t again_ms = options->retry_max_ms;
+    if (lq_links_tls_refusal(refusal->reason) != NULL) {
+        lq_conn_end(conn, LQ_END_BAD, lq_links_tls_refusal(refusal->reason));
+        return;
+    }
+    if (is_inconclusive(conn, refusal)) {
+        lq_dialer_stop(peer);
+        retry_second_form(peer);
+        return;
+    }
+    if (refusal->reason == LQ_REFUSAL_ANOTHER) {
+        again_ms =
+            lq_backoff_next(peer->dial.delay_ms, options->retry_min_ms, options->retry_max_ms);
+    }
+    if (refusal->reason == LQ_REFUSAL_ANOTHER && refusal->cluster == 0) {
+        lq_links_note(peer, "its data directory is empty, and it has not been initialized");
+    }
+    note_refused(peer, conn->address, refusal);
+    note_form(peer, conn);
+    lq_dialer_stop(peer);
+    lq_dialer_later(peer, again_ms);
+}
+
+static void take_answer(struct lq_conn *conn, const struct lq_hello *hello)
+{
+    struct lq_links_peer *peer = conn->peer;
+    enum lq_link_verdict verdict = LQ_LINK_OK;
+    conn->hello = *hello;
+    if (hello->from != peer->node) {
+        lq_conn_end(conn, LQ_END_BAD, "another node answers at its address");
+    } else if (!ask_node(conn, &verdict)) {
+        return;
+    } else if (verdict == LQ_LINK_OK) {
+        establish(conn);
+    } else {
+        lq_links_note(peer, "this node does not accept it");
+        refuse_verdict(conn, verdict);
+        lq_dialer_stop(peer);
+        lq_dialer_later(peer, conn->links->options.retry_max_ms);
+    }
+}
+
+/* ---- Connections that came in. */
+
+/* Tells the node of a hello that came in. False: the connection has ended. */
+static bool is_heard(struct lq_conn *conn, const struct lq_hello *hello)
+{
+    struct lq_links_user *user = &conn->links->user;
+    if (user->heard == NULL) {
+        return true;
+    }
+    user->wake(user->context);
+    if (conn->state == LQ_CONN_WAITING && !user->heard(user->context, hello)) {
+        say_refusal(conn, LQ_REFUSAL_ANOTHER);
+    }
+    return conn->state == LQ_CONN_WAITING;
+}
+
+void lq_link_handshake_first(struct lq_conn *conn, const uint8_t *body, size_t len)
+{
+    struct lq_hello hello;
+    struct lq_refusal refusal;
+    bool is_hello = lq_hello_decode(body, len, &hello);
+    uint8_t reason = is_hello && !conn->is_dialled ? lq_links_tls_judge(conn, hello.from) : 0;
+    if (reason != 0) {
+        conn->hello = hello;
+        send_away(conn, reason);
+    } else if (lq_links_are_probes(conn->links)) {
+        lq_probe_answered(conn, body, len);
+    } else if (is_hello && !conn->is_dialled && !is_heard(conn, &hello)) {
+        return;
+    } else if (conn->asked != 0) {
+        lq_version_probe_answered(conn, is_hello ? &hello : NULL);
+    } else if (is_hello && hello.is_question) {
+        lq_version_probe_answer(conn, &hello);
+    } else if (conn->is_dialled && is_hello) {
+        take_answer(conn, &hello);
+    } else if (conn->is_dialled && lq_refusal_decode(body, len, &refusal)) {
+        take_refusal(conn, &refusal);
+    } else if (is_hello) {
+        conn->hello = hello;
+        conn->hello_ms = lq_clock_ms();
+        lq_conn_move(conn, LQ_CONN_HELD, conn->hello_ms);
+    } else {
+        lq_conn_end(conn, LQ_END_BAD, "it sent what is no hello");
+    }
+}
+
+bool lq_link_handshake_is_refused(struct lq_conn *conn, const uint8_t *body, size_t len)
+{
+    struct lq_links_peer *peer = conn->peer;
+    struct lq_refusal refusal;
+    char address[LQ_ADDRESS_TEXT];
+    if (conn->is_dialled || !lq_refusal_decode(body, len, &refusal)) {
+        return false;
+    }
+    if (is_inconclusive(conn, &refusal)) {
+        lq_conn_end(conn, LQ_END_CLOSED, "the peer refused the first form of the hello");
+        retry_second_form(peer);
+        return true;
+    }
+    memcpy(address, conn->address, sizeof address);
+    lq_conn_end(conn, LQ_END_CLOSED, "it does not accept this node");
+    note_refused(peer, address, &refusal);
+    lq_dialer_later(peer, peer->links->options.retry_max_ms);
+    return true;
+}
+
+static enum lq_link_policy contest(const struct lq_conn *conn, uint64_t now_ms)
+{
+    const struct lq_links *links = conn->links;
+    const struct lq_links_peer *peer = lq_links_find(links, conn->hello.from);
+    const struct lq_conn *link = peer == NULL ? NULL : peer->link;
+    const struct lq_conn *dialled = peer == NULL ? NULL : peer->dial.conn;
+    return lq_link_policy_judge(&(struct lq_link_policy_state){
+        .node = links->options.node,
+        .peer = conn->hello.from,
+        .boot = conn->hello.boot,
+        .waited_ms = now_ms - conn->hello_ms,
+        .is_linked = link != NULL,
+        .link_boot = link == NULL ? 0 : link->hello.boot,
+        .is_link_alive = link != NULL && link->heard_ms >= conn->hello_ms + LQ_LINK_POLICY_ALIVE_MS,
+        .is_greeting = dialled != NULL && dialled->state == LQ_CONN_GREETING,
+    });
+}
+
+/* It is this node's turn to decide. */
+static void decide(struct lq_conn *conn)
+{
+    struct lq_links_peer *peer = lq_links_find(conn->links, conn->hello.from);
+    enum lq_link_verdict verdict = LQ_LINK_OK;
+    if (!lq_links_tls_is_of(conn, peer)) { /* it became a member while its hello was held */
+        send_away(conn, LQ_REFUSAL_WRONG_HOST);
+        return;
+    }
+    if (peer != NULL) {
+        peer->dial.delay_ms = 0; /* it is there */
+    }
+    if (!ask_node(conn, &verdict)) {
+        return;
+    }
+    if (verdict == LQ_LINK_OK) {
+        establish(conn);
+    } else {
+        refuse_verdict(conn, verdict);
+    }
+}
+
+static void judge(struct lq_conn *conn, uint64_t now_ms)
+{
+    /* A hello for another node is refused as such, whatever links there are. */
+    bool is_misdirected = conn->hello.to != conn->links->options.node;
+    switch (is_misdirected ? LQ_LINK_POLICY_TAKE : contest(conn, now_ms)) {
+    case LQ_LINK_POLICY_TAKE:
+        decide(conn);
+        break;
+    case LQ_LINK_POLICY_WAIT:
+        lq_conn_move(conn, LQ_CONN_HELD, now_ms + LQ_JUDGE_MS);
+        break;
+    case LQ_LINK_POLICY_DROP:
+        refuse_another(conn);
+        break;
+    }
+}
+
+/* One that was not judged in this round yet. */
+static struct lq_conn *next_held(const struct lq_links *links, uint64_t now_ms)
+{
+    for (struct lq_list *at = links->conns.next; at != &links->conns; at = at->next) {
+        struct lq_conn *conn = LQ_CONTAINER(at, struct lq_conn, in_conns);
+        if (conn->state == LQ_CONN_HELD && conn->deadline_ms <= now_ms) {
+            return conn;
+        }
+    }
+    return NULL;
+}
+
+/* Searched from the start each time, since judging one may close any other. */
+void lq_link_handshake_judge(struct lq_links *links)
+{
+    uint64_t now_ms = lq_clock_ms();
+    struct lq_conn *conn;
+    bool can_greet;
+    links->user.wake(links->user.context);
+    can_greet = links->user.can_greet(links->user.context);
+    for (struct lq_list *at = links->conns.next; at != &links->conns; at = at->next) {
+        conn = LQ_CONTAINER(at, struct lq_conn, in_conns);
+        if (conn->state == LQ_CONN_HELD) {
+            conn->deadline_ms = now_ms;
+        }
+    }
+    while ((conn = next_held(links, now_ms)) != NULL) {
+        if (can_greet) {
+            judge(conn, now_ms);
+        } else if (now_ms - conn->hello_ms >= LQ_GREETING_MS) {
+            lq_link_handshake_turn_away(conn);
+        } else {
+            lq_conn_move(conn, LQ_CONN_HELD, now_ms + LQ_JUDGE_MS);
+        }
+    }
+}

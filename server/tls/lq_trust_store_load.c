@@ -1,0 +1,306 @@
+/* From files to a trust: all of them, or none. */
+#include "lq_address.h"
+#include "lq_check.h"
+#include "lq_mem.h"
+#include "lq_option.h"
+#include "lq_trust_store.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define FILE_MAX (16 << 20)
+
+/* Ephemeral elliptic keys and authenticated ciphers alone, also in TLS 1.2. */
+#define PRIORITY                                                                                   \
+    "SECURE128:%SERVER_PRECEDENCE:-CIPHER-ALL:+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305:"       \
+    "-KX-ALL:+ECDHE-ECDSA:+ECDHE-RSA:-GROUP-ALL:+GROUP-X25519:+GROUP-SECP256R1:+GROUP-SECP384R1:"  \
+    "-VERS-ALL:+VERS-TLS1.3"
+
+struct loading {
+    const struct lq_config *config;
+    struct lq_trust_store *trust;
+    struct lq_pem own;
+    char why[2 * LQ_TLS_WHY];
+};
+
+/* Takes the text of one file; returns NULL, or why it can't be used. */
+typedef const char *take_fn(struct loading *loading, const gnutls_datum_t *text);
+
+/* ---- Each file. */
+
+static const char *read_certificates(struct lq_pem *pem, const gnutls_datum_t *text)
+{
+    const char *why = lq_pem_read(pem, text);
+    if (why == NULL && pem->n_crls > 0) {
+        return "it has a CRL, which belongs into the file of the option revoked";
+    }
+    return why == NULL && pem->n_certs == 0 ? "it has no certificate" : why;
+}
+
+static const char *take_cert(struct loading *loading, const gnutls_datum_t *text)
+{
+    const char *why = read_certificates(&loading->own, text);
+    return why == NULL && loading->own.n_certs > LQ_CHAIN_MAX ? "its chain is longer than 8" : why;
+}
+
+static const char *take_key(struct loading *loading, const gnutls_datum_t *text)
+{
+    gnutls_x509_privkey_t key;
+    const char *why = NULL;
+    int code;
+    if (memmem(text->data, text->size, "ENCRYPTED", 9) != NULL) {
+        return "it needs a password; take that off with: openssl pkey -in FILE";
+    }
+    LQ_CHECK(gnutls_x509_privkey_init(&key) == 0);
+    if (gnutls_x509_privkey_import2(key, text, GNUTLS_X509_FMT_PEM, NULL, 0) < 0) {
+        why = "it has no whole private key in PEM form";
+    } else {
+        code = gnutls_certificate_set_x509_key(loading->trust->credentials, loading->own.certs,
+                                               (int)loading->own.n_certs, key);
+        why = code == GNUTLS_E_CERTIFICATE_KEY_MISMATCH ? "it is not the key of that certificate"
+              : code < 0                                ? gnutls_strerror(code)
+                                                        : NULL;
+    }
+    gnutls_x509_privkey_deinit(key);
+    return why;
+}
+
+static const char *take_anchors(struct lq_trust_store *trust, struct lq_anchors *anchors,
+                                const gnutls_datum_t *text)
+{
+    const char *why = read_certificates(&anchors->pem, text);
+    if (why != NULL) {
+        return why;
+    }
+    anchors->items = lq_calloc(anchors->pem.n_certs, sizeof *anchors->items);
+    while (anchors->n < anchors->pem.n_certs) {
+        gnutls_x509_crt_t cert = anchors->pem.certs[anchors->n];
+        struct lq_anchor *anchor = &anchors->items[anchors->n++];
+        LQ_CHECK(gnutls_x509_trust_list_init(&anchor->list, 1) == 0);
+        if (gnutls_x509_crt_get_version(cert) > 1 &&
+            gnutls_x509_crt_get_ca_status(cert, NULL) <= 0) {
+            return "a certificate in it is not that of a CA";
+        }
+        if (gnutls_x509_trust_list_add_cas(anchor->list, &cert, 1, 0) != 1 ||
+            !lq_certificate_marks(cert, anchor->marks)) {
+            return "a certificate in it is damaged";
+        }
+        anchor->ends_s = gnutls_x509_crt_get_expiration_time(cert);
+        trust->ca_ends_s = anchor->ends_s < trust->ca_ends_s ? anchor->ends_s : trust->ca_ends_s;
+    }
+    return NULL;
+}
+
+static const char *take_ca(struct loading *loading, const gnutls_datum_t *text)
+{
+    return take_anchors(loading->trust, &loading->trust->clients, text);
+}
+
+static const char *take_peer_ca(struct loading *loading, const gnutls_datum_t *text)
+{
+    return take_anchors(loading->trust, &loading->trust->peers, text);
+}
+
+/* Neither its signature nor its age counts: it only locks out, and the operator put it there. */
+static bool add_crl(struct lq_buffer *marks, gnutls_x509_crl_t crl)
+{
+    gnutls_x509_crl_iter_t at = NULL;
+    gnutls_datum_t issuer = {0};
+    int code = gnutls_x509_crl_get_raw_issuer_dn(crl, &issuer);
+    while (code >= 0) {
+        uint8_t serial[64];
+        size_t len = sizeof serial;
+        code = gnutls_x509_crl_iter_crt_serial(crl, &at, serial, &len, NULL);
+        if (code >= 0) {
+            struct lq_cert_mark mark = lq_certificate_serial_mark(&issuer, serial, len);
+            lq_buffer_add(marks, &mark, sizeof mark);
+        }
+    }
+    gnutls_x509_crl_iter_deinit(at);
+    gnutls_free(issuer.data);
+    return code == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE;
+}
+
+static const char *take_revoked(struct loading *loading, const gnutls_datum_t *text)
+{
+    struct lq_trust_store *trust = loading->trust;
+    struct lq_pem pem = {0};
+    struct lq_buffer marks = {0};
+    const char *why = lq_pem_read(&pem, text);
+    for (unsigned i = 0; i < pem.n_certs && why == NULL; i++) {
+        struct lq_cert_mark both[2] = {0};
+        why = lq_certificate_marks(pem.certs[i], both) ? NULL : "a certificate in it is damaged";
+        lq_buffer_add(&marks, &both[0], sizeof both[0]);
+    }
+    for (unsigned i = 0; i < pem.n_crls && why == NULL; i++) {
+        why = add_crl(&marks, pem.crls[i]) ? NULL : "a CRL in it is damaged";
+    }
+    lq_pem_done(&pem);
+    trust->revoked = (struct lq_cert_mark *)marks.bytes;
+    trust->is_revoked_empty = text->size == 0;
+    trust->n_revoked = marks.len / sizeof(struct lq_cert_mark);
+    if (trust->revoked != NULL) {
+        qsort(trust->revoked, trust->n_revoked, sizeof(struct lq_cert_mark), lq_cert_mark_compare);
+    }
+    return why;
+}
+
+static const char *take_rights(struct loading *loading, const gnutls_datum_t *text)
+{
+    struct lq_acl_fault fault;
+    if (text->size == 0) { /* as a file is while it is overwritten */
+        return "it is empty; to allow nothing, write a line that begins with #";
+    }
+    loading->trust->rights = lq_acl_new(text->data, text->size, &fault);
+    if (loading->trust->rights != NULL) {
+        return NULL;
+    }
+    (void)snprintf(loading->why, sizeof loading->why, "line %zu: %s", fault.line, fault.why);
+    return loading->why;
+}
+
+static const char *take_open(struct loading *loading, int fd, take_fn *take)
+{
+    struct stat facts;
+    gnutls_datum_t text;
+    const char *why;
+    ssize_t len;
+    if (fstat(fd, &facts) != 0 || !S_ISREG(facts.st_mode)) {
+        return "it is no regular file";
+    }
+    if (facts.st_size > FILE_MAX) {
+        return "it is larger than 16 MiB";
+    }
+    text = (gnutls_datum_t){lq_calloc(1, (size_t)facts.st_size + 1), (unsigned)facts.st_size};
+    len = read(fd, text.data, (size_t)text.size + 1);
+    why = len < 0                ? strerrordesc_np(errno)
+          : len != facts.st_size ? "it changed while it was read"
+                                 : take(loading, &text);
+    explicit_bzero(text.data, text.size);
+    lq_free(text.data);
+    return why;
+}
+
+static bool take_file(struct loading *loading, const char *option, const char *path, take_fn *take,
+                      struct lq_config_error *ret_error)
+{
+    const char *why;
+    int fd;
+    if (path[0] == '\0') {
+        return true;
+    }
+    fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0) {
+        return lq_config_fail(ret_error, "--%s %s: %s (as user %u)", option, path,
+                              strerrordesc_np(errno), (unsigned)geteuid());
+    }
+    why = take_open(loading, fd, take);
+    (void)close(fd);
+    return why == NULL || lq_config_fail(ret_error, "--%s %s: %s", option, path, why);
+}
+
+/* ---- All together. */
+
+static bool has_odd_key(gnutls_x509_crt_t cert)
+{
+    unsigned bits = 0;
+    int kind = gnutls_x509_crt_get_pk_algorithm(cert, &bits);
+    return kind == GNUTLS_PK_DSA || kind == GNUTLS_PK_EDDSA_ED448 ||
+           bits < (kind == GNUTLS_PK_RSA || kind == GNUTLS_PK_RSA_PSS ? 2048 : 256);
+}
+
+/* As others will judge it: a wrong file is better found here than by the loss of all links. */
+static bool is_acceptable(const struct loading *loading, struct lq_tls_fault *ret_fault)
+{
+    gnutls_x509_crt_t cert;
+    struct lq_identity *identity;
+    struct lq_address peer;
+    LQ_CHECK(loading->own.certs != NULL);
+    cert = loading->own.certs[0];
+    if (!lq_trust_store_is_in_time(&loading->own, &loading->trust->ends_s, ret_fault)) {
+        return false;
+    }
+    if (has_odd_key(cert)) {
+        return lq_tls_fail(ret_fault, 0, "its key is too weak, or not RSA, ECDSA or Ed25519");
+    }
+    if (loading->config->node_id == 0) {
+        return lq_certificate_is_for(cert, GNUTLS_KP_TLS_WWW_SERVER) ||
+               lq_tls_fail(ret_fault, 0,
+                           "its certificate lacks the key usage serverAuth, or digitalSignature");
+    }
+    identity = lq_trust_store_judge(loading->trust, LQ_PORT_PEER, &loading->own, ret_fault);
+    if (identity == NULL) {
+        return false;
+    }
+    lq_free(identity);
+    return !lq_address_parse(loading->config->peer, &peer) ||
+           lq_certificate_is_of(cert, peer.host) ||
+           lq_tls_fail(ret_fault, 0, "its certificate does not name the host of --peer, %s",
+                       peer.host);
+}
+
+struct lq_trust_store *lq_trust_store_load(const struct lq_config *config,
+                                           struct lq_config_error *ret_error)
+{
+    struct lq_trust_store *trust = lq_calloc(1, sizeof *trust);
+    struct loading loading = {.config = config, .trust = trust};
+    const char *priority =
+        strcmp(config->tls_min, "1.2") == 0 ? PRIORITY ":+VERS-TLS1.2" : PRIORITY;
+    struct lq_tls_fault fault = {0};
+    bool is_whole;
+    LQ_CHECK(config->cert[0] != '\0' && config->key[0] != '\0');
+    atomic_init(&trust->n_users, 1);
+    trust->ca_ends_s = INT64_MAX;
+    LQ_CHECK(gnutls_certificate_allocate_credentials(&trust->credentials) == 0);
+    is_whole = (gnutls_priority_init(&trust->priority, priority, NULL) == 0 ||
+                lq_config_fail(ret_error, "the system's GnuTLS does not allow %s", priority)) &&
+               take_file(&loading, "cert", config->cert, take_cert, ret_error) &&
+               take_file(&loading, "key", config->key, take_key, ret_error) &&
+               take_file(&loading, "ca", config->ca, take_ca, ret_error) &&
+               take_file(&loading, "peer-ca", config->peer_ca, take_peer_ca, ret_error) &&
+               take_file(&loading, "revoked", config->revoked, take_revoked, ret_error) &&
+               take_file(&loading, "rights", config->rights, take_rights, ret_error) &&
+               (is_acceptable(&loading, &fault) ||
+                lq_config_fail(ret_error, "--cert %s: others would refuse this server: %s",
+                               config->cert, fault.why));
+    lq_pem_done(&loading.own);
+    if (!is_whole) {
+        lq_trust_store_drop(trust);
+        return NULL;
+    }
+    return trust;
+}
+
+struct lq_trust_store *lq_trust_store_hold(struct lq_trust_store *trust)
+{
+    atomic_fetch_add(&trust->n_users, 1);
+    return trust;
+}
+
+static void free_anchors(struct lq_anchors *anchors)
+{
+    for (size_t i = 0; i < anchors->n; i++) {
+        gnutls_x509_trust_list_deinit(anchors->items[i].list, 0);
+    }
+    lq_free(anchors->items);
+    lq_pem_done(&anchors->pem);
+}
+
+void lq_trust_store_drop(struct lq_trust_store *trust)
+{
+    if (trust == NULL || atomic_fetch_sub(&trust->n_users, 1) > 1) {
+        return;
+    }
+    gnutls_certificate_free_credentials(trust->credentials);
+    gnutls_priority_deinit(trust->priority);
+    free_anchors(&trust->clients);
+    free_anchors(&trust->peers);
+    lq_free(trust->revoked);
+    lq_acl_free(trust->rights);
+    lq_free(trust);
+}

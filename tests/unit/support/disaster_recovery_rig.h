@@ -1,0 +1,76 @@
+/* What the tests of rebirth share: the disk of a node of an old cluster, written by hand, a backup
+ * of it, and the operations on both. */
+#ifndef REBIRTH_RIG_H
+#define REBIRTH_RIG_H
+
+#include "journal_rig.h"
+#include "lq_disaster_recovery.h"
+#include "lq_engine.h"
+#include "lq_entry.h"
+#include "lq_replay.h"
+#include "lq_snapshot.h"
+
+#define NEW_CLUSTER   UINT64_C(0xC2)
+#define SEGMENT_BYTES 65536
+#define BOOT          UINT64_C(5) /* of the old disk */
+#define LAST_INDEX    6
+#define LAST_TERM     2
+#define SEEN_TERM     4 /* voted in, without an entry */
+
+extern const uint8_t secret[16];
+extern const struct lq_caps caps;
+extern const struct lq_origin_id one;
+extern const struct lq_origin_id three;
+
+/* ---- The old cluster. Origins 1 and 3 hold "a" (token 1, 5,000 to 15,001 ms) and "b" (token 2, to
+ * 23,001 ms), each waits for the other's, and the log ends at 5,000 ms. */
+
+struct lq_command acquire(const char *key, uint8_t wait_s, uint8_t lease_s);
+
+void begin_entry(struct lq_buffer *out, uint64_t time_ms);
+
+void add_opening(struct lq_buffer *out, struct lq_origin_id origin);
+
+/* The bytes of the entry at `index`, and its type. */
+uint8_t make_entry(uint64_t index, struct lq_buffer *out);
+
+uint64_t term_of(uint64_t index);
+
+void put_bytes(struct rig *rig, uint64_t index, uint8_t type, const struct lq_buffer *bytes);
+
+void old_disk_init(struct rig *rig);
+
+struct lq_buffer file_of(struct lq_snapfile_head head, struct lq_table *table);
+
+/* The old cluster's state after the entry at `last`. */
+struct lq_table *table_at(uint64_t last);
+
+struct lq_buffer snapshot_at(uint64_t index, uint64_t cluster);
+
+/* ---- The operations. */
+
+struct lq_disaster_recovery_options usual_options(void);
+
+/* `snapshot` may be NULL. */
+struct lq_recovery *read_disk(uint64_t cluster, const struct files *files,
+                              const struct lq_buffer *snapshot, enum lq_recovery_verdict verdict);
+
+void recover(const struct files *files, const struct lq_buffer *snapshot,
+             struct lq_disaster_recovery *ret);
+
+void check_refused(bool is_done, struct lq_disaster_recovery *rebirth, const char *why);
+
+void check_not_recovered(const struct files *files, const struct lq_buffer *snapshot,
+                         enum lq_recovery_verdict verdict,
+                         const struct lq_disaster_recovery_options *options, const char *why);
+
+/* ---- For every test. */
+
+extern struct rig old;
+extern struct lq_buffer backup;
+
+void setup(void);
+
+void teardown(void);
+
+#endif

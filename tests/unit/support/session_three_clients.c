@@ -1,0 +1,47 @@
+#include "session_three_clients.h"
+
+struct lq_rig *rig;
+struct lq_rig_client *a, *b, *c;
+
+void lq_trio_begin(const struct lq_rig_options *options)
+{
+    rig = lq_rig_new(options);
+    a = lq_rig_connect(rig);
+    b = lq_rig_connect(rig);
+    c = lq_rig_connect(rig);
+}
+
+static void setup(void)
+{
+    lq_trio_begin(NULL);
+}
+
+void lq_trio_teardown(void)
+{
+    lq_rig_free(rig);
+}
+
+void lq_trio_hold(void)
+{
+    lq_rig_say(a, "A 0 200 1 k");
+    lq_rig_go(rig);
+    LQ_HEARS(a, "A 1 1 k");
+}
+
+void lq_trio_is_quiet(uint64_t n)
+{
+    lq_rig_go(rig);
+    ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);
+    ck_assert_uint_eq(lq_hub_n_sessions(rig->hub), n);
+    ck_assert_uint_eq(lq_hub_taken_in(rig->hub), 0);
+    ck_assert_uint_gt(lq_hub_deadline(rig->hub), rig->now_ms);
+}
+
+TCase *lq_trio_case(Suite *suite, const char *name)
+{
+    TCase *tcase = tcase_create(name);
+    tcase_add_checked_fixture(tcase, setup, lq_trio_teardown);
+    tcase_set_timeout(tcase, 60);
+    suite_add_tcase(suite, tcase);
+    return tcase;
+}

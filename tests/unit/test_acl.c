@@ -1,0 +1,105 @@
+/* The file of rights, as people write it, and what follows from it. */
+#include "lq_acl.h"
+#include "lq_test.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static struct lq_acl *rights_of(const char *text, struct lq_acl_fault *ret_fault)
+{
+    return lq_acl_new((const uint8_t *)text, strlen(text), ret_fault);
+}
+
+static const struct {
+    const char *text, *names, *key;
+    enum lq_need_kind kind;
+    unsigned n_rights; /* that it has, from `see` on */
+} questions[] = {
+    {"", "a", "k", LQ_NEED_SOME, 0},
+    {"see a k", "a", "k", LQ_NEED_KEY, 1},
+    {"lock a k", "a", "k", LQ_NEED_KEY, 2},
+    {"admin a k\nsee a k", "a", "k", LQ_NEED_KEY, 3},
+    {"admin a k", "a", "kk", LQ_NEED_KEY, 0},
+    {"admin a k", "aa", "k", LQ_NEED_KEY, 0},
+    {"admin a k", "A", "k", LQ_NEED_KEY, 0},
+    {"admin a k", "a", "k", LQ_NEED_PREFIX, 0},
+    {"lock a k", "a", "", LQ_NEED_SOME, 2},
+    {"lock a k*", "a", "k", LQ_NEED_KEY, 2},
+    {"lock a k*", "a", "kk", LQ_NEED_PREFIX, 2},
+    {"lock a k*", "a", "", LQ_NEED_PREFIX, 0},
+    {"lock a *", "a", "", LQ_NEED_PREFIX, 2},
+    {"lock web-* k\nsee * *", "web-1", "k", LQ_NEED_KEY, 2},
+    {"lock web-* k\nsee * *", "web", "k", LQ_NEED_KEY, 1},
+    {"lock b k\nadmin a other", "a b c", "k", LQ_NEED_KEY, 2},
+    {"lock a two  words#1", "a", "two  words#1", LQ_NEED_KEY, 2},
+    {"\xef\xbb\xbf\tLock \t a\t k \r\n\r\n # admin a k\r\n", "a", "k", LQ_NEED_KEY, 2},
+    {"# old line ends\rlock a k\r", "a", "k", LQ_NEED_KEY, 2},
+};
+
+START_TEST(rules_allow_what_they_say)
+{
+    struct lq_acl_fault fault;
+    struct lq_acl *rights = rights_of(questions[_i].text, &fault);
+    struct lq_need need = {LQ_RIGHT_SEE, questions[_i].kind, (const uint8_t *)questions[_i].key,
+                           strlen(questions[_i].key)};
+    ck_assert_ptr_nonnull(rights);
+    for (; need.right <= LQ_RIGHT_ADMIN; need.right++) {
+        ck_assert(lq_acl_allow(rights, questions[_i].names, &need) ==
+                  (need.right < questions[_i].n_rights));
+    }
+    lq_acl_free(rights);
+}
+END_TEST
+
+static const struct {
+    const char *text, *why;
+    size_t line;
+} faults[] = {
+    {"deny a k", "see, lock or admin", 1}, {"locks a k", "see, lock or admin", 1},
+    {"loc a k", "see, lock or admin", 1},  {"see a k\r\n\r\nlock a \r\n", "RIGHT NAME KEY", 3},
+    {"lock a k* # why", "remark", 1},      {"lock a \"k\"", "quotes", 1},
+    {"lock *.example k", "at the end", 1}, {"lock a k/*/x", "at the end", 1},
+    {"\nlock a caf\xe9", "UTF-8", 2},
+};
+
+START_TEST(faults_name_their_line_and_cause)
+{
+    struct lq_acl_fault fault = {0};
+    ck_assert_ptr_null(rights_of(faults[_i].text, &fault));
+    ck_assert_uint_eq(fault.line, faults[_i].line);
+    ck_assert_ptr_nonnull(strstr(fault.why, faults[_i].why));
+}
+END_TEST
+
+START_TEST(each_of_many_names_finds_its_own)
+{
+    char text[4096], name[16], key[16];
+    struct lq_acl_fault fault;
+    struct lq_acl *rights;
+    size_t len = 0;
+    for (int i = 0; i < 200; i++) {
+        len += (size_t)snprintf(text + len, sizeof text - len, "see %d %d\n", i * 7 % 50, i);
+    }
+    rights = rights_of(text, &fault);
+    for (int i = 0; i < 200 * 51; i++) {
+        struct lq_need need = {LQ_RIGHT_SEE, LQ_NEED_KEY, (const uint8_t *)key,
+                               (size_t)snprintf(key, sizeof key, "%d", i % 200)};
+        (void)snprintf(name, sizeof name, "%d", i / 200);
+        ck_assert(lq_acl_allow(rights, name, &need) == (i % 200 * 7 % 50 == i / 200));
+    }
+    lq_acl_free(rights);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("rights");
+    TCase *tcase = tcase_create("rights");
+    tcase_add_loop_test(tcase, rules_allow_what_they_say, 0,
+                        (int)(sizeof questions / sizeof *questions));
+    tcase_add_loop_test(tcase, faults_name_their_line_and_cause, 0,
+                        (int)(sizeof faults / sizeof *faults));
+    tcase_add_test(tcase, each_of_many_names_finds_its_own);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

@@ -1,0 +1,268 @@
+/* Lives of a disk: a node whose disk remembers all that it did is never refused, and one whose disk
+ * was put back to a copy is, however often the copy is started. */
+#include "lq_boot_history.h"
+#include "lq_test.h"
+
+#define ROUNDS 1000
+#define ALL    ROUNDS
+
+/* Enough small steps to pass any large one. */
+#define MANY_STARTS 700
+
+static uint64_t seed;
+
+/* What happens, one letter each:
+ *
+ *   s  the node starts                    c  its disk is copied
+ *   S  it starts many times               b  the copy is put back
+ *   p  release 0.2.0 starts on it         v  it votes in a new term
+ *   r  release 0.1.0 starts on it         o  it asks to open its origin, and nobody logs that
+ *   ?  it greets a node of this release   m  it asks, and the others log its life
+ *   !  it greets a node of 0.2.0          l  the others link with it, and remember that */
+static const struct {
+    const char *story;
+    unsigned refused; /* hellos, in a thousand rounds, at least; 0: not one */
+} stories[] = {
+    /* Honest nodes. */
+    {"s?!", 0},
+    {"sm?!", 0},
+    {"smv?!s?!", 0},
+    {"smvsmvs?!", 0},
+    {"smss?!", 0},     /* it was killed before anybody heard of it */
+    {"sms?ssss?!", 0}, /* quick restarts */
+    {"smS?!", 0},
+    {"smslS?!", 0},
+    {"smSlSvSoS?!m?!", 0},
+    {"smsmsmsmssssssssssssssssss?!", 0},
+    {"smvcb?!", 0}, /* a copy that is as good as the disk */
+    {"smvcbs?!", 0},
+    {"smvrmvrmvs?!", 0}, /* taken back to an earlier release, and up again */
+    {"smvrmrmrms?!", 0},
+    {"rmvrmvs?vsmv?!", 0},
+    {"rrrrms?!", 0},
+    {"smsmrsrsrs?!", 0},
+    {"pmS?!", 0}, /* those releases may be logged although they wrote nothing but their number */
+    {"pvppmppS?!", 0},
+    {"smp?!Slp?!mppp?!r?!s?!", 0},
+    /* Copies. */
+    {"smcsmbs?", ALL},
+    {"smcsmsmbs?", ALL},
+    {"smcsmbss?", ALL}, /* the copy was started before, and reached nobody */
+    {"smcsmbS?", ALL},
+    {"smcsmbsvsvSvS?", ALL}, /* or nodes that asked for its vote */
+    {"smcsmbsososos?", 990}, /* or a leader that does not know the later life */
+    {"smscsmbs?", ALL},      /* copied after a life that reached nobody */
+    {"smscsmbS?", ALL},
+    {"pmvcpmvbS?", ALL},
+    {"pmvcpmvbpvpvpvs?", 990},
+    {"smcrmrmbS?", ALL},
+    {"rmcrmrmbS?", ALL},
+    {"rmcsmbs?", ALL},
+    {"smcslbs?", 990}, /* only the memory of the others has the later life */
+    /* Earlier releases detect less. */
+    {"smcsmbs!", 990},
+    {"smcsmbssssssssssssssssssss!", 920},
+    {"smscsmbs!", 900},
+    {"smcsmbp?", 990},
+    {"smcsmbr?", 990}, /* release 0.1.0 says no more than its number, which is low */
+};
+
+struct disk {
+    struct lq_boot_history boots; /* as this release reads the journal */
+    struct lq_boot released;      /* as 0.2.0 does: any record but BOOT makes a life active */
+    struct lq_journal_scan scan;  /* counts the batches */
+    uint64_t term;
+    uint8_t level; /* of the program that runs */
+};
+
+struct others {
+    uint64_t logged, linked; /* boot numbers */
+};
+
+static void put(struct disk *disk, struct lq_journal_record record)
+{
+    lq_boot_history_read(&disk->boots, &disk->scan, &record);
+    if (record.kind == LQ_JOURNAL_BOOT) {
+        lq_boot_begin(&disk->released, record.boot);
+    } else {
+        disk->released.is_active = true;
+    }
+}
+
+static void put_term(struct disk *disk, uint64_t term)
+{
+    disk->term = term;
+    put(disk, (struct lq_journal_record){.kind = LQ_JOURNAL_TERM, .term = term});
+    disk->scan.seq++;
+}
+
+static void start(struct disk *disk, uint8_t level, struct lq_rand *rand)
+{
+    const struct lq_boot *last = level == 3 ? &disk->boots.life : &disk->released;
+    uint64_t boot =
+        level == 1 && last->boot > 0 ? last->boot + 1 : lq_boot_next(last, lq_rand_next(rand));
+    disk->level = level;
+    if (level == 3) {
+        put(disk, (struct lq_journal_record){.kind = LQ_JOURNAL_BOOT, .boot = boot - 1});
+    }
+    put(disk, (struct lq_journal_record){.kind = LQ_JOURNAL_BOOT, .boot = boot});
+    disk->scan.seq++;
+}
+
+static bool is_refused(const struct disk *disk, const struct others *others, uint8_t judge_level)
+{
+    const struct lq_boot *own = disk->level == 3 ? &disk->boots.life : &disk->released;
+    struct lq_hello hello = {.level = disk->level < judge_level ? disk->level : judge_level,
+                             .boot = own->boot,
+                             .before = own->before,
+                             .since = own->since,
+                             .near = own->near};
+    struct lq_boot life = lq_boot_of(&hello);
+    return !lq_boot_knows(&life, others->linked) || !lq_boot_knows_logged(&life, others->logged) ||
+           (hello.level == 3 && !lq_boot_history_has_active(&disk->boots, others->logged));
+}
+
+static void act(struct disk *disk, struct others *others, char event, struct lq_rand *rand)
+{
+    switch (event) {
+    case 's':
+    case 'S':
+        for (int i = 0; i < (event == 's' ? 1 : MANY_STARTS); i++) {
+            start(disk, 3, rand);
+        }
+        break;
+    case 'p':
+    case 'r':
+        start(disk, event == 'p' ? 2 : 1, rand);
+        break;
+    case 'v':
+        put_term(disk, disk->term + 1);
+        break;
+    case 'm':
+    case 'o':
+        if (disk->level == 3) {
+            put_term(disk, disk->term);
+        }
+        others->logged = event == 'm' ? disk->boots.life.boot : others->logged;
+        break;
+    case 'l':
+        others->linked = disk->boots.life.boot;
+        break;
+    default:
+        ck_abort_msg("no such event: %c", event);
+    }
+}
+
+/* Returns how many of its hellos were refused. */
+static unsigned tell(const char *story, struct lq_rand *rand)
+{
+    struct disk disk = {0}, copy = {0};
+    struct others others = {0};
+    unsigned n_refused = 0;
+    for (; *story != '\0'; story++) {
+        if (*story == 'c') {
+            copy = disk;
+        } else if (*story == 'b') {
+            disk = copy;
+        } else if (*story == '?' || *story == '!') {
+            n_refused += is_refused(&disk, &others, *story == '?' ? 3 : 2);
+        } else {
+            act(&disk, &others, *story, rand);
+        }
+    }
+    return n_refused;
+}
+
+START_TEST(copies_are_refused_and_nobody_else)
+{
+    struct lq_rand rand = lq_rand_of(seed, (uint64_t)_i);
+    unsigned n_refused = 0;
+    for (int round = 0; round < ROUNDS; round++) {
+        n_refused += tell(stories[_i].story, &rand);
+    }
+    ck_assert_msg(stories[_i].refused == 0 ? n_refused == 0 : n_refused >= stories[_i].refused,
+                  "%s: refused %u times of %d", stories[_i].story, n_refused, ROUNDS);
+}
+END_TEST
+
+/* Numbers have to last: they must fit into 32 bits, and grow for ever. */
+START_TEST(numbers_do_not_run_out)
+{
+    struct lq_rand rand = lq_rand_of(seed, 100);
+    struct lq_boot life = {0};
+    unsigned n_wrong = 0;
+    for (int i = 0; i < 2000000; i++) {
+        uint64_t boot = lq_boot_next(&life, lq_rand_next(&rand));
+        n_wrong += boot < life.boot + 2 || boot >= UINT64_C(1) << 31;
+        lq_boot_begin(&life, boot);
+        life.is_active = true;
+    }
+    ck_assert_uint_eq(n_wrong, 0);
+    life = (struct lq_boot){.boot = UINT64_C(1) << 31, .is_active = true};
+    ck_assert_uint_eq(lq_boot_next(&life, lq_rand_next(&rand)), life.boot + 2);
+}
+END_TEST
+
+/* A restored journal has other records before its first BOOT: any earlier number may have been a life. */
+START_TEST(what_is_not_known_is_not_held_against_a_disk)
+{
+    struct disk disk = {0};
+    const struct lq_boot *life = &disk.boots.life;
+    put_term(&disk, 5);
+    put(&disk, (struct lq_journal_record){.kind = LQ_JOURNAL_BOOT, .boot = 70});
+    for (uint64_t boot = 1; boot <= 71; boot++) {
+        ck_assert_int_eq(lq_boot_knows(life, boot), boot <= 70);
+        ck_assert_int_eq(lq_boot_history_has_active(&disk.boots, boot), boot <= 70);
+    }
+}
+END_TEST
+
+/* The oldest segment's header replaces the deleted records, also for a TERM that repeats. */
+START_TEST(deleted_segments_are_not_held_against_a_disk)
+{
+    struct disk disk = {.scan.header.tail = {.term = 5, .boot = 70}};
+    struct lq_rand rand = lq_rand_of(seed, 101);
+    uint64_t boot;
+    put(&disk, (struct lq_journal_record){.kind = LQ_JOURNAL_MARK});
+    start(&disk, 3, &rand);
+    boot = disk.boots.life.boot;
+    ck_assert(lq_boot_history_has_active(&disk.boots, 3) &&
+              lq_boot_history_has_active(&disk.boots, 70));
+    ck_assert(!lq_boot_history_has_active(&disk.boots, boot));
+    put_term(&disk, 5);
+    ck_assert(lq_boot_history_has_active(&disk.boots, boot));
+}
+END_TEST
+
+START_TEST(lives_beyond_the_kept_ones_are_not_held_against_a_disk)
+{
+    struct disk disk = {0};
+    struct lq_rand rand = lq_rand_of(seed, 102);
+    uint64_t boots[3 * LQ_BOOT_HISTORY_KEPT];
+    for (size_t i = 0; i < 3 * LQ_BOOT_HISTORY_KEPT; i++) {
+        start(&disk, 3, &rand);
+        put_term(&disk, 0);
+        boots[i] = disk.boots.life.boot;
+    }
+    for (size_t i = 0; i < 3 * LQ_BOOT_HISTORY_KEPT; i++) {
+        ck_assert(lq_boot_history_has_active(&disk.boots, boots[i]));
+        ck_assert_int_eq(lq_boot_history_has_active(&disk.boots, boots[i] - 1),
+                         i < 2 * LQ_BOOT_HISTORY_KEPT - 1);
+    }
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("life");
+    TCase *tests = tcase_create("life");
+    seed = lq_test_seed();
+    tcase_add_loop_test(tests, copies_are_refused_and_nobody_else, 0,
+                        (int)(sizeof stories / sizeof *stories));
+    tcase_add_test(tests, numbers_do_not_run_out);
+    tcase_add_test(tests, what_is_not_known_is_not_held_against_a_disk);
+    tcase_add_test(tests, deleted_segments_are_not_held_against_a_disk);
+    tcase_add_test(tests, lives_beyond_the_kept_ones_are_not_held_against_a_disk);
+    suite_add_tcase(suite, tests);
+    return lq_test_run(suite);
+}

@@ -1,0 +1,158 @@
+/* Texts of users and servers on a terminal. */
+#include "lq_safe_text.h"
+#include "lq_test.h"
+
+#include <string.h>
+
+static const struct {
+    const char *text, *shown;
+} texts[] = {
+    {"", ""},
+    {"plain \\ 'text'", "plain \\ 'text'"},
+    {"caf\u00e9 \u9375 \U0001F512", "caf\u00e9 \u9375 \U0001F512"},
+    {"\x1b[31mred\x7f", "\\x1b[31mred\\x7f"},
+    {"two\nlines\r\t", "two\\x0alines\\x0d\\x09"},
+    {"\u202egpj\u2066\u200f\u2069\u202c", "\\u202egpj\\u2066\\u200f\\u2069\\u202c"},
+    {"\xc2\x9b"
+     "31m\u2028",
+     "\\x9b31m\\u2028"},
+    {"\xff\xc3", "\\xff\\xc3"},
+    {"\xed\xa0\x80", "\\xed\\xa0\\x80"},
+    {"\U0001F469\u200d\U0001F680", "\U0001F469\u200d\U0001F680"}, /* one picture of two */
+};
+
+START_TEST(stays_text)
+{
+    char shown[100];
+    lq_text_show(shown, sizeof shown, texts[_i].text);
+    ck_assert_str_eq(shown, texts[_i].shown);
+}
+END_TEST
+
+START_TEST(is_cut_between_characters)
+{
+    char shown[8];
+    lq_text_show(shown, 6, "caf\u00e9s");
+    ck_assert_str_eq(shown, "caf\u00e9");
+    lq_text_show(shown, 5, "caf\u00e9");
+    ck_assert_str_eq(shown, "caf");
+    lq_text_show(shown, 4, "a\x1b");
+    ck_assert_str_eq(shown, "a");
+    lq_text_show(shown, 1, "a");
+    ck_assert_str_eq(shown, "");
+}
+END_TEST
+
+START_TEST(widths)
+{
+    ck_assert_uint_eq(lq_text_width("abc"), 3);
+    ck_assert_uint_eq(lq_text_width("caf\u00e9"), 4);
+    ck_assert_uint_eq(lq_text_width("cafe\u0301"), 4);
+    ck_assert_uint_eq(lq_text_width("\u9375"), 2);
+}
+END_TEST
+
+START_TEST(odd_characters_are_named)
+{
+    char odd[LQ_TEXT_ODD_MAX];
+    lq_text_odd(odd, sizeof odd, "127.0.0.1:7311 ~");
+    ck_assert_str_eq(odd, "");
+    lq_text_odd(odd, sizeof odd, "1\uff15");
+    ck_assert_str_eq(odd, " (it has a FULLWIDTH DIGIT FIVE in it, U+FF15)");
+    lq_text_odd(odd, sizeof odd, "5\u00a0");
+    ck_assert_str_eq(odd, " (it has a NO-BREAK SPACE in it, U+00A0)");
+    lq_text_odd(odd, sizeof odd, "5\x1b");
+    ck_assert_str_eq(odd, " (it has a control character in it, U+001B)");
+    lq_text_odd(odd, sizeof odd, "\xff");
+    ck_assert_str_eq(odd, " (it is no UTF-8)");
+    lq_text_odd_line(odd, sizeof odd, "\u00e9\n1\uff15\r\n\u00e9", 2);
+    ck_assert_str_eq(odd, " (it has a FULLWIDTH DIGIT FIVE in it, U+FF15)");
+    lq_text_odd_line(odd, sizeof odd, "\u00e9\n15", 2);
+    ck_assert_str_eq(odd, "");
+}
+END_TEST
+
+START_TEST(dashes_and_blanks)
+{
+    ck_assert(lq_text_is_dashed("\u2013\u2013wait"));
+    ck_assert(!lq_text_is_dashed("--wait"));
+    ck_assert(!lq_text_is_dashed("\u00e9"));
+    ck_assert(!lq_text_is_dashed(""));
+    ck_assert(lq_text_has_blank("a\u00a0"));
+    ck_assert(lq_text_has_blank("a b"));
+    ck_assert(lq_text_has_blank("\u200ba"));
+    ck_assert(!lq_text_has_blank("m\u00fcller.local"));
+}
+END_TEST
+
+static const struct {
+    const char *key, *said;
+} keys[] = {
+    {"nightly report", NULL}, {"caf\u00e9", NULL},    {"cafe\u0301", "NFC"},
+    {"k\r", "Windows"},       {" k", "blank"},        {"k ", "blank"},
+    {"k\t", "blank"},         {"\u2014json", "dash"}, {"-k", NULL},
+    {"\u212bngstr", "NFC"},   {"\xff", NULL},
+};
+
+START_TEST(keys_that_mislead)
+{
+    const char *doubt = lq_text_doubt(keys[_i].key);
+    if (keys[_i].said == NULL) {
+        ck_assert_ptr_null(doubt);
+    } else {
+        ck_assert_ptr_nonnull(doubt);
+        ck_assert_ptr_nonnull(strstr(doubt, keys[_i].said));
+    }
+}
+END_TEST
+
+START_TEST(keys_as_words_of_a_shell)
+{
+    static const char *const pairs[][2] = {{"jobs/caf\u00e9-1", "jobs/caf\u00e9-1"},
+                                           {"a b\\", "'a b\\'"},
+                                           {"it's\\", "$'it\\'s\\\\'"},
+                                           {"a\u200bb\xff", "$'a\\xe2\\x80\\x8bb\\xff'"}};
+    char quoted[LQ_TEXT_QUOTED_MAX], zeros[LQ_KEY_MAX] = "";
+
+    for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++) {
+        lq_text_quote(quoted, pairs[i][0], strlen(pairs[i][0]));
+        ck_assert_str_eq(quoted, pairs[i][1]);
+    }
+    lq_text_quote(quoted, zeros, sizeof zeros);
+    ck_assert_uint_eq(strlen(quoted), sizeof quoted - 1);
+}
+END_TEST
+
+START_TEST(the_middle_is_left_out)
+{
+    char plain[] = "0123456789";
+
+    lq_text_shorten(plain, 10);
+    ck_assert_str_eq(plain, "0123456789");
+    lq_text_shorten(plain, 9);
+    ck_assert_str_eq(plain, "012...789");
+    for (size_t width = 3; width < 14; width++) {
+        char wide[] = "\u9375e\u0301\u9375\u9375\u9375e\u0301\u9375\u9375";
+        lq_text_shorten(wide, width);
+        ck_assert_uint_le(lq_text_width(wide), width);
+        ck_assert_uint_ge(lq_text_width(wide), width - 2);
+    }
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("cli text");
+    TCase *tcase = tcase_create("cli text");
+
+    tcase_add_loop_test(tcase, stays_text, 0, (int)(sizeof texts / sizeof *texts));
+    tcase_add_test(tcase, is_cut_between_characters);
+    tcase_add_test(tcase, widths);
+    tcase_add_test(tcase, odd_characters_are_named);
+    tcase_add_test(tcase, dashes_and_blanks);
+    tcase_add_loop_test(tcase, keys_that_mislead, 0, (int)(sizeof keys / sizeof *keys));
+    tcase_add_test(tcase, keys_as_words_of_a_shell);
+    tcase_add_test(tcase, the_middle_is_left_out);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

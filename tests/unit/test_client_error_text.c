@@ -1,0 +1,132 @@
+/* What people and the command line are told about a request that was not done. */
+#include "lq_error_text.h"
+#include "lq_frame.h"
+#include "lq_holder.h"
+#include "lq_limits.h"
+#include "lq_test.h"
+
+#include <string.h>
+
+static char text[256];
+
+static const char *explain(struct lq_operation_outcome outcome)
+{
+    lq_error_text(&outcome, "h:1", text, sizeof text);
+    return text;
+}
+
+START_TEST(every_trouble_has_words)
+{
+    for (int why = LQ_WHY_NOTHING + 1; why <= LQ_WHY_OLD; why++) {
+        ck_assert_str_ne(explain((struct lq_operation_outcome){.why = (enum lq_why)why}), "");
+        ck_assert_uint_lt(strlen(text), sizeof text - 1);
+    }
+    ck_assert_str_eq(explain((struct lq_operation_outcome){.why = LQ_WHY_NOTHING}), "");
+}
+END_TEST
+
+START_TEST(successes_alone_need_no_words)
+{
+    for (int result = LOQUET_ACQUIRED; result <= LOQUET_ALIVE; result++) {
+        bool success = result == LOQUET_ACQUIRED || result == LOQUET_RELEASED ||
+                       result == LOQUET_RENEWED || result == LOQUET_ALIVE;
+        ck_assert_int_eq(lq_error_text_is_success((enum loquet_result)result), success);
+    }
+}
+END_TEST
+
+START_TEST(outages_are_told_from_decisions)
+{
+    static const enum lq_why outages[] = {LQ_WHY_DIAL,     LQ_WHY_EOF,       LQ_WHY_SILENT,
+                                          LQ_WHY_NOT_SENT, LQ_WHY_NO_LEADER, LQ_WHY_STOPPING};
+    static const enum lq_why decisions[] = {LQ_WHY_HELD,     LQ_WHY_FULL,  LQ_WHY_NOT_HELD,
+                                            LQ_WHY_GIVEN_UP, LQ_WHY_RANGE, LQ_WHY_LEVEL,
+                                            LQ_WHY_OLD};
+
+    for (size_t i = 0; i < sizeof outages / sizeof *outages; i++) {
+        ck_assert(lq_error_text_is_outage(&(struct lq_operation_outcome){.why = outages[i]}));
+    }
+    for (size_t i = 0; i < sizeof decisions / sizeof *decisions; i++) {
+        ck_assert(!lq_error_text_is_outage(&(struct lq_operation_outcome){.why = decisions[i]}));
+    }
+}
+END_TEST
+
+/* A server that can't say that it has no leader is not believed more than it says. */
+START_TEST(doubts_are_told)
+{
+    struct lq_operation_outcome held = {.why = LQ_WHY_HELD}, gone = {.why = LQ_WHY_NOT_HELD};
+
+    ck_assert_ptr_null(strstr(explain(held), "leader"));
+    held.is_vague = true;
+    ck_assert_ptr_nonnull(strstr(explain(held), "leader"));
+    ck_assert_ptr_null(strstr(explain(gone), "first request"));
+    gone.repeated = true;
+    ck_assert_ptr_nonnull(strstr(explain(gone), "first request"));
+}
+END_TEST
+
+/* ---- Who holds a lock. */
+
+START_TEST(holders_in_words)
+{
+    static const struct {
+        struct lq_holder holder;
+        const char *words;
+    } cases[] = {
+        {{.holders = 1, .held_ms = 720000, .waiters = 2, .name = "10.0.0.3 web-3/4711 deploy"},
+         "web-3/4711 deploy for 12 min, 2 others wait"},
+        {{.holders = 1, .held_ms = 45000, .waiters = 1, .name = "10.0.0.3"},
+         "10.0.0.3 for 45 s, 1 other waits"},
+        {{.holders = 1, .held_ms = LQ_HELD_UNKNOWN, .name = ""}, "another"},
+        {{.holders = 2, .held_ms = 1000, .waiters = 1, .name = "h a b"},
+         "a b for 1 s and by 1 other, 1 more waits"},
+        {{.holders = 4, .held_ms = 1000, .waiters = 5, .name = "h a"},
+         "a for 1 s and by 3 others, 5 more wait"},
+    };
+
+    lq_holder_describe(text, sizeof text, &cases[_i].holder);
+    ck_assert_str_eq(text, cases[_i].words);
+}
+END_TEST
+
+/* Keys and names are text of others. What is too long is cut between characters. */
+START_TEST(holders_are_safe_to_print)
+{
+    struct lq_holder holder = {.holders = 1,
+                               .held_ms = LQ_HELD_UNKNOWN,
+                               .name = "h \x1b[2J\xe2\x80\xae\xe2\x80\xac\xff\xc3\xa9"};
+    char key[LQ_KEY_MAX];
+
+    lq_holder_explain(&holder, "a\0b\x7f\xc3\xa9", 6, text, sizeof text);
+    ck_assert_str_eq(text, "'a?b?\xc3\xa9' is held by ?[2J???\xc3\xa9");
+    for (size_t i = 0; i < sizeof key; i++) {
+        key[i] = "\xe2\x82\xac"[i % 3];
+    }
+    lq_holder_explain(&holder, key, sizeof key - 1, text, sizeof text);
+    ck_assert_ptr_nonnull(strstr(text, "\xe2\x82\xac...' is held by"));
+    memset(holder.name, 'x', sizeof holder.name - 1);
+    lq_holder_explain(&holder, key, sizeof key - 1, text, sizeof text);
+    ck_assert_uint_eq(strlen(text), sizeof text - 1);
+    memcpy(holder.name, key, sizeof holder.name - 1);
+    for (size_t cap = sizeof text - 3; cap <= sizeof text; cap++) {
+        lq_holder_explain(&holder, key, sizeof key - 1, text, cap);
+        ck_assert_str_eq(text + strlen(text) - 3, "\xe2\x82\xac");
+    }
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("client explain");
+    TCase *tcase = tcase_create("client explain");
+
+    tcase_add_test(tcase, every_trouble_has_words);
+    tcase_add_test(tcase, successes_alone_need_no_words);
+    tcase_add_test(tcase, outages_are_told_from_decisions);
+    tcase_add_test(tcase, doubts_are_told);
+    tcase_add_loop_test(tcase, holders_in_words, 0, 5);
+    tcase_add_test(tcase, holders_are_safe_to_print);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

@@ -1,0 +1,332 @@
+/* The greeting of a new connection: a frozen server takes connections, and must get no request; and
+ * servers learn who we are. */
+#include "support/client_rig.h"
+
+static void setup_three(void)
+{
+    use_addresses(3);
+}
+
+/* A connection that was made and is not greeted yet. */
+static struct lq_channel *greeting(uint64_t now_ms)
+{
+    struct lq_channel *channel = dial(now_ms);
+    lq_core_connected(core, channel, now_ms);
+    return channel;
+}
+
+/* What the channel writes, all of it, is one P, or the two probes before the greeting. */
+static struct lq_frame expect_ping(struct lq_channel *channel, uint64_t now_ms)
+{
+    struct lq_frame ping;
+    ck_assert_ptr_eq(lq_core_next_output(core), channel);
+    ping = channel->is_greeted ? written(channel, now_ms) : probes_written(channel, now_ms);
+    ck_assert_int_eq(ping.op, 'P');
+    expect_silence(channel, now_ms);
+    ck_assert_ptr_null(lq_core_next_output(core));
+    return ping;
+}
+
+START_TEST(requests_wait_for_the_answer)
+{
+    static const uint32_t waits_ms[] = {0, 60000};
+    struct lq_channel *channel;
+    struct lq_frame ping, frame;
+    (void)acquire(waits_ms[_i], 30, 1000);
+    channel = greeting(1000);
+    ping = expect_ping(channel, 1000);
+    ck_assert(lq_core_is_open(channel) && lq_core_is_waiting(core));
+    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_GREETING_MS);
+    expect_no_dial(1500);
+    answer(channel, ping, 'P', 1500);
+    frame = written(channel, 1500);
+    ck_assert_int_eq(frame.op, 'A');
+    ck_assert_uint_eq(frame.owner, last_owner);
+    lq_core_tick(core, 1000 + LQ_GREETING_MS); /* means nothing any more */
+    answer(channel, frame, 'A', 2001);
+    expect(LOQUET_ACQUIRED, 2001);
+}
+END_TEST
+
+START_TEST(silent_server_is_left)
+{
+    struct lq_channel *silent, *other;
+    struct lq_frame frame;
+    size_t address;
+    (void)acquire(0, 30, 1000);
+    silent = greeting(1010);
+    address = silent->address;
+    (void)expect_ping(silent, 1010);
+    lq_core_tick(core, 1009 + LQ_GREETING_MS);
+    ck_assert(lq_core_is_open(silent));
+    lq_core_tick(core, 1010 + LQ_GREETING_MS);
+    ck_assert_uint_eq(closed(), 1);
+    expect_nothing(2010);
+    other = connect_now(2010);
+    ck_assert_uint_ne(other->address, address);
+    frame = written(other, 2010);
+    ck_assert_int_eq(frame.op, 'A');
+    ck_assert_uint_eq(frame.owner, last_owner);
+    ck_assert_int_eq(frame.wait_s, 0);
+    lq_core_tick(core, 999 + LQ_TRANSPORT_MS); /* one deadline for all of it */
+    expect_nothing(5999);
+    lq_core_tick(core, 1000 + LQ_TRANSPORT_MS);
+    expect(LOQUET_INDETERMINATE, 6000);
+}
+END_TEST
+
+/* Nothing was sent, so the outcome is certain. */
+START_TEST(all_are_silent)
+{
+    uint64_t now_ms = 1000;
+    bool seen[3] = {false};
+    (void)acquire(0, 30, now_ms);
+    for (int i = 0; i < 3; i++) {
+        struct lq_channel *channel = greeting(now_ms);
+        ck_assert(!seen[channel->address]);
+        seen[channel->address] = true;
+        (void)expect_ping(channel, now_ms);
+        expect_nothing(now_ms);
+        now_ms += LQ_GREETING_MS;
+        lq_core_tick(core, now_ms);
+    }
+    expect(LOQUET_CLOSED, now_ms);
+    ck_assert_int_eq(outcome.why, LQ_WHY_SILENT);
+    ck_assert(!outcome.maybe_sent);
+    ck_assert(lq_core_wants_lookup(core));
+    ck_assert_uint_gt(core->dial.not_before_ms, now_ms);
+}
+END_TEST
+
+/* A server that shuts down, one that ends the connection, and one that is none. */
+START_TEST(greeting_fails)
+{
+    struct lq_channel *channel, *other;
+    struct lq_frame ping;
+    (void)acquire(0, 30, 1000);
+    channel = greeting(1000);
+    ping = expect_ping(channel, 1000);
+    if (_i == 0) {
+        answer(channel, ping, 'E', 1001);
+    } else if (_i == 1) {
+        lq_core_lost(core, channel, 1001, LQ_WHY_EOF, 0);
+    } else {
+        ping.owner--; /* the nonce of neither probe */
+        answer(channel, ping, 'P', 1001);
+    }
+    ck_assert(!lq_core_is_open(channel));
+    ck_assert_uint_eq(core->dial.failures, 1);
+    other = connect_now(1001);
+    ck_assert_uint_ne(other->address, channel->address);
+    ck_assert_uint_eq(written(other, 1001).owner, last_owner);
+}
+END_TEST
+
+/* Who answers the greeting and no request is no better than one who does not answer at all: there
+ * is an end to the rounds, and a pause between them. */
+START_TEST(greeting_is_not_the_answer_to_a_request)
+{
+    struct lq_order order = order_of(LQ_GOAL_RELEASE, 1000);
+    order.redial_until_ms = 0;
+    (void)lq_core_submit(core, &order, 1000);
+    for (int i = 0; i < 3; i++) {
+        struct lq_channel *channel = connect_now(1000);
+        expect_nothing(1000);
+        ck_assert_int_eq(written(channel, 1000).op, 'R');
+        lq_core_lost(core, channel, 1000, LQ_WHY_EOF, 0);
+    }
+    expect(LOQUET_INDETERMINATE, 1000);
+    ck_assert_uint_gt(core->dial.not_before_ms, 1000);
+}
+END_TEST
+
+START_TEST(given_up_while_greeting)
+{
+    struct lq_operation *request = acquire(60000, 30, 1000);
+    struct lq_channel *channel = greeting(1000);
+    struct lq_frame ping = expect_ping(channel, 1000);
+    lq_core_give_up(core, request, 1100);
+    expect(LOQUET_TIMEOUT, 1100);
+    ck_assert_int_eq(outcome.why, LQ_WHY_GIVEN_UP);
+    ck_assert(!outcome.maybe_sent);
+    answer(channel, ping, 'P', 1200); /* idle from here on */
+    expect_silence(channel, 1200);
+    ck_assert_uint_eq(lq_core_due_ms(core), 1200 + LQ_CHANNEL_IDLE_MS);
+    (void)acquire(60000, 30, 1300);
+    expect_no_dial(1300);
+    ck_assert_int_eq(written(channel, 1300).op, 'A');
+}
+END_TEST
+
+START_TEST(deadline_while_greeting)
+{
+    (void)acquire(500, 30, 1000);
+    (void)expect_ping(greeting(1000), 1000);
+    lq_core_tick(core, 1500);
+    expect(LOQUET_TIMEOUT, 1500);
+    ck_assert(!outcome.maybe_sent);
+}
+END_TEST
+
+START_TEST(closed_while_greeting)
+{
+    (void)acquire(60000, 30, 1000);
+    (void)expect_ping(greeting(1000), 1000);
+    lq_core_shut(core, 1100);
+    expect(LOQUET_TIMEOUT, 1100);
+    ck_assert_uint_eq(lq_core_due_ms(core), 0);
+    ck_assert_uint_eq(closed(), 1);
+    ck_assert(lq_core_is_idle(core) && !lq_core_is_waiting(core));
+}
+END_TEST
+
+START_TEST(new_addresses_while_greeting)
+{
+    struct lq_channel *channel;
+    (void)acquire(0, 30, 1000);
+    (void)expect_ping(greeting(1000), 1000);
+    lq_core_set_addresses(core, 1);
+    ck_assert_uint_eq(closed(), 1);
+    channel = connect_now(1001);
+    ck_assert_int_eq(written(channel, 1001).op, 'A');
+}
+END_TEST
+
+START_TEST(waits_do_not_dial_too_many)
+{
+    struct lq_channel *channels[3];
+    struct lq_frame pings[3];
+    for (int i = 0; i < 20; i++) {
+        (void)acquire(60000, 30, 1000);
+    }
+    channels[0] = greeting(1000);
+    expect_no_dial(1000); /* connected, but nobody has answered yet */
+    answer(channels[0], expect_ping(channels[0], 1001), 'P', 1001);
+    for (int i = 0; i < LQ_CHANNEL_WAITS; i++) {
+        ck_assert_int_eq(written(channels[0], 1001).op, 'A');
+    }
+    for (int i = 1; i < 3; i++) { /* for the 12 others */
+        channels[i] = greeting(1002);
+        pings[i] = expect_ping(channels[i], 1002);
+    }
+    expect_no_dial(1002);
+    answer(channels[1], pings[1], 'P', 1003);
+    expect_no_dial(1003);
+    answer(channels[2], pings[2], 'P', 1003);
+    ck_assert_uint_eq(channels[1]->n_queued + channels[2]->n_queued, 12);
+}
+END_TEST
+
+/* There is nowhere else to go, so it has all the time that a request has. */
+START_TEST(the_only_address_has_more_time)
+{
+    struct lq_channel *channel;
+    struct lq_frame ping, frame;
+    use_addresses(1);
+    (void)acquire(60000, 30, 1000);
+    channel = greeting(1000);
+    ping = expect_ping(channel, 1000);
+    lq_core_tick(core, 999 + LQ_TRANSPORT_MS);
+    ck_assert(lq_core_is_open(channel));
+    if (_i == 0) {
+        answer(channel, ping, 'P', 5999);
+        frame = written(channel, 5999);
+        ck_assert_int_eq(frame.op, 'A');
+        answer(channel, ping, 'P', 6000); /* once is enough */
+    } else {
+        lq_core_tick(core, 1000 + LQ_TRANSPORT_MS);
+    }
+    ck_assert(!lq_core_is_open(channel));
+}
+END_TEST
+
+/* Nothing was sent, so the outcome is certain. */
+START_TEST(the_only_server_is_frozen)
+{
+    use_addresses(1);
+    (void)(_i == 0 ? acquire(0, 30, 1000) : submit(LQ_GOAL_RELEASE, 1000));
+    (void)expect_ping(greeting(1000), 1000);
+    lq_core_tick(core, 6000);
+    expect(LOQUET_CLOSED, 6000);
+    ck_assert(!outcome.maybe_sent);
+}
+END_TEST
+
+/* ---- The client's name. */
+
+/* It comes ahead of all requests, but only to a server that takes it. */
+START_TEST(name_is_said_once)
+{
+    struct lq_channel *channel;
+    struct lq_frame ping, frame;
+    lq_core_set_name(core, "web-3/4711 deploy");
+    (void)acquire(0, 30, 1000);
+    channel = greeting(1000);
+    ping = expect_ping(channel, 1000);
+    if (_i == 0) {
+        inform(channel, true, 1001);
+        frame = written(channel, 1001);
+        ck_assert_int_eq(frame.op, 'I');
+        ck_assert_uint_eq(frame.key_len, 17);
+        ck_assert_mem_eq(frame.key, "web-3/4711 deploy", 17);
+        expect_silence(channel, 1001);
+    }
+    answer(channel, ping, 'P', 1001);
+    ck_assert_int_eq(written(channel, 1001).op, 'A');
+    (void)submit(LQ_GOAL_RELEASE, 1002);
+    ck_assert_int_eq(written(channel, 1002).op, 'R');
+}
+END_TEST
+
+/* Also when the server can't decide yet: it may serve us later. */
+START_TEST(name_is_said_to_a_server_that_rests)
+{
+    struct lq_channel *channel;
+    struct lq_frame ping;
+    lq_core_set_name(core, "me");
+    (void)acquire(60000, 30, 1000);
+    channel = greeting(1000);
+    ping = expect_ping(channel, 1000);
+    inform(channel, false, 1001);
+    answer(channel, ping, 'P', 1001);
+    ck_assert_int_eq(written(channel, 1001).op, 'I');
+    inform(channel, true, 1002);
+    ck_assert_int_eq(written(channel, 1002).op, 'A');
+}
+END_TEST
+
+START_TEST(long_names_are_cut_between_characters)
+{
+    char name[2 * LQ_NAME_MAX];
+    memset(name, 'x', sizeof name);
+    memcpy(name + LQ_NAME_MAX - 2, "\xe2\x82\xac", 3); /* its last byte would not fit */
+    name[sizeof name - 1] = '\0';
+    lq_core_set_name(core, name);
+    ck_assert_uint_eq(strlen(core->name), LQ_NAME_MAX - 2);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("client greeting");
+    TCase *tcase = tcase_create("client greeting");
+
+    tcase_add_checked_fixture(tcase, setup_three, teardown);
+    tcase_add_loop_test(tcase, requests_wait_for_the_answer, 0, 2);
+    tcase_add_test(tcase, silent_server_is_left);
+    tcase_add_test(tcase, all_are_silent);
+    tcase_add_loop_test(tcase, greeting_fails, 0, 3);
+    tcase_add_test(tcase, greeting_is_not_the_answer_to_a_request);
+    tcase_add_test(tcase, given_up_while_greeting);
+    tcase_add_test(tcase, deadline_while_greeting);
+    tcase_add_test(tcase, closed_while_greeting);
+    tcase_add_test(tcase, new_addresses_while_greeting);
+    tcase_add_test(tcase, waits_do_not_dial_too_many);
+    tcase_add_loop_test(tcase, the_only_address_has_more_time, 0, 2);
+    tcase_add_loop_test(tcase, the_only_server_is_frozen, 0, 2);
+    tcase_add_loop_test(tcase, name_is_said_once, 0, 2);
+    tcase_add_test(tcase, name_is_said_to_a_server_that_rests);
+    tcase_add_test(tcase, long_names_are_cut_between_characters);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

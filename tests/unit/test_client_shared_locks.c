@@ -1,0 +1,565 @@
+/* What S, L and W are for, in the client's core: several holders, long times, and who holds a lock; and
+ * servers that don't know them. */
+#include "lq_lease.h"
+#include "support/client_rig.h"
+
+#define HOUR_MS 3600000
+
+static struct lq_holder holder;
+
+/* A connection to a server that answers the probe with I. */
+static struct lq_channel *connect_frank(uint64_t now_ms)
+{
+    struct lq_channel *channel = dial(now_ms);
+    struct lq_frame ping;
+    lq_core_connected(core, channel, now_ms);
+    ping = probes_written(channel, now_ms);
+    inform(channel, true, now_ms);
+    answer(channel, ping, 'P', now_ms);
+    return channel;
+}
+
+static struct lq_order wish(uint32_t wait_ms, uint32_t lease_ms, uint16_t limit, uint64_t now_ms)
+{
+    struct lq_order order = order_of(LQ_GOAL_ACQUIRE, now_ms);
+    order.wait_ms = wait_ms;
+    order.lease_ms = lease_ms;
+    order.limit = limit;
+    order.redial_until_ms = wait_ms == 0 ? 0 : now_ms + wait_ms;
+    return order;
+}
+
+static struct lq_operation *want(uint32_t wait_ms, uint32_t lease_ms, uint16_t limit,
+                                 uint64_t now_ms)
+{
+    struct lq_order order = wish(wait_ms, lease_ms, limit, now_ms);
+    return lq_core_submit(core, &order, now_ms);
+}
+
+/* ---- Which frame. */
+
+START_TEST(frames_are_the_oldest_that_fit)
+{
+    static const struct {
+        uint32_t wait_ms, lease_ms;
+        uint16_t limit;
+        char op;
+    } cases[] = {
+        {0, 30000, 0, 'A'}, {0, 30000, 1, 'A'}, {255000, 255000, 1, 'A'}, {1500, 30000, 1, 'A'},
+        {0, 30000, 2, 'S'}, {0, 1500, 1, 'S'},  {255001, 30000, 1, 'S'},  {0, 30000, 65535, 'S'},
+    };
+    struct lq_frame frame;
+    struct lq_channel *channel;
+    (void)want(cases[_i].wait_ms, cases[_i].lease_ms, cases[_i].limit, 1000);
+    channel = connect_frank(1000);
+    frame = written(channel, 1100);
+    ck_assert_int_eq(frame.op, cases[_i].op);
+    if (frame.op == 'S') {
+        ck_assert_uint_eq(frame.wait_ms, cases[_i].wait_ms == 0 ? 0 : cases[_i].wait_ms - 100);
+        ck_assert_uint_eq(frame.lease_ms, cases[_i].lease_ms);
+        ck_assert_uint_eq(frame.limit, cases[_i].limit);
+    }
+    answer(channel, frame, 'A', 1200);
+    expect(LOQUET_ACQUIRED, 1200);
+    ck_assert_uint_eq(outcome.ends_ms, 1100 + cases[_i].lease_ms * 98 / 100);
+}
+END_TEST
+
+START_TEST(renewals_too)
+{
+    static const uint32_t leases_ms[] = {30000, 255000, 1500, 256000, 0};
+    static const char ops[] = "KKLLL";
+    struct lq_order order = order_of(LQ_GOAL_RENEW, 1000);
+    struct lq_channel *channel;
+    struct lq_frame frame;
+    order.lease_ms = leases_ms[_i];
+    (void)lq_core_submit(core, &order, 1000);
+    channel = connect_frank(1000);
+    frame = written(channel, 1000);
+    ck_assert_int_eq(frame.op, ops[_i]);
+    if (frame.op == 'L') {
+        ck_assert_uint_eq(frame.lease_ms, leases_ms[_i]);
+    }
+    answer(channel, frame, 'K', 1001);
+    expect(LOQUET_RENEWED, 1001);
+    ck_assert_uint_eq(outcome.ends_ms, 1000 + leases_ms[_i] / 100 * 98);
+}
+END_TEST
+
+/* C belongs to S as to A, and so does the margin behind the deadline. */
+START_TEST(deadline_of_a_shared_one)
+{
+    struct lq_channel *channel;
+    struct lq_frame frame, cancel;
+    (void)want(400000, 30000, 3, 1000);
+    channel = connect_frank(1000);
+    frame = written(channel, 1000);
+    lq_core_tick(core, 401000);
+    cancel = written(channel, 401000);
+    ck_assert_int_eq(cancel.op, 'C');
+    ck_assert_uint_eq(cancel.owner, frame.owner);
+    answer(channel, frame, _i == 0 ? 'T' : 'A', 401001);
+    if (_i == 0) {
+        expect(LOQUET_TIMEOUT, 401001);
+    } else {
+        expect_late(401001);
+    }
+}
+END_TEST
+
+/* ---- Refusals. */
+
+START_TEST(refused_for_good)
+{
+    static const uint8_t reasons[] = {LQ_REASON_RANGE, LQ_REASON_LEVEL};
+    static const enum lq_why whys[] = {LQ_WHY_RANGE, LQ_WHY_LEVEL};
+    struct lq_channel *channel;
+    use_addresses(3);
+    (void)want(_i < 2 ? 0 : 60000, 30000, 3, 1000);
+    channel = connect_frank(1000);
+    refuse(channel, written(channel, 1000), reasons[_i % 2], 1001);
+    expect(LOQUET_INVALID, 1001);
+    ck_assert_int_eq(outcome.why, whys[_i % 2]);
+    ck_assert(!outcome.maybe_sent);
+    (void)acquire(60000, 30, 1002); /* which is no fault of the server */
+    channel = _i < 2 ? connect_frank(1002) : channel;
+    ck_assert_int_eq(written(channel, 1002).op, 'A');
+}
+END_TEST
+
+/* ---- Servers that answer no I: they would end the session for an S. */
+
+START_TEST(old_server_is_passed_over)
+{
+    struct lq_channel *channel;
+    struct lq_frame frame;
+    use_addresses(3);
+    (void)want(_i == 0 ? 0 : 60000, 30000, 3, 1000);
+    channel = connect_now(1000);
+    expect_silence(channel, 1000);
+    expect_nothing(1000);
+    channel = connect_frank(1001);
+    frame = written(channel, 1001);
+    ck_assert_int_eq(frame.op, 'S');
+    answer(channel, frame, 'A', 1002);
+    expect(LOQUET_ACQUIRED, 1002);
+}
+END_TEST
+
+START_TEST(all_servers_are_old)
+{
+    static const enum lq_goal goals[] = {LQ_GOAL_ACQUIRE, LQ_GOAL_ACQUIRE, LQ_GOAL_RENEW,
+                                         LQ_GOAL_WHO};
+    struct lq_order order = order_of(goals[_i], 1000);
+    size_t address;
+    use_addresses(3);
+    order.wait_ms = _i == 1 ? 60000 : 0;
+    order.lease_ms = 1500;
+    order.holder = &holder;
+    (void)lq_core_submit(core, &order, 1000);
+    for (int i = 0; i < 3; i++) {
+        expect_nothing(1000);
+        expect_silence(connect_now(1000), 1000);
+        lq_core_tick(core, 1000);
+    }
+    ck_assert_ptr_null(lq_core_next_dial(core, 1000, &address));
+    expect(LOQUET_INVALID, 1000);
+    ck_assert_int_eq(outcome.why, LQ_WHY_OLD);
+    ck_assert(!outcome.maybe_sent && !holder.is_known);
+}
+END_TEST
+
+/* Looking elsewhere might take longer than a lease lasts. And who is known to be old is not asked
+ * again soon. */
+START_TEST(nobody_is_looked_for_in_vain)
+{
+    struct lq_lease lease = {0};
+    struct lq_order lock = order_of(LQ_GOAL_RENEW, 0);
+    struct lq_channel *channel = NULL;
+    size_t address;
+    use_addresses(2);
+    if (_i == 0) {
+        lq_core_keep(core, &lease, &lock, &(struct lq_known){1000, 30000, UINT32_MAX});
+    }
+    (void)want(0, 30000, 3, 1000);
+    for (int i = 0; i < 1 + _i; i++) {
+        channel = connect_now(1000);
+    }
+    ck_assert_ptr_null(lq_core_next_dial(core, 1000, &address));
+    expect(LOQUET_INVALID, 1000);
+    (void)acquire(0, 30, 1001);
+    ck_assert_ptr_null(lq_core_next_dial(core, 1001, &address));
+    ck_assert_int_eq(written(channel, 1001).op, 'A');
+    (void)want(0, 30000, 3, 1002);
+    ck_assert_ptr_null(lq_core_next_dial(core, 1002, &address));
+    expect(LOQUET_INVALID, 1002);
+    ck_assert(lq_core_is_open(channel));
+    lq_core_unkeep(core, &lease);
+    (void)want(0, 30000, 3, 1003 + LQ_OLD_MS); /* it may have been upgraded */
+    ck_assert_ptr_nonnull(lq_core_next_dial(core, 1003 + LQ_OLD_MS, &address));
+}
+END_TEST
+
+/* A server that is open already is asked for what it knows, and only for that. */
+START_TEST(old_server_in_use)
+{
+    struct lq_channel *channel, *other;
+    use_addresses(2);
+    (void)submit(LQ_GOAL_RELEASE, 1000);
+    channel = connect_now(1000);
+    answer(channel, written(channel, 1000), 'R', 1000);
+    expect(LOQUET_RELEASED, 1000);
+    (void)want(0, 30000, 3, 1001);
+    (void)acquire(0, 30, 1001);
+    ck_assert_int_eq(written(channel, 1001).op, 'A');
+    other = connect_frank(1001);
+    ck_assert_uint_ne(other->address, channel->address);
+    ck_assert_int_eq(written(other, 1001).op, 'S');
+}
+END_TEST
+
+START_TEST(the_only_server_is_old)
+{
+    size_t address;
+    (void)want(60000, 30000, 3, 1000);
+    expect_silence(connect_now(1000), 1000);
+    ck_assert_ptr_null(lq_core_next_dial(core, 1000, &address));
+    expect(LOQUET_INVALID, 1000);
+    ck_assert_int_eq(outcome.why, LQ_WHY_OLD);
+    (void)acquire(60000, 30, 1001); /* it can do this one */
+    ck_assert_ptr_null(lq_core_next_dial(core, 1001, &address));
+    ck_assert_int_eq(written(lq_core_next_output(core), 1001).op, 'A');
+}
+END_TEST
+
+/* ---- Long leases. */
+
+/* Up to the grant for a minute. */
+static struct lq_channel *long_until_granted(uint32_t wait_ms, struct lq_channel **ret_waiting)
+{
+    struct lq_channel *channel;
+    struct lq_frame frame;
+    (void)want(wait_ms, 2 * HOUR_MS, 1, 1000);
+    channel = connect_frank(1000);
+    frame = written(channel, 1000);
+    ck_assert_int_eq(frame.op, 'L');
+    ck_assert_uint_eq(frame.token, 0);
+    ck_assert_uint_eq(frame.lease_ms, 2 * HOUR_MS);
+    answer(channel, frame, 'N', 1010);
+    *ret_waiting = wait_ms == 0 ? channel : connect_frank(1010);
+    frame = written(*ret_waiting, 1010);
+    ck_assert_int_eq(frame.op, 'S');
+    ck_assert_uint_eq(frame.lease_ms, LQ_LEASE_FIRST_MS);
+    answer(*ret_waiting, frame, 'A', 1020);
+    expect_nothing(1020);
+    return channel;
+}
+
+START_TEST(long_lease_in_two_steps)
+{
+    struct lq_channel *waiting, *channel = long_until_granted(_i == 0 ? 0 : HOUR_MS, &waiting);
+    struct lq_frame frame = written(channel, 1020);
+    ck_assert_int_eq(frame.op, 'L');
+    ck_assert_uint_eq(frame.token, TOKEN);
+    ck_assert_uint_eq(frame.lease_ms, 2 * HOUR_MS);
+    answer(channel, frame, 'K', 1030);
+    expect(LOQUET_ACQUIRED, 1030);
+    ck_assert_uint_eq(outcome.token, TOKEN);
+    ck_assert_uint_eq(outcome.ends_ms, 1020 + 2 * HOUR_MS / 100 * 98);
+}
+END_TEST
+
+/* Nobody waits an hour to learn that the lease is too long. */
+START_TEST(too_long_is_known_at_once)
+{
+    struct lq_channel *channel;
+    (void)want(HOUR_MS, 2 * HOUR_MS, 1, 1000);
+    channel = connect_frank(1000);
+    refuse(channel, written(channel, 1000), LQ_REASON_RANGE, 1001);
+    expect(LOQUET_INVALID, 1001);
+    ck_assert_int_eq(outcome.why, LQ_WHY_RANGE);
+    ck_assert(!outcome.maybe_sent);
+    ck_assert(lq_core_is_idle(core));
+}
+END_TEST
+
+/* The second step fails: a minute is not what was asked for. */
+START_TEST(long_lease_not_confirmed)
+{
+    struct lq_channel *channel, *waiting;
+    struct lq_frame frame;
+    channel = long_until_granted(0, &waiting);
+    frame = written(channel, 1020);
+    if (_i == 0) { /* the servers were told otherwise meanwhile */
+        refuse(channel, frame, LQ_REASON_RANGE, 1030);
+        expect(LOQUET_INDETERMINATE, 1030);
+        ck_assert_int_eq(outcome.why, LQ_WHY_RANGE);
+        expect_chore(channel, 1030);
+        return;
+    }
+    lq_core_tick(core, 6020);
+    expect(LOQUET_INDETERMINATE, 6020);
+    ck_assert_uint_eq(outcome.ends_ms, 0);
+    expect_chore(NULL, 6019 + LQ_LEASE_FIRST_MS); /* it may have become long all the same */
+}
+END_TEST
+
+/* Nothing was acquired in any of these steps. */
+START_TEST(long_lease_given_up)
+{
+    struct lq_channel *channel;
+    struct lq_operation *request = want(HOUR_MS, 2 * HOUR_MS, 1, 1000);
+    if (_i > 0) {
+        channel = connect_frank(1000);
+        if (_i > 1) {
+            (void)written(channel, 1000);
+        }
+    }
+    lq_core_give_up(core, request, 1100);
+    expect(LOQUET_TIMEOUT, 1100);
+    ck_assert_int_eq(outcome.why, LQ_WHY_GIVEN_UP);
+    ck_assert(lq_core_is_idle(core));
+}
+END_TEST
+
+START_TEST(long_lease_given_up_in_the_last_step)
+{
+    struct lq_channel *channel;
+    struct lq_frame frame;
+    struct lq_operation *request = want(0, 2 * HOUR_MS, 1, 1000);
+    channel = connect_frank(1000);
+    answer(channel, written(channel, 1000), 'N', 1000);
+    answer(channel, written(channel, 1000), 'A', 1000);
+    frame = written(channel, 1000);
+    ck_assert_int_eq(frame.op, 'L');
+    lq_core_give_up(core, request, 1100);
+    expect(LOQUET_INDETERMINATE, 1100);
+    answer(channel, frame, 'K', 1101);
+    expect_chore(channel, 1101);
+}
+END_TEST
+
+/* The check may be repeated, since it changes nothing. */
+START_TEST(check_is_lost)
+{
+    struct lq_channel *channel;
+    (void)want(60000, 2 * HOUR_MS, 1, 1000);
+    channel = connect_frank(1000);
+    (void)written(channel, 1000);
+    lq_core_lost(core, channel, 1001, LQ_WHY_EOF, 0);
+    channel = connect_frank(1100);
+    answer(channel, written(channel, 1100), 'N', 1101);
+    channel = connect_frank(1101);
+    ck_assert_int_eq(written(channel, 1101).op, 'S');
+    lq_core_lost(core, channel, 1102, LQ_WHY_EOF, 0);
+    expect(LOQUET_INDETERMINATE, 1102);
+}
+END_TEST
+
+/* Its loss is noticed long before its end. */
+START_TEST(long_lease_is_renewed_every_minute)
+{
+    struct lq_lease lease = {0};
+    struct lq_order lock = order_of(LQ_GOAL_RENEW, 0);
+    struct lq_channel *channel;
+    struct lq_frame frame;
+    enum loquet_loss loss;
+    lock.lease_ms = 2 * HOUR_MS;
+    lq_core_keep(core, &lease, &lock, &(struct lq_known){1000, 1000 + HOUR_MS, UINT32_MAX});
+    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_RENEW_MAX_MS);
+    lq_core_tick(core, 61000);
+    channel = connect_frank(61000);
+    frame = written(channel, 61000);
+    ck_assert_int_eq(frame.op, 'L');
+    ck_assert_uint_eq(frame.lease_ms, 2 * HOUR_MS);
+    if (_i == 0) {
+        answer(channel, frame, 'N', 61001);
+        ck_assert_ptr_eq(lq_core_take_lost(core, 61001, &loss), &lease);
+        ck_assert_int_eq(loss, LOQUET_LOSS_CERTAIN);
+        return;
+    }
+    refuse(channel, frame, LQ_REASON_RANGE, 61001); /* max_lease was made shorter */
+    lq_core_tick(core, 61001);
+    frame = written(channel, 61001);
+    ck_assert_int_eq(frame.op, 'L');
+    ck_assert_uint_eq(frame.lease_ms, 0);
+    answer(channel, frame, 'K', 61002);
+    ck_assert_uint_eq(lease.plan.ends_ms, 61001 + 2 * HOUR_MS / 100 * 98);
+    lq_core_unkeep(core, &lease);
+}
+END_TEST
+
+/* ---- Who holds it. */
+
+static void say_holder(struct lq_channel *channel, struct lq_frame request, uint64_t now_ms)
+{
+    struct lq_frame frame = {.op = 'W',
+                             .index = request.index,
+                             .holders = 2,
+                             .limit = 3,
+                             .waiters = 7,
+                             .held_ms = 720000,
+                             .lease_ms = 5000,
+                             .name = (const uint8_t *)"10.0.0.3 web-3/4711 deploy",
+                             .name_len = 26,
+                             .key = request.key,
+                             .key_len = request.key_len};
+    answer_frame(channel, &frame, now_ms);
+}
+
+static void check_holder(void)
+{
+    ck_assert(holder.is_known);
+    ck_assert_uint_eq(holder.holders, 2);
+    ck_assert_uint_eq(holder.limit, 3);
+    ck_assert_uint_eq(holder.waiters, 7);
+    ck_assert_uint_eq(holder.held_ms, 720000);
+    ck_assert_uint_eq(holder.left_ms, 5000);
+    ck_assert_str_eq(holder.name, "10.0.0.3 web-3/4711 deploy");
+}
+
+START_TEST(who_holds_it)
+{
+    struct lq_order order = order_of(LQ_GOAL_WHO, 1000);
+    struct lq_channel *channel;
+    struct lq_frame frame;
+    order.index = 5;
+    order.holder = &holder;
+    (void)lq_core_submit(core, &order, 1000);
+    channel = connect_frank(1000);
+    frame = written(channel, 1000);
+    ck_assert_int_eq(frame.op, 'W');
+    ck_assert_uint_eq(frame.index, 5);
+    if (_i == 0) { /* it changes nothing, so it may be asked again */
+        lq_core_lost(core, channel, 1001, LQ_WHY_EOF, 0);
+        channel = connect_frank(1100);
+        frame = written(channel, 1100);
+    }
+    say_holder(channel, frame, 1101);
+    expect(LOQUET_ALIVE, 1101);
+    check_holder();
+}
+END_TEST
+
+START_TEST(who_holds_it_is_not_answered)
+{
+    struct lq_order order = order_of(LQ_GOAL_WHO, 1000);
+    struct lq_channel *channel;
+    order.holder = &holder;
+    (void)lq_core_submit(core, &order, 1000);
+    channel = connect_frank(1000);
+    (void)written(channel, 1000);
+    lq_core_tick(core, 4000);
+    expect(LOQUET_CLOSED, 4000);
+    ck_assert(!holder.is_known);
+}
+END_TEST
+
+/* An acquire that is refused; T came at 1010. */
+static struct lq_channel *refused(uint32_t wait_ms, struct lq_operation **ret_request)
+{
+    struct lq_order order = wish(wait_ms, 30000, 1, 1000);
+    struct lq_channel *channel;
+    order.holder = &holder;
+    *ret_request = lq_core_submit(core, &order, 1000);
+    channel = connect_frank(1000);
+    answer(channel, written(channel, 1000), 'T', 1010);
+    expect_nothing(1010);
+    ck_assert_uint_eq(shown(channel, 1010).index, 0);
+    return channel;
+}
+
+START_TEST(refused_and_told_by_whom)
+{
+    struct lq_operation *request;
+    struct lq_channel *channel = refused(_i == 0 ? 0 : 60000, &request);
+    struct lq_frame frame = written(channel, 1010);
+    ck_assert_int_eq(frame.op, 'W');
+    say_holder(channel, frame, 1020);
+    expect(LOQUET_TIMEOUT, 1020);
+    ck_assert_int_eq(outcome.why, LQ_WHY_HELD);
+    check_holder();
+}
+END_TEST
+
+/* Whatever becomes of the question, the outcome is that of the acquire, and comes soon. */
+START_TEST(refused_and_not_told)
+{
+    struct lq_operation *request;
+    struct lq_channel *channel = refused(0, &request);
+    uint64_t now_ms = 1020;
+    if (_i > 0) {
+        struct lq_frame frame = written(channel, 1010);
+        if (_i == 1) {
+            lq_core_lost(core, channel, now_ms, LQ_WHY_EOF, 0);
+        } else if (_i == 2) {
+            refuse(channel, frame, LQ_REASON_LEVEL, now_ms);
+        } else if (_i == 3) {
+            lq_core_give_up(core, request, now_ms);
+        } else if (_i == 4) {
+            lq_core_shut(core, now_ms);
+        }
+    }
+    if (_i == 0 || _i == 5) {
+        now_ms = 1010 + LQ_WHO_MS;
+        lq_core_tick(core, now_ms);
+        ck_assert(lq_core_is_open(channel));
+    }
+    expect(LOQUET_TIMEOUT, now_ms);
+    ck_assert_int_eq(outcome.why, LQ_WHY_HELD);
+    ck_assert_uint_eq(outcome.address, 0);
+    ck_assert(!holder.is_known);
+    ck_assert(lq_core_is_idle(core));
+}
+END_TEST
+
+/* Who gives up, or asks an old server, is not kept waiting. */
+START_TEST(nobody_is_asked)
+{
+    struct lq_order order = wish(60000, 30000, 1, 1000);
+    struct lq_channel *channel;
+    struct lq_frame frame;
+    struct lq_operation *request;
+    order.holder = &holder;
+    request = lq_core_submit(core, &order, 1000);
+    channel = _i == 0 ? connect_now(1000) : connect_frank(1000);
+    frame = written(channel, 1000);
+    if (_i == 1) {
+        lq_core_give_up(core, request, 1005);
+        (void)written(channel, 1005);
+    }
+    answer(channel, frame, 'T', 1010);
+    expect(LOQUET_TIMEOUT, 1010);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("client share");
+    TCase *tcase = tcase_create("client share");
+
+    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_add_loop_test(tcase, frames_are_the_oldest_that_fit, 0, 8);
+    tcase_add_loop_test(tcase, renewals_too, 0, 5);
+    tcase_add_loop_test(tcase, deadline_of_a_shared_one, 0, 2);
+    tcase_add_loop_test(tcase, refused_for_good, 0, 4);
+    tcase_add_loop_test(tcase, old_server_is_passed_over, 0, 2);
+    tcase_add_loop_test(tcase, all_servers_are_old, 0, 4);
+    tcase_add_loop_test(tcase, nobody_is_looked_for_in_vain, 0, 2);
+    tcase_add_test(tcase, old_server_in_use);
+    tcase_add_test(tcase, the_only_server_is_old);
+    tcase_add_loop_test(tcase, long_lease_in_two_steps, 0, 2);
+    tcase_add_test(tcase, too_long_is_known_at_once);
+    tcase_add_loop_test(tcase, long_lease_not_confirmed, 0, 2);
+    tcase_add_loop_test(tcase, long_lease_given_up, 0, 3);
+    tcase_add_test(tcase, long_lease_given_up_in_the_last_step);
+    tcase_add_test(tcase, check_is_lost);
+    tcase_add_loop_test(tcase, long_lease_is_renewed_every_minute, 0, 2);
+    tcase_add_loop_test(tcase, who_holds_it, 0, 2);
+    tcase_add_test(tcase, who_holds_it_is_not_answered);
+    tcase_add_loop_test(tcase, refused_and_told_by_whom, 0, 2);
+    tcase_add_loop_test(tcase, refused_and_not_told, 0, 6);
+    tcase_add_loop_test(tcase, nobody_is_asked, 0, 2);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

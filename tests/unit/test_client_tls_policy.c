@@ -1,0 +1,293 @@
+/* The core over TLS (lq_tls_policy.h): slow handshakes, refusals, jitter; and rights. */
+#include "lq_error_text.h"
+#include "lq_lease.h"
+#include "support/client_rig.h"
+
+#include <errno.h>
+
+#define EXPIRED 45 /* the alert */
+
+static void setup_two(void)
+{
+    use_addresses(2);
+}
+
+static struct lq_channel *shaking(uint64_t now_ms)
+{
+    struct lq_channel *channel = dial(now_ms);
+    lq_core_securing(core, channel, now_ms);
+    return channel;
+}
+
+/* The handshake ends; nothing but the probe is sent before the pong. */
+static struct lq_channel *welcome(struct lq_channel *channel, bool ready, uint64_t now_ms)
+{
+    struct lq_frame probe;
+    lq_core_connected(core, channel, now_ms);
+    probe = probes_written(channel, now_ms);
+    ck_assert_int_eq(probe.op, 'P');
+    inform(channel, ready, now_ms);
+    expect_silence(channel, now_ms);
+    answer(channel, probe, 'P', now_ms);
+    return channel;
+}
+
+static void reject(uint64_t now_ms)
+{
+    lq_core_lost(core, shaking(now_ms), now_ms, LQ_WHY_ALERT, EXPIRED);
+}
+
+static void end_with(struct lq_channel *channel, uint8_t code, uint64_t now_ms)
+{
+    receive_bytes(channel, (const uint8_t[]){'E', code, 'x', '\n'}, 4, now_ms);
+}
+
+/* ---- Slow handshakes. */
+
+START_TEST(first_to_answer_is_used)
+{
+    struct lq_channel *channels[2];
+    (void)acquire(60000, 30, 1000);
+    channels[0] = shaking(1000);
+    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_GREETING_MS);
+    lq_core_tick(core, 2000);
+    channels[1] = shaking(2000);
+    ck_assert_uint_ne(channels[0]->address, channels[1]->address);
+    for (uint64_t now_ms = 2000; now_ms < 10900; now_ms += 100) {
+        lq_core_tick(core, now_ms);
+        expect_no_dial(now_ms);
+        ck_assert_uint_eq(closed(), 0);
+    }
+    ck_assert_int_eq(written(welcome(channels[_i], true, 10900), 10900).op, 'A');
+    ck_assert(lq_core_is_closed(channels[1 - _i]));
+}
+END_TEST
+
+START_TEST(handshake_outlives_its_request)
+{
+    struct lq_channel *channel;
+    use_addresses(1);
+    (void)acquire(0, 30, 1000);
+    channel = shaking(1000);
+    lq_core_tick(core, 6000);
+    expect(LOQUET_CLOSED, 6000);
+    (void)acquire(0, 30, 7000);
+    expect_no_dial(7000);
+    lq_core_tick(core, 999 + LQ_HANDSHAKE_MS);
+    ck_assert(!lq_core_is_closed(channel));
+    lq_core_tick(core, 1000 + LQ_HANDSHAKE_MS);
+    expect(LOQUET_CLOSED, 11000);
+    ck_assert_int_eq(outcome.why, LQ_WHY_SILENT);
+}
+END_TEST
+
+START_TEST(slow_server_beside_a_dead_one)
+{
+    struct lq_channel *slow;
+    (void)acquire(0, 30, 1000);
+    slow = shaking(1000);
+    lq_core_tick(core, 2000);
+    lq_core_lost(core, dial(2000), 2000, LQ_WHY_DIAL, ECONNREFUSED);
+    expect_no_dial(2000);
+    expect_nothing(2000);
+    ck_assert_int_eq(written(welcome(slow, true, 2500), 2500).op, 'A');
+}
+END_TEST
+
+START_TEST(progress_earns_time)
+{
+    (void)acquire(0, 30, 1000);
+    lq_core_connected(core, shaking(1000), 1900);
+    lq_core_tick(core, 1899 + LQ_VERDICT_MS);
+    expect_no_dial(1899 + LQ_VERDICT_MS);
+    lq_core_tick(core, 1900 + LQ_VERDICT_MS);
+    (void)dial(1900 + LQ_VERDICT_MS);
+}
+END_TEST
+
+START_TEST(clients_of_a_dead_server_scatter)
+{
+    size_t counts[3] = {0};
+    for (uint64_t i = 1; i <= 100; i++) {
+        lq_dial_init(&core->dial, 3, i * UINT64_C(0x9E3779B97F4A7C15));
+        lq_dial_try(&core->dial, 0);
+        (void)acquire(60000, 30, 1000);
+        lq_core_lost(core, shaking(1000), 1000, LQ_WHY_EOF, 0);
+        counts[core->dial.at]++;
+    }
+    ck_assert(counts[1] > 30 && counts[2] > 30);
+}
+END_TEST
+
+START_TEST(election_costs_one_handshake_each)
+{
+    struct lq_channel *first;
+    (void)submit(LQ_GOAL_RENEW, 1000);
+    first = welcome(shaking(1000), false, 1000);
+    (void)welcome(shaking(1000), false, 1000);
+    expect_no_dial(1499);
+    inform(first, true, 1499);
+    ck_assert_int_eq(written(first, 1499).op, 'K');
+}
+END_TEST
+
+/* ---- Refusals. */
+
+START_TEST(all_refuse)
+{
+    (void)acquire(60000, 30, 1000);
+    reject(1000);
+    expect_nothing(1000);
+    reject(1000);
+    expect(LOQUET_CLOSED, 1000);
+    (void)submit(LQ_GOAL_RELEASE, 1749);
+    expect_no_dial(1749);
+    expect(LOQUET_CLOSED, 1749);
+    ck_assert(outcome.why == LQ_WHY_ALERT && outcome.code == EXPIRED && !outcome.maybe_sent);
+    (void)acquire(0, 30, 2250);
+    reject(2250);
+    ck_assert_int_eq(written(welcome(shaking(2250), true, 2250), 2250).op, 'A');
+}
+END_TEST
+
+/* Servers delay their alerts in a flood of wrong certificates. */
+START_TEST(all_refuse_late)
+{
+    struct lq_channel *first, *second;
+    (void)acquire(60000, 30, 1000);
+    first = shaking(1000);
+    lq_core_tick(core, 2000);
+    second = shaking(2000);
+    lq_core_lost(core, first, 2100, LQ_WHY_ALERT, EXPIRED);
+    lq_core_tick(core, 3500);
+    (void)shaking(3500);
+    lq_core_tick(core, 4500);
+    expect_nothing(4500);
+    lq_core_lost(core, second, 4500, LQ_WHY_ALERT, EXPIRED);
+    expect(LOQUET_CLOSED, 4500);
+    ck_assert_int_eq(outcome.why, LQ_WHY_ALERT);
+}
+END_TEST
+
+/* Another endpoint may come back; another address of the same one is "localhost" over IPv6. */
+START_TEST(one_refuses_and_one_is_down)
+{
+    lq_core_set_endpoint(core, 1, (size_t)_i);
+    (void)acquire(5000, 30, 1000);
+    reject(1000);
+    lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, ECONNREFUSED);
+    lq_core_tick(core, 6000);
+    expect(_i == 0 ? LOQUET_CLOSED : LOQUET_TIMEOUT, 6000);
+    ck_assert_int_eq(outcome.why, LQ_WHY_ALERT);
+}
+END_TEST
+
+/* Whether its certificate is refused, or its right is gone. */
+START_TEST(lock_is_kept_to_its_end)
+{
+    struct lq_order lock = order_of(LQ_GOAL_RENEW, 0);
+    struct lq_lease lease = {0};
+    struct lq_channel *channel;
+    enum loquet_loss loss;
+    uint64_t now_ms = 1000;
+    size_t address, tries = 0;
+    use_addresses(1);
+    lq_core_keep(core, &lease, &lock, &(struct lq_known){1000, 30000, UINT32_MAX});
+    for (; lq_core_take_lost(core, now_ms, &loss) == NULL; now_ms += 10) {
+        lq_core_tick(core, now_ms);
+        channel = lq_core_next_dial(core, now_ms, &address);
+        if (channel != NULL && _i == 0) {
+            lq_core_lost(core, channel, now_ms, LQ_WHY_ALERT, EXPIRED);
+            tries++;
+        } else if (channel != NULL) {
+            (void)welcome(channel, true, now_ms);
+        } else if ((channel = lq_core_next_output(core)) != NULL) {
+            refuse(channel, written(channel, now_ms), LQ_REASON_NO_RIGHT, now_ms);
+            tries++;
+        }
+    }
+    ck_assert(now_ms == 29000 && loss == LOQUET_LOSS_POSSIBLE);
+    ck_assert_msg(tries >= 6 && tries <= 24, "%zu tries in 18 s", tries);
+}
+END_TEST
+
+START_TEST(no_right_is_final)
+{
+    static const enum lq_goal goals[] = {LQ_GOAL_ACQUIRE, LQ_GOAL_RENEW, LQ_GOAL_WHO,
+                                         LQ_GOAL_RELEASE};
+    struct lq_order order = order_of(goals[_i], 1000);
+    struct lq_channel *channel;
+    struct lq_frame frame;
+    char text[256];
+    order.key = "a\033b";
+    order.wait_ms = 9000;
+    (void)lq_core_submit(core, &order, 1000);
+    channel = welcome(shaking(1000), true, 1000);
+    frame = written(channel, 1000);
+    if (order.goal == LQ_GOAL_RELEASE) {
+        end_with(channel, LQ_WIRE_NO_RIGHT, 1000);
+    } else {
+        refuse(channel, frame, LQ_REASON_NO_RIGHT, 1000);
+    }
+    expect(LOQUET_INVALID, 1000);
+    lq_error_text(&outcome, "there", text, sizeof text);
+    ck_assert_str_eq(text, order.goal == LQ_GOAL_WHO
+                               ? "this client lacks the right 'see' on 'a?b'"
+                               : "this client lacks the right 'lock' on 'a?b'");
+}
+END_TEST
+
+START_TEST(end_behind_a_refusal_is_no_try)
+{
+    struct lq_channel *channel;
+    use_addresses(1);
+    (void)acquire(0, 30, 1000);
+    channel = welcome(dial(1000), true, 1000);
+    refuse(channel, written(channel, 1000), LQ_REASON_STOPPING, 1000);
+    expect(LOQUET_BUSY, 1000);
+    (void)acquire(0, 30, 1001);
+    lq_core_lost(core, channel, 1001, LQ_WHY_EOF, 0);
+    expect_nothing(1001);
+    ck_assert_int_eq(written(connect_now(1001), 1001).op, 'A');
+}
+END_TEST
+
+/* ---- Jitter. */
+
+START_TEST(only_long_waits_hold_back)
+{
+    struct lq_channel *channel;
+    (void)(_i == 2 ? submit(LQ_GOAL_RENEW, 1000) : acquire(_i == 0 ? 60000 : 500, 30, 1000));
+    channel = welcome(shaking(1000), true, 1000);
+    (void)written(channel, 1000);
+    end_with(channel, LQ_WIRE_CERTIFICATE, 1000);
+    expect_nothing(1000); /* it certainly was not done */
+    if (_i == 0) {
+        expect_no_dial(1000);
+    }
+    (void)dial(_i == 0 ? 1000 + LQ_JITTER_MS : 1000);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("client secure");
+    TCase *tcase = tcase_create("client secure");
+
+    tcase_add_checked_fixture(tcase, setup_two, teardown);
+    tcase_add_loop_test(tcase, first_to_answer_is_used, 0, 2);
+    tcase_add_test(tcase, handshake_outlives_its_request);
+    tcase_add_test(tcase, slow_server_beside_a_dead_one);
+    tcase_add_test(tcase, progress_earns_time);
+    tcase_add_test(tcase, clients_of_a_dead_server_scatter);
+    tcase_add_test(tcase, election_costs_one_handshake_each);
+    tcase_add_test(tcase, all_refuse);
+    tcase_add_test(tcase, all_refuse_late);
+    tcase_add_loop_test(tcase, one_refuses_and_one_is_down, 0, 2);
+    tcase_add_loop_test(tcase, lock_is_kept_to_its_end, 0, 2);
+    tcase_add_loop_test(tcase, no_right_is_final, 0, 4);
+    tcase_add_test(tcase, end_behind_a_refusal_is_no_try);
+    tcase_add_loop_test(tcase, only_long_waits_hold_back, 0, 3);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

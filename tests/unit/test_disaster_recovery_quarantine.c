@@ -1,0 +1,143 @@
+/* How long a restored cluster is in quarantine, and which addresses it probes. */
+#include "lq_limits.h"
+#include "support/disaster_recovery_rig.h"
+
+#define HOUR_MS UINT64_C(3600000)
+
+static struct lq_disaster_recovery rebirth;
+static struct lq_disaster_recovery_options options;
+
+static void set_up(void)
+{
+    setup();
+    options = usual_options();
+    rebirth = (struct lq_disaster_recovery){0};
+}
+
+static void tear_down(void)
+{
+    lq_disaster_recovery_done(&rebirth);
+    teardown();
+}
+
+static void restore_file(const struct lq_buffer *file)
+{
+    struct lq_disaster_recovery next;
+    if (!lq_disaster_recovery_restore(file->bytes, file->len, &options, &next)) {
+        ck_abort_msg("refused: %s", next.text);
+    }
+    lq_disaster_recovery_done(&rebirth);
+    rebirth = next;
+}
+
+/* The old cluster at that level, with one more holder, or waiter for "a", if `lease_ms` is not 0. */
+static void restore(uint8_t level, uint64_t max_lease_ms, const char *key, uint32_t lease_ms)
+{
+    struct lq_table *table = table_at(LAST_INDEX);
+    struct lq_command command = acquire(key, 60, 1);
+    struct lq_snapfile_head head = {.cluster = CLUSTER, .index = 9, .term = 2, .members_index = 1};
+    struct lq_outcomes outcomes = {0};
+    struct lq_buffer file;
+    if (level > 1) {
+        lq_table_raise(table, &(struct lq_level_entry){
+                                  .level = level, .instance = 7, .max_lease_ms = max_lease_ms});
+    }
+    if (lease_ms > 0) {
+        command.origin = one;
+        command.seq = 4;
+        command.lease_ms = lease_ms;
+        lq_table_apply(table, &command, &(struct lq_stamp){.time_ms = 6000, .caps = caps},
+                       &outcomes);
+    }
+    file = file_of(head, table);
+    restore_file(&file);
+    lq_buffer_done(&file);
+    lq_outcomes_done(&outcomes);
+    lq_table_free(table);
+}
+
+/* The old table's own leases are 10 and 20 s. 2^26 ms is about 18.6 hours, and is not rounded. */
+static const struct {
+    uint64_t recorded_ms, given_ms, wanted_ms;
+    const char *key;
+    uint64_t expected_ms;
+    uint32_t lease_ms;
+    uint8_t level;
+    bool is_assumed;
+} lengths[] = {
+    {.level = 1, .key = "c", .expected_ms = 3636000, .is_assumed = true},
+    {.level = 1, .key = "c", .given_ms = 3000, .expected_ms = 257550},
+    {.level = 2, .key = "c", .expected_ms = 3636000, .is_assumed = true},
+    {.level = 2, .key = "c", .given_ms = 3000, .expected_ms = 20200},
+    {.level = 2, .key = "c", .lease_ms = 1 << 26, .expected_ms = 67779953, .is_assumed = true},
+    {.level = 2, .key = "a", .lease_ms = 1 << 26, .expected_ms = 67779953, .is_assumed = true},
+    {.level = 3, .key = "c", .recorded_ms = 30000, .expected_ms = 30300},
+    {.level = 3,
+     .key = "c",
+     .recorded_ms = 24 * HOUR_MS,
+     .given_ms = 3000,
+     .expected_ms = 87264000},
+    {.level = 3, .key = "c", .recorded_ms = 30000, .given_ms = HOUR_MS, .expected_ms = 3636000},
+    {.level = 3, .key = "c", .recorded_ms = 30000, .wanted_ms = 99000, .expected_ms = 99000},
+    {.level = 3, .key = "c", .recorded_ms = 30000, .wanted_ms = 1000, .expected_ms = 30300},
+};
+
+START_TEST(it_outlasts_every_lease_that_is_known_or_allowed)
+{
+    options.max_lease_ms = lengths[_i].given_ms;
+    options.quarantine_ms = lengths[_i].wanted_ms;
+    restore(lengths[_i].level, lengths[_i].recorded_ms, lengths[_i].key, lengths[_i].lease_ms);
+    ck_assert_uint_eq(rebirth.quarantine_ms, lengths[_i].expected_ms);
+    ck_assert(rebirth.is_lease_assumed == lengths[_i].is_assumed);
+}
+END_TEST
+
+START_TEST(a_quarantine_that_was_not_over_is_inherited)
+{
+    options.address = "new:1";
+    options.quarantine_ms = 5 * HOUR_MS;
+    restore(3, 30000, "c", 0);
+    options.cluster++;
+    options.address = "newer:1";
+    options.quarantine_ms = 0;
+    restore_file(&rebirth.snapshot);
+    ck_assert_uint_eq(rebirth.quarantine_ms, 5 * HOUR_MS);
+    ck_assert_uint_eq(rebirth.former.n, 4);
+    ck_assert_str_eq(rebirth.former.items[0].address, "new:1");
+}
+END_TEST
+
+START_TEST(the_other_members_are_probed_unless_it_is_a_drill)
+{
+    struct lq_recovery *recovery = read_disk(CLUSTER, &old.files, NULL, LQ_RECOVERY_GOOD);
+    options.address = "two:1";
+    options.is_drill = _i == 1;
+    ck_assert(lq_disaster_recovery_recover(recovery, &options, &rebirth));
+    ck_assert_uint_eq(rebirth.former.n, options.is_drill ? 0 : 2);
+    if (!options.is_drill) {
+        ck_assert_str_eq(rebirth.former.items[0].address, "one:1");
+        ck_assert_str_eq(rebirth.former.items[1].address, "three:1");
+    }
+    lq_recovery_free(recovery);
+}
+END_TEST
+
+static Suite *quarantine_suite(void)
+{
+    Suite *suite = suite_create("quarantine");
+    TCase *tcase = tcase_create("quarantine");
+    tcase_set_timeout(tcase, 60);
+    tcase_add_checked_fixture(tcase, set_up, tear_down);
+    tcase_add_loop_test(tcase, it_outlasts_every_lease_that_is_known_or_allowed, 0,
+                        (int)(sizeof lengths / sizeof *lengths));
+    tcase_add_test(tcase, a_quarantine_that_was_not_over_is_inherited);
+    tcase_add_loop_test(tcase, the_other_members_are_probed_unless_it_is_a_drill, 0, 2);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}
+
+int main(void)
+{
+    (void)lq_test_seed();
+    return lq_test_run(quarantine_suite());
+}

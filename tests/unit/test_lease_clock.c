@@ -1,0 +1,272 @@
+/* The clock of leases on a machine whose system corrects its clocks, that sleeps, and that pauses
+ * the process between any two readings. */
+#include "lq_lease_clock.h"
+#include "lq_test.h"
+#include "support/hot_assert.h"
+
+#include <stdbool.h>
+#include <stdlib.h>
+
+#define US INT64_C(1000)
+#define MS INT64_C(1000000)
+#define S  INT64_C(1000000000)
+
+/* A reading takes so long. */
+#define READ_NS 40
+
+struct machine {
+    int64_t true_ns; /* all that passed */
+    int64_t raw_ns, corrected_ns, asleep_ns;
+    int64_t slew_ppm;
+    unsigned n_reads, pause_at; /* counts readings; ahead of that one the process is paused */
+    int64_t pause_ns;
+    bool sleeps;       /* and the machine with it */
+    bool pauses_looks; /* the process is paused amid each look at the time asleep */
+    struct lq_lease_clock steady;
+    struct lq_rand *rand; /* pauses and sleeps at random; NULL: as said above */
+    int64_t paused_ns;    /* in this call */
+};
+
+static struct machine machine_new(int64_t slew_ppm)
+{
+    return (struct machine){.true_ns = 5000 * S,
+                            .raw_ns = 5000 * S,
+                            .corrected_ns = 5000 * S,
+                            .slew_ppm = slew_ppm,
+                            .pause_at = UINT32_MAX,
+                            .steady = LQ_LEASE_CLOCK_INIT};
+}
+
+static void run(struct machine *machine, int64_t ns)
+{
+    machine->true_ns += ns;
+    machine->raw_ns += ns;
+    machine->corrected_ns += ns + ns / 1000 * machine->slew_ppm / 1000;
+}
+
+/* Processes are stopped before the clocks are, and go on after them. */
+static void sleep_for(struct machine *machine, int64_t ns)
+{
+    run(machine, MS);
+    machine->true_ns += ns;
+    machine->asleep_ns += ns;
+    run(machine, MS);
+    machine->paused_ns += 2 * MS;
+}
+
+static void pause_process(struct machine *machine, int64_t ns, bool sleeps)
+{
+    if (sleeps) {
+        sleep_for(machine, ns);
+    } else {
+        run(machine, ns);
+        machine->paused_ns += ns;
+    }
+}
+
+static void draw_pause(struct machine *machine)
+{
+    if (lq_rand_below(machine->rand, 50) == 0) {
+        int64_t ns = (int64_t)lq_rand_below(machine->rand, 1U << lq_rand_below(machine->rand, 32));
+        pause_process(machine, ns, lq_rand_below(machine->rand, 4) == 0);
+    }
+}
+
+static int64_t read_clock(void *context, enum lq_lease_clock_clock clock)
+{
+    struct machine *machine = context;
+
+    if (machine->rand != NULL) {
+        draw_pause(machine);
+    }
+    if (machine->n_reads++ == machine->pause_at ||
+        (machine->pauses_looks && clock == LQ_LEASE_CLOCK_MONOTONIC)) {
+        pause_process(machine, machine->pause_ns, machine->sleeps);
+    }
+    run(machine, READ_NS);
+    switch (clock) {
+    case LQ_LEASE_CLOCK_RAW:
+        return machine->raw_ns;
+    case LQ_LEASE_CLOCK_MONOTONIC:
+        return machine->corrected_ns;
+    case LQ_LEASE_CLOCK_BOOTTIME:
+        return machine->corrected_ns + machine->asleep_ns;
+    }
+    ck_abort_msg("no such clock");
+}
+
+static int64_t now_us(struct machine *machine)
+{
+    machine->paused_ns = 0;
+    return (int64_t)lq_lease_clock_us(&machine->steady, read_clock, machine);
+}
+
+START_TEST(runs_as_the_hardware_does)
+{
+    static const int64_t slews[] = {0, 83333, -83333, 100000, -100000};
+    struct machine machine = machine_new(slews[_i]);
+    int64_t began_us = now_us(&machine), began_ns = machine.true_ns;
+
+    for (int i = 0; i < 1000; i++) {
+        run(&machine, S);
+        ck_assert_int_le(labs(now_us(&machine) - began_us - (machine.true_ns - began_ns) / US), 1);
+    }
+}
+END_TEST
+
+START_TEST(goes_on_while_the_machine_sleeps)
+{
+    struct machine machine = machine_new(-83333);
+    int64_t began_us = now_us(&machine), began_ns = machine.true_ns;
+
+    for (int i = 0; i < 5; i++) {
+        sleep_for(&machine, 3600 * S);
+        ck_assert_int_le(labs(now_us(&machine) - began_us - (machine.true_ns - began_ns) / US), 1);
+    }
+}
+END_TEST
+
+/* The process is paused ahead of each reading in turn, just after the machine woke up or just
+ * before. What it is told then may be as old as the call, but not older; it is right the next time.
+ */
+START_TEST(a_pause_between_readings_passes)
+{
+    for (int slew_ppm = -100000; slew_ppm <= 100000; slew_ppm += 100000) {
+        struct machine machine = machine_new(slew_ppm);
+        int64_t first_us = now_us(&machine), first_ns = machine.true_ns, before_ns, us;
+
+        sleep_for(&machine, 60 * S);
+        machine.pause_at = machine.n_reads + (unsigned)_i / 2;
+        machine.pause_ns = 7 * S;
+        machine.sleeps = _i % 2 == 1;
+        before_ns = machine.true_ns;
+        us = now_us(&machine) - first_us;
+        ck_assert_int_ge(us, (before_ns - first_ns) / US - 1);
+        ck_assert_int_le(us, (machine.true_ns - first_ns) / US + 1);
+        us = now_us(&machine) - first_us;
+        ck_assert_int_le(labs(us - (machine.true_ns - first_ns) / US), 1);
+    }
+}
+END_TEST
+
+/* It is not believed what a look said that was interrupted, however often that happens. */
+START_TEST(what_could_not_be_seen_is_looked_for_again)
+{
+    struct machine machine = machine_new(100000);
+    int64_t first_us = now_us(&machine), first_ns = machine.true_ns;
+
+    machine.pauses_looks = true;
+    machine.pause_ns = 50 * MS;
+    for (int i = 0; i < 20; i++) {
+        int64_t before_ns;
+        sleep_for(&machine, S);
+        before_ns = machine.true_ns;
+        ck_assert_int_ge(now_us(&machine) - first_us, (before_ns - first_ns) / US - 5 * MS / US);
+    }
+    machine.pauses_looks = false;
+    ck_assert_int_le(labs(now_us(&machine) - first_us - (machine.true_ns - first_ns) / US), 1);
+}
+END_TEST
+
+/* Each look is interrupted, for less than it takes to be believed, while somebody reads the time
+ * again and again. */
+START_TEST(never_goes_back)
+{
+    struct machine machine = machine_new(_i == 0 ? 100000 : -100000);
+    int64_t last_us = now_us(&machine);
+
+    machine.pauses_looks = true;
+    machine.pause_ns = 900 * US;
+    for (int i = 0; i < 1000000; i++) {
+        int64_t us = now_us(&machine);
+        LQ_HOT_ASSERT(us >= last_us);
+        last_us = us;
+    }
+}
+END_TEST
+
+/* Where much happens, a time costs one reading. */
+START_TEST(looks_once_a_millisecond)
+{
+    struct machine machine = machine_new(0);
+    unsigned n_before;
+
+    (void)now_us(&machine);
+    n_before = machine.n_reads;
+    for (int i = 0; i < 10000; i++) {
+        run(&machine, US);
+        (void)now_us(&machine);
+    }
+    ck_assert_uint_le(machine.n_reads - n_before, 10000 + 11 * 3);
+}
+END_TEST
+
+/* A time namespace that begins at zero, on a machine whose clock was corrected for years. */
+START_TEST(starts_above_zero)
+{
+    struct machine machine = machine_new(0);
+    int64_t first_us;
+
+    machine.raw_ns -= 4000 * S;
+    machine.asleep_ns = -5000 * S;
+    first_us = now_us(&machine);
+    ck_assert_int_gt(first_us, 0);
+    sleep_for(&machine, S);
+    ck_assert_int_ge(now_us(&machine) - first_us, S / US);
+}
+END_TEST
+
+/* Whatever happens, it never goes back, is never ahead, and is behind by no more than the call took
+ * and the exactness of a look, whose millisecond is up to 1.1 ms by a corrected clock; but for the
+ * share of a pause that the slew makes. */
+START_TEST(is_bounded_at_random)
+{
+    struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
+    struct machine machine = machine_new((int64_t)lq_rand_below(&rand, 200001) - 100000);
+    int64_t first_us = now_us(&machine), first_ns = machine.true_ns, last_us = first_us;
+
+    machine.rand = &rand;
+    for (int i = 0; i < 20000; i++) {
+        int64_t before_ns = machine.true_ns, us = now_us(&machine);
+        int64_t behind_us =
+            (LQ_LEASE_CLOCK_LOOK_NS + LQ_LEASE_CLOCK_LOOK_NS / 10 + machine.paused_ns / 10) / US +
+            2;
+        LQ_HOT_ASSERT(us >= last_us);
+        LQ_HOT_ASSERT(us - first_us <= (machine.true_ns - first_ns) / US + 1);
+        LQ_HOT_ASSERT(us - first_us >= (before_ns - first_ns) / US - behind_us);
+        last_us = us;
+    }
+}
+END_TEST
+
+START_TEST(the_slew_is_told)
+{
+    ck_assert_int_eq(lq_lease_clock_slew_ppm(600 * S, 650 * S), 83333);
+    ck_assert_int_eq(lq_lease_clock_slew_ppm(600 * S, 550 * S), -83333);
+    ck_assert_int_eq(lq_lease_clock_slew_ppm(600 * S, 600 * S + 600 * US), 1);
+    ck_assert_int_eq(lq_lease_clock_slew_ppm(MS, MS), 0);
+}
+END_TEST
+
+static Suite *steady_suite(void)
+{
+    Suite *suite = suite_create("steady");
+    TCase *tcase = tcase_create("steady");
+    tcase_add_loop_test(tcase, runs_as_the_hardware_does, 0, 5);
+    tcase_add_test(tcase, goes_on_while_the_machine_sleeps);
+    tcase_add_loop_test(tcase, a_pause_between_readings_passes, 0, 12);
+    tcase_add_test(tcase, what_could_not_be_seen_is_looked_for_again);
+    tcase_add_loop_test(tcase, never_goes_back, 0, 2);
+    tcase_add_test(tcase, looks_once_a_millisecond);
+    tcase_add_test(tcase, starts_above_zero);
+    tcase_add_loop_test(tcase, is_bounded_at_random, 0, 50);
+    tcase_add_test(tcase, the_slew_is_told);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}
+
+int main(void)
+{
+    (void)lq_test_seed();
+    return lq_test_run(steady_suite());
+}

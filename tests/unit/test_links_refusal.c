@@ -1,0 +1,102 @@
+/* What the operators of two nodes read when one of them refuses the other. */
+#include "lq_link_refusal.h"
+#include "lq_test.h"
+
+#include <string.h>
+
+static struct lq_link_refusal_words words;
+
+static void says(const char *about, const char *advice)
+{
+    ck_assert_msg(strstr(words.why, about) != NULL, "no \"%s\" in: %s", about, words.why);
+    ck_assert_msg(strstr(words.advice, advice) != NULL, "no \"%s\" in: %s", advice, words.advice);
+    ck_assert_uint_lt(strlen(words.why), sizeof words.why - 1);
+    ck_assert_uint_lt(strlen(words.advice), sizeof words.advice - 1);
+}
+
+#define MOST UINT32_MAX
+
+/* Node 1 refuses node 2. */
+static void refuse(enum lq_link_verdict verdict, bool is_new, bool is_other_new)
+{
+    struct lq_hello mine = {.from = 1, .to = 2, .cluster = 0xa1, .is_blank = is_new};
+    struct lq_hello theirs = {.from = 2, .to = 1, .cluster = 0xa2, .is_fresh = is_other_new};
+    lq_link_refusal_of_other(verdict, &mine, &theirs, &words);
+}
+
+START_TEST(different_clusters)
+{
+    refuse(LQ_LINK_WRONG_CLUSTER, true, true);
+    says("another cluster", "cluster-name and initial-cluster alike");
+    refuse(LQ_LINK_WRONG_CLUSTER, true, false);
+    says("another cluster", "node 1 is new, and node 2 has the data of another cluster");
+    says("", "it needs cluster-id 00000000000000a2");
+    says("", "start node 2 with an empty data directory");
+    refuse(LQ_LINK_WRONG_CLUSTER, false, true);
+    says("another cluster", "node 2 is new, and node 1 has the data of another cluster");
+    says("", "it needs cluster-id 00000000000000a1");
+    refuse(LQ_LINK_WRONG_CLUSTER, false, false);
+    says("another cluster", "both have data");
+}
+END_TEST
+
+START_TEST(wrong_addresses)
+{
+    struct lq_hello mine = {.from = 1, .to = 2}, theirs = {.from = 1, .to = 3};
+    lq_link_refusal_of_other(LQ_LINK_WRONG_NODE, &mine, &theirs, &words);
+    says("the id of this node", "leads back to this node");
+    theirs.from = 2;
+    lq_link_refusal_of_other(LQ_LINK_WRONG_NODE, &mine, &theirs, &words);
+    says("looks for node 3, and this is node 1", "this node's address for node 3");
+    theirs.to = 1;
+    lq_link_refusal_of_other(LQ_LINK_WRONG_NODE, &mine, &theirs, &words);
+    says("no member", "loquet member add 2");
+}
+END_TEST
+
+START_TEST(disks)
+{
+    refuse(LQ_LINK_LOST_DISK, false, true);
+    says("came back blank", "loquet member replace 2 NEW");
+    says("", "node 1 still has the old data");
+    refuse(LQ_LINK_OLD_DISK, false, false);
+    says("old copy", "loquet member replace 2 NEW");
+}
+END_TEST
+
+/* Whatever the numbers are, nothing is cut; and both sides have something to say. */
+START_TEST(all_is_said_in_full)
+{
+    const struct lq_hello mine = {.from = MOST, .to = MOST - 1, .cluster = UINT64_MAX};
+    struct lq_hello theirs = {.from = MOST - 1, .to = MOST - 2, .cluster = 1, .is_blank = true};
+    for (int verdict = LQ_LINK_OK + 1; verdict <= LQ_LINK_OLD_LIFE; verdict++) {
+        ck_assert_int_eq(
+            (int)lq_link_refusal_of(lq_link_refusal_reason((enum lq_link_verdict)verdict)),
+            verdict);
+        lq_link_refusal_of_other((enum lq_link_verdict)verdict, &mine, &theirs, &words);
+        ck_assert(words.why[0] != '\0' && words.advice[0] != '\0');
+        says("", "");
+        lq_link_refusal_of_self((enum lq_link_verdict)verdict, &mine, &words);
+        ck_assert(words.why[0] != '\0' && words.advice[0] != '\0');
+        says("", "");
+    }
+    ck_assert_int_eq((int)lq_link_refusal_of(LQ_REFUSAL_ANOTHER), LQ_LINK_OK);
+}
+END_TEST
+
+static Suite *suite_of_verdicts(void)
+{
+    Suite *suite = suite_create("links_verdict");
+    TCase *tcase = tcase_create("verdict");
+    tcase_add_test(tcase, different_clusters);
+    tcase_add_test(tcase, wrong_addresses);
+    tcase_add_test(tcase, disks);
+    tcase_add_test(tcase, all_is_said_in_full);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}
+
+int main(void)
+{
+    return lq_test_run(suite_of_verdicts());
+}

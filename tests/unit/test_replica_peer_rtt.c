@@ -1,0 +1,156 @@
+/* Nodes that are far apart: whom a leader waits for, and which leases can be had. */
+#include "lq_replica_impl.h"
+#include "lq_test.h"
+#include "support/replica_rig.h"
+
+static struct lq_nodes nodes;
+
+static void tear_down(void)
+{
+    lq_nodes_done(&nodes);
+}
+
+/* ---- How long something takes. */
+
+START_TEST(a_trip_falls_at_once_and_rises_by_steps)
+{
+    struct lq_trip trip = {0};
+    for (int i = 0; i < 100; i++) { /* all of what was held back comes at once */
+        lq_trip_note(&trip, 900, 5000);
+    }
+    ck_assert_uint_le(trip.ms, 100);
+    for (uint64_t now_ms = 5100; now_ms < 5500; now_ms += 100) {
+        lq_trip_note(&trip, 300, now_ms);
+    }
+    ck_assert_uint_eq(trip.ms, 300);
+    lq_trip_note(&trip, 2, 5501);
+    ck_assert_uint_eq(trip.ms, 2);
+}
+END_TEST
+
+/* ---- Whom the leader waits for. */
+
+/* Node 1 leads, and node 3 lacks what comes from now on. */
+static struct lq_replica *cut_off_three(unsigned n)
+{
+    struct lq_rig_client *client;
+    lq_nodes_init(&nodes, n);
+    (void)lq_nodes_form(&nodes, n);
+    lq_nodes_lead(&nodes, 1);
+    client = lq_nodes_connect(&nodes, 1);
+    lq_nodes_advance(&nodes, 200);
+    nodes.is_cut[1][3] = true;
+    lq_rig_say(client, "A 0 60 7 key");
+    lq_nodes_advance(&nodes, 20);
+    LQ_HEARS(client, "A 1 7 key");
+    return nodes.nodes[1].replica;
+}
+
+/* What the leader makes of it when that node, which kept up so far, has lacked entries for that long,
+ * and took the last ones some time ago. */
+static uint64_t pause_for(struct lq_replica *leader, uint32_t node, uint64_t behind_ms,
+                          uint64_t still_ms)
+{
+    struct lq_peer *peer = lq_peer_find(leader, node);
+    peer->trip.ms = 0;
+    peer->reach = (struct lq_peer_rtt){.is_within = true,
+                                       .match = lq_engine_match(leader->engine, node),
+                                       .moved_ms = leader->now_ms - still_ms,
+                                       .mark = lq_raftlog_last(&leader->log).index,
+                                       .mark_ms = leader->now_ms - behind_ms};
+    lq_peer_rtt_turn(leader);
+    return leader->lead.pause_ms;
+}
+
+START_TEST(a_leader_waits_for_the_voter_that_its_majority_would_need)
+{
+    struct lq_replica *leader = cut_off_three(3);
+    ck_assert_uint_eq(pause_for(leader, 3, 400, 10), 0);
+    ck_assert_uint_eq(pause_for(leader, 3, 600, 10), 100);
+    ck_assert_uint_eq(pause_for(leader, 3, 3000, 10), 250);
+}
+END_TEST
+
+START_TEST(nobody_waits_for_who_stands_still_or_is_out_of_reach)
+{
+    struct lq_replica *leader = cut_off_three(3);
+    ck_assert_uint_eq(pause_for(leader, 3, 600, 350), 0);
+    ck_assert(!lq_peer_find(leader, 3)->reach.is_within);
+    ck_assert_uint_eq(pause_for(leader, 3, 5000, 10), 0);
+    lq_peer_find(leader, 3)->sending.is_active = true; /* a snapshot */
+    ck_assert_uint_eq(pause_for(leader, 3, 600, 10), 0);
+    lq_peer_find(leader, 3)->sending.is_active = false;
+    lq_nodes_kill(&nodes, 3);
+    lq_nodes_advance(&nodes, 20);
+    ck_assert_uint_eq(pause_for(leader, 3, 600, 10), 0);
+}
+END_TEST
+
+START_TEST(of_five_one_may_be_slow)
+{
+    struct lq_replica *leader = cut_off_three(5);
+    ck_assert_uint_eq(pause_for(leader, 3, 600, 10), 0);
+}
+END_TEST
+
+/* A frozen follower costs the others nothing, from the first moment on. */
+START_TEST(a_frozen_voter_does_not_slow_the_others)
+{
+    struct lq_rig_client *client;
+    lq_nodes_init(&nodes, 3);
+    (void)lq_nodes_form(&nodes, 3);
+    lq_nodes_lead(&nodes, 1);
+    client = lq_nodes_connect(&nodes, 1);
+    lq_nodes_advance(&nodes, 200);
+    nodes.nodes[3].is_paused = true;
+    for (unsigned i = 0; i < 600; i++) {
+        lq_rig_say(client, "A 0 60 %u key%u", i, i);
+        lq_nodes_advance(&nodes, 5);
+        ck_assert_uint_eq(lq_rig_hear_count(client, LQ_OP_ACQUIRE), 1);
+    }
+}
+END_TEST
+
+/* ---- Leases. */
+
+/* 150 ms each way between all nodes: a commit takes 300 ms, and so would a renewal to confirm it. */
+START_TEST(short_leases_can_be_had_from_afar)
+{
+    struct lq_rig_client *clients[4];
+    lq_nodes_init(&nodes, 3);
+    nodes.options.heartbeat_ms = 100;
+    nodes.options.election_ms = 1500;
+    (void)lq_nodes_form(&nodes, 3);
+    lq_nodes_lead(&nodes, 1);
+    nodes.latency_ms = 150;
+    lq_nodes_advance(&nodes, 2000);
+    clients[1] = lq_nodes_connect(&nodes, 1);
+    clients[2] = lq_nodes_connect(&nodes, 2);
+    lq_rig_say(clients[1], "A 0 1 7 near");
+    lq_nodes_advance(&nodes, 320);
+    LQ_HEARS(clients[1], "A 1 7 near");
+    lq_rig_say(clients[1], "K 1 1 near");
+    lq_nodes_advance(&nodes, 320);
+    LQ_HEARS(clients[1], "K 1 near");
+    lq_rig_say(clients[2], "A 0 2 8 far");
+    lq_nodes_advance(&nodes, 700);
+    LQ_HEARS(clients[2], "A 2 8 far");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("replica reach");
+    TCase *tcase = tcase_create("replica reach");
+    tcase_add_test(tcase, a_trip_falls_at_once_and_rises_by_steps);
+    suite_add_tcase(suite, tcase);
+    tcase = tcase_create("nodes");
+    tcase_add_checked_fixture(tcase, NULL, tear_down);
+    tcase_add_test(tcase, a_leader_waits_for_the_voter_that_its_majority_would_need);
+    tcase_add_test(tcase, nobody_waits_for_who_stands_still_or_is_out_of_reach);
+    tcase_add_test(tcase, of_five_one_may_be_slow);
+    tcase_add_test(tcase, a_frozen_voter_does_not_slow_the_others);
+    tcase_add_test(tcase, short_leases_can_be_had_from_afar);
+    suite_add_tcase(suite, tcase);
+    return lq_test_run(suite);
+}

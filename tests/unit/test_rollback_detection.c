@@ -1,0 +1,304 @@
+/* Nodes whose disk is put back to an older copy, among others that know better or do not. */
+#include "lq_feature_level.h"
+#include "lq_mem.h"
+#include "lq_test.h"
+#include "replica_disk.h"
+#include "replica_rig.h"
+
+#include <string.h>
+
+static struct lq_nodes nodes;
+
+static void form(void)
+{
+    lq_nodes_init(&nodes, 3);
+    (void)lq_nodes_form(&nodes, 3);
+}
+
+static void done(void)
+{
+    lq_nodes_done(&nodes);
+}
+
+static void stop(uint32_t id)
+{
+    lq_nodes_kill(&nodes, id);
+    lq_nodes_advance(&nodes, 2); /* the others see it */
+}
+
+/* What the disk of a stopped node holds, and back. */
+struct copy {
+    uint8_t *segments[LQ_NODES_SEGMENTS];
+};
+
+static void take_copy(uint32_t id, struct copy *ret_copy)
+{
+    const struct lq_nodes_node *node = &nodes.nodes[id];
+    size_t len = (size_t)nodes.options.segment_bytes;
+    *ret_copy = (struct copy){0};
+    for (size_t i = 0; i < LQ_NODES_SEGMENTS; i++) {
+        if (node->segments[i] != NULL) {
+            ret_copy->segments[i] = lq_malloc(len);
+            memcpy(ret_copy->segments[i], node->segments[i], len);
+        }
+    }
+}
+
+static void put_back(uint32_t id, struct copy *copy)
+{
+    lq_nodes_wipe(&nodes.nodes[id]);
+    memcpy(nodes.nodes[id].segments, copy->segments, sizeof copy->segments);
+    *copy = (struct copy){0};
+}
+
+/* Node 2 is started again, acknowledges a lock with node 3 alone, and then all stop. */
+static void live_on(unsigned starts)
+{
+    struct lq_rig_client *client;
+    for (unsigned i = 0; i < starts; i++) {
+        lq_nodes_start(&nodes, 2);
+        lq_nodes_advance(&nodes, 1000);
+        ck_assert(lq_nodes_status(&nodes, 2).is_serving);
+        if (i + 1 < starts) {
+            stop(2);
+        }
+    }
+    stop(1);
+    lq_nodes_advance(&nodes, 2000);
+    client = lq_nodes_connect(&nodes, 3);
+    lq_rig_say(client, "A 0 60 7 key");
+    lq_nodes_advance(&nodes, 200);
+    ck_assert_uint_ne(lq_nodes_holder(&nodes, 3, "key"), 0);
+    stop(2);
+    stop(3);
+}
+
+static const struct {
+    unsigned starts, lone_starts; /* of the disk after the copy was made; of the copy, alone */
+} copies[] = {{1, 0}, {2, 0}, {5, 0}, {1, 1}, {2, 12}, {1, 700}};
+
+/* Node 1 knows of the later life from its log alone: its process is another one. */
+START_TEST(a_copy_does_not_count)
+{
+    struct copy copy;
+    uint64_t term;
+    stop(2);
+    take_copy(2, &copy);
+    live_on(copies[_i].starts);
+    put_back(2, &copy);
+    for (unsigned i = 0; i < copies[_i].lone_starts; i++) {
+        lq_nodes_start(&nodes, 2);
+        lq_nodes_advance(&nodes, i < 12 ? 700 : 1);
+        stop(2);
+    }
+    nodes.nodes[2].may_stop = true;
+    lq_nodes_start(&nodes, 1);
+    term = lq_nodes_status(&nodes, 1).term;
+    lq_nodes_start(&nodes, 2);
+    lq_nodes_advance(&nodes, 3000);
+    ck_assert_ptr_null(nodes.nodes[2].replica);
+    ck_assert_ptr_nonnull(strstr(nodes.nodes[2].stop_text, "is an old copy"));
+    ck_assert_ptr_nonnull(strstr(nodes.nodes[2].stop_text, "under a new id"));
+    ck_assert_uint_eq(lq_nodes_leader(&nodes), 0);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 1).term, term);
+    lq_nodes_start(&nodes, 3);
+    lq_nodes_advance(&nodes, 3000);
+    ck_assert_uint_ne(lq_nodes_holder(&nodes, 1, "key"), 0);
+}
+END_TEST
+
+/* Nobody who is up knows better at first: the copy finds out itself, when it gets the log. */
+START_TEST(a_copy_learns_it_from_the_log)
+{
+    struct copy copy;
+    stop(2);
+    take_copy(2, &copy);
+    live_on(1);
+    put_back(2, &copy);
+    nodes.nodes[2].may_stop = true;
+    lq_nodes_start(&nodes, 3);
+    lq_nodes_start(&nodes, 1);
+    lq_nodes_advance(&nodes, 3000);
+    lq_nodes_start(&nodes, 2);
+    lq_nodes_advance(&nodes, 3000);
+    ck_assert_ptr_null(nodes.nodes[2].replica);
+    ck_assert_ptr_nonnull(strstr(nodes.nodes[2].stop_text, "is an old copy"));
+}
+END_TEST
+
+/* A hello of an earlier life reaches node 1 when its log has the next life already. */
+START_TEST(a_late_hello_does_not_condemn_the_next_life)
+{
+    struct lq_hello late = lq_replica_hello(nodes.nodes[2].replica, 1), hello;
+    stop(2);
+    lq_nodes_start(&nodes, 2);
+    lq_nodes_advance(&nodes, 2000);
+    hello = lq_replica_hello(nodes.nodes[2].replica, 1);
+    stop(2);
+    stop(1);
+    lq_nodes_start(&nodes, 1);
+    lq_nodes_advance(&nodes, 3000);
+    ck_assert_int_ne(lq_replica_link_up(nodes.nodes[1].replica, &late), LQ_LINK_OK);
+    ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_OK);
+}
+END_TEST
+
+static unsigned n_opens;
+
+static enum lq_nodes_fate count_opens(uint32_t from, uint32_t to, const struct lq_message *message)
+{
+    (void)to;
+    n_opens += from == 2 && message->kind == LQ_MESSAGE_OPEN;
+    return LQ_NODES_PASS;
+}
+
+/* Else a log could record a life that a power failure leaves inactive on its own disk. */
+START_TEST(a_life_is_durably_active_before_it_asks_to_open)
+{
+    lq_nodes_lead(&nodes, 1);
+    stop(2);
+    lq_nodes_start(&nodes, 2);
+    lq_nodes_advance(&nodes, 0);
+    ck_assert_uint_ne(lq_nodes_status(&nodes, 2).boot, 0);
+    nodes.nodes[2].holds_disk = true;
+    nodes.filter = count_opens;
+    n_opens = 0;
+    lq_nodes_advance(&nodes, 1000);
+    ck_assert_uint_eq(lq_nodes_status(&nodes, 2).leader, 1);
+    ck_assert_uint_eq(n_opens, 0);
+    nodes.nodes[2].holds_disk = false;
+    lq_nodes_advance(&nodes, 1000);
+    ck_assert(lq_nodes_status(&nodes, 2).is_serving);
+}
+END_TEST
+
+static unsigned n_first_messages, n_last_boots;
+
+static enum lq_nodes_fate watch_first(uint32_t from, uint32_t to, const struct lq_message *message)
+{
+    if (from == 1 && to == 2) {
+        n_last_boots += message->kind == LQ_MESSAGE_LAST_BOOT && n_first_messages == 0;
+        n_first_messages++;
+    }
+    return LQ_NODES_PASS;
+}
+
+START_TEST(last_boot_is_the_first_message_of_a_link)
+{
+    stop(2);
+    n_first_messages = n_last_boots = 0;
+    nodes.filter = watch_first;
+    lq_nodes_start(&nodes, 2);
+    lq_nodes_advance(&nodes, 500);
+    ck_assert_uint_eq(n_last_boots, 1);
+}
+END_TEST
+
+/* The hello can't show a copy that drew the very boot number that it lacks. */
+START_TEST(a_copy_with_the_logged_boot_number_stops)
+{
+    struct lq_message message = {.kind = LQ_MESSAGE_LAST_BOOT};
+    struct lq_effect effect;
+    struct lq_buffer bytes;
+    stop(2);
+    lq_nodes_start(&nodes, 2);
+    lq_nodes_advance(&nodes, 0); /* linked, and not active yet */
+    message.boot = lq_nodes_status(&nodes, 2).boot;
+    lq_buffer_init(&bytes);
+    lq_message_put(&bytes, &message, NULL, NULL);
+    ck_assert(lq_replica_receive(nodes.nodes[2].replica, 1, bytes.bytes + LQ_MESSAGE_LEN_BYTES,
+                                 bytes.len - LQ_MESSAGE_LEN_BYTES, lq_nodes_own_ms(&nodes, 2)));
+    lq_buffer_done(&bytes);
+    ck_assert(lq_replica_take(nodes.nodes[2].replica, &effect));
+    ck_assert(effect.kind == LQ_EFFECT_STOP && effect.is_old_copy);
+}
+END_TEST
+
+/* It reaches nobody, and is killed at any time; then it is among the others again. */
+START_TEST(many_restarts_do_no_harm)
+{
+    for (uint64_t i = 0; i < 90; i++) {
+        stop(2);
+        lq_nodes_start(&nodes, 2);
+        lq_nodes_advance(&nodes, i % 9 * i % 11);
+    }
+    for (uint32_t id = 1; id <= 3; id++) {
+        stop(id);
+    }
+    for (uint64_t i = 0; i < 90; i++) {
+        lq_nodes_start(&nodes, 2);
+        lq_nodes_advance(&nodes, i % 30);
+        stop(2);
+    }
+    for (uint32_t id = 1; id <= 3; id++) {
+        lq_nodes_start(&nodes, id);
+    }
+    lq_nodes_advance(&nodes, 3000);
+    ck_assert(lq_nodes_status(&nodes, 2).is_serving);
+}
+END_TEST
+
+/* Its program is taken back to one of level 1 and up again, as long as the cluster is at that level. */
+START_TEST(a_program_may_be_taken_back)
+{
+    for (int i = 0; i < 6; i++) {
+        stop(2);
+        nodes.nodes[2].level_max = (uint8_t)(1 + i % 3);
+        lq_nodes_start(&nodes, 2);
+        lq_nodes_advance(&nodes, i % 2 == 0 ? 1000 : 10);
+    }
+    lq_nodes_advance(&nodes, 1000);
+    ck_assert(lq_nodes_status(&nodes, 2).is_serving);
+}
+END_TEST
+
+/* Node 2's hello names an earlier life that reached nobody; the first form can't. */
+START_TEST(a_fallback_to_the_first_form_is_accepted)
+{
+    struct lq_hello hello, first;
+    for (uint32_t id = 1; id <= 3; id++) {
+        stop(id);
+        nodes.nodes[id].level_max = LQ_LEVEL_MAX;
+    }
+    lq_nodes_start(&nodes, 2);
+    lq_nodes_advance(&nodes, 10);
+    stop(2);
+    (void)lq_nodes_form(&nodes, 3);
+    hello = lq_replica_hello(nodes.nodes[2].replica, 1);
+    first = lq_hello_first_form(&hello);
+    ck_assert_uint_lt(hello.since, hello.boot);
+    ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &first), LQ_LINK_OK);
+    ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_OK);
+    /* Another disk with the same boot number is still detected after a fallback. */
+    ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &first), LQ_LINK_OK);
+    hello.since = hello.boot;
+    ck_assert_int_eq(lq_replica_link_up(nodes.nodes[1].replica, &hello), LQ_LINK_OLD_DISK);
+}
+END_TEST
+
+static void form_at_1(void)
+{
+    lq_nodes_init(&nodes, 3);
+    nodes.options.level_max = 1;
+    (void)lq_nodes_form(&nodes, 3);
+}
+
+int main(void)
+{
+    Suite *suite = suite_create("lives");
+    TCase *tests = tcase_create("lives"), *old = tcase_create("level 1");
+    tcase_add_checked_fixture(tests, form, done);
+    tcase_add_loop_test(tests, a_copy_does_not_count, 0, (int)(sizeof copies / sizeof *copies));
+    tcase_add_test(tests, a_copy_learns_it_from_the_log);
+    tcase_add_test(tests, a_late_hello_does_not_condemn_the_next_life);
+    tcase_add_test(tests, a_life_is_durably_active_before_it_asks_to_open);
+    tcase_add_test(tests, last_boot_is_the_first_message_of_a_link);
+    tcase_add_test(tests, a_copy_with_the_logged_boot_number_stops);
+    tcase_add_test(tests, many_restarts_do_no_harm);
+    suite_add_tcase(suite, tests);
+    tcase_add_checked_fixture(old, form_at_1, done);
+    tcase_add_test(old, a_program_may_be_taken_back);
+    tcase_add_test(old, a_fallback_to_the_first_form_is_accepted);
+    suite_add_tcase(suite, old);
+    return lq_test_run(suite);
+}

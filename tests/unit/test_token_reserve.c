@@ -1,0 +1,296 @@
+/* The tokens that a single server has reserved on its disk: which directories it takes, and what it
+ * grants while the disk is slow, full, or broken. */
+#include "lq_clock.h"
+#include "lq_test.h"
+#include "lq_token_reserve.h"
+#include "lq_tokenfile.h"
+#include "support/datadir_rig.h"
+#include "support/local_rig.h"
+
+#include <stdatomic.h>
+#include <string.h>
+
+#define STEP 100
+
+static uv_loop_t loop;
+static struct lq_token_reserve *reserve;
+static struct lq_local_rig rig;
+static atomic_int fail_with; /* an errno value for each sync; 0: none fails */
+static uint64_t now_ms;
+
+static int failing_fsync(int fd)
+{
+    errno = fail_with;
+    return fail_with == 0 ? fsync(fd) : -1;
+}
+
+static void setup(void)
+{
+    root_init();
+    ck_assert_int_eq(uv_loop_init(&loop), 0);
+    lq_file_calls.fsync = failing_fsync;
+    fail_with = 0;
+    now_ms = lq_clock_ms();
+}
+
+static void teardown(void)
+{
+    ck_assert_int_eq(uv_loop_close(&loop), 0);
+    root_done();
+}
+
+/* ---- Runs of a server. */
+
+static uint64_t start(void)
+{
+    struct lq_local_options options = lq_local_rig_defaults();
+    reserve = lq_token_reserve_new(&loop, home, STEP);
+    ck_assert_ptr_nonnull(reserve);
+    options.first_token = lq_token_reserve_first(reserve);
+    options.last_token = lq_token_reserve_last(reserve);
+    lq_local_rig_init(&rig, &options);
+    return options.first_token;
+}
+
+static uint64_t last_token(void)
+{
+    return lq_local_rig_counts(&rig).last_token;
+}
+
+static void stop(void)
+{
+    lq_token_reserve_free(reserve, last_token());
+    lq_local_rig_done(&rig);
+}
+
+/* A turn with `n` acquires of free keys; returns how many were granted. */
+static size_t ask(size_t n)
+{
+    struct lq_answer answer;
+    size_t n_granted = 0;
+    lq_local_rig_begin(&rig, ++now_ms);
+    for (size_t i = 0; i < n; i++) {
+        char key[32];
+        (void)snprintf(key, sizeof key, "key-%zu", rig.n_requests);
+        (void)lq_local_rig_acquire(&rig, key, 0);
+    }
+    while (rig.backend->ops->take(rig.backend, &answer)) {
+        n_granted += answer.kind == LQ_ANSWER_GRANTED;
+        ck_assert(answer.kind == LQ_ANSWER_GRANTED || answer.kind == LQ_ANSWER_BUSY);
+    }
+    lq_local_rig_end(&rig);
+    lq_token_reserve_look(reserve, rig.backend, now_ms);
+    return n_granted;
+}
+
+/* What the thread is at is done, and known. */
+static void finish_writing(void)
+{
+    ck_assert_int_eq(uv_run(&loop, UV_RUN_DEFAULT), 0);
+}
+
+/* ---- Tokens. */
+
+START_TEST(more_are_reserved_before_they_are_needed)
+{
+    (void)start();
+    for (int i = 0; i < 50; i++) {
+        ck_assert_uint_eq(ask(40), 40);
+        finish_writing();
+    }
+    stop();
+}
+END_TEST
+
+START_TEST(none_is_given_before_it_is_reserved)
+{
+    (void)start();
+    ck_assert_uint_eq(ask(STEP + 50), STEP + 1); /* the first one, and a step above it */
+    ck_assert_uint_eq(ask(1), 0);                /* being written */
+    finish_writing();
+    ck_assert_uint_eq(ask(1), 1);
+    finish_writing();
+    stop();
+}
+END_TEST
+
+START_TEST(a_write_that_outlasts_two_looks_is_stalled)
+{
+    (void)start();
+    for (int i = 0; i < 2; i++) {
+        (void)ask(STEP);
+        ck_assert(!lq_token_reserve_is_stalled(reserve));
+        ck_assert(lq_token_reserve_is_stalled(reserve));
+        finish_writing();
+    }
+    ck_assert(!lq_token_reserve_is_stalled(reserve));
+    ck_assert(!lq_token_reserve_is_stalled(reserve));
+    stop();
+}
+END_TEST
+
+START_TEST(the_next_run_goes_on_above)
+{
+    uint64_t last, next;
+    (void)start();
+    (void)ask(STEP);
+    finish_writing();
+    last = last_token();
+    stop();
+    next = start();
+    ck_assert_uint_gt(next, last);
+    stop();
+}
+END_TEST
+
+/* Killed: the file says what was reserved. */
+START_TEST(the_run_after_a_kill_goes_on_above)
+{
+    struct lq_tokens tokens;
+    struct lq_buffer bytes;
+    char text[LQ_TOKENS_TEXT] = "";
+    (void)start();
+    (void)ask(STEP);
+    finish_writing();
+    bytes = read_file("tokens");
+    ck_assert_uint_lt(bytes.len, sizeof text);
+    memcpy(text, bytes.bytes, bytes.len);
+    lq_buffer_done(&bytes);
+    ck_assert(lq_tokens_parse(text, &tokens));
+    ck_assert_uint_gt(tokens.last, last_token());
+    stop();
+}
+END_TEST
+
+START_TEST(a_disk_that_is_full_for_a_while)
+{
+    struct lq_answer answer;
+    size_t n_granted;
+    (void)start();
+    fail_with = ENOSPC;
+    for (n_granted = 0; n_granted <= STEP; n_granted++) {
+        ck_assert_uint_eq(ask(1), 1);
+        finish_writing();
+    }
+    /* What is held goes on. */
+    (void)lq_local_rig_submit(&rig, LQ_OP_RENEW, "key-0", 0, lq_token_reserve_first(reserve));
+    ck_assert(rig.backend->ops->take(rig.backend, &answer));
+    ck_assert_int_eq(answer.kind, LQ_ANSWER_RENEWED);
+    ck_assert(!rig.backend->ops->take(rig.backend, &answer));
+    now_ms += 2000; /* it is tried again, in vain */
+    ck_assert_uint_eq(ask(5), 0);
+    finish_writing();
+    fail_with = 0;
+    now_ms += 2000;
+    ck_assert_uint_eq(ask(5), 0);
+    finish_writing();
+    ck_assert_uint_eq(ask(5), 5);
+    finish_writing();
+    stop();
+}
+END_TEST
+
+START_TEST(a_disk_that_takes_nothing_at_the_start)
+{
+    fail_with = EROFS;
+    ck_assert_ptr_null(lq_token_reserve_new(&loop, home, STEP));
+    fail_with = 0;
+    (void)start(); /* nothing is left locked */
+    stop();
+}
+END_TEST
+
+/* ---- Directories. */
+
+static struct lq_tokens before;
+
+static void refuses(const char *about)
+{
+    ck_assert(!lq_tokenfile_open(&dir, home, &before));
+    ck_assert_msg(strstr(dir.text, about) != NULL, "\"%s\" does not say \"%s\"", dir.text, about);
+}
+
+START_TEST(one_server_at_a_time)
+{
+    (void)start();
+    refuses("is used by process");
+    stop();
+    ck_assert(lq_tokenfile_open(&dir, home, &before));
+    lq_datadir_close(&dir);
+}
+END_TEST
+
+START_TEST(a_damaged_file)
+{
+    (void)start();
+    stop();
+    flip("tokens", 20);
+    refuses("tokens: is damaged");
+    ck_assert_ptr_null(lq_token_reserve_new(&loop, home, STEP));
+    ck_assert_int_eq(truncate(path_of("tokens"), 0), 0);
+    refuses("tokens: is damaged");
+    ck_assert_int_eq(unlink(path_of("tokens")), 0);
+    ck_assert_int_eq(mkdir(path_of("tokens"), 0700), 0);
+    refuses("tokens: can't read");
+}
+END_TEST
+
+START_TEST(a_write_that_was_cut_off)
+{
+    (void)start();
+    stop();
+    write_file("tokens.tmp", "loq", 3);
+    (void)start();
+    stop();
+    ck_assert(!exists("tokens.tmp"));
+}
+END_TEST
+
+START_TEST(directories_of_others)
+{
+    ck_assert_int_eq(mkdir(home, 0700), 0);
+    write_file("letter.txt", "x", 1);
+    refuses("letter.txt");
+    ck_assert_int_eq(unlink(path_of("letter.txt")), 0);
+    ck_assert(lq_datadir_open(&dir, home));
+    ck_assert(lq_datadir_identify(&dir, 1, 7));
+    lq_datadir_close(&dir);
+    refuses("--node-id 7");
+}
+END_TEST
+
+START_TEST(a_node_leaves_it_alone)
+{
+    (void)start();
+    stop();
+    ck_assert(!lq_datadir_open(&dir, home));
+    ck_assert_ptr_nonnull(strstr(dir.text, "a single server"));
+    ck_assert(!lq_datadir_open_read_only(&dir, home));
+}
+END_TEST
+
+static Suite *suite_of_reserve(void)
+{
+    Suite *suite = suite_create("reserve");
+    TCase *tcase = tcase_create("reserve");
+    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_add_test(tcase, more_are_reserved_before_they_are_needed);
+    tcase_add_test(tcase, none_is_given_before_it_is_reserved);
+    tcase_add_test(tcase, a_write_that_outlasts_two_looks_is_stalled);
+    tcase_add_test(tcase, the_next_run_goes_on_above);
+    tcase_add_test(tcase, the_run_after_a_kill_goes_on_above);
+    tcase_add_test(tcase, a_disk_that_is_full_for_a_while);
+    tcase_add_test(tcase, a_disk_that_takes_nothing_at_the_start);
+    tcase_add_test(tcase, one_server_at_a_time);
+    tcase_add_test(tcase, a_damaged_file);
+    tcase_add_test(tcase, a_write_that_was_cut_off);
+    tcase_add_test(tcase, directories_of_others);
+    tcase_add_test(tcase, a_node_leaves_it_alone);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}
+
+int main(void)
+{
+    return lq_test_run(suite_of_reserve());
+}

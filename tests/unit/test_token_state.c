@@ -1,0 +1,127 @@
+/* What a single server writes down about its tokens, without a disk: the text, where a run begins,
+ * when the bound is moved. */
+#include "lq_test.h"
+#include "lq_token_state.h"
+
+#include <string.h>
+
+#define STEP UINT64_C(1000000)
+#define HOUR UINT64_C(3600000000)
+#define NOW  UINT64_C(1766571513000000)
+
+static struct lq_tokens next;
+static uint64_t first;
+
+static uint64_t begin_after(uint64_t last, uint64_t clock_us, uint64_t now_us)
+{
+    struct lq_tokens before = {.last = last, .clock_us = clock_us};
+    uint64_t behind_us = lq_tokens_begin(&before, now_us, STEP, &first, &next);
+    ck_assert_uint_gt(first, last);
+    ck_assert_uint_gt(next.last, first);
+    ck_assert_uint_ge(next.clock_us, clock_us);
+    return behind_us;
+}
+
+START_TEST(the_first_run_begins_at_the_clock)
+{
+    ck_assert_uint_eq(begin_after(0, 0, NOW), 0);
+    ck_assert_uint_eq(first, NOW);
+    ck_assert_uint_eq(next.clock_us, NOW);
+}
+END_TEST
+
+START_TEST(a_clock_that_went_on)
+{
+    ck_assert_uint_eq(begin_after(NOW, NOW + HOUR, NOW + 2 * HOUR), 0);
+    ck_assert_uint_eq(first, NOW + 2 * HOUR);
+    ck_assert_uint_eq(begin_after(NOW, NOW + HOUR, NOW + 1),
+                      0); /* set back, but no token repeats */
+    ck_assert_uint_eq(first, NOW + 1);
+    ck_assert_uint_eq(next.clock_us, NOW + HOUR);
+}
+END_TEST
+
+START_TEST(a_clock_that_was_set_back)
+{
+    ck_assert_uint_eq(begin_after(NOW, NOW + HOUR, NOW - HOUR), 2 * HOUR);
+    ck_assert_uint_eq(first, NOW + 1);
+    /* and stays so: each run says it */
+    ck_assert_uint_eq(begin_after(next.last, next.clock_us, NOW - HOUR / 2), HOUR + HOUR / 2);
+    ck_assert_uint_eq(begin_after(NOW, NOW, 0), NOW); /* a machine that has lost its time */
+}
+END_TEST
+
+/* A server that was killed leaves a bound above its tokens; that is no fault of the clock. */
+START_TEST(a_start_right_after_a_kill)
+{
+    (void)begin_after(0, 0, NOW);
+    ck_assert_uint_eq(begin_after(next.last, next.clock_us, NOW + 1000), 0);
+}
+END_TEST
+
+START_TEST(the_bound_is_moved_in_time)
+{
+    uint64_t last = lq_tokens_ahead(0, NOW, STEP);
+    ck_assert_uint_eq(last, NOW + STEP);
+    ck_assert_uint_eq(lq_tokens_ahead(last, NOW + 1, STEP), last);
+    ck_assert_uint_eq(lq_tokens_ahead(last, NOW + STEP / 2, STEP), NOW + STEP / 2 + STEP);
+    ck_assert_uint_gt(lq_tokens_ahead(last, last, STEP), last);
+}
+END_TEST
+
+START_TEST(what_is_written_is_read)
+{
+    static const struct lq_tokens some[] = {
+        {.last = 0}, {.last = NOW, .clock_us = NOW + 1}, {LQ_TOKENS_MAX, LQ_TOKENS_MAX}};
+    for (size_t i = 0; i < sizeof some / sizeof *some; i++) {
+        char text[LQ_TOKENS_TEXT];
+        struct lq_tokens read = {.last = 1};
+        lq_tokens_format(&some[i], text);
+        ck_assert(lq_tokens_parse(text, &read));
+        ck_assert_uint_eq(read.last, some[i].last);
+        ck_assert_uint_eq(read.clock_us, some[i].clock_us);
+    }
+}
+END_TEST
+
+/* Each byte changed, and each length that is too short. */
+START_TEST(damage_is_noticed)
+{
+    const struct lq_tokens tokens = {.last = NOW, .clock_us = NOW};
+    struct lq_tokens read = {.last = 1};
+    char text[LQ_TOKENS_TEXT], bad[LQ_TOKENS_TEXT];
+    size_t len;
+    lq_tokens_format(&tokens, text);
+    len = strlen(text);
+    for (size_t i = 0; i < len; i++) {
+        memcpy(bad, text, len + 1);
+        bad[i] ^= 1;
+        ck_assert_msg(!lq_tokens_parse(bad, &read), "byte %zu", i);
+        bad[i] = '\0';
+        ck_assert_msg(!lq_tokens_parse(bad, &read), "cut at %zu", i);
+    }
+    ck_assert_uint_eq(read.last, 1);
+    lq_tokens_format(&(struct lq_tokens){.last = LQ_TOKENS_MAX + 1}, text); /* nobody gave that */
+    ck_assert(!lq_tokens_parse(text, &read));
+}
+END_TEST
+
+static Suite *suite_of_tokens(void)
+{
+    Suite *suite = suite_create("tokens");
+    TCase *tcase = tcase_create("tokens");
+    tcase_add_test(tcase, the_first_run_begins_at_the_clock);
+    tcase_add_test(tcase, a_clock_that_went_on);
+    tcase_add_test(tcase, a_clock_that_was_set_back);
+    tcase_add_test(tcase, a_start_right_after_a_kill);
+    tcase_add_test(tcase, the_bound_is_moved_in_time);
+    tcase_add_test(tcase, what_is_written_is_read);
+    tcase_add_test(tcase, damage_is_noticed);
+    suite_add_tcase(suite, tcase);
+    return suite;
+}
+
+int main(void)
+{
+    return lq_test_run(suite_of_tokens());
+}
