@@ -150,7 +150,7 @@ else()
 endif()
 
 # ---- Layers. A layer's headers are visible only to targets that link it, so an include that points
-# upward or sideways does not compile: server -> consensus -> protocol <- client.
+# upward or sideways does not compile. tests/static/check_layers.py lists the layers.
 add_subdirectory(protocol ${LOQUET_UNLESS_LINKED})
 if(LOQUET_SERVER)
     add_subdirectory(consensus)

@@ -3,8 +3,9 @@
 # they make up, and the server.
 add_library(lq_base STATIC
     lq_clock.c lq_log.c lq_address.c lq_clock_drift.c lq_loop_stats.c lq_stream.c lq_listen_socket.c lq_client_log.c lq_thread.c
-    lq_config.c lq_config_cluster.c lq_config_env.c lq_config_file.c lq_option.c lq_options.c lq_privileges.c)
-target_include_directories(lq_base PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+    lq_privileges.c config/lq_config.c config/lq_config_cluster.c config/lq_config_env.c config/lq_config_file.c
+    config/lq_option.c config/lq_options.c)
+target_include_directories(lq_base PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/config)
 target_link_libraries(lq_base PUBLIC lq_replica PkgConfig::UV Threads::Threads PRIVATE PkgConfig::CONFIG PkgConfig::XXHASH)
 
 if(LOQUET_PLANTED)

@@ -1,4 +1,4 @@
-/* Watches how far the system's corrected clock runs from the hardware's (protocol/lq_lease_clock.h).
+/* Watches how far the system's corrected clock runs from the hardware's (protocol/base/lq_lease_clock.h).
  * Much is usual for a while, after the clock was found to be wrong; if it lasts, it is the hardware
  * that is wrong, and leases with it. */
 #ifndef LQ_CLOCK_DRIFT_H

@@ -1,16 +1,29 @@
 # The command line: one file per command (cmd_*.c) behind the table in main.c. What needs no process, socket or terminal
 # is a library of its own, so that tests can link it.
-add_library(lq_cli_core STATIC lq_backup_verify.c lq_top_view.c lq_columns.c lq_health.c lq_init_plan.c lq_latency.c lq_lock_tables.c lq_number.c lq_query.c
-    lq_status_json.c lq_security_report.c lq_locks_json.c lq_min_hold.c lq_loss_reason.c lq_safe_text.c lq_holder_format.c lq_format.c)
-target_include_directories(lq_cli_core PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+add_library(lq_cli_core STATIC
+    lq_latency.c lq_number.c
+    admin/lq_health.c admin/lq_init_plan.c admin/lq_locks_json.c admin/lq_query.c admin/lq_security_report.c
+    admin/lq_status_json.c
+    backup/lq_backup_verify.c
+    output/lq_columns.c output/lq_format.c output/lq_holder_format.c output/lq_lock_tables.c output/lq_loss_reason.c
+    output/lq_safe_text.c output/lq_top_view.c
+    run/lq_min_hold.c)
+target_include_directories(lq_cli_core PUBLIC . admin backup output run)
 target_link_libraries(lq_cli_core PUBLIC loquet_client lq_conf PkgConfig::JANSSON PRIVATE lq_unistring PkgConfig::LZ4 PkgConfig::XXHASH)
 
 add_executable(loquet
-    main.c cmd_acquire.c cmd_bench.c cmd_cluster.c cmd_cluster_init.c cmd_completion.c cmd_fence.c cmd_force_release.c cmd_locks.c cmd_member.c
-    cmd_ping.c cmd_release.c cmd_renew.c cmd_run.c cmd_show.c cmd_snapshot.c cmd_status.c cmd_top.c cmd_version.c cmd_who.c cmd_why.c
-    lq_args.c lq_single_request.c lq_conf_file.c lq_temp_file.c lq_exit.c lq_fence.c lq_download.c lq_flags.c lq_frontend.c lq_process_group.c lq_help.c lq_http.c lq_supervisor.c
-    lq_supervisor_lock.c lq_descendants.c lq_server_nonce.c lq_member_change.c lq_output.c lq_failure.c lq_run.c lq_screen.c lq_client_name.c lq_settings.c
-    lq_retention.c lq_signals.c lq_node_selector.c lq_status_poll.c lq_report.c lq_cli_tls.c lq_tty.c lq_blocking_request.c lq_server_addresses.c)
+    lq_args.c lq_blocking_request.c lq_cli_tls.c lq_client_name.c lq_conf_file.c lq_exit.c lq_fence.c lq_flags.c
+    lq_help.c lq_server_addresses.c lq_settings.c lq_signals.c lq_single_request.c main.c
+    admin/lq_http.c admin/lq_member_change.c admin/lq_node_selector.c admin/lq_server_nonce.c admin/lq_status_poll.c
+    backup/lq_download.c backup/lq_retention.c backup/lq_temp_file.c
+    commands/cmd_acquire.c commands/cmd_bench.c commands/cmd_cluster.c commands/cmd_cluster_init.c
+    commands/cmd_completion.c commands/cmd_fence.c commands/cmd_force_release.c commands/cmd_locks.c
+    commands/cmd_member.c commands/cmd_ping.c commands/cmd_release.c commands/cmd_renew.c commands/cmd_run.c
+    commands/cmd_show.c commands/cmd_snapshot.c commands/cmd_status.c commands/cmd_top.c commands/cmd_version.c
+    commands/cmd_who.c commands/cmd_why.c
+    output/lq_failure.c output/lq_output.c output/lq_report.c output/lq_screen.c
+    run/lq_descendants.c run/lq_frontend.c run/lq_process_group.c run/lq_run.c run/lq_supervisor.c
+    run/lq_supervisor_lock.c run/lq_tty.c)
 target_link_libraries(loquet PRIVATE lq_cli_core PkgConfig::CONFIG PkgConfig::CURL OpenSSL::SSL PkgConfig::XXHASH)
 install(TARGETS loquet RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 

@@ -30,7 +30,7 @@ def gather(work: Path) -> site_pages.Site:
     for path in (ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md")), HERE / "README.md"):
         site.include(path)
     site.add("configuration.md", site_options.page(site_options.read(ROOT, work)), ROOT / "docs/configuration.md")
-    for header in sorted(ROOT.glob("client/include/*.h")):
+    for header in sorted(ROOT.glob("client/c/include/*.h")):
         site.include(header, site_api.page(header.name, header.read_text(encoding="utf-8")))
     return site
 

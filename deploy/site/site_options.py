@@ -47,8 +47,9 @@ class Option(NamedTuple):
 def read(root: Path, work: Path) -> list[Option]:
     """A group that GROUPS lacks does not compile."""
     source = PRINTER.replace("CASES", " ".join(f'case LQ_GROUP_{group}: group = "{group}"; break;' for group in GROUPS))
-    folders = [f"-I{folder}" for folder in ("server", "consensus", "consensus/replica", "protocol")]
-    command = ["cc", "-D_GNU_SOURCE", "-Werror=switch", *folders, "-o", str(work / "options"), "server/lq_options.c", "-xc", "-"]
+    layers = ("server", "consensus/replica", "consensus/journal", "consensus/session", "consensus/table", "protocol", "protocol/base")
+    folders = [f"-I{folder}" for folder in ("server/config", *layers)]
+    command = ["cc", "-D_GNU_SOURCE", "-Werror=switch", *folders, "-o", str(work / "options"), "server/config/lq_options.c", "-xc", "-"]
     subprocess.run(command, input=source, cwd=root, check=True, capture_output=True, text=True)
     table = subprocess.run([work / "options"], check=True, capture_output=True, text=True).stdout
     return [

@@ -72,7 +72,7 @@ class Site:
 
     def name_of(self, path: Path) -> str:
         name = re.sub(r"README\.md$", "index.md", path.relative_to(self.root).as_posix()) + ("/index.md" if path.is_dir() else "")
-        if name.startswith("client/include/") and path.suffix == ".h":
+        if name.startswith("client/c/include/") and path.suffix == ".h":
             return f"api/{path.stem}.md"
         name = name.removeprefix("docs/") if name.startswith("docs/") or name == "index.md" else f"source/{name}"
         return name.replace("/.", "/_") + ("" if name.endswith((".md", *PICTURES)) else ".md")

@@ -10,9 +10,9 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 
 # The lock table alone; needs the project around it.
-if(TARGET lq_consensus)
+if(TARGET lq_table)
     add_executable(bench_table bench_table.c)
-    target_link_libraries(bench_table PRIVATE lq_consensus)
+    target_link_libraries(bench_table PRIVATE lq_table)
 endif()
 
 # Three replicas in one thread.

@@ -226,7 +226,7 @@ class Whom(TellerCase):
 
 
 class Why(TellerCase):
-    """The sentences are tested in tests/unit/test_cli_loss_reason.c."""
+    """The sentences are tested in tests/unit/cli/test_cli_loss_reason.c."""
 
     def test_only_a_slow_follower_knows(self):
         leader, follower = self.tellers("leader", "follower")

@@ -12,7 +12,7 @@ from clicase import CliCase, program
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SCRIPT = ROOT / "client" / "man" / "make_man.py"
-HEADERS = sorted((ROOT / "client" / "include").glob("*.h"))
+HEADERS = sorted((ROOT / "client" / "c" / "include").glob("*.h"))
 DATED = "missing date"  # a date would make each build another one
 
 

@@ -41,5 +41,5 @@ target_link_libraries(lq_users PRIVATE lq_strict loquet_client Threads::Threads)
 
 # Many clients that lose their node at once: test_storm.py.
 add_executable(lq_crowd crowd.c)
-target_include_directories(lq_crowd PRIVATE ${PROJECT_SOURCE_DIR}/client/uv)
+target_include_directories(lq_crowd PRIVATE ${PROJECT_SOURCE_DIR}/client/c/uv)
 target_link_libraries(lq_crowd PRIVATE lq_strict loquet_client_uv)

@@ -15,7 +15,7 @@ import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-HEADERS = ROOT / "client" / "include"
+HEADERS = ROOT / "client" / "c" / "include"
 build = pathlib.Path()
 prefix = pathlib.Path()
 

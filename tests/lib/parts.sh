@@ -65,7 +65,7 @@ build() {
     assertions)
         options+=("-DLOQUET_RAFT_PREFIX=$out/raft")
         targets=(--target loquet_sim)
-        for file in tests/unit/test_engine*.c; do # what is next to libraft
+        for file in tests/unit/replica/test_engine*.c; do # what is next to libraft
             targets+=("$(basename "$file" .c)")
         done
         tests/sim/raft_assertions.sh "$out/raft"
@@ -231,7 +231,7 @@ find_planted() {
     echo "$2 ($1): seed $seed: $why"
 }
 
-# Each fault of protocol/lq_planted.h is one test.
+# Each fault of protocol/base/lq_planted.h is one test.
 sim_planted() {
     local fault name good=0 bad=0
     number SIM_SEEDS 5000 5000
@@ -241,15 +241,15 @@ sim_planted() {
         else
             bad=$((bad + 1))
         fi
-    done < <(sed -n 's/^ *LQ_PLANT_\([A-Z_]*\) = \([1-9][0-9]*\),.*/\2 \1/p' protocol/lq_planted.h)
+    done < <(sed -n 's/^ *LQ_PLANT_\([A-Z_]*\) = \([1-9][0-9]*\),.*/\2 \1/p' protocol/base/lq_planted.h)
     echo "$good passed, $bad failed"
     [ $bad -eq 0 ]
 }
 
-# Each fault of client/core/lq_client_planted.h is one test: the random test of the client's core fails with it by a check of
+# Each fault of client/c/core/lq_client_planted.h is one test: the random test of the client's core fails with it by a check of
 # its own or of the program, and passes at the same seed without it.
 client_planted() {
-    local fault name found seed good=0 bad=0 test=$out/planted/tests/unit/test_client_random
+    local fault name found seed good=0 bad=0 test=$out/planted/tests/unit/client/test_client_random
     number LQ_SEEDS 20 200
     while read -r fault name; do
         found=$(LQ_PLANT=$fault "$test" 2>&1) && found="passed: $found"
@@ -261,7 +261,7 @@ client_planted() {
             printf '%s (%s): not found, or found without it:\n%s\n' "$name" "$fault" "$found"
             bad=$((bad + 1))
         fi
-    done < <(sed -n 's/^ *LQ_PLANT_CLIENT_\([A-Z_]*\) = \([1-9][0-9]*\),.*/\2 \1/p' client/core/lq_client_planted.h)
+    done < <(sed -n 's/^ *LQ_PLANT_CLIENT_\([A-Z_]*\) = \([1-9][0-9]*\),.*/\2 \1/p' client/c/core/lq_client_planted.h)
     echo "$good passed, $bad failed"
     [ $bad -eq 0 ]
 }
@@ -404,7 +404,7 @@ jepsen() {
 library() {
     environment
     number LQ_LIBRARY_SECONDS 25 600
-    export LQ_USERS=$out/release/tests/client/lq_users LQ_EXAMPLES=$out/release/client/examples
+    export LQ_USERS=$out/release/tests/client/lq_users LQ_EXAMPLES=$out/release/client/c/examples
     LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/client test_examples test_faults test_planned "$@"
 }
 

@@ -5,7 +5,7 @@ add_library(lq_sim STATIC
     sim_node.c sim_turn.c sim_disk.c sim_disk_files.c sim_network.c sim_messages.c sim_conn.c
     sim_faults.c sim_operator.c sim_upgrade.c sim_restarts.c sim_old_copy.c sim_founders.c ${sim_files})
 target_include_directories(lq_sim PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(lq_sim PUBLIC lq_replica lq_consensus lq_test)
+target_link_libraries(lq_sim PUBLIC lq_replica lq_test)
 
 add_executable(loquet_sim sim_main.c sim_workers.c sim_failover.c)
 target_link_libraries(loquet_sim PRIVATE lq_sim)
@@ -15,13 +15,13 @@ add_executable(test_sim_checks test_sim_checks.c sim_client_keys.c
     sim_checks.c sim_check_log.c sim_check_model.c sim_check_model_state.c sim_check_leases.c
     sim_check_requests.c sim_check_answers.c sim_check_store.c sim_check_who.c
     sim_check_service.c sim_check_nodes.c sim_check_handover.c sim_check_holders.c)
-target_link_libraries(test_sim_checks PRIVATE lq_replica lq_consensus lq_test)
+target_link_libraries(test_sim_checks PRIVATE lq_replica lq_test)
 add_test(NAME unit.sim_checks COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_sim_checks>)
 
 # The plain lock table that the checks go by, and the real one: each command leads to the same in both.
 add_executable(test_table_model test_table_model.c table_draw.c sim_check_model.c sim_check_model_state.c sim_client_keys.c)
 target_include_directories(test_table_model PRIVATE ../unit/support)
-target_link_libraries(test_table_model PRIVATE lq_consensus lq_test)
+target_link_libraries(test_table_model PRIVATE lq_table lq_test)
 add_test(NAME unit.table_model COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_table_model>)
 
 # The world itself, where it must be like a real one.

@@ -49,7 +49,7 @@ class Site(Case):
         documents = {path: Document(path) for path in site.rglob("*.html") if path.name != "404.html"}
         self.check_links(documents)
         self.check_options(documents[site / "configuration.html"].text)
-        for header in ROOT.glob("client/include/*.h"):
+        for header in ROOT.glob("client/c/include/*.h"):
             self.check_header(header.read_text(), documents[site / f"api/{header.stem}.html"])
         self.browse()
 

@@ -47,7 +47,7 @@ def link_fault(page, target):
 
 
 def code_fault(target):
-    """`consensus/lq_map` stands for header and source. Names in capitals stand for something to be filled in
+    """`protocol/base/lq_map` stands for header and source. Names in capitals stand for something to be filled in
     (test_NAME.c), so only their folder must exist."""
     path = target.rstrip(".")
     if re.search(r"[A-Z]{3}", path) and not path.endswith(("README.md", "CMakeLists.txt")):

@@ -1,4 +1,4 @@
-"""Times, in seconds, and counts. Those that the C client has too are explained in client/core/lq_client_limits.h."""
+"""Times, in seconds, and counts. Those that the C client has too are explained in client/c/core/lq_client_limits.h."""
 
 TRANSPORT = 5.0  # for a release, a renewal, or an acquire that does not wait
 ANSWER_MARGIN = 1.25  # for the answer to a cancel

@@ -1,5 +1,5 @@
 /* Faults that can be planted in the client's core, to show that its random test finds them
- * (tests/unit/test_client_random.c; mechanism: lq_planted.h). At least one for each duty. */
+ * (tests/unit/client/test_client_random.c; mechanism: lq_planted.h). At least one for each duty. */
 #ifndef LQ_CLIENT_PLANTED_H
 #define LQ_CLIENT_PLANTED_H
 

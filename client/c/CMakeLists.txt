@@ -1,0 +1,94 @@
+# The client library. Its parts are compiled once, for an archive and for shared libraries:
+#   lq_client_core     the pure core (core/)
+#   lq_client_driver   what drives it over sockets, and TLS (tls/): both are inside of both libraries
+#   lq_client_block    the blocking client of loquet.h
+#   lq_client_uv       the client of loquet_uv.h; the only part that needs libuv
+add_subdirectory(core)
+
+add_library(lq_client_driver OBJECT
+    lq_cluster.c lq_driver.c lq_endpoints.c lq_error_text.c lq_fork.c lq_lock_state.c lq_holder.c lq_api_args.c lq_printable.c
+    lq_socket.c lq_time.c)
+# include/ is for everybody; the rest is for the command line and the tests, and is not installed.
+target_include_directories(lq_client_driver PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(lq_client_driver PUBLIC lq_client_core PRIVATE lq_client_openssl)
+add_library(lq_client_openssl INTERFACE)
+if(LOQUET_OPENSSL_FOUND)
+    target_sources(lq_client_driver PRIVATE
+        tls/lq_client_tls.c tls/lq_client_tls_context.c tls/lq_client_tls_fork.c tls/lq_client_tls_session.c tls/lq_client_tls_errors.c)
+    target_link_libraries(lq_client_openssl INTERFACE OpenSSL::SSL)
+else()
+    target_sources(lq_client_driver PRIVATE tls/lq_client_tls_none.c)
+endif()
+
+if(LOQUET_TESTS) # so that compilers and linters see it
+    add_library(lq_client_no_tls OBJECT tls/lq_client_tls_none.c)
+    target_link_libraries(lq_client_no_tls PRIVATE lq_client_driver)
+endif()
+
+add_library(lq_client_block OBJECT loquet.c lq_client.c lq_dns_refresh.c lq_open_with.c lq_ticket.c lq_worker.c)
+target_link_libraries(lq_client_block PUBLIC lq_client_driver)
+
+if(UV_FOUND)
+    add_library(lq_client_uv OBJECT uv/lq_uv.c uv/lq_uv_lookup.c uv/lq_uv_open_with.c uv/lq_uv_ticket.c uv/lq_uv_requests.c)
+    target_include_directories(lq_client_uv PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/uv)
+    target_link_libraries(lq_client_uv PUBLIC lq_client_driver PkgConfig::UV)
+endif()
+
+set(core $<TARGET_OBJECTS:lq_client_core> $<TARGET_OBJECTS:lq_client_driver> $<TARGET_OBJECTS:lq_protocol_client>)
+
+# libloquet.a has the protocol's objects inside, so that one archive is enough to link; libloquet_uv.a goes on top of it.
+add_library(loquet_client STATIC $<TARGET_OBJECTS:lq_client_block> ${core})
+set_target_properties(loquet_client PROPERTIES OUTPUT_NAME loquet)
+target_include_directories(loquet_client PUBLIC
+    ${CMAKE_CURRENT_SOURCE_DIR}/include ${CMAKE_CURRENT_SOURCE_DIR}/core ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(loquet_client PUBLIC lq_protocol Threads::Threads PRIVATE lq_client_openssl)
+if(UV_FOUND)
+    add_library(loquet_client_uv STATIC $<TARGET_OBJECTS:lq_client_uv>)
+    set_target_properties(loquet_client_uv PROPERTIES OUTPUT_NAME loquet_uv)
+    target_link_libraries(loquet_client_uv PUBLIC loquet_client PkgConfig::UV)
+endif()
+
+# The shared ones show nothing but the functions of the public headers.
+function(loquet_shared_library target name)
+    set(map ${CMAKE_CURRENT_SOURCE_DIR}/package/lib${name}.map)
+    add_library(${target} SHARED ${ARGN} ${core})
+    set_target_properties(${target} PROPERTIES
+        OUTPUT_NAME ${name} VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR} LINK_DEPENDS ${map})
+    target_link_options(${target} PRIVATE -Wl,--version-script=${map})
+    if(NOT LOQUET_SANITIZE) # whose runtime the program brings
+        target_link_options(${target} PRIVATE -Wl,-z,defs)
+    endif()
+    target_link_libraries(${target} PRIVATE lq_strict lq_unistring lq_client_openssl Threads::Threads)
+endfunction()
+loquet_shared_library(loquet_shared loquet $<TARGET_OBJECTS:lq_client_block>)
+if(UV_FOUND)
+    loquet_shared_library(loquet_shared_uv loquet_uv $<TARGET_OBJECTS:lq_client_uv>)
+    target_link_libraries(loquet_shared_uv PRIVATE PkgConfig::UV)
+endif()
+
+# For projects that have this one inside: the names that find_package(loquet) gives, each with its public header and none of
+# the flags that are used here.
+function(loquet_for_others name archive shared)
+    add_library(loquet_${name}_archive INTERFACE)
+    target_link_libraries(loquet_${name}_archive INTERFACE $<LINK_ONLY:${archive}> ${ARGN})
+    target_include_directories(loquet_${name}_archive INTERFACE ${CMAKE_CURRENT_SOURCE_DIR}/include)
+    add_library(loquet::${name}_static ALIAS loquet_${name}_archive)
+    if(BUILD_SHARED_LIBS)
+        target_include_directories(${shared} INTERFACE ${CMAKE_CURRENT_SOURCE_DIR}/include)
+        target_link_libraries(${shared} INTERFACE ${ARGN})
+        add_library(loquet::${name} ALIAS ${shared})
+    else()
+        add_library(loquet::${name} ALIAS loquet_${name}_archive)
+    endif()
+endfunction()
+loquet_for_others(loquet loquet_client loquet_shared)
+if(UV_FOUND)
+    loquet_for_others(uv loquet_client_uv loquet_shared_uv PkgConfig::UV loquet::loquet)
+endif()
+
+if(PROJECT_IS_TOP_LEVEL)
+    add_subdirectory(package)
+endif()
+if(LOQUET_TESTS)
+    add_subdirectory(examples)
+endif()
