@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Checks that the layers stay apart: server -> replica -> consensus -> protocol <- client, and tests see all.
+"""Checks that the layers stay apart: SEES lists what each one may include.
 
 usage: check_layers.py BUILD_FOLDER     (of preset release, built)
 
@@ -11,6 +11,7 @@ usage: check_layers.py BUILD_FOLDER     (of preset release, built)
    not see is found, and an include of one does not compile.
 """
 
+import collections
 import json
 import os
 import pathlib
@@ -21,15 +22,23 @@ import sys
 
 import tree
 
+PROTOCOL = ("protocol", "base")
+REPLICA = ("replica", "session", "table", "journal", *PROTOCOL)
 SEES = {
-    "protocol": ("protocol",),
-    "consensus": ("consensus", "protocol"),
-    "replica": ("replica", "consensus", "protocol"),
-    "server": ("server", "replica", "consensus", "protocol"),
-    "client": ("client", "protocol"),
+    "base": ("base",),
+    "protocol": PROTOCOL,
+    "table": ("table", *PROTOCOL),
+    "session": ("session", "table", *PROTOCOL),
+    "journal": ("journal", *PROTOCOL),
+    "replica": REPLICA,
+    "server": ("server", *REPLICA),
+    "client": ("client", *PROTOCOL),
+    "cli": ("cli", "client", *PROTOCOL),
     "tests": tree.LAYERS,
 }
-PURE_FOLDERS = ("protocol", "consensus", "client/core")
+# base is compiled into the protocol's libraries, so only rule 1 separates the two.
+BUILT_WITH = {"base": "protocol"}
+PURE_FOLDERS = ("protocol", "consensus", "client/c/core")
 PURE_HEADERS = {
     "endian.h", "inttypes.h", "limits.h", "stdalign.h", "stdatomic.h", "stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h",
     "unictype.h", "unigbrk.h", "uninorm.h", "unistr.h", "xxhash.h", "sodium.h", "sodium/crypto_shorthash.h",
@@ -38,8 +47,8 @@ PURE_HEADERS = {
 REPLICA_HEADERS = {"raft.h", "lz4frame.h", "stdarg.h", "stdio.h"}  # stdio: snprintf alone, see the symbols
 REPLICA_SYMBOLS = re.compile(r"raft_(?!uv_)\w+|LZ4F_\w+|(__)?v?snprintf(_chk)?|qsort")
 PURE_EXCEPTIONS = {
-    "protocol/lq_check.c": {"stdio.h"},  # says on stderr what failed, then aborts
-    "protocol/lq_duration.c": {"stdarg.h", "stdio.h", "strings.h"},  # snprintf alone, see the symbols
+    "protocol/base/lq_check.c": {"stdio.h"},  # says on stderr what failed, then aborts
+    "protocol/base/lq_duration.c": {"stdarg.h", "stdio.h", "strings.h"},  # snprintf alone, see the symbols
 }
 
 # Libraries, and which of their objects are pure.
@@ -47,9 +56,11 @@ REPLICA_ARCHIVE = "consensus/replica/liblq_replica.a"
 PURE_ARCHIVES = {
     "protocol/liblq_protocol.a": r".*",
     "protocol/liblq_conf.a": r".*",
-    "consensus/liblq_consensus.a": r".*",
+    "consensus/table/liblq_table.a": r".*",
+    "consensus/session/liblq_session.a": r".*",
+    "consensus/journal/liblq_journal.a": r".*",
     REPLICA_ARCHIVE: r".*",
-    "client/libloquet.a": "|".join(path.name + ".o" for path in (tree.ROOT / "client/core").glob("*.c")),
+    "client/libloquet.a": "|".join(path.name + ".o" for path in (tree.ROOT / "client/c/core").glob("*.c")),
 }
 PURE_SYMBOLS = re.compile(
     r"(__)?(mem(cpy|move|set|cmp|chr|mem|rchr)|strn?(len|cmp|chr|rchr)|str(c?spn|str))(_chk)?|abort|qsort"
@@ -106,8 +117,11 @@ def check_includes(tally, headers):
         for path in paths:
             owners.setdefault(path.name, set()).add(layer)
     for path in tree.with_suffix(".c", ".h"):
-        if tree.layer_of(path) in SEES:
-            tally.add(path, list(include_faults(path, owners)))
+        known = tree.layer_of(path) in SEES
+        tally.add(path, list(include_faults(path, owners)) if known else ["belongs to no layer"])
+    for name, count in collections.Counter(path.name for layer in SEES if layer != "tests" for path in headers[layer]).items():
+        if count > 1:
+            tally.add(name, ["exists in several folders, with the same include guard"])
 
 
 def archive_symbols(archive, pure):
@@ -166,6 +180,7 @@ def compiles(command, text):
 def folder_faults(folder, command, headers):
     layer = tree.layer_of(folder)
     own = [path.name for path in headers[layer] if path.parent == folder]
+    layer = BUILT_WITH.get(layer, layer)
     visible = {path.name for seen in SEES[layer] for path in headers[seen]}
     worked, complaint = compiles(command, "".join(f'#include "{name}"\n' for name in own[:1]) + "extern int unused;\n")
     if not worked:

@@ -7,12 +7,14 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FOLDERS = ("protocol", "consensus", "server", "client", "tests")
-LAYERS = (*FOLDERS, "replica")
+NESTED = {"protocol/base": "base", "client/cli": "cli"}
+NESTED |= {f"consensus/{name}": name for name in ("table", "session", "journal", "replica")}
+LAYERS = (*FOLDERS, *NESTED.values())
 
 
 def layer_of(path):
-    """A layer is a folder at the top; but consensus/replica is one of its own, above consensus."""
-    return "replica" if path.parts[:2] == ("consensus", "replica") else path.parts[0]
+    """A layer is a top-level folder, or one of the NESTED folders."""
+    return NESTED.get("/".join(path.parts[:2]), path.parts[0])
 
 
 def files():
