@@ -5,7 +5,6 @@
 #include <endian.h>
 #include <string.h>
 
-#define FORMAT    1
 #define HEAD_LEN  9u  /* format and number */
 #define FIXED_LEN 10u /* of a member: id, the NUL behind its address, role */
 #define ALIGNMENT 8u
@@ -127,7 +126,7 @@ void lq_members_encode(const struct lq_members *members, struct lq_buffer *out)
     }
     at = lq_buffer_extend(out, padded(len));
     memset(at, 0, padded(len));
-    *at++ = FORMAT;
+    *at++ = LQ_MEMBERS_FORMAT;
     at = put_u64(at, members->n);
     for (size_t i = 0; i < members->n; i++) {
         const struct lq_member *member = &members->items[i];
@@ -191,7 +190,7 @@ bool lq_members_decode(struct lq_members *ret_members, const uint8_t *bytes, siz
     struct bytes from;
     struct lq_members members = {0};
     uint64_t n;
-    if (len % ALIGNMENT != 0 || len < HEAD_LEN || bytes[0] != FORMAT) {
+    if (len % ALIGNMENT != 0 || len < HEAD_LEN || bytes[0] != LQ_MEMBERS_FORMAT) {
         return false;
     }
     from = (struct bytes){bytes + 1, len - 1};

@@ -8,16 +8,11 @@
 #define LQ_MEMBERS_H
 
 #include "lq_buffer.h"
+#include "lq_snapshot_format.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-
-/* Members of a cluster, standbys included; more voters than 7 only cost speed. */
-#define LQ_MEMBERS_MAX 15
-
-/* Longest address, "HOST:PORT", without the NUL. */
-#define LQ_ADDRESS_MAX 262
 
 /* The numbers are raft's. */
 enum lq_role {

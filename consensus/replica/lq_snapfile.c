@@ -5,22 +5,19 @@
 #include "lq_check.h"
 #include "lq_cursor.h"
 #include "lq_mem.h"
+#include "lq_snapshot_format.h"
 
 #include <lz4frame.h>
 #include <string.h>
 #include <xxhash.h>
 
-#define VERSION     1
-#define HEAD_LEN    44u /* without members and check */
-#define CHECK_LEN   8u
-#define TRAILER_LEN 16u
 #define MEMBERS_MAX 4096u /* longest byte form of LQ_MEMBERS_MAX members */
 
 /* Bytes that are unpacked at a time: a few hostile bytes can't make the state grow by more at
  * once. */
 #define UNPACK_LEN ((size_t)256 * 1024)
 
-static const char magic[4] = {'L', 'Q', 'S', 'N'};
+static const uint8_t zeros[LQ_SNAPFILE_RESERVED_LEN] = {0};
 static const LZ4F_preferences_t preferences = {
     .frameInfo = {.blockSizeID = LZ4F_max256KB,
                   .blockMode = LZ4F_blockIndependent,
@@ -51,11 +48,12 @@ static void add_head(const struct lq_snapfile_head *head, struct lq_buffer *out)
 {
     size_t start = out->len;
     struct lq_buffer members = {0};
-    struct lq_writer cursor = lq_writer_of(lq_buffer_extend(out, HEAD_LEN), HEAD_LEN);
+    struct lq_writer cursor =
+        lq_writer_of(lq_buffer_extend(out, LQ_SNAPFILE_HEADER_LEN), LQ_SNAPFILE_HEADER_LEN);
     lq_members_encode(&head->members, &members);
-    lq_write_bytes(&cursor, magic, sizeof magic);
-    lq_write_u8(&cursor, VERSION);
-    lq_write_bytes(&cursor, (const uint8_t[3]){0}, 3);
+    lq_write_bytes(&cursor, LQ_SNAPFILE_MAGIC_BYTES, LQ_SNAPFILE_MAGIC_LEN);
+    lq_write_u8(&cursor, LQ_SNAPFILE_FORMAT_VERSION);
+    lq_write_bytes(&cursor, zeros, sizeof zeros);
     lq_write_u64(&cursor, head->cluster);
     lq_write_u64(&cursor, head->index);
     lq_write_u64(&cursor, head->term);
@@ -110,7 +108,7 @@ void lq_snapfile_end(struct lq_snapfile_writer *writer, struct lq_buffer *out, u
     count_in(writer, out, start);
     *ret_check = XXH3_64bits_digest(writer->hash);
     add_u64(out, *ret_check);
-    *ret_total = writer->file_len + CHECK_LEN;
+    *ret_total = writer->file_len + LQ_SNAPFILE_CHECKSUM_LEN;
 }
 
 void lq_snapfile_free(struct lq_snapfile_writer *writer)
@@ -150,36 +148,30 @@ static enum lq_snapfile_fault read_head(const uint8_t *bytes, size_t len,
                                         struct lq_snapfile_head *ret_head, size_t *ret_len)
 {
     struct lq_reader reader = lq_reader_of(bytes, len);
-    const uint8_t *start = lq_read_bytes(&reader, sizeof magic), *zeros, *members;
-    uint8_t version = lq_read_u8(&reader);
-    uint32_t members_len;
-    uint64_t check;
-    if (start == NULL || memcmp(start, magic, sizeof magic) != 0) {
+    struct lq_snapfile_raw_header raw = lq_snapfile_decode_header(&reader);
+    if (raw.magic == NULL ||
+        memcmp(raw.magic, LQ_SNAPFILE_MAGIC_BYTES, LQ_SNAPFILE_MAGIC_LEN) != 0) {
         return LQ_SNAPFILE_MAGIC;
     }
-    if (version != VERSION) {
+    if (raw.version != LQ_SNAPFILE_FORMAT_VERSION) {
         return LQ_SNAPFILE_VERSION;
     }
-    zeros = lq_read_bytes(&reader, 3);
-    ret_head->cluster = lq_read_u64(&reader);
-    ret_head->index = lq_read_u64(&reader);
-    ret_head->term = lq_read_u64(&reader);
-    ret_head->members_index = lq_read_u64(&reader);
-    members_len = lq_read_u32(&reader);
-    if (members_len > MEMBERS_MAX) {
+    ret_head->cluster = raw.cluster;
+    ret_head->index = raw.index;
+    ret_head->term = raw.term;
+    ret_head->members_index = raw.members_index;
+    if (raw.members_len > MEMBERS_MAX) {
         return LQ_SNAPFILE_HEADER;
     }
-    members = lq_read_bytes(&reader, members_len);
-    *ret_len = HEAD_LEN + members_len + CHECK_LEN;
-    check = lq_read_u64(&reader);
+    *ret_len = LQ_SNAPFILE_HEADER_LEN + raw.members_len + LQ_SNAPFILE_CHECKSUM_LEN;
     if (reader.failed) {
         return LQ_SNAPFILE_SHORT;
     }
-    if (check != XXH3_64bits(bytes, HEAD_LEN + members_len)) {
+    if (raw.checksum != XXH3_64bits(bytes, LQ_SNAPFILE_HEADER_LEN + raw.members_len)) {
         return LQ_SNAPFILE_CHECKSUM;
     }
-    return memcmp(zeros, (const uint8_t[3]){0}, 3) == 0 &&
-                   lq_members_decode(&ret_head->members, members, members_len)
+    return memcmp(raw.reserved, zeros, sizeof zeros) == 0 &&
+                   lq_members_decode(&ret_head->members, raw.members, raw.members_len)
                ? LQ_SNAPFILE_OK
                : LQ_SNAPFILE_HEADER;
 }
@@ -237,9 +229,8 @@ enum lq_snapfile_fault lq_snapfile_read(const uint8_t *bytes, size_t len, uint64
                                         uint64_t *ret_check)
 {
     struct lq_snapfile_head head = {0};
-    struct lq_reader trailer;
+    struct lq_snapfile_trailer trailer;
     size_t head_len;
-    uint64_t state_len, check;
     enum lq_snapfile_fault fault;
     LQ_CHECK(state->len == 0);
     if (len < LQ_SNAPFILE_MIN) {
@@ -249,23 +240,21 @@ enum lq_snapfile_fault lq_snapfile_read(const uint8_t *bytes, size_t len, uint64
     if (fault != LQ_SNAPFILE_OK) {
         return fault;
     }
-    if (len - head_len < TRAILER_LEN) {
+    if (len - head_len < LQ_SNAPFILE_TRAILER_LEN) {
         return LQ_SNAPFILE_SHORT;
     }
-    trailer = lq_reader_of(bytes + len - TRAILER_LEN, TRAILER_LEN);
-    state_len = lq_read_u64(&trailer);
-    check = lq_read_u64(&trailer);
-    if (XXH3_64bits(bytes, len - CHECK_LEN) != check) {
+    trailer = lq_snapfile_decode_trailer(bytes, len);
+    if (XXH3_64bits(bytes, len - LQ_SNAPFILE_CHECKSUM_LEN) != trailer.checksum) {
         return LQ_SNAPFILE_CHECKSUM;
     }
-    if (state_len > state_max) {
+    if (trailer.state_len > state_max) {
         return LQ_SNAPFILE_STATE;
     }
-    fault =
-        read_state(lq_reader_of(bytes + head_len, len - head_len - TRAILER_LEN), state_len, state);
+    fault = read_state(lq_reader_of(bytes + head_len, len - head_len - LQ_SNAPFILE_TRAILER_LEN),
+                       trailer.state_len, state);
     if (fault == LQ_SNAPFILE_OK) {
         *ret_head = head;
-        *ret_check = check;
+        *ret_check = trailer.checksum;
     }
     return fault;
 }

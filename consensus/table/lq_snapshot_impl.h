@@ -5,6 +5,7 @@
 
 #include "lq_cursor.h"
 #include "lq_snapshot.h"
+#include "lq_snapshot_format.h"
 #include "lq_table_impl.h"
 
 /* What a table of this level writes. */
@@ -18,7 +19,6 @@ static inline uint8_t lq_snapshot_version(uint8_t level)
 #define LQ_SNAPSHOT_NUMBER_MAX (UINT64_MAX / 2)
 
 /* Sizes in bytes of the parts, see lq_snapshot.h; without keys and names. */
-#define LQ_SNAPSHOT_HEADER   36
 #define LQ_SNAPSHOT_INSTANCE 35
 #define LQ_SNAPSHOT_ORIGIN   21
 #define LQ_SNAPSHOT_LOCK     51

@@ -277,21 +277,17 @@ uint8_t lq_snapshot_level(const uint8_t *bytes, size_t len)
     return bytes[0] == 2 ? bytes[1] : UINT8_MAX;
 }
 
-/* Reads the version and the level that belongs to it. */
-static bool read_version(struct restore *restore)
+/* Adopts the header's version and feature level. Returns false if they are unknown or inconsistent. */
+static bool adopt_version(struct restore *restore, const struct lq_snapshot_header *header)
 {
-    struct lq_reader *reader = &restore->reader;
-    uint8_t level;
-    const uint8_t *reserved;
-    restore->version = lq_read_u8(reader);
-    level = lq_read_u8(reader);
-    reserved = lq_read_bytes(reader, 6);
-    if (reserved == NULL || !is_zero(reserved, 6)) {
+    restore->version = header->version;
+    if (header->reserved == NULL || !is_zero(header->reserved, LQ_SNAPSHOT_RESERVED_LEN)) {
         return false;
     }
-    restore->table->level = restore->version == 1 ? 1 : level;
-    return restore->version == 1 ? level == 0
-                                 : restore->version == 2 && level >= 2 && level <= LQ_LEVEL_MAX;
+    restore->table->level = header->version == 1 ? 1 : header->level;
+    return header->version == 1
+               ? header->level == 0
+               : header->version == 2 && header->level >= 2 && header->level <= LQ_LEVEL_MAX;
 }
 
 static bool read_instance(struct restore *restore)
@@ -321,30 +317,27 @@ static bool read_instance(struct restore *restore)
 static bool read_parts(struct restore *restore)
 {
     struct lq_reader *reader = &restore->reader;
-    bool is_known = read_version(restore);
-    uint64_t time_ms = lq_read_u64(reader);
-    uint64_t last_token = lq_read_u64(reader);
-    uint32_t n_origins = lq_read_u32(reader);
-    uint64_t n_locks = lq_read_u64(reader);
-    if (reader->failed || !is_known || time_ms > LQ_SNAPSHOT_NUMBER_MAX ||
-        last_token > LQ_SNAPSHOT_NUMBER_MAX) {
+    struct lq_snapshot_header header = lq_snapshot_decode_header(reader);
+    bool is_known = adopt_version(restore, &header);
+    if (reader->failed || !is_known || header.time_ms > LQ_SNAPSHOT_NUMBER_MAX ||
+        header.last_token > LQ_SNAPSHOT_NUMBER_MAX) {
         return false;
     }
-    restore->table->time_ms = time_ms;
-    restore->table->last_token = last_token;
-    if (restore->table->level >= 3 && !read_instance(restore)) {
+    restore->table->time_ms = header.time_ms;
+    restore->table->last_token = header.last_token;
+    if (restore->table->level >= LQ_SNAPSHOT_INSTANCE_LEVEL && !read_instance(restore)) {
         return false;
     }
-    for (uint32_t i = 0; i < n_origins; i++) {
+    for (uint32_t i = 0; i < header.n_origins; i++) {
         if (!read_origin(restore)) {
             return false;
         }
     }
-    if (n_locks > reader->left / LQ_SNAPSHOT_LOCK) {
+    if (header.n_locks > reader->left / LQ_SNAPSHOT_LOCK) {
         return false; /* more than there are bytes for */
     }
-    lq_map_reserve(&restore->table->locks, n_locks);
-    for (uint64_t i = 0; i < n_locks; i++) {
+    lq_map_reserve(&restore->table->locks, header.n_locks);
+    for (uint64_t i = 0; i < header.n_locks; i++) {
         if (!read_lock_and_queue(restore)) {
             return false;
         }

@@ -55,7 +55,7 @@ static void write_header(const struct lq_table *table, struct lq_buffer *out)
     }
     lq_write_u8(&writer, lq_snapshot_version(table->level));
     lq_write_u8(&writer, table->level == 1 ? 0 : table->level);
-    lq_write_bytes(&writer, (const uint8_t[6]){0}, 6);
+    lq_write_bytes(&writer, (const uint8_t[LQ_SNAPSHOT_RESERVED_LEN]){0}, LQ_SNAPSHOT_RESERVED_LEN);
     lq_write_u64(&writer, table->time_ms);
     lq_write_u64(&writer, table->last_token);
     lq_write_u32(&writer, n_origins);

@@ -9,11 +9,9 @@
 #include <stdio.h>
 #include <xxhash.h>
 
-#define MAGIC          "LQSN"
-#define CHECK_LEN      8U
-#define TRAILER_LEN    16U
-#define STATE_HEAD_LEN 52U /* from level 3: with the instance id and max_lease */
-#define UNPACK_LEN     ((size_t)256 * 1024)
+#define STATE_HEAD_LEN                                                                             \
+    (LQ_SNAPSHOT_HEADER + 16U) /* from level 3: with the instance id and max_lease */
+#define UNPACK_LEN ((size_t)256 * 1024)
 
 #define LATER     "is damaged, or of a later release than this program"
 #define SENSELESS "is damaged: its checksum is right, but its content makes no sense"
@@ -33,7 +31,7 @@ static bool read_member(struct lq_reader *reader, struct lq_backup_member *ret_m
     const uint8_t *address = lq_read_bytes(reader, len + 1);
     uint8_t role = lq_read_u8(reader);
 
-    if (reader->failed || node == 0 || node > UINT32_MAX || len > LQ_BACKUP_ADDRESS_MAX ||
+    if (reader->failed || node == 0 || node > UINT32_MAX || len > LQ_ADDRESS_MAX ||
         role >= sizeof roles / sizeof *roles) {
         return false;
     }
@@ -46,7 +44,7 @@ static bool read_members(struct lq_reader reader, struct lq_backup *backup)
 {
     uint8_t format = lq_read_u8(&reader);
     uint64_t n = read_little(&reader);
-    bool is_good = format == 1 && n >= 1 && n <= LQ_BACKUP_MEMBERS_MAX;
+    bool is_good = format == LQ_MEMBERS_FORMAT && n >= 1 && n <= LQ_MEMBERS_MAX;
 
     while (is_good && backup->n_members < n) {
         is_good = read_member(&reader, &backup->members[backup->n_members++]);
@@ -56,23 +54,17 @@ static bool read_members(struct lq_reader reader, struct lq_backup *backup)
 
 static bool read_head(struct lq_reader *reader, struct lq_backup *backup)
 {
-    const uint8_t *start = lq_read_bytes(reader, 8), *members; /* magic and version */
-    uint32_t members_len;
-    size_t len;
+    struct lq_snapfile_raw_header header = lq_snapfile_decode_header(reader);
 
-    (void)snprintf(backup->cluster_id, sizeof backup->cluster_id, "%016" PRIx64,
-                   lq_read_u64(reader));
-    backup->index = lq_read_u64(reader);
-    backup->term = lq_read_u64(reader);
-    (void)lq_read_u64(reader); /* since when these are the members */
-    members_len = lq_read_u32(reader);
-    members = lq_read_bytes(reader, members_len);
+    (void)snprintf(backup->cluster_id, sizeof backup->cluster_id, "%016" PRIx64, header.cluster);
+    backup->index = header.index;
+    backup->term = header.term;
     if (reader->failed || backup->index > INT64_MAX || backup->term > INT64_MAX) {
         return false;
     }
-    len = (size_t)(reader->at - start);
-    return lq_read_u64(reader) == XXH3_64bits(start, len) &&
-           read_members(lq_reader_of(members, members_len), backup);
+    return header.checksum ==
+               XXH3_64bits(header.magic, LQ_SNAPFILE_HEADER_LEN + (size_t)header.members_len) &&
+           read_members(lq_reader_of(header.members, header.members_len), backup);
 }
 
 /* ---- The state. */
@@ -111,23 +103,21 @@ static const char *read_state_head(const uint8_t head[STATE_HEAD_LEN], uint64_t 
 {
     struct lq_reader reader =
         lq_reader_of(head, len < STATE_HEAD_LEN ? (size_t)len : STATE_HEAD_LEN);
-    uint8_t version = lq_read_u8(&reader), level = lq_read_u8(&reader);
+    struct lq_snapshot_header header = lq_snapshot_decode_header(&reader);
 
-    (void)lq_read_bytes(&reader, 6 + 8); /* reserved, and the table's time */
-    backup->level = version == 1 ? 1 : level;
-    backup->last_token = lq_read_u64(&reader);
-    (void)lq_read_u32(&reader); /* origins */
-    backup->locks = lq_read_u64(&reader);
-    if (!reader.failed && version > 2) {
+    backup->level = header.version == 1 ? 1 : header.level;
+    backup->last_token = header.last_token;
+    backup->locks = header.n_locks;
+    if (!reader.failed && header.version > LQ_SNAPSHOT_VERSION_MAX) {
         return LATER;
     }
     memcpy(backup->instance_id, backup->cluster_id, sizeof backup->instance_id);
-    if (backup->level >= 3) {
+    if (backup->level >= LQ_SNAPSHOT_INSTANCE_LEVEL) {
         (void)snprintf(backup->instance_id, sizeof backup->instance_id, "%016" PRIx64,
                        lq_read_u64(&reader));
         backup->max_lease_ms = lq_read_u64(&reader);
     }
-    return reader.failed || version == 0 || backup->level < version ||
+    return reader.failed || header.version == 0 || backup->level < header.version ||
                    backup->max_lease_ms > INT64_MAX
                ? SENSELESS
                : NULL;
@@ -164,21 +154,22 @@ bool lq_backup_instance(const uint8_t *bytes, size_t len, char ret_instance_id[1
 
 const char *lq_backup_read(const uint8_t *bytes, size_t len, struct lq_backup *ret_backup)
 {
-    struct lq_reader reader, trailer;
-    uint64_t state_len;
+    struct lq_reader reader;
+    struct lq_snapfile_trailer trailer;
 
-    if (len < TRAILER_LEN || memcmp(bytes, MAGIC, strlen(MAGIC)) != 0) {
+    if (len < LQ_SNAPFILE_TRAILER_LEN ||
+        memcmp(bytes, LQ_SNAPFILE_MAGIC_BYTES, LQ_SNAPFILE_MAGIC_LEN) != 0) {
         return len == 0 ? "is empty" : "is no snapshot of Loquet";
     }
-    if (bytes[strlen(MAGIC)] != 1) {
+    if (bytes[LQ_SNAPFILE_MAGIC_LEN] != LQ_SNAPFILE_FORMAT_VERSION) {
         return LATER;
     }
-    reader = lq_reader_of(bytes, len - TRAILER_LEN);
-    trailer = lq_reader_of(bytes + reader.left, TRAILER_LEN);
-    state_len = lq_read_u64(&trailer);
-    *ret_backup = (struct lq_backup){.len = len, .check = lq_read_u64(&trailer)};
-    if (XXH3_64bits(bytes, len - CHECK_LEN) != ret_backup->check) {
+    reader = lq_reader_of(bytes, len - LQ_SNAPFILE_TRAILER_LEN);
+    trailer = lq_snapfile_decode_trailer(bytes, len);
+    *ret_backup = (struct lq_backup){.len = len, .check = trailer.checksum};
+    if (XXH3_64bits(bytes, len - LQ_SNAPFILE_CHECKSUM_LEN) != ret_backup->check) {
         return "is damaged or cut short: its checksum is wrong";
     }
-    return read_head(&reader, ret_backup) ? read_state(reader, state_len, ret_backup) : SENSELESS;
+    return read_head(&reader, ret_backup) ? read_state(reader, trailer.state_len, ret_backup)
+                                          : SENSELESS;
 }

@@ -4,12 +4,11 @@
 #ifndef LQ_BACKUP_VERIFY_H
 #define LQ_BACKUP_VERIFY_H
 
+#include "lq_snapshot_format.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-
-#define LQ_BACKUP_MEMBERS_MAX 15
-#define LQ_BACKUP_ADDRESS_MAX 262
 
 struct lq_backup {
     char cluster_id[17];
@@ -23,8 +22,8 @@ struct lq_backup {
     struct lq_backup_member {
         uint32_t node;
         const char *role; /* static */
-        char address[LQ_BACKUP_ADDRESS_MAX + 1];
-    } members[LQ_BACKUP_MEMBERS_MAX];
+        char address[LQ_ADDRESS_MAX + 1];
+    } members[LQ_MEMBERS_MAX];
 };
 
 /* Returns NULL, or what is wrong with the file, to follow its name; `ret_backup` is undefined then. */
