@@ -59,7 +59,7 @@ static void on_accept_failed(struct lq_listener *listener, int error)
     }
     if (may_warn(listener)) {
         lq_log(LQ_LOG_WARN, "cannot accept connections for now", LQ_TEXT("reason", strerror(error)),
-               LQ_NUMBER("connections", listener->server->n_links));
+               LQ_NUMBER("connections", listener->server->n_conns));
     }
     pause_accepting(listener);
     LQ_CHECK(uv_timer_start(&listener->retry, on_retry, RETRY_MS, 0) == 0);
@@ -68,12 +68,12 @@ static void on_accept_failed(struct lq_listener *listener, int error)
 static bool is_full(struct lq_listener *listener)
 {
     struct lq_server *server = listener->server;
-    if (server->n_links + lq_handshaker_count(listener->gate) < server->max_links) {
+    if (server->n_conns + lq_handshaker_count(listener->handshaker) < server->max_conns) {
         return false;
     }
     if (may_warn(listener)) {
         lq_log(LQ_LOG_WARN, "all connections taken, further ones wait; see --max-connections",
-               LQ_NUMBER("connections", server->n_links));
+               LQ_NUMBER("connections", server->n_conns));
     }
     pause_accepting(listener);
     return true;
@@ -81,20 +81,20 @@ static bool is_full(struct lq_listener *listener)
 
 static void admit(struct lq_listener *listener, int fd)
 {
-    if (listener->gate != NULL) {
-        lq_handshaker_add(listener->gate, fd);
+    if (listener->handshaker != NULL) {
+        lq_handshaker_add(listener->handshaker, fd);
     } else {
         lq_client_conn_open(listener->server, lq_stream_tcp(fd));
     }
 }
 
-static void on_gate(void *context)
+static void on_handshake_done(void *context)
 {
     struct lq_listener *listener = context;
     struct lq_stream stream;
-    while (listener->gate != NULL && lq_handshaker_take(listener->gate, &stream)) {
+    while (listener->handshaker != NULL && lq_handshaker_take(listener->handshaker, &stream)) {
         lq_client_conn_open(listener->server, stream);
-        lq_server_make_room(listener->server);
+        lq_server_flush_if_full(listener->server);
     }
     lq_listener_resume(listener);
 }
@@ -109,7 +109,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
     }
     for (int i = 0; i < ACCEPTS; i++) {
         int fd;
-        lq_server_make_room(listener->server);
+        lq_server_flush_if_full(listener->server);
         if (listener->fd < 0 || is_full(listener)) {
             return;
         }
@@ -130,9 +130,9 @@ bool lq_listener_start(struct lq_listener *listener, struct lq_server *server, c
 {
     listener->server = server;
     if (server->security != NULL) {
-        listener->gate =
-            lq_handshaker_start(server->security, LQ_PORT_CLIENT, SIZE_MAX, on_gate, listener);
-        if (listener->gate == NULL) {
+        listener->handshaker = lq_handshaker_start(server->security, LQ_PORT_CLIENT, SIZE_MAX,
+                                                   on_handshake_done, listener);
+        if (listener->handshaker == NULL) {
             return false;
         }
     }
@@ -150,8 +150,8 @@ bool lq_listener_start(struct lq_listener *listener, struct lq_server *server, c
 
 void lq_listener_stop(struct lq_listener *listener)
 {
-    lq_handshaker_stop(listener->gate);
-    listener->gate = NULL;
+    lq_handshaker_stop(listener->handshaker);
+    listener->handshaker = NULL;
     if (listener->fd < 0) {
         return;
     }

@@ -21,41 +21,41 @@ static enum lq_log_level level_of(enum lq_notice_kind kind)
     return kind == LQ_NOTICE_EXPIRED ? LQ_LOG_INFO : LQ_LOG_WARN;
 }
 
-static void end_second(uv_timer_t *timer)
+static void end_window(uv_timer_t *timer)
 {
-    struct lq_client_log *notices = LQ_CONTAINER(timer, struct lq_client_log, timer);
+    struct lq_client_log *client_log = LQ_CONTAINER(timer, struct lq_client_log, timer);
     for (enum lq_notice_kind kind = 0; kind < LQ_NOTICE_KINDS; kind++) {
-        if (notices->counts[kind] > LQ_LOG_LINES_PER_S) {
+        if (client_log->counts[kind] > LQ_LOG_LINES_PER_S) {
             lq_log(level_of(kind), "lines were left out", LQ_TEXT("about", messages[kind]),
-                   LQ_NUMBER("lines", notices->counts[kind] - LQ_LOG_LINES_PER_S));
+                   LQ_NUMBER("lines", client_log->counts[kind] - LQ_LOG_LINES_PER_S));
         }
-        notices->counts[kind] = 0;
+        client_log->counts[kind] = 0;
     }
 }
 
-static bool may_log(struct lq_client_log *notices, enum lq_notice_kind kind)
+static bool may_log(struct lq_client_log *client_log, enum lq_notice_kind kind)
 {
-    if (!uv_is_active((uv_handle_t *)&notices->timer)) {
-        LQ_CHECK(uv_timer_start(&notices->timer, end_second, 1000, 0) == 0);
+    if (!uv_is_active((uv_handle_t *)&client_log->timer)) {
+        LQ_CHECK(uv_timer_start(&client_log->timer, end_window, 1000, 0) == 0);
     }
-    return ++notices->counts[kind] <= LQ_LOG_LINES_PER_S;
+    return ++client_log->counts[kind] <= LQ_LOG_LINES_PER_S;
 }
 
-const char *lq_client_log_take(struct lq_client_log *notices, enum lq_notice_kind kind)
+const char *lq_client_log_take(struct lq_client_log *client_log, enum lq_notice_kind kind)
 {
-    return may_log(notices, kind) ? messages[kind] : NULL;
+    return may_log(client_log, kind) ? messages[kind] : NULL;
 }
 
-void lq_client_log_init(struct lq_client_log *notices, uv_loop_t *loop)
+void lq_client_log_init(struct lq_client_log *client_log, uv_loop_t *loop)
 {
-    *notices = (struct lq_client_log){0};
-    LQ_CHECK(uv_timer_init(loop, &notices->timer) == 0);
+    *client_log = (struct lq_client_log){0};
+    LQ_CHECK(uv_timer_init(loop, &client_log->timer) == 0);
 }
 
-void lq_client_log_close(struct lq_client_log *notices)
+void lq_client_log_close(struct lq_client_log *client_log)
 {
-    end_second(&notices->timer);
-    uv_close((uv_handle_t *)&notices->timer, NULL);
+    end_window(&client_log->timer);
+    uv_close((uv_handle_t *)&client_log->timer, NULL);
 }
 
 static void log_loss(const struct lq_event *event, enum lq_notice_kind kind)

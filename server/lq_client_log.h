@@ -23,13 +23,13 @@ struct lq_client_log {
     uint64_t counts[LQ_NOTICE_KINDS];
 };
 
-void lq_client_log_init(struct lq_client_log *notices, uv_loop_t *loop);
+void lq_client_log_init(struct lq_client_log *client_log, uv_loop_t *loop);
 
 /* The loop has to run once more. */
-void lq_client_log_close(struct lq_client_log *notices);
+void lq_client_log_close(struct lq_client_log *client_log);
 
 /* Counts a line; returns its message, or NULL if it is to be left out. */
-const char *lq_client_log_take(struct lq_client_log *notices, enum lq_notice_kind kind);
+const char *lq_client_log_take(struct lq_client_log *client_log, enum lq_notice_kind kind);
 
 /* For the monitor and the hub; `context` is the notices. */
 void lq_client_log_loss(void *context, const struct lq_event *event);

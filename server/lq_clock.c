@@ -62,8 +62,8 @@ static int64_t read_system(void *context, enum lq_lease_clock_clock clock)
 
 uint64_t lq_clock_us(void)
 {
-    static struct lq_lease_clock steady = LQ_LEASE_CLOCK_INIT;
-    return lq_lease_clock_us(&steady, read_system, NULL);
+    static struct lq_lease_clock lease_clock = LQ_LEASE_CLOCK_INIT;
+    return lq_lease_clock_us(&lease_clock, read_system, NULL);
 }
 
 uint64_t lq_clock_ms(void)

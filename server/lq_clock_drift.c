@@ -12,9 +12,9 @@
 
 #define NS_PER_MS 1000000
 
-void lq_clock_drift_init(struct lq_clock_drift *rates)
+void lq_clock_drift_init(struct lq_clock_drift *drift)
 {
-    *rates = (struct lq_clock_drift){.last = lq_clock_rates()};
+    *drift = (struct lq_clock_drift){.last = lq_clock_rates()};
 }
 
 static void warn(int64_t ppm)
@@ -29,20 +29,20 @@ static void warn(int64_t ppm)
         LQ_TEXT("correction", text));
 }
 
-void lq_clock_drift_look(struct lq_clock_drift *rates)
+void lq_clock_drift_check(struct lq_clock_drift *drift)
 {
     struct lq_clock_rates now = lq_clock_rates();
-    int64_t raw_ns = now.raw_ns - rates->last.raw_ns, ppm;
+    int64_t raw_ns = now.raw_ns - drift->last.raw_ns, ppm;
     if (raw_ns < NS_PER_MS) {
         return;
     }
-    ppm = lq_lease_clock_slew_ppm(raw_ns, now.corrected_ns - rates->last.corrected_ns);
-    rates->last = now;
+    ppm = lq_lease_clock_slew_ppm(raw_ns, now.corrected_ns - drift->last.corrected_ns);
+    drift->last = now;
     if (ppm <= BAD_PPM && ppm >= -BAD_PPM) {
-        rates->n_bad = 0;
+        drift->n_bad = 0;
         return;
     }
-    if (rates->n_bad++ % WARN_EVERY == 0) {
+    if (drift->n_bad++ % WARN_EVERY == 0) {
         warn(ppm);
     }
 }

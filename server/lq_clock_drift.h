@@ -14,10 +14,10 @@ struct lq_clock_drift {
     unsigned n_bad; /* looks in a row that found them too far apart */
 };
 
-void lq_clock_drift_init(struct lq_clock_drift *rates);
+void lq_clock_drift_init(struct lq_clock_drift *drift);
 
 /* Logs a warning if they ran too far apart since the last look: at the first such look, and then
  * once an hour. */
-void lq_clock_drift_look(struct lq_clock_drift *rates);
+void lq_clock_drift_check(struct lq_clock_drift *drift);
 
 #endif

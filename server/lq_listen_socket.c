@@ -77,7 +77,7 @@ static void log_failure(const char *address, const char *setting, int error)
            LQ_TEXT("reason", strerror(error)), LQ_TEXT("advice", advice_for(error)));
 }
 
-static void log_doing_without(const char *address, const char *setting, int error)
+static void log_optional_failure(const char *address, const char *setting, int error)
 {
     lq_log(LQ_LOG_WARN, "cannot listen on a default address, and goes on without it",
            LQ_TEXT("address", address), LQ_TEXT("setting", setting),
@@ -102,16 +102,16 @@ static bool is_number(const char *host)
 /* A name may stand for less than one thinks: for the first of several addresses, or, as some
  * systems have it in /etc/hosts, for this host alone. */
 static void check_name(const char *address, const char *setting, const struct addrinfo *infos,
-                       const struct addrinfo *taken)
+                       const struct addrinfo *chosen)
 {
-    bool is_meant = strncmp(address, "localhost", strlen("localhost")) == 0;
+    bool is_localhost = strncmp(address, "localhost", strlen("localhost")) == 0;
     if (infos->ai_next != NULL) {
         lq_log(LQ_LOG_WARN,
                "the name to listen on has several addresses, and only one of them is taken: give "
                "that address itself, or 0.0.0.0 or [::] for all",
                LQ_TEXT("address", address), LQ_TEXT("setting", setting));
     }
-    if (!is_meant && is_loopback(taken->ai_addr)) {
+    if (!is_localhost && is_loopback(chosen->ai_addr)) {
         lq_log(LQ_LOG_WARN,
                "nobody but this host can connect: the name to listen on stands for a loopback "
                "address here, see /etc/hosts. Give an address, or 0.0.0.0 (--peer-listen for the "
@@ -121,14 +121,14 @@ static void check_name(const char *address, const char *setting, const struct ad
 }
 
 /* Bound to the first address that this host has; with a backlog it listens, too. */
-static int open_first(const struct addrinfo *infos, int backlog, const struct addrinfo **ret_taken)
+static int open_first(const struct addrinfo *infos, int backlog, const struct addrinfo **ret_chosen)
 {
     int fd = -1;
     errno = EADDRNOTAVAIL;
     for (const struct addrinfo *info = infos; info != NULL; info = info->ai_next) {
         fd = bind_to(info);
         fd = backlog == 0 ? fd : listen_on(fd, backlog);
-        *ret_taken = info;
+        *ret_chosen = info;
         if (fd >= 0 || errno == EADDRINUSE) { /* who has the port is who clients would find */
             break;
         }
@@ -137,10 +137,10 @@ static int open_first(const struct addrinfo *infos, int backlog, const struct ad
 }
 
 static int open_socket(const char *address, const char *setting, int backlog,
-                       void (*tell)(const char *address, const char *setting, int error))
+                       void (*log_error)(const char *address, const char *setting, int error))
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE}, *infos;
-    const struct addrinfo *taken = NULL;
+    const struct addrinfo *chosen = NULL;
     struct lq_address parsed;
     int fd, error;
     LQ_CHECK(lq_address_parse(address, &parsed)); /* the configuration checked it */
@@ -150,11 +150,11 @@ static int open_socket(const char *address, const char *setting, int backlog,
                LQ_TEXT("setting", setting), LQ_TEXT("reason", gai_strerror(error)));
         return -1;
     }
-    fd = open_first(infos, backlog, &taken);
+    fd = open_first(infos, backlog, &chosen);
     if (fd < 0) {
-        tell(address, setting, errno);
+        log_error(address, setting, errno);
     } else if (!is_number(parsed.host)) {
-        check_name(address, setting, infos, taken);
+        check_name(address, setting, infos, chosen);
     }
     freeaddrinfo(infos);
     return fd;
@@ -189,7 +189,7 @@ int lq_listen_open(const char *address, const char *setting, int backlog)
 
 int lq_listen_try(const char *address, const char *setting, int backlog)
 {
-    return open_socket(address, setting, backlog, log_doing_without);
+    return open_socket(address, setting, backlog, log_optional_failure);
 }
 
 void lq_listen_log(int fd, const char *msg)

@@ -130,7 +130,7 @@ unsigned lq_log_format(char *ret_line, unsigned cap, uint64_t wall_us, enum lq_l
 
 /* Whether a line can be written without waiting. A reader that stands still, such as a terminal
  * whose output was stopped, must not stop the server. */
-static bool is_read(void)
+static bool is_writable(void)
 {
     struct pollfd output = {.fd = STDERR_FILENO, .events = POLLOUT};
     return poll(&output, 1, 0) > 0;
@@ -152,12 +152,12 @@ void lq_log_write(enum lq_log_level level, const char *msg, const struct lq_log_
     if (level < lowest) {
         return;
     }
-    if (n_lost > 0 && is_read()) {
+    if (n_lost > 0 && is_writable()) {
         const struct lq_log_field lost[] = {LQ_NUMBER("lines", n_lost), {.key = NULL}};
         write_line(LQ_LOG_WARN, "lines of this log were lost, since nobody read it", lost);
         n_lost = 0;
     }
-    if (is_read()) {
+    if (is_writable()) {
         write_line(level, msg, fields);
     } else {
         n_lost++;

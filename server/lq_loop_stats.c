@@ -7,32 +7,32 @@
 /* Reading the CPU's time is a system call. A prime, so that no rhythm of turns is always missed. */
 #define SAMPLE_EVERY 61
 
-void lq_loop_stats_init(struct lq_loop_stats *turns, bool is_on)
+void lq_loop_stats_init(struct lq_loop_stats *stats, bool is_on)
 {
-    *turns = (struct lq_loop_stats){.is_on = is_on, .last_us = lq_clock_cpu_us()};
+    *stats = (struct lq_loop_stats){.is_on = is_on, .last_us = lq_clock_cpu_us()};
 }
 
-void lq_loop_stats_note(struct lq_loop_stats *turns)
+void lq_loop_stats_record(struct lq_loop_stats *stats)
 {
-    uint64_t place = ++turns->count % SAMPLE_EVERY, now_us;
-    if (!turns->is_on && place > 1) {
+    uint64_t phase = ++stats->count % SAMPLE_EVERY, now_us;
+    if (!stats->is_on && phase > 1) {
         return;
     }
     now_us = lq_clock_cpu_us();
-    if (turns->is_on || place == 1) {
-        lq_histogram_add(&turns->times, now_us - turns->last_us);
+    if (stats->is_on || phase == 1) {
+        lq_histogram_add(&stats->times, now_us - stats->last_us);
     }
-    if (turns->is_on && now_us - turns->last_us > turns->longest_us) {
-        turns->longest_us = now_us - turns->last_us;
+    if (stats->is_on && now_us - stats->last_us > stats->longest_us) {
+        stats->longest_us = now_us - stats->last_us;
     }
-    turns->last_us = now_us;
+    stats->last_us = now_us;
 }
 
-void lq_loop_stats_log(const struct lq_loop_stats *turns)
+void lq_loop_stats_log(const struct lq_loop_stats *stats)
 {
-    if (turns->is_on) {
-        lq_log(LQ_LOG_INFO, "turns", LQ_NUMBER("longest_us", turns->longest_us),
-               LQ_NUMBER("count", turns->count), LQ_NUMBER("cpu_us", turns->last_us),
+    if (stats->is_on) {
+        lq_log(LQ_LOG_INFO, "turns", LQ_NUMBER("longest_us", stats->longest_us),
+               LQ_NUMBER("count", stats->count), LQ_NUMBER("cpu_us", stats->last_us),
                LQ_NUMBER("allocations", lq_mem_allocations()));
     }
 }

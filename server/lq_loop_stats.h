@@ -16,12 +16,12 @@ struct lq_loop_stats {
 };
 
 /* Unless `is_on`, only a sample of the turns is measured, and the longest stays 0. */
-void lq_loop_stats_init(struct lq_loop_stats *turns, bool is_on);
+void lq_loop_stats_init(struct lq_loop_stats *stats, bool is_on);
 
 /* A turn has ended. */
-void lq_loop_stats_note(struct lq_loop_stats *turns);
+void lq_loop_stats_record(struct lq_loop_stats *stats);
 
 /* Logs the figures, and the number of allocations made, if measuring is on. */
-void lq_loop_stats_log(const struct lq_loop_stats *turns);
+void lq_loop_stats_log(const struct lq_loop_stats *stats);
 
 #endif

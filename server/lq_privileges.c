@@ -97,7 +97,7 @@ bool lq_privileges_find(const char *text, struct lq_privileges *ret_user, char *
 
 /* ---- What only root can do. */
 
-static bool complain(const char *msg, const char *what)
+static bool log_failure(const char *msg, const char *what)
 {
     lq_log(LQ_LOG_ERROR, msg, LQ_TEXT("what", what), LQ_TEXT("reason", strerror(errno)),
            LQ_TEXT("setting", "--user"));
@@ -120,18 +120,18 @@ static bool is_empty(const char *path)
 }
 
 /* A directory with something in it keeps its owner: whose files those are is for people to say. */
-static bool hand_over_directory(const char *path, const struct lq_privileges *user)
+static bool prepare_directory(const char *path, const struct lq_privileges *user)
 {
     struct stat info;
     if (mkdir(path, DIRECTORY_MODE) != 0 && errno != EEXIST) {
-        return complain("cannot make the data directory", path);
+        return log_failure("cannot make the data directory", path);
     }
     if (lstat(path, &info) != 0) {
-        return complain("cannot look at the data directory", path);
+        return log_failure("cannot look at the data directory", path);
     }
     if (S_ISDIR(info.st_mode) && info.st_uid == 0 && is_empty(path) &&
         lchown(path, user->uid, user->gid) != 0) {
-        return complain("cannot hand the data directory over", path);
+        return log_failure("cannot hand the data directory over", path);
     }
     return true;
 }
@@ -149,7 +149,7 @@ static bool prepare(const struct lq_config *config, const struct lq_privileges *
         !lq_listen_bind(config->admin, "--admin")) {
         return false;
     }
-    return config->data_dir[0] == '\0' || hand_over_directory(config->data_dir, user);
+    return config->data_dir[0] == '\0' || prepare_directory(config->data_dir, user);
 }
 
 /* ---- Becoming somebody else. */
@@ -171,12 +171,12 @@ static bool drop(const struct lq_privileges *user)
     is_done = is_done && setresgid(user->gid, user->gid, user->gid) == 0 &&
               setresuid(user->uid, user->uid, user->uid) == 0 && drop_capabilities();
     if (!is_done) {
-        return complain("cannot become another user", "setuid");
+        return log_failure("cannot become another user", "setuid");
     }
     if (setresuid((uid_t)-1, 0, (uid_t)-1) == 0 || getuid() != user->uid ||
         geteuid() != user->uid || getgid() != user->gid || getegid() != user->gid) {
         errno = EPERM;
-        return complain("is still root", "setuid");
+        return log_failure("is still root", "setuid");
     }
     /* As if that user had started it: with core dumps where they are switched on. */
     (void)prctl(PR_SET_DUMPABLE, 1, 0, 0, 0);
@@ -188,14 +188,15 @@ static bool drop(const struct lq_privileges *user)
 static bool can_use_directory(const struct lq_config *config)
 {
     if (config->data_dir[0] != '\0' && access(config->data_dir, R_OK | W_OK | X_OK) != 0) {
-        return complain("this user cannot use the data directory; give it to it, with all files in "
-                        "it (chown -R)",
-                        config->data_dir);
+        return log_failure(
+            "this user cannot use the data directory; give it to it, with all files in "
+            "it (chown -R)",
+            config->data_dir);
     }
     return true;
 }
 
-static bool become(const struct lq_config *config)
+static bool switch_user(const struct lq_config *config)
 {
     struct lq_privileges user;
     char why[LQ_CONFIG_ERROR];
@@ -220,11 +221,11 @@ static bool become(const struct lq_config *config)
     return true;
 }
 
-bool lq_privileges_become(const struct lq_config *config)
+bool lq_privileges_drop(const struct lq_config *config)
 {
     bool is_done = true;
     if (config->user[0] != '\0') {
-        is_done = become(config);
+        is_done = switch_user(config);
     } else if (geteuid() == 0) {
         lq_log(LQ_LOG_INFO,
                "runs as root, which it does not need: --user NAME makes it run as NAME",

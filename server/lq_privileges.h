@@ -22,6 +22,6 @@ bool lq_privileges_find(const char *text, struct lq_privileges *ret_user, char *
  * one over. Then becomes config->user for good, without any privilege. Without one set it stays who
  * it is. In any case no program that it might run gains privileges. False: it can't, which was
  * logged. */
-bool lq_privileges_become(const struct lq_config *config);
+bool lq_privileges_drop(const struct lq_config *config);
 
 #endif

@@ -14,8 +14,8 @@
 #include <systemd/sd-daemon.h>
 
 /* Between two looks, unless the watchdog's time asks for less. */
-#define LOOK_MS            1000
-#define LOOKS_PER_WATCHDOG 4
+#define CHECK_MS            1000
+#define CHECKS_PER_WATCHDOG 4
 
 /* Work that takes longer is named in status and log. */
 #define STALL_MS 3000
@@ -75,30 +75,30 @@ static void describe(const struct lq_node_view *view, char ret_text[LQ_SD_NOTIFY
 /* ---- Telling. */
 
 /* `news` is whole lines, or empty. */
-static void tell(struct lq_sd_notify *notify, const char *news, const char *status)
+static void send_status(struct lq_sd_notify *notify, const char *assignments, const char *status)
 {
     int code;
-    if (news[0] == '\0' && strcmp(status, notify->status) == 0) {
+    if (assignments[0] == '\0' && strcmp(status, notify->status) == 0) {
         return;
     }
-    code = sd_notifyf(0, "%sSTATUS=%s", news, status);
+    code = sd_notifyf(0, "%sSTATUS=%s", assignments, status);
     if (code >= 0) {
         (void)snprintf(notify->status, sizeof notify->status, "%s", status);
-    } else if (!notify->has_complained) {
+    } else if (!notify->has_logged_failure) {
         lq_log(LQ_LOG_WARN, "cannot tell the service manager", LQ_TEXT("reason", strerror(-code)),
                LQ_TEXT("setting", "NOTIFY_SOCKET"));
     }
-    notify->has_complained = code < 0;
+    notify->has_logged_failure = code < 0;
 }
 
-static void tell_state(struct lq_sd_notify *notify, const char *news)
+static void send_state(struct lq_sd_notify *notify, const char *assignments)
 {
     char status[LQ_SD_NOTIFY_TEXT];
     describe(notify->user.view(notify->user.context), status);
-    tell(notify, news, status);
+    send_status(notify, assignments, status);
 }
 
-static void tell_stall(struct lq_sd_notify *notify, const char *thread)
+static void send_stall(struct lq_sd_notify *notify, const char *thread)
 {
     char status[LQ_SD_NOTIFY_TEXT];
     if (!notify->is_stalled) {
@@ -106,7 +106,7 @@ static void tell_stall(struct lq_sd_notify *notify, const char *thread)
     }
     notify->is_stalled = true;
     (void)snprintf(status, sizeof status, "the disk does not respond (thread %s)", thread);
-    tell(notify, "", status);
+    send_status(notify, "", status);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -116,7 +116,7 @@ static void on_timer(uv_timer_t *timer)
     uint64_t silent_ms = uv_now(timer->loop) - notify->responded_ms;
     if (thread != NULL) {
         if (silent_ms >= STALL_MS) {
-            tell_stall(notify, thread);
+            send_stall(notify, thread);
         }
         return;
     }
@@ -125,14 +125,14 @@ static void on_timer(uv_timer_t *timer)
     }
     notify->is_stalled = false;
     notify->responded_ms = uv_now(timer->loop);
-    tell_state(notify, notify->has_watchdog ? "WATCHDOG=1\n" : "");
+    send_state(notify, notify->has_watchdog ? "WATCHDOG=1\n" : "");
 }
 
 void lq_sd_notify_start(struct lq_sd_notify *notify, uv_loop_t *loop,
                         const struct lq_sd_notify_user *user)
 {
     const char *socket = getenv("NOTIFY_SOCKET");
-    uint64_t watchdog_us = 0, look_ms = LOOK_MS;
+    uint64_t watchdog_us = 0, check_ms = CHECK_MS;
     if (socket == NULL || socket[0] == '\0') {
         return;
     }
@@ -140,17 +140,17 @@ void lq_sd_notify_start(struct lq_sd_notify *notify, uv_loop_t *loop,
         (struct lq_sd_notify){.user = *user, .is_started = true, .responded_ms = uv_now(loop)};
     notify->has_watchdog = sd_watchdog_enabled(0, &watchdog_us) > 0;
     if (notify->has_watchdog) {
-        look_ms = lq_earlier(look_ms, watchdog_us / 1000 / LOOKS_PER_WATCHDOG + 1);
+        check_ms = lq_earlier(check_ms, watchdog_us / 1000 / CHECKS_PER_WATCHDOG + 1);
     }
     LQ_CHECK(uv_timer_init(loop, &notify->timer) == 0);
-    LQ_CHECK(uv_timer_start(&notify->timer, on_timer, look_ms, look_ms) == 0);
-    tell_state(notify, "READY=1\n");
+    LQ_CHECK(uv_timer_start(&notify->timer, on_timer, check_ms, check_ms) == 0);
+    send_state(notify, "READY=1\n");
 }
 
 void lq_sd_notify_stopping(struct lq_sd_notify *notify)
 {
     if (notify->is_started) {
-        tell(notify, "STOPPING=1\n", "stopping");
+        send_status(notify, "STOPPING=1\n", "stopping");
     }
 }
 

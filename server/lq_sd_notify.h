@@ -25,7 +25,7 @@ struct lq_sd_notify {
     uv_timer_t timer;
     bool is_started;
     bool has_watchdog;
-    bool has_complained;            /* that the manager can't be told; until it can again */
+    bool has_logged_failure;        /* that the manager can't be told; until it can again */
     bool is_stalled;                /* for long enough that it was logged */
     uint64_t responded_ms;          /* when no thread was stalled, by the loop's clock */
     char status[LQ_SD_NOTIFY_TEXT]; /* what the manager has */

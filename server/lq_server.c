@@ -20,19 +20,19 @@
 #define WATCH_MS 1000
 
 /* A client is assumed to be alive this long after a write to it. */
-#define UNHEARD_MS 4000
+#define UNACKED_GRACE_MS 4000
 
 /* ---- Turns. */
 
 static void close_lingering(struct lq_server *server, uint64_t now_ms)
 {
     while (!lq_list_is_empty(&server->lingering) && server->n_calls < LQ_TURN_CALLS) {
-        struct lq_client_conn *link =
+        struct lq_client_conn *conn =
             LQ_CONTAINER(server->lingering.next, struct lq_client_conn, in_lingering);
-        if (link->linger_until_ms > now_ms) {
+        if (conn->linger_until_ms > now_ms) {
             return;
         }
-        lq_client_conn_close(link);
+        lq_client_conn_close(conn);
     }
 }
 
@@ -80,7 +80,7 @@ static void work(struct lq_server *server, uint64_t now_ms)
         lq_node_end(server->node);
     }
     if (server->reserve != NULL) {
-        lq_token_reserve_look(server->reserve, server->backend, now_ms);
+        lq_token_reserve_refill(server->reserve, server->backend, now_ms);
     }
     server->n_calls = 0;
     while (server->n_calls < LQ_TURN_CALLS && !has_failed(server) &&
@@ -101,17 +101,17 @@ static void turn(struct lq_server *server)
     lq_mem_settle();
     server->n_calls = 0;
     close_lingering(server, now_ms);
-    lq_server_go_on_stopping(server, now_ms);
+    lq_server_advance_shutdown(server, now_ms);
     server->n_calls = 0;
     if (!uv_is_closing((uv_handle_t *)&server->check)) {
         arm(server, now_ms);
     }
-    lq_loop_stats_note(&server->turns);
+    lq_loop_stats_record(&server->turns);
 }
 
-void lq_server_make_room(struct lq_server *server)
+void lq_server_flush_if_full(struct lq_server *server)
 {
-    if (lq_hub_taken_in(server->hub) + server->n_calls * LQ_TURN_CALL_COST >= LQ_TURN_WORK) {
+    if (lq_hub_input_work(server->hub) + server->n_calls * LQ_TURN_CALL_COST >= LQ_TURN_WORK) {
         turn(server);
     }
 }
@@ -122,8 +122,8 @@ void lq_server_make_room(struct lq_server *server)
 static void on_check(uv_check_t *check)
 {
     struct lq_server *server = LQ_CONTAINER(check, struct lq_server, check);
-    bool has_looked = uv_is_active((uv_handle_t *)&server->idle);
-    if (has_looked || lq_clock_ms() < server->wake_at_ms) {
+    bool has_polled = uv_is_active((uv_handle_t *)&server->idle);
+    if (has_polled || lq_clock_ms() < server->wake_at_ms) {
         turn(server);
     } else {
         lq_server_wake(server);
@@ -147,24 +147,24 @@ static void on_idle(uv_idle_t *idle)
 
 /* ---- Connections that the kernel may not report. */
 
-static bool needs_watch(const struct lq_client_conn *link)
+static bool needs_watch(const struct lq_client_conn *conn)
 {
-    return link->is_blocked || link->interest == 0 || link->is_unheard;
+    return conn->is_blocked || conn->interest == 0 || conn->is_unacked;
 }
 
 /* A connection in use, whose client has time to say something before the kernel is asked. */
-static bool can_be_left(const struct lq_client_conn *link)
+static bool is_in_grace_period(const struct lq_client_conn *conn)
 {
-    return !link->is_blocked && link->interest != 0 &&
-           uv_now(&link->server->loop) < link->unheard_since_ms + UNHEARD_MS;
+    return !conn->is_blocked && conn->interest != 0 &&
+           uv_now(&conn->server->loop) < conn->unacked_since_ms + UNACKED_GRACE_MS;
 }
 
-static void look_at(struct lq_client_conn *link)
+static void check_alive(struct lq_client_conn *conn)
 {
-    if (lq_stream_has_vanished(&link->stream)) {
-        lq_client_conn_close(link);
-    } else if (link->is_unheard && lq_stream_is_all_acknowledged(&link->stream)) {
-        link->is_unheard = false;
+    if (lq_stream_is_unresponsive(&conn->stream)) {
+        lq_client_conn_close(conn);
+    } else if (conn->is_unacked && lq_stream_is_all_acknowledged(&conn->stream)) {
+        conn->is_unacked = false;
     }
 }
 
@@ -181,33 +181,33 @@ static void on_watch(uv_timer_t *timer)
 {
     struct lq_server *server = LQ_CONTAINER(timer, struct lq_server, watch);
     uint64_t now_ms = uv_now(&server->loop);
-    unsigned n_looks = 0;
-    while (!lq_list_is_empty(&server->watched) && n_looks < LQ_TURN_CALLS) {
-        struct lq_client_conn *link =
+    unsigned n_checks = 0;
+    while (!lq_list_is_empty(&server->watched) && n_checks < LQ_TURN_CALLS) {
+        struct lq_client_conn *conn =
             LQ_CONTAINER(server->watched.next, struct lq_client_conn, in_watched);
-        if (now_ms < link->looked_at_ms + WATCH_MS) {
+        if (now_ms < conn->checked_at_ms + WATCH_MS) {
             break;
         }
-        lq_list_remove(&link->in_watched);
-        if (needs_watch(link)) {
-            link->looked_at_ms = now_ms;
-            lq_list_append(&server->watched, &link->in_watched);
-            if (!can_be_left(link)) {
-                n_looks++;
-                look_at(link);
+        lq_list_remove(&conn->in_watched);
+        if (needs_watch(conn)) {
+            conn->checked_at_ms = now_ms;
+            lq_list_append(&server->watched, &conn->in_watched);
+            if (!is_in_grace_period(conn)) {
+                n_checks++;
+                check_alive(conn);
             }
         }
     }
     if (!lq_list_is_empty(&server->watched)) {
-        watch_again(server, n_looks == LQ_TURN_CALLS ? 1 : WATCH_MS);
+        watch_again(server, n_checks == LQ_TURN_CALLS ? 1 : WATCH_MS);
     }
 }
 
-void lq_server_watch(struct lq_server *server, struct lq_client_conn *link)
+void lq_server_watch(struct lq_server *server, struct lq_client_conn *conn)
 {
-    if (lq_list_is_empty(&link->in_watched)) {
-        link->looked_at_ms = uv_now(&server->loop);
-        lq_list_append(&server->watched, &link->in_watched);
+    if (lq_list_is_empty(&conn->in_watched)) {
+        conn->checked_at_ms = uv_now(&server->loop);
+        lq_list_append(&server->watched, &conn->in_watched);
     }
     if (!uv_is_active((uv_handle_t *)&server->watch)) {
         watch_again(server, WATCH_MS);
@@ -216,9 +216,9 @@ void lq_server_watch(struct lq_server *server, struct lq_client_conn *link)
 
 /* ---- Loop. */
 
-static void on_rates(uv_timer_t *timer)
+static void on_drift_timer(uv_timer_t *timer)
 {
-    lq_clock_drift_look(&LQ_CONTAINER(timer, struct lq_server, rates_timer)->rates);
+    lq_clock_drift_check(&LQ_CONTAINER(timer, struct lq_server, drift_timer)->drift);
 }
 
 struct lq_table *lq_server_table(const struct lq_server *server)
@@ -234,7 +234,7 @@ void lq_server_log_counters(const struct lq_server *server, const char *msg)
            LQ_NUMBER("granted", counters.granted), LQ_NUMBER("timeouts", counters.timeouts),
            LQ_NUMBER("busy", counters.busy), LQ_NUMBER("errors", counters.errors),
            LQ_NUMBER("taken_back", counters.taken_back), LQ_NUMBER("keys", table.keys),
-           LQ_NUMBER("waiters", table.waiters), LQ_NUMBER("connections", server->n_links));
+           LQ_NUMBER("waiters", table.waiters), LQ_NUMBER("connections", server->n_conns));
 }
 
 static void on_signal(uv_signal_t *handle, int signum)
@@ -274,11 +274,11 @@ bool lq_server_init_loop(struct lq_server *server)
     LQ_CHECK(uv_idle_init(&server->loop, &server->idle) == 0);
     LQ_CHECK(uv_timer_init(&server->loop, &server->timer) == 0);
     LQ_CHECK(uv_timer_init(&server->loop, &server->watch) == 0);
-    LQ_CHECK(uv_timer_init(&server->loop, &server->rates_timer) == 0);
+    LQ_CHECK(uv_timer_init(&server->loop, &server->drift_timer) == 0);
     LQ_CHECK(uv_check_start(&server->check, on_check) == 0);
-    LQ_CHECK(uv_timer_start(&server->rates_timer, on_rates, LQ_CLOCK_DRIFT_MS, LQ_CLOCK_DRIFT_MS) ==
-             0);
-    lq_clock_drift_init(&server->rates);
+    LQ_CHECK(uv_timer_start(&server->drift_timer, on_drift_timer, LQ_CLOCK_DRIFT_MS,
+                            LQ_CLOCK_DRIFT_MS) == 0);
+    lq_clock_drift_init(&server->drift);
     lq_client_log_init(&server->notices, &server->loop);
     watch_signals(server);
     return true;
@@ -301,7 +301,7 @@ void lq_server_close(struct lq_server *server)
     uv_close((uv_handle_t *)&server->idle, NULL);
     uv_close((uv_handle_t *)&server->timer, NULL);
     uv_close((uv_handle_t *)&server->watch, NULL);
-    uv_close((uv_handle_t *)&server->rates_timer, NULL);
+    uv_close((uv_handle_t *)&server->drift_timer, NULL);
     for (size_t i = 0; i < sizeof server->signals / sizeof *server->signals; i++) {
         uv_close((uv_handle_t *)&server->signals[i], NULL);
     }

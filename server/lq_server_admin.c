@@ -6,27 +6,27 @@
 #include "lq_local_backend.h"
 #include "lq_server_impl.h"
 
-static void look_at_single(const struct lq_server *server, struct lq_node_view *ret_view)
+static void fill_standalone_view(const struct lq_server *server, struct lq_node_view *ret_view)
 {
-    static const struct lq_members nobody;
+    static const struct lq_members no_members;
     uint64_t now_ms = lq_clock_ms();
     *ret_view = (struct lq_node_view){.now_ms = now_ms,
                                       .replica = {.level = LQ_LEVEL_MAX, .table_ms = now_ms},
                                       .is_stopping = server->stop != LQ_STOP_SERVING,
-                                      .members = &nobody};
+                                      .members = &no_members};
     ret_view->not_ready =
         ret_view->is_stopping ? "it stops" : lq_local_not_ready(server->backend, now_ms);
     ret_view->is_ready = ret_view->not_ready == NULL;
 }
 
-static const struct lq_node_view *look(void *context)
+static const struct lq_node_view *get_view(void *context)
 {
     struct lq_server *server = context;
     struct lq_node_view *view = &server->view;
     if (server->node == NULL) {
-        look_at_single(server, view);
+        fill_standalone_view(server, view);
     } else {
-        lq_node_look(server->node, view);
+        lq_node_fill_view(server->node, view);
     }
     view->name = server->config->name;
     view->started_ms = server->started_ms;
@@ -35,13 +35,13 @@ static const struct lq_node_view *look(void *context)
     view->locks = lq_server_table(server);
     view->monitor = &server->monitor;
     view->sessions = server->hub;
-    view->caps = lq_config_caps(server->config);
+    view->caps = lq_config_limits(server->config);
     view->table = lq_table_counts(view->locks);
     view->hub = lq_hub_counters(server->hub);
-    view->connections = server->n_links;
-    view->plain_connections = server->n_plain_links;
+    view->connections = server->n_conns;
+    view->plain_connections = server->n_plain_conns;
     view->security = server->security;
-    view->max_connections = server->max_links;
+    view->max_connections = server->max_conns;
     view->turns = server->turns;
     lq_server_wake(server); /* whatever is asked for next, a turn follows */
     return view;
@@ -94,7 +94,7 @@ bool lq_server_start_admin(struct lq_server *server)
     bool is_needed = lq_config_is_given(server->config, "admin");
     struct lq_admin_user user = {.context = server,
                                  .security = server->security,
-                                 .view = look,
+                                 .view = get_view,
                                  .change = change,
                                  .replace = replace,
                                  .snapshot = snapshot,
@@ -127,6 +127,6 @@ static const char *stalled(void *context)
 
 void lq_server_start_notify(struct lq_server *server)
 {
-    struct lq_sd_notify_user user = {.context = server, .view = look, .stalled = stalled};
+    struct lq_sd_notify_user user = {.context = server, .view = get_view, .stalled = stalled};
     lq_sd_notify_start(&server->notify, &server->loop, &user);
 }

@@ -23,11 +23,11 @@
 struct lq_listener {
     struct lq_server *server;
     uv_poll_t poll;
-    struct lq_handshaker *gate; /* NULL: without TLS */
-    uv_timer_t retry;           /* after running out of descriptors */
-    uint64_t next_warn_ms;      /* the same trouble is told only now and then */
-    int fd;                     /* -1: not listening (any more) */
-    bool is_paused;             /* as many connections as are allowed */
+    struct lq_handshaker *handshaker; /* NULL: without TLS */
+    uv_timer_t retry;                 /* after running out of descriptors */
+    uint64_t next_warn_ms;            /* the same trouble is told only now and then */
+    int fd;                           /* -1: not listening (any more) */
+    bool is_paused;                   /* as many connections as are allowed */
 };
 
 /* System calls for answers in one turn; further ones follow in the next. */
@@ -36,9 +36,9 @@ struct lq_listener {
 /* See lq_server_stop.c. */
 enum lq_stop_step {
     LQ_STOP_SERVING,
-    LQ_STOP_HANDING_OVER,
-    LQ_STOP_ANSWERING,
-    LQ_STOP_DISMISSING,
+    LQ_STOP_TRANSFERRING,
+    LQ_STOP_RESPONDING,
+    LQ_STOP_FLUSHING,
     LQ_STOP_CLOSING,
     LQ_STOP_LEAVING,
 };
@@ -56,13 +56,13 @@ struct lq_server {
     uv_idle_t idle;   /* runs while work is left over, so that polling does not wait */
     uv_timer_t timer; /* the next deadline */
     uv_timer_t watch; /* looks at watched connections, while there are some */
-    uv_timer_t rates_timer;
-    struct lq_clock_drift rates;
+    uv_timer_t drift_timer;
+    struct lq_clock_drift drift;
     uv_signal_t signals[4];
-    struct lq_list links;     /* all connections */
+    struct lq_list conns;     /* all connections */
     struct lq_list lingering; /* those that were shut down, the oldest first */
     struct lq_list watched;   /* those that the kernel may not report when they die */
-    uint64_t n_links, n_plain_links, max_links;
+    uint64_t n_conns, n_plain_conns, max_conns;
     uint64_t n_calls; /* system calls for connections in this turn */
     enum lq_stop_step stop;
     uint64_t wake_at_ms;    /* the deadline that the latest turn left */
@@ -88,13 +88,13 @@ struct lq_client_conn {
     int interest;               /* what `poll` asks for */
     bool is_half_closed;        /* the client's end of input was seen, but not read yet */
     uint64_t linger_until_ms;
-    struct lq_list in_links;
+    struct lq_list in_conns;
     struct lq_list in_lingering;
     struct lq_list in_watched;
     bool is_blocked; /* its client does not read */
-    bool is_unheard; /* was written to, and nothing has come since, not even an acknowledgement */
-    uint64_t unheard_since_ms; /* of the loop's clock, as the next */
-    uint64_t looked_at_ms;     /* by the watch; at first, when that began */
+    bool is_unacked; /* was written to, and nothing has come since, not even an acknowledgement */
+    uint64_t unacked_since_ms; /* of the loop's clock, as the next */
+    uint64_t checked_at_ms;    /* by the watch; at first, when that began */
 };
 
 /* ---- lq_client_listener.c */
@@ -113,10 +113,10 @@ void lq_listener_stop(struct lq_listener *listener);
 void lq_client_conn_open(struct lq_server *server, struct lq_stream stream);
 
 /* After the turn: writes what there is, follows the session's wish, and asks for the next events. */
-void lq_client_conn_serve(struct lq_client_conn *link);
+void lq_client_conn_serve(struct lq_client_conn *conn);
 
 /* Closes at once, whatever state it is in. */
-void lq_client_conn_close(struct lq_client_conn *link);
+void lq_client_conn_close(struct lq_client_conn *conn);
 
 /* ---- lq_server_stop.c */
 
@@ -124,7 +124,7 @@ void lq_client_conn_close(struct lq_client_conn *link);
 void lq_server_stop(struct lq_server *server, int signum);
 
 /* After a turn: goes on stopping, if that was asked for or the node failed. */
-void lq_server_go_on_stopping(struct lq_server *server, uint64_t now_ms);
+void lq_server_advance_shutdown(struct lq_server *server, uint64_t now_ms);
 
 /* ---- lq_server_security.c */
 
@@ -164,10 +164,10 @@ void lq_server_log_counters(const struct lq_server *server, const char *msg);
  * acted upon now, within the loop's round of callbacks. (libuv may go through tens of thousands of
  * ready sockets in one round, and refusing them would only make it poll them again at once.) May
  * close any connection. */
-void lq_server_make_room(struct lq_server *server);
+void lq_server_flush_if_full(struct lq_server *server);
 
 /* Looks once a second at a connection that is blocked, of which nothing is asked, or which is
  * unheard, as long as that is so. */
-void lq_server_watch(struct lq_server *server, struct lq_client_conn *link);
+void lq_server_watch(struct lq_server *server, struct lq_client_conn *conn);
 
 #endif

@@ -9,12 +9,12 @@
 static void on_change(void *context)
 {
     struct lq_server *server = context;
-    lq_hub_set_rights(server->hub, server->security->trust->rights);
-    for (struct lq_list *at = server->links.next; at != &server->links; at = at->next) {
-        struct lq_client_conn *link = LQ_CONTAINER(at, struct lq_client_conn, in_links);
-        if (link->session != NULL &&
-            lq_security_objection(server->security, LQ_PORT_CLIENT, &link->stream) != NULL) {
-            lq_session_end(link->session, LQ_WIRE_CERTIFICATE);
+    lq_hub_set_acl(server->hub, server->security->trust->rights);
+    for (struct lq_list *at = server->conns.next; at != &server->conns; at = at->next) {
+        struct lq_client_conn *conn = LQ_CONTAINER(at, struct lq_client_conn, in_conns);
+        if (conn->session != NULL &&
+            lq_security_objection(server->security, LQ_PORT_CLIENT, &conn->stream) != NULL) {
+            lq_session_end(conn->session, LQ_WIRE_CERTIFICATE);
         }
     }
     if (server->node != NULL && !lq_node_has_failed(server->node)) {
@@ -49,10 +49,10 @@ size_t lq_server_handshakes_max(void)
 
 void lq_server_denied(void *connection, const struct lq_need *need)
 {
-    const struct lq_client_conn *link = connection;
-    const struct lq_identity *identity = lq_tls_identity(&link->stream);
+    const struct lq_client_conn *conn = connection;
+    const struct lq_identity *identity = lq_tls_identity(&conn->stream);
     char address[LQ_STREAM_ADDRESS];
     LQ_CHECK(identity != NULL);
-    lq_stream_address(link->stream.fd, address);
-    lq_security_denied(link->server->security, address, identity->names, need);
+    lq_stream_address(conn->stream.fd, address);
+    lq_security_denied(conn->server->security, address, identity->names, need);
 }

@@ -13,10 +13,10 @@
 #include <sys/resource.h>
 
 /* Descriptors for other things than connections. */
-#define DESCRIPTORS_KEPT 32
+#define RESERVED_DESCRIPTORS 32
 
 /* The same, of a node of a cluster: peers, admin, files. */
-#define NODE_DESCRIPTORS_KEPT 320
+#define NODE_RESERVED_DESCRIPTORS 320
 
 /* Below this many connections the limit is worth a warning. */
 #define CONNECTIONS_WANTED 10000
@@ -25,7 +25,7 @@
 #define EXIT_FAILED 3
 
 /* The number of connections that the descriptor limit, raised as far as it goes, allows. */
-static uint64_t raise_descriptor_limit(uint64_t wanted, uint64_t kept)
+static uint64_t raise_descriptor_limit(uint64_t wanted, uint64_t reserved)
 {
     struct rlimit limit;
     uint64_t allowed;
@@ -36,7 +36,7 @@ static uint64_t raise_descriptor_limit(uint64_t wanted, uint64_t kept)
                LQ_TEXT("reason", strerror(errno)));
         LQ_CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
     }
-    allowed = limit.rlim_cur > kept ? limit.rlim_cur - kept : 1;
+    allowed = limit.rlim_cur > reserved ? limit.rlim_cur - reserved : 1;
     if (allowed < (wanted == 0 ? CONNECTIONS_WANTED : wanted)) {
         lq_log(LQ_LOG_WARN, "few file descriptors; raise the hard limit (ulimit -Hn, LimitNOFILE)",
                LQ_NUMBER("descriptors", limit.rlim_cur), LQ_NUMBER("connections", allowed));
@@ -51,8 +51,8 @@ static void read_secret(uint8_t ret_secret[16])
 
 /* From the wall clock, which has not been there before, unless it was set back; only who wrote down
  * what it gave can know. False: it can't, which was logged. */
-static bool know_tokens(struct lq_server *server, const struct lq_config *config,
-                        struct lq_local_options *options)
+static bool init_token_range(struct lq_server *server, const struct lq_config *config,
+                             struct lq_local_options *options)
 {
     options->first_token = lq_clock_wall_us();
     if (config->data_dir[0] == '\0') {
@@ -72,11 +72,11 @@ static bool know_tokens(struct lq_server *server, const struct lq_config *config
 
 static struct lq_backend *new_local(struct lq_server *server, const struct lq_config *config)
 {
-    struct lq_local_options options = {.caps = lq_config_caps(config),
+    struct lq_local_options options = {.caps = lq_config_limits(config),
                                        .monitor = &server->monitor,
                                        .sweep_ms = config->sweep_ms,
                                        .quarantine_s = config->quarantine_s};
-    if (!know_tokens(server, config, &options)) {
+    if (!init_token_range(server, config, &options)) {
         return NULL;
     }
     read_secret(options.secret);
@@ -114,12 +114,12 @@ static bool make_core(struct lq_server *server, const struct lq_config *config)
     }
     server->hub = lq_hub_new(&hub, server->backend);
     if (server->security != NULL) {
-        lq_hub_set_rights(server->hub, server->security->trust->rights);
+        lq_hub_set_acl(server->hub, server->security->trust->rights);
     }
     return true;
 }
 
-static void remember_tokens(struct lq_server *server)
+static void persist_last_token(struct lq_server *server)
 {
     if (server->reserve != NULL) {
         lq_token_reserve_free(server->reserve,
@@ -152,16 +152,16 @@ static void free_server(struct lq_server *server)
 static struct lq_server *new_server(const struct lq_config *config)
 {
     struct lq_server *server = lq_calloc(1, sizeof *server);
-    uint64_t kept = config->node_id == 0 ? DESCRIPTORS_KEPT : NODE_DESCRIPTORS_KEPT;
+    uint64_t reserved = config->node_id == 0 ? RESERVED_DESCRIPTORS : NODE_RESERVED_DESCRIPTORS;
     if (config->cert[0] != '\0') { /* at two gates, and three for each tunnel */
-        kept += 2 * lq_server_handshakes_max() + (uint64_t)3 * LQ_ADMIN_LINKS_MAX;
+        reserved += 2 * lq_server_handshakes_max() + (uint64_t)3 * LQ_ADMIN_LINKS_MAX;
     }
-    lq_list_init(&server->links);
+    lq_list_init(&server->conns);
     lq_list_init(&server->lingering);
     lq_list_init(&server->watched);
     server->listener.fd = -1;
     server->stop_at_ms = LQ_NEVER;
-    server->max_links = raise_descriptor_limit(config->max_connections, kept);
+    server->max_conns = raise_descriptor_limit(config->max_connections, reserved);
     server->config = config;
     server->started_ms = lq_clock_ms();
     server->started_wall_us = lq_clock_wall_us();
@@ -184,7 +184,7 @@ static bool open_ports(struct lq_server *server, const struct lq_config *config)
 static int exit_status(const struct lq_server *server, bool is_started)
 {
     if (server->node != NULL && lq_node_has_failed(server->node) &&
-        (is_started || lq_node_is_old_copy(server->node))) {
+        (is_started || lq_node_is_rolled_back(server->node))) {
         return EXIT_FAILED;
     }
     return is_started ? 0 : 1;
@@ -209,7 +209,7 @@ int lq_server_run(const struct lq_config *config)
     }
     LQ_CHECK(uv_run(&server->loop, UV_RUN_DEFAULT) == 0);
     LQ_CHECK(uv_loop_close(&server->loop) == 0);
-    remember_tokens(server);
+    persist_last_token(server);
     lq_loop_stats_log(&server->turns);
     if (is_started) {
         lq_server_log_counters(server, "stopped");

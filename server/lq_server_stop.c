@@ -21,10 +21,10 @@
 
 /* How long the cluster has to decide what waits here: longer than an election takes, should the
  * next leader fail in this very moment. */
-#define ANSWER_MS 2000
+#define RESPOND_MS 2000
 
 /* How long clients have to read their last answers: a little less than the promised second. */
-#define STOP_MS 300
+#define FLUSH_MS 300
 
 /* How long grants that nobody heard of may take to be released. Their leases end anyway. */
 #define CLOSE_MS 500
@@ -33,8 +33,8 @@
 #define STEP_MS 10
 
 /* The next step begins, and is given up after `limit_ms`. */
-static void begin(struct lq_server *server, enum lq_stop_step step, uint64_t now_ms,
-                  uint64_t limit_ms)
+static void begin_step(struct lq_server *server, enum lq_stop_step step, uint64_t now_ms,
+                       uint64_t limit_ms)
 {
     server->stop = step;
     server->stop_at_ms = now_ms;
@@ -42,15 +42,15 @@ static void begin(struct lq_server *server, enum lq_stop_step step, uint64_t now
 }
 
 /* Looks again in a moment; true once the step has lasted too long. */
-static bool is_over(struct lq_server *server, uint64_t now_ms)
+static bool step_timed_out(struct lq_server *server, uint64_t now_ms)
 {
     server->stop_at_ms = lq_earlier(now_ms + STEP_MS, server->stop_limit_ms);
     return now_ms >= server->stop_limit_ms;
 }
 
-static void answer(struct lq_server *server, uint64_t now_ms)
+static void start_responding(struct lq_server *server, uint64_t now_ms)
 {
-    begin(server, LQ_STOP_ANSWERING, now_ms, ANSWER_MS);
+    begin_step(server, LQ_STOP_RESPONDING, now_ms, RESPOND_MS);
     lq_listener_stop(&server->listener);
     lq_hub_stop(server->hub);
 }
@@ -62,65 +62,65 @@ void lq_server_stop(struct lq_server *server, int signum)
         return;
     }
     lq_log(LQ_LOG_INFO, "stopping", LQ_TEXT("signal", sigabbrev_np(signum)),
-           LQ_NUMBER("connections", server->n_links));
+           LQ_NUMBER("connections", server->n_conns));
     lq_sd_notify_stopping(&server->notify);
     if (server->node == NULL) {
-        answer(server, now_ms);
+        start_responding(server, now_ms);
         return;
     }
-    begin(server, LQ_STOP_HANDING_OVER, now_ms, 0);
-    lq_hub_turn_away(server->hub);
-    lq_node_hand_over(server->node);
+    begin_step(server, LQ_STOP_TRANSFERRING, now_ms, 0);
+    lq_hub_announce_shutdown(server->hub);
+    lq_node_transfer_leadership(server->node);
 }
 
 /* Closes connections, as many as a turn may; true when there are none left. */
-static bool close_links(struct lq_server *server)
+static bool close_conns(struct lq_server *server)
 {
-    while (!lq_list_is_empty(&server->links) && server->n_calls < LQ_TURN_CALLS) {
-        lq_client_conn_close(LQ_CONTAINER(server->links.next, struct lq_client_conn, in_links));
+    while (!lq_list_is_empty(&server->conns) && server->n_calls < LQ_TURN_CALLS) {
+        lq_client_conn_close(LQ_CONTAINER(server->conns.next, struct lq_client_conn, in_conns));
     }
-    return lq_list_is_empty(&server->links);
+    return lq_list_is_empty(&server->conns);
 }
 
-static void hand_over(struct lq_server *server, uint64_t now_ms)
+static void advance_transferring(struct lq_server *server, uint64_t now_ms)
 {
-    if (lq_node_has_handed_over(server->node)) {
-        answer(server, now_ms);
+    if (lq_node_transfer_is_done(server->node)) {
+        start_responding(server, now_ms);
     } else {
         server->stop_at_ms = now_ms + STEP_MS;
     }
 }
 
-static void go_on_answering(struct lq_server *server, uint64_t now_ms)
+static void advance_responding(struct lq_server *server, uint64_t now_ms)
 {
-    if (lq_hub_has_stopped(server->hub) || is_over(server, now_ms)) {
-        begin(server, LQ_STOP_DISMISSING, now_ms, STOP_MS);
+    if (lq_hub_has_stopped(server->hub) || step_timed_out(server, now_ms)) {
+        begin_step(server, LQ_STOP_FLUSHING, now_ms, FLUSH_MS);
     }
 }
 
-static void dismiss(struct lq_server *server, uint64_t now_ms)
+static void advance_flushing(struct lq_server *server, uint64_t now_ms)
 {
-    if (!lq_list_is_empty(&server->links) && !is_over(server, now_ms)) {
+    if (!lq_list_is_empty(&server->conns) && !step_timed_out(server, now_ms)) {
         return;
     }
-    if (!close_links(server)) {
+    if (!close_conns(server)) {
         server->stop_at_ms = now_ms; /* the rest in the next turn */
     } else if (server->node == NULL) {
         lq_server_close(server);
     } else {
-        begin(server, LQ_STOP_CLOSING, now_ms, CLOSE_MS);
+        begin_step(server, LQ_STOP_CLOSING, now_ms, CLOSE_MS);
     }
 }
 
-static void leave_when_clean(struct lq_server *server, uint64_t now_ms)
+static void advance_closing(struct lq_server *server, uint64_t now_ms)
 {
-    if (lq_hub_is_empty(server->hub) || is_over(server, now_ms)) {
-        begin(server, LQ_STOP_LEAVING, now_ms, 0);
+    if (lq_hub_is_empty(server->hub) || step_timed_out(server, now_ms)) {
+        begin_step(server, LQ_STOP_LEAVING, now_ms, 0);
         lq_node_leave(server->node);
     }
 }
 
-static void leave(struct lq_server *server, uint64_t now_ms)
+static void advance_leaving(struct lq_server *server, uint64_t now_ms)
 {
     if (lq_node_has_left(server->node)) {
         lq_server_close(server);
@@ -129,12 +129,12 @@ static void leave(struct lq_server *server, uint64_t now_ms)
     }
 }
 
-void lq_server_go_on_stopping(struct lq_server *server, uint64_t now_ms)
+void lq_server_advance_shutdown(struct lq_server *server, uint64_t now_ms)
 {
     if (server->node != NULL && lq_node_has_failed(server->node)) {
         lq_sd_notify_close(&server->notify); /* there is nothing to look at any more */
         lq_listener_stop(&server->listener);
-        if (close_links(server)) {
+        if (close_conns(server)) {
             lq_server_close(server);
         } else {
             server->stop_at_ms =
@@ -145,20 +145,20 @@ void lq_server_go_on_stopping(struct lq_server *server, uint64_t now_ms)
     switch (server->stop) {
     case LQ_STOP_SERVING:
         break;
-    case LQ_STOP_HANDING_OVER:
-        hand_over(server, now_ms);
+    case LQ_STOP_TRANSFERRING:
+        advance_transferring(server, now_ms);
         break;
-    case LQ_STOP_ANSWERING:
-        go_on_answering(server, now_ms);
+    case LQ_STOP_RESPONDING:
+        advance_responding(server, now_ms);
         break;
-    case LQ_STOP_DISMISSING:
-        dismiss(server, now_ms);
+    case LQ_STOP_FLUSHING:
+        advance_flushing(server, now_ms);
         break;
     case LQ_STOP_CLOSING:
-        leave_when_clean(server, now_ms);
+        advance_closing(server, now_ms);
         break;
     case LQ_STOP_LEAVING:
-        leave(server, now_ms);
+        advance_leaving(server, now_ms);
         break;
     }
 }

@@ -126,7 +126,7 @@ static bool read_info(const struct lq_stream *stream, struct tcp_info *ret_info)
     return getsockopt(stream->fd, IPPROTO_TCP, TCP_INFO, ret_info, &len) == 0;
 }
 
-bool lq_stream_has_vanished(const struct lq_stream *stream)
+bool lq_stream_is_unresponsive(const struct lq_stream *stream)
 {
     struct tcp_info info;
     if (!read_info(stream, &info) || info.tcpi_state == TCP_CLOSE) {

@@ -48,7 +48,7 @@ struct lq_stream lq_stream_of(int fd);
 
 /* The same for TCP. Sets TCP_NODELAY,
  * and keepalive so that a host that vanishes is noticed within LQ_VANISHED_MS while all that was
- * written to it is acknowledged; else lq_stream_has_vanished tells. */
+ * written to it is acknowledged; else lq_stream_is_unresponsive tells. */
 struct lq_stream lq_stream_tcp(int fd);
 
 /* The address of a socket's other side without its port, as text; empty if it is gone already. */
@@ -59,7 +59,7 @@ bool lq_stream_is_all_acknowledged(const struct lq_stream *stream);
 
 /* Whether the other host has acknowledged nothing for LQ_VANISHED_MS, or the connection is dead in
  * any other way. */
-bool lq_stream_has_vanished(const struct lq_stream *stream);
+bool lq_stream_is_unresponsive(const struct lq_stream *stream);
 
 /* Whether both directions are over (a reset, or shut down from both sides). */
 bool lq_stream_is_dead(const struct lq_stream *stream);

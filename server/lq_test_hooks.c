@@ -12,7 +12,7 @@
 #define OFFSET_MAX (1000L * 3600 * 24 * 365)
 
 /* A number from the environment, 0 without one. */
-static bool take(const char *name, long least, long most, long *ret_value)
+static bool read_env_number(const char *name, long min, long max, long *ret_value)
 {
     const char *text = getenv(name);
     char *end;
@@ -23,9 +23,9 @@ static bool take(const char *name, long least, long most, long *ret_value)
     }
     errno = 0;
     *ret_value = strtol(text, &end, 10);
-    if (errno != 0 || end == text || *end != '\0' || *ret_value < least || *ret_value > most) {
+    if (errno != 0 || end == text || *end != '\0' || *ret_value < min || *ret_value > max) {
         (void)fprintf(stderr, "loquetd: %s is '%s': a number from %ld to %ld is wanted\n", name,
-                      text, least, most);
+                      text, min, max);
         return false;
     }
     return true;
@@ -35,10 +35,10 @@ bool lq_test_hooks_start(void)
 {
     long plant, ppm, offset_ms, slew_ppm;
 
-    if (!take("LQ_PLANT", LQ_PLANT_NONE, LQ_SERVER_PLANT_LAST, &plant) ||
-        !take("LQ_CLOCK_PPM", -PPM_MAX, PPM_MAX, &ppm) ||
-        !take("LQ_CLOCK_OFFSET_MS", 0, OFFSET_MAX, &offset_ms) ||
-        !take("LQ_CLOCK_SLEW_PPM", -SLEW_MAX, SLEW_MAX, &slew_ppm)) {
+    if (!read_env_number("LQ_PLANT", LQ_PLANT_NONE, LQ_SERVER_PLANT_LAST, &plant) ||
+        !read_env_number("LQ_CLOCK_PPM", -PPM_MAX, PPM_MAX, &ppm) ||
+        !read_env_number("LQ_CLOCK_OFFSET_MS", 0, OFFSET_MAX, &offset_ms) ||
+        !read_env_number("LQ_CLOCK_SLEW_PPM", -SLEW_MAX, SLEW_MAX, &slew_ppm)) {
         return false;
     }
     lq_planted = (int)plant;

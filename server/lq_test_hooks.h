@@ -8,12 +8,12 @@
 #include <stdbool.h>
 
 #ifdef LOQUET_PLANTED
-#define LQ_TEST_HOOKS_WORDS " (test build)" /* behind the version */
+#define LQ_TEST_HOOKS_VERSION_SUFFIX " (test build)" /* behind the version */
 
 /* Before the first look at a clock. False with a message when a value is wrong. */
 bool lq_test_hooks_start(void);
 #else
-#define LQ_TEST_HOOKS_WORDS ""
+#define LQ_TEST_HOOKS_VERSION_SUFFIX ""
 
 static inline bool lq_test_hooks_start(void)
 {

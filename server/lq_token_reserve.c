@@ -25,13 +25,13 @@ struct lq_token_reserve {
     bool is_awaited;       /* lq_token_reserve_is_stalled has seen this write */
     bool is_written;       /* what became of it */
     bool has_failed;       /* and was logged; not cleared before a write succeeds */
-    bool is_used_up;       /* the same */
+    bool is_exhausted;     /* the same */
     uint64_t retry_ms;
 };
 
 /* ---- Beginning. */
 
-static void complain(const struct lq_token_reserve *reserve, const char *msg)
+static void log_failure(const struct lq_token_reserve *reserve, const char *msg)
 {
     lq_log(LQ_LOG_ERROR, msg, LQ_TEXT("what", reserve->dir.text), LQ_TEXT("setting", "--data-dir"));
 }
@@ -61,14 +61,14 @@ struct lq_token_reserve *lq_token_reserve_new(uv_loop_t *loop, const char *data_
     reserve->loop = loop;
     reserve->step = step;
     if (!lq_tokenfile_open(&reserve->dir, data_dir, &before)) {
-        complain(reserve, "cannot use the data directory");
+        log_failure(reserve, "cannot use the data directory");
         lq_free(reserve);
         return NULL;
     }
     behind_us =
         lq_tokens_begin(&before, lq_clock_wall_us(), step, &reserve->first, &reserve->durable);
     if (!lq_tokenfile_write(&reserve->dir, &reserve->durable)) {
-        complain(reserve, "cannot write into the data directory, and so not remember tokens");
+        log_failure(reserve, "cannot write into the data directory, and so not remember tokens");
         lq_datadir_close(&reserve->dir);
         lq_free(reserve);
         return NULL;
@@ -102,19 +102,19 @@ static void on_written(void *context)
     if (!reserve->is_written) {
         reserve->retry_ms = lq_clock_ms() + RETRY_MS;
         if (!reserve->has_failed) {
-            complain(reserve, "cannot write into the data directory: when the tokens that are "
-                              "reserved there are used up, no lock is granted");
+            log_failure(reserve, "cannot write into the data directory: when the tokens that are "
+                                 "reserved there are used up, no lock is granted");
         }
         reserve->has_failed = true;
         return;
     }
     reserve->durable = reserve->next;
-    lq_local_allow(reserve->backend, reserve->durable.last);
-    if (reserve->has_failed || reserve->is_used_up) {
+    lq_local_set_token_limit(reserve->backend, reserve->durable.last);
+    if (reserve->has_failed || reserve->is_exhausted) {
         lq_log(LQ_LOG_INFO, "tokens are reserved in the data directory again",
                LQ_TEXT("data_dir", reserve->dir.path));
     }
-    reserve->has_failed = reserve->is_used_up = false;
+    reserve->has_failed = reserve->is_exhausted = false;
 }
 
 static void write_ahead(struct lq_token_reserve *reserve, uint64_t last)
@@ -127,8 +127,8 @@ static void write_ahead(struct lq_token_reserve *reserve, uint64_t last)
     lq_thread_offload(reserve->loop, write_next, on_written, reserve);
 }
 
-void lq_token_reserve_look(struct lq_token_reserve *reserve, struct lq_backend *backend,
-                           uint64_t now_ms)
+void lq_token_reserve_refill(struct lq_token_reserve *reserve, struct lq_backend *backend,
+                             uint64_t now_ms)
 {
     uint64_t promised = lq_local_tokens(backend);
     uint64_t last = lq_tokens_ahead(reserve->durable.last, promised, reserve->step);
@@ -136,11 +136,11 @@ void lq_token_reserve_look(struct lq_token_reserve *reserve, struct lq_backend *
         return;
     }
     reserve->backend = backend;
-    if (promised >= reserve->durable.last && !reserve->is_used_up) {
+    if (promised >= reserve->durable.last && !reserve->is_exhausted) {
         lq_log(LQ_LOG_ERROR,
                "no lock that is free can be granted until more tokens are reserved on the disk",
                LQ_TEXT("data_dir", reserve->dir.path));
-        reserve->is_used_up = true;
+        reserve->is_exhausted = true;
     }
     if (!reserve->is_writing && now_ms >= reserve->retry_ms) {
         write_ahead(reserve, last);

@@ -16,13 +16,13 @@ struct lq_token_reserve;
  * LQ_TOKENS_STEP. NULL: that failed, which was logged. Free with lq_token_reserve_free. */
 struct lq_token_reserve *lq_token_reserve_new(uv_loop_t *loop, const char *data_dir, uint64_t step);
 
-/* The first and the last token that may be given before lq_token_reserve_look allows more. */
+/* The first and the last token that may be given before lq_token_reserve_refill allows more. */
 uint64_t lq_token_reserve_first(const struct lq_token_reserve *reserve);
 uint64_t lq_token_reserve_last(const struct lq_token_reserve *reserve);
 
 /* After each turn of simple mode's backend, which lives as long as the loop runs. */
-void lq_token_reserve_look(struct lq_token_reserve *reserve, struct lq_backend *backend,
-                           uint64_t now_ms);
+void lq_token_reserve_refill(struct lq_token_reserve *reserve, struct lq_backend *backend,
+                             uint64_t now_ms);
 
 /* Whether a write is still under way that was so when this was last asked. */
 bool lq_token_reserve_is_stalled(struct lq_token_reserve *reserve);

@@ -110,7 +110,7 @@ int main(int argc, char *argv[])
         return 0;
     }
     if (config.version) {
-        (void)printf("loquetd %s%s\n", LOQUET_VERSION, LQ_TEST_HOOKS_WORDS);
+        (void)printf("loquetd %s%s\n", LOQUET_VERSION, LQ_TEST_HOOKS_VERSION_SUFFIX);
         return 0;
     }
     if (config.inspect[0] != '\0' || config.recover[0] != '\0' || config.restore[0] != '\0') {
@@ -120,7 +120,7 @@ int main(int argc, char *argv[])
         return check_config(&config);
     }
     lq_log_set_level((enum lq_log_level)lq_log_level_of(config.log_level));
-    if (!lq_privileges_become(&config)) {
+    if (!lq_privileges_drop(&config)) {
         return EXIT_FAILURE;
     }
     return lq_server_run(&config);

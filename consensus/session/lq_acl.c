@@ -29,8 +29,8 @@ struct lq_acl {
 
 const char *lq_right_word(enum lq_right right)
 {
-    static const char *const words[LQ_RIGHTS] = {"see", "lock", "admin"};
-    return words[right];
+    static const char *const right_names[LQ_RIGHTS] = {"see", "lock", "admin"};
+    return right_names[right];
 }
 
 static int compare(struct span a, struct span b)
@@ -113,7 +113,7 @@ static struct pattern pattern_of(struct span text)
     return (struct pattern){{text.bytes, text.len - is_prefix}, is_prefix};
 }
 
-static bool has_remark(struct span key)
+static bool has_comment(struct span key)
 {
     for (size_t i = 1; i < key.len; i++) {
         if (key.bytes[i] == '#' && is_blank(key.bytes[i - 1])) {
@@ -124,10 +124,10 @@ static bool has_remark(struct span key)
 }
 
 /* What looks like a glob, a quotation or a remark would silently be a key that nobody uses. */
-static const char *fault_of(const struct rule *rule)
+static const char *rule_error(const struct rule *rule)
 {
     struct span name = rule->name.text, key = rule->key.text;
-    if (has_remark(key)) {
+    if (has_comment(key)) {
         return "a remark needs a line of its own: the key goes to the end of the line";
     }
     if (name.bytes[0] == '"' || name.bytes[0] == '\'' || key.bytes[0] == '"' ||
@@ -143,7 +143,7 @@ static const char *fault_of(const struct rule *rule)
     return NULL;
 }
 
-static const char *add_rule(struct lq_acl *rights, struct span line)
+static const char *add_rule(struct lq_acl *acl, struct span line)
 {
     struct span right, name;
     struct rule rule;
@@ -160,13 +160,13 @@ static const char *add_rule(struct lq_acl *rights, struct span line)
     }
     rule.name = pattern_of(name);
     rule.key = pattern_of(line);
-    if (rights->n == rights->cap) {
-        rights->cap *= 2;
-        rights->rules = lq_realloc(rights->rules, rights->cap, sizeof rule);
+    if (acl->n == acl->cap) {
+        acl->cap *= 2;
+        acl->rules = lq_realloc(acl->rules, acl->cap, sizeof rule);
     }
-    rights->rules[rights->n++] = rule;
-    rights->n_exact += !rule.name.is_prefix;
-    return fault_of(&rule);
+    acl->rules[acl->n++] = rule;
+    acl->n_exact += !rule.name.is_prefix;
+    return rule_error(&rule);
 }
 
 static int by_name(const void *one, const void *other)
@@ -178,43 +178,43 @@ static int by_name(const void *one, const void *other)
 
 struct lq_acl *lq_acl_new(const uint8_t *text, size_t len, struct lq_acl_fault *ret_fault)
 {
-    static const uint8_t order_mark[] = {0xef, 0xbb, 0xbf};
-    struct lq_acl *rights = lq_calloc(1, sizeof *rights + len);
-    struct span rest = {memcpy(rights->text, text, len), len};
-    rights->cap = 16;
-    rights->rules = lq_calloc(rights->cap, sizeof *rights->rules);
-    if (begins_with(rest, (struct span){order_mark, sizeof order_mark})) {
-        rest = (struct span){rest.bytes + sizeof order_mark, len - sizeof order_mark};
+    static const uint8_t byte_order_mark[] = {0xef, 0xbb, 0xbf};
+    struct lq_acl *acl = lq_calloc(1, sizeof *acl + len);
+    struct span rest = {memcpy(acl->text, text, len), len};
+    acl->cap = 16;
+    acl->rules = lq_calloc(acl->cap, sizeof *acl->rules);
+    if (begins_with(rest, (struct span){byte_order_mark, sizeof byte_order_mark})) {
+        rest = (struct span){rest.bytes + sizeof byte_order_mark, len - sizeof byte_order_mark};
     }
     for (size_t number = 1; rest.len > 0; number++) {
         struct span line = take_line(&rest);
-        const char *why = line.len == 0 || line.bytes[0] == '#' ? NULL : add_rule(rights, line);
+        const char *why = line.len == 0 || line.bytes[0] == '#' ? NULL : add_rule(acl, line);
         if (why != NULL) {
             *ret_fault = (struct lq_acl_fault){number, why};
-            lq_acl_free(rights);
+            lq_acl_free(acl);
             return NULL;
         }
     }
-    qsort(rights->rules, rights->n, sizeof *rights->rules, by_name);
-    return rights;
+    qsort(acl->rules, acl->n, sizeof *acl->rules, by_name);
+    return acl;
 }
 
-void lq_acl_free(struct lq_acl *rights)
+void lq_acl_free(struct lq_acl *acl)
 {
-    if (rights != NULL) {
-        lq_free(rights->rules);
-        lq_free(rights);
+    if (acl != NULL) {
+        lq_free(acl->rules);
+        lq_free(acl);
     }
 }
 
-size_t lq_acl_count(const struct lq_acl *rights)
+size_t lq_acl_count(const struct lq_acl *acl)
 {
-    return rights->n;
+    return acl->n;
 }
 
 /* ---- Asking. */
 
-static bool meets(const struct rule *rule, const struct lq_need *need)
+static bool satisfies(const struct rule *rule, const struct lq_need *need)
 {
     struct span key = {need->key, need->key_len};
     if (rule->right < need->right) {
@@ -227,12 +227,12 @@ static bool meets(const struct rule *rule, const struct lq_need *need)
                                : need->kind == LQ_NEED_KEY && compare(key, rule->key.text) == 0;
 }
 
-static size_t first_not_below(const struct lq_acl *rights, struct span name)
+static size_t lower_bound(const struct lq_acl *acl, struct span name)
 {
-    size_t low = 0, high = rights->n_exact;
+    size_t low = 0, high = acl->n_exact;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if (compare(rights->rules[middle].name.text, name) < 0) {
+        if (compare(acl->rules[middle].name.text, name) < 0) {
             low = middle + 1;
         } else {
             high = middle;
@@ -241,28 +241,28 @@ static size_t first_not_below(const struct lq_acl *rights, struct span name)
     return low;
 }
 
-static bool allows_name(const struct lq_acl *rights, struct span name, const struct lq_need *need)
+static bool allows_name(const struct lq_acl *acl, struct span name, const struct lq_need *need)
 {
-    const struct rule *rules = rights->rules;
-    for (size_t i = first_not_below(rights, name);
-         i < rights->n_exact && compare(rules[i].name.text, name) == 0; i++) {
-        if (meets(&rules[i], need)) {
+    const struct rule *rules = acl->rules;
+    for (size_t i = lower_bound(acl, name);
+         i < acl->n_exact && compare(rules[i].name.text, name) == 0; i++) {
+        if (satisfies(&rules[i], need)) {
             return true;
         }
     }
-    for (size_t i = rights->n_exact; i < rights->n; i++) {
-        if (begins_with(name, rules[i].name.text) && meets(&rules[i], need)) {
+    for (size_t i = acl->n_exact; i < acl->n; i++) {
+        if (begins_with(name, rules[i].name.text) && satisfies(&rules[i], need)) {
             return true;
         }
     }
     return false;
 }
 
-bool lq_acl_allow(const struct lq_acl *rights, const char *names, const struct lq_need *need)
+bool lq_acl_allow(const struct lq_acl *acl, const char *names, const struct lq_need *need)
 {
     struct span rest = {(const uint8_t *)names, strlen(names)};
     while (rest.len > 0) {
-        if (allows_name(rights, take_until(&rest, ' ', ' '), need)) {
+        if (allows_name(acl, take_until(&rest, ' ', ' '), need)) {
             return true;
         }
     }

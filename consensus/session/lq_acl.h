@@ -40,13 +40,13 @@ struct lq_acl_fault {
 /* Reads the text of a file, which is copied. NULL: `ret_fault` says why. */
 struct lq_acl *lq_acl_new(const uint8_t *text, size_t len, struct lq_acl_fault *ret_fault);
 
-void lq_acl_free(struct lq_acl *rights);
+void lq_acl_free(struct lq_acl *acl);
 
-size_t lq_acl_count(const struct lq_acl *rights);
+size_t lq_acl_count(const struct lq_acl *acl);
 
 /* `names` are those of one certificate, with a blank between them; any of them counts. Takes a
  * search for each, and a look at their rules and at those whose name is a prefix. */
-bool lq_acl_allow(const struct lq_acl *rights, const char *names, const struct lq_need *need);
+bool lq_acl_allow(const struct lq_acl *acl, const char *names, const struct lq_need *need);
 
 const char *lq_right_word(enum lq_right right);
 

@@ -39,7 +39,7 @@ struct lq_force_release {
 
 /* Queues it for the coming turn; the active level must be 2 or more. To be given to lq_force_release_drop. */
 struct lq_force_release *lq_force_release_begin(struct lq_hub *hub,
-                                                const struct lq_force_release_order *order);
+                                                const struct lq_force_release_order *params);
 
 /* The release itself goes on. NULL is fine. */
 void lq_force_release_drop(struct lq_force_release *force);

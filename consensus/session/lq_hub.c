@@ -104,12 +104,12 @@ void lq_hub_free(struct lq_hub *hub)
 
 /* Cancels what ended sessions have in queues, at most `budget` requests; returns the rest of the
  * budget. Looking at a session is for nothing: when thousands end, something must be left for them. */
-static uint64_t leave_queues(struct lq_hub *hub, uint64_t budget)
+static uint64_t cancel_ended_waits(struct lq_hub *hub, uint64_t budget)
 {
     for (struct lq_list *at = hub->progress.next; at != &hub->progress && budget > 0;
          at = at->next) {
         struct lq_session *session = LQ_CONTAINER(at, struct lq_session, in_progress);
-        if (lq_session_is_over(session)) {
+        if (lq_session_is_drained(session)) {
             budget = lq_requests_cancel_all(session, budget);
         }
     }
@@ -127,7 +127,7 @@ static void progress_sessions(struct lq_hub *hub, uint64_t budget)
 
 /* When the total of unread answers rises above its cap or falls below it, every session is checked:
  * some must pause, or may go on. */
-static void watch_total(struct lq_hub *hub)
+static void check_unread_total(struct lq_hub *hub)
 {
     bool is_over = hub->unread_total >= hub->options.unread_total_max;
     if (is_over == hub->is_over_total) {
@@ -136,14 +136,14 @@ static void watch_total(struct lq_hub *hub)
     hub->is_over_total = is_over;
     for (struct lq_list *at = hub->sessions.next; at != &hub->sessions; at = at->next) {
         struct lq_session *session = LQ_CONTAINER(at, struct lq_session, in_hub);
-        lq_session_watch(session);
+        lq_session_update_stall_timer(session);
         if (session->out.unread > 0) {
             lq_session_touch(session); /* reading from it resumes or stops */
         }
     }
 }
 
-static void watch_stalled(struct lq_hub *hub)
+static void start_stall_timers(struct lq_hub *hub)
 {
     struct lq_list *member;
     while ((member = lq_list_take(&hub->stalled)) != NULL) {
@@ -164,22 +164,22 @@ void lq_hub_turn(struct lq_hub *hub, uint64_t now_ms)
     uint64_t budget;
     LQ_CHECK(now_ms >= hub->now_ms);
     hub->now_ms = hub->backend->now_ms = now_ms;
-    hub->n_taken_in = 0;
-    budget = leave_queues(hub, LQ_TURN_ENDINGS);
+    hub->input_work = 0;
+    budget = cancel_ended_waits(hub, LQ_TURN_ENDINGS);
     hub->backend->ops->begin(hub->backend, now_ms);
-    lq_hub_tell_ready(hub);
+    lq_hub_notify_status(hub);
     lq_requests_take_answers(hub);
     if (!lq_list_is_empty(&hub->progress)) {
-        lq_requests_submit_last(hub);
-        budget = leave_queues(hub, budget);
+        lq_requests_submit_ended(hub);
+        budget = cancel_ended_waits(hub, budget);
     }
     lq_requests_submit(hub);
     progress_sessions(hub, budget);
     lq_requests_time_out(hub);
     hub->backend->ops->end(hub->backend);
     lq_requests_take_answers(hub);
-    watch_total(hub);
-    watch_stalled(hub);
+    check_unread_total(hub);
+    start_stall_timers(hub);
     abort_stalled(hub);
 }
 
@@ -189,9 +189,9 @@ struct lq_session *lq_hub_take_touched(struct lq_hub *hub)
     return member == NULL ? NULL : LQ_CONTAINER(member, struct lq_session, in_touched);
 }
 
-uint64_t lq_hub_taken_in(const struct lq_hub *hub)
+uint64_t lq_hub_input_work(const struct lq_hub *hub)
 {
-    return hub->n_taken_in;
+    return hub->input_work;
 }
 
 uint64_t lq_hub_deadline(const struct lq_hub *hub)
@@ -207,7 +207,7 @@ uint64_t lq_hub_deadline(const struct lq_hub *hub)
 
 void lq_hub_stop(struct lq_hub *hub)
 {
-    lq_hub_turn_away(hub);
+    lq_hub_announce_shutdown(hub);
     for (struct lq_list *at = hub->sessions.next; at != &hub->sessions; at = at->next) {
         lq_session_end(LQ_CONTAINER(at, struct lq_session, in_hub), LQ_WIRE_SHUTTING_DOWN);
     }
@@ -215,7 +215,7 @@ void lq_hub_stop(struct lq_hub *hub)
 
 bool lq_hub_has_stopped(const struct lq_hub *hub)
 {
-    return hub->n_heard == 0;
+    return hub->n_responsive == 0;
 }
 
 bool lq_hub_is_empty(const struct lq_hub *hub)

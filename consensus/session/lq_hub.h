@@ -49,7 +49,7 @@ void lq_hub_free(struct lq_hub *hub);
 
 /* These count from now on, and stay the caller's; NULL: all may do all. The following turns cancel the
  * waits that they do not allow. */
-void lq_hub_set_rights(struct lq_hub *hub, const struct lq_acl *rights);
+void lq_hub_set_acl(struct lq_hub *hub, const struct lq_acl *acl);
 
 /* One turn at `now_ms`, which never decreases. Afterwards take the touched sessions. */
 void lq_hub_turn(struct lq_hub *hub, uint64_t now_ms);
@@ -59,13 +59,13 @@ void lq_hub_turn(struct lq_hub *hub, uint64_t now_ms);
 struct lq_session *lq_hub_take_touched(struct lq_hub *hub);
 
 /* Frames taken in since the latest turn: the shell acts before they become too many (LQ_TURN_WORK). */
-uint64_t lq_hub_taken_in(const struct lq_hub *hub);
+uint64_t lq_hub_input_work(const struct lq_hub *hub);
 
 /* When the next turn is due without any event: ms, 0 for at once, LQ_NEVER. */
 uint64_t lq_hub_deadline(const struct lq_hub *hub);
 
 /* The server is about to stop: clients are told to ask another server, but are still served. */
-void lq_hub_turn_away(struct lq_hub *hub);
+void lq_hub_announce_shutdown(struct lq_hub *hub);
 
 /* The server stops: sessions take no more input, and the following turns cancel what waits. Each
  * session ends with E 6 as soon as all its requests are answered. If some never are, the shell has

@@ -27,11 +27,11 @@ struct lq_session {
     void *link;
     uint64_t id;
     enum lq_session_state state;
-    uint8_t error;      /* ENDING: the code of the E that comes last, or 0 for none */
-    bool has_probed;    /* its client is told whether this server can decide (I) */
-    bool knows_level_3; /* its probe also asked for the instance id (D) */
+    uint8_t error;         /* ENDING: the code of the E that comes last, or 0 for none */
+    bool has_probed;       /* its client is told whether this server can decide (I) */
+    bool supports_level_3; /* its probe also asked for the instance id (D) */
     bool
-        knows_f; /* and can be told that a request was not done: it has probed, or sent S, L or W */
+        supports_failed; /* and can be told that a request was not done: it has probed, or sent S, L or W */
     bool is_held_back; /* a release or renewal waits in `carry` for a free place, or its turn */
     struct lq_list in_hub;
     struct lq_list in_touched;
@@ -55,15 +55,15 @@ struct lq_session {
 struct lq_hub {
     struct lq_hub_options options;
     struct lq_backend *backend;
-    const struct lq_acl *rights; /* NULL: all may do all */
-    uint64_t now_ms;             /* of the latest turn */
+    const struct lq_acl *acl; /* NULL: all may do all */
+    uint64_t now_ms;          /* of the latest turn */
     uint64_t last_session_id;
     uint64_t n_sessions;
-    uint64_t n_heard;  /* sessions that can still get answers */
-    bool is_ready;     /* as clients were told last */
-    uint8_t level;     /* the same */
-    bool turns_away;   /* the server is about to stop */
-    uint64_t instance; /* as clients were told last */
+    uint64_t n_responsive; /* sessions that can still get answers */
+    bool is_ready;         /* as clients were told last */
+    uint8_t level;         /* the same */
+    bool is_shutting_down; /* the server is about to stop */
+    uint64_t instance;     /* as clients were told last */
     uint64_t unread_total;
     bool is_over_total; /* as of the latest turn */
     struct lq_hub_counters counters;
@@ -74,7 +74,7 @@ struct lq_hub {
     struct lq_list
         orphans; /* releases of no session: of grants that nobody heard of, or by force */
     uint64_t n_fresh;
-    uint64_t n_taken_in; /* frames since the latest turn */
+    uint64_t input_work; /* frames since the latest turn */
     struct lq_map by_owner;
     struct lq_deadlines waits;
     struct lq_list stalled; /* sessions whose stall begins with the coming turn */
@@ -88,13 +88,13 @@ struct lq_hub {
 /* ---- lq_request.c: a request by itself. */
 
 /* Whether a frame with that op is one of level 2 or later, whose sender knows F. */
-static inline bool lq_request_is_new(uint8_t op)
+static inline bool lq_op_needs_level_2(uint8_t op)
 {
     return op == LQ_OP_SHARE || op == LQ_OP_WHO || lq_op_renews_in_ms(op);
 }
 
 /* Why such a frame can't become a request at the active level; NONE: it can. */
-enum lq_wire_reason lq_request_fault(const struct lq_frame *frame, uint8_t level);
+enum lq_wire_reason lq_request_validate(const struct lq_frame *frame, uint8_t level);
 
 /* Makes a request of a frame, by somebody (or NULL); it belongs to no session yet. */
 struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *frame,
@@ -114,7 +114,7 @@ void lq_requests_add(struct lq_hub *hub, struct lq_session *session, const struc
 void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request);
 
 /* The same as lq_requests_submit, for the requests of sessions that their clients ended. */
-void lq_requests_submit_last(struct lq_hub *hub);
+void lq_requests_submit_ended(struct lq_hub *hub);
 
 /* Hands all queued requests to the backend, in their order, and takes its answers after each. */
 void lq_requests_submit(struct lq_hub *hub);
@@ -133,33 +133,33 @@ void lq_requests_time_out(struct lq_hub *hub);
 uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget);
 
 /* Releases the grant that an unsent A announced to this session; nobody gets an answer to that. */
-void lq_requests_take_back(struct lq_session *session, const struct lq_frame *grant);
+void lq_requests_release_unsent(struct lq_session *session, const struct lq_frame *grant);
 
 /* ---- lq_force_release.c */
 
 /* Its request has had its last answer. */
-void lq_force_answer(struct lq_force_release *force, enum lq_answer_kind kind);
+void lq_force_release_complete(struct lq_force_release *force, enum lq_answer_kind kind);
 
 /* ---- lq_session.c */
 
 /* Whether the session can still get answers: not once its connection is gone or is to be aborted,
  * or its last frame was made. */
-static inline bool lq_session_is_heard(const struct lq_session *session)
+static inline bool lq_session_can_respond(const struct lq_session *session)
 {
     return session->state == LQ_SESSION_OPEN || session->state == LQ_SESSION_ENDING;
 }
 
 /* Whether its client ended it, not a bad frame or the server. */
-static inline bool lq_session_is_left(const struct lq_session *session)
+static inline bool lq_session_ended_by_client(const struct lq_session *session)
 {
     return session->state == LQ_SESSION_GONE ||
            (session->state != LQ_SESSION_OPEN && session->error == 0);
 }
 
 /* Whether its client ended it, and all that was sent before was executed. */
-static inline bool lq_session_is_over(const struct lq_session *session)
+static inline bool lq_session_is_drained(const struct lq_session *session)
 {
-    return lq_session_is_left(session) && session->n_fresh == 0;
+    return lq_session_ended_by_client(session) && session->n_fresh == 0;
 }
 
 /* Appends an answer; does nothing when the session gets no more answers. */
@@ -186,14 +186,14 @@ void lq_session_schedule_progress(struct lq_session *session);
 void lq_session_touch(struct lq_session *session);
 
 /* Starts or stops the timer for a client that does not read. */
-void lq_session_watch(struct lq_session *session);
+void lq_session_update_stall_timer(struct lq_session *session);
 
 /* Frees it, whatever state it is in. */
 void lq_session_free(struct lq_session *session);
 
 /* ---- lq_session_acl.c */
 
-bool lq_session_may(const struct lq_session *session, const struct lq_frame *frame);
+bool lq_session_is_authorized(const struct lq_session *session, const struct lq_frame *frame);
 
 /* Refuses a frame that it may not send, perhaps by ending it. False: not yet, since the answers to
  * earlier releases and renewals have to come first. */
@@ -206,7 +206,7 @@ uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget);
 
 /* Answers a ping, and takes the client's name. A client that has probed is told whether this server
  * can decide, now and whenever that changes. */
-void lq_session_greeted(struct lq_session *session, const struct lq_frame *frame);
+void lq_session_on_ping_or_info(struct lq_session *session, const struct lq_frame *frame);
 
 /* Tells that a request was not done and never will be, in frames that its client knows. */
 void lq_session_refuse(struct lq_session *session, const struct lq_request *request,
@@ -218,6 +218,6 @@ void lq_session_refuse_frame(struct lq_session *session, const struct lq_frame *
 
 /* Tells all who have probed if the server can decide now and could not before, or the other way
  * round, or if the level was raised. */
-void lq_hub_tell_ready(struct lq_hub *hub);
+void lq_hub_notify_status(struct lq_hub *hub);
 
 #endif

@@ -83,8 +83,8 @@ static struct lq_request *find_queued(struct lq_local *local, uint64_t seq)
 
 /* The request that an outcome is for: the one being submitted, or a queued one, which is then taken
  * out of `by_seq`. */
-static struct lq_request *addressee(struct lq_local *local, const struct lq_outcome *outcome,
-                                    struct lq_request *submitted)
+static struct lq_request *request_for(struct lq_local *local, const struct lq_outcome *outcome,
+                                      struct lq_request *submitted)
 {
     struct lq_request *queued;
     if (submitted != NULL && outcome->seq == submitted->seq) {
@@ -98,7 +98,7 @@ static struct lq_request *addressee(struct lq_local *local, const struct lq_outc
 
 /* ---- Applying. */
 
-static void looked(struct lq_local *local, struct lq_request *request)
+static void on_looked(struct lq_local *local, struct lq_request *request)
 {
     LQ_CHECK(request != NULL);
     if (request->is_unfit) {
@@ -114,7 +114,7 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
 {
     switch ((enum lq_outcome_kind)outcome->kind) {
     case LQ_OUTCOME_GRANTED:
-        answer(local, addressee(local, outcome, submitted), LQ_ANSWER_GRANTED, outcome->token);
+        answer(local, request_for(local, outcome, submitted), LQ_ANSWER_GRANTED, outcome->token);
         break;
     case LQ_OUTCOME_QUEUED:
         LQ_CHECK(submitted != NULL);
@@ -141,10 +141,10 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
         answer(local, submitted, LQ_ANSWER_UNCHANGED, 0);
         break;
     case LQ_OUTCOME_CANCELLED:
-        answer(local, addressee(local, outcome, NULL), LQ_ANSWER_CANCELLED, 0);
+        answer(local, request_for(local, outcome, NULL), LQ_ANSWER_CANCELLED, 0);
         break;
     case LQ_OUTCOME_LOOKED:
-        looked(local, submitted);
+        on_looked(local, submitted);
         break;
     case LQ_OUTCOME_TOO_LONG:
         answer(local, submitted, LQ_ANSWER_TOO_LONG, 0);
@@ -246,7 +246,7 @@ static void hold_back(struct lq_local *local, struct lq_request *request)
     }
 }
 
-static struct lq_request *let_go(struct lq_local *local, struct lq_list *member)
+static struct lq_request *take_held(struct lq_local *local, struct lq_list *member)
 {
     lq_list_remove(member);
     local->n_held--;
@@ -261,7 +261,7 @@ static void end_quarantine(struct lq_local *local)
         return;
     }
     for (int i = 0; i < LQ_TURN_EXPIRES && !lq_list_is_empty(&local->held); i++) {
-        execute(local, let_go(local, local->held.next));
+        execute(local, take_held(local, local->held.next));
     }
     if (lq_list_is_empty(&local->held)) {
         local->quarantine_end_ms = 0;
@@ -302,8 +302,9 @@ static void admit(struct lq_local *local)
  * for, they are not left to pile up. */
 static uint64_t sweep_at_ms(const struct lq_local *local)
 {
-    bool is_crowded = lq_table_counts(local->table).sharers > LQ_TURN_EXPIRES;
-    return is_crowded ? lq_table_next_deadline(local->table, LQ_WHICH_ALL) : local->next_sweep_ms;
+    bool has_many_holders = lq_table_counts(local->table).sharers > LQ_TURN_EXPIRES;
+    return has_many_holders ? lq_table_next_deadline(local->table, LQ_WHICH_ALL)
+                            : local->next_sweep_ms;
 }
 
 static void sweep(struct lq_local *local)
@@ -346,7 +347,7 @@ static void local_cancel(struct lq_backend *backend, struct lq_request *request)
 {
     struct lq_local *local = local_of(backend);
     if (request->backend_state == HELD) {
-        answer(local, let_go(local, &request->in_held), LQ_ANSWER_CANCELLED, 0);
+        answer(local, take_held(local, &request->in_held), LQ_ANSWER_CANCELLED, 0);
         return;
     }
     (void)apply(local,
@@ -446,7 +447,7 @@ uint64_t lq_local_tokens(const struct lq_backend *backend)
     return tokens_of(LQ_CONTAINER(backend, const struct lq_local, backend));
 }
 
-void lq_local_allow(struct lq_backend *backend, uint64_t last_token)
+void lq_local_set_token_limit(struct lq_backend *backend, uint64_t last_token)
 {
     struct lq_local *local = local_of(backend);
     LQ_CHECK(last_token >= local->last_token);

@@ -15,7 +15,7 @@ struct lq_local_options {
     uint64_t sweep_ms;          /* period of the sweep; at least 1 */
     uint64_t quarantine_s;      /* nothing is granted before this time has passed; 0: none */
     uint64_t first_token;       /* at least 1; must be above every token given by an earlier run */
-    uint64_t last_token;        /* until lq_local_allow says more; 0: no bound */
+    uint64_t last_token;        /* until lq_local_set_token_limit says more; 0: no bound */
     uint8_t secret[16];         /* keys the hash map */
     struct lq_monitor *monitor; /* the caller's; NULL: none */
 };
@@ -32,7 +32,7 @@ void lq_local_free(struct lq_backend *backend);
 uint64_t lq_local_tokens(const struct lq_backend *backend);
 
 /* Tokens up to `last_token` may be given from now on. */
-void lq_local_allow(struct lq_backend *backend, uint64_t last_token);
+void lq_local_set_token_limit(struct lq_backend *backend, uint64_t last_token);
 
 /* Why nothing could be granted at `now_ms`, in words; else NULL. */
 const char *lq_local_not_ready(const struct lq_backend *backend, uint64_t now_ms);

@@ -100,7 +100,7 @@ void lq_outbuf_wrote(struct lq_outbuf *out, struct lq_pool *pool, size_t len)
 
 /* Only the first chunk can be written in part. Frames begin at its start: walk to the first that
  * begins at or after what was written. */
-void lq_outbuf_forget_begun(struct lq_outbuf *out)
+void lq_outbuf_drop_partial(struct lq_outbuf *out)
 {
     size_t at = 0, used = 0;
     struct lq_frame frame;

@@ -46,7 +46,7 @@ void lq_outbuf_wrote(struct lq_outbuf *out, struct lq_pool *pool, size_t len);
 /* ---- For a connection that is gone: what of its answers never reached the kernel. */
 
 /* Forgets the rest of a frame that was written in part, once, before lq_outbuf_take_grant. */
-void lq_outbuf_forget_begun(struct lq_outbuf *out);
+void lq_outbuf_drop_partial(struct lq_outbuf *out);
 
 /* Fills the next frame A and drops all up to it, or returns false when none is left or `*budget` is
  * spent; chunks without an A cost 1 each, others 1 a frame. Its key is valid until the next call. */

@@ -31,7 +31,7 @@ static bool is_in_range(const struct lq_frame *frame)
     }
 }
 
-enum lq_wire_reason lq_request_fault(const struct lq_frame *frame, uint8_t level)
+enum lq_wire_reason lq_request_validate(const struct lq_frame *frame, uint8_t level)
 {
     if (level < (frame->op == LQ_OP_EXTEND_ONLY ? 3 : 2)) {
         return LQ_REASON_LEVEL;
@@ -137,13 +137,13 @@ void lq_request_look(struct lq_request *request, const struct lq_table *table)
     uint64_t now_ms = lq_table_counts(table).time_ms;
     struct lq_holder holder = {0};
     struct lq_found *found;
-    bool is_there = lq_table_holder(table, request->key, request->key_len, request->index, &holder);
-    if (!is_there && request->index > 0) { /* how many there are stands with any of them */
+    bool exists = lq_table_holder(table, request->key, request->key_len, request->index, &holder);
+    if (!exists && request->index > 0) { /* how many there are stands with any of them */
         (void)lq_table_holder(table, request->key, request->key_len, 0, &holder);
     }
     found = lq_malloc(sizeof *found + holder.name_len);
     *found = (struct lq_found){.n_holders = holder.n_holders, .n_waiters = holder.n_waiters};
-    if (is_there) {
+    if (exists) {
         bool is_known = holder.granted_ms != LQ_NEVER;
         found->limit = holder.limit;
         found->held_ms = is_known ? now_ms - holder.granted_ms : LQ_HELD_UNKNOWN;

@@ -32,15 +32,15 @@ uint64_t lq_request_owner_hash(const struct lq_map_node *node, const void *hub)
 }
 
 /* The oldest open acquire with the session, owner and key of `like`, which have that hash, or NULL. */
-static struct lq_request *find_open(const struct lq_hub *hub, const struct lq_request *like,
+static struct lq_request *find_open(const struct lq_hub *hub, const struct lq_request *wanted,
                                     uint64_t hash)
 {
     struct lq_map_node *node = lq_map_chain(&hub->by_owner, hash);
     for (; node != NULL; node = node->next) {
         struct lq_request *request = LQ_CONTAINER(node, struct lq_request, by_owner);
-        if (request->session == like->session && request->owner == like->owner &&
-            request->key_len == like->key_len &&
-            memcmp(request->key, like->key, like->key_len) == 0) {
+        if (request->session == wanted->session && request->owner == wanted->owner &&
+            request->key_len == wanted->key_len &&
+            memcmp(request->key, wanted->key, wanted->key_len) == 0) {
             return request;
         }
     }
@@ -106,7 +106,7 @@ void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request)
     queue(hub, request);
 }
 
-void lq_requests_take_back(struct lq_session *session, const struct lq_frame *grant)
+void lq_requests_release_unsent(struct lq_session *session, const struct lq_frame *grant)
 {
     struct lq_hub *hub = session->hub;
     struct lq_request *request = lq_request_new(hub, grant, caller_of(session));
@@ -125,7 +125,7 @@ static void end_wait(struct lq_hub *hub, struct lq_request *request)
 }
 
 /* The request has had its last answer: it leaves its session and all lists. */
-static void forget(struct lq_hub *hub, struct lq_request *request)
+static void detach(struct lq_hub *hub, struct lq_request *request)
 {
     struct lq_session *session = request->session;
     end_wait(hub, request);
@@ -141,14 +141,14 @@ static void forget(struct lq_hub *hub, struct lq_request *request)
 }
 
 /* Whether anybody can still get its answer. */
-static bool is_heard(const struct lq_session *session)
+static bool can_respond(const struct lq_session *session)
 {
-    return session != NULL && lq_session_is_heard(session);
+    return session != NULL && lq_session_can_respond(session);
 }
 
 bool lq_request_is_heard(const struct lq_request *request)
 {
-    return is_heard(request->session);
+    return can_respond(request->session);
 }
 
 /* The frame that an answer usually is; 0: another one. */
@@ -186,10 +186,10 @@ static uint8_t answer_op(enum lq_answer_kind kind)
 /* Why a request was not done. Clients of release 0.2.0 know F 6 only as an answer to W. */
 static enum lq_wire_reason reason_of(const struct lq_request *request, enum lq_answer_kind kind)
 {
-    bool knows_quarantine = request->op == LQ_OP_WHO || request->session->knows_level_3;
-    return kind == LQ_ANSWER_TOO_LONG                        ? LQ_REASON_RANGE
-           : kind == LQ_ANSWER_TOO_EARLY && knows_quarantine ? LQ_REASON_QUARANTINE
-                                                             : LQ_REASON_NO_LEADER;
+    bool supports_quarantine = request->op == LQ_OP_WHO || request->session->supports_level_3;
+    return kind == LQ_ANSWER_TOO_LONG                           ? LQ_REASON_RANGE
+           : kind == LQ_ANSWER_TOO_EARLY && supports_quarantine ? LQ_REASON_QUARANTINE
+                                                                : LQ_REASON_NO_LEADER;
 }
 
 static void put_found(const struct lq_request *request)
@@ -249,7 +249,7 @@ static void on_open(struct lq_hub *hub, struct lq_request *request)
  * connection tells it that the outcome is unknown. */
 static void on_unknown(const struct lq_request *request)
 {
-    if (is_heard(request->session)) {
+    if (can_respond(request->session)) {
         lq_session_abort(request->session);
     }
 }
@@ -257,15 +257,15 @@ static void on_unknown(const struct lq_request *request)
 /* Whether a grant is for nobody: its connection is gone, or ended while the request was in a queue.
  * A client that closed its connection can't be told from one that still reads, so its waiting
  * requests must be cancelled: otherwise a key could be locked for a dead client. */
-static bool is_for_nobody(const struct lq_request *request, const struct lq_answer *answer)
+static bool is_undeliverable(const struct lq_request *request, const struct lq_answer *answer)
 {
     const struct lq_session *session = request->session;
     return answer->kind == LQ_ANSWER_GRANTED &&
-           (!is_heard(session) || (request->was_queued && lq_session_is_over(session)));
+           (!can_respond(session) || (request->was_queued && lq_session_is_drained(session)));
 }
 
 /* For those who are not its client. */
-static void note_outcome(struct lq_hub *hub, const struct lq_answer *answer)
+static void record_outcome(struct lq_hub *hub, const struct lq_answer *answer)
 {
     const struct lq_request *request = answer->request;
     struct lq_hub_counters *counters = &hub->counters;
@@ -274,24 +274,24 @@ static void note_outcome(struct lq_hub *hub, const struct lq_answer *answer)
                                                            : &counters->until_not_granted,
                          1000 * (hub->now_ms - request->asked_ms));
     } else if (request->force != NULL) {
-        lq_force_answer(request->force, answer->kind);
+        lq_force_release_complete(request->force, answer->kind);
     }
 }
 
 /* A grant for nobody becomes its own release; everything else ends here. */
-static void on_last(struct lq_hub *hub, const struct lq_answer *answer)
+static void on_final_answer(struct lq_hub *hub, const struct lq_answer *answer)
 {
     struct lq_request *request = answer->request;
     struct lq_session *session = request->session;
-    bool is_lost = is_for_nobody(request, answer);
-    note_outcome(hub, answer);
-    if (is_heard(session) && is_lost) {
+    bool is_lost = is_undeliverable(request, answer);
+    record_outcome(hub, answer);
+    if (can_respond(session) && is_lost) {
         put_answer(request, &(struct lq_answer){.kind = LQ_ANSWER_TIMEOUT});
-    } else if (is_heard(session) && !is_lost &&
+    } else if (can_respond(session) && !is_lost &&
                !(request->is_silent && answer->kind == LQ_ANSWER_CANCELLED)) {
         put_answer(request, answer);
     }
-    forget(hub, request);
+    detach(hub, request);
     if (is_lost && !LQ_PLANTED(LQ_PLANT_KEEP_FOR_NOBODY)) {
         request->op = LQ_OP_RELEASE;
         request->token = answer->token;
@@ -308,7 +308,7 @@ static void on_withdrawn(struct lq_hub *hub, struct lq_request *request)
     if (request->dismissal == LQ_REASON_NONE && lq_request_takes_reasons(request)) {
         request->dismissal = LQ_REASON_NO_LEADER;
     }
-    on_last(hub, &(struct lq_answer){.request = request, .kind = LQ_ANSWER_CANCELLED});
+    on_final_answer(hub, &(struct lq_answer){.request = request, .kind = LQ_ANSWER_CANCELLED});
 }
 
 static void on_answer(struct lq_hub *hub, const struct lq_answer *answer)
@@ -327,7 +327,7 @@ static void on_answer(struct lq_hub *hub, const struct lq_answer *answer)
     case LQ_ANSWER_LOST:
         hub->counters.lost += !answer->request->is_overdue;
         on_unknown(answer->request); /* from here on the session gets no answers */
-        on_last(hub, answer);
+        on_final_answer(hub, answer);
         break;
     case LQ_ANSWER_GRANTED:
     case LQ_ANSWER_TIMEOUT:
@@ -341,7 +341,7 @@ static void on_answer(struct lq_hub *hub, const struct lq_answer *answer)
     case LQ_ANSWER_REFUSED:
     case LQ_ANSWER_TOO_LONG:
     case LQ_ANSWER_TOO_EARLY:
-        on_last(hub, answer);
+        on_final_answer(hub, answer);
         break;
     }
 }
@@ -403,7 +403,7 @@ static void submit(struct lq_hub *hub, struct lq_list *batch)
     }
 }
 
-void lq_requests_submit_last(struct lq_hub *hub)
+void lq_requests_submit_ended(struct lq_hub *hub)
 {
     struct lq_list last, *next;
     lq_list_init(&last);
@@ -411,7 +411,7 @@ void lq_requests_submit_last(struct lq_hub *hub)
         const struct lq_session *session =
             LQ_CONTAINER(at, const struct lq_request, in_fresh)->session;
         next = at->next;
-        if (session != NULL && lq_session_is_left(session)) {
+        if (session != NULL && lq_session_ended_by_client(session)) {
             lq_list_remove(at);
             lq_list_append(&last, at);
             hub->n_fresh--;
@@ -445,10 +445,10 @@ uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget)
             LQ_CONTAINER(session->requests.next, struct lq_request, in_session);
         budget--;
         if (request->op == LQ_OP_ACQUIRE && request->is_open) {
-            bool is_sent_away =
+            bool should_fail_over =
                 session->error == LQ_WIRE_SHUTTING_DOWN || session->error == LQ_WIRE_CERTIFICATE;
-            request->dismissal = is_sent_away ? LQ_REASON_STOPPING : LQ_REASON_NONE;
-            request->is_silent = session->error != 0 && !is_sent_away;
+            request->dismissal = should_fail_over ? LQ_REASON_STOPPING : LQ_REASON_NONE;
+            request->is_silent = session->error != 0 && !should_fail_over;
             lq_requests_cancel(session->hub, request);
         } else {
             lq_list_remove(&request->in_session);

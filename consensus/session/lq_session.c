@@ -24,7 +24,7 @@ struct lq_session *lq_session_new(struct lq_hub *hub, void *link)
     lq_list_init(&session->cancelling);
     lq_list_append(&hub->sessions, &session->in_hub);
     hub->n_sessions++;
-    hub->n_heard++;
+    hub->n_responsive++;
     return session;
 }
 
@@ -67,7 +67,7 @@ static bool is_stalled(const struct lq_session *session)
     return is_too_much || ((is_last || hub->is_over_total) && session->out.unread > 0);
 }
 
-static void unwatch_stall(struct lq_session *session)
+static void stop_stall_timer(struct lq_session *session)
 {
     lq_list_remove(&session->in_stalled);
     if (lq_heap_holds(&session->by_stall)) {
@@ -77,10 +77,10 @@ static void unwatch_stall(struct lq_session *session)
 
 /* Runs the timer of a client that does not read, while the session is stalled. Events carry no
  * time, so the timer starts with the coming turn. */
-void lq_session_watch(struct lq_session *session)
+void lq_session_update_stall_timer(struct lq_session *session)
 {
     if (!is_stalled(session)) {
-        unwatch_stall(session);
+        stop_stall_timer(session);
     } else if (!lq_heap_holds(&session->by_stall) && lq_list_is_empty(&session->in_stalled)) {
         lq_list_append(&session->hub->stalled, &session->in_stalled);
     }
@@ -97,12 +97,12 @@ static void count_answer(struct lq_hub *hub, const struct lq_frame *answer)
 void lq_session_put(struct lq_session *session, const struct lq_frame *answer)
 {
     struct lq_hub *hub = session->hub;
-    if (!lq_session_is_heard(session)) {
+    if (!lq_session_can_respond(session)) {
         return;
     }
     hub->unread_total += lq_outbuf_put(&session->out, &hub->chunks, answer);
     count_answer(hub, answer);
-    lq_session_watch(session);
+    lq_session_update_stall_timer(session);
     lq_session_touch(session);
 }
 
@@ -125,9 +125,9 @@ void lq_session_wrote(struct lq_session *session, size_t len)
     lq_outbuf_wrote(&session->out, &hub->chunks, len);
     hub->unread_total -= len;
     if (len > 0 && session->out.unread < hub->options.unread_max) {
-        unwatch_stall(session); /* the client does read: the timer starts anew */
+        stop_stall_timer(session); /* the client does read: the timer starts anew */
     }
-    lq_session_watch(session);
+    lq_session_update_stall_timer(session);
 }
 
 enum lq_session_wish lq_session_wish(const struct lq_session *session)
@@ -151,10 +151,10 @@ bool lq_session_wants_input(const struct lq_session *session)
 }
 
 /* Whether an S, L or W goes no further, because it can't be. */
-static bool is_refused(struct lq_session *session, const struct lq_frame *frame)
+static bool refuse_if_invalid(struct lq_session *session, const struct lq_frame *frame)
 {
-    enum lq_wire_reason fault = lq_request_fault(frame, session->hub->backend->level);
-    session->knows_f = true;
+    enum lq_wire_reason fault = lq_request_validate(frame, session->hub->backend->level);
+    session->supports_failed = true;
     if (fault != LQ_REASON_NONE) {
         lq_session_refuse_frame(session, frame, fault);
     }
@@ -165,10 +165,10 @@ static bool is_refused(struct lq_session *session, const struct lq_frame *frame)
 static bool take_request(struct lq_session *session, const struct lq_frame *frame)
 {
     struct lq_hub *hub = session->hub;
-    if (hub->rights != NULL && !lq_session_may(session, frame)) {
+    if (hub->acl != NULL && !lq_session_is_authorized(session, frame)) {
         return lq_session_deny(session, frame);
     }
-    if (lq_request_is_new(frame->op) && is_refused(session, frame)) {
+    if (lq_op_needs_level_2(frame->op) && refuse_if_invalid(session, frame)) {
         return true;
     }
     if (session->n_open < hub->options.requests_max || frame->op == LQ_OP_CANCEL) {
@@ -187,17 +187,17 @@ static bool take_frame(struct lq_session *session, const struct lq_frame *frame)
 {
     struct lq_hub *hub = session->hub;
     if (frame->op == LQ_OP_PING || frame->op == LQ_OP_INFO) {
-        lq_session_greeted(session, frame);
-        hub->n_taken_in += frame->key_len / NAME_BYTES;
+        lq_session_on_ping_or_info(session, frame);
+        hub->input_work += frame->key_len / NAME_BYTES;
     } else if (!take_request(session, frame)) {
         return false;
     }
     hub->counters.requests++;
-    hub->n_taken_in++;
+    hub->input_work++;
     return true;
 }
 
-static void end_badly(struct lq_session *session, uint8_t error)
+static void end_on_bad_frame(struct lq_session *session, uint8_t error)
 {
     struct lq_hub *hub = session->hub;
     hub->counters.errors++;
@@ -218,7 +218,7 @@ static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size
         case LQ_DECODED_MORE:
             return at;
         case LQ_DECODED_BAD:
-            end_badly(session, frame.code);
+            end_on_bad_frame(session, frame.code);
             return len;
         case LQ_DECODED_FRAME:
             if (!take_frame(session, &frame)) {
@@ -234,7 +234,7 @@ static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size
 
 /* What is left is usually the beginning of a frame. It is longer only if frames were held back,
  * which is rare. */
-static void keep(struct lq_session *session, const uint8_t *bytes, size_t len)
+static void save_carry(struct lq_session *session, const uint8_t *bytes, size_t len)
 {
     LQ_CHECK(session->carry == NULL);
     if (len == 0) {
@@ -245,7 +245,7 @@ static void keep(struct lq_session *session, const uint8_t *bytes, size_t len)
     session->carry_len = len;
 }
 
-static void forget_carry(struct lq_session *session)
+static void free_carry(struct lq_session *session)
 {
     if (session->carry == NULL) {
         return;
@@ -270,7 +270,7 @@ static size_t join_carry(struct lq_session *session, const uint8_t *bytes, size_
     if (len > 0) {
         memcpy(scratch + kept, bytes, len);
     }
-    forget_carry(session);
+    free_carry(session);
     return kept + len;
 }
 
@@ -287,7 +287,7 @@ void lq_session_input(struct lq_session *session, const uint8_t *bytes, size_t l
         bytes = session->hub->scratch;
     }
     used = take_frames(session, bytes, len);
-    keep(session, bytes + used, len - used);
+    save_carry(session, bytes + used, len - used);
 }
 
 /* Goes on with input that was held back, once a place is free. An end of input may have come
@@ -301,7 +301,7 @@ static void resume(struct lq_session *session)
     session->is_held_back = false;
     len = join_carry(session, NULL, 0);
     used = take_frames(session, session->hub->scratch, len);
-    keep(session, session->hub->scratch + used, len - used);
+    save_carry(session, session->hub->scratch + used, len - used);
     lq_session_touch(session);
 }
 
@@ -314,9 +314,9 @@ void lq_session_eof(struct lq_session *session)
 /* ---- Ending. */
 
 /* From now on nothing is answered. */
-static void be_silent(struct lq_session *session, enum lq_session_state state)
+static void stop_responding(struct lq_session *session, enum lq_session_state state)
 {
-    session->hub->n_heard -= lq_session_is_heard(session);
+    session->hub->n_responsive -= lq_session_can_respond(session);
     session->state = state;
 }
 
@@ -329,9 +329,9 @@ static void finish(struct lq_session *session)
                                                    .key = (const uint8_t *)text,
                                                    .key_len = (uint16_t)strlen(text)});
     }
-    be_silent(session, LQ_SESSION_FINISHED);
-    lq_session_watch(session);
-    forget_carry(session);
+    stop_responding(session, LQ_SESSION_FINISHED);
+    lq_session_update_stall_timer(session);
+    free_carry(session);
     lq_session_touch(session);
 }
 
@@ -348,30 +348,30 @@ void lq_session_end(struct lq_session *session, uint8_t error)
 void lq_session_abort(struct lq_session *session)
 {
     LQ_CHECK(session->state != LQ_SESSION_ABORTED && session->state != LQ_SESSION_GONE);
-    be_silent(session, LQ_SESSION_ABORTED);
-    lq_session_watch(session);
+    stop_responding(session, LQ_SESSION_ABORTED);
+    lq_session_update_stall_timer(session);
     lq_session_touch(session);
 }
 
 /* The bytes stay in the hub's account until they are dropped: memory that a dead client left behind
  * counts. */
-static void forget_begun(struct lq_session *session)
+static void drop_partial_frame(struct lq_session *session)
 {
     size_t before = session->out.unread;
-    lq_outbuf_forget_begun(&session->out);
+    lq_outbuf_drop_partial(&session->out);
     session->hub->unread_total -= before - session->out.unread;
 }
 
 void lq_session_closed(struct lq_session *session)
 {
     LQ_CHECK(session->state != LQ_SESSION_GONE);
-    be_silent(session, LQ_SESSION_GONE);
+    stop_responding(session, LQ_SESSION_GONE);
     session->link = NULL;
     session->hub->n_sessions--;
     lq_list_remove(&session->in_touched);
-    lq_session_watch(session);
-    forget_begun(session);
-    forget_carry(session);
+    lq_session_update_stall_timer(session);
+    drop_partial_frame(session);
+    free_carry(session);
     lq_session_schedule_progress(session);
 }
 
@@ -385,19 +385,19 @@ void lq_session_request_done(struct lq_session *session)
 }
 
 /* Releases what was granted to a connection that is gone and can't have heard of it. */
-static uint64_t take_back_unsent(struct lq_session *session, uint64_t budget)
+static uint64_t release_unsent_grants(struct lq_session *session, uint64_t budget)
 {
     struct lq_hub *hub = session->hub;
     size_t before = session->out.unread;
     struct lq_frame answer;
     while (lq_outbuf_take_grant(&session->out, &hub->chunks, &budget, &answer)) {
-        lq_requests_take_back(session, &answer);
+        lq_requests_release_unsent(session, &answer);
     }
     hub->unread_total -= before - session->out.unread;
     return budget;
 }
 
-static void go_on_ending(struct lq_session *session)
+static void advance_ending(struct lq_session *session)
 {
     if (session->n_open == 0) {
         finish(session);
@@ -407,7 +407,7 @@ static void go_on_ending(struct lq_session *session)
     }
 }
 
-static void go_on_leaving(struct lq_session *session)
+static void advance_gone(struct lq_session *session)
 {
     if (session->n_open == 0 && session->out.unread == 0) {
         lq_session_free(session);
@@ -426,11 +426,11 @@ uint64_t lq_session_progress(struct lq_session *session, uint64_t budget)
         break;
     case LQ_SESSION_ENDING:
         budget = lq_requests_cancel_all(session, budget);
-        go_on_ending(session);
+        advance_ending(session);
         break;
     case LQ_SESSION_GONE:
-        budget = take_back_unsent(session, lq_requests_cancel_all(session, budget));
-        go_on_leaving(session);
+        budget = release_unsent_grants(session, lq_requests_cancel_all(session, budget));
+        advance_gone(session);
         break;
     case LQ_SESSION_FINISHED:
     case LQ_SESSION_ABORTED: /* lq_session_closed follows */
@@ -445,9 +445,9 @@ void lq_session_free(struct lq_session *session)
     lq_list_remove(&session->in_hub);
     lq_list_remove(&session->in_touched);
     lq_list_remove(&session->in_progress);
-    unwatch_stall(session);
+    stop_stall_timer(session);
     lq_outbuf_done(&session->out, &session->hub->chunks);
-    forget_carry(session);
+    free_carry(session);
     lq_caller_drop(session->caller);
     lq_free(session);
 }

@@ -22,13 +22,13 @@ static struct lq_need need_of(uint8_t op, const uint8_t *key, size_t key_len)
                             .key_len = key_len};
 }
 
-static bool has(const struct lq_session *session, const struct lq_need *need)
+static bool is_allowed(const struct lq_session *session, const struct lq_need *need)
 {
-    const struct lq_acl *rights = session->hub->rights;
-    return rights == NULL || session->names == NULL || lq_acl_allow(rights, session->names, need);
+    const struct lq_acl *acl = session->hub->acl;
+    return acl == NULL || session->names == NULL || lq_acl_allow(acl, session->names, need);
 }
 
-static void report(const struct lq_session *session, const struct lq_need *need)
+static void report_denial(const struct lq_session *session, const struct lq_need *need)
 {
     const struct lq_hub_options *options = &session->hub->options;
     if (options->on_denied != NULL) {
@@ -36,10 +36,10 @@ static void report(const struct lq_session *session, const struct lq_need *need)
     }
 }
 
-bool lq_session_may(const struct lq_session *session, const struct lq_frame *frame)
+bool lq_session_is_authorized(const struct lq_session *session, const struct lq_frame *frame)
 {
     struct lq_need need = need_of(frame->op, frame->key, frame->key_len);
-    return frame->op == LQ_OP_CANCEL || has(session, &need);
+    return frame->op == LQ_OP_CANCEL || is_allowed(session, &need);
 }
 
 bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame)
@@ -48,9 +48,9 @@ bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame)
     if (lq_op_is_change(frame->op) && session->n_changes > 0) {
         return false;
     }
-    report(session, &need);
-    session->knows_f = session->knows_f || lq_request_is_new(frame->op);
-    if (session->knows_f) {
+    report_denial(session, &need);
+    session->supports_failed = session->supports_failed || lq_op_needs_level_2(frame->op);
+    if (session->supports_failed) {
         lq_session_refuse_frame(session, frame, LQ_REASON_NO_RIGHT);
     } else if (frame->op == LQ_OP_ACQUIRE) {
         lq_session_put_busy(session, frame);
@@ -62,9 +62,9 @@ bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame)
 
 /* ---- Other rights. */
 
-void lq_hub_set_rights(struct lq_hub *hub, const struct lq_acl *rights)
+void lq_hub_set_acl(struct lq_hub *hub, const struct lq_acl *acl)
 {
-    hub->rights = rights;
+    hub->acl = acl;
     for (struct lq_list *at = hub->sessions.next; at != &hub->sessions; at = at->next) {
         struct lq_session *session = LQ_CONTAINER(at, struct lq_session, in_hub);
         if (session->state == LQ_SESSION_OPEN && session->n_open > 0) {
@@ -87,8 +87,8 @@ uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget)
         lq_list_append(&session->requests, member);
         request = LQ_CONTAINER(member, struct lq_request, in_session);
         need = need_of(request->op, request->key, request->key_len);
-        if (request->op == LQ_OP_ACQUIRE && request->is_open && !has(session, &need)) {
-            report(session, &need);
+        if (request->op == LQ_OP_ACQUIRE && request->is_open && !is_allowed(session, &need)) {
+            report_denial(session, &need);
             request->dismissal = LQ_REASON_NO_RIGHT;
             lq_requests_cancel(session->hub, request);
         }

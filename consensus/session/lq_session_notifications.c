@@ -11,17 +11,17 @@
 
 /* ---- Whether to ask here. */
 
-static void tell_instance(struct lq_session *session)
+static void send_instance(struct lq_session *session)
 {
     lq_session_put(session,
                    &(struct lq_frame){.op = LQ_OP_INSTANCE, .owner = session->hub->instance});
 }
 
-static void tell_ready(struct lq_session *session)
+static void send_info(struct lq_session *session)
 {
     const struct lq_hub *hub = session->hub;
     const char *name = hub->options.name == NULL ? "" : hub->options.name;
-    uint8_t level = session->knows_level_3 || hub->level < 2 ? hub->level : 2;
+    uint8_t level = session->supports_level_3 || hub->level < 2 ? hub->level : 2;
     lq_session_put(session, &(struct lq_frame){.op = LQ_OP_INFO,
                                                .level = level,
                                                .ready = hub->is_ready,
@@ -30,7 +30,7 @@ static void tell_ready(struct lq_session *session)
 }
 
 /* Counts for the requests behind it; those before it keep the name that they have. */
-static void take_name(struct lq_session *session, const struct lq_frame *frame)
+static void set_client_name(struct lq_session *session, const struct lq_frame *frame)
 {
     struct lq_caller *before = session->caller;
     const uint8_t *known = before == NULL ? NULL : before->name;
@@ -39,30 +39,30 @@ static void take_name(struct lq_session *session, const struct lq_frame *frame)
     lq_caller_drop(before);
 }
 
-void lq_session_greeted(struct lq_session *session, const struct lq_frame *frame)
+void lq_session_on_ping_or_info(struct lq_session *session, const struct lq_frame *frame)
 {
     if (frame->op == LQ_OP_INFO) {
-        take_name(session, frame);
+        set_client_name(session, frame);
         return;
     }
     session->last_nonce = frame->owner;
     if (frame->owner == LQ_PROBE_3_NONCE) {
-        session->knows_level_3 = true;
-        tell_instance(session);
+        session->supports_level_3 = true;
+        send_instance(session);
     }
     if (frame->owner == LQ_PROBE_NONCE || frame->owner == LQ_PROBE_3_NONCE) {
-        session->has_probed = session->knows_f = true;
-        tell_ready(session);
+        session->has_probed = session->supports_failed = true;
+        send_info(session);
     }
     lq_session_put(session, &(struct lq_frame){.op = LQ_OP_PING, .owner = frame->owner});
 }
 
-void lq_hub_tell_ready(struct lq_hub *hub)
+void lq_hub_notify_status(struct lq_hub *hub)
 {
-    bool is_ready = hub->backend->is_ready && !hub->turns_away;
-    bool is_news = is_ready != hub->is_ready || hub->backend->level != hub->level;
+    bool is_ready = hub->backend->is_ready && !hub->is_shutting_down;
+    bool status_changed = is_ready != hub->is_ready || hub->backend->level != hub->level;
     bool is_new_instance = hub->backend->instance != hub->instance;
-    if (!is_news && !is_new_instance) {
+    if (!status_changed && !is_new_instance) {
         return;
     }
     hub->is_ready = is_ready;
@@ -70,30 +70,30 @@ void lq_hub_tell_ready(struct lq_hub *hub)
     hub->instance = hub->backend->instance;
     for (struct lq_list *at = hub->sessions.next; at != &hub->sessions; at = at->next) {
         struct lq_session *session = LQ_CONTAINER(at, struct lq_session, in_hub);
-        if (is_new_instance && session->knows_level_3) {
-            tell_instance(session);
+        if (is_new_instance && session->supports_level_3) {
+            send_instance(session);
         }
-        if (is_news && session->has_probed) {
-            tell_ready(session);
+        if (status_changed && session->has_probed) {
+            send_info(session);
         }
     }
 }
 
-void lq_hub_turn_away(struct lq_hub *hub)
+void lq_hub_announce_shutdown(struct lq_hub *hub)
 {
-    hub->turns_away = true;
-    lq_hub_tell_ready(hub);
+    hub->is_shutting_down = true;
+    lq_hub_notify_status(hub);
 }
 
 /* ---- What was not done. */
 
 bool lq_request_takes_reasons(const struct lq_request *request)
 {
-    return request->session != NULL && request->session->knows_f;
+    return request->session != NULL && request->session->supports_failed;
 }
 
 /* What an F calls a request by. */
-static uint64_t number_of(const struct lq_frame *frame)
+static uint64_t request_id(const struct lq_frame *frame)
 {
     switch (frame->op) {
     case LQ_OP_ACQUIRE:
@@ -112,7 +112,7 @@ void lq_session_refuse_frame(struct lq_session *session, const struct lq_frame *
     lq_session_put(session, &(struct lq_frame){.op = LQ_OP_FAILED,
                                                .failed_op = frame->op,
                                                .code = (uint8_t)reason,
-                                               .owner = number_of(frame),
+                                               .owner = request_id(frame),
                                                .key = frame->key,
                                                .key_len = frame->key_len});
 }
@@ -128,7 +128,7 @@ void lq_session_refuse(struct lq_session *session, const struct lq_request *requ
                              .token = request->token,
                              .key = request->key,
                              .key_len = request->key_len};
-    if (session->knows_f) {
+    if (session->supports_failed) {
         lq_session_refuse_frame(session, &frame, reason);
     } else if (request->op == LQ_OP_ACQUIRE) {
         frame.op = LQ_OP_BUSY;

@@ -129,7 +129,7 @@ bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
            lq_config_check_cluster(ret_config, ret_error) && check_security(ret_config, ret_error);
 }
 
-struct lq_caps lq_config_caps(const struct lq_config *config)
+struct lq_caps lq_config_limits(const struct lq_config *config)
 {
     return (struct lq_caps){.keys = config->max_keys,
                             .waiters_per_key = config->max_waiters_per_key,
@@ -152,7 +152,7 @@ void lq_config_print_help(void)
 {
     static const char *const titles[] = {
         [LQ_GROUP_BOTH] = "Options:",
-        [LQ_GROUP_SIMPLE] = "Options of a single server:",
+        [LQ_GROUP_STANDALONE] = "Options of a single server:",
         [LQ_GROUP_CLUSTER] = "Options of a node of a cluster, with --node-id:",
         [LQ_GROUP_OFFLINE] = "Instead of serving:",
     };

@@ -82,7 +82,7 @@ bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
 /* Whether the option with this key was set, wherever, and not left at its default. */
 bool lq_config_is_given(const struct lq_config *config, const char *key);
 
-struct lq_caps lq_config_caps(const struct lq_config *config);
+struct lq_caps lq_config_limits(const struct lq_config *config);
 
 /* The text of --help. */
 void lq_config_print_help(void);

@@ -23,7 +23,7 @@ static bool check_mode(const struct lq_config *config, struct lq_config_error *r
                                   "--node-id 1",
                                   options[i].name);
         }
-        if (options[i].group == LQ_GROUP_SIMPLE && config->node_id != 0) {
+        if (options[i].group == LQ_GROUP_STANDALONE && config->node_id != 0) {
             return lq_config_fail(ret_error,
                                   "--%s: this is for a single server; a node of a cluster (with "
                                   "--node-id) needs no such thing: leave it out",
@@ -112,7 +112,7 @@ static bool read_members(struct lq_config *config, struct lq_config_error *ret_e
 
 /* ---- Checks. */
 
-static bool check_founding(const struct lq_config *config, struct lq_config_error *ret_error)
+static bool check_bootstrap(const struct lq_config *config, struct lq_config_error *ret_error)
 {
     const struct lq_member *self =
         lq_members_find(&config->first_members, (uint32_t)config->node_id);
@@ -157,7 +157,7 @@ static bool check_timings(const struct lq_config *config, struct lq_config_error
 
 static bool check_offline(const struct lq_config *config, struct lq_config_error *ret_error)
 {
-    bool is_rebirth = config->recover[0] != '\0' || config->restore[0] != '\0';
+    bool is_recovery = config->recover[0] != '\0' || config->restore[0] != '\0';
     int n =
         (config->inspect[0] != '\0') + (config->recover[0] != '\0') + (config->restore[0] != '\0');
     if (n > 1) {
@@ -166,10 +166,10 @@ static bool check_offline(const struct lq_config *config, struct lq_config_error
     if (config->json && config->inspect[0] == '\0') {
         return lq_config_fail(ret_error, "--json: only goes with --inspect");
     }
-    if (!is_rebirth && config->drill) {
+    if (!is_recovery && config->drill) {
         return lq_config_fail(ret_error, "--drill: only goes with --recover and --restore");
     }
-    if (!is_rebirth) {
+    if (!is_recovery) {
         return config->to[0] == '\0' ||
                lq_config_fail(ret_error, "--to: only goes with --recover and --restore");
     }
@@ -201,7 +201,7 @@ bool lq_config_check_cluster(struct lq_config *config, struct lq_config_error *r
                               "--peer: a node of a cluster needs an address, with a port, that the "
                               "other nodes reach it by; 0.0.0.0 is for --peer-listen");
     }
-    return check_founding(config, ret_error) && check_timings(config, ret_error);
+    return check_bootstrap(config, ret_error) && check_timings(config, ret_error);
 }
 
 /* ---- The id. */

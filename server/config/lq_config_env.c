@@ -29,14 +29,14 @@ struct variable {
     const char *value;
 };
 
-static struct variable take_apart(const char *text)
+static struct variable split_variable(const char *text)
 {
     size_t len = strcspn(text, "=");
     return (struct variable){text, len, text[len] == '=' ? text + len + 1 : ""};
 }
 
 /* As it stands in names of variables. */
-static char capital(char c)
+static char to_env_char(char c)
 {
     return c == '-' ? '_' : (char)toupper((unsigned char)c);
 }
@@ -89,14 +89,14 @@ static bool is_name_of_link(const struct variable *variable)
         return false;
     }
     for (size_t i = 0; i < len; i++) {
-        if (capital(at[1 + i]) != variable->name[i]) {
+        if (to_env_char(at[1 + i]) != variable->name[i]) {
             return false;
         }
     }
     return true;
 }
 
-static bool is_of_others(const struct variable *variable)
+static bool is_injected(const struct variable *variable)
 {
     return ends_with(variable, "_SERVICE_HOST") || ends_with(variable, "_SERVICE_PORT") ||
            find(variable, "_SERVICE_PORT_") != NULL || find(variable, "_ENV_") != NULL ||
@@ -145,8 +145,8 @@ bool lq_config_read_environment(struct lq_config *config, char *const environmen
                                 struct lq_config_error *ret_error)
 {
     for (; environment != NULL && *environment != NULL; environment++) {
-        struct variable variable = take_apart(*environment);
-        if (strncmp(variable.name, PREFIX, sizeof PREFIX - 1) == 0 && !is_of_others(&variable) &&
+        struct variable variable = split_variable(*environment);
+        if (strncmp(variable.name, PREFIX, sizeof PREFIX - 1) == 0 && !is_injected(&variable) &&
             !read_variable(config, &variable, ret_error)) {
             return false;
         }

@@ -109,7 +109,7 @@ static bool is_control(const char *at)
 }
 
 /* An address as people paste it; what stands in the middle of it stays. */
-static const char *without_blanks(const char *value, char ret_text[LQ_CONFIG_TEXT])
+static const char *trim(const char *value, char ret_text[LQ_CONFIG_TEXT])
 {
     size_t len;
     value += strspn(value, " \t\r\n");
@@ -162,8 +162,7 @@ static bool set_value(void *field, const struct lq_option *option, const char *v
     char text[LQ_CONFIG_TEXT] = "";
     switch (option->kind) {
     case LQ_OPTION_ADDRESS:
-        return set_text(field, LQ_CONFIG_TEXT, option, without_blanks(value, text), where,
-                        ret_error);
+        return set_text(field, LQ_CONFIG_TEXT, option, trim(value, text), where, ret_error);
     case LQ_OPTION_TEXT:
     case LQ_OPTION_LEVEL:
         return set_text(field, LQ_CONFIG_TEXT, option, value, where, ret_error);
@@ -183,7 +182,7 @@ static bool set_value(void *field, const struct lq_option *option, const char *v
 }
 
 /* Its bit in config->given. */
-static uint64_t mark_of(const struct lq_option *option)
+static uint64_t given_bit(const struct lq_option *option)
 {
     size_t n;
     return UINT64_C(1) << (option - lq_options(&n));
@@ -191,12 +190,12 @@ static uint64_t mark_of(const struct lq_option *option)
 
 bool lq_option_is_given(const struct lq_config *config, const struct lq_option *option)
 {
-    return (config->given & mark_of(option)) != 0;
+    return (config->given & given_bit(option)) != 0;
 }
 
 bool lq_option_set(struct lq_config *config, const struct lq_option *option, const char *value,
                    const char *where, struct lq_config_error *ret_error)
 {
-    config->given |= mark_of(option);
+    config->given |= given_bit(option);
     return set_value((char *)config + option->offset, option, value, where, ret_error);
 }

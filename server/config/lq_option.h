@@ -20,10 +20,10 @@ enum lq_option_kind {
 
 /* What an option is for; --help prints them apart. */
 enum lq_option_group {
-    LQ_GROUP_BOTH,    /* modes */
-    LQ_GROUP_SIMPLE,  /* mode only */
-    LQ_GROUP_CLUSTER, /* mode only: refused without --node-id */
-    LQ_GROUP_OFFLINE, /* does something else than serving */
+    LQ_GROUP_BOTH,       /* modes */
+    LQ_GROUP_STANDALONE, /* mode only */
+    LQ_GROUP_CLUSTER,    /* mode only: refused without --node-id */
+    LQ_GROUP_OFFLINE,    /* does something else than serving */
 };
 
 struct lq_option {

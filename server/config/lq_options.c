@@ -98,8 +98,9 @@ static const struct lq_option options[] = {
          "grant nothing for this long after the start, since a restart forgets locks whose holders "
          "go on; use the longest lease of your clients. In a cluster: at least this long after "
          "it was created, restored or recovered; the same at all nodes"),
-    NUMBER("sweep-ms", "MS", LQ_GROUP_SIMPLE, TEXT_OF(LQ_SWEEP_MS_DEFAULT), 1, 1000 * SECONDS_MAX,
-           sweep_ms, "period in which expired keys that nobody waits for are removed"),
+    NUMBER("sweep-ms", "MS", LQ_GROUP_STANDALONE, TEXT_OF(LQ_SWEEP_MS_DEFAULT), 1,
+           1000 * SECONDS_MAX, sweep_ms,
+           "period in which expired keys that nobody waits for are removed"),
 
     NUMBER("node-id", "N", LQ_GROUP_BOTH, "0", 0, UINT32_MAX, node_id,
            "be node N of a cluster; an id is never used again for another disk (0: simple mode)"),

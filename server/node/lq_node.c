@@ -7,7 +7,7 @@
 #include <errno.h>
 
 /* How long a leader tries to hand over before it stops all the same. */
-#define HAND_OVER_MS 500
+#define TRANSFER_MS 500
 
 struct lq_backend *lq_node_backend(struct lq_node *node)
 {
@@ -48,7 +48,7 @@ void lq_node_begin(struct lq_node *node, uint64_t now_ms)
     node->now_ms = now_ms;
     lq_replica_wake(node->replica, now_ms);
     lq_replica_set_wall(node->replica, lq_clock_wall_us());
-    lq_node_take_disk(node);
+    lq_node_poll_disk(node);
     lq_replica_turn(node->replica);
 }
 
@@ -56,7 +56,7 @@ void lq_node_end(struct lq_node *node)
 {
     lq_replica_flush(node->replica);
     lq_node_record_turn(node);
-    lq_node_carry_out(node);
+    lq_node_run_effects(node);
     lq_node_creation_turn(node);
     lq_node_probes_turn(node);
     lq_links_flush(node->links);
@@ -67,9 +67,9 @@ void lq_node_end(struct lq_node *node)
     node->is_awake = false;
 }
 
-bool lq_node_is_old_copy(const struct lq_node *node)
+bool lq_node_is_rolled_back(const struct lq_node *node)
 {
-    return node->is_old_copy;
+    return node->is_rolled_back;
 }
 
 bool lq_node_has_failed(const struct lq_node *node)
@@ -79,20 +79,20 @@ bool lq_node_has_failed(const struct lq_node *node)
 
 /* ---- Stopping. */
 
-void lq_node_hand_over(struct lq_node *node)
+void lq_node_transfer_leadership(struct lq_node *node)
 {
     lq_node_wake(node);
-    node->is_handing_over = true;
-    node->hand_over_until_ms = node->now_ms + HAND_OVER_MS;
+    node->is_transferring = true;
+    node->transfer_until_ms = node->now_ms + TRANSFER_MS;
     (void)lq_replica_change(node->replica, LQ_CHANGE_TRANSFER, 0, NULL);
 }
 
-bool lq_node_has_handed_over(struct lq_node *node)
+bool lq_node_transfer_is_done(struct lq_node *node)
 {
     struct lq_replica_status status = lq_replica_status(node->replica);
-    bool has_heir = status.leader != 0 && status.leader != node->id;
-    return has_heir || status.role == LQ_REPLICA_WAITING || node->has_failed ||
-           node->now_ms >= node->hand_over_until_ms;
+    bool has_successor = status.leader != 0 && status.leader != node->id;
+    return has_successor || status.role == LQ_REPLICA_WAITING || node->has_failed ||
+           node->now_ms >= node->transfer_until_ms;
 }
 
 void lq_node_leave(struct lq_node *node)

@@ -30,7 +30,7 @@ struct lq_node *lq_node_start(uv_loop_t *loop, const struct lq_config *config,
                               struct lq_monitor *monitor, struct lq_security *security);
 
 /* Whether the node failed, now or in an earlier run, because its data directory is an old copy. */
-bool lq_node_is_old_copy(const struct lq_node *node);
+bool lq_node_is_rolled_back(const struct lq_node *node);
 
 struct lq_backend *lq_node_backend(struct lq_node *node);
 
@@ -39,7 +39,7 @@ struct lq_links *lq_node_links(const struct lq_node *node);
 struct lq_table *lq_node_table(const struct lq_node *node);
 
 /* For the admin interface: fills what a node has beyond a single server, and leaves the rest 0. */
-void lq_node_look(struct lq_node *node, struct lq_node_view *view);
+void lq_node_fill_view(struct lq_node *node, struct lq_node_view *view);
 
 /* See lq_disk_stalled. */
 const char *lq_node_stalled(struct lq_node *node);
@@ -70,8 +70,8 @@ bool lq_node_has_failed(const struct lq_node *node);
 /* An orderly stop, step by step: leadership is handed over while clients are still served; then,
  * when those are gone, the origin is closed. Each `has` becomes true in any case, in about a second
  * at most. */
-void lq_node_hand_over(struct lq_node *node);
-bool lq_node_has_handed_over(struct lq_node *node);
+void lq_node_transfer_leadership(struct lq_node *node);
+bool lq_node_transfer_is_done(struct lq_node *node);
 void lq_node_leave(struct lq_node *node);
 bool lq_node_has_left(struct lq_node *node);
 

@@ -15,7 +15,7 @@ static bool refuse(const char *msg, const struct lq_node *node)
     return false;
 }
 
-static bool is_first_member(const struct lq_node *node, const struct lq_config *config)
+static bool is_initial_member(const struct lq_node *node, const struct lq_config *config)
 {
     return lq_members_find(&config->first_members, node->id) != NULL;
 }
@@ -26,7 +26,7 @@ static bool is_first_member(const struct lq_node *node, const struct lq_config *
 static bool identify_empty(struct lq_node *node, const struct lq_config *config)
 {
     node->cluster = config->bootstrap ? node->members_hash : lq_config_cluster_id(config);
-    if (node->cluster == 0 && !is_first_member(node, config)) {
+    if (node->cluster == 0 && !is_initial_member(node, config)) {
         return refuse("the data directory is empty. To create a cluster give --initial-cluster, "
                       "with this node in it, and run `loquet cluster init` (or, for a demo, give "
                       "--bootstrap); to join one, add this node there (loquet member add) and give "
@@ -75,7 +75,7 @@ void lq_node_creation_options(const struct lq_node *node, const struct lq_config
                               struct lq_replica_options *options)
 {
     enum lq_creation_record record = node->creation.record;
-    if (is_first_member(node, config) &&
+    if (is_initial_member(node, config) &&
         (config->bootstrap || node->cluster == 0 || record != LQ_CREATION_UNRECORDED)) {
         options->bootstrap = config->first_members;
     }
@@ -131,17 +131,18 @@ enum lq_init_result lq_node_init(struct lq_node *node, uint64_t cluster, uint64_
     return LQ_INIT_DONE;
 }
 
-bool lq_node_heard(void *context, const struct lq_hello *hello)
+bool lq_node_on_hello(void *context, const struct lq_hello *hello)
 {
     struct lq_node *node = context;
-    bool may_greet = lq_replica_heard(node->replica, hello);
+    bool may_handshake = lq_replica_heard(node->replica, hello);
     char id[LQ_CONFIG_ID];
     if (lq_hello_is_probe(hello) && hello->cluster != node->cluster &&
         !lq_replica_hello(node->replica, 0).is_blank) {
-        lq_node_note_probe(node, hello->cluster);
+        lq_node_record_probe(node, hello->cluster);
     }
-    if (!may_greet && !hello->is_blank && !hello->is_fresh &&
-        lq_limiter_allows(&node->others, "existing", node->now_ms, EXISTING_LOG_MS)) {
+    if (!may_handshake && !hello->is_blank && !hello->is_fresh &&
+        lq_limiter_allows(&node->other_cluster_limiter, "existing", node->now_ms,
+                          EXISTING_LOG_MS)) {
         (void)snprintf(id, sizeof id, "%016" PRIx64, hello->cluster);
         lq_log(LQ_LOG_ERROR, "an existing cluster contacts this empty node",
                LQ_TEXT("its_cluster", id),
@@ -151,7 +152,7 @@ bool lq_node_heard(void *context, const struct lq_hello *hello)
                                      : "if this node's disk was lost or emptied, give it a new id: "
                                        "loquet member replace"));
     }
-    return may_greet;
+    return may_handshake;
 }
 
 void lq_node_forbid_creation(struct lq_node *node, uint64_t witness)

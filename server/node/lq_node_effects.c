@@ -7,7 +7,7 @@
 #include <sys/random.h>
 
 /* How often the same fault is logged. */
-#define SKIP_LOG_MS 10000
+#define FAST_ELECTION_LOG_MS 10000
 
 static void fail(struct lq_node *node, const char *text)
 {
@@ -24,7 +24,7 @@ static void stop(struct lq_node *node, const struct lq_effect *effect)
                "cannot mark the data directory as an old copy: do not restart this node",
                LQ_TEXT("why", node->dir.text));
     }
-    node->is_old_copy = effect->is_old_copy;
+    node->is_rolled_back = effect->is_old_copy;
     fail(node, effect->text);
 }
 
@@ -37,7 +37,7 @@ static uint64_t random_salt(void)
     return salt | 1;
 }
 
-static void tell_replica(struct lq_node *node, const struct lq_disk_answer *answer)
+static void on_disk_result(struct lq_node *node, const struct lq_disk_answer *answer)
 {
     struct lq_replica *replica = node->replica;
     switch (answer->kind) {
@@ -74,11 +74,11 @@ static void tell_replica(struct lq_node *node, const struct lq_disk_answer *answ
     }
 }
 
-void lq_node_take_disk(struct lq_node *node)
+void lq_node_poll_disk(struct lq_node *node)
 {
     struct lq_disk_answer answer;
     while (!node->has_failed && lq_disk_take(node->disk, &answer)) {
-        tell_replica(node, &answer);
+        on_disk_result(node, &answer);
     }
     if (!node->has_failed) {
         lq_replica_waiting_for_space(node->replica, lq_disk_is_waiting_for_space(node->disk));
@@ -170,12 +170,13 @@ static void change_members(struct lq_node *node, uint64_t index)
 }
 
 /* Without a majority it is tried again and again. */
-static void log_skip(struct lq_node *node, uint64_t leader)
+static void log_fast_election(struct lq_node *node, uint64_t leader)
 {
     const char *msg = leader != 0
                           ? "the leader's process is gone: an election begins at once"
                           : "nobody leads a majority that is up: an election begins at once";
-    if (lq_limiter_allows(&node->skips, "election", node->now_ms, SKIP_LOG_MS)) {
+    if (lq_limiter_allows(&node->fast_election_limiter, "election", node->now_ms,
+                          FAST_ELECTION_LOG_MS)) {
         lq_log(LQ_LOG_INFO, msg, LQ_NUMBER("leader", leader));
     }
 }
@@ -216,7 +217,7 @@ static void note(struct lq_node *node, const struct lq_effect *effect)
         lq_log(LQ_LOG_INFO, "the disk has room again", LQ_TEXT("data_dir", node->dir.path));
         break;
     case LQ_NOTE_SKIP:
-        log_skip(node, effect->a);
+        log_fast_election(node, effect->a);
         break;
     case LQ_NOTE_CHANGE_FAILED:
         log_failed_change(effect);
@@ -246,7 +247,7 @@ static void note(struct lq_node *node, const struct lq_effect *effect)
 
 /* ---- Effects. */
 
-static void carry_out(struct lq_node *node, const struct lq_effect *effect)
+static void run_effect(struct lq_node *node, const struct lq_effect *effect)
 {
     switch (effect->kind) {
     case LQ_EFFECT_WRITE:
@@ -279,10 +280,10 @@ static void carry_out(struct lq_node *node, const struct lq_effect *effect)
     }
 }
 
-void lq_node_carry_out(struct lq_node *node)
+void lq_node_run_effects(struct lq_node *node)
 {
     struct lq_effect effect;
     while (!node->has_failed && lq_replica_take(node->replica, &effect)) {
-        carry_out(node, &effect);
+        run_effect(node, &effect);
     }
 }

@@ -37,17 +37,17 @@ struct lq_node {
     struct lq_links *probes;             /* of former members (lq_quarantine.h) */
     uint64_t probes_ms;                  /* when their addresses are looked at again */
     uint64_t probed_by, probed_until_ms; /* a restored cluster that probed this node a moment ago */
-    struct lq_limiter others;            /* other clusters that were logged */
-    uint64_t now_ms;                     /* of the present turn */
-    struct lq_limiter skips;             /* elections without waiting that were logged */
-    struct lq_effect write;              /* a batch that waits for what goes to the peers */
+    struct lq_limiter other_cluster_limiter; /* other clusters that were logged */
+    uint64_t now_ms;                         /* of the present turn */
+    struct lq_limiter fast_election_limiter; /* elections without waiting that were logged */
+    struct lq_effect write;                  /* a batch that waits for what goes to the peers */
     bool has_write;
     bool has_bootstrap; /* in its configuration */
     bool is_awake;      /* the present turn's clock was read */
-    bool is_old_copy;
+    bool is_rolled_back;
     bool has_failed;
-    bool is_handing_over, is_leaving;
-    uint64_t hand_over_until_ms;
+    bool is_transferring, is_leaving;
+    uint64_t transfer_until_ms;
     /* A peer refused this node, which says why it does not become ready. */
     enum lq_link_verdict refused;
     uint32_t refused_by;
@@ -72,7 +72,7 @@ void lq_node_creation_options(const struct lq_node *node, const struct lq_config
 bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery *recovery);
 
 /* See lq_links_user.heard. */
-bool lq_node_heard(void *context, const struct lq_hello *hello);
+bool lq_node_on_hello(void *context, const struct lq_hello *hello);
 
 /* Carries out LQ_NOTE_CREATION_FORBIDDEN. */
 void lq_node_forbid_creation(struct lq_node *node, uint64_t witness);
@@ -86,15 +86,15 @@ void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_secur
 void lq_node_probes_turn(struct lq_node *node);
 
 /* A restored cluster probed this node, which has state of another one. */
-void lq_node_note_probe(struct lq_node *node, uint64_t cluster);
+void lq_node_record_probe(struct lq_node *node, uint64_t cluster);
 
 /* ---- lq_node_effects.c */
 
 /* Feeds the replica with what the disk has done. */
-void lq_node_take_disk(struct lq_node *node);
+void lq_node_poll_disk(struct lq_node *node);
 
 /* Carries out all effects of the replica. */
-void lq_node_carry_out(struct lq_node *node);
+void lq_node_run_effects(struct lq_node *node);
 
 /* ---- lq_node_stats.c */
 

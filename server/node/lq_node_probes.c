@@ -47,7 +47,7 @@ static void on_probed(void *context, const char *address, uint64_t cluster)
     char id[LQ_CONFIG_ID];
     lq_replica_probe_answered(node->replica, address, cluster);
     if (cluster != node->cluster && lq_replica_quarantine(node->replica).other_address != NULL &&
-        lq_limiter_allows(&node->others, address, node->now_ms, OTHER_LOG_MS)) {
+        lq_limiter_allows(&node->other_cluster_limiter, address, node->now_ms, OTHER_LOG_MS)) {
         (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
         lq_log(LQ_LOG_ERROR, "another cluster answers at the address of a former member",
                LQ_TEXT("address", address), LQ_TEXT("its_cluster", cluster == 0 ? "unknown" : id),
@@ -84,12 +84,12 @@ void lq_node_probes_turn(struct lq_node *node)
     }
 }
 
-void lq_node_note_probe(struct lq_node *node, uint64_t cluster)
+void lq_node_record_probe(struct lq_node *node, uint64_t cluster)
 {
     char id[LQ_CONFIG_ID];
     node->probed_by = cluster;
     node->probed_until_ms = node->now_ms + PROBED_MS;
-    if (lq_limiter_allows(&node->others, "probed", node->now_ms, OTHER_LOG_MS)) {
+    if (lq_limiter_allows(&node->other_cluster_limiter, "probed", node->now_ms, OTHER_LOG_MS)) {
         (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
         lq_log(LQ_LOG_ERROR, "a restored cluster has taken the place of this one",
                LQ_TEXT("its_cluster", id),

@@ -31,7 +31,7 @@ static struct lq_replica_options replica_options(const struct lq_node *node,
     options.cluster = node->cluster;
     options.node = node->id;
     lq_node_creation_options(node, config, &options);
-    options.caps = lq_config_caps(config);
+    options.caps = lq_config_limits(config);
     options.heartbeat_ms = (uint32_t)config->heartbeat_ms;
     options.election_ms = (uint32_t)config->election_ms;
     options.origin_timeout_ms = (uint32_t)config->origin_timeout_ms;
@@ -180,7 +180,7 @@ static bool make_links(struct lq_node *node, uv_loop_t *loop, const struct lq_co
                                  .full = on_full,
                                  .message = on_message,
                                  .refused = on_refused,
-                                 .heard = lq_node_heard};
+                                 .heard = lq_node_on_hello};
     struct lq_links_options options;
     lq_links_defaults(&options);
     options.node = node->id;
@@ -208,8 +208,8 @@ static bool start(struct lq_node *node, uv_loop_t *loop, const struct lq_config 
         return refuse(node->dir.text, config);
     }
     node->is_open = true;
-    node->is_old_copy = lq_datadir_is_old_copy(&node->dir);
-    if (node->is_old_copy) {
+    node->is_rolled_back = lq_datadir_is_old_copy(&node->dir);
+    if (node->is_rolled_back) {
         return refuse(node->dir.text, config);
     }
     if (!lq_node_identify(node, config) || !make_replica(node, config)) {

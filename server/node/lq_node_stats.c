@@ -6,7 +6,7 @@
 
 /* ---- Leaders. */
 
-static void note_leader(struct lq_node *node, const struct lq_replica_status *status)
+static void record_leader(struct lq_node *node, const struct lq_replica_status *status)
 {
     struct lq_node_record *record = &node->record;
     if (record->n_reigns > 0 &&
@@ -50,7 +50,7 @@ static void time_commits(struct lq_node *node, const struct lq_replica_status *s
 void lq_node_record_turn(struct lq_node *node)
 {
     struct lq_replica_status status = lq_replica_status(node->replica);
-    note_leader(node, &status);
+    record_leader(node, &status);
     time_commits(node, &status);
 }
 

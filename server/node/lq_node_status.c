@@ -23,7 +23,7 @@ static void add_peer(struct lq_node *node, struct lq_node_view *view, uint32_t i
 }
 
 /* The first members meet: all of them must be linked, and must have just begun. */
-static void add_first(struct lq_node *node, struct lq_node_view *view, uint32_t id)
+static void add_initial_member(struct lq_node *node, struct lq_node_view *view, uint32_t id)
 {
     struct lq_node_first *first = &view->firsts[view->n_firsts++];
     struct lq_replica_peer seen = {0};
@@ -52,8 +52,8 @@ static void add_unready(struct lq_node *node, struct lq_node_view *view, uint32_
 }
 
 /* The reason, and behind it those that are missing. */
-static const char *name_missing(struct lq_node *node, const struct lq_node_view *view,
-                                const char *reason)
+static const char *append_missing(struct lq_node *node, const struct lq_node_view *view,
+                                  const char *reason)
 {
     size_t cap = sizeof node->not_ready;
     size_t len = (size_t)snprintf(node->not_ready, cap, "%s", reason);
@@ -84,8 +84,8 @@ static const char *describe_quarantine(struct lq_node *node, const struct lq_nod
     return node->not_ready;
 }
 
-static const char *describe_holding(struct lq_node *node, const struct lq_node_view *view,
-                                    const char *reason)
+static const char *describe_empty_node(struct lq_node *node, const struct lq_node_view *view,
+                                       const char *reason)
 {
     if (view->creation.existing_cluster == 0) {
         return reason;
@@ -114,25 +114,25 @@ static const char *why_not_ready(struct lq_node *node, const struct lq_node_view
         [LQ_LINK_OLD_LEVEL] = "the release of this node can't read the log any more; see the log",
     };
     const char *text = lq_replica_not_ready(node->replica);
-    if (text == NULL || node->is_handing_over) {
-        return node->is_handing_over ? "it stops" : NULL;
+    if (text == NULL || node->is_transferring) {
+        return node->is_transferring ? "it stops" : NULL;
     }
     if (strcmp(text, LQ_NOT_READY_QUARANTINE) == 0) {
         return describe_quarantine(node, view);
     }
     if (view->creation.state == LQ_CREATION_AWAITS_INIT ||
         view->creation.state == LQ_CREATION_LISTENING) {
-        return describe_holding(node, view, text);
+        return describe_empty_node(node, view, text);
     }
     if (node->refused_by == 0 || reasons[node->refused] == NULL) {
-        return name_missing(node, view, text);
+        return append_missing(node, view, text);
     }
     (void)snprintf(node->not_ready, sizeof node->not_ready, "node %" PRIu32 " refuses it: %s",
                    node->refused_by, reasons[node->refused]);
     return node->not_ready;
 }
 
-void lq_node_look(struct lq_node *node, struct lq_node_view *view)
+void lq_node_fill_view(struct lq_node *node, struct lq_node_view *view)
 {
     const struct lq_members *members = lq_replica_members(node->replica);
     lq_node_wake(node);
@@ -146,7 +146,7 @@ void lq_node_look(struct lq_node *node, struct lq_node_view *view)
         .has_bootstrap = node->has_bootstrap,
         .quarantine = lq_replica_quarantine(node->replica),
         .probed_by = node->now_ms < node->probed_until_ms ? node->probed_by : 0,
-        .is_stopping = node->is_handing_over,
+        .is_stopping = node->is_transferring,
         .members = members,
         .record = node->record,
         .disk = lq_disk_counters(node->disk),
@@ -156,7 +156,7 @@ void lq_node_look(struct lq_node *node, struct lq_node_view *view)
         add_unready(node, view, members->items[i].node);
     }
     for (size_t i = 0; i < members->n && view->creation.state == LQ_CREATION_FORMING; i++) {
-        add_first(node, view, members->items[i].node);
+        add_initial_member(node, view, members->items[i].node);
     }
     view->not_ready = why_not_ready(node, view);
     view->is_ready = view->not_ready == NULL;

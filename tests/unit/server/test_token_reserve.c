@@ -79,7 +79,7 @@ static size_t ask(size_t n)
         ck_assert(answer.kind == LQ_ANSWER_GRANTED || answer.kind == LQ_ANSWER_BUSY);
     }
     lq_local_rig_end(&rig);
-    lq_token_reserve_look(reserve, rig.backend, now_ms);
+    lq_token_reserve_refill(reserve, rig.backend, now_ms);
     return n_granted;
 }
 

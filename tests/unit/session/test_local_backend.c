@@ -127,7 +127,7 @@ START_TEST(no_token_above_the_last_one)
     lq_local_rig_check(&rig, other, LQ_ANSWER_CANCELLED, 0);
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "j", 0), LQ_ANSWER_GRANTED, 12);
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "i", 0), LQ_ANSWER_BUSY, 0);
-    lq_local_allow(rig.backend, 13);
+    lq_local_set_token_limit(rig.backend, 13);
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "i", 0), LQ_ANSWER_GRANTED, 13);
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "h", 0), LQ_ANSWER_BUSY, 0);
 }

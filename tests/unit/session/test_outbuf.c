@@ -106,7 +106,7 @@ static void check_taken(struct both *both)
         next++;
     }
     next = next_grant(both, next);
-    lq_outbuf_forget_begun(&both->out);
+    lq_outbuf_drop_partial(&both->out);
     while (both->out.first != NULL) {
         uint64_t budget = 3;
         while (lq_outbuf_take_grant(&both->out, &both->pool, &budget, &answer)) {

@@ -135,8 +135,8 @@ START_TEST(clients_are_told_before_the_server_stops)
     lq_rig_say(a, "P probe");
     lq_rig_go(rig);
     (void)lq_rig_hear(a);
-    lq_hub_turn_away(rig->hub);
-    lq_hub_turn_away(rig->hub);
+    lq_hub_announce_shutdown(rig->hub);
+    lq_hub_announce_shutdown(rig->hub);
     lq_script_begin("R 3 k"); /* and served still */
     lq_script_answer(0, LQ_ANSWER_RELEASED, 0);
     LQ_HEARS(a, "I 2 0 ; R 3 k");

@@ -203,7 +203,7 @@ static void read_once(struct lq_rig_client *client)
 static void read_all(struct lq_rig *rig)
 {
     for (size_t i = 0; i < rig->n_clients; i++) {
-        if (lq_hub_taken_in(rig->hub) < LQ_TURN_WORK && is_readable(rig->clients[i])) {
+        if (lq_hub_input_work(rig->hub) < LQ_TURN_WORK && is_readable(rig->clients[i])) {
             read_once(rig->clients[i]);
         }
     }

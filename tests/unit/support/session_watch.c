@@ -395,7 +395,7 @@ const char *lq_watch_finish(struct lq_watch *watch)
     for (size_t i = 0; i < watch->n_clients && fault == NULL; i++) {
         fault = check_ended(&watch->clients[i]);
     }
-    if (fault == NULL && (lq_hub_n_sessions(rig->hub) > 0 || lq_hub_taken_in(rig->hub) > 0 ||
+    if (fault == NULL && (lq_hub_n_sessions(rig->hub) > 0 || lq_hub_input_work(rig->hub) > 0 ||
                           lq_hub_deadline(rig->hub) != UINT64_MAX)) {
         fault = "something is left in the hub";
     }
