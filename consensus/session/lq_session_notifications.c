@@ -131,8 +131,7 @@ void lq_session_refuse(struct lq_session *session, const struct lq_request *requ
     if (session->supports_failed) {
         lq_session_refuse_frame(session, &frame, reason);
     } else if (request->op == LQ_OP_ACQUIRE) {
-        frame.op = LQ_OP_BUSY;
-        lq_session_put(session, &frame);
+        lq_session_put_busy(session, &frame);
     } else if (session->n_changes > 1) { /* it would take their answer for the one to this */
         lq_session_abort(session);
     } else {
