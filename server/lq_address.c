@@ -31,7 +31,7 @@ bool lq_address_parse(const char *text, struct lq_address *ret_address)
         return false;
     }
     if (!is_bracketed && memchr(text, ':', len) != NULL) {
-        return false; /* an IPv6 host without brackets: where would its port begin? */
+        return false; /* without brackets, an IPv6 host cannot be told from its port */
     }
     memcpy(address.host, text, len);
     address.host[len] = '\0';

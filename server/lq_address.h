@@ -1,4 +1,4 @@
-/* Addresses as people write them: HOST:PORT, with an IPv6 host in brackets. */
+/* Parses and formats network addresses of the form HOST:PORT. An IPv6 host is in brackets. */
 #ifndef LQ_ADDRESS_H
 #define LQ_ADDRESS_H
 
@@ -12,13 +12,13 @@ struct lq_address {
     char port[6];               /* 0 to 65535, decimal */
 };
 
-/* Room for the text of any address: brackets, host, colon, port. */
+/* Buffer size for a formatted address, including brackets, colon and port. */
 #define LQ_ADDRESS_TEXT (LQ_HOST_MAX + 9)
 
-/* Takes HOST:PORT apart; false when it is not of that form. */
+/* Splits `text` into host and port. Returns false if it is not of the form HOST:PORT. */
 bool lq_address_parse(const char *text, struct lq_address *ret_address);
 
-/* Writes a socket address as HOST:PORT, numerically. */
+/* Formats a socket address as a numeric HOST:PORT. */
 void lq_address_format(const struct sockaddr *address, socklen_t len,
                        char ret_text[LQ_ADDRESS_TEXT]);
 

@@ -1,10 +1,11 @@
-/* The life of a connection.
+/* Socket I/O for a client connection.
  *
- *   serving --- session finished and written ---> lingering --- end of input, or time ---> closed
- *      +------- broken, vanished, or stalled ---------------------------------------------^
+ *    serving --- session finished and flushed ---> lingering --- EOF or timeout ---> closed
+ *       +------- broken, unresponsive or stalled ------------------------------------^
  *
- * The kernel is asked level-triggered and never owns bytes of ours beyond its own buffer, so that
- * "how much was given to the kernel" is always known: the fate of an undelivered grant hangs on it. */
+ * Sockets are polled level-triggered and written directly, with no queued writes. The server
+ * therefore always knows exactly how many bytes the kernel has accepted, which determines whether
+ * an undelivered grant can be released. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_mem.h"
@@ -13,10 +14,11 @@
 static void on_event(uv_poll_t *poll, int status, int events);
 static void read_up_to(struct lq_client_conn *conn, int n_reads);
 
-/* How often a new connection is read at once. */
+/* Maximum number of reads immediately after accepting a connection. */
 #define FIRST_READS 4
 
-/* Tells the session who its client is, or that it may not stay. */
+/* Passes the client's identity to the session. Ends the session if the connection is plaintext and
+ * TLS is required. */
 static void identify_client(struct lq_client_conn *conn)
 {
     struct lq_security *security = conn->server->security;
@@ -40,7 +42,7 @@ void lq_client_conn_open(struct lq_server *server, struct lq_stream stream)
     conn->server = server;
     conn->stream = stream;
     if (uv_poll_init_socket(&server->loop, &conn->poll, stream.fd) != 0) {
-        conn->stream.ops->close(&conn->stream); /* the kernel watches no more descriptors for us */
+        conn->stream.ops->close(&conn->stream); /* the kernel cannot poll any more descriptors */
         lq_free(conn);
         return;
     }
@@ -52,7 +54,8 @@ void lq_client_conn_open(struct lq_server *server, struct lq_stream stream)
     conn->session = lq_session_new(server->hub, conn);
     identify_client(conn);
     lq_client_conn_serve(conn);
-    read_up_to(conn, FIRST_READS); /* what it sent, or its end, may be older than other requests */
+    /* Read now: this client's input, or its EOF, may predate requests on other connections. */
+    read_up_to(conn, FIRST_READS);
 }
 
 static void on_closed(uv_handle_t *handle)
@@ -81,7 +84,7 @@ void lq_client_conn_close(struct lq_client_conn *conn)
     lq_listener_resume(&server->listener);
 }
 
-/* ---- What to ask the kernel for. */
+/* ---- Poll events. */
 
 static void set_interest(struct lq_client_conn *conn, int interest)
 {
@@ -97,8 +100,9 @@ static void set_interest(struct lq_client_conn *conn, int interest)
     }
 }
 
-/* Also while nothing is read, a client that is gone must be noticed; but not one that only ended
- * its own sending. For input that waits in the stream, room to write is what wakes the loop. */
+/* Updates the events to poll for. Disconnects are polled even while reading is paused, unless the
+ * client is known to have only half-closed. If the stream has buffered input, polling for
+ * writability is what wakes the loop. */
 static void update_interest(struct lq_client_conn *conn, bool is_blocked)
 {
     int interest = is_blocked ? UV_WRITABLE : 0;
@@ -122,7 +126,7 @@ static void linger(struct lq_client_conn *conn)
     set_interest(conn, UV_READABLE);
 }
 
-/* Something was written, and nothing shows yet that it arrived. */
+/* Records that output is unacknowledged, and starts liveness checks on the connection. */
 static void expect_ack(struct lq_client_conn *conn)
 {
     if (!conn->is_unacked) {
@@ -132,7 +136,7 @@ static void expect_ack(struct lq_client_conn *conn)
     }
 }
 
-/* Writes once. OK: nothing is left, or as much went as one call takes. */
+/* Writes pending output with at most one call. `*ret_has_more` reports whether any is left. */
 static enum lq_stream_result write_once(struct lq_client_conn *conn, bool *ret_has_more)
 {
     struct lq_view views[LQ_STREAM_VIEWS];
@@ -151,12 +155,12 @@ void lq_client_conn_serve(struct lq_client_conn *conn)
 {
     enum lq_session_wish action = lq_session_wish(conn->session);
     bool has_more = false;
-    conn->server->n_calls++; /* every wish takes at least one */
+    conn->server->n_calls++; /* every action costs at least one system call */
     if (action == LQ_WISH_ABORT || write_once(conn, &has_more) == LQ_STREAM_BROKEN) {
         lq_client_conn_close(conn);
         return;
     }
-    conn->is_blocked = has_more; /* and so watched, as it was written to */
+    conn->is_blocked = has_more; /* write_once has already started the liveness checks */
     if (action == LQ_WISH_CLOSE && !has_more) {
         linger(conn);
         return;
@@ -166,7 +170,7 @@ void lq_client_conn_serve(struct lq_client_conn *conn)
 
 /* ---- Reading. */
 
-/* Reads once; tells whether anything came. May close the connection. */
+/* Reads once and returns true if any data arrived. May close the connection. */
 static bool read_once(struct lq_client_conn *conn)
 {
     struct lq_server *server = conn->server;
@@ -193,11 +197,12 @@ static bool read_once(struct lq_client_conn *conn)
     return len > 0;
 }
 
-/* How often a connection that ended is read, 8 KiB each: the kernel's buffer may hold that much. */
+/* Maximum number of 8 KiB reads from a connection that has ended; enough to drain the kernel's
+ * receive buffer. */
 #define LAST_READS 1024
 
-/* Reads until nothing more is there, but not more often than that. Who ended its sending, or the
- * connection, is read like this: so its end counts in the same turn as what it sent before. */
+/* Reads until no input is left, at most `n_reads` times. A closed or half-closed connection is
+ * drained this way, so that its EOF is handled in the same iteration as its last requests. */
 static void read_up_to(struct lq_client_conn *conn, int n_reads)
 {
     for (int i = 0; i < n_reads && conn->session != NULL && lq_session_wants_input(conn->session);
@@ -209,7 +214,7 @@ static void read_up_to(struct lq_client_conn *conn, int n_reads)
     }
 }
 
-/* What one system call brings, which with TLS may be more than one read takes. */
+/* Consumes the input of one system call. With TLS, that may take several stream reads. */
 static void read_available(struct lq_client_conn *conn)
 {
     while (read_once(conn) && conn->stream.has_input) {
@@ -220,7 +225,7 @@ static void read_available(struct lq_client_conn *conn)
     }
 }
 
-/* Reads and drops what still comes, until the client closes too. */
+/* Reads and discards input on a lingering connection until the client closes it. */
 static void drain(struct lq_client_conn *conn)
 {
     struct lq_server *server = conn->server;
@@ -233,7 +238,8 @@ static void drain(struct lq_client_conn *conn)
     }
 }
 
-/* The client's end of input shows while nothing is to be read: is it gone, or will it still read? */
+/* Handles a hangup while reading is paused. The client is either gone or has only half-closed and
+ * still reads responses. */
 static void on_disconnect(struct lq_client_conn *conn)
 {
     if (lq_stream_is_dead(&conn->stream)) {
@@ -266,9 +272,9 @@ static void on_event(uv_poll_t *poll, int status, int events)
     struct lq_client_conn *conn = LQ_CONTAINER(poll, struct lq_client_conn, poll);
     lq_server_flush_if_full(conn->server);
     if (uv_is_closing((uv_handle_t *)poll)) {
-        return; /* that turn closed it */
+        return; /* the iteration that just ran closed this connection */
     }
-    if (status < 0) { /* a reset, as a rule */
+    if (status < 0) { /* usually a connection reset */
         read_up_to(conn, LAST_READS);
         lq_client_conn_close(conn);
     } else if (conn->session == NULL) {

@@ -1,5 +1,5 @@
-/* Accepting connections. At the cap, and while the process has no descriptor left, new connections
- * stay in the kernel's queue: capacity is never an error. */
+/* Accepts client connections. At the connection limit, or when the process runs out of file
+ * descriptors, new connections wait in the kernel's backlog instead of being rejected. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_listen_socket.h"
@@ -11,10 +11,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Connections accepted in one turn. */
+/* Maximum number of connections accepted per iteration. */
 #define ACCEPTS 128
 
-/* Pause after running out of descriptors. */
+/* Backoff after running out of file descriptors. */
 #define RETRY_MS 100
 
 #define WARN_MS 10000
@@ -41,7 +41,7 @@ static void on_retry(uv_timer_t *timer)
     lq_listener_resume(LQ_CONTAINER(timer, struct lq_listener, retry));
 }
 
-/* A fault that lasts is logged every ten seconds, not every time. */
+/* Rate-limits warnings about a persistent problem to one every ten seconds. */
 static bool may_warn(struct lq_listener *listener)
 {
     uint64_t now_ms = lq_clock_ms();
@@ -55,7 +55,7 @@ static bool may_warn(struct lq_listener *listener)
 static void on_accept_failed(struct lq_listener *listener, int error)
 {
     if (!lq_listen_has_run_out(error)) {
-        return; /* a connection that died while it waited */
+        return; /* the connection died in the backlog */
     }
     if (may_warn(listener)) {
         lq_log(LQ_LOG_WARN, "cannot accept connections for now", LQ_TEXT("reason", strerror(error)),
@@ -103,7 +103,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
 {
     struct lq_listener *listener = LQ_CONTAINER(poll, struct lq_listener, poll);
     (void)events;
-    if (status < 0) { /* the loop gave this descriptor up: try again in a moment */
+    if (status < 0) { /* libuv stopped polling this descriptor; retry after a backoff */
         on_accept_failed(listener, ENOBUFS);
         return;
     }

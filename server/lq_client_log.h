@@ -1,5 +1,6 @@
-/* Log lines about what clients cause: locks that were lost, bad frames, refusals. Of each kind at most
- * LQ_LOG_LINES_PER_S are logged in a second, and then how many were left out. */
+/* Rate-limited logging of events that clients cause: lost locks, malformed frames and rejections.
+ * Each kind is limited to LQ_LOG_LINES_PER_S lines per second, followed by a count of the
+ * suppressed lines. */
 #ifndef LQ_CLIENT_LOG_H
 #define LQ_CLIENT_LOG_H
 
@@ -19,19 +20,19 @@ enum lq_notice_kind {
 };
 
 struct lq_client_log {
-    uv_timer_t timer; /* ends the second that the first line began */
+    uv_timer_t timer; /* ends the one-second window that started with the first line */
     uint64_t counts[LQ_NOTICE_KINDS];
 };
 
 void lq_client_log_init(struct lq_client_log *client_log, uv_loop_t *loop);
 
-/* The loop has to run once more. */
+/* Logs the pending counts and closes the timer. The loop must run once more afterward. */
 void lq_client_log_close(struct lq_client_log *client_log);
 
-/* Counts a line; returns its message, or NULL if it is to be left out. */
+/* Counts an event against the rate limit. Returns the message to log, or NULL to suppress it. */
 const char *lq_client_log_take(struct lq_client_log *client_log, enum lq_notice_kind kind);
 
-/* For the monitor and the hub; `context` is the notices. */
+/* Callbacks for the monitor and the hub. `context` is a struct lq_client_log. */
 void lq_client_log_loss(void *context, const struct lq_event *event);
 void lq_client_log_bad_frame(void *context, const struct lq_caller *caller, uint8_t error);
 

@@ -26,8 +26,8 @@ void lq_clock_distort(long ppm, uint64_t offset_ms, long slew_ppm)
     distortion.slew_ppm = slew_ppm;
 }
 
-/* What a clock is ahead of the true one. The corrected ones share it, so that the machine does not
- * seem to sleep. */
+/* Returns the simulated offset of `clock` from real time. MONOTONIC and BOOTTIME get the same
+ * offset, because a difference between them would look like a system suspend. */
 static int64_t ahead_ns(enum lq_lease_clock_clock clock)
 {
     int64_t since_us = (read_ns(CLOCK_MONOTONIC_RAW) - distortion.from_ns) / 1000;

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-/* Half of what the rates of two machines may differ from true time (LQ_CLOCK_RATE_PERCENT). */
+/* Warning threshold: half of the clock rate error that leases tolerate (LQ_CLOCK_RATE_PERCENT). */
 #define BAD_PPM 5000
 
 #define WARN_EVERY (3600000 / LQ_CLOCK_DRIFT_MS)

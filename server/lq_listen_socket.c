@@ -12,7 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Sockets that were bound in advance: for clients, peers and admin. */
+/* Sockets bound before dropping privileges: one each for clients, peers and the admin API. */
 #define BOUND_MAX 3
 
 static struct {
@@ -21,7 +21,7 @@ static struct {
 } bound[BOUND_MAX];
 static size_t n_bound;
 
-/* A socket bound to one resolved address, or -1 with errno. */
+/* Returns a socket bound to one resolved address, or -1 with errno set. */
 static int bind_to(const struct addrinfo *info)
 {
     int on = 1, error;
@@ -99,8 +99,8 @@ static bool is_number(const char *host)
     return inet_pton(AF_INET, host, bytes) == 1 || inet_pton(AF_INET6, host, bytes) == 1;
 }
 
-/* A name may stand for less than one thinks: for the first of several addresses, or, as some
- * systems have it in /etc/hosts, for this host alone. */
+/* Warns if a host name covers less than the operator may expect: it has several addresses and only
+ * one is used, or /etc/hosts maps it to a loopback address. */
 static void check_name(const char *address, const char *setting, const struct addrinfo *infos,
                        const struct addrinfo *chosen)
 {
@@ -120,7 +120,8 @@ static void check_name(const char *address, const char *setting, const struct ad
     }
 }
 
-/* Bound to the first address that this host has; with a backlog it listens, too. */
+/* Returns a socket bound to the first usable address in `infos`, or -1 with errno set. The socket
+ * also listens, unless `backlog` is 0. */
 static int open_first(const struct addrinfo *infos, int backlog, const struct addrinfo **ret_chosen)
 {
     int fd = -1;
@@ -129,7 +130,8 @@ static int open_first(const struct addrinfo *infos, int backlog, const struct ad
         fd = bind_to(info);
         fd = backlog == 0 ? fd : listen_on(fd, backlog);
         *ret_chosen = info;
-        if (fd >= 0 || errno == EADDRINUSE) { /* who has the port is who clients would find */
+        /* Stop at an address in use: clients would reach the other process there, not us. */
+        if (fd >= 0 || errno == EADDRINUSE) {
             break;
         }
     }
@@ -143,7 +145,7 @@ static int open_socket(const char *address, const char *setting, int backlog,
     const struct addrinfo *chosen = NULL;
     struct lq_address parsed;
     int fd, error;
-    LQ_CHECK(lq_address_parse(address, &parsed)); /* the configuration checked it */
+    LQ_CHECK(lq_address_parse(address, &parsed)); /* the configuration has already validated it */
     error = getaddrinfo(parsed.host, parsed.port, &hints, &infos);
     if (error != 0) {
         lq_log(LQ_LOG_ERROR, "cannot resolve the address to listen on", LQ_TEXT("address", address),

@@ -12,8 +12,8 @@
 #include <time.h>
 #include <unistd.h>
 
-/* What a pipe takes in one piece; and a value, so that a key and three names fit however they are
- * escaped. */
+/* A line is limited to what a pipe writes atomically. A value is limited so that a key and three
+ * names fit in one line, however they are escaped. */
 #define LINE_MAX_BYTES  4096
 #define VALUE_MAX_BYTES 1280
 
@@ -36,7 +36,7 @@ int lq_log_level_of(const char *name)
     return -1;
 }
 
-/* A line being formatted; what does not fit is cut. */
+/* A line being formatted. Text beyond `cap` is truncated. */
 struct line {
     char *bytes;
     size_t len, cap;
@@ -70,7 +70,7 @@ static bool needs_quotes(const char *text, size_t len)
     return len == 0 || i < len;
 }
 
-/* `len` 0: up to its NUL. */
+/* Appends a value, quoted and escaped as needed. If `len` is 0, `text` is NUL-terminated. */
 static void put_value(struct line *line, const char *text, size_t len)
 {
     const char *end = text + (len == 0 ? strlen(text) : len);
@@ -128,8 +128,8 @@ unsigned lq_log_format(char *ret_line, unsigned cap, uint64_t wall_us, enum lq_l
     return (unsigned)line.len;
 }
 
-/* Whether a line can be written without waiting. A reader that stands still, such as a terminal
- * whose output was stopped, must not stop the server. */
+/* Returns true if a line can be written without blocking. A stalled reader, such as a terminal
+ * whose output is paused, must not block the server. */
 static bool is_writable(void)
 {
     struct pollfd output = {.fd = STDERR_FILENO, .events = POLLOUT};
@@ -140,7 +140,7 @@ static void write_line(enum lq_log_level level, const char *msg, const struct lq
 {
     char line[LINE_MAX_BYTES];
     unsigned len = lq_log_format(line, sizeof line, lq_clock_wall_us(), level, msg, fields);
-    /* Nothing can be done, or told, when this fails. */
+    /* Ignore errors: there is nowhere left to report them. */
     if (write(STDERR_FILENO, line, len) < 0) {
         return;
     }

@@ -1,5 +1,6 @@
-/* Log lines in logfmt on standard error: ts=... level=... msg=... and fields. One line per event,
- * written with one system call, so that lines of several processes do not mix. */
+/* Structured logging to standard error in logfmt: ts=... level=... msg=..., then further fields.
+ * Each line is written with one system call, so that the output of several processes does not
+ * interleave. */
 #ifndef LQ_LOG_H
 #define LQ_LOG_H
 
@@ -13,11 +14,11 @@ enum lq_log_level {
     LQ_LOG_ERROR,
 };
 
-/* One field; made by LQ_TEXT or LQ_NUMBER. `key` NULL ends a list. */
+/* A log field, built with LQ_TEXT or LQ_NUMBER. A NULL `key` terminates a list of fields. */
 struct lq_log_field {
     const char *key;
-    const char *text; /* NULL: `number` counts */
-    uint64_t number;  /* with a text: its length, or 0 if it ends with a NUL */
+    const char *text; /* NULL if the value is `number` */
+    uint64_t number;  /* the value, or the length of `text` (0 if NUL-terminated) */
 };
 
 #define LQ_TEXT(name, value)                                                                       \
@@ -31,29 +32,30 @@ struct lq_log_field {
         .key = (name), .number = (value)                                                           \
     }
 
-/* A text that may hold any bytes, such as a key. */
+/* Returns a text field that may contain arbitrary bytes, such as a lock key. */
 static inline struct lq_log_field lq_log_bytes(const char *name, const uint8_t *bytes, size_t len)
 {
     return (struct lq_log_field){
         .key = name, .text = len == 0 ? "" : (const char *)bytes, .number = len};
 }
 
-/* Logs `msg` with at least one field: lq_log(LQ_LOG_INFO, "listening", LQ_TEXT("address", a)).
- * Values with blanks, quotes or bytes outside printable ASCII are quoted and escaped; one that gets
- * too long by that ends in "...", and a line is cut at 4 KiB. */
+/* Logs `msg` with at least one field, for example lq_log(LQ_LOG_INFO, "listening",
+ * LQ_TEXT("address", a)). Values that contain spaces, quotes or bytes outside printable ASCII are
+ * quoted and escaped. An overlong value is truncated with "...", and a line is truncated at 4 KiB.
+ */
 #define lq_log(level, msg, ...)                                                                    \
     lq_log_write(level, msg, (const struct lq_log_field[]){__VA_ARGS__, {.key = NULL}})
 
 void lq_log_write(enum lq_log_level level, const char *msg, const struct lq_log_field *fields);
 
-/* Lines below this level are dropped; INFO at the start. */
+/* Sets the lowest level that is logged. The default is INFO. */
 void lq_log_set_level(enum lq_log_level level);
 
-/* The level of that name, or -1. */
+/* Returns the log level called `name`, or -1 if there is none. */
 int lq_log_level_of(const char *name);
 
-/* Formats a line with its line feed into `ret_line` and returns its length; for lq_log_write and
- * for tests. */
+/* Formats a line, including its newline, into `ret_line` and returns its length. Exposed for tests.
+ */
 unsigned lq_log_format(char *ret_line, unsigned cap, uint64_t wall_us, enum lq_log_level level,
                        const char *msg, const struct lq_log_field *fields);
 

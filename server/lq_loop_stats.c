@@ -4,7 +4,8 @@
 #include "lq_log.h"
 #include "lq_mem.h"
 
-/* Reading the CPU's time is a system call. A prime, so that no rhythm of turns is always missed. */
+/* Sampling interval in iterations, because reading the CPU time is a system call. It is prime, so
+ * that a periodic pattern of iterations is not always missed. */
 #define SAMPLE_EVERY 61
 
 void lq_loop_stats_init(struct lq_loop_stats *stats, bool is_on)

@@ -1,4 +1,5 @@
-/* CPU time of loop turns: how long the longest one kept the loop from everybody else. */
+/* Measures the CPU time of event loop iterations, which is how long each one delays other clients.
+ */
 #ifndef LQ_LOOP_STATS_H
 #define LQ_LOOP_STATS_H
 
@@ -9,19 +10,20 @@
 
 struct lq_loop_stats {
     bool is_on;
-    uint64_t last_us; /* CPU time at the end of the latest turn, if the next is measured */
+    uint64_t last_us; /* CPU time at the end of the last iteration, if the next one is measured */
     uint64_t longest_us;
     uint64_t count;
-    struct lq_histogram times; /* of those that were measured */
+    struct lq_histogram times; /* CPU times of the measured iterations */
 };
 
-/* Unless `is_on`, only a sample of the turns is measured, and the longest stays 0. */
+/* Initializes `stats`. If `is_on` is false, iterations are only sampled and `longest_us` stays 0.
+ */
 void lq_loop_stats_init(struct lq_loop_stats *stats, bool is_on);
 
-/* A turn has ended. */
+/* Records the end of an iteration. */
 void lq_loop_stats_record(struct lq_loop_stats *stats);
 
-/* Logs the figures, and the number of allocations made, if measuring is on. */
+/* Logs the statistics and the allocation count, if `is_on` is set. */
 void lq_loop_stats_log(const struct lq_loop_stats *stats);
 
 #endif

@@ -16,12 +16,12 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* As the data directory is made in server/disk. */
+/* The same mode that server/disk uses for a new data directory. */
 #define DIRECTORY_MODE 0700
 
-/* ---- Who it is. */
+/* ---- Looking up the user and group. */
 
-/* A number that is an id; the last one means "none" to the system. */
+/* Parses a numeric user or group ID. Rejects (uid_t)-1, which system calls treat as "no ID". */
 static bool is_number(const char *text, unsigned *ret_id)
 {
     unsigned long long id = 0;
@@ -49,7 +49,8 @@ static bool find_group(const char *text, struct lq_privileges *user)
     return false;
 }
 
-/* False: there is no such account, and with `has_group` no such number either. */
+/* Looks up a user by name or number, and returns false if there is none. A number without a passwd
+ * entry is accepted if `has_group` is set. */
 static bool find_account(const char *text, bool has_group, struct lq_privileges *user)
 {
     unsigned id;
@@ -95,7 +96,7 @@ bool lq_privileges_find(const char *text, struct lq_privileges *ret_user, char *
     return true;
 }
 
-/* ---- What only root can do. */
+/* ---- Setup that requires root. */
 
 static bool log_failure(const char *msg, const char *what)
 {
@@ -119,7 +120,8 @@ static bool is_empty(const char *path)
     return n == 0;
 }
 
-/* A directory with something in it keeps its owner: whose files those are is for people to say. */
+/* Creates the data directory and gives it to `user` if it is empty and owned by root. A non-empty
+ * directory keeps its owner, because only the operator knows who should own those files. */
 static bool prepare_directory(const char *path, const struct lq_privileges *user)
 {
     struct stat info;
@@ -152,10 +154,10 @@ static bool prepare(const struct lq_config *config, const struct lq_privileges *
     return config->data_dir[0] == '\0' || prepare_directory(config->data_dir, user);
 }
 
-/* ---- Becoming somebody else. */
+/* ---- Switching users. */
 
-/* Leaving root does that, but for the inheritable ones; and for all of them where whoever started
- * this process asked for it (no_setuid_fixup). */
+/* Clears all capabilities. Changing the user ID leaves the inheritable set in place, and leaves
+ * every set in place if the parent process enabled no_setuid_fixup. */
 static bool drop_capabilities(void)
 {
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
@@ -163,7 +165,7 @@ static bool drop_capabilities(void)
     return syscall(SYS_capset, &header, none) == 0;
 }
 
-/* Groups first: they can't be changed once root is gone. */
+/* Switches to `user` permanently. Groups are changed first, because that requires root. */
 static bool drop(const struct lq_privileges *user)
 {
     bool is_done =
@@ -178,13 +180,13 @@ static bool drop(const struct lq_privileges *user)
         errno = EPERM;
         return log_failure("is still root", "setuid");
     }
-    /* As if that user had started it: with core dumps where they are switched on. */
+    /* Changing the user ID disables core dumps. Allow them again, as if `user` had started us. */
     (void)prctl(PR_SET_DUMPABLE, 1, 0, 0, 0);
     return true;
 }
 
-/* Whether the present user can use the data directory. Said here in words, rather than later as an
- * error of one file. */
+/* Returns true if the current user can access the data directory. Checking here gives a clearer
+ * message than a later error on a single file. */
 static bool can_use_directory(const struct lq_config *config)
 {
     if (config->data_dir[0] != '\0' && access(config->data_dir, R_OK | W_OK | X_OK) != 0) {

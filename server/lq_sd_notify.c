@@ -1,6 +1,7 @@
-/* The watchdog is fed from a timer, which shows that the loop turns, and only when each thread that
- * works on the disk was idle or has finished something since the feeding before. Commits don't
- * count: a node without a majority or with a full disk is well, and a restart would mend nothing. */
+/* A timer pings the watchdog, which proves that the event loop is running. The ping is sent only if
+ * every disk thread has been idle or has completed some work since the previous one. Commits are
+ * not required: a node without a quorum or with a full disk is working correctly, and a restart
+ * would not help. */
 #include "lq_sd_notify.h"
 
 #include "lq_check.h"
@@ -13,11 +14,11 @@
 #include <string.h>
 #include <systemd/sd-daemon.h>
 
-/* Between two looks, unless the watchdog's time asks for less. */
+/* Interval between health checks, unless the watchdog timeout requires a shorter one. */
 #define CHECK_MS            1000
 #define CHECKS_PER_WATCHDOG 4
 
-/* Work that takes longer is named in status and log. */
+/* A disk operation that takes longer than this is reported in the status and the log. */
 #define STALL_MS 3000
 
 /* ---- The status text. */
@@ -64,7 +65,8 @@ static void describe(const struct lq_node_view *view, char ret_text[LQ_SD_NOTIFY
         (void)snprintf(ret_text, LQ_SD_NOTIFY_TEXT, "single server: not ready: %s",
                        view->not_ready);
     }
-    /* A reason may quote a peer, and a line feed would begin another order to the manager. */
+    /* The reason may contain text from a peer, and a newline would inject another sd_notify
+     * assignment. */
     for (char *at = ret_text; *at != '\0'; at++) {
         if (*at < ' ' || *at > '~') {
             *at = '?';
@@ -72,9 +74,9 @@ static void describe(const struct lq_node_view *view, char ret_text[LQ_SD_NOTIFY
     }
 }
 
-/* ---- Telling. */
+/* ---- Sending notifications. */
 
-/* `news` is whole lines, or empty. */
+/* Sends `assignments` (zero or more complete lines) and `status`, unless there is nothing new. */
 static void send_status(struct lq_sd_notify *notify, const char *assignments, const char *status)
 {
     int code;

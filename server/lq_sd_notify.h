@@ -1,5 +1,5 @@
-/* What a service manager is told (sd_notify(3)): that the server serves, how it is, that it stops,
- * and that it is alive. Without NOTIFY_SOCKET in the environment none of this does anything. */
+/* systemd integration (sd_notify(3)): reports readiness, status and shutdown, and pings the
+ * watchdog. These functions do nothing unless NOTIFY_SOCKET is set. */
 #ifndef LQ_SD_NOTIFY_H
 #define LQ_SD_NOTIFY_H
 
@@ -14,30 +14,30 @@
 struct lq_sd_notify_user {
     void *context;
     const struct lq_node_view *(*view)(void *context);
-    /* The name of a thread that is still at the piece of work which it had when this last returned
-     * NULL; NULL: there is none. */
+    /* Returns the name of a thread that has been working on the same job since this callback last
+     * returned NULL. Returns NULL if no thread is stalled. */
     const char *(*stalled)(void *context);
 };
 
-/* All zeros: not started. */
+/* A zeroed struct is valid and means "not started". */
 struct lq_sd_notify {
     struct lq_sd_notify_user user;
     uv_timer_t timer;
     bool is_started;
     bool has_watchdog;
-    bool has_logged_failure;        /* that the manager can't be told; until it can again */
-    bool is_stalled;                /* for long enough that it was logged */
-    uint64_t responded_ms;          /* when no thread was stalled, by the loop's clock */
-    char status[LQ_SD_NOTIFY_TEXT]; /* what the manager has */
+    bool has_logged_failure;        /* a send failure was logged; cleared by the next success */
+    bool is_stalled;                /* a disk stall has lasted long enough to be logged */
+    uint64_t responded_ms;          /* loop time of the last check without a stalled thread */
+    char status[LQ_SD_NOTIFY_TEXT]; /* the status last sent to the service manager */
 };
 
-/* The ports serve: says so, and from now on keeps the status fresh and the watchdog fed. */
+/* Reports READY=1, then periodically updates the status and pings the watchdog. */
 void lq_sd_notify_start(struct lq_sd_notify *notify, uv_loop_t *loop,
                         const struct lq_sd_notify_user *user);
 
 void lq_sd_notify_stopping(struct lq_sd_notify *notify);
 
-/* The loop has to run once more. Fine without a start. */
+/* Closes the timer; the loop must run once more afterward. Safe to call if never started. */
 void lq_sd_notify_close(struct lq_sd_notify *notify);
 
 #endif

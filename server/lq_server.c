@@ -1,5 +1,5 @@
-/* The server at work: turns of its loop, connections that the kernel may not report, signals. How
- * it begins is in lq_server_start.c, how it stops in lq_server_stop.c. */
+/* The server's main loop: iterations, liveness checks of client connections, and signals. Startup
+ * is in lq_server_start.c and shutdown in lq_server_stop.c. */
 #include "lq_server.h"
 
 #include "lq_check.h"
@@ -11,18 +11,18 @@
 
 #include <signal.h>
 
-/* The loop's timers stand still while the machine is suspended, and run a tenth too slow or too
- * fast while the system corrects its clock; our deadlines do neither. So it never sleeps for
- * longer, and looks at the clock again when it wakes. */
+/* The longest time that the loop sleeps before it rereads the lease clock. Unlike our deadlines,
+ * libuv timers stop during system suspend and run up to 10% slow or fast while NTP slews the clock.
+ */
 #define SLEEP_MAX_MS 1000
 
-/* How often watched connections are looked at. */
+/* Interval between liveness checks of a watched connection. */
 #define WATCH_MS 1000
 
-/* A client is assumed to be alive this long after a write to it. */
+/* A client is assumed to be alive for this long after a write to it. */
 #define UNACKED_GRACE_MS 4000
 
-/* ---- Turns. */
+/* ---- Event loop iterations. */
 
 static void close_lingering(struct lq_server *server, uint64_t now_ms)
 {
@@ -39,7 +39,7 @@ static void close_lingering(struct lq_server *server, uint64_t now_ms)
 static void on_timer(uv_timer_t *timer);
 static void on_idle(uv_idle_t *idle);
 
-/* Has the loop wake up at the next deadline, or at once when work is left over. */
+/* Schedules a wakeup at the next deadline, or immediately if work is left over. */
 static void arm(struct lq_server *server, uint64_t now_ms)
 {
     uint64_t at_ms = lq_earlier(lq_hub_deadline(server->hub), server->stop_at_ms);
@@ -68,7 +68,8 @@ static bool has_failed(const struct lq_server *server)
     return server->node != NULL && lq_node_has_failed(server->node);
 }
 
-/* What came in, and what is due. A node that failed in here has nothing more to say to clients. */
+/* Processes new input and due timers, then writes the responses. If the node fails along the way,
+ * no more responses are written. */
 static void work(struct lq_server *server, uint64_t now_ms)
 {
     struct lq_session *session;
@@ -116,9 +117,10 @@ void lq_server_flush_if_full(struct lq_server *server)
     }
 }
 
-/* When something is due, connections are looked at once more before it is done: after a pause of the
- * process, what came in meanwhile counts before leases and waits end. Polling may have ended without
- * a look, by a signal or since its time was over. */
+/* Runs an iteration after polling. If a deadline has passed, sockets are polled once more first, so
+ * that requests that arrived while the process was paused are handled before leases and waits
+ * expire. The previous poll may have returned on a signal or a timeout without checking any socket.
+ */
 static void on_check(uv_check_t *check)
 {
     struct lq_server *server = LQ_CONTAINER(check, struct lq_server, check);
@@ -142,17 +144,18 @@ static void on_timer(uv_timer_t *timer)
 
 static void on_idle(uv_idle_t *idle)
 {
-    (void)idle; /* its presence is enough: polling returns at once, and the check follows */
+    (void)idle; /* an active idle handle makes the poll non-blocking; on_check does the work */
 }
 
-/* ---- Connections that the kernel may not report. */
+/* ---- Liveness checks for connections whose failure the kernel may not report. */
 
 static bool needs_watch(const struct lq_client_conn *conn)
 {
     return conn->is_blocked || conn->interest == 0 || conn->is_unacked;
 }
 
-/* A connection in use, whose client has time to say something before the kernel is asked. */
+/* Returns true for an active connection that was written to recently. Its client gets time to send
+ * something before we query the kernel. */
 static bool is_in_grace_period(const struct lq_client_conn *conn)
 {
     return !conn->is_blocked && conn->interest != 0 &&
@@ -175,8 +178,9 @@ static void watch_again(struct lq_server *server, uint64_t in_ms)
     LQ_CHECK(uv_timer_start(&server->watch, on_watch, in_ms, 0) == 0);
 }
 
-/* A connection that was checked goes to the end of the list, so the first has waited longest. When
- * many fall silent at once, checking them takes several rounds of the loop. */
+/* Checks the watched connections that are due. A checked connection moves to the end of the list,
+ * so the head has waited longest. If many go silent together, the checks are spread over several
+ * iterations. */
 static void on_watch(uv_timer_t *timer)
 {
     struct lq_server *server = LQ_CONTAINER(timer, struct lq_server, watch);
@@ -214,7 +218,7 @@ void lq_server_watch(struct lq_server *server, struct lq_client_conn *conn)
     }
 }
 
-/* ---- Loop. */
+/* ---- Loop setup and signals. */
 
 static void on_drift_timer(uv_timer_t *timer)
 {
@@ -260,7 +264,7 @@ static void watch_signals(struct lq_server *server)
         server->signals[i].data = server;
         LQ_CHECK(uv_signal_start(&server->signals[i], on_signal, signums[i]) == 0);
     }
-    (void)signal(SIGPIPE, SIG_IGN); /* standard error may be a pipe whose reader went away */
+    (void)signal(SIGPIPE, SIG_IGN); /* standard error may be a pipe whose reader has exited */
 }
 
 bool lq_server_init_loop(struct lq_server *server)

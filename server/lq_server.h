@@ -1,12 +1,13 @@
-/* The server: one libuv loop around the pure hub. In each turn of the loop it reads all connections
- * that are ready, lets the hub act once, and writes once to each connection that has answers. */
+/* The server: a single libuv event loop that does the I/O for the hub (lq_hub.h). Each iteration
+ * reads from all ready connections, runs the hub once, and writes once to each connection that has
+ * responses. */
 #ifndef LQ_SERVER_H
 #define LQ_SERVER_H
 
 #include "lq_config.h"
 
-/* Runs a server until a signal stops it. Returns the exit status of the process: 0 after SIGTERM or
- * SIGINT, 1 when it could not start (which was logged). */
+/* Runs the server until it stops, and returns the process exit status: 0 after a stop signal, 1 if
+ * it could not start, or 3 if the node stopped itself. Failures are logged. */
 int lq_server_run(const struct lq_config *config);
 
 #endif

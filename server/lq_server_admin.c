@@ -1,5 +1,5 @@
-/* The admin interface of a server: when it starts, what it sees, and what it may ask for. A
- * service manager sees the same. */
+/* Connects the server to the admin API: starts the API and provides its status view and its cluster
+ * operations. The systemd status is built from the same view. */
 #include "lq_clock.h"
 #include "lq_feature_level.h"
 #include "lq_listen_socket.h"
@@ -43,11 +43,11 @@ static const struct lq_node_view *get_view(void *context)
     view->security = server->security;
     view->max_connections = server->max_conns;
     view->turns = server->turns;
-    lq_server_wake(server); /* whatever is asked for next, a turn follows */
+    lq_server_wake(server); /* the admin request may queue work, so schedule an iteration */
     return view;
 }
 
-/* ---- Changes of a cluster: a single server is not asked for them. */
+/* ---- Cluster operations. These are never called on a standalone server. */
 
 static struct lq_replica *replica_of(void *context)
 {
@@ -86,7 +86,7 @@ static int snapshot(void *context, uint64_t index, struct lq_snapshot_reader *re
     return lq_node_snapshot(((struct lq_server *)context)->node, index, ret_file);
 }
 
-/* ---- Starting. */
+/* ---- Startup. */
 
 bool lq_server_start_admin(struct lq_server *server)
 {
@@ -113,7 +113,7 @@ bool lq_server_start_admin(struct lq_server *server)
     return server->admin != NULL || !is_needed;
 }
 
-/* ---- The service manager. */
+/* ---- systemd notifications. */
 
 static const char *stalled(void *context)
 {

@@ -1,5 +1,4 @@
-/* Inside of the server: what lq_server.c, lq_client_listener.c and lq_client_conn.c share. Nobody else
- * includes this. */
+/* Server internals, private to lq_server*.c, lq_client_listener.c and lq_client_conn.c. */
 #ifndef LQ_SERVER_IMPL_H
 #define LQ_SERVER_IMPL_H
 
@@ -23,17 +22,17 @@
 struct lq_listener {
     struct lq_server *server;
     uv_poll_t poll;
-    struct lq_handshaker *handshaker; /* NULL: without TLS */
-    uv_timer_t retry;                 /* after running out of descriptors */
-    uint64_t next_warn_ms;            /* the same trouble is told only now and then */
-    int fd;                           /* -1: not listening (any more) */
-    bool is_paused;                   /* as many connections as are allowed */
+    struct lq_handshaker *handshaker; /* NULL without TLS */
+    uv_timer_t retry;                 /* resumes accepting after file descriptors ran out */
+    uint64_t next_warn_ms;            /* earliest time for the next rate-limited warning */
+    int fd;                           /* -1 when not listening */
+    bool is_paused;                   /* not accepting, at the connection or descriptor limit */
 };
 
-/* System calls for answers in one turn; further ones follow in the next. */
+/* Maximum system calls for responses per iteration. The rest are deferred to the next one. */
 #define LQ_TURN_CALLS (LQ_TURN_WORK / LQ_TURN_CALL_COST)
 
-/* See lq_server_stop.c. */
+/* The phases of a graceful shutdown; see lq_server_stop.c. */
 enum lq_stop_step {
     LQ_STOP_SERVING,
     LQ_STOP_TRANSFERRING,
@@ -46,128 +45,131 @@ enum lq_stop_step {
 struct lq_server {
     uv_loop_t loop;
     const struct lq_config *config;
-    struct lq_node *node;             /* NULL in simple mode */
-    struct lq_backend *backend;       /* the node's, or simple mode's table */
-    struct lq_token_reserve *reserve; /* NULL: a node, or a server without a data directory */
+    struct lq_node *node;             /* NULL in standalone mode */
+    struct lq_backend *backend;       /* the node's backend, or the standalone one */
+    struct lq_token_reserve *reserve; /* only for a standalone server with a data directory */
     struct lq_hub *hub;
-    struct lq_security *security; /* NULL: it has no certificate */
+    struct lq_security *security; /* NULL without TLS */
     struct lq_listener listener;
-    uv_check_t check; /* after polling: the turn */
-    uv_idle_t idle;   /* runs while work is left over, so that polling does not wait */
-    uv_timer_t timer; /* the next deadline */
-    uv_timer_t watch; /* looks at watched connections, while there are some */
+    uv_check_t check; /* runs an iteration after each poll */
+    uv_idle_t idle;   /* active while work is pending, so that polling does not block */
+    uv_timer_t timer; /* fires at the next deadline */
+    uv_timer_t watch; /* runs liveness checks while `watched` is not empty */
     uv_timer_t drift_timer;
     struct lq_clock_drift drift;
     uv_signal_t signals[4];
-    struct lq_list conns;     /* all connections */
-    struct lq_list lingering; /* those that were shut down, the oldest first */
-    struct lq_list watched;   /* those that the kernel may not report when they die */
+    struct lq_list conns;     /* all client connections */
+    struct lq_list lingering; /* connections whose write side is shut down, oldest first */
+    struct lq_list watched;   /* connections whose failure the kernel may not report */
     uint64_t n_conns, n_plain_conns, max_conns;
-    uint64_t n_calls; /* system calls for connections in this turn */
+    uint64_t n_calls; /* system calls on client connections in this iteration */
     enum lq_stop_step stop;
-    uint64_t wake_at_ms;    /* the deadline that the latest turn left */
-    uint64_t stop_at_ms;    /* while stopping: when to go on; else LQ_NEVER */
-    uint64_t stop_limit_ms; /* and when the present step is given up */
+    uint64_t wake_at_ms;    /* the next deadline, as of the latest iteration */
+    uint64_t stop_at_ms;    /* when to advance the shutdown; LQ_NEVER while serving */
+    uint64_t stop_limit_ms; /* when the current shutdown phase times out */
     struct lq_loop_stats turns;
     uint64_t started_ms, started_wall_us;
     struct lq_monitor monitor;
     struct lq_client_log notices;
     struct lq_sd_notify notify;
-    struct lq_admin *admin;   /* NULL: it has none */
-    struct lq_node_view view; /* the latest that the admin interface asked for */
+    struct lq_admin *admin;   /* NULL if the admin API is disabled */
+    struct lq_node_view view; /* the latest status view built for the admin API */
     uint8_t buffer[LQ_READ_BYTES];
 };
 
-/* One client connection. It serves its session; when that is finished it lingers, reading what
- * still comes, so that the last answer is not lost to a reset. */
+/* A client connection. After its session has finished, the connection lingers and discards input,
+ * so that a TCP reset cannot destroy the last response. */
 struct lq_client_conn {
     struct lq_server *server;
     struct lq_stream stream;
     uv_poll_t poll;
-    struct lq_session *session; /* NULL: lingering, or closing */
-    int interest;               /* what `poll` asks for */
-    bool is_half_closed;        /* the client's end of input was seen, but not read yet */
+    struct lq_session *session; /* NULL while lingering or closing */
+    int interest;               /* the events that `poll` waits for */
+    bool is_half_closed;        /* the client has half-closed, but we have not read the EOF yet */
     uint64_t linger_until_ms;
     struct lq_list in_conns;
     struct lq_list in_lingering;
     struct lq_list in_watched;
-    bool is_blocked; /* its client does not read */
-    bool is_unacked; /* was written to, and nothing has come since, not even an acknowledgement */
-    uint64_t unacked_since_ms; /* of the loop's clock, as the next */
-    uint64_t checked_at_ms;    /* by the watch; at first, when that began */
+    bool is_blocked;           /* output is pending because the client is not reading */
+    bool is_unacked;           /* neither data nor a TCP ACK has been seen since a write */
+    uint64_t unacked_since_ms; /* loop time at which `is_unacked` was set */
+    uint64_t checked_at_ms; /* loop time of the last liveness check, or of the start of watching */
 };
 
 /* ---- lq_client_listener.c */
 
-/* Listens on `address`; false when that fails, which was logged. */
+/* Starts listening on `address`. Logs an error and returns false on failure. */
 bool lq_listener_start(struct lq_listener *listener, struct lq_server *server, const char *address);
 
-/* A connection was closed: there is room for another. */
+/* Resumes accepting if it was paused, for example after a connection has closed. */
 void lq_listener_resume(struct lq_listener *listener);
 
 void lq_listener_stop(struct lq_listener *listener);
 
 /* ---- lq_client_conn.c */
 
-/* Serves an accepted connection; owns it from now on. */
+/* Starts serving an accepted connection and takes ownership of `stream`. */
 void lq_client_conn_open(struct lq_server *server, struct lq_stream stream);
 
-/* After the turn: writes what there is, follows the session's wish, and asks for the next events. */
+/* Writes pending output after an iteration, carries out the session's requested action, and updates
+ * the poll events. */
 void lq_client_conn_serve(struct lq_client_conn *conn);
 
-/* Closes at once, whatever state it is in. */
+/* Closes the connection immediately, in any state. */
 void lq_client_conn_close(struct lq_client_conn *conn);
 
 /* ---- lq_server_stop.c */
 
-/* A signal asks for the end; asking again changes nothing. */
+/* Starts a graceful shutdown in response to signal `signum`. Repeated calls have no effect. */
 void lq_server_stop(struct lq_server *server, int signum);
 
-/* After a turn: goes on stopping, if that was asked for or the node failed. */
+/* Advances the shutdown, if one was requested or the node has failed. Called after each iteration.
+ */
 void lq_server_advance_shutdown(struct lq_server *server, uint64_t now_ms);
 
 /* ---- lq_server_security.c */
 
-/* False: it has a certificate, and its files can't be used, which was logged. */
+/* Sets up TLS if a certificate is configured. Logs an error and returns false if the files are
+ * unusable. */
 bool lq_server_start_security(struct lq_server *server);
 
-/* See LQ_HANDSHAKES_MAX. */
+/* Returns the limit on concurrent TLS handshakes per port; see LQ_HANDSHAKES_MAX. */
 size_t lq_server_handshakes_max(void);
 
-/* For the hub. */
+/* The hub's `on_denied` callback: logs a request that the ACL denied. */
 void lq_server_denied(void *connection, const struct lq_need *need);
 
 /* ---- lq_server_admin.c */
 
-/* False: it was asked for and can't be had, which was logged. */
+/* Starts the admin API. Logs an error and returns false if an explicitly configured address is
+ * unusable. */
 bool lq_server_start_admin(struct lq_server *server);
 
-/* Tells a service manager, if there is one, that the ports serve. */
+/* Reports readiness to the service manager, if there is one. */
 void lq_server_start_notify(struct lq_server *server);
 
 /* ---- lq_server.c */
 
-/* The node's, or simple mode's. */
+/* Returns the lock table, in either cluster or standalone mode. */
 struct lq_table *lq_server_table(const struct lq_server *server);
 
-/* Has a turn follow without waiting. */
+/* Schedules an iteration without waiting for I/O. */
 void lq_server_wake(struct lq_server *server);
 
 bool lq_server_init_loop(struct lq_server *server); /* logs and returns false on failure */
 
-/* Closes all handles but those of connections; the loop ends when they are. */
+/* Closes all handles except client connections. The loop exits once all handles are closed. */
 void lq_server_close(struct lq_server *server);
 
 void lq_server_log_counters(const struct lq_server *server, const char *msg);
 
-/* To be called before taking anything in: if this turn has taken in as much as it should, it is
- * acted upon now, within the loop's round of callbacks. (libuv may go through tens of thousands of
- * ready sockets in one round, and refusing them would only make it poll them again at once.) May
- * close any connection. */
+/* Runs an iteration now, from inside a libuv callback, if enough input has accumulated. Call before
+ * reading or accepting. libuv may dispatch tens of thousands of ready sockets in one round, and
+ * skipping them would only make it poll them again immediately. May close any connection. */
 void lq_server_flush_if_full(struct lq_server *server);
 
-/* Looks once a second at a connection that is blocked, of which nothing is asked, or which is
- * unheard, as long as that is so. */
+/* Checks the liveness of `conn` once a second for as long as it is blocked, is polled for no
+ * events, or has unacknowledged output. */
 void lq_server_watch(struct lq_server *server, struct lq_client_conn *conn);
 
 #endif

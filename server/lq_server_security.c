@@ -1,11 +1,12 @@
-/* A server with a certificate: what becomes of its connections when the trust changes. */
+/* Sets up TLS for the server, and applies a reloaded trust store to existing connections. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_server_impl.h"
 
 #include <sys/resource.h>
 
-/* In one go, so that no request meets half of the new. It takes no cryptography. */
+/* Applies a new trust store and ACL in a single step, so that no request sees a partial update.
+ * This is cheap because it needs no cryptography. */
 static void on_change(void *context)
 {
     struct lq_server *server = context;

@@ -1,4 +1,5 @@
-/* How a server starts: descriptors, loop, table or node, sessions, listener, signals; and its end. */
+/* Server startup (descriptor limit, event loop, signals, backend, hub, listeners) and final
+ * cleanup. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_local_backend.h"
@@ -12,19 +13,20 @@
 #include <sys/random.h>
 #include <sys/resource.h>
 
-/* Descriptors for other things than connections. */
+/* File descriptors reserved for uses other than client connections. */
 #define RESERVED_DESCRIPTORS 32
 
-/* The same, of a node of a cluster: peers, admin, files. */
+/* The reserve of a cluster node, which also covers peers, the admin API and data files. */
 #define NODE_RESERVED_DESCRIPTORS 320
 
-/* Below this many connections the limit is worth a warning. */
+/* Warn if the descriptor limit allows fewer connections than this. */
 #define CONNECTIONS_WANTED 10000
 
 /* Exit status of a node that stopped itself. */
 #define EXIT_FAILED 3
 
-/* The number of connections that the descriptor limit, raised as far as it goes, allows. */
+/* Raises the file descriptor limit to the hard limit. Returns the number of client connections to
+ * allow, which is at most `wanted` unless that is 0. */
 static uint64_t raise_descriptor_limit(uint64_t wanted, uint64_t reserved)
 {
     struct rlimit limit;
@@ -49,8 +51,9 @@ static void read_secret(uint8_t ret_secret[16])
     LQ_CHECK(getrandom(ret_secret, 16, 0) == 16);
 }
 
-/* From the wall clock, which has not been there before, unless it was set back; only who wrote down
- * what it gave can know. False: it can't, which was logged. */
+/* Chooses the range of tokens to issue. Tokens start at the wall clock, which exceeds all earlier
+ * tokens unless the clock was set back. Only a server with a data directory can detect that. Logs
+ * an error and returns false on failure. */
 static bool init_token_range(struct lq_server *server, const struct lq_config *config,
                              struct lq_local_options *options)
 {
@@ -87,8 +90,8 @@ static struct lq_backend *new_local(struct lq_server *server, const struct lq_co
     return lq_local_new(&options, lq_clock_ms());
 }
 
-/* The lock table, here or replicated, and the sessions over it. False: it can't start, which was
- * logged. */
+/* Creates the backend, standalone or replicated, and the hub. Logs an error and returns false on
+ * failure. */
 static bool make_core(struct lq_server *server, const struct lq_config *config)
 {
     struct lq_hub_options hub = {.requests_max = config->max_requests,
@@ -127,8 +130,8 @@ static void persist_last_token(struct lq_server *server)
     }
 }
 
-/* Freeing millions of locks one by one takes seconds, and the process ends anyway; only builds that
- * look for leaks do. */
+/* Frees the server, but only in builds that check for leaks. Freeing millions of locks takes
+ * seconds, and the process is about to exit anyway. */
 static void free_server(struct lq_server *server)
 {
 #ifdef LOQUET_FREES_ALL
@@ -153,7 +156,8 @@ static struct lq_server *new_server(const struct lq_config *config)
 {
     struct lq_server *server = lq_calloc(1, sizeof *server);
     uint64_t reserved = config->node_id == 0 ? RESERVED_DESCRIPTORS : NODE_RESERVED_DESCRIPTORS;
-    if (config->cert[0] != '\0') { /* at two gates, and three for each tunnel */
+    /* Reserve descriptors for the handshakes on two ports, and three per admin TLS tunnel. */
+    if (config->cert[0] != '\0') {
         reserved += 2 * lq_server_handshakes_max() + (uint64_t)3 * LQ_ADMIN_LINKS_MAX;
     }
     lq_list_init(&server->conns);
@@ -171,8 +175,9 @@ static struct lq_server *new_server(const struct lq_config *config)
     return server;
 }
 
-/* Who reads "listening" in the log can reach an admin address that was given. The default one comes
- * last, since the clients may have been given its port. */
+/* Opens the client and admin ports. An explicit admin address is opened first, so that it is
+ * reachable once "listening" is logged. The default admin address is opened last, because --listen
+ * may have been set to the same port. */
 static bool open_ports(struct lq_server *server, const struct lq_config *config)
 {
     bool is_admin_first = lq_config_is_given(config, "admin");

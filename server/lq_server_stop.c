@@ -1,17 +1,20 @@
-/* How a server stops after a signal, a step per turn as soon as each is done:
+/* Graceful shutdown after a signal. It advances at most one phase per iteration:
  *
- *   SERVING -> HANDING_OVER   clients are told to ask elsewhere, and served still, while a leader
- *                             hands leadership over
- *           -> ANSWERING      what waits is taken back; each client has all its answers, then E 6
- *           -> DISMISSING     STOP_MS for clients to take their last answers
- *           -> CLOSING        connections are closed, grants that nobody heard of released
- *           -> LEAVING        the node's origin is closed, so that nobody waits for its clients
- *           -> closed
+ *    SERVING -> TRANSFERRING   clients are told to switch servers, but are still served while a
+ *                              leader transfers its leadership
+ *            -> RESPONDING     waiting acquires are canceled; each client gets all its responses,
+ *                              then ERROR with LQ_WIRE_SHUTTING_DOWN
+ *            -> FLUSHING       clients have FLUSH_MS to read their last responses
+ *            -> CLOSING        connections are closed and undelivered grants are released
+ *            -> LEAVING        the node's origin is closed in the log, so that its clients do not
+ *                              hold up other waiters
+ *            -> closed
  *
- * In a cluster the log decides what was granted before it could be taken back, so ANSWERING takes a
- * commit or two. A client whose requests are not decided within ANSWER_MS gets no E 6: its
- * connection is closed, and it knows that it does not know. Simple mode skips the steps of a node,
- * and has all answers at once. A node that failed is closed at once, from wherever it is. */
+ * In a cluster, the Raft log decides whether a grant or its cancel came first, so RESPONDING takes
+ * one or two commits. If a client's requests are not resolved within RESPOND_MS, its connection is
+ * closed without the ERROR frame, which tells the client that the outcomes are unknown. A
+ * standalone server skips the cluster phases and has all responses immediately. A failed node is
+ * closed immediately, in any phase. */
 #include "lq_clock.h"
 #include "lq_log.h"
 #include "lq_server_impl.h"
@@ -19,20 +22,21 @@
 #include <signal.h>
 #include <string.h>
 
-/* How long the cluster has to decide what waits here: longer than an election takes, should the
- * next leader fail in this very moment. */
+/* Timeout for resolving pending requests. It is longer than an election, in case the next leader
+ * fails at that very moment. */
 #define RESPOND_MS 2000
 
-/* How long clients have to read their last answers: a little less than the promised second. */
+/* Time for clients to read their last responses. It keeps the shutdown within the documented
+ * second. */
 #define FLUSH_MS 300
 
-/* How long grants that nobody heard of may take to be released. Their leases end anyway. */
+/* Timeout for releasing undelivered grants. Their leases would expire anyway. */
 #define CLOSE_MS 500
 
-/* How often a step looks whether it is done. */
+/* Interval at which a phase checks whether it is complete. */
 #define STEP_MS 10
 
-/* The next step begins, and is given up after `limit_ms`. */
+/* Enters shutdown phase `step`, with a timeout of `limit_ms`. */
 static void begin_step(struct lq_server *server, enum lq_stop_step step, uint64_t now_ms,
                        uint64_t limit_ms)
 {
@@ -41,7 +45,7 @@ static void begin_step(struct lq_server *server, enum lq_stop_step step, uint64_
     server->stop_limit_ms = now_ms + limit_ms;
 }
 
-/* Looks again in a moment; true once the step has lasted too long. */
+/* Schedules the next check of the current phase, and returns true if the phase has timed out. */
 static bool step_timed_out(struct lq_server *server, uint64_t now_ms)
 {
     server->stop_at_ms = lq_earlier(now_ms + STEP_MS, server->stop_limit_ms);
@@ -73,7 +77,7 @@ void lq_server_stop(struct lq_server *server, int signum)
     lq_node_transfer_leadership(server->node);
 }
 
-/* Closes connections, as many as a turn may; true when there are none left. */
+/* Closes as many connections as one iteration allows. Returns true when none is left. */
 static bool close_conns(struct lq_server *server)
 {
     while (!lq_list_is_empty(&server->conns) && server->n_calls < LQ_TURN_CALLS) {
@@ -104,7 +108,7 @@ static void advance_flushing(struct lq_server *server, uint64_t now_ms)
         return;
     }
     if (!close_conns(server)) {
-        server->stop_at_ms = now_ms; /* the rest in the next turn */
+        server->stop_at_ms = now_ms; /* close the rest in the next iteration */
     } else if (server->node == NULL) {
         lq_server_close(server);
     } else {
@@ -132,13 +136,13 @@ static void advance_leaving(struct lq_server *server, uint64_t now_ms)
 void lq_server_advance_shutdown(struct lq_server *server, uint64_t now_ms)
 {
     if (server->node != NULL && lq_node_has_failed(server->node)) {
-        lq_sd_notify_close(&server->notify); /* there is nothing to look at any more */
+        lq_sd_notify_close(&server->notify); /* a failed node has no status to report */
         lq_listener_stop(&server->listener);
         if (close_conns(server)) {
             lq_server_close(server);
         } else {
-            server->stop_at_ms =
-                now_ms; /* the rest in the next turn, which nothing else may bring */
+            /* Schedule another iteration to close the rest; no other event may trigger one. */
+            server->stop_at_ms = now_ms;
         }
         return;
     }

@@ -13,11 +13,11 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-/* After this much silence the kernel, or the watch over connections, gives a connection up. It is
- * less than the promised LQ_VANISHED_MS, since their timers are coarse. */
+/* A connection is dropped after this much silence, by TCP keepalive or by our liveness check. It is
+ * below the documented LQ_VANISHED_MS because both use coarse timers. */
 #define SILENCE_MS (LQ_VANISHED_MS - 2000)
 
-/* An idle connection is probed after 4, 7, 10 and 13 s; at the last the silence has lasted. */
+/* Keepalive fires after 4, 7, 10 and 13 s of idle time; the last of these reaches SILENCE_MS. */
 #define KEEPALIVE_IDLE_S  4
 #define KEEPALIVE_AGAIN_S 3
 #define KEEPALIVE_PROBES  3
@@ -50,7 +50,7 @@ static enum lq_stream_result tcp_write(struct lq_stream *stream, const struct lq
     ssize_t sent;
     LQ_CHECK(n >= 1 && n <= LQ_STREAM_VIEWS);
     for (size_t i = 0; i < n; i++) {
-        /* iovec has no const; sendmsg does not write */
+        /* iov_base is not const, but sendmsg only reads from it. */
         parts[i].iov_base = (void *)(uintptr_t)views[i].bytes;
         parts[i].iov_len = views[i].len;
     }
@@ -63,7 +63,7 @@ static enum lq_stream_result tcp_write(struct lq_stream *stream, const struct lq
 
 static void tcp_shutdown(struct lq_stream *stream)
 {
-    (void)shutdown(stream->fd, SHUT_WR); /* fails only when the connection is gone anyway */
+    (void)shutdown(stream->fd, SHUT_WR); /* fails only if the connection is already dead */
 }
 
 static void tcp_close(struct lq_stream *stream)
@@ -80,15 +80,16 @@ struct lq_stream lq_stream_of(int fd)
     return (struct lq_stream){.ops = &tcp_ops, .fd = fd};
 }
 
-/* These can fail only on a socket that is dead already, which its first read tells. */
+/* Sets a socket option and ignores errors. It can fail only on a dead socket, which the first read
+ * reports. */
 static void set_option(int fd, int level, int name, int value)
 {
     (void)setsockopt(fd, level, name, &value, sizeof value);
 }
 
-/* Without TCP_USER_TIMEOUT: it ends connections whose window was closed for so long, although the
- * other host answers, and counts from when the window was closed first, even if it has been open
- * again. The watch over connections does what it was for. */
+/* TCP_USER_TIMEOUT is deliberately not set. It drops a responsive host whose receive window stays
+ * closed, and it measures from the first time the window closed, even if it has reopened since. The
+ * liveness checks in lq_server.c replace it. */
 struct lq_stream lq_stream_tcp(int fd)
 {
     set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
@@ -112,14 +113,14 @@ void lq_stream_address(int fd, char ret_text[LQ_STREAM_ADDRESS])
     if (address.sin6_family == AF_INET) {
         family = AF_INET;
         bytes = &((const struct sockaddr_in *)(const void *)&address)->sin_addr;
-    } else if (IN6_IS_ADDR_V4MAPPED(&address.sin6_addr)) { /* it came in at [::] */
+    } else if (IN6_IS_ADDR_V4MAPPED(&address.sin6_addr)) { /* an IPv4 client on a [::] listener */
         family = AF_INET;
         bytes = &address.sin6_addr.s6_addr[12];
     }
     (void)inet_ntop(family, bytes, ret_text, LQ_STREAM_ADDRESS);
 }
 
-/* The kernel's view of the connection; false when it can't be had. */
+/* Reads TCP_INFO for the connection. Returns false on failure. */
 static bool read_info(const struct lq_stream *stream, struct tcp_info *ret_info)
 {
     socklen_t len = sizeof *ret_info;
@@ -132,8 +133,9 @@ bool lq_stream_is_unresponsive(const struct lq_stream *stream)
     if (!read_info(stream, &info) || info.tcpi_state == TCP_CLOSE) {
         return true;
     }
-    /* A host whose window is closed is probed ever more seldom, and answers: silence alone proves
-     * nothing there. Nor do lost probes, which follow each other at once after it was closed. */
+    /* Silence alone is not enough: a live host with a zero window is probed at ever longer
+     * intervals. Lost probes alone are not enough either, because the first ones follow each other
+     * quickly after the window closes. */
     return info.tcpi_last_ack_recv > SILENCE_MS && (info.tcpi_probes >= 2 || info.tcpi_unacked > 0);
 }
 

@@ -1,5 +1,5 @@
-/* The seam between a socket and what is said over it: a non-blocking stream of bytes. Plain here;
- * lq_tls.h has another set of operations. */
+/* A non-blocking byte stream over a socket. This module implements plaintext streams, and lq_tls.h
+ * implements the same interface for TLS. */
 #ifndef LQ_STREAM_H
 #define LQ_STREAM_H
 
@@ -10,10 +10,10 @@
 #include <stdint.h>
 
 enum lq_stream_result {
-    LQ_STREAM_OK,      /* at least one byte was moved */
-    LQ_STREAM_BLOCKED, /* nothing now: wait until the descriptor is ready */
-    LQ_STREAM_EOF,     /* reading only: the other side sends no more */
-    LQ_STREAM_BROKEN,  /* the connection is gone */
+    LQ_STREAM_OK,      /* at least one byte was transferred */
+    LQ_STREAM_BLOCKED, /* would block: wait until the descriptor is ready */
+    LQ_STREAM_EOF,     /* reads only: the peer has closed its sending side */
+    LQ_STREAM_BROKEN,  /* the connection has failed */
 };
 
 struct lq_stream;
@@ -21,11 +21,11 @@ struct lq_stream;
 struct lq_stream_ops {
     enum lq_stream_result (*read)(struct lq_stream *stream, uint8_t *ret_bytes, size_t cap,
                                   size_t *ret_len);
-    /* `*ret_len` bytes were taken; with BLOCKED and BROKEN, none. The next write has to begin
-     * with those that were not. */
+    /* Writes from `views` and sets `*ret_len` to the number of bytes accepted, which is 0 for
+     * BLOCKED and BROKEN. The next write must start with the bytes that were not accepted. */
     enum lq_stream_result (*write)(struct lq_stream *stream, const struct lq_view *views, size_t n,
                                    size_t *ret_len);
-    /* Our side sends no more. */
+    /* Shuts down the sending side. */
     void (*shutdown)(struct lq_stream *stream);
     void (*close)(struct lq_stream *stream);
 };
@@ -33,35 +33,35 @@ struct lq_stream_ops {
 struct lq_stream {
     const struct lq_stream_ops *ops;
     int fd;
-    bool has_input;     /* a read would not block, although the descriptor may not tell */
-    struct lq_tls *tls; /* NULL: plain */
+    bool has_input;     /* input is buffered, even if the descriptor is not readable */
+    struct lq_tls *tls; /* NULL for plaintext */
 };
 
-/* Views that one write can take. */
+/* Maximum number of views per write. */
 #define LQ_STREAM_VIEWS 16
 
-/* Room for an address. */
+/* Buffer size for an IP address as text. */
 #define LQ_STREAM_ADDRESS 46
 
-/* A stream over a connected, non-blocking socket, which it owns from now on. */
+/* Returns a stream that takes ownership of `fd`, a connected non-blocking socket. */
 struct lq_stream lq_stream_of(int fd);
 
-/* The same for TCP. Sets TCP_NODELAY,
- * and keepalive so that a host that vanishes is noticed within LQ_VANISHED_MS while all that was
- * written to it is acknowledged; else lq_stream_is_unresponsive tells. */
+/* Like lq_stream_of, and also enables TCP_NODELAY and keepalive. Keepalive detects a dead host
+ * within LQ_VANISHED_MS if all output has been acknowledged. Otherwise, use
+ * lq_stream_is_unresponsive. */
 struct lq_stream lq_stream_tcp(int fd);
 
-/* The address of a socket's other side without its port, as text; empty if it is gone already. */
+/* Formats the peer's IP address, without the port. The result is empty if the peer is gone. */
 void lq_stream_address(int fd, char ret_text[LQ_STREAM_ADDRESS]);
 
-/* Whether the other host has acknowledged all that was written. */
+/* Returns true if the peer's TCP stack has acknowledged all output. */
 bool lq_stream_is_all_acknowledged(const struct lq_stream *stream);
 
-/* Whether the other host has acknowledged nothing for LQ_VANISHED_MS, or the connection is dead in
- * any other way. */
+/* Returns true if the peer has acknowledged nothing for about LQ_VANISHED_MS, or if the connection
+ * is otherwise dead. */
 bool lq_stream_is_unresponsive(const struct lq_stream *stream);
 
-/* Whether both directions are over (a reset, or shut down from both sides). */
+/* Returns true if the connection was reset, or shut down in both directions. */
 bool lq_stream_is_dead(const struct lq_stream *stream);
 
 #endif

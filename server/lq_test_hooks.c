@@ -11,7 +11,8 @@
 #define SLEW_MAX   100000
 #define OFFSET_MAX (1000L * 3600 * 24 * 365)
 
-/* A number from the environment, 0 without one. */
+/* Reads a number from the environment variable `name`, or 0 if it is unset. Prints an error and
+ * returns false if the value is invalid. */
 static bool read_env_number(const char *name, long min, long max, long *ret_value)
 {
     const char *text = getenv(name);

@@ -1,6 +1,6 @@
-/* The bound on disk is always moved first, and the backend is told when that is durable. A write
- * that fails is tried again as long as turns come; the log says so once, once more when no lock can
- * be granted, and when all is well again. */
+/* The token limit is always raised on disk first; the backend gets the new limit once it is
+ * durable. A failed write is retried on later iterations. The first failure, the exhaustion of the
+ * reserve, and the recovery are each logged once. */
 #include "lq_token_reserve.h"
 
 #include "lq_check.h"
@@ -11,7 +11,7 @@
 #include "lq_thread.h"
 #include "lq_tokenfile.h"
 
-/* Between two attempts after one that failed. */
+/* Backoff after a failed write. */
 #define RETRY_MS 1000
 
 struct lq_token_reserve {
@@ -20,16 +20,16 @@ struct lq_token_reserve {
     struct lq_backend *backend;
     uint64_t step, first;
     struct lq_tokens durable;
-    struct lq_tokens next; /* being written */
-    bool is_writing;       /* `dir` and `next` are the thread's */
+    struct lq_tokens next; /* the state being written */
+    bool is_writing;       /* the worker thread owns `dir` and `next` */
     bool is_awaited;       /* lq_token_reserve_is_stalled has seen this write */
-    bool is_written;       /* what became of it */
-    bool has_failed;       /* and was logged; not cleared before a write succeeds */
-    bool is_exhausted;     /* the same */
+    bool is_written;       /* the latest write succeeded */
+    bool has_failed;       /* a write failure was logged; cleared by a successful write */
+    bool is_exhausted;     /* running out of tokens was logged; cleared likewise */
     uint64_t retry_ms;
 };
 
-/* ---- Beginning. */
+/* ---- Startup. */
 
 static void log_failure(const struct lq_token_reserve *reserve, const char *msg)
 {
@@ -87,7 +87,7 @@ uint64_t lq_token_reserve_last(const struct lq_token_reserve *reserve)
     return reserve->durable.last;
 }
 
-/* ---- Going on. */
+/* ---- Refilling the reserve. */
 
 static void write_next(void *context)
 {
@@ -154,7 +154,7 @@ bool lq_token_reserve_is_stalled(struct lq_token_reserve *reserve)
     return is_stalled;
 }
 
-/* ---- The end. */
+/* ---- Shutdown. */
 
 void lq_token_reserve_free(struct lq_token_reserve *reserve, uint64_t last)
 {
@@ -169,8 +169,8 @@ void lq_token_reserve_free(struct lq_token_reserve *reserve, uint64_t last)
     if (now_us > tokens.clock_us) {
         tokens.clock_us = now_us;
     }
-    (void)lq_tokenfile_write(&reserve->dir,
-                             &tokens); /* else the bound stands there, which is right */
+    /* On failure, the reserved limit stays on disk, which is safe. */
+    (void)lq_tokenfile_write(&reserve->dir, &tokens);
     lq_datadir_close(&reserve->dir);
     lq_free(reserve);
 }

@@ -1,7 +1,7 @@
-/* The tokens that a single server may give: those that its data directory remembers as given. More
- * are reserved ahead of their use, by another thread, so that the loop never waits for the
- * disk. Where that fails, or is too slow, locks that are free stay so (BUSY), and what is held, or
- * waited for, goes on (lq_local_backend.h). */
+/* Durable token reservation for a standalone server. The server issues only tokens that its data
+ * directory already records as used. A worker thread reserves more in advance, so that the event
+ * loop never waits for the disk. If that fails or falls behind, new acquires get BUSY, while
+ * current holders and waiters are unaffected (lq_local_backend.h). */
 #ifndef LQ_TOKEN_RESERVE_H
 #define LQ_TOKEN_RESERVE_H
 
@@ -12,22 +12,26 @@
 
 struct lq_token_reserve;
 
-/* Opens the directory and reserves the first tokens, durably; `step` of them at a time, see
- * LQ_TOKENS_STEP. NULL: that failed, which was logged. Free with lq_token_reserve_free. */
+/* Opens the data directory and durably reserves the first tokens. Tokens are reserved `step` at a
+ * time (see LQ_TOKENS_STEP). Logs an error and returns NULL on failure. Free the result with
+ * lq_token_reserve_free. */
 struct lq_token_reserve *lq_token_reserve_new(uv_loop_t *loop, const char *data_dir, uint64_t step);
 
-/* The first and the last token that may be given before lq_token_reserve_refill allows more. */
+/* Return the first and last token that may be issued until lq_token_reserve_refill reserves more.
+ */
 uint64_t lq_token_reserve_first(const struct lq_token_reserve *reserve);
 uint64_t lq_token_reserve_last(const struct lq_token_reserve *reserve);
 
-/* After each turn of simple mode's backend, which lives as long as the loop runs. */
+/* Starts reserving more tokens if they are running low. Call after each iteration. `backend` is the
+ * standalone backend, and must stay valid while the loop runs. */
 void lq_token_reserve_refill(struct lq_token_reserve *reserve, struct lq_backend *backend,
                              uint64_t now_ms);
 
-/* Whether a write is still under way that was so when this was last asked. */
+/* Returns true if the write that was in progress at the previous call still has not finished. */
 bool lq_token_reserve_is_stalled(struct lq_token_reserve *reserve);
 
-/* After the loop has ended: remembers that no token above `last` was given. NULL is fine. */
+/* Records that no token above `last` was issued, and frees `reserve`. Call after the loop has
+ * exited. Accepts NULL. */
 void lq_token_reserve_free(struct lq_token_reserve *reserve, uint64_t last);
 
 #endif

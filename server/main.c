@@ -12,12 +12,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* As sysexits(3) has it for a command that was used wrongly. */
+/* EX_USAGE from sysexits(3). */
 #define EXIT_USAGE 64
 
-/* Keeps the C library's allocator from saving up work for one long pause: freed pieces of any size
- * are joined at once (no fast bins), and the heap is not given back, since that takes 10 ms for 100
- * MB whenever its end happens to become free. Large arrays come from the kernel and do go back. See
+/* Tunes malloc to avoid long pauses. Fast bins are disabled, so that freed blocks are coalesced
+ * immediately. The heap is never trimmed, because that takes 10 ms per 100 MB whenever its top
+ * happens to become free. Large arrays use mmap and are returned to the kernel. See
  * docs/decisions/0006. */
 static void set_up_memory(void)
 {
@@ -25,11 +25,11 @@ static void set_up_memory(void)
     (void)mallopt(M_MMAP_THRESHOLD, 1 << 20);
     (void)mallopt(M_TRIM_THRESHOLD, -1);
     (void)mallopt(M_TOP_PAD, 1 << 20);
-    (void)mallopt(M_ARENA_MAX, 1); /* a table that another thread made is the loop's to free */
+    (void)mallopt(M_ARENA_MAX, 1); /* the loop thread frees tables that other threads allocated */
 }
 
-/* Standard input, output and error exist, so that no socket takes their numbers and is written log
- * lines into. */
+/* Opens /dev/null for any closed standard descriptor. Otherwise a socket could get that number and
+ * receive log lines. */
 static void set_up_descriptors(void)
 {
     int fd;
@@ -41,7 +41,7 @@ static void set_up_descriptors(void)
     }
 }
 
-/* What is done with a data directory instead of serving. */
+/* Runs --inspect, --recover or --restore instead of the server. Returns the exit status. */
 static int work_offline(const struct lq_config *config)
 {
     struct lq_offline_options options = {.to = config->to,
@@ -76,7 +76,8 @@ static bool check_files(const struct lq_config *config)
     return true;
 }
 
-/* What was read is valid in itself; whether the user and the files exist is up to the machine. */
+/* Implements --check-config. The options are already validated, so this checks only what depends on
+ * the machine: the user and the TLS files. */
 static int check_config(const struct lq_config *config)
 {
     struct lq_privileges user;

@@ -12,7 +12,7 @@ struct span {
 };
 
 struct pattern {
-    struct span text; /* without the star */
+    struct span text; /* without the trailing `*` */
     bool is_prefix;
 };
 
@@ -22,7 +22,7 @@ struct rule {
 };
 
 struct lq_acl {
-    struct rule *rules; /* those with exact names first, by name */
+    struct rule *rules; /* exact-name rules, sorted by name, then wildcard-name rules */
     size_t n, n_exact, cap;
     uint8_t text[];
 };
@@ -43,7 +43,8 @@ static bool begins_with(struct span text, struct span prefix)
     return text.len >= prefix.len && memcmp(text.bytes, prefix.bytes, prefix.len) == 0;
 }
 
-/* Takes what stands before the first of these two bytes off `rest`, and that byte too. */
+/* Returns the part of `rest` before the first `one` or `other` byte, and advances `rest` past that
+ * delimiter. */
 static struct span take_until(struct span *rest, uint8_t one, uint8_t other)
 {
     struct span taken = {rest->bytes, 0};
@@ -57,7 +58,7 @@ static struct span take_until(struct span *rest, uint8_t one, uint8_t other)
     return taken;
 }
 
-/* ---- Reading. */
+/* ---- Parsing. */
 
 static bool is_blank(uint8_t byte)
 {
@@ -123,7 +124,8 @@ static bool has_comment(struct span key)
     return false;
 }
 
-/* What looks like a glob, a quotation or a remark would silently be a key that nobody uses. */
+/* Returns an error message for an invalid rule, or NULL. Globs, quotes and trailing comments are
+ * rejected, because they would silently become part of a key that no client uses. */
 static const char *rule_error(const struct rule *rule)
 {
     struct span name = rule->name.text, key = rule->key.text;
@@ -212,7 +214,7 @@ size_t lq_acl_count(const struct lq_acl *acl)
     return acl->n;
 }
 
-/* ---- Asking. */
+/* ---- Permission checks. */
 
 static bool satisfies(const struct rule *rule, const struct lq_need *need)
 {

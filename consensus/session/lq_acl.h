@@ -1,5 +1,6 @@
-/* Who may do what with which keys (docs/security.md, "Rights"). A rule a line, `right name key`;
- * rules only allow. Pure. */
+/* The access control list (ACL): which client names have which permission on which keys
+ * (docs/security.md). The file has one rule per line, `right name key`, and there are no deny
+ * rules. This module does no I/O. */
 #ifndef LQ_ACL_H
 #define LQ_ACL_H
 
@@ -7,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Each includes those before it. */
+/* Permissions. Each one includes those listed before it; SEE is the read permission. */
 enum lq_right {
     LQ_RIGHT_SEE,
     LQ_RIGHT_LOCK,
@@ -18,15 +19,15 @@ enum lq_right {
 
 enum lq_need_kind {
     LQ_NEED_KEY,
-    LQ_NEED_PREFIX, /* all keys that begin so */
-    LQ_NEED_SOME,   /* whichever key */
+    LQ_NEED_PREFIX, /* every key that starts with `key` */
+    LQ_NEED_SOME,   /* at least one key, no matter which */
 };
 
-/* What a request needs. */
+/* The permission that a request requires. */
 struct lq_need {
     enum lq_right right;
     enum lq_need_kind kind;
-    const uint8_t *key; /* not NULL */
+    const uint8_t *key; /* never NULL */
     size_t key_len;
 };
 
@@ -34,18 +35,20 @@ struct lq_acl;
 
 struct lq_acl_fault {
     size_t line;
-    const char *why; /* static */
+    const char *why; /* static error message */
 };
 
-/* Reads the text of a file, which is copied. NULL: `ret_fault` says why. */
+/* Parses the text of an ACL file, which is copied. On a syntax error, returns NULL and fills
+ * `ret_fault`. */
 struct lq_acl *lq_acl_new(const uint8_t *text, size_t len, struct lq_acl_fault *ret_fault);
 
 void lq_acl_free(struct lq_acl *acl);
 
 size_t lq_acl_count(const struct lq_acl *acl);
 
-/* `names` are those of one certificate, with a blank between them; any of them counts. Takes a
- * search for each, and a look at their rules and at those whose name is a prefix. */
+/* Returns true if a rule grants `need` to any of `names`, the space-separated names of one
+ * certificate. For each name, this costs a binary search plus a scan of that name's rules and of
+ * all wildcard-name rules. */
 bool lq_acl_allow(const struct lq_acl *acl, const char *names, const struct lq_need *need);
 
 const char *lq_right_word(enum lq_right right);

@@ -1,7 +1,7 @@
-/* The interface between sessions and the lock table: one implementation applies at once
- * (lq_local_backend.h, simple mode), another goes through the replicated log (cluster mode). The hub calls,
- * in each turn: begin, then submit and cancel as needed, then end; after each call it takes the
- * answers that are there. */
+/* The interface between client sessions and the lock table. There are two implementations: one
+ * applies requests immediately (lq_local_backend.h, standalone mode), the other goes through the
+ * Raft log (cluster mode). In each event loop iteration the hub calls `begin`, then `submit` and
+ * `cancel` as needed, then `end`. After each call it collects the available results with `take`. */
 #ifndef LQ_BACKEND_H
 #define LQ_BACKEND_H
 
@@ -11,27 +11,28 @@
 #include <stdint.h>
 
 enum lq_answer_kind {
-    LQ_ANSWER_OPEN,      /* not final: the request waits, and may be cancelled from here on */
-    LQ_ANSWER_GRANTED,   /* acquire: `token` */
-    LQ_ANSWER_TIMEOUT,   /* acquire with wait 0: definitely not granted */
-    LQ_ANSWER_BUSY,      /* acquire: definitely not granted, no room */
+    LQ_ANSWER_OPEN,      /* not final: the acquire is waiting and can now be canceled */
+    LQ_ANSWER_GRANTED,   /* acquire: granted, with `token` */
+    LQ_ANSWER_TIMEOUT,   /* acquire without a wait: definitely not granted */
+    LQ_ANSWER_BUSY,      /* acquire: definitely not granted, because a limit was reached */
     LQ_ANSWER_CANCELLED, /* acquire: definitely not granted, and never will be */
-    LQ_ANSWER_WITHDRAWN, /* the same, before any leader saw it: the key may well be free */
+    LQ_ANSWER_WITHDRAWN, /* like CANCELLED, but no leader saw it, so the key may be free */
     LQ_ANSWER_RELEASED,
     LQ_ANSWER_RENEWED,
-    LQ_ANSWER_UNCHANGED, /* X: the lease already ends later */
+    LQ_ANSWER_UNCHANGED, /* EXTEND_ONLY: the lease already expires later than requested */
     LQ_ANSWER_NOT_HELD,
-    LQ_ANSWER_FOUND,     /* W: what it asked for is in the request */
-    LQ_ANSWER_REFUSED,   /* it was not done and never will be: this node can't decide */
-    LQ_ANSWER_TOO_LONG,  /* the same: its lease is out of range */
-    LQ_ANSWER_TOO_EARLY, /* the same: quarantine */
-    LQ_ANSWER_OVERDUE,   /* not final: the outcome did not become known in time */
-    LQ_ANSWER_LOST,      /* the outcome will never be known: it may have happened or not */
+    LQ_ANSWER_FOUND,     /* WHO: the result is in the request's `found` */
+    LQ_ANSWER_REFUSED,   /* not executed and never will be: this node is not ready */
+    LQ_ANSWER_TOO_LONG,  /* like REFUSED, because the lease is out of range */
+    LQ_ANSWER_TOO_EARLY, /* like REFUSED, because of a quarantine */
+    LQ_ANSWER_OVERDUE,   /* not final: the outcome was still unknown at the timeout */
+    LQ_ANSWER_LOST,      /* the request may or may not have taken effect; we will never know */
 };
 
-/* One answer. Every kind but OPEN and OVERDUE is final: the backend no longer holds the request.
- * Clients are not told of OVERDUE and LOST, since no answer is ever invented: the connection is
- * closed instead. A lock that is granted after an OVERDUE is released. */
+/* The backend's result for a request. Every kind except OPEN and OVERDUE is final, meaning that the
+ * backend no longer holds the request. OVERDUE and LOST have no response frame, because the server
+ * never guesses an outcome; it closes the connection instead. A lock that is granted after OVERDUE
+ * is released. */
 struct lq_answer {
     struct lq_request *request;
     enum lq_answer_kind kind;
@@ -41,35 +42,40 @@ struct lq_answer {
 struct lq_backend;
 
 struct lq_backend_ops {
-    /* Begins a turn at `now_ms` (never less than before): does what is due, before the turn's
-     * requests. */
+    /* Starts an iteration at `now_ms`, which never decreases. Runs the work that is due, before the
+     * iteration's requests. */
     void (*begin)(struct lq_backend *backend, uint64_t now_ms);
 
-    /* Takes a request that is no cancel; it belongs to the backend until its last answer was
-     * taken. */
+    /* Submits any request other than a cancel. The backend owns the request until its final answer
+     * has been taken. */
     void (*submit)(struct lq_backend *backend, struct lq_request *request);
 
-    /* Cancels an open acquire. CANCELLED or WITHDRAWN follows, or GRANTED if the grant came first. */
+    /* Cancels a waiting acquire. The answer is CANCELLED or WITHDRAWN, or GRANTED if the grant won
+     * the race. */
     void (*cancel)(struct lq_backend *backend, struct lq_request *request);
 
-    /* All requests of the turn were submitted: does a slice of the work that can be put off. */
+    /* Ends the iteration after all requests were submitted. Runs one batch of background work. */
     void (*end)(struct lq_backend *backend);
 
-    /* Fills the next answer, or returns false. */
+    /* Stores the next answer in `ret_answer`, or returns false if there is none. */
     bool (*take)(struct lq_backend *backend, struct lq_answer *ret_answer);
 
-    /* When the next turn is due without any input: a time in ms, 0 for at once, or LQ_NEVER. */
+    /* Returns when the backend next needs an iteration if no input arrives: a time in ms, 0 for
+     * immediately, or LQ_NEVER. */
     uint64_t (*deadline)(const struct lq_backend *backend);
 };
 
-/* The first field of every backend. */
+/* The base struct, embedded as the first field of every backend. */
 struct lq_backend {
     const struct lq_backend_ops *ops;
-    uint64_t now_ms; /* of the present turn; the hub sets it, since it may cancel before `begin` */
-    uint8_t
-        level; /* the active one (lq_feature_level.h): what requests can be taken; `begin` may raise it */
-    bool is_ready;     /* whether requests can be decided through it; `begin` may change that */
-    uint64_t instance; /* the cluster's instance id, 0: none or not known yet; `begin` may set it */
+    /* Time of the current iteration. The hub sets it, because it may call `cancel` before `begin`.
+     */
+    uint64_t now_ms;
+    /* The active feature level (lq_feature_level.h), which determines the supported requests.
+         * `begin` may raise it. */
+    uint8_t level;
+    bool is_ready;     /* whether requests can be committed; `begin` may change this */
+    uint64_t instance; /* cluster instance ID, or 0 if none or unknown; `begin` may set it */
 };
 
 #endif

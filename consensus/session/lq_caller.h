@@ -1,6 +1,6 @@
-/* Who asks: the name of a client (lq_name.h), shared by its session and all requests that came after
- * it was given. It lives as long as any of them, since a grant for a client that is gone is released
- * in its name. */
+/* A reference-counted client name (lq_name.h), shared by a session and by the requests that arrived
+ * after the name was set. It can outlive the session, because a grant for a disconnected client is
+ * released under that client's name. */
 #ifndef LQ_CALLER_H
 #define LQ_CALLER_H
 
@@ -13,14 +13,15 @@ struct lq_caller {
     uint8_t name[];
 };
 
-/* Makes one with a single user; NULL, which stands for nobody, if the name would be empty. `known` is
- * what the server knows, `claim` what the client says. */
+/* Creates a caller with one reference. `known` is the identity that the server established, and
+ * `claim` is the name that the client reports. Returns NULL (an anonymous client) if the name would
+ * be empty. */
 struct lq_caller *lq_caller_new(const uint8_t *known, size_t known_len, const uint8_t *claim,
                                 size_t claim_len);
 
 void lq_caller_free(struct lq_caller *caller);
 
-/* One more user, or one less; nobody has none. */
+/* Add and drop a reference. Both functions accept NULL. */
 static inline struct lq_caller *lq_caller_hold(struct lq_caller *caller)
 {
     if (caller != NULL) {

@@ -1,6 +1,6 @@
-/* An operator's release of somebody else's grant. It takes the way of a client's release, so it
- * happens exactly once whatever becomes of leaders; but it has no session, and its outcome is looked
- * up. */
+/* Forced release of another client's lock by an operator. The request follows the same path as a
+ * client's release, so it executes exactly once even if the leader changes. It has no session; the
+ * caller polls `outcome` instead. */
 #ifndef LQ_FORCE_RELEASE_H
 #define LQ_FORCE_RELEASE_H
 
@@ -11,13 +11,13 @@
 
 struct lq_hub;
 
-/* All texts are copied. */
+/* Parameters of a forced release. All strings are copied. */
 struct lq_force_release_order {
-    const uint8_t *key; /* a valid one */
+    const uint8_t *key; /* must be a valid key */
     size_t key_len;
-    uint64_t token;      /* not 0 */
-    const char *address; /* of who asks */
-    const char *by;      /* what it calls itself; may be empty, as the next */
+    uint64_t token;      /* must not be 0 */
+    const char *address; /* the operator's address */
+    const char *by;      /* the operator's self-reported name; this and `reason` may be empty */
     const char *reason;
 };
 
@@ -25,11 +25,11 @@ enum lq_force_release_outcome {
     LQ_FORCE_RELEASE_OPEN,
     LQ_FORCE_RELEASE_RELEASED,
     LQ_FORCE_RELEASE_NOT_HELD,
-    LQ_FORCE_RELEASE_REFUSED, /* it was not done and never will be */
+    LQ_FORCE_RELEASE_REFUSED, /* not executed and never will be */
     LQ_FORCE_RELEASE_UNKNOWN,
 };
 
-/* Shared by who asked and the request, either of which may go first. */
+/* Reference-counted state shared by the caller and the request; either may drop it first. */
 struct lq_force_release {
     enum lq_force_release_outcome outcome;
     uint8_t n_users;
@@ -37,11 +37,12 @@ struct lq_force_release {
     uint8_t reason[LQ_NAME_MAX];
 };
 
-/* Queues it for the coming turn; the active level must be 2 or more. To be given to lq_force_release_drop. */
+/* Queues a forced release for the next iteration. Requires feature level 2 or higher. The caller
+ * must pass the result to lq_force_release_drop. */
 struct lq_force_release *lq_force_release_begin(struct lq_hub *hub,
                                                 const struct lq_force_release_order *params);
 
-/* The release itself goes on. NULL is fine. */
+/* Drops a reference without canceling the release. Accepts NULL. */
 void lq_force_release_drop(struct lq_force_release *force);
 
 #endif

@@ -1,13 +1,16 @@
-/* The order of a turn, and why:
- *   1. sessions that end leave their queues, so that no key is handed to a client that is gone;
- *   2. what is due in the backend (expiries hand locks on) comes before requests, so that none
- *      meets an expired holder;
- *   3. the last requests of sessions that end; then these leave their queues again: their requests
- *      and their end may have come before a release that was read first;
- *   4. requests in the order of their arrival, and the end of those sessions;
- *   5. waits that are over, last: a grant in the same instant wins;
- *   6. work that can be put off.
- * Every step has a bound; what is left over makes lq_hub_deadline ask for another turn at once. */
+/* The steps of one iteration, and why they are in this order:
+ *
+ * 1. Cancel the waits of ended sessions, so that no lock is granted to a disconnected client.
+ * 2. Run the backend's due work. Expiry comes before requests, so that no request sees an expired
+ *    holder.
+ * 3. Submit the last requests of ended sessions, then cancel their waits again. These requests and
+ *    the disconnect may have arrived before a release that happened to be read first.
+ * 4. Submit the other requests in arrival order, and advance the ending sessions.
+ * 5. Time out expired waits. This comes late, so that a grant at the same instant wins.
+ * 6. Run background work.
+ *
+ * Every step is bounded. If work is left over, lq_hub_deadline requests another iteration
+ * immediately. */
 #include "lq_hub.h"
 
 #include "lq_check.h"
@@ -16,14 +19,14 @@
 #include "lq_mem.h"
 #include "lq_request.h"
 
-/* Idle pieces to keep: enough for the requests of a busy turn, and for one answer on each of some
- * hundred connections. */
+/* Free objects that each pool caches: enough for the requests of a busy iteration, and for one
+ * response on each of a few hundred connections. */
 #define KEEP_REQUESTS 8192
 #define KEEP_CHUNKS   512
 #define KEEP_CARRIES  512
 
-/* The longest key that fits into a request of each size. Sizes double, so a request has room for at
- * most twice its key. */
+/* The longest key of each request size class. The sizes double, so a request has room for at most
+ * twice its key. */
 static const size_t request_key_len[REQUEST_SIZES] = {64, 128, 256, 512, LQ_KEY_MAX};
 
 struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backend *backend)
@@ -61,7 +64,8 @@ static void free_requests(struct lq_hub *hub, struct lq_list *requests)
     }
 }
 
-/* Cancels are only in this list; all other requests are freed with the lists of their sessions. */
+/* Frees the queued cancels, which are only in the `fresh` list. All other requests are freed
+ * through their session's lists. */
 static void free_fresh_cancels(struct lq_hub *hub)
 {
     struct lq_list *member;
@@ -102,8 +106,9 @@ void lq_hub_free(struct lq_hub *hub)
     lq_free(hub);
 }
 
-/* Cancels what ended sessions have in queues, at most `budget` requests; returns the rest of the
- * budget. Looking at a session is for nothing: when thousands end, something must be left for them. */
+/* Cancels up to `budget` waiting requests of ended sessions and returns the remaining budget.
+ * Visiting a session is not charged, so that budget remains for the cancels when thousands of
+ * sessions end together. */
 static uint64_t cancel_ended_waits(struct lq_hub *hub, uint64_t budget)
 {
     for (struct lq_list *at = hub->progress.next; at != &hub->progress && budget > 0;
@@ -125,8 +130,8 @@ static void progress_sessions(struct lq_hub *hub, uint64_t budget)
     }
 }
 
-/* When the total of unread answers rises above its cap or falls below it, every session is checked:
- * some must pause, or may go on. */
+/* Rechecks every session when the total of unsent responses crosses its limit in either direction,
+ * because some sessions must then pause or may resume. */
 static void check_unread_total(struct lq_hub *hub)
 {
     bool is_over = hub->unread_total >= hub->options.unread_total_max;
@@ -138,7 +143,7 @@ static void check_unread_total(struct lq_hub *hub)
         struct lq_session *session = LQ_CONTAINER(at, struct lq_session, in_hub);
         lq_session_update_stall_timer(session);
         if (session->out.unread > 0) {
-            lq_session_touch(session); /* reading from it resumes or stops */
+            lq_session_touch(session); /* so that the I/O layer stops or resumes reading */
         }
     }
 }

@@ -1,6 +1,6 @@
-/* The hub: all sessions of a node, their requests and their backend. Events of the connections are
- * queued as they come; a turn acts on them once: what is due first, then the requests in their
- * order, then endings and timeouts. */
+/* The hub manages all client sessions of a server and passes their requests to the backend.
+ * Connection events are queued as they arrive and processed once per event loop iteration: first
+ * the work that is due, then the requests in arrival order, then closing sessions and timeouts. */
 #ifndef LQ_HUB_H
 #define LQ_HUB_H
 
@@ -14,75 +14,84 @@
 #include <stdint.h>
 
 struct lq_hub_options {
-    uint64_t requests_max;      /* open requests of one connection; at least 1 */
-    uint64_t unread_max;        /* bytes of unread answers of one connection, before it is paused */
-    uint64_t unread_total_max;  /* of all together, before those with unread answers are paused */
-    uint64_t unread_timeout_ms; /* a connection paused this long is aborted */
-    uint8_t secret[16];         /* keys the hash map of owners */
-    const char *name;           /* of this server, for people: at most LQ_KEY_MAX bytes, owned
-                                   by the caller; NULL: none */
-    /* Called, unless NULL, when a bad frame ends a session: its client or NULL, and the code of its E. */
+    uint64_t requests_max; /* pending requests per connection; at least 1 */
+    uint64_t unread_max;   /* unsent response bytes at which a connection is paused */
+    /* Unsent response bytes of all connections together. At this limit, every connection that has
+     * unsent responses is paused. */
+    uint64_t unread_total_max;
+    uint64_t unread_timeout_ms; /* a connection that stays paused this long is aborted */
+    uint8_t secret[16];         /* hash key for the `by_owner` map */
+    /* The server's display name, or NULL. At most LQ_KEY_MAX bytes; owned by the caller. */
+    const char *name;
+    /* Optional callback for a session that is closed because of a malformed frame. `caller` may be
+     * NULL; `error` is the code of the ERROR frame. */
     void (*on_bad_frame)(void *context, const struct lq_caller *caller, uint8_t error);
     void *context;
-    /* Called, unless NULL, when a client lacks a right: with the link of its session. */
+    /* Optional callback for a request that the ACL denies. `link` is the session's lq_session_link.
+     */
     void (*on_denied)(void *link, const struct lq_need *need);
 };
 
-/* What happened since the hub was made. */
+/* Statistics since the hub was created. */
 struct lq_hub_counters {
-    uint64_t requests;   /* frames decoded, all kinds */
-    uint64_t granted;    /* answers A made */
-    uint64_t timeouts;   /* answers T made */
-    uint64_t busy;       /* answers B made, and F to an acquire */
-    uint64_t errors;     /* frames E made for a bad frame */
-    uint64_t taken_back; /* grants released because nothing of their A could be written */
-    uint64_t overdue;    /* requests whose outcome did not become known in time */
-    uint64_t lost;       /* others, whose outcome never will */
-    struct lq_histogram until_granted, until_not_granted; /* from an acquire to its outcome */
+    uint64_t requests;   /* frames decoded, of any kind */
+    uint64_t granted;    /* grant responses */
+    uint64_t timeouts;   /* TIMEOUT responses */
+    uint64_t busy;       /* BUSY responses, plus FAILED responses to an acquire */
+    uint64_t errors;     /* ERROR frames caused by a malformed frame */
+    uint64_t taken_back; /* grants released because they could not be delivered */
+    uint64_t overdue;    /* requests whose outcome was still unknown at the timeout */
+    uint64_t lost;       /* other requests whose outcome will never be known */
+    struct lq_histogram until_granted, until_not_granted; /* acquire latency, by outcome */
 };
 
-/* Makes a hub over a backend, which stays the caller's and must outlive it. */
+/* Creates a hub. The caller keeps ownership of `backend`, which must outlive the hub. */
 struct lq_hub *lq_hub_new(const struct lq_hub_options *options, struct lq_backend *backend);
 
-/* Frees the hub with all its sessions and requests; NULL is fine. Nothing is answered or released. */
+/* Frees the hub with all its sessions and requests, without sending responses or releasing locks.
+ * Accepts NULL. */
 void lq_hub_free(struct lq_hub *hub);
 
-/* These count from now on, and stay the caller's; NULL: all may do all. The following turns cancel the
- * waits that they do not allow. */
+/* Replaces the ACL, which the caller continues to own. NULL allows everything. Waiting acquires
+ * that the new ACL denies are canceled over the next iterations. */
 void lq_hub_set_acl(struct lq_hub *hub, const struct lq_acl *acl);
 
-/* One turn at `now_ms`, which never decreases. Afterwards take the touched sessions. */
+/* Runs one iteration at `now_ms`, which must never decrease. The caller must then drain
+ * lq_hub_take_touched. */
 void lq_hub_turn(struct lq_hub *hub, uint64_t now_ms);
 
-/* The next session that has something to write or whose wish may have changed, or NULL when all
- * were taken. */
+/* Returns the next session that has output to write or whose lq_session_wish may have changed, or
+ * NULL if none is left. */
 struct lq_session *lq_hub_take_touched(struct lq_hub *hub);
 
-/* Frames taken in since the latest turn: the shell acts before they become too many (LQ_TURN_WORK). */
+/* Returns the amount of input, measured in frames, received since the last iteration. The I/O layer
+ * runs an iteration early when this approaches LQ_TURN_WORK. */
 uint64_t lq_hub_input_work(const struct lq_hub *hub);
 
-/* When the next turn is due without any event: ms, 0 for at once, LQ_NEVER. */
+/* Returns when the next iteration is due if no event arrives: a time in ms, 0 for immediately, or
+ * LQ_NEVER. */
 uint64_t lq_hub_deadline(const struct lq_hub *hub);
 
-/* The server is about to stop: clients are told to ask another server, but are still served. */
+/* Notifies clients that the server is about to stop, so that they switch to another server.
+ * Requests are still served. */
 void lq_hub_announce_shutdown(struct lq_hub *hub);
 
-/* The server stops: sessions take no more input, and the following turns cancel what waits. Each
- * session ends with E 6 as soon as all its requests are answered. If some never are, the shell has
- * to close the connection. Safe to repeat. */
+/* Starts the shutdown: sessions accept no more input, and the next iterations cancel waiting
+ * acquires. Each session ends with LQ_WIRE_SHUTTING_DOWN once all its requests have a response. If
+ * some never get one, the I/O layer must close the connection. Idempotent. */
 void lq_hub_stop(struct lq_hub *hub);
 
-/* Whether every session has made its last answer. */
+/* Returns true once every session has queued its last response. */
 bool lq_hub_has_stopped(const struct lq_hub *hub);
 
-/* Whether all sessions are closed, and all grants that their clients did not hear of are
- * released. */
+/* Returns true once all sessions are closed and all undelivered grants have been released. */
 bool lq_hub_is_empty(const struct lq_hub *hub);
 
-/* Sessions that are not gone. */
+/* Returns the number of sessions whose connection is still open. */
 uint64_t lq_hub_n_sessions(const struct lq_hub *hub);
 
-/* Whether this was the last ping of a session that is open. Looks at the newest LQ_TURN_SEARCHED. */
+/* Returns true if `nonce` is that of the latest PING on some open session. Only the newest
+ * LQ_TURN_SEARCHED sessions are searched. */
 bool lq_hub_was_pinged(const struct lq_hub *hub, uint64_t nonce);
 
 struct lq_hub_counters lq_hub_counters(const struct lq_hub *hub);

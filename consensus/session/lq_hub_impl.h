@@ -1,5 +1,4 @@
-/* Inside of hub and sessions: what lq_hub.c, lq_session.c and lq_request_lifecycle.c share. Nobody else
- * includes this. */
+/* Internals of the hub and its sessions, private to consensus/session. */
 #ifndef LQ_HUB_IMPL_H
 #define LQ_HUB_IMPL_H
 
@@ -7,19 +6,19 @@
 #include "lq_hub.h"
 #include "lq_limits.h"
 
-/* Size of the buffer in which kept and new input is joined. */
+/* Size of the buffer in which leftover input is joined with new input. */
 #define LQ_SCRATCH_BYTES (2 * (LQ_READ_BYTES + LQ_FRAME_MAX))
 
-/* Requests are allocated in a few sizes, by the length of the key, so that one long key does not
- * make all of them large. */
+/* Number of size classes for requests. The class depends on the key length, so that supporting long
+ * keys does not make every request large. */
 #define REQUEST_SIZES 5
 
 enum lq_session_state {
     LQ_SESSION_OPEN,
-    LQ_SESSION_ENDING,   /* no more input; open requests come to their end */
-    LQ_SESSION_FINISHED, /* every answer is in `out` */
-    LQ_SESSION_ABORTED,  /* nothing more is answered; the shell is to close the connection */
-    LQ_SESSION_GONE,     /* the connection is gone; freed when nothing is left to take back */
+    LQ_SESSION_ENDING,   /* accepts no more input; pending requests are completing */
+    LQ_SESSION_FINISHED, /* all responses are in `out` */
+    LQ_SESSION_ABORTED,  /* sends no more responses; the I/O layer must close the connection */
+    LQ_SESSION_GONE,     /* connection closed; freed once undelivered grants are released */
 };
 
 struct lq_session {
@@ -27,197 +26,202 @@ struct lq_session {
     void *link;
     uint64_t id;
     enum lq_session_state state;
-    uint8_t error;         /* ENDING: the code of the E that comes last, or 0 for none */
-    bool has_probed;       /* its client is told whether this server can decide (I) */
-    bool supports_level_3; /* its probe also asked for the instance id (D) */
-    bool
-        supports_failed; /* and can be told that a request was not done: it has probed, or sent S, L or W */
-    bool is_held_back; /* a release or renewal waits in `carry` for a free place, or its turn */
+    uint8_t error;         /* in ENDING: code of the final ERROR frame, or 0 for none */
+    bool has_probed;       /* the client sent a probe PING, so it receives INFO frames */
+    bool supports_level_3; /* the probe also requested INSTANCE frames */
+    /* The client understands FAILED frames: it has sent a probe or a level 2 request. */
+    bool supports_failed;
+    /* A frame is parked in `carry` until a request slot is free or earlier requests complete. */
+    bool is_held_back;
     struct lq_list in_hub;
     struct lq_list in_touched;
-    struct lq_list in_progress; /* ENDING, GONE; or OPEN with kept input to go on with */
-    struct lq_list requests;    /* open, in their order */
-    struct lq_list cancelling;  /* open, but already cancelled, or not to be cancelled */
-    uint64_t n_open;            /* in both lists; cancels are not counted */
-    uint64_t n_changes;         /* of them, releases and renewals */
-    uint64_t n_unchecked; /* of them at most, taken under earlier rights and not looked at since */
-    uint64_t n_fresh;     /* not yet handed to the backend */
-    struct lq_list in_stalled;    /* too much is unread since the latest turn */
-    struct lq_heap_node by_stall; /* while too much is unread: when that is overdue */
-    uint8_t *carry; /* bytes not decoded yet: the beginning of a frame, or held back */
+    struct lq_list in_progress; /* linked in ENDING and GONE, or in OPEN with deferred work */
+    struct lq_list requests;    /* pending requests, in arrival order */
+    struct lq_list cancelling;  /* pending requests that are already canceled or cannot be */
+    uint64_t n_open;            /* number of requests in both lists; excludes cancels */
+    uint64_t n_changes;         /* how many of `n_open` are releases and renewals */
+    uint64_t n_unchecked;       /* upper bound on requests still to be checked against a new ACL */
+    uint64_t n_fresh;           /* requests not yet submitted to the backend */
+    struct lq_list in_stalled;  /* linked if the session stalled since the last iteration */
+    struct lq_heap_node by_stall; /* while stalled: the deadline for the client to read */
+    uint8_t *carry; /* undecoded input: a partial frame, or frames that are held back */
     size_t carry_len;
-    struct lq_caller *caller; /* its client; NULL: unknown */
-    const char *names;        /* of its certificate; NULL: it has none */
+    struct lq_caller *caller; /* the client's name, or NULL if unknown */
+    const char *names;        /* names in the client's certificate, or NULL without one */
     struct lq_outbuf out;
-    uint64_t last_nonce; /* of its pings; 0 before the first */
+    uint64_t last_nonce; /* nonce of the latest PING; 0 before the first */
 };
 
 struct lq_hub {
     struct lq_hub_options options;
     struct lq_backend *backend;
-    const struct lq_acl *acl; /* NULL: all may do all */
-    uint64_t now_ms;          /* of the latest turn */
+    const struct lq_acl *acl; /* NULL allows everything */
+    uint64_t now_ms;          /* time of the latest iteration */
     uint64_t last_session_id;
     uint64_t n_sessions;
-    uint64_t n_responsive; /* sessions that can still get answers */
-    bool is_ready;         /* as clients were told last */
-    uint8_t level;         /* the same */
-    bool is_shutting_down; /* the server is about to stop */
-    uint64_t instance;     /* as clients were told last */
+    uint64_t n_responsive; /* sessions that can still send responses */
+    bool is_ready;         /* readiness last reported to clients */
+    uint8_t level;         /* feature level last reported to clients */
+    bool is_shutting_down; /* set by lq_hub_announce_shutdown */
+    uint64_t instance;     /* instance ID last reported to clients */
     uint64_t unread_total;
-    bool is_over_total; /* as of the latest turn */
+    bool is_over_total; /* `unread_total` was at its limit in the latest iteration */
     struct lq_hub_counters counters;
-    struct lq_list sessions; /* all, including those whose connection is gone */
+    struct lq_list sessions; /* all sessions, including those whose connection is closed */
     struct lq_list touched;
     struct lq_list progress;
-    struct lq_list fresh; /* requests of the coming turn, in their order */
-    struct lq_list
-        orphans; /* releases of no session: of grants that nobody heard of, or by force */
+    struct lq_list fresh; /* requests for the next iteration, in arrival order */
+    /* Releases that have no session: those of undelivered grants, and forced releases. */
+    struct lq_list orphans;
     uint64_t n_fresh;
-    uint64_t input_work; /* frames since the latest turn */
+    uint64_t input_work; /* input since the last iteration, measured in frames */
     struct lq_map by_owner;
     struct lq_deadlines waits;
-    struct lq_list stalled; /* sessions whose stall begins with the coming turn */
+    struct lq_list stalled; /* sessions whose stall timer starts in the next iteration */
     struct lq_heap stalls;
     struct lq_pool requests[REQUEST_SIZES];
     struct lq_pool chunks;
-    struct lq_pool carries; /* LQ_FRAME_MAX bytes each */
+    struct lq_pool carries; /* input buffers of LQ_FRAME_MAX bytes each */
     uint8_t scratch[LQ_SCRATCH_BYTES];
 };
 
-/* ---- lq_request.c: a request by itself. */
+/* ---- lq_request.c: creating and freeing requests. */
 
-/* Whether a frame with that op is one of level 2 or later, whose sender knows F. */
+/* Returns true if `op` requires feature level 2 or higher. A client that sends such a request
+ * understands FAILED frames. */
 static inline bool lq_op_needs_level_2(uint8_t op)
 {
     return op == LQ_OP_SHARE || op == LQ_OP_WHO || lq_op_renews_in_ms(op);
 }
 
-/* Why such a frame can't become a request at the active level; NONE: it can. */
+/* Validates a frame of level 2 or higher against the active feature level and the protocol's
+ * ranges. Returns the reason to reject it, or LQ_REASON_NONE. */
 enum lq_wire_reason lq_request_validate(const struct lq_frame *frame, uint8_t level);
 
-/* Makes a request of a frame, by somebody (or NULL); it belongs to no session yet. */
+/* Creates a request from `frame`, not yet attached to a session. `caller` may be NULL. */
 struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *frame,
                                   struct lq_caller *caller);
 
 void lq_request_free(struct lq_hub *hub, struct lq_request *request);
 
-/* ---- lq_request_lifecycle.c: the life of requests between decoding and answer. */
+/* ---- lq_request_lifecycle.c: from a decoded frame to its response. */
 
-/* The hash of an open acquire in `by_owner`. */
+/* Hash function of the `by_owner` map of waiting acquires. */
 uint64_t lq_request_owner_hash(const struct lq_map_node *node, const void *hub);
 
-/* Makes a request of a decoded frame and queues it for the coming turn. */
+/* Creates a request from a decoded frame and queues it for the next iteration. */
 void lq_requests_add(struct lq_hub *hub, struct lq_session *session, const struct lq_frame *frame);
 
 /* Queues a release that belongs to no session. */
 void lq_requests_add_orphan(struct lq_hub *hub, struct lq_request *request);
 
-/* The same as lq_requests_submit, for the requests of sessions that their clients ended. */
+/* Like lq_requests_submit, but only for sessions that their clients have ended. */
 void lq_requests_submit_ended(struct lq_hub *hub);
 
-/* Hands all queued requests to the backend, in their order, and takes its answers after each. */
+/* Submits all queued requests to the backend in order, collecting answers after each one. */
 void lq_requests_submit(struct lq_hub *hub);
 
-/* Takes whatever answers the backend has. */
+/* Processes all answers that the backend has ready. */
 void lq_requests_take_answers(struct lq_hub *hub);
 
-/* Cancels an open acquire, which may be freed by that. */
+/* Cancels a waiting acquire. May free `request`. */
 void lq_requests_cancel(struct lq_hub *hub, struct lq_request *request);
 
-/* Cancels acquires whose wait is over, a slice of them. */
+/* Cancels one batch of acquires whose wait has expired. */
 void lq_requests_time_out(struct lq_hub *hub);
 
-/* Cancels the open acquires of a session that ends, at most `budget`; returns what is left of the
- * budget. */
+/* Cancels the waiting acquires of an ending session, visiting at most `budget` requests. Returns
+ * the remaining budget. */
 uint64_t lq_requests_cancel_all(struct lq_session *session, uint64_t budget);
 
-/* Releases the grant that an unsent A announced to this session; nobody gets an answer to that. */
+/* Releases the lock of a grant frame that was never sent. The release has no response. */
 void lq_requests_release_unsent(struct lq_session *session, const struct lq_frame *grant);
 
 /* ---- lq_force_release.c */
 
-/* Its request has had its last answer. */
+/* Records the backend's final answer as the outcome of a forced release. */
 void lq_force_release_complete(struct lq_force_release *force, enum lq_answer_kind kind);
 
 /* ---- lq_session.c */
 
-/* Whether the session can still get answers: not once its connection is gone or is to be aborted,
- * or its last frame was made. */
+/* Returns true if the session can still send responses. It cannot once it has queued its last
+ * frame, was aborted, or lost its connection. */
 static inline bool lq_session_can_respond(const struct lq_session *session)
 {
     return session->state == LQ_SESSION_OPEN || session->state == LQ_SESSION_ENDING;
 }
 
-/* Whether its client ended it, not a bad frame or the server. */
+/* Returns true if the client ended the session, as opposed to a malformed frame or the server. */
 static inline bool lq_session_ended_by_client(const struct lq_session *session)
 {
     return session->state == LQ_SESSION_GONE ||
            (session->state != LQ_SESSION_OPEN && session->error == 0);
 }
 
-/* Whether its client ended it, and all that was sent before was executed. */
+/* Returns true if the client ended the session and all its requests have been submitted. */
 static inline bool lq_session_is_drained(const struct lq_session *session)
 {
     return lq_session_ended_by_client(session) && session->n_fresh == 0;
 }
 
-/* Appends an answer; does nothing when the session gets no more answers. */
+/* Queues a response. Does nothing if the session can no longer respond. */
 void lq_session_put(struct lq_session *session, const struct lq_frame *answer);
 
-/* Answers the frame of an acquire with B. */
+/* Responds to the acquire in `frame` with BUSY. */
 void lq_session_put_busy(struct lq_session *session, const struct lq_frame *frame);
 
-/* One of its requests has had its last answer. */
+/* Updates the session after one of its requests has received its final answer. */
 void lq_session_request_done(struct lq_session *session);
 
-/* Goes on ending a session: a slice of at most `budget`; returns what is left of it. May free the
- * session. */
+/* Does up to `budget` units of the session's deferred work, such as shutting it down, and returns
+ * the remaining budget. May free the session. */
 uint64_t lq_session_progress(struct lq_session *session, uint64_t budget);
 
-/* Has the connection closed without another answer; to be called once, while the connection
- * exists. */
+/* Tells the I/O layer to close the connection without further responses. Call at most once, while
+ * the connection exists. */
 void lq_session_abort(struct lq_session *session);
 
-/* Has lq_session_progress called in this turn or the next. */
+/* Schedules a call to lq_session_progress in this iteration or the next. */
 void lq_session_schedule_progress(struct lq_session *session);
 
-/* Puts it among those that lq_hub_take_touched gives. */
+/* Adds the session to the list that lq_hub_take_touched drains. */
 void lq_session_touch(struct lq_session *session);
 
-/* Starts or stops the timer for a client that does not read. */
+/* Starts or stops the timeout for a client that is not reading its responses. */
 void lq_session_update_stall_timer(struct lq_session *session);
 
-/* Frees it, whatever state it is in. */
+/* Frees the session, in any state. */
 void lq_session_free(struct lq_session *session);
 
 /* ---- lq_session_acl.c */
 
 bool lq_session_is_authorized(const struct lq_session *session, const struct lq_frame *frame);
 
-/* Refuses a frame that it may not send, perhaps by ending it. False: not yet, since the answers to
- * earlier releases and renewals have to come first. */
+/* Rejects a frame that the ACL denies, which may end the session. Returns false if the rejection
+ * must wait until earlier releases and renewals have their responses. */
 bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame);
 
-/* Cancels waits whose right was taken away; looks at `budget` of them, and returns what is left. */
+/* Cancels waiting acquires that a new ACL denies. Checks at most `budget` requests and returns the
+ * remaining budget. */
 uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget);
 
-/* ---- lq_session_notifications.c: what clients are told besides outcomes. */
+/* ---- lq_session_notifications.c: status notifications and rejections. */
 
-/* Answers a ping, and takes the client's name. A client that has probed is told whether this server
- * can decide, now and whenever that changes. */
+/* Responds to a PING, or stores the client name from an INFO frame. A probe PING also subscribes
+ * the client to this server's readiness, which is sent now and on every change. */
 void lq_session_on_ping_or_info(struct lq_session *session, const struct lq_frame *frame);
 
-/* Tells that a request was not done and never will be, in frames that its client knows. */
+/* Reports that `request` was not executed and never will be, using a frame that the client
+ * understands. */
 void lq_session_refuse(struct lq_session *session, const struct lq_request *request,
                        enum lq_wire_reason reason);
 
-/* The same for a frame of a client that knows F. */
+/* Responds to `frame` with FAILED. The client must understand FAILED frames. */
 void lq_session_refuse_frame(struct lq_session *session, const struct lq_frame *frame,
                              enum lq_wire_reason reason);
 
-/* Tells all who have probed if the server can decide now and could not before, or the other way
- * round, or if the level was raised. */
+/* Notifies subscribed clients if the server's readiness, the feature level or the instance ID has
+ * changed. */
 void lq_hub_notify_status(struct lq_hub *hub);
 
 #endif

@@ -1,10 +1,10 @@
-/* The life of a request here: submit applies its command at once, the outcomes become answers, and
- * the hub takes them. Only a queued acquire stays, found again by its seq when a release, an expiry
- * or a cancel decides about it.
+/* `submit` applies a request's command immediately and turns the outcomes into answers for the hub.
+ * Only a queued acquire stays in the backend. It is looked up by sequence number when a release, an
+ * expiry or a cancel resolves it.
  *
- * Quarantine: after a restart the locks of the run before are forgotten, but their holders may go
- * on. Until the longest lease in use has passed, every key counts as held by somebody unknown: an
- * acquire that may wait is held back in arrival order, without a number, and is applied when the
+ * Quarantine: a restart loses all locks, but their holders may still be running. Until the longest
+ * lease in use has elapsed, every key is therefore treated as held by an unknown client. Acquires
+ * that can wait are held back in arrival order, without a sequence number, and are applied when the
  * quarantine ends. */
 #include "lq_local_backend.h"
 
@@ -14,12 +14,12 @@
 #include "lq_limits.h"
 #include "lq_mem.h"
 
-/* This process is the only origin. */
+/* In standalone mode, this process is the only origin (source of commands). */
 static const struct lq_origin_id self = {.node = 1, .incarnation = 1};
 
 enum request_state {
-    NUMBERED, /* its command was applied */
-    HELD,     /* in quarantine */
+    NUMBERED, /* the command has a sequence number and was applied */
+    HELD,     /* held back until the quarantine ends */
 };
 
 struct lq_local {
@@ -27,20 +27,20 @@ struct lq_local {
     struct lq_table *table;
     struct lq_monitor *monitor; /* may be NULL */
     struct lq_stamp stamp;
-    struct lq_outcomes outcomes; /* of one command */
+    struct lq_outcomes outcomes; /* outcomes of the command being applied */
     uint64_t last_seq;
-    uint64_t last_token;  /* that may be given */
-    struct lq_map by_seq; /* queued acquires */
+    uint64_t last_token;  /* the highest token that may be issued */
+    struct lq_map by_seq; /* queued acquires, by sequence number */
 
-    struct lq_answer *answers; /* `n_taken` are taken, from the front; emptied when all are */
+    struct lq_answer *answers; /* FIFO: the first `n_taken` are consumed; reset when all are */
     size_t n_answers, cap_answers, n_taken;
 
     uint64_t start_ms;
     uint64_t sweep_ms;
     uint64_t next_sweep_ms;
-    bool is_sweeping; /* a sweep has more to do than fitted into the turn */
+    bool is_sweeping; /* a sweep is unfinished and continues in the next iteration */
 
-    uint64_t quarantine_end_ms; /* 0: none, or over */
+    uint64_t quarantine_end_ms; /* 0 if there is no quarantine or it has ended */
     struct lq_list held;
     uint64_t n_held;
 };
@@ -61,7 +61,7 @@ static void answer(struct lq_local *local, struct lq_request *request, enum lq_a
         (struct lq_answer){.request = request, .kind = kind, .token = token};
 }
 
-/* ---- Queued acquires by seq. */
+/* ---- Looking up queued acquires by sequence number. */
 
 static uint64_t hash_request(const struct lq_map_node *node, const void *context)
 {
@@ -81,8 +81,8 @@ static struct lq_request *find_queued(struct lq_local *local, uint64_t seq)
     return NULL;
 }
 
-/* The request that an outcome is for: the one being submitted, or a queued one, which is then taken
- * out of `by_seq`. */
+/* Returns the request that `outcome` belongs to: either `submitted` or a queued acquire, which is
+ * removed from `by_seq`. */
 static struct lq_request *request_for(struct lq_local *local, const struct lq_outcome *outcome,
                                       struct lq_request *submitted)
 {
@@ -96,7 +96,7 @@ static struct lq_request *request_for(struct lq_local *local, const struct lq_ou
     return queued;
 }
 
-/* ---- Applying. */
+/* ---- Applying commands. */
 
 static void on_looked(struct lq_local *local, struct lq_request *request)
 {
@@ -149,7 +149,7 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
     case LQ_OUTCOME_TOO_LONG:
         answer(local, submitted, LQ_ANSWER_TOO_LONG, 0);
         break;
-    case LQ_OUTCOME_NOT_QUEUED: /* granted in this turn: that answer is on its way */
+    case LQ_OUTCOME_NOT_QUEUED: /* the cancel lost to a grant in this iteration, already answered */
     case LQ_OUTCOME_EXPIRED:
     case LQ_OUTCOME_STALE:
     case LQ_OUTCOME_OPENED:
@@ -163,8 +163,8 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
     }
 }
 
-/* Applies a command of which `submitted` (may be NULL) is the request. Returns how many outcomes it
- * had: what it cost. */
+/* Applies `command`, which belongs to the request `submitted` (may be NULL). Returns the number of
+ * outcomes as a measure of the cost. */
 static size_t apply(struct lq_local *local, const struct lq_command *command,
                     struct lq_request *submitted)
 {
@@ -182,8 +182,8 @@ static size_t apply(struct lq_local *local, const struct lq_command *command,
     return n;
 }
 
-/* Neither an acquire nor a question ever meets an expired holder: the Expires of all that are due go
- * ahead. */
+/* Expires all overdue holders of the request's key, so that an acquire or a query never sees an
+ * expired holder. */
 static void expire_key(struct lq_local *local, const struct lq_request *request)
 {
     struct lq_command expire;
@@ -222,7 +222,8 @@ static bool in_quarantine(const struct lq_local *local)
     return local->quarantine_end_ms != 0;
 }
 
-/* As the table would say, but at once. */
+/* Repeats the table's lease limit check, so that the request fails now and not after the
+ * quarantine. */
 static bool is_too_long(const struct lq_local *local, const struct lq_request *request)
 {
     uint64_t max_ms = local->stamp.caps.lease_ms;
@@ -253,8 +254,9 @@ static struct lq_request *take_held(struct lq_local *local, struct lq_list *memb
     return LQ_CONTAINER(member, struct lq_request, in_held);
 }
 
-/* Once the quarantine's time has passed, the acquires held back are applied in their order, a slice
- * a turn; the quarantine is over when none is left, so that nobody overtakes them. */
+/* Applies the held-back acquires in order, one batch per iteration, once the quarantine period has
+ * elapsed. The quarantine ends only when none is left, so that new acquires cannot overtake them.
+ */
 static void end_quarantine(struct lq_local *local)
 {
     if (!in_quarantine(local) || local->backend.now_ms < local->quarantine_end_ms) {
@@ -270,8 +272,8 @@ static void end_quarantine(struct lq_local *local)
 
 /* ---- Expiry. */
 
-/* Ends due grants, at most a slice of them; tells whether more are due. Each may let several waiters
- * in. */
+/* Expires one batch of overdue grants, each of which may admit several waiters. Returns true if
+ * more may be due. */
 static bool expire_due(struct lq_local *local, enum lq_which which)
 {
     struct lq_command expire;
@@ -287,8 +289,8 @@ static bool expire_due(struct lq_local *local, enum lq_which which)
     return true;
 }
 
-/* Lets in waiters for whom there was room earlier, a slice of them: 10,000 readers may wait behind one
- * writer. */
+/* Grants locks to one batch of waiters that became eligible earlier. Batching matters because
+ * 10,000 readers may be waiting for one writer. */
 static void admit(struct lq_local *local)
 {
     struct lq_command admit;
@@ -298,8 +300,9 @@ static void admit(struct lq_local *local)
     }
 }
 
-/* An acquire ends all due holders of its key at once. Where these could be more than a turn has time
- * for, they are not left to pile up. */
+/* Returns the time of the next sweep. An acquire expires all overdue holders of its key in one
+ * step. If there are more shared holders than one iteration can expire, they are swept on time, so
+ * that they cannot accumulate. */
 static uint64_t sweep_at_ms(const struct lq_local *local)
 {
     bool has_many_holders = lq_table_counts(local->table).sharers > LQ_TURN_EXPIRES;
@@ -320,13 +323,14 @@ static void sweep(struct lq_local *local)
     local->is_sweeping = expire_due(local, LQ_WHICH_ALL);
 }
 
-/* ---- The backend's operations. */
+/* ---- Backend operations. */
 
 static void local_begin(struct lq_backend *backend, uint64_t now_ms)
 {
     struct lq_local *local = local_of(backend);
     backend->now_ms = now_ms;
-    (void)expire_due(local, LQ_WHICH_CONTENDED); /* the rest: `deadline` asks for another turn */
+    /* If more are due, `deadline` requests another iteration. */
+    (void)expire_due(local, LQ_WHICH_CONTENDED);
     admit(local);
     end_quarantine(local);
 }

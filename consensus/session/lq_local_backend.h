@@ -1,6 +1,6 @@
-/* The backend of simple mode: one lock table in this process, every request applied at once. Expiry
- * is lazy: a key past its deadline is taken over by the next acquire, handed on in time if somebody
- * waits, or swept away (docs/protocol.md, "Expiry"). */
+/* The backend for standalone mode: an in-process lock table that applies each request immediately.
+ * Expiry is lazy. An expired lock is taken over by the next acquire or removed by a periodic sweep;
+ * only a lock with waiters expires exactly on time (docs/protocol.md, "Expiry"). */
 #ifndef LQ_LOCAL_BACKEND_H
 #define LQ_LOCAL_BACKEND_H
 
@@ -12,32 +12,33 @@
 
 struct lq_local_options {
     struct lq_caps caps;
-    uint64_t sweep_ms;          /* period of the sweep; at least 1 */
-    uint64_t quarantine_s;      /* nothing is granted before this time has passed; 0: none */
-    uint64_t first_token;       /* at least 1; must be above every token given by an earlier run */
-    uint64_t last_token;        /* until lq_local_set_token_limit says more; 0: no bound */
-    uint8_t secret[16];         /* keys the hash map */
-    struct lq_monitor *monitor; /* the caller's; NULL: none */
+    uint64_t sweep_ms;          /* interval between expiry sweeps; at least 1 */
+    uint64_t quarantine_s;      /* no lock is granted for this long after startup; 0 disables it */
+    uint64_t first_token;       /* at least 1, and greater than every token of an earlier run */
+    uint64_t last_token;        /* initial token limit (lq_local_set_token_limit); 0 for none */
+    uint8_t secret[16];         /* hash key for the lock table */
+    struct lq_monitor *monitor; /* owned by the caller; may be NULL */
 };
 
-/* Makes a backend whose time begins at `now_ms`. Free with lq_local_free, after all requests were
- * answered or dropped. */
+/* Creates a backend whose clock starts at `now_ms`. Free it with lq_local_free after all requests
+ * have been answered or dropped. */
 struct lq_backend *lq_local_new(const struct lq_local_options *options, uint64_t now_ms);
 
-/* NULL is fine. Requests that it still holds are forgotten, not freed. */
+/* Frees the backend, but not the requests that it still holds. Accepts NULL. */
 void lq_local_free(struct lq_backend *backend);
 
-/* The last token that was given, and one more for each waiter. An acquire that would bring it above
- * the last token allowed is answered BUSY, so no grant ever is, whoever lets it in. */
+/* Returns the highest token committed so far: the last one issued, plus one for each waiter. An
+ * acquire that would raise this above the token limit gets BUSY, so even a later grant to a waiter
+ * stays within the limit. */
 uint64_t lq_local_tokens(const struct lq_backend *backend);
 
-/* Tokens up to `last_token` may be given from now on. */
+/* Raises the token limit: tokens up to and including `last_token` may now be issued. */
 void lq_local_set_token_limit(struct lq_backend *backend, uint64_t last_token);
 
-/* Why nothing could be granted at `now_ms`, in words; else NULL. */
+/* Returns a message explaining why no lock can be granted at `now_ms`, or NULL if ready. */
 const char *lq_local_not_ready(const struct lq_backend *backend, uint64_t now_ms);
 
-/* Its table, to be read and listed. */
+/* Returns the backend's lock table, for queries and listings. */
 struct lq_table *lq_local_table(const struct lq_backend *backend);
 
 #endif

@@ -3,13 +3,13 @@
 #include "lq_check.h"
 #include "lq_limits.h"
 
-/* Room for a few of the largest frames, and for over a hundred usual ones. */
+/* Room for a few maximum-size frames, or over a hundred typical ones. */
 #define CHUNK_BYTES 8192
 
 struct lq_chunk {
     struct lq_chunk *next;
     size_t len;
-    size_t n_grants; /* frames A among its frames */
+    size_t n_grants; /* number of grant frames in this chunk */
     uint8_t bytes[CHUNK_BYTES];
 };
 
@@ -98,8 +98,8 @@ void lq_outbuf_wrote(struct lq_outbuf *out, struct lq_pool *pool, size_t len)
     LQ_CHECK(out->first != NULL || (out->sent == 0 && out->unread == 0));
 }
 
-/* Only the first chunk can be written in part. Frames begin at its start: walk to the first that
- * begins at or after what was written. */
+/* Only the first chunk can be partially written. A chunk starts on a frame boundary, so decode from
+ * its start to find the first frame that is entirely unwritten. */
 void lq_outbuf_drop_partial(struct lq_outbuf *out)
 {
     size_t at = 0, used = 0;
@@ -113,7 +113,7 @@ void lq_outbuf_drop_partial(struct lq_outbuf *out)
     out->sent = at;
 }
 
-/* Takes the next frame of the first chunk, which is not at its end. */
+/* Decodes and consumes the next frame of the first chunk, which must have one left. */
 static void take(struct lq_outbuf *out, struct lq_frame *ret_answer)
 {
     struct lq_chunk *chunk = out->first;

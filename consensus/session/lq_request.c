@@ -1,5 +1,5 @@
-/* A request by itself: made of a frame, turned into a command, told in a frame why it failed, and
- * freed. A and S are one kind, and so are K, L and X: `asked_op` tells them apart. */
+/* Creates requests from frames and converts them into commands. ACQUIRE and SHARE become one kind
+ * of request, as do RENEW, EXTEND and EXTEND_ONLY; `asked_op` keeps the original opcode. */
 #include "lq_request.h"
 
 #include "lq_check.h"
@@ -11,10 +11,10 @@
 
 #include <string.h>
 
-/* ---- From a frame. */
+/* ---- Creating a request from a frame. */
 
-/* Whether the numbers of an S, L, X or W are what the protocol allows. What the cluster allows besides
- * is the table's to say. */
+/* Returns true if the numeric fields of `frame` are within the protocol's ranges. The lock table
+ * checks the configured limits later. */
 static bool is_in_range(const struct lq_frame *frame)
 {
     bool is_lease = frame->lease_ms >= LQ_LEASE_MIN_MS && frame->lease_ms <= LQ_LEASE_MAX_MS;
@@ -39,7 +39,7 @@ enum lq_wire_reason lq_request_validate(const struct lq_frame *frame, uint8_t le
     return is_in_range(frame) || lq_op_renews_in_ms(frame->op) ? LQ_REASON_NONE : LQ_REASON_RANGE;
 }
 
-/* Requests are allocated in a few sizes. */
+/* Returns the pool of the smallest size class that fits a key of `key_len` bytes. */
 static struct lq_pool *pool_for(struct lq_hub *hub, size_t key_len)
 {
     for (int i = 0; i < REQUEST_SIZES - 1; i++) {
@@ -59,7 +59,7 @@ struct lq_request *lq_request_new(struct lq_hub *hub, const struct lq_frame *fra
                                   struct lq_caller *caller)
 {
     struct lq_request *request = lq_pool_get(pool_for(hub, frame->key_len));
-    /* A frame has its times either in seconds or in milliseconds. */
+    /* A frame has its durations in either seconds or milliseconds; the other field is 0. */
     *request = (struct lq_request){.op = kind_of(frame->op),
                                    .asked_op = frame->op,
                                    .is_unfit = lq_op_renews_in_ms(frame->op) && !is_in_range(frame),
@@ -90,10 +90,10 @@ void lq_request_free(struct lq_hub *hub, struct lq_request *request)
     lq_pool_put(pool_for(hub, request->key_len), request);
 }
 
-/* ---- As a command. */
+/* ---- Converting a request into a command. */
 
-/* A renewal that can't be is put among the others as a question that changes nothing: its refusal
- * then has its place in the order of the answers about its token. */
+/* An invalid renewal is submitted as a read-only query, so that its rejection stays in order with
+ * the other responses for the same token. */
 static uint8_t command_type(const struct lq_request *request)
 {
     switch (request->op) {
@@ -130,7 +130,7 @@ struct lq_command lq_request_command(const struct lq_request *request)
                                .key = request->key};
 }
 
-/* ---- What W found. */
+/* ---- WHO results. */
 
 void lq_request_look(struct lq_request *request, const struct lq_table *table)
 {
@@ -138,7 +138,7 @@ void lq_request_look(struct lq_request *request, const struct lq_table *table)
     struct lq_holder holder = {0};
     struct lq_found *found;
     bool exists = lq_table_holder(table, request->key, request->key_len, request->index, &holder);
-    if (!exists && request->index > 0) { /* how many there are stands with any of them */
+    if (!exists && request->index > 0) { /* no such holder: read the counts from holder 0 */
         (void)lq_table_holder(table, request->key, request->key_len, 0, &holder);
     }
     found = lq_malloc(sizeof *found + holder.name_len);

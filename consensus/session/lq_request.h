@@ -1,6 +1,6 @@
-/* One request of a client on its way through a node: made by the session when its frame was
- * decoded, handed to the backend, and freed by the hub when its answer came. Each field belongs to
- * one of the two. */
+/* A client request in flight on this server. The session creates it from a decoded frame, the
+ * backend executes it, and the hub frees it after the final answer. Each mutable field is owned by
+ * either the hub or the backend. */
 #ifndef LQ_REQUEST_H
 #define LQ_REQUEST_H
 
@@ -18,59 +18,62 @@
 struct lq_session;
 struct lq_table;
 
-/* What W is told. */
+/* The result of a WHO query. */
 struct lq_found {
     uint16_t n_holders, limit;
     uint32_t n_waiters;
     uint32_t left_ms;
-    uint64_t held_ms; /* or LQ_HELD_UNKNOWN */
+    uint64_t held_ms; /* how long the lock has been held, or LQ_HELD_UNKNOWN */
     uint8_t name_len;
     uint8_t name[];
 };
 
 struct lq_request {
-    /* ---- From the frame; nobody changes it, except that an undeliverable grant turns into its own
-     * release. */
-    uint8_t op;       /* enum lq_op: A, R, K, C or W, for S, L and X the one of their kind */
-    uint8_t asked_op; /* the op of its frame */
-    bool is_unfit;    /* an L or X whose lease is out of range: it only waits for its refusal */
+    /* ---- Copied from the frame. Constant, except that an acquire whose grant cannot be delivered
+     * is turned into a release. */
+    /* An enum lq_op. SHARE is stored as ACQUIRE, and EXTEND and EXTEND_ONLY as RENEW. */
+    uint8_t op;
+    uint8_t asked_op; /* the frame's original opcode */
+    bool is_unfit; /* an extend whose lease is out of range, queued only to be rejected in order */
     uint16_t key_len;
     uint16_t limit;
-    uint16_t index; /* W */
+    uint16_t index; /* WHO: which holder to report */
     uint32_t wait_ms;
     uint32_t lease_ms;
     uint64_t owner;
     uint64_t token;
 
-    /* ---- The hub's. */
-    bool is_open;                   /* an acquire that waits and may be cancelled: in by_owner */
-    bool is_cancelled;              /* its cancel is under way */
-    bool is_silent;                 /* if that succeeds, its session says E instead of T */
-    uint8_t dismissal;              /* if that succeeds, the reason of its F; NONE: it is told T */
-    struct lq_session *session;     /* NULL: nobody is told the answer */
-    struct lq_caller *caller;       /* who asks; NULL: unknown, or the log can't hold it */
-    struct lq_force_release *force; /* a release by force; else NULL */
-    uint64_t asked_ms;              /* when it was handed to the backend */
-    struct lq_list in_session; /* the session's open or cancelling requests; or the hub's orphans */
-    struct lq_list in_fresh;   /* decoded, not yet handed to the backend */
+    /* ---- Owned by the hub. */
+    bool is_open;      /* a waiting acquire that can be canceled; listed in `by_owner` */
+    bool is_cancelled; /* a cancel is in progress */
+    bool is_silent;    /* if the cancel succeeds, send no TIMEOUT; an ERROR follows */
+    /* If the cancel succeeds: the reason to send in FAILED, or LQ_REASON_NONE to send TIMEOUT. */
+    uint8_t dismissal;
+    struct lq_session *session;     /* NULL if no response is to be sent */
+    struct lq_caller *caller;       /* the client's name; NULL if unknown or at feature level 1 */
+    struct lq_force_release *force; /* NULL unless this is a forced release */
+    uint64_t asked_ms;              /* when the request was submitted to the backend */
+    struct lq_list in_session; /* in the session's `requests` or `cancelling`, or in `orphans` */
+    struct lq_list in_fresh;   /* linked while decoded but not yet submitted */
     union {
-        struct lq_map_node by_owner; /* open acquires, for C; the first of several equal ones */
-        struct lq_map_node by_token; /* the backend's: numbered renewals */
+        /* Lets CANCEL find a waiting acquire (oldest duplicate only). */
+        struct lq_map_node by_owner;
+        struct lq_map_node by_token; /* owned by the backend: renewals with a sequence number */
     };
-    struct lq_list same_owner; /* open acquires of the same session, owner and key, oldest first */
-    struct lq_deadline wait; /* open acquires: until their wait ends or their cancel is under way */
+    struct lq_list same_owner; /* waiting acquires with this session, owner and key, oldest first */
+    struct lq_deadline wait;   /* wait deadline; runs until it expires or a cancel starts */
 
-    /* ---- The backend's. */
-    struct lq_map_node by_seq; /* numbered, and waiting for its outcome */
-    struct lq_list in_held;    /* held back, not numbered yet */
-    struct lq_list in_timer;   /* by the time at which its patience ends */
-    uint64_t patience_ms;      /* that time */
+    /* ---- Owned by the backend. */
+    struct lq_map_node by_seq; /* has a sequence number and awaits its outcome */
+    struct lq_list in_held;    /* held back, without a sequence number yet */
+    struct lq_list in_timer;   /* in the list of requests ordered by timeout */
+    uint64_t patience_ms;      /* when the backend stops waiting for the outcome */
     uint64_t seq;
-    uint8_t backend_state;  /* an enum of the backend */
-    bool was_queued;        /* an acquire: it had to wait behind others */
-    bool is_overdue;        /* its session was told that the outcome is unknown */
-    bool is_followed;       /* a renewal: its session sent more about the same token after it */
-    struct lq_found *found; /* W, with its answer; freed with the request */
+    uint8_t backend_state; /* a backend-specific enum */
+    bool was_queued;       /* an acquire that had to wait in a queue */
+    bool is_overdue;       /* the backend has reported LQ_ANSWER_OVERDUE */
+    bool is_followed; /* a renewal followed by another request of its session for the same token */
+    struct lq_found *found; /* the result of a WHO query; freed with the request */
 
     uint8_t key[];
 };
@@ -80,35 +83,37 @@ static inline bool lq_op_renews_in_ms(uint8_t op)
     return op == LQ_OP_EXTEND || op == LQ_OP_EXTEND_ONLY;
 }
 
-/* Whether a frame with that op is a release or a renewal. */
+/* Returns true if `op` is a release or a renewal. */
 static inline bool lq_op_is_change(uint8_t op)
 {
     return op == LQ_OP_RELEASE || op == LQ_OP_RENEW || lq_op_renews_in_ms(op);
 }
 
-/* Whether it is about a token: such requests are answered in their order. */
+/* Returns true for a release or a renewal. These name a token and get their responses in order. */
 static inline bool lq_request_is_change(const struct lq_request *request)
 {
     return request->op == LQ_OP_RELEASE || request->op == LQ_OP_RENEW;
 }
 
-/* The command that renews for it: an X must not shorten the lease when it is repeated, either. */
+/* Returns the command type for a renewal. EXTEND_ONLY keeps its own type, so that a retry cannot
+ * shorten the lease either. */
 static inline uint8_t lq_request_renewal_type(const struct lq_request *request)
 {
     return request->asked_op == LQ_OP_EXTEND_ONLY ? LQ_COMMAND_EXTEND_ONLY : LQ_COMMAND_RENEW;
 }
 
-/* The command that a request becomes, which may not be a cancel. Origin and seq are the backend's to
- * set; key and name are the request's. */
+/* Builds the command for `request`, which must not be a cancel. The command borrows the request's
+ * key and name. The backend must set `origin` and `seq`. */
 struct lq_command lq_request_command(const struct lq_request *request);
 
-/* Its command was applied with the outcome LOOKED, and nothing since: reads what W asked for. */
+/* Fills `request->found` for a WHO query. Call right after its command has been applied with
+ * LQ_OUTCOME_LOOKED, before any other command. */
 void lq_request_look(struct lq_request *request, const struct lq_table *table);
 
-/* Whether anybody can still get an answer to it. */
+/* Returns true if a response to `request` can still be sent. */
 bool lq_request_is_heard(const struct lq_request *request);
 
-/* Whether its client can be told that it was not done, and why: it knows F. */
+/* Returns true if the request's client understands FAILED frames, which carry a reason. */
 bool lq_request_takes_reasons(const struct lq_request *request);
 
 #endif

@@ -1,7 +1,8 @@
-/* The life of a request: made of a frame, queued for the turn (fresh), handed to the backend,
- * perhaps open for a while (an acquire that waits), answered once, freed. Every request but a
- * cancel counts against its connection's cap until then. The three ways out of waiting (grant,
- * timeout, cancel) meet in the backend, which answers once. */
+/* The life cycle of a request: it is created from a frame, queued for the next iteration ("fresh"),
+ * submitted to the backend, possibly left waiting ("open", acquires only), answered once, and
+ * freed. Until then, every request except a cancel counts against its connection's limit. A wait
+ * can end by grant, timeout or cancel; the backend resolves any race among them and answers exactly
+ * once. */
 #include "lq_check.h"
 #include "lq_hub_impl.h"
 #include "lq_limits.h"
@@ -11,8 +12,9 @@
 #include <sodium/crypto_shorthash.h>
 #include <string.h>
 
-/* ---- Open acquires by owner, for C. Equal ones (same connection, owner and key) stand behind the
- * first of them, so that a client that sends many does not lengthen the chains of the map. */
+/* ---- The index that CANCEL uses to find a waiting acquire. Duplicates (same connection, owner and
+ * key) are listed behind the oldest one, so that a client cannot lengthen the hash chains by
+ * sending many. */
 
 static uint64_t owner_hash(const struct lq_hub *hub, const struct lq_request *request)
 {
@@ -31,7 +33,8 @@ uint64_t lq_request_owner_hash(const struct lq_map_node *node, const void *hub)
     return owner_hash(hub, LQ_CONTAINER(node, const struct lq_request, by_owner));
 }
 
-/* The oldest open acquire with the session, owner and key of `like`, which have that hash, or NULL. */
+/* Returns the oldest waiting acquire with the same session, owner and key as `wanted`, or NULL.
+ * `hash` is the owner_hash of `wanted`. */
 static struct lq_request *find_open(const struct lq_hub *hub, const struct lq_request *wanted,
                                     uint64_t hash)
 {
@@ -73,7 +76,7 @@ static void unlist_by_owner(struct lq_hub *hub, struct lq_request *request)
     }
 }
 
-/* ---- In. */
+/* ---- Queueing requests. */
 
 static void queue(struct lq_hub *hub, struct lq_request *request)
 {
@@ -81,7 +84,8 @@ static void queue(struct lq_hub *hub, struct lq_request *request)
     hub->n_fresh++;
 }
 
-/* Who asks, if commands can tell it: at level 1 they can't. */
+/* Returns the client name to put in commands, or NULL at feature level 1, whose commands have no
+ * name field. */
 static struct lq_caller *caller_of(const struct lq_session *session)
 {
     return session->hub->backend->level > 1 ? session->caller : NULL;
@@ -115,7 +119,7 @@ void lq_requests_release_unsent(struct lq_session *session, const struct lq_fram
     lq_requests_add_orphan(hub, request);
 }
 
-/* ---- Out. */
+/* ---- Responding. */
 
 static void end_wait(struct lq_hub *hub, struct lq_request *request)
 {
@@ -124,7 +128,7 @@ static void end_wait(struct lq_hub *hub, struct lq_request *request)
     }
 }
 
-/* The request has had its last answer: it leaves its session and all lists. */
+/* Removes a request from its session and from all lists after its final answer. */
 static void detach(struct lq_hub *hub, struct lq_request *request)
 {
     struct lq_session *session = request->session;
@@ -140,7 +144,7 @@ static void detach(struct lq_hub *hub, struct lq_request *request)
     }
 }
 
-/* Whether anybody can still get its answer. */
+/* Returns true if `session`, which may be NULL, can still send responses. */
 static bool can_respond(const struct lq_session *session)
 {
     return session != NULL && lq_session_can_respond(session);
@@ -151,7 +155,7 @@ bool lq_request_is_heard(const struct lq_request *request)
     return can_respond(request->session);
 }
 
-/* The frame that an answer usually is; 0: another one. */
+/* Returns the response opcode for `kind`, or 0 if the kind needs special handling. */
 static uint8_t answer_op(enum lq_answer_kind kind)
 {
     switch (kind) {
@@ -183,7 +187,8 @@ static uint8_t answer_op(enum lq_answer_kind kind)
     return 0;
 }
 
-/* Why a request was not done. Clients of release 0.2.0 know F 6 only as an answer to W. */
+/* Returns the reason to report for a rejected request. Clients of release 0.2.0 understand
+ * LQ_REASON_QUARANTINE only in response to WHO. */
 static enum lq_wire_reason reason_of(const struct lq_request *request, enum lq_answer_kind kind)
 {
     bool supports_quarantine = request->op == LQ_OP_WHO || request->session->supports_level_3;
@@ -228,8 +233,9 @@ static void put_answer(const struct lq_request *request, const struct lq_answer 
     }
 }
 
-/* The request stays open (reported again when it moves from quarantine into a queue). If its
- * session began to end after the request was decoded, the request is cancelled in its turn. */
+/* Starts the wait of an acquire. OPEN is reported a second time when an acquire moves from
+ * quarantine into a queue. If the session started ending after the request was decoded, the request
+ * is scheduled for cancellation. */
 static void on_open(struct lq_hub *hub, struct lq_request *request)
 {
     if (request->is_open || request->is_cancelled) {
@@ -245,8 +251,8 @@ static void on_open(struct lq_hub *hub, struct lq_request *request)
     }
 }
 
-/* The client can't be told what became of its request, so it gets no more answers: the end of its
- * connection tells it that the outcome is unknown. */
+/* Aborts the session of a request whose outcome is unknown. There is no response for that case; the
+ * client infers it from the closed connection. */
 static void on_unknown(const struct lq_request *request)
 {
     if (can_respond(request->session)) {
@@ -254,9 +260,9 @@ static void on_unknown(const struct lq_request *request)
     }
 }
 
-/* Whether a grant is for nobody: its connection is gone, or ended while the request was in a queue.
- * A client that closed its connection can't be told from one that still reads, so its waiting
- * requests must be cancelled: otherwise a key could be locked for a dead client. */
+/* Returns true for a grant that must be released instead of delivered: the session cannot respond,
+ * or the client ended it while the request was queued. A closed connection is indistinguishable
+ * from a half-closed one, so delivering the grant could leave the key locked for a dead client. */
 static bool is_undeliverable(const struct lq_request *request, const struct lq_answer *answer)
 {
     const struct lq_session *session = request->session;
@@ -264,7 +270,7 @@ static bool is_undeliverable(const struct lq_request *request, const struct lq_a
            (!can_respond(session) || (request->was_queued && lq_session_is_drained(session)));
 }
 
-/* For those who are not its client. */
+/* Records an outcome in the latency histograms, or in the state of a forced release. */
 static void record_outcome(struct lq_hub *hub, const struct lq_answer *answer)
 {
     const struct lq_request *request = answer->request;
@@ -278,7 +284,8 @@ static void record_outcome(struct lq_hub *hub, const struct lq_answer *answer)
     }
 }
 
-/* A grant for nobody becomes its own release; everything else ends here. */
+/* Sends the response and frees the request. If the grant is undeliverable, the request is reused to
+ * release the lock. */
 static void on_final_answer(struct lq_hub *hub, const struct lq_answer *answer)
 {
     struct lq_request *request = answer->request;
@@ -302,7 +309,8 @@ static void on_final_answer(struct lq_hub *hub, const struct lq_answer *answer)
     lq_request_free(hub, request);
 }
 
-/* T would say that the key is held. Only a client that knows F can be told better. */
+/* Handles an acquire that was canceled before any leader saw it. TIMEOUT would imply that the key
+ * is held, so a client that understands FAILED gets LQ_REASON_NO_LEADER instead. */
 static void on_withdrawn(struct lq_hub *hub, struct lq_request *request)
 {
     if (request->dismissal == LQ_REASON_NONE && lq_request_takes_reasons(request)) {
@@ -326,7 +334,7 @@ static void on_answer(struct lq_hub *hub, const struct lq_answer *answer)
         break;
     case LQ_ANSWER_LOST:
         hub->counters.lost += !answer->request->is_overdue;
-        on_unknown(answer->request); /* from here on the session gets no answers */
+        on_unknown(answer->request); /* the session sends no responses after this */
         on_final_answer(hub, answer);
         break;
     case LQ_ANSWER_GRANTED:
@@ -354,7 +362,7 @@ void lq_requests_take_answers(struct lq_hub *hub)
     }
 }
 
-/* ---- Cancelling. */
+/* ---- Canceling. */
 
 void lq_requests_cancel(struct lq_hub *hub, struct lq_request *request)
 {
@@ -366,14 +374,15 @@ void lq_requests_cancel(struct lq_hub *hub, struct lq_request *request)
     }
     request->is_cancelled = true;
     end_wait(hub, request);
-    unlist_by_owner(hub, request); /* the next C with this owner and key is for another acquire */
+    /* A second CANCEL for this owner and key targets the next acquire. */
+    unlist_by_owner(hub, request);
     request->is_open = false;
     hub->backend->ops->cancel(hub->backend, request);
     lq_requests_take_answers(hub);
 }
 
-/* C: cancels the open acquire that it names. If there is none, that acquire was answered
- * already. */
+/* Executes a CANCEL frame. If no waiting acquire matches, that acquire has already been answered
+ * and there is nothing to do. */
 static void execute_cancel(struct lq_hub *hub, struct lq_request *request)
 {
     struct lq_request *named = find_open(hub, request, owner_hash(hub, request));
@@ -383,7 +392,7 @@ static void execute_cancel(struct lq_hub *hub, struct lq_request *request)
     lq_request_free(hub, request);
 }
 
-/* Hands a list of fresh requests to the backend. */
+/* Submits a list of queued requests to the backend. */
 static void submit(struct lq_hub *hub, struct lq_list *batch)
 {
     struct lq_list *member;

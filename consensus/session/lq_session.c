@@ -7,7 +7,8 @@
 
 #include <string.h>
 
-/* So many bytes of a name, most of which may have to be composed, cost as much as a request. */
+/* Processing this many bytes of a client name, which may need Unicode composition, costs about as
+ * much as one request. */
 #define NAME_BYTES 16
 
 struct lq_session *lq_session_new(struct lq_hub *hub, void *link)
@@ -55,7 +56,7 @@ void lq_session_schedule_progress(struct lq_session *session)
 
 /* ---- Output. */
 
-/* Whether unread answers are all that keeps this session from going on. */
+/* Returns true if the session is blocked only because the client is not reading its responses. */
 static bool is_stalled(const struct lq_session *session)
 {
     const struct lq_hub *hub = session->hub;
@@ -75,8 +76,8 @@ static void stop_stall_timer(struct lq_session *session)
     }
 }
 
-/* Runs the timer of a client that does not read, while the session is stalled. Events carry no
- * time, so the timer starts with the coming turn. */
+/* Events carry no timestamp, so a newly stalled session is only listed here. Its timer starts in
+ * the next iteration. */
 void lq_session_update_stall_timer(struct lq_session *session)
 {
     if (!is_stalled(session)) {
@@ -125,7 +126,7 @@ void lq_session_wrote(struct lq_session *session, size_t len)
     lq_outbuf_wrote(&session->out, &hub->chunks, len);
     hub->unread_total -= len;
     if (len > 0 && session->out.unread < hub->options.unread_max) {
-        stop_stall_timer(session); /* the client does read: the timer starts anew */
+        stop_stall_timer(session); /* the client is reading, so restart the timeout */
     }
     lq_session_update_stall_timer(session);
 }
@@ -150,7 +151,8 @@ bool lq_session_wants_input(const struct lq_session *session)
     return session->out.unread == 0 || !hub->is_over_total;
 }
 
-/* Whether an S, L or W goes no further, because it can't be. */
+/* Validates a request of feature level 2 or higher. If it is invalid, responds with FAILED and
+ * returns true. */
 static bool refuse_if_invalid(struct lq_session *session, const struct lq_frame *frame)
 {
     enum lq_wire_reason fault = lq_request_validate(frame, session->hub->backend->level);
@@ -161,7 +163,7 @@ static bool refuse_if_invalid(struct lq_session *session, const struct lq_frame 
     return fault != LQ_REASON_NONE;
 }
 
-/* Takes a frame that becomes a request, or returns false when it has to wait. */
+/* Queues or rejects the request in `frame`. Returns false if the frame must be held back. */
 static bool take_request(struct lq_session *session, const struct lq_frame *frame)
 {
     struct lq_hub *hub = session->hub;
@@ -182,7 +184,7 @@ static bool take_request(struct lq_session *session, const struct lq_frame *fram
     return true;
 }
 
-/* Takes one frame, or returns false. */
+/* Processes one frame. Returns false if the frame must be held back. */
 static bool take_frame(struct lq_session *session, const struct lq_frame *frame)
 {
     struct lq_hub *hub = session->hub;
@@ -207,8 +209,8 @@ static void end_on_bad_frame(struct lq_session *session, uint8_t error)
     lq_session_end(session, error);
 }
 
-/* Decodes and takes whole frames; returns how many bytes they were. What comes after one that ends the session is
- * never looked at. */
+/* Decodes and processes complete frames, and returns the number of bytes consumed. Input after a
+ * frame that ends the session is discarded. */
 static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size_t len)
 {
     size_t at = 0, used = 0;
@@ -232,8 +234,8 @@ static size_t take_frames(struct lq_session *session, const uint8_t *bytes, size
     return at;
 }
 
-/* What is left is usually the beginning of a frame. It is longer only if frames were held back,
- * which is rare. */
+/* Saves unconsumed input. This is usually a partial frame, which fits a pooled buffer. It is longer
+ * only in the rare case that frames were held back. */
 static void save_carry(struct lq_session *session, const uint8_t *bytes, size_t len)
 {
     LQ_CHECK(session->carry == NULL);
@@ -259,8 +261,8 @@ static void free_carry(struct lq_session *session)
     session->carry_len = 0;
 }
 
-/* Puts the kept bytes and these together in the hub's scratch space; returns the sum of their
- * lengths. */
+/* Concatenates the saved input and `bytes` in the hub's scratch buffer. Returns the total length.
+ */
 static size_t join_carry(struct lq_session *session, const uint8_t *bytes, size_t len)
 {
     uint8_t *scratch = session->hub->scratch;
@@ -290,8 +292,8 @@ void lq_session_input(struct lq_session *session, const uint8_t *bytes, size_t l
     save_carry(session, bytes + used, len - used);
 }
 
-/* Goes on with input that was held back, once a place is free. An end of input may have come
- * meanwhile. */
+/* Resumes processing held-back input once a request slot is free. EOF may have arrived in the
+ * meantime. */
 static void resume(struct lq_session *session)
 {
     size_t len, used;
@@ -311,9 +313,9 @@ void lq_session_eof(struct lq_session *session)
     lq_session_end(session, 0);
 }
 
-/* ---- Ending. */
+/* ---- Ending a session. */
 
-/* From now on nothing is answered. */
+/* Moves the session into `state`, in which it sends no more responses. */
 static void stop_responding(struct lq_session *session, enum lq_session_state state)
 {
     session->hub->n_responsive -= lq_session_can_respond(session);
@@ -353,8 +355,8 @@ void lq_session_abort(struct lq_session *session)
     lq_session_touch(session);
 }
 
-/* The bytes stay in the hub's account until they are dropped: memory that a dead client left behind
- * counts. */
+/* Discards the rest of a partially written frame. The other unsent bytes count toward
+ * `unread_total` until they are freed, because a dead client's output still uses memory. */
 static void drop_partial_frame(struct lq_session *session)
 {
     size_t before = session->out.unread;
@@ -384,7 +386,7 @@ void lq_session_request_done(struct lq_session *session)
     }
 }
 
-/* Releases what was granted to a connection that is gone and can't have heard of it. */
+/* Releases the locks whose grants were still unsent when the connection closed. */
 static uint64_t release_unsent_grants(struct lq_session *session, uint64_t budget)
 {
     struct lq_hub *hub = session->hub;
@@ -402,8 +404,8 @@ static void advance_ending(struct lq_session *session)
     if (session->n_open == 0) {
         finish(session);
     } else if (!lq_list_is_empty(&session->requests)) {
-        lq_session_schedule_progress(
-            session); /* the budget was too small; else the last answer calls again */
+        /* The budget ran out. In the other case, the last answer reschedules the session. */
+        lq_session_schedule_progress(session);
     }
 }
 
@@ -433,7 +435,7 @@ uint64_t lq_session_progress(struct lq_session *session, uint64_t budget)
         advance_gone(session);
         break;
     case LQ_SESSION_FINISHED:
-    case LQ_SESSION_ABORTED: /* lq_session_closed follows */
+    case LQ_SESSION_ABORTED: /* waiting for the I/O layer to call lq_session_closed */
         break;
     }
     return budget;

@@ -1,24 +1,26 @@
-/* A session: one client connection without its socket. The shell tells it what happened to the
- * connection (bytes, end of input, bytes written, gone) and asks it what to do; everything between
- * is decided here, and simulated as it ships. Sessions belong to a hub (lq_hub.h), which acts for
- * all of them once per turn.
+/* A session is the state of one client connection, without the socket. The I/O layer reports events
+ * (input, EOF, bytes written, closed) and asks what to do next. All decisions are made here, so the
+ * simulator runs the production code. Sessions belong to a hub (lq_hub.h), which processes all of
+ * them once per event loop iteration.
  *
- *   OPEN ---- eof -----------------> ENDING -- all requests answered --> FINISHED
- *     |------ bad frame, stop -----> ENDING (then frame E)                  |
- *     |                                |                                    |
- *     +-- an outcome is unknown -------+                                    |
- *     +-- not read for too long -------+------------------------------------+---> ABORTED
- *     |                                |                                    |        |
- *     +------------- closed -----------+------------ closed ----------------+--------+---> GONE
+ *    OPEN ---- EOF -----------------> ENDING -- all responses queued ---> FINISHED
+ *      |------ bad frame, shutdown -> ENDING (ends with an ERROR frame)      |
+ *      |                                |                                    |
+ *      +-- an outcome is unknown -------+                                    |
+ *      +-- client is not reading -------+------------------------------------+---> ABORTED
+ *      |                                |                                    |        |
+ *      +------------- closed -----------+------------ closed ----------------+--------+---> GONE
  *
- * Happy path: bytes come in, whole frames become requests, answers leave as frames. eof: what came
- * before it is executed; acquires that wait are cancelled and answered T. Bad frame or stop:
- * acquires that wait are cancelled, their answer is the frame E which ends the connection. ABORTED:
- * the shell is to close the connection without writing the rest, nothing more is answered, and
- * whatever is granted meanwhile is released. This happens when the client does not read, or when it
- * is unknown whether one of its requests took effect. GONE: acquires that wait are cancelled, and a
- * grant of which not one byte was written is released at once; freed when nothing is left to take
- * back. */
+ * Normally, input is decoded into requests and their responses are queued as frames. Otherwise:
+ * - On EOF, the requests received so far are executed. Waiting acquires are canceled and get
+ *   TIMEOUT.
+ * - On a malformed frame or at shutdown, waiting acquires are canceled and an ERROR frame ends the
+ *   connection.
+ * - The session is ABORTED if the client does not read, or if the outcome of one of its requests is
+ *   unknown. The I/O layer must close the connection without flushing it. No more responses are
+ *   sent, and any lock granted in the meantime is released.
+ * - In GONE, waiting acquires are canceled, and any grant of which no byte was written is released
+ *   immediately. The session is freed when no such grant is left. */
 #ifndef LQ_SESSION_H
 #define LQ_SESSION_H
 
@@ -31,54 +33,54 @@
 struct lq_hub;
 struct lq_session;
 
-/* What the shell is to do with the connection. */
+/* What the I/O layer should do with the connection. */
 enum lq_session_wish {
-    LQ_WISH_SERVE, /* write what there is; read if lq_session_wants_input says so */
-    LQ_WISH_CLOSE, /* write what there is, then shut down our side and close */
-    LQ_WISH_ABORT, /* close now, whatever is still to be written */
+    LQ_WISH_SERVE, /* write pending output; read if lq_session_wants_input */
+    LQ_WISH_CLOSE, /* write pending output, then shut down and close */
+    LQ_WISH_ABORT, /* close now and discard pending output */
 };
 
-/* A new session of a new connection; `link` is the shell's, returned by lq_session_link. It lives
- * until lq_session_closed was called. */
+/* Creates the session for a new connection. `link` is an opaque pointer that lq_session_link
+ * returns. The session is valid until lq_session_closed. */
 struct lq_session *lq_session_new(struct lq_hub *hub, void *link);
 
-/* What the server itself knows of the client, for people: its address. To be told at most once, before
- * any input. */
+/* Sets the client's display identity to `known`, its address. Call at most once, before any input.
+ */
 void lq_session_set_client(struct lq_session *session, const char *known);
 
-/* The same for a client with a certificate: its names (lq_acl.h), which stay the shell's and last
- * until lq_session_closed. People see the first. A client without is not asked for rights. */
+/* Like lq_session_set_client, for a client with a certificate. The caller owns `names` (see
+ * lq_acl.h) and must keep it valid until lq_session_closed. The first name is displayed. The ACL
+ * does not apply to clients without a certificate. */
 void lq_session_set_names(struct lq_session *session, const char *names);
 
 void *lq_session_link(const struct lq_session *session);
 
-/* Bytes came, at most LQ_READ_BYTES at a time. All are consumed: executed in the coming turn, kept,
- * or ignored when the session takes no more input. To be called only while lq_session_wants_input. */
+/* Consumes up to LQ_READ_BYTES of input. The bytes are executed in the next iteration, buffered, or
+ * ignored if the session is ending. Call only while lq_session_wants_input is true. */
 void lq_session_input(struct lq_session *session, const uint8_t *bytes, size_t len);
 
-/* Whether the shell should read: not while requests are held back, answers pile up unread, or the
- * session ends. */
+/* Returns true if the I/O layer should read. It should not while requests are held back, while too
+ * many responses are unsent, or once the session is ending. */
 bool lq_session_wants_input(const struct lq_session *session);
 
-/* The client sends nothing more (it closed its sending side, or the connection). Like input, this
- * may be told only while lq_session_wants_input, since the end comes after bytes that were not read
- * yet. */
+/* Reports that the client has closed the connection or its sending side. Call only while
+ * lq_session_wants_input is true, because EOF must follow any input that is still unread. */
 void lq_session_eof(struct lq_session *session);
 
-/* Takes no more input; ends with E `error`, or without if 0. Does nothing when it is ending
- * already. */
+/* Stops accepting input and ends the session with an ERROR frame of code `error`, or with none if
+ * `error` is 0. Does nothing if the session is already ending. */
 void lq_session_end(struct lq_session *session, uint8_t error);
 
-/* What is to be written next, see lq_outbuf_views. */
+/* Returns the next bytes to write; see lq_outbuf_views. */
 size_t lq_session_views(const struct lq_session *session, struct lq_view *ret_views, size_t n);
 
-/* The kernel took the next `len` bytes. */
+/* Reports that the kernel has accepted the next `len` bytes of output. */
 void lq_session_wrote(struct lq_session *session, size_t len);
 
 enum lq_session_wish lq_session_wish(const struct lq_session *session);
 
-/* The connection is closed or broken; the session must not be used any more. Whatever was not
- * written never will. */
+/* Reports that the connection is closed or broken. Unwritten output is never sent, and the caller
+ * must not use the session again. */
 void lq_session_closed(struct lq_session *session);
 
 #endif

@@ -1,5 +1,5 @@
-/* Rights of a session's client. They are checked here, at the client's own node, before a frame
- * becomes a request: nothing that lacks one reaches the log. */
+/* ACL enforcement for client sessions. The node that the client is connected to checks each frame
+ * before it becomes a request, so a denied request never reaches the Raft log. */
 #include "lq_hub_impl.h"
 #include "lq_request.h"
 
@@ -60,7 +60,7 @@ bool lq_session_deny(struct lq_session *session, const struct lq_frame *frame)
     return true;
 }
 
-/* ---- Other rights. */
+/* ---- Reloading the ACL. */
 
 void lq_hub_set_acl(struct lq_hub *hub, const struct lq_acl *acl)
 {
@@ -74,7 +74,8 @@ void lq_hub_set_acl(struct lq_hub *hub, const struct lq_acl *acl)
     }
 }
 
-/* What was looked at goes to the end of the list, so no place in it has to outlive a turn. */
+/* Each checked request is rotated to the end of the list, so no cursor into the list has to survive
+ * between iterations. */
 uint64_t lq_session_check_waits(struct lq_session *session, uint64_t budget)
 {
     for (; budget > 0 && session->n_unchecked > 0; budget--, session->n_unchecked--) {

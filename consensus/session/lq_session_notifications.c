@@ -1,6 +1,6 @@
-/* What clients are told besides the outcomes of their requests: whether this server can decide (I),
- * and that a request certainly was not done, and why (F). Both are for those who have probed;
- * others are told only what can be said in the frames that every client knows. */
+/* Frames other than normal responses: INFO reports whether this server is ready, and FAILED reports
+ * that a request was definitely not executed, and why. Both go only to clients known to support
+ * them. Older clients get the closest equivalent in the original protocol. */
 #include "lq_backend.h"
 #include "lq_check.h"
 #include "lq_hub_impl.h"
@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-/* ---- Whether to ask here. */
+/* ---- Readiness notifications. */
 
 static void send_instance(struct lq_session *session)
 {
@@ -29,7 +29,7 @@ static void send_info(struct lq_session *session)
                                                .key_len = (uint16_t)strcspn(name, "\n")});
 }
 
-/* Counts for the requests behind it; those before it keep the name that they have. */
+/* Sets the client's self-reported name for later requests. Earlier requests keep the old name. */
 static void set_client_name(struct lq_session *session, const struct lq_frame *frame)
 {
     struct lq_caller *before = session->caller;
@@ -85,14 +85,14 @@ void lq_hub_announce_shutdown(struct lq_hub *hub)
     lq_hub_notify_status(hub);
 }
 
-/* ---- What was not done. */
+/* ---- Rejections. */
 
 bool lq_request_takes_reasons(const struct lq_request *request)
 {
     return request->session != NULL && request->session->supports_failed;
 }
 
-/* What an F calls a request by. */
+/* Returns the number that identifies the request in a FAILED frame. */
 static uint64_t request_id(const struct lq_frame *frame)
 {
     switch (frame->op) {
@@ -117,8 +117,9 @@ void lq_session_refuse_frame(struct lq_session *session, const struct lq_frame *
                                                .key_len = frame->key_len});
 }
 
-/* N would say that a release or renewal came too late, which is not known. A client that does not
- * know F can only be told by the end of its connection. */
+/* NOT_HELD would claim that a release or renewal came too late, which is not known. For a client
+ * that does not understand FAILED, the only way to reject one is therefore to close the connection.
+ */
 void lq_session_refuse(struct lq_session *session, const struct lq_request *request,
                        enum lq_wire_reason reason)
 {
@@ -132,7 +133,8 @@ void lq_session_refuse(struct lq_session *session, const struct lq_request *requ
         lq_session_refuse_frame(session, &frame, reason);
     } else if (request->op == LQ_OP_ACQUIRE) {
         lq_session_put_busy(session, &frame);
-    } else if (session->n_changes > 1) { /* it would take their answer for the one to this */
+    } else if (session->n_changes > 1) {
+        /* The client would mistake the response to a later release or renewal for this one's. */
         lq_session_abort(session);
     } else {
         lq_session_end(session,

@@ -1,4 +1,4 @@
-/* Reading of all sources, in their order of precedence. */
+/* Merges the configuration sources in order of precedence, and prints --help. */
 #include "lq_check.h"
 #include "lq_limits.h"
 #include "lq_option.h"
@@ -7,16 +7,16 @@
 #include <stdio.h>
 #include <string.h>
 
-/* What getopt_long returns for the first option; above all characters. */
+/* The getopt_long value of the first option, chosen above all character codes. */
 #define FLAG_BASE 256
 
-/* Room for flags: more than there are options. */
+/* Size of the getopt_long table; must exceed the number of options. */
 #define FLAGS_MAX 64
 
-/* Name of a flag with its dashes. */
+/* Buffer size for a flag name, including its dashes. */
 #define NAME_BYTES 64
 
-/* ---- Sources. */
+/* ---- Configuration sources. */
 
 static void set_defaults(struct lq_config *config)
 {
@@ -40,8 +40,8 @@ static void long_options(struct option ret_options[FLAGS_MAX])
         ret_options[i].name = options[i].name;
         ret_options[i].has_arg =
             options[i].kind == LQ_OPTION_SWITCH ? no_argument : required_argument;
-        ret_options[i].val =
-            FLAG_BASE + (int)i; /* each its own, else an ambiguous abbreviation is not seen */
+        /* Each option needs a distinct value, or getopt_long misses ambiguous abbreviations. */
+        ret_options[i].val = FLAG_BASE + (int)i;
     }
 }
 
@@ -53,7 +53,7 @@ static bool read_flags(struct lq_config *config, int argc, char *const argv[],
     size_t n;
     int found;
     long_options(flags);
-    optind = 0; /* from the start, however often this is called */
+    optind = 0; /* reset getopt, because the arguments are parsed more than once */
     opterr = 0;
     while ((found = getopt_long(argc, argv, ":", flags, NULL)) >= FLAG_BASE) {
         const struct lq_option *option = &lq_options(&n)[found - FLAG_BASE];
@@ -85,7 +85,8 @@ static bool check_history(const struct lq_config *config, struct lq_config_error
                           LQ_HISTORY_BYTES_MIN / 1024);
 }
 
-/* None of these may be without effect: its operator would feel safe. */
+/* Rejects security options that would have no effect, because they would give the operator a false
+ * sense of security. */
 static bool check_security(const struct lq_config *config, struct lq_config_error *ret_error)
 {
     bool has_cert = config->cert[0] != '\0', has_ca = config->ca[0] != '\0';
@@ -112,12 +113,13 @@ bool lq_config_read(struct lq_config *ret_config, int argc, char *const argv[],
 {
     struct lq_config flags;
     set_defaults(&flags);
-    /* First for --config, --help and --version; then again over file and environment. */
+    /* Parse the flags once for --config, --help and --version. They are parsed again below, to
+     * override the file and the environment. */
     if (!read_flags(&flags, argc, argv, ret_error)) {
         return false;
     }
     if (flags.help || flags.version) {
-        *ret_config = flags; /* whatever else is wrong */
+        *ret_config = flags; /* --help and --version work even if the rest is invalid */
         return true;
     }
     set_defaults(ret_config);

@@ -1,4 +1,4 @@
-/* What options of a cluster mean together. */
+/* Validates the cluster options and their combinations. */
 #include "lq_address.h"
 #include "lq_option.h"
 
@@ -7,7 +7,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-/* An option of the other mode would do nothing, and nobody would notice. */
+/* Rejects options that belong to the other mode, because they would be silently ignored. */
 static bool check_mode(const struct lq_config *config, struct lq_config_error *ret_error)
 {
     size_t n;
@@ -33,7 +33,8 @@ static bool check_mode(const struct lq_config *config, struct lq_config_error *r
     return true;
 }
 
-/* Whether others can connect to it: it has a port, and is not "any address of this host". */
+/* Returns true if other nodes could connect to the address: it has a nonzero port and is not a
+ * wildcard address. */
 static bool is_reachable(const char *text)
 {
     struct lq_address address;
@@ -48,9 +49,9 @@ static bool is_reachable(const char *text)
     return !is_any && strtoul(address.port, NULL, 10) != 0;
 }
 
-/* ---- The first members. */
+/* ---- Parsing --initial-cluster. */
 
-/* May stand around each. */
+/* Characters allowed around each list item. */
 #define BLANKS " "
 
 static int by_id(const void *a, const void *b)
@@ -59,7 +60,7 @@ static int by_id(const void *a, const void *b)
     return (left->node > right->node) - (left->node < right->node);
 }
 
-/* Reads ID=HOST:PORT, which begins and ends without a blank; false when it is none. */
+/* Parses one ID=HOST:PORT item, already trimmed of spaces. Returns false if it is invalid. */
 static bool read_member(const char *text, size_t len, uint32_t *ret_node,
                         char ret_address[LQ_ADDRESS_MAX + 1])
 {
@@ -110,7 +111,7 @@ static bool read_members(struct lq_config *config, struct lq_config_error *ret_e
     return true;
 }
 
-/* ---- Checks. */
+/* ---- Validation. */
 
 static bool check_bootstrap(const struct lq_config *config, struct lq_config_error *ret_error)
 {
@@ -204,7 +205,7 @@ bool lq_config_check_cluster(struct lq_config *config, struct lq_config_error *r
     return check_bootstrap(config, ret_error) && check_timings(config, ret_error);
 }
 
-/* ---- The id. */
+/* ---- The cluster ID. */
 
 uint64_t lq_config_founded_id(const struct lq_config *config)
 {

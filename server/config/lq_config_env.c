@@ -1,16 +1,17 @@
-/* Options from the environment: LOQUETD_SWEEP_MS is sweep-ms.
+/* Reads options from the environment; for example, LOQUETD_SWEEP_MS sets sweep-ms.
  *
- * A variable with our prefix that is no option is refused, since nobody would notice the mistake.
- * But Kubernetes and Docker put variables of their own there, beside a service or container whose
- * name begins with "loquetd" (SERVICE is its name in capitals, `-` as `_`):
+ * An unknown variable with our prefix is an error, because a typo would otherwise go unnoticed.
+ * However, Kubernetes and Docker inject such variables for a service or linked container whose name
+ * starts with "loquetd" (SERVICE is that name in upper case, with `_` for `-`):
  *
- *   SERVICE_SERVICE_HOST, SERVICE_SERVICE_PORT, SERVICE_SERVICE_PORT_<name of the port>
- *   SERVICE_PORT=tcp://10.0.0.1:7311
- *   SERVICE_PORT_7311_TCP, and the same with _PROTO, _PORT, _ADDR
- *   SERVICE_NAME=/<this container>/<name of the other>        (Docker alone)
- *   SERVICE_ENV_<any variable of the other container>         (Docker alone)
+ *    SERVICE_SERVICE_HOST, SERVICE_SERVICE_PORT, SERVICE_SERVICE_PORT_<name of the port>
+ *    SERVICE_PORT=tcp://10.0.0.1:7311
+ *    SERVICE_PORT_7311_TCP, and the same with _PROTO, _PORT, _ADDR
+ *    SERVICE_NAME=/<this container>/<linked container>         (Docker only)
+ *    SERVICE_ENV_<any variable of the linked container>        (Docker only)
  *
- * These are passed over; where a mistake could look the same, the value has to be theirs, too. */
+ * These are ignored. If the name could also be a user's mistake, the value must have the injected
+ * format too. */
 #include "lq_option.h"
 
 #include <ctype.h>
@@ -19,10 +20,10 @@
 
 #define PREFIX "LOQUETD_"
 
-/* Of our own variables. */
+/* Buffer size for an option name taken from a variable. */
 #define NAME_BYTES 64
 
-/* One variable, taken apart; neither is ended by a NUL where the other begins. */
+/* An environment entry, split at `=`. `name` is not NUL-terminated. */
 struct variable {
     const char *name;
     size_t name_len;
@@ -35,15 +36,15 @@ static struct variable split_variable(const char *text)
     return (struct variable){text, len, text[len] == '=' ? text + len + 1 : ""};
 }
 
-/* As it stands in names of variables. */
+/* Converts a character to the form used in variable names: upper case, with `_` for `-`. */
 static char to_env_char(char c)
 {
     return c == '-' ? '_' : (char)toupper((unsigned char)c);
 }
 
-/* ---- What others put there. */
+/* ---- Variables injected by Kubernetes and Docker. */
 
-/* Where `word` begins in the name, or NULL. */
+/* Returns the first occurrence of `word` in the variable's name, or NULL. */
 static const char *find(const struct variable *variable, const char *word)
 {
     return memmem(variable->name, variable->name_len, word, strlen(word));
@@ -56,7 +57,7 @@ static bool ends_with(const struct variable *variable, const char *word)
            memcmp(variable->name + variable->name_len - len, word, len) == 0;
 }
 
-/* _PORT_7311_TCP, whatever follows. */
+/* Returns true if the name contains a port and a protocol, such as _PORT_7311_TCP. */
 static bool has_port_and_protocol(const struct variable *variable)
 {
     static const char word[] = "_PORT_";
@@ -78,7 +79,8 @@ static bool has_port_and_protocol(const struct variable *variable)
     return false;
 }
 
-/* LOQUETD_NAME=/client/loquetd: behind the last slash stands what the variable is named after. */
+/* Returns true for a Docker link variable such as LOQUETD_NAME=/client/loquetd, whose last path
+ * component matches the start of its name. */
 static bool is_name_of_link(const struct variable *variable)
 {
     static const char word[] = "_NAME";
@@ -104,7 +106,7 @@ static bool is_injected(const struct variable *variable)
            has_port_and_protocol(variable) || is_name_of_link(variable);
 }
 
-/* ---- Ours. */
+/* ---- Variables that set options. */
 
 static const struct lq_option *find_option(const struct variable *variable)
 {

@@ -1,8 +1,8 @@
-/* The configuration file, read with libconfig: `key = value;` with the names of the flags. What
- * libconfig gets wrong is seen to by lq_conf.h.
+/* Reads the configuration file with libconfig. Settings have the form `key = value;` and are named
+ * after the flags. lq_conf.h works around libconfig's shortcomings.
  *
- * Each file is read by itself: `@include "path"` means that what stands there counts, too. A key
- * stands once in all of them, so their order is of no matter. */
+ * Each file is parsed separately, and `@include "path"` adds the settings of another file. A key
+ * may appear only once across all files, so their order does not matter. */
 #include "lq_conf.h"
 #include "lq_mem.h"
 #include "lq_option.h"
@@ -13,13 +13,13 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* Largest file that is read. */
+/* Maximum size of a configuration file. */
 #define FILE_BYTES_MAX 65536
 
 struct file {
     char path[2 * LQ_CONFIG_TEXT];
-    unsigned depth;                /* 0: the one that was asked for */
-    char text[FILE_BYTES_MAX + 2]; /* as lq_conf_begin needs it */
+    unsigned depth;                /* include depth; 0 for the --config file */
+    char text[FILE_BYTES_MAX + 2]; /* two extra bytes, as lq_conf_begin requires */
     config_t config;
 };
 
@@ -48,7 +48,7 @@ static bool read_text(struct file *file, struct lq_config_error *ret_error)
     return true;
 }
 
-/* The value as it would be written behind a flag; NULL for a type that no option has. */
+/* Returns the setting's value in command-line syntax, or NULL if its type is unsupported. */
 static const char *value_text(const config_setting_t *setting, char ret_text[LQ_CONFIG_TEXT])
 {
     switch (config_setting_type(setting)) {
@@ -105,8 +105,8 @@ static bool read_settings(struct lq_config *config, const struct file *file,
 static bool read_file(struct lq_config *config, const char *path, unsigned depth,
                       struct lq_config_error *ret_error);
 
-/* A path stands for a file beside the one that names it; if there is none, as it would for any
- * program. */
+/* Reads an included file. A relative path is looked up next to the including file first, then in
+ * the working directory. */
 static bool read_included(struct lq_config *config, const struct file *file, const char *path,
                           struct lq_config_error *ret_error)
 {
@@ -122,13 +122,13 @@ static bool read_included(struct lq_config *config, const struct file *file, con
                               file->path);
     }
     path = stat(full, &status) == 0 ? full : path;
-    if (stat(path, &status) == 0 && !S_ISREG(status.st_mode)) { /* a pipe may never have an end */
+    if (stat(path, &status) == 0 && !S_ISREG(status.st_mode)) { /* a pipe might never reach EOF */
         return lq_config_fail(ret_error, "%s: can't include %s: it is no file", file->path, path);
     }
     return read_file(config, path, file->depth + 1, ret_error);
 }
 
-/* What libconfig does not do, or does wrong. */
+/* Preprocesses the file: reads its includes and rejects syntax that libconfig would mishandle. */
 static bool prepare(struct lq_config *config, struct file *file, struct lq_config_error *ret_error)
 {
     struct lq_conf conf;

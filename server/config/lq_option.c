@@ -1,4 +1,4 @@
-/* Values of options, as they are written, put into the configuration. */
+/* Parses option values and stores them in the configuration. */
 #include "lq_option.h"
 #include "lq_address.h"
 #include "lq_duration.h"
@@ -21,7 +21,8 @@ bool lq_config_fail(struct lq_config_error *ret_error, const char *format, ...)
     return false;
 }
 
-/* Reads a decimal number with, for bytes, one suffix. False when it is none or does not fit. */
+/* Parses a decimal number, with an optional K, M or G if `takes_suffix` is set. Returns false if it
+ * is malformed or overflows. */
 static bool parse_number(const char *value, bool takes_suffix, uint64_t *ret_number)
 {
     static const char suffixes[] = "KMG";
@@ -101,14 +102,15 @@ static bool is_id(const char *value)
                         strspn(value, "0") < len);
 }
 
-/* At `at`, one that a terminal obeys: also U+0080 to U+009F, which are C2 80 to C2 9F. */
+/* Returns true if a terminal control character starts at `at`. This includes U+0080 to U+009F,
+ * which are C2 80 to C2 9F in UTF-8. */
 static bool is_control(const char *at)
 {
     unsigned char c = (unsigned char)at[0], next = (unsigned char)at[1];
     return iscntrl(c) || (c == 0xC2 && next >= 0x80 && next < 0xA0);
 }
 
-/* An address as people paste it; what stands in the middle of it stays. */
+/* Strips leading and trailing whitespace, which pasted addresses often have. */
 static const char *trim(const char *value, char ret_text[LQ_CONFIG_TEXT])
 {
     size_t len;
@@ -181,7 +183,7 @@ static bool set_value(void *field, const struct lq_option *option, const char *v
     return false;
 }
 
-/* Its bit in config->given. */
+/* Returns the option's bit in `config->given`. */
 static uint64_t given_bit(const struct lq_option *option)
 {
     size_t n;

@@ -1,4 +1,4 @@
-/* All options of loquetd. */
+/* The table of all loquetd options. --help and the option reference are generated from it. */
 #include "lq_limits.h"
 #include "lq_option.h"
 
@@ -165,7 +165,7 @@ const struct lq_option *lq_options(size_t *ret_n)
     return options;
 }
 
-/* Whether `key`, as a file has it, is the option `name`. */
+/* Returns true if the configuration file key `key` is the option `name` with `_` for `-`. */
 static bool is_key_of(const char *key, const char *name)
 {
     for (; *key != '\0' && *name != '\0'; key++, name++) {

@@ -1,4 +1,4 @@
-/* Turns of a node, and its orderly stop. */
+/* A node's work in each event loop iteration, and its graceful shutdown. */
 #include "lq_node.h"
 
 #include "lq_clock.h"
@@ -6,7 +6,7 @@
 
 #include <errno.h>
 
-/* How long a leader tries to hand over before it stops all the same. */
+/* How long a stopping leader tries to transfer leadership before it stops anyway. */
 #define TRANSFER_MS 500
 
 struct lq_backend *lq_node_backend(struct lq_node *node)
@@ -60,7 +60,8 @@ void lq_node_end(struct lq_node *node)
     lq_node_creation_turn(node);
     lq_node_probes_turn(node);
     lq_links_flush(node->links);
-    if (node->has_write) { /* the others have to write too, and their answer has further to go */
+    /* Write locally only after sending: the followers' writes also need a network round trip. */
+    if (node->has_write) {
         node->has_write = false;
         lq_disk_submit(node->disk, &node->write);
     }
@@ -77,7 +78,7 @@ bool lq_node_has_failed(const struct lq_node *node)
     return node->has_failed;
 }
 
-/* ---- Stopping. */
+/* ---- Shutdown. */
 
 void lq_node_transfer_leadership(struct lq_node *node)
 {

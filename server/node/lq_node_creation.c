@@ -1,5 +1,6 @@
-/* Which cluster a node belongs to: what the data directory says, what the configuration says, and for
- * an empty first member, the durable side of creating a cluster (lq_cluster_creation.h). */
+/* Determines which cluster a node belongs to, from its data directory and its configuration. For an
+ * empty initial member, this file also persists the state of cluster creation
+ * (lq_cluster_creation.h). */
 #include "lq_log.h"
 #include "lq_node_impl.h"
 #include "lq_random.h"
@@ -20,9 +21,10 @@ static bool is_initial_member(const struct lq_node *node, const struct lq_config
     return lq_members_find(&config->first_members, node->id) != NULL;
 }
 
-/* ---- At the start. */
+/* ---- At startup. */
 
-/* A record without an identity is what an interrupted init left. */
+/* Chooses the cluster ID for a data directory that has no identity yet. A creation record found
+ * there is left over from an interrupted init. */
 static bool identify_empty(struct lq_node *node, const struct lq_config *config)
 {
     node->cluster = config->bootstrap ? node->members_hash : lq_config_cluster_id(config);
@@ -42,7 +44,8 @@ static bool identify_empty(struct lq_node *node, const struct lq_config *config)
            refuse(node->dir.text, node);
 }
 
-/* What the directory is wins over the configuration, and a contradiction is told. */
+/* The identity in the data directory takes precedence. A configuration that contradicts it is an
+ * error. */
 bool lq_node_identify(struct lq_node *node, const struct lq_config *config)
 {
     char text[320];
@@ -88,7 +91,8 @@ void lq_node_creation_options(const struct lq_node *node, const struct lq_config
                                  : node->creation.quarantine_ms;
 }
 
-/* First members that wrote different first entries would never notice. */
+/* Without this check, initial members could write different first log entries and never detect it.
+ */
 bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery *recovery)
 {
     return node->creation.record != LQ_CREATION_WAS_INITIALIZED ||
@@ -101,8 +105,8 @@ bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery
                node);
 }
 
-/* ---- While it runs. Each of these writes blocks the loop, but happens once and before the node
- * serves. */
+/* ---- At run time. These writes block the event loop, but each happens only once, before the node
+ * serves clients. */
 
 enum lq_init_result lq_node_init(struct lq_node *node, uint64_t cluster, uint64_t quarantine_ms)
 {

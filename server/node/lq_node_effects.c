@@ -1,4 +1,5 @@
-/* What the replica asks for, carried out; what the disk has done, told to it. */
+/* Executes the replica's effects (disk writes, messages, log lines) and reports disk completions
+ * back to the replica. */
 #include "lq_check.h"
 #include "lq_log.h"
 #include "lq_node_impl.h"
@@ -6,7 +7,7 @@
 #include <stdio.h>
 #include <sys/random.h>
 
-/* How often the same fault is logged. */
+/* Minimum interval between log lines about fast elections. */
 #define FAST_ELECTION_LOG_MS 10000
 
 static void fail(struct lq_node *node, const char *text)
@@ -28,7 +29,7 @@ static void stop(struct lq_node *node, const struct lq_effect *effect)
     fail(node, effect->text);
 }
 
-/* ---- The disk. */
+/* ---- Disk completions. */
 
 static uint64_t random_salt(void)
 {
@@ -85,7 +86,7 @@ void lq_node_poll_disk(struct lq_node *node)
     }
 }
 
-/* ---- Notes. */
+/* ---- Logging the replica's events. */
 
 static void log_role(const struct lq_node *node, const struct lq_effect *effect)
 {
@@ -104,7 +105,7 @@ static void log_role(const struct lq_node *node, const struct lq_effect *effect)
     }
 }
 
-/* A node that stops has its origin closed, as a matter of course. */
+/* Logs that the cluster has closed this node's origin, which is expected during shutdown. */
 static void log_closed(const struct lq_node *node, uint64_t incarnation)
 {
     if (node->is_leaving) {
@@ -169,7 +170,7 @@ static void change_members(struct lq_node *node, uint64_t index)
     lq_links_set_members(node->links, members);
 }
 
-/* Without a majority it is tried again and again. */
+/* Logs a fast election. This is rate-limited, because a node without a quorum keeps retrying. */
 static void log_fast_election(struct lq_node *node, uint64_t leader)
 {
     const char *msg = leader != 0
@@ -245,7 +246,7 @@ static void note(struct lq_node *node, const struct lq_effect *effect)
     }
 }
 
-/* ---- Effects. */
+/* ---- Dispatching effects. */
 
 static void run_effect(struct lq_node *node, const struct lq_effect *effect)
 {

@@ -1,4 +1,4 @@
-/* Inside of a node: what lq_node*.c share. Nobody else includes this. */
+/* Node internals, private to lq_node*.c. */
 #ifndef LQ_NODE_IMPL_H
 #define LQ_NODE_IMPL_H
 
@@ -11,7 +11,8 @@
 #include "lq_quarantine.h"
 #include "lq_replica.h"
 
-/* Entries of a leader that are not committed yet. Far fewer are on their way at a time. */
+/* Maximum number of uncommitted batches whose commit latency a leader tracks. Far fewer are
+ * normally in flight. */
 #define LQ_FLIGHTS_MAX 64
 
 struct lq_node_flight {
@@ -19,65 +20,68 @@ struct lq_node_flight {
 };
 
 struct lq_node_flights {
-    struct lq_node_flight items[LQ_FLIGHTS_MAX]; /* a ring */
+    struct lq_node_flight items[LQ_FLIGHTS_MAX]; /* a ring buffer */
     uint64_t first, end;
-    uint64_t last_index; /* of the log, after the latest turn */
+    uint64_t last_index; /* last log index at the end of the latest iteration */
 };
 
 struct lq_node {
     uint32_t id;
     uint64_t cluster;
     struct lq_datadir dir;
-    bool is_open; /* `dir` is */
+    bool is_open; /* `dir` is open */
     struct lq_replica *replica;
     struct lq_disk *disk;
     struct lq_links *links;
-    struct lq_datadir_creation creation; /* as the data directory records it */
-    uint64_t members_hash;               /* of the configured first members */
-    struct lq_links *probes;             /* of former members (lq_quarantine.h) */
-    uint64_t probes_ms;                  /* when their addresses are looked at again */
-    uint64_t probed_by, probed_until_ms; /* a restored cluster that probed this node a moment ago */
-    struct lq_limiter other_cluster_limiter; /* other clusters that were logged */
-    uint64_t now_ms;                         /* of the present turn */
-    struct lq_limiter fast_election_limiter; /* elections without waiting that were logged */
-    struct lq_effect write;                  /* a batch that waits for what goes to the peers */
+    struct lq_datadir_creation creation; /* the creation record in the data directory */
+    uint64_t members_hash;               /* hash of the configured initial members */
+    struct lq_links *probes;             /* links that probe former members (lq_quarantine.h) */
+    uint64_t probes_ms;                  /* when to refresh the list of addresses to probe */
+    /* ID of a restored cluster that recently probed this node, and when to stop reporting it. */
+    uint64_t probed_by, probed_until_ms;
+    struct lq_limiter other_cluster_limiter; /* rate-limits log lines about other clusters */
+    uint64_t now_ms;                         /* time of the current iteration */
+    struct lq_limiter fast_election_limiter; /* rate-limits log lines about fast elections */
+    struct lq_effect write; /* a journal write, deferred until peer messages are sent */
     bool has_write;
-    bool has_bootstrap; /* in its configuration */
-    bool is_awake;      /* the present turn's clock was read */
+    bool has_bootstrap; /* --bootstrap is set */
+    bool is_awake;      /* the clock has been read in this iteration */
     bool is_rolled_back;
     bool has_failed;
     bool is_transferring, is_leaving;
     uint64_t transfer_until_ms;
-    /* A peer refused this node, which says why it does not become ready. */
+    /* The latest handshake rejection by a peer, used to explain why this node is not ready. */
     enum lq_link_verdict refused;
     uint32_t refused_by;
     struct lq_node_record record;
     struct lq_node_flights flights;
-    uint64_t led_term;         /* the latest whose leader was known */
-    struct lq_members members; /* as the log was told last */
+    uint64_t led_term;         /* the latest term with a known leader */
+    struct lq_members members; /* the membership as last logged */
     char not_ready[512];
 };
 
 /* ---- lq_node_creation.c */
 
-/* Settles the cluster id of a directory that was just opened. False: it was logged why the node
- * cannot start. */
+/* Determines the cluster ID for a freshly opened data directory. Logs an error and returns false if
+ * the node cannot start. */
 bool lq_node_identify(struct lq_node *node, const struct lq_config *config);
 
-/* Fills what the replica's options say about creating a cluster. */
+/* Fills the replica options that control cluster creation. */
 void lq_node_creation_options(const struct lq_node *node, const struct lq_config *config,
                               struct lq_replica_options *options);
 
-/* False, and logged, if the first members have changed between init and the first entry. */
+/* Logs an error and returns false if the initial members changed after `loquet cluster init` but
+ * before the first log entry. */
 bool lq_node_check_creation(const struct lq_node *node, const struct lq_recovery *recovery);
 
-/* See lq_links_user.heard. */
+/* Handles a peer's HELLO; see lq_links_user.heard. */
 bool lq_node_on_hello(void *context, const struct lq_hello *hello);
 
-/* Carries out LQ_NOTE_CREATION_FORBIDDEN. */
+/* Handles LQ_NOTE_CREATION_FORBIDDEN: disconnects from the peers, and durably records that this
+ * node must not create a cluster. */
 void lq_node_forbid_creation(struct lq_node *node, uint64_t witness);
 
-/* Removes the record of an init once the log holds what it said. */
+/* Clears the record of `loquet cluster init` once the log durably holds the same information. */
 void lq_node_creation_turn(struct lq_node *node);
 
 /* ---- lq_node_probes.c */
@@ -85,23 +89,24 @@ void lq_node_creation_turn(struct lq_node *node);
 void lq_node_probes_start(struct lq_node *node, uv_loop_t *loop, struct lq_security *security);
 void lq_node_probes_turn(struct lq_node *node);
 
-/* A restored cluster probed this node, which has state of another one. */
+/* Records and logs a probe from a restored cluster, received while this node holds the state of a
+ * different cluster. */
 void lq_node_record_probe(struct lq_node *node, uint64_t cluster);
 
 /* ---- lq_node_effects.c */
 
-/* Feeds the replica with what the disk has done. */
+/* Reports completed disk operations to the replica. */
 void lq_node_poll_disk(struct lq_node *node);
 
-/* Carries out all effects of the replica. */
+/* Executes all pending effects of the replica. */
 void lq_node_run_effects(struct lq_node *node);
 
 /* ---- lq_node_stats.c */
 
-/* The replica has had its turn. */
+/* Updates the leader history and the commit latencies after an iteration. */
 void lq_node_record_turn(struct lq_node *node);
 
-/* Logs how these differ from the members before. */
+/* Logs how `members` differs from the previous membership, and stores it. */
 void lq_node_record_members(struct lq_node *node, const struct lq_members *members);
 
 #endif

@@ -1,5 +1,6 @@
-/* The probes of a restored cluster's former members (lq_quarantine.h), as a second set of links that
- * has no port. For any other cluster that set stays empty. */
+/* After a restore, probes the former members' addresses to detect whether the old cluster is still
+ * running (lq_quarantine.h). The probes use a second, outbound-only set of peer links, which stays
+ * empty in any other cluster. */
 #include "lq_feature_level.h"
 #include "lq_log.h"
 #include "lq_node_impl.h"
@@ -10,7 +11,7 @@
 #define REFRESH_MS   250
 #define OTHER_LOG_MS 10000
 
-/* Probes come about once a second. */
+/* How long a received probe is shown in the status. Probes arrive about once a second. */
 #define PROBED_MS 5000
 
 static void on_wake(void *context)
@@ -38,7 +39,7 @@ static struct lq_hello hello(void *context, uint32_t to)
 static uint8_t level(void *context)
 {
     (void)context;
-    return 1; /* a node of any release counts */
+    return 1; /* accept nodes of any release */
 }
 
 static void on_probed(void *context, const char *address, uint64_t cluster)

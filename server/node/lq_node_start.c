@@ -1,5 +1,5 @@
-/* How a node begins: who it is, what its disk holds, then replica, disk threads and links, in
- * this order; and how all of it ends. */
+/* Node startup and teardown. Startup establishes the node's identity, recovers its data directory,
+ * and then creates the replica, the disk threads and the peer links, in that order. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_log.h"
@@ -105,7 +105,7 @@ static bool make_replica(struct lq_node *node, const struct lq_config *config)
     return true;
 }
 
-/* ---- Links: the callbacks. */
+/* ---- Peer link callbacks. */
 
 static void on_wake(void *context)
 {
@@ -155,7 +155,8 @@ static void on_full(void *context, uint32_t peer, bool is_full)
 static bool on_message(void *context, uint32_t peer, const uint8_t *body, size_t len)
 {
     struct lq_node *node = context;
-    node->now_ms = lq_clock_ms(); /* the turn may have begun long before this was read */
+    /* The iteration may have started long before this message was read. */
+    node->now_ms = lq_clock_ms();
     return lq_replica_receive(node->replica, peer, body, len, node->now_ms);
 }
 
@@ -200,7 +201,7 @@ struct lq_links *lq_node_links(const struct lq_node *node)
     return node->links;
 }
 
-/* ---- Beginning and end. */
+/* ---- Startup and teardown. */
 
 static bool start(struct lq_node *node, uv_loop_t *loop, const struct lq_config *config)
 {

@@ -1,17 +1,18 @@
-/* What a node notes of its cluster for people: who led when, how long commits take, and which member
- * changed. */
+/* Cluster statistics for operators: leader history, commit latency and membership changes. */
 #include "lq_clock.h"
 #include "lq_log.h"
 #include "lq_node_impl.h"
 
-/* ---- Leaders. */
+/* ---- Leader history. */
 
 static void record_leader(struct lq_node *node, const struct lq_replica_status *status)
 {
     struct lq_node_record *record = &node->record;
     if (record->n_reigns > 0 &&
         record->reigns[(record->n_reigns - 1) % LQ_REIGNS_KEPT].leader == status->leader) {
-        return; /* whatever the term: who votes in a transfer has the new one before the new leader */
+        /* Ignore a change of term alone: in a leadership transfer, a voter sees the new term before
+         * it sees the new leader. */
+        return;
     }
     record->reigns[record->n_reigns++ % LQ_REIGNS_KEPT] =
         (struct lq_reign){.from_ms = node->now_ms, .term = status->term, .leader = status->leader};
@@ -21,8 +22,8 @@ static void record_leader(struct lq_node *node, const struct lq_replica_status *
     }
 }
 
-/* ---- Commits. The replica has only milliseconds, so they are timed here: the entries of one turn
- * together. */
+/* ---- Commit latency. It is measured here because the replica's clock has only millisecond
+ * resolution. The entries of one iteration count as one sample. */
 
 static void time_commits(struct lq_node *node, const struct lq_replica_status *status)
 {
@@ -54,7 +55,7 @@ void lq_node_record_turn(struct lq_node *node)
     time_commits(node, &status);
 }
 
-/* ---- Members. */
+/* ---- Membership changes. */
 
 static void log_member(const char *msg, const struct lq_member *member)
 {

@@ -1,4 +1,4 @@
-/* What the admin interface sees of a node. */
+/* Builds a node's status view for the admin API. */
 #include "lq_clock.h"
 #include "lq_feature_level.h"
 #include "lq_node_impl.h"
@@ -22,7 +22,8 @@ static void add_peer(struct lq_node *node, struct lq_node_view *view, uint32_t i
                                   .match_index = seen.match_index};
 }
 
-/* The first members meet: all of them must be linked, and must have just begun. */
+/* Adds an initial member to the view, with the reason why it blocks cluster creation, if any. Every
+ * initial member must be connected and have an empty data directory. */
 static void add_initial_member(struct lq_node *node, struct lq_node_view *view, uint32_t id)
 {
     struct lq_node_first *first = &view->firsts[view->n_firsts++];
@@ -51,7 +52,7 @@ static void add_unready(struct lq_node *node, struct lq_node_view *view, uint32_
     }
 }
 
-/* The reason, and behind it those that are missing. */
+/* Returns `reason` followed by the list of initial members that block cluster creation. */
 static const char *append_missing(struct lq_node *node, const struct lq_node_view *view,
                                   const char *reason)
 {
@@ -98,7 +99,8 @@ static const char *describe_empty_node(struct lq_node *node, const struct lq_nod
     return node->not_ready;
 }
 
-/* A node that others refuse says so, rather than that it waits. */
+/* Returns why the node is not ready, or NULL if it is ready. A rejection by a peer takes precedence
+ * over the replica's generic reason. */
 static const char *why_not_ready(struct lq_node *node, const struct lq_node_view *view)
 {
     static const char *const reasons[] = {

@@ -45,7 +45,7 @@ START_TEST(a_clock_that_was_set_back)
 {
     ck_assert_uint_eq(begin_after(NOW, NOW + HOUR, NOW - HOUR), 2 * HOUR);
     ck_assert_uint_eq(first, NOW + 1);
-    /* and stays so: each run says it */
+    /* And stays so: each run says it. */
     ck_assert_uint_eq(begin_after(next.last, next.clock_us, NOW - HOUR / 2), HOUR + HOUR / 2);
     ck_assert_uint_eq(begin_after(NOW, NOW, 0), NOW); /* a machine that has lost its time */
 }
