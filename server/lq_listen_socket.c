@@ -55,19 +55,19 @@ static const char *advice_for(int error)
 {
     switch (error) {
     case EADDRINUSE:
-        return "another process listens there, perhaps another loquetd: `ss -ltnp` shows which. "
-               "Stop it, or take another port";
+        return "another process is listening on this port, possibly another loquetd (see `ss "
+               "-ltnp`). Stop it or choose another port";
     case EADDRNOTAVAIL:
-        return "this host has no such address. If it is reached by it all the same (through NAT, "
-               "or as a container), listen on 0.0.0.0; for the other nodes that is --peer-listen";
+        return "this host has no such address. If the address is forwarded to it (NAT or a "
+               "container), listen on 0.0.0.0 instead; for the peer port, use --peer-listen";
     case EACCES:
     case EPERM:
-        return "a port below 1024 takes root, who may go on as --user NAME, or the capability "
-               "CAP_NET_BIND_SERVICE";
+        return "ports below 1024 require CAP_NET_BIND_SERVICE or root; when starting as root, drop "
+               "privileges with --user NAME";
     case EAFNOSUPPORT:
-        return "this host has no IPv6: give an IPv4 address";
+        return "this host does not support IPv6; use an IPv4 address";
     default:
-        return "take another address or port";
+        return "choose another address or port";
     }
 }
 
@@ -82,7 +82,8 @@ static void log_optional_failure(const char *address, const char *setting, int e
     lq_log(LQ_LOG_WARN, "cannot listen on a default address, and goes on without it",
            LQ_TEXT("address", address), LQ_TEXT("setting", setting),
            LQ_TEXT("reason", strerror(error)),
-           LQ_TEXT("advice", "give that setting another address, or an empty one"));
+           LQ_TEXT("advice",
+                   "set this option to another address, or to an empty string to disable it"));
 }
 
 static bool is_loopback(const struct sockaddr *address)

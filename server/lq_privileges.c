@@ -90,7 +90,8 @@ bool lq_privileges_find(const char *text, struct lq_privileges *ret_user, char *
         return false;
     }
     if (ret_user->uid == 0) {
-        (void)snprintf(ret_why, cap, "'%s' is root: name a user without rights, or none", name);
+        (void)snprintf(ret_why, cap,
+                       "'%s' is root; specify an unprivileged user or omit the option", name);
         return false;
     }
     return true;

@@ -36,7 +36,7 @@ static bool is_linked(const struct lq_node_view *view, uint32_t node)
 static void describe_node(const struct lq_node_view *view, char ret_text[LQ_SD_NOTIFY_TEXT])
 {
     unsigned n_voters = 0, n_linked = 0;
-    const char *state = "ready, with a majority";
+    const char *state = "ready, with a quorum";
     for (size_t i = 0; i < view->members->n; i++) {
         const struct lq_member *member = &view->members->items[i];
         if (member->role == LQ_ROLE_VOTER) {
@@ -45,10 +45,10 @@ static void describe_node(const struct lq_node_view *view, char ret_text[LQ_SD_N
         }
     }
     if (!view->is_ready) {
-        state = n_voters > 0 && 2 * n_linked <= n_voters ? "not ready, no majority" : "not ready";
+        state = n_voters > 0 && 2 * n_linked <= n_voters ? "not ready, no quorum" : "not ready";
     }
     (void)snprintf(ret_text, LQ_SD_NOTIFY_TEXT,
-                   "node %" PRIu32 ", %s: %s (%u of %u voters linked)%s%s", view->node,
+                   "node %" PRIu32 ", %s: %s (%u of %u voters connected)%s%s", view->node,
                    lq_admin_role(view), state, n_linked, n_voters, view->is_ready ? "" : ": ",
                    view->is_ready ? "" : view->not_ready);
 }
@@ -60,9 +60,9 @@ static void describe(const struct lq_node_view *view, char ret_text[LQ_SD_NOTIFY
     } else if (view->node != 0) {
         describe_node(view, ret_text);
     } else if (view->is_ready) {
-        (void)snprintf(ret_text, LQ_SD_NOTIFY_TEXT, "single server: ready");
+        (void)snprintf(ret_text, LQ_SD_NOTIFY_TEXT, "standalone server: ready");
     } else {
-        (void)snprintf(ret_text, LQ_SD_NOTIFY_TEXT, "single server: not ready: %s",
+        (void)snprintf(ret_text, LQ_SD_NOTIFY_TEXT, "standalone server: not ready: %s",
                        view->not_ready);
     }
     /* The reason may contain text from a peer, and a newline would inject another sd_notify

@@ -14,8 +14,8 @@ static void fill_standalone_view(const struct lq_server *server, struct lq_node_
                                       .replica = {.level = LQ_LEVEL_MAX, .table_ms = now_ms},
                                       .is_stopping = server->stop != LQ_STOP_SERVING,
                                       .members = &no_members};
-    ret_view->not_ready =
-        ret_view->is_stopping ? "it stops" : lq_local_not_ready(server->backend, now_ms);
+    ret_view->not_ready = ret_view->is_stopping ? "the server is shutting down"
+                                                : lq_local_not_ready(server->backend, now_ms);
     ret_view->is_ready = ret_view->not_ready == NULL;
 }
 

@@ -23,7 +23,7 @@
 #define KEEPALIVE_PROBES  3
 
 _Static_assert(SILENCE_MS == 1000 * (KEEPALIVE_IDLE_S + KEEPALIVE_PROBES * KEEPALIVE_AGAIN_S),
-               "the last probe ends the silence");
+               "the last keepalive probe must coincide with SILENCE_MS");
 
 static enum lq_stream_result failure(void)
 {

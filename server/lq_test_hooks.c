@@ -25,7 +25,8 @@ static bool read_env_number(const char *name, long min, long max, long *ret_valu
     errno = 0;
     *ret_value = strtol(text, &end, 10);
     if (errno != 0 || end == text || *end != '\0' || *ret_value < min || *ret_value > max) {
-        (void)fprintf(stderr, "loquetd: %s is '%s': a number from %ld to %ld is wanted\n", name,
+        (void)fprintf(stderr,
+                      "loquetd: %s: invalid value '%s': expected a number from %ld to %ld\n", name,
                       text, min, max);
         return false;
     }

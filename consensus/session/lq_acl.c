@@ -130,17 +130,17 @@ static const char *rule_error(const struct rule *rule)
 {
     struct span name = rule->name.text, key = rule->key.text;
     if (has_comment(key)) {
-        return "a remark needs a line of its own: the key goes to the end of the line";
+        return "a comment must be on its own line, because the key extends to the end of the line";
     }
     if (name.bytes[0] == '"' || name.bytes[0] == '\'' || key.bytes[0] == '"' ||
         key.bytes[0] == '\'') {
-        return "name and key stand without quotes; a blank in a name is written %20";
+        return "names and keys must not be in quotes; write a space in a name as %20";
     }
     if (memchr(name.bytes, '*', name.len) != NULL || memchr(key.bytes, '*', key.len) != NULL) {
-        return "a * can only stand at the end of a name or key";
+        return "the wildcard * is only allowed at the end of a name or key";
     }
     if (key.len > 0 && !lq_key_is_valid(key.bytes, key.len)) {
-        return "a key is at most 1024 bytes of UTF-8";
+        return "invalid key: must be valid UTF-8 and at most 1024 bytes";
     }
     return NULL;
 }
@@ -150,15 +150,15 @@ static const char *add_rule(struct lq_acl *acl, struct span line)
     struct span right, name;
     struct rule rule;
     if (memchr(line.bytes, '\0', line.len) != NULL) {
-        return "it has a NUL byte: save the file as UTF-8, not UTF-16";
+        return "unexpected NUL byte: save the file as UTF-8, not UTF-16";
     }
     right = take_word(&line);
     name = take_word(&line);
     if (!read_right(right, &rule.right)) {
-        return "a rule begins with see, lock or admin, and a blank";
+        return "a rule must start with see, lock or admin, followed by a space";
     }
     if (line.len == 0) {
-        return "a rule is RIGHT NAME KEY, such as: lock worker jobs/*";
+        return "incomplete rule: expected RIGHT NAME KEY, for example: lock worker jobs/*";
     }
     rule.name = pattern_of(name);
     rule.key = pattern_of(line);

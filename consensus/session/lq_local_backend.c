@@ -159,7 +159,7 @@ static void on_outcome(struct lq_local *local, const struct lq_outcome *outcome,
     case LQ_OUTCOME_REFUSED:
     case LQ_OUTCOME_CLOSED:
     case LQ_OUTCOME_QUARANTINED:
-        LQ_BUG("an outcome that a lone origin can't have");
+        LQ_BUG("outcome is impossible in standalone mode");
     }
 }
 
@@ -462,10 +462,11 @@ const char *lq_local_not_ready(const struct lq_backend *backend, uint64_t now_ms
 {
     const struct lq_local *local = LQ_CONTAINER(backend, const struct lq_local, backend);
     if (now_ms < local->quarantine_end_ms) {
-        return "it is in quarantine: nothing is granted yet";
+        return "the server is in quarantine and grants no locks yet";
     }
-    return tokens_of(local) >= local->last_token ? "it can't write down its tokens; see the log"
-                                                 : NULL;
+    return tokens_of(local) >= local->last_token
+               ? "the server cannot reserve tokens on disk; see its log"
+               : NULL;
 }
 
 struct lq_table *lq_local_table(const struct lq_backend *backend)

@@ -106,7 +106,7 @@ static uint8_t command_type(const struct lq_request *request)
     case LQ_OP_WHO:
         return LQ_COMMAND_LOOK;
     default:
-        LQ_BUG("a request that is no command");
+        LQ_BUG("request has no corresponding command");
         return 0;
     }
 }

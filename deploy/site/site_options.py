@@ -22,7 +22,7 @@ int main(void)
     }
 }
 """
-GROUPS = {"BOTH": "Every server", "STANDALONE": "A single server", "CLUSTER": "A node of a cluster", "OFFLINE": "Instead of serving"}
+GROUPS = {"BOTH": "General", "STANDALONE": "Standalone mode", "CLUSTER": "Cluster mode", "OFFLINE": "Maintenance commands"}
 UNITS = {"BYTES": (("G", 1 << 30), ("M", 1 << 20), ("K", 1 << 10)), "TIME": (("h", 3600), ("m", 60), ("s", 1))}
 INTRODUCTION = """# Configuration
 

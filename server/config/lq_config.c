@@ -64,16 +64,15 @@ static bool read_flags(struct lq_config *config, int argc, char *const argv[],
         }
     }
     if (found == ':') {
-        return lq_config_fail(ret_error, "%s: needs a value; see --help", argv[optind - 1]);
+        return lq_config_fail(ret_error, "%s: missing value; see --help", argv[optind - 1]);
     }
     if (found != -1) {
-        return lq_config_fail(
-            ret_error, "%s: no such option, more than one, or one that takes no value; see --help",
-            argv[optind - 1]);
+        return lq_config_fail(ret_error,
+                              "%s: unknown or ambiguous option, or unexpected value; see --help",
+                              argv[optind - 1]);
     }
     if (optind < argc) {
-        return lq_config_fail(ret_error, "'%s': loquetd takes options only; see --help",
-                              argv[optind]);
+        return lq_config_fail(ret_error, "unexpected argument '%s'; see --help", argv[optind]);
     }
     return true;
 }
@@ -81,7 +80,8 @@ static bool read_flags(struct lq_config *config, int argc, char *const argv[],
 static bool check_history(const struct lq_config *config, struct lq_config_error *ret_error)
 {
     return config->history_bytes == 0 || config->history_bytes >= LQ_HISTORY_BYTES_MIN ||
-           lq_config_fail(ret_error, "--history-bytes: must be at least %dK, or 0 for no history",
+           lq_config_fail(ret_error,
+                          "--history-bytes: must be at least %dK, or 0 to disable the history",
                           LQ_HISTORY_BYTES_MIN / 1024);
 }
 
@@ -93,15 +93,15 @@ static bool check_security(const struct lq_config *config, struct lq_config_erro
     bool has_any_ca = has_ca || config->peer_ca[0] != '\0';
     const char *why = NULL;
     if (has_cert != (config->key[0] != '\0')) {
-        why = "--cert and --key: give both, or none";
+        why = "--cert and --key must be used together";
     } else if (has_any_ca && !has_cert) {
-        why = "--ca, --peer-ca: need --cert and --key of this server";
+        why = "--ca and --peer-ca require --cert and --key";
     } else if (config->rights[0] != '\0' && !has_ca) {
-        why = "--rights: needs --ca, since names come from the certificates of clients";
+        why = "--rights requires --ca, because the ACL uses the names in client certificates";
     } else if (config->revoked[0] != '\0' && !has_ca) {
-        why = "--revoked: needs --ca, since nobody is asked for a certificate without it";
+        why = "--revoked requires --ca, because clients present no certificate without it";
     } else if (config->node_id != 0 && has_cert && !has_ca) {
-        why = "--cert: a node needs --ca too, to know clients and other nodes";
+        why = "--cert requires --ca in cluster mode, to authenticate clients and peers";
     } else if (strcmp(config->tls_min, "1.3") != 0 && strcmp(config->tls_min, "1.2") != 0) {
         why = "--tls-min: must be 1.3 or 1.2";
     }
@@ -154,16 +154,17 @@ void lq_config_print_help(void)
 {
     static const char *const titles[] = {
         [LQ_GROUP_BOTH] = "Options:",
-        [LQ_GROUP_STANDALONE] = "Options of a single server:",
-        [LQ_GROUP_CLUSTER] = "Options of a node of a cluster, with --node-id:",
-        [LQ_GROUP_OFFLINE] = "Instead of serving:",
+        [LQ_GROUP_STANDALONE] = "Standalone mode:",
+        [LQ_GROUP_CLUSTER] = "Cluster mode (with --node-id):",
+        [LQ_GROUP_OFFLINE] = "Maintenance commands (run instead of the server):",
     };
     size_t n;
     const struct lq_option *options = lq_options(&n);
     (void)printf("loquetd, the Loquet lock server\n\n"
                  "usage: loquetd [options]\n\n"
-                 "Without options: a lock server in memory, one process, on 127.0.0.1:7311.\n"
-                 "With --node-id: a node of a cluster, which keeps its locks on disk.\n");
+                 "Without options, runs a standalone in-memory lock server on 127.0.0.1:7311.\n"
+                 "With --node-id, runs one node of a Raft cluster, which replicates its locks and\n"
+                 "stores them on disk.\n");
     for (int group = LQ_GROUP_BOTH; group <= LQ_GROUP_OFFLINE; group++) {
         (void)printf("\n%s\n", titles[group]);
         for (size_t i = 0; i < n; i++) {
@@ -173,11 +174,12 @@ void lq_config_print_help(void)
         }
     }
     (void)printf(
-        "\nEach option is also a key in the file (libconfig syntax: sweep_ms = 5000;) and a\n"
-        "variable (LOQUETD_SWEEP_MS=5000). Flags win over variables, variables over the file,\n"
-        "which may take in others beside it: @include \"FILE\".\n"
-        "Signals: TERM, INT, HUP: stop; USR1: log statistics. With --cert, HUP does not stop: it\n"
-        "reads certificates and rights again, and so does USR1.\n"
-        "Exit status: 0 stopped by a signal; 64 wrong options; 1 could not start; 3 a node that\n"
-        "stopped itself, because of its disk, damaged state or its removal: the log says why.\n");
+        "\nOptions can also be set in the configuration file (libconfig syntax: sweep_ms = 5000;)\n"
+        "or in the environment (LOQUETD_SWEEP_MS=5000). Flags override the environment, which\n"
+        "overrides the file. The file can include others with @include \"FILE\".\n"
+        "Signals: TERM, INT and HUP stop the server; USR1 logs statistics. With --cert, HUP\n"
+        "instead reloads the certificates and the ACL, and USR1 reloads them too.\n"
+        "Exit status: 0 stopped by a signal; 64 invalid options; 1 failed to start; 3 the node\n"
+        "stopped itself after a disk error, corruption or removal from the cluster (see the "
+        "log).\n");
 }

@@ -18,16 +18,15 @@ static bool check_mode(const struct lq_config *config, struct lq_config_error *r
             continue;
         }
         if (options[i].group == LQ_GROUP_CLUSTER && config->node_id == 0 && !is_offline) {
-            return lq_config_fail(ret_error,
-                                  "--%s: this is for a node of a cluster; give its number, too: "
-                                  "--node-id 1",
-                                  options[i].name);
+            return lq_config_fail(
+                ret_error,
+                "--%s: only valid in cluster mode; also set a node ID, for example --node-id 1",
+                options[i].name);
         }
         if (options[i].group == LQ_GROUP_STANDALONE && config->node_id != 0) {
-            return lq_config_fail(ret_error,
-                                  "--%s: this is for a single server; a node of a cluster (with "
-                                  "--node-id) needs no such thing: leave it out",
-                                  options[i].name);
+            return lq_config_fail(
+                ret_error, "--%s: only valid in standalone mode; remove it when using --node-id",
+                options[i].name);
         }
     }
     return true;
@@ -93,16 +92,17 @@ static bool read_members(struct lq_config *config, struct lq_config_error *ret_e
             len--;
         }
         if (!read_member(at, len, &node, address)) {
-            return lq_config_fail(ret_error,
-                                  "--initial-cluster: '%.*s' is not ID=HOST:PORT, as others reach "
-                                  "it, such as 1=10.0.0.1:7312",
-                                  (int)len, at);
+            return lq_config_fail(
+                ret_error,
+                "--initial-cluster: invalid member '%.*s': expected ID=HOST:PORT with an address "
+                "that other nodes can reach, such as 1=10.0.0.1:7312",
+                (int)len, at);
         }
         if (!lq_members_add(&config->first_members, node, address, LQ_ROLE_VOTER)) {
-            return lq_config_fail(ret_error,
-                                  "--initial-cluster: '%.*s': its id or address is there twice, or "
-                                  "there are more than %d members",
-                                  (int)len, at, LQ_MEMBERS_MAX);
+            return lq_config_fail(
+                ret_error,
+                "--initial-cluster: '%.*s': duplicate ID or address, or more than %d members",
+                (int)len, at, LQ_MEMBERS_MAX);
         }
         at += whole;
         at += *at == ',' ? 1 : 0;
@@ -118,24 +118,24 @@ static bool check_bootstrap(const struct lq_config *config, struct lq_config_err
     const struct lq_member *self =
         lq_members_find(&config->first_members, (uint32_t)config->node_id);
     if (config->bootstrap && config->first_members.n == 0) {
-        return lq_config_fail(ret_error, "--bootstrap: needs --initial-cluster, the first members "
-                                         "of the cluster");
+        return lq_config_fail(
+            ret_error, "--bootstrap requires --initial-cluster, the list of initial members");
     }
     if (config->bootstrap && config->cluster_id[0] != '\0') {
-        return lq_config_fail(ret_error,
-                              "--cluster-id: is for joining a cluster; leave it out with "
-                              "--bootstrap, which founds one");
+        return lq_config_fail(ret_error, "--cluster-id joins an existing cluster and cannot be "
+                                         "combined with --bootstrap, which creates a new one");
     }
     if (config->bootstrap && self == NULL) {
-        return lq_config_fail(ret_error,
-                              "--initial-cluster: node %u, which this is (--node-id), is not in it",
-                              (unsigned)config->node_id);
+        return lq_config_fail(
+            ret_error,
+            "--initial-cluster must include this node, but node %u (--node-id) is not listed",
+            (unsigned)config->node_id);
     }
     if (self != NULL && strcmp(self->address, config->peer) != 0) {
-        return lq_config_fail(ret_error,
-                              "--peer: '%s' is not the address that --initial-cluster has for node "
-                              "%u: '%s'",
-                              config->peer, (unsigned)config->node_id, self->address);
+        return lq_config_fail(
+            ret_error,
+            "--peer: '%s' does not match the address of node %u in --initial-cluster, '%s'",
+            config->peer, (unsigned)config->node_id, self->address);
     }
     return true;
 }
@@ -144,11 +144,12 @@ static bool check_timings(const struct lq_config *config, struct lq_config_error
 {
     if (config->election_ms < 3 * config->heartbeat_ms) {
         return lq_config_fail(ret_error, "--election-ms: must be at least three times "
-                                         "--heartbeat-ms, or leaders are replaced for nothing");
+                                         "--heartbeat-ms, to avoid spurious elections");
     }
     if (config->origin_timeout_ms < 2 * config->election_ms) {
-        return lq_config_fail(ret_error, "--origin-timeout-ms: must be at least twice "
-                                         "--election-ms, or an election ends waits");
+        return lq_config_fail(ret_error,
+                              "--origin-timeout-ms: must be at least twice --election-ms, or an "
+                              "election would cancel waiting acquires");
     }
     if (config->segment_bytes % 512 != 0) {
         return lq_config_fail(ret_error, "--segment-bytes: must be a multiple of 512");
@@ -162,22 +163,23 @@ static bool check_offline(const struct lq_config *config, struct lq_config_error
     int n =
         (config->inspect[0] != '\0') + (config->recover[0] != '\0') + (config->restore[0] != '\0');
     if (n > 1) {
-        return lq_config_fail(ret_error, "--inspect, --recover, --restore: one at a time");
+        return lq_config_fail(
+            ret_error, "only one of --inspect, --recover and --restore can be used at a time");
     }
     if (config->json && config->inspect[0] == '\0') {
-        return lq_config_fail(ret_error, "--json: only goes with --inspect");
+        return lq_config_fail(ret_error, "--json requires --inspect");
     }
     if (!is_recovery && config->drill) {
-        return lq_config_fail(ret_error, "--drill: only goes with --recover and --restore");
+        return lq_config_fail(ret_error, "--drill requires --recover or --restore");
     }
     if (!is_recovery) {
         return config->to[0] == '\0' ||
-               lq_config_fail(ret_error, "--to: only goes with --recover and --restore");
+               lq_config_fail(ret_error, "--to requires --recover or --restore");
     }
     if (config->to[0] == '\0' || config->node_id == 0 || !is_reachable(config->peer)) {
         return lq_config_fail(ret_error,
-                              "%s: needs --to DIR, --node-id N and --peer HOST:PORT of "
-                              "the node in the new cluster",
+                              "%s requires --to DIR, and the --node-id N and --peer HOST:PORT that "
+                              "the node will have in the new cluster",
                               config->recover[0] != '\0' ? "--recover" : "--restore");
     }
     return true;
@@ -195,12 +197,12 @@ bool lq_config_check_cluster(struct lq_config *config, struct lq_config_error *r
         return true;
     }
     if (config->data_dir[0] == '\0') {
-        return lq_config_fail(ret_error, "--data-dir: a node of a cluster needs one");
+        return lq_config_fail(ret_error, "--data-dir is required in cluster mode");
     }
     if (!is_reachable(config->peer)) {
         return lq_config_fail(ret_error,
-                              "--peer: a node of a cluster needs an address, with a port, that the "
-                              "other nodes reach it by; 0.0.0.0 is for --peer-listen");
+                              "--peer: cluster mode requires a HOST:PORT that other nodes can "
+                              "reach; to listen on 0.0.0.0, use --peer-listen");
     }
     return check_bootstrap(config, ret_error) && check_timings(config, ret_error);
 }

@@ -135,10 +135,11 @@ static bool read_variable(struct lq_config *config, const struct variable *varia
                    (int)(variable->name_len < sizeof name ? variable->name_len : sizeof name),
                    variable->name);
     if (option == NULL) {
-        return lq_config_fail(ret_error,
-                              "%s: no such option, or one that is a flag only; see --help. Unset "
-                              "it, or give it a name that does not begin with " PREFIX,
-                              name);
+        return lq_config_fail(
+            ret_error,
+            "%s: unknown option, or one that is only valid as a flag; see --help. Unset the "
+            "variable, or rename it so that it does not start with " PREFIX,
+            name);
     }
     return lq_option_set(config, option, variable->value, name, ret_error);
 }

@@ -29,7 +29,7 @@ static bool read_text(struct file *file, struct lq_config_error *ret_error)
     size_t len;
     int error;
     if (stream == NULL) {
-        return lq_config_fail(ret_error, "--config: can't open %s: %s", file->path,
+        return lq_config_fail(ret_error, "--config: cannot open %s: %s", file->path,
                               strerror(errno));
     }
     errno = 0;
@@ -37,11 +37,12 @@ static bool read_text(struct file *file, struct lq_config_error *ret_error)
     error = ferror(stream) != 0 ? errno : 0;
     (void)fclose(stream);
     if (error != 0) {
-        return lq_config_fail(ret_error, "--config: can't read %s: %s", file->path,
+        return lq_config_fail(ret_error, "--config: cannot read %s: %s", file->path,
                               strerror(error));
     }
     if (len > FILE_BYTES_MAX || memchr(file->text, '\0', len) != NULL) {
-        return lq_config_fail(ret_error, "--config: %s is not a text (UTF-8) of at most %d bytes",
+        return lq_config_fail(ret_error,
+                              "--config: %s must be a UTF-8 text file of at most %d bytes",
                               file->path, FILE_BYTES_MAX);
     }
     file->text[len] = '\0';
@@ -77,15 +78,15 @@ static bool read_setting(struct lq_config *config, const struct file *file,
     (void)snprintf(where, sizeof where, "%.200s:%u: %.200s", file->path,
                    config_setting_source_line(setting), name);
     if (option == NULL) {
-        return lq_config_fail(ret_error, "%s: no such key; loquetd --help lists them", where);
+        return lq_config_fail(ret_error, "%s: unknown key; see loquetd --help", where);
     }
     value = value_text(setting, text);
     if (value == NULL) {
-        return lq_config_fail(ret_error, "%s: must be a number, true or false, or a \"text\"",
+        return lq_config_fail(ret_error, "%s: must be a number, true, false or a quoted string",
                               where);
     }
     if (lq_option_is_given(config, option)) {
-        return lq_config_fail(ret_error, "%s: is set in another of these files, too", where);
+        return lq_config_fail(ret_error, "%s: already set in another configuration file", where);
     }
     return lq_option_set(config, option, value, where, ret_error);
 }
@@ -117,13 +118,14 @@ static bool read_included(struct lq_config *config, const struct file *file, con
     int len = snprintf(full, sizeof full, "%.*s%s", folder_len, file->path, path);
     if (file->depth == LQ_CONF_DEPTH || len < 0 || (size_t)len >= sizeof full) {
         return lq_config_fail(ret_error,
-                              "%s: includes itself, or its path or the row of files that include "
-                              "one another is too long",
+                              "%s: the file includes itself, includes are nested too deeply, or an "
+                              "include path is too long",
                               file->path);
     }
     path = stat(full, &status) == 0 ? full : path;
     if (stat(path, &status) == 0 && !S_ISREG(status.st_mode)) { /* a pipe might never reach EOF */
-        return lq_config_fail(ret_error, "%s: can't include %s: it is no file", file->path, path);
+        return lq_config_fail(ret_error, "%s: cannot include %s: not a regular file", file->path,
+                              path);
     }
     return read_file(config, path, file->depth + 1, ret_error);
 }

@@ -55,7 +55,7 @@ static bool set_number(uint64_t *field, const struct lq_option *option, const ch
         return lq_config_fail(
             ret_error,
             "%s: '%s' is not a number from %" PRIu64 " to %" PRIu64 "%s (%s; default %s)", where,
-            value, option->min, option->max, is_bytes ? ", perhaps with K, M or G" : "",
+            value, option->min, option->max, is_bytes ? ", optionally with K, M or G" : "",
             option->help, option->initial);
     }
     *field = number;
@@ -69,7 +69,7 @@ static bool set_time(uint64_t *field_s, const struct lq_option *option, const ch
     if (!lq_duration_read(value, 1000 * option->max, &ms) || ms < 1000 * option->min ||
         ms % 1000 != 0) {
         return lq_config_fail(ret_error,
-                              "%s: '%s' is not a time in whole seconds, %" PRIu64 " to %" PRIu64
+                              "%s: '%s' is not a duration in whole seconds, %" PRIu64 " to %" PRIu64
                               ", such as 90, 10m or 2h (%s; default %s)",
                               where, value, option->min, option->max, option->help,
                               option->initial);
@@ -82,7 +82,8 @@ static bool set_switch(bool *field, const char *value, const char *where,
                        struct lq_config_error *ret_error)
 {
     if (strcmp(value, "true") != 0 && strcmp(value, "false") != 0) {
-        return lq_config_fail(ret_error, "%s: '%s' is neither true nor false", where, value);
+        return lq_config_fail(ret_error, "%s: invalid value '%s': expected true or false", where,
+                              value);
     }
     *field = value[0] == 't';
     return true;
@@ -132,17 +133,20 @@ static bool set_text(char *field, size_t cap, const struct lq_option *option, co
 {
     size_t len = strlen(value);
     if (option->kind == LQ_OPTION_ADDRESS && !is_address(option, value)) {
-        return lq_config_fail(ret_error,
-                              "%s: '%s' is not HOST:PORT, such as 127.0.0.1:7311 or [::1]:7311",
-                              where, value);
+        return lq_config_fail(
+            ret_error,
+            "%s: invalid address '%s': expected HOST:PORT, such as 127.0.0.1:7311 or [::1]:7311",
+            where, value);
     }
     if (option->kind == LQ_OPTION_LEVEL && lq_log_level_of(value) < 0) {
-        return lq_config_fail(ret_error, "%s: '%s' is not one of debug, info, warn, error", where,
-                              value);
+        return lq_config_fail(ret_error,
+                              "%s: invalid log level '%s': expected debug, info, warn or error",
+                              where, value);
     }
     if (option->kind == LQ_OPTION_ID && !is_id(value)) {
         return lq_config_fail(
-            ret_error, "%s: '%s' is not 16 hexadecimal digits, as `loquet status` shows them",
+            ret_error,
+            "%s: invalid ID '%s': expected 16 hexadecimal digits, as shown by `loquet status`",
             where, value);
     }
     if (len >= cap) {
@@ -150,8 +154,8 @@ static bool set_text(char *field, size_t cap, const struct lq_option *option, co
     }
     for (size_t i = 0; i < len; i++) {
         if (is_control(value + i)) {
-            return lq_config_fail(ret_error, "%s: has a control character (byte 0x%02X)", where,
-                                  (unsigned)(unsigned char)value[i]);
+            return lq_config_fail(ret_error, "%s: contains a control character (byte 0x%02X)",
+                                  where, (unsigned)(unsigned char)value[i]);
         }
     }
     memcpy(field, value, len + 1);

@@ -150,11 +150,12 @@ bool lq_node_on_hello(void *context, const struct lq_hello *hello)
         (void)snprintf(id, sizeof id, "%016" PRIx64, hello->cluster);
         lq_log(LQ_LOG_ERROR, "an existing cluster contacts this empty node",
                LQ_TEXT("its_cluster", id),
-               LQ_TEXT("advice", lq_hello_is_probe(hello)
-                                     ? "it was restored: start this node with its cluster_id and "
-                                       "without bootstrap, and run loquet member add"
-                                     : "if this node's disk was lost or emptied, give it a new id: "
-                                       "loquet member replace"));
+               LQ_TEXT("advice",
+                       lq_hello_is_probe(hello)
+                           ? "the cluster was restored from a backup: start this node with the new "
+                             "cluster_id and without bootstrap, then run loquet member add"
+                           : "if this node's disk was lost or emptied, give the node a new ID with "
+                             "loquet member replace"));
     }
     return may_handshake;
 }
@@ -162,16 +163,18 @@ bool lq_node_on_hello(void *context, const struct lq_hello *hello)
 void lq_node_forbid_creation(struct lq_node *node, uint64_t witness)
 {
     lq_links_set_members(node->links, &(struct lq_members){0});
-    lq_log(LQ_LOG_ERROR,
-           "will not create a cluster: it exists already, so this node's disk was lost or emptied",
-           LQ_NUMBER("reported_by", witness == LQ_PROBE_NODE ? 0 : witness),
-           LQ_TEXT("advice",
-                   witness == LQ_PROBE_NODE
-                       ? "it was restored: empty this data directory, start this node with the new "
-                         "cluster_id and without bootstrap, and run loquet member add"
-                       : "give this node a new id: loquet member replace. Without a quorum, "
-                         "recover from a survivor: loquetd --recover. To start over, stop all "
-                         "nodes and empty all data directories"));
+    lq_log(
+        LQ_LOG_ERROR,
+        "will not create a cluster: it exists already, so this node's disk was lost or emptied",
+        LQ_NUMBER("reported_by", witness == LQ_PROBE_NODE ? 0 : witness),
+        LQ_TEXT(
+            "advice",
+            witness == LQ_PROBE_NODE
+                ? "the cluster was restored from a backup: empty this data directory, start this "
+                  "node with the new cluster_id and without bootstrap, then run loquet member add"
+                : "give this node a new ID with loquet member replace. If the cluster has no "
+                  "quorum, run loquetd --recover on a surviving node. To start over, stop all "
+                  "nodes and empty all data directories"));
     node->creation = (struct lq_datadir_creation){.record = LQ_CREATION_WAS_FORBIDDEN};
     if (!lq_datadir_write_creation(&node->dir, &node->creation)) {
         (void)refuse(node->dir.text, node);

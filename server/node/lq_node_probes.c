@@ -92,9 +92,11 @@ void lq_node_record_probe(struct lq_node *node, uint64_t cluster)
     node->probed_until_ms = node->now_ms + PROBED_MS;
     if (lq_limiter_allows(&node->other_cluster_limiter, "probed", node->now_ms, OTHER_LOG_MS)) {
         (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
-        lq_log(LQ_LOG_ERROR, "a restored cluster has taken the place of this one",
-               LQ_TEXT("its_cluster", id),
-               LQ_TEXT("advice",
-                       "stop one of the two: each may grant locks that the other has granted"));
+        lq_log(
+            LQ_LOG_ERROR, "a restored cluster has taken the place of this one",
+            LQ_TEXT("its_cluster", id),
+            LQ_TEXT(
+                "advice",
+                "stop one of the two clusters: both could grant the same lock at the same time"));
     }
 }

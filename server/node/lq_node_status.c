@@ -75,7 +75,7 @@ static const char *describe_quarantine(struct lq_node *node, const struct lq_nod
     const struct lq_quarantine_status *quarantine = &view->quarantine;
     if (quarantine->other_address != NULL) {
         (void)snprintf(node->not_ready, sizeof node->not_ready,
-                       LQ_NOT_READY_QUARANTINE " while another cluster answers at %s",
+                       LQ_NOT_READY_QUARANTINE " while another cluster responds at %s",
                        quarantine->other_address);
     } else {
         (void)snprintf(node->not_ready, sizeof node->not_ready,
@@ -91,11 +91,11 @@ static const char *describe_empty_node(struct lq_node *node, const struct lq_nod
     if (view->creation.existing_cluster == 0) {
         return reason;
     }
-    (void)snprintf(
-        node->not_ready, sizeof node->not_ready,
-        "its data directory is empty, but cluster %016" PRIx64
-        " contacts it: replace this node; after a restore, give it that cluster_id and add it",
-        view->creation.existing_cluster);
+    (void)snprintf(node->not_ready, sizeof node->not_ready,
+                   "the data directory is empty, but existing cluster %016" PRIx64
+                   " is contacting this node: replace this node or, after a restore, set "
+                   "cluster_id to that ID and add the node",
+                   view->creation.existing_cluster);
     return node->not_ready;
 }
 
@@ -105,19 +105,20 @@ static const char *why_not_ready(struct lq_node *node, const struct lq_node_view
 {
     static const char *const reasons[] = {
         [LQ_LINK_OK] = NULL,
-        [LQ_LINK_WRONG_CLUSTER] =
-            "cluster-name or initial-cluster differ, or one of the two has old data; see the log",
-        [LQ_LINK_WRONG_NODE] =
-            "its address leads to another node, or it does not know this one; see the log",
+        [LQ_LINK_WRONG_CLUSTER] = "cluster-name or initial-cluster differs between the two nodes, "
+                                  "or one of them has data from an old cluster; see the log",
+        [LQ_LINK_WRONG_NODE] = "the peer address reaches a different node, or the peer does not "
+                               "know this node; see the log",
         [LQ_LINK_NOT_MEMBER] = "this node was removed from the cluster",
         [LQ_LINK_LOST_DISK] = "the disk of this node was lost or emptied; see the log",
-        [LQ_LINK_OLD_DISK] = "the data directory of this node is an old copy",
+        [LQ_LINK_OLD_DISK] = "this node's data directory was rolled back to an old copy",
         [LQ_LINK_OLD_LIFE] = NULL,
-        [LQ_LINK_OLD_LEVEL] = "the release of this node can't read the log any more; see the log",
+        [LQ_LINK_OLD_LEVEL] =
+            "this node's release is too old for the cluster's feature level; see the log",
     };
     const char *text = lq_replica_not_ready(node->replica);
     if (text == NULL || node->is_transferring) {
-        return node->is_transferring ? "it stops" : NULL;
+        return node->is_transferring ? "the server is shutting down" : NULL;
     }
     if (strcmp(text, LQ_NOT_READY_QUARANTINE) == 0) {
         return describe_quarantine(node, view);
@@ -129,8 +130,9 @@ static const char *why_not_ready(struct lq_node *node, const struct lq_node_view
     if (node->refused_by == 0 || reasons[node->refused] == NULL) {
         return append_missing(node, view, text);
     }
-    (void)snprintf(node->not_ready, sizeof node->not_ready, "node %" PRIu32 " refuses it: %s",
-                   node->refused_by, reasons[node->refused]);
+    (void)snprintf(node->not_ready, sizeof node->not_ready,
+                   "node %" PRIu32 " refuses this node's connection: %s", node->refused_by,
+                   reasons[node->refused]);
     return node->not_ready;
 }
 

@@ -61,11 +61,11 @@ class Single(unittest.TestCase):
     def test_from_start_to_stop(self):
         """The watchdog is meant for another process, so only changes are told."""
         server = self.server("--quarantine=3", variables=("WATCHDOG_USEC=100000", "WATCHDOG_PID=1")).start()
-        self.manager.wait_status("single server: ready")
+        self.manager.wait_status("standalone server: ready")
         server.stop()
         self.manager.end()
-        self.assertRegex(self.manager.lines.pop(1), "^STATUS=single server: not ready: .*quarantine")
-        self.assertEqual(self.manager.lines, ["READY=1", "STATUS=single server: ready", "STOPPING=1", "STATUS=stopping"])
+        self.assertRegex(self.manager.lines.pop(1), "^STATUS=standalone server: not ready: .*quarantine")
+        self.assertEqual(self.manager.lines, ["READY=1", "STATUS=standalone server: ready", "STOPPING=1", "STATUS=stopping"])
 
     def test_fed_while_idle(self):
         self.server(variables=("WATCHDOG_USEC=20000",)).start()
@@ -101,11 +101,11 @@ class Nodes(LayeredCase):
 
     def test_well_without_a_majority(self):
         node = self.cluster[1]
-        node.manager.wait_status(": ready, with a majority (3 of 3 voters linked)")
+        node.manager.wait_status(": ready, with a quorum (3 of 3 voters connected)")
         self.cluster[2].kill()
-        node.manager.wait_status(": ready, with a majority (2 of 3 voters linked)")
+        node.manager.wait_status(": ready, with a quorum (2 of 3 voters connected)")
         self.cluster[3].kill()
-        node.manager.wait_status(": not ready, no majority (1 of 3 voters linked)")
+        node.manager.wait_status(": not ready, no quorum (1 of 3 voters connected)")
         node.manager.wait_fed()
         node.stop()
         node.start()

@@ -117,7 +117,7 @@ class Flags(OptionsCase):
             self.assertNotEqual(status, 0)
             self.assertGreater(status, 0)
             self.assertIn(str(server.address[1]), err)
-            self.assertIn("another process listens there", err)
+            self.assertIn("another process is listening on this port", err)
             with lqwire.Connection(server.address) as c:
                 self.assertEqual(c.ping(1), lqwire.pong(1))
             server.stop()
@@ -269,7 +269,7 @@ class ConfigFile(OptionsCase):
             ({"a": "max_state_bytes = 8589934592;"}, "a.conf:1: max_state_bytes"),
             ({"a": "sweep_ms = 100;"}, "loquetd.conf:2: sweep_ms", "another"),
             ({"a": '@include "loquetd.conf"'}, "includes itself"),
-            ({"a": '@include "/dev/null"'}, "a.conf", "/dev/null", "no file"),
+            ({"a": '@include "/dev/null"'}, "a.conf", "/dev/null", "not a regular file"),
             ({}, "a.conf", "No such file"),
         ):
             with self.subTest(texts):

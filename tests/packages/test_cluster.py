@@ -52,8 +52,8 @@ class Cluster(PackageCase):
             self.hand_certificates_to(node)
             follow(node, "Protect them", 2)
             if node is self.first:
-                self.assertIn("no majority", node.show("StatusText"))
-        self.first.until("systemctl status loquetd | grep 'ready, with a majority (3 of 3'")
+                self.assertIn("no quorum", node.show("StatusText"))
+        self.first.until("systemctl status loquetd | grep 'ready, with a quorum (3 of 3'")
         self.assertIn("TLS", self.desk.sh("! loquet ping --endpoints 10.0.0.1"))
         self.desk.sh(AS_REPORTS + "loquet run --wait 60 nightly-report -- true")
         self.assertIn("lacks the right", self.desk.sh(AS_REPORTS + "! loquet run payroll -- true"))

@@ -43,7 +43,7 @@ class Power(PackageCase):
                 if moment is not None:
                     self.assertIn("dpkg --configure -a", follow(machine, "One server", status=100))
                     self.mend(machine)
-                machine.until("systemctl status loquetd | grep 'single server: ready'")
+                machine.until("systemctl status loquetd | grep 'standalone server: ready'")
 
     def test_upgrade(self):
         """Of a cluster of one, so that a lock can have come from this disk alone."""

@@ -20,7 +20,7 @@ class Single(PackageCase):
 
     def install(self, machine):
         machine.sh("apt install ./loquetd_*.deb && : </dev/tcp/127.0.0.1/7311")
-        self.assertEqual(machine.show("StatusText"), "single server: ready")
+        self.assertEqual(machine.show("StatusText"), "standalone server: ready")
         self.assertEqual(machine.sh("stat -c %%U /proc/%s" % machine.show("MainPID")), "loquet")
         self.assertIn("one at a time", follow(machine, "One server"))
         self.assertEqual(machine.show("ActiveState", "loquet-backup.timer"), "inactive")
@@ -94,7 +94,7 @@ class Single(PackageCase):
                       adduser --system --group loquet
                       mkdir /etc/loquet && echo 'name = "mine";' >/etc/loquet/loquetd.conf
                       systemctl enable --now loquetd && systemctl reload loquetd""")
-        self.assertEqual(machine.show("StatusText"), "single server: ready")
+        self.assertEqual(machine.show("StatusText"), "standalone server: ready")
         machine.sh("systemctl disable --now loquetd && rm /usr/local/bin/loquetd /etc/systemd/system/loquetd.service")
         machine.sh("dpkg --install loquetd_*.deb loquet_*.deb")
         self.assertIn("mine", machine.sh("loquet status --json"))

@@ -196,15 +196,16 @@ class Start(SecureCase):
         node = ["--node-id=1", "--peer=127.0.0.1:1", f"--data-dir={self.folder}/data"]
         self.write(half=text_of(good.ca) + text_of(good.ca)[:200], serials="0A:1B\n", odd="lock worker\n", empty="")
         for options, why in (
-            (self.flags[:1], "give both"), (self.flags[2:3], "need --cert"), (self.flags[:2] + self.flags[3:4], "--rights: needs --ca"),
-            (self.flags[:2] + node, "a node needs --ca"), (["--tls-min=1.1"], "1.3 or 1.2"),
+            (self.flags[:1], "must be used together"), (self.flags[2:3], "require --cert"),
+            (self.flags[:2] + self.flags[3:4], "--rights requires --ca"),
+            (self.flags[:2] + node, "--cert requires --ca"), (["--tls-min=1.1"], "1.3 or 1.2"),
             (self.flags + ["--key", good.key], "not the key of that certificate"),
             (self.flags + ["--key", good.cert], "no whole private key"), (self.flags + ["--cert", good.key], "no certificate"),
             (self.flags + ["--ca", good.cert], "not that of a CA"), (self.flags + ["--ca", self.folder], "no regular file"),
             (self.flags + ["--ca", self.folder / "half"], "cut off"), (self.flags + ["--revoked", self.folder / "serials"], "PEM form"),
             (self.flags + ["--rights", self.folder / "none"], "No such file"), (self.flags + ["--rights", self.folder / "odd"], "line 1"),
             (self.flags + ["--rights", self.folder / "empty"], "it is empty"),
-            (self.flags[:2] + node + ["--peer-ca", good.ca], "a node needs --ca"),
+            (self.flags[:2] + node + ["--peer-ca", good.ca], "--cert requires --ca"),
             (self.ca.node("localhost", hosts=()).flags() + node + ["--peer=localhost:1"], "does not name the host"),
             (self.ca.node(key=rsa.generate_private_key(65537, 1024)).flags(), "too weak"),
             (self.ca.node(key=ed448.Ed448PrivateKey.generate()).flags(), "not RSA, ECDSA or Ed25519"),

@@ -86,8 +86,8 @@ START_TEST(a_node_that_joins)
     ck_assert_uint_eq(lq_config_cluster_id(&config), UINT64_C(0x00ff00000000ab01));
     refuses(FLAGS("--cluster-id=0000000000000000"), "--cluster-id");
     refuses(FLAGS("--cluster-id=ff"), "--cluster-id");
-    refuses(FLAGS("--name=a\033[1m"), "--name: has a control character (byte 0x1B)");
-    refuses(FLAGS("--name=a\302\2331m"), "--name: has a control character (byte 0xC2)");
+    refuses(FLAGS("--name=a\033[1m"), "--name: contains a control character (byte 0x1B)");
+    refuses(FLAGS("--name=a\302\2331m"), "--name: contains a control character (byte 0xC2)");
 }
 END_TEST
 
@@ -101,7 +101,8 @@ START_TEST(times_are_typed_as_people_do)
     ck_assert(read_flags(FLAGS("--max-lease=24h", "--quarantine=1.5m")));
     ck_assert_uint_eq(config.max_lease_s, 86400);
     ck_assert_uint_eq(config.quarantine_s, 90);
-    refuses(FLAGS("--max-lease=0"), "--max-lease: '0' is not a time in whole seconds, 1 to 86400");
+    refuses(FLAGS("--max-lease=0"),
+            "--max-lease: '0' is not a duration in whole seconds, 1 to 86400");
     refuses(FLAGS("--max-lease=24.5h"), "--max-lease");
     refuses(FLAGS("--max-lease=1.5"), "--max-lease");
     refuses(FLAGS("--max-lease=soon"), "default 1h");
@@ -166,7 +167,8 @@ START_TEST(offline_work)
                   error.text);
     refuses(FLAGS("--recover=d"), "--to");
     refuses(FLAGS("--restore=d", "--to=e", "--node-id=1"), "--peer");
-    refuses(FLAGS("--inspect=d", "--recover=d", "--to=e", "--node-id=1", "--peer=a:1"), "one");
+    refuses(FLAGS("--inspect=d", "--recover=d", "--to=e", "--node-id=1", "--peer=a:1"),
+            "only one of");
     refuses(FLAGS("--json"), "--inspect");
     refuses(FLAGS("--to=e"), "--to");
 }
