@@ -42,7 +42,7 @@ static void refuses(const char *const flags[], const char *about)
                   about);
 }
 
-START_TEST(a_node_that_founds_a_cluster)
+START_TEST(bootstrapping_node)
 {
     ck_assert_msg(read_flags(FLAGS("--node-id=2", "--data-dir=d", "--peer=[::1]:7312",
                                    "--bootstrap", MEMBERS)),
@@ -91,7 +91,7 @@ START_TEST(a_node_that_joins)
 }
 END_TEST
 
-START_TEST(times_are_typed_as_people_do)
+START_TEST(durations_accept_units)
 {
     ck_assert(read_flags(FLAGS("--node-id=0")));
     ck_assert_uint_eq(config.max_lease_s, 3600);
@@ -120,7 +120,7 @@ START_TEST(modes_are_not_mixed)
 }
 END_TEST
 
-START_TEST(what_a_node_needs)
+START_TEST(required_cluster_options)
 {
     refuses(FLAGS("--node-id=1", "--peer=a:1"), "--data-dir");
     refuses(FLAGS("--node-id=1", "--data-dir=d"), "--peer");
@@ -132,7 +132,7 @@ START_TEST(what_a_node_needs)
 }
 END_TEST
 
-START_TEST(first_members_that_make_no_sense)
+START_TEST(invalid_initial_members)
 {
     static const char *const lists[] = {"1",      "1=",          "1=a",         "=a:1",
                                         "0=a:1",  "1=a:0",       "1=a:1;2=b:1", "x=a:1",
@@ -149,7 +149,7 @@ START_TEST(first_members_that_make_no_sense)
 }
 END_TEST
 
-START_TEST(timings_that_would_not_work)
+START_TEST(invalid_timings)
 {
     refuses(FLAGS("--node-id=1", "--data-dir=d", "--peer=a:1", "--election-ms=100"),
             "--election-ms");
@@ -160,7 +160,7 @@ START_TEST(timings_that_would_not_work)
 }
 END_TEST
 
-START_TEST(offline_work)
+START_TEST(maintenance_commands)
 {
     ck_assert_msg(read_flags(FLAGS("--inspect=d")), "%s", error.text);
     ck_assert_msg(read_flags(FLAGS("--recover=d", "--to=e", "--node-id=1", "--peer=a:1")), "%s",
@@ -188,7 +188,7 @@ static bool read_environment(const char *first, const char *second)
 }
 
 /* Beside a service or a linked container whose name begins with "loquetd". */
-static const char *const made_by_others[] = {
+static const char *const injected_variables[] = {
     "LOQUETD_SERVICE_HOST=10.0.0.1",
     "LOQUETD_SERVICE_PORT=7311",
     "LOQUETD_SERVICE_PORT_CLIENT=7311",
@@ -207,9 +207,10 @@ static const char *const made_by_others[] = {
     "LOQUETD_ENV_LOQUETD_MAX_KEYS=7",
 };
 
-START_TEST(variables_that_others_made)
+START_TEST(injected_variables_are_ignored)
 {
-    ck_assert_msg(read_environment(made_by_others[_i], "LOQUETD_SWEEP_MS=77"), "%s", error.text);
+    ck_assert_msg(read_environment(injected_variables[_i], "LOQUETD_SWEEP_MS=77"), "%s",
+                  error.text);
     ck_assert_uint_eq(config.sweep_ms, 77);
     ck_assert_str_eq(config.name, "");
     ck_assert_uint_eq(config.max_keys, LQ_KEYS_DEFAULT);
@@ -224,7 +225,7 @@ static const char *const mistakes[] = {
     "LOQUETD_HOST=10.0.0.1", "LOQUETD_HOST_NAME=/client/loquetd",
 };
 
-START_TEST(variables_that_are_mistakes)
+START_TEST(unknown_variables_are_rejected)
 {
     char name[64];
     (void)snprintf(name, sizeof name, "%.*s:", (int)strcspn(mistakes[_i], "="), mistakes[_i]);
@@ -244,18 +245,18 @@ static Suite *suite_of_config(void)
 {
     Suite *suite = suite_create("config");
     TCase *tcase = tcase_create("config");
-    tcase_add_test(tcase, a_node_that_founds_a_cluster);
+    tcase_add_test(tcase, bootstrapping_node);
     tcase_add_test(tcase, the_id_of_a_new_cluster);
     tcase_add_test(tcase, a_node_that_joins);
-    tcase_add_test(tcase, times_are_typed_as_people_do);
+    tcase_add_test(tcase, durations_accept_units);
     tcase_add_test(tcase, modes_are_not_mixed);
-    tcase_add_test(tcase, what_a_node_needs);
-    tcase_add_test(tcase, first_members_that_make_no_sense);
-    tcase_add_test(tcase, timings_that_would_not_work);
-    tcase_add_test(tcase, offline_work);
-    tcase_add_loop_test(tcase, variables_that_others_made, 0,
-                        (int)(sizeof made_by_others / sizeof *made_by_others));
-    tcase_add_loop_test(tcase, variables_that_are_mistakes, 0,
+    tcase_add_test(tcase, required_cluster_options);
+    tcase_add_test(tcase, invalid_initial_members);
+    tcase_add_test(tcase, invalid_timings);
+    tcase_add_test(tcase, maintenance_commands);
+    tcase_add_loop_test(tcase, injected_variables_are_ignored, 0,
+                        (int)(sizeof injected_variables / sizeof *injected_variables));
+    tcase_add_loop_test(tcase, unknown_variables_are_rejected, 0,
                         (int)(sizeof mistakes / sizeof *mistakes));
     tcase_add_test(tcase, a_name_with_slashes);
     suite_add_tcase(suite, tcase);

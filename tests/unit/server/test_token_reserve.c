@@ -64,7 +64,7 @@ static void stop(void)
 }
 
 /* A turn with `n` acquires of free keys; returns how many were granted. */
-static size_t ask(size_t n)
+static size_t acquire_keys(size_t n)
 {
     struct lq_answer answer;
     size_t n_granted = 0;
@@ -95,30 +95,30 @@ START_TEST(more_are_reserved_before_they_are_needed)
 {
     (void)start();
     for (int i = 0; i < 50; i++) {
-        ck_assert_uint_eq(ask(40), 40);
+        ck_assert_uint_eq(acquire_keys(40), 40);
         finish_writing();
     }
     stop();
 }
 END_TEST
 
-START_TEST(none_is_given_before_it_is_reserved)
+START_TEST(no_token_is_issued_before_it_is_reserved)
 {
     (void)start();
-    ck_assert_uint_eq(ask(STEP + 50), STEP + 1); /* the first one, and a step above it */
-    ck_assert_uint_eq(ask(1), 0);                /* being written */
+    ck_assert_uint_eq(acquire_keys(STEP + 50), STEP + 1); /* the first one, and a step above it */
+    ck_assert_uint_eq(acquire_keys(1), 0);                /* being written */
     finish_writing();
-    ck_assert_uint_eq(ask(1), 1);
+    ck_assert_uint_eq(acquire_keys(1), 1);
     finish_writing();
     stop();
 }
 END_TEST
 
-START_TEST(a_write_that_outlasts_two_looks_is_stalled)
+START_TEST(write_pending_for_two_checks_is_stalled)
 {
     (void)start();
     for (int i = 0; i < 2; i++) {
-        (void)ask(STEP);
+        (void)acquire_keys(STEP);
         ck_assert(!lq_token_reserve_is_stalled(reserve));
         ck_assert(lq_token_reserve_is_stalled(reserve));
         finish_writing();
@@ -129,11 +129,11 @@ START_TEST(a_write_that_outlasts_two_looks_is_stalled)
 }
 END_TEST
 
-START_TEST(the_next_run_goes_on_above)
+START_TEST(tokens_increase_after_a_restart)
 {
     uint64_t last, next;
     (void)start();
-    (void)ask(STEP);
+    (void)acquire_keys(STEP);
     finish_writing();
     last = last_token();
     stop();
@@ -144,13 +144,13 @@ START_TEST(the_next_run_goes_on_above)
 END_TEST
 
 /* Killed: the file says what was reserved. */
-START_TEST(the_run_after_a_kill_goes_on_above)
+START_TEST(tokens_increase_after_a_crash)
 {
     struct lq_tokens tokens;
     struct lq_buffer bytes;
     char text[LQ_TOKENS_TEXT] = "";
     (void)start();
-    (void)ask(STEP);
+    (void)acquire_keys(STEP);
     finish_writing();
     bytes = read_file("tokens");
     ck_assert_uint_lt(bytes.len, sizeof text);
@@ -169,7 +169,7 @@ START_TEST(a_disk_that_is_full_for_a_while)
     (void)start();
     fail_with = ENOSPC;
     for (n_granted = 0; n_granted <= STEP; n_granted++) {
-        ck_assert_uint_eq(ask(1), 1);
+        ck_assert_uint_eq(acquire_keys(1), 1);
         finish_writing();
     }
     /* What is held goes on. */
@@ -178,19 +178,19 @@ START_TEST(a_disk_that_is_full_for_a_while)
     ck_assert_int_eq(answer.kind, LQ_ANSWER_RENEWED);
     ck_assert(!rig.backend->ops->take(rig.backend, &answer));
     now_ms += 2000; /* it is tried again, in vain */
-    ck_assert_uint_eq(ask(5), 0);
+    ck_assert_uint_eq(acquire_keys(5), 0);
     finish_writing();
     fail_with = 0;
     now_ms += 2000;
-    ck_assert_uint_eq(ask(5), 0);
+    ck_assert_uint_eq(acquire_keys(5), 0);
     finish_writing();
-    ck_assert_uint_eq(ask(5), 5);
+    ck_assert_uint_eq(acquire_keys(5), 5);
     finish_writing();
     stop();
 }
 END_TEST
 
-START_TEST(a_disk_that_takes_nothing_at_the_start)
+START_TEST(unwritable_disk_at_startup)
 {
     fail_with = EROFS;
     ck_assert_ptr_null(lq_token_reserve_new(&loop, home, STEP));
@@ -235,7 +235,7 @@ START_TEST(a_damaged_file)
 }
 END_TEST
 
-START_TEST(a_write_that_was_cut_off)
+START_TEST(interrupted_write)
 {
     (void)start();
     stop();
@@ -246,7 +246,7 @@ START_TEST(a_write_that_was_cut_off)
 }
 END_TEST
 
-START_TEST(directories_of_others)
+START_TEST(foreign_directories_are_rejected)
 {
     ck_assert_int_eq(mkdir(home, 0700), 0);
     write_file("letter.txt", "x", 1);
@@ -259,7 +259,7 @@ START_TEST(directories_of_others)
 }
 END_TEST
 
-START_TEST(a_node_leaves_it_alone)
+START_TEST(cluster_node_rejects_a_standalone_directory)
 {
     (void)start();
     stop();
@@ -275,17 +275,17 @@ static Suite *suite_of_reserve(void)
     TCase *tcase = tcase_create("reserve");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, more_are_reserved_before_they_are_needed);
-    tcase_add_test(tcase, none_is_given_before_it_is_reserved);
-    tcase_add_test(tcase, a_write_that_outlasts_two_looks_is_stalled);
-    tcase_add_test(tcase, the_next_run_goes_on_above);
-    tcase_add_test(tcase, the_run_after_a_kill_goes_on_above);
+    tcase_add_test(tcase, no_token_is_issued_before_it_is_reserved);
+    tcase_add_test(tcase, write_pending_for_two_checks_is_stalled);
+    tcase_add_test(tcase, tokens_increase_after_a_restart);
+    tcase_add_test(tcase, tokens_increase_after_a_crash);
     tcase_add_test(tcase, a_disk_that_is_full_for_a_while);
-    tcase_add_test(tcase, a_disk_that_takes_nothing_at_the_start);
+    tcase_add_test(tcase, unwritable_disk_at_startup);
     tcase_add_test(tcase, one_server_at_a_time);
     tcase_add_test(tcase, a_damaged_file);
-    tcase_add_test(tcase, a_write_that_was_cut_off);
-    tcase_add_test(tcase, directories_of_others);
-    tcase_add_test(tcase, a_node_leaves_it_alone);
+    tcase_add_test(tcase, interrupted_write);
+    tcase_add_test(tcase, foreign_directories_are_rejected);
+    tcase_add_test(tcase, cluster_node_rejects_a_standalone_directory);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -30,7 +30,7 @@ START_TEST(the_first_run_begins_at_the_clock)
 }
 END_TEST
 
-START_TEST(a_clock_that_went_on)
+START_TEST(clock_ahead_of_the_last_token)
 {
     ck_assert_uint_eq(begin_after(NOW, NOW + HOUR, NOW + 2 * HOUR), 0);
     ck_assert_uint_eq(first, NOW + 2 * HOUR);
@@ -59,7 +59,7 @@ START_TEST(a_start_right_after_a_kill)
 }
 END_TEST
 
-START_TEST(the_bound_is_moved_in_time)
+START_TEST(limit_is_raised_in_advance)
 {
     uint64_t last = lq_tokens_ahead(0, NOW, STEP);
     ck_assert_uint_eq(last, NOW + STEP);
@@ -69,7 +69,7 @@ START_TEST(the_bound_is_moved_in_time)
 }
 END_TEST
 
-START_TEST(what_is_written_is_read)
+START_TEST(format_round_trips)
 {
     static const struct lq_tokens some[] = {
         {.last = 0}, {.last = NOW, .clock_us = NOW + 1}, {LQ_TOKENS_MAX, LQ_TOKENS_MAX}};
@@ -111,11 +111,11 @@ static Suite *suite_of_tokens(void)
     Suite *suite = suite_create("tokens");
     TCase *tcase = tcase_create("tokens");
     tcase_add_test(tcase, the_first_run_begins_at_the_clock);
-    tcase_add_test(tcase, a_clock_that_went_on);
+    tcase_add_test(tcase, clock_ahead_of_the_last_token);
     tcase_add_test(tcase, a_clock_that_was_set_back);
     tcase_add_test(tcase, a_start_right_after_a_kill);
-    tcase_add_test(tcase, the_bound_is_moved_in_time);
-    tcase_add_test(tcase, what_is_written_is_read);
+    tcase_add_test(tcase, limit_is_raised_in_advance);
+    tcase_add_test(tcase, format_round_trips);
     tcase_add_test(tcase, damage_is_noticed);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static struct lq_acl *rights_of(const char *text, struct lq_acl_fault *ret_fault)
+static struct lq_acl *parse_acl(const char *text, struct lq_acl_fault *ret_fault)
 {
     return lq_acl_new((const uint8_t *)text, strlen(text), ret_fault);
 }
@@ -14,7 +14,7 @@ static const struct {
     const char *text, *names, *key;
     enum lq_need_kind kind;
     unsigned n_rights; /* that it has, from `see` on */
-} questions[] = {
+} cases[] = {
     {"", "a", "k", LQ_NEED_SOME, 0},
     {"see a k", "a", "k", LQ_NEED_KEY, 1},
     {"lock a k", "a", "k", LQ_NEED_KEY, 2},
@@ -39,15 +39,14 @@ static const struct {
 START_TEST(rules_allow_what_they_say)
 {
     struct lq_acl_fault fault;
-    struct lq_acl *rights = rights_of(questions[_i].text, &fault);
-    struct lq_need need = {LQ_RIGHT_SEE, questions[_i].kind, (const uint8_t *)questions[_i].key,
-                           strlen(questions[_i].key)};
-    ck_assert_ptr_nonnull(rights);
+    struct lq_acl *acl = parse_acl(cases[_i].text, &fault);
+    struct lq_need need = {LQ_RIGHT_SEE, cases[_i].kind, (const uint8_t *)cases[_i].key,
+                           strlen(cases[_i].key)};
+    ck_assert_ptr_nonnull(acl);
     for (; need.right <= LQ_RIGHT_ADMIN; need.right++) {
-        ck_assert(lq_acl_allow(rights, questions[_i].names, &need) ==
-                  (need.right < questions[_i].n_rights));
+        ck_assert(lq_acl_allow(acl, cases[_i].names, &need) == (need.right < cases[_i].n_rights));
     }
-    lq_acl_free(rights);
+    lq_acl_free(acl);
 }
 END_TEST
 
@@ -62,32 +61,32 @@ static const struct {
     {"\nlock a caf\xe9", "UTF-8", 2},
 };
 
-START_TEST(faults_name_their_line_and_cause)
+START_TEST(errors_report_line_and_cause)
 {
     struct lq_acl_fault fault = {0};
-    ck_assert_ptr_null(rights_of(faults[_i].text, &fault));
+    ck_assert_ptr_null(parse_acl(faults[_i].text, &fault));
     ck_assert_uint_eq(fault.line, faults[_i].line);
     ck_assert_ptr_nonnull(strstr(fault.why, faults[_i].why));
 }
 END_TEST
 
-START_TEST(each_of_many_names_finds_its_own)
+START_TEST(lookup_among_many_names)
 {
     char text[4096], name[16], key[16];
     struct lq_acl_fault fault;
-    struct lq_acl *rights;
+    struct lq_acl *acl;
     size_t len = 0;
     for (int i = 0; i < 200; i++) {
         len += (size_t)snprintf(text + len, sizeof text - len, "see %d %d\n", i * 7 % 50, i);
     }
-    rights = rights_of(text, &fault);
+    acl = parse_acl(text, &fault);
     for (int i = 0; i < 200 * 51; i++) {
         struct lq_need need = {LQ_RIGHT_SEE, LQ_NEED_KEY, (const uint8_t *)key,
                                (size_t)snprintf(key, sizeof key, "%d", i % 200)};
         (void)snprintf(name, sizeof name, "%d", i / 200);
-        ck_assert(lq_acl_allow(rights, name, &need) == (i % 200 * 7 % 50 == i / 200));
+        ck_assert(lq_acl_allow(acl, name, &need) == (i % 200 * 7 % 50 == i / 200));
     }
-    lq_acl_free(rights);
+    lq_acl_free(acl);
 }
 END_TEST
 
@@ -95,11 +94,10 @@ int main(void)
 {
     Suite *suite = suite_create("rights");
     TCase *tcase = tcase_create("rights");
-    tcase_add_loop_test(tcase, rules_allow_what_they_say, 0,
-                        (int)(sizeof questions / sizeof *questions));
-    tcase_add_loop_test(tcase, faults_name_their_line_and_cause, 0,
+    tcase_add_loop_test(tcase, rules_allow_what_they_say, 0, (int)(sizeof cases / sizeof *cases));
+    tcase_add_loop_test(tcase, errors_report_line_and_cause, 0,
                         (int)(sizeof faults / sizeof *faults));
-    tcase_add_test(tcase, each_of_many_names_finds_its_own);
+    tcase_add_test(tcase, lookup_among_many_names);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -72,7 +72,7 @@ START_TEST(each_request_is_answered)
 END_TEST
 
 /* Granted in the turn in which it is cancelled: the grant is its last answer. */
-START_TEST(a_grant_that_came_first_stays)
+START_TEST(grant_wins_over_a_later_cancel)
 {
     struct lq_request *waiter;
     lq_local_rig_begin(&rig, START);
@@ -87,7 +87,7 @@ START_TEST(a_grant_that_came_first_stays)
 }
 END_TEST
 
-START_TEST(tokens_begin_where_they_should)
+START_TEST(tokens_start_at_first_token)
 {
     struct lq_local_options options = lq_local_rig_defaults();
     options.first_token = UINT64_C(1700000000000000);
@@ -101,7 +101,7 @@ START_TEST(tokens_begin_where_they_should)
 END_TEST
 
 /* Whoever waits has a token to come, so handing on needs no more of them. */
-START_TEST(no_token_above_the_last_one)
+START_TEST(tokens_never_exceed_the_limit)
 {
     struct lq_local_options options = lq_local_rig_defaults();
     struct lq_request *waiter, *other;
@@ -151,7 +151,7 @@ START_TEST(an_expired_key_is_taken_over_by_the_next_acquire)
 }
 END_TEST
 
-START_TEST(a_writer_meets_no_expired_reader)
+START_TEST(expired_readers_do_not_block_a_writer)
 {
     rig.limit = 65535;
     lq_local_rig_begin(&rig, START);
@@ -209,7 +209,7 @@ static size_t find_due(size_t n)
 }
 
 /* More are due than one turn hands on; an acquire that meets one of the rest finds it handed on. */
-START_TEST(due_locks_are_handed_on_in_slices)
+START_TEST(contended_locks_expire_in_batches)
 {
     size_t n = LQ_TURN_EXPIRES + 7, at;
     struct lq_request *late;
@@ -242,7 +242,7 @@ END_TEST
 /* ---- The sweep. */
 
 /* At fixed times from the beginning, however late a turn is. */
-START_TEST(the_sweep_keeps_its_times)
+START_TEST(sweep_keeps_a_fixed_schedule)
 {
     lq_local_rig_begin(&rig, START);
     (void)lq_local_rig_acquire(&rig, "k", 0);
@@ -265,7 +265,7 @@ START_TEST(the_sweep_keeps_its_times)
 }
 END_TEST
 
-START_TEST(the_sweep_leaves_what_is_held)
+START_TEST(sweep_keeps_unexpired_locks)
 {
     lq_local_rig_begin(&rig, START);
     (void)lq_local_rig_acquire(&rig, "k", 0);
@@ -283,7 +283,7 @@ START_TEST(the_sweep_leaves_what_is_held)
 }
 END_TEST
 
-START_TEST(the_sweep_goes_in_slices)
+START_TEST(sweep_runs_in_batches)
 {
     size_t n = 3 * LQ_TURN_EXPIRES + 5;
     lq_local_rig_begin(&rig, START);
@@ -303,7 +303,7 @@ START_TEST(the_sweep_goes_in_slices)
 END_TEST
 
 /* Else one acquire would have to end them all in its turn. */
-START_TEST(a_crowd_does_not_wait_for_the_sweep)
+START_TEST(many_shared_holders_expire_on_time)
 {
     lq_local_rig_begin(&rig, START);
     rig.limit = UINT16_MAX;
@@ -321,7 +321,7 @@ START_TEST(a_crowd_does_not_wait_for_the_sweep)
 END_TEST
 
 /* A slice that ends with the last key is followed by an empty one, not by none for ever. */
-START_TEST(the_sweep_of_exactly_one_slice)
+START_TEST(sweep_of_exactly_one_batch)
 {
     lq_local_rig_begin(&rig, START);
     register_many(LQ_TURN_EXPIRES);
@@ -333,7 +333,7 @@ START_TEST(the_sweep_of_exactly_one_slice)
 }
 END_TEST
 
-START_TEST(nothing_to_do_is_never)
+START_TEST(idle_backend_has_no_deadline)
 {
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), LQ_NEVER);
     lq_local_rig_turn(&rig, START + 1000000);
@@ -387,7 +387,7 @@ START_TEST(quarantine_holds_back)
 END_TEST
 
 /* Nobody waits for its end: no turn is asked for, and it ends all the same. */
-START_TEST(quarantine_ends_unseen)
+START_TEST(quarantine_ends_without_waiters)
 {
     begin_in_quarantine();
     ck_assert_uint_eq(lq_local_rig_deadline(&rig), LQ_NEVER);
@@ -403,21 +403,21 @@ static Suite *local_suite(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, each_request_is_answered);
-    tcase_add_test(tcase, a_grant_that_came_first_stays);
-    tcase_add_test(tcase, tokens_begin_where_they_should);
-    tcase_add_test(tcase, no_token_above_the_last_one);
+    tcase_add_test(tcase, grant_wins_over_a_later_cancel);
+    tcase_add_test(tcase, tokens_start_at_first_token);
+    tcase_add_test(tcase, tokens_never_exceed_the_limit);
     tcase_add_test(tcase, an_expired_key_is_taken_over_by_the_next_acquire);
-    tcase_add_test(tcase, a_writer_meets_no_expired_reader);
+    tcase_add_test(tcase, expired_readers_do_not_block_a_writer);
     tcase_add_test(tcase, a_waiter_is_granted_at_the_deadline);
-    tcase_add_test(tcase, due_locks_are_handed_on_in_slices);
-    tcase_add_test(tcase, the_sweep_keeps_its_times);
-    tcase_add_test(tcase, the_sweep_leaves_what_is_held);
-    tcase_add_test(tcase, the_sweep_goes_in_slices);
-    tcase_add_test(tcase, a_crowd_does_not_wait_for_the_sweep);
-    tcase_add_test(tcase, the_sweep_of_exactly_one_slice);
-    tcase_add_test(tcase, nothing_to_do_is_never);
+    tcase_add_test(tcase, contended_locks_expire_in_batches);
+    tcase_add_test(tcase, sweep_keeps_a_fixed_schedule);
+    tcase_add_test(tcase, sweep_keeps_unexpired_locks);
+    tcase_add_test(tcase, sweep_runs_in_batches);
+    tcase_add_test(tcase, many_shared_holders_expire_on_time);
+    tcase_add_test(tcase, sweep_of_exactly_one_batch);
+    tcase_add_test(tcase, idle_backend_has_no_deadline);
     tcase_add_test(tcase, quarantine_holds_back);
-    tcase_add_test(tcase, quarantine_ends_unseen);
+    tcase_add_test(tcase, quarantine_ends_without_waiters);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -22,7 +22,7 @@ static struct lq_frame frame_of(size_t size, uint64_t owner)
 }
 
 /* An outbuf, and all that was ever put into it. */
-struct both {
+struct model {
     struct lq_pool pool;
     struct lq_outbuf out;
     uint8_t *bytes;
@@ -31,66 +31,66 @@ struct both {
     size_t n;
 };
 
-static void both_init(struct both *both, size_t keep)
+static void model_init(struct model *model, size_t keep)
 {
-    *both = (struct both){.bytes = malloc((size_t)FRAMES_MAX * LQ_FRAME_MAX)};
-    lq_outbuf_pool_init(&both->pool, keep);
-    lq_outbuf_init(&both->out);
+    *model = (struct model){.bytes = malloc((size_t)FRAMES_MAX * LQ_FRAME_MAX)};
+    lq_outbuf_pool_init(&model->pool, keep);
+    lq_outbuf_init(&model->out);
 }
 
-static void both_done(struct both *both)
+static void model_done(struct model *model)
 {
-    lq_outbuf_done(&both->out, &both->pool);
-    LQ_HOT_ASSERT(both->out.unread == 0);
-    lq_pool_done(&both->pool);
-    free(both->bytes);
+    lq_outbuf_done(&model->out, &model->pool);
+    LQ_HOT_ASSERT(model->out.unread == 0);
+    lq_pool_done(&model->pool);
+    free(model->bytes);
 }
 
-static void put(struct both *both, const struct lq_frame *frame)
+static void put(struct model *model, const struct lq_frame *frame)
 {
     uint8_t encoded[LQ_FRAME_MAX];
     size_t len = lq_answer_encode(frame, encoded, sizeof encoded);
-    LQ_HOT_ASSERT(both->n < FRAMES_MAX);
-    both->starts[both->n++] = both->len;
-    memcpy(both->bytes + both->len, encoded, len);
-    both->len += len;
-    LQ_HOT_ASSERT(lq_outbuf_put(&both->out, &both->pool, frame) == len);
+    LQ_HOT_ASSERT(model->n < FRAMES_MAX);
+    model->starts[model->n++] = model->len;
+    memcpy(model->bytes + model->len, encoded, len);
+    model->len += len;
+    LQ_HOT_ASSERT(lq_outbuf_put(&model->out, &model->pool, frame) == len);
 }
 
-static void put_size(struct both *both, size_t size)
+static void put_size(struct model *model, size_t size)
 {
-    struct lq_frame frame = frame_of(size, both->n);
-    put(both, &frame);
+    struct lq_frame frame = frame_of(size, model->n);
+    put(model, &frame);
 }
 
-static void wrote(struct both *both, size_t len)
+static void wrote(struct model *model, size_t len)
 {
-    lq_outbuf_wrote(&both->out, &both->pool, len);
-    both->written += len;
+    lq_outbuf_wrote(&model->out, &model->pool, len);
+    model->written += len;
 }
 
 /* The views, however few are asked for, are the bytes that follow. */
-static void check_views(const struct both *both)
+static void check_views(const struct model *model)
 {
     struct lq_view views[64];
     for (size_t n = 0; n <= 64; n = 2 * n + 1) {
-        size_t used = lq_outbuf_views(&both->out, views, n), at = both->written;
+        size_t used = lq_outbuf_views(&model->out, views, n), at = model->written;
         LQ_HOT_ASSERT(used <= n);
         for (size_t i = 0; i < used; i++) {
             LQ_HOT_ASSERT(views[i].len > 0);
-            LQ_HOT_ASSERT(views[i].len <= both->len - at);
-            LQ_HOT_ASSERT(memcmp(views[i].bytes, both->bytes + at, views[i].len) == 0);
+            LQ_HOT_ASSERT(views[i].len <= model->len - at);
+            LQ_HOT_ASSERT(memcmp(views[i].bytes, model->bytes + at, views[i].len) == 0);
             at += views[i].len;
         }
-        LQ_HOT_ASSERT(used == n || at == both->len);
+        LQ_HOT_ASSERT(used == n || at == model->len);
     }
-    LQ_HOT_ASSERT(both->out.unread == both->len - both->written);
+    LQ_HOT_ASSERT(model->out.unread == model->len - model->written);
 }
 
 /* The number of the first grant at or behind frame `next`. */
-static size_t next_grant(const struct both *both, size_t next)
+static size_t next_grant(const struct model *model, size_t next)
 {
-    while (next < both->n && both->bytes[both->starts[next]] != LQ_OP_ACQUIRE) {
+    while (next < model->n && model->bytes[model->starts[next]] != LQ_OP_ACQUIRE) {
         next++;
     }
     return next;
@@ -98,38 +98,38 @@ static size_t next_grant(const struct both *both, size_t next)
 
 /* What lq_outbuf_take_grant gives after the connection has gone, in slices: the grants of which
  * nothing was written. */
-static void check_taken(struct both *both)
+static void check_taken(struct model *model)
 {
     struct lq_frame answer;
     size_t next = 0;
-    while (next < both->n && both->starts[next] < both->written) {
+    while (next < model->n && model->starts[next] < model->written) {
         next++;
     }
-    next = next_grant(both, next);
-    lq_outbuf_drop_partial(&both->out);
-    while (both->out.first != NULL) {
+    next = next_grant(model, next);
+    lq_outbuf_drop_partial(&model->out);
+    while (model->out.first != NULL) {
         uint64_t budget = 3;
-        while (lq_outbuf_take_grant(&both->out, &both->pool, &budget, &answer)) {
+        while (lq_outbuf_take_grant(&model->out, &model->pool, &budget, &answer)) {
             uint8_t encoded[LQ_FRAME_MAX];
             size_t len = lq_answer_encode(&answer, encoded, sizeof encoded);
-            LQ_HOT_ASSERT(next < both->n);
-            LQ_HOT_ASSERT(memcmp(encoded, both->bytes + both->starts[next], len) == 0);
-            next = next_grant(both, next + 1);
+            LQ_HOT_ASSERT(next < model->n);
+            LQ_HOT_ASSERT(memcmp(encoded, model->bytes + model->starts[next], len) == 0);
+            next = next_grant(model, next + 1);
         }
-        LQ_HOT_ASSERT(budget == 0 || both->out.first == NULL);
+        LQ_HOT_ASSERT(budget == 0 || model->out.first == NULL);
     }
-    LQ_HOT_ASSERT(next == both->n);
-    LQ_HOT_ASSERT(both->out.unread == 0);
+    LQ_HOT_ASSERT(next == model->n);
+    LQ_HOT_ASSERT(model->out.unread == 0);
 }
 
-START_TEST(an_empty_one_has_nothing_to_write)
+START_TEST(empty_buffer_has_nothing_to_write)
 {
-    struct both both;
-    both_init(&both, 4);
-    check_views(&both);
-    wrote(&both, 0);
-    check_taken(&both);
-    both_done(&both);
+    struct model model;
+    model_init(&model, 4);
+    check_views(&model);
+    wrote(&model, 0);
+    check_taken(&model);
+    model_done(&model);
 }
 END_TEST
 
@@ -137,54 +137,54 @@ END_TEST
 START_TEST(is_written_in_pieces_of_any_size)
 {
     static const size_t pieces[] = {1, 31, 32, 33, 1024, CHUNK - 1, CHUNK, CHUNK + 1, 100000};
-    struct both both;
-    both_init(&both, 4);
+    struct model model;
+    model_init(&model, 4);
     for (int round = 0; round < 2; round++) {
         for (size_t i = 0; i < 600; i++) {
-            put_size(&both, 20 + i % 90);
+            put_size(&model, 20 + i % 90);
         }
-        while (both.written < both.len) {
-            size_t left = both.len - both.written;
+        while (model.written < model.len) {
+            size_t left = model.len - model.written;
             if (pieces[_i] > 1 || left % 16 == 0) { /* slow, so not for every byte */
-                check_views(&both);
+                check_views(&model);
             }
-            wrote(&both, left < pieces[_i] ? left : pieces[_i]);
+            wrote(&model, left < pieces[_i] ? left : pieces[_i]);
         }
-        check_views(&both);
-        LQ_HOT_ASSERT(both.out.first == NULL);
+        check_views(&model);
+        LQ_HOT_ASSERT(model.out.first == NULL);
     }
-    both_done(&both);
+    model_done(&model);
 }
 END_TEST
 
 /* Eight frames of 1024 bytes fill a chunk to its last byte. Gone with every number of bytes written
  * around every boundary of frames and chunks. */
-START_TEST(what_was_not_begun_is_read_back)
+START_TEST(unsent_grants_are_read_back)
 {
     for (size_t boundary = 0; boundary <= 20; boundary++) {
         for (size_t off = 0; off < 3; off++) {
-            struct both both;
+            struct model model;
             size_t len = 1024 * boundary + off;
-            both_init(&both, 4);
+            model_init(&model, 4);
             for (size_t i = 0; i < 20; i++) {
-                put_size(&both, 1024);
+                put_size(&model, 1024);
             }
-            wrote(&both, len == 0 ? 0 : (len - 1 < both.len ? len - 1 : both.len));
-            check_views(&both);
-            check_taken(&both);
-            both_done(&both);
+            wrote(&model, len == 0 ? 0 : (len - 1 < model.len ? len - 1 : model.len));
+            check_views(&model);
+            check_taken(&model);
+            model_done(&model);
         }
     }
 }
 END_TEST
 
 /* Frames of every op and of the largest size; writes and puts in any order; gone at any point. */
-START_TEST(equals_a_row_of_bytes_at_random)
+START_TEST(matches_a_flat_buffer_under_random_use)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     static const uint8_t ops[] = "ATBRKNPE";
-    struct both both;
-    both_init(&both, lq_rand_below(&rand, 3));
+    struct model model;
+    model_init(&model, lq_rand_below(&rand, 3));
     for (int i = 0; i < 400; i++) {
         uint8_t op = ops[lq_rand_below(&rand, sizeof ops - 1)];
         uint64_t longest = lq_rand_below(&rand, 4) == 0 ? LQ_KEY_MAX : 40;
@@ -192,20 +192,20 @@ START_TEST(equals_a_row_of_bytes_at_random)
         frame.key_len = op == LQ_OP_PING ? 0 : (uint16_t)(1 + lq_rand_below(&rand, longest));
         frame.token = lq_rand_next(&rand);
         frame.code = (uint8_t)lq_rand_below(&rand, 256);
-        put(&both, &frame);
+        put(&model, &frame);
         if (lq_rand_below(&rand, 3) == 0) {
-            wrote(&both, lq_rand_below(&rand, both.len - both.written + 1));
+            wrote(&model, lq_rand_below(&rand, model.len - model.written + 1));
         }
-        check_views(&both);
+        check_views(&model);
     }
-    check_taken(&both);
-    both_done(&both);
+    check_taken(&model);
+    model_done(&model);
 }
 END_TEST
 
 /* ---- The pool. */
 
-START_TEST(a_pool_keeps_no_more_than_it_may)
+START_TEST(pool_respects_its_cache_limit)
 {
     struct lq_pool pool;
     void *pieces[10];
@@ -236,19 +236,19 @@ END_TEST
 
 START_TEST(a_warm_outbuf_allocates_nothing)
 {
-    struct both both;
+    struct model model;
     struct lq_frame frame = frame_of(50, 1);
     uint64_t allocations = 0;
-    both_init(&both, 4);
+    model_init(&model, 4);
     for (int round = 0; round < 50; round++) {
         for (int i = 0; i < 400; i++) {
-            (void)lq_outbuf_put(&both.out, &both.pool, &frame);
+            (void)lq_outbuf_put(&model.out, &model.pool, &frame);
         }
-        wrote(&both, both.out.unread);
+        wrote(&model, model.out.unread);
         allocations = round == 0 ? lq_mem_allocations() : allocations;
         LQ_HOT_ASSERT(lq_mem_allocations() == allocations);
     }
-    both_done(&both);
+    model_done(&model);
 }
 END_TEST
 
@@ -259,11 +259,11 @@ static Suite *outbuf_suite(void)
     TCase *pool = tcase_create("pool");
     tcase_set_timeout(out, 60);
     tcase_set_timeout(pool, 60);
-    tcase_add_test(out, an_empty_one_has_nothing_to_write);
+    tcase_add_test(out, empty_buffer_has_nothing_to_write);
     tcase_add_loop_test(out, is_written_in_pieces_of_any_size, 0, 9);
-    tcase_add_test(out, what_was_not_begun_is_read_back);
-    tcase_add_loop_test(out, equals_a_row_of_bytes_at_random, 0, 40);
-    tcase_add_test(pool, a_pool_keeps_no_more_than_it_may);
+    tcase_add_test(out, unsent_grants_are_read_back);
+    tcase_add_loop_test(out, matches_a_flat_buffer_under_random_use, 0, 40);
+    tcase_add_test(pool, pool_respects_its_cache_limit);
     tcase_add_test(pool, a_warm_outbuf_allocates_nothing);
     suite_add_tcase(suite, out);
     suite_add_tcase(suite, pool);

@@ -51,7 +51,7 @@ START_TEST(any_connection_may_release)
 }
 END_TEST
 
-START_TEST(release_hands_over_in_order)
+START_TEST(release_grants_to_waiters_in_order)
 {
     lq_rig_say(a, "A 0 5 1 k; A 9 5 2 k");
     lq_rig_say(b, "A 9 5 3 k; A 9 5 4 k");
@@ -195,7 +195,7 @@ END_TEST
 
 /* ---- Cancel. */
 
-START_TEST(cancel_takes_a_waiting_acquire_back)
+START_TEST(cancel_removes_a_waiting_acquire)
 {
     lq_rig_say(a, "A 0 5 1 k");
     lq_rig_say(b, "A 9 5 2 k");
@@ -210,7 +210,7 @@ START_TEST(cancel_takes_a_waiting_acquire_back)
 }
 END_TEST
 
-START_TEST(cancel_in_the_same_bytes)
+START_TEST(cancel_in_the_same_read)
 {
     lq_rig_say(a, "A 0 5 1 k; A 9 5 2 k; C 2 k; A 9 5 3 k");
     lq_rig_go(rig);
@@ -221,7 +221,7 @@ START_TEST(cancel_in_the_same_bytes)
 }
 END_TEST
 
-START_TEST(cancel_of_what_was_answered_is_silent)
+START_TEST(cancel_of_a_completed_acquire_is_ignored)
 {
     lq_rig_say(a, "C 1 k; A 0 5 1 k; C 1 k; A 0 5 2 k; C 2 k");
     lq_rig_go(rig);
@@ -255,7 +255,7 @@ START_TEST(cancel_hits_only_what_it_names)
 END_TEST
 
 /* Of several with the same owner and key, the oldest goes. */
-START_TEST(cancel_of_equal_ones_takes_the_oldest)
+START_TEST(cancel_of_duplicates_takes_the_oldest)
 {
     lq_rig_say(a, "A 0 1 1 k; A 10 5 7 k; A 20 5 7 k; A 30 5 7 k; A 9 5 8 k; C 7 k");
     lq_rig_go(rig);
@@ -274,7 +274,7 @@ START_TEST(cancel_of_equal_ones_takes_the_oldest)
 END_TEST
 
 /* Which of them went is seen by when the others end. */
-START_TEST(cancel_goes_on_with_the_next_oldest)
+START_TEST(second_cancel_takes_the_next_oldest)
 {
     lq_rig_say(a, "A 0 255 1 k; A 10 5 7 k; A 20 5 7 k; A 30 5 7 k; C 7 k; C 7 k");
     lq_rig_go(rig);
@@ -287,7 +287,7 @@ START_TEST(cancel_goes_on_with_the_next_oldest)
 END_TEST
 
 /* Many equal ones, taken away from the front, the end and the middle. */
-START_TEST(cancel_of_many_equal_ones)
+START_TEST(cancel_of_many_duplicates)
 {
     lq_rig_say(a, "A 0 200 1 k");
     for (unsigned i = 0; i < 100; i++) {
@@ -325,7 +325,7 @@ START_TEST(ping_is_answered_in_every_state)
 }
 END_TEST
 
-START_TEST(what_happens_is_counted)
+START_TEST(counters_are_updated)
 {
     struct lq_hub_counters counters;
     lq_rig_say(a, "A 0 5 1 k; A 0 5 2 k; A 9 5 3 k; R 1 k; K 5 2 k; P 1; C 9 k");
@@ -353,7 +353,7 @@ static Suite *session_suite(void)
     tcase_add_test(tcase, wait_0_on_a_held_key_is_one_attempt);
     tcase_add_test(tcase, release_needs_the_token);
     tcase_add_test(tcase, any_connection_may_release);
-    tcase_add_test(tcase, release_hands_over_in_order);
+    tcase_add_test(tcase, release_grants_to_waiters_in_order);
     tcase_add_test(tcase, a_hundred_waiters_are_served_in_order);
     tcase_add_test(tcase, the_same_owner_gets_no_special_treatment);
     tcase_add_test(tcase, requests_may_be_pipelined);
@@ -361,15 +361,15 @@ static Suite *session_suite(void)
     tcase_add_test(tcase, keys_of_every_length);
     tcase_add_test(tcase, renew_keeps_token_and_lock);
     tcase_add_test(tcase, renew_is_refused_without_the_grant);
-    tcase_add_test(tcase, cancel_takes_a_waiting_acquire_back);
-    tcase_add_test(tcase, cancel_in_the_same_bytes);
-    tcase_add_test(tcase, cancel_of_what_was_answered_is_silent);
+    tcase_add_test(tcase, cancel_removes_a_waiting_acquire);
+    tcase_add_test(tcase, cancel_in_the_same_read);
+    tcase_add_test(tcase, cancel_of_a_completed_acquire_is_ignored);
     tcase_add_test(tcase, cancel_hits_only_what_it_names);
-    tcase_add_test(tcase, cancel_of_equal_ones_takes_the_oldest);
-    tcase_add_test(tcase, cancel_goes_on_with_the_next_oldest);
-    tcase_add_test(tcase, cancel_of_many_equal_ones);
+    tcase_add_test(tcase, cancel_of_duplicates_takes_the_oldest);
+    tcase_add_test(tcase, second_cancel_takes_the_next_oldest);
+    tcase_add_test(tcase, cancel_of_many_duplicates);
     tcase_add_test(tcase, ping_is_answered_in_every_state);
-    tcase_add_test(tcase, what_happens_is_counted);
+    tcase_add_test(tcase, counters_are_updated);
     return suite;
 }
 

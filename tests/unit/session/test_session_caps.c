@@ -32,7 +32,7 @@ static void hold(void)
 
 /* ---- Open requests. */
 
-START_TEST(an_acquire_beyond_the_cap_is_busy)
+START_TEST(acquire_over_the_limit_is_busy)
 {
     begin_with_requests_max(2);
     hold();
@@ -50,7 +50,7 @@ START_TEST(an_acquire_beyond_the_cap_is_busy)
 END_TEST
 
 /* Requests that came but had no turn yet are open, too. */
-START_TEST(the_cap_counts_what_had_no_turn_yet)
+START_TEST(limit_counts_unsubmitted_requests)
 {
     begin_with_requests_max(2);
     lq_rig_say(a, "A 0 5 1 k; A 0 5 2 j; A 0 5 3 i");
@@ -76,7 +76,7 @@ END_TEST
 
 /* Releases and renewals beyond the cap are not refused but held back, and what follows them with
  * them; all is executed in order once there is room. */
-START_TEST(releases_beyond_the_cap_are_held_back)
+START_TEST(releases_over_the_limit_are_held_back)
 {
     begin_with_requests_max(1);
     hold();
@@ -95,7 +95,7 @@ START_TEST(releases_beyond_the_cap_are_held_back)
 END_TEST
 
 /* A long row of releases behind a cap of one: one a turn, all in order. */
-START_TEST(held_back_input_goes_on_bit_by_bit)
+START_TEST(held_back_input_resumes_incrementally)
 {
     struct lq_frame answer;
     begin_with_requests_max(1);
@@ -113,7 +113,7 @@ START_TEST(held_back_input_goes_on_bit_by_bit)
 }
 END_TEST
 
-START_TEST(a_bad_frame_behind_held_back_input)
+START_TEST(bad_frame_after_held_back_input)
 {
     begin_with_requests_max(1);
     hold();
@@ -128,7 +128,7 @@ START_TEST(a_bad_frame_behind_held_back_input)
 END_TEST
 
 /* What was held back may itself begin to wait: the bad frame behind it takes it back. */
-START_TEST(a_bad_frame_behind_a_held_back_acquire)
+START_TEST(bad_frame_after_a_held_back_acquire)
 {
     begin_with_requests_max(3);
     hold();
@@ -144,7 +144,7 @@ START_TEST(a_bad_frame_behind_a_held_back_acquire)
 END_TEST
 
 /* The end of input stands behind what is held back: it is noticed when that was read. */
-START_TEST(eof_behind_held_back_input)
+START_TEST(eof_after_held_back_input)
 {
     begin_with_requests_max(1);
     hold();
@@ -214,7 +214,7 @@ START_TEST(a_client_that_does_not_read_is_aborted)
 END_TEST
 
 /* Coming below the cap once begins the time anew; dribbling above it does not. */
-START_TEST(the_time_runs_while_above_the_cap)
+START_TEST(stall_timer_runs_while_over_the_limit)
 {
     begin_with_unread_max(30, 1000000);
     lq_rig_set_window(a, 0);
@@ -285,7 +285,7 @@ END_TEST
 
 /* Many that each stay below their cap: beyond the common one those with unread answers pause; who
  * reads is served. */
-START_TEST(the_cap_on_all_unread_answers)
+START_TEST(total_unread_limit_pauses_slow_clients)
 {
     begin_with_unread_max(1000, 50);
     lq_rig_set_window(a, 0);
@@ -312,7 +312,7 @@ START_TEST(the_cap_on_all_unread_answers)
 END_TEST
 
 /* Nobody pins the common cap for ever: who does not read while it is crossed is aborted. */
-START_TEST(the_common_cap_has_an_end)
+START_TEST(total_unread_limit_aborts_slow_clients)
 {
     begin_with_unread_max(1000, 30);
     lq_rig_set_window(a, 0);
@@ -329,7 +329,7 @@ END_TEST
 
 /* ---- The table's caps. */
 
-START_TEST(caps_of_the_table_are_busy)
+START_TEST(table_limits_give_busy)
 {
     struct lq_rig_options options = lq_rig_defaults();
     options.local.caps =
@@ -345,7 +345,7 @@ START_TEST(caps_of_the_table_are_busy)
 END_TEST
 
 /* An expired key gives its place to a new acquire of itself, even at the cap. */
-START_TEST(an_expired_key_is_taken_over_at_the_cap)
+START_TEST(expired_key_is_taken_over_at_the_limit)
 {
     struct lq_rig_options options = lq_rig_defaults();
     options.local.caps.keys = 1;
@@ -359,35 +359,35 @@ START_TEST(an_expired_key_is_taken_over_at_the_cap)
 }
 END_TEST
 
-static Suite *session_caps_suite(void)
+static Suite *session_limits_suite(void)
 {
     Suite *suite = suite_create("session_caps");
     TCase *tcase = tcase_create("caps");
     tcase_add_checked_fixture(tcase, NULL, lq_trio_teardown);
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, an_acquire_beyond_the_cap_is_busy);
-    tcase_add_test(tcase, the_cap_counts_what_had_no_turn_yet);
+    tcase_add_test(tcase, acquire_over_the_limit_is_busy);
+    tcase_add_test(tcase, limit_counts_unsubmitted_requests);
     tcase_add_test(tcase, a_cancel_does_not_count);
-    tcase_add_test(tcase, releases_beyond_the_cap_are_held_back);
-    tcase_add_test(tcase, held_back_input_goes_on_bit_by_bit);
-    tcase_add_test(tcase, a_bad_frame_behind_held_back_input);
-    tcase_add_test(tcase, a_bad_frame_behind_a_held_back_acquire);
-    tcase_add_test(tcase, eof_behind_held_back_input);
+    tcase_add_test(tcase, releases_over_the_limit_are_held_back);
+    tcase_add_test(tcase, held_back_input_resumes_incrementally);
+    tcase_add_test(tcase, bad_frame_after_held_back_input);
+    tcase_add_test(tcase, bad_frame_after_a_held_back_acquire);
+    tcase_add_test(tcase, eof_after_held_back_input);
     tcase_add_test(tcase, stop_with_input_held_back);
     tcase_add_test(tcase, reading_pauses_while_answers_pile_up);
     tcase_add_test(tcase, a_client_that_does_not_read_is_aborted);
-    tcase_add_test(tcase, the_time_runs_while_above_the_cap);
+    tcase_add_test(tcase, stall_timer_runs_while_over_the_limit);
     tcase_add_test(tcase, the_stall_time_counts_from_now);
     tcase_add_test(tcase, a_finished_session_is_aborted_when_nothing_is_read);
-    tcase_add_test(tcase, the_cap_on_all_unread_answers);
-    tcase_add_test(tcase, the_common_cap_has_an_end);
-    tcase_add_test(tcase, caps_of_the_table_are_busy);
-    tcase_add_test(tcase, an_expired_key_is_taken_over_at_the_cap);
+    tcase_add_test(tcase, total_unread_limit_pauses_slow_clients);
+    tcase_add_test(tcase, total_unread_limit_aborts_slow_clients);
+    tcase_add_test(tcase, table_limits_give_busy);
+    tcase_add_test(tcase, expired_key_is_taken_over_at_the_limit);
     suite_add_tcase(suite, tcase);
     return suite;
 }
 
 int main(void)
 {
-    return lq_test_run(session_caps_suite());
+    return lq_test_run(session_limits_suite());
 }

@@ -13,12 +13,12 @@ START_TEST(eof_after_nothing)
     lq_rig_turn(rig);
     LQ_HEARS(a, "");
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
 /* As `printf ... | nc -N` does it: bytes and the end of input before any turn. */
-START_TEST(eof_behind_requests)
+START_TEST(eof_after_requests)
 {
     lq_rig_say(a, "A 9 5 7 k; A 0 5 8 j; K 5 2 j; R 9 k; P 3");
     lq_rig_send(a, "A", 1); /* the beginning of a frame: ignored */
@@ -41,11 +41,11 @@ START_TEST(eof_in_the_same_turn)
     lq_rig_turn(rig);
     LQ_HEARS(b, "T 7 k");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
-START_TEST(eof_cancels_what_waits)
+START_TEST(eof_cancels_waiting_acquires)
 {
     lq_trio_hold();
     lq_rig_say(b, "A 9 5 2 k; A 9 5 3 k; A 9 5 2 k");
@@ -74,7 +74,7 @@ START_TEST(eof_in_the_turn_of_its_grant)
     lq_rig_go(rig);
     LQ_HEARS(b, "T 2 k");
     LQ_HEARS(c, "A 2 4 k");
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
@@ -91,13 +91,13 @@ START_TEST(eof_in_the_turn_of_an_expiry)
     lq_rig_say(c, "A 0 5 4 k");
     lq_rig_go(rig);
     LQ_HEARS(c, "A 2 4 k");
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
 /* Acquire, end and release come in one turn, so that the acquire is in the queue when the key is
  * handed on. */
-START_TEST(eof_behind_an_acquire_in_the_turn_of_its_grant)
+START_TEST(acquire_eof_and_release_in_one_iteration)
 {
     static const uint8_t acquire[] = "A\x09\x05\0\0\0\0\0\0\0\x02k\n";
     lq_rig_say(b, "A 0 5 1 k");
@@ -110,12 +110,12 @@ START_TEST(eof_behind_an_acquire_in_the_turn_of_its_grant)
     lq_rig_say(c, "A 0 5 4 k");
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_rig_hear_count(c, LQ_OP_ACQUIRE), 1);
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
 /* More ends than a turn takes back: none of them keeps the key. */
-START_TEST(eof_of_a_crowd_in_the_turn_of_a_release)
+START_TEST(eof_with_many_waiters_during_a_release)
 {
     lq_trio_hold();
     for (int i = 0; i < 3 * LQ_TURN_ENDINGS; i++) {
@@ -127,7 +127,7 @@ START_TEST(eof_of_a_crowd_in_the_turn_of_a_release)
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_rig_hear_count(b, LQ_OP_TIMEOUT), 3 * LQ_TURN_ENDINGS);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
@@ -165,13 +165,13 @@ START_TEST(nothing_comes_after_the_end)
     lq_rig_go(rig);
     lq_rig_set_window(b, LQ_RIG_OPEN_WINDOW);
     LQ_HEARS(b, "T 2 k");
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
 /* ---- A bad frame (more of them in test_session_input.c). */
 
-START_TEST(an_error_cancels_what_waits_without_a_word)
+START_TEST(error_cancels_waiting_acquires_silently)
 {
     lq_trio_hold();
     lq_rig_say(b, "A 9 5 2 k; A 0 5 3 j");
@@ -195,7 +195,7 @@ START_TEST(broken_while_idle)
 {
     lq_rig_break(a);
     lq_rig_turn(rig);
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
@@ -205,7 +205,7 @@ START_TEST(broken_with_half_a_frame)
     lq_rig_turn(rig);
     lq_rig_break(a);
     lq_rig_turn(rig);
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
@@ -221,7 +221,7 @@ START_TEST(broken_before_the_turn)
     lq_rig_break(b);
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
@@ -237,7 +237,7 @@ START_TEST(broken_while_waiting)
     lq_rig_say(a, "R 1 k");
     lq_rig_turn(rig);
     LQ_HEARS(c, "A 2 4 k");
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
@@ -252,7 +252,7 @@ START_TEST(broken_in_the_turn_of_its_grant)
     lq_rig_say(a, "R 1 k");
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_rig_hear_count(c, LQ_OP_ACQUIRE), 1);
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
@@ -268,7 +268,7 @@ START_TEST(broken_in_the_turn_of_an_expiry)
     lq_rig_break(b);
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_rig_hear_count(c, LQ_OP_ACQUIRE), 1);
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
@@ -283,7 +283,7 @@ START_TEST(broken_while_ending)
     lq_rig_break(b);
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1); /* j was taken back */
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
@@ -301,13 +301,13 @@ START_TEST(broken_with_input_held_back)
     ck_assert(!lq_session_wants_input(b->session));
     lq_rig_break(b);
     lq_rig_go(rig);
-    lq_trio_is_quiet(1);
+    lq_trio_check_idle(1);
 }
 END_TEST
 
 /* ---- Shutdown. */
 
-START_TEST(stop_tells_everybody)
+START_TEST(stop_notifies_all_clients)
 {
     lq_trio_hold();
     lq_rig_say(b, "A 9 5 2 k");
@@ -325,14 +325,14 @@ START_TEST(stop_tells_everybody)
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     lq_rig_set_window(a, LQ_RIG_OPEN_WINDOW);
     LQ_HEARS(a, "P 1; E 6");
-    lq_trio_is_quiet(0);
+    lq_trio_check_idle(0);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
     lq_hub_stop(rig->hub);
 }
 END_TEST
 
 /* Requests that were read before are executed and answered. */
-START_TEST(stop_behind_requests)
+START_TEST(stop_after_requests)
 {
     struct lq_rig_bytes bytes = {0};
     lq_trio_hold();
@@ -344,7 +344,7 @@ START_TEST(stop_behind_requests)
     lq_rig_go(rig);
     LQ_HEARS(b, "A 2 3 j; R 1 k; A 3 2 k; N 7 k; E 6");
     LQ_HEARS(c, ""); /* its end came first */
-    lq_trio_is_quiet(0);
+    lq_trio_check_idle(0);
 }
 END_TEST
 
@@ -367,23 +367,23 @@ START_TEST(freed_in_the_middle)
 }
 END_TEST
 
-static Suite *session_endings_suite(void)
+static Suite *session_close_suite(void)
 {
     Suite *suite = suite_create("session_endings");
     TCase *eof = lq_trio_case(suite, "eof");
     TCase *broken = lq_trio_case(suite, "broken");
     TCase *stop = lq_trio_case(suite, "stop");
     tcase_add_test(eof, eof_after_nothing);
-    tcase_add_test(eof, eof_behind_requests);
+    tcase_add_test(eof, eof_after_requests);
     tcase_add_test(eof, eof_in_the_same_turn);
-    tcase_add_test(eof, eof_cancels_what_waits);
+    tcase_add_test(eof, eof_cancels_waiting_acquires);
     tcase_add_test(eof, eof_in_the_turn_of_its_grant);
     tcase_add_test(eof, eof_in_the_turn_of_an_expiry);
-    tcase_add_test(eof, eof_behind_an_acquire_in_the_turn_of_its_grant);
-    tcase_add_test(eof, eof_of_a_crowd_in_the_turn_of_a_release);
+    tcase_add_test(eof, acquire_eof_and_release_in_one_iteration);
+    tcase_add_test(eof, eof_with_many_waiters_during_a_release);
     tcase_add_test(eof, eof_closes_after_the_last_answer);
     tcase_add_test(eof, nothing_comes_after_the_end);
-    tcase_add_test(eof, an_error_cancels_what_waits_without_a_word);
+    tcase_add_test(eof, error_cancels_waiting_acquires_silently);
     tcase_add_test(broken, broken_while_idle);
     tcase_add_test(broken, broken_with_half_a_frame);
     tcase_add_test(broken, broken_before_the_turn);
@@ -392,13 +392,13 @@ static Suite *session_endings_suite(void)
     tcase_add_test(broken, broken_in_the_turn_of_an_expiry);
     tcase_add_test(broken, broken_while_ending);
     tcase_add_test(broken, broken_with_input_held_back);
-    tcase_add_test(stop, stop_tells_everybody);
-    tcase_add_test(stop, stop_behind_requests);
+    tcase_add_test(stop, stop_notifies_all_clients);
+    tcase_add_test(stop, stop_after_requests);
     tcase_add_test(stop, freed_in_the_middle);
     return suite;
 }
 
 int main(void)
 {
-    return lq_test_run(session_endings_suite());
+    return lq_test_run(session_close_suite());
 }

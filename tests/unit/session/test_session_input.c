@@ -196,7 +196,7 @@ static const struct fault faults[] = {
 
 /* Whole, or byte by byte with turns between: what came before is answered, then E, then the close;
  * nothing behind it counts. */
-START_TEST(a_fault_is_answered_with_its_code)
+START_TEST(bad_frame_gets_its_error_code)
 {
     const struct fault *fault = &faults[_i];
     struct lq_rig_client *clients[] = {a, b};
@@ -272,7 +272,7 @@ START_TEST(a_grant_before_a_bad_frame_is_answered)
 END_TEST
 
 /* A client that sends on after its fault is not read any more. */
-START_TEST(input_after_a_fault_is_ignored)
+START_TEST(input_after_a_bad_frame_is_ignored)
 {
     lq_rig_set_window(a, 0);
     lq_rig_send(a, "?", 1);
@@ -294,12 +294,12 @@ static Suite *session_input_suite(void)
     tcase_add_loop_test(tcase, any_cut_gives_the_same_answers, 0, (int)N_ENDS);
     tcase_add_loop_test(tcase, any_pieces_give_the_same_answers, 0, (int)N_ENDS);
     tcase_add_test(tcase, half_a_frame_waits_for_its_rest);
-    tcase_add_loop_test(tcase, a_fault_is_answered_with_its_code, 0, (int)N_FAULTS);
+    tcase_add_loop_test(tcase, bad_frame_gets_its_error_code, 0, (int)N_FAULTS);
     tcase_add_test(tcase, a_key_is_too_long_at_1025);
     tcase_add_test(tcase, an_error_has_a_text);
     tcase_add_test(tcase, a_cancel_before_a_bad_frame_is_answered);
     tcase_add_test(tcase, a_grant_before_a_bad_frame_is_answered);
-    tcase_add_test(tcase, input_after_a_fault_is_ignored);
+    tcase_add_test(tcase, input_after_a_bad_frame_is_ignored);
     suite_add_tcase(suite, tcase);
     return suite;
 }

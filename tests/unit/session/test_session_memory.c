@@ -26,28 +26,28 @@ static void teardown(void)
 }
 
 /* One round: every client sends, one turn or more, every client reads. */
-typedef void say_fn(struct lq_rig_client *client, unsigned i, unsigned round);
+typedef void send_fn(struct lq_rig_client *client, unsigned i, unsigned round);
 
-static void play(say_fn *say, unsigned round)
+static void play(send_fn *send_requests, unsigned round)
 {
     for (unsigned i = 0; i < N_CLIENTS; i++) {
-        say(clients[i], i, round);
+        send_requests(clients[i], i, round);
     }
     lq_rig_go(rig);
 }
 
 /* Allocations of ROUNDS rounds, after as many to warm up; `ret_counters` is what happened in them. */
-static uint64_t count_allocations(say_fn *say, struct lq_hub_counters *ret_counters)
+static uint64_t count_allocations(send_fn *send_requests, struct lq_hub_counters *ret_counters)
 {
     struct lq_hub_counters before, after;
     uint64_t allocations;
     for (unsigned round = 0; round < ROUNDS; round++) {
-        play(say, round);
+        play(send_requests, round);
     }
     before = lq_hub_counters(rig->hub);
     allocations = lq_mem_allocations();
     for (unsigned round = 0; round < ROUNDS; round++) {
-        play(say, round);
+        play(send_requests, round);
     }
     allocations = lq_mem_allocations() - allocations;
     after = lq_hub_counters(rig->hub);
@@ -62,7 +62,7 @@ static uint64_t count_allocations(say_fn *say, struct lq_hub_counters *ret_count
 
 static uint64_t last_token; /* of all rounds so far */
 
-static void say_pairs(struct lq_rig_client *client, unsigned i, unsigned round)
+static void send_pairs(struct lq_rig_client *client, unsigned i, unsigned round)
 {
     (void)round;
     for (unsigned at = 0; at < DEPTH; at++) {
@@ -77,7 +77,7 @@ static void say_pairs(struct lq_rig_client *client, unsigned i, unsigned round)
 START_TEST(a_pair_allocates_its_key)
 {
     struct lq_hub_counters counters;
-    uint64_t allocations = count_allocations(say_pairs, &counters);
+    uint64_t allocations = count_allocations(send_pairs, &counters);
     ck_assert_uint_eq(counters.granted, ROUNDS * N_CLIENTS * DEPTH);
     ck_assert_uint_eq(counters.requests, 2 * counters.granted);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
@@ -87,7 +87,7 @@ END_TEST
 
 /* ---- What needs neither a new key nor a waiter. */
 
-static void say_small(struct lq_rig_client *client, unsigned i, unsigned round)
+static void send_small(struct lq_rig_client *client, unsigned i, unsigned round)
 {
     (void)i;
     (void)round;
@@ -102,7 +102,7 @@ START_TEST(other_requests_allocate_nothing)
     struct lq_hub_counters counters;
     lq_rig_say(clients[0], "A 0 255 1 held");
     lq_rig_go(rig);
-    ck_assert_uint_eq(count_allocations(say_small, &counters), 0);
+    ck_assert_uint_eq(count_allocations(send_small, &counters), 0);
     ck_assert_uint_eq(counters.requests, 7 * ROUNDS * N_CLIENTS * DEPTH);
     ck_assert_uint_eq(counters.timeouts, ROUNDS * N_CLIENTS * DEPTH);
 }
@@ -110,7 +110,7 @@ END_TEST
 
 /* ---- One key for all: every acquire waits, and is handed the lock. */
 
-static void say_shared(struct lq_rig_client *client, unsigned i, unsigned round)
+static void send_shared(struct lq_rig_client *client, unsigned i, unsigned round)
 {
     if (i == 0) {
         lq_rig_say(client, "A 0 200 1 shared");
@@ -121,25 +121,25 @@ static void say_shared(struct lq_rig_client *client, unsigned i, unsigned round)
     (void)round;
 }
 
-static void say_release(struct lq_rig_client *client, unsigned i, unsigned round)
+static void send_release(struct lq_rig_client *client, unsigned i, unsigned round)
 {
     lq_rig_say(client, "R %llu shared", (unsigned long long)last_token + i);
     last_token += i == N_CLIENTS - 1 ? N_CLIENTS - 1 : 0;
     (void)round;
 }
 
-static void say_turns(struct lq_rig_client *client, unsigned i, unsigned round)
+static void send_alternating(struct lq_rig_client *client, unsigned i, unsigned round)
 {
     if (i == 0 && round % 2 == 1) {
         ck_assert_uint_eq(lq_rig_counts(rig).waiters, N_CLIENTS - 1);
     }
-    (round % 2 == 0 ? say_shared : say_release)(client, i, round);
+    (round % 2 == 0 ? send_shared : send_release)(client, i, round);
 }
 
 START_TEST(a_waiter_allocates_twice_at_most)
 {
     struct lq_hub_counters counters;
-    uint64_t allocations = count_allocations(say_turns, &counters);
+    uint64_t allocations = count_allocations(send_alternating, &counters);
     ck_assert_uint_eq(counters.granted, ROUNDS / 2 * N_CLIENTS);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);
     ck_assert_uint_le(allocations, 2 * counters.granted);
@@ -148,7 +148,7 @@ END_TEST
 
 /* ---- Waiters that give up: by C in the same read. */
 
-static void say_cancelled(struct lq_rig_client *client, unsigned i, unsigned round)
+static void send_cancelled(struct lq_rig_client *client, unsigned i, unsigned round)
 {
     (void)round;
     for (unsigned at = 0; at < DEPTH; at++) {
@@ -162,7 +162,7 @@ START_TEST(a_cancelled_waiter_allocates_twice_at_most)
     uint64_t allocations;
     lq_rig_say(clients[0], "A 0 255 1 held");
     lq_rig_go(rig);
-    allocations = count_allocations(say_cancelled, &counters);
+    allocations = count_allocations(send_cancelled, &counters);
     ck_assert_uint_eq(counters.timeouts, 2 * ROUNDS * N_CLIENTS * DEPTH);
     ck_assert_uint_le(allocations, 2 * counters.timeouts);
 }
@@ -170,7 +170,7 @@ END_TEST
 
 /* ---- Expired keys, taken over again and again. */
 
-static void say_expired(struct lq_rig_client *client, unsigned i, unsigned round)
+static void send_expired(struct lq_rig_client *client, unsigned i, unsigned round)
 {
     (void)round;
     if (i == 0) {
@@ -184,7 +184,7 @@ static void say_expired(struct lq_rig_client *client, unsigned i, unsigned round
 START_TEST(a_take_over_allocates_its_key)
 {
     struct lq_hub_counters counters;
-    uint64_t allocations = count_allocations(say_expired, &counters);
+    uint64_t allocations = count_allocations(send_expired, &counters);
     ck_assert_uint_eq(counters.granted, ROUNDS * N_CLIENTS * DEPTH);
     ck_assert_uint_le(allocations, counters.granted);
 }

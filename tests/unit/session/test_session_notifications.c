@@ -14,7 +14,7 @@ static void become_ready(bool is_ready)
 
 /* ---- The probe. */
 
-START_TEST(a_probe_is_answered_i_then_the_pong)
+START_TEST(probe_gets_info_then_pong)
 {
     lq_rig_say(a, "I somebody; P 7; P probe; P 8");
     lq_rig_go(rig);
@@ -35,7 +35,7 @@ START_TEST(the_server_has_a_name)
 }
 END_TEST
 
-START_TEST(news_comes_to_those_who_have_probed)
+START_TEST(only_probing_clients_get_notifications)
 {
     struct lq_rig_client *other = lq_rig_connect(rig);
     lq_rig_say(a, "P probe");
@@ -55,7 +55,7 @@ START_TEST(news_comes_to_those_who_have_probed)
 END_TEST
 
 /* Any bytes are a name, as long as a key may be. */
-START_TEST(a_client_says_who_it_is)
+START_TEST(client_reports_its_name)
 {
     char name[LQ_KEY_MAX + 2];
     memset(name, 0xff, sizeof name);
@@ -75,7 +75,7 @@ END_TEST
 
 /* ---- What was not done. */
 
-START_TEST(refusals_have_a_reason_for_those_who_have_probed)
+START_TEST(probing_clients_get_failed_with_a_reason)
 {
     lq_rig_say(a, "P probe");
     lq_rig_go(rig);
@@ -92,7 +92,7 @@ START_TEST(refusals_have_a_reason_for_those_who_have_probed)
 }
 END_TEST
 
-START_TEST(others_are_told_what_they_know)
+START_TEST(old_clients_get_busy_or_error)
 {
     lq_script_begin("A 0 5 1 k; A 9 5 2 k; R 3 k; A 9 5 5 j");
     lq_script_answer(0, LQ_ANSWER_REFUSED, 0);
@@ -108,7 +108,7 @@ START_TEST(others_are_told_what_they_know)
 END_TEST
 
 /* "N 4 k" would be taken for the answer to the first one. */
-START_TEST(no_answer_follows_one_that_was_left_out)
+START_TEST(no_response_follows_an_omitted_one)
 {
     lq_script_begin("K 5 4 k; R 4 k");
     lq_script_answer(0, LQ_ANSWER_REFUSED, 0);
@@ -118,7 +118,7 @@ START_TEST(no_answer_follows_one_that_was_left_out)
 }
 END_TEST
 
-START_TEST(refused_for_nobody)
+START_TEST(refused_after_disconnect)
 {
     lq_script_begin("A 9 5 1 k; R 3 k");
     lq_rig_break(a);
@@ -130,7 +130,7 @@ END_TEST
 
 /* ---- A planned stop. */
 
-START_TEST(clients_are_told_before_the_server_stops)
+START_TEST(shutdown_is_announced)
 {
     lq_rig_say(a, "P probe");
     lq_rig_go(rig);
@@ -146,7 +146,7 @@ START_TEST(clients_are_told_before_the_server_stops)
 }
 END_TEST
 
-START_TEST(a_stop_takes_back_what_waits)
+START_TEST(stop_cancels_waiting_acquires)
 {
     lq_rig_say(a, "P probe");
     lq_rig_go(rig);
@@ -171,7 +171,7 @@ START_TEST(a_stop_takes_back_what_waits)
 END_TEST
 
 /* A grant that won, but could not be told, is given back before the server is gone. */
-START_TEST(a_stop_gives_back_what_nobody_heard_of)
+START_TEST(stop_releases_undelivered_grants)
 {
     lq_script_begin("A 9 5 1 k");
     lq_rig_set_window(a, 0);
@@ -189,28 +189,28 @@ START_TEST(a_stop_gives_back_what_nobody_heard_of)
 }
 END_TEST
 
-static Suite *session_news_suite(void)
+static Suite *session_notifications_suite(void)
 {
     Suite *suite = suite_create("session_news");
     TCase *tcase = tcase_create("news");
     tcase_add_checked_fixture(tcase, lq_script_setup, lq_script_teardown);
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, a_probe_is_answered_i_then_the_pong);
+    tcase_add_test(tcase, probe_gets_info_then_pong);
     tcase_add_test(tcase, the_server_has_a_name);
-    tcase_add_test(tcase, news_comes_to_those_who_have_probed);
-    tcase_add_test(tcase, a_client_says_who_it_is);
-    tcase_add_test(tcase, refusals_have_a_reason_for_those_who_have_probed);
-    tcase_add_test(tcase, others_are_told_what_they_know);
-    tcase_add_test(tcase, no_answer_follows_one_that_was_left_out);
-    tcase_add_test(tcase, refused_for_nobody);
-    tcase_add_test(tcase, clients_are_told_before_the_server_stops);
-    tcase_add_test(tcase, a_stop_takes_back_what_waits);
-    tcase_add_test(tcase, a_stop_gives_back_what_nobody_heard_of);
+    tcase_add_test(tcase, only_probing_clients_get_notifications);
+    tcase_add_test(tcase, client_reports_its_name);
+    tcase_add_test(tcase, probing_clients_get_failed_with_a_reason);
+    tcase_add_test(tcase, old_clients_get_busy_or_error);
+    tcase_add_test(tcase, no_response_follows_an_omitted_one);
+    tcase_add_test(tcase, refused_after_disconnect);
+    tcase_add_test(tcase, shutdown_is_announced);
+    tcase_add_test(tcase, stop_cancels_waiting_acquires);
+    tcase_add_test(tcase, stop_releases_undelivered_grants);
     suite_add_tcase(suite, tcase);
     return suite;
 }
 
 int main(void)
 {
-    return lq_test_run(session_news_suite());
+    return lq_test_run(session_notifications_suite());
 }

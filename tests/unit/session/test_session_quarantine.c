@@ -71,7 +71,7 @@ START_TEST(quarantine_does_not_lengthen_waits)
 }
 END_TEST
 
-START_TEST(quarantined_acquires_can_be_taken_back)
+START_TEST(quarantined_acquires_can_be_cancelled)
 {
     lq_rig_say(a, "A 9 5 1 k; A 9 5 2 k; C 1 k");
     lq_rig_say(b, "A 9 5 3 k");
@@ -91,7 +91,7 @@ START_TEST(quarantined_acquires_can_be_taken_back)
 }
 END_TEST
 
-START_TEST(quarantine_holds_the_cap_on_waiters)
+START_TEST(quarantine_enforces_the_waiter_limit)
 {
     teardown();
     begin(2);
@@ -144,8 +144,8 @@ static Suite *session_quarantine_suite(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, quarantine_grants_nothing);
     tcase_add_test(tcase, quarantine_does_not_lengthen_waits);
-    tcase_add_test(tcase, quarantined_acquires_can_be_taken_back);
-    tcase_add_test(tcase, quarantine_holds_the_cap_on_waiters);
+    tcase_add_test(tcase, quarantined_acquires_can_be_cancelled);
+    tcase_add_test(tcase, quarantine_enforces_the_waiter_limit);
     tcase_add_test(tcase, many_leave_quarantine_in_order);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -228,7 +228,7 @@ static void act(struct run *run)
     }
 }
 
-static void tell(const struct run *run)
+static void print_summary(const struct run *run)
 {
     printf("answers:");
     for (const char *op = ops; *op != '\0'; op++) {
@@ -238,7 +238,7 @@ static void tell(const struct run *run)
            (unsigned long long)run->aborted);
 }
 
-START_TEST(holds_whatever_clients_do)
+START_TEST(invariants_hold_under_random_clients)
 {
     uint64_t n = lq_test_number("LQ_OPS", OPS_DEFAULT);
     struct run run = {.rand = lq_rand_of(lq_test_seed(), 1)};
@@ -251,7 +251,7 @@ START_TEST(holds_whatever_clients_do)
             end(&run);
         }
     }
-    tell(&run);
+    print_summary(&run);
     for (const char *op = ops; *op != '\0' && n >= OPS_DEFAULT / 10; op++) {
         ck_assert_msg(run.seen[(uint8_t)*op] > 0, "answer %c was never met", *op);
     }
@@ -264,7 +264,7 @@ static Suite *session_random_suite(void)
     Suite *suite = suite_create("session_random");
     TCase *tcase = tcase_create("random");
     tcase_set_timeout(tcase, 0); /* as long as LQ_OPS asks for */
-    tcase_add_test(tcase, holds_whatever_clients_do);
+    tcase_add_test(tcase, invariants_hold_under_random_clients);
     suite_add_tcase(suite, tcase);
     return suite;
 }

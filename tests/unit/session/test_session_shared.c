@@ -36,7 +36,7 @@ START_TEST(a_cancelled_writer_lets_readers_in)
 END_TEST
 
 /* The lease of who is let in by an end begins with that end, though the hub slept before. */
-START_TEST(an_end_lets_others_in_with_a_whole_lease)
+START_TEST(disconnect_admits_waiters_with_a_full_lease)
 {
     lq_rig_say(a, "S 0 60000 9 1 k");
     lq_rig_go(rig);
@@ -112,7 +112,7 @@ static void setup_short_leases(void)
 }
 
 /* Those who know F are told why; the others get what they know. */
-START_TEST(leases_above_the_cap)
+START_TEST(leases_above_the_limit)
 {
     lq_rig_say(a, "A 0 10 1 k; A 0 11 2 j; A 9 11 3 k; K 11 1 k; P 1");
     lq_rig_say(b, "S 0 10001 1 1 j; A 0 11 2 j; K 11 1 k; L 10001 1 k; L 10000 1 k");
@@ -124,7 +124,7 @@ END_TEST
 
 /* ---- Who holds it. */
 
-START_TEST(holders_are_told_by_their_place)
+START_TEST(who_reports_holders_by_index)
 {
     lq_rig_say(a, "W 0 k; S 0 5000 7 1 k; S 0 6000 5 2 k; A 9 5 3 k");
     lq_rig_go(rig);
@@ -138,7 +138,7 @@ START_TEST(holders_are_told_by_their_place)
 END_TEST
 
 /* An expired key may stay registered until the sweep, but nobody holds it. */
-START_TEST(an_expired_holder_is_none)
+START_TEST(who_omits_expired_holders)
 {
     lq_rig_say(a, "A 0 1 1 k; S 0 1000 9 2 j; S 0 3000 9 3 j");
     lq_rig_go(rig);
@@ -151,7 +151,7 @@ END_TEST
 
 /* ---- Names. */
 
-START_TEST(names_count_for_what_follows)
+START_TEST(names_apply_to_later_requests)
 {
     lq_session_set_client(a->session, "10.0.0.7");
     lq_rig_say(a, "A 0 5 1 k; I web-3/4711; A 0 5 2 j; I other; A 0 5 3 l");
@@ -179,7 +179,7 @@ END_TEST
 
 /* ---- Level 1, and what has no outcome. */
 
-START_TEST(level_1_knows_none_of_them)
+START_TEST(level_1_rejects_level_2_requests)
 {
     lq_script.backend.level = 1;
     lq_rig_go(rig);
@@ -196,7 +196,7 @@ START_TEST(level_1_knows_none_of_them)
 END_TEST
 
 /* Who sends one of them knows F, also for what comes after it. */
-START_TEST(who_sends_them_knows_f)
+START_TEST(level_2_requests_enable_failed_frames)
 {
     lq_script_begin("S 0 1000 1 1 k; L 0 2 k; W 3 k; A 0 5 4 k; K 5 5 k");
     for (size_t i = 0; i < 5; i++) {
@@ -207,7 +207,7 @@ START_TEST(who_sends_them_knows_f)
 }
 END_TEST
 
-START_TEST(a_stop_takes_back_a_shared_wait)
+START_TEST(stop_cancels_a_shared_wait)
 {
     lq_script_begin("S 9000 1000 5 1 k; W 0 k");
     lq_hub_stop(rig->hub);
@@ -224,7 +224,7 @@ static void setup_one_request(void)
     lq_script_setup_capped(1);
 }
 
-START_TEST(the_cap_of_the_connection)
+START_TEST(request_limit_applies_to_level_2_requests)
 {
     lq_script_begin("W 0 k; S 0 1000 1 1 k; S 0 0 1 2 k; W 1 k; A 0 5 3 k");
     LQ_HEARS(a, "B 1 k; F S 2 2 k");
@@ -243,23 +243,23 @@ int main(void)
     TCase *script = tcase_create("script"), *one = tcase_create("one request");
     tcase_add_test(shared, readers_share_and_a_writer_does_not);
     tcase_add_test(shared, a_cancelled_writer_lets_readers_in);
-    tcase_add_test(shared, an_end_lets_others_in_with_a_whole_lease);
+    tcase_add_test(shared, disconnect_admits_waiters_with_a_full_lease);
     tcase_add_test(shared, waits_end_to_the_millisecond);
     tcase_add_test(shared, a_renewal_keeps_the_length);
     tcase_add_test(shared, numbers_out_of_range);
     tcase_add_test(shared, refusals_keep_the_order_of_their_token);
-    tcase_add_test(shared, holders_are_told_by_their_place);
-    tcase_add_test(shared, an_expired_holder_is_none);
-    tcase_add_test(shared, names_count_for_what_follows);
+    tcase_add_test(shared, who_reports_holders_by_index);
+    tcase_add_test(shared, who_omits_expired_holders);
+    tcase_add_test(shared, names_apply_to_later_requests);
     tcase_add_test(shared, names_outlive_their_session);
     tcase_add_checked_fixture(capped, setup_short_leases, lq_trio_teardown);
-    tcase_add_test(capped, leases_above_the_cap);
+    tcase_add_test(capped, leases_above_the_limit);
     tcase_add_checked_fixture(script, lq_script_setup, lq_script_teardown);
-    tcase_add_test(script, level_1_knows_none_of_them);
-    tcase_add_test(script, who_sends_them_knows_f);
-    tcase_add_test(script, a_stop_takes_back_a_shared_wait);
+    tcase_add_test(script, level_1_rejects_level_2_requests);
+    tcase_add_test(script, level_2_requests_enable_failed_frames);
+    tcase_add_test(script, stop_cancels_a_shared_wait);
     tcase_add_checked_fixture(one, setup_one_request, lq_script_teardown);
-    tcase_add_test(one, the_cap_of_the_connection);
+    tcase_add_test(one, request_limit_applies_to_level_2_requests);
     suite_add_tcase(suite, capped);
     suite_add_tcase(suite, script);
     suite_add_tcase(suite, one);

@@ -16,7 +16,7 @@ static void queue_many(struct lq_rig_client *client)
 }
 
 /* Each turn does its share, and asks for the next one at once. */
-static void check_slices(void)
+static void check_batches(void)
 {
     unsigned turns = 0;
     while (lq_rig_counts(rig).waiters > 0) {
@@ -29,7 +29,7 @@ static void check_slices(void)
     }
     ck_assert_uint_ge(turns, N_WAITERS / LQ_TURN_ENDINGS / 2);
     lq_rig_go(rig);
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 
 static void hold_four(void)
@@ -43,7 +43,7 @@ START_TEST(eof_with_many_waiters)
     hold_four();
     queue_many(b);
     lq_rig_send_eof(b);
-    check_slices();
+    check_batches();
     ck_assert_uint_eq(lq_rig_hear_count(b, LQ_OP_TIMEOUT), N_WAITERS);
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
 }
@@ -69,7 +69,7 @@ START_TEST(a_stop_with_many_clients)
 END_TEST
 
 /* What a turn had no time to write asks for the next one. */
-START_TEST(answers_that_were_not_taken)
+START_TEST(unwritten_responses_request_an_iteration)
 {
     lq_rig_say(a, "A 0 255 1 k");
     lq_rig_turn(rig);
@@ -87,12 +87,12 @@ START_TEST(broken_with_many_waiters)
     hold_four();
     queue_many(b);
     lq_rig_break(b);
-    check_slices();
+    check_batches();
 }
 END_TEST
 
 /* The connection breaks when the first slice was done: the rest goes on, unheard. */
-START_TEST(broken_between_slices)
+START_TEST(broken_between_batches)
 {
     hold_four();
     queue_many(b);
@@ -101,7 +101,7 @@ START_TEST(broken_between_slices)
     ck_assert_uint_lt(lq_rig_counts(rig).waiters, N_WAITERS);
     ck_assert_uint_gt(lq_rig_counts(rig).waiters, 0);
     lq_rig_break(b);
-    check_slices();
+    check_batches();
     ck_assert_uint_eq(lq_hub_counters(rig->hub).taken_back, 0);
 }
 END_TEST
@@ -122,7 +122,7 @@ START_TEST(stop_with_many_waiters)
     ck_assert_uint_eq(lq_rig_hear_count(b, LQ_OP_BUSY), N_WAITERS);
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     LQ_HEARS(c, "E 6");
-    lq_trio_is_quiet(0);
+    lq_trio_check_idle(0);
 }
 END_TEST
 
@@ -142,7 +142,7 @@ START_TEST(broken_with_many_unsent_grants)
         ck_assert_uint_le(before - lq_rig_counts(rig).keys, LQ_TURN_ENDINGS);
         ck_assert(lq_rig_counts(rig).keys == 0 || lq_hub_deadline(rig->hub) <= rig->now_ms);
     }
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
@@ -158,15 +158,15 @@ START_TEST(others_are_served_meanwhile)
 }
 END_TEST
 
-static Suite *session_slices_suite(void)
+static Suite *session_batches_suite(void)
 {
     Suite *suite = suite_create("session_slices");
     TCase *tcase = lq_trio_case(suite, "slices");
     tcase_add_test(tcase, eof_with_many_waiters);
     tcase_add_test(tcase, a_stop_with_many_clients);
-    tcase_add_test(tcase, answers_that_were_not_taken);
+    tcase_add_test(tcase, unwritten_responses_request_an_iteration);
     tcase_add_test(tcase, broken_with_many_waiters);
-    tcase_add_test(tcase, broken_between_slices);
+    tcase_add_test(tcase, broken_between_batches);
     tcase_add_test(tcase, stop_with_many_waiters);
     tcase_add_test(tcase, broken_with_many_unsent_grants);
     tcase_add_test(tcase, others_are_served_meanwhile);
@@ -175,5 +175,5 @@ static Suite *session_slices_suite(void)
 
 int main(void)
 {
-    return lq_test_run(session_slices_suite());
+    return lq_test_run(session_batches_suite());
 }

@@ -104,7 +104,7 @@ START_TEST(overdue_after_its_timeout)
 }
 END_TEST
 
-START_TEST(overdue_while_taken_back_by_the_client)
+START_TEST(overdue_while_the_client_cancels)
 {
     lq_script_begin("A 9 5 1 k; A 9 5 1 k");
     lq_rig_say(a, "C 1 k");
@@ -181,7 +181,7 @@ START_TEST(lost_after_a_bad_frame)
 END_TEST
 
 /* A release that the hub made for itself. */
-START_TEST(lost_for_nobody)
+START_TEST(lost_release_without_a_session)
 {
     lq_script_begin("A 9 5 1 k");
     lq_rig_break(a);
@@ -241,7 +241,7 @@ END_TEST
 
 /* ---- Around the abort. */
 
-START_TEST(answers_before_it_stay_in_order)
+START_TEST(responses_before_the_abort_stay_in_order)
 {
     lq_script_begin("R 1 k; R 2 k; A 9 5 3 k; R 4 k");
     lq_script_give(1, LQ_ANSWER_NOT_HELD, 0);
@@ -256,7 +256,7 @@ START_TEST(answers_before_it_stay_in_order)
 END_TEST
 
 /* A grant that was answered, but of which nothing left, is released as for any close. */
-START_TEST(a_grant_that_did_not_leave_is_taken_back)
+START_TEST(unsent_grant_is_released)
 {
     lq_script_begin("A 0 5 1 k; R 9 j");
     lq_rig_set_window(a, 0);
@@ -268,7 +268,7 @@ START_TEST(a_grant_that_did_not_leave_is_taken_back)
 END_TEST
 
 /* Whatever the shell does before it closes: nothing is read, said or begun. */
-START_TEST(nothing_follows_it)
+START_TEST(aborted_session_ignores_all_events)
 {
     static const char acquire[] = "A\x09\x05\0\0\0\0\0\0\0\x07k\n";
     lq_script_begin("A 9 5 1 k; R 9 j");
@@ -296,7 +296,7 @@ START_TEST(nothing_follows_it)
 END_TEST
 
 /* A free place does not take up again what was held back. */
-START_TEST(what_was_held_back_stays_undone)
+START_TEST(held_back_input_is_not_executed)
 {
     lq_script_teardown();
     lq_script_setup_capped(1);
@@ -329,20 +329,20 @@ static Suite *session_unknown_suite(void)
     tcase_add_test(tcase, overdue_while_it_is_not_open);
     tcase_add_test(tcase, overdue_release_and_renewal);
     tcase_add_test(tcase, overdue_after_its_timeout);
-    tcase_add_test(tcase, overdue_while_taken_back_by_the_client);
+    tcase_add_test(tcase, overdue_while_the_client_cancels);
     tcase_add_test(tcase, lost_with_others_open);
     tcase_add_test(tcase, all_are_lost);
     tcase_add_test(tcase, lost_after_overdue);
     tcase_add_test(tcase, lost_after_eof);
     tcase_add_test(tcase, lost_after_a_bad_frame);
-    tcase_add_test(tcase, lost_for_nobody);
+    tcase_add_test(tcase, lost_release_without_a_session);
     tcase_add_test(tcase, overdue_when_the_connection_is_gone);
     tcase_add_test(tcase, lost_when_the_connection_is_gone);
     tcase_add_test(tcase, unknown_when_the_server_stops);
-    tcase_add_test(tcase, answers_before_it_stay_in_order);
-    tcase_add_test(tcase, a_grant_that_did_not_leave_is_taken_back);
-    tcase_add_test(tcase, nothing_follows_it);
-    tcase_add_test(tcase, what_was_held_back_stays_undone);
+    tcase_add_test(tcase, responses_before_the_abort_stay_in_order);
+    tcase_add_test(tcase, unsent_grant_is_released);
+    tcase_add_test(tcase, aborted_session_ignores_all_events);
+    tcase_add_test(tcase, held_back_input_is_not_executed);
     tcase_add_test(tcase, freed_in_the_middle);
     suite_add_tcase(suite, tcase);
     return suite;

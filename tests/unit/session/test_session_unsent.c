@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-START_TEST(a_grant_that_was_not_sent_is_taken_back)
+START_TEST(unsent_grant_is_released)
 {
     lq_trio_hold();
     lq_rig_set_window(b, 0);
@@ -19,7 +19,7 @@ START_TEST(a_grant_that_was_not_sent_is_taken_back)
     lq_rig_go(rig);
     LQ_HEARS(c, "A 3 3 k");
     ck_assert_uint_eq(lq_hub_counters(rig->hub).taken_back, 1);
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
@@ -32,13 +32,13 @@ START_TEST(a_grant_stands_once_a_byte_was_sent)
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_rig_holder(rig, "k", 1), 1);
     ck_assert_uint_eq(lq_hub_counters(rig->hub).taken_back, 0);
-    lq_trio_is_quiet(2);
+    lq_trio_check_idle(2);
 }
 END_TEST
 
 /* Grants of 19 + 4 bytes and pings of 10 between them, in several chunks, with every number of
  * bytes sent around the beginning of each: exactly those that had not begun are taken back. */
-START_TEST(exactly_the_unsent_grants_are_taken_back)
+START_TEST(exactly_the_unsent_grants_are_released)
 {
     const size_t grant = 22, ping = 10, n = 600;
     for (size_t sent = 0; sent < n * (grant + ping); sent += sent % 7 == 0 ? 131 : 1) {
@@ -63,7 +63,7 @@ START_TEST(exactly_the_unsent_grants_are_taken_back)
         lq_rig_go(rig);
         sent += sent > 100 ? 997 : 0;
     }
-    lq_trio_is_quiet(3);
+    lq_trio_check_idle(3);
 }
 END_TEST
 
@@ -87,9 +87,9 @@ static Suite *session_unsent_suite(void)
 {
     Suite *suite = suite_create("session_unsent");
     TCase *tcase = lq_trio_case(suite, "unsent");
-    tcase_add_test(tcase, a_grant_that_was_not_sent_is_taken_back);
+    tcase_add_test(tcase, unsent_grant_is_released);
     tcase_add_test(tcase, a_grant_stands_once_a_byte_was_sent);
-    tcase_add_test(tcase, exactly_the_unsent_grants_are_taken_back);
+    tcase_add_test(tcase, exactly_the_unsent_grants_are_released);
     tcase_add_test(tcase, other_unsent_answers_undo_nothing);
     return suite;
 }

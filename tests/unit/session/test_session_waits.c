@@ -49,7 +49,7 @@ START_TEST(a_wait_counts_from_its_request)
 END_TEST
 
 /* A turn that comes late ends all waits that are over. */
-START_TEST(a_late_turn_ends_all_that_is_over)
+START_TEST(late_iteration_times_out_all_expired_waits)
 {
     lq_rig_say(a, "A 0 255 1 k; A 1 5 2 k; A 2 5 3 k; A 30 5 4 k");
     lq_rig_go(rig);
@@ -61,7 +61,7 @@ START_TEST(a_late_turn_ends_all_that_is_over)
 END_TEST
 
 /* More waits than one turn ends: the hub asks for more turns at once. */
-START_TEST(many_waits_end_in_slices)
+START_TEST(many_waits_time_out_in_batches)
 {
     unsigned n = 3 * LQ_TURN_TIMEOUTS + 10;
     struct lq_table_counts before;
@@ -105,7 +105,7 @@ START_TEST(an_expired_key_is_taken_over)
 END_TEST
 
 /* Without any input: the hub names the time, and the head of the queue is granted then. */
-START_TEST(expiry_hands_over_in_order)
+START_TEST(expiry_grants_to_waiters_in_order)
 {
     lq_rig_say(a, "A 0 2 1 k");
     lq_rig_go(rig);
@@ -165,7 +165,7 @@ START_TEST(a_renewal_holds_waiters_off)
 END_TEST
 
 /* More locks with waiters than one turn hands on end at once. */
-START_TEST(many_expiries_are_handed_on_in_slices)
+START_TEST(many_locks_expire_in_batches)
 {
     unsigned n = 2 * LQ_TURN_EXPIRES + 10;
     for (unsigned i = 0; i < n; i++) {
@@ -265,7 +265,7 @@ START_TEST(the_sweep_removes_what_has_expired)
 }
 END_TEST
 
-START_TEST(before_the_sweep_a_release_is_released)
+START_TEST(release_succeeds_until_the_sweep)
 {
     lq_rig_say(a, "A 0 1 1 k");
     lq_rig_go(rig);
@@ -285,19 +285,19 @@ static Suite *session_waits_suite(void)
     TCase *sweep = lq_trio_case(suite, "sweep");
     tcase_add_test(waits, a_wait_ends_in_time);
     tcase_add_test(waits, a_wait_counts_from_its_request);
-    tcase_add_test(waits, a_late_turn_ends_all_that_is_over);
-    tcase_add_test(waits, many_waits_end_in_slices);
+    tcase_add_test(waits, late_iteration_times_out_all_expired_waits);
+    tcase_add_test(waits, many_waits_time_out_in_batches);
     tcase_add_test(expiry, an_expired_key_is_taken_over);
-    tcase_add_test(expiry, expiry_hands_over_in_order);
+    tcase_add_test(expiry, expiry_grants_to_waiters_in_order);
     tcase_add_test(expiry, a_lease_counts_from_its_grant);
     tcase_add_test(expiry, a_renewal_holds_waiters_off);
-    tcase_add_test(expiry, many_expiries_are_handed_on_in_slices);
+    tcase_add_test(expiry, many_locks_expire_in_batches);
     tcase_add_test(turn, a_grant_wins_over_a_timeout);
     tcase_add_test(turn, a_release_wins_over_a_timeout);
     tcase_add_test(turn, an_ending_wins_over_a_timeout);
     tcase_add_test(turn, expiry_goes_ahead_of_requests);
     tcase_add_test(sweep, the_sweep_removes_what_has_expired);
-    tcase_add_test(sweep, before_the_sweep_a_release_is_released);
+    tcase_add_test(sweep, release_succeeds_until_the_sweep);
     return suite;
 }
 

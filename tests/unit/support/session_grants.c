@@ -29,7 +29,7 @@ static struct lq_grant *find(const struct lq_grants *grants, uint64_t token)
     return token < grants->n && grants->by_token[token].is_known ? &grants->by_token[token] : NULL;
 }
 
-static void make_room(struct lq_grants *grants, uint64_t token)
+static void reserve(struct lq_grants *grants, uint64_t token)
 {
     size_t n = 2 * (size_t)token + 64;
     if (token < grants->n) {
@@ -48,7 +48,7 @@ const char *lq_grants_granted(struct lq_grants *grants, uint64_t token, const ui
     if (token == 0 || token > TOKENS_MAX || token <= grants->last_token) {
         return "a token that does not grow";
     }
-    make_room(grants, token);
+    reserve(grants, token);
     if (grants->by_token[token].is_known) {
         return "a token given twice";
     }
@@ -64,8 +64,8 @@ const char *lq_grants_granted(struct lq_grants *grants, uint64_t token, const ui
     return NULL;
 }
 
-static void note_change(struct lq_grants *grants, uint64_t token, uint64_t now_ms,
-                        uint32_t lease_ms)
+static void record_change(struct lq_grants *grants, uint64_t token, uint64_t now_ms,
+                          uint32_t lease_ms)
 {
     if (grants->n_changes == grants->cap_changes) {
         grants->cap_changes = 2 * grants->cap_changes + 16;
@@ -79,12 +79,12 @@ static void note_change(struct lq_grants *grants, uint64_t token, uint64_t now_m
 
 void lq_grants_renewed(struct lq_grants *grants, uint64_t token, uint64_t now_ms, uint32_t lease_ms)
 {
-    note_change(grants, token, now_ms, lease_ms);
+    record_change(grants, token, now_ms, lease_ms);
 }
 
 void lq_grants_released(struct lq_grants *grants, uint64_t token)
 {
-    note_change(grants, token, 0, 0);
+    record_change(grants, token, 0, 0);
 }
 
 void lq_grants_lost(struct lq_grants *grants, uint64_t token)
@@ -97,7 +97,7 @@ void lq_grants_lost(struct lq_grants *grants, uint64_t token)
 
 /* A token of which no A told belongs to a grant whose client was gone: it may have been guessed. Of
  * several renewals in one turn the shortest counts, since their order is not known. */
-static const char *make_change(struct lq_grants *grants, const struct lq_grant_change *change)
+static const char *apply_change(struct lq_grants *grants, const struct lq_grant_change *change)
 {
     struct lq_grant *grant = find(grants, change->token);
     uint32_t lease_ms;
@@ -118,11 +118,11 @@ static const char *make_change(struct lq_grants *grants, const struct lq_grant_c
     return NULL;
 }
 
-static const char *make_changes(struct lq_grants *grants)
+static const char *apply_changes(struct lq_grants *grants)
 {
     const char *fault = NULL;
     for (size_t i = 0; i < grants->n_changes && fault == NULL; i++) {
-        fault = make_change(grants, &grants->changes[i]);
+        fault = apply_change(grants, &grants->changes[i]);
     }
     for (size_t i = 0; i < grants->n_changes; i++) {
         struct lq_grant *grant = find(grants, grants->changes[i].token);
@@ -145,7 +145,7 @@ static bool is_held(const struct lq_grant *grant, uint64_t now_ms)
 }
 
 /* Whether the holders before this one let it in. */
-static bool fits(const struct lq_grants *grants, uint64_t token, uint64_t now_ms)
+static bool is_within_limit(const struct lq_grants *grants, uint64_t token, uint64_t now_ms)
 {
     const struct lq_grant *grant = &grants->by_token[token];
     uint64_t n = 1, limit = grant->limit;
@@ -159,12 +159,12 @@ static bool fits(const struct lq_grants *grants, uint64_t token, uint64_t now_ms
     return n <= limit;
 }
 
-const char *lq_grants_judge(struct lq_grants *grants, uint64_t now_ms)
+const char *lq_grants_check(struct lq_grants *grants, uint64_t now_ms)
 {
-    const char *fault = make_changes(grants);
+    const char *fault = apply_changes(grants);
     for (size_t i = 0; i < grants->n_fresh; i++) {
         uint64_t token = grants->fresh[i];
-        if (!fits(grants, token, now_ms)) {
+        if (!is_within_limit(grants, token, now_ms)) {
             fault = "a key with too many holders";
         }
         grants->last_token = token > grants->last_token ? token : grants->last_token;

@@ -63,6 +63,6 @@ void lq_grants_released(struct lq_grants *grants, uint64_t token);
 void lq_grants_lost(struct lq_grants *grants, uint64_t token);
 
 /* All answers of a turn at `now_ms` were noted. Returns what is not sound, or NULL. */
-const char *lq_grants_judge(struct lq_grants *grants, uint64_t now_ms);
+const char *lq_grants_check(struct lq_grants *grants, uint64_t now_ms);
 
 #endif

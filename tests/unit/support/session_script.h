@@ -31,6 +31,6 @@ void lq_script_give(size_t at, enum lq_answer_kind kind, uint64_t token);
 void lq_script_answer(size_t at, enum lq_answer_kind kind, uint64_t token);
 
 /* The client sends these, and all are submitted and acquires that wait are open. */
-void lq_script_begin(const char *words);
+void lq_script_begin(const char *script);
 
 #endif

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define WORDS_MAX 65536
+#define SCRIPT_MAX 65536
 
 /* ---- Requests. */
 
@@ -88,9 +88,9 @@ static struct lq_frame request_of(const char **at)
     return frame;
 }
 
-static void encode(struct lq_rig_bytes *bytes, const char *words, uint64_t token_base)
+static void encode(struct lq_rig_bytes *bytes, const char *script, uint64_t token_base)
 {
-    for (const char *at = words; *at != '\0'; at += strspn(at, "; ")) {
+    for (const char *at = script; *at != '\0'; at += strspn(at, "; ")) {
         struct lq_frame frame = request_of(&at);
         uint8_t encoded[LQ_FRAME_MAX];
         frame.token += frame.token > 0 ? token_base : 0;
@@ -98,26 +98,26 @@ static void encode(struct lq_rig_bytes *bytes, const char *words, uint64_t token
     }
 }
 
-void lq_rig_encode(struct lq_rig_bytes *bytes, const char *words)
+void lq_rig_encode(struct lq_rig_bytes *bytes, const char *script)
 {
-    encode(bytes, words, 0);
+    encode(bytes, script, 0);
 }
 
 void lq_rig_say(struct lq_rig_client *client, const char *format, ...)
 {
-    static char words[WORDS_MAX];
+    static char script[SCRIPT_MAX];
     va_list arguments;
     int len;
     va_start(arguments, format);
-    len = vsnprintf(words, sizeof words, format, arguments);
+    len = vsnprintf(script, sizeof script, format, arguments);
     va_end(arguments);
-    LQ_CHECK(len >= 0 && (size_t)len < sizeof words);
-    encode(&client->requests, words, client->token_base);
+    LQ_CHECK(len >= 0 && (size_t)len < sizeof script);
+    encode(&client->requests, script, client->token_base);
 }
 
 /* ---- Answers. */
 
-static void count_from(uint64_t token_base, struct lq_frame *answer)
+static void rebase_token(uint64_t token_base, struct lq_frame *answer)
 {
     bool is_about_token = answer->op == LQ_OP_FAILED && answer->failed_op != LQ_OP_ACQUIRE &&
                           answer->failed_op != LQ_OP_SHARE && answer->failed_op != LQ_OP_WHO;
@@ -136,26 +136,26 @@ bool lq_rig_next(struct lq_rig_client *client, struct lq_frame *ret_answer)
         client->answers.at + client->heard, client->delivered - client->heard, ret_answer, &used);
     LQ_CHECK(decoded != LQ_DECODED_BAD);
     if (decoded == LQ_DECODED_FRAME) {
-        count_from(client->token_base, ret_answer);
+        rebase_token(client->token_base, ret_answer);
     }
     client->heard += decoded == LQ_DECODED_FRAME ? used : 0;
     return decoded == LQ_DECODED_FRAME;
 }
 
-__attribute__((format(printf, 2, 3))) static void write_words(struct lq_rig_bytes *text,
+__attribute__((format(printf, 2, 3))) static void append_text(struct lq_rig_bytes *text,
                                                               const char *format, ...)
 {
-    char words[LQ_FRAME_MAX + 64];
+    char script[LQ_FRAME_MAX + 64];
     va_list arguments;
     int len;
     va_start(arguments, format);
-    len = vsnprintf(words, sizeof words, format, arguments);
+    len = vsnprintf(script, sizeof script, format, arguments);
     va_end(arguments);
-    LQ_CHECK(len >= 0 && (size_t)len < sizeof words);
+    LQ_CHECK(len >= 0 && (size_t)len < sizeof script);
     if (text->len > 0) {
         lq_rig_append(text, "; ", 2);
     }
-    lq_rig_append(text, words, (size_t)len);
+    lq_rig_append(text, script, (size_t)len);
 }
 
 static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answer)
@@ -164,43 +164,43 @@ static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answe
     const char *start = (const char *)answer->key;
     switch ((enum lq_op)answer->op) {
     case LQ_OP_ACQUIRE:
-        write_words(text, "A %" PRIu64 " %" PRIu64 " %.*s", answer->token, answer->owner, len,
+        append_text(text, "A %" PRIu64 " %" PRIu64 " %.*s", answer->token, answer->owner, len,
                     start);
         break;
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
-        write_words(text, "%c %" PRIu64 " %.*s", answer->op, answer->owner, len, start);
+        append_text(text, "%c %" PRIu64 " %.*s", answer->op, answer->owner, len, start);
         break;
     case LQ_OP_RELEASE:
     case LQ_OP_RENEW:
     case LQ_OP_NOT_HELD:
     case LQ_OP_EXTEND_ONLY:
-        write_words(text, "%c %" PRIu64 " %.*s", answer->op, answer->token, len, start);
+        append_text(text, "%c %" PRIu64 " %.*s", answer->op, answer->token, len, start);
         break;
     case LQ_OP_PING:
         if (answer->owner == LQ_PROBE_NONCE) {
-            write_words(text, "P probe");
+            append_text(text, "P probe");
         } else if (answer->owner == LQ_PROBE_3_NONCE) {
-            write_words(text, "P probe3");
+            append_text(text, "P probe3");
         } else {
-            write_words(text, "P %" PRIu64, answer->owner);
+            append_text(text, "P %" PRIu64, answer->owner);
         }
         break;
     case LQ_OP_INSTANCE:
-        write_words(text, "D %" PRIu64, answer->owner);
+        append_text(text, "D %" PRIu64, answer->owner);
         break;
     case LQ_OP_INFO:
-        write_words(text, "I %u %u %.*s", answer->level, answer->ready, len, start);
+        append_text(text, "I %u %u %.*s", answer->level, answer->ready, len, start);
         break;
     case LQ_OP_FAILED:
-        write_words(text, "F %c %u %" PRIu64 " %.*s", answer->failed_op, answer->code,
+        append_text(text, "F %c %u %" PRIu64 " %.*s", answer->failed_op, answer->code,
                     answer->owner, len, start);
         break;
     case LQ_OP_ERROR:
-        write_words(text, "E %u", answer->code);
+        append_text(text, "E %u", answer->code);
         break;
     case LQ_OP_WHO:
-        write_words(text, "W %u %u %u %u %" PRId64 " %u '%.*s' %.*s", answer->index,
+        append_text(text, "W %u %u %u %u %" PRId64 " %u '%.*s' %.*s", answer->index,
                     answer->holders, answer->limit, answer->waiters, (int64_t)answer->held_ms,
                     answer->lease_ms, answer->name_len, (const char *)answer->name, len, start);
         break;
@@ -219,7 +219,7 @@ const char *lq_rig_hear(struct lq_rig_client *client)
         write_answer(&client->text, &answer);
     }
     if (client->heard < client->delivered) {
-        write_words(&client->text, "...");
+        append_text(&client->text, "...");
     }
     lq_rig_append(&client->text, "", 1);
     return (const char *)client->text.at;

@@ -31,9 +31,9 @@ bool lq_rig_next(struct lq_rig_client *client, struct lq_frame *ret_answer);
 size_t lq_rig_hear_count(struct lq_rig_client *client, enum lq_op op);
 
 /* That exactly these answers came. */
-#define LQ_HEARS(client, words) ck_assert_str_eq(lq_rig_hear(client), words)
+#define LQ_HEARS(client, script) ck_assert_str_eq(lq_rig_hear(client), script)
 
 /* Appends the bytes of requests given as words; for tests that cut them in pieces. */
-void lq_rig_encode(struct lq_rig_bytes *bytes, const char *words);
+void lq_rig_encode(struct lq_rig_bytes *bytes, const char *script);
 
 #endif

@@ -28,7 +28,7 @@ void lq_trio_hold(void)
     LQ_HEARS(a, "A 1 1 k");
 }
 
-void lq_trio_is_quiet(uint64_t n)
+void lq_trio_check_idle(uint64_t n)
 {
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 0);

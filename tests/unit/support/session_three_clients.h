@@ -18,6 +18,6 @@ void lq_trio_teardown(void);
 void lq_trio_hold(void);
 
 /* Nothing waits, and nobody but `n` sessions is there. */
-void lq_trio_is_quiet(uint64_t n);
+void lq_trio_check_idle(uint64_t n);
 
 #endif

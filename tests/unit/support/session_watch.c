@@ -13,10 +13,10 @@
 
 struct watched {
     struct lq_rig_client *client;
-    struct lq_asks asks;
+    struct lq_pending pending;
     size_t n_checked;  /* bytes of its answers */
     bool is_over;      /* E came */
-    bool is_loose;     /* its input stopped at times: times and order are not judged */
+    bool was_paused;   /* its input stopped at times: times and order are not judged */
     bool is_gone_seen; /* what was lost when it broke is noted */
 };
 
@@ -56,7 +56,7 @@ struct lq_watch *lq_watch_new(struct lq_rig *rig, uint64_t requests_max)
 void lq_watch_free(struct lq_watch *watch)
 {
     for (size_t i = 0; i < watch->n_clients; i++) {
-        lq_asks_done(&watch->clients[i].asks);
+        lq_pending_done(&watch->clients[i].pending);
     }
     free(watch->clients);
     free(watch->granted);
@@ -71,11 +71,12 @@ uint64_t lq_watch_seen(const struct lq_watch *watch, uint8_t op)
 
 /* ---- Answers. */
 
-static void note_granted(struct lq_watch *watch, const struct watched *watched,
-                         const struct lq_operation *ask)
+static void record_grant(struct lq_watch *watch, const struct watched *watched,
+                         const struct lq_pending_request *request)
 {
     bool is_left = watched->client->had_eof || watched->client->session == NULL;
-    if (watched->is_loose || ask->has_twin || is_left) { /* who leaves may be served first */
+    if (watched->was_paused || request->has_duplicate ||
+        is_left) { /* who leaves may be served first */
         return;
     }
     if (watch->n_granted == watch->cap_granted) {
@@ -83,59 +84,62 @@ static void note_granted(struct lq_watch *watch, const struct watched *watched,
         watch->granted = resized(watch->granted, watch->cap_granted, sizeof *watch->granted);
     }
     watch->granted[watch->n_granted].client = watched->client;
-    watch->granted[watch->n_granted].key_at = ask->key_at;
-    watch->granted[watch->n_granted].key_len = ask->frame.key_len;
-    watch->granted[watch->n_granted++].order = ask->order;
+    watch->granted[watch->n_granted].key_at = request->key_at;
+    watch->granted[watch->n_granted].key_len = request->frame.key_len;
+    watch->granted[watch->n_granted++].order = request->order;
 }
 
 static const char *check_answer(struct lq_watch *watch, struct watched *watched,
                                 const struct lq_frame *answer)
 {
     uint64_t now_ms = watch->rig->now_ms;
-    struct lq_operation ask;
+    struct lq_pending_request request;
     watch->seen[answer->op]++;
     if (watched->is_over) {
         return "an answer after E";
     }
     if (answer->op == LQ_OP_ERROR) {
         watched->is_over = true;
-        return answer->code == watched->asks.fault ||
+        return answer->code == watched->pending.fault ||
                        (watch->is_stopping && answer->code == LQ_WIRE_SHUTTING_DOWN)
                    ? NULL
                    : "an E that has no reason";
     }
     if (answer->op == LQ_OP_INSTANCE) {
-        return watched->asks.knows_d ? NULL : "a D for a client that did not ask for it";
+        return watched->pending.supports_instance ? NULL
+                                                  : "a D for a client that did not ask for it";
     }
     if (answer->op == LQ_OP_INFO || answer->op == LQ_OP_FAILED) {
-        if (answer->op == LQ_OP_INFO ? !watched->asks.has_probed : !watched->asks.knows_f) {
+        if (answer->op == LQ_OP_INFO ? !watched->pending.has_probed
+                                     : !watched->pending.supports_failed) {
             return "a frame for those who have probed";
         }
         if (answer->op == LQ_OP_INFO) {
             return answer->ready == !watch->is_stopping ? NULL : "a wrong word about the server";
         }
     }
-    if (!lq_asks_take(&watched->asks, answer, now_ms, &ask)) {
+    if (!lq_pending_take(&watched->pending, answer, now_ms, &request)) {
         return answer->op == LQ_OP_TIMEOUT ? "a T that is early, or for no acquire"
                                            : "an answer to no request";
     }
-    if (!ask.has_twin &&
-        ask.is_unfit != (answer->op == LQ_OP_FAILED && answer->code == LQ_REASON_RANGE)) {
+    if (!request.has_duplicate &&
+        request.is_invalid != (answer->op == LQ_OP_FAILED && answer->code == LQ_REASON_RANGE)) {
         return "a wrong word about a number that is out of range, or out of order";
     }
     switch ((enum lq_op)answer->op) {
     case LQ_OP_ACQUIRE:
-        note_granted(watch, watched, &ask);
+        record_grant(watch, watched, &request);
         return lq_grants_granted(&watch->grants, answer->token, answer->key, answer->key_len,
-                                 &(struct lq_grant_terms){now_ms, ask.lease_ms, ask.limit});
+                                 &(struct lq_grant_terms){now_ms, request.lease_ms, request.limit});
     case LQ_OP_RELEASE:
         lq_grants_released(&watch->grants, answer->token);
-        return ask.kind == LQ_OP_RELEASE ? NULL : "R for a renewal, or out of order";
+        return request.kind == LQ_OP_RELEASE ? NULL : "R for a renewal, or out of order";
     case LQ_OP_RENEW:
-        lq_grants_renewed(&watch->grants, answer->token, now_ms, ask.lease_ms);
-        return ask.kind == LQ_OP_RENEW ? NULL : "K for a release, or out of order";
+        lq_grants_renewed(&watch->grants, answer->token, now_ms, request.lease_ms);
+        return request.kind == LQ_OP_RENEW ? NULL : "K for a release, or out of order";
     case LQ_OP_EXTEND_ONLY: /* the lease is unchanged */
-        return ask.frame.op == LQ_OP_EXTEND_ONLY ? NULL : "X for another request, or out of order";
+        return request.frame.op == LQ_OP_EXTEND_ONLY ? NULL
+                                                     : "X for another request, or out of order";
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
     case LQ_OP_NOT_HELD:
@@ -178,7 +182,7 @@ static const char *check_answers(struct lq_watch *watch, struct watched *watched
 
 /* When a connection went: grants of which the kernel took nothing, and tokens that it asked to
  * release or renew without ever being told the outcome. */
-static void note_lost(struct lq_watch *watch, const struct watched *watched)
+static void record_lost(struct lq_watch *watch, const struct watched *watched)
 {
     const struct lq_rig_client *client = watched->client;
     struct lq_frame answer;
@@ -190,40 +194,41 @@ static void note_lost(struct lq_watch *watch, const struct watched *watched)
             lq_grants_lost(&watch->grants, answer.token);
         }
     }
-    for (size_t i = 0; i < watched->asks.n; i++) {
-        lq_grants_lost(&watch->grants, watched->asks.items[i].frame.token);
+    for (size_t i = 0; i < watched->pending.n; i++) {
+        lq_grants_lost(&watch->grants, watched->pending.items[i].frame.token);
     }
 }
 
 /* Input is held back, or was until this turn: when it is executed can't be told from outside. */
 static bool was_held_back(const struct watched *watched)
 {
-    for (size_t i = 0; i < watched->asks.n; i++) {
-        if (lq_ask_is_quick(&watched->asks.items[i])) {
+    for (size_t i = 0; i < watched->pending.n; i++) {
+        if (lq_pending_is_immediate(&watched->pending.items[i])) {
             return true;
         }
     }
     return !lq_session_wants_input(watched->client->session);
 }
 
-static bool is_judged(const struct watched *watched)
+static bool has_strict_checks(const struct watched *watched)
 {
-    return watched->client->session != NULL && !watched->is_loose && !watched->is_over &&
-           watched->asks.fault == 0 && !watched->client->had_eof;
+    return watched->client->session != NULL && !watched->was_paused && !watched->is_over &&
+           watched->pending.fault == 0 && !watched->client->had_eof;
 }
 
 /* Nobody who came before one that was granted now, and still may wait, is still waiting. */
 static const char *check_fifo(const struct lq_watch *watch, const struct watched *watched)
 {
-    for (size_t i = 0; i < watched->asks.n; i++) {
-        const struct lq_operation *ask = &watched->asks.items[i];
-        const uint8_t *key = lq_ask_key(&watched->asks, ask);
-        for (size_t j = 0; j < watch->n_granted && !ask->has_twin && ask->kind == LQ_OP_ACQUIRE;
+    for (size_t i = 0; i < watched->pending.n; i++) {
+        const struct lq_pending_request *request = &watched->pending.items[i];
+        const uint8_t *key = lq_pending_key(&watched->pending, request);
+        for (size_t j = 0;
+             j < watch->n_granted && !request->has_duplicate && request->kind == LQ_OP_ACQUIRE;
              j++) {
-            if (watch->granted[j].key_len == ask->frame.key_len &&
-                watch->granted[j].order > ask->order &&
+            if (watch->granted[j].key_len == request->frame.key_len &&
+                watch->granted[j].order > request->order &&
                 memcmp(watch->granted[j].client->requests.at + watch->granted[j].key_at, key,
-                       ask->frame.key_len) == 0) {
+                       request->frame.key_len) == 0) {
                 return "a key granted past the head of its queue";
             }
         }
@@ -231,12 +236,12 @@ static const char *check_fifo(const struct lq_watch *watch, const struct watched
     return NULL;
 }
 
-static const char *check_asks(const struct lq_watch *watch, const struct watched *watched)
+static const char *check_pending(const struct lq_watch *watch, const struct watched *watched)
 {
     uint64_t n_open = 0;
-    for (size_t i = 0; i < watched->asks.n; i++) {
-        n_open += watched->asks.items[i].frame.op != LQ_OP_PING;
-        if (watched->asks.items[i].must_cancel) {
+    for (size_t i = 0; i < watched->pending.n; i++) {
+        n_open += watched->pending.items[i].frame.op != LQ_OP_PING;
+        if (watched->pending.items[i].must_cancel) {
             return "a C that took nothing back";
         }
     }
@@ -247,15 +252,15 @@ static const char *check_client(struct lq_watch *watch, struct watched *watched)
 {
     const char *fault = NULL;
     if (watched->client->session == NULL && !watched->is_gone_seen) {
-        note_lost(watch, watched);
+        record_lost(watch, watched);
         watched->is_gone_seen = true;
     }
     if (watched->client->session != NULL && was_held_back(watched)) {
-        watched->is_loose = true;
+        watched->was_paused = true;
     }
-    if (is_judged(watched)) {
+    if (has_strict_checks(watched)) {
         fault = check_fifo(watch, watched);
-        fault = fault == NULL ? check_asks(watch, watched) : fault;
+        fault = fault == NULL ? check_pending(watch, watched) : fault;
     }
     return fault;
 }
@@ -267,18 +272,18 @@ static void find_clients(struct lq_watch *watch)
         watch->clients = resized(watch->clients, rig->n_clients, sizeof *watch->clients);
         for (size_t i = watch->n_clients; i < rig->n_clients; i++) {
             watch->clients[i] = (struct watched){.client = rig->clients[i]};
-            lq_asks_init(&watch->clients[i].asks, rig->clients[i]);
+            lq_pending_init(&watch->clients[i].pending, rig->clients[i]);
         }
         watch->n_clients = rig->n_clients;
     }
 }
 
 /* Looks at what happened in this instant. */
-static const char *look(struct lq_watch *watch)
+static const char *check_iteration(struct lq_watch *watch)
 {
     const char *fault = NULL;
     for (size_t i = 0; i < watch->n_clients; i++) {
-        lq_asks_read(&watch->clients[i].asks, watch->rig->now_ms, &watch->last_order);
+        lq_pending_read(&watch->clients[i].pending, watch->rig->now_ms, &watch->last_order);
     }
     for (size_t i = 0; i < watch->n_clients && fault == NULL; i++) {
         fault = check_answers(watch, &watch->clients[i]);
@@ -286,7 +291,7 @@ static const char *look(struct lq_watch *watch)
     for (size_t i = 0; i < watch->n_clients && fault == NULL; i++) {
         fault = check_client(watch, &watch->clients[i]);
     }
-    return fault != NULL ? fault : lq_grants_judge(&watch->grants, watch->rig->now_ms);
+    return fault != NULL ? fault : lq_grants_check(&watch->grants, watch->rig->now_ms);
 }
 
 const char *lq_watch_turn(struct lq_watch *watch)
@@ -294,7 +299,7 @@ const char *lq_watch_turn(struct lq_watch *watch)
     find_clients(watch);
     watch->n_granted = 0;
     lq_rig_turn(watch->rig);
-    return look(watch);
+    return check_iteration(watch);
 }
 
 const char *lq_watch_stop(struct lq_watch *watch)
@@ -303,7 +308,7 @@ const char *lq_watch_stop(struct lq_watch *watch)
     watch->n_granted = 0;
     watch->is_stopping = true;
     lq_rig_stop(watch->rig);
-    return look(watch);
+    return check_iteration(watch);
 }
 
 /* ---- Longer spans. */
@@ -315,15 +320,17 @@ static const char *check_quiet(const struct lq_watch *watch)
         const struct watched *watched = &watch->clients[i];
         bool is_served =
             watched->client->session != NULL && lq_session_wants_input(watched->client->session);
-        if (watched->client->session != NULL && watched->client->had_eof && watched->asks.n > 0) {
+        if (watched->client->session != NULL && watched->client->had_eof &&
+            watched->pending.n > 0) {
             return "a request without answer at the end of input";
         }
-        for (size_t j = 0; j < watched->asks.n && is_served; j++) {
-            const struct lq_operation *ask = &watched->asks.items[j];
-            if (lq_ask_is_quick(ask) && !ask->has_twin) {
+        for (size_t j = 0; j < watched->pending.n && is_served; j++) {
+            const struct lq_pending_request *request = &watched->pending.items[j];
+            if (lq_pending_is_immediate(request) && !request->has_duplicate) {
                 return "a request without answer";
             }
-            if (is_judged(watched) && !ask->has_twin && lq_ask_end_ms(ask) <= watch->rig->now_ms) {
+            if (has_strict_checks(watched) && !request->has_duplicate &&
+                lq_pending_deadline_ms(request) <= watch->rig->now_ms) {
                 return "a wait that is over without answer";
             }
         }
@@ -360,17 +367,17 @@ const char *lq_watch_advance(struct lq_watch *watch, uint64_t ms)
 /* Who ended in peace has all answers; who ended with E lacks only those of acquires that waited. */
 static const char *check_ended(const struct watched *watched)
 {
-    bool is_bad = watched->asks.fault != 0;
+    bool is_bad = watched->pending.fault != 0;
     if (watched->client->end == LQ_RIG_CONNECTED) {
         return "a session that does not end";
     }
     if (watched->client->end == LQ_RIG_CLOSED && is_bad && !watched->is_over) {
         return "a fault without E";
     }
-    for (size_t i = 0; i < watched->asks.n && watched->client->end == LQ_RIG_CLOSED; i++) {
-        const struct lq_operation *ask = &watched->asks.items[i];
-        bool is_told_apart = !watched->is_loose && !ask->has_twin;
-        if (!watched->is_over || (is_told_apart && lq_ask_is_quick(ask))) {
+    for (size_t i = 0; i < watched->pending.n && watched->client->end == LQ_RIG_CLOSED; i++) {
+        const struct lq_pending_request *request = &watched->pending.items[i];
+        bool is_unambiguous = !watched->was_paused && !request->has_duplicate;
+        if (!watched->is_over || (is_unambiguous && lq_pending_is_immediate(request))) {
             return "a request without answer at the end";
         }
     }
