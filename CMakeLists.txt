@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-# The version lives here and nowhere else.
+# This is the only place where the version is defined.
 project(loquet VERSION 0.2.0 LANGUAGES C DESCRIPTION "A lock service: fair queues, leases, fencing tokens")
 
 set(CMAKE_C_STANDARD 11)
@@ -8,8 +8,8 @@ set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 
-# Inside of another project (add_subdirectory, FetchContent) this is the client library alone, built as far as it is linked:
-# how programs are built and what is installed is for that project to say.
+# As a subproject (add_subdirectory, FetchContent), Loquet provides only the client library, and builds only the targets that
+# are linked. The parent project controls the build type and the installation.
 set(LOQUET_UNLESS_LINKED EXCLUDE_FROM_ALL)
 if(PROJECT_IS_TOP_LEVEL)
     set(LOQUET_UNLESS_LINKED)
@@ -36,7 +36,7 @@ option(LOQUET_WERROR "Treat warnings as errors, as tests/run.sh --all does" OFF)
 set(LOQUET_RAFT_PREFIX "" CACHE PATH
     "Folder of a static libraft, as tests/sim/raft_assertions.sh makes it; empty: the system's library")
 
-# ---- Warnings and code generation: every target of ours links lq_strict.
+# ---- Warnings and code generation: every Loquet target links lq_strict.
 add_library(lq_strict INTERFACE)
 target_compile_options(lq_strict INTERFACE
     -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wstrict-prototypes
@@ -44,7 +44,7 @@ target_compile_options(lq_strict INTERFACE
     -Wswitch-enum -Wnull-dereference -fno-common -fno-strict-overflow)
 target_compile_definitions(lq_strict INTERFACE _GNU_SOURCE LOQUET_VERSION="${PROJECT_VERSION}")
 
-# Adds those flags that this compiler supports for this architecture.
+# Adds each of the given flags that the compiler supports on the target architecture.
 include(CheckCompilerFlag)
 function(loquet_add_supported_flags)
     set(CMAKE_REQUIRED_FLAGS -Werror) # clang only warns about some flags that it ignores
@@ -58,7 +58,7 @@ function(loquet_add_supported_flags)
 endfunction()
 
 if(LOQUET_LTO)
-    # On x86, gcc would clear and copy small structs and keys with string instructions, which take long to start.
+    # On x86, gcc would otherwise clear and copy small structs and keys with string instructions, which have a high startup cost.
     loquet_add_supported_flags(-mstringop-strategy=libcall)
 endif()
 if(LOQUET_WERROR)
@@ -81,12 +81,12 @@ endif()
 if(LOQUET_LTO)
     set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
     if(CMAKE_C_COMPILER_ID STREQUAL GNU)
-        # Programs that are linked without it (the many unit tests) find plain code, too.
+        # Fat objects also contain ordinary code, so that the unit tests can link without LTO.
         set(CMAKE_C_COMPILE_OPTIONS_IPO -flto=auto -ffat-lto-objects)
     endif()
 endif()
-# For a folder of many small test programs: optimising each would take longer than all else. The libraries that they link
-# stay optimised.
+# Lowers the optimization level in a directory of many small test programs, which would otherwise dominate the build time.
+# The libraries that they link stay optimized.
 macro(loquet_build_quickly)
     if(CMAKE_INTERPROCEDURAL_OPTIMIZATION AND CMAKE_C_COMPILER_ID STREQUAL GNU)
         set(CMAKE_INTERPROCEDURAL_OPTIMIZATION OFF)
@@ -111,8 +111,8 @@ if(LOQUET_TESTS AND NOT LOQUET_SERVER)
     message(FATAL_ERROR "The tests need the server: LOQUET_SERVER=OFF goes with LOQUET_TESTS=OFF")
 endif()
 
-# ---- Dependencies, each with the oldest version that was tried. ./deploy/install-deps.sh installs them.
-set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON) # a program of another project links them with the library
+# ---- Dependencies, each with the oldest tested version. ./deploy/install-deps.sh installs them.
+set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON) # a parent project must link them along with the library
 find_package(Threads REQUIRED)
 find_library(UNISTRING_LIBRARY unistring)
 find_path(UNISTRING_INCLUDE unistr.h)

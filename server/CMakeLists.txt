@@ -1,6 +1,5 @@
-# The shell around the core: libuv, sockets, files, clocks, configuration, log. Libraries, so that tests can link their
-# parts: what all of them use, then disk, peers and admin interface side by side, the node that
-# they make up, and the server.
+# The I/O layer around the core: libuv, sockets, files, clocks, configuration and logging. It is split into libraries so that
+# tests can link parts of it: the shared base; then TLS, disk, peers and the admin API; the node that combines them; the server.
 add_library(lq_base STATIC
     lq_clock.c lq_log.c lq_address.c lq_clock_drift.c lq_loop_stats.c lq_stream.c lq_listen_socket.c lq_client_log.c lq_thread.c
     lq_privileges.c config/lq_config.c config/lq_config_cluster.c config/lq_config_env.c config/lq_config_file.c

@@ -1,6 +1,6 @@
-# What the server and the command line need from the system, each with the oldest version that was tried.
+# System dependencies of the server and the CLI, each with the oldest tested version.
 find_package(PkgConfig REQUIRED)
-# A last argument says why it must be this version.
+# Requires a pkg-config module. Optional extra arguments explain the minimum version in the error message.
 function(loquet_require name module version package)
     pkg_check_modules(${name} IMPORTED_TARGET GLOBAL "${module}>=${version}")
     if(NOT ${name}_FOUND)

@@ -1,4 +1,4 @@
-# A node of a cluster: the replica with its disk, its links and its admin interface.
+# A cluster node: connects the Raft replica to the disk, the peer links and the admin API.
 add_library(lq_node STATIC lq_node.c lq_node_creation.c lq_node_effects.c lq_node_probes.c
     lq_node_stats.c lq_node_start.c lq_node_status.c)
 target_include_directories(lq_node PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})

@@ -10,7 +10,7 @@ set(cli_library lq_cli_core)
 
 loquet_build_quickly()
 
-# Words put before each test program, as a list: "valgrind;--quiet" for example, or tests/lib/launch.sh.
+# A command prefix for each test program, as a CMake list, such as "valgrind;--quiet" or tests/lib/launch.sh.
 set(LOQUET_TEST_LAUNCHER "" CACHE STRING "Command that runs the unit tests (a list), such as valgrind and its options")
 
 function(loquet_unit_test file)
@@ -24,17 +24,17 @@ function(loquet_unit_test file)
     target_link_libraries(test_${name} PRIVATE lq_props ${${folder}_library})
     string(REGEX REPLACE "_.*" "" word ${name})
     target_link_libraries(test_${name} PRIVATE ${${word}_rigs})
-    if(name STREQUAL admin_status_json) # what the server says and the command line reads
+    if(name STREQUAL admin_status_json) # parses the server's JSON with the CLI's code
         target_link_libraries(test_${name} PRIVATE lq_cli_core)
     endif()
-    if(name MATCHES "^(members|engine_memory)$") # compares its bytes with raft's own; counts raft's memory
+    if(name MATCHES "^(members|engine_memory)$") # these check libraft's encoding and its memory use
         target_link_libraries(test_${name} PRIVATE lq_libraft)
     endif()
     add_test(NAME unit.${name} COMMAND ${LOQUET_TEST_LAUNCHER} $<TARGET_FILE:test_${name}>)
     set_tests_properties(unit.${name} PROPERTIES LABELS unit)
 endfunction()
 
-# lq_rig: what the tests of sessions and of the table share.
+# lq_rig: fixtures shared by the session and table tests.
 file(GLOB rig_files CONFIGURE_DEPENDS support/*.c)
 list(FILTER rig_files EXCLUDE REGEX "/(replica|journal|disaster_recovery|datadir|disk|links|admin|client)_[^/]*$")
 if(rig_files)
@@ -43,7 +43,7 @@ if(rig_files)
     target_link_libraries(lq_rig PUBLIC lq_test lq_session)
 endif()
 
-# lq_replica_rig: the same for tests of the replica.
+# lq_replica_rig: fixtures for the replica tests.
 file(GLOB replica_rig_files CONFIGURE_DEPENDS support/replica_*.c)
 if(replica_rig_files)
     add_library(lq_replica_rig STATIC ${replica_rig_files})
@@ -51,8 +51,8 @@ if(replica_rig_files)
     target_link_libraries(lq_replica_rig PUBLIC lq_rig lq_replica)
 endif()
 
-# Rigs of their own, each for the tests whose names begin with one of a few words. Plain names stand in several of them, so
-# a test links no others.
+# Specialized fixtures. A test links only those listed in <first word of its name>_rigs, because several fixtures define the
+# same unprefixed symbols.
 function(loquet_rig name)
     add_library(lq_${name}_rig STATIC support/${name}_rig.c)
     target_link_libraries(lq_${name}_rig PUBLIC lq_rig ${ARGN})

@@ -1,5 +1,5 @@
-/* Options of loquetd that only make sense together; the reading of each alone is tested from
- * outside (tests/integration/test_options.py). */
+/* Tests combinations of loquetd options. Individual options are tested end to end in
+ * tests/integration/test_options.py. */
 #include "lq_config.h"
 #include "lq_limits.h"
 #include "lq_test.h"
@@ -14,7 +14,7 @@ static struct lq_config_error error;
 
 #define FLAGS_MAX 16
 
-/* Reads flags, up to NULL. */
+/* Parses a NULL-terminated list of flags. */
 static bool read_flags(const char *const flags[])
 {
     static char texts[FLAGS_MAX][256];
@@ -69,7 +69,7 @@ static uint64_t id_of(const char *members, const char *name)
 START_TEST(the_id_of_a_new_cluster)
 {
     uint64_t id = id_of("1=a:1,2=b:2,3=c:3", "x");
-    ck_assert_uint_eq(id_of("3=c:3,1=a:1,2=b:2", "x"), id); /* in any order */
+    ck_assert_uint_eq(id_of("3=c:3,1=a:1,2=b:2", "x"), id); /* the order does not matter */
     ck_assert_uint_eq(id_of("  1=a:1, 2=b:2 ,3=c:3 ", "x"), id);
     ck_assert_uint_ne(id_of("1=a:1,2=b:2,3=c:4", "x"), id);
     ck_assert_uint_ne(id_of("1=a:1,2=b:2,4=c:3", "x"), id);
@@ -187,7 +187,8 @@ static bool read_environment(const char *first, const char *second)
     return lq_config_read(&config, 1, argv, environment, &error);
 }
 
-/* Beside a service or a linked container whose name begins with "loquetd". */
+/* Variables that Kubernetes or Docker inject for a service or linked container whose name starts
+ * with "loquetd". */
 static const char *const injected_variables[] = {
     "LOQUETD_SERVICE_HOST=10.0.0.1",
     "LOQUETD_SERVICE_PORT=7311",

@@ -1,5 +1,5 @@
-/* The tokens that a single server has reserved on its disk: which directories it takes, and what it
- * grants while the disk is slow, full, or broken. */
+/* Tests a standalone server's token reservation: which data directories it accepts, and what it
+ * grants while the disk is slow, full or failing. */
 #include "lq_clock.h"
 #include "lq_test.h"
 #include "lq_token_reserve.h"
@@ -15,7 +15,7 @@
 static uv_loop_t loop;
 static struct lq_token_reserve *reserve;
 static struct lq_local_rig rig;
-static atomic_int fail_with; /* an errno value for each sync; 0: none fails */
+static atomic_int fail_with; /* errno for every fsync, or 0 to let it succeed */
 static uint64_t now_ms;
 
 static int failing_fsync(int fd)
@@ -39,7 +39,7 @@ static void teardown(void)
     root_done();
 }
 
-/* ---- Runs of a server. */
+/* ---- Starting and stopping a server. */
 
 static uint64_t start(void)
 {
@@ -63,7 +63,7 @@ static void stop(void)
     lq_local_rig_done(&rig);
 }
 
-/* A turn with `n` acquires of free keys; returns how many were granted. */
+/* Runs one iteration that acquires `n` free keys. Returns the number granted. */
 static size_t acquire_keys(size_t n)
 {
     struct lq_answer answer;
@@ -83,7 +83,7 @@ static size_t acquire_keys(size_t n)
     return n_granted;
 }
 
-/* What the thread is at is done, and known. */
+/* Runs the loop until the background write and its callback have completed. */
 static void finish_writing(void)
 {
     ck_assert_int_eq(uv_run(&loop, UV_RUN_DEFAULT), 0);
@@ -105,8 +105,8 @@ END_TEST
 START_TEST(no_token_is_issued_before_it_is_reserved)
 {
     (void)start();
-    ck_assert_uint_eq(acquire_keys(STEP + 50), STEP + 1); /* the first one, and a step above it */
-    ck_assert_uint_eq(acquire_keys(1), 0);                /* being written */
+    ck_assert_uint_eq(acquire_keys(STEP + 50), STEP + 1); /* the first token plus one step */
+    ck_assert_uint_eq(acquire_keys(1), 0); /* the next reservation is still being written */
     finish_writing();
     ck_assert_uint_eq(acquire_keys(1), 1);
     finish_writing();
@@ -143,7 +143,7 @@ START_TEST(tokens_increase_after_a_restart)
 }
 END_TEST
 
-/* Killed: the file says what was reserved. */
+/* While the server runs, the file holds a limit above every issued token, so a crash is safe. */
 START_TEST(tokens_increase_after_a_crash)
 {
     struct lq_tokens tokens;
@@ -172,12 +172,12 @@ START_TEST(a_disk_that_is_full_for_a_while)
         ck_assert_uint_eq(acquire_keys(1), 1);
         finish_writing();
     }
-    /* What is held goes on. */
+    /* Existing locks can still be renewed. */
     (void)lq_local_rig_submit(&rig, LQ_OP_RENEW, "key-0", 0, lq_token_reserve_first(reserve));
     ck_assert(rig.backend->ops->take(rig.backend, &answer));
     ck_assert_int_eq(answer.kind, LQ_ANSWER_RENEWED);
     ck_assert(!rig.backend->ops->take(rig.backend, &answer));
-    now_ms += 2000; /* it is tried again, in vain */
+    now_ms += 2000; /* the write is retried and fails again */
     ck_assert_uint_eq(acquire_keys(5), 0);
     finish_writing();
     fail_with = 0;
@@ -195,7 +195,7 @@ START_TEST(unwritable_disk_at_startup)
     fail_with = EROFS;
     ck_assert_ptr_null(lq_token_reserve_new(&loop, home, STEP));
     fail_with = 0;
-    (void)start(); /* nothing is left locked */
+    (void)start(); /* the failed start did not leave the directory locked */
     stop();
 }
 END_TEST

@@ -1,5 +1,5 @@
-/* What a single server writes down about its tokens, without a disk: the text, where a run begins,
- * when the bound is moved. */
+/* Tests a standalone server's persistent token state, without a disk: the file format, the first
+ * token of a run, and when the limit is raised. */
 #include "lq_test.h"
 #include "lq_token_state.h"
 
@@ -35,7 +35,7 @@ START_TEST(clock_ahead_of_the_last_token)
     ck_assert_uint_eq(begin_after(NOW, NOW + HOUR, NOW + 2 * HOUR), 0);
     ck_assert_uint_eq(first, NOW + 2 * HOUR);
     ck_assert_uint_eq(begin_after(NOW, NOW + HOUR, NOW + 1),
-                      0); /* set back, but no token repeats */
+                      0); /* the clock was set back, but is still above the last token */
     ck_assert_uint_eq(first, NOW + 1);
     ck_assert_uint_eq(next.clock_us, NOW + HOUR);
 }
@@ -45,13 +45,13 @@ START_TEST(a_clock_that_was_set_back)
 {
     ck_assert_uint_eq(begin_after(NOW, NOW + HOUR, NOW - HOUR), 2 * HOUR);
     ck_assert_uint_eq(first, NOW + 1);
-    /* And stays so: each run says it. */
+    /* While the clock stays behind, every later start reports it too. */
     ck_assert_uint_eq(begin_after(next.last, next.clock_us, NOW - HOUR / 2), HOUR + HOUR / 2);
-    ck_assert_uint_eq(begin_after(NOW, NOW, 0), NOW); /* a machine that has lost its time */
+    ck_assert_uint_eq(begin_after(NOW, NOW, 0), NOW); /* the clock was reset to 1970 */
 }
 END_TEST
 
-/* A server that was killed leaves a bound above its tokens; that is no fault of the clock. */
+/* A killed server leaves a limit above its tokens. That must not be reported as a clock error. */
 START_TEST(a_start_right_after_a_kill)
 {
     (void)begin_after(0, 0, NOW);
@@ -84,7 +84,7 @@ START_TEST(format_round_trips)
 }
 END_TEST
 
-/* Each byte changed, and each length that is too short. */
+/* Corrupts every byte in turn, and truncates the text at every length. */
 START_TEST(damage_is_noticed)
 {
     const struct lq_tokens tokens = {.last = NOW, .clock_us = NOW};
@@ -101,7 +101,8 @@ START_TEST(damage_is_noticed)
         ck_assert_msg(!lq_tokens_parse(bad, &read), "cut at %zu", i);
     }
     ck_assert_uint_eq(read.last, 1);
-    lq_tokens_format(&(struct lq_tokens){.last = LQ_TOKENS_MAX + 1}, text); /* nobody gave that */
+    /* An impossible token. */
+    lq_tokens_format(&(struct lq_tokens){.last = LQ_TOKENS_MAX + 1}, text);
     ck_assert(!lq_tokens_parse(text, &read));
 }
 END_TEST

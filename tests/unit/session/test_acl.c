@@ -1,4 +1,4 @@
-/* The file of rights, as people write it, and what follows from it. */
+/* Tests the parsing of ACL files and the permissions that they grant. */
 #include "lq_acl.h"
 #include "lq_test.h"
 
@@ -13,7 +13,7 @@ static struct lq_acl *parse_acl(const char *text, struct lq_acl_fault *ret_fault
 static const struct {
     const char *text, *names, *key;
     enum lq_need_kind kind;
-    unsigned n_rights; /* that it has, from `see` on */
+    unsigned n_rights; /* expected permissions: 0 none, 1 see, 2 lock, 3 admin */
 } cases[] = {
     {"", "a", "k", LQ_NEED_SOME, 0},
     {"see a k", "a", "k", LQ_NEED_KEY, 1},

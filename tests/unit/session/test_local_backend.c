@@ -1,5 +1,5 @@
-/* The backend of simple mode by itself: lazy expiry, the sweep and its slices, what it asks for as
- * the next turn, quarantine. How clients see all this: test_session_waits.c. */
+/* Tests the standalone backend in isolation: lazy expiry, batched sweeps, deadlines and quarantine.
+ * test_session_waits.c covers the same from a client's point of view. */
 #include "lq_limits.h"
 #include "lq_test.h"
 #include "support/local_rig.h"
@@ -29,7 +29,7 @@ static void teardown(void)
     lq_local_rig_done(&rig);
 }
 
-/* `n` keys that nobody waits for, with a lease of 2 s. */
+/* Acquires `n` uncontended keys with a 2 s lease. */
 static void register_many(size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -71,7 +71,7 @@ START_TEST(each_request_is_answered)
 }
 END_TEST
 
-/* Granted in the turn in which it is cancelled: the grant is its last answer. */
+/* If an acquire is granted and then canceled in one iteration, the grant is its final answer. */
 START_TEST(grant_wins_over_a_later_cancel)
 {
     struct lq_request *waiter;
@@ -100,7 +100,7 @@ START_TEST(tokens_start_at_first_token)
 }
 END_TEST
 
-/* Whoever waits has a token to come, so handing on needs no more of them. */
+/* Each waiter reserves a token, so granting it the lock later cannot exceed the limit. */
 START_TEST(tokens_never_exceed_the_limit)
 {
     struct lq_local_options options = lq_local_rig_defaults();
@@ -144,7 +144,8 @@ START_TEST(an_expired_key_is_taken_over_by_the_next_acquire)
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "k", 0), LQ_ANSWER_TIMEOUT, 0);
     lq_local_rig_end(&rig);
     lq_local_rig_begin(&rig, START + 2001);
-    ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 1); /* nobody waits: it lies there */
+    /* Expired, but kept because it has no waiters. */
+    ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 1);
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "k", 0), LQ_ANSWER_GRANTED, 2);
     lq_local_rig_check(&rig, lq_local_rig_acquire(&rig, "k", 0), LQ_ANSWER_TIMEOUT, 0);
     lq_local_rig_end(&rig);
@@ -192,7 +193,7 @@ static void name_key(size_t i, char ret_key[32])
     (void)snprintf(ret_key, 32, "key-%zu", i);
 }
 
-/* A key below `n` whose lease has ended. */
+/* Returns the index, below `n`, of a key whose lease has expired. */
 static size_t find_due(size_t n)
 {
     struct lq_command expire;
@@ -208,7 +209,8 @@ static size_t find_due(size_t n)
     return n;
 }
 
-/* More are due than one turn hands on; an acquire that meets one of the rest finds it handed on. */
+/* More locks expire than one iteration can process. An acquire on one of the remaining keys must
+ * first pass that lock to its waiter. */
 START_TEST(contended_locks_expire_in_batches)
 {
     size_t n = LQ_TURN_EXPIRES + 7, at;
@@ -241,7 +243,7 @@ END_TEST
 
 /* ---- The sweep. */
 
-/* At fixed times from the beginning, however late a turn is. */
+/* Sweeps run at fixed intervals from the start, even if an iteration is late. */
 START_TEST(sweep_keeps_a_fixed_schedule)
 {
     lq_local_rig_begin(&rig, START);
@@ -292,7 +294,7 @@ START_TEST(sweep_runs_in_batches)
     lq_local_rig_turn(&rig, START + SWEEP_MS);
     for (size_t left = n - LQ_TURN_EXPIRES; left > LQ_TURN_EXPIRES; left -= LQ_TURN_EXPIRES) {
         ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, left);
-        ck_assert_uint_eq(lq_local_rig_deadline(&rig), 0); /* at once */
+        ck_assert_uint_eq(lq_local_rig_deadline(&rig), 0); /* 0 means immediately */
         lq_local_rig_turn(&rig, rig.now_ms);
     }
     ck_assert_uint_eq(lq_local_rig_counts(&rig).keys, 5);
@@ -302,7 +304,8 @@ START_TEST(sweep_runs_in_batches)
 }
 END_TEST
 
-/* Else one acquire would have to end them all in its turn. */
+/* Many shared holders expire without waiting for the sweep. Otherwise, a single acquire would have
+ * to expire them all in one iteration. */
 START_TEST(many_shared_holders_expire_on_time)
 {
     lq_local_rig_begin(&rig, START);
@@ -320,7 +323,7 @@ START_TEST(many_shared_holders_expire_on_time)
 }
 END_TEST
 
-/* A slice that ends with the last key is followed by an empty one, not by none for ever. */
+/* If a batch ends exactly at the last key, one empty batch follows and the sweep finishes. */
 START_TEST(sweep_of_exactly_one_batch)
 {
     lq_local_rig_begin(&rig, START);
@@ -386,7 +389,8 @@ START_TEST(quarantine_holds_back)
 }
 END_TEST
 
-/* Nobody waits for its end: no turn is asked for, and it ends all the same. */
+/* Without waiters, the backend requests no iteration for the end of the quarantine, but the
+ * quarantine still ends. */
 START_TEST(quarantine_ends_without_waiters)
 {
     begin_in_quarantine();

@@ -1,5 +1,5 @@
-/* Unwritten answers against one long row of bytes; what is read back when the connection is gone;
- * and the pool from which chunks come. */
+/* Tests the output buffer against a flat byte array, the recovery of unsent grants after a
+ * disconnect, and the chunk pool. */
 #include "lq_limits.h"
 #include "lq_mem.h"
 #include "lq_outbuf.h"
@@ -9,25 +9,25 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CHUNK      8192 /* what a chunk holds */
+#define CHUNK      8192 /* capacity of a chunk in bytes */
 #define FRAMES_MAX 4096
 
 static const uint8_t letters[LQ_KEY_MAX] = "keys are read from here";
 
-/* A T of exactly `size` bytes. */
+/* Returns a grant frame that encodes to exactly `size` bytes. */
 static struct lq_frame frame_of(size_t size, uint64_t owner)
 {
     return (struct lq_frame){
         .op = LQ_OP_ACQUIRE, .owner = owner, .key = letters, .key_len = (uint16_t)(size - 18)};
 }
 
-/* An outbuf, and all that was ever put into it. */
+/* An output buffer, with a flat copy of everything that was put into it. */
 struct model {
     struct lq_pool pool;
     struct lq_outbuf out;
     uint8_t *bytes;
     size_t len, written;
-    size_t starts[FRAMES_MAX]; /* of the frames */
+    size_t starts[FRAMES_MAX]; /* offset of each frame in `bytes` */
     size_t n;
 };
 
@@ -69,7 +69,7 @@ static void wrote(struct model *model, size_t len)
     model->written += len;
 }
 
-/* The views, however few are asked for, are the bytes that follow. */
+/* Checks that any number of views returns the next unwritten bytes. */
 static void check_views(const struct model *model)
 {
     struct lq_view views[64];
@@ -87,7 +87,7 @@ static void check_views(const struct model *model)
     LQ_HOT_ASSERT(model->out.unread == model->len - model->written);
 }
 
-/* The number of the first grant at or behind frame `next`. */
+/* Returns the index of the first grant at or after frame `next`. */
 static size_t next_grant(const struct model *model, size_t next)
 {
     while (next < model->n && model->bytes[model->starts[next]] != LQ_OP_ACQUIRE) {
@@ -96,8 +96,8 @@ static size_t next_grant(const struct model *model, size_t next)
     return next;
 }
 
-/* What lq_outbuf_take_grant gives after the connection has gone, in slices: the grants of which
- * nothing was written. */
+/* Checks that lq_outbuf_take_grant, called with a small budget, returns exactly the grants of which
+ * no byte was written. */
 static void check_taken(struct model *model)
 {
     struct lq_frame answer;
@@ -133,7 +133,8 @@ START_TEST(empty_buffer_has_nothing_to_write)
 }
 END_TEST
 
-/* Written in pieces of a fixed size: 1, around a frame, around a chunk, and everything at once. */
+/* Drains the buffer in fixed-size writes: one byte, about a frame, about a chunk, and everything.
+ */
 START_TEST(is_written_in_pieces_of_any_size)
 {
     static const size_t pieces[] = {1, 31, 32, 33, 1024, CHUNK - 1, CHUNK, CHUNK + 1, 100000};
@@ -145,7 +146,8 @@ START_TEST(is_written_in_pieces_of_any_size)
         }
         while (model.written < model.len) {
             size_t left = model.len - model.written;
-            if (pieces[_i] > 1 || left % 16 == 0) { /* slow, so not for every byte */
+            /* The check is too slow to run for every byte. */
+            if (pieces[_i] > 1 || left % 16 == 0) {
                 check_views(&model);
             }
             wrote(&model, left < pieces[_i] ? left : pieces[_i]);
@@ -157,8 +159,8 @@ START_TEST(is_written_in_pieces_of_any_size)
 }
 END_TEST
 
-/* Eight frames of 1024 bytes fill a chunk to its last byte. Gone with every number of bytes written
- * around every boundary of frames and chunks. */
+/* Simulates a disconnect just before, at and just after every frame and chunk boundary. Eight
+ * frames of 1024 bytes fill a chunk exactly. */
 START_TEST(unsent_grants_are_read_back)
 {
     for (size_t boundary = 0; boundary <= 20; boundary++) {
@@ -178,7 +180,7 @@ START_TEST(unsent_grants_are_read_back)
 }
 END_TEST
 
-/* Frames of every op and of the largest size; writes and puts in any order; gone at any point. */
+/* Interleaves random frames, up to the maximum size, with random writes, and then disconnects. */
 START_TEST(matches_a_flat_buffer_under_random_use)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);

@@ -1,5 +1,5 @@
-/* Sessions over the local backend: every request and its answers, as a client sees them. How
- * conversations are written: support/session_text.h. More by theme in test_session_*.c. */
+/* Tests each request and its responses from a client's point of view, using the standalone backend.
+ * support/session_text.h describes the frame notation. test_session_*.c cover specific topics. */
 #include "lq_limits.h"
 #include "lq_test.h"
 #include "support/session_three_clients.h"
@@ -58,7 +58,7 @@ START_TEST(release_grants_to_waiters_in_order)
     lq_rig_say(c, "A 9 5 5 k");
     lq_rig_go(rig);
     LQ_HEARS(a, "A 1 1 k");
-    lq_rig_say(c, "A 0 5 6 k; R 1 k; A 0 5 6 k"); /* nobody barges in */
+    lq_rig_say(c, "A 0 5 6 k; R 1 k; A 0 5 6 k"); /* c must not jump the queue */
     lq_rig_go(rig);
     LQ_HEARS(a, "A 2 2 k");
     LQ_HEARS(c, "T 6 k; R 1 k; T 6 k");
@@ -93,7 +93,7 @@ START_TEST(a_hundred_waiters_are_served_in_order)
 }
 END_TEST
 
-/* An owner correlates one attempt with its answer, and is nothing else. */
+/* The owner field only correlates an acquire with its response; locks are not reentrant. */
 START_TEST(the_same_owner_gets_no_special_treatment)
 {
     lq_rig_say(a, "A 0 5 7 k; A 0 5 7 k; A 9 5 7 k; A 9 5 7 k");
@@ -108,7 +108,7 @@ START_TEST(the_same_owner_gets_no_special_treatment)
 }
 END_TEST
 
-/* Requests of one read are executed in their order, answers follow it. */
+/* The requests of one read are executed, and responded to, in order. */
 START_TEST(requests_may_be_pipelined)
 {
     lq_rig_say(a, "A 0 5 1 k; R 1 k; A 0 5 2 k; K 5 2 k; R 2 k; K 5 2 k; R 2 k; A 0 5 3 k");
@@ -117,7 +117,7 @@ START_TEST(requests_may_be_pipelined)
 }
 END_TEST
 
-/* More than fits into a turn, or a read. */
+/* Sends more requests than fit into one read or one iteration. */
 START_TEST(ten_thousand_requests_in_one_write)
 {
     struct lq_frame answer;
@@ -137,7 +137,7 @@ START_TEST(ten_thousand_requests_in_one_write)
 }
 END_TEST
 
-/* Every length of key, through all sizes of requests and answers. */
+/* Covers every key length, and with it every request size class. */
 START_TEST(keys_of_every_length)
 {
     char key[LQ_KEY_MAX + 1];
@@ -187,7 +187,7 @@ START_TEST(renew_is_refused_without_the_grant)
     lq_rig_go(rig);
     LQ_HEARS(a, "K 1 k");
     lq_rig_advance(rig, 2001);
-    lq_rig_say(a, "K 2 1 k"); /* ended, though not yet swept */
+    lq_rig_say(a, "K 2 1 k"); /* expired, though not yet swept */
     lq_rig_go(rig);
     LQ_HEARS(a, "N 1 k");
 }
@@ -233,7 +233,7 @@ START_TEST(cancel_of_a_completed_acquire_is_ignored)
 }
 END_TEST
 
-/* Its connection, owner and key must all be the same. */
+/* A cancel must match the acquire's connection, owner and key. */
 START_TEST(cancel_hits_only_what_it_names)
 {
     lq_rig_say(a, "A 0 5 1 k; A 0 5 2 j");
@@ -254,13 +254,13 @@ START_TEST(cancel_hits_only_what_it_names)
 }
 END_TEST
 
-/* Of several with the same owner and key, the oldest goes. */
+/* Of several acquires with the same owner and key, a cancel removes the oldest. */
 START_TEST(cancel_of_duplicates_takes_the_oldest)
 {
     lq_rig_say(a, "A 0 1 1 k; A 10 5 7 k; A 20 5 7 k; A 30 5 7 k; A 9 5 8 k; C 7 k");
     lq_rig_go(rig);
     LQ_HEARS(a, "A 1 1 k; T 7 k");
-    lq_rig_say(a, "R 1 k"); /* the second is granted, the third and the fourth stay */
+    lq_rig_say(a, "R 1 k"); /* the second acquire is granted; the others keep waiting */
     lq_rig_go(rig);
     LQ_HEARS(a, "R 1 k; A 2 7 k");
     lq_rig_say(a, "C 7 k");
@@ -273,7 +273,7 @@ START_TEST(cancel_of_duplicates_takes_the_oldest)
 }
 END_TEST
 
-/* Which of them went is seen by when the others end. */
+/* The time at which the remaining acquire times out shows which two were canceled. */
 START_TEST(second_cancel_takes_the_next_oldest)
 {
     lq_rig_say(a, "A 0 255 1 k; A 10 5 7 k; A 20 5 7 k; A 30 5 7 k; C 7 k; C 7 k");
@@ -286,7 +286,7 @@ START_TEST(second_cancel_takes_the_next_oldest)
 }
 END_TEST
 
-/* Many equal ones, taken away from the front, the end and the middle. */
+/* Removes duplicate acquires from the front, the middle and the end of their list. */
 START_TEST(cancel_of_many_duplicates)
 {
     lq_rig_say(a, "A 0 200 1 k");
@@ -295,7 +295,7 @@ START_TEST(cancel_of_many_duplicates)
     }
     lq_rig_go(rig);
     LQ_HEARS(a, "A 1 1 k");
-    lq_rig_advance(rig, 101001); /* each third one times out */
+    lq_rig_advance(rig, 101001); /* every third acquire times out */
     ck_assert_uint_eq(lq_rig_hear_count(a, LQ_OP_TIMEOUT), 34);
     for (unsigned i = 0; i < 66; i++) {
         lq_rig_say(a, "C 7 k");
@@ -309,7 +309,7 @@ START_TEST(cancel_of_many_duplicates)
 }
 END_TEST
 
-/* ---- Ping, and what is counted. */
+/* ---- Ping and counters. */
 
 START_TEST(ping_is_answered_in_every_state)
 {

@@ -1,5 +1,5 @@
-/* Caps of a connection: open requests, unread answers, and how long they may stay unread; and those
- * of the table as a client meets them. */
+/* Tests the per-connection limits (pending requests, unread responses and their timeout), and the
+ * lock table's limits as a client sees them. */
 #include "lq_heap.h"
 #include "lq_limits.h"
 #include "lq_test.h"
@@ -20,7 +20,7 @@ static void begin_with_unread_max(uint64_t unread_max, uint64_t unread_total_max
     lq_trio_begin(&options);
 }
 
-/* a holds k by token 1, and j by token 2. */
+/* Makes client `a` hold key "k" with token 1 and key "j" with token 2. */
 static void hold(void)
 {
     lq_rig_say(a, "A 0 255 1 k");
@@ -30,7 +30,7 @@ static void hold(void)
     LQ_HEARS(a, "A 1 1 k; A 2 1 j");
 }
 
-/* ---- Open requests. */
+/* ---- Pending requests. */
 
 START_TEST(acquire_over_the_limit_is_busy)
 {
@@ -38,7 +38,7 @@ START_TEST(acquire_over_the_limit_is_busy)
     hold();
     lq_rig_say(b, "A 9 5 1 k; A 9 5 2 k; A 9 5 3 k; A 0 5 4 k; A 0 5 5 free");
     lq_rig_go(rig);
-    LQ_HEARS(b, "B 3 k; B 4 k; B 5 free"); /* checked before the table */
+    LQ_HEARS(b, "B 3 k; B 4 k; B 5 free"); /* busy even if the key is free */
     lq_rig_say(b, "A 0 5 6 free; P 1; C 1 k");
     lq_rig_go(rig);
     LQ_HEARS(b, "B 6 free; P 1; T 1 k");
@@ -49,7 +49,7 @@ START_TEST(acquire_over_the_limit_is_busy)
 }
 END_TEST
 
-/* Requests that came but had no turn yet are open, too. */
+/* Requests that were received but not yet submitted count against the limit. */
 START_TEST(limit_counts_unsubmitted_requests)
 {
     begin_with_requests_max(2);
@@ -74,8 +74,8 @@ START_TEST(a_cancel_does_not_count)
 }
 END_TEST
 
-/* Releases and renewals beyond the cap are not refused but held back, and what follows them with
- * them; all is executed in order once there is room. */
+/* Releases and renewals over the limit are held back instead of rejected, along with all later
+ * input. They execute in order once a slot is free. */
 START_TEST(releases_over_the_limit_are_held_back)
 {
     begin_with_requests_max(1);
@@ -94,7 +94,7 @@ START_TEST(releases_over_the_limit_are_held_back)
 }
 END_TEST
 
-/* A long row of releases behind a cap of one: one a turn, all in order. */
+/* With a limit of one, a long run of releases executes in order, one per iteration. */
 START_TEST(held_back_input_resumes_incrementally)
 {
     struct lq_frame answer;
@@ -127,7 +127,8 @@ START_TEST(bad_frame_after_held_back_input)
 }
 END_TEST
 
-/* What was held back may itself begin to wait: the bad frame behind it takes it back. */
+/* A held-back acquire may start waiting once it is resumed. The malformed frame after it must
+ * cancel it. */
 START_TEST(bad_frame_after_a_held_back_acquire)
 {
     begin_with_requests_max(3);
@@ -143,7 +144,7 @@ START_TEST(bad_frame_after_a_held_back_acquire)
 }
 END_TEST
 
-/* The end of input stands behind what is held back: it is noticed when that was read. */
+/* An EOF after held-back input is noticed only once that input has been processed. */
 START_TEST(eof_after_held_back_input)
 {
     begin_with_requests_max(1);
@@ -172,7 +173,7 @@ START_TEST(stop_with_input_held_back)
 }
 END_TEST
 
-/* ---- Unread answers. */
+/* ---- Unread responses. */
 
 START_TEST(reading_pauses_while_answers_pile_up)
 {
@@ -196,7 +197,7 @@ START_TEST(reading_pauses_while_answers_pile_up)
 }
 END_TEST
 
-/* Paused for 30 s without coming below: aborted; its grant that was not sent is taken back. */
+/* A client that stays over the limit for 30 s is aborted, and its unsent grant is released. */
 START_TEST(a_client_that_does_not_read_is_aborted)
 {
     begin_with_unread_max(30, 1000000);
@@ -213,7 +214,8 @@ START_TEST(a_client_that_does_not_read_is_aborted)
 }
 END_TEST
 
-/* Coming below the cap once begins the time anew; dribbling above it does not. */
+/* Dropping below the limit restarts the timeout. Reading a little while staying above it does not.
+ */
 START_TEST(stall_timer_runs_while_over_the_limit)
 {
     begin_with_unread_max(30, 1000000);
@@ -237,14 +239,15 @@ START_TEST(stall_timer_runs_while_over_the_limit)
 }
 END_TEST
 
-/* A server that was idle for long does not take its last turn for the present. */
+/* After a long idle period, the timeout must start at the current time, not at the previous
+ * iteration. */
 START_TEST(the_stall_time_counts_from_now)
 {
     begin_with_unread_max(30, 1000000);
     lq_rig_set_window(a, 0);
     lq_rig_say(a, "P 1; P 2");
     lq_rig_go(rig);
-    rig->now_ms += 100000; /* no turn in between */
+    rig->now_ms += 100000; /* time passes without an iteration */
     lq_rig_say(a, "P 3");
     lq_rig_go(rig);
     ck_assert_int_eq(a->end, LQ_RIG_CONNECTED);
@@ -255,7 +258,8 @@ START_TEST(the_stall_time_counts_from_now)
 }
 END_TEST
 
-/* A client that is through with its session, and only has to read, must go on reading. */
+/* A finished session that only has responses left to deliver is aborted if its client stops
+ * reading. */
 START_TEST(a_finished_session_is_aborted_when_nothing_is_read)
 {
     begin_with_unread_max(1000, 1000000);
@@ -266,7 +270,7 @@ START_TEST(a_finished_session_is_aborted_when_nothing_is_read)
     lq_rig_send_eof(a);
     lq_rig_send_eof(b);
     lq_rig_go(rig);
-    rig->now_ms += 29000; /* no turn in between */
+    rig->now_ms += 29000; /* time passes without an iteration */
     lq_rig_set_window(b, 5);
     lq_rig_go(rig);
     lq_rig_advance(rig, 999);
@@ -283,8 +287,8 @@ START_TEST(a_finished_session_is_aborted_when_nothing_is_read)
 }
 END_TEST
 
-/* Many that each stay below their cap: beyond the common one those with unread answers pause; who
- * reads is served. */
+/* Clients that are each below their own limit can exceed the total limit together. Those with
+ * unread responses are then paused, while a client that reads is still served. */
 START_TEST(total_unread_limit_pauses_slow_clients)
 {
     begin_with_unread_max(1000, 50);
@@ -311,7 +315,8 @@ START_TEST(total_unread_limit_pauses_slow_clients)
 }
 END_TEST
 
-/* Nobody pins the common cap for ever: who does not read while it is crossed is aborted. */
+/* A client that does not read while the total limit is exceeded is aborted, so that it cannot block
+ * the others forever. */
 START_TEST(total_unread_limit_aborts_slow_clients)
 {
     begin_with_unread_max(1000, 30);
@@ -327,7 +332,7 @@ START_TEST(total_unread_limit_aborts_slow_clients)
 }
 END_TEST
 
-/* ---- The table's caps. */
+/* ---- Lock table limits. */
 
 START_TEST(table_limits_give_busy)
 {
@@ -344,7 +349,7 @@ START_TEST(table_limits_give_busy)
 }
 END_TEST
 
-/* An expired key gives its place to a new acquire of itself, even at the cap. */
+/* An expired key can be acquired again even when the table is at its key limit. */
 START_TEST(expired_key_is_taken_over_at_the_limit)
 {
     struct lq_rig_options options = lq_rig_defaults();

@@ -1,11 +1,12 @@
-/* The end of sessions: end of input, bad frames, broken connections and shutdown, in every state. */
+/* Tests how sessions end, in every state: EOF, malformed frames, broken connections and shutdown.
+ */
 #include "lq_limits.h"
 #include "lq_test.h"
 #include "support/session_three_clients.h"
 
 #include <stdlib.h>
 
-/* ---- End of input. */
+/* ---- EOF. */
 
 START_TEST(eof_after_nothing)
 {
@@ -17,21 +18,21 @@ START_TEST(eof_after_nothing)
 }
 END_TEST
 
-/* As `printf ... | nc -N` does it: bytes and the end of input before any turn. */
+/* The client sends its requests and closes right away, as `printf ... | nc -N` does. */
 START_TEST(eof_after_requests)
 {
     lq_rig_say(a, "A 9 5 7 k; A 0 5 8 j; K 5 2 j; R 9 k; P 3");
-    lq_rig_send(a, "A", 1); /* the beginning of a frame: ignored */
+    lq_rig_send(a, "A", 1); /* a partial frame, which is ignored */
     lq_rig_turn(rig);
     lq_rig_send_eof(a);
     lq_rig_turn(rig);
     LQ_HEARS(a, "P 3; A 1 7 k; A 2 8 j; K 2 j; N 9 k");
     ck_assert_int_eq(a->end, LQ_RIG_CLOSED);
-    ck_assert_uint_eq(lq_rig_counts(rig).keys, 2); /* what was granted stays */
+    ck_assert_uint_eq(lq_rig_counts(rig).keys, 2); /* granted locks stay held */
 }
 END_TEST
 
-/* Both told in one turn, the acquire not yet handed to the table. */
+/* The acquire and the EOF arrive in one iteration, before the acquire reaches the table. */
 START_TEST(eof_in_the_same_turn)
 {
     static const char acquire[] = "A\x09\x05\0\0\0\0\0\0\0\x07k\n";
@@ -58,11 +59,12 @@ START_TEST(eof_cancels_waiting_acquires)
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     lq_rig_say(a, "R 1 k");
     lq_rig_go(rig);
-    LQ_HEARS(c, "A 3 4 k"); /* its turn */
+    LQ_HEARS(c, "A 3 4 k"); /* c is now first in the queue */
 }
 END_TEST
 
-/* Its end came, and then the holder's release, in one turn: the key is for the next one. */
+/* A waiter's EOF and the holder's release arrive in one iteration. The lock goes to the next
+ * waiter. */
 START_TEST(eof_in_the_turn_of_its_grant)
 {
     lq_trio_hold();
@@ -95,8 +97,8 @@ START_TEST(eof_in_the_turn_of_an_expiry)
 }
 END_TEST
 
-/* Acquire, end and release come in one turn, so that the acquire is in the queue when the key is
- * handed on. */
+/* An acquire, its client's EOF and the holder's release arrive in one iteration. The departed
+ * client must not end up with the lock. */
 START_TEST(acquire_eof_and_release_in_one_iteration)
 {
     static const uint8_t acquire[] = "A\x09\x05\0\0\0\0\0\0\0\x02k\n";
@@ -114,7 +116,7 @@ START_TEST(acquire_eof_and_release_in_one_iteration)
 }
 END_TEST
 
-/* More ends than a turn takes back: none of them keeps the key. */
+/* The client has more waiters than one iteration can cancel. None of them may keep the lock. */
 START_TEST(eof_with_many_waiters_during_a_release)
 {
     lq_trio_hold();
@@ -131,7 +133,7 @@ START_TEST(eof_with_many_waiters_during_a_release)
 }
 END_TEST
 
-/* A client that ended its input but does not read yet gets all its answers before the close. */
+/* A client that has half-closed and reads slowly still gets all its responses before the close. */
 START_TEST(eof_closes_after_the_last_answer)
 {
     lq_rig_set_window(a, 0);
@@ -152,7 +154,7 @@ START_TEST(eof_closes_after_the_last_answer)
 }
 END_TEST
 
-/* Input after the end of input, or a second end, changes nothing. */
+/* Input after EOF, and a second EOF, are ignored. */
 START_TEST(nothing_comes_after_the_end)
 {
     lq_trio_hold();
@@ -169,7 +171,7 @@ START_TEST(nothing_comes_after_the_end)
 }
 END_TEST
 
-/* ---- A bad frame (more of them in test_session_input.c). */
+/* ---- Malformed frames (see also test_session_input.c). */
 
 START_TEST(error_cancels_waiting_acquires_silently)
 {
@@ -182,7 +184,7 @@ START_TEST(error_cancels_waiting_acquires_silently)
     lq_rig_send(b, "?", 1);
     lq_rig_say(b, "P 2; R 1 k");
     lq_rig_go(rig);
-    LQ_HEARS(b, "P 1; T 6 k; E 1"); /* wait 0 has its answer, those that wait have none */
+    LQ_HEARS(b, "P 1; T 6 k; E 1"); /* only the acquire without a wait gets TIMEOUT */
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 2);
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, 1);
@@ -209,8 +211,8 @@ START_TEST(broken_with_half_a_frame)
 }
 END_TEST
 
-/* Requests that came, but had no turn: executed, except that what would wait is cancelled, and what
- * is granted is released. */
+/* Requests received just before the break are still executed, but waits are canceled and grants are
+ * released. */
 START_TEST(broken_before_the_turn)
 {
     struct lq_rig_bytes bytes = {0};
@@ -241,7 +243,8 @@ START_TEST(broken_while_waiting)
 }
 END_TEST
 
-/* The release comes in the same turn as the break: the dead may be granted, but not for long. */
+/* The release and the break happen in one iteration. If the dead client gets the lock, it must be
+ * released right away. */
 START_TEST(broken_in_the_turn_of_its_grant)
 {
     lq_trio_hold();
@@ -256,7 +259,7 @@ START_TEST(broken_in_the_turn_of_its_grant)
 }
 END_TEST
 
-/* The same with the expiry of the holder. */
+/* Like the previous test, but the holder's lease expires. */
 START_TEST(broken_in_the_turn_of_an_expiry)
 {
     lq_rig_say(a, "A 0 2 1 k");
@@ -282,7 +285,7 @@ START_TEST(broken_while_ending)
     ck_assert_int_eq(lq_session_wish(b->session), LQ_WISH_CLOSE);
     lq_rig_break(b);
     lq_rig_go(rig);
-    ck_assert_uint_eq(lq_rig_counts(rig).keys, 1); /* j was taken back */
+    ck_assert_uint_eq(lq_rig_counts(rig).keys, 1); /* j was released */
     lq_trio_check_idle(2);
 }
 END_TEST
@@ -320,7 +323,7 @@ START_TEST(stop_notifies_all_clients)
     lq_rig_say(b, "P 2");
     ck_assert(!lq_session_wants_input(b->session));
     lq_rig_go(rig);
-    LQ_HEARS(b, "B 2 k; E 6"); /* what waited was not granted */
+    LQ_HEARS(b, "B 2 k; E 6"); /* the waiting acquire gets BUSY */
     LQ_HEARS(c, "E 6");
     ck_assert_int_eq(b->end, LQ_RIG_CLOSED);
     lq_rig_set_window(a, LQ_RIG_OPEN_WINDOW);
@@ -331,7 +334,7 @@ START_TEST(stop_notifies_all_clients)
 }
 END_TEST
 
-/* Requests that were read before are executed and answered. */
+/* Requests that were read before the shutdown are executed and get responses. */
 START_TEST(stop_after_requests)
 {
     struct lq_rig_bytes bytes = {0};
@@ -343,12 +346,12 @@ START_TEST(stop_after_requests)
     lq_hub_stop(rig->hub);
     lq_rig_go(rig);
     LQ_HEARS(b, "A 2 3 j; R 1 k; A 3 2 k; N 7 k; E 6");
-    LQ_HEARS(c, ""); /* its end came first */
+    LQ_HEARS(c, ""); /* no ERROR, because c's EOF came first */
     lq_trio_check_idle(0);
 }
 END_TEST
 
-/* ---- A hub that is freed in any state leaks nothing (the sanitizer looks). */
+/* ---- Freeing a hub in any state must not leak (checked by the sanitizer). */
 
 START_TEST(freed_in_the_middle)
 {

@@ -1,5 +1,5 @@
-/* Bytes into sessions: however they are split, the same happens; faulty frames are answered with
- * their code after what came before them, and nothing behind them is executed. */
+/* Tests input decoding. The result must not depend on how the bytes are split. A malformed frame
+ * gets its error code after the responses to earlier requests, and nothing after it is executed. */
 #include "lq_limits.h"
 #include "lq_test.h"
 #include "support/session_text.h"
@@ -23,10 +23,11 @@ static void teardown(void)
     lq_rig_free(rig);
 }
 
-/* ---- Splits. */
+/* ---- Split input. */
 
-/* All ops, keys of many lengths, header bytes that are line feeds (owner, token and lease 10), and
- * things that depend on their order. The last acquire waits. */
+/* Returns input with all basic opcodes, keys of several lengths, header bytes equal to a newline
+ * (owner, token and lease 10), and order-dependent requests. The last acquire waits. `end` is
+ * appended. */
 static struct lq_rig_bytes conversation(const char *end, size_t end_len)
 {
     struct lq_rig_bytes bytes = {0};
@@ -45,8 +46,8 @@ static struct lq_rig_bytes conversation(const char *end, size_t end_len)
 static const char *const ends[] = {"", "A", "?", "A\x0A\x0A", "R\n\n\n\n\n\n\n\n\n", "P 1234567x"};
 #define N_ENDS (sizeof ends / sizeof *ends)
 
-/* What a fresh server answers to the conversation when it comes in the pieces that `cut` names: a
- * piece ends behind each byte whose bit is set; `turns` between them or not. */
+/* Returns a new server's responses to `bytes`, split after every byte whose entry in `cut` is
+ * nonzero. If `with_turns` is set, an iteration runs after each piece. */
 static char *answers_to(const struct lq_rig_bytes *bytes, const uint8_t *cut, bool with_turns)
 {
     struct lq_rig *fresh = lq_rig_new(NULL);
@@ -77,7 +78,7 @@ static int by_text(const void *left, const void *right)
     return strcmp(*(char *const *)left, *(char *const *)right);
 }
 
-/* The answers in an order that does not depend on when they came. */
+/* Sorts the responses, so that they can be compared regardless of timing. Frees `answers`. */
 static char *sorted(char *answers)
 {
     char *parts[64], *rest = answers, *text = calloc(1, strlen(answers) + 3), *end = text;
@@ -93,7 +94,7 @@ static char *sorted(char *answers)
     return text;
 }
 
-/* Without turns in between, even the order of the answers is the same. */
+/* Without iterations between the pieces, even the order of the responses is the same. */
 START_TEST(any_cut_gives_the_same_answers)
 {
     const char *end = ends[_i];
@@ -115,7 +116,7 @@ START_TEST(any_cut_gives_the_same_answers)
 }
 END_TEST
 
-/* With turns between the pieces they are the same, in some order. */
+/* With iterations between the pieces, the responses are the same but their order may differ. */
 START_TEST(any_pieces_give_the_same_answers)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -126,7 +127,7 @@ START_TEST(any_pieces_give_the_same_answers)
     for (int round = 0; round < 60; round++) {
         uint64_t pieces = 1 + lq_rand_below(&rand, 40);
         char *answers;
-        for (size_t at = 0; at < bytes.len; at++) { /* the first round: byte by byte */
+        for (size_t at = 0; at < bytes.len; at++) { /* round 0 sends one byte at a time */
             cut[at] = round == 0 || lq_rand_below(&rand, bytes.len) < pieces;
         }
         answers = sorted(answers_to(&bytes, cut, true));
@@ -139,7 +140,8 @@ START_TEST(any_pieces_give_the_same_answers)
 }
 END_TEST
 
-/* Half a frame for ever costs nothing but itself; its rest makes it whole. */
+/* A partial frame can wait indefinitely without affecting other clients, and executes once it is
+ * complete. */
 START_TEST(half_a_frame_waits_for_its_rest)
 {
     lq_rig_send(a, "A\0\x05\0\0\0\0\0\0\0\x07ke", 13);
@@ -155,9 +157,9 @@ START_TEST(half_a_frame_waits_for_its_rest)
 }
 END_TEST
 
-/* ---- Faults. */
+/* ---- Malformed frames. */
 
-/* A faulty frame and the code that answers it. */
+/* A malformed frame and the expected ERROR response. */
 struct fault {
     const char *bytes;
     size_t len;
@@ -194,8 +196,8 @@ static const struct fault faults[] = {
 };
 #define N_FAULTS (sizeof faults / sizeof *faults)
 
-/* Whole, or byte by byte with turns between: what came before is answered, then E, then the close;
- * nothing behind it counts. */
+/* Sends each malformed frame whole, and then byte by byte. Earlier requests get their responses,
+ * then ERROR is sent and the connection closes. Later requests are ignored. */
 START_TEST(bad_frame_gets_its_error_code)
 {
     const struct fault *fault = &faults[_i];
@@ -219,7 +221,7 @@ START_TEST(bad_frame_gets_its_error_code)
 }
 END_TEST
 
-/* Too long as soon as 1025 bytes came without line feed; 1024 are fine. */
+/* A key is rejected as soon as 1025 bytes have arrived without a newline; 1024 are accepted. */
 START_TEST(a_key_is_too_long_at_1025)
 {
     char key[LQ_KEY_MAX + 1];
@@ -238,7 +240,7 @@ START_TEST(a_key_is_too_long_at_1025)
 }
 END_TEST
 
-/* What the error says is a line for people. */
+/* An ERROR frame carries a human-readable message. */
 START_TEST(an_error_has_a_text)
 {
     struct lq_frame answer;
@@ -250,7 +252,8 @@ START_TEST(an_error_has_a_text)
 }
 END_TEST
 
-/* The client's own cancel, ahead of the fault, has its answer; the cancels of the ending have none. */
+/* An acquire that the client canceled before the malformed frame gets TIMEOUT. One that the error
+ * cancels gets no response. */
 START_TEST(a_cancel_before_a_bad_frame_is_answered)
 {
     lq_rig_say(a, "A 0 5 1 k; A 9 5 2 k; A 9 5 3 k; C 2 k");
@@ -260,7 +263,8 @@ START_TEST(a_cancel_before_a_bad_frame_is_answered)
 }
 END_TEST
 
-/* A grant that the frames before the fault brought about is told, even to its own queue. */
+/* A grant caused by a request before the malformed frame is delivered, even to a waiter on the same
+ * connection. */
 START_TEST(a_grant_before_a_bad_frame_is_answered)
 {
     lq_rig_say(a, "A 0 5 1 k; A 9 5 2 k; A 9 5 3 k; R 1 k");
@@ -271,7 +275,7 @@ START_TEST(a_grant_before_a_bad_frame_is_answered)
 }
 END_TEST
 
-/* A client that sends on after its fault is not read any more. */
+/* The session stops reading after a malformed frame. */
 START_TEST(input_after_a_bad_frame_is_ignored)
 {
     lq_rig_set_window(a, 0);

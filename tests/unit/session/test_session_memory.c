@@ -1,6 +1,6 @@
-/* No allocation per request once the server has warmed up, other than one for a new key and one or
- * two for an acquire that waits (the waiter, and the queue of its key). The rig itself does not
- * count. */
+/* Checks that a warmed-up server allocates nothing per request, except once for a new key and once
+ * or twice for a waiting acquire (the waiter, and its key's queue). The fixture's own allocations
+ * are not counted. */
 #include "lq_mem.h"
 #include "lq_test.h"
 #include "support/session_text.h"
@@ -25,7 +25,7 @@ static void teardown(void)
     lq_rig_free(rig);
 }
 
-/* One round: every client sends, one turn or more, every client reads. */
+/* Sends the requests of client number `i` for one round. */
 typedef void send_fn(struct lq_rig_client *client, unsigned i, unsigned round);
 
 static void play(send_fn *send_requests, unsigned round)
@@ -36,7 +36,8 @@ static void play(send_fn *send_requests, unsigned round)
     lq_rig_go(rig);
 }
 
-/* Allocations of ROUNDS rounds, after as many to warm up; `ret_counters` is what happened in them. */
+/* Warms up for ROUNDS rounds, then returns the number of allocations in another ROUNDS.
+ * `ret_counters` receives the counters of the measured rounds. */
 static uint64_t count_allocations(send_fn *send_requests, struct lq_hub_counters *ret_counters)
 {
     struct lq_hub_counters before, after;
@@ -58,9 +59,9 @@ static uint64_t count_allocations(send_fn *send_requests, struct lq_hub_counters
     return allocations;
 }
 
-/* ---- Keys of its own: pairs of acquire and release, DEPTH of them in flight. */
+/* ---- Uncontended keys: each client pipelines DEPTH pairs of acquire and release. */
 
-static uint64_t last_token; /* of all rounds so far */
+static uint64_t last_token; /* the last token issued in any round */
 
 static void send_pairs(struct lq_rig_client *client, unsigned i, unsigned round)
 {
@@ -85,7 +86,7 @@ START_TEST(a_pair_allocates_its_key)
 }
 END_TEST
 
-/* ---- What needs neither a new key nor a waiter. */
+/* ---- Requests that need neither a new key nor a waiter. */
 
 static void send_small(struct lq_rig_client *client, unsigned i, unsigned round)
 {
@@ -108,7 +109,7 @@ START_TEST(other_requests_allocate_nothing)
 }
 END_TEST
 
-/* ---- One key for all: every acquire waits, and is handed the lock. */
+/* ---- One contended key: acquires wait and get the lock in order. */
 
 static void send_shared(struct lq_rig_client *client, unsigned i, unsigned round)
 {
@@ -146,7 +147,7 @@ START_TEST(a_waiter_allocates_twice_at_most)
 }
 END_TEST
 
-/* ---- Waiters that give up: by C in the same read. */
+/* ---- Waiters that are canceled in the same read. */
 
 static void send_cancelled(struct lq_rig_client *client, unsigned i, unsigned round)
 {
@@ -168,7 +169,7 @@ START_TEST(a_cancelled_waiter_allocates_twice_at_most)
 }
 END_TEST
 
-/* ---- Expired keys, taken over again and again. */
+/* ---- Expired keys that are repeatedly taken over. */
 
 static void send_expired(struct lq_rig_client *client, unsigned i, unsigned round)
 {

@@ -1,5 +1,5 @@
-/* What clients are told besides outcomes: I and F for those who have probed, and what others get in
- * their place. */
+/* Tests the INFO and FAILED frames sent to clients that have probed, and the fallbacks for older
+ * clients. */
 #include "lq_limits.h"
 #include "lq_test.h"
 #include "support/session_script.h"
@@ -54,7 +54,7 @@ START_TEST(only_probing_clients_get_notifications)
 }
 END_TEST
 
-/* Any bytes are a name, as long as a key may be. */
+/* A client name may contain any bytes, up to the maximum key length. */
 START_TEST(client_reports_its_name)
 {
     char name[LQ_KEY_MAX + 2];
@@ -73,7 +73,7 @@ START_TEST(client_reports_its_name)
 }
 END_TEST
 
-/* ---- What was not done. */
+/* ---- Rejected requests. */
 
 START_TEST(probing_clients_get_failed_with_a_reason)
 {
@@ -99,7 +99,7 @@ START_TEST(old_clients_get_busy_or_error)
     lq_script_answer(1, LQ_ANSWER_REFUSED, 0);
     LQ_HEARS(a, "B 1 k; B 2 k");
     lq_script_answer(2, LQ_ANSWER_REFUSED, 0);
-    LQ_HEARS(a, ""); /* the end is not said before all is known */
+    LQ_HEARS(a, ""); /* ERROR is delayed until all outcomes are known */
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
     lq_script_answer(3, LQ_ANSWER_CANCELLED, 0);
     LQ_HEARS(a, "E 7");
@@ -107,7 +107,7 @@ START_TEST(old_clients_get_busy_or_error)
 }
 END_TEST
 
-/* "N 4 k" would be taken for the answer to the first one. */
+/* The rejected renewal has no response, so the client would mistake "N 4 k" for it. */
 START_TEST(no_response_follows_an_omitted_one)
 {
     lq_script_begin("K 5 4 k; R 4 k");
@@ -128,7 +128,7 @@ START_TEST(refused_after_disconnect)
 }
 END_TEST
 
-/* ---- A planned stop. */
+/* ---- Graceful shutdown. */
 
 START_TEST(shutdown_is_announced)
 {
@@ -137,7 +137,7 @@ START_TEST(shutdown_is_announced)
     (void)lq_rig_hear(a);
     lq_hub_announce_shutdown(rig->hub);
     lq_hub_announce_shutdown(rig->hub);
-    lq_script_begin("R 3 k"); /* and served still */
+    lq_script_begin("R 3 k"); /* requests are still served */
     lq_script_answer(0, LQ_ANSWER_RELEASED, 0);
     LQ_HEARS(a, "I 2 0 ; R 3 k");
     become_ready(false);
@@ -158,9 +158,9 @@ START_TEST(stop_cancels_waiting_acquires)
     ck_assert_uint_eq(lq_script.n_cancelled, 3);
     LQ_HEARS(a, "I 2 0 ");
     lq_script_give(0, LQ_ANSWER_CANCELLED, 0);
-    lq_script_give(1, LQ_ANSWER_GRANTED, 7); /* it came first: the grant stands */
+    lq_script_give(1, LQ_ANSWER_GRANTED, 7); /* the grant won the race with the cancel */
     lq_script_give(2, LQ_ANSWER_TIMEOUT, 0);
-    lq_script_give(4, LQ_ANSWER_CANCELLED, 0); /* the client had asked for that */
+    lq_script_give(4, LQ_ANSWER_CANCELLED, 0); /* the client itself canceled this one */
     lq_rig_go(rig);
     LQ_HEARS(a, "F A 5 1 k; A 7 2 k; T 3 j; T 5 h");
     lq_script_answer(3, LQ_ANSWER_RELEASED, 0);
@@ -170,7 +170,7 @@ START_TEST(stop_cancels_waiting_acquires)
 }
 END_TEST
 
-/* A grant that won, but could not be told, is given back before the server is gone. */
+/* A grant that beat the cancel but could not be delivered is released before the server exits. */
 START_TEST(stop_releases_undelivered_grants)
 {
     lq_script_begin("A 9 5 1 k");

@@ -1,5 +1,5 @@
-/* Quarantine: after a restart nothing is granted until the locks of the run before have surely
- * ended. */
+/* Tests the quarantine: after a restart, no lock is granted until the previous run's leases must
+ * have expired. */
 #include "lq_limits.h"
 #include "lq_test.h"
 #include "support/session_text.h"
@@ -7,7 +7,7 @@
 static struct lq_rig *rig;
 static struct lq_rig_client *a, *b, *c;
 
-/* Begins with a quarantine of 3 s. */
+/* Starts a server with a 3 s quarantine. */
 static void begin(uint64_t waiters_max)
 {
     struct lq_rig_options options = lq_rig_defaults();
@@ -53,7 +53,7 @@ START_TEST(quarantine_grants_nothing)
 }
 END_TEST
 
-/* Who came out of quarantine into a queue still waits only as long as was asked for. */
+/* An acquire that moves from quarantine into a queue keeps its original deadline. */
 START_TEST(quarantine_does_not_lengthen_waits)
 {
     lq_rig_say(a, "A 9 50 1 k; A 4 5 2 k; A 9 5 3 k; A 5 5 4 k");
@@ -109,7 +109,8 @@ START_TEST(quarantine_enforces_the_waiter_limit)
 }
 END_TEST
 
-/* More than one turn applies come out in their order, and nobody overtakes them. */
+/* More acquires are held back than one iteration can apply. They are still applied in order, and a
+ * new acquire cannot overtake them. */
 START_TEST(many_leave_quarantine_in_order)
 {
     unsigned n = LQ_TURN_EXPIRES + 100;

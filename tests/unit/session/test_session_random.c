@@ -1,8 +1,8 @@
-/* Sessions under whatever a few clients may do, drawn at random: all requests, in pieces; equal
- * owners; guessed tokens; bad bytes; ends and breaks in every state; clients that do not read;
- * small caps; time in all steps. support/session_watch.h says what must hold.
+/* Randomized session test. A few clients send all kinds of requests, split at random, with
+ * duplicate owners, guessed tokens and corrupt bytes. They disconnect in any state or stop reading,
+ * under small limits and varying time steps. support/session_watch.h lists the invariants.
  *
- * LQ_OPS: how many actions. LQ_SEED: the seed. */
+ * LQ_OPS sets the number of actions, and LQ_SEED the seed. */
 #include "lq_frame.h"
 #include "lq_limits.h"
 #include "lq_test.h"
@@ -22,7 +22,7 @@
 #define OPS_DEFAULT 300000
 #endif
 
-/* Actions on one server before it is given up for a new one. */
+/* Number of actions before the server is replaced by a new one. */
 #define EPISODE 400
 
 static const char ops[] = "ATBRKNPEIFWXD";
@@ -36,7 +36,7 @@ struct run {
     struct lq_rand rand;
     struct lq_rig *rig;
     struct lq_watch *watch;
-    size_t n_clients; /* at a time */
+    size_t n_clients; /* number of concurrent clients */
     uint64_t n_keys;
     uint64_t last_owner;
     uint64_t seen[256];
@@ -115,12 +115,12 @@ static void end(struct run *run)
     }
     run->taken_back += lq_hub_counters(run->rig->hub).taken_back;
     lq_watch_free(run->watch);
-    lq_rig_free(run->rig); /* in whatever state */
+    lq_rig_free(run->rig); /* freeing must work in any state */
 }
 
-/* ---- What clients do. */
+/* ---- Client actions. */
 
-/* One that is connected, or a new one. */
+/* Returns a random connected client, or connects a new one. */
 static struct lq_rig_client *draw_client(struct run *run)
 {
     size_t n = run->rig->n_clients, first = n < run->n_clients ? 0 : n - run->n_clients;
@@ -178,7 +178,7 @@ static void send_requests(struct run *run, struct lq_rig_client *client)
     }
 }
 
-/* A request in two pieces with a turn between them. */
+/* Sends a request in two pieces, with an iteration between them. */
 static void send_in_pieces(struct run *run, struct lq_rig_client *client)
 {
     uint8_t bytes[LQ_FRAME_MAX];
@@ -189,7 +189,7 @@ static void send_in_pieces(struct run *run, struct lq_rig_client *client)
     lq_rig_send(client, bytes + first, len - first);
 }
 
-/* To a moment at which something may be due, or one ms beside it. */
+/* Advances time, usually to within 1 ms of the hub's next deadline. */
 static void pass_time(struct run *run)
 {
     uint64_t deadline_ms = lq_hub_deadline(run->rig->hub), now_ms = run->rig->now_ms;
@@ -197,7 +197,7 @@ static void pass_time(struct run *run)
     if (chance(run, 60) && deadline_ms > now_ms && deadline_ms - now_ms < 300000) {
         ms = deadline_ms - now_ms + below(run, 3) - 1;
     }
-    if (chance(run, 20)) { /* no turn comes in time */
+    if (chance(run, 20)) { /* simulate a late iteration */
         run->rig->now_ms += ms;
         check(run, lq_watch_turn(run->watch));
     } else {

@@ -1,5 +1,6 @@
-/* S, L and W over the local backend, beside clients that know none of them. Frames are written as in
- * support/session_text.h: S wait lease limit owner key, L lease token key, W index key. */
+/* Tests the level 2 requests SHARE, EXTEND and WHO on the standalone backend, alongside older
+ * clients. In the notation of support/session_text.h they are "S wait lease limit owner key", "L
+ * lease token key" and "W index key". */
 #include "lq_feature_level.h"
 #include "lq_limits.h"
 #include "lq_test.h"
@@ -35,7 +36,7 @@ START_TEST(a_cancelled_writer_lets_readers_in)
 }
 END_TEST
 
-/* The lease of who is let in by an end begins with that end, though the hub slept before. */
+/* When a disconnect admits a waiter, its lease starts then, not at the hub's previous iteration. */
 START_TEST(disconnect_admits_waiters_with_a_full_lease)
 {
     lq_rig_say(a, "S 0 60000 9 1 k");
@@ -44,7 +45,7 @@ START_TEST(disconnect_admits_waiters_with_a_full_lease)
     lq_rig_go(rig);
     lq_rig_say(c, "S 9000 1000 9 3 k; S 9000 1000 9 4 j");
     lq_rig_go(rig);
-    rig->now_ms += 700; /* and no turn meanwhile */
+    rig->now_ms += 700; /* time passes without an iteration */
     lq_rig_break(b);
     lq_rig_turn(rig);
     LQ_HEARS(c, "A 2 4 j; A 3 3 k");
@@ -54,7 +55,7 @@ START_TEST(disconnect_admits_waiters_with_a_full_lease)
 }
 END_TEST
 
-/* ---- Times. */
+/* ---- Millisecond durations. */
 
 START_TEST(waits_end_to_the_millisecond)
 {
@@ -84,7 +85,7 @@ START_TEST(a_renewal_keeps_the_length)
 }
 END_TEST
 
-/* ---- What can't be. */
+/* ---- Invalid requests. */
 
 START_TEST(numbers_out_of_range)
 {
@@ -111,7 +112,7 @@ static void setup_short_leases(void)
     lq_trio_begin(&options);
 }
 
-/* Those who know F are told why; the others get what they know. */
+/* A client that understands FAILED gets the reason. An older client gets BUSY or ERROR. */
 START_TEST(leases_above_the_limit)
 {
     lq_rig_say(a, "A 0 10 1 k; A 0 11 2 j; A 9 11 3 k; K 11 1 k; P 1");
@@ -122,7 +123,7 @@ START_TEST(leases_above_the_limit)
 }
 END_TEST
 
-/* ---- Who holds it. */
+/* ---- WHO queries. */
 
 START_TEST(who_reports_holders_by_index)
 {
@@ -137,7 +138,7 @@ START_TEST(who_reports_holders_by_index)
 }
 END_TEST
 
-/* An expired key may stay registered until the sweep, but nobody holds it. */
+/* An expired key may stay in the table until the sweep, but WHO reports no holder. */
 START_TEST(who_omits_expired_holders)
 {
     lq_rig_say(a, "A 0 1 1 k; S 0 1000 9 2 j; S 0 3000 9 3 j");
@@ -163,7 +164,8 @@ START_TEST(names_apply_to_later_requests)
 }
 END_TEST
 
-/* Requests that outlive their session keep its name; a sanitizer sees whether they do. */
+/* Requests that outlive their session keep its client name; the sanitizer detects a use after free.
+ */
 START_TEST(names_outlive_their_session)
 {
     lq_session_set_client(a->session, "10.0.0.7");
@@ -177,7 +179,7 @@ START_TEST(names_outlive_their_session)
 }
 END_TEST
 
-/* ---- Level 1, and what has no outcome. */
+/* ---- Feature level 1, and rejected requests. */
 
 START_TEST(level_1_rejects_level_2_requests)
 {
@@ -195,7 +197,7 @@ START_TEST(level_1_rejects_level_2_requests)
 }
 END_TEST
 
-/* Who sends one of them knows F, also for what comes after it. */
+/* After a level 2 request, the client gets FAILED for all its rejected requests. */
 START_TEST(level_2_requests_enable_failed_frames)
 {
     lq_script_begin("S 0 1000 1 1 k; L 0 2 k; W 3 k; A 0 5 4 k; K 5 5 k");
@@ -228,7 +230,7 @@ START_TEST(request_limit_applies_to_level_2_requests)
 {
     lq_script_begin("W 0 k; S 0 1000 1 1 k; S 0 0 1 2 k; W 1 k; A 0 5 3 k");
     LQ_HEARS(a, "B 1 k; F S 2 2 k");
-    ck_assert_uint_eq(lq_script.n_submitted, 1); /* the second W is read later */
+    ck_assert_uint_eq(lq_script.n_submitted, 1); /* the second WHO is held back */
     lq_script_answer(0, LQ_ANSWER_REFUSED, 0);
     ck_assert_uint_eq(lq_script.n_submitted, 2);
     lq_script_answer(1, LQ_ANSWER_REFUSED, 0);

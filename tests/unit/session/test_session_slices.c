@@ -1,5 +1,5 @@
-/* What takes long is done in slices: no turn does more than its share, and the next one is asked
- * for at once. */
+/* Tests that long-running work is batched: each iteration does a bounded amount and requests the
+ * next one immediately. */
 #include "lq_limits.h"
 #include "lq_test.h"
 #include "support/session_three_clients.h"
@@ -15,7 +15,8 @@ static void queue_many(struct lq_rig_client *client)
     ck_assert_uint_eq(lq_rig_counts(rig).waiters, N_WAITERS);
 }
 
-/* Each turn does its share, and asks for the next one at once. */
+/* Checks that each iteration cancels a bounded batch of waiters and requests another iteration,
+ * until none is left. */
 static void check_batches(void)
 {
     unsigned turns = 0;
@@ -49,7 +50,7 @@ START_TEST(eof_with_many_waiters)
 }
 END_TEST
 
-/* More sessions end than a turn ends: all of them do. */
+/* All sessions close at shutdown, even if there are more than one iteration can close. */
 START_TEST(a_stop_with_many_clients)
 {
     enum { N_CLIENTS = 3 * LQ_TURN_ENDINGS };
@@ -68,7 +69,7 @@ START_TEST(a_stop_with_many_clients)
 }
 END_TEST
 
-/* What a turn had no time to write asks for the next one. */
+/* Responses that an iteration had no time to write make the hub request another one. */
 START_TEST(unwritten_responses_request_an_iteration)
 {
     lq_rig_say(a, "A 0 255 1 k");
@@ -91,7 +92,8 @@ START_TEST(broken_with_many_waiters)
 }
 END_TEST
 
-/* The connection breaks when the first slice was done: the rest goes on, unheard. */
+/* The connection breaks after the first batch. The remaining waiters are canceled without
+ * responses. */
 START_TEST(broken_between_batches)
 {
     hold_four();
@@ -126,7 +128,7 @@ START_TEST(stop_with_many_waiters)
 }
 END_TEST
 
-/* Thousands of grants that were never sent are released in slices. */
+/* Thousands of unsent grants are released in batches. */
 START_TEST(broken_with_many_unsent_grants)
 {
     lq_rig_set_window(b, 0);
@@ -146,7 +148,7 @@ START_TEST(broken_with_many_unsent_grants)
 }
 END_TEST
 
-/* Whoever ends slowly does not keep others from being served. */
+/* A session that takes many iterations to close does not delay other clients. */
 START_TEST(others_are_served_meanwhile)
 {
     hold_four();

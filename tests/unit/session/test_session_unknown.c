@@ -1,11 +1,12 @@
-/* Requests whose outcome does not become known, in time (OVERDUE) or ever (LOST): nothing is
- * invented, the connection ends instead, and a grant that comes after all is released. The backend
- * does here what the test tells it to. */
+/* Tests requests whose outcome is not known in time (OVERDUE) or at all (LOST), using the scripted
+ * backend. The server never guesses a response: it closes the connection, and releases a grant that
+ * arrives late. */
 #include "lq_limits.h"
 #include "lq_test.h"
 #include "support/session_script.h"
 
-/* The latest submission releases this token, for nobody; the backend does it. */
+/* Asserts that the latest submission is a release of `token` without a session, and completes it.
+ */
 static void check_released(size_t n_submitted, uint64_t token)
 {
     const struct lq_request *last = lq_script.submitted[n_submitted - 1];
@@ -16,7 +17,7 @@ static void check_released(size_t n_submitted, uint64_t token)
     lq_script_answer(n_submitted - 1, LQ_ANSWER_RELEASED, 0);
 }
 
-/* a's connection was closed without a word more than these. */
+/* Asserts that client `a` was aborted after receiving exactly the responses in `words`. */
 static void check_aborted(const char *words)
 {
     ck_assert_int_eq(a->end, LQ_RIG_ABORTED);
@@ -31,7 +32,7 @@ START_TEST(overdue_then_granted)
     lq_script_begin("A 9 5 1 k");
     lq_script_answer(0, LQ_ANSWER_OVERDUE, 0);
     check_aborted("");
-    ck_assert_uint_eq(lq_script.n_cancelled, 1); /* as for any connection that is gone */
+    ck_assert_uint_eq(lq_script.n_cancelled, 1); /* canceled, as for any closed connection */
     ck_assert_ptr_eq(lq_script.cancelled[0], lq_script.submitted[0]);
     lq_script_answer(0, LQ_ANSWER_GRANTED, 7);
     check_released(2, 7);
@@ -61,7 +62,7 @@ START_TEST(overdue_then_cancelled)
 }
 END_TEST
 
-/* Its outcome is unknown from the beginning on: it was never open. */
+/* The request becomes overdue before the backend has reported it as waiting. */
 START_TEST(overdue_while_it_is_not_open)
 {
     lq_rig_say(a, "A 0 5 1 k; A 9 5 2 j");
@@ -70,7 +71,7 @@ START_TEST(overdue_while_it_is_not_open)
     check_aborted("");
     ck_assert_uint_eq(lq_script.n_cancelled, 0);
     lq_script_answer(0, LQ_ANSWER_TIMEOUT, 0);
-    lq_script_answer(1, LQ_ANSWER_OPEN, 0); /* now it can be taken back */
+    lq_script_answer(1, LQ_ANSWER_OPEN, 0); /* only now can it be canceled */
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
     lq_script_answer(1, LQ_ANSWER_CANCELLED, 0);
     ck_assert_uint_eq(lq_script.n_submitted, 2);
@@ -89,7 +90,7 @@ START_TEST(overdue_release_and_renewal)
 }
 END_TEST
 
-/* As it goes without a leader: the wait ends, the cancel finds nobody to decide it. */
+/* This happens without a leader: the wait expires, but the cancel cannot be committed. */
 START_TEST(overdue_after_its_timeout)
 {
     lq_script_begin("A 1 5 1 k");
@@ -97,8 +98,8 @@ START_TEST(overdue_after_its_timeout)
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
     lq_script_answer(0, LQ_ANSWER_OVERDUE, 0);
     check_aborted("");
-    ck_assert_uint_eq(lq_script.n_cancelled, 1); /* not again */
-    lq_script_answer(0, LQ_ANSWER_OVERDUE, 0);   /* nor does it matter again */
+    ck_assert_uint_eq(lq_script.n_cancelled, 1); /* no second cancel */
+    lq_script_answer(0, LQ_ANSWER_OVERDUE, 0);   /* a repeated OVERDUE has no effect */
     lq_script_answer(0, LQ_ANSWER_GRANTED, 7);
     check_released(2, 7);
 }
@@ -133,7 +134,7 @@ START_TEST(lost_with_others_open)
 }
 END_TEST
 
-/* All in one turn, as when an origin was closed. */
+/* All requests are lost in one iteration, as when the cluster closes this node's origin. */
 START_TEST(all_are_lost)
 {
     lq_script_begin("A 9 5 1 k; A 9 5 1 k; R 9 k; K 5 9 k; A 0 5 2 j");
@@ -175,12 +176,12 @@ START_TEST(lost_after_a_bad_frame)
     lq_rig_go(rig);
     ck_assert_uint_eq(lq_script.n_cancelled, 1);
     lq_script_answer(0, LQ_ANSWER_LOST, 0);
-    check_aborted(""); /* not the E, which says that all before it was answered */
+    check_aborted(""); /* no ERROR, which would imply that all earlier requests were resolved */
     lq_script_answer(1, LQ_ANSWER_RELEASED, 0);
 }
 END_TEST
 
-/* A release that the hub made for itself. */
+/* The lost request is the hub's own release of an undelivered grant. */
 START_TEST(lost_release_without_a_session)
 {
     lq_script_begin("A 9 5 1 k");
@@ -193,7 +194,7 @@ START_TEST(lost_release_without_a_session)
 }
 END_TEST
 
-/* ---- When nobody listens any more. */
+/* ---- After a disconnect or a shutdown. */
 
 START_TEST(overdue_when_the_connection_is_gone)
 {
@@ -221,7 +222,8 @@ START_TEST(lost_when_the_connection_is_gone)
 }
 END_TEST
 
-/* E 6 would say that nothing more was done: it waits for all outcomes, or does not come. */
+/* LQ_WIRE_SHUTTING_DOWN implies that nothing else was executed, so it is sent only if all outcomes
+ * are known. */
 START_TEST(unknown_when_the_server_stops)
 {
     lq_script_begin("A 9 5 1 k; R 9 k");
@@ -233,13 +235,14 @@ START_TEST(unknown_when_the_server_stops)
     lq_script_answer(1, LQ_ANSWER_OVERDUE, 0);
     ck_assert(lq_hub_has_stopped(rig->hub));
     check_aborted("");
-    ck_assert(!lq_hub_is_empty(rig->hub)); /* nobody is told, but it may still be released */
+    /* The release is still pending, though no client is waiting. */
+    ck_assert(!lq_hub_is_empty(rig->hub));
     lq_script_answer(1, LQ_ANSWER_RELEASED, 0);
     ck_assert(lq_hub_is_empty(rig->hub));
 }
 END_TEST
 
-/* ---- Around the abort. */
+/* ---- Before and after the abort. */
 
 START_TEST(responses_before_the_abort_stay_in_order)
 {
@@ -255,7 +258,7 @@ START_TEST(responses_before_the_abort_stay_in_order)
 }
 END_TEST
 
-/* A grant that was answered, but of which nothing left, is released as for any close. */
+/* A grant that was queued but never written is released, as on any close. */
 START_TEST(unsent_grant_is_released)
 {
     lq_script_begin("A 0 5 1 k; R 9 j");
@@ -267,7 +270,8 @@ START_TEST(unsent_grant_is_released)
 }
 END_TEST
 
-/* Whatever the shell does before it closes: nothing is read, said or begun. */
+/* Until the I/O layer closes it, an aborted session reads nothing, sends nothing and starts
+ * nothing. */
 START_TEST(aborted_session_ignores_all_events)
 {
     static const char acquire[] = "A\x09\x05\0\0\0\0\0\0\0\x07k\n";
@@ -286,7 +290,7 @@ START_TEST(aborted_session_ignores_all_events)
     rig->now_ms += 2 * LQ_UNREAD_TIMEOUT_S_DEFAULT * UINT64_C(1000);
     lq_hub_stop(rig->hub);
     ck_assert_int_eq(lq_session_wish(a->session), LQ_WISH_ABORT);
-    lq_rig_set_window(a, 1); /* a byte more goes, and then it is closed */
+    lq_rig_set_window(a, 1); /* one more byte is written, then the connection closes */
     check_aborted("...");
     lq_rig_go(rig);
     lq_script_answer(0, LQ_ANSWER_CANCELLED, 0);
@@ -295,7 +299,7 @@ START_TEST(aborted_session_ignores_all_events)
 }
 END_TEST
 
-/* A free place does not take up again what was held back. */
+/* Held-back input is not resumed when a request slot becomes free after the abort. */
 START_TEST(held_back_input_is_not_executed)
 {
     lq_script_teardown();
@@ -308,7 +312,7 @@ START_TEST(held_back_input_is_not_executed)
 }
 END_TEST
 
-/* A hub that is freed while such a request is open leaks nothing (the sanitizer looks). */
+/* Freeing the hub while an overdue request is pending must not leak (checked by the sanitizer). */
 START_TEST(freed_in_the_middle)
 {
     lq_script_begin("A 9 5 1 k; R 9 j; A 9 5 2 k");

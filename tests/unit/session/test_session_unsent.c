@@ -1,5 +1,5 @@
-/* Grants that nobody can have heard of, because the connection was gone before one byte of them was
- * sent, are released at once; all others stand. */
+/* A grant is released immediately if the connection closed before any byte of it was sent. All
+ * other grants stay in effect. */
 #include "lq_test.h"
 #include "support/session_three_clients.h"
 
@@ -36,8 +36,8 @@ START_TEST(a_grant_stands_once_a_byte_was_sent)
 }
 END_TEST
 
-/* Grants of 19 + 4 bytes and pings of 10 between them, in several chunks, with every number of
- * bytes sent around the beginning of each: exactly those that had not begun are taken back. */
+/* Interleaves 22-byte grants with 10-byte pongs across several chunks, and disconnects after
+ * various numbers of bytes. Exactly the grants of which no byte was sent must be released. */
 START_TEST(exactly_the_unsent_grants_are_released)
 {
     const size_t grant = 22, ping = 10, n = 600;
@@ -54,7 +54,7 @@ START_TEST(exactly_the_unsent_grants_are_released)
         lq_rig_break(client);
         lq_rig_go(rig);
         ck_assert_uint_eq(lq_rig_counts(rig).keys, n_stand);
-        for (size_t i = 0; i < n; i++) { /* and they are the first ones */
+        for (size_t i = 0; i < n; i++) { /* the surviving locks are the first ones */
             char key[8];
             (void)snprintf(key, sizeof key, "k%03u", (unsigned)i);
             ck_assert_uint_eq(lq_rig_holder(rig, key, 4) != 0, i < n_stand);
@@ -67,7 +67,7 @@ START_TEST(exactly_the_unsent_grants_are_released)
 }
 END_TEST
 
-/* Other answers are simply lost; a release or renewal is not undone. */
+/* Other unsent responses are simply dropped; a release or renewal is not undone. */
 START_TEST(other_unsent_answers_undo_nothing)
 {
     lq_rig_say(a, "A 0 200 1 k; A 0 2 2 j");

@@ -1,5 +1,5 @@
-/* Time in sessions: waits that end, leases that end, the sweep, and the order of what falls into
- * one turn. */
+/* Tests timing in sessions: wait timeouts, lease expiry, the sweep, and the order of events within
+ * one iteration. */
 #include "lq_heap.h"
 #include "lq_limits.h"
 #include "lq_test.h"
@@ -7,7 +7,8 @@
 
 /* ---- Waits. */
 
-/* Never early: the whole span has passed on a clock of whole ms; and at the first turn after. */
+/* A wait never times out early, even with a millisecond clock, and times out in the first iteration
+ * after its deadline. */
 START_TEST(a_wait_ends_in_time)
 {
     lq_rig_say(a, "A 0 255 1 k; A 1 5 2 k; A 2 5 3 k; A 255 5 4 k");
@@ -33,7 +34,7 @@ START_TEST(a_wait_ends_in_time)
 }
 END_TEST
 
-/* The wait counts from the turn in which the request came, not from the beginning of the server. */
+/* A wait is measured from the iteration that received the request, not from server startup. */
 START_TEST(a_wait_counts_from_its_request)
 {
     lq_rig_say(a, "A 0 255 1 k");
@@ -48,7 +49,7 @@ START_TEST(a_wait_counts_from_its_request)
 }
 END_TEST
 
-/* A turn that comes late ends all waits that are over. */
+/* A late iteration times out all waits that have expired. */
 START_TEST(late_iteration_times_out_all_expired_waits)
 {
     lq_rig_say(a, "A 0 255 1 k; A 1 5 2 k; A 2 5 3 k; A 30 5 4 k");
@@ -60,7 +61,8 @@ START_TEST(late_iteration_times_out_all_expired_waits)
 }
 END_TEST
 
-/* More waits than one turn ends: the hub asks for more turns at once. */
+/* If more waits expire than one iteration can handle, the hub requests more iterations immediately.
+ */
 START_TEST(many_waits_time_out_in_batches)
 {
     unsigned n = 3 * LQ_TURN_TIMEOUTS + 10;
@@ -104,7 +106,8 @@ START_TEST(an_expired_key_is_taken_over)
 }
 END_TEST
 
-/* Without any input: the hub names the time, and the head of the queue is granted then. */
+/* Even without input, the hub sets a deadline for the expiry and then grants the lock to the first
+ * waiter. */
 START_TEST(expiry_grants_to_waiters_in_order)
 {
     lq_rig_say(a, "A 0 2 1 k");
@@ -129,7 +132,7 @@ START_TEST(expiry_grants_to_waiters_in_order)
 }
 END_TEST
 
-/* The lease counts from the grant, however long the wait was. */
+/* A lease starts at the grant, however long the wait was. */
 START_TEST(a_lease_counts_from_its_grant)
 {
     lq_rig_say(a, "A 0 5 1 k; A 9 3 2 k");
@@ -149,7 +152,7 @@ START_TEST(a_lease_counts_from_its_grant)
 }
 END_TEST
 
-/* A renewal moves the expiry away from those who wait; their waits do not move. */
+/* A renewal postpones the expiry, but not the waiters' deadlines. */
 START_TEST(a_renewal_holds_waiters_off)
 {
     lq_rig_say(a, "A 0 2 1 k");
@@ -164,7 +167,7 @@ START_TEST(a_renewal_holds_waiters_off)
 }
 END_TEST
 
-/* More locks with waiters than one turn hands on end at once. */
+/* More contended locks expire at once than one iteration can process. */
 START_TEST(many_locks_expire_in_batches)
 {
     unsigned n = 2 * LQ_TURN_EXPIRES + 10;
@@ -179,15 +182,15 @@ START_TEST(many_locks_expire_in_batches)
     ck_assert_uint_eq(lq_rig_hear_count(b, LQ_OP_ACQUIRE), LQ_TURN_EXPIRES);
     ck_assert_uint_le(lq_hub_deadline(rig->hub), rig->now_ms);
     lq_rig_say(c, "A 0 5 1 key-%u; A 0 5 1 key-0", n - 1);
-    lq_rig_go(rig); /* even now nobody barges in */
+    lq_rig_go(rig); /* c must not jump the queue in the meantime */
     ck_assert_uint_eq(lq_rig_hear_count(c, LQ_OP_TIMEOUT), 2);
     ck_assert_uint_eq(lq_rig_hear_count(b, LQ_OP_ACQUIRE), n - LQ_TURN_EXPIRES);
 }
 END_TEST
 
-/* ---- The order of a turn. */
+/* ---- Order within an iteration. */
 
-/* A lease and a wait that end in the same instant: the grant wins. */
+/* If a lease and a wait expire at the same instant, the waiter gets the lock. */
 START_TEST(a_grant_wins_over_a_timeout)
 {
     lq_rig_say(a, "A 0 2 1 k; A 2 5 2 k");
@@ -197,7 +200,7 @@ START_TEST(a_grant_wins_over_a_timeout)
 }
 END_TEST
 
-/* So does a release that comes in the turn in which the wait ends. */
+/* If a release arrives in the iteration in which the wait expires, the waiter gets the lock. */
 START_TEST(a_release_wins_over_a_timeout)
 {
     lq_rig_say(a, "A 0 9 1 k");
@@ -210,8 +213,8 @@ START_TEST(a_release_wins_over_a_timeout)
 }
 END_TEST
 
-/* Endings come before timeouts: whoever ends with E in the instant in which its wait is over hears
- * E alone. */
+/* Sessions close before waits time out, so a client that sends a malformed frame at its deadline
+ * gets only ERROR. */
 START_TEST(an_ending_wins_over_a_timeout)
 {
     lq_rig_say(a, "A 0 9 1 k");
@@ -224,7 +227,7 @@ START_TEST(an_ending_wins_over_a_timeout)
 }
 END_TEST
 
-/* What is due goes ahead of the requests of a turn, in every combination. */
+/* Expiry runs before an iteration's requests, whether they are releases, renewals or acquires. */
 START_TEST(expiry_goes_ahead_of_requests)
 {
     lq_rig_say(a, "A 0 2 1 k; A 0 2 1 j; A 0 2 1 i");
@@ -232,7 +235,8 @@ START_TEST(expiry_goes_ahead_of_requests)
     lq_rig_go(rig);
     LQ_HEARS(a, "A 1 1 k; A 2 1 j; A 3 1 i");
     rig->now_ms += 2001;
-    lq_rig_say(a, "R 1 k; K 9 2 j; R 3 i"); /* i is not swept yet: R */
+    /* I has expired but is not swept yet, so its release succeeds. */
+    lq_rig_say(a, "R 1 k; K 9 2 j; R 3 i");
     lq_rig_say(c, "A 0 5 3 k; A 0 5 3 j");
     lq_rig_turn(rig);
     LQ_HEARS(b, "A 4 2 k");
@@ -257,7 +261,7 @@ START_TEST(the_sweep_removes_what_has_expired)
     lq_rig_say(a, "R 1 k");
     lq_rig_go(rig);
     LQ_HEARS(a, "N 1 k");
-    lq_rig_advance(rig, 9999); /* j ended 1 ms after the sweep before */
+    lq_rig_advance(rig, 9999); /* j expired 1 ms after the previous sweep */
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 1);
     lq_rig_advance(rig, 1);
     ck_assert_uint_eq(lq_rig_counts(rig).keys, 0);

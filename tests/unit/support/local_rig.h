@@ -1,4 +1,5 @@
-/* A backend of simple mode without a hub: a test hands it requests and takes its answers. */
+/* A test fixture for the standalone backend without a hub: the test submits requests and takes the
+ * answers itself. */
 #ifndef LQ_LOCAL_RIG_H
 #define LQ_LOCAL_RIG_H
 
@@ -7,38 +8,39 @@
 
 #include <stddef.h>
 
-/* Time begins here, and sweeps have this period. */
+/* The start time and the sweep interval, in ms. */
 #define LQ_LOCAL_RIG_START UINT64_C(1000)
 #define LQ_LOCAL_RIG_SWEEP UINT64_C(5000)
 
 struct lq_local_rig {
     struct lq_backend *backend;
     uint64_t now_ms;
-    uint16_t limit;                    /* of the coming acquires; 0: 1 */
-    struct lq_request *requests[8192]; /* all that were submitted; the test's */
+    uint16_t limit;                    /* holder limit of subsequent acquires; 0 means 1 */
+    struct lq_request *requests[8192]; /* all submitted requests; owned by the fixture */
     size_t n_requests;
 };
 
-/* Wide caps, no quarantine, first token 1. */
+/* Returns options with generous limits, no quarantine, and a first token of 1. */
 struct lq_local_options lq_local_rig_defaults(void);
 
 void lq_local_rig_init(struct lq_local_rig *rig, const struct lq_local_options *options);
 void lq_local_rig_done(struct lq_local_rig *rig);
 
-/* ---- Turns. */
+/* ---- Iterations. */
 
 void lq_local_rig_begin(struct lq_local_rig *rig, uint64_t at_ms);
 void lq_local_rig_end(struct lq_local_rig *rig);
 void lq_local_rig_turn(struct lq_local_rig *rig, uint64_t at_ms);
 
-/* Makes a request with a lease of 2 s and submits it; `number` is its owner or token. */
+/* Creates and submits a request with a 2 s lease. `number` is the owner for an acquire, and the
+ * token otherwise. */
 struct lq_request *lq_local_rig_submit(struct lq_local_rig *rig, enum lq_op op, const char *key,
                                        uint8_t wait_s, uint64_t number);
 struct lq_request *lq_local_rig_acquire(struct lq_local_rig *rig, const char *key, uint8_t wait_s);
 
 /* ---- Answers. */
 
-/* The next answer is this one. */
+/* Asserts that the next answer has this request, kind and token. */
 void lq_local_rig_check(struct lq_local_rig *rig, const struct lq_request *request,
                         enum lq_answer_kind kind, uint64_t token);
 void lq_local_rig_check_none(struct lq_local_rig *rig);

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* More tokens than any test gives. */
+/* An upper bound on the tokens that any test issues. */
 #define TOKENS_MAX UINT64_C(100000000)
 
 void lq_grants_init(struct lq_grants *grants)
@@ -23,7 +23,7 @@ void lq_grants_done(struct lq_grants *grants)
     free(grants->changes);
 }
 
-/* The grant with this token, or NULL when no A told of it. */
+/* Returns the grant with this token, or NULL if no grant response carried it. */
 static struct lq_grant *find(const struct lq_grants *grants, uint64_t token)
 {
     return token < grants->n && grants->by_token[token].is_known ? &grants->by_token[token] : NULL;
@@ -95,8 +95,9 @@ void lq_grants_lost(struct lq_grants *grants, uint64_t token)
     }
 }
 
-/* A token of which no A told belongs to a grant whose client was gone: it may have been guessed. Of
- * several renewals in one turn the shortest counts, since their order is not known. */
+/* Applies a release or renewal. An unknown token is ignored: it was granted to a disconnected
+ * client, and another client may have guessed it. Of several renewals in one iteration the shortest
+ * wins, because their order is unknown. */
 static const char *apply_change(struct lq_grants *grants, const struct lq_grant_change *change)
 {
     struct lq_grant *grant = find(grants, change->token);
@@ -144,7 +145,7 @@ static bool is_held(const struct lq_grant *grant, uint64_t now_ms)
     return grant->is_known && !grant->is_released && !grant->is_lost && grant->deadline_ms > now_ms;
 }
 
-/* Whether the holders before this one let it in. */
+/* Returns true if the grant of `token` respects the limits of all earlier holders of its key. */
 static bool is_within_limit(const struct lq_grants *grants, uint64_t token, uint64_t now_ms)
 {
     const struct lq_grant *grant = &grants->by_token[token];

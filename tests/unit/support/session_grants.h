@@ -1,7 +1,8 @@
-/* What the answers of all clients together say about locks, and that it is sound: a token is given
- * once; a key's tokens grow; a key never has more holders than the smallest of their limits, not counting
- * those that released it, were past their lease, or could not hear of their grant. Answers are noted as a turn made them, in any order,
- * and judged at its end. Tokens are taken to begin at 1. */
+/* Checks the lock invariants across the responses of all clients: no token is issued twice, a key's
+ * tokens increase, and a key never has more holders than the smallest of their limits. A grant
+ * stops counting once it is released, has expired, or could not be delivered. The responses of one
+ * iteration may be recorded in any order and are checked at its end. Tokens are assumed to start at
+ * 1. */
 #ifndef LQ_SESSION_GRANTS_H
 #define LQ_SESSION_GRANTS_H
 
@@ -13,56 +14,57 @@ struct lq_grant {
     uint64_t deadline_ms;
     uint32_t lease_ms;
     uint16_t limit;
-    bool is_known;    /* an A told of it */
-    bool is_released; /* an R told of that */
-    bool is_lost;     /* nobody heard of it: the server may have released it */
-    bool is_renewed;  /* in this turn */
+    bool is_known;    /* a grant response was seen */
+    bool is_released; /* a release response was seen */
+    bool is_lost;     /* undelivered, so the server may have released it */
+    bool is_renewed;  /* renewed in the current iteration */
     uint16_t key_len;
-    uint8_t *key; /* owned */
+    uint8_t *key; /* owned by this struct */
 };
 
-/* What the acquire asked for, and when it was granted. */
+/* The lease and limit that an acquire requested, and the time of its grant. */
 struct lq_grant_terms {
     uint64_t now_ms;
     uint32_t lease_ms;
     uint16_t limit;
 };
 
-/* An answer R or K of this turn. */
+/* A release or renewal seen in the current iteration. */
 struct lq_grant_change {
     uint64_t token;
-    uint64_t now_ms; /* K; R: 0 */
+    uint64_t now_ms; /* time of the renewal; 0 marks a release */
     uint32_t lease_ms;
 };
 
 struct lq_grants {
     struct lq_grant *by_token;
     size_t n;
-    uint64_t *fresh; /* tokens of this turn */
+    uint64_t *fresh; /* tokens granted in the current iteration */
     size_t n_fresh;
     struct lq_grant_change *changes;
     size_t n_changes, cap_changes;
-    uint64_t last_token; /* the highest that was told in an earlier turn */
+    uint64_t last_token; /* highest token seen in earlier iterations */
 };
 
 void lq_grants_init(struct lq_grants *grants);
 void lq_grants_done(struct lq_grants *grants);
 
-/* An answer A. Returns what is not sound, or NULL. */
+/* Records a grant. Returns a description of the violated invariant, or NULL. */
 const char *lq_grants_granted(struct lq_grants *grants, uint64_t token, const uint8_t *key,
                               uint16_t key_len, const struct lq_grant_terms *terms);
 
-/* An answer K; `lease_ms` 0: for as long as the lease it has. */
+/* Records a renewal. A `lease_ms` of 0 keeps the current lease length. */
 void lq_grants_renewed(struct lq_grants *grants, uint64_t token, uint64_t now_ms,
                        uint32_t lease_ms);
 
-/* An answer R. */
+/* Records a release. */
 void lq_grants_released(struct lq_grants *grants, uint64_t token);
 
-/* Nobody heard of this grant. */
+/* Records that a grant never reached its client. */
 void lq_grants_lost(struct lq_grants *grants, uint64_t token);
 
-/* All answers of a turn at `now_ms` were noted. Returns what is not sound, or NULL. */
+/* Checks the responses recorded for the iteration at `now_ms`. Returns a description of the
+ * violated invariant, or NULL. */
 const char *lq_grants_check(struct lq_grants *grants, uint64_t now_ms);
 
 #endif

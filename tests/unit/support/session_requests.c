@@ -48,7 +48,8 @@ static void record_cancel(struct lq_pending *pending, const struct lq_frame *fra
     }
 }
 
-/* Twins are known by it for as long as they are open. `ask` is not among the asks yet. */
+/* Marks `request` and the pending acquires with the same owner and key as duplicates. The mark
+ * stays until they complete. `request` is not in `pending` yet. */
 static void mark_duplicates(struct lq_pending *pending, struct lq_pending_request *request,
                             const uint8_t *key)
 {
@@ -82,7 +83,7 @@ static bool needs_level_2(uint8_t op)
     return op == LQ_OP_SHARE || is_extend(op) || op == LQ_OP_WHO;
 }
 
-/* What an F calls the request by. */
+/* Returns the number that identifies the request in a FAILED frame. */
 static uint64_t request_id(const struct lq_frame *frame)
 {
     if (frame->op == LQ_OP_WHO) {
@@ -91,7 +92,7 @@ static uint64_t request_id(const struct lq_frame *frame)
     return frame->op == LQ_OP_ACQUIRE || frame->op == LQ_OP_SHARE ? frame->owner : frame->token;
 }
 
-/* The table of docs/protocol.md. */
+/* Checks the field ranges that docs/protocol.md specifies. */
 static bool is_out_of_range(const struct lq_frame *frame)
 {
     bool is_lease = frame->lease_ms >= 1000 && frame->lease_ms <= 86400000;
@@ -157,9 +158,10 @@ void lq_pending_read(struct lq_pending *pending, uint64_t now_ms, uint64_t *last
     }
 }
 
-/* ---- Answers. */
+/* ---- Responses. */
 
-/* An F names the op, but of twins one may be an A and one an S, and the other may be gone. */
+/* Returns true if the FAILED frame `answer` matches `request`. Duplicates match either acquire
+ * opcode, because one may be an ACQUIRE and the other, already removed, a SHARE. */
 static bool is_failed(const struct lq_pending_request *request, const struct lq_frame *answer)
 {
     bool is_acquire = answer->failed_op == LQ_OP_ACQUIRE || answer->failed_op == LQ_OP_SHARE;
@@ -180,7 +182,7 @@ static bool is_answer_to(const struct lq_pending *pending, const struct lq_pendi
     case LQ_OP_RELEASE:
     case LQ_OP_RENEW:
     case LQ_OP_EXTEND_ONLY:
-    case LQ_OP_NOT_HELD: /* the oldest of that token must fit, see lq_asks_take */
+    case LQ_OP_NOT_HELD: /* matches the oldest request for the token; see lq_pending_take */
         return (kind == LQ_OP_RELEASE || kind == LQ_OP_RENEW) &&
                request->frame.token == answer->token && has_key(pending, request, answer);
     case LQ_OP_PING:

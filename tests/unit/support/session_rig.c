@@ -6,13 +6,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Turns in one instant after which a hub that always asks for another is taken to be stuck. */
+/* The hub is considered stuck after this many iterations without time advancing. */
 #define TURNS_MAX 100000
 
-/* Views asked for at a time. */
+/* Initial number of output views to request. */
 #define N_VIEWS 16
 
-/* Not lq_malloc: lq_mem_allocations then counts those of the server alone. */
+/* Avoids lq_malloc, so that lq_mem_allocations counts only the server's allocations. */
 static void *resized(void *memory, size_t count, size_t size)
 {
     void *moved = reallocarray(memory, count, size);
@@ -105,7 +105,7 @@ static void end(struct lq_rig_client *client, enum lq_rig_end how)
 
 /* ---- Output. */
 
-/* Copies what the session made since the last time. */
+/* Appends the session's new output to `client->answers`. */
 static void copy_answers(struct lq_rig_client *client)
 {
     struct lq_view views[N_VIEWS];
@@ -126,7 +126,7 @@ static void copy_answers(struct lq_rig_client *client)
     free(more);
 }
 
-/* Writes what the window has room for, and obeys the session's wish. */
+/* Writes as much as the window allows, then carries out the session's requested action. */
 static void serve(struct lq_rig_client *client)
 {
     size_t len;
@@ -173,15 +173,15 @@ void lq_rig_break(struct lq_rig_client *client)
 
 /* ---- Input. */
 
-/* Whether there is something that the session wants to read. An end of input is noticed by reading,
- * too. */
+/* Returns true if the session wants input and there is data or an EOF to deliver. */
 static bool is_readable(const struct lq_rig_client *client)
 {
     return client->session != NULL && (client->arrived < client->requests.len || client->has_eof) &&
            lq_session_wants_input(client->session);
 }
 
-/* One read. The bytes come in memory of exactly their size, so that a sanitizer sees a read beyond. */
+/* Delivers one read. The bytes are copied to an exact-size allocation, so that a sanitizer detects
+ * overreads. */
 static void read_once(struct lq_rig_client *client)
 {
     size_t len = client->requests.len - client->arrived;
@@ -209,7 +209,7 @@ static void read_all(struct lq_rig *rig)
     }
 }
 
-/* ---- Turns. */
+/* ---- Iterations. */
 
 static void serve_touched(struct lq_rig *rig)
 {
@@ -263,7 +263,7 @@ void lq_rig_advance(struct lq_rig *rig, uint64_t ms)
     lq_rig_go(rig);
 }
 
-/* ---- Looking at the table. */
+/* ---- Inspecting the table. */
 
 struct lq_table_counts lq_rig_counts(const struct lq_rig *rig)
 {

@@ -1,5 +1,5 @@
-/* A backend that does what the test tells it to: it keeps what the hub submits and cancels, and
- * gives the answers that the test puts into it. One client, `a`, speaks to it. */
+/* A scripted backend. It records what the hub submits and cancels, and returns the answers that the
+ * test supplies. One client, `a`, is connected. */
 #ifndef LQ_SESSION_SCRIPT_H
 #define LQ_SESSION_SCRIPT_H
 
@@ -10,27 +10,29 @@
 
 struct lq_script {
     struct lq_backend backend;
-    /* All, in their order; each is freed with its last answer. */
+    /* All submitted and canceled requests, in order. A pointer is invalid after the request's final
+     * answer. */
     struct lq_request *submitted[LQ_SCRIPT_MAX];
     struct lq_request *cancelled[LQ_SCRIPT_MAX];
-    struct lq_answer answers[LQ_SCRIPT_MAX]; /* to be taken by the hub */
+    struct lq_answer answers[LQ_SCRIPT_MAX]; /* answers queued for the hub */
     size_t n_submitted, n_cancelled, n_answers, n_taken;
 };
 
 extern struct lq_script lq_script;
 
-/* Fixtures. `requests_max`: the cap of the connection. */
+/* Setup and teardown functions. `requests_max` is the per-connection request limit. */
 void lq_script_setup(void);
 void lq_script_setup_capped(uint64_t requests_max);
 void lq_script_teardown(void);
 
-/* Puts an answer for the request submitted as number `at` (from 0) where the hub takes it. */
+/* Queues an answer to the submitted request with index `at`. */
 void lq_script_give(size_t at, enum lq_answer_kind kind, uint64_t token);
 
-/* The same, and acts on it. */
+/* Like lq_script_give, and also runs the hub until it is idle. */
 void lq_script_answer(size_t at, enum lq_answer_kind kind, uint64_t token);
 
-/* The client sends these, and all are submitted and acquires that wait are open. */
+/* Sends the requests in `script` from client `a`, and answers OPEN to each acquire that has a wait.
+ */
 void lq_script_begin(const char *script);
 
 #endif

@@ -115,7 +115,7 @@ void lq_rig_say(struct lq_rig_client *client, const char *format, ...)
     encode(&client->requests, script, client->token_base);
 }
 
-/* ---- Answers. */
+/* ---- Responses. */
 
 static void rebase_token(uint64_t token_base, struct lq_frame *answer)
 {

@@ -1,13 +1,21 @@
-/* Frames as words, so that a test can be read like a conversation:
+/* A text notation for frames, so that a test reads like a transcript:
  *
- *     lq_rig_say(client, "A 10 5 7 key; R 1 key; K 5 1 key; C 7 key; P 99");
- *     lq_rig_go(rig);
- *     ck_assert_str_eq(lq_rig_hear(client), "A 1 7 key; R 1 key");
+ *      lq_rig_say(client, "A 10 5 7 key; R 1 key; K 5 1 key; C 7 key; P 99");
+ *      lq_rig_go(rig);
+ *      ck_assert_str_eq(lq_rig_hear(client), "A 1 7 key; R 1 key");
  *
- * The numbers stand as on the wire: requests A wait lease owner key, R token key, K lease token
- * key, C owner key, P nonce, I text; answers A token owner key, T B owner key, R N K token key, P
- * nonce, E code (without its text), I level ready name, F op reason number key. "P probe" is the
- * one that asks for I and F. */
+ * Each frame is its opcode letter, followed by its fields in wire order:
+ *
+ *    request                            response
+ *    A wait lease owner key   acquire   A token owner key        granted
+ *    R token key              release   T or B owner key         timeout, busy
+ *    K lease token key        renew     R, K or N token key      released, renewed, not held
+ *    C owner key              cancel    E code                   error (text omitted)
+ *    P nonce                  ping      P nonce                  pong
+ *    I text                   info      I level ready name       info
+ *                                       F op reason number key   failed
+ *
+ * "P probe" is the ping that enables INFO and FAILED responses. */
 #ifndef LQ_SESSION_TEXT_H
 #define LQ_SESSION_TEXT_H
 
@@ -16,24 +24,26 @@
 
 #include <check.h>
 
-/* Sends requests, given as words by a format of printf. A key holds no blank and no semicolon. */
+/* Sends the requests described by a printf-style format. Keys must not contain spaces or
+ * semicolons. */
 __attribute__((format(printf, 2, 3))) void lq_rig_say(struct lq_rig_client *client,
                                                       const char *format, ...);
 
-/* The answers that came since the last time, as words; "" when none did. Part of a frame at their
- * end stands as "...". Valid until the next call for the same client. */
+/* Returns the responses received since the last call as text, or "" if there are none. A trailing
+ * partial frame appears as "...". The string is valid until the next call for the same client. */
 const char *lq_rig_hear(struct lq_rig_client *client);
 
-/* The next answer that came, or false. Its key is valid until the session makes more. */
+/* Decodes the next received response, or returns false. Its key is valid until the session produces
+ * more output. */
 bool lq_rig_next(struct lq_rig_client *client, struct lq_frame *ret_answer);
 
-/* How many answers with this op came since the last time; all answers are heard then. */
+/* Consumes all received responses and returns how many have opcode `op`. */
 size_t lq_rig_hear_count(struct lq_rig_client *client, enum lq_op op);
 
-/* That exactly these answers came. */
+/* Asserts that the client has received exactly these responses. */
 #define LQ_HEARS(client, script) ck_assert_str_eq(lq_rig_hear(client), script)
 
-/* Appends the bytes of requests given as words; for tests that cut them in pieces. */
+/* Encodes the requests in `script` and appends them to `bytes`, for tests that split the input. */
 void lq_rig_encode(struct lq_rig_bytes *bytes, const char *script);
 
 #endif

@@ -1,4 +1,4 @@
-/* Three clients of one server: what most tests of sessions begin with. */
+/* The fixture of most session tests: one server with three clients, `a`, `b` and `c`. */
 #ifndef LQ_SESSION_THREE_CLIENTS_H
 #define LQ_SESSION_THREE_CLIENTS_H
 
@@ -7,17 +7,17 @@
 extern struct lq_rig *rig;
 extern struct lq_rig_client *a, *b, *c;
 
-/* A new test case of the suite, whose tests begin with the three and a server with its defaults. */
+/* Adds a test case to `suite` whose tests start with the three clients and a default server. */
 TCase *lq_trio_case(Suite *suite, const char *name);
 
-/* The same by hand, for tests that need another server. */
+/* Manual setup and teardown, for tests that need other server options. */
 void lq_trio_begin(const struct lq_rig_options *options);
 void lq_trio_teardown(void);
 
-/* a, the first one to ask, holds k by token 1 for 200 s. */
+/* Makes client `a` acquire key "k" for 200 s. This must be the first grant, with token 1. */
 void lq_trio_hold(void);
 
-/* Nothing waits, and nobody but `n` sessions is there. */
+/* Asserts that the server is idle, with no waiters and exactly `n` sessions. */
 void lq_trio_check_idle(uint64_t n);
 
 #endif

@@ -14,10 +14,10 @@
 struct watched {
     struct lq_rig_client *client;
     struct lq_pending pending;
-    size_t n_checked;  /* bytes of its answers */
-    bool is_over;      /* E came */
-    bool was_paused;   /* its input stopped at times: times and order are not judged */
-    bool is_gone_seen; /* what was lost when it broke is noted */
+    size_t n_checked;  /* bytes of the client's responses checked so far */
+    bool is_over;      /* an ERROR frame was received */
+    bool was_paused;   /* its input was paused at some point, so timing and order are unchecked */
+    bool is_gone_seen; /* the grants lost with the connection have been recorded */
 };
 
 struct lq_watch {
@@ -32,7 +32,7 @@ struct lq_watch {
         size_t key_at;
         uint16_t key_len;
         uint64_t order;
-    } * granted; /* in this turn */
+    } * granted; /* acquires granted in the current iteration */
     size_t n_granted, cap_granted;
     uint64_t seen[256];
     bool is_stopping;
@@ -69,14 +69,15 @@ uint64_t lq_watch_seen(const struct lq_watch *watch, uint8_t op)
     return watch->seen[op];
 }
 
-/* ---- Answers. */
+/* ---- Responses. */
 
 static void record_grant(struct lq_watch *watch, const struct watched *watched,
                          const struct lq_pending_request *request)
 {
     bool is_left = watched->client->had_eof || watched->client->session == NULL;
-    if (watched->was_paused || request->has_duplicate ||
-        is_left) { /* who leaves may be served first */
+    /* A departing client's requests may run out of order, so they are exempt from the FIFO
+         * check. */
+    if (watched->was_paused || request->has_duplicate || is_left) {
         return;
     }
     if (watch->n_granted == watch->cap_granted) {
@@ -178,10 +179,10 @@ static const char *check_answers(struct lq_watch *watch, struct watched *watched
     return fault;
 }
 
-/* ---- The end of a turn. */
+/* ---- Checks at the end of an iteration. */
 
-/* When a connection went: grants of which the kernel took nothing, and tokens that it asked to
- * release or renew without ever being told the outcome. */
+/* Marks a closed connection's tokens as possibly released: grants that were never written, and
+ * tokens with an unanswered release or renewal. */
 static void record_lost(struct lq_watch *watch, const struct watched *watched)
 {
     const struct lq_rig_client *client = watched->client;
@@ -199,7 +200,8 @@ static void record_lost(struct lq_watch *watch, const struct watched *watched)
     }
 }
 
-/* Input is held back, or was until this turn: when it is executed can't be told from outside. */
+/* Returns true if the client's input is held back, or was until this iteration. The checker then
+ * cannot tell when a request executes. */
 static bool was_held_back(const struct watched *watched)
 {
     for (size_t i = 0; i < watched->pending.n; i++) {
@@ -216,7 +218,8 @@ static bool has_strict_checks(const struct watched *watched)
            watched->pending.fault == 0 && !watched->client->had_eof;
 }
 
-/* Nobody who came before one that was granted now, and still may wait, is still waiting. */
+/* Checks that none of this client's waiting acquires was overtaken by a later one in this
+ * iteration. */
 static const char *check_fifo(const struct lq_watch *watch, const struct watched *watched)
 {
     for (size_t i = 0; i < watched->pending.n; i++) {
@@ -278,7 +281,7 @@ static void find_clients(struct lq_watch *watch)
     }
 }
 
-/* Looks at what happened in this instant. */
+/* Checks all requests and responses of the latest iteration. */
 static const char *check_iteration(struct lq_watch *watch)
 {
     const char *fault = NULL;
@@ -311,9 +314,9 @@ const char *lq_watch_stop(struct lq_watch *watch)
     return check_iteration(watch);
 }
 
-/* ---- Longer spans. */
+/* ---- Checks across several iterations. */
 
-/* In an instant in which nothing more is to be done, only waits are open, and none is over. */
+/* Checks that, once the hub is idle, the only pending requests are waits that have not expired. */
 static const char *check_quiet(const struct lq_watch *watch)
 {
     for (size_t i = 0; i < watch->n_clients; i++) {
@@ -364,7 +367,8 @@ const char *lq_watch_advance(struct lq_watch *watch, uint64_t ms)
     return fault == NULL ? lq_watch_go(watch) : fault;
 }
 
-/* Who ended in peace has all answers; who ended with E lacks only those of acquires that waited. */
+/* Checks a closed connection. After a clean close, every request must have a response. After an
+ * ERROR, only waiting acquires may lack one. */
 static const char *check_ended(const struct watched *watched)
 {
     bool is_bad = watched->pending.fault != 0;
@@ -396,7 +400,7 @@ const char *lq_watch_finish(struct lq_watch *watch)
             lq_rig_set_window(rig->clients[i], LQ_RIG_OPEN_WINDOW);
         }
     }
-    do { /* as often as waits can stand one behind the other */
+    do { /* repeat, because waiters may be queued one after another */
         fault = lq_watch_advance(watch, 1000 * (LQ_SECONDS_MAX + UINT64_C(1)));
     } while (fault == NULL && lq_hub_deadline(rig->hub) != UINT64_MAX && ++rounds < ROUNDS_MAX);
     for (size_t i = 0; i < watch->n_clients && fault == NULL; i++) {

@@ -1,8 +1,11 @@
-/* Watches over a session rig: which requests each client's session was given, which answers it
- * made, and whether they go together as docs/protocol.md has it, whatever was drawn. In particular:
- * each request is answered once, with an answer that fits; T comes neither early nor late nor
- * without reason; R and K of one token are answered in their order; queues are FIFO; E comes last
- * and for a reason; and what session_grants.h says. */
+/* A protocol checker for randomized session tests. It compares each client's requests with its
+ * responses and verifies the rules of docs/protocol.md, in particular:
+ * - Each request gets exactly one valid response.
+ * - TIMEOUT is never early, late or unjustified.
+ * - Releases and renewals of one token get their responses in order.
+ * - Wait queues are FIFO.
+ * - ERROR is the last frame and has a cause.
+ * - The lock invariants of session_grants.h hold. */
 #ifndef LQ_SESSION_WATCH_H
 #define LQ_SESSION_WATCH_H
 
@@ -13,25 +16,26 @@ struct lq_watch;
 struct lq_watch *lq_watch_new(struct lq_rig *rig, uint64_t requests_max);
 void lq_watch_free(struct lq_watch *watch);
 
-/* ---- Each returns what is wrong, or NULL. Use these instead of the rig's own ones. */
+/* ---- Checked versions of the lq_rig functions. Each returns a description of the first violation,
+ * or NULL. */
 
-/* One turn. */
+/* Runs one iteration. */
 const char *lq_watch_turn(struct lq_watch *watch);
 
-/* Turns at this instant until nothing more is to be done; then nothing may be overdue. */
+/* Runs iterations until the hub is idle, then checks that no response is overdue. */
 const char *lq_watch_go(struct lq_watch *watch);
 
-/* Lets `ms` pass with turns where the hub asks for them. */
+/* Advances time by `ms`, running iterations at the hub's deadlines. */
 const char *lq_watch_advance(struct lq_watch *watch, uint64_t ms);
 
-/* Ends everything: all clients end their input and read what there is, and time passes until
- * nothing is held. Then nothing may be left. */
+/* Half-closes and drains all clients, advances time until all locks have expired, and checks that
+ * no state is left. */
 const char *lq_watch_finish(struct lq_watch *watch);
 
-/* Shuts down: E 6 is expected from now on. */
+/* Starts a shutdown. From now on, LQ_WIRE_SHUTTING_DOWN errors are expected. */
 const char *lq_watch_stop(struct lq_watch *watch);
 
-/* How many answers were seen with this op. */
+/* Returns the number of responses seen with opcode `op`. */
 uint64_t lq_watch_seen(const struct lq_watch *watch, uint8_t op);
 
 #endif
