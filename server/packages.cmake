@@ -6,7 +6,7 @@ function(loquet_require name module version package)
     if(NOT ${name}_FOUND)
         message(FATAL_ERROR "Loquet needs ${module} ${version} or later (Debian package ${package}). "
                             ${ARGN} "Run ./deploy/install-deps.sh, or install ${package} by other means. "
-                            "-DLOQUET_SERVER=OFF builds the client library alone, without it.")
+                            "-DLOQUET_SERVER=OFF builds only the client library, which does not need it.")
     endif()
 endfunction()
 loquet_require(UV libuv 1.44 libuv1-dev)
@@ -26,7 +26,7 @@ endif()
 add_library(lq_libraft INTERFACE)
 if(LOQUET_RAFT_PREFIX)
     if(NOT EXISTS ${LOQUET_RAFT_PREFIX}/lib/libraft.a)
-        message(FATAL_ERROR "LOQUET_RAFT_PREFIX is set, but ${LOQUET_RAFT_PREFIX}/lib/libraft.a is not there. "
+        message(FATAL_ERROR "LOQUET_RAFT_PREFIX is set, but ${LOQUET_RAFT_PREFIX}/lib/libraft.a does not exist. "
                             "Run tests/sim/raft_assertions.sh ${LOQUET_RAFT_PREFIX}")
     endif()
     target_include_directories(lq_libraft SYSTEM INTERFACE ${LOQUET_RAFT_PREFIX}/include)

@@ -37,7 +37,8 @@ static bool read_flags(const char *const flags[])
 
 static void refuses(const char *const flags[], const char *about)
 {
-    ck_assert_msg(!read_flags(flags), "accepted, but: %s", about);
+    ck_assert_msg(!read_flags(flags),
+                  "configuration was accepted, but expected an error containing: %s", about);
     ck_assert_msg(strstr(error.text, about) != NULL, "\"%s\" does not say \"%s\"", error.text,
                   about);
 }

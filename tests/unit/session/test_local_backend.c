@@ -205,7 +205,7 @@ static size_t find_due(size_t n)
             return i;
         }
     }
-    ck_abort_msg("nothing is due");
+    ck_abort_msg("no lease has expired");
     return n;
 }
 

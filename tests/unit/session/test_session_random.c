@@ -230,12 +230,12 @@ static void act(struct run *run)
 
 static void print_summary(const struct run *run)
 {
-    printf("answers:");
+    printf("responses:");
     for (const char *op = ops; *op != '\0'; op++) {
         printf(" %c %llu", *op, (unsigned long long)run->seen[(uint8_t)*op]);
     }
-    printf("; grants taken back %llu; clients aborted %llu\n", (unsigned long long)run->taken_back,
-           (unsigned long long)run->aborted);
+    printf("; undelivered grants released %llu; clients aborted %llu\n",
+           (unsigned long long)run->taken_back, (unsigned long long)run->aborted);
 }
 
 START_TEST(invariants_hold_under_random_clients)
@@ -253,7 +253,7 @@ START_TEST(invariants_hold_under_random_clients)
     }
     print_summary(&run);
     for (const char *op = ops; *op != '\0' && n >= OPS_DEFAULT / 10; op++) {
-        ck_assert_msg(run.seen[(uint8_t)*op] > 0, "answer %c was never met", *op);
+        ck_assert_msg(run.seen[(uint8_t)*op] > 0, "response %c never occurred", *op);
     }
     ck_assert(n < OPS_DEFAULT / 10 || (run.taken_back > 0 && run.aborted > 0));
 }

@@ -46,11 +46,11 @@ const char *lq_grants_granted(struct lq_grants *grants, uint64_t token, const ui
                               uint16_t key_len, const struct lq_grant_terms *terms)
 {
     if (token == 0 || token > TOKENS_MAX || token <= grants->last_token) {
-        return "a token that does not grow";
+        return "token did not increase";
     }
     reserve(grants, token);
     if (grants->by_token[token].is_known) {
-        return "a token given twice";
+        return "token was issued twice";
     }
     grants->by_token[token] = (struct lq_grant){.is_known = true,
                                                 .deadline_ms = terms->now_ms + terms->lease_ms + 1,
@@ -107,7 +107,7 @@ static const char *apply_change(struct lq_grants *grants, const struct lq_grant_
     }
     lease_ms = change->lease_ms == 0 ? grant->lease_ms : change->lease_ms;
     if (change->now_ms == 0 && grant->is_released) {
-        return "a token released twice";
+        return "token was released twice";
     }
     if (change->now_ms == 0) {
         grant->is_released = true;
@@ -166,7 +166,7 @@ const char *lq_grants_check(struct lq_grants *grants, uint64_t now_ms)
     for (size_t i = 0; i < grants->n_fresh; i++) {
         uint64_t token = grants->fresh[i];
         if (!is_within_limit(grants, token, now_ms)) {
-            fault = "a key with too many holders";
+            fault = "key has too many holders";
         }
         grants->last_token = token > grants->last_token ? token : grants->last_token;
     }

@@ -83,7 +83,7 @@ static struct lq_frame request_of(const char **at)
     case LQ_OP_ERROR:
     case LQ_OP_FAILED:
     case LQ_OP_INSTANCE:
-        LQ_CHECK(false && "the op of a request");
+        LQ_CHECK(false && "not a request opcode");
     }
     return frame;
 }
@@ -207,7 +207,7 @@ static void write_answer(struct lq_rig_bytes *text, const struct lq_frame *answe
     case LQ_OP_CANCEL:
     case LQ_OP_SHARE:
     case LQ_OP_EXTEND:
-        LQ_CHECK(false && "the op of an answer");
+        LQ_CHECK(false && "not a response opcode");
     }
 }
 

@@ -97,35 +97,36 @@ static const char *check_answer(struct lq_watch *watch, struct watched *watched,
     struct lq_pending_request request;
     watch->seen[answer->op]++;
     if (watched->is_over) {
-        return "an answer after E";
+        return "response after ERROR";
     }
     if (answer->op == LQ_OP_ERROR) {
         watched->is_over = true;
         return answer->code == watched->pending.fault ||
                        (watch->is_stopping && answer->code == LQ_WIRE_SHUTTING_DOWN)
                    ? NULL
-                   : "an E that has no reason";
+                   : "ERROR without a cause";
     }
     if (answer->op == LQ_OP_INSTANCE) {
-        return watched->pending.supports_instance ? NULL
-                                                  : "a D for a client that did not ask for it";
+        return watched->pending.supports_instance
+                   ? NULL
+                   : "INSTANCE sent to a client that did not request it";
     }
     if (answer->op == LQ_OP_INFO || answer->op == LQ_OP_FAILED) {
         if (answer->op == LQ_OP_INFO ? !watched->pending.has_probed
                                      : !watched->pending.supports_failed) {
-            return "a frame for those who have probed";
+            return "INFO or FAILED sent to a client that does not support it";
         }
         if (answer->op == LQ_OP_INFO) {
-            return answer->ready == !watch->is_stopping ? NULL : "a wrong word about the server";
+            return answer->ready == !watch->is_stopping ? NULL : "INFO reports the wrong readiness";
         }
     }
     if (!lq_pending_take(&watched->pending, answer, now_ms, &request)) {
-        return answer->op == LQ_OP_TIMEOUT ? "a T that is early, or for no acquire"
-                                           : "an answer to no request";
+        return answer->op == LQ_OP_TIMEOUT ? "TIMEOUT is early or matches no acquire"
+                                           : "response matches no request";
     }
     if (!request.has_duplicate &&
         request.is_invalid != (answer->op == LQ_OP_FAILED && answer->code == LQ_REASON_RANGE)) {
-        return "a wrong word about a number that is out of range, or out of order";
+        return "LQ_REASON_RANGE is missing, unjustified or out of order";
     }
     switch ((enum lq_op)answer->op) {
     case LQ_OP_ACQUIRE:
@@ -134,13 +135,16 @@ static const char *check_answer(struct lq_watch *watch, struct watched *watched,
                                  &(struct lq_grant_terms){now_ms, request.lease_ms, request.limit});
     case LQ_OP_RELEASE:
         lq_grants_released(&watch->grants, answer->token);
-        return request.kind == LQ_OP_RELEASE ? NULL : "R for a renewal, or out of order";
+        return request.kind == LQ_OP_RELEASE ? NULL
+                                             : "release response to a renewal, or out of order";
     case LQ_OP_RENEW:
         lq_grants_renewed(&watch->grants, answer->token, now_ms, request.lease_ms);
-        return request.kind == LQ_OP_RENEW ? NULL : "K for a release, or out of order";
+        return request.kind == LQ_OP_RENEW ? NULL
+                                           : "renewal response to a release, or out of order";
     case LQ_OP_EXTEND_ONLY: /* the lease is unchanged */
-        return request.frame.op == LQ_OP_EXTEND_ONLY ? NULL
-                                                     : "X for another request, or out of order";
+        return request.frame.op == LQ_OP_EXTEND_ONLY
+                   ? NULL
+                   : "EXTEND_ONLY response to another request, or out of order";
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
     case LQ_OP_NOT_HELD:
@@ -171,7 +175,7 @@ static const char *check_answers(struct lq_watch *watch, struct watched *watched
         if (lq_answer_decode(client->answers.at + watched->n_checked,
                              client->answers.len - watched->n_checked, &answer,
                              &used) != LQ_DECODED_FRAME) {
-            return "bytes that are no answer";
+            return "malformed response";
         }
         fault = check_answer(watch, watched, &answer);
         watched->n_checked += used;
@@ -232,7 +236,7 @@ static const char *check_fifo(const struct lq_watch *watch, const struct watched
                 watch->granted[j].order > request->order &&
                 memcmp(watch->granted[j].client->requests.at + watch->granted[j].key_at, key,
                        request->frame.key_len) == 0) {
-                return "a key granted past the head of its queue";
+                return "lock granted out of FIFO order";
             }
         }
     }
@@ -245,10 +249,10 @@ static const char *check_pending(const struct lq_watch *watch, const struct watc
     for (size_t i = 0; i < watched->pending.n; i++) {
         n_open += watched->pending.items[i].frame.op != LQ_OP_PING;
         if (watched->pending.items[i].must_cancel) {
-            return "a C that took nothing back";
+            return "CANCEL had no effect";
         }
     }
-    return n_open > watch->requests_max ? "more open requests than the cap" : NULL;
+    return n_open > watch->requests_max ? "pending requests exceed the limit" : NULL;
 }
 
 static const char *check_client(struct lq_watch *watch, struct watched *watched)
@@ -325,16 +329,16 @@ static const char *check_quiet(const struct lq_watch *watch)
             watched->client->session != NULL && lq_session_wants_input(watched->client->session);
         if (watched->client->session != NULL && watched->client->had_eof &&
             watched->pending.n > 0) {
-            return "a request without answer at the end of input";
+            return "request has no response after EOF";
         }
         for (size_t j = 0; j < watched->pending.n && is_served; j++) {
             const struct lq_pending_request *request = &watched->pending.items[j];
             if (lq_pending_is_immediate(request) && !request->has_duplicate) {
-                return "a request without answer";
+                return "request has no response";
             }
             if (has_strict_checks(watched) && !request->has_duplicate &&
                 lq_pending_deadline_ms(request) <= watch->rig->now_ms) {
-                return "a wait that is over without answer";
+                return "expired wait has no response";
             }
         }
     }
@@ -348,7 +352,7 @@ const char *lq_watch_go(struct lq_watch *watch)
     do {
         fault = lq_watch_turn(watch);
         if (++turns > 100000) {
-            return "turns without end";
+            return "hub never becomes idle";
         }
     } while (fault == NULL && lq_rig_is_busy(watch->rig));
     return fault == NULL ? check_quiet(watch) : fault;
@@ -373,16 +377,16 @@ static const char *check_ended(const struct watched *watched)
 {
     bool is_bad = watched->pending.fault != 0;
     if (watched->client->end == LQ_RIG_CONNECTED) {
-        return "a session that does not end";
+        return "session did not close";
     }
     if (watched->client->end == LQ_RIG_CLOSED && is_bad && !watched->is_over) {
-        return "a fault without E";
+        return "malformed frame did not cause an ERROR";
     }
     for (size_t i = 0; i < watched->pending.n && watched->client->end == LQ_RIG_CLOSED; i++) {
         const struct lq_pending_request *request = &watched->pending.items[i];
         bool is_unambiguous = !watched->was_paused && !request->has_duplicate;
         if (!watched->is_over || (is_unambiguous && lq_pending_is_immediate(request))) {
-            return "a request without answer at the end";
+            return "request has no response when the connection closes";
         }
     }
     return NULL;
@@ -408,11 +412,11 @@ const char *lq_watch_finish(struct lq_watch *watch)
     }
     if (fault == NULL && (lq_hub_n_sessions(rig->hub) > 0 || lq_hub_input_work(rig->hub) > 0 ||
                           lq_hub_deadline(rig->hub) != UINT64_MAX)) {
-        fault = "something is left in the hub";
+        fault = "hub is not empty at the end";
     }
     if (fault == NULL && (lq_rig_counts(rig).keys > 0 || lq_rig_counts(rig).waiters > 0 ||
                           lq_rig_counts(rig).state_bytes > 0)) {
-        fault = "something is left in the table";
+        fault = "lock table is not empty at the end";
     }
     return fault;
 }
