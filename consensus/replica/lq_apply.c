@@ -9,7 +9,7 @@
 
 /* ---- Digests: now and then the state is compared among all voters. */
 
-static struct lq_seen_digest *digests_of(struct lq_replica *replica, uint32_t node)
+static struct lq_node_digests *digests_of(struct lq_replica *replica, uint32_t node)
 {
     for (size_t i = 0; i < replica->n_digests; i++) {
         if (replica->digests[i].node == node) {
@@ -19,11 +19,11 @@ static struct lq_seen_digest *digests_of(struct lq_replica *replica, uint32_t no
     if (replica->n_digests == LQ_MEMBERS_MAX) {
         replica->n_digests = 0; /* full of nodes that are gone: start anew */
     }
-    replica->digests[replica->n_digests] = (struct lq_seen_digest){.node = node};
+    replica->digests[replica->n_digests] = (struct lq_node_digests){.node = node};
     return &replica->digests[replica->n_digests++];
 }
 
-static struct lq_digest_at *digest_slot(struct lq_seen_digest *seen, uint64_t index)
+static struct lq_digest_at *digest_slot(struct lq_node_digests *seen, uint64_t index)
 {
     return &seen->kept[index / LQ_DIGEST_STEP % LQ_DIGESTS_KEPT];
 }
@@ -66,7 +66,7 @@ void lq_apply_digest(struct lq_replica *replica, uint32_t node, uint64_t index, 
     }
 }
 
-static void tell_digest(struct lq_replica *replica)
+static void broadcast_digest(struct lq_replica *replica)
 {
     struct lq_message message = {.kind = LQ_MESSAGE_DIGEST,
                                  .index = replica->applied,
@@ -81,21 +81,21 @@ static void tell_digest(struct lq_replica *replica)
 
 static void route(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
-    const struct lq_proposer *home = &replica->home;
+    const struct lq_proposer *proposer = &replica->proposer;
     if (outcome->seq == 0) {
         return; /* of an order of the leader */
     }
-    if (outcome->origin.node == home->id.node &&
-        outcome->origin.incarnation == home->id.incarnation) {
+    if (outcome->origin.node == proposer->id.node &&
+        outcome->origin.incarnation == proposer->id.incarnation) {
         lq_proposer_outcome(replica, outcome);
     } else if (replica->lead.is_leading) {
-        lq_lead_owe(replica, outcome);
+        lq_lead_queue_outcome(replica, outcome);
     }
 }
 
 /* The leader tells origins which of their commands were applied, including those that were only
  * queued. */
-static void note_progress(struct lq_replica *replica, const struct lq_command *command)
+static void record_progress(struct lq_replica *replica, const struct lq_command *command)
 {
     struct lq_peer *peer;
     if (replica->lead.is_leading && lq_command_is_from_origin(command->type) &&
@@ -113,7 +113,7 @@ static void on_command(void *context, const struct lq_stamp *stamp,
         replica->on_applied(replica->on_applied_context, replica->applied, stamp, command,
                             outcomes->items, outcomes->count);
     }
-    note_progress(replica, command);
+    record_progress(replica, command);
     for (size_t i = 0; i < outcomes->count; i++) {
         route(replica, &outcomes->items[i]);
     }
@@ -126,7 +126,7 @@ static void on_command(void *context, const struct lq_stamp *stamp,
 
 void lq_apply_begin(struct lq_replica *replica)
 {
-    const struct lq_finished *newest = &replica->snapshots.newest;
+    const struct lq_durable_snapshot *newest = &replica->snapshots.newest;
     lq_replay_done(&replica->replay);
     lq_replay_init(&replica->replay, replica->table, &newest->members, newest->members_index);
     replica->replay.on_command = on_command;
@@ -146,12 +146,12 @@ void lq_replica_monitor(struct lq_replica *replica, struct lq_monitor *monitor)
     replica->monitor = monitor;
     attach_monitor(replica, (struct lq_gap){.kind = LQ_GAP_START,
                                             .index = lq_raftlog_last(&replica->log).index,
-                                            .time_ms = lq_replica_table_ms(replica)});
+                                            .time_ms = lq_replica_cluster_ms(replica)});
 }
 
 /* ---- Members. */
 
-static void note_members(struct lq_replica *replica)
+static void remember_members(struct lq_replica *replica)
 {
     const struct lq_members *members = &replica->replay.members;
     for (size_t i = 0; i < members->n; i++) {
@@ -162,7 +162,7 @@ static void note_members(struct lq_replica *replica)
     }
 }
 
-static void tell_members(struct lq_replica *replica, bool was_member)
+static void report_members(struct lq_replica *replica, bool was_member)
 {
     const struct lq_replay *replay = &replica->replay;
     lq_effects_note(&replica->effects, LQ_NOTE_MEMBERS, replay->members_index, 0);
@@ -174,12 +174,12 @@ static void tell_members(struct lq_replica *replica, bool was_member)
 void lq_apply_install(struct lq_replica *replica)
 {
     bool was_member = lq_members_find(&replica->replay.members, replica->options.node) != NULL;
-    note_members(replica);
+    remember_members(replica);
     lq_apply_begin(replica);
     attach_monitor(replica, (struct lq_gap){.kind = LQ_GAP_SNAPSHOT,
                                             .index = replica->applied,
                                             .time_ms = lq_table_counts(replica->table).time_ms});
-    tell_members(replica, was_member);
+    report_members(replica, was_member);
 }
 
 /* ---- The log. */
@@ -192,7 +192,7 @@ static void apply_entry(struct lq_replica *replica)
     enum lq_replay_fault fault;
     LQ_CHECK(entry != NULL);
     if (entry->type == LQ_ENTRY_MEMBERS) {
-        note_members(replica);
+        remember_members(replica);
     }
     replica->applied = index;
     replica->applied_bytes += entry->len;
@@ -212,15 +212,15 @@ static void apply_entry(struct lq_replica *replica)
     }
     if (replica->replay.members_index == index) {
         lq_engine_configured(replica->engine, index, &replica->replay.members);
-        tell_members(replica, was_member);
+        report_members(replica, was_member);
     }
     if (replica->on_applied != NULL) {
         replica->on_applied(replica->on_applied_context, index, NULL, NULL, NULL, 0);
     }
-    lq_proposer_look(replica);
+    lq_proposer_check_origin(replica);
     lq_lead_applied(replica);
     if (index % LQ_DIGEST_STEP == 0) {
-        tell_digest(replica);
+        broadcast_digest(replica);
     }
 }
 
@@ -228,7 +228,7 @@ static void apply_entry(struct lq_replica *replica)
  * include. */
 static bool must_wait_for_disk(const struct lq_replica *replica)
 {
-    return lq_snapshotter_are_overdue(replica) &&
+    return lq_snapshotter_is_overdue(replica) &&
            replica->applied >= lq_engine_last_stored(replica->engine);
 }
 
@@ -238,7 +238,7 @@ bool lq_apply_has_more(const struct lq_replica *replica)
            replica->applied < lq_engine_commit(replica->engine);
 }
 
-bool lq_apply_can(const struct lq_replica *replica)
+bool lq_apply_is_ready(const struct lq_replica *replica)
 {
     return lq_apply_has_more(replica) && replica->stop == NULL && !must_wait_for_disk(replica);
 }
@@ -247,14 +247,14 @@ bool lq_apply_can(const struct lq_replica *replica)
  * applied here was committed while it led, and its table time tells how old that is. */
 void lq_apply(struct lq_replica *replica)
 {
-    while (lq_apply_can(replica) && replica->n_commands < replica->turn_commands &&
+    while (lq_apply_is_ready(replica) && replica->n_commands < replica->turn_commands &&
            replica->applied < replica->turn_applied) {
         apply_entry(replica);
     }
     lq_replica_watch_role(replica);
 }
 
-void lq_apply_renew(struct lq_replica *replica)
+void lq_apply_reset_budget(struct lq_replica *replica)
 {
     replica->turn_commands = replica->n_commands + LQ_TURN_COMMANDS;
     replica->turn_applied = replica->applied + LQ_TURN_COMMANDS;

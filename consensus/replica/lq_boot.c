@@ -19,30 +19,30 @@
 
 #define NEAR_BITS 64
 
-void lq_boot_begin(struct lq_boot *life, uint64_t boot)
+void lq_boot_begin(struct lq_boot *info, uint64_t boot)
 {
-    uint64_t step = boot - life->boot;
+    uint64_t step = boot - info->boot;
     bool is_unknown =
-        life->boot == 0 && life->is_active; /* lives before it that nothing tells of */
-    if (life->boot == 0 || life->is_active) {
-        *life = (struct lq_boot){
-            .boot = boot, .before = is_unknown ? boot - 1 : life->boot, .since = boot};
+        info->boot == 0 && info->is_active; /* lives before it that nothing tells of */
+    if (info->boot == 0 || info->is_active) {
+        *info = (struct lq_boot){
+            .boot = boot, .before = is_unknown ? boot - 1 : info->boot, .since = boot};
         return;
     }
-    life->near = step < NEAR_BITS ? life->near << step : 0;
-    life->near |= step <= NEAR_BITS ? UINT64_C(1) << (step - 1) : 0;
-    life->boot = boot;
+    info->near = step < NEAR_BITS ? info->near << step : 0;
+    info->near |= step <= NEAR_BITS ? UINT64_C(1) << (step - 1) : 0;
+    info->boot = boot;
 }
 
-uint64_t lq_boot_next(const struct lq_boot *life, uint64_t random)
+uint64_t lq_boot_next(const struct lq_boot *info, uint64_t random)
 {
-    uint64_t most = SMALL_STEP_MAX;
-    if (life->boot == 0) {
-        most = FIRST_MAX;
-    } else if (life->is_active) {
-        most = life->boot < END ? (END - life->boot) / STEP_PART : 0;
+    uint64_t step_max = SMALL_STEP_MAX;
+    if (info->boot == 0) {
+        step_max = FIRST_MAX;
+    } else if (info->is_active) {
+        step_max = info->boot < END ? (END - info->boot) / STEP_PART : 0;
     }
-    return life->boot + STEP_MIN + (most > STEP_MIN ? random % (most - STEP_MIN + 1) : 0);
+    return info->boot + STEP_MIN + (step_max > STEP_MIN ? random % (step_max - STEP_MIN + 1) : 0);
 }
 
 struct lq_boot lq_boot_of(const struct lq_hello *hello)
@@ -58,29 +58,29 @@ struct lq_boot lq_boot_of(const struct lq_hello *hello)
                             .level = hello->level};
 }
 
-static bool is_near(const struct lq_boot *life, uint64_t boot)
+static bool is_near(const struct lq_boot *info, uint64_t boot)
 {
-    return boot < life->boot && life->boot - boot <= NEAR_BITS &&
-           (life->near >> (life->boot - boot - 1) & 1) != 0;
+    return boot < info->boot && info->boot - boot <= NEAR_BITS &&
+           (info->near >> (info->boot - boot - 1) & 1) != 0;
 }
 
-bool lq_boot_knows(const struct lq_boot *life, uint64_t boot)
+bool lq_boot_may_include(const struct lq_boot *info, uint64_t boot)
 {
-    if (boot == life->boot || boot <= life->before || is_near(life, boot)) {
+    if (boot == info->boot || boot <= info->before || is_near(info, boot)) {
         return true;
     }
-    return boot >= life->since && boot < life->boot && life->boot - boot > NEAR_BITS;
+    return boot >= info->since && boot < info->boot && info->boot - boot > NEAR_BITS;
 }
 
-bool lq_boot_knows_logged(const struct lq_boot *life, uint64_t boot)
+bool lq_boot_may_include_logged(const struct lq_boot *info, uint64_t boot)
 {
-    if (life->level < LQ_BOOT_ACTIVE_LEVEL || LQ_PLANTED(LQ_PLANT_RESTARTS_HIDE_COPY)) {
-        return lq_boot_knows(life, boot);
+    if (info->level < LQ_BOOT_ACTIVE_LEVEL || LQ_PLANTED(LQ_PLANT_RESTARTS_HIDE_COPY)) {
+        return lq_boot_may_include(info, boot);
     }
-    return boot == life->boot || boot <= life->before;
+    return boot == info->boot || boot <= info->before;
 }
 
-bool lq_boot_names(const struct lq_boot *life, uint64_t boot)
+bool lq_boot_includes(const struct lq_boot *info, uint64_t boot)
 {
-    return boot == life->boot || boot == life->before || boot == life->since || is_near(life, boot);
+    return boot == info->boot || boot == info->before || boot == info->since || is_near(info, boot);
 }

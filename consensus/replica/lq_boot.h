@@ -30,23 +30,23 @@ struct lq_boot {
 };
 
 /* A life with this number begins on the disk on which `life` was the last one, or still is. */
-void lq_boot_begin(struct lq_boot *life, uint64_t boot);
+void lq_boot_begin(struct lq_boot *info, uint64_t boot);
 
 /* A number for the life that follows, at least 2 above the last; `random` is any number. */
-uint64_t lq_boot_next(const struct lq_boot *life, uint64_t random);
+uint64_t lq_boot_next(const struct lq_boot *info, uint64_t random);
 
 /* What a hello tells. The first form tells no more than that all earlier lives had lower numbers. */
 struct lq_boot lq_boot_of(const struct lq_hello *hello);
 
 /* Whether a life with that number may have been on the same disk: it is this one, or an earlier one.
  * True for all that were. */
-bool lq_boot_knows(const struct lq_boot *life, uint64_t boot);
+bool lq_boot_may_include(const struct lq_boot *info, uint64_t boot);
 
 /* The same for a life that a log records, and that therefore was active. Stricter if the hello came
  * from a program that tracks active lives. */
-bool lq_boot_knows_logged(const struct lq_boot *life, uint64_t boot);
+bool lq_boot_may_include_logged(const struct lq_boot *info, uint64_t boot);
 
 /* Whether it surely was: for numbers of lives that are none of this disk. */
-bool lq_boot_names(const struct lq_boot *life, uint64_t boot);
+bool lq_boot_includes(const struct lq_boot *info, uint64_t boot);
 
 #endif

@@ -14,19 +14,19 @@ static void remember(struct lq_boot_history *boots, uint64_t boot)
 
 void lq_boot_history_begin(struct lq_boot_history *boots, uint64_t boot)
 {
-    if (boots->life.is_active && boots->life.boot == 0) {
+    if (boots->latest.is_active && boots->latest.boot == 0) {
         boots->unknown_to = boot - 1;
-    } else if (boots->life.is_active) {
-        remember(boots, boots->life.boot);
+    } else if (boots->latest.is_active) {
+        remember(boots, boots->latest.boot);
     }
-    lq_boot_begin(&boots->life, boot);
+    lq_boot_begin(&boots->latest, boot);
 }
 
 /* The segments before this header were deleted, so any earlier life may have been active. */
 static void begin_at_header(struct lq_boot_history *boots, const struct lq_journal_tail *tail)
 {
-    lq_boot_begin(&boots->life, tail->boot);
-    boots->life.is_active = true;
+    lq_boot_begin(&boots->latest, tail->boot);
+    boots->latest.is_active = true;
     boots->unknown_to = tail->boot;
     boots->term = tail->term;
     boots->vote = tail->vote;
@@ -35,29 +35,29 @@ static void begin_at_header(struct lq_boot_history *boots, const struct lq_journ
 static void read_boot(struct lq_boot_history *boots, uint64_t boot, uint64_t batch)
 {
     if (batch == boots->boot_batch) { /* the first record of the pair was not a life */
-        boots->life = boots->previous;
-        lq_boot_begin(&boots->life, boot);
+        boots->latest = boots->previous;
+        lq_boot_begin(&boots->latest, boot);
         return;
     }
-    boots->previous = boots->life;
+    boots->previous = boots->latest;
     boots->boot_batch = batch;
     lq_boot_history_begin(boots, boot);
-    boots->life.is_active = true;
+    boots->latest.is_active = true;
 }
 
 void lq_boot_history_read(struct lq_boot_history *boots, const struct lq_journal_scan *scan,
                           const struct lq_journal_record *record)
 {
-    if (boots->life.boot == 0 && scan->header.tail.boot != 0) {
+    if (boots->latest.boot == 0 && scan->header.tail.boot != 0) {
         begin_at_header(boots, &scan->header.tail);
     }
     if (record->kind == LQ_JOURNAL_BOOT) {
         read_boot(boots, record->boot, scan->seq + 1);
-    } else if (boots->life.boot == 0) {
-        boots->life.is_active = true; /* a restore or a recovery wrote this journal */
+    } else if (boots->latest.boot == 0) {
+        boots->latest.is_active = true; /* a restore or a recovery wrote this journal */
     }
     if (record->kind == LQ_JOURNAL_TERM) {
-        boots->life.is_active |= record->term == boots->term && record->vote == boots->vote;
+        boots->latest.is_active |= record->term == boots->term && record->vote == boots->vote;
         boots->term = record->term;
         boots->vote = record->vote;
     }
@@ -65,7 +65,7 @@ void lq_boot_history_read(struct lq_boot_history *boots, const struct lq_journal
 
 void lq_boot_history_end(struct lq_boot_history *boots, const struct lq_journal_scan *scan)
 {
-    if (boots->life.boot != scan->state.tail.boot) { /* the only segment holds no record */
+    if (boots->latest.boot != scan->state.tail.boot) { /* the only segment holds no record */
         begin_at_header(boots, &scan->state.tail);
     }
 }
@@ -77,5 +77,5 @@ bool lq_boot_history_has_active(const struct lq_boot_history *boots, uint64_t bo
             return true;
         }
     }
-    return boot <= boots->unknown_to || (boot == boots->life.boot && boots->life.is_active);
+    return boot <= boots->unknown_to || (boot == boots->latest.boot && boots->latest.is_active);
 }

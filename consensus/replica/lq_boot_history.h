@@ -18,7 +18,7 @@
 #define LQ_BOOT_HISTORY_KEPT 64
 
 struct lq_boot_history {
-    struct lq_boot life;                   /* the latest */
+    struct lq_boot latest;                 /* the latest */
     uint64_t active[LQ_BOOT_HISTORY_KEPT]; /* boot numbers of earlier active lives, oldest first */
     size_t n_active;
     uint64_t unknown_to; /* any number up to this one may have been an active life */

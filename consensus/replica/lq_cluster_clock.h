@@ -25,7 +25,7 @@
  * sleeps. */
 struct lq_cluster_clock {
     /* The estimate: the table time of the leader of `term` was at least `table_ms` at `own_ms`. */
-    uint64_t term, table_ms, own_ms;
+    uint64_t term, cluster_ms, own_ms;
     /* While leading: table time is base_ms + what passed since base_own_ms. */
     bool is_leading;
     uint64_t base_ms, base_own_ms;
@@ -43,7 +43,7 @@ void lq_cluster_clock_init(struct lq_cluster_clock *clock, uint64_t last_term,
  * least `table_ms`: it stamped an entry with it, or said so in a message. (A leader's messages
  * count from the first one on after which the log ends with an entry of its term; not before.) If
  * the estimate is of another term, this replaces it; else it raises it, or does nothing. */
-void lq_cluster_clock_observe(struct lq_cluster_clock *clock, uint64_t term, uint64_t table_ms,
+void lq_cluster_clock_observe(struct lq_cluster_clock *clock, uint64_t term, uint64_t cluster_ms,
                               uint64_t own_ms);
 
 /* This node was elected in `term`: the estimate becomes the base, once for the whole term. The last
@@ -62,8 +62,8 @@ void lq_cluster_clock_forget_leader(struct lq_cluster_clock *clock);
 
 /* A message of the present leader arrived with its table time, and with the echo of a ping that
  * this node sent at `echo_own_ms` (0: no echo, proves nothing). */
-void lq_cluster_clock_hear_leader(struct lq_cluster_clock *clock, uint64_t table_ms,
-                                  uint64_t echo_own_ms);
+void lq_cluster_clock_sample_leader(struct lq_cluster_clock *clock, uint64_t cluster_ms,
+                                    uint64_t echo_own_ms);
 
 /* How long ago, at most, the leader's table time was `stamp_ms`: a bound in ms of real time up to
  * the rates of clocks. For a leader, by its own table time. LQ_AGE_UNKNOWN when nothing is proven

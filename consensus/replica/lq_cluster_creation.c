@@ -26,7 +26,7 @@ void lq_creation_start(struct lq_replica *replica)
     lq_creation_try(replica);
 }
 
-bool lq_creation_is_holding(const struct lq_replica *replica)
+bool lq_creation_blocks_writes(const struct lq_replica *replica)
 {
     return replica->creation.state == LQ_CREATION_AWAITS_INIT ||
            replica->creation.state == LQ_CREATION_LISTENING;
@@ -36,7 +36,7 @@ struct lq_creation_status lq_replica_creation(const struct lq_replica *replica)
 {
     const struct lq_creation *creation = &replica->creation;
     uint64_t now_ms = replica->now_ms;
-    bool is_listening = lq_creation_is_holding(replica) && now_ms < creation->listen_until_ms;
+    bool is_listening = lq_creation_blocks_writes(replica) && now_ms < creation->listen_until_ms;
     return (struct lq_creation_status){
         .state = creation->state,
         .is_initialized = creation->is_initialized,
@@ -66,7 +66,7 @@ bool lq_replica_heard(struct lq_replica *replica, const struct lq_hello *hello)
 {
     struct lq_creation *creation = &replica->creation;
     if (creation->state == LQ_CREATION_NONE || hello->is_blank || hello->is_fresh) {
-        return !lq_creation_is_holding(replica);
+        return !lq_creation_blocks_writes(replica);
     }
     /* A probe comes from a restore of the cluster that used this address. Any other foreign hello
      * may be a stale address in an unrelated cluster. */
@@ -78,7 +78,7 @@ bool lq_replica_heard(struct lq_replica *replica, const struct lq_hello *hello)
         creation->existing_cluster = hello->cluster;
         creation->existing_until_ms = replica->now_ms + EXISTING_MS;
     }
-    return !lq_creation_is_holding(replica);
+    return !lq_creation_blocks_writes(replica);
 }
 
 /* ---- Creating. */
@@ -97,13 +97,13 @@ void lq_replica_init(struct lq_replica *replica, uint64_t cluster, uint64_t quar
 
 /* A hello is not enough: a node that knows of the existing cluster also says that it is empty, and
  * refuses only after the answer. Its first message shows that it has accepted the link. */
-static bool have_all_met(struct lq_replica *replica)
+static bool are_all_connected(struct lq_replica *replica)
 {
     const struct lq_members *members = &replica->options.bootstrap;
     for (size_t i = 0; i < members->n; i++) {
         const struct lq_peer *peer = lq_peer_find(replica, members->items[i].node);
         if (members->items[i].node != replica->options.node &&
-            (peer == NULL || !peer->is_linked || !peer->is_new || !peer->has_spoken)) {
+            (peer == NULL || !peer->is_linked || !peer->is_new || !peer->has_received)) {
             return false;
         }
     }
@@ -141,7 +141,7 @@ void lq_creation_try(struct lq_replica *replica)
     if (creation->state == LQ_CREATION_LISTENING && replica->now_ms >= quiet_from_ms(creation)) {
         creation->state = LQ_CREATION_FORMING;
     }
-    if (creation->state == LQ_CREATION_FORMING && have_all_met(replica)) {
+    if (creation->state == LQ_CREATION_FORMING && are_all_connected(replica)) {
         create(replica);
     }
 }

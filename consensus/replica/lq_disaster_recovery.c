@@ -21,9 +21,9 @@
 #define TOKEN_MAX (UINT64_MAX / 4)
 #define BOOT_MAX  (UINT32_MAX / 2)
 
-#define SLICE_LOCKS 100000
+#define BATCH_LOCKS 100000
 
-struct old_life {
+struct old_state {
     struct lq_table *table;
     uint64_t cluster;
     struct lq_raftlog_point last;
@@ -34,35 +34,35 @@ struct old_life {
     bool was_standby; /* or no member at all */
 };
 
-__attribute__((format(printf, 2, 3))) static bool refuse(struct lq_disaster_recovery *rebirth,
+__attribute__((format(printf, 2, 3))) static bool refuse(struct lq_disaster_recovery *result,
                                                          const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(rebirth->text, sizeof rebirth->text, format, arguments);
+    (void)vsnprintf(result->text, sizeof result->text, format, arguments);
     va_end(arguments);
     return false;
 }
 
 /* ---- What is not done. */
 
-static bool options_are_sound(struct lq_disaster_recovery *rebirth,
-                              const struct lq_disaster_recovery_options *options)
+static bool check_options(struct lq_disaster_recovery *result,
+                          const struct lq_disaster_recovery_options *options)
 {
     struct lq_members members = {0};
     if (options->cluster == 0) {
-        return refuse(rebirth, "the new cluster needs an id that is not 0");
+        return refuse(result, "the new cluster needs an id that is not 0");
     }
     if (options->node == 0) {
-        return refuse(rebirth, "the node needs an id that is not 0");
+        return refuse(result, "the node needs an id that is not 0");
     }
     return lq_members_add(&members, options->node, options->address, LQ_ROLE_VOTER) ||
-           refuse(rebirth, "the node needs an address of the form HOST:PORT, at most %d characters",
+           refuse(result, "the node needs an address of the form HOST:PORT, at most %d characters",
                   LQ_ADDRESS_MAX);
 }
 
 /* The boot counter that is to stand in the new journal: the next start uses the one after it. */
-static uint64_t boot_of(const struct old_life *old, uint32_t node)
+static uint64_t boot_of(const struct old_state *old, uint32_t node)
 {
     struct lq_origin_state origin;
     uint64_t boot = old->boot > 0 ? old->boot : 1;
@@ -72,37 +72,37 @@ static uint64_t boot_of(const struct old_life *old, uint32_t node)
     return boot;
 }
 
-static bool can_go_on(struct lq_disaster_recovery *rebirth, const struct old_life *old,
-                      const struct lq_disaster_recovery_options *options)
+static bool check_old_state(struct lq_disaster_recovery *result, const struct old_state *old,
+                            const struct lq_disaster_recovery_options *options)
 {
     if (options->cluster == old->cluster) {
-        return refuse(rebirth,
+        return refuse(result,
                       "the new cluster needs an id of its own: %016" PRIx64 " is the old one's",
                       old->cluster);
     }
     if (old->last.index == 0 || old->last.term == 0) {
-        return refuse(rebirth, "there is no state: this node was never part of a cluster");
+        return refuse(result, "there is no state: this node was never part of a cluster");
     }
     if (old->last.index > POINT_MAX || old->last.term > POINT_MAX || old->term > POINT_MAX) {
-        return refuse(rebirth, "the index or term of the log is beyond what a cluster can reach");
+        return refuse(result, "the index or term of the log is beyond what a cluster can reach");
     }
     if (lq_table_counts(old->table).last_token > TOKEN_MAX) {
-        return refuse(rebirth, "the last token is so high that it can't be raised");
+        return refuse(result, "the last token is so high that it can't be raised");
     }
     return boot_of(old, options->node) <= BOOT_MAX ||
-           refuse(rebirth, "the boot counter of node %" PRIu32 " is beyond what a node can reach",
+           refuse(result, "the boot counter of node %" PRIu32 " is beyond what a node can reach",
                   options->node);
 }
 
 /* ---- The new files. */
 
-static void write_snapshot(struct lq_disaster_recovery *rebirth, struct lq_table *table,
+static void write_snapshot(struct lq_disaster_recovery *result, struct lq_table *table,
                            const struct lq_disaster_recovery_options *options)
 {
     struct lq_snapfile_head head = {.cluster = options->cluster,
-                                    .index = rebirth->index,
-                                    .term = rebirth->term,
-                                    .members_index = rebirth->index};
+                                    .index = result->index,
+                                    .term = result->term,
+                                    .members_index = result->index};
     struct lq_buffer state;
     struct lq_snapfile_writer *writer;
     struct lq_snapshot *snapshot;
@@ -110,15 +110,15 @@ static void write_snapshot(struct lq_disaster_recovery *rebirth, struct lq_table
     bool is_complete;
     LQ_CHECK(lq_members_add(&head.members, options->node, options->address, LQ_ROLE_VOTER));
     lq_buffer_init(&state);
-    writer = lq_snapfile_begin(&head, &rebirth->snapshot);
+    writer = lq_snapfile_begin(&head, &result->snapshot);
     snapshot = lq_snapshot_begin(table, &state);
     do {
-        is_complete = lq_snapshot_step(snapshot, SLICE_LOCKS, &state);
-        lq_snapfile_add(writer, state.bytes, state.len, &rebirth->snapshot);
+        is_complete = lq_snapshot_step(snapshot, BATCH_LOCKS, &state);
+        lq_snapfile_add(writer, state.bytes, state.len, &result->snapshot);
         state.len = 0;
     } while (!is_complete);
-    lq_snapfile_end(writer, &rebirth->snapshot, &total, &check);
-    LQ_CHECK(total == rebirth->snapshot.len);
+    lq_snapfile_end(writer, &result->snapshot, &total, &check);
+    LQ_CHECK(total == result->snapshot.len);
     lq_snapshot_end(snapshot);
     lq_snapfile_free(writer);
     lq_buffer_done(&state);
@@ -132,33 +132,34 @@ static void place(struct lq_buffer *segment, const struct lq_journal_write *writ
 }
 
 /* A journal that knows nothing but how far the old life went, and where the snapshot stands. */
-static void write_segment(struct lq_disaster_recovery *rebirth, uint64_t boot,
+static void write_segment(struct lq_disaster_recovery *result, uint64_t boot,
                           const struct lq_disaster_recovery_options *options)
 {
     const struct lq_journal_record records[] = {
-        {.kind = LQ_JOURNAL_TERM, .term = rebirth->term},
-        {.kind = LQ_JOURNAL_RESTART, .index = rebirth->index, .term = rebirth->term},
+        {.kind = LQ_JOURNAL_TERM, .term = result->term},
+        {.kind = LQ_JOURNAL_RESTART, .index = result->index, .term = result->term},
         {.kind = LQ_JOURNAL_BOOT, .boot = boot},
     };
     size_t len = (size_t)options->segment_bytes;
     struct lq_journal journal;
     struct lq_journal_write header, seal, batch;
     lq_journal_init(&journal, options->cluster, options->node, options->segment_bytes);
-    memset(lq_buffer_extend(&rebirth->segment, len), 0, len);
+    memset(lq_buffer_extend(&result->segment, len), 0, len);
     for (size_t i = 0; i < sizeof records / sizeof records[0]; i++) {
         LQ_CHECK(lq_journal_put(&journal, &records[i]));
     }
     lq_journal_begin_segment(&journal, options->salt, &header, &seal);
     LQ_CHECK(seal.len == 0);
-    place(&rebirth->segment, &header);
+    place(&result->segment, &header);
     LQ_CHECK(lq_journal_finish(&journal, &batch));
-    place(&rebirth->segment, &batch);
+    place(&result->segment, &batch);
     lq_journal_durable(&journal);
     lq_journal_done(&journal);
 }
 
 /* Returns whether the wall clock was of no use for it. */
-static bool lift_tokens(struct lq_table *table, const struct lq_disaster_recovery_options *options)
+static bool advance_tokens(struct lq_table *table,
+                           const struct lq_disaster_recovery_options *options)
 {
     uint64_t token = lq_level_token(options->wall_us);
     bool is_behind = token <= lq_table_counts(table).last_token;
@@ -169,17 +170,17 @@ static bool lift_tokens(struct lq_table *table, const struct lq_disaster_recover
 /* ---- Quarantine. */
 
 /* Level 1 has no max_lease: its leases last up to 255 s, whatever the option said. */
-static void find_longest_lease(struct lq_disaster_recovery *rebirth, const struct old_life *old,
+static void find_longest_lease(struct lq_disaster_recovery *result, const struct old_state *old,
                                const struct lq_disaster_recovery_options *options)
 {
     uint64_t max_ms = lq_later(lq_table_instance(old->table)->max_lease_ms, old->max_lease_ms);
     max_ms = lq_earlier(lq_later(max_ms, options->max_lease_ms), LQ_LEASE_MAX_MS);
-    rebirth->is_lease_assumed = max_ms == 0;
+    result->is_lease_assumed = max_ms == 0;
     max_ms = max_ms == 0 ? LQ_LEASE_DEFAULT_MS : max_ms;
-    if (rebirth->old_level == 1) {
+    if (result->old_level == 1) {
         max_ms = lq_later(max_ms, LQ_SECONDS_MAX * 1000);
     }
-    rebirth->lease_ms = lq_later(max_ms, lq_table_longest_lease_ms(old->table));
+    result->lease_ms = lq_later(max_ms, lq_table_longest_lease_ms(old->table));
 }
 
 /* Node ids of different clusters may collide, so the list gets its own. */
@@ -195,33 +196,33 @@ static void add_former(struct lq_members *former, const struct lq_members *membe
 }
 
 /* The old cluster may itself be a restore: its former members and an unfinished quarantine still count. */
-static void quarantine(struct lq_disaster_recovery *rebirth, const struct old_life *old,
+static void quarantine(struct lq_disaster_recovery *result, const struct old_state *old,
                        const struct lq_disaster_recovery_options *options)
 {
     const struct lq_instance *before = lq_table_instance(old->table);
     struct lq_members earlier;
     struct lq_buffer former;
-    find_longest_lease(rebirth, old, options);
-    rebirth->quarantine_ms = lq_later(
-        lq_quarantine_for_ms(rebirth->lease_ms),
+    find_longest_lease(result, old, options);
+    result->quarantine_ms = lq_later(
+        lq_quarantine_for_ms(result->lease_ms),
         lq_later(options->quarantine_ms, before->is_quarantined ? before->quarantine_ms : 0));
     if (!options->is_drill) {
-        add_former(&rebirth->former, &old->members, options->address);
+        add_former(&result->former, &old->members, options->address);
         if (before->former_len > 0 &&
             lq_members_decode(&earlier, before->former_members, before->former_len)) {
-            add_former(&rebirth->former, &earlier, options->address);
+            add_former(&result->former, &earlier, options->address);
         }
     }
     lq_buffer_init(&former);
-    if (rebirth->former.n > 0) {
-        lq_members_encode(&rebirth->former, &former);
+    if (result->former.n > 0) {
+        lq_members_encode(&result->former, &former);
     }
     lq_table_raise(old->table, &(struct lq_level_entry){.level = LQ_LEVEL_MAX});
     lq_table_set_instance(
         old->table,
         &(struct lq_instance){.id = options->cluster,
-                              .max_lease_ms = lq_earlier(rebirth->lease_ms, LQ_LEASE_MAX_MS),
-                              .quarantine_ms = rebirth->quarantine_ms,
+                              .max_lease_ms = lq_earlier(result->lease_ms, LQ_LEASE_MAX_MS),
+                              .quarantine_ms = result->quarantine_ms,
                               .quarantine_since_ms = lq_table_counts(old->table).time_ms,
                               .is_quarantined = true,
                               .is_restored = true,
@@ -233,37 +234,37 @@ static void quarantine(struct lq_disaster_recovery *rebirth, const struct old_li
 
 /* ---- Both operations. */
 
-static bool make(struct lq_disaster_recovery *rebirth, const struct old_life *old,
-                 const struct lq_disaster_recovery_options *options)
+static bool build_cluster(struct lq_disaster_recovery *result, const struct old_state *old,
+                          const struct lq_disaster_recovery_options *options)
 {
     uint64_t boot;
     bool is_clock_behind;
-    if (!can_go_on(rebirth, old, options)) {
+    if (!check_old_state(result, old, options)) {
         return false;
     }
     boot = boot_of(old, options->node);
-    rebirth->old_cluster = old->cluster;
-    rebirth->last_index = old->last.index;
-    rebirth->last_term = old->last.term;
-    rebirth->index = old->last.index + 1;
-    rebirth->term = (old->term > old->last.term ? old->term : old->last.term) + 1;
-    rebirth->dropped = lq_table_counts(old->table).waiters;
-    rebirth->old_level = lq_table_level(old->table);
-    quarantine(rebirth, old, options); /* while the waiters are still there */
-    is_clock_behind = lift_tokens(old->table, options);
+    result->old_cluster = old->cluster;
+    result->last_index = old->last.index;
+    result->last_term = old->last.term;
+    result->index = old->last.index + 1;
+    result->term = (old->term > old->last.term ? old->term : old->last.term) + 1;
+    result->dropped = lq_table_counts(old->table).waiters;
+    result->old_level = lq_table_level(old->table);
+    quarantine(result, old, options); /* while the waiters are still there */
+    is_clock_behind = advance_tokens(old->table, options);
     lq_table_forget_origins(
         old->table, (struct lq_origin_id){.node = options->node, .incarnation = boot << 32 | 1});
-    rebirth->keys = lq_table_counts(old->table).keys;
-    rebirth->last_token = lq_table_counts(old->table).last_token;
-    write_snapshot(rebirth, old->table, options);
-    write_segment(rebirth, boot, options);
-    (void)snprintf(rebirth->text, sizeof rebirth->text,
+    result->keys = lq_table_counts(old->table).keys;
+    result->last_token = lq_table_counts(old->table).last_token;
+    write_snapshot(result, old->table, options);
+    write_segment(result, boot, options);
+    (void)snprintf(result->text, sizeof result->text,
                    "node %" PRIu32 " is the new cluster %016" PRIx64 ": the state of cluster "
                    "%016" PRIx64 " up to log index %" PRIu64 " of term %" PRIu64 ", %" PRIu64
                    " locks held, %" PRIu64 " waiters dropped, tokens go on above %" PRIu64
                    "; what the old cluster did after that is lost%s%s",
                    options->node, options->cluster, old->cluster, old->last.index, old->last.term,
-                   rebirth->keys, rebirth->dropped, rebirth->last_token,
+                   result->keys, result->dropped, result->last_token,
                    old->was_standby ? " (this node was no voter there: is there no better one?)"
                                     : "",
                    is_clock_behind ? ". The wall clock of this machine stands before the tokens of "
@@ -275,40 +276,40 @@ static bool make(struct lq_disaster_recovery *rebirth, const struct old_life *ol
 
 /* ---- From the disk of a survivor. */
 
-static bool may_recover(struct lq_disaster_recovery *rebirth, const struct lq_recovery *recovery,
+static bool may_recover(struct lq_disaster_recovery *result, const struct lq_recovery *recovery,
                         const struct lq_disaster_recovery_options *options)
 {
     const struct lq_journal_header *header = &recovery->scan.header;
     switch (recovery->verdict) {
     case LQ_RECOVERY_BLANK:
-        return refuse(rebirth, "there is no state: the disk is blank");
+        return refuse(result, "there is no state: the disk is blank");
     case LQ_RECOVERY_CORRUPT:
-        return refuse(rebirth,
+        return refuse(result,
                       "the disk is damaged (%.300s). Take another survivor; if there is none, "
                       "restore from a snapshot file",
                       recovery->text);
     case LQ_RECOVERY_LATER:
-        return refuse(rebirth, "%.300s", recovery->text);
+        return refuse(result, "%.300s", recovery->text);
     case LQ_RECOVERY_GOOD:
     case LQ_RECOVERY_TORN:
         break;
     }
     if (header->node != options->node) {
-        return refuse(rebirth, "this is the disk of node %" PRIu64 ", not of node %" PRIu32,
+        return refuse(result, "this is the disk of node %" PRIu64 ", not of node %" PRIu32,
                       header->node, options->node);
     }
     return !recovery->has_snapshot || recovery->snapshot.cluster == header->cluster ||
-           refuse(rebirth, "the snapshot is of another cluster than the journal");
+           refuse(result, "the snapshot is of another cluster than the journal");
 }
 
 bool lq_disaster_recovery_recover(struct lq_recovery *recovery,
                                   const struct lq_disaster_recovery_options *options,
                                   struct lq_disaster_recovery *ret)
 {
-    struct old_life old = {0};
+    struct old_state old = {0};
     struct lq_table_counts counts;
     *ret = (struct lq_disaster_recovery){0};
-    if (!options_are_sound(ret, options) || !may_recover(ret, recovery, options)) {
+    if (!check_options(ret, options) || !may_recover(ret, recovery, options)) {
         return false;
     }
     if (!lq_recovery_replay(recovery, &old.members, &counts)) {
@@ -321,7 +322,7 @@ bool lq_disaster_recovery_recover(struct lq_recovery *recovery,
     old.boot = recovery->scan.state.tail.boot;
     old.max_lease_ms = recovery->lease_ms;
     old.was_standby = !lq_members_is_voter(&old.members, options->node);
-    return make(ret, &old, options);
+    return build_cluster(ret, &old, options);
 }
 
 /* ---- From a backup. */
@@ -333,11 +334,11 @@ bool lq_disaster_recovery_restore(const uint8_t *bytes, size_t len,
     struct lq_snapfile_head head;
     struct lq_buffer state;
     enum lq_snapfile_fault fault;
-    struct old_life old = {0};
+    struct old_state old = {0};
     uint64_t check;
-    bool is_later, is_done;
+    bool is_too_new, is_done;
     *ret = (struct lq_disaster_recovery){0};
-    if (!options_are_sound(ret, options)) {
+    if (!check_options(ret, options)) {
         return false;
     }
     lq_buffer_init(&state);
@@ -345,24 +346,25 @@ bool lq_disaster_recovery_restore(const uint8_t *bytes, size_t len,
     if (fault != LQ_SNAPFILE_OK) {
         return refuse(ret, "the snapshot is not good: %s", lq_snapfile_fault_text(fault));
     }
-    is_later = lq_snapshot_level(state.bytes, state.len) > LQ_LEVEL_MAX;
-    old.table = is_later ? NULL : lq_snapshot_restore(state.bytes, state.len, options->secret);
+    is_too_new = lq_snapshot_level(state.bytes, state.len) > LQ_LEVEL_MAX;
+    old.table = is_too_new ? NULL : lq_snapshot_restore(state.bytes, state.len, options->secret);
     lq_buffer_done(&state);
     if (old.table == NULL) {
-        return refuse(ret, is_later ? "the snapshot is of a later release of loquetd: use that one"
-                                    : "the snapshot is not good: its state makes no sense");
+        return refuse(ret, is_too_new
+                               ? "the snapshot is of a later release of loquetd: use that one"
+                               : "the snapshot is not good: its state makes no sense");
     }
     old.cluster = head.cluster;
     old.last = (struct lq_raftlog_point){head.index, head.term};
     old.term = head.term;
     old.members = head.members;
-    is_done = make(ret, &old, options);
+    is_done = build_cluster(ret, &old, options);
     lq_table_free(old.table);
     return is_done;
 }
 
-void lq_disaster_recovery_done(struct lq_disaster_recovery *rebirth)
+void lq_disaster_recovery_done(struct lq_disaster_recovery *result)
 {
-    lq_buffer_done(&rebirth->snapshot);
-    lq_buffer_done(&rebirth->segment);
+    lq_buffer_done(&result->snapshot);
+    lq_buffer_done(&result->segment);
 }

@@ -90,6 +90,6 @@ bool lq_disaster_recovery_restore(const uint8_t *bytes, size_t len,
                                   const struct lq_disaster_recovery_options *options,
                                   struct lq_disaster_recovery *ret);
 
-void lq_disaster_recovery_done(struct lq_disaster_recovery *rebirth);
+void lq_disaster_recovery_done(struct lq_disaster_recovery *result);
 
 #endif

@@ -19,12 +19,12 @@
 #define INSTALL_TIMEOUT_MS 2000
 
 struct lq_engine *lq_engine_new(const struct lq_engine_options *options,
-                                const struct lq_engine_user *user, struct lq_raftlog *log)
+                                const struct lq_engine_callbacks *callbacks, struct lq_raftlog *log)
 {
     struct lq_engine *engine = lq_calloc(1, sizeof *engine);
     char address[16];
     engine->options = *options;
-    engine->user = *user;
+    engine->callbacks = *callbacks;
     engine->log = log;
     (void)snprintf(address, sizeof address, "%u", options->node);
     LQ_CHECK(raft_init(&engine->raft, NULL, NULL, options->node, address) == 0);
@@ -73,7 +73,7 @@ void lq_engine_configuration(const struct lq_members *members,
 
 /* ---- Members, as the engine has them. */
 
-static void take_members(struct lq_engine *engine)
+static void refresh_members(struct lq_engine *engine)
 {
     const struct raft_configuration *from = &engine->raft.configuration;
     if (engine->members_from == from->servers &&
@@ -101,14 +101,15 @@ void lq_engine_raise_term(struct lq_engine *engine)
 {
     engine->raft.current_term++;
     engine->raft.voted_for = engine->options.node;
-    engine->user.on_term(engine->user.context, engine->raft.current_term, engine->options.node);
+    engine->callbacks.on_term(engine->callbacks.context, engine->raft.current_term,
+                              engine->options.node);
 }
 
 /* ---- Steps. */
 
 /* Puts an entry that a step keeps into the log, with its type and checksum as they came. Raft hands
  * back the array that it was given; an entry from elsewhere is its own. */
-static void keep_entry(struct lq_engine *engine, const struct raft_entry *entry, uint64_t index)
+static void store_entry(struct lq_engine *engine, const struct raft_entry *entry, uint64_t index)
 {
     uintptr_t at = (uintptr_t)entry, first = (uintptr_t)engine->step_entries;
     bool is_given = at >= first && at < first + engine->n_step_entries * sizeof *entry;
@@ -121,7 +122,7 @@ static void keep_entry(struct lq_engine *engine, const struct raft_entry *entry,
     lq_raftlog_append(engine->log, entry->term, type, check, entry->buf.base, entry->buf.len);
 }
 
-static void keep_entries(struct lq_engine *engine, const struct raft_update *update)
+static void store_entries(struct lq_engine *engine, const struct raft_update *update)
 {
     uint64_t index = update->entries.index;
     void *batch = update->entries.n > 0 ? update->entries.batch[0].batch : NULL;
@@ -135,12 +136,12 @@ static void keep_entries(struct lq_engine *engine, const struct raft_update *upd
         if (entry->type == RAFT_CHANGE) {
             engine->members_from = NULL;
         }
-        keep_entry(engine, entry, index + i);
+        store_entry(engine, entry, index + i);
     }
     if (batch != engine->borrowed) {
         raft_free(batch);
     }
-    engine->user.on_entries(engine->user.context, index);
+    engine->callbacks.on_entries(engine->callbacks.context, index);
 }
 
 static void begin_install(struct lq_engine *engine, const struct raft_update *update)
@@ -149,28 +150,28 @@ static void begin_install(struct lq_engine *engine, const struct raft_update *up
     engine->commit = update->snapshot.metadata.index;
     lq_raftlog_restart(engine->log, (struct lq_raftlog_point){update->snapshot.metadata.index,
                                                               update->snapshot.metadata.term});
-    engine->user.on_install(engine->user.context, engine->log->base);
+    engine->callbacks.on_install(engine->callbacks.context, engine->log->base);
 }
 
 /* What raft asks for after a step, in the order that safety needs: term and vote, entries,
  * messages. */
-static void carry_out(struct lq_engine *engine, const struct raft_update *update)
+static void handle_update(struct lq_engine *engine, const struct raft_update *update)
 {
-    struct lq_engine_user *user = &engine->user;
+    struct lq_engine_callbacks *callbacks = &engine->callbacks;
     if (update->flags & RAFT_UPDATE_STATE) {
         lq_engine_forget_sent(engine);
     }
     if (update->flags & (RAFT_UPDATE_CURRENT_TERM | RAFT_UPDATE_VOTED_FOR)) {
-        user->on_term(user->context, raft_current_term(&engine->raft),
-                      raft_voted_for(&engine->raft));
+        callbacks->on_term(callbacks->context, raft_current_term(&engine->raft),
+                           raft_voted_for(&engine->raft));
     }
     if (update->flags & RAFT_UPDATE_ENTRIES) {
-        keep_entries(engine, update);
+        store_entries(engine, update);
     }
     if (update->flags & RAFT_UPDATE_SNAPSHOT) {
         begin_install(engine, update);
     }
-    take_members(engine);
+    refresh_members(engine);
     if (update->flags & RAFT_UPDATE_MESSAGES) {
         for (unsigned i = 0; i < update->messages.n; i++) {
             lq_engine_send(engine, &update->messages.batch[i]);
@@ -193,7 +194,7 @@ int lq_engine_step(struct lq_engine *engine, struct raft_event *event, bool is_r
     event->capacity = 0;
     code = raft_step(&engine->raft, event, &update);
     if (code == 0) {
-        carry_out(engine, &update);
+        handle_update(engine, &update);
     } else if (!is_refusable) {
         lq_engine_fail(engine, "raft", raft_strerror(code));
     }
@@ -281,7 +282,7 @@ void lq_engine_tick(struct lq_engine *engine)
             return;
         }
         engine->last_beat_ms = engine->now_ms;
-        engine->is_beating = true;
+        engine->is_heartbeat = true;
     } else if (!is_overdue_follower(engine)) {
         return;
     } else if (lq_engine_is_sole_voter(engine) && engine->raft.state == RAFT_FOLLOWER) {
@@ -289,7 +290,7 @@ void lq_engine_tick(struct lq_engine *engine)
     }
     back_to_pre_vote(engine);
     (void)lq_engine_step(engine, &event, false);
-    engine->is_beating = false;
+    engine->is_heartbeat = false;
 }
 
 uint64_t lq_engine_deadline(const struct lq_engine *engine)
@@ -331,7 +332,7 @@ bool lq_engine_submit(struct lq_engine *engine, enum lq_entry_type type, const u
                                .buf = {.base = base, .len = len},
                                .batch = base};
     struct raft_event event = {.type = RAFT_SUBMIT, .submit = {.entries = &entry, .n = 1}};
-    bool is_taken;
+    bool is_accepted;
     LQ_CHECK(len > 0);
     if (engine->raft.state != RAFT_LEADER || raft_transferee(&engine->raft) != 0) {
         return false;
@@ -340,11 +341,11 @@ bool lq_engine_submit(struct lq_engine *engine, enum lq_entry_type type, const u
     engine->step_entries = &entry;
     engine->step_types = &own_type;
     engine->n_step_entries = 1;
-    is_taken = lq_engine_step(engine, &event, true) == 0;
+    is_accepted = lq_engine_step(engine, &event, true) == 0;
     engine->n_step_entries = 0;
     engine->borrowed = NULL;
-    if (is_taken && LQ_PLANTED(LQ_PLANT_COMMIT_ALONE)) {
+    if (is_accepted && LQ_PLANTED(LQ_PLANT_COMMIT_ALONE)) {
         engine->commit = lq_raftlog_last(engine->log).index;
     }
-    return is_taken;
+    return is_accepted;
 }

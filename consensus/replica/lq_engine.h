@@ -30,17 +30,17 @@ enum lq_entry_type {
 
 /* What an entry can be to this program, whatever it was that made it. */
 enum lq_entry_verdict {
-    LQ_ENTRY_SOUND,
-    LQ_ENTRY_SENSELESS, /* no node writes that */
-    LQ_ENTRY_LATER,     /* it belongs to a level above `level_max`, so to a later release */
+    LQ_ENTRY_VALID,
+    LQ_ENTRY_INVALID, /* no node writes that */
+    LQ_ENTRY_TOO_NEW, /* it belongs to a level above `level_max`, so to a later release */
 };
-enum lq_entry_verdict lq_engine_judge(uint8_t type, const uint8_t *bytes, size_t len,
-                                      uint8_t level_max);
+enum lq_entry_verdict lq_engine_check_entry(uint8_t type, const uint8_t *bytes, size_t len,
+                                            uint8_t level_max);
 
 struct lq_engine;
 
 /* What the engine needs done, in the order of the calls. */
-struct lq_engine_user {
+struct lq_engine_callbacks {
     void *context;
     /* To be durable before any message leaves. */
     void (*on_term)(void *context, uint64_t term, uint64_t vote);
@@ -75,7 +75,8 @@ struct lq_engine_start {
 };
 
 struct lq_engine *lq_engine_new(const struct lq_engine_options *options,
-                                const struct lq_engine_user *user, struct lq_raftlog *log);
+                                const struct lq_engine_callbacks *callbacks,
+                                struct lq_raftlog *log);
 void lq_engine_free(struct lq_engine *engine);
 
 /* Starts it over what `log` holds. */
@@ -172,7 +173,7 @@ bool lq_engine_can_change(const struct lq_engine *engine);
 const struct lq_members *lq_engine_members(const struct lq_engine *engine);
 
 /* Whether they are committed: until then another leader may take them back. */
-bool lq_engine_has_settled_members(const struct lq_engine *engine);
+bool lq_engine_are_members_committed(const struct lq_engine *engine);
 
 /* Why the node must stop, or NULL. Once this is set, no call does anything. */
 const char *lq_engine_fault(const struct lq_engine *engine);

@@ -14,13 +14,13 @@ struct lq_engine_peer {
     uint64_t next;        /* the next entry of its stream; 0: raft is probing */
     uint64_t probe_end;   /* index of the last entry that a probe had */
     uint64_t probed_ms;   /* when that was sent, 0: never */
-    uint64_t told_commit; /* the commit index that it was told last */
+    uint64_t sent_commit; /* the commit index that it was told last */
 };
 
 struct lq_engine {
     struct raft raft;
     struct lq_engine_options options;
-    struct lq_engine_user user;
+    struct lq_engine_callbacks callbacks;
     struct lq_raftlog *log;
     bool is_started;
     const char *fault;
@@ -28,7 +28,7 @@ struct lq_engine {
     uint64_t now_ms;
     uint64_t skipped_ms;   /* raft's clock is that much ahead of the node's */
     uint64_t last_beat_ms; /* when a leader's timer was last run */
-    bool is_beating;       /* a leader's timer is being run: a heartbeat goes out, needed or not */
+    bool is_heartbeat;     /* a leader's timer is being run: a heartbeat goes out, needed or not */
     uint64_t commit;       /* the highest seen: raft's own can fall */
     struct lq_members members;
     const struct raft_server *members_from; /* what `members` was copied from, and when */
@@ -37,7 +37,7 @@ struct lq_engine {
     uint64_t keep_from; /* the log need not keep what is at or below this */
     struct lq_engine_peer peers[LQ_MEMBERS_MAX];
     size_t n_peers;
-    uint32_t answering; /* while a step handles an answer: the peer that sent it */
+    uint32_t responder; /* while a step handles an answer: the peer that sent it */
     /* While a step runs: what raft does not know of the entries that it may keep. */
     const struct raft_entry *step_entries;
     const uint8_t *step_types;   /* enum lq_entry_type */

@@ -2,24 +2,24 @@
 #include "lq_engine.h"
 #include "lq_engine_impl.h"
 
-enum lq_entry_verdict lq_engine_judge(uint8_t type, const uint8_t *bytes, size_t len,
-                                      uint8_t level_max)
+enum lq_entry_verdict lq_engine_check_entry(uint8_t type, const uint8_t *bytes, size_t len,
+                                            uint8_t level_max)
 {
     struct lq_members members;
     struct lq_level_entry level;
     switch ((enum lq_entry_type)type) {
     case LQ_ENTRY_COMMANDS:
     case LQ_ENTRY_BARRIER:
-        return LQ_ENTRY_SOUND;
+        return LQ_ENTRY_VALID;
     case LQ_ENTRY_MEMBERS:
-        return lq_members_decode(&members, bytes, len) ? LQ_ENTRY_SOUND : LQ_ENTRY_SENSELESS;
+        return lq_members_decode(&members, bytes, len) ? LQ_ENTRY_VALID : LQ_ENTRY_INVALID;
     case LQ_ENTRY_LEVEL:
         if (!lq_level_decode(bytes, len, &level)) {
-            return LQ_ENTRY_SENSELESS;
+            return LQ_ENTRY_INVALID;
         }
-        return level.level > level_max ? LQ_ENTRY_LATER : LQ_ENTRY_SOUND;
+        return level.level > level_max ? LQ_ENTRY_TOO_NEW : LQ_ENTRY_VALID;
     }
-    return type > LQ_ENTRY_LAST ? LQ_ENTRY_LATER : LQ_ENTRY_SENSELESS;
+    return type > LQ_ENTRY_LAST ? LQ_ENTRY_TOO_NEW : LQ_ENTRY_INVALID;
 }
 
 enum lq_engine_role lq_engine_role(const struct lq_engine *engine)
@@ -106,7 +106,7 @@ const struct lq_members *lq_engine_members(const struct lq_engine *engine)
     return &engine->members;
 }
 
-bool lq_engine_has_settled_members(const struct lq_engine *engine)
+bool lq_engine_are_members_committed(const struct lq_engine *engine)
 {
     return engine->raft.configuration_uncommitted_index == 0;
 }

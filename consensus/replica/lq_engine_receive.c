@@ -38,7 +38,8 @@ static bool read_entries(struct batch *batch, struct lq_message message, uint8_t
     uint64_t term = message.prev_term;
     while (lq_message_next_entry(&message, &entry)) {
         if (entry.term < term || entry.term == 0 || entry.term > message.term ||
-            lq_engine_judge(entry.type, entry.bytes, entry.len, level_max) != LQ_ENTRY_SOUND) {
+            lq_engine_check_entry(entry.type, entry.bytes, entry.len, level_max) !=
+                LQ_ENTRY_VALID) {
             return false;
         }
         term = entry.term;
@@ -53,11 +54,11 @@ static bool read_entries(struct batch *batch, struct lq_message message, uint8_t
 }
 
 /* Feeds the entries [from, to) of the batch, behind the entry before them. */
-static void feed_piece(struct lq_engine *engine, uint32_t node, const struct lq_message *message,
+static void feed_range(struct lq_engine *engine, uint32_t node, const struct lq_message *message,
                        const struct batch *batch, uint32_t from, uint32_t to)
 {
-    struct raft_message piece = {.type = RAFT_APPEND_ENTRIES};
-    struct raft_append_entries *append = &piece.append_entries;
+    struct raft_message request = {.type = RAFT_APPEND_ENTRIES};
+    struct raft_append_entries *append = &request.append_entries;
     if (engine->fault != NULL) {
         return; /* the piece before was refused: raft takes nothing more, and would free nothing */
     }
@@ -78,7 +79,7 @@ static void feed_piece(struct lq_engine *engine, uint32_t node, const struct lq_
     engine->step_types = batch->types;
     engine->step_checks = batch->checks;
     engine->n_step_entries = batch->count;
-    feed(engine, &piece, node);
+    feed(engine, &request, node);
     engine->n_step_entries = 0;
     engine->step_checks = NULL;
 }
@@ -87,7 +88,7 @@ static void feed_piece(struct lq_engine *engine, uint32_t node, const struct lq_
  * changes members only when the change before is committed; so when a new list follows an earlier
  * one, the earlier one is committed, whether the commit index says so yet or not, and raft is told.
  * Otherwise raft would roll back to the list before that. */
-static void settle_members(struct lq_engine *engine, uint64_t index)
+static void commit_pending_members(struct lq_engine *engine, uint64_t index)
 {
     uint64_t pending = engine->raft.configuration_uncommitted_index;
     const struct lq_raftlog_entry *entry = lq_raftlog_at(engine->log, pending);
@@ -109,21 +110,21 @@ static void feed_entries(struct lq_engine *engine, uint32_t node, const struct l
         if (batch->entries[i].type != RAFT_CHANGE) {
             continue;
         }
-        feed_piece(engine, node, message, batch, from, i);
+        feed_range(engine, node, message, batch, from, i);
         from = i;
         if (engine->raft.state != RAFT_FOLLOWER || engine->raft.snapshot.installing) {
             return;
         }
-        settle_members(engine, message->prev_index + 1 + i);
+        commit_pending_members(engine, message->prev_index + 1 + i);
     }
-    feed_piece(engine, node, message, batch, from, batch->count);
+    feed_range(engine, node, message, batch, from, batch->count);
 }
 
 /* Feeds what is behind this node's snapshot. Raft does not know any more which entries it had
  * before that: it would take them for new ones and append them at the end. They are committed, so
  * the leader's are the same. */
-static void feed_behind_snapshot(struct lq_engine *engine, uint32_t node,
-                                 const struct lq_message *message, const struct batch *batch)
+static void feed_after_snapshot(struct lq_engine *engine, uint32_t node,
+                                const struct lq_message *message, const struct batch *batch)
 {
     uint64_t snapshot = engine->raft.trail.snapshot.index;
     uint64_t n_old = snapshot > message->prev_index ? snapshot - message->prev_index : 0;
@@ -134,7 +135,7 @@ static void feed_behind_snapshot(struct lq_engine *engine, uint32_t node,
     }
     nothing_new.prev_index = snapshot;
     nothing_new.prev_term = engine->raft.trail.snapshot.term;
-    feed_piece(engine, node, &nothing_new, batch, 0, 0);
+    feed_range(engine, node, &nothing_new, batch, 0, 0);
 }
 
 static void receive_append(struct lq_engine *engine, uint32_t node,
@@ -151,7 +152,7 @@ static void receive_append(struct lq_engine *engine, uint32_t node,
     batch.types = lq_calloc(message->count + 1, sizeof *batch.types);
     batch.checks = lq_calloc(message->count + 1, sizeof *batch.checks);
     if (read_entries(&batch, *message, engine->options.level_max)) {
-        feed_behind_snapshot(engine, node, message, &batch);
+        feed_after_snapshot(engine, node, message, &batch);
     }
     lq_free(batch.entries);
     lq_free(batch.types);
@@ -179,9 +180,9 @@ static void receive_append_result(struct lq_engine *engine, uint32_t node,
     result.append_entries_result.term = message->term;
     result.append_entries_result.rejected = message->rejected;
     result.append_entries_result.last_log_index = message->last_index;
-    engine->answering = node;
+    engine->responder = node;
     feed(engine, &result, node);
-    engine->answering = 0;
+    engine->responder = 0;
     if (message->rejected == 0) {
         lq_engine_accepted(engine, node);
     }

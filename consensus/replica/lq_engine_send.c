@@ -32,7 +32,7 @@ struct lq_engine_peer *lq_engine_peer(struct lq_engine *engine, uint32_t node)
         engine->n_peers = 0;
     }
     engine->peers[engine->n_peers] =
-        (struct lq_engine_peer){.node = node, .told_commit = UINT64_MAX};
+        (struct lq_engine_peer){.node = node, .sent_commit = UINT64_MAX};
     return &engine->peers[engine->n_peers++];
 }
 
@@ -41,7 +41,7 @@ void lq_engine_forget_sent(struct lq_engine *engine)
     for (size_t i = 0; i < engine->n_peers; i++) {
         struct lq_engine_peer *peer = &engine->peers[i];
         *peer = (struct lq_engine_peer){
-            .node = peer->node, .is_full = peer->is_full, .told_commit = UINT64_MAX};
+            .node = peer->node, .is_full = peer->is_full, .sent_commit = UINT64_MAX};
     }
 }
 
@@ -49,7 +49,8 @@ void lq_engine_forget_sent(struct lq_engine *engine)
 
 /* How many entries from `first` on fit into one message, of at most `n`; at least one. Adds their
  * bytes. */
-static uint32_t fitting(const struct lq_engine *engine, uint64_t first, uint64_t n, size_t *bytes)
+static uint32_t count_fitting(const struct lq_engine *engine, uint64_t first, uint64_t n,
+                              size_t *bytes)
 {
     size_t sum = 0;
     uint32_t count = 0;
@@ -64,8 +65,8 @@ static uint32_t fitting(const struct lq_engine *engine, uint64_t first, uint64_t
     return count;
 }
 
-static void send_piece(struct lq_engine *engine, struct lq_engine_peer *peer,
-                       const struct lq_message *message)
+static void send_entries(struct lq_engine *engine, struct lq_engine_peer *peer,
+                         const struct lq_message *message)
 {
     struct lq_message_entry few[16], *entries = few;
     if (message->count > sizeof few / sizeof few[0]) {
@@ -80,9 +81,9 @@ static void send_piece(struct lq_engine *engine, struct lq_engine_peer *peer,
                                                .len = entry->len,
                                                .bytes = entry->bytes};
     }
-    peer->told_commit = message->commit;
-    engine->user.on_message(engine->user.context, peer->node, message,
-                            message->count == 0 ? NULL : entries);
+    peer->sent_commit = message->commit;
+    engine->callbacks.on_message(engine->callbacks.context, peer->node, message,
+                                 message->count == 0 ? NULL : entries);
     if (entries != few) {
         lq_free(entries);
     }
@@ -101,28 +102,28 @@ static void probe(struct lq_engine *engine, struct lq_engine_peer *peer,
                                  .commit = append->leader_commit};
     size_t bytes = 0;
     if (append->n_entries > 0) {
-        if (peer->is_full || (engine->answering != peer->node && peer->probed_ms != 0 &&
+        if (peer->is_full || (engine->responder != peer->node && peer->probed_ms != 0 &&
                               engine->now_ms < peer->probed_ms + engine->options.heartbeat_ms)) {
             return;
         }
         peer->probed_ms = engine->now_ms;
-        message.count = fitting(engine, message.prev_index + 1, append->n_entries, &bytes);
+        message.count = count_fitting(engine, message.prev_index + 1, append->n_entries, &bytes);
         peer->probe_end = message.prev_index + message.count;
     }
-    send_piece(engine, peer, &message);
+    send_entries(engine, peer, &message);
 }
 
 /* ---- Streaming. */
 
-static uint64_t flying_bytes(const struct lq_engine *engine, const struct lq_engine_peer *peer,
-                             uint64_t match)
+static uint64_t in_flight_bytes(const struct lq_engine *engine, const struct lq_engine_peer *peer,
+                                uint64_t match)
 {
     return lq_raftlog_end(engine->log, peer->next - 1) - lq_raftlog_end(engine->log, match);
 }
 
 /* A stream goes on behind what the peer is known to have, whatever the peer says. A node that is no
  * longer a member has no stream. */
-static void keep_place(struct lq_engine_peer *peer, uint64_t match)
+static void sync_next_index(struct lq_engine_peer *peer, uint64_t match)
 {
     if (match == 0) {
         peer->next = 0;
@@ -145,10 +146,10 @@ static void send_next(struct lq_engine *engine, struct lq_engine_peer *peer, uin
         peer->next = 0;
         return;
     }
-    message.count = n > 0 ? fitting(engine, peer->next, n, bytes) : 0;
+    message.count = n > 0 ? count_fitting(engine, peer->next, n, bytes) : 0;
     peer->next += message.count;
     peer->is_due = false;
-    send_piece(engine, peer, &message);
+    send_entries(engine, peer, &message);
 }
 
 static void stream(struct lq_engine *engine, struct lq_engine_peer *peer)
@@ -156,9 +157,9 @@ static void stream(struct lq_engine *engine, struct lq_engine_peer *peer)
     uint64_t last = lq_raftlog_last(engine->log).index;
     uint64_t match = lq_engine_match(engine, peer->node);
     size_t bytes = 0;
-    keep_place(peer, match);
+    sync_next_index(peer, match);
     while (peer->next != 0 && peer->next <= last && !peer->is_full && bytes < SEND_BYTES &&
-           flying_bytes(engine, peer, match) < WINDOW_BYTES) {
+           in_flight_bytes(engine, peer, match) < WINDOW_BYTES) {
         send_next(engine, peer, last - peer->next + 1, &bytes);
     }
     if (peer->next != 0 && peer->is_due) {
@@ -200,7 +201,7 @@ void lq_engine_peer_full(struct lq_engine *engine, uint32_t node, bool is_full)
 void lq_engine_peer_linked(struct lq_engine *engine, uint32_t node, bool is_linked)
 {
     struct lq_engine_peer *peer = lq_engine_peer(engine, node);
-    *peer = (struct lq_engine_peer){.node = node, .told_commit = UINT64_MAX};
+    *peer = (struct lq_engine_peer){.node = node, .sent_commit = UINT64_MAX};
     if (is_linked) {
         lq_engine_accepted(engine, node); /* it has what it was known to have */
     }
@@ -214,10 +215,10 @@ static void send_append(struct lq_engine *engine, uint32_t node,
     struct lq_engine_peer *peer = lq_engine_peer(engine, node);
     /* Raft's own heartbeat interval is next to nothing, so it sends a heartbeat after each
      * answer. */
-    bool is_news = engine->is_beating || peer->told_commit != append->leader_commit;
+    bool must_send = engine->is_heartbeat || peer->sent_commit != append->leader_commit;
     if (peer->next != 0) {
-        peer->is_due = peer->is_due || is_news; /* with the entries, once the step is over */
-    } else if (append->n_entries > 0 || is_news) {
+        peer->is_due = peer->is_due || must_send; /* with the entries, once the step is over */
+    } else if (append->n_entries > 0 || must_send) {
         probe(engine, peer, append);
     }
 }
@@ -260,7 +261,7 @@ static struct lq_message vote_result(const struct lq_engine *engine,
 void lq_engine_send(struct lq_engine *engine, const struct raft_message *from)
 {
     uint32_t node = (uint32_t)from->server_id;
-    struct lq_engine_user *user = &engine->user;
+    struct lq_engine_callbacks *callbacks = &engine->callbacks;
     struct lq_message message = {0};
     switch (from->type) {
     case RAFT_APPEND_ENTRIES:
@@ -268,9 +269,9 @@ void lq_engine_send(struct lq_engine *engine, const struct raft_message *from)
         return;
     case RAFT_INSTALL_SNAPSHOT: /* its configuration and data are not filled in */
         lq_engine_refused(engine, node);
-        user->on_snapshot_wanted(user->context, node,
-                                 (struct lq_raftlog_point){from->install_snapshot.last_index,
-                                                           from->install_snapshot.last_term});
+        callbacks->on_snapshot_wanted(callbacks->context, node,
+                                      (struct lq_raftlog_point){from->install_snapshot.last_index,
+                                                                from->install_snapshot.last_term});
         return;
     case RAFT_APPEND_ENTRIES_RESULT:
         message = append_result(engine, &from->append_entries_result);
@@ -293,5 +294,5 @@ void lq_engine_send(struct lq_engine *engine, const struct raft_message *from)
                                       .last_term = from->timeout_now.last_log_term};
         break;
     }
-    user->on_message(user->context, node, &message, NULL);
+    callbacks->on_message(callbacks->context, node, &message, NULL);
 }

@@ -41,7 +41,7 @@ struct draft {
     struct lq_expiry expiry;
     size_t len_max;   /* the hard limit */
     size_t empty_len; /* of its header */
-    bool has_ended, has_admitted;
+    bool has_expired, has_admitted;
     bool needs_barrier; /* a command waits for the entries in flight */
 };
 
@@ -53,68 +53,69 @@ static bool fits(const struct draft *draft, size_t len)
 /* ---- Commands of the leader's own. */
 
 /* A segment of them at the end of the entry; its position is 0 until it has one. */
-struct own {
+struct leader_segment {
     struct lq_lead *lead;
     struct lq_segment_at at;
     const struct draft *draft;
     size_t len_max; /* of the entry, beyond which ends of leases wait for the next one */
 };
 
-static struct own own_of(const struct draft *draft)
+static struct leader_segment leader_segment_of(const struct draft *draft)
 {
     struct lq_lead *lead = &draft->replica->lead;
-    return (struct own){.lead = lead,
-                        .draft = draft,
-                        .len_max = lead->entry.len + draft->replica->options.entry_bytes};
+    return (struct leader_segment){.lead = lead,
+                                   .draft = draft,
+                                   .len_max =
+                                       lead->entry.len + draft->replica->options.entry_bytes};
 }
 
 /* Whether an EXPIRE or ADMIT may be added. If not even the first one fits, the next entry is reserved
  * for them, so that clients' commands cannot starve them. */
-static bool has_room(const struct own *own, const struct lq_command *command)
+static bool has_room(const struct leader_segment *segment, const struct lq_command *command)
 {
-    if (!fits(own->draft, LQ_SEGMENT_HEADER + LQ_EXPIRE_BYTES(command->key_len))) {
-        own->lead->is_own_first = own->lead->is_own_first || own->at.position == 0;
+    if (!fits(segment->draft, LQ_SEGMENT_HEADER + LQ_EXPIRE_BYTES(command->key_len))) {
+        segment->lead->is_reserved = segment->lead->is_reserved || segment->at.position == 0;
         return false;
     }
-    return own->lead->entry.len < own->len_max;
+    return segment->lead->entry.len < segment->len_max;
 }
 
-static void add_own(struct own *own, const struct lq_command *command)
+static void add_leader_command(struct leader_segment *segment, const struct lq_command *command)
 {
-    struct lq_buffer *entry = &own->lead->entry;
-    if (own->at.position == 0) {
-        own->at = lq_segment_begin(entry, LQ_SEGMENT_LEADER, (struct lq_origin_id){0}, 0);
+    struct lq_buffer *entry = &segment->lead->entry;
+    if (segment->at.position == 0) {
+        segment->at = lq_segment_begin(entry, LQ_SEGMENT_LEADER, (struct lq_origin_id){0}, 0);
         lq_entry_count_segment(entry);
     }
-    lq_segment_add(entry, &own->at, command);
+    lq_segment_add(entry, &segment->at, command);
 }
 
 /* They come first and always fit: at most 2 * LQ_MEMBERS_MAX commands of 13 bytes. */
-static void add_orders(struct lq_lead *lead)
+static void add_controls(struct lq_lead *lead)
 {
-    struct own own = {.lead = lead};
-    for (size_t i = 0; i < lead->n_orders; i++) {
-        add_own(&own, &lead->orders[i]);
+    struct leader_segment segment = {.lead = lead};
+    for (size_t i = 0; i < lead->n_controls; i++) {
+        add_leader_command(&segment, &lead->controls[i]);
     }
-    lead->n_orders = 0;
+    lead->n_controls = 0;
 }
 
 /* Adds an EXPIRE, but not for every command that meets the same lease. A token may displace another
  * one here. That does no harm, since a second EXPIRE does nothing. */
-static void add_expire(struct own *own, const struct lq_command *expire)
+static void add_expire(struct leader_segment *segment, const struct lq_command *expire)
 {
-    uint64_t *place = &own->lead->expired[expire->token % LQ_EXPIRED_PLACES];
-    if (*place != expire->token || expire->token == 0) {
-        *place = expire->token;
-        add_own(own, expire);
+    uint64_t *slot = &segment->lead->expired[expire->token % LQ_EXPIRED_SLOTS];
+    if (*slot != expire->token || expire->token == 0) {
+        *slot = expire->token;
+        add_leader_command(segment, expire);
     }
 }
 
-static void visit_ended(void *context, const struct lq_command *expire)
+static void visit_expired(void *context, const struct lq_command *expire)
 {
-    struct own *own = context;
-    if (has_room(own, expire)) {
-        add_expire(own, expire);
+    struct leader_segment *segment = context;
+    if (has_room(segment, expire)) {
+        add_expire(segment, expire);
     }
 }
 
@@ -123,30 +124,30 @@ static void visit_ended(void *context, const struct lq_command *expire)
 /* Leases that are over are noted in one turn and ended in the next one, behind all that has come by
  * then: after a pause, what still lay in the sockets is heard before keys are handed on. None are
  * noted while the ends of others are in flight: those would be proposed again. */
-static void note_ended(struct lq_replica *replica)
+static void record_expired(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
-    uint64_t table_ms = lq_replica_table_ms(replica);
-    if (lead->ended_ms == 0 && lead->is_ready && replica->applied >= lead->expires_index &&
-        lq_table_next_deadline(replica->table, LQ_WHICH_ALL) <= table_ms) {
-        lead->ended_ms = table_ms;
-        lead->ended_behind = lead->n_gathered;
+    uint64_t cluster_ms = lq_replica_cluster_ms(replica);
+    if (lead->expire_at_ms == 0 && lead->is_ready && replica->applied >= lead->expires_index &&
+        lq_table_next_deadline(replica->table, LQ_WHICH_ALL) <= cluster_ms) {
+        lead->expire_at_ms = cluster_ms;
+        lead->expire_after = lead->n_queued;
     }
 }
 
 /* Ends the leases that were noted, if all that came before is in the entry. */
-static void add_ended(struct draft *draft)
+static void add_expired(struct draft *draft)
 {
     struct lq_lead *lead = &draft->replica->lead;
-    struct own own = own_of(draft);
-    bool is_next = lead->n_entered >= lead->ended_behind || LQ_PLANTED(LQ_PLANT_EXPIRES_FIRST);
-    if (lead->ended_ms == 0 || !is_next) {
+    struct leader_segment segment = leader_segment_of(draft);
+    bool is_next = lead->n_dequeued >= lead->expire_after || LQ_PLANTED(LQ_PLANT_EXPIRES_FIRST);
+    if (lead->expire_at_ms == 0 || !is_next) {
         return;
     }
-    draft->has_ended = lq_table_due_all(draft->replica->table, lead->ended_ms, LQ_TURN_EXPIRES,
-                                        visit_ended, &own) > 0;
-    if (!lead->is_own_first) {
-        lead->ended_ms = 0;
+    draft->has_expired = lq_table_due_all(draft->replica->table, lead->expire_at_ms,
+                                          LQ_TURN_EXPIRES, visit_expired, &segment) > 0;
+    if (!lead->is_reserved) {
+        lead->expire_at_ms = 0;
     }
 }
 
@@ -161,18 +162,18 @@ bool lq_lead_is_admitting(const struct lq_replica *replica)
 
 static void visit_admit(void *context, const struct lq_command *admit)
 {
-    struct own *own = context;
-    if (has_room(own, admit)) {
-        add_own(own, admit);
+    struct leader_segment *segment = context;
+    if (has_room(segment, admit)) {
+        add_leader_command(segment, admit);
     }
 }
 
 static void add_admits(struct draft *draft)
 {
-    struct own own = own_of(draft);
+    struct leader_segment segment = leader_segment_of(draft);
     if (lq_lead_is_admitting(draft->replica)) {
-        (void)lq_table_admit_all(draft->replica->table, visit_admit, &own);
-        draft->has_admitted = own.at.position != 0;
+        (void)lq_table_admit_all(draft->replica->table, visit_admit, &segment);
+        draft->has_admitted = segment.at.position != 0;
     }
 }
 
@@ -184,7 +185,7 @@ static bool add_command(struct draft *draft, const struct lq_command *command,
                         struct lq_segment_at *at)
 {
     struct lq_buffer *entry = &draft->replica->lead.entry;
-    struct own own = own_of(draft);
+    struct leader_segment segment = leader_segment_of(draft);
     size_t spare = draft->len_max - draft->empty_len - command_bytes(command->key_len, 0);
     struct lq_expired expired;
     if (!lq_expiry_plan(&draft->expiry, command, spare / LQ_EXPIRE_BYTES(command->key_len),
@@ -196,12 +197,12 @@ static bool add_command(struct draft *draft, const struct lq_command *command,
         return false;
     }
     for (size_t i = 0; i < expired.n; i++) {
-        add_expire(&own, &(struct lq_command){.type = LQ_COMMAND_EXPIRE,
-                                              .token = expired.tokens[i],
-                                              .key_len = command->key_len,
-                                              .key = command->key});
+        add_expire(&segment, &(struct lq_command){.type = LQ_COMMAND_EXPIRE,
+                                                  .token = expired.tokens[i],
+                                                  .key_len = command->key_len,
+                                                  .key = command->key});
     }
-    if (at->position == 0 || own.at.position != 0) {
+    if (at->position == 0 || segment.at.position != 0) {
         *at = lq_segment_begin(entry, LQ_SEGMENT_ORIGIN, command->origin, command->seq);
         lq_entry_count_segment(entry);
     }
@@ -210,15 +211,15 @@ static bool add_command(struct draft *draft, const struct lq_command *command,
 }
 
 /* Adds what is left of a segment, as far as possible; returns whether that was all of it. */
-static bool add_piece(struct draft *draft, struct lq_piece *piece)
+static bool add_segment(struct draft *draft, struct lq_queued_segment *queued)
 {
     struct lq_buffer *entry = &draft->replica->lead.entry;
-    struct lq_commands commands = piece->rest;
+    struct lq_commands commands = queued->rest;
     struct lq_command command;
     struct lq_segment_at at = {0};
     if (commands.commands_left == commands.segment.n_commands &&
-        lq_expiry_is_idle(&draft->expiry) && fits(draft, piece->len)) {
-        lq_buffer_add(entry, piece->bytes, piece->len);
+        lq_expiry_is_idle(&draft->expiry) && fits(draft, queued->len)) {
+        lq_buffer_add(entry, queued->bytes, queued->len);
         lq_entry_count_segment(entry);
         return true;
     }
@@ -226,49 +227,49 @@ static bool add_piece(struct draft *draft, struct lq_piece *piece)
         if (!add_command(draft, &command, &at)) {
             return false;
         }
-        piece->rest = commands;
+        queued->rest = commands;
     }
     return true;
 }
 
-static struct lq_piece *first_piece(const struct lq_lead *lead)
+static struct lq_queued_segment *first_segment(const struct lq_lead *lead)
 {
-    return LQ_CONTAINER(lead->gathered.next, struct lq_piece, in_gathered);
+    return LQ_CONTAINER(lead->queue.next, struct lq_queued_segment, in_queue);
 }
 
-static void drop_piece(struct lq_lead *lead)
+static void drop_segment(struct lq_lead *lead)
 {
-    struct lq_piece *piece = first_piece(lead);
-    lq_list_remove(&piece->in_gathered);
-    lead->gathered_bytes -= piece->len;
-    lead->n_entered++;
-    lq_free(piece);
+    struct lq_queued_segment *queued = first_segment(lead);
+    lq_list_remove(&queued->in_queue);
+    lead->queue_bytes -= queued->len;
+    lead->n_dequeued++;
+    lq_free(queued);
 }
 
 /* Moves the segments that came into the entry, up to entry_bytes; the first may exceed that. */
-static void add_pieces(struct draft *draft)
+static void add_segments(struct draft *draft)
 {
     struct lq_lead *lead = &draft->replica->lead;
     size_t begin = lead->entry.len;
-    while (!lq_list_is_empty(&lead->gathered)) {
-        struct lq_piece *piece = first_piece(lead);
+    while (!lq_list_is_empty(&lead->queue)) {
+        struct lq_queued_segment *queued = first_segment(lead);
         size_t used = lead->entry.len - begin;
-        if ((used > 0 && used + piece->len > draft->replica->options.entry_bytes) ||
-            !add_piece(draft, piece)) {
+        if ((used > 0 && used + queued->len > draft->replica->options.entry_bytes) ||
+            !add_segment(draft, queued)) {
             return;
         }
-        drop_piece(lead);
+        drop_segment(lead);
     }
 }
 
 /* ---- The entry. */
 
 /* Raft did not take it: cursors begin anew from the table, and origins send again. */
-static void refused(struct lq_lead *lead)
+static void on_refused(struct lq_lead *lead)
 {
     lead->n_cursors = 0;
-    while (!lq_list_is_empty(&lead->gathered)) {
-        drop_piece(lead);
+    while (!lq_list_is_empty(&lead->queue)) {
+        drop_segment(lead);
     }
 }
 
@@ -276,22 +277,22 @@ static void refused(struct lq_lead *lead)
 static void fill(struct draft *draft, uint64_t time_ms)
 {
     struct lq_lead *lead = &draft->replica->lead;
-    bool takes_clients = !lead->is_own_first;
+    bool accepts_clients = !lead->is_reserved;
     draft->expiry = lq_expiry_at(draft->replica, time_ms);
     draft->len_max = entry_max(draft->replica);
     draft->empty_len = lead->entry.len;
     /* Every command fits into an empty entry, even with the smallest journal segments. */
     LQ_CHECK(fits(draft, command_bytes(LQ_KEY_MAX, 1)));
-    lead->is_own_first = false;
+    lead->is_reserved = false;
     memset(lead->expired, 0, sizeof lead->expired);
-    add_orders(lead);
+    add_controls(lead);
     if (LQ_PLANTED(LQ_PLANT_EXPIRES_FIRST)) {
-        add_ended(draft);
+        add_expired(draft);
     }
-    if (takes_clients) {
-        add_pieces(draft);
+    if (accepts_clients) {
+        add_segments(draft);
     }
-    add_ended(draft);
+    add_expired(draft);
     add_admits(draft);
     LQ_CHECK(lead->entry.len <= draft->len_max);
 }
@@ -305,7 +306,7 @@ void lq_lead_propose(struct lq_replica *replica)
     if (lq_change_stops_proposals(replica)) {
         return;
     }
-    stamp.time_ms = lq_replica_table_ms(replica);
+    stamp.time_ms = lq_replica_cluster_ms(replica);
     stamp.time_ms = stamp.time_ms > last_ms ? stamp.time_ms : last_ms;
     lead->entry.len = 0;
     lq_entry_begin(&lead->entry, &stamp,
@@ -314,13 +315,13 @@ void lq_lead_propose(struct lq_replica *replica)
         fill(&draft, stamp.time_ms);
     }
     if (!lq_engine_submit(replica->engine, LQ_ENTRY_COMMANDS, lead->entry.bytes, lead->entry.len)) {
-        refused(lead);
+        on_refused(lead);
         return;
     }
     lead->proposed = lq_raftlog_last(&replica->log).index;
     lead->proposed_ms = replica->now_ms;
     lead->first_index = lead->first_index == 0 ? lead->proposed : lead->first_index;
-    if (draft.has_ended) {
+    if (draft.has_expired) {
         lead->expires_index = lead->proposed;
     }
     if (draft.has_admitted) {
@@ -338,14 +339,15 @@ void lq_lead_propose_empty(struct lq_replica *replica)
     }
 }
 
-uint64_t lq_lead_room_ms(const struct lq_replica *replica)
+uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica)
 {
     const struct lq_lead *lead = &replica->lead;
-    uint64_t n_flying = lead->proposed > replica->applied ? lead->proposed - replica->applied : 0;
-    if (n_flying >= LQ_INFLIGHT_SLOW_MAX || replica->applied < lead->barrier_index) {
+    uint64_t n_in_flight =
+        lead->proposed > replica->applied ? lead->proposed - replica->applied : 0;
+    if (n_in_flight >= LQ_INFLIGHT_SLOW_MAX || replica->applied < lead->barrier_index) {
         return LQ_NEVER;
     }
-    if (n_flying >= LQ_INFLIGHT_MAX && lead->pause_ms < LQ_INFLIGHT_PAUSE_MS) {
+    if (n_in_flight >= LQ_INFLIGHT_MAX && lead->pause_ms < LQ_INFLIGHT_PAUSE_MS) {
         return lead->proposed_ms + LQ_INFLIGHT_PAUSE_MS;
     }
     return lead->proposed_ms + lead->pause_ms;
@@ -354,7 +356,7 @@ uint64_t lq_lead_room_ms(const struct lq_replica *replica)
 static bool has_work(const struct lq_replica *replica)
 {
     const struct lq_lead *lead = &replica->lead;
-    return !lq_list_is_empty(&lead->gathered) || lead->n_orders > 0 || lead->ended_ms != 0 ||
+    return !lq_list_is_empty(&lead->queue) || lead->n_controls > 0 || lead->expire_at_ms != 0 ||
            lq_lead_is_admitting(replica) || lq_lead_is_idle_due(replica);
 }
 
@@ -368,13 +370,14 @@ void lq_lead_flush(struct lq_replica *replica)
     lq_peer_rtt_turn(replica);
     do {
         before = lead->proposed;
-        if (lead->is_ready && lq_lead_room_ms(replica) <= replica->now_ms && has_work(replica)) {
+        if (lead->is_ready && lq_lead_next_proposal_ms(replica) <= replica->now_ms &&
+            has_work(replica)) {
             lq_lead_propose(replica);
         }
     } while (lead->proposed != before);
-    note_ended(replica);
-    lq_lead_ask_again(replica);
+    record_expired(replica);
+    lq_lead_request_dropped(replica);
     for (size_t i = 0; i < replica->n_peers; i++) {
-        lq_lead_pay(replica, &replica->peers[i]);
+        lq_lead_send_outcomes(replica, &replica->peers[i]);
     }
 }

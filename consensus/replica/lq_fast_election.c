@@ -11,9 +11,9 @@
 
 /* Tries of an election that need not wait: the voters one after the other, each again and again, so
  * that they do not split their votes. */
-#define SKIP_RANK_MS   20
-#define SKIP_AGAIN_MS  20
-#define SKIP_SPREAD_MS 6
+#define RANK_DELAY_MS 20
+#define RETRY_MS      20
+#define JITTER_MS     6
 
 /* How many voters come before this one in an election without the dead leader. */
 static uint64_t rank(const struct lq_replica *replica)
@@ -22,7 +22,7 @@ static uint64_t rank(const struct lq_replica *replica)
     uint64_t n = 0;
     for (size_t i = 0; i < members->n; i++) {
         const struct lq_member *member = &members->items[i];
-        n += member->role == LQ_ROLE_VOTER && member->node != replica->skip.dead_leader &&
+        n += member->role == LQ_ROLE_VOTER && member->node != replica->fast_election.dead_leader &&
              member->node < replica->options.node;
     }
     return n;
@@ -30,18 +30,18 @@ static uint64_t rank(const struct lq_replica *replica)
 
 static void begin(struct lq_replica *replica, uint32_t dead_leader, uint64_t after_ms)
 {
-    replica->skip.is_on = true;
-    replica->skip.has_started = replica->skip.is_waking;
-    replica->skip.is_waking = false;
-    replica->skip.dead_leader = dead_leader;
-    replica->skip.at_ms = replica->now_ms + after_ms + rank(replica) * SKIP_RANK_MS +
-                          lq_replica_random(replica, 0, SKIP_SPREAD_MS);
+    replica->fast_election.is_active = true;
+    replica->fast_election.is_after_start = replica->fast_election.is_starting;
+    replica->fast_election.is_starting = false;
+    replica->fast_election.dead_leader = dead_leader;
+    replica->fast_election.at_ms = replica->now_ms + after_ms + rank(replica) * RANK_DELAY_MS +
+                                   lq_replica_random(replica, 0, JITTER_MS);
 }
 
 void lq_fast_election_leader_died(struct lq_replica *replica)
 {
     uint32_t dead_leader = replica->leader;
-    replica->skip.is_waking = false;
+    replica->fast_election.is_starting = false;
     lq_engine_forget_leader(replica->engine, dead_leader);
     lq_replica_watch_role(replica);
     begin(replica, dead_leader, 0);
@@ -49,37 +49,37 @@ void lq_fast_election_leader_died(struct lq_replica *replica)
 
 void lq_fast_election_start(struct lq_replica *replica, uint64_t vote)
 {
-    replica->skip.is_waking = true;
-    replica->skip.last_vote = (uint32_t)vote;
+    replica->fast_election.is_starting = true;
+    replica->fast_election.last_vote = (uint32_t)vote;
 }
 
 void lq_fast_election_end(struct lq_replica *replica)
 {
-    replica->skip.is_on = replica->skip.is_waking = false;
-    replica->skip.dead_leader = 0;
+    replica->fast_election.is_active = replica->fast_election.is_starting = false;
+    replica->fast_election.dead_leader = 0;
 }
 
 void lq_fast_election_turn(struct lq_replica *replica)
 {
-    struct lq_fast_election *skip = &replica->skip;
-    if (skip->is_waking && lq_peers_has_majority(replica, lq_replica_members(replica))) {
+    struct lq_fast_election *fast_election = &replica->fast_election;
+    if (fast_election->is_starting && lq_peers_has_quorum(replica, lq_replica_members(replica))) {
         /* The vote that was stored may be that of the election before: its winner is down, too. */
-        begin(replica, skip->last_vote, 2 * (uint64_t)replica->options.heartbeat_ms);
+        begin(replica, fast_election->last_vote, 2 * (uint64_t)replica->options.heartbeat_ms);
     }
-    if (!skip->is_on || replica->now_ms < skip->at_ms) {
+    if (!fast_election->is_active || replica->now_ms < fast_election->at_ms) {
         return;
     }
-    if (lq_engine_may_skip(replica->engine, skip->dead_leader) &&
+    if (lq_engine_may_skip(replica->engine, fast_election->dead_leader) &&
         lq_engine_skip_timeout(replica->engine)) {
-        lq_effects_note(&replica->effects, LQ_NOTE_SKIP, skip->has_started ? 0 : skip->dead_leader,
-                        0);
+        lq_effects_note(&replica->effects, LQ_NOTE_SKIP,
+                        fast_election->is_after_start ? 0 : fast_election->dead_leader, 0);
         lq_replica_watch_role(replica);
     }
-    skip->at_ms = replica->now_ms + SKIP_AGAIN_MS + rank(replica) * SKIP_RANK_MS / 2 +
-                  lq_replica_random(replica, 0, SKIP_SPREAD_MS);
+    fast_election->at_ms = replica->now_ms + RETRY_MS + rank(replica) * RANK_DELAY_MS / 2 +
+                           lq_replica_random(replica, 0, JITTER_MS);
 }
 
 uint64_t lq_fast_election_deadline(const struct lq_replica *replica)
 {
-    return replica->skip.is_on ? replica->skip.at_ms : LQ_NEVER;
+    return replica->fast_election.is_active ? replica->fast_election.at_ms : LQ_NEVER;
 }

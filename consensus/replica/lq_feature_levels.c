@@ -74,7 +74,7 @@ enum lq_level_lack lq_replica_lacks(struct lq_replica *replica, uint32_t node, u
     return peer->is_linked ? LQ_LACKS_NOTHING : LQ_LACKS_LINK;
 }
 
-static bool all_know(struct lq_replica *replica, uint8_t level)
+static bool all_support(struct lq_replica *replica, uint8_t level)
 {
     const struct lq_members *members = lq_replica_members(replica);
     for (size_t i = 0; i < members->n; i++) {
@@ -114,7 +114,7 @@ static struct lq_level_entry entry_for(struct lq_replica *replica, uint8_t level
                                    .token = lq_level_token(replica->levels.wall_us),
                                    .instance = options->cluster,
                                    .max_lease_ms = options->caps.lease_ms,
-                                   .time_ms = lq_replica_table_ms(replica)};
+                                   .time_ms = lq_replica_cluster_ms(replica)};
     if (lq_levels_is_unused(replica)) {
         entry.instance =
             options->instance != 0 ? options->instance : lq_replica_random(replica, 1, UINT64_MAX);
@@ -127,15 +127,15 @@ static bool append(struct lq_replica *replica, uint8_t level)
 {
     struct lq_level_entry entry = entry_for(replica, level);
     struct lq_buffer bytes;
-    bool is_taken;
+    bool is_accepted;
     lq_buffer_init(&bytes);
     lq_level_put(&bytes, &entry);
-    is_taken = lq_engine_submit(replica->engine, LQ_ENTRY_LEVEL, bytes.bytes, bytes.len);
+    is_accepted = lq_engine_submit(replica->engine, LQ_ENTRY_LEVEL, bytes.bytes, bytes.len);
     lq_buffer_done(&bytes);
-    if (is_taken && entry.token == 0) {
+    if (is_accepted && entry.token == 0) {
         lq_effects_note(&replica->effects, LQ_NOTE_CLOCK, replica->levels.wall_us, 0);
     }
-    return is_taken;
+    return is_accepted;
 }
 
 enum lq_change_result lq_replica_raise(struct lq_replica *replica)
@@ -147,7 +147,7 @@ enum lq_change_result lq_replica_raise(struct lq_replica *replica)
     if (lq_levels_in_log(replica) == level) {
         return lq_table_level(replica->table) == level ? LQ_CHANGE_DONE : LQ_CHANGE_STARTED;
     }
-    if (!all_know(replica, level)) {
+    if (!all_support(replica, level)) {
         return LQ_CHANGE_INVALID;
     }
     return replica->lead.is_ready && append(replica, level) ? LQ_CHANGE_STARTED : LQ_CHANGE_BUSY;
@@ -155,7 +155,7 @@ enum lq_change_result lq_replica_raise(struct lq_replica *replica)
 
 /* ---- New clusters. */
 
-bool lq_levels_is_founding(const struct lq_replica *replica)
+bool lq_levels_is_initial_raise_pending(const struct lq_replica *replica)
 {
     return replica->options.level_max > 1 && lq_levels_in_log(replica) == 1 &&
            !replica->levels.is_settled && lq_levels_is_unused(replica);
@@ -164,28 +164,29 @@ bool lq_levels_is_founding(const struct lq_replica *replica)
 /* The first member that is not known to know the level: why, and which. One that died since counts as
  * ready. Only a release with level 3 can be initialized, so the first members of such a cluster all
  * know it. */
-static enum lq_level_lack first_lack(struct lq_replica *replica, uint8_t level, uint32_t *ret_node)
+static enum lq_level_lack first_blocker(struct lq_replica *replica, uint8_t level,
+                                        uint32_t *ret_node)
 {
     const struct lq_members *members = lq_replica_members(replica);
     if (replica->creation.is_initialized && level <= 3) {
         return LQ_LACKS_NOTHING;
     }
     for (size_t i = 0; i < members->n; i++) {
-        enum lq_level_lack lack = lq_replica_lacks(replica, members->items[i].node, level);
-        if (lack == LQ_LACKS_RELEASE || lack == LQ_LACKS_CONTACT) {
+        enum lq_level_lack blocker = lq_replica_lacks(replica, members->items[i].node, level);
+        if (blocker == LQ_LACKS_RELEASE || blocker == LQ_LACKS_CONTACT) {
             *ret_node = members->items[i].node;
-            return lack;
+            return blocker;
         }
     }
     return LQ_LACKS_NOTHING;
 }
 
-static uint8_t highest_known(struct lq_replica *replica)
+static uint8_t highest_supported(struct lq_replica *replica)
 {
     uint8_t level = 2;
     uint32_t node;
     while (level < replica->options.level_max &&
-           first_lack(replica, level + 1, &node) == LQ_LACKS_NOTHING) {
+           first_blocker(replica, level + 1, &node) == LQ_LACKS_NOTHING) {
         level++;
     }
     return level;
@@ -195,22 +196,22 @@ static uint8_t highest_known(struct lq_replica *replica)
 void lq_levels_turn(struct lq_replica *replica)
 {
     struct lq_levels *levels = &replica->levels;
-    enum lq_level_lack lack;
+    enum lq_level_lack blocker;
     uint32_t node = 0;
     uint64_t waited_ms;
-    if (!replica->lead.is_ready || !lq_levels_is_founding(replica)) {
-        levels->found_ms = 0;
+    if (!replica->lead.is_ready || !lq_levels_is_initial_raise_pending(replica)) {
+        levels->wait_since_ms = 0;
         return;
     }
-    levels->found_ms = levels->found_ms == 0 ? replica->now_ms : levels->found_ms;
-    waited_ms = replica->now_ms - levels->found_ms;
-    lack = first_lack(replica, 2, &node);
-    if (lack == LQ_LACKS_NOTHING) {
+    levels->wait_since_ms = levels->wait_since_ms == 0 ? replica->now_ms : levels->wait_since_ms;
+    waited_ms = replica->now_ms - levels->wait_since_ms;
+    blocker = first_blocker(replica, 2, &node);
+    if (blocker == LQ_LACKS_NOTHING) {
         if (lq_level_token(levels->wall_us) > 0 || waited_ms >= UNKNOWN_MS) {
-            (void)append(replica, highest_known(replica));
+            (void)append(replica, highest_supported(replica));
         }
-    } else if (waited_ms >= (lack == LQ_LACKS_RELEASE ? RELEASE_MS : UNKNOWN_MS)) {
+    } else if (waited_ms >= (blocker == LQ_LACKS_RELEASE ? RELEASE_MS : UNKNOWN_MS)) {
         levels->is_settled = true;
-        lq_effects_note(&replica->effects, LQ_NOTE_LEVEL_KEPT, node, lack);
+        lq_effects_note(&replica->effects, LQ_NOTE_LEVEL_KEPT, node, blocker);
     }
 }

@@ -13,22 +13,22 @@
 
 void lq_lead_init(struct lq_replica *replica)
 {
-    lq_list_init(&replica->lead.gathered);
+    lq_list_init(&replica->lead.queue);
 }
 
-static void drop_gathered(struct lq_lead *lead)
+static void drop_queue(struct lq_lead *lead)
 {
     struct lq_list *member;
-    while ((member = lq_list_take(&lead->gathered)) != NULL) {
-        lq_free(LQ_CONTAINER(member, struct lq_piece, in_gathered));
+    while ((member = lq_list_take(&lead->queue)) != NULL) {
+        lq_free(LQ_CONTAINER(member, struct lq_queued_segment, in_queue));
     }
-    lead->gathered_bytes = 0;
+    lead->queue_bytes = 0;
 }
 
 void lq_lead_done(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
-    drop_gathered(lead);
+    drop_queue(lead);
     lq_buffer_done(&lead->entry);
 }
 
@@ -40,15 +40,15 @@ void lq_lead_begin(struct lq_replica *replica)
     lq_cluster_clock_lead(&replica->clock, replica->term, replica->now_ms);
     lead->is_leading = true;
     lead->is_ready = false;
-    lead->first_index = lead->proposed = lead->ended_ms = 0;
+    lead->first_index = lead->proposed = lead->expire_at_ms = 0;
     lead->expires_index = lead->admits_index = lead->barrier_index = 0;
-    lead->is_own_first = false;
-    lead->n_gathered = lead->n_entered = 0;
-    lead->n_cursors = lead->n_orders = 0;
+    lead->is_reserved = false;
+    lead->n_queued = lead->n_dequeued = 0;
+    lead->n_cursors = lead->n_controls = 0;
     lq_peer_rtt_begin(replica);
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];
-        peer->heard_loop = replica->loop_ms; /* silence counts from the election on */
+        peer->received_loop = replica->loop_ms; /* silence counts from the election on */
         peer->refused_loop = replica->loop_ms;
         peer->n_outcomes = 0;
         peer->has_progress = false;
@@ -61,7 +61,7 @@ void lq_lead_end(struct lq_replica *replica)
     struct lq_lead *lead = &replica->lead;
     lq_cluster_clock_follow(&replica->clock, replica->now_ms);
     lead->is_leading = lead->is_ready = false;
-    drop_gathered(lead);
+    drop_queue(lead);
     for (size_t i = 0; i < replica->n_peers; i++) {
         replica->peers[i].n_outcomes = 0;
         replica->peers[i].has_progress = false;
@@ -107,13 +107,13 @@ static struct lq_cursor *cursor_of(struct lq_replica *replica, struct lq_origin_
 static bool open_segment(uint32_t node, const uint8_t *bytes, size_t len,
                          struct lq_commands *ret_commands)
 {
-    return len <= LQ_PARCEL_MAX && lq_segment_open(ret_commands, bytes, len) &&
+    return len <= LQ_SUBMISSION_MAX && lq_segment_open(ret_commands, bytes, len) &&
            ret_commands->segment.kind == LQ_SEGMENT_ORIGIN &&
            ret_commands->segment.origin.node == node;
 }
 
 /* Whether the rest of it is a segment, too, down to the last command. */
-static bool is_whole(struct lq_commands *commands)
+static bool is_well_formed(struct lq_commands *commands)
 {
     struct lq_command command;
     enum lq_commands_next next;
@@ -123,7 +123,7 @@ static bool is_whole(struct lq_commands *commands)
     return next == LQ_COMMANDS_END;
 }
 
-static void say_resend(struct lq_replica *replica, const struct lq_cursor *cursor)
+static void request_resend(struct lq_replica *replica, const struct lq_cursor *cursor)
 {
     struct lq_peer *peer = lq_peer_find(replica, cursor->id.node);
     if (cursor->id.node == replica->options.node) {
@@ -140,12 +140,12 @@ static void say_resend(struct lq_replica *replica, const struct lq_cursor *curso
 
 /* Commands are taken from now on. Those that came before were dropped, so all origins are asked to
  * send them again. */
-static void ask_all(struct lq_replica *replica)
+static void request_resend_from_all(struct lq_replica *replica)
 {
     struct lq_origin_state origin = {0};
     while (lq_table_next_origin(replica->table, origin.id.node, &origin)) {
         if (origin.is_open) {
-            say_resend(replica, cursor_of(replica, origin.id));
+            request_resend(replica, cursor_of(replica, origin.id));
         }
     }
 }
@@ -156,24 +156,24 @@ void lq_lead_applied(struct lq_replica *replica)
     if (lead->is_leading && !lead->is_ready && lead->first_index != 0 &&
         replica->applied >= lead->first_index) {
         lead->is_ready = true;
-        ask_all(replica);
+        request_resend_from_all(replica);
     }
 }
 
-static void gather(struct lq_lead *lead, const uint8_t *bytes, size_t len)
+static void enqueue(struct lq_lead *lead, const uint8_t *bytes, size_t len)
 {
-    struct lq_piece *piece = lq_malloc(sizeof *piece + len);
-    piece->len = len;
-    memcpy(piece->bytes, bytes, len);
-    LQ_CHECK(lq_segment_open(&piece->rest, piece->bytes, len));
-    lq_list_init(&piece->in_gathered);
-    lq_list_append(&lead->gathered, &piece->in_gathered);
-    lead->gathered_bytes += len;
-    lead->n_gathered++;
+    struct lq_queued_segment *queued = lq_malloc(sizeof *queued + len);
+    queued->len = len;
+    memcpy(queued->bytes, bytes, len);
+    LQ_CHECK(lq_segment_open(&queued->rest, queued->bytes, len));
+    lq_list_init(&queued->in_queue);
+    lq_list_append(&lead->queue, &queued->in_queue);
+    lead->queue_bytes += len;
+    lead->n_queued++;
 }
 
 /* The origin sends what was applied already, so it has missed the answer: it is told again. */
-static void tell_again(struct lq_replica *replica, uint32_t node)
+static void repeat_progress(struct lq_replica *replica, uint32_t node)
 {
     struct lq_peer *peer = lq_peer_find(replica, node);
     if (peer != NULL) {
@@ -197,13 +197,13 @@ bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *by
     last_seq = commands.segment.first_seq + commands.segment.n_commands - 1;
     if (commands.segment.first_seq > cursor->last_seq + 1) {
         if (!cursor->is_dropped) { /* else it is asked for once there is room */
-            say_resend(replica, cursor);
+            request_resend(replica, cursor);
         }
     } else if (last_seq <= cursor->last_seq && !LQ_PLANTED(LQ_PLANT_NO_DEDUPLICATION)) {
-        tell_again(replica, node);
-    } else if (lead->gathered_bytes + len > LQ_GATHER_BYTES_MAX) {
+        repeat_progress(replica, node);
+    } else if (lead->queue_bytes + len > LQ_LEADER_QUEUE_BYTES_MAX) {
         cursor->is_dropped = true;
-    } else if (node != replica->options.node && !is_whole(&commands)) {
+    } else if (node != replica->options.node && !is_well_formed(&commands)) {
         return false;
     } else if (commands.level > lq_levels_in_log(replica)) {
         return false;
@@ -211,18 +211,19 @@ bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *by
         cursor->is_dropped = true; /* its origin has applied more than this node */
     } else {
         cursor->last_seq = last_seq;
-        gather(lead, bytes, len);
+        enqueue(lead, bytes, len);
     }
     return true;
 }
 
-void lq_lead_ask_again(struct lq_replica *replica)
+void lq_lead_request_dropped(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
-    for (size_t i = 0; i < lead->n_cursors && lead->gathered_bytes < LQ_GATHER_BYTES_MAX / 2; i++) {
+    for (size_t i = 0; i < lead->n_cursors && lead->queue_bytes < LQ_LEADER_QUEUE_BYTES_MAX / 2;
+         i++) {
         if (lead->cursors[i].is_dropped) {
             lead->cursors[i].is_dropped = false;
-            say_resend(replica, &lead->cursors[i]);
+            request_resend(replica, &lead->cursors[i]);
         }
     }
 }
@@ -230,35 +231,37 @@ void lq_lead_ask_again(struct lq_replica *replica)
 /* ---- Orders: openings and closings of origins, and the quarantine. */
 
 /* Puts an order in; false when it is there already, or can't be now. */
-static bool order(struct lq_replica *replica, struct lq_command command)
+static bool queue_control(struct lq_replica *replica, struct lq_command command)
 {
     struct lq_lead *lead = &replica->lead;
-    for (size_t i = 0; i < lead->n_orders; i++) {
-        const struct lq_command *other = &lead->orders[i];
+    for (size_t i = 0; i < lead->n_controls; i++) {
+        const struct lq_command *other = &lead->controls[i];
         if (other->type == command.type && other->action == command.action &&
             other->origin.node == command.origin.node &&
             other->origin.incarnation == command.origin.incarnation) {
             return false;
         }
     }
-    if (!lead->is_ready || lead->n_orders == sizeof lead->orders / sizeof lead->orders[0]) {
+    if (!lead->is_ready || lead->n_controls == sizeof lead->controls / sizeof lead->controls[0]) {
         return false;
     }
-    lead->orders[lead->n_orders++] = command;
+    lead->controls[lead->n_controls++] = command;
     return true;
 }
 
-bool lq_lead_order_quarantine(struct lq_replica *replica, enum lq_quarantine_action action)
+bool lq_lead_queue_quarantine(struct lq_replica *replica, enum lq_quarantine_action action)
 {
-    return order(replica,
-                 (struct lq_command){.type = LQ_COMMAND_QUARANTINE, .action = (uint8_t)action});
+    return queue_control(
+        replica, (struct lq_command){.type = LQ_COMMAND_QUARANTINE, .action = (uint8_t)action});
 }
 
 void lq_lead_open(struct lq_replica *replica, struct lq_origin_id id)
 {
-    if (id.incarnation != 0 && !lq_levels_is_founding(replica) && lq_quarantine_may_open(replica) &&
+    if (id.incarnation != 0 && !lq_levels_is_initial_raise_pending(replica) &&
+        lq_quarantine_may_open(replica) &&
         lq_members_find(&replica->replay.members, id.node) != NULL) {
-        (void)order(replica, (struct lq_command){.type = LQ_COMMAND_ORIGIN_OPEN, .origin = id});
+        (void)queue_control(replica,
+                            (struct lq_command){.type = LQ_COMMAND_ORIGIN_OPEN, .origin = id});
     }
 }
 
@@ -267,7 +270,8 @@ void lq_lead_close(struct lq_replica *replica, struct lq_origin_id id)
     struct lq_origin_state state;
     if (lq_table_origin(replica->table, id.node, &state) && state.is_open &&
         state.id.incarnation == id.incarnation) {
-        if (order(replica, (struct lq_command){.type = LQ_COMMAND_ORIGIN_CLOSE, .origin = id}) &&
+        if (queue_control(replica,
+                          (struct lq_command){.type = LQ_COMMAND_ORIGIN_CLOSE, .origin = id}) &&
             id.node != replica->options.node) {
             lq_effects_note(&replica->effects, LQ_NOTE_ORIGIN_DEAD, id.node, 0);
         }
@@ -276,12 +280,13 @@ void lq_lead_close(struct lq_replica *replica, struct lq_origin_id id)
 
 /* ---- Outcomes owed to the origins of others. */
 
-void lq_lead_owe(struct lq_replica *replica, const struct lq_outcome *outcome)
+void lq_lead_queue_outcome(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
     struct lq_peer *peer = lq_peer_find(replica, outcome->origin.node);
-    bool is_news = outcome->kind != LQ_OUTCOME_QUEUED && outcome->kind != LQ_OUTCOME_SKIPPED &&
-                   outcome->kind != LQ_OUTCOME_NOT_QUEUED;
-    if (peer == NULL || !peer->is_linked || !is_news) {
+    bool is_reportable = outcome->kind != LQ_OUTCOME_QUEUED &&
+                         outcome->kind != LQ_OUTCOME_SKIPPED &&
+                         outcome->kind != LQ_OUTCOME_NOT_QUEUED;
+    if (peer == NULL || !peer->is_linked || !is_reportable) {
         return;
     }
     if (peer->outcomes_of != outcome->origin.incarnation) {
@@ -298,11 +303,11 @@ void lq_lead_owe(struct lq_replica *replica, const struct lq_outcome *outcome)
                                                                      .token = outcome->token,
                                                                      .stamp_ms = outcome->stamp_ms};
     if (peer->n_outcomes == LQ_OUTCOMES_MAX) {
-        lq_lead_pay(replica, peer);
+        lq_lead_send_outcomes(replica, peer);
     }
 }
 
-void lq_lead_pay(struct lq_replica *replica, struct lq_peer *peer)
+void lq_lead_send_outcomes(struct lq_replica *replica, struct lq_peer *peer)
 {
     struct lq_origin_state state;
     if (peer->n_outcomes == 0 && !peer->has_progress) {
@@ -333,10 +338,10 @@ static bool keeps_time(const struct lq_replica *replica)
 }
 
 /* When table time will be at `table_ms`, by the own clock. */
-static uint64_t own_time_of(const struct lq_replica *replica, uint64_t table_ms)
+static uint64_t own_time_of(const struct lq_replica *replica, uint64_t cluster_ms)
 {
-    uint64_t now = lq_replica_table_ms(replica);
-    return table_ms > now ? replica->now_ms + (table_ms - now) : replica->now_ms;
+    uint64_t now = lq_replica_cluster_ms(replica);
+    return cluster_ms > now ? replica->now_ms + (cluster_ms - now) : replica->now_ms;
 }
 
 void lq_lead_turn(struct lq_replica *replica)
@@ -351,11 +356,11 @@ void lq_lead_turn(struct lq_replica *replica)
 uint64_t lq_lead_deadline(const struct lq_replica *replica)
 {
     const struct lq_lead *lead = &replica->lead;
-    uint64_t due_ms, deadline = LQ_NEVER, room_ms = lq_lead_room_ms(replica);
+    uint64_t due_ms, deadline = LQ_NEVER, room_ms = lq_lead_next_proposal_ms(replica);
     if (!lead->is_ready || lq_change_stops_proposals(replica) || room_ms == LQ_NEVER) {
         return LQ_NEVER;
     }
-    if (lead->ended_ms != 0 || !lq_list_is_empty(&lead->gathered) ||
+    if (lead->expire_at_ms != 0 || !lq_list_is_empty(&lead->queue) ||
         lq_lead_is_admitting(replica)) {
         return room_ms;
     }

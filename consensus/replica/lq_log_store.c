@@ -34,7 +34,7 @@ void lq_store_done(struct lq_store *store)
 
 /* ---- Putting. */
 
-static void note_replaced(struct lq_store *store, uint64_t index)
+static void record_replaced(struct lq_store *store, uint64_t index)
 {
     if (store->n_replaced == store->replaced_cap) {
         store->replaced_cap = store->replaced_cap == 0 ? 8 : 2 * store->replaced_cap;
@@ -46,20 +46,20 @@ static void note_replaced(struct lq_store *store, uint64_t index)
 
 /* Follows the log through a record: what was put before and is replaced now must not be reported as
  * durable for what stands there now. */
-static void follow(struct lq_store *store, const struct lq_journal_record *record)
+static void track_log(struct lq_store *store, const struct lq_journal_record *record)
 {
     if (record->kind == LQ_JOURNAL_ENTRY) {
         if (record->index <= store->last_index) {
-            note_replaced(store, record->index);
+            record_replaced(store, record->index);
         }
         store->last_index = record->index;
     } else if (record->kind == LQ_JOURNAL_RESTART) {
-        note_replaced(store, record->index + 1); /* up to there the snapshot has them */
+        record_replaced(store, record->index + 1); /* up to there the snapshot has them */
         store->last_index = record->index;
     }
 }
 
-static void wait(struct lq_store *store, const struct lq_journal_record *record)
+static void enqueue(struct lq_store *store, const struct lq_journal_record *record)
 {
     struct waiting *waiting = lq_malloc(sizeof *waiting + record->len);
     waiting->record = *record;
@@ -75,17 +75,17 @@ static void wait(struct lq_store *store, const struct lq_journal_record *record)
 uint64_t lq_store_put(struct lq_store *store, const struct lq_journal_record *record)
 {
     store->n_put++;
-    follow(store, record);
+    track_log(store, record);
     if (lq_list_is_empty(&store->waiting) && lq_journal_put(&store->journal, record)) {
         store->n_journal++;
     } else {
-        wait(store, record);
+        enqueue(store, record);
     }
     return store->n_put;
 }
 
 /* Moves records that waited into the gathering batch, as far as it has room. */
-static void let_in(struct lq_store *store)
+static void fill_batch(struct lq_store *store)
 {
     while (!lq_list_is_empty(&store->waiting)) {
         struct waiting *first = LQ_CONTAINER(store->waiting.next, struct waiting, in_store);
@@ -117,7 +117,7 @@ uint64_t lq_store_backlog(const struct lq_store *store)
 
 /* ---- Writing. */
 
-static void fly(struct lq_store *store)
+static void start_write(struct lq_store *store)
 {
     struct lq_journal_write write;
     if (!lq_journal_finish(&store->journal, &write)) {
@@ -127,10 +127,10 @@ static void fly(struct lq_store *store)
         return;
     }
     store->state = LQ_STORE_WRITING;
-    store->n_flying = store->n_journal;
-    store->flying_index = store->journal.state.tail.last.index;
+    store->n_in_flight = store->n_journal;
+    store->in_flight_index = store->journal.state.tail.last.index;
     lq_effects_put(store->effects, &(struct lq_effect){.kind = LQ_EFFECT_WRITE, .write = write});
-    let_in(store);
+    fill_batch(store);
 }
 
 void lq_store_run(struct lq_store *store, uint64_t now_ms)
@@ -139,10 +139,10 @@ void lq_store_run(struct lq_store *store, uint64_t now_ms)
         store->state = LQ_STORE_IDLE;
     }
     if (store->state == LQ_STORE_IDLE) {
-        let_in(store);
+        fill_batch(store);
         store->since_ms = now_ms;
         if (!lq_journal_is_empty(&store->journal)) {
-            fly(store);
+            start_write(store);
         }
     }
 }
@@ -156,7 +156,7 @@ void lq_store_allocated(struct lq_store *store, uint64_t salt)
     lq_effects_put(store->effects, &effect);
 }
 
-void lq_store_no_room(struct lq_store *store, uint64_t now_ms)
+void lq_store_no_space(struct lq_store *store, uint64_t now_ms)
 {
     LQ_CHECK(store->state == LQ_STORE_ALLOCATING);
     store->state = LQ_STORE_FULL;
@@ -167,17 +167,17 @@ void lq_store_segment_ready(struct lq_store *store)
 {
     LQ_CHECK(store->state == LQ_STORE_BEGINNING);
     store->state = LQ_STORE_IDLE;
-    fly(store);
+    start_write(store);
 }
 
 uint64_t lq_store_written(struct lq_store *store)
 {
-    uint64_t index = store->flying_index;
+    uint64_t index = store->in_flight_index;
     size_t kept = 0;
     LQ_CHECK(store->state == LQ_STORE_WRITING);
     lq_journal_durable(&store->journal);
     store->state = LQ_STORE_IDLE;
-    store->n_durable = store->n_flying;
+    store->n_durable = store->n_in_flight;
     for (size_t i = 0; i < store->n_replaced; i++) {
         const struct lq_replaced *replaced = &store->replaced[i];
         if (replaced->position > store->n_durable) {

@@ -32,13 +32,13 @@ struct lq_store {
     enum lq_store_state state;
     uint64_t since_ms; /* when what the disk does now was begun */
     uint64_t retry_ms;
-    uint64_t n_put;         /* records put so far: the position of the latest */
-    uint64_t n_journal;     /* of them, those in the journal's batches */
-    uint64_t n_flying;      /* of them, those in the batch in flight or durable */
-    uint64_t n_durable;     /* of them, those that are durable */
-    uint64_t flying_index;  /* last entry of the log with the batch in flight */
-    uint64_t last_index;    /* last entry of the log with all that was put */
-    struct lq_list waiting; /* records that the gathering batch had no room for */
+    uint64_t n_put;           /* records put so far: the position of the latest */
+    uint64_t n_journal;       /* of them, those in the journal's batches */
+    uint64_t n_in_flight;     /* of them, those in the batch in flight or durable */
+    uint64_t n_durable;       /* of them, those that are durable */
+    uint64_t in_flight_index; /* last entry of the log with the batch in flight */
+    uint64_t last_index;      /* last entry of the log with all that was put */
+    struct lq_list waiting;   /* records that the gathering batch had no room for */
     uint64_t waiting_bytes;
     struct lq_replaced *replaced;
     size_t n_replaced, replaced_cap;
@@ -68,7 +68,7 @@ void lq_store_run(struct lq_store *store, uint64_t now_ms);
 
 /* The shell's answers. */
 void lq_store_allocated(struct lq_store *store, uint64_t salt);
-void lq_store_no_room(struct lq_store *store, uint64_t now_ms);
+void lq_store_no_space(struct lq_store *store, uint64_t now_ms);
 void lq_store_segment_ready(struct lq_store *store);
 
 /* The batch in flight is durable. Returns the highest index up to which the log, as it is now, is

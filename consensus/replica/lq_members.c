@@ -11,7 +11,7 @@
 
 /* ---- The list. */
 
-static size_t place_of(const struct lq_members *members, uint32_t node)
+static size_t index_of(const struct lq_members *members, uint32_t node)
 {
     size_t at = 0;
     while (at < members->n && members->items[at].node != node) {
@@ -22,7 +22,7 @@ static size_t place_of(const struct lq_members *members, uint32_t node)
 
 const struct lq_member *lq_members_find(const struct lq_members *members, uint32_t node)
 {
-    size_t at = place_of(members, node);
+    size_t at = index_of(members, node);
     return at < members->n ? &members->items[at] : NULL;
 }
 
@@ -81,7 +81,7 @@ bool lq_members_add(struct lq_members *members, uint32_t node, const char *addre
 /* What is behind the last member stays zero, so that equal lists are equal bytes in memory too. */
 bool lq_members_remove(struct lq_members *members, uint32_t node)
 {
-    size_t at = place_of(members, node);
+    size_t at = index_of(members, node);
     if (at == members->n) {
         return false;
     }
@@ -94,7 +94,7 @@ bool lq_members_remove(struct lq_members *members, uint32_t node)
 
 bool lq_members_set_role(struct lq_members *members, uint32_t node, enum lq_role role)
 {
-    size_t at = place_of(members, node);
+    size_t at = index_of(members, node);
     if (at == members->n) {
         return false;
     }
@@ -143,7 +143,7 @@ struct bytes {
     size_t left;
 };
 
-static bool take_u64(struct bytes *from, uint64_t *ret_value)
+static bool read_u64(struct bytes *from, uint64_t *ret_value)
 {
     if (from->left < sizeof *ret_value) {
         return false;
@@ -155,13 +155,13 @@ static bool take_u64(struct bytes *from, uint64_t *ret_value)
     return true;
 }
 
-static bool take_member(struct bytes *from, struct lq_members *members)
+static bool read_member(struct bytes *from, struct lq_members *members)
 {
     uint64_t node;
     const char *address;
     size_t taken;
     uint8_t role;
-    if (!take_u64(from, &node) || node > UINT32_MAX) {
+    if (!read_u64(from, &node) || node > UINT32_MAX) {
         return false;
     }
     address = (const char *)from->at;
@@ -194,11 +194,11 @@ bool lq_members_decode(struct lq_members *ret_members, const uint8_t *bytes, siz
         return false;
     }
     from = (struct bytes){bytes + 1, len - 1};
-    if (!take_u64(&from, &n) || n < 1 || n > LQ_MEMBERS_MAX) {
+    if (!read_u64(&from, &n) || n < 1 || n > LQ_MEMBERS_MAX) {
         return false;
     }
     for (uint64_t i = 0; i < n; i++) {
-        if (!take_member(&from, &members)) {
+        if (!read_member(&from, &members)) {
             return false;
         }
     }

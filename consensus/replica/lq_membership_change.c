@@ -14,12 +14,12 @@
 static bool submit(struct lq_replica *replica, const struct lq_members *members)
 {
     struct lq_buffer bytes;
-    bool is_taken;
+    bool is_accepted;
     lq_buffer_init(&bytes);
     lq_members_encode(members, &bytes);
-    is_taken = lq_engine_submit(replica->engine, LQ_ENTRY_MEMBERS, bytes.bytes, bytes.len);
+    is_accepted = lq_engine_submit(replica->engine, LQ_ENTRY_MEMBERS, bytes.bytes, bytes.len);
     lq_buffer_done(&bytes);
-    return is_taken;
+    return is_accepted;
 }
 
 /* Changes the list of members if raft can take a change now and more than half of the remaining
@@ -35,7 +35,7 @@ static enum lq_change_result change_list(struct lq_replica *replica,
         return LQ_CHANGE_INVALID;
     }
     if (!lq_engine_can_change(replica->engine) || replica->promoting != 0 ||
-        replica->transfer_to != 0 || !lq_peers_has_majority(replica, members)) {
+        replica->transfer_to != 0 || !lq_peers_has_quorum(replica, members)) {
         return LQ_CHANGE_BUSY;
     }
     return submit(replica, members) ? LQ_CHANGE_STARTED : LQ_CHANGE_BUSY;
@@ -43,8 +43,8 @@ static enum lq_change_result change_list(struct lq_replica *replica,
 
 /* Adds a node to the list. False when that is not allowed, for instance because an earlier node had
  * this id. */
-static bool list_new(struct lq_replica *replica, struct lq_members *members, uint32_t node,
-                     const char *address)
+static bool add_standby(struct lq_replica *replica, struct lq_members *members, uint32_t node,
+                        const char *address)
 {
     struct lq_origin_state origin;
     return !lq_table_origin(replica->table, node, &origin) &&
@@ -59,7 +59,7 @@ static enum lq_change_result add(struct lq_replica *replica, uint32_t node, cons
         return address != NULL && strcmp(present->address, address) == 0 ? LQ_CHANGE_DONE
                                                                          : LQ_CHANGE_INVALID;
     }
-    if (address == NULL || !list_new(replica, &members, node, address)) {
+    if (address == NULL || !add_standby(replica, &members, node, address)) {
         return LQ_CHANGE_INVALID;
     }
     return change_list(replica, &members);
@@ -124,7 +124,7 @@ static enum lq_change_result remove_member(struct lq_replica *replica, uint32_t 
 }
 
 /* The linked voter that has the most of the log. */
-static uint32_t furthest(const struct lq_replica *replica)
+static uint32_t most_up_to_date(const struct lq_replica *replica)
 {
     uint32_t node = 0;
     uint64_t match = 0;
@@ -145,7 +145,7 @@ static enum lq_change_result transfer(struct lq_replica *replica, uint32_t node)
     if (node == replica->options.node) {
         return LQ_CHANGE_DONE;
     }
-    node = node == 0 ? furthest(replica) : node;
+    node = node == 0 ? most_up_to_date(replica) : node;
     if (!lq_members_is_voter(lq_engine_members(replica->engine), node)) {
         return LQ_CHANGE_INVALID;
     }
@@ -163,7 +163,7 @@ static enum lq_change_result transfer(struct lq_replica *replica, uint32_t node)
 static enum lq_change_result when_committed(const struct lq_replica *replica,
                                             enum lq_change_result result)
 {
-    return result == LQ_CHANGE_DONE && !lq_engine_has_settled_members(replica->engine)
+    return result == LQ_CHANGE_DONE && !lq_engine_are_members_committed(replica->engine)
                ? LQ_CHANGE_STARTED
                : result;
 }
@@ -193,12 +193,12 @@ enum lq_change_result lq_replica_change(struct lq_replica *replica, enum lq_chan
 }
 
 /* Whether it could be added if `old_node`, whose address it may have, were gone. */
-static bool can_come(struct lq_replica *replica, uint32_t old_node, uint32_t node,
-                     const char *address)
+static bool can_add(struct lq_replica *replica, uint32_t old_node, uint32_t node,
+                    const char *address)
 {
     struct lq_members members = *lq_engine_members(replica->engine);
     (void)lq_members_remove(&members, old_node);
-    return list_new(replica, &members, node, address);
+    return add_standby(replica, &members, node, address);
 }
 
 static bool is_replaced(const struct lq_replica *replica, uint32_t old_node, uint32_t new_node)
@@ -227,7 +227,7 @@ enum lq_change_result lq_replica_replace(struct lq_replica *replica, uint32_t ol
         return when_committed(replica, LQ_CHANGE_DONE);
     }
     if ((old == NULL && !lq_table_origin(replica->table, old_node, &origin)) ||
-        (present == NULL && !can_come(replica, old_node, new_node, address))) {
+        (present == NULL && !can_add(replica, old_node, new_node, address))) {
         return LQ_CHANGE_INVALID;
     }
     if (replica->replacing.new_node != 0) {
@@ -280,7 +280,7 @@ static enum lq_change_result replacing_step(struct lq_replica *replica)
     return result;
 }
 
-static void go_on_replacing(struct lq_replica *replica)
+static void continue_replacement(struct lq_replica *replica)
 {
     uint32_t new_node = replica->replacing.new_node;
     if (replacing_step(replica) == LQ_CHANGE_INVALID) {
@@ -289,7 +289,7 @@ static void go_on_replacing(struct lq_replica *replica)
     }
 }
 
-static void go_on_promoting(struct lq_replica *replica)
+static void continue_promotion(struct lq_replica *replica)
 {
     struct lq_members members = *lq_engine_members(replica->engine);
     uint32_t node = replica->promoting;
@@ -320,7 +320,7 @@ static void go_on_promoting(struct lq_replica *replica)
     }
 }
 
-static void go_on_transferring(struct lq_replica *replica)
+static void continue_transfer(struct lq_replica *replica)
 {
     if (replica->now_ms >= replica->transfer_until_ms) {
         fail(replica, replica->transfer_to, LQ_CHANGE_TRANSFER);
@@ -343,24 +343,24 @@ void lq_change_turn(struct lq_replica *replica)
 {
     if (replica->removed_ms != 0 && replica->now_ms >= replica->removed_ms + REMOVED_MS) {
         lq_replica_stop(replica,
-                        "this node was removed from the cluster (log index %llu)" LQ_COME_BACK,
+                        "this node was removed from the cluster (log index %llu)" LQ_REJOIN_ADVICE,
                         (unsigned long long)replica->replay.members_index);
     }
     if (!replica->lead.is_ready) {
         return;
     }
     if (replica->replacing.new_node != 0) {
-        go_on_replacing(replica);
+        continue_replacement(replica);
     }
     if (replica->promoting != 0) {
-        go_on_promoting(replica);
+        continue_promotion(replica);
     }
-    if ((is_disk_bad(replica) || (replica->is_leaving && !replica->home.is_open)) &&
+    if ((is_disk_bad(replica) || (replica->is_leaving && !replica->proposer.is_open)) &&
         replica->transfer_to == 0) {
         (void)transfer(replica, 0);
     }
     if (replica->transfer_to != 0) {
-        go_on_transferring(replica);
+        continue_transfer(replica);
     }
     lq_replica_watch_role(replica);
 }

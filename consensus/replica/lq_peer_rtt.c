@@ -10,15 +10,15 @@
 #include "lq_replica_impl.h"
 
 /* How far a voter may be behind, in ms, not counting its round trip. */
-#define BEHIND_MS 500
+#define LAG_MAX_MS 500
 
 /* A voter that is this far behind is out of reach: its link or disk is slower than those of the
  * others. */
-#define OUT_OF_REACH_MS 4000
+#define LAG_GIVE_UP_MS 4000
 
 /* A voter that lacks entries and has taken none for this long, not counting its round trip, stands
  * still. This is less than BEHIND_MS, so that the leader never waits for a voter in vain. */
-#define STILL_MS 300
+#define STALL_MS 300
 
 /* The longest pause between two entries. */
 #define PAUSE_MS 250
@@ -27,27 +27,27 @@
  * come all at once change little. */
 #define STEP_MS      100
 #define NEXT_STEP_MS 50
-#define TRIP_MAX_MS  1000 /* longer trips are not those of a link, but of a queue on it */
+#define RTT_MAX_MS   1000 /* longer trips are not those of a link, but of a queue on it */
 
-void lq_trip_note(struct lq_trip *trip, uint64_t took_ms, uint64_t now_ms)
+void lq_rtt_record(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms)
 {
-    uint64_t most_ms = trip->ms + STEP_MS < TRIP_MAX_MS ? trip->ms + STEP_MS : TRIP_MAX_MS;
-    if (took_ms <= trip->ms) {
-        trip->ms = took_ms;
-    } else if (now_ms >= trip->risen_ms + NEXT_STEP_MS) {
-        trip->ms = took_ms < most_ms ? took_ms : most_ms;
-        trip->risen_ms = now_ms;
+    uint64_t max_ms = rtt->ms + STEP_MS < RTT_MAX_MS ? rtt->ms + STEP_MS : RTT_MAX_MS;
+    if (sample_ms <= rtt->ms) {
+        rtt->ms = sample_ms;
+    } else if (now_ms >= rtt->risen_ms + NEXT_STEP_MS) {
+        rtt->ms = sample_ms < max_ms ? sample_ms : max_ms;
+        rtt->risen_ms = now_ms;
     }
 }
 
-uint64_t lq_peer_rtt_trip_ms(struct lq_replica *replica)
+uint64_t lq_peer_rtt_commit_ms(struct lq_replica *replica)
 {
     const struct lq_members *members = lq_replica_members(replica);
-    uint64_t trips[LQ_MEMBERS_MAX];
+    uint64_t rtts[LQ_MEMBERS_MAX];
     size_t n = 0, n_needed = lq_members_n_voters(members) / 2;
     struct lq_peer *leader = lq_peer_find(replica, replica->leader);
     if (leader != NULL) {
-        return leader->trip.ms;
+        return leader->rtt.ms;
     }
     for (size_t i = 0; i < replica->n_peers; i++) {
         const struct lq_peer *peer = &replica->peers[i];
@@ -55,48 +55,48 @@ uint64_t lq_peer_rtt_trip_ms(struct lq_replica *replica)
         if (!peer->is_linked || !lq_members_is_voter(members, peer->node) || n == LQ_MEMBERS_MAX) {
             continue;
         }
-        for (; at > 0 && trips[at - 1] > peer->trip.ms; at--) {
-            trips[at] = trips[at - 1];
+        for (; at > 0 && rtts[at - 1] > peer->rtt.ms; at--) {
+            rtts[at] = rtts[at - 1];
         }
-        trips[at] = peer->trip.ms;
+        rtts[at] = peer->rtt.ms;
         n++;
     }
-    return n_needed > 0 && n >= n_needed ? trips[n_needed - 1] : 0;
+    return n_needed > 0 && n >= n_needed ? rtts[n_needed - 1] : 0;
 }
 
 /* ---- The leader's followers. */
 
 /* How long the peer has lacked entries, at least; 0 if it has all. */
-static uint64_t behind_ms(const struct lq_replica *replica, const struct lq_peer *peer)
+static uint64_t lag_ms(const struct lq_replica *replica, const struct lq_peer *peer)
 {
-    return peer->reach.match < lq_raftlog_last(&replica->log).index
-               ? replica->now_ms - peer->reach.mark_ms
+    return peer->lag.match < lq_raftlog_last(&replica->log).index
+               ? replica->now_ms - peer->lag.mark_ms
                : 0;
 }
 
-static void look_at(struct lq_replica *replica, struct lq_peer *peer)
+static void update_lag(struct lq_replica *replica, struct lq_peer *peer)
 {
-    struct lq_peer_rtt *reach = &peer->reach;
+    struct lq_peer_rtt *lag = &peer->lag;
     uint64_t last = lq_raftlog_last(&replica->log).index;
     uint64_t match = lq_engine_match(replica->engine, peer->node);
-    if (match != reach->match || match == last) {
-        reach->match = match;
-        reach->moved_ms = replica->now_ms;
+    if (match != lag->match || match == last) {
+        lag->match = match;
+        lag->moved_ms = replica->now_ms;
     }
-    if (match >= reach->mark) { /* all that was there at that time */
-        reach->is_within = replica->now_ms - reach->mark_ms <= BEHIND_MS + peer->trip.ms;
-        reach->mark = last;
-        reach->mark_ms = replica->now_ms;
+    if (match >= lag->mark) { /* all that was there at that time */
+        lag->is_keeping_up = replica->now_ms - lag->mark_ms <= LAG_MAX_MS + peer->rtt.ms;
+        lag->mark = last;
+        lag->mark_ms = replica->now_ms;
     }
-    reach->is_within = reach->is_within && peer->is_linked && !peer->sending.is_active &&
-                       replica->now_ms - reach->moved_ms < STILL_MS + peer->trip.ms &&
-                       behind_ms(replica, peer) < OUT_OF_REACH_MS;
+    lag->is_keeping_up = lag->is_keeping_up && peer->is_linked && !peer->sending.is_active &&
+                         replica->now_ms - lag->moved_ms < STALL_MS + peer->rtt.ms &&
+                         lag_ms(replica, peer) < LAG_GIVE_UP_MS;
 }
 
 void lq_peer_rtt_begin(struct lq_replica *replica)
 {
     for (size_t i = 0; i < replica->n_peers; i++) {
-        replica->peers[i].reach = (struct lq_peer_rtt){0};
+        replica->peers[i].lag = (struct lq_peer_rtt){0};
     }
     replica->lead.pause_ms = 0;
 }
@@ -104,26 +104,26 @@ void lq_peer_rtt_begin(struct lq_replica *replica)
 void lq_peer_rtt_turn(struct lq_replica *replica)
 {
     const struct lq_members *members = lq_replica_members(replica);
-    size_t n_within = lq_members_is_voter(members, replica->options.node);
+    size_t n_keeping_up = lq_members_is_voter(members, replica->options.node);
     uint64_t pause_ms = PAUSE_MS;
     bool is_waited_for = false;
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];
-        uint64_t late_ms, may_ms = BEHIND_MS + peer->trip.ms;
+        uint64_t late_ms, allowed_ms = LAG_MAX_MS + peer->rtt.ms;
         if (!lq_members_is_voter(members, peer->node)) {
             continue;
         }
-        look_at(replica, peer);
-        late_ms = behind_ms(replica, peer);
-        if (peer->reach.is_within && late_ms <= may_ms) {
-            n_within++;
-        } else if (peer->reach.is_within) { /* of several, the one that is closest */
+        update_lag(replica, peer);
+        late_ms = lag_ms(replica, peer);
+        if (peer->lag.is_keeping_up && late_ms <= allowed_ms) {
+            n_keeping_up++;
+        } else if (peer->lag.is_keeping_up) { /* of several, the one that is closest */
             is_waited_for = true;
-            pause_ms = late_ms - may_ms < pause_ms ? late_ms - may_ms : pause_ms;
+            pause_ms = late_ms - allowed_ms < pause_ms ? late_ms - allowed_ms : pause_ms;
         }
     }
     /* Otherwise one voter may die and the others are still a majority within reach, or there is no
      * voter to wait for. */
-    is_waited_for = is_waited_for && n_within <= lq_members_n_voters(members) / 2 + 1;
+    is_waited_for = is_waited_for && n_keeping_up <= lq_members_n_voters(members) / 2 + 1;
     replica->lead.pause_ms = is_waited_for ? pause_ms : 0;
 }

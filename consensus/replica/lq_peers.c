@@ -19,7 +19,7 @@ struct lq_peer *lq_peer_find(struct lq_replica *replica, uint32_t node)
     return NULL;
 }
 
-static void empty(struct lq_peer *peer)
+static void clear_peer(struct lq_peer *peer)
 {
     lq_buffer_done(&peer->ready);
     lq_buffer_done(&peer->held);
@@ -48,29 +48,29 @@ static void evict(struct lq_replica *replica, struct lq_peer *peer)
                                            .node = peer->node,
                                            .text = "it is no member, and others are waiting"});
     }
-    empty(peer);
+    clear_peer(peer);
 }
 
 /* A place for one more peer: an unused one, or that of a stranger that is gone. A member may take
  * the place of any stranger. */
-static struct lq_peer *free_place(struct lq_replica *replica, bool is_for_member)
+static struct lq_peer *find_slot(struct lq_replica *replica, bool is_for_member)
 {
     const size_t max = sizeof replica->peers / sizeof replica->peers[0];
-    struct lq_peer *stranger = NULL;
-    size_t n_strangers = 0;
+    struct lq_peer *non_member = NULL;
+    size_t n_non_members = 0;
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];
         if (!belongs(replica, peer->node)) {
-            n_strangers++;
-            stranger = stranger == NULL || !peer->is_linked ? peer : stranger;
+            n_non_members++;
+            non_member = non_member == NULL || !peer->is_linked ? peer : non_member;
         }
     }
-    if (replica->n_peers < max && (is_for_member || n_strangers < LQ_STRANGERS_MAX)) {
+    if (replica->n_peers < max && (is_for_member || n_non_members < LQ_NON_MEMBERS_MAX)) {
         return &replica->peers[replica->n_peers++];
     }
-    if (stranger != NULL && (is_for_member || !stranger->is_linked)) {
-        evict(replica, stranger);
-        return stranger;
+    if (non_member != NULL && (is_for_member || !non_member->is_linked)) {
+        evict(replica, non_member);
+        return non_member;
     }
     return NULL;
 }
@@ -78,8 +78,8 @@ static struct lq_peer *free_place(struct lq_replica *replica, bool is_for_member
 struct lq_peer *lq_peer_get(struct lq_replica *replica, uint32_t node)
 {
     struct lq_peer *peer = lq_peer_find(replica, node);
-    if (peer == NULL && (peer = free_place(replica, belongs(replica, node))) != NULL) {
-        *peer = (struct lq_peer){.node = node, .heard_loop = replica->loop_ms};
+    if (peer == NULL && (peer = find_slot(replica, belongs(replica, node))) != NULL) {
+        *peer = (struct lq_peer){.node = node, .received_loop = replica->loop_ms};
     }
     return peer;
 }
@@ -87,7 +87,7 @@ struct lq_peer *lq_peer_get(struct lq_replica *replica, uint32_t node)
 void lq_peers_free(struct lq_replica *replica)
 {
     for (size_t i = 0; i < replica->n_peers; i++) {
-        empty(&replica->peers[i]);
+        clear_peer(&replica->peers[i]);
     }
     replica->n_peers = 0;
 }
@@ -110,7 +110,7 @@ void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,
     if (!peer->is_linked) {
         return;
     }
-    full.time_ms = lq_replica_table_ms(replica);
+    full.time_ms = lq_replica_cluster_ms(replica);
     full.ping_ms = replica->now_ms;
     full.echo_ms = peer->ping_ms;
     if (!waits) { /* else the others may hear nothing for as long as the disk stands still */
@@ -136,9 +136,9 @@ void lq_peers_release(struct lq_replica *replica)
 /* ---- Links. */
 
 /* Whether the peer is one of those that this node forms the cluster with, or just did. */
-static bool is_first_member(const struct lq_replica *replica, uint32_t node)
+static bool is_initial_member(const struct lq_replica *replica, uint32_t node)
 {
-    return lq_rollback_is_new_here(replica) &&
+    return lq_rollback_is_new_node(replica) &&
            lq_members_find(&replica->options.bootstrap, node) != NULL;
 }
 
@@ -154,7 +154,7 @@ uint8_t lq_replica_peer_level(const struct lq_replica *replica)
 }
 
 /* What a node of an earlier release can be told comes before its level, which it can't. */
-static enum lq_link_verdict judge(struct lq_replica *replica, const struct lq_hello *hello)
+static enum lq_link_verdict check_hello(struct lq_replica *replica, const struct lq_hello *hello)
 {
     enum lq_link_verdict verdict;
     if (hello->cluster != replica->options.cluster) {
@@ -166,13 +166,13 @@ static enum lq_link_verdict judge(struct lq_replica *replica, const struct lq_he
     if (lq_creation_refuses(replica, hello->is_blank || hello->is_fresh)) {
         return LQ_LINK_LOST_DISK;
     }
-    verdict = lq_rollback_judge(replica, hello);
+    verdict = lq_rollback_check_hello(replica, hello);
     return verdict == LQ_LINK_OK && hello->level < lq_replica_peer_level(replica)
                ? LQ_LINK_OLD_LEVEL
                : verdict;
 }
 
-static enum lq_link_verdict take_link(struct lq_replica *replica, const struct lq_hello *hello)
+static enum lq_link_verdict accept_link(struct lq_replica *replica, const struct lq_hello *hello)
 {
     struct lq_peer *peer = lq_peer_get(replica, hello->from);
     if (peer == NULL) {
@@ -183,20 +183,20 @@ static enum lq_link_verdict take_link(struct lq_replica *replica, const struct l
     }
     peer->ready.len = peer->held.len = 0;
     peer->is_linked = true;
-    peer->is_full = peer->is_refused = peer->has_spoken = false;
+    peer->is_full = peer->is_refused = peer->has_received = false;
     peer->boot = hello->boot;
-    peer->is_doubted = false;
+    peer->needs_boot_check = false;
     peer->level = hello->level;
     peer->is_new = hello->is_blank || hello->is_fresh;
-    peer->was_blank = hello->is_blank && !is_first_member(replica, hello->from);
+    peer->was_blank = hello->is_blank && !is_initial_member(replica, hello->from);
     peer->ping_ms = 0;
-    peer->heard_loop = replica->loop_ms;
+    peer->received_loop = replica->loop_ms;
     lq_rollback_linked(replica, peer, hello);
     if (is_member(replica, peer->node)) {
         lq_engine_peer_linked(replica->engine, peer->node, true);
     }
     if (peer->node == replica->leader) {
-        replica->home.handed_to = 0; /* what was handed on while there was no link is lost */
+        replica->proposer.sent_to = 0; /* what was handed on while there was no link is lost */
     }
     lq_peer_send(replica, peer, &(struct lq_message){.kind = LQ_MESSAGE_PING}, NULL, NULL, false);
     return LQ_LINK_OK;
@@ -204,11 +204,11 @@ static enum lq_link_verdict take_link(struct lq_replica *replica, const struct l
 
 enum lq_link_verdict lq_replica_link_up(struct lq_replica *replica, const struct lq_hello *hello)
 {
-    const struct lq_hello heard = as_read(replica, hello);
+    const struct lq_hello received = as_read(replica, hello);
     enum lq_link_verdict verdict;
-    (void)lq_replica_heard(replica, &heard);
-    verdict = judge(replica, &heard);
-    return verdict == LQ_LINK_OK ? take_link(replica, &heard) : verdict;
+    (void)lq_replica_heard(replica, &received);
+    verdict = check_hello(replica, &received);
+    return verdict == LQ_LINK_OK ? accept_link(replica, &received) : verdict;
 }
 
 void lq_replica_link_down(struct lq_replica *replica, uint32_t node, bool is_refused)
@@ -232,7 +232,7 @@ void lq_replica_link_down(struct lq_replica *replica, uint32_t node, bool is_ref
     }
 }
 
-bool lq_peers_has_majority(const struct lq_replica *replica, const struct lq_members *members)
+bool lq_peers_has_quorum(const struct lq_replica *replica, const struct lq_members *members)
 {
     size_t n_up = lq_members_is_voter(members, replica->options.node) ? 1 : 0;
     for (size_t i = 0; i < replica->n_peers; i++) {
@@ -245,10 +245,10 @@ void lq_replica_link_refused(struct lq_replica *replica, uint32_t node, enum lq_
 {
     if (reason == LQ_LINK_NOT_MEMBER) { /* for ever: ids are used once */
         lq_replica_stop(replica,
-                        "this node was removed from the cluster, says node %u" LQ_COME_BACK,
+                        "this node was removed from the cluster, says node %u" LQ_REJOIN_ADVICE,
                         (unsigned)node);
     } else if (reason == LQ_LINK_OLD_DISK) { /* others may not know, and let it vote */
-        lq_rollback_stop_as_copy(replica, node);
+        lq_rollback_stop_reported(replica, node);
     } else if (reason == LQ_LINK_LOST_DISK) {
         lq_creation_forbid(replica, node);
     }
@@ -275,7 +275,7 @@ static void watch_origins(struct lq_replica *replica)
         bool is_other = origin.is_open && origin.id.node != replica->options.node;
         struct lq_peer *peer = is_other ? lq_peer_get(replica, origin.id.node) : NULL;
         if (peer != NULL &&
-            (replica->loop_ms >= peer->heard_loop + replica->options.origin_timeout_ms ||
+            (replica->loop_ms >= peer->received_loop + replica->options.origin_timeout_ms ||
              (peer->is_refused && replica->loop_ms >= peer->refused_loop + REFUSED_MS))) {
             lq_lead_close(replica, origin.id);
         }
@@ -291,17 +291,17 @@ static const char *fault_of(const struct lq_replica *replica, const struct lq_pe
     if (lq_rollback_lost_disk(replica, peer)) {
         return "it began blank, and is known by another life";
     }
-    if (peer->is_doubted && lq_rollback_is_over(replica, peer)) {
+    if (peer->needs_boot_check && lq_rollback_is_stale(replica, peer)) {
         return "the log tells of another life of it: this one is over, or its disk is an old copy";
     }
     return peer->level < lq_replica_peer_level(replica) ? "it does not know the level of the log"
                                                         : NULL;
 }
 
-static void look_after(struct lq_replica *replica, struct lq_peer *peer)
+static void recheck_peer(struct lq_replica *replica, struct lq_peer *peer)
 {
     const char *fault = peer->is_linked ? fault_of(replica, peer) : NULL;
-    peer->is_doubted = false;
+    peer->needs_boot_check = false;
     if (fault != NULL) {
         lq_effects_put(
             &replica->effects,
@@ -314,7 +314,7 @@ void lq_peers_turn(struct lq_replica *replica)
 {
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];
-        look_after(replica, peer);
+        recheck_peer(replica, peer);
         if (peer->is_linked && replica->now_ms >= peer->sent_ms + LQ_PING_MS) {
             lq_peer_send(replica, peer, &(struct lq_message){.kind = LQ_MESSAGE_PING}, NULL, NULL,
                          false);

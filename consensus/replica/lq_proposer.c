@@ -11,39 +11,39 @@
 #include "lq_replica_impl.h"
 
 /* How often the opening of the origin is asked for. */
-#define ASK_MS 50
+#define OPEN_RETRY_MS 50
 
 /* Parcels that made no progress for this long, or for twice the way to those who decide and back, are
  * sent again, some at a time. */
-#define AGAIN_MS    150
-#define AGAIN_COUNT 16
+#define RETRY_MS    150
+#define RETRY_COUNT 16
 
 /* Parcels handed on in one turn: a megabyte. */
-#define HAND_COUNT 64
+#define SEND_COUNT 64
 
 /* A leader's "send again" within this time after the last one is about the same loss. */
 #define RESEND_PAUSE_MS 5
 
-static void drop_parcel(struct lq_proposer *home, struct lq_parcel *parcel)
+static void drop_submission(struct lq_proposer *proposer, struct lq_submission *submission)
 {
-    home->outbox_bytes -= parcel->segment.len;
-    if (home->parcel == parcel) {
-        home->parcel = NULL;
+    proposer->outbox_bytes -= submission->segment.len;
+    if (proposer->submission == submission) {
+        proposer->submission = NULL;
     }
-    lq_list_remove(&parcel->in_outbox);
-    lq_buffer_done(&parcel->segment);
-    lq_free(parcel);
+    lq_list_remove(&submission->in_outbox);
+    lq_buffer_done(&submission->segment);
+    lq_free(submission);
 }
 
-static struct lq_parcel *parcel_of(struct lq_list *member)
+static struct lq_submission *submission_of(struct lq_list *member)
 {
-    return LQ_CONTAINER(member, struct lq_parcel, in_outbox);
+    return LQ_CONTAINER(member, struct lq_submission, in_outbox);
 }
 
-static void drop_outbox(struct lq_proposer *home)
+static void drop_outbox(struct lq_proposer *proposer)
 {
-    while (!lq_list_is_empty(&home->outbox)) {
-        drop_parcel(home, parcel_of(home->outbox.next));
+    while (!lq_list_is_empty(&proposer->outbox)) {
+        drop_submission(proposer, submission_of(proposer->outbox.next));
     }
 }
 
@@ -61,131 +61,133 @@ static uint64_t hash_token(const struct lq_map_node *node, const void *context)
 
 void lq_proposer_init(struct lq_replica *replica)
 {
-    struct lq_proposer *home = &replica->home;
-    lq_list_init(&home->outbox);
-    lq_list_init(&home->held);
-    lq_list_init(&home->passed);
-    lq_list_init(&home->changes);
+    struct lq_proposer *proposer = &replica->proposer;
+    lq_list_init(&proposer->outbox);
+    lq_list_init(&proposer->held);
+    lq_list_init(&proposer->unrejectable);
+    lq_list_init(&proposer->changes);
     for (int i = 0; i < LQ_PROPOSER_TIMERS; i++) {
-        lq_list_init(&home->timers[i]);
+        lq_list_init(&proposer->timers[i]);
     }
-    lq_map_init(&home->by_seq, hash_request, NULL);
-    lq_map_init(&home->by_token, hash_token, NULL);
+    lq_map_init(&proposer->by_seq, hash_request, NULL);
+    lq_map_init(&proposer->by_token, hash_token, NULL);
 }
 
 void lq_proposer_done(struct lq_replica *replica)
 {
-    struct lq_proposer *home = &replica->home;
-    drop_outbox(home);
-    lq_map_done(&home->by_seq);
-    lq_map_done(&home->by_token);
-    lq_free(home->answers);
+    struct lq_proposer *proposer = &replica->proposer;
+    drop_outbox(proposer);
+    lq_map_done(&proposer->by_seq);
+    lq_map_done(&proposer->by_token);
+    lq_free(proposer->answers);
 }
 
 bool lq_proposer_is_serving(const struct lq_replica *replica)
 {
-    return replica->home.is_open && replica->leader != 0 && replica->stop == NULL;
+    return replica->proposer.is_open && replica->leader != 0 && replica->stop == NULL;
 }
 
 /* ---- Numbering. */
 
-static struct lq_parcel *open_parcel(struct lq_replica *replica)
+static struct lq_submission *open_submission(struct lq_replica *replica)
 {
-    struct lq_proposer *home = &replica->home;
-    struct lq_parcel *parcel = home->parcel;
-    if (parcel != NULL && parcel->segment.len < LQ_PARCEL_BYTES &&
-        parcel->segment.len < replica->options.entry_bytes / 2) {
-        return parcel;
+    struct lq_proposer *proposer = &replica->proposer;
+    struct lq_submission *submission = proposer->submission;
+    if (submission != NULL && submission->segment.len < LQ_SUBMISSION_BYTES &&
+        submission->segment.len < replica->options.entry_bytes / 2) {
+        return submission;
     }
-    if (lq_list_is_empty(&home->outbox)) {
-        home->grown_ms = replica->now_ms;
+    if (lq_list_is_empty(&proposer->outbox)) {
+        proposer->progress_ms = replica->now_ms;
     }
-    parcel = lq_calloc(1, sizeof *parcel);
-    parcel->first_seq = home->last_seq + 1;
-    lq_buffer_init(&parcel->segment);
-    parcel->at = lq_segment_begin(&parcel->segment, LQ_SEGMENT_ORIGIN, home->id, parcel->first_seq);
-    home->outbox_bytes += parcel->segment.len;
-    lq_list_init(&parcel->in_outbox);
-    lq_list_append(&home->outbox, &parcel->in_outbox);
-    home->parcel = parcel;
-    return parcel;
+    submission = lq_calloc(1, sizeof *submission);
+    submission->first_seq = proposer->last_seq + 1;
+    lq_buffer_init(&submission->segment);
+    submission->at = lq_segment_begin(&submission->segment, LQ_SEGMENT_ORIGIN, proposer->id,
+                                      submission->first_seq);
+    proposer->outbox_bytes += submission->segment.len;
+    lq_list_init(&submission->in_outbox);
+    lq_list_append(&proposer->outbox, &submission->in_outbox);
+    proposer->submission = submission;
+    return submission;
 }
 
 uint64_t lq_proposer_number(struct lq_replica *replica, struct lq_command *command)
 {
-    struct lq_proposer *home = &replica->home;
-    struct lq_parcel *parcel = open_parcel(replica);
-    home->outbox_bytes -= parcel->segment.len;
-    command->origin = home->id;
-    command->seq = ++home->last_seq;
-    lq_segment_add(&parcel->segment, &parcel->at, command);
-    parcel->last_seq = home->last_seq;
-    home->outbox_bytes += parcel->segment.len;
+    struct lq_proposer *proposer = &replica->proposer;
+    struct lq_submission *submission = open_submission(replica);
+    proposer->outbox_bytes -= submission->segment.len;
+    command->origin = proposer->id;
+    command->seq = ++proposer->last_seq;
+    lq_segment_add(&submission->segment, &submission->at, command);
+    submission->last_seq = proposer->last_seq;
+    proposer->outbox_bytes += submission->segment.len;
     return command->seq;
 }
 
 /* ---- Handing on. */
 
-static void hand(struct lq_replica *replica, struct lq_parcel *parcel)
+static void send_submission(struct lq_replica *replica, struct lq_submission *submission)
 {
-    struct lq_proposer *home = &replica->home;
-    if (home->parcel == parcel) {
-        home->parcel = NULL; /* it is complete */
+    struct lq_proposer *proposer = &replica->proposer;
+    if (proposer->submission == submission) {
+        proposer->submission = NULL; /* it is complete */
     }
-    parcel->is_handed = true;
-    if (parcel->handed_term != replica->term) {
-        parcel->handed_term = replica->term;
-        parcel->handed_loop = replica->loop_ms;
+    submission->is_sent = true;
+    if (submission->sent_term != replica->term) {
+        submission->sent_term = replica->term;
+        submission->sent_loop = replica->loop_ms;
     }
-    home->told_ms = replica->now_ms;
+    proposer->activity_ms = replica->now_ms;
     if (replica->leader == replica->options.node) {
-        (void)lq_lead_submit(replica, replica->leader, parcel->segment.bytes, parcel->segment.len);
+        (void)lq_lead_submit(replica, replica->leader, submission->segment.bytes,
+                             submission->segment.len);
     } else {
         struct lq_peer *peer = lq_peer_find(replica, replica->leader);
         if (peer != NULL && !peer->is_full) {
             lq_peer_send(replica, peer,
                          &(struct lq_message){.kind = LQ_MESSAGE_SUBMIT,
                                               .term = replica->term,
-                                              .bytes = parcel->segment.bytes,
-                                              .len = parcel->segment.len},
+                                              .bytes = submission->segment.bytes,
+                                              .len = submission->segment.len},
                          NULL, NULL, false);
         }
     }
 }
 
 /* Planted: what is handed on again is numbered anew. */
-static void renumber(struct lq_proposer *home)
+static void renumber(struct lq_proposer *proposer)
 {
-    struct lq_parcel *last, *copy;
+    struct lq_submission *last, *copy;
     struct lq_commands commands;
     struct lq_command command;
-    if (!LQ_PLANTED(LQ_PLANT_NEW_NUMBER) || lq_list_is_empty(&home->outbox)) {
+    if (!LQ_PLANTED(LQ_PLANT_NEW_NUMBER) || lq_list_is_empty(&proposer->outbox)) {
         return;
     }
-    last = parcel_of(home->outbox.prev);
+    last = submission_of(proposer->outbox.prev);
     copy = lq_calloc(1, sizeof *copy);
-    copy->first_seq = home->last_seq + 1;
+    copy->first_seq = proposer->last_seq + 1;
     lq_buffer_init(&copy->segment);
-    copy->at = lq_segment_begin(&copy->segment, LQ_SEGMENT_ORIGIN, home->id, copy->first_seq);
+    copy->at = lq_segment_begin(&copy->segment, LQ_SEGMENT_ORIGIN, proposer->id, copy->first_seq);
     LQ_CHECK(lq_segment_open(&commands, last->segment.bytes, last->segment.len));
     while (lq_commands_next(&commands, &command) == LQ_COMMANDS_ONE) {
         lq_segment_add(&copy->segment, &copy->at, &command);
-        copy->last_seq = ++home->last_seq;
+        copy->last_seq = ++proposer->last_seq;
     }
-    home->outbox_bytes += copy->segment.len;
+    proposer->outbox_bytes += copy->segment.len;
     lq_list_init(&copy->in_outbox);
-    lq_list_append(&home->outbox, &copy->in_outbox);
-    home->parcel = NULL;
+    lq_list_append(&proposer->outbox, &copy->in_outbox);
+    proposer->submission = NULL;
 }
 
 /* Parcels with numbers from `seq` on, at most `max` of them, are to be handed on again. */
-static void again_from(struct lq_proposer *home, uint64_t seq, unsigned max)
+static void retry_from(struct lq_proposer *proposer, uint64_t seq, unsigned max)
 {
-    struct lq_list *at = home->outbox.next;
-    for (; at != &home->outbox && max > 0; at = at->next) {
-        if (parcel_of(at)->last_seq >= seq) {
-            parcel_of(at)->is_handed = false;
-            home->is_ragged = true;
+    struct lq_list *at = proposer->outbox.next;
+    for (; at != &proposer->outbox && max > 0; at = at->next) {
+        if (submission_of(at)->last_seq >= seq) {
+            submission_of(at)->is_sent = false;
+            proposer->has_unsent_gaps = true;
             max--;
         }
     }
@@ -193,26 +195,26 @@ static void again_from(struct lq_proposer *home, uint64_t seq, unsigned max)
 
 void lq_proposer_resend(struct lq_replica *replica, uint64_t next_seq)
 {
-    struct lq_proposer *home = &replica->home;
+    struct lq_proposer *proposer = &replica->proposer;
     uint64_t pause_ms = RESEND_PAUSE_MS;
-    if (next_seq == home->resent_seq) { /* what was handed on again may still be under way */
-        pause_ms += lq_peer_rtt_trip_ms(replica);
+    if (next_seq == proposer->resent_seq) { /* what was handed on again may still be under way */
+        pause_ms += lq_peer_rtt_commit_ms(replica);
     }
-    if (replica->now_ms >= home->resent_ms + pause_ms) {
-        home->resent_ms = replica->now_ms;
-        home->resent_seq = next_seq;
-        again_from(home, next_seq, UINT32_MAX);
+    if (replica->now_ms >= proposer->resent_ms + pause_ms) {
+        proposer->resent_ms = replica->now_ms;
+        proposer->resent_seq = next_seq;
+        retry_from(proposer, next_seq, UINT32_MAX);
     }
 }
 
 /* The first parcel that may have to be handed on: new ones are the last. */
-static struct lq_list *first_unhanded(struct lq_proposer *home)
+static struct lq_list *first_unsent(struct lq_proposer *proposer)
 {
-    struct lq_list *at = &home->outbox;
-    if (home->is_ragged) {
-        return home->outbox.next;
+    struct lq_list *at = &proposer->outbox;
+    if (proposer->has_unsent_gaps) {
+        return proposer->outbox.next;
     }
-    while (at->prev != &home->outbox && !parcel_of(at->prev)->is_handed) {
+    while (at->prev != &proposer->outbox && !submission_of(at->prev)->is_sent) {
         at = at->prev;
     }
     return at;
@@ -220,38 +222,40 @@ static struct lq_list *first_unhanded(struct lq_proposer *home)
 
 void lq_proposer_flush(struct lq_replica *replica)
 {
-    struct lq_proposer *home = &replica->home;
+    struct lq_proposer *proposer = &replica->proposer;
     bool is_ready = replica->leader != replica->options.node || replica->lead.is_ready;
     unsigned n = 0;
-    home->has_more = false;
-    if (replica->leader == 0 || !is_ready || !home->is_open) {
+    proposer->has_more = false;
+    if (replica->leader == 0 || !is_ready || !proposer->is_open) {
         return;
     }
-    for (struct lq_list *at = first_unhanded(home); at != &home->outbox && n < HAND_COUNT;
+    for (struct lq_list *at = first_unsent(proposer); at != &proposer->outbox && n < SEND_COUNT;
          at = at->next) {
-        if (!parcel_of(at)->is_handed) {
-            hand(replica, parcel_of(at));
+        if (!submission_of(at)->is_sent) {
+            send_submission(replica, submission_of(at));
             n++;
         }
     }
-    home->has_more = n == HAND_COUNT;
-    home->is_ragged = home->is_ragged && home->has_more;
+    proposer->has_more = n == SEND_COUNT;
+    proposer->has_unsent_gaps = proposer->has_unsent_gaps && proposer->has_more;
 }
 
 void lq_proposer_applied(struct lq_replica *replica, uint64_t seq)
 {
-    struct lq_proposer *home = &replica->home;
-    if (seq <= home->through || seq > home->last_seq) {
+    struct lq_proposer *proposer = &replica->proposer;
+    if (seq <= proposer->through || seq > proposer->last_seq) {
         return;
     }
-    home->through = seq;
-    home->told_ms = home->grown_ms = replica->now_ms;
-    if (!lq_list_is_empty(&home->outbox) && parcel_of(home->outbox.next)->is_handed) {
-        lq_trip_note(&home->decide, replica->loop_ms - parcel_of(home->outbox.next)->handed_loop,
-                     replica->now_ms);
+    proposer->through = seq;
+    proposer->activity_ms = proposer->progress_ms = replica->now_ms;
+    if (!lq_list_is_empty(&proposer->outbox) && submission_of(proposer->outbox.next)->is_sent) {
+        lq_rtt_record(&proposer->apply_rtt,
+                      replica->loop_ms - submission_of(proposer->outbox.next)->sent_loop,
+                      replica->now_ms);
     }
-    while (!lq_list_is_empty(&home->outbox) && parcel_of(home->outbox.next)->last_seq <= seq) {
-        drop_parcel(home, parcel_of(home->outbox.next));
+    while (!lq_list_is_empty(&proposer->outbox) &&
+           submission_of(proposer->outbox.next)->last_seq <= seq) {
+        drop_submission(proposer, submission_of(proposer->outbox.next));
     }
 }
 
@@ -259,39 +263,39 @@ void lq_proposer_applied(struct lq_replica *replica, uint64_t seq)
 
 static void opened(struct lq_replica *replica, const struct lq_origin_state *state)
 {
-    struct lq_proposer *home = &replica->home;
-    home->is_open = true;
-    home->last_seq = home->through = state->last_seq;
-    lq_effects_note(&replica->effects, LQ_NOTE_SERVING, home->id.incarnation, 0);
+    struct lq_proposer *proposer = &replica->proposer;
+    proposer->is_open = true;
+    proposer->last_seq = proposer->through = state->last_seq;
+    lq_effects_note(&replica->effects, LQ_NOTE_SERVING, proposer->id.incarnation, 0);
 }
 
 /* This life of the origin is over, and the next one begins. The outcome of numbered requests will
  * never be known. */
 static void closed(struct lq_replica *replica)
 {
-    struct lq_proposer *home = &replica->home;
-    lq_effects_note(&replica->effects, LQ_NOTE_CLOSED, home->id.incarnation, 0);
-    home->is_open = false;
-    home->id.incarnation++;
-    home->asked_ms = 0;
-    home->last_seq = home->through = 0;
-    drop_outbox(home);
+    struct lq_proposer *proposer = &replica->proposer;
+    lq_effects_note(&replica->effects, LQ_NOTE_CLOSED, proposer->id.incarnation, 0);
+    proposer->is_open = false;
+    proposer->id.incarnation++;
+    proposer->requested_ms = 0;
+    proposer->last_seq = proposer->through = 0;
+    drop_outbox(proposer);
     lq_proposer_drop_numbered(replica);
 }
 
-void lq_proposer_look(struct lq_replica *replica)
+void lq_proposer_check_origin(struct lq_replica *replica)
 {
-    struct lq_proposer *home = &replica->home;
+    struct lq_proposer *proposer = &replica->proposer;
     struct lq_origin_state state;
-    if (home->id.incarnation == 0 ||
+    if (proposer->id.incarnation == 0 ||
         !lq_table_origin(replica->table, replica->options.node, &state)) {
         return;
     }
-    if (state.id.incarnation != home->id.incarnation) {
+    if (state.id.incarnation != proposer->id.incarnation) {
         lq_rollback_check_own(replica);
     } else if (!state.is_open) {
         closed(replica);
-    } else if (!home->is_open) {
+    } else if (!proposer->is_open) {
         opened(replica, &state);
     } else {
         lq_proposer_applied(replica, state.last_seq);
@@ -299,30 +303,31 @@ void lq_proposer_look(struct lq_replica *replica)
 }
 
 /* Whether the leader is to be asked to open the origin or, when this node leaves, to close it. */
-static bool is_asking(const struct lq_replica *replica)
+static bool needs_origin_request(const struct lq_replica *replica)
 {
-    const struct lq_proposer *home = &replica->home;
-    return home->is_open == replica->is_leaving && home->id.incarnation != 0 &&
+    const struct lq_proposer *proposer = &replica->proposer;
+    return proposer->is_open == replica->is_leaving && proposer->id.incarnation != 0 &&
            replica->leader != 0 && lq_rollback_is_active(replica) &&
            lq_members_find(&replica->replay.members, replica->options.node) != NULL;
 }
 
-static void ask(struct lq_replica *replica)
+static void request_origin_change(struct lq_replica *replica)
 {
-    struct lq_proposer *home = &replica->home;
+    struct lq_proposer *proposer = &replica->proposer;
     struct lq_peer *peer = lq_peer_find(replica, replica->leader);
-    struct lq_message message = {.kind = home->is_open ? LQ_MESSAGE_CLOSE : LQ_MESSAGE_OPEN,
-                                 .incarnation = home->id.incarnation};
-    if (!is_asking(replica) || replica->now_ms < home->asked_ms + ASK_MS) {
+    struct lq_message message = {.kind = proposer->is_open ? LQ_MESSAGE_CLOSE : LQ_MESSAGE_OPEN,
+                                 .incarnation = proposer->id.incarnation};
+    if (!needs_origin_request(replica) ||
+        replica->now_ms < proposer->requested_ms + OPEN_RETRY_MS) {
         return;
     }
-    home->asked_ms = replica->now_ms;
+    proposer->requested_ms = replica->now_ms;
     if (peer != NULL) {
         lq_peer_send(replica, peer, &message, NULL, NULL, false);
-    } else if (home->is_open) {
-        lq_lead_close(replica, home->id);
+    } else if (proposer->is_open) {
+        lq_lead_close(replica, proposer->id);
     } else {
-        lq_lead_open(replica, home->id);
+        lq_lead_open(replica, proposer->id);
     }
 }
 
@@ -330,49 +335,51 @@ static void ask(struct lq_replica *replica)
 
 static void watch_leader(struct lq_replica *replica)
 {
-    struct lq_proposer *home = &replica->home;
-    if (home->handed_to == replica->leader && home->handed_term == replica->term) {
+    struct lq_proposer *proposer = &replica->proposer;
+    if (proposer->sent_to == replica->leader && proposer->sent_term == replica->term) {
         return;
     }
-    home->handed_to = replica->leader;
-    home->handed_term = replica->term;
+    proposer->sent_to = replica->leader;
+    proposer->sent_term = replica->term;
     if (replica->leader != 0) {
-        home->asked_ms = 0;
-        home->resent_ms = 0; /* a new leader drops what comes before it is ready, and asks once */
-        home->resent_seq = 0;
-        renumber(home);
-        again_from(home, 0, UINT32_MAX);
+        proposer->requested_ms = 0;
+        proposer->resent_ms =
+            0; /* a new leader drops what comes before it is ready, and asks once */
+        proposer->resent_seq = 0;
+        renumber(proposer);
+        retry_from(proposer, 0, UINT32_MAX);
     }
 }
 
 void lq_proposer_turn(struct lq_replica *replica)
 {
-    struct lq_proposer *home = &replica->home;
+    struct lq_proposer *proposer = &replica->proposer;
     watch_leader(replica);
-    lq_proposer_judge(replica);
+    lq_proposer_check_ready(replica);
     lq_rollback_turn(replica);
-    ask(replica);
-    home->again_ms = 2 * lq_peer_rtt_trip_ms(replica);
-    home->again_ms = home->again_ms > AGAIN_MS ? home->again_ms : AGAIN_MS;
-    if (!lq_list_is_empty(&home->outbox) && replica->now_ms >= home->told_ms + home->again_ms) {
-        home->told_ms = replica->now_ms;
-        again_from(home, 0, AGAIN_COUNT);
+    request_origin_change(replica);
+    proposer->retry_ms = 2 * lq_peer_rtt_commit_ms(replica);
+    proposer->retry_ms = proposer->retry_ms > RETRY_MS ? proposer->retry_ms : RETRY_MS;
+    if (!lq_list_is_empty(&proposer->outbox) &&
+        replica->now_ms >= proposer->activity_ms + proposer->retry_ms) {
+        proposer->activity_ms = replica->now_ms;
+        retry_from(proposer, 0, RETRY_COUNT);
     }
 }
 
 uint64_t lq_proposer_deadline(const struct lq_replica *replica)
 {
-    const struct lq_proposer *home = &replica->home;
+    const struct lq_proposer *proposer = &replica->proposer;
     uint64_t deadline =
-        lq_earlier(lq_proposer_patience(replica), lq_proposer_judge_deadline(replica));
-    if (home->n_taken < home->n_answers || home->has_more) {
+        lq_earlier(lq_proposer_request_deadline(replica), lq_proposer_ready_deadline(replica));
+    if (proposer->n_taken < proposer->n_answers || proposer->has_more) {
         return 0;
     }
-    if (is_asking(replica)) {
-        deadline = lq_earlier(deadline, home->asked_ms + ASK_MS);
+    if (needs_origin_request(replica)) {
+        deadline = lq_earlier(deadline, proposer->requested_ms + OPEN_RETRY_MS);
     }
-    if (!lq_list_is_empty(&home->outbox)) {
-        deadline = lq_earlier(deadline, home->told_ms + home->again_ms);
+    if (!lq_list_is_empty(&proposer->outbox)) {
+        deadline = lq_earlier(deadline, proposer->activity_ms + proposer->retry_ms);
     }
     return deadline;
 }

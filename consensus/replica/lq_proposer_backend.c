@@ -15,15 +15,15 @@ static struct lq_replica *replica_of(struct lq_backend *backend)
 
 static bool can_number(const struct lq_replica *replica)
 {
-    return lq_proposer_is_serving(replica) && replica->home.has_way &&
-           replica->home.outbox_bytes < replica->options.outbox_bytes;
+    return lq_proposer_is_serving(replica) && replica->proposer.can_reach_leader &&
+           replica->proposer.outbox_bytes < replica->options.outbox_bytes;
 }
 
 static void hold(struct lq_replica *replica, struct lq_request *request)
 {
     request->backend_state = LQ_PROPOSER_HELD;
-    lq_list_append(&replica->home.held, &request->in_held);
-    replica->home.n_held++;
+    lq_list_append(&replica->proposer.held, &request->in_held);
+    replica->proposer.n_held++;
     lq_proposer_set_timer(replica, request,
                           lq_request_is_change(request) ? LQ_PROPOSER_TIMER_CHANGE
                           : request->wait_ms == 0       ? LQ_PROPOSER_TIMER_BUSY
@@ -33,12 +33,12 @@ static void hold(struct lq_replica *replica, struct lq_request *request)
 static void unhold(struct lq_replica *replica, struct lq_request *request)
 {
     lq_list_remove(&request->in_held);
-    replica->home.n_held--;
-    lq_proposer_unlist_by_token(&replica->home, request);
+    replica->proposer.n_held--;
+    lq_proposer_unlist_by_token(&replica->proposer, request);
     lq_proposer_set_timer(replica, request, LQ_PROPOSER_NO_TIMER);
 }
 
-static void home_submit(struct lq_backend *backend, struct lq_request *request)
+static void backend_submit(struct lq_backend *backend, struct lq_request *request)
 {
     struct lq_replica *replica = replica_of(backend);
     lq_list_init(&request->in_held);
@@ -47,14 +47,14 @@ static void home_submit(struct lq_backend *backend, struct lq_request *request)
     if (request->op == LQ_OP_ACQUIRE && request->wait_ms > 0) {
         lq_proposer_answer(replica, request, LQ_ANSWER_OPEN, 0); /* its wait runs from now */
     }
-    if (replica->home.n_held == 0 && can_number(replica)) {
+    if (replica->proposer.n_held == 0 && can_number(replica)) {
         lq_proposer_number_request(replica, request);
     } else {
         hold(replica, request);
     }
 }
 
-static void home_cancel(struct lq_backend *backend, struct lq_request *request)
+static void backend_cancel(struct lq_backend *backend, struct lq_request *request)
 {
     struct lq_replica *replica = replica_of(backend);
     struct lq_command cancel = {.type = LQ_COMMAND_CANCEL, .target = request->seq};
@@ -75,14 +75,14 @@ static void home_cancel(struct lq_backend *backend, struct lq_request *request)
 }
 
 /* What was held back for want of a leader or of room. */
-static void let_go(struct lq_replica *replica)
+static void submit_held(struct lq_replica *replica)
 {
-    struct lq_proposer *home = &replica->home;
-    lq_list_splice(&home->passed, &home->held);
-    lq_list_splice(&home->held, &home->passed);
-    for (int i = 0; i < TURN_REQUESTS && !lq_list_is_empty(&home->held) && can_number(replica);
+    struct lq_proposer *proposer = &replica->proposer;
+    lq_list_splice(&proposer->unrejectable, &proposer->held);
+    lq_list_splice(&proposer->held, &proposer->unrejectable);
+    for (int i = 0; i < TURN_REQUESTS && !lq_list_is_empty(&proposer->held) && can_number(replica);
          i++) {
-        struct lq_request *request = LQ_CONTAINER(home->held.next, struct lq_request, in_held);
+        struct lq_request *request = LQ_CONTAINER(proposer->held.next, struct lq_request, in_held);
         unhold(replica, request);
         lq_proposer_number_request(replica, request);
     }
@@ -98,27 +98,27 @@ static enum lq_answer_kind refusal_of(const struct lq_replica *replica,
 /* This node can't decide, perhaps for long: clients that can be told so ask another server. Answers
  * about a token keep their order, so a request that follows one that a leader may have seen waits
  * with that one. */
-static void give_back(struct lq_replica *replica)
+static void reject_held(struct lq_replica *replica)
 {
-    struct lq_proposer *home = &replica->home;
-    for (int i = 0; i < TURN_REQUESTS && !lq_list_is_empty(&home->held); i++) {
-        struct lq_request *request = LQ_CONTAINER(home->held.next, struct lq_request, in_held);
+    struct lq_proposer *proposer = &replica->proposer;
+    for (int i = 0; i < TURN_REQUESTS && !lq_list_is_empty(&proposer->held); i++) {
+        struct lq_request *request = LQ_CONTAINER(proposer->held.next, struct lq_request, in_held);
         bool is_change = lq_request_is_change(request);
         if (lq_request_takes_reasons(request) &&
-            (!is_change || !lq_proposer_is_behind(home, request))) {
+            (!is_change || !lq_proposer_has_predecessor(proposer, request))) {
             unhold(replica, request);
             lq_proposer_answer(replica, request, refusal_of(replica, request), 0);
             continue;
         }
         lq_list_remove(&request->in_held);
-        lq_list_append(&home->passed, &request->in_held);
+        lq_list_append(&proposer->unrejectable, &request->in_held);
         if (is_change) {
-            lq_proposer_list_by_token(home, request);
+            lq_proposer_list_by_token(proposer, request);
         }
     }
 }
 
-static void lose_patience(struct lq_replica *replica, struct lq_request *request)
+static void time_out(struct lq_replica *replica, struct lq_request *request)
 {
     if (request->backend_state == LQ_PROPOSER_HELD) {
         unhold(replica, request);
@@ -132,73 +132,73 @@ static void lose_patience(struct lq_replica *replica, struct lq_request *request
     }
 }
 
-static void home_begin(struct lq_backend *backend, uint64_t now_ms)
+static void backend_begin(struct lq_backend *backend, uint64_t now_ms)
 {
     struct lq_replica *replica = replica_of(backend);
-    struct lq_proposer *home = &replica->home;
+    struct lq_proposer *proposer = &replica->proposer;
     LQ_CHECK(now_ms == replica->now_ms);
     backend->level = lq_table_level(replica->table);
     backend->instance = lq_levels_instance(replica);
     if (can_number(replica)) {
-        let_go(replica);
+        submit_held(replica);
     } else if (!backend->is_ready) {
-        give_back(replica);
+        reject_held(replica);
     }
     for (int i = 0; i < LQ_PROPOSER_TIMERS; i++) {
-        for (int n = 0; n < TURN_REQUESTS && !lq_list_is_empty(&home->timers[i]); n++) {
+        for (int n = 0; n < TURN_REQUESTS && !lq_list_is_empty(&proposer->timers[i]); n++) {
             struct lq_request *first =
-                LQ_CONTAINER(home->timers[i].next, struct lq_request, in_timer);
+                LQ_CONTAINER(proposer->timers[i].next, struct lq_request, in_timer);
             if (first->patience_ms > now_ms) {
                 break;
             }
-            lose_patience(replica, first);
+            time_out(replica, first);
         }
     }
 }
 
-static void home_end(struct lq_backend *backend)
+static void backend_end(struct lq_backend *backend)
 {
     (void)backend; /* lq_replica_flush does it, after the hub's turn */
 }
 
-static bool home_take(struct lq_backend *backend, struct lq_answer *ret_answer)
+static bool backend_take(struct lq_backend *backend, struct lq_answer *ret_answer)
 {
-    struct lq_proposer *home = &replica_of(backend)->home;
-    if (home->n_taken == home->n_answers) {
-        home->n_taken = home->n_answers = 0;
+    struct lq_proposer *proposer = &replica_of(backend)->proposer;
+    if (proposer->n_taken == proposer->n_answers) {
+        proposer->n_taken = proposer->n_answers = 0;
         return false;
     }
-    *ret_answer = home->answers[home->n_taken++];
+    *ret_answer = proposer->answers[proposer->n_taken++];
     return true;
 }
 
-static uint64_t home_deadline(const struct lq_backend *backend)
+static uint64_t backend_deadline(const struct lq_backend *backend)
 {
     return lq_replica_deadline(LQ_CONTAINER(backend, const struct lq_replica, backend));
 }
 
 const struct lq_backend_ops lq_proposer_ops = {
-    .begin = home_begin,
-    .submit = home_submit,
-    .cancel = home_cancel,
-    .end = home_end,
-    .take = home_take,
-    .deadline = home_deadline,
+    .begin = backend_begin,
+    .submit = backend_submit,
+    .cancel = backend_cancel,
+    .end = backend_end,
+    .take = backend_take,
+    .deadline = backend_deadline,
 };
 
-uint64_t lq_proposer_patience(const struct lq_replica *replica)
+uint64_t lq_proposer_request_deadline(const struct lq_replica *replica)
 {
-    const struct lq_proposer *home = &replica->home;
+    const struct lq_proposer *proposer = &replica->proposer;
     uint64_t deadline = LQ_NEVER;
     for (int i = 0; i < LQ_PROPOSER_TIMERS; i++) {
-        if (!lq_list_is_empty(&home->timers[i])) {
+        if (!lq_list_is_empty(&proposer->timers[i])) {
             deadline = lq_earlier(
-                deadline,
-                LQ_CONTAINER(home->timers[i].next, const struct lq_request, in_timer)->patience_ms);
+                deadline, LQ_CONTAINER(proposer->timers[i].next, const struct lq_request, in_timer)
+                              ->patience_ms);
         }
     }
-    if (can_number(replica) ? home->n_held > 0
-                            : !replica->backend.is_ready && !lq_list_is_empty(&home->held)) {
+    if (can_number(replica) ? proposer->n_held > 0
+                            : !replica->backend.is_ready && !lq_list_is_empty(&proposer->held)) {
         return 0;
     }
     return deadline;

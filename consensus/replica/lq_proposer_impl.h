@@ -32,11 +32,12 @@ void lq_proposer_give_up(struct lq_replica *replica, struct lq_request *request)
 
 /* Adds a release or renewal to those that later ones with the same token can find, or removes
  * it. */
-void lq_proposer_list_by_token(struct lq_proposer *home, struct lq_request *request);
-void lq_proposer_unlist_by_token(struct lq_proposer *home, struct lq_request *request);
+void lq_proposer_list_by_token(struct lq_proposer *proposer, struct lq_request *request);
+void lq_proposer_unlist_by_token(struct lq_proposer *proposer, struct lq_request *request);
 
 /* Whether its session has sent another one with the same token before, which is not answered yet.
  */
-bool lq_proposer_is_behind(const struct lq_proposer *home, const struct lq_request *request);
+bool lq_proposer_has_predecessor(const struct lq_proposer *proposer,
+                                 const struct lq_request *request);
 
 #endif

@@ -9,44 +9,45 @@
 
 /* Longer than any election that succeeds: after two timeouts the silence of a leader is noticed at
  * the latest, and if the votes are split, two more pass before the next attempt. */
-#define LONG_ELECTIONS UINT64_C(6)
+#define NOT_READY_ELECTIONS UINT64_C(6)
 
 /* How often a node that is ready looks at itself. */
-#define JUDGE_MS 20
+#define CHECK_MS 20
 
 /* From here on requests are given back unless an earlier one with the same token is under way, so
  * it must be possible to find those. */
-static void find_changes(struct lq_proposer *home)
+static void index_changes(struct lq_proposer *proposer)
 {
-    for (struct lq_list *at = home->changes.next; at != &home->changes; at = at->next) {
-        lq_proposer_list_by_token(home, LQ_CONTAINER(at, struct lq_request, in_held));
+    for (struct lq_list *at = proposer->changes.next; at != &proposer->changes; at = at->next) {
+        lq_proposer_list_by_token(proposer, LQ_CONTAINER(at, struct lq_request, in_held));
     }
 }
 
-void lq_proposer_judge(struct lq_replica *replica)
+void lq_proposer_check_ready(struct lq_replica *replica)
 {
-    struct lq_proposer *home = &replica->home;
+    struct lq_proposer *proposer = &replica->proposer;
     const struct lq_peer *leader = lq_peer_find(replica, replica->leader);
-    home->has_way =
+    proposer->can_reach_leader =
         replica->leader == replica->options.node || (leader != NULL && leader->is_linked);
-    if (replica->backend.is_ready && replica->now_ms < home->judged_ms + JUDGE_MS) {
+    if (replica->backend.is_ready && replica->now_ms < proposer->checked_ms + CHECK_MS) {
         return;
     }
-    home->judged_ms = replica->now_ms;
-    home->is_well = lq_replica_not_ready(replica) == NULL;
-    if (home->is_well) {
-        home->well_loop = replica->loop_ms;
+    proposer->checked_ms = replica->now_ms;
+    proposer->is_healthy = lq_replica_not_ready(replica) == NULL;
+    if (proposer->is_healthy) {
+        proposer->healthy_loop = replica->loop_ms;
         replica->backend.is_ready = true;
     } else if (replica->backend.is_ready &&
                replica->loop_ms >=
-                   home->well_loop + LONG_ELECTIONS * (uint64_t)replica->options.election_ms) {
+                   proposer->healthy_loop +
+                       NOT_READY_ELECTIONS * (uint64_t)replica->options.election_ms) {
         replica->backend.is_ready = false;
-        find_changes(home);
+        index_changes(proposer);
     }
 }
 
-uint64_t lq_proposer_judge_deadline(const struct lq_replica *replica)
+uint64_t lq_proposer_ready_deadline(const struct lq_replica *replica)
 {
-    bool is_doubtful = replica->backend.is_ready && !replica->home.is_well;
-    return is_doubtful ? replica->home.judged_ms + JUDGE_MS : LQ_NEVER;
+    bool is_doubtful = replica->backend.is_ready && !replica->proposer.is_healthy;
+    return is_doubtful ? replica->proposer.checked_ms + CHECK_MS : LQ_NEVER;
 }

@@ -15,7 +15,7 @@
 
 #include <stdlib.h>
 
-static const uint64_t patience_of[LQ_PROPOSER_TIMERS] = {1000, 5000, 10000};
+static const uint64_t timeout_ms_of[LQ_PROPOSER_TIMERS] = {1000, 5000, 10000};
 
 /* A grant that old is confirmed before it is delivered: 500 ms, or a quarter of its lease. */
 #define FRESH_MS 500
@@ -26,12 +26,13 @@ static const uint64_t patience_of[LQ_PROPOSER_TIMERS] = {1000, 5000, 10000};
 void lq_proposer_answer(struct lq_replica *replica, struct lq_request *request,
                         enum lq_answer_kind kind, uint64_t token)
 {
-    struct lq_proposer *home = &replica->home;
-    if (home->n_answers == home->answers_cap) {
-        home->answers_cap = home->answers_cap == 0 ? 64 : 2 * home->answers_cap;
-        home->answers = lq_realloc(home->answers, home->answers_cap, sizeof *home->answers);
+    struct lq_proposer *proposer = &replica->proposer;
+    if (proposer->n_answers == proposer->answers_cap) {
+        proposer->answers_cap = proposer->answers_cap == 0 ? 64 : 2 * proposer->answers_cap;
+        proposer->answers =
+            lq_realloc(proposer->answers, proposer->answers_cap, sizeof *proposer->answers);
     }
-    home->answers[home->n_answers++] =
+    proposer->answers[proposer->n_answers++] =
         (struct lq_answer){.request = request, .kind = kind, .token = token};
 }
 
@@ -40,16 +41,16 @@ void lq_proposer_set_timer(struct lq_replica *replica, struct lq_request *reques
 {
     lq_list_remove(&request->in_timer);
     if (timer != LQ_PROPOSER_NO_TIMER) {
-        request->patience_ms = replica->now_ms + patience_of[timer];
-        lq_list_append(&replica->home.timers[timer], &request->in_timer);
+        request->patience_ms = replica->now_ms + timeout_ms_of[timer];
+        lq_list_append(&replica->proposer.timers[timer], &request->in_timer);
     }
 }
 
 /* ---- Numbered requests. */
 
-static struct lq_request *find(struct lq_proposer *home, uint64_t seq)
+static struct lq_request *find(struct lq_proposer *proposer, uint64_t seq)
 {
-    struct lq_map_node *node = lq_map_chain(&home->by_seq, lq_map_spread(seq));
+    struct lq_map_node *node = lq_map_chain(&proposer->by_seq, lq_map_spread(seq));
     for (; node != NULL; node = node->next) {
         struct lq_request *request = LQ_CONTAINER(node, struct lq_request, by_seq);
         if (request->seq == seq) {
@@ -59,23 +60,25 @@ static struct lq_request *find(struct lq_proposer *home, uint64_t seq)
     return NULL;
 }
 
-void lq_proposer_list_by_token(struct lq_proposer *home, struct lq_request *request)
+void lq_proposer_list_by_token(struct lq_proposer *proposer, struct lq_request *request)
 {
     if (request->by_token.link == NULL) {
-        lq_map_insert(&home->by_token, &request->by_token, lq_map_spread(request->token));
+        lq_map_insert(&proposer->by_token, &request->by_token, lq_map_spread(request->token));
     }
 }
 
-void lq_proposer_unlist_by_token(struct lq_proposer *home, struct lq_request *request)
+void lq_proposer_unlist_by_token(struct lq_proposer *proposer, struct lq_request *request)
 {
     if (lq_request_is_change(request) && request->by_token.link != NULL) {
-        lq_map_remove(&home->by_token, &request->by_token);
+        lq_map_remove(&proposer->by_token, &request->by_token);
     }
 }
 
-bool lq_proposer_is_behind(const struct lq_proposer *home, const struct lq_request *request)
+bool lq_proposer_has_predecessor(const struct lq_proposer *proposer,
+                                 const struct lq_request *request)
 {
-    const struct lq_map_node *node = lq_map_chain(&home->by_token, lq_map_spread(request->token));
+    const struct lq_map_node *node =
+        lq_map_chain(&proposer->by_token, lq_map_spread(request->token));
     for (; node != NULL; node = node->next) {
         const struct lq_request *before = LQ_CONTAINER(node, const struct lq_request, by_token);
         if (before->token == request->token && before->session == request->session) {
@@ -86,9 +89,9 @@ bool lq_proposer_is_behind(const struct lq_proposer *home, const struct lq_reque
 }
 
 /* Renewals that wait for their outcome learn of what their sessions send after them. */
-static void tell_followed(struct lq_proposer *home, const struct lq_request *next)
+static void mark_followed(struct lq_proposer *proposer, const struct lq_request *next)
 {
-    struct lq_map_node *node = lq_map_chain(&home->by_token, lq_map_spread(next->token));
+    struct lq_map_node *node = lq_map_chain(&proposer->by_token, lq_map_spread(next->token));
     for (; node != NULL; node = node->next) {
         struct lq_request *before = LQ_CONTAINER(node, struct lq_request, by_token);
         if (before->token == next->token && before->session == next->session) {
@@ -97,18 +100,18 @@ static void tell_followed(struct lq_proposer *home, const struct lq_request *nex
     }
 }
 
-static void list_by_seq(struct lq_proposer *home, struct lq_request *request, uint64_t seq)
+static void list_by_seq(struct lq_proposer *proposer, struct lq_request *request, uint64_t seq)
 {
     request->seq = seq;
-    lq_map_insert(&home->by_seq, &request->by_seq, lq_map_spread(seq));
+    lq_map_insert(&proposer->by_seq, &request->by_seq, lq_map_spread(seq));
 }
 
 /* The last answer of a numbered request. */
 static void finish(struct lq_replica *replica, struct lq_request *request, enum lq_answer_kind kind,
                    uint64_t token)
 {
-    lq_map_remove(&replica->home.by_seq, &request->by_seq);
-    lq_proposer_unlist_by_token(&replica->home, request);
+    lq_map_remove(&replica->proposer.by_seq, &request->by_seq);
+    lq_proposer_unlist_by_token(&replica->proposer, request);
     lq_list_remove(&request->in_held);
     lq_proposer_set_timer(replica, request, LQ_PROPOSER_NO_TIMER);
     lq_proposer_answer(replica, request, kind, token);
@@ -125,13 +128,13 @@ void lq_proposer_number_request(struct lq_replica *replica, struct lq_request *r
         lq_proposer_answer(replica, request, LQ_ANSWER_RELEASED, 0);
         return;
     }
-    list_by_seq(&replica->home, request, seq);
+    list_by_seq(&replica->proposer, request, seq);
     if (is_change) {
-        lq_list_append(&replica->home.changes, &request->in_held);
-        tell_followed(&replica->home, request);
+        lq_list_append(&replica->proposer.changes, &request->in_held);
+        mark_followed(&replica->proposer, request);
     }
     if (request->op == LQ_OP_RENEW || (is_change && !replica->backend.is_ready)) {
-        lq_proposer_list_by_token(&replica->home, request);
+        lq_proposer_list_by_token(&replica->proposer, request);
     }
     lq_proposer_set_timer(replica, request,
                           is_change               ? LQ_PROPOSER_TIMER_CHANGE
@@ -160,8 +163,8 @@ static bool is_young(struct lq_replica *replica, const struct lq_outcome *outcom
     if (age_ms < limit_ms || LQ_PLANTED(LQ_PLANT_STALE_GRANT)) {
         return true;
     }
-    slow_ms = lq_peer_rtt_trip_ms(replica);
-    slow_ms = slow_ms > replica->home.decide.ms ? slow_ms : replica->home.decide.ms;
+    slow_ms = lq_peer_rtt_commit_ms(replica);
+    slow_ms = slow_ms > replica->proposer.apply_rtt.ms ? slow_ms : replica->proposer.apply_rtt.ms;
     return age_ms < 3 * lq_earlier(slow_ms, SLOW_MS) &&
            age_ms < (uint64_t)outcome->lease_ms * 3 / 4;
 }
@@ -172,7 +175,7 @@ static bool is_fresh(struct lq_replica *replica, const struct lq_outcome *outcom
 }
 
 /* Whether enough of a renewed lease is left for "renewed" to be true when it is heard. */
-static bool is_worth_telling(struct lq_replica *replica, const struct lq_outcome *outcome)
+static bool is_renewal_fresh(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
     return is_young(replica, outcome, outcome->lease_ms / 2);
 }
@@ -190,9 +193,9 @@ static void confirm(struct lq_replica *replica, struct lq_request *request, uint
                                .key_len = request->key_len,
                                .token = token,
                                .key = request->key};
-    lq_map_remove(&replica->home.by_seq, &request->by_seq);
+    lq_map_remove(&replica->proposer.by_seq, &request->by_seq);
     request->backend_state = LQ_PROPOSER_CONFIRMING;
-    list_by_seq(&replica->home, request, lq_proposer_number(replica, &renew));
+    list_by_seq(&replica->proposer, request, lq_proposer_number(replica, &renew));
     if (!request->is_overdue && lq_list_is_empty(&request->in_timer)) {
         lq_proposer_set_timer(replica, request, LQ_PROPOSER_TIMER_ACQUIRE);
     }
@@ -216,20 +219,20 @@ static void granted(struct lq_replica *replica, struct lq_request *request,
 static void renewed(struct lq_replica *replica, struct lq_request *request,
                     const struct lq_outcome *outcome)
 {
-    if (!lq_request_is_heard(request) || is_worth_telling(replica, outcome)) {
+    if (!lq_request_is_heard(request) || is_renewal_fresh(replica, outcome)) {
         finish(replica, request,
                outcome->kind == LQ_OUTCOME_UNCHANGED ? LQ_ANSWER_UNCHANGED : LQ_ANSWER_RENEWED, 0);
     } else if (request->is_followed) {
         finish(replica, request, LQ_ANSWER_LOST, 0);
     } else {
         lq_list_remove(&request->in_held);
-        lq_list_append(&replica->home.changes, &request->in_held); /* its number is the last */
+        lq_list_append(&replica->proposer.changes, &request->in_held); /* its number is the last */
         confirm(replica, request, request->token);
     }
 }
 
 /* The own table has just applied a question: it can be asked now. */
-static void looked(struct lq_replica *replica, struct lq_request *request)
+static void answer_query(struct lq_replica *replica, struct lq_request *request)
 {
     if (request->is_unfit) {
         finish(replica, request, LQ_ANSWER_TOO_LONG, 0);
@@ -281,11 +284,11 @@ static bool is_outcome_of(const struct lq_request *request, uint8_t kind)
 
 void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
-    struct lq_request *request = find(&replica->home, outcome->seq);
+    struct lq_request *request = find(&replica->proposer, outcome->seq);
     if (request == NULL || !is_outcome_of(request, outcome->kind)) {
         return; /* it was told before, or is of a cancel */
     }
-    if (lq_request_is_change(request) && replica->home.changes.next != &request->in_held) {
+    if (lq_request_is_change(request) && replica->proposer.changes.next != &request->in_held) {
         return; /* the one before was not told: the own table will tell both, in their order */
     }
     switch ((enum lq_outcome_kind)outcome->kind) {
@@ -317,7 +320,7 @@ void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *ou
         finish(replica, request, LQ_ANSWER_CANCELLED, 0);
         break;
     case LQ_OUTCOME_LOOKED:
-        looked(replica, request);
+        answer_query(replica, request);
         break;
     case LQ_OUTCOME_TOO_LONG:
         refused(replica, request, LQ_ANSWER_TOO_LONG);
@@ -360,17 +363,17 @@ static int by_number(const void *a, const void *b)
 }
 
 /* In the order of their numbers; free with lq_free. */
-static struct all all_numbered(struct lq_proposer *home)
+static struct all all_numbered(struct lq_proposer *proposer)
 {
-    struct all all = {.items = lq_calloc(home->by_seq.count + 1, sizeof(struct lq_request *))};
-    lq_map_each(&home->by_seq, collect, &all);
+    struct all all = {.items = lq_calloc(proposer->by_seq.count + 1, sizeof(struct lq_request *))};
+    lq_map_each(&proposer->by_seq, collect, &all);
     qsort(all.items, all.n, sizeof *all.items, by_number);
     return all;
 }
 
 void lq_proposer_drop_numbered(struct lq_replica *replica)
 {
-    struct all all = all_numbered(&replica->home);
+    struct all all = all_numbered(&replica->proposer);
     for (size_t i = 0; i < all.n; i++) {
         lq_proposer_give_up(replica, all.items[i]);
     }
@@ -384,7 +387,7 @@ static void look_up(struct lq_replica *replica, struct lq_request *request)
     struct lq_outcome outcome;
     enum lq_fate fate = LQ_FATE_GONE;
     if (request->op == LQ_OP_ACQUIRE && request->backend_state == LQ_PROPOSER_SENT) {
-        fate = lq_table_fate(replica->table, replica->home.id, request->seq, request->key,
+        fate = lq_table_fate(replica->table, replica->proposer.id, request->seq, request->key,
                              request->key_len, &outcome);
     }
     if (fate == LQ_FATE_HOLDING) {
@@ -394,15 +397,16 @@ static void look_up(struct lq_replica *replica, struct lq_request *request)
     }
 }
 
-void lq_proposer_reinstalled(struct lq_replica *replica)
+void lq_proposer_snapshot_installed(struct lq_replica *replica)
 {
     struct lq_origin_state state;
     struct all all;
-    lq_proposer_look(replica);
-    if (!replica->home.is_open || !lq_table_origin(replica->table, replica->options.node, &state)) {
+    lq_proposer_check_origin(replica);
+    if (!replica->proposer.is_open ||
+        !lq_table_origin(replica->table, replica->options.node, &state)) {
         return;
     }
-    all = all_numbered(&replica->home);
+    all = all_numbered(&replica->proposer);
     for (size_t i = 0; i < all.n; i++) {
         if (all.items[i]->seq <= state.last_seq) {
             look_up(replica, all.items[i]);

@@ -25,8 +25,8 @@ static uint64_t length_ms(const struct lq_replica *replica)
 static uint64_t left_ms(const struct lq_replica *replica)
 {
     uint64_t end_ms = lq_table_instance(replica->table)->quarantine_since_ms + length_ms(replica);
-    uint64_t table_ms = lq_replica_table_ms(replica);
-    return end_ms > table_ms ? end_ms - table_ms : 0;
+    uint64_t cluster_ms = lq_replica_cluster_ms(replica);
+    return end_ms > cluster_ms ? end_ms - cluster_ms : 0;
 }
 
 bool lq_quarantine_is_active(const struct lq_replica *replica)
@@ -167,7 +167,7 @@ enum lq_change_result lq_replica_end_quarantine(struct lq_replica *replica,
     if (!is_forced && sees_other(replica)) {
         return LQ_CHANGE_INVALID;
     }
-    if (!replica->lead.is_ready || lq_levels_is_founding(replica) ||
+    if (!replica->lead.is_ready || lq_levels_is_initial_raise_pending(replica) ||
         lq_levels_in_log(replica) > lq_table_level(replica->table) ||
         (!is_forced && awaits_probes(replica))) {
         return LQ_CHANGE_BUSY;
@@ -178,7 +178,7 @@ enum lq_change_result lq_replica_end_quarantine(struct lq_replica *replica,
     if (lq_table_level(replica->table) < 3) {
         return LQ_CHANGE_INVALID;
     }
-    (void)lq_lead_order_quarantine(replica, action);
+    (void)lq_lead_queue_quarantine(replica, action);
     return LQ_CHANGE_STARTED;
 }
 
@@ -196,7 +196,7 @@ static uint64_t expiry_ms(const struct lq_replica *replica)
     return lq_later(due_ms, replica->quarantine.repeat_ms);
 }
 
-static void note_change(struct lq_replica *replica)
+static void log_change(struct lq_replica *replica)
 {
     bool is_active = lq_table_instance(replica->table)->is_quarantined;
     if (is_active != replica->quarantine.was_active) {
@@ -209,12 +209,12 @@ static void note_change(struct lq_replica *replica)
 void lq_quarantine_turn(struct lq_replica *replica)
 {
     struct lq_quarantine *quarantine = &replica->quarantine;
-    note_change(replica);
+    log_change(replica);
     if (quarantine->is_restart_due && replica->lead.is_ready && sees_other(replica)) {
-        quarantine->is_restart_due = !lq_lead_order_quarantine(replica, LQ_QUARANTINE_RESTART);
+        quarantine->is_restart_due = !lq_lead_queue_quarantine(replica, LQ_QUARANTINE_RESTART);
     } else if (expiry_ms(replica) <= replica->now_ms) {
         quarantine->repeat_ms = replica->now_ms + REPEAT_MS;
-        (void)lq_lead_order_quarantine(replica, LQ_QUARANTINE_EXPIRE);
+        (void)lq_lead_queue_quarantine(replica, LQ_QUARANTINE_EXPIRE);
     }
 }
 

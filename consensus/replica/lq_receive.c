@@ -7,43 +7,44 @@
 #define TERM_STEP_MAX (UINT64_C(1) << 32)
 
 /* How often a removed node is told that it is. */
-#define TELL_REMOVED_MS 50
+#define REMOVED_RETRY_MS 50
 
 /* Whether the message was sent by the present leader while it led this term. (What says no term may
  * be older.) */
-static bool is_of_leader(const struct lq_replica *replica, const struct lq_peer *peer,
-                         const struct lq_message *message)
+static bool is_from_leader(const struct lq_replica *replica, const struct lq_peer *peer,
+                           const struct lq_message *message)
 {
     return replica->leader == peer->node && message->term == replica->term &&
            (message->kind == LQ_MESSAGE_APPEND || lq_message_has_outcomes(message->kind));
 }
 
 /* The sender is alive, and if it is the leader its table time counts. */
-static void hear(struct lq_replica *replica, struct lq_peer *peer, const struct lq_message *message)
+static void record_contact(struct lq_replica *replica, struct lq_peer *peer,
+                           const struct lq_message *message)
 {
-    peer->heard_loop = replica->loop_ms;
+    peer->received_loop = replica->loop_ms;
     if (message->ping_ms > peer->ping_ms) {
         peer->ping_ms = message->ping_ms;
     }
     if (message->echo_ms > peer->echoed_ms && message->echo_ms <= replica->now_ms) {
-        lq_trip_note(&peer->trip, replica->now_ms - message->echo_ms, replica->now_ms);
+        lq_rtt_record(&peer->rtt, replica->now_ms - message->echo_ms, replica->now_ms);
         peer->echoed_ms = message->echo_ms;
     }
-    if (!is_of_leader(replica, peer, message)) {
+    if (!is_from_leader(replica, peer, message)) {
         return;
     }
-    if (message->kind == LQ_MESSAGE_APPEND && replica->applied >= replica->told_commit) {
-        replica->told_commit = message->commit;
-        replica->told_commit_ms = replica->now_ms;
+    if (message->kind == LQ_MESSAGE_APPEND && replica->applied >= replica->leader_commit) {
+        replica->leader_commit = message->commit;
+        replica->leader_commit_ms = replica->now_ms;
     }
-    lq_cluster_clock_hear_leader(&replica->clock, message->time_ms, message->echo_ms);
+    lq_cluster_clock_sample_leader(&replica->clock, message->time_ms, message->echo_ms);
     if (lq_raftlog_last(&replica->log).term == replica->term) {
         lq_cluster_clock_observe(&replica->clock, replica->term, message->time_ms, replica->now_ms);
     }
 }
 
 /* Every entry's checksum, made by its leader, is verified here. */
-static bool entries_are_whole(struct lq_message message)
+static bool verify_entries(struct lq_message message)
 {
     struct lq_message_entry entry;
     uint64_t index = message.prev_index;
@@ -60,14 +61,15 @@ static bool entries_are_whole(struct lq_message message)
 
 /* The log can't go on here without an entry that this node does not know. (Release 0.1.0 only
  * ignores such an entry.) */
-static void stop_at_later(struct lq_replica *replica, struct lq_message message)
+static void stop_if_too_new(struct lq_replica *replica, struct lq_message message)
 {
     uint8_t level_max = replica->options.level_max;
     struct lq_message_entry entry;
     uint64_t index = message.prev_index;
     while (level_max > 1 && lq_message_next_entry(&message, &entry)) {
         index++;
-        if (lq_engine_judge(entry.type, entry.bytes, entry.len, level_max) == LQ_ENTRY_LATER) {
+        if (lq_engine_check_entry(entry.type, entry.bytes, entry.len, level_max) ==
+            LQ_ENTRY_TOO_NEW) {
             lq_replica_stop(replica,
                             "from log index %llu on this cluster needs a later release of "
                             "loquetd: start that one here, on the same data directory",
@@ -83,14 +85,14 @@ static bool receive_raft(struct lq_replica *replica, uint32_t node,
         return false; /* no cluster gets there: it would leave none for the others */
     }
     if (message->kind == LQ_MESSAGE_APPEND && message->count > 0) {
-        if (!entries_are_whole(*message)) {
+        if (!verify_entries(*message)) {
             return false; /* damaged on its way: another link will bring it whole */
         }
         if (lq_store_backlog(&replica->store) > LQ_BACKLOG_BYTES_MAX) {
             return true; /* the disk is behind: the leader will send it again */
         }
         if (message->term >= replica->term) {
-            stop_at_later(replica, *message);
+            stop_if_too_new(replica, *message);
         }
     }
     lq_engine_receive(replica->engine, node, message);
@@ -99,9 +101,9 @@ static bool receive_raft(struct lq_replica *replica, uint32_t node,
 
 static void receive_outcomes(struct lq_replica *replica, uint32_t node, struct lq_message *message)
 {
-    const struct lq_proposer *home = &replica->home;
+    const struct lq_proposer *proposer = &replica->proposer;
     struct lq_message_outcome item;
-    if (message->incarnation != home->id.incarnation || node != replica->leader ||
+    if (message->incarnation != proposer->id.incarnation || node != replica->leader ||
         message->term != replica->term) {
         return;
     }
@@ -111,7 +113,7 @@ static void receive_outcomes(struct lq_replica *replica, uint32_t node, struct l
         }
         lq_proposer_outcome(replica, &(struct lq_outcome){.kind = item.kind,
                                                           .lease_ms = item.lease_ms,
-                                                          .origin = home->id,
+                                                          .origin = proposer->id,
                                                           .seq = item.seq,
                                                           .token = item.token,
                                                           .stamp_ms = item.stamp_ms});
@@ -134,15 +136,16 @@ static void receive_removed(struct lq_replica *replica, uint64_t index)
 {
     if (index > replica->applied) {
         lq_replica_stop(
-            replica, "this node was removed from the cluster (as of log index %llu)" LQ_COME_BACK,
+            replica,
+            "this node was removed from the cluster (as of log index %llu)" LQ_REJOIN_ADVICE,
             (unsigned long long)index);
     }
 }
 
-static void tell_removed(struct lq_replica *replica, struct lq_peer *peer)
+static void send_removed(struct lq_replica *replica, struct lq_peer *peer)
 {
-    if (replica->now_ms >= peer->told_removed_ms + TELL_REMOVED_MS) {
-        peer->told_removed_ms = replica->now_ms;
+    if (replica->now_ms >= peer->removed_sent_ms + REMOVED_RETRY_MS) {
+        peer->removed_sent_ms = replica->now_ms;
         lq_peer_send(replica, peer,
                      &(struct lq_message){.kind = LQ_MESSAGE_REMOVED, .index = replica->applied},
                      NULL, NULL, false);
@@ -181,7 +184,7 @@ static bool dispatch(struct lq_replica *replica, uint32_t node, struct lq_messag
         return receive_for_leader(replica, node, message);
     case LQ_MESSAGE_RESEND:
         if (node == replica->leader && message->term == replica->term &&
-            message->incarnation == replica->home.id.incarnation) {
+            message->incarnation == replica->proposer.id.incarnation) {
             lq_proposer_resend(replica, message->next_seq);
         }
         return true;
@@ -231,20 +234,20 @@ bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t
         return false;
     }
     if (is_removed(replica, peer)) {
-        tell_removed(replica, peer);
+        send_removed(replica, peer);
         return true;
     }
     if (lq_rollback_lost_disk(replica, peer) ||
-        (peer->is_doubted && lq_rollback_is_over(replica, peer))) {
+        (peer->needs_boot_check && lq_rollback_is_stale(replica, peer))) {
         return true; /* its messages are ignored; its link is closed later in the turn */
     }
-    if (!peer->has_spoken) {
-        peer->has_spoken = true;
+    if (!peer->has_received) {
+        peer->has_received = true;
         lq_creation_try(replica);
     }
     is_good = dispatch(replica, node, &message);
     lq_replica_watch_role(replica);
-    hear(replica, peer, &message);
+    record_contact(replica, peer, &message);
     lq_apply(replica);
     return is_good;
 }

@@ -51,8 +51,8 @@ void lq_recovery_free(struct lq_recovery *recovery)
     lq_free(recovery);
 }
 
-__attribute__((format(printf, 2, 3))) static void say(struct lq_recovery *recovery,
-                                                      const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void set_text(struct lq_recovery *recovery,
+                                                           const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -75,7 +75,7 @@ bool lq_recovery_snapshot(struct lq_recovery *recovery, const uint8_t *bytes, si
     }
     if (fault == LQ_SNAPFILE_OK &&
         lq_snapshot_level(state.bytes, state.len) > recovery->level_max) {
-        recovery->is_later = true;
+        recovery->is_too_new = true;
     } else if (fault == LQ_SNAPFILE_OK) {
         recovery->table = lq_snapshot_restore(state.bytes, state.len, recovery->secret);
         recovery->has_snapshot = recovery->table != NULL;
@@ -135,7 +135,7 @@ void lq_recovery_segment(struct lq_recovery *recovery, uint64_t number, const ui
 
 /* ---- Judging. */
 
-static enum lq_recovery_verdict judge_journal(struct lq_recovery *recovery)
+static enum lq_recovery_verdict check_journal(struct lq_recovery *recovery)
 {
     struct lq_journal_finding finding = {0};
     switch (lq_journal_scan_end(&recovery->scan, &finding)) {
@@ -145,29 +145,30 @@ static enum lq_recovery_verdict judge_journal(struct lq_recovery *recovery)
         return LQ_RECOVERY_GOOD;
     case LQ_JOURNAL_TORN:
         recovery->fault_segment = finding.number;
-        say(recovery,
-            "the last batch of journal segment %" PRIu64 " at offset %" PRIu64
-            " is torn: it was in flight and was never acknowledged; going on without it",
-            finding.number, finding.offset);
+        set_text(recovery,
+                 "the last batch of journal segment %" PRIu64 " at offset %" PRIu64
+                 " is torn: it was in flight and was never acknowledged; going on without it",
+                 finding.number, finding.offset);
         return LQ_RECOVERY_TORN;
     case LQ_JOURNAL_CORRUPT:
         break;
     }
     recovery->fault_segment = finding.number;
-    say(recovery, "journal segment %" PRIu64 ", offset %" PRIu64 ": %s" REJOIN, finding.number,
-        finding.offset, lq_journal_fault_text(finding.fault));
+    set_text(recovery, "journal segment %" PRIu64 ", offset %" PRIu64 ": %s" REJOIN, finding.number,
+             finding.offset, lq_journal_fault_text(finding.fault));
     return LQ_RECOVERY_CORRUPT;
 }
 
 static enum lq_recovery_verdict refuse(struct lq_recovery *recovery, const char *why)
 {
-    say(recovery, "%s" REJOIN, why);
+    set_text(recovery, "%s" REJOIN, why);
     return LQ_RECOVERY_CORRUPT;
 }
 
-static enum lq_recovery_verdict leave_to_later(struct lq_recovery *recovery, const char *what)
+static enum lq_recovery_verdict refuse_too_new(struct lq_recovery *recovery, const char *what)
 {
-    say(recovery,
+    set_text(
+        recovery,
         "%s was written by a later release of loquetd: this data belongs to that one, and this "
         "program can't read it; nothing was changed",
         what);
@@ -175,7 +176,7 @@ static enum lq_recovery_verdict leave_to_later(struct lq_recovery *recovery, con
 }
 
 /* Whether the log goes on behind the snapshot without a gap, and agrees with it. */
-static enum lq_recovery_verdict judge_snapshot(struct lq_recovery *recovery,
+static enum lq_recovery_verdict check_snapshot(struct lq_recovery *recovery,
                                                enum lq_recovery_verdict verdict)
 {
     const struct lq_journal_state *state = &recovery->scan.state;
@@ -205,20 +206,20 @@ static enum lq_recovery_verdict judge_snapshot(struct lq_recovery *recovery,
 }
 
 /* Every entry must be what the replica and raft can take. */
-static enum lq_recovery_verdict judge_entries(struct lq_recovery *recovery,
+static enum lq_recovery_verdict check_entries(struct lq_recovery *recovery,
                                               enum lq_recovery_verdict verdict)
 {
     const struct lq_raftlog *log = &recovery->log;
     for (uint64_t index = log->base.index + 1; index <= lq_raftlog_last(log).index; index++) {
         const struct lq_raftlog_entry *entry = lq_raftlog_at(log, index);
-        enum lq_entry_verdict is =
-            lq_engine_judge(entry->type, entry->bytes, entry->len, recovery->level_max);
-        if (is == LQ_ENTRY_LATER) {
+        enum lq_entry_verdict entry_verdict =
+            lq_engine_check_entry(entry->type, entry->bytes, entry->len, recovery->level_max);
+        if (entry_verdict == LQ_ENTRY_TOO_NEW) {
             char what[48];
             (void)snprintf(what, sizeof what, "log entry %" PRIu64, index);
-            return leave_to_later(recovery, what);
+            return refuse_too_new(recovery, what);
         }
-        if (is == LQ_ENTRY_SENSELESS || (index == 1 && entry->type != LQ_ENTRY_MEMBERS)) {
+        if (entry_verdict == LQ_ENTRY_INVALID || (index == 1 && entry->type != LQ_ENTRY_MEMBERS)) {
             return refuse(recovery, "the log holds an entry that no node writes");
         }
     }
@@ -227,23 +228,23 @@ static enum lq_recovery_verdict judge_entries(struct lq_recovery *recovery,
 
 enum lq_recovery_verdict lq_recovery_end(struct lq_recovery *recovery)
 {
-    enum lq_recovery_verdict verdict = judge_journal(recovery);
+    enum lq_recovery_verdict verdict = check_journal(recovery);
     const struct lq_journal_point *last = &recovery->scan.state.tail.last;
     if (verdict != LQ_RECOVERY_CORRUPT && !recovery->has_log && last->index > 0) {
         /* Only the header of a segment without a record tells of the log. */
         lq_raftlog_restart(&recovery->log, (struct lq_raftlog_point){last->index, last->term});
     }
-    if (recovery->is_later) {
-        recovery->verdict = leave_to_later(recovery, "a snapshot");
+    if (recovery->is_too_new) {
+        recovery->verdict = refuse_too_new(recovery, "a snapshot");
         return recovery->verdict;
     }
     if (verdict == LQ_RECOVERY_BLANK && recovery->has_snapshot) {
         verdict = refuse(recovery, "there is a snapshot but no journal");
     } else if (verdict != LQ_RECOVERY_CORRUPT && verdict != LQ_RECOVERY_BLANK) {
-        verdict = judge_snapshot(recovery, verdict);
+        verdict = check_snapshot(recovery, verdict);
     }
     if (verdict != LQ_RECOVERY_CORRUPT) {
-        verdict = judge_entries(recovery, verdict);
+        verdict = check_entries(recovery, verdict);
     }
     lq_boot_history_end(&recovery->boots, &recovery->scan);
     recovery->verdict = verdict;
@@ -251,7 +252,7 @@ enum lq_recovery_verdict lq_recovery_end(struct lq_recovery *recovery)
 }
 
 /* Leaders say in each entry how long leases may be. */
-static void note_lease(struct lq_recovery *recovery, const struct lq_raftlog_entry *entry)
+static void record_max_lease(struct lq_recovery *recovery, const struct lq_raftlog_entry *entry)
 {
     struct lq_commands commands;
     if (entry->type == LQ_ENTRY_COMMANDS && lq_entry_open(&commands, entry->bytes, entry->len) &&
@@ -276,14 +277,14 @@ bool lq_recovery_replay(struct lq_recovery *recovery, struct lq_members *ret_mem
     while (fault == LQ_REPLAY_OK && index < last) {
         const struct lq_raftlog_entry *entry = lq_raftlog_at(&recovery->log, ++index);
         LQ_CHECK(entry != NULL); /* lq_recovery_end has seen that there is no gap */
-        note_lease(recovery, entry);
+        record_max_lease(recovery, entry);
         fault = lq_replay_entry(&replay, index, entry);
     }
     if (fault == LQ_REPLAY_OK) {
         *ret_members = replay.members;
         *ret_counts = lq_table_counts(recovery->table);
     } else {
-        say(recovery, "log entry %" PRIu64 " %s", index, lq_replay_fault_text(fault));
+        set_text(recovery, "log entry %" PRIu64 " %s", index, lq_replay_fault_text(fault));
     }
     lq_replay_done(&replay);
     return fault == LQ_REPLAY_OK;

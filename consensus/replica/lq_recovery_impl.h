@@ -18,7 +18,7 @@ struct lq_recovery {
     enum lq_recovery_verdict verdict;
     uint64_t fault_segment; /* that `text` is about; 0: none */
     char text[512];
-    bool is_later; /* a snapshot is of a level above `level_max` */
+    bool is_too_new; /* a snapshot is of a level above `level_max` */
     bool has_snapshot;
     struct lq_snapfile_head snapshot;
     uint64_t snapshot_total, snapshot_check;

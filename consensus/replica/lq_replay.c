@@ -38,8 +38,8 @@ const char *lq_replay_fault_text(enum lq_replay_fault fault)
     return "has an unknown fault";
 }
 
-static void tell(struct lq_replay *replay, const struct lq_stamp *stamp,
-                 const struct lq_command *command)
+static void report_command(struct lq_replay *replay, const struct lq_stamp *stamp,
+                           const struct lq_command *command)
 {
     if (replay->on_command != NULL) {
         replay->on_command(replay->context, stamp, command, &replay->outcomes);
@@ -49,15 +49,16 @@ static void tell(struct lq_replay *replay, const struct lq_stamp *stamp,
 
 /* Reads the next commands, as many as are looked ahead at; LQ_COMMANDS_ONE when there may be more. */
 static enum lq_commands_next read_ahead(const struct lq_table *table, struct lq_commands *commands,
-                                        struct lq_prefetch *ahead)
+                                        struct lq_prefetch *prefetch)
 {
     enum lq_commands_next next = LQ_COMMANDS_ONE;
-    ahead->n = 0;
-    while (ahead->n < LQ_AHEAD_MAX &&
-           (next = lq_commands_next(commands, &ahead->commands[ahead->n])) == LQ_COMMANDS_ONE) {
-        ahead->n++;
+    prefetch->n = 0;
+    while (prefetch->n < LQ_AHEAD_MAX &&
+           (next = lq_commands_next(commands, &prefetch->commands[prefetch->n])) ==
+               LQ_COMMANDS_ONE) {
+        prefetch->n++;
     }
-    lq_table_look_ahead(table, ahead);
+    lq_table_look_ahead(table, prefetch);
     return next;
 }
 
@@ -65,7 +66,7 @@ static enum lq_replay_fault apply_commands(struct lq_replay *replay,
                                            const struct lq_raftlog_entry *entry)
 {
     struct lq_commands commands;
-    struct lq_prefetch ahead;
+    struct lq_prefetch prefetch;
     enum lq_commands_next next = LQ_COMMANDS_BAD;
     if (!lq_entry_open(&commands, entry->bytes, entry->len) ||
         commands.stamp.time_ms < lq_table_counts(replay->table).time_ms) {
@@ -73,13 +74,13 @@ static enum lq_replay_fault apply_commands(struct lq_replay *replay,
     }
     lq_table_record_max_lease(replay->table, commands.stamp.caps.lease_ms);
     do {
-        next = read_ahead(replay->table, &commands, &ahead);
+        next = read_ahead(replay->table, &commands, &prefetch);
         if (commands.level > lq_table_level(replay->table)) {
             return LQ_REPLAY_LEVEL; /* others would not have understood it */
         }
-        for (size_t i = 0; i < ahead.n; i++) {
-            lq_table_apply_ahead(replay->table, &ahead, i, &commands.stamp, &replay->outcomes);
-            tell(replay, &commands.stamp, &ahead.commands[i]);
+        for (size_t i = 0; i < prefetch.n; i++) {
+            lq_table_apply_ahead(replay->table, &prefetch, i, &commands.stamp, &replay->outcomes);
+            report_command(replay, &commands.stamp, &prefetch.commands[i]);
         }
     } while (next == LQ_COMMANDS_ONE);
     return next == LQ_COMMANDS_END ? LQ_REPLAY_OK : LQ_REPLAY_COMMANDS;
@@ -99,7 +100,7 @@ static enum lq_replay_fault apply_members(struct lq_replay *replay, uint64_t ind
         if (origin.is_open && lq_members_find(&replay->members, origin.id.node) == NULL) {
             struct lq_command close = {.type = LQ_COMMAND_ORIGIN_CLOSE, .origin = origin.id};
             lq_table_apply(replay->table, &close, &stamp, &replay->outcomes);
-            tell(replay, &stamp, &close);
+            report_command(replay, &stamp, &close);
         }
     }
     return LQ_REPLAY_OK;

@@ -32,14 +32,14 @@ void lq_replica_stop(struct lq_replica *replica, const char *format, ...)
     replica->stop = replica->stop_text;
 }
 
-uint64_t lq_replica_table_ms(const struct lq_replica *replica)
+uint64_t lq_replica_cluster_ms(const struct lq_replica *replica)
 {
     return lq_cluster_clock_now(&replica->clock, replica->now_ms);
 }
 
 /* ---- Roles. */
 
-static void tell_role(struct lq_replica *replica)
+static void log_role(struct lq_replica *replica)
 {
     switch (replica->role) {
     case LQ_ENGINE_LEADER:
@@ -79,7 +79,7 @@ void lq_replica_watch_role(struct lq_replica *replica)
     if (leader != 0) {
         lq_fast_election_end(replica); /* a new one, or a new life of it */
     }
-    tell_role(replica);
+    log_role(replica);
     if (role == LQ_ENGINE_LEADER && !replica->lead.is_leading) {
         lq_lead_begin(replica);
     }
@@ -89,13 +89,13 @@ void lq_replica_watch_role(struct lq_replica *replica)
 
 void lq_replica_wake(struct lq_replica *replica, uint64_t now_ms)
 {
-    uint64_t passed = now_ms - replica->now_ms;
+    uint64_t elapsed_ms = now_ms - replica->now_ms;
     LQ_CHECK(now_ms >= replica->now_ms);
     replica->now_ms = now_ms; /* goes on after a stop, too: the hub's turn still comes */
     if (replica->stop != NULL) {
         return;
     }
-    replica->loop_ms += passed < LOOP_STEP_MS ? passed : LOOP_STEP_MS;
+    replica->loop_ms += elapsed_ms < LOOP_STEP_MS ? elapsed_ms : LOOP_STEP_MS;
     lq_engine_set_time(replica->engine, now_ms);
 }
 
@@ -120,7 +120,7 @@ void lq_replica_turn(struct lq_replica *replica)
 
 void lq_replica_write(struct lq_replica *replica)
 {
-    if (!lq_creation_is_holding(replica)) {
+    if (!lq_creation_blocks_writes(replica)) {
         lq_store_run(&replica->store, replica->now_ms);
     }
 }
@@ -130,7 +130,7 @@ void lq_replica_flush(struct lq_replica *replica)
     if (replica->stop != NULL) {
         return;
     }
-    lq_apply_renew(replica); /* events of the next turn apply, too */
+    lq_apply_reset_budget(replica); /* events of the next turn apply, too */
     lq_proposer_flush(replica);
     lq_lead_flush(replica);
     lq_replica_write(replica);
@@ -144,20 +144,20 @@ static bool take_messages(struct lq_replica *replica, struct lq_effect *ret_effe
 {
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];
-        struct lq_buffer spare = replica->leaving;
+        struct lq_buffer spare = replica->outgoing;
         if (peer->ready.len == 0) {
             continue;
         }
         if (spare.cap > KEEP_BYTES) {
             lq_buffer_done(&spare);
         }
-        replica->leaving = peer->ready;
+        replica->outgoing = peer->ready;
         peer->ready = spare;
         peer->ready.len = 0;
         *ret_effect = (struct lq_effect){.kind = LQ_EFFECT_SEND,
                                          .node = peer->node,
-                                         .bytes = replica->leaving.bytes,
-                                         .len = replica->leaving.len};
+                                         .bytes = replica->outgoing.bytes,
+                                         .len = replica->outgoing.len};
         return true;
     }
     return false;
@@ -165,11 +165,11 @@ static bool take_messages(struct lq_replica *replica, struct lq_effect *ret_effe
 
 bool lq_replica_take(struct lq_replica *replica, struct lq_effect *ret_effect)
 {
-    if (replica->stop != NULL && !replica->is_stop_told) {
-        replica->is_stop_told = true;
+    if (replica->stop != NULL && !replica->is_stop_reported) {
+        replica->is_stop_reported = true;
         *ret_effect = (struct lq_effect){.kind = LQ_EFFECT_STOP,
                                          .text = replica->stop,
-                                         .is_old_copy = replica->lives.is_old_copy};
+                                         .is_old_copy = replica->rollback.is_rolled_back};
         return true;
     }
     if (replica->stop != NULL) {
@@ -184,7 +184,7 @@ uint64_t lq_replica_deadline(const struct lq_replica *replica)
     if (replica->stop != NULL) {
         return LQ_NEVER;
     }
-    if (lq_apply_can(replica)) {
+    if (lq_apply_is_ready(replica)) {
         return 0;
     }
     deadline = lq_earlier(deadline, lq_snapshotter_deadline(replica));

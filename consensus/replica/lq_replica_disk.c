@@ -5,7 +5,7 @@
 
 /* ---- The journal. */
 
-static void note_space(struct lq_replica *replica, bool was_full)
+static void log_space_change(struct lq_replica *replica, bool was_full)
 {
     if (lq_store_is_full(&replica->store) != was_full) {
         lq_effects_note(&replica->effects, was_full ? LQ_NOTE_ROOM : LQ_NOTE_FULL, 0, 0);
@@ -16,22 +16,22 @@ void lq_replica_allocated(struct lq_replica *replica, uint64_t salt)
 {
     bool was_full = lq_store_is_full(&replica->store);
     replica->store.retry_ms = 0;
-    note_space(replica, was_full);
+    log_space_change(replica, was_full);
     lq_store_allocated(&replica->store, salt);
 }
 
 void lq_replica_no_room(struct lq_replica *replica)
 {
     bool was_full = lq_store_is_full(&replica->store);
-    lq_store_no_room(&replica->store, replica->now_ms);
-    note_space(replica, was_full);
+    lq_store_no_space(&replica->store, replica->now_ms);
+    log_space_change(replica, was_full);
 }
 
 void lq_replica_waiting_for_space(struct lq_replica *replica, bool is_waiting)
 {
     bool was_full = lq_store_is_full(&replica->store);
     replica->store.is_waiting_for_space = is_waiting;
-    note_space(replica, was_full);
+    log_space_change(replica, was_full);
 }
 
 void lq_replica_segment_ready(struct lq_replica *replica)
@@ -45,12 +45,13 @@ void lq_replica_deleted(struct lq_replica *replica)
 }
 
 /* The boot counter is durable: this life may serve. */
-static void begin_life(struct lq_replica *replica)
+static void assign_origin_id(struct lq_replica *replica)
 {
-    struct lq_proposer *home = &replica->home;
-    if (home->id.incarnation == 0 && lq_store_durable(&replica->store) >= replica->boot_position) {
-        home->id = (struct lq_origin_id){.node = replica->options.node,
-                                         .incarnation = replica->boot << 32 | 1};
+    struct lq_proposer *proposer = &replica->proposer;
+    if (proposer->id.incarnation == 0 &&
+        lq_store_durable(&replica->store) >= replica->boot_position) {
+        proposer->id = (struct lq_origin_id){.node = replica->options.node,
+                                             .incarnation = replica->boot << 32 | 1};
     }
 }
 
@@ -61,7 +62,7 @@ void lq_replica_written(struct lq_replica *replica)
     if (replica->stop != NULL) {
         return;
     }
-    begin_life(replica);
+    assign_origin_id(replica);
     lq_peers_release(replica);
     lq_snapshotter_durable(replica);
     if (index > last && LQ_PLANTED(LQ_PLANT_STALE_WRITE)) {
@@ -98,9 +99,9 @@ struct lq_hello lq_replica_hello(const struct lq_replica *replica, uint32_t to)
                              .from = replica->options.node,
                              .to = to,
                              .boot = replica->boot,
-                             .before = replica->boots.life.before,
-                             .since = replica->boots.life.since,
-                             .near = replica->boots.life.near};
+                             .before = replica->boots.latest.before,
+                             .since = replica->boots.latest.since,
+                             .near = replica->boots.latest.near};
     return hello.level == 1 ? lq_hello_first_form(&hello) : hello;
 }
 
@@ -127,11 +128,11 @@ void lq_replica_leave(struct lq_replica *replica)
 {
     replica->is_leaving = true;
     replica->leaving_until_ms = replica->now_ms + 4 * (uint64_t)replica->options.election_ms;
-    replica->home.asked_ms = 0;
+    replica->proposer.requested_ms = 0;
 }
 
 bool lq_replica_has_left(const struct lq_replica *replica)
 {
-    bool has_handed_over = !replica->lead.is_leading && !replica->home.is_open;
-    return replica->is_leaving && (has_handed_over || replica->now_ms >= replica->leaving_until_ms);
+    bool is_finished = !replica->lead.is_leading && !replica->proposer.is_open;
+    return replica->is_leaving && (is_finished || replica->now_ms >= replica->leaving_until_ms);
 }

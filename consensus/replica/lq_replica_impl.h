@@ -14,7 +14,8 @@ __attribute__((format(printf, 2, 3))) void lq_replica_stop(struct lq_replica *re
                                                            const char *format, ...);
 
 /* The end of what a removed node is told. */
-#define LQ_COME_BACK "; to come back it must be added under a new id, with an empty data directory"
+#define LQ_REJOIN_ADVICE                                                                           \
+    "; to come back it must be added under a new id, with an empty data directory"
 
 /* From `low` to `high`. */
 uint64_t lq_replica_random(struct lq_replica *replica, uint64_t low, uint64_t high);
@@ -34,7 +35,7 @@ void lq_replica_start_engine(struct lq_replica *replica, uint64_t term, uint64_t
 uint64_t lq_replica_last_stamp(const struct lq_replica *replica);
 
 /* Table time as this node has it now. */
-uint64_t lq_replica_table_ms(const struct lq_replica *replica);
+uint64_t lq_replica_cluster_ms(const struct lq_replica *replica);
 
 /* ---- lq_peers.c */
 
@@ -58,12 +59,13 @@ uint64_t lq_peers_deadline(const struct lq_replica *replica);
 void lq_peers_free(struct lq_replica *replica);
 
 /* Whether more than half of these voters are linked, or are this node. */
-bool lq_peers_has_majority(const struct lq_replica *replica, const struct lq_members *members);
+bool lq_peers_has_quorum(const struct lq_replica *replica, const struct lq_members *members);
 
 /* ---- lq_rollback_detection.c */
 
 /* What a hello tells of the sender's disk. */
-enum lq_link_verdict lq_rollback_judge(struct lq_replica *replica, const struct lq_hello *hello);
+enum lq_link_verdict lq_rollback_check_hello(struct lq_replica *replica,
+                                             const struct lq_hello *hello);
 
 /* Entries from `first` on are in the log. May stop this node. */
 void lq_rollback_logged(struct lq_replica *replica, uint64_t first);
@@ -72,7 +74,7 @@ void lq_rollback_logged(struct lq_replica *replica, uint64_t first);
 void lq_rollback_check_own(struct lq_replica *replica);
 
 /* Stops this node because `node` has found that its disk is an old copy. */
-void lq_rollback_stop_as_copy(struct lq_replica *replica, uint32_t node);
+void lq_rollback_stop_reported(struct lq_replica *replica, uint32_t node);
 
 /* Once there is a leader, records in the journal that this life is active (lq_boot.h). */
 void lq_rollback_turn(struct lq_replica *replica);
@@ -89,22 +91,22 @@ void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
 void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, uint64_t boot);
 
 /* Whether this node has too little of the log to tell a new peer from one that lost its disk. */
-bool lq_rollback_is_new_here(const struct lq_replica *replica);
+bool lq_rollback_is_new_node(const struct lq_replica *replica);
 
 /* Whether it knows that the peer was here before with another disk. */
 bool lq_rollback_lost_disk(const struct lq_replica *replica, const struct lq_peer *peer);
 
 /* Whether log or state tell of a life of that node which the linked one has not on its disk. */
-bool lq_rollback_is_over(const struct lq_replica *replica, const struct lq_peer *peer);
+bool lq_rollback_is_stale(const struct lq_replica *replica, const struct lq_peer *peer);
 
 /* ---- lq_peer_rtt.c */
 
 /* Something took that long lately. */
-void lq_trip_note(struct lq_trip *trip, uint64_t took_ms, uint64_t now_ms);
+void lq_rtt_record(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms);
 
 /* How long a message of this node takes to those who decide about it, and back: to the leader, or
  * from there to the voters that its majority needs. */
-uint64_t lq_peer_rtt_trip_ms(struct lq_replica *replica);
+uint64_t lq_peer_rtt_commit_ms(struct lq_replica *replica);
 
 /* The leader looks how far its followers are, and whether it has to leave them time. */
 void lq_peer_rtt_begin(struct lq_replica *replica);
@@ -129,7 +131,7 @@ uint64_t lq_levels_instance(const struct lq_replica *replica);
 bool lq_levels_is_unused(const struct lq_replica *replica);
 
 /* Whether the first leader of a new cluster has yet to raise its level, or to find that it can't. */
-bool lq_levels_is_founding(const struct lq_replica *replica);
+bool lq_levels_is_initial_raise_pending(const struct lq_replica *replica);
 
 /* The leader of a new cluster raises its level. */
 void lq_levels_turn(struct lq_replica *replica);
@@ -140,7 +142,7 @@ void lq_levels_turn(struct lq_replica *replica);
 void lq_creation_start(struct lq_replica *replica);
 
 /* Whether nothing may be written to the disk yet. */
-bool lq_creation_is_holding(const struct lq_replica *replica);
+bool lq_creation_blocks_writes(const struct lq_replica *replica);
 
 /* That node has shown that the cluster exists already. */
 void lq_creation_forbid(struct lq_replica *replica, uint32_t node);
@@ -180,7 +182,7 @@ uint64_t lq_fast_election_deadline(const struct lq_replica *replica);
 
 /* Applies what is committed, as far as the turn has room; lq_apply_renew ends a turn. */
 void lq_apply(struct lq_replica *replica);
-void lq_apply_renew(struct lq_replica *replica);
+void lq_apply_reset_budget(struct lq_replica *replica);
 
 /* The state is that of the newest snapshot, or empty: what comes is applied to it. */
 void lq_apply_begin(struct lq_replica *replica);
@@ -191,7 +193,7 @@ void lq_apply_install(struct lq_replica *replica);
 bool lq_apply_has_more(const struct lq_replica *replica);
 
 /* The same, and nothing speaks against applying it now. */
-bool lq_apply_can(const struct lq_replica *replica);
+bool lq_apply_is_ready(const struct lq_replica *replica);
 
 /* A digest of another voter came. */
 void lq_apply_digest(struct lq_replica *replica, uint32_t node, uint64_t index, uint64_t digest);
@@ -212,10 +214,10 @@ void lq_proposer_applied(struct lq_replica *replica, uint64_t seq);
 void lq_proposer_resend(struct lq_replica *replica, uint64_t next_seq);
 
 /* Looks at what the table says of the own origin, after an entry with orders. */
-void lq_proposer_look(struct lq_replica *replica);
+void lq_proposer_check_origin(struct lq_replica *replica);
 
 /* Another state was installed: looks up every request in it. */
-void lq_proposer_reinstalled(struct lq_replica *replica);
+void lq_proposer_snapshot_installed(struct lq_replica *replica);
 
 /* Opens, hands on, hands on again, gives up: what is due. */
 void lq_proposer_turn(struct lq_replica *replica);
@@ -226,15 +228,15 @@ uint64_t lq_proposer_deadline(const struct lq_replica *replica);
 bool lq_proposer_is_serving(const struct lq_replica *replica);
 
 /* lq_proposer_ready.c: looks whether this node can decide, and tells the sessions. */
-void lq_proposer_judge(struct lq_replica *replica);
-uint64_t lq_proposer_judge_deadline(const struct lq_replica *replica);
+void lq_proposer_check_ready(struct lq_replica *replica);
+uint64_t lq_proposer_ready_deadline(const struct lq_replica *replica);
 
 /* ---- lq_proposer_requests.c: requests and their answers. */
 
 void lq_proposer_answer(struct lq_replica *replica, struct lq_request *request,
                         enum lq_answer_kind kind, uint64_t token);
 void lq_proposer_drop_numbered(struct lq_replica *replica);
-uint64_t lq_proposer_patience(const struct lq_replica *replica);
+uint64_t lq_proposer_request_deadline(const struct lq_replica *replica);
 
 /* Numbers a command and puts it into the outbox; returns its number. */
 uint64_t lq_proposer_number(struct lq_replica *replica, struct lq_command *command);
@@ -251,7 +253,7 @@ bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *by
 void lq_lead_open(struct lq_replica *replica, struct lq_origin_id id);
 void lq_lead_close(struct lq_replica *replica, struct lq_origin_id id);
 /* Returns false if it was ordered already, or can't be now. */
-bool lq_lead_order_quarantine(struct lq_replica *replica, enum lq_quarantine_action action);
+bool lq_lead_queue_quarantine(struct lq_replica *replica, enum lq_quarantine_action action);
 void lq_lead_applied(struct lq_replica *replica);
 void lq_lead_turn(struct lq_replica *replica);
 void lq_lead_flush(struct lq_replica *replica);
@@ -260,7 +262,7 @@ uint64_t lq_lead_deadline(const struct lq_replica *replica);
 void lq_lead_propose_empty(struct lq_replica *replica);
 
 /* Owes an outcome to the origin of another node. */
-void lq_lead_owe(struct lq_replica *replica, const struct lq_outcome *outcome);
+void lq_lead_queue_outcome(struct lq_replica *replica, const struct lq_outcome *outcome);
 
 /* ---- lq_snapshotter.c */
 
@@ -269,16 +271,16 @@ void lq_snapshotter_turn(struct lq_replica *replica);
 uint64_t lq_snapshotter_deadline(const struct lq_replica *replica);
 
 /* Whether the log has grown to twice of what a snapshot should have cut off. */
-bool lq_snapshotter_are_overdue(const struct lq_replica *replica);
+bool lq_snapshotter_is_overdue(const struct lq_replica *replica);
 void lq_snapshotter_durable(struct lq_replica *replica); /* more records are */
 void lq_snapshotter_abort(struct lq_replica *replica);
 
 /* Takes a table that is no longer the state, and frees it in slices. NULL: frees what is left of an
  * earlier one now. */
-void lq_snapshotter_leave(struct lq_replica *replica, struct lq_table *table);
+void lq_snapshotter_retire_table(struct lq_replica *replica, struct lq_table *table);
 
 /* `finished` is the newest from now on; its mark goes into the journal. */
-void lq_snapshotter_use(struct lq_replica *replica, const struct lq_finished *finished,
+void lq_snapshotter_use(struct lq_replica *replica, const struct lq_durable_snapshot *finished,
                         enum lq_journal_kind mark);
 
 /* ---- lq_snapshot_transfer.c */

@@ -20,26 +20,26 @@
 
 /* Tokens that a leader remembers while it puts an entry together: those whose lease it has ended.
  */
-#define LQ_EXPIRED_PLACES 256
+#define LQ_EXPIRED_SLOTS 256
 
 /* Bytes of a peer's snapshot that travel at a time. */
 #define LQ_CHUNK_BYTES (UINT32_C(128) << 10)
 
 /* Bytes of commands in one parcel of an origin: small beside an entry, so that entries fill well. A
  * segment is at most that, its header and one command more. */
-#define LQ_PARCEL_BYTES (UINT32_C(16) << 10)
-#define LQ_PARCEL_MAX   (LQ_PARCEL_BYTES + LQ_SEGMENT_HEADER + LQ_COMMAND_MAX)
+#define LQ_SUBMISSION_BYTES (UINT32_C(16) << 10)
+#define LQ_SUBMISSION_MAX   (LQ_SUBMISSION_BYTES + LQ_SEGMENT_HEADER + LQ_COMMAND_MAX)
 
 /* A peer to which nothing was sent this long gets a ping, so that every node that may be elected
  * knows table time. */
 #define LQ_PING_MS 100
 
 /* Linked nodes that are no members: nodes about to be added. */
-#define LQ_STRANGERS_MAX 3
+#define LQ_NON_MEMBERS_MAX 3
 
 /* Bytes of submissions that a leader keeps for entries to come; beyond it they are not taken, and
  * come again. */
-#define LQ_GATHER_BYTES_MAX (UINT64_C(8) << 20)
+#define LQ_LEADER_QUEUE_BYTES_MAX (UINT64_C(8) << 20)
 
 /* Bytes that may wait for a slow disk before entries of the leader are not taken. */
 #define LQ_BACKLOG_BYTES_MAX (UINT64_C(32) << 20)

@@ -156,7 +156,7 @@ static void on_install(void *context, struct lq_raftlog_point point)
 
 void lq_replica_start_engine(struct lq_replica *replica, uint64_t term, uint64_t vote)
 {
-    const struct lq_finished *newest = &replica->snapshots.newest;
+    const struct lq_durable_snapshot *newest = &replica->snapshots.newest;
     struct lq_engine_start start = {.term = term,
                                     .vote = vote,
                                     .snapshot = {newest->name.index, newest->name.term},
@@ -170,7 +170,7 @@ void lq_replica_start_engine(struct lq_replica *replica, uint64_t term, uint64_t
 
 /* ---- Beginning and end. */
 
-static void make_engine(struct lq_replica *replica)
+static void create_engine(struct lq_replica *replica)
 {
     const struct lq_replica_options *options = &replica->options;
     struct lq_engine_options engine = {.node = options->node,
@@ -179,18 +179,18 @@ static void make_engine(struct lq_replica *replica)
                                        .election_ms = options->election_ms,
                                        .message_bytes = MESSAGE_BYTES,
                                        .level_max = options->level_max};
-    struct lq_engine_user user = {.context = replica,
-                                  .on_term = on_term,
-                                  .on_entries = on_entries,
-                                  .on_message = on_message,
-                                  .on_snapshot_wanted = on_snapshot_wanted,
-                                  .on_install = on_install};
-    replica->engine = lq_engine_new(&engine, &user, &replica->log);
+    struct lq_engine_callbacks callbacks = {.context = replica,
+                                            .on_term = on_term,
+                                            .on_entries = on_entries,
+                                            .on_message = on_message,
+                                            .on_snapshot_wanted = on_snapshot_wanted,
+                                            .on_install = on_install};
+    replica->engine = lq_engine_new(&engine, &callbacks, &replica->log);
 }
 
-static void take_snapshot_of(struct lq_replica *replica, struct lq_recovery *recovery)
+static void adopt_snapshot(struct lq_replica *replica, struct lq_recovery *recovery)
 {
-    struct lq_finished *newest = &replica->snapshots.newest;
+    struct lq_durable_snapshot *newest = &replica->snapshots.newest;
     const struct lq_snapfile_head *head = &recovery->snapshot;
     if (!recovery->has_snapshot) {
         replica->table = lq_table_new(replica->options.secret, 1);
@@ -199,16 +199,16 @@ static void take_snapshot_of(struct lq_replica *replica, struct lq_recovery *rec
     }
     replica->table = recovery->table;
     recovery->table = NULL;
-    *newest = (struct lq_finished){.name = {.index = head->index, .term = head->term},
-                                   .total = recovery->snapshot_total,
-                                   .check = recovery->snapshot_check,
-                                   .members_index = head->members_index,
-                                   .members = head->members};
+    *newest = (struct lq_durable_snapshot){.name = {.index = head->index, .term = head->term},
+                                           .total = recovery->snapshot_total,
+                                           .check = recovery->snapshot_check,
+                                           .members_index = head->members_index,
+                                           .members = head->members};
     replica->applied = head->index;
     lq_apply_begin(replica);
 }
 
-static void take_journal_of(struct lq_replica *replica, struct lq_recovery *recovery)
+static void adopt_journal(struct lq_replica *replica, struct lq_recovery *recovery)
 {
     const struct lq_replica_options *options = &replica->options;
     struct lq_journal journal;
@@ -224,21 +224,21 @@ static void take_journal_of(struct lq_replica *replica, struct lq_recovery *reco
     lq_raftlog_init(&recovery->log, (struct lq_raftlog_point){0, 0});
 }
 
-static bool tracks_active_lives(const struct lq_replica *replica)
+static bool tracks_active_boots(const struct lq_replica *replica)
 {
     return replica->options.level_max >= LQ_BOOT_ACTIVE_LEVEL;
 }
 
 /* The number of this life. Release 0.1.0 counts by one. */
-static void begin_life(struct lq_replica *replica, const struct lq_boot_history *boots)
+static void begin_boot(struct lq_replica *replica, const struct lq_boot_history *boots)
 {
-    const struct lq_boot *last = &boots->life;
+    const struct lq_boot *last = &boots->latest;
     uint64_t random = lq_replica_random(replica, 0, UINT64_MAX - 1);
     bool counts = replica->options.level_max == 1 && last->boot > 0;
     replica->boot = counts ? last->boot + 1 : lq_boot_next(last, random);
     replica->boots = *boots;
     lq_boot_history_begin(&replica->boots, replica->boot);
-    replica->boots.life.is_active = !tracks_active_lives(replica);
+    replica->boots.latest.is_active = !tracks_active_boots(replica);
     if (replica->options.level_max == 1) {
         replica->boots.unknown_to = replica->boot - 1;
     }
@@ -264,7 +264,7 @@ static void put_first_records(struct lq_replica *replica, bool needs_restart)
     } else if (name->index > tail.mark.index) {
         lq_replica_put_held(replica, &mark);
     }
-    if (tracks_active_lives(replica)) { /* see lq_boot_history.h */
+    if (tracks_active_boots(replica)) { /* see lq_boot_history.h */
         lq_replica_put_held(replica, &(struct lq_journal_record){.kind = LQ_JOURNAL_BOOT,
                                                                  .boot = replica->boot - 1});
     }
@@ -304,9 +304,9 @@ static void begin_raft(struct lq_replica *replica, const struct lq_recovery_fact
  * to split a parcel. The hard limit of an entry is in lq_entry_builder.c. */
 static void limit_entries(struct lq_replica_options *options)
 {
-    size_t most = lq_journal_entry_max(options->segment_bytes) / 8;
-    if (options->entry_bytes > most) {
-        options->entry_bytes = (uint32_t)most;
+    size_t max_bytes = lq_journal_entry_max(options->segment_bytes) / 8;
+    if (options->entry_bytes > max_bytes) {
+        options->entry_bytes = (uint32_t)max_bytes;
     }
 }
 
@@ -324,20 +324,20 @@ struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
     replica->random = options->seed;
     lq_effects_init(&replica->effects);
     lq_raftlog_init(&replica->log, (struct lq_raftlog_point){0, 0});
-    take_snapshot_of(replica, recovery);
-    take_journal_of(replica, recovery);
+    adopt_snapshot(replica, recovery);
+    adopt_journal(replica, recovery);
     replica->backend.level =
         lq_table_level(replica->table); /* clients may ask before a turn begins */
     replica->backend.instance = lq_levels_instance(replica);
     lq_cluster_clock_init(&replica->clock, lq_raftlog_last(&replica->log).term,
                           lq_replica_last_stamp(replica), now_ms);
-    make_engine(replica);
+    create_engine(replica);
     lq_proposer_init(replica);
     lq_lead_init(replica);
-    begin_life(replica, &recovery->boots);
+    begin_boot(replica, &recovery->boots);
     put_first_records(replica, recovery->needs_restart);
     begin_raft(replica, &facts);
-    lq_apply_renew(replica);
+    lq_apply_reset_budget(replica);
     lq_replica_write(replica);
     return replica;
 }
@@ -351,13 +351,13 @@ void lq_replica_free(struct lq_replica *replica)
     lq_proposer_done(replica);
     lq_lead_done(replica);
     lq_peers_free(replica);
-    lq_free(replica->lives.at);
+    lq_free(replica->rollback.at);
     lq_engine_free(replica->engine);
     lq_store_done(&replica->store);
     lq_raftlog_done(&replica->log);
     lq_table_free(replica->table);
     lq_replay_done(&replica->replay);
     lq_effects_done(&replica->effects);
-    lq_buffer_done(&replica->leaving);
+    lq_buffer_done(&replica->outgoing);
     lq_free(replica);
 }

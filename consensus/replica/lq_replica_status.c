@@ -17,17 +17,17 @@ struct lq_replica_status lq_replica_status(const struct lq_replica *replica)
         .leader = replica->leader,
         .instance = lq_levels_instance(replica),
         .term = replica->term,
-        .boot = replica->home.id.incarnation == 0 ? 0 : replica->boot,
-        .incarnation = replica->home.id.incarnation,
+        .boot = replica->proposer.id.incarnation == 0 ? 0 : replica->boot,
+        .incarnation = replica->proposer.id.incarnation,
         .first_index = replica->log.base.index + 1,
         .last_index = lq_raftlog_last(&replica->log).index,
         .durable_index = lq_engine_last_stored(replica->engine),
         .commit_index = lq_engine_commit(replica->engine),
         .applied_index = replica->applied,
         .snapshot_index = replica->snapshots.newest.name.index,
-        .table_ms = lq_replica_table_ms(replica),
-        .outbox_bytes = replica->home.outbox_bytes,
-        .held_requests = replica->home.n_held,
+        .table_ms = lq_replica_cluster_ms(replica),
+        .outbox_bytes = replica->proposer.outbox_bytes,
+        .held_requests = replica->proposer.n_held,
         .log_bytes = replica->log.bytes,
         .queued_bytes = replica->effects.bytes + lq_store_backlog(&replica->store),
     };
@@ -42,43 +42,45 @@ struct lq_replica_status lq_replica_status(const struct lq_replica *replica)
 /* ---- Readiness. */
 
 /* Commands that wait for more election timeouts than this are not merely slow. */
-#define HELD_UP_ELECTIONS UINT64_C(4)
+#define STALLED_ELECTIONS UINT64_C(4)
 
 /* A ping comes back within this of a peer that is well. */
-static bool is_near(const struct lq_replica *replica, const struct lq_peer *peer)
+static bool is_responsive(const struct lq_replica *replica, const struct lq_peer *peer)
 {
     return peer != NULL && peer->is_linked && peer->echoed_ms != 0 &&
            replica->now_ms < peer->echoed_ms + replica->options.election_ms + LQ_PING_MS;
 }
 
-static bool has_majority(struct lq_replica *replica)
+static bool has_quorum(struct lq_replica *replica)
 {
     const struct lq_members *members = lq_replica_members(replica);
-    size_t n_near = 0;
+    size_t n_responsive = 0;
     for (size_t i = 0; i < members->n; i++) {
         uint32_t node = members->items[i].node;
-        n_near += members->items[i].role == LQ_ROLE_VOTER &&
-                  (node == replica->options.node || is_near(replica, lq_peer_find(replica, node)));
+        n_responsive +=
+            members->items[i].role == LQ_ROLE_VOTER &&
+            (node == replica->options.node || is_responsive(replica, lq_peer_find(replica, node)));
     }
-    return n_near > lq_members_n_voters(members) / 2;
+    return n_responsive > lq_members_n_voters(members) / 2;
 }
 
 /* Whether the oldest command of this node's clients has waited for longer than an election takes:
  * all contacts may be well and the disks of a majority full or stuck all the same. */
-static bool is_held_up(const struct lq_replica *replica)
+static bool is_stalled(const struct lq_replica *replica)
 {
-    const struct lq_proposer *home = &replica->home;
-    return !lq_list_is_empty(&home->outbox) &&
-           replica->now_ms >= home->grown_ms + HELD_UP_ELECTIONS * replica->options.election_ms;
+    const struct lq_proposer *proposer = &replica->proposer;
+    return !lq_list_is_empty(&proposer->outbox) &&
+           replica->now_ms >=
+               proposer->progress_ms + STALLED_ELECTIONS * replica->options.election_ms;
 }
 
 /* Whether it lacks what was committed some time ago: it has just come back, or its link or disk
  * can't keep up. */
 static bool lags(const struct lq_replica *replica)
 {
-    return replica->applied < replica->told_commit &&
+    return replica->applied < replica->leader_commit &&
            replica->now_ms >=
-               replica->told_commit_ms + HELD_UP_ELECTIONS * replica->options.election_ms;
+               replica->leader_commit_ms + STALLED_ELECTIONS * replica->options.election_ms;
 }
 
 static const char *not_formed(const struct lq_replica *replica)
@@ -119,21 +121,21 @@ const char *lq_replica_not_ready(struct lq_replica *replica)
     if (!lq_proposer_is_serving(replica)) {
         return "its origin is not open yet";
     }
-    if (is_held_up(replica)) {
+    if (is_stalled(replica)) {
         return "what its clients asked for is not committed";
     }
     if (lags(replica)) {
         return "it is far behind the leader";
     }
     if (replica->leader != replica->options.node) {
-        return is_near(replica, lq_peer_find(replica, replica->leader))
+        return is_responsive(replica, lq_peer_find(replica, replica->leader))
                    ? NULL
                    : "it has no contact with the leader";
     }
     if (!replica->lead.is_ready) {
         return "it has just been elected";
     }
-    return has_majority(replica) ? NULL : "it leads, but has no contact with a majority";
+    return has_quorum(replica) ? NULL : "it leads, but has no contact with a majority";
 }
 
 bool lq_replica_peer(struct lq_replica *replica, uint32_t node, struct lq_replica_peer *ret_peer)

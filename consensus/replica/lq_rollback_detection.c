@@ -10,36 +10,36 @@
 #include "lq_planted.h"
 #include "lq_replica_impl.h"
 
-#define IS_COPY                                                                                    \
+#define ROLLED_BACK                                                                                \
     "the data directory of this node is an old copy: what it promised the others since is gone "   \
     "from it"
 
 /* ---- This node's own disk. */
 
-static void stop_as_copy(struct lq_replica *replica)
+static void stop_rolled_back(struct lq_replica *replica)
 {
-    replica->lives.is_old_copy |= replica->stop == NULL;
-    lq_replica_stop(replica, IS_COPY LQ_COME_BACK);
+    replica->rollback.is_rolled_back |= replica->stop == NULL;
+    lq_replica_stop(replica, ROLLED_BACK LQ_REJOIN_ADVICE);
 }
 
-void lq_rollback_stop_as_copy(struct lq_replica *replica, uint32_t node)
+void lq_rollback_stop_reported(struct lq_replica *replica, uint32_t node)
 {
-    replica->lives.is_old_copy |= replica->stop == NULL;
-    lq_replica_stop(replica, IS_COPY ", says node %u" LQ_COME_BACK, (unsigned)node);
+    replica->rollback.is_rolled_back |= replica->stop == NULL;
+    lq_replica_stop(replica, ROLLED_BACK ", says node %u" LQ_REJOIN_ADVICE, (unsigned)node);
 }
 
 /* Whether this disk has a life that some log records. */
 static bool has_own(const struct lq_replica *replica, uint64_t boot)
 {
     return LQ_PLANTED(LQ_PLANT_RESTARTS_HIDE_COPY)
-               ? lq_boot_knows(&replica->boots.life, boot)
+               ? lq_boot_may_include(&replica->boots.latest, boot)
                : lq_boot_history_has_active(&replica->boots, boot);
 }
 
 void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, uint64_t boot)
 {
     if (!has_own(replica, boot)) {
-        lq_rollback_stop_as_copy(replica, node);
+        lq_rollback_stop_reported(replica, node);
     }
 }
 
@@ -49,54 +49,54 @@ void lq_rollback_turn(struct lq_replica *replica)
 {
     const struct lq_journal_record repeated = {
         .kind = LQ_JOURNAL_TERM, .term = replica->boots.term, .vote = replica->boots.vote};
-    if (replica->boots.life.is_active || replica->leader == 0) {
+    if (replica->boots.latest.is_active || replica->leader == 0) {
         return;
     }
-    replica->boots.life.is_active = true;
-    replica->lives.active_position = lq_store_put(&replica->store, &repeated);
+    replica->boots.latest.is_active = true;
+    replica->rollback.active_position = lq_store_put(&replica->store, &repeated);
 }
 
 bool lq_rollback_is_active(const struct lq_replica *replica)
 {
-    return replica->boots.life.is_active &&
-           lq_store_durable(&replica->store) >= replica->lives.active_position;
+    return replica->boots.latest.is_active &&
+           lq_store_durable(&replica->store) >= replica->rollback.active_position;
 }
 
 /* ---- What the log tells. */
 
-static struct lq_logged_life *logged(const struct lq_replica *replica, uint32_t node)
+static struct lq_logged_boot *logged(const struct lq_replica *replica, uint32_t node)
 {
-    for (size_t i = 0; i < replica->lives.n; i++) {
-        if (replica->lives.at[i].node == node) {
-            return &replica->lives.at[i];
+    for (size_t i = 0; i < replica->rollback.n; i++) {
+        if (replica->rollback.at[i].node == node) {
+            return &replica->rollback.at[i];
         }
     }
     return NULL;
 }
 
 /* A life of that node opened its origin. */
-static void note(struct lq_replica *replica, struct lq_origin_id origin)
+static void record_origin(struct lq_replica *replica, struct lq_origin_id origin)
 {
-    struct lq_rollback *lives = &replica->lives;
-    struct lq_logged_life *life = logged(replica, origin.node);
+    struct lq_rollback *rollback = &replica->rollback;
+    struct lq_logged_boot *info = logged(replica, origin.node);
     struct lq_peer *peer = lq_peer_find(replica, origin.node);
     uint64_t boot = origin.incarnation >> 32;
-    if (life == NULL) {
-        if (lives->n == lives->cap) {
-            lives->cap = lives->cap == 0 ? LQ_MEMBERS_MAX : 2 * lives->cap;
-            lives->at = lq_realloc(lives->at, lives->cap, sizeof *lives->at);
+    if (info == NULL) {
+        if (rollback->n == rollback->cap) {
+            rollback->cap = rollback->cap == 0 ? LQ_MEMBERS_MAX : 2 * rollback->cap;
+            rollback->at = lq_realloc(rollback->at, rollback->cap, sizeof *rollback->at);
         }
-        life = &lives->at[lives->n++];
-        *life = (struct lq_logged_life){.node = origin.node};
+        info = &rollback->at[rollback->n++];
+        *info = (struct lq_logged_boot){.node = origin.node};
     }
-    if (boot > life->boot) {
-        life->boot = boot;
+    if (boot > info->boot) {
+        info->boot = boot;
     }
     if (peer != NULL) {
-        peer->is_doubted = true;
+        peer->needs_boot_check = true;
     }
     if (origin.node == replica->options.node && !has_own(replica, boot)) {
-        stop_as_copy(replica);
+        stop_rolled_back(replica);
     }
 }
 
@@ -115,7 +115,7 @@ void lq_rollback_logged(struct lq_replica *replica, uint64_t first)
                (command.type == LQ_COMMAND_ORIGIN_OPEN || command.type == LQ_COMMAND_ORIGIN_CLOSE ||
                 command.type == LQ_COMMAND_QUARANTINE)) {
             if (command.type == LQ_COMMAND_ORIGIN_OPEN) {
-                note(replica, command.origin);
+                record_origin(replica, command.origin);
             }
         }
     }
@@ -124,9 +124,9 @@ void lq_rollback_logged(struct lq_replica *replica, uint64_t first)
 /* The latest life of that node of which log or state tell, 0: they tell of none. */
 static uint64_t latest(const struct lq_replica *replica, uint32_t node)
 {
-    const struct lq_logged_life *life = logged(replica, node);
+    const struct lq_logged_boot *info = logged(replica, node);
     struct lq_origin_state origin;
-    uint64_t boot = life == NULL ? 0 : life->boot;
+    uint64_t boot = info == NULL ? 0 : info->boot;
     if (lq_table_origin(replica->table, node, &origin) && origin.id.incarnation >> 32 > boot) {
         boot = origin.id.incarnation >> 32;
     }
@@ -136,7 +136,7 @@ static uint64_t latest(const struct lq_replica *replica, uint32_t node)
 void lq_rollback_check_own(struct lq_replica *replica)
 {
     if (!has_own(replica, latest(replica, replica->options.node))) {
-        stop_as_copy(replica);
+        stop_rolled_back(replica);
     }
 }
 
@@ -154,7 +154,7 @@ static bool is_joining(const struct lq_replica *replica, uint32_t node, uint64_t
     return !lq_members_is_voter(lq_engine_members(replica->engine), node);
 }
 
-bool lq_rollback_is_new_here(const struct lq_replica *replica)
+bool lq_rollback_is_new_node(const struct lq_replica *replica)
 {
     struct lq_hello mine = lq_replica_hello(replica, 0);
     return mine.is_blank || mine.is_fresh;
@@ -162,82 +162,83 @@ bool lq_rollback_is_new_here(const struct lq_replica *replica)
 
 bool lq_rollback_lost_disk(const struct lq_replica *replica, const struct lq_peer *peer)
 {
-    return peer->was_blank && !lq_rollback_is_new_here(replica) &&
+    return peer->was_blank && !lq_rollback_is_new_node(replica) &&
            !is_joining(replica, peer->node, peer->boot);
 }
 
-bool lq_rollback_is_over(const struct lq_replica *replica, const struct lq_peer *peer)
+bool lq_rollback_is_stale(const struct lq_replica *replica, const struct lq_peer *peer)
 {
-    return !lq_boot_knows_logged(&peer->life, latest(replica, peer->node));
+    return !lq_boot_may_include_logged(&peer->boot_info, latest(replica, peer->node));
 }
 
 /* ---- Hellos. */
 
 /* What log and state tell of the peer's disk. */
-static enum lq_link_verdict judge_disk(const struct lq_replica *replica,
+static enum lq_link_verdict check_disk(const struct lq_replica *replica,
                                        const struct lq_hello *hello)
 {
-    struct lq_boot life = lq_boot_of(hello);
+    struct lq_boot info = lq_boot_of(hello);
     struct lq_origin_state origin;
     if (lq_table_origin(replica->table, hello->from, &origin) &&
         lq_members_find(&replica->replay.members, hello->from) == NULL) {
         return LQ_LINK_NOT_MEMBER;
     }
-    if (hello->is_blank && !lq_rollback_is_new_here(replica) &&
+    if (hello->is_blank && !lq_rollback_is_new_node(replica) &&
         !is_joining(replica, hello->from, hello->boot)) {
         return LQ_LINK_LOST_DISK;
     }
-    return lq_boot_knows_logged(&life, latest(replica, hello->from)) ? LQ_LINK_OK
-                                                                     : LQ_LINK_OLD_DISK;
+    return lq_boot_may_include_logged(&info, latest(replica, hello->from)) ? LQ_LINK_OK
+                                                                           : LQ_LINK_OLD_DISK;
 }
 
 /* Whether the disk has a life that was refused as that of a copy. A late hello of an earlier life
  * of the real disk is refused in the same way; then the log records a later life of that disk. */
-static bool has_refused_life(const struct lq_replica *replica, const struct lq_peer *peer,
-                             const struct lq_boot *life)
+static bool has_refused_boot(const struct lq_replica *replica, const struct lq_peer *peer,
+                             const struct lq_boot *info)
 {
     uint64_t logged_boot = latest(replica, peer->node);
-    return peer->copy != 0 && lq_boot_names(life, peer->copy) &&
-           !(logged_boot > peer->copy && lq_boot_names(life, logged_boot));
+    return peer->rolled_back_boot != 0 && lq_boot_includes(info, peer->rolled_back_boot) &&
+           !(logged_boot > peer->rolled_back_boot && lq_boot_includes(info, logged_boot));
 }
 
 /* Whether two hellos with the same boot number come from different disks. The first form has no
  * history to compare, and any node may fall back to it. */
-static bool is_twin(const struct lq_boot *known, const struct lq_boot *life)
+static bool is_twin(const struct lq_boot *known, const struct lq_boot *info)
 {
-    bool has_history = life->level > 1 || LQ_PLANTED(LQ_PLANT_FALLBACK_IS_COPY);
-    return life->boot == known->boot && known->level > 1 && has_history &&
-           life->since != known->since;
+    bool has_history = info->level > 1 || LQ_PLANTED(LQ_PLANT_FALLBACK_IS_COPY);
+    return info->boot == known->boot && known->level > 1 && has_history &&
+           info->since != known->since;
 }
 
 /* Whether a life that was linked here shows that this one is of a copy. One that was blank, or had just
  * founded the cluster, had nothing to lose: its disk may have been emptied since. */
-static bool is_copy(const struct lq_replica *replica, const struct lq_peer *peer,
-                    const struct lq_boot *life)
+static bool is_rolled_back(const struct lq_replica *replica, const struct lq_peer *peer,
+                           const struct lq_boot *info)
 {
-    return has_refused_life(replica, peer, life) ||
+    return has_refused_boot(replica, peer, info) ||
            (peer->boot != 0 && !peer->is_new &&
-            (!lq_boot_knows(life, peer->boot) || is_twin(&peer->life, life)));
+            (!lq_boot_may_include(info, peer->boot) || is_twin(&peer->boot_info, info)));
 }
 
 /* Numbers of a blank disk begin anew, so a low one does not mean an earlier life: the disk is judged
  * first. */
-enum lq_link_verdict lq_rollback_judge(struct lq_replica *replica, const struct lq_hello *hello)
+enum lq_link_verdict lq_rollback_check_hello(struct lq_replica *replica,
+                                             const struct lq_hello *hello)
 {
-    const struct lq_boot life = lq_boot_of(hello);
+    const struct lq_boot info = lq_boot_of(hello);
     struct lq_peer *peer = lq_peer_find(replica, hello->from);
     bool is_earlier =
-        peer != NULL && life.boot < peer->boot && lq_boot_knows(&peer->life, life.boot);
+        peer != NULL && info.boot < peer->boot && lq_boot_may_include(&peer->boot_info, info.boot);
     enum lq_link_verdict verdict =
-        is_earlier && !hello->is_blank ? LQ_LINK_OLD_LIFE : judge_disk(replica, hello);
+        is_earlier && !hello->is_blank ? LQ_LINK_OLD_LIFE : check_disk(replica, hello);
     if (verdict == LQ_LINK_OK && is_earlier) {
         verdict = LQ_LINK_OLD_LIFE;
     } else if (verdict == LQ_LINK_OK && peer != NULL && !hello->is_blank &&
-               is_copy(replica, peer, &life)) {
+               is_rolled_back(replica, peer, &info)) {
         verdict = LQ_LINK_OLD_DISK;
     }
     if (verdict == LQ_LINK_OLD_DISK && peer != NULL && hello->level > 1) {
-        peer->copy = life.boot;
+        peer->rolled_back_boot = info.boot;
     }
     return verdict;
 }
@@ -247,8 +248,8 @@ void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
 {
     const struct lq_message message = {.kind = LQ_MESSAGE_LAST_BOOT,
                                        .boot = latest(replica, peer->node)};
-    if (hello->level > 1 || hello->boot != peer->life.boot) { /* else keep the known history */
-        peer->life = lq_boot_of(hello);
+    if (hello->level > 1 || hello->boot != peer->boot_info.boot) { /* else keep the known history */
+        peer->boot_info = lq_boot_of(hello);
     }
     if (message.boot != 0 && hello->level >= LQ_BOOT_ACTIVE_LEVEL &&
         replica->options.level_max >= LQ_BOOT_ACTIVE_LEVEL) {

@@ -15,7 +15,7 @@
 
 /* Bytes that are unpacked at a time: a few hostile bytes can't make the state grow by more at
  * once. */
-#define UNPACK_LEN ((size_t)256 * 1024)
+#define DECOMPRESS_LEN ((size_t)256 * 1024)
 
 static const uint8_t zeros[LQ_SNAPFILE_RESERVED_LEN] = {0};
 static const LZ4F_preferences_t preferences = {
@@ -26,13 +26,14 @@ static const LZ4F_preferences_t preferences = {
 /* ---- Writing. */
 
 struct lq_snapfile_writer {
-    LZ4F_cctx *packer;
+    LZ4F_cctx *compressor;
     XXH3_state_t *hash; /* of all bytes of the file so far */
     uint64_t state_len, file_len;
 };
 
 /* `out` has got new bytes of the file from `start` on. */
-static void count_in(struct lq_snapfile_writer *writer, const struct lq_buffer *out, size_t start)
+static void account_bytes(struct lq_snapfile_writer *writer, const struct lq_buffer *out,
+                          size_t start)
 {
     XXH3_64bits_update(writer->hash, out->bytes + start, out->len - start);
     writer->file_len += out->len - start;
@@ -72,14 +73,14 @@ struct lq_snapfile_writer *lq_snapfile_begin(const struct lq_snapfile_head *head
     size_t start = out->len, room_at, used;
     writer->hash = XXH3_createState();
     LQ_CHECK(writer->hash != NULL && XXH3_64bits_reset(writer->hash) == XXH_OK);
-    LQ_CHECK(!LZ4F_isError(LZ4F_createCompressionContext(&writer->packer, LZ4F_VERSION)));
+    LQ_CHECK(!LZ4F_isError(LZ4F_createCompressionContext(&writer->compressor, LZ4F_VERSION)));
     add_head(head, out);
     room_at = out->len;
-    used = LZ4F_compressBegin(writer->packer, lq_buffer_extend(out, LZ4F_HEADER_SIZE_MAX),
+    used = LZ4F_compressBegin(writer->compressor, lq_buffer_extend(out, LZ4F_HEADER_SIZE_MAX),
                               LZ4F_HEADER_SIZE_MAX, &preferences);
     LQ_CHECK(!LZ4F_isError(used));
     out->len = room_at + used;
-    count_in(writer, out, start);
+    account_bytes(writer, out, start);
     return writer;
 }
 
@@ -90,22 +91,23 @@ void lq_snapfile_add(struct lq_snapfile_writer *writer, const uint8_t *state, si
     if (len == 0) {
         return;
     }
-    used = LZ4F_compressUpdate(writer->packer, lq_buffer_extend(out, room), room, state, len, NULL);
+    used = LZ4F_compressUpdate(writer->compressor, lq_buffer_extend(out, room), room, state, len,
+                               NULL);
     LQ_CHECK(!LZ4F_isError(used));
     out->len = start + used;
     writer->state_len += len;
-    count_in(writer, out, start);
+    account_bytes(writer, out, start);
 }
 
 void lq_snapfile_end(struct lq_snapfile_writer *writer, struct lq_buffer *out, uint64_t *ret_total,
                      uint64_t *ret_check)
 {
     size_t start = out->len, room = LZ4F_compressBound(0, &preferences);
-    size_t used = LZ4F_compressEnd(writer->packer, lq_buffer_extend(out, room), room, NULL);
+    size_t used = LZ4F_compressEnd(writer->compressor, lq_buffer_extend(out, room), room, NULL);
     LQ_CHECK(!LZ4F_isError(used));
     out->len = start + used;
     add_u64(out, writer->state_len);
-    count_in(writer, out, start);
+    account_bytes(writer, out, start);
     *ret_check = XXH3_64bits_digest(writer->hash);
     add_u64(out, *ret_check);
     *ret_total = writer->file_len + LQ_SNAPFILE_CHECKSUM_LEN;
@@ -114,7 +116,7 @@ void lq_snapfile_end(struct lq_snapfile_writer *writer, struct lq_buffer *out, u
 void lq_snapfile_free(struct lq_snapfile_writer *writer)
 {
     if (writer != NULL) {
-        (void)LZ4F_freeCompressionContext(writer->packer);
+        (void)LZ4F_freeCompressionContext(writer->compressor);
         XXH3_freeState(writer->hash);
         lq_free(writer);
     }
@@ -177,11 +179,11 @@ static enum lq_snapfile_fault read_head(const uint8_t *bytes, size_t len,
 }
 
 /* Whether a frame begins as ours do. */
-static bool is_our_frame(LZ4F_dctx *unpacker, struct lq_reader *frame)
+static bool is_our_frame(LZ4F_dctx *decompressor, struct lq_reader *frame)
 {
     LZ4F_frameInfo_t info = LZ4F_INIT_FRAMEINFO;
     size_t used = frame->left;
-    size_t hint = LZ4F_getFrameInfo(unpacker, &info, frame->at, &used);
+    size_t hint = LZ4F_getFrameInfo(decompressor, &info, frame->at, &used);
     return !LZ4F_isError(hint) && lq_read_bytes(frame, used) != NULL &&
            info.frameType == LZ4F_frame && info.blockSizeID == LZ4F_max256KB &&
            info.blockMode == LZ4F_blockIndependent &&
@@ -191,16 +193,16 @@ static bool is_our_frame(LZ4F_dctx *unpacker, struct lq_reader *frame)
 
 /* Unpacks to the end of the frame, which is the end of the bytes, or until there is more than
  * `state_len`. */
-static bool unpack(LZ4F_dctx *unpacker, struct lq_reader *frame, uint64_t state_len,
-                   struct lq_buffer *state)
+static bool decompress(LZ4F_dctx *decompressor, struct lq_reader *frame, uint64_t state_len,
+                       struct lq_buffer *state)
 {
     size_t hint = 1;
     while (hint != 0 && state->len <= state_len) {
         uint64_t due = state_len - state->len;
         size_t used = frame->left, start = state->len;
-        size_t made = due < UNPACK_LEN ? (size_t)due + 1 : UNPACK_LEN; /* one more shows */
+        size_t made = due < DECOMPRESS_LEN ? (size_t)due + 1 : DECOMPRESS_LEN; /* one more shows */
         uint8_t *room = lq_buffer_extend(state, made);
-        hint = LZ4F_decompress(unpacker, room, &made, frame->at, &used, NULL);
+        hint = LZ4F_decompress(decompressor, room, &made, frame->at, &used, NULL);
         if (LZ4F_isError(hint) || (made == 0 && used == 0)) {
             return false;
         }
@@ -213,11 +215,12 @@ static bool unpack(LZ4F_dctx *unpacker, struct lq_reader *frame, uint64_t state_
 static enum lq_snapfile_fault read_state(struct lq_reader frame, uint64_t state_len,
                                          struct lq_buffer *state)
 {
-    LZ4F_dctx *unpacker;
+    LZ4F_dctx *decompressor;
     bool is_good;
-    LQ_CHECK(!LZ4F_isError(LZ4F_createDecompressionContext(&unpacker, LZ4F_VERSION)));
-    is_good = is_our_frame(unpacker, &frame) && unpack(unpacker, &frame, state_len, state);
-    (void)LZ4F_freeDecompressionContext(unpacker);
+    LQ_CHECK(!LZ4F_isError(LZ4F_createDecompressionContext(&decompressor, LZ4F_VERSION)));
+    is_good =
+        is_our_frame(decompressor, &frame) && decompress(decompressor, &frame, state_len, state);
+    (void)LZ4F_freeDecompressionContext(decompressor);
     if (!is_good) {
         lq_buffer_done(state);
     }

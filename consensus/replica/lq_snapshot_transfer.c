@@ -26,14 +26,14 @@ static uint64_t total_max(const struct lq_replica *replica)
 
 /* ---- The leader's side. */
 
-static uint64_t again_ms(const struct lq_replica *replica)
+static uint64_t retry_ms(const struct lq_replica *replica)
 {
     return 5 * (uint64_t)replica->options.heartbeat_ms;
 }
 
 void lq_transfer_want(struct lq_replica *replica, uint32_t node, struct lq_raftlog_point point)
 {
-    const struct lq_finished *newest = &replica->snapshots.newest;
+    const struct lq_durable_snapshot *newest = &replica->snapshots.newest;
     struct lq_peer *peer = lq_peer_find(replica, node);
     /* The follower may not be able to go on from the snapshot that it installed: a leader that got
      * the same snapshot itself lacks the log before it. Then the follower needs the next
@@ -61,7 +61,7 @@ bool lq_transfer_is_pinned(const struct lq_replica *replica)
     return false;
 }
 
-static void read_piece(struct lq_replica *replica, struct lq_peer *peer)
+static void read_chunk(struct lq_replica *replica, struct lq_peer *peer)
 {
     struct lq_sending *sending = &peer->sending;
     uint64_t left = sending->total - sending->wanted;
@@ -83,10 +83,10 @@ static uint64_t due_ms(const struct lq_replica *replica, const struct lq_peer *p
         peer->is_full || !peer->is_linked) {
         return LQ_NEVER;
     }
-    return sending->sent_ms == 0 ? replica->now_ms : sending->sent_ms + again_ms(replica);
+    return sending->sent_ms == 0 ? replica->now_ms : sending->sent_ms + retry_ms(replica);
 }
 
-static void send_piece(struct lq_replica *replica, struct lq_peer *peer, const uint8_t *bytes,
+static void send_chunk(struct lq_replica *replica, struct lq_peer *peer, const uint8_t *bytes,
                        size_t len)
 {
     struct lq_sending *sending = &peer->sending;
@@ -117,16 +117,16 @@ void lq_transfer_turn(struct lq_replica *replica)
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];
         struct lq_sending *sending = &peer->sending;
-        uint64_t patience_ms = is_complete(sending) ? INSTALL_MS : GIVE_UP_MS;
+        uint64_t timeout_ms = is_complete(sending) ? INSTALL_MS : GIVE_UP_MS;
         if (sending->is_active && !sending->is_reading &&
-            replica->now_ms >= sending->moved_ms + patience_ms) {
+            replica->now_ms >= sending->moved_ms + timeout_ms) {
             sending->is_active = false;
         }
         if (replica->now_ms >= due_ms(replica, peer)) {
             if (is_complete(sending)) {
-                send_piece(replica, peer, NULL, 0); /* asks */
+                send_chunk(replica, peer, NULL, 0); /* asks */
             } else {
-                read_piece(replica, peer);
+                read_chunk(replica, peer);
             }
         }
     }
@@ -157,7 +157,7 @@ void lq_replica_snapshot_read(struct lq_replica *replica, uint64_t offset, const
     if (!sending->is_active || offset != sending->wanted) {
         return;
     }
-    send_piece(replica, peer, bytes, len);
+    send_chunk(replica, peer, bytes, len);
 }
 
 void lq_transfer_result(struct lq_replica *replica, uint32_t node, const struct lq_message *message)
@@ -268,7 +268,7 @@ void lq_transfer_chunk(struct lq_replica *replica, uint32_t node, const struct l
 }
 
 /* Only what is good in every byte, and what was announced, will be installed. */
-static bool take_restored(struct lq_replica *replica, struct lq_snapshot_load *restored)
+static bool accept_restored(struct lq_replica *replica, struct lq_snapshot_load *restored)
 {
     struct lq_snapshotter *snapshots = &replica->snapshots;
     const struct lq_receiving *receiving = &snapshots->receiving;
@@ -281,11 +281,11 @@ static bool take_restored(struct lq_replica *replica, struct lq_snapshot_load *r
     }
     snapshots->restored = restored->table;
     restored->table = NULL;
-    snapshots->incoming = (struct lq_finished){.name = receiving->name,
-                                               .total = receiving->total,
-                                               .check = restored->check,
-                                               .members_index = head->members_index,
-                                               .members = head->members};
+    snapshots->incoming = (struct lq_durable_snapshot){.name = receiving->name,
+                                                       .total = receiving->total,
+                                                       .check = restored->check,
+                                                       .members_index = head->members_index,
+                                                       .members = head->members};
     return true;
 }
 
@@ -296,7 +296,7 @@ void lq_replica_snapshot_restored(struct lq_replica *replica, struct lq_snapshot
         return; /* it was given up meanwhile */
     }
     receiving->is_loading = false;
-    if (!take_restored(replica, restored)) {
+    if (!accept_restored(replica, restored)) {
         lq_transfer_failed(replica);
         return;
     }
@@ -316,7 +316,7 @@ void lq_replica_snapshot_loaded(struct lq_replica *replica, const uint8_t *bytes
 void lq_transfer_finished(struct lq_replica *replica)
 {
     struct lq_snapshotter *snapshots = &replica->snapshots;
-    const struct lq_finished *incoming = &snapshots->incoming;
+    const struct lq_durable_snapshot *incoming = &snapshots->incoming;
     struct lq_raftlog_point point = {incoming->name.index, incoming->name.term};
     struct lq_snapshot_name name = {.index = point.index, .term = point.term};
     if (!snapshots->receiving.is_finishing) {
@@ -325,7 +325,7 @@ void lq_transfer_finished(struct lq_replica *replica)
     snapshots->receiving = (struct lq_receiving){0};
     if (!snapshots->is_marking && lq_engine_install(replica->engine, replica->leader, point,
                                                     &incoming->members, incoming->members_index)) {
-        lq_proposer_reinstalled(replica);
+        lq_proposer_snapshot_installed(replica);
     } else if (point.index != snapshots->newest.name.index &&
                point.index != snapshots->before.index) {
         lq_effects_put(&replica->effects,
@@ -362,7 +362,7 @@ void lq_transfer_install(struct lq_replica *replica, struct lq_raftlog_point poi
 {
     struct lq_snapshotter *snapshots = &replica->snapshots;
     lq_snapshotter_abort(replica);
-    lq_snapshotter_leave(replica, replica->table);
+    lq_snapshotter_retire_table(replica, replica->table);
     replica->table = snapshots->restored;
     snapshots->restored = NULL;
     snapshots->newest = snapshots->incoming;

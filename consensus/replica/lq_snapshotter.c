@@ -5,11 +5,11 @@
 #include "lq_replica_impl.h"
 
 /* Locks written in one turn: about a millisecond. */
-#define SLICE_LOCKS 1000
+#define BATCH_LOCKS 1000
 
 /* Without hurry, so many in a millisecond: all nodes take their snapshots at the same time, and every
  * commit would wait behind a slice at each of them. */
-#define CALM_LOCKS 128
+#define PACED_LOCKS 128
 
 /* A snapshot for which a backup waits is spread over this time at most. The backup may have to wait for
  * two. */
@@ -23,22 +23,22 @@
 
 static void end_taking(struct lq_replica *replica)
 {
-    struct lq_taking *taking = &replica->snapshots.taking;
+    struct lq_snapshot_job *taking = &replica->snapshots.taking;
     lq_snapshot_end(taking->snapshot);
     lq_snapfile_free(taking->writer);
     lq_buffer_done(&taking->state);
     lq_buffer_done(&taking->file);
-    *taking = (struct lq_taking){.retry_ms = taking->retry_ms};
+    *taking = (struct lq_snapshot_job){.retry_ms = taking->retry_ms};
 }
 
 void lq_snapshotter_done(struct lq_replica *replica)
 {
     end_taking(replica);
     lq_table_free(replica->snapshots.restored);
-    lq_snapshotter_leave(replica, NULL);
+    lq_snapshotter_retire_table(replica, NULL);
 }
 
-void lq_snapshotter_leave(struct lq_replica *replica, struct lq_table *table)
+void lq_snapshotter_retire_table(struct lq_replica *replica, struct lq_table *table)
 {
     (void)lq_table_free_part(replica->snapshots.left, UINT64_MAX);
     replica->snapshots.left = table;
@@ -46,7 +46,7 @@ void lq_snapshotter_leave(struct lq_replica *replica, struct lq_table *table)
 
 void lq_snapshotter_abort(struct lq_replica *replica)
 {
-    struct lq_taking *taking = &replica->snapshots.taking;
+    struct lq_snapshot_job *taking = &replica->snapshots.taking;
     if (taking->is_finishing) {
         taking->is_dropped = true; /* it will be reported, and is of no use then */
         return;
@@ -97,7 +97,7 @@ static bool is_due(const struct lq_replica *replica)
            (has_grown(replica, 4) || !lq_transfer_is_pinned(replica));
 }
 
-bool lq_snapshotter_are_overdue(const struct lq_replica *replica)
+bool lq_snapshotter_is_overdue(const struct lq_replica *replica)
 {
     return (has_grown(replica, 2) || is_wanted(replica)) &&
            replica->snapshots.taking.snapshot == NULL && !replica->snapshots.taking.is_finishing &&
@@ -122,7 +122,7 @@ static bool may_begin(const struct lq_replica *replica)
 
 static void begin(struct lq_replica *replica)
 {
-    struct lq_taking *taking = &replica->snapshots.taking;
+    struct lq_snapshot_job *taking = &replica->snapshots.taking;
     struct lq_snapfile_head head = {.cluster = replica->options.cluster,
                                     .index = replica->applied,
                                     .term = lq_raftlog_term_of(&replica->log, replica->applied),
@@ -136,7 +136,7 @@ static void begin(struct lq_replica *replica)
     taking->members_index = replica->replay.members_index;
     taking->offset = 0;
     taking->n_keys = lq_table_counts(replica->table).keys;
-    taking->slice_ms = replica->now_ms;
+    taking->batch_ms = replica->now_ms;
     taking->writer = lq_snapfile_begin(&head, &taking->file);
     taking->snapshot = lq_snapshot_begin(replica->table, &taking->state);
     replica->snapshots.bytes_at = replica->applied_bytes;
@@ -145,7 +145,7 @@ static void begin(struct lq_replica *replica)
 
 static void write_out(struct lq_replica *replica)
 {
-    struct lq_taking *taking = &replica->snapshots.taking;
+    struct lq_snapshot_job *taking = &replica->snapshots.taking;
     struct lq_effect effect = {
         .kind = LQ_EFFECT_SNAPSHOT_WRITE, .snapshot = taking->name, .offset = taking->offset};
     if (taking->file.len > 0) {
@@ -155,24 +155,24 @@ static void write_out(struct lq_replica *replica)
 }
 
 /* SLICE_LOCKS: there is no time for a pause. */
-static uint64_t next_slice(const struct lq_replica *replica)
+static uint64_t next_batch_size(const struct lq_replica *replica)
 {
     const struct lq_snapshotter *snapshots = &replica->snapshots;
-    uint64_t since_ms = replica->now_ms - snapshots->taking.slice_ms + 1;
+    uint64_t since_ms = replica->now_ms - snapshots->taking.batch_ms + 1;
     uint64_t owed = is_wanted(replica) ? snapshots->taking.n_keys * since_ms / BACKUP_MS : 0;
-    if (owed >= SLICE_LOCKS ||
+    if (owed >= BATCH_LOCKS ||
         replica->applied_bytes - snapshots->bytes_at >= replica->options.snapshot_bytes / 2) {
-        return SLICE_LOCKS;
+        return BATCH_LOCKS;
     }
-    return owed > CALM_LOCKS ? owed : CALM_LOCKS;
+    return owed > PACED_LOCKS ? owed : PACED_LOCKS;
 }
 
 static void step(struct lq_replica *replica)
 {
-    struct lq_taking *taking = &replica->snapshots.taking;
-    uint64_t n_locks = next_slice(replica);
+    struct lq_snapshot_job *taking = &replica->snapshots.taking;
+    uint64_t n_locks = next_batch_size(replica);
     bool is_complete = lq_snapshot_step(taking->snapshot, n_locks, &taking->state);
-    taking->slice_ms = replica->now_ms + (n_locks < SLICE_LOCKS);
+    taking->batch_ms = replica->now_ms + (n_locks < BATCH_LOCKS);
     lq_snapfile_add(taking->writer, taking->state.bytes, taking->state.len, &taking->file);
     taking->state.len = 0;
     if (is_complete) {
@@ -198,7 +198,7 @@ uint64_t lq_snapshotter_deadline(const struct lq_replica *replica)
     if (replica->snapshots.left != NULL || replica->snapshots.is_compacting) {
         return 0;
     }
-    return is_taking(replica) ? replica->snapshots.taking.slice_ms : LQ_NEVER;
+    return is_taking(replica) ? replica->snapshots.taking.batch_ms : LQ_NEVER;
 }
 
 void lq_snapshotter_turn(struct lq_replica *replica)
@@ -206,10 +206,10 @@ void lq_snapshotter_turn(struct lq_replica *replica)
     if (may_begin(replica) && (is_due(replica) || is_wanted(replica))) {
         begin(replica);
     }
-    if (lq_table_free_part(replica->snapshots.left, SLICE_LOCKS)) {
+    if (lq_table_free_part(replica->snapshots.left, BATCH_LOCKS)) {
         replica->snapshots.left = NULL;
     }
-    if (is_taking(replica) && replica->now_ms >= replica->snapshots.taking.slice_ms) {
+    if (is_taking(replica) && replica->now_ms >= replica->snapshots.taking.batch_ms) {
         step(replica);
     }
     replica->snapshots.is_compacting = lq_engine_compact(replica->engine);
@@ -245,7 +245,7 @@ static void remove_file(struct lq_replica *replica, const struct lq_snapshot_nam
                    &(struct lq_effect){.kind = LQ_EFFECT_SNAPSHOT_DELETE, .snapshot = *name});
 }
 
-void lq_snapshotter_use(struct lq_replica *replica, const struct lq_finished *finished,
+void lq_snapshotter_use(struct lq_replica *replica, const struct lq_durable_snapshot *finished,
                         enum lq_journal_kind mark)
 {
     struct lq_snapshotter *snapshots = &replica->snapshots;
@@ -263,16 +263,16 @@ void lq_snapshotter_use(struct lq_replica *replica, const struct lq_finished *fi
 static void finished_own(struct lq_replica *replica)
 {
     struct lq_snapshotter *snapshots = &replica->snapshots;
-    struct lq_taking *taking = &snapshots->taking;
-    struct lq_finished finished = {.name = taking->name,
-                                   .total = taking->total,
-                                   .check = taking->check,
-                                   .members_index = taking->members_index,
-                                   .members = taking->members};
-    bool is_of_use = !taking->is_dropped && !snapshots->is_marking &&
+    struct lq_snapshot_job *taking = &snapshots->taking;
+    struct lq_durable_snapshot finished = {.name = taking->name,
+                                           .total = taking->total,
+                                           .check = taking->check,
+                                           .members_index = taking->members_index,
+                                           .members = taking->members};
+    bool is_useful = !taking->is_dropped && !snapshots->is_marking &&
                      finished.name.index > snapshots->newest.name.index;
     end_taking(replica);
-    if (is_of_use) {
+    if (is_useful) {
         lq_snapshotter_use(replica, &finished, LQ_JOURNAL_MARK);
     } else if (finished.name.index != snapshots->newest.name.index &&
                finished.name.index != snapshots->before.index) {
@@ -295,7 +295,7 @@ void lq_replica_snapshot_finished(struct lq_replica *replica, bool is_incoming)
 
 void lq_replica_snapshot_failed(struct lq_replica *replica, bool is_incoming)
 {
-    struct lq_taking *taking = &replica->snapshots.taking;
+    struct lq_snapshot_job *taking = &replica->snapshots.taking;
     if (replica->stop != NULL) {
         return;
     }
@@ -312,7 +312,7 @@ void lq_replica_snapshot_failed(struct lq_replica *replica, bool is_incoming)
 void lq_snapshotter_durable(struct lq_replica *replica)
 {
     struct lq_snapshotter *snapshots = &replica->snapshots;
-    const struct lq_finished *newest = &snapshots->newest;
+    const struct lq_durable_snapshot *newest = &snapshots->newest;
     struct lq_raftlog_point point = {newest->name.index, newest->name.term};
     if (!snapshots->is_marking || lq_store_durable(&replica->store) < snapshots->mark_position) {
         return;

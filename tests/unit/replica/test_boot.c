@@ -20,9 +20,9 @@ static uint64_t seed;
  *   ?  it greets a node of this release   m  it asks, and the others log its life
  *   !  it greets a node of 0.2.0          l  the others link with it, and remember that */
 static const struct {
-    const char *story;
+    const char *script;
     unsigned refused; /* hellos, in a thousand rounds, at least; 0: not one */
-} stories[] = {
+} scenarios[] = {
     /* Honest nodes. */
     {"s?!", 0},
     {"sm?!", 0},
@@ -75,7 +75,7 @@ struct disk {
     uint8_t level; /* of the program that runs */
 };
 
-struct others {
+struct peers {
     uint64_t logged, linked; /* boot numbers */
 };
 
@@ -98,7 +98,7 @@ static void put_term(struct disk *disk, uint64_t term)
 
 static void start(struct disk *disk, uint8_t level, struct lq_rand *rand)
 {
-    const struct lq_boot *last = level == 3 ? &disk->boots.life : &disk->released;
+    const struct lq_boot *last = level == 3 ? &disk->boots.latest : &disk->released;
     uint64_t boot =
         level == 1 && last->boot > 0 ? last->boot + 1 : lq_boot_next(last, lq_rand_next(rand));
     disk->level = level;
@@ -109,20 +109,21 @@ static void start(struct disk *disk, uint8_t level, struct lq_rand *rand)
     disk->scan.seq++;
 }
 
-static bool is_refused(const struct disk *disk, const struct others *others, uint8_t judge_level)
+static bool is_refused(const struct disk *disk, const struct peers *peers, uint8_t peer_level)
 {
-    const struct lq_boot *own = disk->level == 3 ? &disk->boots.life : &disk->released;
-    struct lq_hello hello = {.level = disk->level < judge_level ? disk->level : judge_level,
+    const struct lq_boot *own = disk->level == 3 ? &disk->boots.latest : &disk->released;
+    struct lq_hello hello = {.level = disk->level < peer_level ? disk->level : peer_level,
                              .boot = own->boot,
                              .before = own->before,
                              .since = own->since,
                              .near = own->near};
-    struct lq_boot life = lq_boot_of(&hello);
-    return !lq_boot_knows(&life, others->linked) || !lq_boot_knows_logged(&life, others->logged) ||
-           (hello.level == 3 && !lq_boot_history_has_active(&disk->boots, others->logged));
+    struct lq_boot info = lq_boot_of(&hello);
+    return !lq_boot_may_include(&info, peers->linked) ||
+           !lq_boot_may_include_logged(&info, peers->logged) ||
+           (hello.level == 3 && !lq_boot_history_has_active(&disk->boots, peers->logged));
 }
 
-static void act(struct disk *disk, struct others *others, char event, struct lq_rand *rand)
+static void act(struct disk *disk, struct peers *peers, char event, struct lq_rand *rand)
 {
     switch (event) {
     case 's':
@@ -143,10 +144,10 @@ static void act(struct disk *disk, struct others *others, char event, struct lq_
         if (disk->level == 3) {
             put_term(disk, disk->term);
         }
-        others->logged = event == 'm' ? disk->boots.life.boot : others->logged;
+        peers->logged = event == 'm' ? disk->boots.latest.boot : peers->logged;
         break;
     case 'l':
-        others->linked = disk->boots.life.boot;
+        peers->linked = disk->boots.latest.boot;
         break;
     default:
         ck_abort_msg("no such event: %c", event);
@@ -154,34 +155,34 @@ static void act(struct disk *disk, struct others *others, char event, struct lq_
 }
 
 /* Returns how many of its hellos were refused. */
-static unsigned tell(const char *story, struct lq_rand *rand)
+static unsigned run_scenario(const char *script, struct lq_rand *rand)
 {
     struct disk disk = {0}, copy = {0};
-    struct others others = {0};
+    struct peers peers = {0};
     unsigned n_refused = 0;
-    for (; *story != '\0'; story++) {
-        if (*story == 'c') {
+    for (; *script != '\0'; script++) {
+        if (*script == 'c') {
             copy = disk;
-        } else if (*story == 'b') {
+        } else if (*script == 'b') {
             disk = copy;
-        } else if (*story == '?' || *story == '!') {
-            n_refused += is_refused(&disk, &others, *story == '?' ? 3 : 2);
+        } else if (*script == '?' || *script == '!') {
+            n_refused += is_refused(&disk, &peers, *script == '?' ? 3 : 2);
         } else {
-            act(&disk, &others, *story, rand);
+            act(&disk, &peers, *script, rand);
         }
     }
     return n_refused;
 }
 
-START_TEST(copies_are_refused_and_nobody_else)
+START_TEST(only_rolled_back_disks_are_refused)
 {
     struct lq_rand rand = lq_rand_of(seed, (uint64_t)_i);
     unsigned n_refused = 0;
     for (int round = 0; round < ROUNDS; round++) {
-        n_refused += tell(stories[_i].story, &rand);
+        n_refused += run_scenario(scenarios[_i].script, &rand);
     }
-    ck_assert_msg(stories[_i].refused == 0 ? n_refused == 0 : n_refused >= stories[_i].refused,
-                  "%s: refused %u times of %d", stories[_i].story, n_refused, ROUNDS);
+    ck_assert_msg(scenarios[_i].refused == 0 ? n_refused == 0 : n_refused >= scenarios[_i].refused,
+                  "%s: refused %u times of %d", scenarios[_i].script, n_refused, ROUNDS);
 }
 END_TEST
 
@@ -189,43 +190,43 @@ END_TEST
 START_TEST(numbers_do_not_run_out)
 {
     struct lq_rand rand = lq_rand_of(seed, 100);
-    struct lq_boot life = {0};
+    struct lq_boot info = {0};
     unsigned n_wrong = 0;
     for (int i = 0; i < 2000000; i++) {
-        uint64_t boot = lq_boot_next(&life, lq_rand_next(&rand));
-        n_wrong += boot < life.boot + 2 || boot >= UINT64_C(1) << 31;
-        lq_boot_begin(&life, boot);
-        life.is_active = true;
+        uint64_t boot = lq_boot_next(&info, lq_rand_next(&rand));
+        n_wrong += boot < info.boot + 2 || boot >= UINT64_C(1) << 31;
+        lq_boot_begin(&info, boot);
+        info.is_active = true;
     }
     ck_assert_uint_eq(n_wrong, 0);
-    life = (struct lq_boot){.boot = UINT64_C(1) << 31, .is_active = true};
-    ck_assert_uint_eq(lq_boot_next(&life, lq_rand_next(&rand)), life.boot + 2);
+    info = (struct lq_boot){.boot = UINT64_C(1) << 31, .is_active = true};
+    ck_assert_uint_eq(lq_boot_next(&info, lq_rand_next(&rand)), info.boot + 2);
 }
 END_TEST
 
 /* A restored journal has other records before its first BOOT: any earlier number may have been a life. */
-START_TEST(what_is_not_known_is_not_held_against_a_disk)
+START_TEST(unknown_boots_of_a_restored_journal_are_accepted)
 {
     struct disk disk = {0};
-    const struct lq_boot *life = &disk.boots.life;
+    const struct lq_boot *info = &disk.boots.latest;
     put_term(&disk, 5);
     put(&disk, (struct lq_journal_record){.kind = LQ_JOURNAL_BOOT, .boot = 70});
     for (uint64_t boot = 1; boot <= 71; boot++) {
-        ck_assert_int_eq(lq_boot_knows(life, boot), boot <= 70);
+        ck_assert_int_eq(lq_boot_may_include(info, boot), boot <= 70);
         ck_assert_int_eq(lq_boot_history_has_active(&disk.boots, boot), boot <= 70);
     }
 }
 END_TEST
 
 /* The oldest segment's header replaces the deleted records, also for a TERM that repeats. */
-START_TEST(deleted_segments_are_not_held_against_a_disk)
+START_TEST(boots_in_deleted_segments_are_accepted)
 {
     struct disk disk = {.scan.header.tail = {.term = 5, .boot = 70}};
     struct lq_rand rand = lq_rand_of(seed, 101);
     uint64_t boot;
     put(&disk, (struct lq_journal_record){.kind = LQ_JOURNAL_MARK});
     start(&disk, 3, &rand);
-    boot = disk.boots.life.boot;
+    boot = disk.boots.latest.boot;
     ck_assert(lq_boot_history_has_active(&disk.boots, 3) &&
               lq_boot_history_has_active(&disk.boots, 70));
     ck_assert(!lq_boot_history_has_active(&disk.boots, boot));
@@ -234,7 +235,7 @@ START_TEST(deleted_segments_are_not_held_against_a_disk)
 }
 END_TEST
 
-START_TEST(lives_beyond_the_kept_ones_are_not_held_against_a_disk)
+START_TEST(boots_older_than_the_history_are_accepted)
 {
     struct disk disk = {0};
     struct lq_rand rand = lq_rand_of(seed, 102);
@@ -242,7 +243,7 @@ START_TEST(lives_beyond_the_kept_ones_are_not_held_against_a_disk)
     for (size_t i = 0; i < 3 * LQ_BOOT_HISTORY_KEPT; i++) {
         start(&disk, 3, &rand);
         put_term(&disk, 0);
-        boots[i] = disk.boots.life.boot;
+        boots[i] = disk.boots.latest.boot;
     }
     for (size_t i = 0; i < 3 * LQ_BOOT_HISTORY_KEPT; i++) {
         ck_assert(lq_boot_history_has_active(&disk.boots, boots[i]));
@@ -254,15 +255,15 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("life");
-    TCase *tests = tcase_create("life");
+    Suite *suite = suite_create("boot");
+    TCase *tests = tcase_create("boot");
     seed = lq_test_seed();
-    tcase_add_loop_test(tests, copies_are_refused_and_nobody_else, 0,
-                        (int)(sizeof stories / sizeof *stories));
+    tcase_add_loop_test(tests, only_rolled_back_disks_are_refused, 0,
+                        (int)(sizeof scenarios / sizeof *scenarios));
     tcase_add_test(tests, numbers_do_not_run_out);
-    tcase_add_test(tests, what_is_not_known_is_not_held_against_a_disk);
-    tcase_add_test(tests, deleted_segments_are_not_held_against_a_disk);
-    tcase_add_test(tests, lives_beyond_the_kept_ones_are_not_held_against_a_disk);
+    tcase_add_test(tests, unknown_boots_of_a_restored_journal_are_accepted);
+    tcase_add_test(tests, boots_in_deleted_segments_are_accepted);
+    tcase_add_test(tests, boots_older_than_the_history_are_accepted);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);
 }

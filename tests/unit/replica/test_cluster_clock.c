@@ -35,7 +35,7 @@ struct node {
 struct message {
     bool is_used;
     size_t to;
-    uint64_t arrival_us, term, table_ms, ping_us;
+    uint64_t arrival_us, term, cluster_ms, ping_us;
     struct log log; /* as far as it is sent */
 };
 
@@ -151,7 +151,7 @@ static void send(struct world *world, struct node *from, size_t to)
     }
     *message = (struct message){.is_used = true, .to = to, .term = from->term, .log = from->log};
     message->arrival_us = world->now_us + draw_delay(world);
-    message->table_ms = lq_cluster_clock_now(&from->clock, own(world, from));
+    message->cluster_ms = lq_cluster_clock_now(&from->clock, own(world, from));
     message->ping_us =
         below(world, 4) == 0 || echoed_us >= world->now_us ? 0 : world->now_us - echoed_us;
     if (below(world, 4) == 0) {
@@ -188,10 +188,10 @@ static void take_time(struct world *world, struct node *node, const struct messa
 {
     uint64_t own_ms = own(world, node), echo_ms = own_at(node, message->ping_us);
     if (last_of(&node->log)->term == message->term) {
-        lq_cluster_clock_observe(&node->clock, message->term, message->table_ms, own_ms);
+        lq_cluster_clock_observe(&node->clock, message->term, message->cluster_ms, own_ms);
     }
-    lq_cluster_clock_hear_leader(&node->clock, message->table_ms,
-                                 message->ping_us == 0 ? 0 : echo_ms);
+    lq_cluster_clock_sample_leader(&node->clock, message->cluster_ms,
+                                   message->ping_us == 0 ? 0 : echo_ms);
     node->heard_term = message->term;
     node->ping_us = message->ping_us == 0 ? node->ping_us : message->ping_us;
 }
@@ -208,7 +208,7 @@ static void receive(struct world *world, struct message *message)
     take_time(world, node, message);
     node->good_ms = 0; /* then the next election checks nothing */
     if (last_of(&node->log)->term == message->term) {
-        node->good_ms = message->table_ms;
+        node->good_ms = message->cluster_ms;
         node->good_own_ms = own(world, node);
     }
 }
@@ -307,7 +307,7 @@ START_TEST(time_never_runs_ahead_nor_back)
 }
 END_TEST
 
-START_TEST(an_estimate_ages_at_98_hundredths)
+START_TEST(an_estimate_advances_at_98_percent)
 {
     struct lq_cluster_clock clock;
     lq_cluster_clock_init(&clock, 1, 5000, 100);
@@ -348,22 +348,22 @@ START_TEST(the_time_of_the_last_entrys_leader_counts)
 }
 END_TEST
 
-START_TEST(an_age_needs_a_proof)
+START_TEST(an_age_needs_an_echoed_ping)
 {
     struct lq_cluster_clock clock;
     lq_cluster_clock_init(&clock, 1, 0, 1000);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, 1000), LQ_AGE_UNKNOWN);
-    lq_cluster_clock_hear_leader(&clock, 500, 0);
+    lq_cluster_clock_sample_leader(&clock, 500, 0);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, 1000), LQ_AGE_UNKNOWN);
-    lq_cluster_clock_hear_leader(&clock, 500, 9000); /* from the future */
+    lq_cluster_clock_sample_leader(&clock, 500, 9000); /* from the future */
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, 1000), LQ_AGE_UNKNOWN);
-    lq_cluster_clock_hear_leader(&clock, 500, 1000); /* and what ends that */
+    lq_cluster_clock_sample_leader(&clock, 500, 1000); /* and what ends that */
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1000), 100);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1100), 203);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 4000, 1100), 0);
-    lq_cluster_clock_hear_leader(&clock, 700, 1050); /* was long under way: proves less */
+    lq_cluster_clock_sample_leader(&clock, 700, 1050); /* was long under way: proves less */
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1100), 203);
-    lq_cluster_clock_hear_leader(&clock, 550, 1050);
+    lq_cluster_clock_sample_leader(&clock, 550, 1050);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1100), 202);
     lq_cluster_clock_forget_leader(&clock);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1100), LQ_AGE_UNKNOWN);
@@ -374,25 +374,25 @@ END_TEST
 START_TEST(roundings_do_not_add_up)
 {
     struct lq_cluster_clock clocks[2];
-    uint64_t now_us = 999, table_ms = 0;
+    uint64_t now_us = 999, cluster_ms = 0;
     lq_cluster_clock_init(&clocks[0], 0, 0, 0);
     lq_cluster_clock_init(&clocks[1], 0, 0, 0);
     for (uint64_t turn = 0; turn < 1000; turn++) {
         struct lq_cluster_clock *clock = &clocks[turn % 2];
         uint64_t phase_us = turn % 2 * 500;
         uint64_t own_ms = (now_us + phase_us) / 1000, end_ms = (now_us + 500 + phase_us) / 1000;
-        lq_cluster_clock_observe(clock, turn, table_ms, own_ms);
+        lq_cluster_clock_observe(clock, turn, cluster_ms, own_ms);
         lq_cluster_clock_lead(clock, turn + 1, own_ms);
-        table_ms = lq_cluster_clock_now(clock, end_ms);
+        cluster_ms = lq_cluster_clock_now(clock, end_ms);
         lq_cluster_clock_follow(clock, end_ms);
         now_us += 500;
-        LQ_HOT_ASSERT(table_ms <= now_us / 1000);
+        LQ_HOT_ASSERT(cluster_ms <= now_us / 1000);
     }
 }
 END_TEST
 
 /* Peers may say anything: nothing runs over. */
-START_TEST(the_largest_numbers_do_no_harm)
+START_TEST(extreme_values_do_not_overflow)
 {
     struct lq_cluster_clock clock;
     lq_cluster_clock_init(&clock, 1, UINT64_MAX - 1, 10);
@@ -401,24 +401,24 @@ START_TEST(the_largest_numbers_do_no_harm)
     lq_cluster_clock_lead(&clock, 2, 10);
     ck_assert_uint_eq(lq_cluster_clock_now(&clock, UINT64_MAX), UINT64_MAX);
     lq_cluster_clock_follow(&clock, 20);
-    lq_cluster_clock_hear_leader(&clock, UINT64_MAX, 1);
+    lq_cluster_clock_sample_leader(&clock, UINT64_MAX, 1);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, UINT64_MAX), UINT64_MAX);
-    lq_cluster_clock_hear_leader(&clock, 0, UINT64_MAX);
+    lq_cluster_clock_sample_leader(&clock, 0, UINT64_MAX);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, UINT64_MAX, UINT64_MAX), 0);
 }
 END_TEST
 
-static Suite *tabletime_suite(void)
+static Suite *cluster_clock_suite(void)
 {
-    Suite *suite = suite_create("tabletime");
-    TCase *tcase = tcase_create("tabletime");
+    Suite *suite = suite_create("cluster_clock");
+    TCase *tcase = tcase_create("cluster_clock");
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, time_never_runs_ahead_nor_back, 0, 20);
-    tcase_add_test(tcase, an_estimate_ages_at_98_hundredths);
+    tcase_add_test(tcase, an_estimate_advances_at_98_percent);
     tcase_add_test(tcase, the_time_of_the_last_entrys_leader_counts);
-    tcase_add_test(tcase, an_age_needs_a_proof);
+    tcase_add_test(tcase, an_age_needs_an_echoed_ping);
     tcase_add_test(tcase, roundings_do_not_add_up);
-    tcase_add_test(tcase, the_largest_numbers_do_no_harm);
+    tcase_add_test(tcase, extreme_values_do_not_overflow);
     suite_add_tcase(suite, tcase);
     return suite;
 }
@@ -426,5 +426,5 @@ static Suite *tabletime_suite(void)
 int main(void)
 {
     (void)lq_test_seed();
-    return lq_test_run(tabletime_suite());
+    return lq_test_run(cluster_clock_suite());
 }

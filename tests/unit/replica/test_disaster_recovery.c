@@ -33,12 +33,12 @@ static void node_start(struct node *node, const struct lq_buffer *snapshot, uint
     lq_recovery_free(recovery);
 }
 
-static void node_init(struct node *node, const struct lq_disaster_recovery *rebirth, uint32_t id)
+static void node_init(struct node *node, const struct lq_disaster_recovery *result, uint32_t id)
 {
     *node = (struct node){.now_ms = 77777};
-    memcpy(files_add(&node->files, 1, rebirth->segment.len), rebirth->segment.bytes,
-           rebirth->segment.len);
-    node_start(node, &rebirth->snapshot, id);
+    memcpy(files_add(&node->files, 1, result->segment.len), result->segment.bytes,
+           result->segment.len);
+    node_start(node, &result->snapshot, id);
 }
 
 static void node_done(struct node *node)
@@ -52,7 +52,7 @@ static void node_done(struct node *node)
 static int act(struct node *node)
 {
     struct lq_effect effect;
-    int asked = -1;
+    int pending = -1;
     while (lq_replica_take(node->replica, &effect)) {
         if (effect.kind == LQ_EFFECT_SEGMENT) {
             (void)files_add(&node->files, effect.write.number, SEGMENT_BYTES);
@@ -62,30 +62,30 @@ static int act(struct node *node)
             files_write(&node->files, &effect.write);
         }
         if (effect.kind <= LQ_EFFECT_WRITE) {
-            ck_assert_int_eq(asked, -1);
-            asked = (int)effect.kind;
+            ck_assert_int_eq(pending, -1);
+            pending = (int)effect.kind;
         }
         if (effect.kind == LQ_EFFECT_STOP) {
             ck_abort_msg("stopped: %s", effect.text);
         }
     }
-    return asked;
+    return pending;
 }
 
 static void turn(struct node *node)
 {
     struct lq_backend *backend = lq_replica_backend(node->replica);
     struct lq_answer answer;
-    int asked;
+    int pending;
     lq_replica_wake(node->replica, node->now_ms);
     lq_replica_turn(node->replica);
     backend->ops->begin(backend, node->now_ms);
     backend->ops->end(backend);
     lq_replica_flush(node->replica);
-    while ((asked = act(node)) >= 0) {
-        if (asked == LQ_EFFECT_ALLOCATE) {
+    while ((pending = act(node)) >= 0) {
+        if (pending == LQ_EFFECT_ALLOCATE) {
             lq_replica_allocated(node->replica, node->now_ms);
-        } else if (asked == LQ_EFFECT_SEGMENT) {
+        } else if (pending == LQ_EFFECT_SEGMENT) {
             lq_replica_segment_ready(node->replica);
         } else {
             lq_replica_written(node->replica);
@@ -105,7 +105,8 @@ static void run_for(struct node *node, uint64_t ms)
 }
 
 /* Sends a request, of a lease of 2 s, and returns how it was answered by `ms` later. */
-static enum lq_answer_kind ask(struct node *node, enum lq_op op, const char *key, uint64_t token)
+static enum lq_answer_kind send_request(struct node *node, enum lq_op op, const char *key,
+                                        uint64_t token)
 {
     struct lq_backend *backend = lq_replica_backend(node->replica);
     free(node->request);
@@ -125,7 +126,7 @@ static enum lq_answer_kind ask(struct node *node, enum lq_op op, const char *key
 
 static void end_quarantine(struct node *node)
 {
-    ck_assert_int_eq(ask(node, LQ_OP_ACQUIRE, "c", 0), LQ_ANSWER_TOO_EARLY);
+    ck_assert_int_eq(send_request(node, LQ_OP_ACQUIRE, "c", 0), LQ_ANSWER_TOO_EARLY);
     ck_assert_int_eq(lq_replica_end_quarantine(node->replica, LQ_QUARANTINE_END),
                      LQ_CHANGE_STARTED);
 }
@@ -156,7 +157,7 @@ static void check_held(const struct lq_table *table, struct lq_origin_id origin,
 }
 
 /* The new node leads, serves, has the old locks, and gives each to another only after its lease. */
-static void check_new_life(struct node *node, uint64_t last_token)
+static void check_new_cluster(struct node *node, uint64_t last_token)
 {
     const struct lq_table *table = lq_replica_table(node->replica);
     run_for(node, 400);
@@ -168,41 +169,41 @@ static void check_new_life(struct node *node, uint64_t last_token)
     check_origins(node);
     check_held(table, one, 1, "a", 1, 5000);
     check_held(table, three, 2, "b", 2, 3000);
-    ck_assert_int_eq(ask(node, LQ_OP_ACQUIRE, "c", 0), LQ_ANSWER_GRANTED);
+    ck_assert_int_eq(send_request(node, LQ_OP_ACQUIRE, "c", 0), LQ_ANSWER_GRANTED);
     ck_assert_uint_eq(node->answer.token, last_token + LQ_DISASTER_RECOVERY_TOKENS + 1);
-    ck_assert_int_eq(ask(node, LQ_OP_ACQUIRE, "a", 0), LQ_ANSWER_TIMEOUT);
-    ck_assert_int_eq(ask(node, LQ_OP_RELEASE, "b", 2), LQ_ANSWER_RELEASED);
+    ck_assert_int_eq(send_request(node, LQ_OP_ACQUIRE, "a", 0), LQ_ANSWER_TIMEOUT);
+    ck_assert_int_eq(send_request(node, LQ_OP_RELEASE, "b", 2), LQ_ANSWER_RELEASED);
     run_for(node, 9000);
-    ck_assert_int_eq(ask(node, LQ_OP_ACQUIRE, "a", 0), LQ_ANSWER_TIMEOUT);
+    ck_assert_int_eq(send_request(node, LQ_OP_ACQUIRE, "a", 0), LQ_ANSWER_TIMEOUT);
     run_for(node, 500); /* 10,001 ms after the start its lease is over */
-    ck_assert_int_eq(ask(node, LQ_OP_ACQUIRE, "a", 0), LQ_ANSWER_GRANTED);
+    ck_assert_int_eq(send_request(node, LQ_OP_ACQUIRE, "a", 0), LQ_ANSWER_GRANTED);
     ck_assert_uint_eq(node->answer.token, last_token + LQ_DISASTER_RECOVERY_TOKENS + 2);
 }
 
 /* ---- Recovery. */
 
 /* From the log alone, and from a snapshot and what is behind it. */
-START_TEST(a_survivor_begins_a_cluster)
+START_TEST(a_survivor_creates_a_cluster)
 {
-    struct lq_disaster_recovery rebirth;
+    struct lq_disaster_recovery result;
     struct node node;
-    recover(&old.files, _i == 0 ? NULL : &backup, &rebirth);
-    ck_assert_uint_eq(rebirth.old_cluster, CLUSTER);
-    ck_assert_uint_eq(rebirth.last_index, LAST_INDEX);
-    ck_assert_uint_eq(rebirth.last_term, LAST_TERM);
-    ck_assert_uint_eq(rebirth.index, LAST_INDEX + 1);
-    ck_assert_uint_eq(rebirth.term, SEEN_TERM + 1);
-    ck_assert_uint_eq(rebirth.keys, 2);
-    ck_assert_uint_eq(rebirth.dropped, 2);
-    ck_assert_uint_eq(rebirth.last_token, 2 + LQ_DISASTER_RECOVERY_TOKENS);
-    ck_assert_ptr_nonnull(strstr(rebirth.text, "2 locks held, 2 waiters dropped"));
-    ck_assert_ptr_null(strstr(rebirth.text, "no voter"));
-    ck_assert_uint_eq(rebirth.segment.len, SEGMENT_BYTES);
-    node_init(&node, &rebirth, NODE);
-    check_new_life(&node, 2);
+    recover(&old.files, _i == 0 ? NULL : &backup, &result);
+    ck_assert_uint_eq(result.old_cluster, CLUSTER);
+    ck_assert_uint_eq(result.last_index, LAST_INDEX);
+    ck_assert_uint_eq(result.last_term, LAST_TERM);
+    ck_assert_uint_eq(result.index, LAST_INDEX + 1);
+    ck_assert_uint_eq(result.term, SEEN_TERM + 1);
+    ck_assert_uint_eq(result.keys, 2);
+    ck_assert_uint_eq(result.dropped, 2);
+    ck_assert_uint_eq(result.last_token, 2 + LQ_DISASTER_RECOVERY_TOKENS);
+    ck_assert_ptr_nonnull(strstr(result.text, "2 locks held, 2 waiters dropped"));
+    ck_assert_ptr_null(strstr(result.text, "no voter"));
+    ck_assert_uint_eq(result.segment.len, SEGMENT_BYTES);
+    node_init(&node, &result, NODE);
+    check_new_cluster(&node, 2);
     ck_assert_uint_ge(lq_replica_status(node.replica).boot, BOOT + 1);
     node_done(&node);
-    lq_disaster_recovery_done(&rebirth);
+    lq_disaster_recovery_done(&result);
 }
 END_TEST
 
@@ -239,7 +240,7 @@ START_TEST(the_state_is_that_of_the_log)
 END_TEST
 
 /* The new node stops, starts again from what it wrote, and its cluster can be lost in turn. */
-START_TEST(lives_go_on)
+START_TEST(a_recovered_cluster_restarts_and_can_be_recovered_again)
 {
     struct lq_disaster_recovery first, second;
     struct lq_disaster_recovery_options options = usual_options();
@@ -249,11 +250,11 @@ START_TEST(lives_go_on)
     node_init(&node, &first, NODE);
     run_for(&node, 500);
     end_quarantine(&node);
-    ck_assert_int_eq(ask(&node, LQ_OP_ACQUIRE, "c", 0), LQ_ANSWER_GRANTED);
+    ck_assert_int_eq(send_request(&node, LQ_OP_ACQUIRE, "c", 0), LQ_ANSWER_GRANTED);
     lq_replica_free(node.replica);
     node_start(&node, &first.snapshot, NODE);
     run_for(&node, 500);
-    ck_assert_int_eq(ask(&node, LQ_OP_ACQUIRE, "c", 0), LQ_ANSWER_TIMEOUT);
+    ck_assert_int_eq(send_request(&node, LQ_OP_ACQUIRE, "c", 0), LQ_ANSWER_TIMEOUT);
     ck_assert_uint_ge(lq_replica_status(node.replica).boot, BOOT + 2);
     recovery = read_disk(NEW_CLUSTER, &node.files, &first.snapshot, LQ_RECOVERY_GOOD);
     check_refused(lq_disaster_recovery_recover(recovery, &options, &second), &second,
@@ -279,7 +280,7 @@ START_TEST(a_torn_batch_is_left_out)
     struct lq_buffer bytes;
     struct lq_journal_write write;
     struct lq_recovery *recovery;
-    struct lq_disaster_recovery rebirth;
+    struct lq_disaster_recovery result;
     uint8_t type = make_entry(1, &bytes);
     memset(lq_buffer_extend(&bytes, 2000), 0, 2000);
     put_bytes(&old, LAST_INDEX + 1, type, &bytes);
@@ -287,10 +288,10 @@ START_TEST(a_torn_batch_is_left_out)
     write.len = 2 * LQ_SECTOR;
     files_write(&old.files, &write);
     recovery = read_disk(CLUSTER, &old.files, &backup, LQ_RECOVERY_TORN);
-    ck_assert(lq_disaster_recovery_recover(recovery, &options, &rebirth));
-    ck_assert_uint_eq(rebirth.last_index, LAST_INDEX);
+    ck_assert(lq_disaster_recovery_recover(recovery, &options, &result));
+    ck_assert_uint_eq(result.last_index, LAST_INDEX);
     lq_recovery_free(recovery);
-    lq_disaster_recovery_done(&rebirth);
+    lq_disaster_recovery_done(&result);
     lq_buffer_done(&bytes);
 }
 END_TEST
@@ -298,19 +299,19 @@ END_TEST
 /* A snapshot that came from a leader, ahead of this node's journal: that is the state. */
 START_TEST(a_snapshot_ahead_of_the_journal)
 {
-    struct lq_disaster_recovery rebirth;
+    struct lq_disaster_recovery result;
     struct lq_table *table = table_at(LAST_INDEX);
     struct lq_snapfile_head head = {
         .cluster = CLUSTER, .index = 90, .term = SEEN_TERM + 3, .members_index = 1};
     struct lq_buffer installed = file_of(head, table);
     struct node node;
-    recover(&old.files, &installed, &rebirth);
-    ck_assert_uint_eq(rebirth.index, 91);
-    ck_assert_uint_eq(rebirth.term, SEEN_TERM + 4);
-    node_init(&node, &rebirth, NODE);
-    check_new_life(&node, 2);
+    recover(&old.files, &installed, &result);
+    ck_assert_uint_eq(result.index, 91);
+    ck_assert_uint_eq(result.term, SEEN_TERM + 4);
+    node_init(&node, &result, NODE);
+    check_new_cluster(&node, 2);
     node_done(&node);
-    lq_disaster_recovery_done(&rebirth);
+    lq_disaster_recovery_done(&result);
     lq_buffer_done(&installed);
     lq_table_free(table);
 }
@@ -322,11 +323,11 @@ START_TEST(old_and_new_do_not_mix)
 {
     struct lq_hello hello = {.level = 1, .cluster = CLUSTER, .from = 1, .to = NODE, .boot = 1};
     struct lq_recovery *recovery;
-    struct lq_disaster_recovery rebirth;
+    struct lq_disaster_recovery result;
     struct files both = {0};
     struct node node;
-    recover(&old.files, &backup, &rebirth);
-    node_init(&node, &rebirth, NODE);
+    recover(&old.files, &backup, &result);
+    node_init(&node, &result, NODE);
     run_for(&node, 500);
     ck_assert_int_eq(lq_replica_link_up(node.replica, &hello), LQ_LINK_WRONG_CLUSTER);
     hello.cluster = NEW_CLUSTER; /* emptied and configured for the new one, under the old id */
@@ -343,13 +344,13 @@ START_TEST(old_and_new_do_not_mix)
     ck_assert(!lq_recovery_snapshot(recovery, backup.bytes, backup.len));
     lq_recovery_free(recovery);
     /* segments of both in one folder */
-    memcpy(files_add(&both, 1, SEGMENT_BYTES), rebirth.segment.bytes, SEGMENT_BYTES);
+    memcpy(files_add(&both, 1, SEGMENT_BYTES), result.segment.bytes, SEGMENT_BYTES);
     memcpy(files_add(&both, 2, SEGMENT_BYTES), old.files.bytes[0], SEGMENT_BYTES);
-    recovery = read_disk(0, &both, &rebirth.snapshot, LQ_RECOVERY_CORRUPT);
+    recovery = read_disk(0, &both, &result.snapshot, LQ_RECOVERY_CORRUPT);
     lq_recovery_free(recovery);
     files_done(&both);
     node_done(&node);
-    lq_disaster_recovery_done(&rebirth);
+    lq_disaster_recovery_done(&result);
 }
 END_TEST
 
@@ -362,45 +363,45 @@ static const struct {
     uint64_t boot;
 } restored[] = {{NODE, BOOT + 1}, {1, 2}, {9, 2}};
 
-START_TEST(a_backup_begins_a_cluster)
+START_TEST(a_backup_creates_a_cluster)
 {
     struct lq_disaster_recovery_options options = usual_options();
-    struct lq_disaster_recovery rebirth;
+    struct lq_disaster_recovery result;
     struct lq_buffer full = snapshot_at(LAST_INDEX, CLUSTER);
     struct node node;
     options.node = restored[_i].node;
-    if (!lq_disaster_recovery_restore(full.bytes, full.len, &options, &rebirth)) {
-        ck_abort_msg("refused: %s", rebirth.text);
+    if (!lq_disaster_recovery_restore(full.bytes, full.len, &options, &result)) {
+        ck_abort_msg("refused: %s", result.text);
     }
-    ck_assert_uint_eq(rebirth.old_cluster, CLUSTER);
-    ck_assert_uint_eq(rebirth.index, LAST_INDEX + 1);
-    ck_assert_uint_eq(rebirth.term, LAST_TERM + 1);
-    ck_assert_uint_eq(rebirth.dropped, 2);
-    node_init(&node, &rebirth, options.node);
-    check_new_life(&node, 2);
+    ck_assert_uint_eq(result.old_cluster, CLUSTER);
+    ck_assert_uint_eq(result.index, LAST_INDEX + 1);
+    ck_assert_uint_eq(result.term, LAST_TERM + 1);
+    ck_assert_uint_eq(result.dropped, 2);
+    node_init(&node, &result, options.node);
+    check_new_cluster(&node, 2);
     ck_assert_uint_ge(lq_replica_status(node.replica).boot, restored[_i].boot);
     node_done(&node);
-    lq_disaster_recovery_done(&rebirth);
+    lq_disaster_recovery_done(&result);
     lq_buffer_done(&full);
 }
 END_TEST
 
 /* A backup has no more than was in the table then. */
-START_TEST(a_backup_is_of_its_time)
+START_TEST(a_restore_has_only_the_state_of_the_backup)
 {
     struct lq_disaster_recovery_options options = usual_options();
-    struct lq_disaster_recovery rebirth;
-    ck_assert(lq_disaster_recovery_restore(backup.bytes, backup.len, &options, &rebirth));
-    ck_assert_uint_eq(rebirth.last_index, 4);
-    ck_assert_uint_eq(rebirth.keys, 1);
-    ck_assert_uint_eq(rebirth.last_token, 1 + LQ_DISASTER_RECOVERY_TOKENS);
-    lq_disaster_recovery_done(&rebirth);
+    struct lq_disaster_recovery result;
+    ck_assert(lq_disaster_recovery_restore(backup.bytes, backup.len, &options, &result));
+    ck_assert_uint_eq(result.last_index, 4);
+    ck_assert_uint_eq(result.keys, 1);
+    ck_assert_uint_eq(result.last_token, 1 + LQ_DISASTER_RECOVERY_TOKENS);
+    lq_disaster_recovery_done(&result);
 }
 END_TEST
 
 /* Each new life goes on above all that were made of the same state before, by the wall clock. One
  * that stands before the last token can't see to that, which is told. */
-START_TEST(no_life_repeats_the_tokens_of_another)
+START_TEST(repeated_restores_do_not_reuse_tokens)
 {
     struct lq_disaster_recovery_options options = usual_options();
     struct lq_disaster_recovery first, second, third;
@@ -423,22 +424,22 @@ START_TEST(no_life_repeats_the_tokens_of_another)
 }
 END_TEST
 
-static Suite *rebirth_suite(void)
+static Suite *disaster_recovery_suite(void)
 {
-    Suite *suite = suite_create("rebirth");
-    TCase *tcase = tcase_create("rebirth");
+    Suite *suite = suite_create("disaster_recovery");
+    TCase *tcase = tcase_create("disaster_recovery");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, a_survivor_begins_a_cluster, 0, 2);
+    tcase_add_loop_test(tcase, a_survivor_creates_a_cluster, 0, 2);
     tcase_add_test(tcase, the_state_is_that_of_the_log);
-    tcase_add_test(tcase, lives_go_on);
-    tcase_add_test(tcase, no_life_repeats_the_tokens_of_another);
+    tcase_add_test(tcase, a_recovered_cluster_restarts_and_can_be_recovered_again);
+    tcase_add_test(tcase, repeated_restores_do_not_reuse_tokens);
     tcase_add_test(tcase, a_torn_batch_is_left_out);
     tcase_add_test(tcase, a_snapshot_ahead_of_the_journal);
     tcase_add_test(tcase, old_and_new_do_not_mix);
-    tcase_add_loop_test(tcase, a_backup_begins_a_cluster, 0,
+    tcase_add_loop_test(tcase, a_backup_creates_a_cluster, 0,
                         (int)(sizeof restored / sizeof *restored));
-    tcase_add_test(tcase, a_backup_is_of_its_time);
+    tcase_add_test(tcase, a_restore_has_only_the_state_of_the_backup);
     suite_add_tcase(suite, tcase);
     return suite;
 }
@@ -446,5 +447,5 @@ static Suite *rebirth_suite(void)
 int main(void)
 {
     (void)lq_test_seed();
-    return lq_test_run(rebirth_suite());
+    return lq_test_run(disaster_recovery_suite());
 }

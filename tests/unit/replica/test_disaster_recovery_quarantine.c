@@ -4,19 +4,19 @@
 
 #define HOUR_MS UINT64_C(3600000)
 
-static struct lq_disaster_recovery rebirth;
+static struct lq_disaster_recovery result;
 static struct lq_disaster_recovery_options options;
 
 static void set_up(void)
 {
     setup();
     options = usual_options();
-    rebirth = (struct lq_disaster_recovery){0};
+    result = (struct lq_disaster_recovery){0};
 }
 
 static void tear_down(void)
 {
-    lq_disaster_recovery_done(&rebirth);
+    lq_disaster_recovery_done(&result);
     teardown();
 }
 
@@ -26,8 +26,8 @@ static void restore_file(const struct lq_buffer *file)
     if (!lq_disaster_recovery_restore(file->bytes, file->len, &options, &next)) {
         ck_abort_msg("refused: %s", next.text);
     }
-    lq_disaster_recovery_done(&rebirth);
-    rebirth = next;
+    lq_disaster_recovery_done(&result);
+    result = next;
 }
 
 /* The old cluster at that level, with one more holder, or waiter for "a", if `lease_ms` is not 0. */
@@ -82,13 +82,13 @@ static const struct {
     {.level = 3, .key = "c", .recorded_ms = 30000, .wanted_ms = 1000, .expected_ms = 30300},
 };
 
-START_TEST(it_outlasts_every_lease_that_is_known_or_allowed)
+START_TEST(quarantine_outlasts_every_known_or_allowed_lease)
 {
     options.max_lease_ms = lengths[_i].given_ms;
     options.quarantine_ms = lengths[_i].wanted_ms;
     restore(lengths[_i].level, lengths[_i].recorded_ms, lengths[_i].key, lengths[_i].lease_ms);
-    ck_assert_uint_eq(rebirth.quarantine_ms, lengths[_i].expected_ms);
-    ck_assert(rebirth.is_lease_assumed == lengths[_i].is_assumed);
+    ck_assert_uint_eq(result.quarantine_ms, lengths[_i].expected_ms);
+    ck_assert(result.is_lease_assumed == lengths[_i].is_assumed);
 }
 END_TEST
 
@@ -100,10 +100,10 @@ START_TEST(a_quarantine_that_was_not_over_is_inherited)
     options.cluster++;
     options.address = "newer:1";
     options.quarantine_ms = 0;
-    restore_file(&rebirth.snapshot);
-    ck_assert_uint_eq(rebirth.quarantine_ms, 5 * HOUR_MS);
-    ck_assert_uint_eq(rebirth.former.n, 4);
-    ck_assert_str_eq(rebirth.former.items[0].address, "new:1");
+    restore_file(&result.snapshot);
+    ck_assert_uint_eq(result.quarantine_ms, 5 * HOUR_MS);
+    ck_assert_uint_eq(result.former.n, 4);
+    ck_assert_str_eq(result.former.items[0].address, "new:1");
 }
 END_TEST
 
@@ -112,11 +112,11 @@ START_TEST(the_other_members_are_probed_unless_it_is_a_drill)
     struct lq_recovery *recovery = read_disk(CLUSTER, &old.files, NULL, LQ_RECOVERY_GOOD);
     options.address = "two:1";
     options.is_drill = _i == 1;
-    ck_assert(lq_disaster_recovery_recover(recovery, &options, &rebirth));
-    ck_assert_uint_eq(rebirth.former.n, options.is_drill ? 0 : 2);
+    ck_assert(lq_disaster_recovery_recover(recovery, &options, &result));
+    ck_assert_uint_eq(result.former.n, options.is_drill ? 0 : 2);
     if (!options.is_drill) {
-        ck_assert_str_eq(rebirth.former.items[0].address, "one:1");
-        ck_assert_str_eq(rebirth.former.items[1].address, "three:1");
+        ck_assert_str_eq(result.former.items[0].address, "one:1");
+        ck_assert_str_eq(result.former.items[1].address, "three:1");
     }
     lq_recovery_free(recovery);
 }
@@ -128,7 +128,7 @@ static Suite *quarantine_suite(void)
     TCase *tcase = tcase_create("quarantine");
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_loop_test(tcase, it_outlasts_every_lease_that_is_known_or_allowed, 0,
+    tcase_add_loop_test(tcase, quarantine_outlasts_every_known_or_allowed_lease, 0,
                         (int)(sizeof lengths / sizeof *lengths));
     tcase_add_test(tcase, a_quarantine_that_was_not_over_is_inherited);
     tcase_add_loop_test(tcase, the_other_members_are_probed_unless_it_is_a_drill, 0, 2);

@@ -22,14 +22,14 @@ START_TEST(bad_options)
     memset(long_address, 'a', sizeof long_address - 1);
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         struct lq_disaster_recovery_options options = usual_options();
-        struct lq_disaster_recovery rebirth;
+        struct lq_disaster_recovery result;
         bool is_done;
         options.cluster = bad[i].cluster;
         options.node = bad[i].node;
         options.address = bad[i].address;
         check_not_recovered(&old.files, NULL, LQ_RECOVERY_GOOD, &options, bad[i].why);
-        is_done = lq_disaster_recovery_restore(backup.bytes, backup.len, &options, &rebirth);
-        check_refused(is_done, &rebirth, bad[i].why);
+        is_done = lq_disaster_recovery_restore(backup.bytes, backup.len, &options, &result);
+        check_refused(is_done, &result, bad[i].why);
     }
 }
 END_TEST
@@ -75,7 +75,7 @@ START_TEST(other_disks)
 END_TEST
 
 /* Checksums are right, yet no leader makes such an entry. */
-START_TEST(senseless_entries)
+START_TEST(invalid_entries)
 {
     struct lq_disaster_recovery_options options = usual_options();
     struct lq_buffer bytes;
@@ -94,7 +94,7 @@ START_TEST(senseless_entries)
 }
 END_TEST
 
-START_TEST(worn_counters)
+START_TEST(exhausted_counters)
 {
     struct lq_disaster_recovery_options options = usual_options();
     rig_put_boot(&old, UINT64_C(1) << 31);
@@ -108,24 +108,24 @@ START_TEST(worn_counters)
 END_TEST
 
 /* A node that does not vote may be behind all others: it is taken, and said. */
-START_TEST(a_standby_is_pointed_out)
+START_TEST(recovery_from_a_standby_warns)
 {
     struct lq_disaster_recovery_options options = usual_options();
     struct lq_members members = {0};
     struct lq_buffer bytes = {0};
     struct lq_recovery *recovery;
-    struct lq_disaster_recovery rebirth;
+    struct lq_disaster_recovery result;
     ck_assert(lq_members_add(&members, 1, "one:1", LQ_ROLE_VOTER));
     ck_assert(_i == 0 || lq_members_add(&members, NODE, "three:1", LQ_ROLE_STANDBY));
     lq_members_encode(&members, &bytes);
     put_bytes(&old, LAST_INDEX + 1, LQ_ENTRY_MEMBERS, &bytes);
     rig_flush(&old);
     recovery = read_disk(CLUSTER, &old.files, NULL, LQ_RECOVERY_GOOD);
-    ck_assert(lq_disaster_recovery_recover(recovery, &options, &rebirth));
-    ck_assert_ptr_nonnull(strstr(rebirth.text, "no voter"));
-    ck_assert_uint_eq(rebirth.dropped, _i == 0 ? 1 : 2); /* those of a removed node were gone */
+    ck_assert(lq_disaster_recovery_recover(recovery, &options, &result));
+    ck_assert_ptr_nonnull(strstr(result.text, "no voter"));
+    ck_assert_uint_eq(result.dropped, _i == 0 ? 1 : 2); /* those of a removed node were gone */
     lq_recovery_free(recovery);
-    lq_disaster_recovery_done(&rebirth);
+    lq_disaster_recovery_done(&result);
     lq_buffer_done(&bytes);
 }
 END_TEST
@@ -135,12 +135,12 @@ END_TEST
 static void check_not_restored(const uint8_t *bytes, size_t len, const char *why)
 {
     struct lq_disaster_recovery_options options = usual_options();
-    struct lq_disaster_recovery rebirth;
+    struct lq_disaster_recovery result;
     uint8_t *copy = lq_malloc(len);
     bool is_done;
     memcpy(copy, bytes, len);
-    is_done = lq_disaster_recovery_restore(copy, len, &options, &rebirth);
-    check_refused(is_done, &rebirth, why);
+    is_done = lq_disaster_recovery_restore(copy, len, &options, &result);
+    check_refused(is_done, &result, why);
     lq_free(copy);
 }
 
@@ -160,7 +160,7 @@ START_TEST(damaged_backups)
 END_TEST
 
 /* A sound file around a state that is none, or whose version nobody knows yet. */
-START_TEST(senseless_state)
+START_TEST(invalid_state)
 {
     struct lq_snapfile_head head = {.cluster = CLUSTER, .index = 4, .term = 1};
     struct lq_buffer file = {0};
@@ -207,18 +207,18 @@ END_TEST
 
 /* ---- Replaying by itself. */
 
-static size_t n_told;
+static size_t n_reported;
 
 static void on_command(void *context, const struct lq_stamp *stamp,
                        const struct lq_command *command, const struct lq_outcomes *outcomes)
 {
-    ck_assert_ptr_eq(context, &n_told);
+    ck_assert_ptr_eq(context, &n_reported);
     ck_assert_uint_eq(stamp->time_ms, 2000);
     ck_assert_uint_eq(command->type, LQ_COMMAND_ACQUIRE);
     ck_assert_uint_eq(outcomes->count, 1);
     ck_assert_uint_eq(outcomes->items[0].kind,
-                      n_told == 0 ? LQ_OUTCOME_GRANTED : LQ_OUTCOME_QUEUED);
-    n_told++;
+                      n_reported == 0 ? LQ_OUTCOME_GRANTED : LQ_OUTCOME_QUEUED);
+    n_reported++;
 }
 
 START_TEST(entries_one_by_one)
@@ -230,13 +230,13 @@ START_TEST(entries_one_by_one)
     struct lq_raftlog_entry entry = {.term = 1, .type = make_entry(4, &bytes)};
     lq_replay_init(&replay, table, &none, 0);
     replay.on_command = on_command;
-    replay.context = &n_told;
+    replay.context = &n_reported;
     entry.bytes = bytes.bytes;
     entry.len = (uint32_t)bytes.len;
     entry.check = lq_journal_entry_check(4, 1, entry.type, bytes.bytes, bytes.len);
     ck_assert_int_eq(lq_replay_entry(&replay, 5, &entry), LQ_REPLAY_CHECKSUM);
     ck_assert_int_eq(lq_replay_entry(&replay, 4, &entry), LQ_REPLAY_OK);
-    ck_assert_uint_eq(n_told, 2);
+    ck_assert_uint_eq(n_reported, 2);
     entry.type = LQ_ENTRY_MEMBERS;
     entry.check = lq_journal_entry_check(5, 1, entry.type, bytes.bytes, bytes.len);
     ck_assert_int_eq(lq_replay_entry(&replay, 5, &entry), LQ_REPLAY_MEMBERS);
@@ -252,9 +252,9 @@ START_TEST(entries_one_by_one)
 }
 END_TEST
 
-static Suite *rebirth_refused_suite(void)
+static Suite *refused_suite(void)
 {
-    Suite *suite = suite_create("rebirth_refused");
+    Suite *suite = suite_create("disaster_recovery_refused");
     TCase *tcase = tcase_create("refused");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
@@ -262,11 +262,11 @@ static Suite *rebirth_refused_suite(void)
     tcase_add_test(tcase, blank_disks);
     tcase_add_test(tcase, damaged_disks);
     tcase_add_test(tcase, other_disks);
-    tcase_add_loop_test(tcase, senseless_entries, 0, 2);
-    tcase_add_test(tcase, worn_counters);
-    tcase_add_loop_test(tcase, a_standby_is_pointed_out, 0, 2);
+    tcase_add_loop_test(tcase, invalid_entries, 0, 2);
+    tcase_add_test(tcase, exhausted_counters);
+    tcase_add_loop_test(tcase, recovery_from_a_standby_warns, 0, 2);
     tcase_add_test(tcase, damaged_backups);
-    tcase_add_loop_test(tcase, senseless_state, 0, 2);
+    tcase_add_loop_test(tcase, invalid_state, 0, 2);
     tcase_add_loop_test(tcase, impossible_backups, 0,
                         (int)(sizeof impossible / sizeof *impossible));
     tcase_add_test(tcase, entries_one_by_one);
@@ -277,5 +277,5 @@ static Suite *rebirth_refused_suite(void)
 int main(void)
 {
     (void)lq_test_seed();
-    return lq_test_run(rebirth_refused_suite());
+    return lq_test_run(refused_suite());
 }

@@ -17,7 +17,7 @@ static void tear_down(void)
     lq_effects_done(&effects);
 }
 
-START_TEST(come_out_in_their_order)
+START_TEST(effects_are_taken_in_order)
 {
     struct lq_effect effect = {.number = 99};
     for (uint64_t i = 0; i < 100; i++) {
@@ -81,7 +81,7 @@ START_TEST(a_length_without_bytes_stays)
 }
 END_TEST
 
-START_TEST(what_is_not_taken_is_freed)
+START_TEST(remaining_effects_are_freed)
 {
     lq_effects_put(&effects, &(struct lq_effect){.bytes = (const uint8_t *)"left", .len = 4});
     lq_effects_put(&effects, &(struct lq_effect){.bytes = (const uint8_t *)"behind", .len = 6});
@@ -94,11 +94,11 @@ static Suite *effects_suite(void)
     Suite *suite = suite_create("effects");
     TCase *tcase = tcase_create("effects");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, come_out_in_their_order);
+    tcase_add_test(tcase, effects_are_taken_in_order);
     tcase_add_test(tcase, bytes_are_copied_and_stay_until_the_next_is_taken);
     tcase_add_test(tcase, bytes_that_are_moved_leave_an_empty_buffer);
     tcase_add_test(tcase, a_length_without_bytes_stays);
-    tcase_add_test(tcase, what_is_not_taken_is_freed);
+    tcase_add_test(tcase, remaining_effects_are_freed);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -71,8 +71,8 @@ static struct state state_of(void)
 }
 
 /* The message arrives and nothing is different. */
-static void shrugs_off(uint32_t from, const struct lq_message *message,
-                       const struct lq_message_entry *entries)
+static void check_ignored(uint32_t from, const struct lq_message *message,
+                          const struct lq_message_entry *entries)
 {
     struct state before = state_of(), after;
     lq_engines_feed(&engines, 1, from, message, entries);
@@ -102,7 +102,7 @@ static struct lq_message append(uint64_t term, uint64_t prev_index, uint64_t pre
                                .count = count};
 }
 
-START_TEST(entries_whose_terms_make_no_sense)
+START_TEST(entries_with_invalid_terms)
 {
     struct lq_message_entry entries[3];
     struct lq_message message = append(4, 8, 4, 3);
@@ -111,20 +111,20 @@ START_TEST(entries_whose_terms_make_no_sense)
         entries[i] = lq_engines_entry(9 + i, 4, "entry");
     }
     entries[1].term = 3; /* falls */
-    shrugs_off(2, &message, entries);
+    check_ignored(2, &message, entries);
     entries[1].term = 0;
-    shrugs_off(2, &message, entries);
+    check_ignored(2, &message, entries);
     entries[1].term = 5; /* above the message's */
-    shrugs_off(2, &message, entries);
+    check_ignored(2, &message, entries);
     entries[1].term = UINT64_MAX;
-    shrugs_off(2, &message, entries);
+    check_ignored(2, &message, entries);
     entries[1].term = 4;
     entries[0].term = 3; /* below that of the entry before */
-    shrugs_off(2, &message, entries);
+    check_ignored(2, &message, entries);
 }
 END_TEST
 
-START_TEST(entries_of_no_type)
+START_TEST(entries_of_unknown_type)
 {
     static const uint8_t types[] = {0, 4, 77, 255};
     struct lq_message message = append(4, 8, 4, 1);
@@ -132,12 +132,12 @@ START_TEST(entries_of_no_type)
     for (size_t i = 0; i < sizeof types; i++) {
         struct lq_message_entry entry = lq_engines_entry(9, 4, "entry");
         entry.type = types[i];
-        shrugs_off(2, &message, &entry);
+        check_ignored(2, &message, &entry);
     }
 }
 END_TEST
 
-START_TEST(members_that_can_not_be_read)
+START_TEST(malformed_configurations)
 {
     struct lq_members members = {0};
     struct lq_message message = append(4, 8, 4, 2);
@@ -150,19 +150,19 @@ START_TEST(members_that_can_not_be_read)
     entries[1] = lq_engines_members_entry(10, 4, &members, &bytes);
     for (size_t len = 0; len < bytes.len; len++) { /* cut short */
         entries[1].len = (uint32_t)len;
-        shrugs_off(2, &message, entries);
+        check_ignored(2, &message, entries);
     }
     entries[1].len = (uint32_t)bytes.len;
     for (size_t i = 0; i < 9; i++) { /* another version; a number of members that is not there */
         bytes.bytes[i] ^= 0x80;
-        shrugs_off(2, &message, entries);
+        check_ignored(2, &message, entries);
         bytes.bytes[i] ^= 0x80;
     }
     lq_buffer_done(&bytes);
 }
 END_TEST
 
-START_TEST(places_in_the_log_that_can_not_be)
+START_TEST(impossible_log_positions)
 {
     static const uint64_t indexes[] = {9, 12, UINT64_C(1) << 62, UINT64_MAX - 1, UINT64_MAX};
     struct lq_message_entry entry = lq_engines_entry(1, 4, "entry");
@@ -170,23 +170,23 @@ START_TEST(places_in_the_log_that_can_not_be)
     follow();
     for (size_t i = 0; i < sizeof indexes / sizeof indexes[0]; i++) {
         message = append(4, indexes[i], 4, 1);
-        shrugs_off(2, &message, &entry);
+        check_ignored(2, &message, &entry);
         message = append(4, indexes[i], 4, 0);
         message.commit = UINT64_MAX;
-        shrugs_off(2, &message, NULL);
+        check_ignored(2, &message, NULL);
     }
     message = append(4, 0, 4, 1); /* an index without its term, and the other way round */
-    shrugs_off(2, &message, &entry);
+    check_ignored(2, &message, &entry);
     message = append(4, 3, 0, 1);
-    shrugs_off(2, &message, &entry);
+    check_ignored(2, &message, &entry);
     message = append(4, 7, 9, 1); /* a term above the message's */
-    shrugs_off(2, &message, &entry);
+    check_ignored(2, &message, &entry);
     message = append(4, 7, 3, 1); /* 7 has term 4 here: rejected */
-    shrugs_off(2, &message, &entry);
+    check_ignored(2, &message, &entry);
 }
 END_TEST
 
-START_TEST(terms_that_can_not_be)
+START_TEST(impossible_terms)
 {
     static const uint64_t terms[] = {0, UINT64_MAX, UINT64_MAX / 2, (UINT64_C(1) << 62) + 1};
     static const uint8_t kinds[] = {LQ_MESSAGE_VOTE, LQ_MESSAGE_VOTE_RESULT, LQ_MESSAGE_APPEND,
@@ -195,9 +195,9 @@ START_TEST(terms_that_can_not_be)
     for (size_t k = 0; k < sizeof kinds; k++) {
         for (size_t i = 0; i < sizeof terms / sizeof terms[0]; i++) {
             struct lq_message message = {.kind = kinds[k], .term = terms[i]};
-            shrugs_off(2, &message, NULL);
-            shrugs_off(3, &message, NULL);
-            shrugs_off(99, &message, NULL);
+            check_ignored(2, &message, NULL);
+            check_ignored(3, &message, NULL);
+            check_ignored(99, &message, NULL);
         }
     }
 }
@@ -208,36 +208,36 @@ START_TEST(messages_of_earlier_terms)
     struct lq_message_entry entry = lq_engines_entry(7, 3, "late");
     struct lq_message message = append(3, 6, 3, 1);
     follow();
-    shrugs_off(3, &message, &entry);
+    check_ignored(3, &message, &entry);
     message = (struct lq_message){.kind = LQ_MESSAGE_VOTE, .term = 3, .last_index = 99};
-    shrugs_off(3, &message, NULL);
+    check_ignored(3, &message, NULL);
     message.is_disrupting = true;
-    shrugs_off(3, &message, NULL);
+    check_ignored(3, &message, NULL);
     message = (struct lq_message){
         .kind = LQ_MESSAGE_TIMEOUT_NOW, .term = 3, .last_index = 8, .last_term = 4};
-    shrugs_off(2, &message, NULL);
+    check_ignored(2, &message, NULL);
 }
 END_TEST
 
-START_TEST(orders_to_lead_that_do_not_concern_us)
+START_TEST(invalid_timeout_now_messages)
 {
     struct lq_message message = {
         .kind = LQ_MESSAGE_TIMEOUT_NOW, .term = 4, .last_index = 8, .last_term = 4};
     follow();
-    shrugs_off(3, &message, NULL); /* not our leader */
+    check_ignored(3, &message, NULL); /* not our leader */
     message.last_index = 7;
-    shrugs_off(2, &message, NULL); /* we do not have what it has */
+    check_ignored(2, &message, NULL); /* we do not have what it has */
     message.last_index = 0;
     message.last_term = 0;
-    shrugs_off(2, &message, NULL);
+    check_ignored(2, &message, NULL);
     message.last_index = 9;
     message.last_term = 4;
-    shrugs_off(2, &message, NULL);
+    check_ignored(2, &message, NULL);
 }
 END_TEST
 
 /* A node that knows no cluster yet. */
-START_TEST(a_blank_node_is_told_anything)
+START_TEST(a_blank_node_survives_any_message)
 {
     static const uint8_t kinds[] = {LQ_MESSAGE_VOTE, LQ_MESSAGE_VOTE_RESULT,
                                     LQ_MESSAGE_APPEND_RESULT, LQ_MESSAGE_TIMEOUT_NOW};
@@ -274,11 +274,11 @@ START_TEST(a_leader_ignores_entries_of_its_own_term)
     last = lq_raftlog_last(&one->log).index;
     entry = lq_engines_entry(last + 1, term, "usurped");
     message = append(term, last, term, 1);
-    shrugs_off(2, &message, &entry);
+    check_ignored(2, &message, &entry);
     message = append(term, last, term, 0);
-    shrugs_off(3, &message, NULL);
+    check_ignored(3, &message, NULL);
     message = append(term, 1, 1, 0);
-    shrugs_off(99, &message, NULL);
+    check_ignored(99, &message, NULL);
 }
 END_TEST
 
@@ -298,19 +298,19 @@ START_TEST(a_leader_ignores_acknowledgements_that_are_older_than_what_it_knows)
             }
             message.rejected = rejected;
             message.last_index = index;
-            shrugs_off(3, &message, NULL);
+            check_ignored(3, &message, NULL);
             ck_assert_uint_eq(lq_engine_match(one->engine, 3), match);
         }
     }
     message.rejected = UINT64_MAX;
     message.last_index = UINT64_MAX;
-    shrugs_off(3, &message, NULL);
+    check_ignored(3, &message, NULL);
     message.last_index = UINT64_MAX - 1;
-    shrugs_off(3, &message, NULL);
+    check_ignored(3, &message, NULL);
     message.rejected = 0;
     message.last_index = UINT64_MAX;
-    shrugs_off(3, &message, NULL);
-    shrugs_off(99, &message, NULL);
+    check_ignored(3, &message, NULL);
+    check_ignored(99, &message, NULL);
     ck_assert(lq_engines_submit(&engines, 1, "goes on"));
     lq_engines_advance(&engines, 100);
     ck_assert_uint_eq(engines.nodes[3].applied, lq_raftlog_last(&one->log).index);
@@ -333,7 +333,7 @@ static uint64_t odd_number(struct lq_rand *rand)
     }
 }
 
-static void feed_anything(struct lq_rand *rand)
+static void feed_random_message(struct lq_rand *rand)
 {
     struct lq_message message = {.kind = (uint8_t)(1 + lq_rand_below(rand, 5)),
                                  .is_pre_vote = lq_rand_below(rand, 2),
@@ -381,14 +381,14 @@ static void feed_anything(struct lq_rand *rand)
     lq_buffer_done(&bytes);
 }
 
-START_TEST(anything_at_all)
+START_TEST(random_messages)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     lq_engines_start(&engines, 1);
     engines.is_mute = true;
     one->holds_writes = _i % 2 == 1;
     for (int i = 0; i < 2000; i++) {
-        feed_anything(&rand);
+        feed_random_message(&rand);
         if (lq_rand_below(&rand, 20) == 0) {
             (void)lq_engine_skip_timeout(one->engine);
         }
@@ -410,17 +410,17 @@ static Suite *engine_suite(void)
     TCase *tcase = tcase_create("hostile");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, entries_whose_terms_make_no_sense);
-    tcase_add_test(tcase, entries_of_no_type);
-    tcase_add_test(tcase, members_that_can_not_be_read);
-    tcase_add_test(tcase, places_in_the_log_that_can_not_be);
-    tcase_add_test(tcase, terms_that_can_not_be);
+    tcase_add_test(tcase, entries_with_invalid_terms);
+    tcase_add_test(tcase, entries_of_unknown_type);
+    tcase_add_test(tcase, malformed_configurations);
+    tcase_add_test(tcase, impossible_log_positions);
+    tcase_add_test(tcase, impossible_terms);
     tcase_add_test(tcase, messages_of_earlier_terms);
-    tcase_add_test(tcase, orders_to_lead_that_do_not_concern_us);
-    tcase_add_test(tcase, a_blank_node_is_told_anything);
+    tcase_add_test(tcase, invalid_timeout_now_messages);
+    tcase_add_test(tcase, a_blank_node_survives_any_message);
     tcase_add_test(tcase, a_leader_ignores_entries_of_its_own_term);
     tcase_add_test(tcase, a_leader_ignores_acknowledgements_that_are_older_than_what_it_knows);
-    tcase_add_loop_test(tcase, anything_at_all, 0, 10);
+    tcase_add_loop_test(tcase, random_messages, 0, 10);
     suite_add_tcase(suite, tcase);
     return suite;
 }

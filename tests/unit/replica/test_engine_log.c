@@ -61,7 +61,7 @@ END_TEST
 
 /* The engine's part: what was durable of entries that were replaced counts no more, and a
  * completion at or below what is known says nothing. */
-START_TEST(a_stale_write_completion_says_nothing_after_a_truncation)
+START_TEST(a_stale_write_completion_is_ignored_after_a_truncation)
 {
     one->holds_writes = true;
     append(2, 2, 2, 1, 4, 1);
@@ -103,7 +103,7 @@ START_TEST(an_old_message_truncates_nothing)
 }
 END_TEST
 
-START_TEST(entries_that_do_not_fit_on_are_rejected)
+START_TEST(entries_that_fail_the_consistency_check_are_rejected)
 {
     const struct lq_engines_sent *sent;
     append(2, 2, 2, 1, 2, 1);
@@ -148,7 +148,7 @@ START_TEST(entries_of_older_terms_are_not_committed_by_counting)
 }
 END_TEST
 
-START_TEST(what_is_started_from_the_log_is_durable)
+START_TEST(entries_loaded_at_startup_count_as_durable)
 {
     append(2, 2, 2, 1, 5, 4);
     lq_engines_settle(&engines);
@@ -208,12 +208,12 @@ static Suite *engine_suite(void)
     TCase *tcase = tcase_create("log");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, nothing_is_acknowledged_before_it_is_durable);
-    tcase_add_test(tcase, a_stale_write_completion_says_nothing_after_a_truncation);
+    tcase_add_test(tcase, a_stale_write_completion_is_ignored_after_a_truncation);
     tcase_add_test(tcase, the_commit_index_never_falls);
     tcase_add_test(tcase, an_old_message_truncates_nothing);
-    tcase_add_test(tcase, entries_that_do_not_fit_on_are_rejected);
+    tcase_add_test(tcase, entries_that_fail_the_consistency_check_are_rejected);
     tcase_add_test(tcase, entries_of_older_terms_are_not_committed_by_counting);
-    tcase_add_test(tcase, what_is_started_from_the_log_is_durable);
+    tcase_add_test(tcase, entries_loaded_at_startup_count_as_durable);
     tcase_add_loop_test(tcase, writes_and_truncations_at_random, 0, 20);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -44,7 +44,7 @@ static void lead_as_one(void)
 
 /* ---- Every applied change is answered. */
 
-START_TEST(without_an_answer_changes_are_refused_for_ever)
+START_TEST(changes_are_refused_until_the_last_one_is_reported_applied)
 {
     struct lq_members members;
     lead_as_one();
@@ -59,7 +59,7 @@ START_TEST(without_an_answer_changes_are_refused_for_ever)
 }
 END_TEST
 
-START_TEST(every_applied_change_is_answered_so_that_another_is_possible)
+START_TEST(each_applied_change_allows_the_next)
 {
     struct lq_members members;
     lead_as_one();
@@ -172,7 +172,7 @@ static void replace_from(uint64_t index)
 }
 
 /* Raft would have it at 2, where the first new entry stands, and take it back. */
-START_TEST(a_change_behind_other_new_entries_has_its_own_index)
+START_TEST(a_change_after_other_new_entries_has_its_own_index)
 {
     feed_change_in_the_middle(1);
     replace_from(5);
@@ -189,7 +189,7 @@ START_TEST(a_change_is_rolled_back_when_it_is_replaced)
 }
 END_TEST
 
-START_TEST(a_change_is_rolled_back_when_what_stands_before_it_is_replaced)
+START_TEST(a_change_is_rolled_back_when_an_earlier_entry_is_replaced)
 {
     feed_change_in_the_middle(1);
     replace_from(3);
@@ -197,7 +197,7 @@ START_TEST(a_change_is_rolled_back_when_what_stands_before_it_is_replaced)
 }
 END_TEST
 
-START_TEST(a_change_that_comes_committed_is_in_force_for_good)
+START_TEST(a_change_that_arrives_committed_is_permanent)
 {
     feed_change_in_the_middle(4);
     ck_assert_uint_eq(one->applied_members_index, 4);
@@ -346,7 +346,7 @@ END_TEST
 
 /* ---- Promotion. */
 
-START_TEST(a_node_that_has_all_is_promoted_on_an_idle_cluster_at_once)
+START_TEST(an_up_to_date_node_is_promoted_at_once_on_an_idle_cluster)
 {
     struct lq_members members;
     lq_engines_done(&engines);
@@ -398,20 +398,20 @@ static Suite *engine_suite(void)
     TCase *tcase = tcase_create("members");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 30);
-    tcase_add_test(tcase, without_an_answer_changes_are_refused_for_ever);
-    tcase_add_test(tcase, every_applied_change_is_answered_so_that_another_is_possible);
+    tcase_add_test(tcase, changes_are_refused_until_the_last_one_is_reported_applied);
+    tcase_add_test(tcase, each_applied_change_allows_the_next);
     tcase_add_test(tcase, one_change_at_a_time);
     tcase_add_test(tcase, a_removed_leader_steps_down);
     tcase_add_test(tcase, a_demoted_leader_steps_down);
-    tcase_add_test(tcase, a_change_behind_other_new_entries_has_its_own_index);
+    tcase_add_test(tcase, a_change_after_other_new_entries_has_its_own_index);
     tcase_add_test(tcase, a_change_is_rolled_back_when_it_is_replaced);
-    tcase_add_test(tcase, a_change_is_rolled_back_when_what_stands_before_it_is_replaced);
-    tcase_add_test(tcase, a_change_that_comes_committed_is_in_force_for_good);
+    tcase_add_test(tcase, a_change_is_rolled_back_when_an_earlier_entry_is_replaced);
+    tcase_add_test(tcase, a_change_that_arrives_committed_is_permanent);
     tcase_add_loop_test(tcase, a_roll_back_finds_the_members_of_the_change_before, 0, 2);
     tcase_add_test(tcase, a_roll_back_under_an_old_commit_index_does_not_split_the_cluster);
     tcase_add_test(tcase, a_change_that_replaces_a_change_is_noticed);
     tcase_add_test(tcase, members_are_found_again_at_a_start);
-    tcase_add_test(tcase, a_node_that_has_all_is_promoted_on_an_idle_cluster_at_once);
+    tcase_add_test(tcase, an_up_to_date_node_is_promoted_at_once_on_an_idle_cluster);
     tcase_add_test(tcase, a_promotion_of_a_dead_node_is_given_up);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -92,7 +92,7 @@ static void tear_down(void)
 
 /* ---- What is done again and again. */
 
-static struct lq_members first_members(void)
+static struct lq_members initial_members(void)
 {
     const struct lq_raftlog_entry *entry = lq_raftlog_at(&engines.nodes[2].log, 1);
     struct lq_members members;
@@ -108,7 +108,7 @@ static void submit(void)
 static void take_snapshot(void)
 {
     struct lq_engines_node *one = &engines.nodes[1];
-    struct lq_members members = first_members();
+    struct lq_members members = initial_members();
     uint64_t index = lq_engine_commit(one->engine);
     struct lq_raftlog_point point = {index, lq_raftlog_term_of(&one->log, index)};
     lq_engine_snapshot_taken(one->engine, point, index - 1, &members, 1);
@@ -119,7 +119,7 @@ static void take_snapshot(void)
 
 static void change_members(void)
 {
-    struct lq_members members = first_members();
+    struct lq_members members = initial_members();
     ck_assert(lq_engines_submit_members(&engines, 1, &members));
 }
 

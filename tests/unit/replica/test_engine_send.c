@@ -190,7 +190,7 @@ START_TEST(a_full_queue_gets_heartbeats_only)
 END_TEST
 
 /* What was lost on the way is sent again within two heartbeats or so. */
-START_TEST(lost_entries_come_again)
+START_TEST(lost_entries_are_resent)
 {
     engines.is_cut[1][3] = true;
     ck_assert(lq_engines_submit(&engines, 1, "lost"));
@@ -236,7 +236,7 @@ START_TEST(a_far_peer_keeps_up)
 END_TEST
 
 /* A link that was made anew has lost what was on its way: that comes at once. */
-START_TEST(a_new_link_goes_on_behind_what_the_peer_has)
+START_TEST(a_new_link_resumes_after_the_match_index)
 {
     uint64_t since;
     engines.is_cut[1][3] = true;
@@ -298,7 +298,7 @@ START_TEST(a_transfer_that_fails_is_over_after_a_while_and_can_be_tried_again)
 }
 END_TEST
 
-START_TEST(a_transfer_to_nobody_is_refused)
+START_TEST(an_invalid_transfer_is_refused)
 {
     ck_assert(!lq_engine_transfer(one->engine, 1));
     ck_assert(!lq_engine_transfer(one->engine, 9));
@@ -318,13 +318,13 @@ static Suite *engine_suite(void)
     tcase_add_test(tcase, an_idle_leader_sends_a_heartbeat_each_time);
     tcase_add_test(tcase, a_frozen_peer_is_not_flooded);
     tcase_add_test(tcase, a_full_queue_gets_heartbeats_only);
-    tcase_add_test(tcase, lost_entries_come_again);
+    tcase_add_test(tcase, lost_entries_are_resent);
     tcase_add_test(tcase, many_entries_behind_are_caught_up_quickly);
     tcase_add_test(tcase, a_far_peer_keeps_up);
-    tcase_add_test(tcase, a_new_link_goes_on_behind_what_the_peer_has);
+    tcase_add_test(tcase, a_new_link_resumes_after_the_match_index);
     tcase_add_test(tcase, a_transfer_waits_for_the_whole_log);
     tcase_add_test(tcase, a_transfer_that_fails_is_over_after_a_while_and_can_be_tried_again);
-    tcase_add_test(tcase, a_transfer_to_nobody_is_refused);
+    tcase_add_test(tcase, an_invalid_transfer_is_refused);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -51,7 +51,7 @@ static void take_snapshot(uint64_t index, uint64_t keep_from)
     }
 }
 
-START_TEST(the_log_keeps_what_it_was_told_to_keep)
+START_TEST(compaction_keeps_the_trailing_entries)
 {
     lead_far(40);
     take_snapshot(30, 25);
@@ -65,7 +65,7 @@ START_TEST(the_log_keeps_what_it_was_told_to_keep)
 }
 END_TEST
 
-START_TEST(a_start_from_a_snapshot_goes_on_behind_it)
+START_TEST(a_node_restarts_from_a_snapshot)
 {
     lead_far(40);
     take_snapshot(30, 15); /* whoever leads has what node 3 lacks */
@@ -167,7 +167,7 @@ START_TEST(a_write_that_completes_during_an_installation_is_dropped)
 }
 END_TEST
 
-START_TEST(a_snapshot_of_another_than_the_leader_is_refused)
+START_TEST(a_snapshot_from_a_non_leader_is_refused)
 {
     lead_far(40);
     take_snapshot(35, 30);
@@ -266,13 +266,13 @@ static Suite *engine_suite(void)
     TCase *tcase = tcase_create("snapshot");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 30);
-    tcase_add_test(tcase, the_log_keeps_what_it_was_told_to_keep);
-    tcase_add_test(tcase, a_start_from_a_snapshot_goes_on_behind_it);
+    tcase_add_test(tcase, compaction_keeps_the_trailing_entries);
+    tcase_add_test(tcase, a_node_restarts_from_a_snapshot);
     tcase_add_test(tcase, a_follower_within_the_kept_log_needs_no_snapshot);
     tcase_add_test(tcase, a_follower_behind_the_kept_log_needs_the_snapshot);
     tcase_add_test(tcase, a_snapshot_replaces_everything_once_it_is_whole);
     tcase_add_test(tcase, a_write_that_completes_during_an_installation_is_dropped);
-    tcase_add_test(tcase, a_snapshot_of_another_than_the_leader_is_refused);
+    tcase_add_test(tcase, a_snapshot_from_a_non_leader_is_refused);
     tcase_add_test(tcase, a_snapshot_that_the_log_has_anyway_is_refused);
     tcase_add_test(tcase, a_snapshot_whose_last_entry_is_in_the_log_is_refused);
     tcase_add_test(tcase, an_installation_survives_a_change_of_leaders);

@@ -134,7 +134,7 @@ START_TEST(one_server_per_change_one_change_at_a_time)
 }
 END_TEST
 
-START_TEST(changes_that_make_no_sense)
+START_TEST(invalid_changes_are_refused)
 {
     ck_assert_int_eq(change(1, LQ_CHANGE_PROMOTE, 9), LQ_CHANGE_INVALID);
     ck_assert_int_eq(change(1, LQ_CHANGE_DEMOTE, 9), LQ_CHANGE_INVALID);
@@ -153,7 +153,7 @@ START_TEST(changes_that_make_no_sense)
 }
 END_TEST
 
-START_TEST(a_standby_that_has_all_becomes_a_voter_on_an_idle_cluster_quickly)
+START_TEST(an_up_to_date_standby_is_promoted_quickly_on_an_idle_cluster)
 {
     ck_assert_int_eq(change(1, LQ_CHANGE_ADD, 4), LQ_CHANGE_STARTED);
     advance_until(4, true, false, 100);
@@ -270,7 +270,7 @@ START_TEST(after_a_transfer_that_failed_proposals_go_on)
 }
 END_TEST
 
-START_TEST(a_leader_whose_disk_is_full_lets_another_lead)
+START_TEST(a_leader_with_a_full_disk_transfers_leadership)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 3);
     nodes.nodes[1].is_full = true;
@@ -339,7 +339,7 @@ START_TEST(a_slow_disk_acknowledges_nothing)
 }
 END_TEST
 
-START_TEST(everything_is_there_after_all_were_down)
+START_TEST(state_survives_a_restart_of_all_nodes)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     uint64_t boots[4];
@@ -374,17 +374,17 @@ static Suite *engine_suite(void)
     tcase_add_test(tcase, changes_wait_for_the_commit_of_the_terms_own_entry);
     tcase_add_test(tcase, the_sole_voter_gets_a_new_term_at_each_start);
     tcase_add_test(tcase, one_server_per_change_one_change_at_a_time);
-    tcase_add_test(tcase, changes_that_make_no_sense);
-    tcase_add_test(tcase, a_standby_that_has_all_becomes_a_voter_on_an_idle_cluster_quickly);
+    tcase_add_test(tcase, invalid_changes_are_refused);
+    tcase_add_test(tcase, an_up_to_date_standby_is_promoted_quickly_on_an_idle_cluster);
     tcase_add_test(tcase, a_removed_leader_steps_down_and_stops);
     tcase_add_test(tcase, the_origin_of_a_removed_node_is_closed);
     tcase_add_test(tcase, the_last_voters_are_not_removed);
     tcase_add_test(tcase, a_transfer_waits_for_a_node_that_lags);
     tcase_add_test(tcase, after_a_transfer_that_failed_proposals_go_on);
-    tcase_add_test(tcase, a_leader_whose_disk_is_full_lets_another_lead);
+    tcase_add_test(tcase, a_leader_with_a_full_disk_transfers_leadership);
     tcase_add_test(tcase, no_message_leaves_before_term_and_vote_are_durable);
     tcase_add_test(tcase, a_slow_disk_acknowledges_nothing);
-    tcase_add_test(tcase, everything_is_there_after_all_were_down);
+    tcase_add_test(tcase, state_survives_a_restart_of_all_nodes);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -50,7 +50,7 @@ START_TEST(three_elect_one_and_keep_it)
 }
 END_TEST
 
-START_TEST(a_leader_without_a_majority_steps_down)
+START_TEST(a_leader_without_a_quorum_steps_down)
 {
     lq_engines_start_all(&engines, 3);
     lq_engines_elect_node(&engines, 1);
@@ -63,7 +63,7 @@ START_TEST(a_leader_without_a_majority_steps_down)
 END_TEST
 
 /* Terms do not grow while a node is cut off: votes are asked for in advance. */
-START_TEST(a_node_that_was_cut_off_disturbs_nobody)
+START_TEST(a_partitioned_node_does_not_disrupt_the_leader)
 {
     uint64_t term;
     lq_engines_start_all(&engines, 3);
@@ -86,7 +86,7 @@ END_TEST
 /* ---- Results of votes. */
 
 /* Raft looks at a candidate's fields in whatever state it is in. */
-START_TEST(the_result_of_a_vote_is_ignored_by_whoever_is_no_candidate)
+START_TEST(a_non_candidate_ignores_vote_results)
 {
     lq_engines_start_all(&engines, 1);
     engines.is_mute = true;
@@ -115,7 +115,7 @@ START_TEST(a_leader_ignores_the_result_of_a_vote)
 }
 END_TEST
 
-START_TEST(votes_in_advance_elect_nobody)
+START_TEST(pre_votes_do_not_elect_a_leader)
 {
     lq_engines_start_all(&engines, 1);
     engines.is_mute = true;
@@ -141,9 +141,9 @@ END_TEST
 
 /* Raft alone would begin one real vote after the other, and depose the leader of the others when it
  * hears of them again. */
-START_TEST(after_a_vote_that_failed_votes_are_asked_for_in_advance_again)
+START_TEST(a_failed_election_returns_to_pre_vote)
 {
-    const struct lq_message *ask;
+    const struct lq_message *request;
     lq_engines_start_all(&engines, 1);
     engines.is_mute = true;
     ck_assert(lq_engine_skip_timeout(one->engine));
@@ -151,9 +151,9 @@ START_TEST(after_a_vote_that_failed_votes_are_asked_for_in_advance_again)
     ck_assert_uint_eq(lq_engine_term(one->engine), 2);
     lq_engines_advance(&engines, 10 * LQ_ENGINES_ELECTION_MS);
     ck_assert_uint_eq(lq_engine_term(one->engine), 2);
-    ask = &lq_engines_last(&engines, 1, 2, LQ_MESSAGE_VOTE)->message;
-    ck_assert(ask->is_pre_vote);
-    ck_assert_uint_eq(ask->term, 3);
+    request = &lq_engines_last(&engines, 1, 2, LQ_MESSAGE_VOTE)->message;
+    ck_assert(request->is_pre_vote);
+    ck_assert_uint_eq(request->term, 3);
     give_vote(3, 2, true); /* in advance, for the vote that failed */
     ck_assert_uint_eq(lq_engine_term(one->engine), 2);
     give_vote(3, 3, true);
@@ -164,9 +164,9 @@ START_TEST(after_a_vote_that_failed_votes_are_asked_for_in_advance_again)
 END_TEST
 
 /* The leave to disturb a leader, which comes with a transfer, is for one vote. */
-START_TEST(a_transfer_that_failed_disturbs_nobody_later)
+START_TEST(a_failed_transfer_does_not_disrupt_later)
 {
-    const struct lq_message *ask;
+    const struct lq_message *request;
     lq_engines_start_all(&engines, 1);
     engines.is_mute = true;
     heartbeat(3, 2);
@@ -174,30 +174,30 @@ START_TEST(a_transfer_that_failed_disturbs_nobody_later)
                     &(struct lq_message){
                         .kind = LQ_MESSAGE_TIMEOUT_NOW, .term = 2, .last_index = 1, .last_term = 1},
                     NULL);
-    ask = &lq_engines_last(&engines, 1, 2, LQ_MESSAGE_VOTE)->message;
-    ck_assert(!ask->is_pre_vote && ask->is_disrupting);
+    request = &lq_engines_last(&engines, 1, 2, LQ_MESSAGE_VOTE)->message;
+    ck_assert(!request->is_pre_vote && request->is_disrupting);
     lq_engines_advance(&engines, 3 * LQ_ENGINES_ELECTION_MS);
-    ask = &lq_engines_last(&engines, 1, 2, LQ_MESSAGE_VOTE)->message;
-    ck_assert(ask->is_pre_vote && !ask->is_disrupting);
+    request = &lq_engines_last(&engines, 1, 2, LQ_MESSAGE_VOTE)->message;
+    ck_assert(request->is_pre_vote && !request->is_disrupting);
     ck_assert_uint_eq(lq_engine_term(one->engine), 3);
 }
 END_TEST
 
 START_TEST(one_vote_in_a_term_also_after_a_restart)
 {
-    struct lq_message ask = {
+    struct lq_message request = {
         .kind = LQ_MESSAGE_VOTE, .term = 5, .last_index = 9, .last_term = 4, .is_disrupting = true};
     lq_engines_start_all(&engines, 1);
     engines.is_mute = true;
-    lq_engines_feed(&engines, 1, 2, &ask, NULL);
+    lq_engines_feed(&engines, 1, 2, &request, NULL);
     ck_assert(lq_engines_last(&engines, 1, 2, LQ_MESSAGE_VOTE_RESULT)->message.is_granted);
     ck_assert_uint_eq(one->start.term, 5);
     ck_assert_uint_eq(one->start.vote, 2);
     lq_engines_stop(&engines, 1);
     lq_engines_start(&engines, 1);
-    lq_engines_feed(&engines, 1, 3, &ask, NULL);
+    lq_engines_feed(&engines, 1, 3, &request, NULL);
     ck_assert(!lq_engines_last(&engines, 1, 3, LQ_MESSAGE_VOTE_RESULT)->message.is_granted);
-    lq_engines_feed(&engines, 1, 2, &ask, NULL);
+    lq_engines_feed(&engines, 1, 2, &request, NULL);
     ck_assert(lq_engines_last(&engines, 1, 2, LQ_MESSAGE_VOTE_RESULT)->message.is_granted);
 }
 END_TEST
@@ -226,7 +226,7 @@ START_TEST(the_sole_voter_elects_itself_in_a_new_term)
 }
 END_TEST
 
-START_TEST(the_sole_voter_gets_a_new_term_also_when_it_does_not_wait)
+START_TEST(the_sole_voter_gets_a_new_term_in_a_fast_election)
 {
     lq_engines_done(&engines);
     lq_engines_init(&engines, 1, 2);
@@ -239,7 +239,7 @@ START_TEST(the_sole_voter_gets_a_new_term_also_when_it_does_not_wait)
 }
 END_TEST
 
-START_TEST(the_sole_voter_gets_a_new_term_also_when_it_is_told_to_lead)
+START_TEST(the_sole_voter_gets_a_new_term_after_timeout_now)
 {
     lq_engines_done(&engines);
     lq_engines_init(&engines, 1, 2);
@@ -287,7 +287,7 @@ START_TEST(a_dead_leader_is_not_waited_for)
 }
 END_TEST
 
-START_TEST(a_living_leader_is_not_skipped)
+START_TEST(no_fast_election_against_a_live_leader)
 {
     lq_engines_start_all(&engines, 3);
     lq_engines_elect_node(&engines, 3);
@@ -297,7 +297,7 @@ START_TEST(a_living_leader_is_not_skipped)
 }
 END_TEST
 
-START_TEST(a_real_vote_is_never_skipped)
+START_TEST(no_fast_election_during_a_real_election)
 {
     lq_engines_start_all(&engines, 1);
     engines.is_mute = true;
@@ -315,7 +315,7 @@ START_TEST(a_real_vote_is_never_skipped)
 }
 END_TEST
 
-START_TEST(an_election_of_another_that_was_voted_for_is_not_skipped)
+START_TEST(no_fast_election_after_voting_for_another_node)
 {
     lq_engines_start_all(&engines, 1);
     engines.is_mute = true;
@@ -332,7 +332,7 @@ START_TEST(an_election_of_another_that_was_voted_for_is_not_skipped)
 }
 END_TEST
 
-START_TEST(nothing_is_skipped_before_the_journal_is_drained)
+START_TEST(no_fast_election_before_the_log_is_durable)
 {
     struct lq_message_entry entry = lq_engines_entry(2, 2, "not durable");
     lq_engines_start_all(&engines, 1);
@@ -378,7 +378,7 @@ START_TEST(skipped_time_changes_no_timing_later)
 }
 END_TEST
 
-START_TEST(a_standby_neither_votes_nor_skips)
+START_TEST(a_standby_never_becomes_a_candidate)
 {
     lq_engines_done(&engines);
     lq_engines_init(&engines, 2, 3);
@@ -400,24 +400,24 @@ static Suite *engine_suite(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 30);
     tcase_add_test(tcase, three_elect_one_and_keep_it);
-    tcase_add_test(tcase, a_leader_without_a_majority_steps_down);
-    tcase_add_test(tcase, a_node_that_was_cut_off_disturbs_nobody);
-    tcase_add_test(tcase, the_result_of_a_vote_is_ignored_by_whoever_is_no_candidate);
+    tcase_add_test(tcase, a_leader_without_a_quorum_steps_down);
+    tcase_add_test(tcase, a_partitioned_node_does_not_disrupt_the_leader);
+    tcase_add_test(tcase, a_non_candidate_ignores_vote_results);
     tcase_add_test(tcase, a_leader_ignores_the_result_of_a_vote);
-    tcase_add_test(tcase, votes_in_advance_elect_nobody);
-    tcase_add_test(tcase, after_a_vote_that_failed_votes_are_asked_for_in_advance_again);
-    tcase_add_test(tcase, a_transfer_that_failed_disturbs_nobody_later);
+    tcase_add_test(tcase, pre_votes_do_not_elect_a_leader);
+    tcase_add_test(tcase, a_failed_election_returns_to_pre_vote);
+    tcase_add_test(tcase, a_failed_transfer_does_not_disrupt_later);
     tcase_add_test(tcase, one_vote_in_a_term_also_after_a_restart);
     tcase_add_test(tcase, the_sole_voter_elects_itself_in_a_new_term);
-    tcase_add_test(tcase, the_sole_voter_gets_a_new_term_also_when_it_does_not_wait);
-    tcase_add_test(tcase, the_sole_voter_gets_a_new_term_also_when_it_is_told_to_lead);
+    tcase_add_test(tcase, the_sole_voter_gets_a_new_term_in_a_fast_election);
+    tcase_add_test(tcase, the_sole_voter_gets_a_new_term_after_timeout_now);
     tcase_add_test(tcase, a_dead_leader_is_not_waited_for);
-    tcase_add_test(tcase, a_living_leader_is_not_skipped);
-    tcase_add_test(tcase, a_real_vote_is_never_skipped);
-    tcase_add_test(tcase, an_election_of_another_that_was_voted_for_is_not_skipped);
-    tcase_add_test(tcase, nothing_is_skipped_before_the_journal_is_drained);
+    tcase_add_test(tcase, no_fast_election_against_a_live_leader);
+    tcase_add_test(tcase, no_fast_election_during_a_real_election);
+    tcase_add_test(tcase, no_fast_election_after_voting_for_another_node);
+    tcase_add_test(tcase, no_fast_election_before_the_log_is_durable);
     tcase_add_test(tcase, skipped_time_changes_no_timing_later);
-    tcase_add_test(tcase, a_standby_neither_votes_nor_skips);
+    tcase_add_test(tcase, a_standby_never_becomes_a_candidate);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -13,7 +13,7 @@
 static struct lq_effects effects;
 static struct lq_store store;
 static uint8_t *files[SEGMENTS_MAX + 1]; /* by number; NULL: not there */
-static struct lq_effect asked;           /* the last one that was taken */
+static struct lq_effect effect;          /* the last one that was taken */
 static uint64_t now_ms, salt;
 
 static void set_up(void)
@@ -40,13 +40,13 @@ static void tear_down(void)
 
 static bool take(void)
 {
-    return lq_effects_take(&effects, &asked);
+    return lq_effects_take(&effects, &effect);
 }
 
 static void takes(enum lq_effect_kind kind)
 {
     LQ_HOT_ASSERT(take());
-    LQ_HOT_ASSERT(asked.kind == kind);
+    LQ_HOT_ASSERT(effect.kind == kind);
 }
 
 static void takes_nothing(void)
@@ -67,9 +67,9 @@ static void begin_segment(void)
 {
     lq_store_allocated(&store, ++salt);
     takes(LQ_EFFECT_SEGMENT);
-    files[asked.write.number] = lq_calloc(1, SEGMENT_BYTES);
-    write_out(&asked.write);
-    write_out(&asked.seal);
+    files[effect.write.number] = lq_calloc(1, SEGMENT_BYTES);
+    write_out(&effect.write);
+    write_out(&effect.seal);
     lq_store_segment_ready(&store);
 }
 
@@ -78,18 +78,18 @@ static void run(void)
 {
     lq_store_run(&store, now_ms);
     if (take()) {
-        if (asked.kind == LQ_EFFECT_ALLOCATE) {
+        if (effect.kind == LQ_EFFECT_ALLOCATE) {
             begin_segment();
             takes(LQ_EFFECT_WRITE);
         }
-        LQ_HOT_ASSERT(asked.kind == LQ_EFFECT_WRITE);
+        LQ_HOT_ASSERT(effect.kind == LQ_EFFECT_WRITE);
     }
 }
 
 static uint64_t finish(void)
 {
-    LQ_HOT_ASSERT(asked.kind == LQ_EFFECT_WRITE);
-    write_out(&asked.write);
+    LQ_HOT_ASSERT(effect.kind == LQ_EFFECT_WRITE);
+    write_out(&effect.write);
     return lq_store_written(&store);
 }
 
@@ -121,7 +121,7 @@ START_TEST(one_batch_is_in_flight)
     first = put_term(1);
     lq_store_run(&store, now_ms);
     takes(LQ_EFFECT_ALLOCATE);
-    ck_assert_uint_eq(asked.len, SEGMENT_BYTES);
+    ck_assert_uint_eq(effect.len, SEGMENT_BYTES);
     lq_store_run(&store, now_ms); /* asks once */
     takes_nothing();
     begin_segment();
@@ -247,7 +247,7 @@ START_TEST(a_replacement_that_waits_counts)
 }
 END_TEST
 
-START_TEST(after_a_restart_of_the_log_earlier_writes_say_nothing)
+START_TEST(a_log_restart_invalidates_earlier_writes)
 {
     uint64_t position;
     (void)put_term(5);
@@ -266,13 +266,13 @@ START_TEST(after_a_restart_of_the_log_earlier_writes_say_nothing)
 }
 END_TEST
 
-START_TEST(a_full_disk_is_asked_again_and_loses_nothing)
+START_TEST(a_full_disk_is_retried_and_loses_nothing)
 {
     (void)put_term(1);
     (void)put(1, 1, 10);
     lq_store_run(&store, now_ms);
     takes(LQ_EFFECT_ALLOCATE);
-    lq_store_no_room(&store, now_ms);
+    lq_store_no_space(&store, now_ms);
     (void)put(2, 1, 10);
     lq_store_run(&store, now_ms);
     takes_nothing();
@@ -282,7 +282,7 @@ START_TEST(a_full_disk_is_asked_again_and_loses_nothing)
     now_ms += LQ_STORE_RETRY_MS;
     lq_store_run(&store, now_ms);
     takes(LQ_EFFECT_ALLOCATE);
-    lq_store_no_room(&store, now_ms);
+    lq_store_no_space(&store, now_ms);
     now_ms += LQ_STORE_RETRY_MS;
     lq_store_run(&store, now_ms);
     takes(LQ_EFFECT_ALLOCATE);
@@ -303,7 +303,7 @@ static uint64_t fill_to(uint64_t n, uint64_t index)
     return index;
 }
 
-START_TEST(what_the_log_does_without_is_trimmed_one_by_one)
+START_TEST(obsolete_segments_are_deleted_one_at_a_time)
 {
     uint64_t last;
     (void)put_term(1);
@@ -315,15 +315,15 @@ START_TEST(what_the_log_does_without_is_trimmed_one_by_one)
     run();
     lq_store_trim(&store, last + 1);
     takes_nothing(); /* the mark is not durable */
-    asked.kind = LQ_EFFECT_WRITE;
-    asked.write = (struct lq_journal_write){0};
+    effect.kind = LQ_EFFECT_WRITE;
+    effect.write = (struct lq_journal_write){0};
     (void)lq_store_written(&store);
     lq_store_trim(&store, 1);
     takes_nothing(); /* the log is kept from 1 on */
     for (uint64_t number = 1; number <= 4; number++) {
         lq_store_trim(&store, last + 1);
         takes(LQ_EFFECT_DELETE);
-        ck_assert_uint_eq(asked.number, number);
+        ck_assert_uint_eq(effect.number, number);
         lq_store_trim(&store, last + 1);
         takes_nothing(); /* one at a time */
         lq_store_deleted(&store);
@@ -350,7 +350,7 @@ START_TEST(a_segment_is_not_deleted_while_its_successor_is_begun)
         (void)put(++last, 1, 900);
         lq_store_run(&store, now_ms);
         LQ_HOT_ASSERT(take());
-        if (asked.kind == LQ_EFFECT_ALLOCATE) {
+        if (effect.kind == LQ_EFFECT_ALLOCATE) {
             break;
         }
         (void)finish();
@@ -361,16 +361,16 @@ START_TEST(a_segment_is_not_deleted_while_its_successor_is_begun)
     takes_nothing();
     lq_store_allocated(&store, ++salt);
     takes(LQ_EFFECT_SEGMENT);
-    files[asked.write.number] = lq_calloc(1, SEGMENT_BYTES);
-    write_out(&asked.write);
+    files[effect.write.number] = lq_calloc(1, SEGMENT_BYTES);
+    write_out(&effect.write);
     lq_store_trim(&store, last + 1);
     ck_assert(!store.is_deleting);
-    write_out(&asked.seal);
+    write_out(&effect.seal);
     lq_store_segment_ready(&store);
     takes(LQ_EFFECT_WRITE);
     (void)finish();
     lq_store_trim(&store, last + 1);
-    LQ_HOT_ASSERT(!take() || asked.kind == LQ_EFFECT_DELETE);
+    LQ_HOT_ASSERT(!take() || effect.kind == LQ_EFFECT_DELETE);
 }
 END_TEST
 
@@ -403,23 +403,23 @@ static void put_one(struct model *model, struct lq_rand *rand)
     model->positions[index] = put(index, model->term, (uint32_t)lq_rand_below(rand, 1000));
 }
 
-START_TEST(what_is_reported_is_durable_and_all_that_is)
+START_TEST(exactly_the_durable_entries_are_reported)
 {
     static struct model model;
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
-    bool flies = false;
+    bool is_in_flight = false;
     model = (struct model){.term = 1};
     (void)put_term(1);
     for (int i = 0; i < 1000 && model.last < 1900; i++) {
         if (lq_rand_below(&rand, 2) == 0) {
             put_one(&model, &rand);
         }
-        if (!flies && lq_store_durable(&store) < store.n_put) {
+        if (!is_in_flight && lq_store_durable(&store) < store.n_put) {
             run();
-            flies = true;
-        } else if (flies && lq_rand_below(&rand, 3) == 0) {
+            is_in_flight = true;
+        } else if (is_in_flight && lq_rand_below(&rand, 3) == 0) {
             uint64_t reported = finish(), expected = model.base;
-            flies = false;
+            is_in_flight = false;
             while (expected < model.last &&
                    model.positions[expected + 1] <= lq_store_durable(&store)) {
                 expected++;
@@ -444,11 +444,11 @@ static Suite *store_suite(void)
     tcase_add_test(tcase, a_write_of_replaced_entries_is_not_reported);
     tcase_add_test(tcase, the_lowest_of_several_replacements_counts);
     tcase_add_test(tcase, a_replacement_that_waits_counts);
-    tcase_add_test(tcase, after_a_restart_of_the_log_earlier_writes_say_nothing);
-    tcase_add_test(tcase, a_full_disk_is_asked_again_and_loses_nothing);
-    tcase_add_test(tcase, what_the_log_does_without_is_trimmed_one_by_one);
+    tcase_add_test(tcase, a_log_restart_invalidates_earlier_writes);
+    tcase_add_test(tcase, a_full_disk_is_retried_and_loses_nothing);
+    tcase_add_test(tcase, obsolete_segments_are_deleted_one_at_a_time);
     tcase_add_test(tcase, a_segment_is_not_deleted_while_its_successor_is_begun);
-    tcase_add_loop_test(tcase, what_is_reported_is_durable_and_all_that_is, 0, 30);
+    tcase_add_loop_test(tcase, exactly_the_durable_entries_are_reported, 0, 30);
     suite_add_tcase(suite, tcase);
     return suite;
 }

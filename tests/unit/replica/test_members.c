@@ -73,7 +73,7 @@ START_TEST(are_found_added_and_removed)
 }
 END_TEST
 
-START_TEST(refuse_what_is_no_member)
+START_TEST(invalid_members_are_refused)
 {
     struct lq_members members = three();
     char address[LQ_ADDRESS_MAX + 2];
@@ -97,7 +97,7 @@ START_TEST(refuse_what_is_no_member)
 }
 END_TEST
 
-START_TEST(have_the_bytes_that_raft_gives_them)
+START_TEST(the_encoding_matches_libraft)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     struct lq_members members = drawn(&rand), again = {0};
@@ -202,8 +202,8 @@ static Suite *members_suite(void)
     TCase *tcase = tcase_create("members");
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, are_found_added_and_removed);
-    tcase_add_test(tcase, refuse_what_is_no_member);
-    tcase_add_loop_test(tcase, have_the_bytes_that_raft_gives_them, 0, 50);
+    tcase_add_test(tcase, invalid_members_are_refused);
+    tcase_add_loop_test(tcase, the_encoding_matches_libraft, 0, 50);
     tcase_add_test(tcase, decode_nothing_shorter_or_longer);
     tcase_add_loop_test(tcase, decode_only_what_encode_makes, 0, 20);
     tcase_add_test(tcase, decode_refuses_each_fault);

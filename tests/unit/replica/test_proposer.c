@@ -25,7 +25,7 @@ static void set_up_one(void)
 }
 
 /* Nodes 1 and 3 are gone: nobody leads any more. */
-static void lose_the_majority(void)
+static void lose_quorum(void)
 {
     lq_nodes_kill(&nodes, 1);
     lq_nodes_kill(&nodes, 3);
@@ -147,7 +147,7 @@ END_TEST
 START_TEST(nothing_is_numbered_without_a_leader)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    lose_the_majority();
+    lose_quorum();
     lq_rig_say(client, "A 20 5 7 key; A 0 5 8 other; R 1 third");
     lq_nodes_advance(&nodes, 20);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).held_requests, 3);
@@ -155,10 +155,10 @@ START_TEST(nothing_is_numbered_without_a_leader)
 }
 END_TEST
 
-START_TEST(held_acquires_end_with_t_at_the_end_of_their_wait)
+START_TEST(held_acquires_time_out_at_the_end_of_their_wait)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    lose_the_majority();
+    lose_quorum();
     lq_rig_say(client, "A 3 5 7 key");
     lq_nodes_advance(&nodes, 2990);
     LQ_HEARS(client, "");
@@ -172,7 +172,7 @@ END_TEST
 START_TEST(held_acquires_can_be_cancelled)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    lose_the_majority();
+    lose_quorum();
     lq_rig_say(client, "A 30 5 7 key");
     lq_nodes_advance(&nodes, 100);
     lq_rig_say(client, "C 7 key");
@@ -194,10 +194,10 @@ START_TEST(two_cancels_end_two_acquires_of_one_name)
 }
 END_TEST
 
-START_TEST(held_acquires_that_do_not_wait_end_with_b_after_a_second)
+START_TEST(held_acquires_without_a_wait_are_busy_after_a_second)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    lose_the_majority();
+    lose_quorum();
     lq_rig_say(client, "A 0 5 7 key");
     lq_nodes_advance(&nodes, 990);
     LQ_HEARS(client, "");
@@ -212,7 +212,7 @@ START_TEST(held_releases_and_renewals_close_their_session_after_ten_seconds)
     struct lq_rig_client *release = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *renewal = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 2);
-    lose_the_majority();
+    lose_quorum();
     lq_rig_say(release, "R 1 key");
     lq_rig_say(renewal, "K 5 1 key");
     lq_rig_say(other, "A 60 5 7 key");
@@ -231,7 +231,7 @@ END_TEST
 START_TEST(held_requests_go_on_in_their_order_when_there_is_a_leader)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    lose_the_majority();
+    lose_quorum();
     lq_rig_say(client, "A 20 5 7 key; A 0 5 8 key; R 1 key; A 20 5 9 key");
     lq_nodes_advance(&nodes, 500);
     LQ_HEARS(client, "");
@@ -309,9 +309,9 @@ START_TEST(a_numbered_request_is_answered_once_the_leader_is_reached)
 }
 END_TEST
 
-static Suite *home_suite(void)
+static Suite *proposer_suite(void)
 {
-    Suite *suite = suite_create("home");
+    Suite *suite = suite_create("proposer");
     TCase *one = tcase_create("one"), *three = tcase_create("three");
     tcase_add_checked_fixture(one, set_up_one, tear_down);
     tcase_add_test(one, one_node_serves);
@@ -324,10 +324,10 @@ static Suite *home_suite(void)
     tcase_add_test(three, a_grant_that_can_not_be_delivered_is_released);
     tcase_add_test(three, waits_of_a_connection_that_is_gone_leave_the_queue);
     tcase_add_test(three, nothing_is_numbered_without_a_leader);
-    tcase_add_test(three, held_acquires_end_with_t_at_the_end_of_their_wait);
+    tcase_add_test(three, held_acquires_time_out_at_the_end_of_their_wait);
     tcase_add_test(three, held_acquires_can_be_cancelled);
     tcase_add_test(three, two_cancels_end_two_acquires_of_one_name);
-    tcase_add_test(three, held_acquires_that_do_not_wait_end_with_b_after_a_second);
+    tcase_add_test(three, held_acquires_without_a_wait_are_busy_after_a_second);
     tcase_add_test(three, held_releases_and_renewals_close_their_session_after_ten_seconds);
     tcase_add_test(three, held_requests_go_on_in_their_order_when_there_is_a_leader);
     tcase_add_test(three, numbered_acquires_stay_open_and_are_closed_five_seconds_after_their_wait);
@@ -341,5 +341,5 @@ static Suite *home_suite(void)
 int main(void)
 {
     (void)lq_test_seed();
-    return lq_test_run(home_suite());
+    return lq_test_run(proposer_suite());
 }

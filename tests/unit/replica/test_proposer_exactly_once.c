@@ -52,7 +52,7 @@ static enum lq_nodes_fate drop_outcomes(uint32_t from, uint32_t to,
     return lq_message_has_outcomes(message->kind) ? LQ_NODES_DROP : LQ_NODES_PASS;
 }
 
-START_TEST(without_outcomes_of_the_leader_the_own_table_answers)
+START_TEST(the_local_table_responds_if_outcomes_are_lost)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.filter = drop_outcomes;
@@ -64,7 +64,7 @@ START_TEST(without_outcomes_of_the_leader_the_own_table_answers)
 END_TEST
 
 /* However soon it is ready, it gets again what it dropped before: nobody waits for the next attempt. */
-START_TEST(a_new_leader_is_heard_when_it_asks)
+START_TEST(commands_are_resent_when_a_new_leader_requests_them)
 {
     struct lq_rig_client *two = lq_nodes_connect(&nodes, 2), *three = lq_nodes_connect(&nodes, 3);
     lq_nodes_kill(&nodes, 1);
@@ -85,7 +85,7 @@ static enum lq_nodes_fate no_entries_to_two(uint32_t from, uint32_t to,
 }
 
 /* The first one wins: here that of the leader, long before the own table has it. */
-START_TEST(the_leader_answers_before_the_own_table)
+START_TEST(the_leaders_outcome_can_precede_the_local_table)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.filter = no_entries_to_two;
@@ -140,7 +140,7 @@ static enum lq_nodes_fate drop_one_submit(uint32_t from, uint32_t to,
 }
 
 /* The leader sees the gap and says from where to send again. */
-START_TEST(a_lost_command_is_asked_for_again_at_once)
+START_TEST(a_lost_command_is_requested_again_at_once)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     nodes.filter = drop_one_submit;
@@ -291,17 +291,17 @@ START_TEST(the_origin_itself_becomes_the_leader)
 }
 END_TEST
 
-static Suite *home_suite(void)
+static Suite *proposer_suite(void)
 {
-    Suite *suite = suite_create("home_once");
+    Suite *suite = suite_create("proposer_exactly_once");
     TCase *tcase = tcase_create("once");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, without_outcomes_of_the_leader_the_own_table_answers);
-    tcase_add_test(tcase, a_new_leader_is_heard_when_it_asks);
-    tcase_add_test(tcase, the_leader_answers_before_the_own_table);
+    tcase_add_test(tcase, the_local_table_responds_if_outcomes_are_lost);
+    tcase_add_test(tcase, commands_are_resent_when_a_new_leader_requests_them);
+    tcase_add_test(tcase, the_leaders_outcome_can_precede_the_local_table);
     tcase_add_test(tcase, a_command_that_comes_twice_is_done_once);
-    tcase_add_test(tcase, a_lost_command_is_asked_for_again_at_once);
+    tcase_add_test(tcase, a_lost_command_is_requested_again_at_once);
     tcase_add_test(tcase, a_lost_last_command_comes_again_after_a_while);
     tcase_add_loop_test(tcase, lost_doubled_and_reordered_commands_are_done_once_each_in_order, 0,
                         10);
@@ -315,5 +315,5 @@ static Suite *home_suite(void)
 int main(void)
 {
     (void)lq_test_seed();
-    return lq_test_run(home_suite());
+    return lq_test_run(proposer_suite());
 }

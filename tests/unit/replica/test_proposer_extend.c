@@ -31,7 +31,7 @@ static void check_answer(const char *request, const char *answer)
     LQ_HEARS(client, answer);
 }
 
-START_TEST(x_never_shortens_and_l_does)
+START_TEST(extend_only_never_shortens_a_lease)
 {
     restart(0);
     check_answer("S 0 2000 1 7 key", "A 1 7 key");
@@ -45,7 +45,7 @@ START_TEST(x_never_shortens_and_l_does)
 }
 END_TEST
 
-START_TEST(x_needs_level_3)
+START_TEST(extend_only_needs_level_3)
 {
     nodes.options.level_max = 2;
     restart(0);
@@ -74,8 +74,8 @@ static Suite *extend_suite(void)
     TCase *tcase = tcase_create("extend");
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, x_never_shortens_and_l_does);
-    tcase_add_test(tcase, x_needs_level_3);
+    tcase_add_test(tcase, extend_only_never_shortens_a_lease);
+    tcase_add_test(tcase, extend_only_needs_level_3);
     tcase_add_loop_test(tcase, a_lowered_max_lease_bounds_a_renewal_by_0, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite;

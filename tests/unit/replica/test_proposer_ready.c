@@ -10,7 +10,7 @@
 #define LONG_MS 2500
 
 static struct lq_nodes nodes;
-static struct lq_rig_client *asker, *other; /* at node 2; only the first has probed */
+static struct lq_rig_client *prober, *other; /* at node 2; only the first has probed */
 
 static void tear_down(void)
 {
@@ -19,9 +19,9 @@ static void tear_down(void)
 
 static void connect_both(void)
 {
-    asker = lq_nodes_connect(&nodes, 2);
+    prober = lq_nodes_connect(&nodes, 2);
     other = lq_nodes_connect(&nodes, 2);
-    lq_rig_say(asker, "P probe");
+    lq_rig_say(prober, "P probe");
     lq_nodes_advance(&nodes, 5);
 }
 
@@ -31,15 +31,15 @@ static void set_up(void)
     (void)lq_nodes_form(&nodes, 3);
     lq_nodes_lead(&nodes, 1);
     connect_both();
-    LQ_HEARS(asker, "I 2 1 ; P probe");
+    LQ_HEARS(prober, "I 2 1 ; P probe");
 }
 
-static void lose_the_majority(void)
+static void lose_quorum(void)
 {
     lq_nodes_kill(&nodes, 1);
     lq_nodes_kill(&nodes, 3);
     lq_nodes_advance(&nodes, 500);
-    LQ_HEARS(asker, ""); /* it may be an election */
+    LQ_HEARS(prober, ""); /* it may be an election */
 }
 
 /* ---- I. */
@@ -51,14 +51,14 @@ START_TEST(a_node_without_a_leader_since_its_start)
     lq_nodes_start(&nodes, 2);
     lq_nodes_advance(&nodes, 5);
     connect_both();
-    LQ_HEARS(asker, "I 1 0 ; P probe");
-    lq_rig_say(asker, "A 0 5 1 key; A 60 5 2 key; R 3 key");
+    LQ_HEARS(prober, "I 1 0 ; P probe");
+    lq_rig_say(prober, "A 0 5 1 key; A 60 5 2 key; R 3 key");
     lq_nodes_advance(&nodes, 5);
-    LQ_HEARS(asker, "F A 4 1 key; F A 4 2 key; F R 4 3 key");
+    LQ_HEARS(prober, "F A 4 1 key; F A 4 2 key; F R 4 3 key");
     lq_nodes_start(&nodes, 1);
     lq_nodes_start(&nodes, 3);
     lq_nodes_advance(&nodes, 2000);
-    LQ_HEARS(asker, "I 2 0 ; I 2 1 ");
+    LQ_HEARS(prober, "I 2 0 ; I 2 1 ");
 }
 END_TEST
 
@@ -80,18 +80,18 @@ START_TEST(a_wait_that_no_leader_saw_is_not_reported_as_held)
     lq_nodes_kill(&nodes, 1);
     lq_nodes_kill(&nodes, 3);
     lq_nodes_advance(&nodes, 100);
-    lq_rig_say(asker, "A 1 5 1 free; A 60 5 2 free");
+    lq_rig_say(prober, "A 1 5 1 free; A 60 5 2 free");
     lq_rig_say(other, "A 1 5 3 free");
     lq_nodes_advance(&nodes, 500);
-    lq_rig_say(asker, "C 2 free");
+    lq_rig_say(prober, "C 2 free");
     lq_nodes_advance(&nodes, 600);
-    LQ_HEARS(asker, "F A 4 2 free; F A 4 1 free");
+    LQ_HEARS(prober, "F A 4 2 free; F A 4 1 free");
     LQ_HEARS(other, "T 3 free");
 }
 END_TEST
 
 /* Clients of a node that lives do not notice that another one died. */
-START_TEST(an_election_is_no_news)
+START_TEST(an_election_does_not_change_readiness)
 {
     for (int i = 0; i < 5; i++) {
         uint32_t leader = lq_nodes_leader(&nodes);
@@ -104,91 +104,91 @@ START_TEST(an_election_is_no_news)
         } else {
             lq_nodes_cut(&nodes, leader, true); /* it falls silent */
         }
-        lq_rig_say(asker, "A 0 5 1 key; R %d key", i + 1);
+        lq_rig_say(prober, "A 0 5 1 key; R %d key", i + 1);
         lq_nodes_advance(&nodes, 2000);
-        ck_assert_msg(strchr(lq_rig_hear(asker), 'I') == NULL, "round %d", i);
+        ck_assert_msg(strchr(lq_rig_hear(prober), 'I') == NULL, "round %d", i);
         if (i % 2 == 0) {
             lq_nodes_start(&nodes, leader);
         } else {
             lq_nodes_cut(&nodes, leader, false);
         }
         lq_nodes_advance(&nodes, 2000);
-        LQ_HEARS(asker, "");
+        LQ_HEARS(prober, "");
     }
 }
 END_TEST
 
-START_TEST(a_node_that_was_cut_off)
+START_TEST(a_partitioned_node_is_not_ready)
 {
     lq_nodes_cut(&nodes, 2, true);
     lq_nodes_advance(&nodes, LONG_MS);
-    LQ_HEARS(asker, "I 2 0 ");
+    LQ_HEARS(prober, "I 2 0 ");
     lq_nodes_cut(&nodes, 2, false);
     lq_nodes_advance(&nodes, LONG_MS);
-    LQ_HEARS(asker, "I 2 1 ");
+    LQ_HEARS(prober, "I 2 1 ");
 }
 END_TEST
 
 /* A process that was stopped for long has its messages still to read. */
-START_TEST(a_pause_is_no_news)
+START_TEST(a_pause_does_not_change_readiness)
 {
     nodes.nodes[2].is_paused = true;
     lq_nodes_advance(&nodes, 2 * LONG_MS);
     nodes.nodes[2].is_paused = false;
     lq_nodes_advance(&nodes, 1000);
-    LQ_HEARS(asker, "");
+    LQ_HEARS(prober, "");
 }
 END_TEST
 
 /* ---- F. */
 
-START_TEST(what_no_leader_has_seen_is_given_back)
+START_TEST(requests_that_no_leader_saw_are_rejected)
 {
-    lose_the_majority();
-    lq_rig_say(asker, "A 60 5 1 key; R 3 key; K 5 4 key");
+    lose_quorum();
+    lq_rig_say(prober, "A 60 5 1 key; R 3 key; K 5 4 key");
     lq_rig_say(other, "A 60 5 1 key; A 0 5 2 key");
     lq_nodes_advance(&nodes, 500);
-    LQ_HEARS(asker, "");
+    LQ_HEARS(prober, "");
     lq_nodes_advance(&nodes, LONG_MS);
-    LQ_HEARS(asker, "I 2 0 ; F A 4 1 key; F R 4 3 key; F K 4 4 key");
+    LQ_HEARS(prober, "I 2 0 ; F A 4 1 key; F R 4 3 key; F K 4 4 key");
     LQ_HEARS(other, "B 2 key"); /* as ever */
-    lq_rig_say(asker, "A 60 5 5 key; A 0 5 6 key; K 5 4 key");
+    lq_rig_say(prober, "A 60 5 5 key; A 0 5 6 key; K 5 4 key");
     lq_nodes_advance(&nodes, 5);
-    LQ_HEARS(asker, "F A 4 5 key; F A 4 6 key; F K 4 4 key");
+    LQ_HEARS(prober, "F A 4 5 key; F A 4 6 key; F K 4 4 key");
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).held_requests, 1);
     lq_nodes_start(&nodes, 1);
     lq_nodes_advance(&nodes, 2000);
-    LQ_HEARS(asker, "I 2 1 ");
+    LQ_HEARS(prober, "I 2 1 ");
     LQ_HEARS(other, "A 1 1 key"); /* who waited has kept the place */
 }
 END_TEST
 
 START_TEST(an_acquire_that_does_not_wait_has_its_answer_within_a_second)
 {
-    lose_the_majority();
-    lq_rig_say(asker, "A 0 5 1 key");
+    lose_quorum();
+    lq_rig_say(prober, "A 0 5 1 key");
     lq_nodes_advance(&nodes, 990);
     lq_nodes_advance(&nodes, 30);
-    ck_assert_ptr_nonnull(strstr(lq_rig_hear(asker), "F A 4 1 key"));
+    ck_assert_ptr_nonnull(strstr(lq_rig_hear(prober), "F A 4 1 key"));
 }
 END_TEST
 
 /* A leader may have seen the first one of each token, so nothing is said of it; nor of those behind
  * it, since answers about a token come in their order. */
-START_TEST(what_a_leader_may_have_seen_stays_open)
+START_TEST(requests_that_a_leader_may_have_seen_stay_pending)
 {
     lq_nodes_cut(&nodes, 2, true);
-    lq_rig_say(asker, "K 5 1 key; R 2 key; A 9 5 1 free");
+    lq_rig_say(prober, "K 5 1 key; R 2 key; A 9 5 1 free");
     lq_nodes_advance(&nodes, 1000);
-    lq_rig_say(asker, "R 1 key; K 5 2 key; K 5 2 key; R 3 key; A 9 5 2 key");
+    lq_rig_say(prober, "R 1 key; K 5 2 key; K 5 2 key; R 3 key; A 9 5 2 key");
     lq_nodes_advance(&nodes, LONG_MS);
-    LQ_HEARS(asker, "I 2 0 ; F R 4 3 key; F A 4 2 key");
-    lq_rig_say(asker, "R 2 key; R 4 key");
+    LQ_HEARS(prober, "I 2 0 ; F R 4 3 key; F A 4 2 key");
+    lq_rig_say(prober, "R 2 key; R 4 key");
     lq_nodes_advance(&nodes, 5);
-    LQ_HEARS(asker, "F R 4 4 key");
+    LQ_HEARS(prober, "F R 4 4 key");
     lq_nodes_cut(&nodes, 2, false);
     lq_nodes_advance(&nodes, 2000);
-    LQ_HEARS(asker, "I 2 1 ; N 1 key; N 2 key; A 1 1 free; N 1 key; N 2 key; N 2 key; N 2 key");
+    LQ_HEARS(prober, "I 2 1 ; N 1 key; N 2 key; A 1 1 free; N 1 key; N 2 key; N 2 key; N 2 key");
 }
 END_TEST
 
@@ -199,72 +199,72 @@ START_TEST(waiters_of_a_node_that_stops_leave_the_queue_and_know_it)
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
     lq_rig_say(holder, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 20);
-    lq_rig_say(asker, "A 60 5 1 key; A 60 5 2 key");
+    lq_rig_say(prober, "A 60 5 1 key; A 60 5 2 key");
     lq_rig_say(other, "A 60 5 3 key");
     lq_nodes_advance(&nodes, 20);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 3), 3);
     lq_hub_stop(nodes.nodes[2].hub);
     lq_nodes_advance(&nodes, 50);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 3), 0);
-    LQ_HEARS(asker, "I 2 0 ; F A 5 1 key; F A 5 2 key; E 6");
+    LQ_HEARS(prober, "I 2 0 ; F A 5 1 key; F A 5 2 key; E 6");
     LQ_HEARS(other, "B 3 key; E 6");
     ck_assert(lq_hub_is_empty(nodes.nodes[2].hub));
 }
 END_TEST
 
 /* The release is in the log before the cancel: the grant is told, and stands. */
-START_TEST(a_grant_that_came_first_is_told)
+START_TEST(a_grant_that_precedes_the_cancel_is_delivered)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 1);
     lq_rig_say(holder, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 20);
-    lq_rig_say(asker, "A 60 5 1 key");
+    lq_rig_say(prober, "A 60 5 1 key");
     lq_nodes_advance(&nodes, 20);
     nodes.latency_ms = 10;
     lq_rig_say(holder, "R 1 key");
     lq_nodes_advance(&nodes, 5);
     lq_hub_stop(nodes.nodes[2].hub);
     lq_nodes_advance(&nodes, 100);
-    LQ_HEARS(asker, "I 2 0 ; A 2 1 key; E 6");
+    LQ_HEARS(prober, "I 2 0 ; A 2 1 key; E 6");
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 2);
 }
 END_TEST
 
 /* Nobody can tell whether it was granted: no F, and no E 6 that would say the same. */
-START_TEST(nothing_is_said_of_what_is_not_decided)
+START_TEST(an_unknown_outcome_gets_no_response)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
     lq_rig_say(holder, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 20);
-    lq_rig_say(asker, "A 60 5 1 key");
+    lq_rig_say(prober, "A 60 5 1 key");
     lq_nodes_advance(&nodes, 20);
     lq_nodes_cut(&nodes, 2, true);
     lq_hub_stop(nodes.nodes[2].hub);
     lq_nodes_advance(&nodes, 2000);
-    LQ_HEARS(asker, "I 2 0 ");
+    LQ_HEARS(prober, "I 2 0 ");
     LQ_HEARS(other, "E 6");
     ck_assert(!lq_hub_has_stopped(nodes.nodes[2].hub));
 }
 END_TEST
 
-static Suite *home_ready_suite(void)
+static Suite *proposer_ready_suite(void)
 {
-    Suite *suite = suite_create("home_ready");
+    Suite *suite = suite_create("proposer_ready");
     TCase *tcase = tcase_create("ready");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, a_node_without_a_leader_since_its_start);
     tcase_add_test(tcase, a_wait_that_no_leader_saw_is_not_reported_as_held);
     tcase_add_test(tcase, only_the_second_probe_learns_the_instance);
-    tcase_add_test(tcase, an_election_is_no_news);
-    tcase_add_test(tcase, a_node_that_was_cut_off);
-    tcase_add_test(tcase, a_pause_is_no_news);
-    tcase_add_test(tcase, what_no_leader_has_seen_is_given_back);
+    tcase_add_test(tcase, an_election_does_not_change_readiness);
+    tcase_add_test(tcase, a_partitioned_node_is_not_ready);
+    tcase_add_test(tcase, a_pause_does_not_change_readiness);
+    tcase_add_test(tcase, requests_that_no_leader_saw_are_rejected);
     tcase_add_test(tcase, an_acquire_that_does_not_wait_has_its_answer_within_a_second);
-    tcase_add_test(tcase, what_a_leader_may_have_seen_stays_open);
+    tcase_add_test(tcase, requests_that_a_leader_may_have_seen_stay_pending);
     tcase_add_test(tcase, waiters_of_a_node_that_stops_leave_the_queue_and_know_it);
-    tcase_add_test(tcase, a_grant_that_came_first_is_told);
-    tcase_add_test(tcase, nothing_is_said_of_what_is_not_decided);
+    tcase_add_test(tcase, a_grant_that_precedes_the_cancel_is_delivered);
+    tcase_add_test(tcase, an_unknown_outcome_gets_no_response);
     suite_add_tcase(suite, tcase);
     return suite;
 }
@@ -272,5 +272,5 @@ static Suite *home_ready_suite(void)
 int main(void)
 {
     (void)lq_test_seed();
-    return lq_test_run(home_ready_suite());
+    return lq_test_run(proposer_ready_suite());
 }

@@ -49,9 +49,9 @@ static void tear_down(void)
 }
 
 /* Node 2 hears nothing any more; what it says is heard. */
-static void deafen(bool is_deaf)
+static void cut_inbound(bool is_cut)
 {
-    nodes.is_cut[1][2] = nodes.is_cut[3][2] = is_deaf;
+    nodes.is_cut[1][2] = nodes.is_cut[3][2] = is_cut;
 }
 
 /* ---- Grants that are old news. */
@@ -131,7 +131,7 @@ START_TEST(a_renewal_that_came_late_itself_is_proved_again_and_again)
 }
 END_TEST
 
-START_TEST(a_grant_that_can_not_be_proved_in_time_is_given_back)
+START_TEST(a_grant_that_is_not_confirmed_in_time_is_released)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_rig_say(client, "A 20 30 7 key");
@@ -147,14 +147,14 @@ START_TEST(a_grant_that_can_not_be_proved_in_time_is_given_back)
 END_TEST
 
 /* One-way: entries do not reach the origin, and the answers neither. */
-START_TEST(a_grant_that_a_cut_held_back_is_stale)
+START_TEST(a_grant_delayed_by_a_partition_is_stale)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
-    deafen(true);
+    cut_inbound(true);
     lq_rig_say(client, "A 20 30 7 key");
     lq_nodes_advance(&nodes, 700);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 1);
-    deafen(false);
+    cut_inbound(false);
     lq_nodes_advance(&nodes, 500);
     LQ_HEARS(client, "A 1 7 key");
     ck_assert_uint_eq(n_renewed, 1);
@@ -180,7 +180,7 @@ static struct lq_rig_client *renews_late(const char *more)
     return client;
 }
 
-START_TEST(a_stale_renewal_is_told_once_another_has_proved_it)
+START_TEST(a_stale_renewal_is_reported_once_another_confirms_it)
 {
     struct lq_rig_client *client = renews_late("");
     lq_nodes_advance(&nodes, 300);
@@ -191,7 +191,7 @@ START_TEST(a_stale_renewal_is_told_once_another_has_proved_it)
 }
 END_TEST
 
-START_TEST(a_stale_renewal_whose_lock_is_gone_is_told_so)
+START_TEST(a_stale_renewal_of_a_lost_lock_reports_not_held)
 {
     struct lq_rig_client *client = renews_late("");
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);
@@ -204,7 +204,7 @@ START_TEST(a_stale_renewal_whose_lock_is_gone_is_told_so)
 END_TEST
 
 /* To repeat it would be to renew after the release, and to answer N before R. */
-START_TEST(a_stale_renewal_with_more_behind_it_closes_the_session)
+START_TEST(a_stale_renewal_with_a_successor_closes_the_session)
 {
     struct lq_rig_client *client = renews_late("R 1 key");
     lq_nodes_advance(&nodes, 300);
@@ -228,7 +228,7 @@ END_TEST
 
 /* ---- A life that was closed. */
 
-START_TEST(an_origin_that_was_closed_loses_what_had_a_number_and_goes_on_with_the_rest)
+START_TEST(a_closed_origin_loses_only_numbered_requests)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
     struct lq_rig_client *waiter = lq_nodes_connect(&nodes, 2);
@@ -296,7 +296,7 @@ START_TEST(a_node_that_leaves_closes_its_own_origin)
 }
 END_TEST
 
-START_TEST(a_leader_that_leaves_hands_over)
+START_TEST(a_leader_that_shuts_down_transfers_leadership)
 {
     lq_replica_leave(nodes.nodes[1].replica);
     for (int i = 0; i < 500 && !lq_replica_has_left(nodes.nodes[1].replica); i++) {
@@ -325,7 +325,7 @@ static void log_much(struct lq_rig_client *client)
 
 static void heal_with_a_snapshot(void)
 {
-    deafen(false);
+    cut_inbound(false);
     lq_nodes_advance(&nodes, 1500);
     ck_assert_uint_ge(nodes.nodes[2].notes[LQ_NOTE_INSTALLED], 1);
     ck_assert(lq_nodes_status(&nodes, 2).is_serving);
@@ -333,7 +333,7 @@ static void heal_with_a_snapshot(void)
                       lq_table_digest(lq_replica_table(nodes.nodes[1].replica)));
 }
 
-START_TEST(a_snapshot_on_a_live_origin_tells_who_waits_holds_or_is_gone)
+START_TEST(an_installed_snapshot_resolves_pending_requests)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
     struct lq_rig_client *waits = lq_nodes_connect(&nodes, 2);
@@ -341,18 +341,18 @@ START_TEST(a_snapshot_on_a_live_origin_tells_who_waits_holds_or_is_gone)
     struct lq_rig_client *ended = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *refused = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *release = lq_nodes_connect(&nodes, 2);
-    struct lq_rig_client *asks = lq_nodes_connect(&nodes, 2);
+    struct lq_rig_client *querier = lq_nodes_connect(&nodes, 2);
     struct lq_rig_client *idle = lq_nodes_connect(&nodes, 2);
     lq_rig_say(holder, "A 20 100 7 first; A 20 100 7 second");
     lq_nodes_advance(&nodes, 50);
     LQ_HEARS(holder, "A 1 7 first; A 2 7 second");
-    deafen(true);
+    cut_inbound(true);
     lq_rig_say(waits, "A 100 60 1 first");
     lq_rig_say(holds, "A 100 60 2 second");
     lq_rig_say(ended, "A 100 1 3 third");
     lq_rig_say(refused, "A 0 60 4 first");
     lq_rig_say(release, "R 99 first");
-    lq_rig_say(asks, "W 0 first");
+    lq_rig_say(querier, "W 0 first");
     lq_nodes_advance(&nodes, 20);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 2);
     lq_rig_say(holder, "R 2 second");
@@ -365,8 +365,8 @@ START_TEST(a_snapshot_on_a_live_origin_tells_who_waits_holds_or_is_gone)
     ck_assert_int_eq(ended->end, LQ_RIG_ABORTED);
     ck_assert_int_eq(refused->end, LQ_RIG_ABORTED);
     ck_assert_int_eq(release->end, LQ_RIG_ABORTED);
-    LQ_HEARS(asks, "F W 4 0 first"); /* what changes nothing certainly was not done */
-    ck_assert_int_eq(asks->end, LQ_RIG_CONNECTED);
+    LQ_HEARS(querier, "F W 4 0 first"); /* what changes nothing certainly was not done */
+    ck_assert_int_eq(querier->end, LQ_RIG_CONNECTED);
     ck_assert_int_eq(idle->end, LQ_RIG_CONNECTED);
     lq_rig_say(holder, "R 1 first");
     lq_nodes_advance(&nodes, 100);
@@ -378,7 +378,7 @@ START_TEST(a_snapshot_on_a_live_origin_tells_who_waits_holds_or_is_gone)
 END_TEST
 
 /* What had a number but did not reach the leader before is sent again, and done. */
-START_TEST(what_a_snapshot_does_not_include_is_sent_again)
+START_TEST(commands_missing_from_a_snapshot_are_resent)
 {
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
@@ -422,9 +422,9 @@ START_TEST(a_transfer_survives_losses_and_is_not_begun_again_and_again)
 }
 END_TEST
 
-static Suite *home_suite(void)
+static Suite *proposer_suite(void)
 {
-    Suite *suite = suite_create("home_fate");
+    Suite *suite = suite_create("proposer_reconnect");
     TCase *tcase = tcase_create("away"), *small = tcase_create("snapshots");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_set_timeout(tcase, 60);
@@ -432,22 +432,21 @@ static Suite *home_suite(void)
     tcase_add_test(tcase, a_stale_grant_is_delivered_once_a_renewal_has_proved_it);
     tcase_add_test(tcase, a_stale_grant_whose_lease_ended_closes_the_session);
     tcase_add_test(tcase, a_renewal_that_came_late_itself_is_proved_again_and_again);
-    tcase_add_test(tcase, a_grant_that_can_not_be_proved_in_time_is_given_back);
-    tcase_add_test(tcase, a_grant_that_a_cut_held_back_is_stale);
-    tcase_add_test(tcase, a_stale_renewal_is_told_once_another_has_proved_it);
-    tcase_add_test(tcase, a_stale_renewal_whose_lock_is_gone_is_told_so);
-    tcase_add_test(tcase, a_stale_renewal_with_more_behind_it_closes_the_session);
+    tcase_add_test(tcase, a_grant_that_is_not_confirmed_in_time_is_released);
+    tcase_add_test(tcase, a_grant_delayed_by_a_partition_is_stale);
+    tcase_add_test(tcase, a_stale_renewal_is_reported_once_another_confirms_it);
+    tcase_add_test(tcase, a_stale_renewal_of_a_lost_lock_reports_not_held);
+    tcase_add_test(tcase, a_stale_renewal_with_a_successor_closes_the_session);
     tcase_add_test(tcase, a_stale_renewal_holds_up_no_other_token);
-    tcase_add_test(tcase,
-                   an_origin_that_was_closed_loses_what_had_a_number_and_goes_on_with_the_rest);
+    tcase_add_test(tcase, a_closed_origin_loses_only_numbered_requests);
     tcase_add_test(tcase, the_waiters_of_a_process_that_died_leave_the_queue_soon);
     tcase_add_test(tcase, a_node_that_leaves_closes_its_own_origin);
-    tcase_add_test(tcase, a_leader_that_leaves_hands_over);
+    tcase_add_test(tcase, a_leader_that_shuts_down_transfers_leadership);
     suite_add_tcase(suite, tcase);
     tcase_add_checked_fixture(small, set_up_small, tear_down);
     tcase_set_timeout(small, 60);
-    tcase_add_test(small, a_snapshot_on_a_live_origin_tells_who_waits_holds_or_is_gone);
-    tcase_add_test(small, what_a_snapshot_does_not_include_is_sent_again);
+    tcase_add_test(small, an_installed_snapshot_resolves_pending_requests);
+    tcase_add_test(small, commands_missing_from_a_snapshot_are_resent);
     tcase_add_test(small, a_transfer_survives_losses_and_is_not_begun_again_and_again);
     suite_add_tcase(suite, small);
     return suite;
@@ -456,5 +455,5 @@ static Suite *home_suite(void)
 int main(void)
 {
     (void)lq_test_seed();
-    return lq_test_run(home_suite());
+    return lq_test_run(proposer_suite());
 }

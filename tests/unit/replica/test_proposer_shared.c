@@ -61,20 +61,21 @@ START_TEST(holders_of_all_nodes)
 END_TEST
 
 /* The leader may say that a question was applied, but not what there was to see. */
-START_TEST(the_own_table_answers_questions)
+START_TEST(queries_are_served_from_the_local_table)
 {
-    struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3), *asks = lq_nodes_connect(&nodes, 2);
+    struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3),
+                         *querier = lq_nodes_connect(&nodes, 2);
     struct lq_frame answer;
     lq_session_set_client(holder->session, "10.0.0.7");
     lq_rig_say(holder, "I web-3; S 0 60000 5 7 key");
     lq_nodes_advance(&nodes, 20);
     nodes.filter = no_entries_to_two;
-    lq_rig_say(asks, "W 0 key; A 0 60 8 other");
+    lq_rig_say(querier, "W 0 key; A 0 60 8 other");
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(asks, "A 2 8 other");
+    LQ_HEARS(querier, "A 2 8 other");
     nodes.filter = NULL;
     lq_nodes_advance(&nodes, 300);
-    ck_assert(lq_rig_next(asks, &answer));
+    ck_assert(lq_rig_next(querier, &answer));
     ck_assert_uint_eq(answer.op, LQ_OP_WHO);
     ck_assert_uint_eq(answer.holders, 1);
     ck_assert_uint_eq(answer.limit, 5);
@@ -82,12 +83,12 @@ START_TEST(the_own_table_answers_questions)
     ck_assert(answer.lease_ms > 59000 && answer.lease_ms <= 61000);
     ck_assert_uint_eq(answer.name_len, 14);
     ck_assert_mem_eq(answer.name, "10.0.0.7 web-3", 14);
-    LQ_HEARS(asks, "");
+    LQ_HEARS(querier, "");
 }
 END_TEST
 
 /* Nobody is told of a holder whose lease is over, at whatever moment he asks. */
-START_TEST(an_ended_holder_is_none)
+START_TEST(a_query_omits_expired_holders)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
     struct lq_frame answer;
@@ -109,21 +110,21 @@ START_TEST(an_ended_holder_is_none)
 END_TEST
 
 /* It changes nothing, so nobody has to doubt, and the connection stays. */
-START_TEST(a_question_without_an_answer_was_not_done)
+START_TEST(a_query_that_times_out_fails_definitely)
 {
-    struct lq_rig_client *asks = lq_nodes_connect(&nodes, 2);
+    struct lq_rig_client *querier = lq_nodes_connect(&nodes, 2);
     nodes.filter = no_entries_to_two;
-    lq_rig_say(asks, "W 0 key");
+    lq_rig_say(querier, "W 0 key");
     lq_nodes_advance(&nodes, 4900);
-    LQ_HEARS(asks, "");
+    LQ_HEARS(querier, "");
     lq_nodes_advance(&nodes, 200);
-    LQ_HEARS(asks, "F W 4 0 key");
+    LQ_HEARS(querier, "F W 4 0 key");
     nodes.filter = NULL;
     lq_nodes_advance(&nodes, 1000);
-    LQ_HEARS(asks, "");
-    lq_rig_say(asks, "W 0 key");
+    LQ_HEARS(querier, "");
+    lq_rig_say(querier, "W 0 key");
     lq_nodes_advance(&nodes, 50);
-    LQ_HEARS(asks, "W 0 0 0 0 0 0 '' key");
+    LQ_HEARS(querier, "W 0 0 0 0 0 0 '' key");
 }
 END_TEST
 
@@ -154,7 +155,7 @@ START_TEST(without_a_leader)
 }
 END_TEST
 
-START_TEST(the_cap_of_the_leader_counts)
+START_TEST(the_leaders_lease_limit_applies)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2), *old = lq_nodes_connect(&nodes, 3);
     lq_rig_say(old, "A 0 10 1 key; A 0 11 2 other; K 11 1 key");
@@ -188,17 +189,17 @@ static TCase *new_case(Suite *suite, const char *name, void (*set_up_case)(void)
 
 int main(void)
 {
-    Suite *suite = suite_create("home_shared");
+    Suite *suite = suite_create("proposer_shared");
     TCase *level_2 = new_case(suite, "level 2", set_up);
     TCase *level_1 = new_case(suite, "level 1", set_up_level_1);
     TCase *capped = new_case(suite, "max_lease", set_up_short_leases);
     tcase_add_test(level_2, holders_of_all_nodes);
-    tcase_add_test(level_2, the_own_table_answers_questions);
-    tcase_add_test(level_2, an_ended_holder_is_none);
-    tcase_add_test(level_2, a_question_without_an_answer_was_not_done);
+    tcase_add_test(level_2, queries_are_served_from_the_local_table);
+    tcase_add_test(level_2, a_query_omits_expired_holders);
+    tcase_add_test(level_2, a_query_that_times_out_fails_definitely);
     tcase_add_test(level_2, refusals_keep_the_order_of_their_token);
     tcase_add_test(level_2, without_a_leader);
     tcase_add_test(level_1, a_cluster_of_level_1);
-    tcase_add_test(capped, the_cap_of_the_leader_counts);
+    tcase_add_test(capped, the_leaders_lease_limit_applies);
     return lq_test_run(suite);
 }

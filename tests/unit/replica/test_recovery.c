@@ -162,15 +162,15 @@ static enum lq_recovery_verdict offer_journal(void)
     return lq_recovery_end(recovery);
 }
 
-static void refuses_with(const char *words)
+static void refuses_with(const char *expected)
 {
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_CORRUPT);
-    ck_assert_msg(strstr(lq_recovery_text(recovery), words) != NULL, "%s",
+    ck_assert_msg(strstr(lq_recovery_text(recovery), expected) != NULL, "%s",
                   lq_recovery_text(recovery));
     ck_assert_ptr_nonnull(strstr(lq_recovery_text(recovery), "new id")); /* how to rejoin */
 }
 
-START_TEST(nothing_is_blank)
+START_TEST(an_empty_disk_is_blank)
 {
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_BLANK);
     ck_assert_str_eq(lq_recovery_text(recovery), "");
@@ -228,7 +228,7 @@ START_TEST(a_torn_last_batch_is_left_out)
 }
 END_TEST
 
-START_TEST(a_rotten_batch_is_refused)
+START_TEST(a_corrupt_batch_is_refused)
 {
     write_log(4);
     put_entry(5, 4);
@@ -238,7 +238,7 @@ START_TEST(a_rotten_batch_is_refused)
 }
 END_TEST
 
-START_TEST(a_rotten_batch_before_good_ones_is_refused)
+START_TEST(a_corrupt_batch_before_good_ones_is_refused)
 {
     struct lq_journal_write first;
     write_log(4);
@@ -319,7 +319,7 @@ START_TEST(a_snapshot_without_its_mark_keeps_the_log)
 }
 END_TEST
 
-START_TEST(a_snapshot_that_is_ahead_of_the_journal_stands_instead_of_it)
+START_TEST(a_snapshot_ahead_of_the_journal_replaces_the_log)
 {
     write_log(10);
     ck_assert(offer_snapshot(20, 4));
@@ -333,7 +333,7 @@ START_TEST(a_snapshot_that_is_ahead_of_the_journal_stands_instead_of_it)
 END_TEST
 
 /* Its last entry was another one: what this node had was never committed. */
-START_TEST(a_snapshot_that_contradicts_the_log_stands_instead_of_it)
+START_TEST(a_snapshot_that_contradicts_the_log_replaces_it)
 {
     write_log(40);
     ck_assert(offer_snapshot(20, 5));
@@ -344,7 +344,7 @@ START_TEST(a_snapshot_that_contradicts_the_log_stands_instead_of_it)
 }
 END_TEST
 
-START_TEST(an_installed_snapshot_goes_on_where_the_journal_says_so)
+START_TEST(the_log_continues_after_an_installed_snapshot)
 {
     write_log(10);
     put(&(struct lq_journal_record){.kind = LQ_JOURNAL_RESTART, .index = 30, .term = 4});
@@ -377,7 +377,7 @@ START_TEST(a_missing_snapshot_that_was_marked_is_refused)
 }
 END_TEST
 
-START_TEST(an_older_snapshot_is_enough_if_the_log_goes_on_behind_it)
+START_TEST(an_older_snapshot_is_enough_if_the_log_continues_from_it)
 {
     write_log(40);
     put_mark(10, 4);
@@ -391,7 +391,7 @@ START_TEST(an_older_snapshot_is_enough_if_the_log_goes_on_behind_it)
 }
 END_TEST
 
-START_TEST(an_older_snapshot_is_refused_if_the_log_begins_behind_it)
+START_TEST(an_older_snapshot_is_refused_if_a_gap_follows_it)
 {
     write_log(10);
     put_mark(5, 4);
@@ -435,7 +435,7 @@ END_TEST
 
 /* ---- Entries. */
 
-START_TEST(entries_that_no_node_writes_are_refused)
+START_TEST(invalid_entries_are_refused)
 {
     static const uint8_t nonsense[] = "no members";
     put(&(struct lq_journal_record){.kind = LQ_JOURNAL_BOOT, .boot = 1});
@@ -463,7 +463,7 @@ START_TEST(entries_that_no_node_writes_are_refused)
 END_TEST
 
 /* A type that nobody knows, a level that nobody knows, and one that only this program knows. */
-START_TEST(what_a_later_release_wrote_is_left_to_it)
+START_TEST(data_from_a_later_release_is_refused)
 {
     static const uint8_t something[] = "something";
     struct lq_buffer bytes;
@@ -494,29 +494,29 @@ static Suite *recovery_suite(void)
     Suite *suite = suite_create("recovery");
     TCase *tcase = tcase_create("recovery");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, nothing_is_blank);
+    tcase_add_test(tcase, an_empty_disk_is_blank);
     tcase_add_test(tcase, a_clean_journal_is_all_there);
     tcase_add_test(tcase, the_newest_members_count_and_replaced_ones_do_not);
     tcase_add_test(tcase, a_torn_last_batch_is_left_out);
-    tcase_add_test(tcase, a_rotten_batch_is_refused);
-    tcase_add_test(tcase, a_rotten_batch_before_good_ones_is_refused);
+    tcase_add_test(tcase, a_corrupt_batch_is_refused);
+    tcase_add_test(tcase, a_corrupt_batch_before_good_ones_is_refused);
     tcase_add_test(tcase, a_missing_segment_is_refused);
     tcase_add_loop_test(tcase, the_disk_of_another_is_refused, 0, 2);
     tcase_add_test(tcase, the_snapshot_of_another_cluster_is_not_taken);
     tcase_add_test(tcase, a_damaged_snapshot_is_not_taken);
-    tcase_add_loop_test(tcase, what_a_later_release_wrote_is_left_to_it, 0, 4);
+    tcase_add_loop_test(tcase, data_from_a_later_release_is_refused, 0, 4);
     tcase_add_test(tcase, a_snapshot_within_the_log_keeps_the_log);
     tcase_add_test(tcase, a_snapshot_without_its_mark_keeps_the_log);
-    tcase_add_test(tcase, a_snapshot_that_is_ahead_of_the_journal_stands_instead_of_it);
-    tcase_add_test(tcase, a_snapshot_that_contradicts_the_log_stands_instead_of_it);
-    tcase_add_test(tcase, an_installed_snapshot_goes_on_where_the_journal_says_so);
+    tcase_add_test(tcase, a_snapshot_ahead_of_the_journal_replaces_the_log);
+    tcase_add_test(tcase, a_snapshot_that_contradicts_the_log_replaces_it);
+    tcase_add_test(tcase, the_log_continues_after_an_installed_snapshot);
     tcase_add_test(tcase, a_missing_snapshot_is_refused);
     tcase_add_test(tcase, a_missing_snapshot_that_was_marked_is_refused);
-    tcase_add_test(tcase, an_older_snapshot_is_enough_if_the_log_goes_on_behind_it);
-    tcase_add_test(tcase, an_older_snapshot_is_refused_if_the_log_begins_behind_it);
+    tcase_add_test(tcase, an_older_snapshot_is_enough_if_the_log_continues_from_it);
+    tcase_add_test(tcase, an_older_snapshot_is_refused_if_a_gap_follows_it);
     tcase_add_test(tcase, old_segments_that_were_deleted_are_not_missed);
     tcase_add_test(tcase, a_snapshot_without_a_journal_is_refused);
-    tcase_add_loop_test(tcase, entries_that_no_node_writes_are_refused, 0, 4);
+    tcase_add_loop_test(tcase, invalid_entries_are_refused, 0, 4);
     suite_add_tcase(suite, tcase);
     return suite;
 }

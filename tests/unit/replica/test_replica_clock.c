@@ -16,11 +16,11 @@ static void teardown(void)
 
 /* A follower began its turn, and stood still for a second before it read what the leader said
  * meanwhile. What it makes of the leader's time must not be ahead of that time. */
-START_TEST(what_is_read_late_in_a_turn_counts_from_then)
+START_TEST(a_message_read_late_is_timed_when_it_is_read)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3), id = leader % 3 + 1;
     struct lq_replica *replica = nodes.nodes[id].replica;
-    struct lq_replica_status told;
+    struct lq_replica_status status;
     struct lq_message ping = {.kind = LQ_MESSAGE_APPEND};
     struct lq_buffer bytes;
     uint64_t began_ms = lq_nodes_own_ms(&nodes, id), read_ms = began_ms + 1000;
@@ -28,11 +28,11 @@ START_TEST(what_is_read_late_in_a_turn_counts_from_then)
     lq_nodes_advance(&nodes, 200);
     began_ms = lq_nodes_own_ms(&nodes, id);
     read_ms = began_ms + 1000;
-    told = lq_nodes_status(&nodes, leader);
-    ping.term = told.term;
-    ping.prev_index = told.last_index;
-    ping.prev_term = told.term;
-    ping.time_ms = told.table_ms + 1000;
+    status = lq_nodes_status(&nodes, leader);
+    ping.term = status.term;
+    ping.prev_index = status.last_index;
+    ping.prev_term = status.term;
+    ping.time_ms = status.table_ms + 1000;
     lq_buffer_init(&bytes);
     lq_message_put(&bytes, &ping, NULL, NULL);
 
@@ -53,7 +53,7 @@ int main(void)
     Suite *suite = suite_create("replica clock");
     TCase *tcase = tcase_create("replica clock");
     tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, what_is_read_late_in_a_turn_counts_from_then);
+    tcase_add_test(tcase, a_message_read_late_is_timed_when_it_is_read);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

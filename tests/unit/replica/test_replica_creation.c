@@ -49,7 +49,7 @@ static struct lq_hello survivor(uint64_t cluster, uint32_t to)
         .level = LQ_LEVEL_MAX, .cluster = cluster, .from = 4, .to = to, .boot = 9, .since = 9};
 }
 
-static bool hears(uint32_t id, struct lq_hello hello)
+static bool observe_hello(uint32_t id, struct lq_hello hello)
 {
     lq_replica_wake(replica_of(id), lq_nodes_own_ms(&nodes, id));
     return lq_replica_heard(replica_of(id), &hello);
@@ -88,12 +88,12 @@ START_TEST(init_is_refused_while_an_existing_cluster_is_heard)
     lq_nodes_start(&nodes, 1);
     ck_assert(!allows_init(1));
     lq_nodes_advance(&nodes, DELAY_MS);
-    ck_assert(!hears(1, blank));
+    ck_assert(!observe_hello(1, blank));
     ck_assert(allows_init(1));
-    ck_assert(!hears(1, survivor(7, 1)));
+    ck_assert(!observe_hello(1, survivor(7, 1)));
     ck_assert(!allows_init(1));
     lq_nodes_advance(&nodes, 5000);
-    ck_assert(!hears(1, blank));
+    ck_assert(!observe_hello(1, blank));
     ck_assert(allows_init(1));
 }
 END_TEST
@@ -137,7 +137,7 @@ START_TEST(nodes_listen_before_they_create)
     start_all();
     lq_nodes_advance(&nodes, DELAY_MS - 1);
     ck_assert_int_eq(state_of(1), LQ_CREATION_LISTENING);
-    ck_assert(!hears(1, survivor(nodes.options.cluster + 1, 1)));
+    ck_assert(!observe_hello(1, survivor(nodes.options.cluster + 1, 1)));
     lq_nodes_advance(&nodes, 2000);
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 0);
     lq_nodes_advance(&nodes, 3000); /* that other cluster has gone */
@@ -153,7 +153,7 @@ START_TEST(a_node_that_learns_of_its_cluster_never_creates_it)
     lq_nodes_start(&nodes, 2);
     lq_nodes_advance(&nodes, 100);
     if (_i == 0) {
-        ck_assert(hears(1, survivor(nodes.options.cluster, 1)));
+        ck_assert(observe_hello(1, survivor(nodes.options.cluster, 1)));
     } else {
         lq_replica_link_refused(replica_of(1), 4, LQ_LINK_LOST_DISK);
     }

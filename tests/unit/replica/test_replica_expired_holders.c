@@ -85,7 +85,7 @@ static void share(unsigned n)
     stall_commits();
 }
 
-START_TEST(the_first_sharer_is_being_renewed)
+START_TEST(the_first_holder_is_being_renewed)
 {
     form(LEVEL_OF(_i));
     share(2);
@@ -95,7 +95,7 @@ START_TEST(the_first_sharer_is_being_renewed)
 }
 END_TEST
 
-START_TEST(the_first_sharer_is_being_released)
+START_TEST(the_first_holder_is_being_released)
 {
     form(LEVEL_OF(_i));
     share(2);
@@ -105,7 +105,7 @@ START_TEST(the_first_sharer_is_being_released)
 }
 END_TEST
 
-START_TEST(the_first_sharer_is_being_expired)
+START_TEST(the_first_holder_is_being_expired)
 {
     form(LEVEL_OF(_i));
     share(2);
@@ -115,7 +115,7 @@ START_TEST(the_first_sharer_is_being_expired)
 END_TEST
 
 /* More leases look expired than the leader names one by one, and only the last one really is. */
-START_TEST(all_but_one_of_many_sharers_are_being_renewed)
+START_TEST(all_but_one_of_many_holders_are_being_renewed)
 {
     enum { N = 100 };
     form(LEVEL_OF(_i));
@@ -157,10 +157,10 @@ int main(void)
     TCase *tcase = tcase_create("expired holders");
     (void)lq_test_seed();
     tcase_add_checked_fixture(tcase, NULL, tear_down);
-    tcase_add_loop_test(tcase, the_first_sharer_is_being_renewed, 0, N_VARIANTS);
-    tcase_add_loop_test(tcase, the_first_sharer_is_being_released, 0, N_VARIANTS);
-    tcase_add_loop_test(tcase, the_first_sharer_is_being_expired, 0, N_VARIANTS);
-    tcase_add_loop_test(tcase, all_but_one_of_many_sharers_are_being_renewed, 0, N_VARIANTS);
+    tcase_add_loop_test(tcase, the_first_holder_is_being_renewed, 0, N_VARIANTS);
+    tcase_add_loop_test(tcase, the_first_holder_is_being_released, 0, N_VARIANTS);
+    tcase_add_loop_test(tcase, the_first_holder_is_being_expired, 0, N_VARIANTS);
+    tcase_add_loop_test(tcase, all_but_one_of_many_holders_are_being_renewed, 0, N_VARIANTS);
     tcase_add_loop_test(tcase, the_grant_is_uncommitted, 0, N_VARIANTS);
     tcase_add_loop_test(tcase, a_shortening_renewal_is_uncommitted, 0, N_VARIANTS);
     suite_add_tcase(suite, tcase);

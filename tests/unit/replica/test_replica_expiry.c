@@ -35,19 +35,19 @@ static void hold_and_wait(int node)
 }
 
 /* The leader stands still while the lease ends; its clock goes on. */
-static void stand_still(void)
+static void pause_leader(void)
 {
     nodes.nodes[1].is_paused = true;
     lq_nodes_advance(&nodes, 150);
     nodes.nodes[1].is_paused = false;
 }
 
-START_TEST(a_waiter_that_is_gone_is_handed_nothing)
+START_TEST(a_disconnected_waiter_gets_no_grant)
 {
     hold_and_wait(_i);
     nodes.nodes[1].is_paused = true;
     lq_nodes_break(&nodes, waiter);
-    stand_still();
+    pause_leader();
     lq_nodes_advance(&nodes, 50);
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
     lq_rig_say(next, "A 0 5 9 key");
@@ -56,10 +56,10 @@ START_TEST(a_waiter_that_is_gone_is_handed_nothing)
 }
 END_TEST
 
-START_TEST(a_waiter_that_is_there_is_next)
+START_TEST(a_connected_waiter_gets_the_grant)
 {
     hold_and_wait(_i);
-    stand_still();
+    pause_leader();
     lq_nodes_advance(&nodes, 50);
     LQ_HEARS(waiter, "A 2 8 key");
 }
@@ -67,13 +67,13 @@ END_TEST
 
 /* An acquire in the same turn meets neither the holder whose lease is over nor the waiter that is
  * gone. */
-START_TEST(an_acquire_does_not_meet_them)
+START_TEST(an_acquire_skips_expired_holders_and_cancelled_waiters)
 {
     hold_and_wait(2);
     nodes.nodes[1].is_paused = true;
     lq_nodes_break(&nodes, waiter);
     lq_rig_say(next, "A 0 5 9 key; A 0 5 10 key");
-    stand_still();
+    pause_leader();
     lq_nodes_advance(&nodes, 20);
     LQ_HEARS(next, "A 2 9 key; T 10 key");
 }
@@ -85,7 +85,7 @@ START_TEST(a_release_after_the_end_is_too_late)
     hold_and_wait(2);
     nodes.nodes[1].is_paused = true;
     lq_rig_say(other, "R 1 key");
-    stand_still();
+    pause_leader();
     lq_nodes_advance(&nodes, 50);
     LQ_HEARS(other, "N 1 key");
     LQ_HEARS(waiter, "A 2 8 key");
@@ -94,7 +94,7 @@ END_TEST
 
 /* One command lets in a few hundred waiters: the leader goes on at once until all are in, and nobody has
  * to ask for anything. */
-START_TEST(a_release_lets_many_in)
+START_TEST(a_release_admits_many_waiters)
 {
     enum { READERS = 3000 };
     waiter = lq_nodes_connect(&nodes, 2);
@@ -118,10 +118,10 @@ int main(void)
     Suite *suite = suite_create("replica expiry");
     TCase *tcase = tcase_create("replica expiry");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_loop_test(tcase, a_waiter_that_is_gone_is_handed_nothing, 1, 3);
-    tcase_add_loop_test(tcase, a_waiter_that_is_there_is_next, 1, 3);
-    tcase_add_test(tcase, a_release_lets_many_in);
-    tcase_add_test(tcase, an_acquire_does_not_meet_them);
+    tcase_add_loop_test(tcase, a_disconnected_waiter_gets_no_grant, 1, 3);
+    tcase_add_loop_test(tcase, a_connected_waiter_gets_the_grant, 1, 3);
+    tcase_add_test(tcase, a_release_admits_many_waiters);
+    tcase_add_test(tcase, an_acquire_skips_expired_holders_and_cancelled_waiters);
     tcase_add_test(tcase, a_release_after_the_end_is_too_late);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

@@ -70,7 +70,7 @@ START_TEST(a_new_cluster_is_raised_before_it_serves)
 }
 END_TEST
 
-START_TEST(with_a_first_member_of_an_earlier_release_it_stays_at_1)
+START_TEST(an_initial_member_of_an_earlier_release_keeps_level_1)
 {
     nodes.nodes[3].level_max = 1;
     lq_nodes_form(&nodes, 3);
@@ -84,7 +84,7 @@ END_TEST
 
 /* Right after the cluster was formed one member dies, and a leader starts again: it never saw that
  * member, and must not wait for ever. */
-START_TEST(a_member_that_nobody_knows_does_not_stop_a_new_cluster)
+START_TEST(an_unseen_member_does_not_block_a_new_cluster)
 {
     nodes.options.quarantine_ms = 100000; /* so that nothing else happens meanwhile */
     for (uint32_t id = 1; id <= 3; id++) {
@@ -112,7 +112,7 @@ START_TEST(a_member_that_nobody_knows_does_not_stop_a_new_cluster)
 END_TEST
 
 /* 1970, and the year 2500: tokens do not begin there, and nobody waits for ever. */
-START_TEST(a_wrong_clock_lifts_no_token)
+START_TEST(a_wrong_clock_does_not_advance_tokens)
 {
     nodes.wall_us = _i == 0 ? 5000000 : UINT64_C(16725225600000000);
     for (uint32_t id = 1; id <= 3; id++) {
@@ -204,7 +204,7 @@ END_TEST
 
 /* Until the raise a node can go back to the earlier release; the lock that was taken meanwhile is
  * held throughout. Afterwards the earlier release refuses the disk. */
-START_TEST(the_way_back_is_open_until_the_raise)
+START_TEST(a_downgrade_is_possible_until_the_raise)
 {
     struct lq_rig_client *client;
     struct lq_recovery *recovery;
@@ -242,7 +242,7 @@ END_TEST
 /* ---- What the log holds. */
 
 /* A leader that is cut off has appended the entry, and the others go on without it: it is gone. */
-START_TEST(a_level_that_was_not_committed_is_taken_back)
+START_TEST(an_uncommitted_level_is_rolled_back)
 {
     uint32_t old;
     form_at_1();
@@ -376,13 +376,13 @@ static Suite *levels_suite(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, a_new_cluster_is_raised_before_it_serves);
-    tcase_add_test(tcase, with_a_first_member_of_an_earlier_release_it_stays_at_1);
-    tcase_add_test(tcase, a_member_that_nobody_knows_does_not_stop_a_new_cluster);
-    tcase_add_loop_test(tcase, a_wrong_clock_lifts_no_token, 0, 3);
+    tcase_add_test(tcase, an_initial_member_of_an_earlier_release_keeps_level_1);
+    tcase_add_test(tcase, an_unseen_member_does_not_block_a_new_cluster);
+    tcase_add_loop_test(tcase, a_wrong_clock_does_not_advance_tokens, 0, 3);
     tcase_add_test(tcase, a_new_cluster_grants_nothing_in_its_quarantine);
     tcase_add_test(tcase, an_operator_raises_the_level_once_all_are_ready);
-    tcase_add_test(tcase, the_way_back_is_open_until_the_raise);
-    tcase_add_test(tcase, a_level_that_was_not_committed_is_taken_back);
+    tcase_add_test(tcase, a_downgrade_is_possible_until_the_raise);
+    tcase_add_test(tcase, an_uncommitted_level_is_rolled_back);
     tcase_add_test(tcase, a_leader_takes_no_commands_ahead_of_the_level);
     tcase_add_loop_test(tcase, no_entry_is_applied_ahead_of_its_level, 0, 2);
     tcase_add_loop_test(tcase, the_level_outlives_a_restart, 0, 2);

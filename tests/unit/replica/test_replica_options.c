@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-static struct lq_replica_options sound(void)
+static struct lq_replica_options valid_options(void)
 {
     struct lq_replica_options options;
     lq_replica_defaults(&options);
@@ -42,12 +42,12 @@ static void no_heartbeat(struct lq_replica_options *options)
     options->heartbeat_ms = 0;
 }
 
-static void hasty_election(struct lq_replica_options *options)
+static void short_election_timeout(struct lq_replica_options *options)
 {
     options->election_ms = 3 * options->heartbeat_ms - 1;
 }
 
-static void hasty_origin_timeout(struct lq_replica_options *options)
+static void short_origin_timeout(struct lq_replica_options *options)
 {
     options->origin_timeout_ms = 2 * options->election_ms - 1;
 }
@@ -94,15 +94,15 @@ static void no_outbox(struct lq_replica_options *options)
 
 static const struct {
     void (*spoil)(struct lq_replica_options *options);
-    const char *words; /* which the text must hold */
+    const char *expected; /* which the text must hold */
 } faults[] = {
     {no_cluster, "id"},
     {no_node, "id"},
     {others_begin, "voters"},
     {begins_as_a_standby, "voters"},
     {no_heartbeat, "heartbeat"},
-    {hasty_election, "election"},
-    {hasty_origin_timeout, "origin timeout"},
+    {short_election_timeout, "election"},
+    {short_origin_timeout, "origin timeout"},
     {tiny_segment, "segment"},
     {huge_segment, "segment"},
     {odd_segment, "segment"},
@@ -115,18 +115,18 @@ static const struct {
 
 START_TEST(each_fault_is_named)
 {
-    struct lq_replica_options options = sound();
+    struct lq_replica_options options = valid_options();
     const char *text;
     faults[_i].spoil(&options);
     text = lq_replica_options_fault(&options);
     ck_assert_msg(text != NULL, "fault %d is not seen", _i);
-    ck_assert_msg(strstr(text, faults[_i].words) != NULL, "fault %d: %s", _i, text);
+    ck_assert_msg(strstr(text, faults[_i].expected) != NULL, "fault %d: %s", _i, text);
 }
 END_TEST
 
-START_TEST(the_defaults_are_sound)
+START_TEST(the_defaults_are_valid)
 {
-    struct lq_replica_options options = sound();
+    struct lq_replica_options options = valid_options();
     ck_assert_ptr_null(lq_replica_options_fault(&options)); /* of a node that is added later */
     ck_assert(lq_members_add(&options.bootstrap, 1, "node1:1", LQ_ROLE_VOTER));
     ck_assert(lq_members_add(&options.bootstrap, 2, "node2:1", LQ_ROLE_VOTER));
@@ -134,9 +134,9 @@ START_TEST(the_defaults_are_sound)
 }
 END_TEST
 
-START_TEST(what_is_just_allowed_is_sound)
+START_TEST(boundary_values_are_valid)
 {
-    struct lq_replica_options options = sound();
+    struct lq_replica_options options = valid_options();
     options.election_ms = 3 * options.heartbeat_ms;
     options.origin_timeout_ms = 2 * options.election_ms;
     options.segment_bytes = LQ_JOURNAL_SEGMENT_MAX;
@@ -152,8 +152,8 @@ static Suite *options_suite(void)
     Suite *suite = suite_create("replica_options");
     TCase *tcase = tcase_create("options");
     tcase_add_loop_test(tcase, each_fault_is_named, 0, (int)(sizeof faults / sizeof faults[0]));
-    tcase_add_test(tcase, the_defaults_are_sound);
-    tcase_add_test(tcase, what_is_just_allowed_is_sound);
+    tcase_add_test(tcase, the_defaults_are_valid);
+    tcase_add_test(tcase, boundary_values_are_valid);
     suite_add_tcase(suite, tcase);
     return suite;
 }

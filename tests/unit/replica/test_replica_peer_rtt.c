@@ -12,26 +12,26 @@ static void tear_down(void)
 
 /* ---- How long something takes. */
 
-START_TEST(a_trip_falls_at_once_and_rises_by_steps)
+START_TEST(an_rtt_falls_at_once_and_rises_in_steps)
 {
-    struct lq_trip trip = {0};
+    struct lq_rtt rtt = {0};
     for (int i = 0; i < 100; i++) { /* all of what was held back comes at once */
-        lq_trip_note(&trip, 900, 5000);
+        lq_rtt_record(&rtt, 900, 5000);
     }
-    ck_assert_uint_le(trip.ms, 100);
+    ck_assert_uint_le(rtt.ms, 100);
     for (uint64_t now_ms = 5100; now_ms < 5500; now_ms += 100) {
-        lq_trip_note(&trip, 300, now_ms);
+        lq_rtt_record(&rtt, 300, now_ms);
     }
-    ck_assert_uint_eq(trip.ms, 300);
-    lq_trip_note(&trip, 2, 5501);
-    ck_assert_uint_eq(trip.ms, 2);
+    ck_assert_uint_eq(rtt.ms, 300);
+    lq_rtt_record(&rtt, 2, 5501);
+    ck_assert_uint_eq(rtt.ms, 2);
 }
 END_TEST
 
 /* ---- Whom the leader waits for. */
 
 /* Node 1 leads, and node 3 lacks what comes from now on. */
-static struct lq_replica *cut_off_three(unsigned n)
+static struct lq_replica *partition_node_3(unsigned n)
 {
     struct lq_rig_client *client;
     lq_nodes_init(&nodes, n);
@@ -52,30 +52,30 @@ static uint64_t pause_for(struct lq_replica *leader, uint32_t node, uint64_t beh
                           uint64_t still_ms)
 {
     struct lq_peer *peer = lq_peer_find(leader, node);
-    peer->trip.ms = 0;
-    peer->reach = (struct lq_peer_rtt){.is_within = true,
-                                       .match = lq_engine_match(leader->engine, node),
-                                       .moved_ms = leader->now_ms - still_ms,
-                                       .mark = lq_raftlog_last(&leader->log).index,
-                                       .mark_ms = leader->now_ms - behind_ms};
+    peer->rtt.ms = 0;
+    peer->lag = (struct lq_peer_rtt){.is_keeping_up = true,
+                                     .match = lq_engine_match(leader->engine, node),
+                                     .moved_ms = leader->now_ms - still_ms,
+                                     .mark = lq_raftlog_last(&leader->log).index,
+                                     .mark_ms = leader->now_ms - behind_ms};
     lq_peer_rtt_turn(leader);
     return leader->lead.pause_ms;
 }
 
-START_TEST(a_leader_waits_for_the_voter_that_its_majority_would_need)
+START_TEST(a_leader_slows_down_for_its_spare_voter)
 {
-    struct lq_replica *leader = cut_off_three(3);
+    struct lq_replica *leader = partition_node_3(3);
     ck_assert_uint_eq(pause_for(leader, 3, 400, 10), 0);
     ck_assert_uint_eq(pause_for(leader, 3, 600, 10), 100);
     ck_assert_uint_eq(pause_for(leader, 3, 3000, 10), 250);
 }
 END_TEST
 
-START_TEST(nobody_waits_for_who_stands_still_or_is_out_of_reach)
+START_TEST(a_leader_does_not_wait_for_a_stalled_or_distant_voter)
 {
-    struct lq_replica *leader = cut_off_three(3);
+    struct lq_replica *leader = partition_node_3(3);
     ck_assert_uint_eq(pause_for(leader, 3, 600, 350), 0);
-    ck_assert(!lq_peer_find(leader, 3)->reach.is_within);
+    ck_assert(!lq_peer_find(leader, 3)->lag.is_keeping_up);
     ck_assert_uint_eq(pause_for(leader, 3, 5000, 10), 0);
     lq_peer_find(leader, 3)->sending.is_active = true; /* a snapshot */
     ck_assert_uint_eq(pause_for(leader, 3, 600, 10), 0);
@@ -88,7 +88,7 @@ END_TEST
 
 START_TEST(of_five_one_may_be_slow)
 {
-    struct lq_replica *leader = cut_off_three(5);
+    struct lq_replica *leader = partition_node_3(5);
     ck_assert_uint_eq(pause_for(leader, 3, 600, 10), 0);
 }
 END_TEST
@@ -114,7 +114,7 @@ END_TEST
 /* ---- Leases. */
 
 /* 150 ms each way between all nodes: a commit takes 300 ms, and so would a renewal to confirm it. */
-START_TEST(short_leases_can_be_had_from_afar)
+START_TEST(short_leases_work_with_high_latency)
 {
     struct lq_rig_client *clients[4];
     lq_nodes_init(&nodes, 3);
@@ -140,17 +140,17 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("replica reach");
-    TCase *tcase = tcase_create("replica reach");
-    tcase_add_test(tcase, a_trip_falls_at_once_and_rises_by_steps);
+    Suite *suite = suite_create("replica peer rtt");
+    TCase *tcase = tcase_create("replica peer rtt");
+    tcase_add_test(tcase, an_rtt_falls_at_once_and_rises_in_steps);
     suite_add_tcase(suite, tcase);
     tcase = tcase_create("nodes");
     tcase_add_checked_fixture(tcase, NULL, tear_down);
-    tcase_add_test(tcase, a_leader_waits_for_the_voter_that_its_majority_would_need);
-    tcase_add_test(tcase, nobody_waits_for_who_stands_still_or_is_out_of_reach);
+    tcase_add_test(tcase, a_leader_slows_down_for_its_spare_voter);
+    tcase_add_test(tcase, a_leader_does_not_wait_for_a_stalled_or_distant_voter);
     tcase_add_test(tcase, of_five_one_may_be_slow);
     tcase_add_test(tcase, a_frozen_voter_does_not_slow_the_others);
-    tcase_add_test(tcase, short_leases_can_be_had_from_afar);
+    tcase_add_test(tcase, short_leases_work_with_high_latency);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -76,7 +76,7 @@ static void other_answers(uint64_t for_ms)
 /* ---- New clusters. */
 
 /* The option is gone after the restart, as that of `loquet cluster init` is. */
-START_TEST(it_survives_restarts_and_leader_changes)
+START_TEST(quarantine_survives_restarts_and_leader_changes)
 {
     uint64_t left_ms;
     nodes.options.quarantine_ms = LENGTH_MS;
@@ -101,7 +101,7 @@ START_TEST(it_survives_restarts_and_leader_changes)
 }
 END_TEST
 
-START_TEST(an_operator_ends_it)
+START_TEST(an_operator_ends_the_quarantine)
 {
     struct lq_rig_client *client;
     nodes.options.quarantine_ms = LENGTH_MS;
@@ -147,7 +147,7 @@ START_TEST(only_releases_succeed_while_another_instance_answers)
 END_TEST
 
 /* Until it stopped, the other instance may have granted leases as long as the quarantine. */
-START_TEST(it_counts_from_the_last_answer)
+START_TEST(quarantine_counts_from_the_last_probe_response)
 {
     form_as_restored();
     other_answers(3 * LENGTH_MS);
@@ -177,7 +177,7 @@ START_TEST(a_forced_end_stops_the_probes)
 }
 END_TEST
 
-START_TEST(its_own_members_are_no_other_instance)
+START_TEST(own_members_are_not_another_instance)
 {
     const char *own = nodes.options.bootstrap.items[1].address;
     struct lq_members former;
@@ -205,12 +205,12 @@ static Suite *quarantine_suite(void)
     TCase *tcase = tcase_create("quarantine");
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, it_survives_restarts_and_leader_changes);
-    tcase_add_test(tcase, an_operator_ends_it);
+    tcase_add_test(tcase, quarantine_survives_restarts_and_leader_changes);
+    tcase_add_test(tcase, an_operator_ends_the_quarantine);
     tcase_add_test(tcase, only_releases_succeed_while_another_instance_answers);
-    tcase_add_test(tcase, it_counts_from_the_last_answer);
+    tcase_add_test(tcase, quarantine_counts_from_the_last_probe_response);
     tcase_add_test(tcase, a_forced_end_stops_the_probes);
-    tcase_add_test(tcase, its_own_members_are_no_other_instance);
+    tcase_add_test(tcase, own_members_are_not_another_instance);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -35,7 +35,7 @@ static uint32_t other_than(uint32_t a, uint32_t b)
     return 6 - a - b;
 }
 
-START_TEST(all_of_a_cluster_that_is_well)
+START_TEST(all_nodes_of_a_healthy_cluster_are_ready)
 {
     (void)lq_nodes_form(&nodes, 3);
     lq_nodes_advance(&nodes, 1000);
@@ -45,7 +45,7 @@ START_TEST(all_of_a_cluster_that_is_well)
 }
 END_TEST
 
-START_TEST(one_that_has_not_met_all)
+START_TEST(not_ready_until_all_initial_members_connect)
 {
     lq_nodes_start(&nodes, 1);
     lq_nodes_start(&nodes, 2);
@@ -55,7 +55,7 @@ START_TEST(one_that_has_not_met_all)
 }
 END_TEST
 
-START_TEST(one_that_waits_to_be_added)
+START_TEST(not_ready_until_added)
 {
     (void)lq_nodes_form(&nodes, 3);
     lq_nodes_start(&nodes, 4);
@@ -65,7 +65,7 @@ START_TEST(one_that_waits_to_be_added)
 END_TEST
 
 /* Within an election timeout and a ping, before anybody was elected or stepped down. */
-START_TEST(those_without_contact)
+START_TEST(not_ready_when_partitioned)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3);
     uint32_t follower = leader % 3 + 1, third = other_than(leader, follower);
@@ -89,7 +89,7 @@ START_TEST(those_without_contact)
 }
 END_TEST
 
-START_TEST(one_whose_links_stand_but_carry_nothing)
+START_TEST(not_ready_when_links_are_silent)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3);
     uint32_t follower = leader % 3 + 1;
@@ -104,7 +104,7 @@ START_TEST(one_whose_links_stand_but_carry_nothing)
 END_TEST
 
 /* All links are well, and the leader's own disk too; but no other one takes what it proposes. */
-START_TEST(one_whose_requests_are_not_committed)
+START_TEST(not_ready_when_commits_stall)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3);
     uint32_t follower = leader % 3 + 1, third = other_than(leader, follower);
@@ -125,7 +125,7 @@ START_TEST(one_whose_requests_are_not_committed)
 }
 END_TEST
 
-START_TEST(one_that_leaves)
+START_TEST(not_ready_during_shutdown)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3);
     lq_replica_leave(nodes.nodes[leader].replica);
@@ -134,7 +134,7 @@ START_TEST(one_that_leaves)
 END_TEST
 
 /* Told in the middle of a turn that begins later: the sessions' turn still comes, and is no harm. */
-START_TEST(one_that_was_told_to_stop)
+START_TEST(not_ready_after_removal)
 {
     const struct lq_message removed = {.kind = LQ_MESSAGE_REMOVED, .index = 1000};
     uint32_t leader = lq_nodes_form(&nodes, 3), id = leader % 3 + 1;
@@ -155,7 +155,7 @@ START_TEST(one_that_was_told_to_stop)
 END_TEST
 
 /* Refusals say why a node is not ready; only one of them is for ever. */
-START_TEST(one_that_is_refused)
+START_TEST(only_a_not_member_refusal_stops_the_node)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3), id = leader % 3 + 1;
     struct lq_replica *replica = nodes.nodes[id].replica;
@@ -180,31 +180,32 @@ START_TEST(how_a_leader_sees_its_peers)
 }
 END_TEST
 
-static uint64_t said_ms[LQ_NODES_MAX + 1]; /* when node 2 last said something to each */
+static uint64_t sent_ms[LQ_NODES_MAX + 1]; /* when node 2 last said something to each */
 
-static enum lq_nodes_fate note_two(uint32_t from, uint32_t to, const struct lq_message *message)
+static enum lq_nodes_fate record_sends_of_node_2(uint32_t from, uint32_t to,
+                                                 const struct lq_message *message)
 {
     (void)message;
     if (from == 2) {
-        said_ms[to] = nodes.now_ms;
+        sent_ms[to] = nodes.now_ms;
     }
     return LQ_NODES_PASS;
 }
 
 /* What must wait for its disk does; but others hear that it is there. */
-START_TEST(one_whose_disk_stands_still_is_heard)
+START_TEST(a_node_with_a_stalled_disk_keeps_pinging)
 {
     (void)lq_nodes_form(&nodes, 3);
     lq_nodes_lead(&nodes, 1);
     lq_nodes_advance(&nodes, 1000);
     nodes.nodes[2].holds_disk = true;
     lq_nodes_lead(&nodes, 3); /* a term that its disk does not have */
-    nodes.filter = note_two;
+    nodes.filter = record_sends_of_node_2;
     lq_nodes_advance(&nodes, 200);
     for (int i = 0; i < 3000; i++) {
         lq_nodes_advance(&nodes, 1);
-        ck_assert_uint_le(nodes.now_ms - said_ms[1], 150);
-        ck_assert_uint_le(nodes.now_ms - said_ms[3], 150);
+        ck_assert_uint_le(nodes.now_ms - sent_ms[1], 150);
+        ck_assert_uint_le(nodes.now_ms - sent_ms[3], 150);
     }
     nodes.nodes[2].holds_disk = false;
     nodes.filter = NULL;
@@ -216,17 +217,17 @@ static Suite *suite_of_ready(void)
     Suite *suite = suite_create("readiness");
     TCase *tcase = tcase_create("readiness");
     tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, all_of_a_cluster_that_is_well);
-    tcase_add_test(tcase, one_that_has_not_met_all);
-    tcase_add_test(tcase, one_that_waits_to_be_added);
-    tcase_add_test(tcase, those_without_contact);
-    tcase_add_test(tcase, one_whose_links_stand_but_carry_nothing);
-    tcase_add_test(tcase, one_whose_requests_are_not_committed);
-    tcase_add_test(tcase, one_that_leaves);
-    tcase_add_test(tcase, one_that_was_told_to_stop);
-    tcase_add_test(tcase, one_that_is_refused);
+    tcase_add_test(tcase, all_nodes_of_a_healthy_cluster_are_ready);
+    tcase_add_test(tcase, not_ready_until_all_initial_members_connect);
+    tcase_add_test(tcase, not_ready_until_added);
+    tcase_add_test(tcase, not_ready_when_partitioned);
+    tcase_add_test(tcase, not_ready_when_links_are_silent);
+    tcase_add_test(tcase, not_ready_when_commits_stall);
+    tcase_add_test(tcase, not_ready_during_shutdown);
+    tcase_add_test(tcase, not_ready_after_removal);
+    tcase_add_test(tcase, only_a_not_member_refusal_stops_the_node);
     tcase_add_test(tcase, how_a_leader_sees_its_peers);
-    tcase_add_test(tcase, one_whose_disk_stands_still_is_heard);
+    tcase_add_test(tcase, a_node_with_a_stalled_disk_keeps_pinging);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -32,7 +32,7 @@ static enum lq_change_result replace(uint32_t old_node, uint32_t new_node, const
 }
 
 /* Asks whoever leads until it is so, as an operator would. */
-static void replace_at_last(uint32_t old_node, uint32_t new_node, const char *address)
+static void replace_and_wait(uint32_t old_node, uint32_t new_node, const char *address)
 {
     enum lq_change_result result = replace(old_node, new_node, address);
     nodes.nodes[old_node].may_stop = true;
@@ -46,7 +46,7 @@ static void replace_at_last(uint32_t old_node, uint32_t new_node, const char *ad
     lq_nodes_advance(&nodes, 1500);
 }
 
-static void change_at_last(enum lq_change_kind kind, uint32_t node, const char *address)
+static void change_and_wait(enum lq_change_kind kind, uint32_t node, const char *address)
 {
     enum lq_change_result result = LQ_CHANGE_BUSY;
     for (int i = 0; i < 10000 && result != LQ_CHANGE_DONE; i++) {
@@ -60,7 +60,7 @@ static void change_at_last(enum lq_change_kind kind, uint32_t node, const char *
 static void add_four(void)
 {
     lq_nodes_start(&nodes, 4);
-    change_at_last(LQ_CHANGE_ADD, 4, "node4:1");
+    change_and_wait(LQ_CHANGE_ADD, 4, "node4:1");
     for (int i = 0; i < 3000 && !lq_nodes_status(&nodes, 4).is_serving; i++) {
         lq_nodes_advance(&nodes, 1);
     }
@@ -68,7 +68,7 @@ static void add_four(void)
 }
 
 /* All members agree that node 4 is in the place of `gone`, and a lock goes through node 4. */
-static void judge_four_at(uint32_t gone, const char *address)
+static void check_node_4_at(uint32_t gone, const char *address)
 {
     struct lq_rig_client *client;
     for (uint32_t id = 1; id <= 4; id++) {
@@ -90,9 +90,9 @@ static void judge_four_at(uint32_t gone, const char *address)
     ck_assert_uint_eq(lq_rig_hear_count(client, LQ_OP_ACQUIRE), 1);
 }
 
-static void judge_four_instead_of(uint32_t gone)
+static void check_node_4_replaced(uint32_t gone)
 {
-    judge_four_at(gone, "node4:1");
+    check_node_4_at(gone, "node4:1");
 }
 
 static bool is_origin_open(uint32_t at, uint32_t node)
@@ -117,8 +117,8 @@ START_TEST(a_voter_is_replaced)
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, other), 1);
     ck_assert(is_origin_open(other, old_node));
     lq_nodes_start(&nodes, 4);
-    replace_at_last(old_node, 4, "node4:1");
-    judge_four_instead_of(old_node);
+    replace_and_wait(old_node, 4, "node4:1");
+    check_node_4_replaced(old_node);
     ck_assert_ptr_null(nodes.nodes[old_node].replica);
     ck_assert_ptr_nonnull(strstr(nodes.nodes[old_node].stop_text, "removed"));
     ck_assert(!is_origin_open(other, old_node));
@@ -145,17 +145,17 @@ START_TEST(a_dead_voter_is_replaced)
     lq_nodes_start(&nodes, 4);
     lq_nodes_advance(&nodes, 3000); /* one request is enough while the leader lives */
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_DONE);
-    judge_four_instead_of(3);
+    check_node_4_replaced(3);
     ck_assert(!is_origin_open(1, 3));
 }
 END_TEST
 
-START_TEST(the_new_one_of_a_standby_is_a_standby)
+START_TEST(a_standby_is_replaced_by_a_standby)
 {
     const struct lq_members *members;
-    change_at_last(LQ_CHANGE_DEMOTE, 3, NULL);
+    change_and_wait(LQ_CHANGE_DEMOTE, 3, NULL);
     lq_nodes_start(&nodes, 4);
-    replace_at_last(3, 4, "node4:1");
+    replace_and_wait(3, 4, "node4:1");
     members = lq_replica_members(nodes.nodes[2].replica);
     ck_assert_uint_eq(members->n, 3);
     ck_assert_uint_eq(lq_members_n_voters(members), 2);
@@ -170,12 +170,12 @@ END_TEST
 START_TEST(a_member_takes_the_place_of_another)
 {
     add_four();
-    replace_at_last(3, 4, "node4:1");
-    judge_four_instead_of(3);
+    replace_and_wait(3, 4, "node4:1");
+    check_node_4_replaced(3);
 }
 END_TEST
 
-START_TEST(a_new_leader_goes_on_when_it_is_asked)
+START_TEST(a_new_leader_resumes_a_repeated_replacement)
 {
     lq_nodes_start(&nodes, 4);
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_STARTED);
@@ -186,13 +186,13 @@ START_TEST(a_new_leader_goes_on_when_it_is_asked)
         lq_nodes_advance(&nodes, 1);
     }
     lq_nodes_start(&nodes, 1);
-    replace_at_last(3, 4, "node4:1");
-    judge_four_instead_of(3);
+    replace_and_wait(3, 4, "node4:1");
+    check_node_4_replaced(3);
 }
 END_TEST
 
 /* Nobody asks again: the new leader does not know of it, and does nothing. */
-START_TEST(a_new_leader_that_is_not_asked_leaves_it)
+START_TEST(a_new_leader_does_not_resume_unprompted)
 {
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 100);
@@ -201,8 +201,8 @@ START_TEST(a_new_leader_that_is_not_asked_leaves_it)
     lq_nodes_advance(&nodes, 3000);
     ck_assert_uint_eq(lq_replica_members(leader())->n, 4);
     ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader())), 3);
-    replace_at_last(3, 4, "node4:1");
-    judge_four_instead_of(3);
+    replace_and_wait(3, 4, "node4:1");
+    check_node_4_replaced(3);
 }
 END_TEST
 
@@ -215,7 +215,7 @@ START_TEST(at_the_same_address)
     ck_assert_int_eq(replace(3, 4, "node3:1"), LQ_CHANGE_STARTED);
     lq_nodes_advance(&nodes, 3000); /* one request is enough while the leader lives */
     ck_assert_int_eq(replace(3, 4, "node3:1"), LQ_CHANGE_DONE);
-    judge_four_at(3, "node3:1");
+    check_node_4_at(3, "node3:1");
     ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_CHANGE_FAILED], 0);
 }
 END_TEST
@@ -232,25 +232,25 @@ START_TEST(at_the_same_address_with_new_leaders)
     for (int i = 0; i < 3000 && leader() == NULL; i++) {
         lq_nodes_advance(&nodes, 1);
     }
-    replace_at_last(3, 4, "node3:1");
-    judge_four_at(3, "node3:1");
+    replace_and_wait(3, 4, "node3:1");
+    check_node_4_at(3, "node3:1");
 }
 END_TEST
 
 START_TEST(a_leader_at_the_same_address)
 {
     lq_nodes_start(&nodes, 4);
-    replace_at_last(1, 4, "node1:1");
-    judge_four_at(1, "node1:1");
+    replace_and_wait(1, 4, "node1:1");
+    check_node_4_at(1, "node1:1");
 }
 END_TEST
 
 START_TEST(a_standby_at_the_same_address)
 {
-    change_at_last(LQ_CHANGE_DEMOTE, 3, NULL);
+    change_and_wait(LQ_CHANGE_DEMOTE, 3, NULL);
     lq_nodes_kill(&nodes, 3);
     lq_nodes_start(&nodes, 4);
-    replace_at_last(3, 4, "node3:1");
+    replace_and_wait(3, 4, "node3:1");
     ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader())), 2);
     ck_assert_ptr_nonnull(lq_members_find(lq_replica_members(leader()), 4));
 }
@@ -259,7 +259,7 @@ END_TEST
 /* ---- Old lives. */
 
 /* The origin of another life of node 4 is opened. */
-static void open_later_life_of_four(void)
+static void open_later_boot_of_node_4(void)
 {
     uint64_t boot = lq_nodes_status(&nodes, 4).boot;
     struct lq_message open = {.kind = LQ_MESSAGE_OPEN, .incarnation = (boot + 1) << 32 | 1};
@@ -278,7 +278,7 @@ static void open_later_life_of_four(void)
 
 /* Node 2 stood still, and reads of node 4's next life before what the one before had sent: that is
  * ignored, but they are messages. */
-START_TEST(what_comes_late_from_an_earlier_life_is_no_offence)
+START_TEST(late_messages_from_an_earlier_boot_are_ignored)
 {
     struct lq_origin_state origin;
     uint64_t boot;
@@ -288,7 +288,7 @@ START_TEST(what_comes_late_from_an_earlier_life_is_no_offence)
     for (uint32_t id = 1; id <= 3; id++) {
         nodes.is_cut[id][4] = true;
     }
-    open_later_life_of_four();
+    open_later_boot_of_node_4();
     lq_nodes_advance(&nodes, 200);
     nodes.nodes[2].is_paused = false;
     lq_nodes_advance(&nodes, 100);
@@ -300,7 +300,7 @@ END_TEST
 
 /* ---- It is refused. */
 
-START_TEST(senseless_requests_are_refused)
+START_TEST(invalid_requests_are_refused)
 {
     char long_address[LQ_ADDRESS_MAX + 2];
     memset(long_address, 'a', sizeof long_address);
@@ -326,10 +326,10 @@ START_TEST(one_at_a_time)
     ck_assert_int_eq(replace(2, 4, "node4:1"), LQ_CHANGE_BUSY);
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_STARTED);
     lq_nodes_start(&nodes, 4);
-    replace_at_last(3, 4, "node4:1");
-    judge_four_instead_of(3);
+    replace_and_wait(3, 4, "node4:1");
+    check_node_4_replaced(3);
     lq_nodes_start(&nodes, 5);
-    replace_at_last(2, 5, "node5:1");
+    replace_and_wait(2, 5, "node5:1");
     ck_assert(lq_members_is_voter(lq_replica_members(leader()), 5));
 }
 END_TEST
@@ -340,15 +340,15 @@ START_TEST(an_address_in_use_is_refused)
     lq_nodes_advance(&nodes, 500);
     ck_assert_uint_eq(lq_replica_members(leader())->n, 3);
     lq_nodes_start(&nodes, 4);
-    replace_at_last(3, 4, "node4:1");
-    judge_four_instead_of(3);
+    replace_and_wait(3, 4, "node4:1");
+    check_node_4_replaced(3);
 }
 END_TEST
 
 START_TEST(an_id_that_was_here_before_is_refused)
 {
     lq_nodes_start(&nodes, 4);
-    replace_at_last(3, 4, "node4:1");
+    replace_and_wait(3, 4, "node4:1");
     ck_assert_int_eq(replace(2, 3, "node3:1"), LQ_CHANGE_INVALID);
     lq_nodes_advance(&nodes, 500);
     ck_assert_ptr_null(lq_members_find(lq_replica_members(leader()), 3));
@@ -358,7 +358,7 @@ END_TEST
 
 /* ---- What did not get there is told. */
 
-START_TEST(a_promotion_that_is_given_up_is_told)
+START_TEST(a_failed_promotion_is_logged)
 {
     uint64_t *n_failed = &nodes.nodes[1].notes[LQ_NOTE_CHANGE_FAILED];
     add_four();
@@ -371,12 +371,12 @@ START_TEST(a_promotion_that_is_given_up_is_told)
     ck_assert_uint_eq(*n_failed, 1);
     ck_assert(!lq_members_is_voter(lq_replica_members(leader()), 4));
     lq_nodes_cut(&nodes, 4, false);
-    change_at_last(LQ_CHANGE_PROMOTE, 4, NULL);
+    change_and_wait(LQ_CHANGE_PROMOTE, 4, NULL);
     ck_assert_uint_eq(*n_failed, 1);
 }
 END_TEST
 
-START_TEST(a_transfer_that_is_given_up_is_told)
+START_TEST(a_failed_transfer_is_logged)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
     uint64_t *n_failed = &nodes.nodes[1].notes[LQ_NOTE_CHANGE_FAILED];
@@ -405,7 +405,7 @@ static enum lq_change_result change(enum lq_change_kind kind, uint32_t node, con
     return lq_replica_change(nodes.nodes[1].replica, kind, node, address);
 }
 
-START_TEST(what_a_majority_does_not_have_is_not_done)
+START_TEST(an_uncommitted_change_is_not_reported_done)
 {
     static const struct {
         enum lq_change_kind kind;
@@ -428,7 +428,7 @@ START_TEST(what_a_majority_does_not_have_is_not_done)
 END_TEST
 
 /* Two of three are up: without one of these nothing could be decided until the third is back. */
-START_TEST(who_is_needed_does_not_leave)
+START_TEST(a_voter_needed_for_quorum_is_not_removed)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
     lq_nodes_kill(&nodes, 3);
@@ -457,23 +457,23 @@ static Suite *replace_suite(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, a_voter_is_replaced, 1, 4);
     tcase_add_test(tcase, a_dead_voter_is_replaced);
-    tcase_add_test(tcase, the_new_one_of_a_standby_is_a_standby);
+    tcase_add_test(tcase, a_standby_is_replaced_by_a_standby);
     tcase_add_test(tcase, a_member_takes_the_place_of_another);
-    tcase_add_loop_test(tcase, a_new_leader_goes_on_when_it_is_asked, 0, 30);
+    tcase_add_loop_test(tcase, a_new_leader_resumes_a_repeated_replacement, 0, 30);
     tcase_add_test(tcase, at_the_same_address);
     tcase_add_loop_test(tcase, at_the_same_address_with_new_leaders, 0, 30);
     tcase_add_test(tcase, a_leader_at_the_same_address);
     tcase_add_test(tcase, a_standby_at_the_same_address);
-    tcase_add_test(tcase, a_new_leader_that_is_not_asked_leaves_it);
-    tcase_add_test(tcase, what_comes_late_from_an_earlier_life_is_no_offence);
-    tcase_add_test(tcase, senseless_requests_are_refused);
+    tcase_add_test(tcase, a_new_leader_does_not_resume_unprompted);
+    tcase_add_test(tcase, late_messages_from_an_earlier_boot_are_ignored);
+    tcase_add_test(tcase, invalid_requests_are_refused);
     tcase_add_test(tcase, one_at_a_time);
     tcase_add_test(tcase, an_address_in_use_is_refused);
     tcase_add_test(tcase, an_id_that_was_here_before_is_refused);
-    tcase_add_test(tcase, a_promotion_that_is_given_up_is_told);
-    tcase_add_test(tcase, a_transfer_that_is_given_up_is_told);
-    tcase_add_loop_test(tcase, what_a_majority_does_not_have_is_not_done, 0, 3);
-    tcase_add_test(tcase, who_is_needed_does_not_leave);
+    tcase_add_test(tcase, a_failed_promotion_is_logged);
+    tcase_add_test(tcase, a_failed_transfer_is_logged);
+    tcase_add_loop_test(tcase, an_uncommitted_change_is_not_reported_done, 0, 3);
+    tcase_add_test(tcase, a_voter_needed_for_quorum_is_not_removed);
     suite_add_tcase(suite, tcase);
     return suite;
 }

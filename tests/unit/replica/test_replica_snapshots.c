@@ -11,7 +11,7 @@
 #define RETRY_MS 5000
 
 /* A follower asks anew for what did not come: raft's patience. */
-#define ANEW_MS 60000
+#define CATCH_UP_MS 60000
 
 #define SNAPSHOT_ENTRIES 64
 
@@ -131,7 +131,7 @@ static void hold_an_own_snapshot(void)
     ck_assert_uint_eq(status.snapshot_index, 0);
     ck_assert(nodes.nodes[2].holds_disk);
     lq_nodes_advance(&nodes, 100);
-    ck_assert(lq_nodes_is_asked(&nodes, 2, LQ_EFFECT_SNAPSHOT_FINISH));
+    ck_assert(lq_nodes_is_pending(&nodes, 2, LQ_EFFECT_SNAPSHOT_FINISH));
     ck_assert_ptr_nonnull(lq_nodes_temporary_file(&nodes, 2));
 }
 
@@ -161,7 +161,7 @@ START_TEST(an_own_snapshot_without_room_is_tried_again_later)
 {
     uint64_t newest, oldest, first = lq_nodes_status(&nodes, 2).first_index;
     hold_an_own_snapshot();
-    lq_nodes_forget(&nodes, 2, LQ_EFFECT_SNAPSHOT_FINISH);
+    lq_nodes_drop_pending(&nodes, 2, LQ_EFFECT_SNAPSHOT_FINISH);
     lq_replica_snapshot_failed(nodes.nodes[2].replica, false);
     nodes.nodes[2].holds_disk = false;
     lq_nodes_advance(&nodes, 20);
@@ -184,7 +184,7 @@ START_TEST(an_own_snapshot_without_room_is_tried_again_later)
 END_TEST
 
 /* The shell may tell it late, or twice. */
-START_TEST(a_failure_of_no_snapshot_is_nothing)
+START_TEST(a_spurious_failure_report_is_ignored)
 {
     lq_replica_snapshot_failed(nodes.nodes[2].replica, false);
     lq_replica_snapshot_failed(nodes.nodes[2].replica, true);
@@ -246,7 +246,7 @@ static void make_node_3_lag(void)
 /* Until node 3 serves. */
 static void wait_for_node_3(void)
 {
-    uint64_t until = nodes.now_ms + ANEW_MS;
+    uint64_t until = nodes.now_ms + CATCH_UP_MS;
     while (nodes.now_ms < until && !lq_nodes_status(&nodes, 3).is_serving) {
         lq_nodes_advance(&nodes, 10);
     }
@@ -257,7 +257,7 @@ static void wait_for_node_3(void)
 }
 
 /* Node 3 works from what it got, also after a start. */
-static void judge_node_3(void)
+static void check_node_3(void)
 {
     struct lq_rig_client *third;
     uint64_t newest, oldest;
@@ -272,7 +272,7 @@ static void judge_node_3(void)
     ck_assert_uint_eq(lq_rig_hear_count(third, LQ_OP_ACQUIRE), 1);
 }
 
-START_TEST(a_large_snapshot_travels_in_pieces)
+START_TEST(a_large_snapshot_is_sent_in_chunks)
 {
     make_node_3_lag();
     wait_for_node_3();
@@ -281,12 +281,12 @@ START_TEST(a_large_snapshot_travels_in_pieces)
     ck_assert_uint_ge(n_results, 4);
     ck_assert_uint_eq(n_refused, 0);
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
-    judge_node_3();
+    check_node_3();
 }
 END_TEST
 
 /* Chunks are asked for again from where the follower is. */
-START_TEST(lost_pieces_come_again)
+START_TEST(lost_chunks_are_resent)
 {
     pass_below = 2 * LQ_CHUNK_BYTES;
     make_node_3_lag();
@@ -297,7 +297,7 @@ START_TEST(lost_pieces_come_again)
     n_chunks = 0;
     wait_for_node_3();
     ck_assert_uint_gt(n_chunks, 0);
-    judge_node_3();
+    check_node_3();
 }
 END_TEST
 
@@ -310,7 +310,7 @@ static void wait_for_a_refusal(void)
     ck_assert_uint_eq(n_refused, 1);
 }
 
-START_TEST(without_room_for_a_piece_the_transfer_begins_anew_later)
+START_TEST(a_transfer_restarts_after_a_full_disk)
 {
     struct lq_nodes_file *file;
     pass_below = LQ_CHUNK_BYTES;
@@ -326,12 +326,12 @@ START_TEST(without_room_for_a_piece_the_transfer_begins_anew_later)
     pass_below = UINT64_MAX;
     wait_for_node_3();
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
-    judge_node_3();
+    check_node_3();
 }
 END_TEST
 
 /* A disk that stays full: the leader tries again and again, and the node goes on. */
-START_TEST(without_room_for_long_nothing_else_happens)
+START_TEST(a_disk_that_stays_full_only_delays_the_transfer)
 {
     uint64_t newest, oldest;
     pass_below = LQ_CHUNK_BYTES;
@@ -346,12 +346,12 @@ START_TEST(without_room_for_long_nothing_else_happens)
     ck_assert_uint_eq(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 0);
     pass_below = UINT64_MAX;
     wait_for_node_3();
-    judge_node_3();
+    check_node_3();
 }
 END_TEST
 
 /* Node 3 is about to read back what is complete: nothing has the name of a snapshot yet. */
-static void hold_the_verdict(void)
+static void hold_before_verification(void)
 {
     uint64_t newest, oldest;
     for (int i = 0; i < 3000 && !nodes.nodes[3].holds_disk; i++) {
@@ -360,24 +360,24 @@ static void hold_the_verdict(void)
         file = lq_nodes_temporary_file(&nodes, 3);
         nodes.nodes[3].holds_disk = file != NULL && file->len >= 3 * LQ_CHUNK_BYTES;
     }
-    for (int i = 0; i < 3000 && !lq_nodes_is_asked(&nodes, 3, LQ_EFFECT_SNAPSHOT_LOAD); i++) {
+    for (int i = 0; i < 3000 && !lq_nodes_is_pending(&nodes, 3, LQ_EFFECT_SNAPSHOT_LOAD); i++) {
         lq_nodes_advance(&nodes, 1);
     }
-    ck_assert(lq_nodes_is_asked(&nodes, 3, LQ_EFFECT_SNAPSHOT_LOAD));
+    ck_assert(lq_nodes_is_pending(&nodes, 3, LQ_EFFECT_SNAPSHOT_LOAD));
     ck_assert_uint_eq(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 0);
 }
 
-static void hold_before_the_verdict(void)
+static void lag_and_hold_before_verification(void)
 {
     make_node_3_lag();
-    hold_the_verdict();
+    hold_before_verification();
 }
 
-START_TEST(a_file_that_was_damaged_on_the_disk_gets_no_name)
+START_TEST(a_corrupt_incoming_file_is_discarded)
 {
     uint64_t newest, oldest;
     struct lq_nodes_file *file;
-    hold_before_the_verdict();
+    lag_and_hold_before_verification();
     file = lq_nodes_temporary_file(&nodes, 3);
     ck_assert_ptr_nonnull(file);
     file->bytes[lq_rand_below(&rand_of_keys, file->len)] ^=
@@ -390,7 +390,7 @@ START_TEST(a_file_that_was_damaged_on_the_disk_gets_no_name)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 3).snapshot_index, 0);
     wait_for_node_3();
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
-    judge_node_3();
+    check_node_3();
 }
 END_TEST
 
@@ -399,30 +399,30 @@ START_TEST(a_good_file_that_can_not_be_finished_comes_again)
 {
     uint64_t newest, oldest;
     struct lq_nodes_file *file;
-    hold_before_the_verdict();
+    lag_and_hold_before_verification();
     file = lq_nodes_temporary_file(&nodes, 3);
     ck_assert_ptr_nonnull(file);
     lq_replica_snapshot_loaded(nodes.nodes[3].replica, file->bytes, file->len);
-    lq_nodes_forget(&nodes, 3, LQ_EFFECT_SNAPSHOT_LOAD);
+    lq_nodes_drop_pending(&nodes, 3, LQ_EFFECT_SNAPSHOT_LOAD);
     lq_nodes_advance(&nodes, 100);
-    ck_assert(lq_nodes_is_asked(&nodes, 3, LQ_EFFECT_SNAPSHOT_FINISH));
-    lq_nodes_forget(&nodes, 3, LQ_EFFECT_SNAPSHOT_FINISH);
+    ck_assert(lq_nodes_is_pending(&nodes, 3, LQ_EFFECT_SNAPSHOT_FINISH));
+    lq_nodes_drop_pending(&nodes, 3, LQ_EFFECT_SNAPSHOT_FINISH);
     lq_replica_snapshot_failed(nodes.nodes[3].replica, true);
     nodes.nodes[3].holds_disk = false;
     wait_for_a_refusal();
     ck_assert_ptr_null(lq_nodes_temporary_file(&nodes, 3));
     ck_assert_uint_eq(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 0);
     wait_for_node_3();
-    judge_node_3();
+    check_node_3();
 }
 END_TEST
 
 /* To read a large file takes long, and meanwhile the leader has taken further snapshots: it keeps
  * the log all the same, so that one snapshot is enough. */
-START_TEST(what_follows_a_snapshot_is_kept_until_it_is_installed)
+START_TEST(entries_after_a_snapshot_are_kept_until_it_is_installed)
 {
     struct lq_nodes_file *file;
-    hold_before_the_verdict();
+    lag_and_hold_before_verification();
     take_locks(4 * SNAPSHOT_ENTRIES);
     file = lq_nodes_temporary_file(&nodes, 3);
     ck_assert_ptr_nonnull(file);
@@ -430,13 +430,13 @@ START_TEST(what_follows_a_snapshot_is_kept_until_it_is_installed)
     nodes.nodes[3].holds_disk = false;
     wait_for_node_3();
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 1);
-    judge_node_3();
+    check_node_3();
 }
 END_TEST
 
 /* A leader that was itself brought up by a snapshot has nothing of the log before it. Once it has
  * taken the next one, raft can't go on behind the first: the follower gets that one, too. */
-START_TEST(a_snapshot_that_does_not_lead_on_is_followed_by_the_next)
+START_TEST(a_second_snapshot_is_sent_if_the_log_cannot_continue)
 {
     lq_nodes_done(&nodes);
     set_up_nodes(5);
@@ -449,7 +449,7 @@ START_TEST(a_snapshot_that_does_not_lead_on_is_followed_by_the_next)
     lq_nodes_lead(&nodes, 2);
     client = lq_nodes_connect(&nodes, 2);
     lq_nodes_start(&nodes, 3);
-    hold_the_verdict();
+    hold_before_verification();
     take_locks(5 * SNAPSHOT_ENTRIES);
     ck_assert_uint_gt(lq_nodes_status(&nodes, 2).snapshot_index,
                       lq_nodes_temporary_file(&nodes, 3)->name.index);
@@ -490,16 +490,16 @@ static Suite *snapshots_suite(void)
     tcase_add_test(tcase, an_own_snapshot_without_room_is_tried_again_later);
     tcase_add_test(tcase, a_snapshot_is_taken_once_when_it_is_wanted);
     tcase_add_test(tcase, a_snapshot_leaves_time_for_commits);
-    tcase_add_test(tcase, a_failure_of_no_snapshot_is_nothing);
+    tcase_add_test(tcase, a_spurious_failure_report_is_ignored);
     tcase_add_test(tcase, the_two_newest_files_stay);
-    tcase_add_test(tcase, a_large_snapshot_travels_in_pieces);
-    tcase_add_test(tcase, lost_pieces_come_again);
-    tcase_add_test(tcase, without_room_for_a_piece_the_transfer_begins_anew_later);
-    tcase_add_test(tcase, without_room_for_long_nothing_else_happens);
-    tcase_add_test(tcase, a_file_that_was_damaged_on_the_disk_gets_no_name);
+    tcase_add_test(tcase, a_large_snapshot_is_sent_in_chunks);
+    tcase_add_test(tcase, lost_chunks_are_resent);
+    tcase_add_test(tcase, a_transfer_restarts_after_a_full_disk);
+    tcase_add_test(tcase, a_disk_that_stays_full_only_delays_the_transfer);
+    tcase_add_test(tcase, a_corrupt_incoming_file_is_discarded);
     tcase_add_test(tcase, a_good_file_that_can_not_be_finished_comes_again);
-    tcase_add_test(tcase, what_follows_a_snapshot_is_kept_until_it_is_installed);
-    tcase_add_test(tcase, a_snapshot_that_does_not_lead_on_is_followed_by_the_next);
+    tcase_add_test(tcase, entries_after_a_snapshot_are_kept_until_it_is_installed);
+    tcase_add_test(tcase, a_second_snapshot_is_sent_if_the_log_cannot_continue);
     suite_add_tcase(suite, tcase);
     return suite;
 }

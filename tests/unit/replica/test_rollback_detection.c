@@ -44,7 +44,7 @@ static void take_copy(uint32_t id, struct copy *ret_copy)
     }
 }
 
-static void put_back(uint32_t id, struct copy *copy)
+static void roll_back(uint32_t id, struct copy *copy)
 {
     lq_nodes_wipe(&nodes.nodes[id]);
     memcpy(nodes.nodes[id].segments, copy->segments, sizeof copy->segments);
@@ -52,7 +52,7 @@ static void put_back(uint32_t id, struct copy *copy)
 }
 
 /* Node 2 is started again, acknowledges a lock with node 3 alone, and then all stop. */
-static void live_on(unsigned starts)
+static void run_after_copy(unsigned starts)
 {
     struct lq_rig_client *client;
     for (unsigned i = 0; i < starts; i++) {
@@ -78,14 +78,14 @@ static const struct {
 } copies[] = {{1, 0}, {2, 0}, {5, 0}, {1, 1}, {2, 12}, {1, 700}};
 
 /* Node 1 knows of the later life from its log alone: its process is another one. */
-START_TEST(a_copy_does_not_count)
+START_TEST(a_rolled_back_disk_does_not_count_toward_a_quorum)
 {
     struct copy copy;
     uint64_t term;
     stop(2);
     take_copy(2, &copy);
-    live_on(copies[_i].starts);
-    put_back(2, &copy);
+    run_after_copy(copies[_i].starts);
+    roll_back(2, &copy);
     for (unsigned i = 0; i < copies[_i].lone_starts; i++) {
         lq_nodes_start(&nodes, 2);
         lq_nodes_advance(&nodes, i < 12 ? 700 : 1);
@@ -108,13 +108,13 @@ START_TEST(a_copy_does_not_count)
 END_TEST
 
 /* Nobody who is up knows better at first: the copy finds out itself, when it gets the log. */
-START_TEST(a_copy_learns_it_from_the_log)
+START_TEST(a_rolled_back_node_detects_it_from_the_log)
 {
     struct copy copy;
     stop(2);
     take_copy(2, &copy);
-    live_on(1);
-    put_back(2, &copy);
+    run_after_copy(1);
+    roll_back(2, &copy);
     nodes.nodes[2].may_stop = true;
     lq_nodes_start(&nodes, 3);
     lq_nodes_start(&nodes, 1);
@@ -127,7 +127,7 @@ START_TEST(a_copy_learns_it_from_the_log)
 END_TEST
 
 /* A hello of an earlier life reaches node 1 when its log has the next life already. */
-START_TEST(a_late_hello_does_not_condemn_the_next_life)
+START_TEST(a_late_hello_does_not_block_the_next_boot)
 {
     struct lq_hello late = lq_replica_hello(nodes.nodes[2].replica, 1), hello;
     stop(2);
@@ -153,7 +153,7 @@ static enum lq_nodes_fate count_opens(uint32_t from, uint32_t to, const struct l
 }
 
 /* Else a log could record a life that a power failure leaves inactive on its own disk. */
-START_TEST(a_life_is_durably_active_before_it_asks_to_open)
+START_TEST(a_boot_is_durably_active_before_it_opens_its_origin)
 {
     lq_nodes_lead(&nodes, 1);
     stop(2);
@@ -239,7 +239,7 @@ START_TEST(many_restarts_do_no_harm)
 END_TEST
 
 /* Its program is taken back to one of level 1 and up again, as long as the cluster is at that level. */
-START_TEST(a_program_may_be_taken_back)
+START_TEST(a_node_may_be_downgraded)
 {
     for (int i = 0; i < 6; i++) {
         stop(2);
@@ -285,19 +285,20 @@ static void form_at_1(void)
 
 int main(void)
 {
-    Suite *suite = suite_create("lives");
-    TCase *tests = tcase_create("lives"), *old = tcase_create("level 1");
+    Suite *suite = suite_create("rollback_detection");
+    TCase *tests = tcase_create("rollback_detection"), *old = tcase_create("level 1");
     tcase_add_checked_fixture(tests, form, done);
-    tcase_add_loop_test(tests, a_copy_does_not_count, 0, (int)(sizeof copies / sizeof *copies));
-    tcase_add_test(tests, a_copy_learns_it_from_the_log);
-    tcase_add_test(tests, a_late_hello_does_not_condemn_the_next_life);
-    tcase_add_test(tests, a_life_is_durably_active_before_it_asks_to_open);
+    tcase_add_loop_test(tests, a_rolled_back_disk_does_not_count_toward_a_quorum, 0,
+                        (int)(sizeof copies / sizeof *copies));
+    tcase_add_test(tests, a_rolled_back_node_detects_it_from_the_log);
+    tcase_add_test(tests, a_late_hello_does_not_block_the_next_boot);
+    tcase_add_test(tests, a_boot_is_durably_active_before_it_opens_its_origin);
     tcase_add_test(tests, last_boot_is_the_first_message_of_a_link);
     tcase_add_test(tests, a_copy_with_the_logged_boot_number_stops);
     tcase_add_test(tests, many_restarts_do_no_harm);
     suite_add_tcase(suite, tests);
     tcase_add_checked_fixture(old, form_at_1, done);
-    tcase_add_test(old, a_program_may_be_taken_back);
+    tcase_add_test(old, a_node_may_be_downgraded);
     tcase_add_test(old, a_fallback_to_the_first_form_is_accepted);
     suite_add_tcase(suite, old);
     return lq_test_run(suite);

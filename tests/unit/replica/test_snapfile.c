@@ -105,7 +105,7 @@ static size_t head_len(const struct file *file)
     return 44 + lq_read_u32(&reader) + 8;
 }
 
-START_TEST(gives_back_what_was_written)
+START_TEST(a_file_round_trips)
 {
     static const size_t sizes[] = {0, 1, 100, 65536, 262144, 262145, 1000000};
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -163,7 +163,7 @@ START_TEST(a_writer_can_be_given_up)
 }
 END_TEST
 
-START_TEST(no_part_of_a_file_is_a_file)
+START_TEST(a_truncated_file_is_refused)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 1);
     struct lq_buffer state = draw_state(&rand, 300);
@@ -256,8 +256,8 @@ static LZ4F_preferences_t our_preferences(void)
                                               .contentChecksumFlag = LZ4F_contentChecksumEnabled}};
 }
 
-static size_t pack(const LZ4F_preferences_t *preferences, const uint8_t *state, size_t len,
-                   uint8_t *ret_frame, size_t cap)
+static size_t compress(const LZ4F_preferences_t *preferences, const uint8_t *state, size_t len,
+                       uint8_t *ret_frame, size_t cap)
 {
     size_t used = LZ4F_compressFrame(ret_frame, cap, state, len, preferences);
     ck_assert(!LZ4F_isError(used));
@@ -271,7 +271,7 @@ START_TEST(frames_that_are_not_ours_are_refused)
     LZ4F_preferences_t preferences = our_preferences();
     size_t len;
     preferences.autoFlush = 1;
-    len = pack(&preferences, zeros, 1000, frame, sizeof frame);
+    len = compress(&preferences, zeros, 1000, frame, sizeof frame);
     ck_assert_int_eq(fault_of_frame(frame, 0, 0, NO_LIMIT), LQ_SNAPFILE_STATE);
     ck_assert_int_eq(fault_of_frame(frame, 3, 0, NO_LIMIT), LQ_SNAPFILE_STATE);
     ck_assert_int_eq(fault_of_frame(frame, len - 1, 1000, NO_LIMIT), LQ_SNAPFILE_STATE);
@@ -284,7 +284,7 @@ START_TEST(frames_that_are_not_ours_are_refused)
     frame[len - 1] ^= 1; /* the content's checksum */
     ck_assert_int_eq(fault_of_frame(frame, len, 1000, NO_LIMIT), LQ_SNAPFILE_STATE);
     preferences.frameInfo.contentChecksumFlag = LZ4F_noContentChecksum;
-    len = pack(&preferences, zeros, 1000, frame, sizeof frame);
+    len = compress(&preferences, zeros, 1000, frame, sizeof frame);
     ck_assert_int_eq(fault_of_frame(frame, len, 1000, NO_LIMIT), LQ_SNAPFILE_STATE);
 }
 END_TEST
@@ -313,7 +313,7 @@ START_TEST(a_bomb_stops_at_the_limit)
 }
 END_TEST
 
-START_TEST(every_fault_has_words)
+START_TEST(every_fault_has_a_message)
 {
     for (int fault = LQ_SNAPFILE_OK; fault <= LQ_SNAPFILE_STATE; fault++) {
         ck_assert_str_ne(lq_snapfile_fault_text((enum lq_snapfile_fault)fault), "unknown fault");
@@ -326,15 +326,15 @@ static Suite *snapfile_suite(void)
     Suite *suite = suite_create("snapfile");
     TCase *tcase = tcase_create("snapfile");
     tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, gives_back_what_was_written, 0, 7);
+    tcase_add_loop_test(tcase, a_file_round_trips, 0, 7);
     tcase_add_loop_test(tcase, equal_pieces_give_equal_bytes, 0, 5);
     tcase_add_test(tcase, a_writer_can_be_given_up);
-    tcase_add_test(tcase, no_part_of_a_file_is_a_file);
+    tcase_add_test(tcase, a_truncated_file_is_refused);
     tcase_add_test(tcase, every_flipped_bit_is_noticed);
     tcase_add_test(tcase, forged_headers_are_refused);
     tcase_add_test(tcase, frames_that_are_not_ours_are_refused);
     tcase_add_test(tcase, a_bomb_stops_at_the_limit);
-    tcase_add_test(tcase, every_fault_has_words);
+    tcase_add_test(tcase, every_fault_has_a_message);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -207,13 +207,13 @@ void recover(const struct files *files, const struct lq_buffer *snapshot,
     lq_recovery_free(recovery);
 }
 
-void check_refused(bool is_done, struct lq_disaster_recovery *rebirth, const char *why)
+void check_refused(bool is_done, struct lq_disaster_recovery *result, const char *why)
 {
-    if (is_done || strstr(rebirth->text, why) == NULL) {
-        ck_abort_msg("expected a refusal with \"%s\", got: %s", why, rebirth->text);
+    if (is_done || strstr(result->text, why) == NULL) {
+        ck_abort_msg("expected a refusal with \"%s\", got: %s", why, result->text);
     }
-    ck_assert_uint_eq(rebirth->snapshot.len + rebirth->segment.len, 0);
-    lq_disaster_recovery_done(rebirth);
+    ck_assert_uint_eq(result->snapshot.len + result->segment.len, 0);
+    lq_disaster_recovery_done(result);
 }
 
 void check_not_recovered(const struct files *files, const struct lq_buffer *snapshot,
@@ -221,9 +221,9 @@ void check_not_recovered(const struct files *files, const struct lq_buffer *snap
                          const struct lq_disaster_recovery_options *options, const char *why)
 {
     struct lq_recovery *recovery = read_disk(0, files, snapshot, verdict);
-    struct lq_disaster_recovery rebirth;
-    bool is_done = lq_disaster_recovery_recover(recovery, options, &rebirth);
-    check_refused(is_done, &rebirth, why);
+    struct lq_disaster_recovery result;
+    bool is_done = lq_disaster_recovery_recover(recovery, options, &result);
+    check_refused(is_done, &result, why);
     lq_recovery_free(recovery);
 }
 

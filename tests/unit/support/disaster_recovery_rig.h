@@ -1,7 +1,7 @@
 /* What the tests of rebirth share: the disk of a node of an old cluster, written by hand, a backup
  * of it, and the operations on both. */
-#ifndef REBIRTH_RIG_H
-#define REBIRTH_RIG_H
+#ifndef DISASTER_RECOVERY_RIG_H
+#define DISASTER_RECOVERY_RIG_H
 
 #include "journal_rig.h"
 #include "lq_disaster_recovery.h"
@@ -58,7 +58,7 @@ struct lq_recovery *read_disk(uint64_t cluster, const struct files *files,
 void recover(const struct files *files, const struct lq_buffer *snapshot,
              struct lq_disaster_recovery *ret);
 
-void check_refused(bool is_done, struct lq_disaster_recovery *rebirth, const char *why);
+void check_refused(bool is_done, struct lq_disaster_recovery *result, const char *why);
 
 void check_not_recovered(const struct files *files, const struct lq_buffer *snapshot,
                          enum lq_recovery_verdict verdict,

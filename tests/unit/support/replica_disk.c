@@ -58,7 +58,7 @@ static void write_snapshot(struct lq_nodes_node *node, const struct lq_effect *e
     file->len += effect->len;
 }
 
-void lq_nodes_ask_disk(struct lq_nodes_node *node, const struct lq_effect *effect)
+void lq_nodes_queue_disk_effect(struct lq_nodes_node *node, const struct lq_effect *effect)
 {
     if (effect->kind == LQ_EFFECT_SNAPSHOT_WRITE) {
         write_snapshot(node, effect);
@@ -213,7 +213,7 @@ size_t lq_nodes_finished_files(const struct lq_nodes *nodes, uint32_t id, uint64
     return n;
 }
 
-bool lq_nodes_is_asked(const struct lq_nodes *nodes, uint32_t id, enum lq_effect_kind kind)
+bool lq_nodes_is_pending(const struct lq_nodes *nodes, uint32_t id, enum lq_effect_kind kind)
 {
     for (size_t i = 0; i < nodes->nodes[id].n_pending; i++) {
         if (nodes->nodes[id].pending[i].kind == kind) {
@@ -223,7 +223,7 @@ bool lq_nodes_is_asked(const struct lq_nodes *nodes, uint32_t id, enum lq_effect
     return false;
 }
 
-void lq_nodes_forget(struct lq_nodes *nodes, uint32_t id, enum lq_effect_kind kind)
+void lq_nodes_drop_pending(struct lq_nodes *nodes, uint32_t id, enum lq_effect_kind kind)
 {
     struct lq_nodes_node *node = &nodes->nodes[id];
     size_t n = 0;

@@ -5,7 +5,7 @@
 #include "replica_rig.h"
 
 /* Notes what an effect asks of the disk. */
-void lq_nodes_ask_disk(struct lq_nodes_node *node, const struct lq_effect *effect);
+void lq_nodes_queue_disk_effect(struct lq_nodes_node *node, const struct lq_effect *effect);
 
 /* Does it, in order, and tells the replica. */
 void lq_nodes_run_disk(struct lq_nodes *nodes, struct lq_nodes_node *node);
@@ -25,7 +25,7 @@ size_t lq_nodes_finished_files(const struct lq_nodes *nodes, uint32_t id, uint64
                                uint64_t *ret_oldest);
 
 /* Whether its held disk is asked for something of that kind; and it will not do it. */
-bool lq_nodes_is_asked(const struct lq_nodes *nodes, uint32_t id, enum lq_effect_kind kind);
-void lq_nodes_forget(struct lq_nodes *nodes, uint32_t id, enum lq_effect_kind kind);
+bool lq_nodes_is_pending(const struct lq_nodes *nodes, uint32_t id, enum lq_effect_kind kind);
+void lq_nodes_drop_pending(struct lq_nodes *nodes, uint32_t id, enum lq_effect_kind kind);
 
 #endif

@@ -10,7 +10,7 @@
 
 /* A message on its way. */
 struct flight {
-    struct lq_list in_flying;
+    struct lq_list in_queue;
     uint32_t from, to;
     uint64_t due_ms;
     size_t len;
@@ -60,8 +60,8 @@ static void on_message(void *context, uint32_t to, const struct lq_message *mess
         *flight = (struct flight){
             .from = node->id, .to = to, .due_ms = all->now_ms + all->latency_ms, .len = frame.len};
         memcpy(flight->bytes, frame.bytes, frame.len);
-        lq_list_init(&flight->in_flying);
-        lq_list_append(&all->flying, &flight->in_flying);
+        lq_list_init(&flight->in_queue);
+        lq_list_append(&all->in_flight, &flight->in_queue);
     }
     lq_buffer_done(&frame);
 }
@@ -100,7 +100,7 @@ static void apply(struct lq_engines_node *node)
 
 /* ---- Beginning and end. */
 
-static struct lq_members first_members(unsigned n_voters, unsigned n_members)
+static struct lq_members initial_members(unsigned n_voters, unsigned n_members)
 {
     struct lq_members members = {0};
     for (uint32_t id = 1; id <= n_members; id++) {
@@ -114,10 +114,10 @@ static struct lq_members first_members(unsigned n_voters, unsigned n_members)
 
 void lq_engines_init(struct lq_engines *engines, unsigned n_voters, unsigned n_members)
 {
-    struct lq_members members = first_members(n_voters, n_members);
+    struct lq_members members = initial_members(n_voters, n_members);
     struct lq_buffer bytes;
     *engines = (struct lq_engines){.now_ms = LQ_ENGINES_START_MS};
-    lq_list_init(&engines->flying);
+    lq_list_init(&engines->in_flight);
     lq_buffer_init(&bytes);
     if (n_members > 0) {
         lq_members_encode(&members, &bytes);
@@ -137,11 +137,11 @@ void lq_engines_init(struct lq_engines *engines, unsigned n_voters, unsigned n_m
     lq_buffer_done(&bytes);
 }
 
-static void drop_flying(struct lq_engines *engines, uint32_t to)
+static void drop_in_flight(struct lq_engines *engines, uint32_t to)
 {
-    struct lq_list *at = engines->flying.next, *next;
-    for (; at != &engines->flying; at = next) {
-        struct flight *flight = LQ_CONTAINER(at, struct flight, in_flying);
+    struct lq_list *at = engines->in_flight.next, *next;
+    for (; at != &engines->in_flight; at = next) {
+        struct flight *flight = LQ_CONTAINER(at, struct flight, in_queue);
         next = at->next;
         if (to == 0 || flight->to == to) {
             lq_list_remove(at);
@@ -152,7 +152,7 @@ static void drop_flying(struct lq_engines *engines, uint32_t to)
 
 void lq_engines_done(struct lq_engines *engines)
 {
-    drop_flying(engines, 0);
+    drop_in_flight(engines, 0);
     for (uint32_t id = 1; id <= LQ_ENGINES_MAX; id++) {
         lq_engine_free(engines->nodes[id].engine);
         lq_raftlog_done(&engines->nodes[id].log);
@@ -168,12 +168,12 @@ void lq_engines_start(struct lq_engines *engines, uint32_t id)
                                         .election_ms = LQ_ENGINES_ELECTION_MS,
                                         .message_bytes = 4096,
                                         .level_max = LQ_LEVEL_MAX};
-    struct lq_engine_user user = {.context = node,
-                                  .on_term = on_term,
-                                  .on_entries = on_entries,
-                                  .on_message = on_message,
-                                  .on_snapshot_wanted = on_snapshot_wanted,
-                                  .on_install = on_install};
+    struct lq_engine_callbacks user = {.context = node,
+                                       .on_term = on_term,
+                                       .on_entries = on_entries,
+                                       .on_message = on_message,
+                                       .on_snapshot_wanted = on_snapshot_wanted,
+                                       .on_install = on_install};
     LQ_CHECK(node->engine == NULL);
     node->applied = node->commit_seen = node->start.snapshot.index;
     node->start.members = &node->members;
@@ -192,7 +192,7 @@ void lq_engines_stop(struct lq_engines *engines, uint32_t id)
 {
     lq_engine_free(engines->nodes[id].engine);
     engines->nodes[id].engine = NULL;
-    drop_flying(engines, id);
+    drop_in_flight(engines, id);
 }
 
 /* ---- Running. */
@@ -214,15 +214,15 @@ static void receive(struct lq_engines *engines, uint32_t to, uint32_t from, cons
 static bool deliver(struct lq_engines *engines)
 {
     bool was_any = false;
-    struct lq_list *at = engines->flying.next;
-    while (at != &engines->flying &&
-           LQ_CONTAINER(at, struct flight, in_flying)->due_ms <= engines->now_ms) {
-        struct flight *flight = LQ_CONTAINER(at, struct flight, in_flying);
+    struct lq_list *at = engines->in_flight.next;
+    while (at != &engines->in_flight &&
+           LQ_CONTAINER(at, struct flight, in_queue)->due_ms <= engines->now_ms) {
+        struct flight *flight = LQ_CONTAINER(at, struct flight, in_queue);
         lq_list_remove(at);
         receive(engines, flight->to, flight->from, flight->bytes, flight->len);
         lq_free(flight);
         was_any = true;
-        at = engines->flying.next;
+        at = engines->in_flight.next;
     }
     return was_any;
 }

@@ -45,7 +45,7 @@ struct lq_engines {
     uint64_t now_ms, latency_ms;
     bool is_cut[LQ_ENGINES_MAX + 1][LQ_ENGINES_MAX + 1]; /* from, to: what is sent is lost */
     bool is_mute;                                        /* nothing is delivered: a test feeds */
-    struct lq_list flying;
+    struct lq_list in_flight;
     struct lq_engines_sent sent[LQ_ENGINES_SENT]; /* a ring */
     uint64_t n_sent;
 };

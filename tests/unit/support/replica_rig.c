@@ -195,7 +195,7 @@ static void send_all(struct lq_nodes *nodes, uint32_t from, const struct lq_effe
 }
 
 /* One whose disk is an old copy is told so, which stops it. Nobody else is refused here. */
-static void greet(struct lq_nodes *nodes, struct lq_nodes_node *node, const struct input *input)
+static void handshake(struct lq_nodes *nodes, struct lq_nodes_node *node, const struct input *input)
 {
     enum lq_link_verdict verdict = lq_replica_link_up(node->replica, &input->hello);
     struct lq_nodes_node *other = &nodes->nodes[input->from];
@@ -211,7 +211,7 @@ static void act_on(struct lq_nodes *nodes, struct lq_nodes_node *node, const str
 {
     switch (input->kind) {
     case INPUT_UP:
-        greet(nodes, node, input);
+        handshake(nodes, node, input);
         break;
     case INPUT_REFUSED:
         lq_replica_link_refused(node->replica, input->from, input->verdict);
@@ -293,7 +293,7 @@ static bool read_clients(struct lq_nodes *nodes, uint32_t id)
     return was_any;
 }
 
-static bool is_asked(const struct lq_nodes *nodes, uint32_t id)
+static bool has_client_input(const struct lq_nodes *nodes, uint32_t id)
 {
     for (size_t i = 0; i < nodes->n_clients; i++) {
         if (nodes->client_of[i] == id && is_readable(nodes->clients[i])) {
@@ -342,7 +342,7 @@ static void take_effects(struct lq_nodes *nodes, struct lq_nodes_node *node)
             lq_nodes_kill(nodes, node->id);
             return;
         } else if (effect.kind != LQ_EFFECT_UNLINK) {
-            lq_nodes_ask_disk(node, &effect);
+            lq_nodes_queue_disk_effect(node, &effect);
         }
     }
 }
@@ -389,7 +389,7 @@ static void turn(struct lq_nodes *nodes, struct lq_nodes_node *node)
 static bool is_due(const struct lq_nodes *nodes, const struct lq_nodes_node *node)
 {
     return node->replica != NULL && !node->is_paused &&
-           (has_input(nodes, node) || is_asked(nodes, node->id) ||
+           (has_input(nodes, node) || has_client_input(nodes, node->id) ||
             lq_hub_deadline(node->hub) <= lq_nodes_own_ms(nodes, node->id));
 }
 
