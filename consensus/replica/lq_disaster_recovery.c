@@ -183,18 +183,6 @@ static void find_longest_lease(struct lq_disaster_recovery *result, const struct
     result->lease_ms = lq_later(max_ms, lq_table_longest_lease_ms(old->table));
 }
 
-/* Node ids of different clusters may collide, so the list gets its own. */
-static void add_former(struct lq_members *former, const struct lq_members *members,
-                       const char *own_address)
-{
-    for (size_t i = 0; i < members->n; i++) {
-        if (strcmp(members->items[i].address, own_address) != 0) {
-            (void)lq_members_add(former, (uint32_t)former->n + 1, members->items[i].address,
-                                 LQ_ROLE_SPARE);
-        }
-    }
-}
-
 /* The old cluster may itself be a restore: its former members and an unfinished quarantine still count. */
 static void quarantine(struct lq_disaster_recovery *result, const struct old_state *old,
                        const struct lq_disaster_recovery_options *options)
@@ -207,10 +195,10 @@ static void quarantine(struct lq_disaster_recovery *result, const struct old_sta
         lq_quarantine_for_ms(result->lease_ms),
         lq_later(options->quarantine_ms, before->is_quarantined ? before->quarantine_ms : 0));
     if (!options->is_drill) {
-        add_former(&result->former, &old->members, options->address);
+        lq_members_add_addresses(&result->former, &old->members, options->address);
         if (before->former_len > 0 &&
             lq_members_decode(&earlier, before->former_members, before->former_len)) {
-            add_former(&result->former, &earlier, options->address);
+            lq_members_add_addresses(&result->former, &earlier, options->address);
         }
     }
     lq_buffer_init(&former);

@@ -78,6 +78,17 @@ bool lq_members_add(struct lq_members *members, uint32_t node, const char *addre
     return true;
 }
 
+void lq_members_add_addresses(struct lq_members *members, const struct lq_members *from,
+                              const char *except_address)
+{
+    for (size_t i = 0; i < from->n; i++) {
+        if (strcmp(from->items[i].address, except_address) != 0) {
+            (void)lq_members_add(members, (uint32_t)members->n + 1, from->items[i].address,
+                                 LQ_ROLE_SPARE);
+        }
+    }
+}
+
 /* What is behind the last member stays zero, so that equal lists are equal bytes in memory too. */
 bool lq_members_remove(struct lq_members *members, uint32_t node)
 {

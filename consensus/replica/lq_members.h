@@ -46,6 +46,12 @@ size_t lq_members_n_voters(const struct lq_members *members);
 bool lq_members_add(struct lq_members *members, uint32_t node, const char *address,
                     enum lq_role role);
 
+/* Appends the addresses in `from`, other than `except_address`, as spares. Node ids of different
+ * clusters may collide, so each address gets its position in `members` as its id. Skips addresses
+ * that are already listed or do not fit. */
+void lq_members_add_addresses(struct lq_members *members, const struct lq_members *from,
+                              const char *except_address);
+
 /* Takes a member out; false when it is none. */
 bool lq_members_remove(struct lq_members *members, uint32_t node);
 

@@ -49,15 +49,13 @@ static void former_members(const struct lq_replica *replica, struct lq_members *
 {
     const struct lq_instance *instance = lq_table_instance(replica->table);
     const struct lq_members *configured = &replica->options.configured;
+    const struct lq_member *own = lq_members_find(configured, replica->options.node);
     if (instance->former_len == 0 ||
         !lq_members_decode(ret_members, instance->former_members, instance->former_len)) {
         ret_members->n = 0;
     }
-    for (size_t i = 0; i < configured->n && is_probing(replica); i++) {
-        if (configured->items[i].node != replica->options.node) {
-            (void)lq_members_add(ret_members, (uint32_t)ret_members->n + 1,
-                                 configured->items[i].address, LQ_ROLE_SPARE);
-        }
+    if (is_probing(replica)) {
+        lq_members_add_addresses(ret_members, configured, own == NULL ? "" : own->address);
     }
 }
 
