@@ -1,13 +1,13 @@
-/* Applying: what is committed goes into the table, in the order of the log, the same on every node.
- * Outcomes go to whom they concern: this node's own origin, or, from the leader, the origins of
- * others. */
+/* Applies committed entries to the lock table in log order, identically on every node. Each node
+ * delivers outcomes to its own origin. The leader also sends outcomes to the origins of other
+ * nodes. */
 #include "lq_check.h"
 #include "lq_planted.h"
 #include "lq_replica_impl.h"
 
 #include <inttypes.h>
 
-/* ---- Digests: now and then the state is compared among all voters. */
+/* ---- Digests: voters periodically compare their state. */
 
 static struct lq_node_digests *digests_of(struct lq_replica *replica, uint32_t node)
 {
@@ -17,7 +17,7 @@ static struct lq_node_digests *digests_of(struct lq_replica *replica, uint32_t n
         }
     }
     if (replica->n_digests == LQ_MEMBERS_MAX) {
-        replica->n_digests = 0; /* full of nodes that are gone: start anew */
+        replica->n_digests = 0; /* the array is full of former members, so reset it */
     }
     replica->digests[replica->n_digests] = (struct lq_node_digests){.node = node};
     return &replica->digests[replica->n_digests++];
@@ -28,7 +28,7 @@ static struct lq_digest_at *digest_slot(struct lq_node_digests *seen, uint64_t i
     return &seen->kept[index / LQ_DIGEST_STEP % LQ_DIGESTS_KEPT];
 }
 
-/* Whoever differs from a majority of the voters is wrong. */
+/* Stops this node if its digest at `index` differs from a digest that a quorum agrees on. */
 static void compare_digests(struct lq_replica *replica, uint64_t index)
 {
     const struct lq_members *members = &replica->replay.members;
@@ -83,7 +83,7 @@ static void route(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
     const struct lq_proposer *proposer = &replica->proposer;
     if (outcome->seq == 0) {
-        return; /* of an order of the leader */
+        return; /* the outcome of a control command has no recipient */
     }
     if (outcome->origin.node == proposer->id.node &&
         outcome->origin.incarnation == proposer->id.incarnation) {
@@ -93,8 +93,8 @@ static void route(struct lq_replica *replica, const struct lq_outcome *outcome)
     }
 }
 
-/* The leader tells origins which of their commands were applied, including those that were only
- * queued. */
+/* Schedules a progress report to the command's origin. The leader reports every applied command,
+ * including an acquire that only joined a wait queue. */
 static void record_progress(struct lq_replica *replica, const struct lq_command *command)
 {
     struct lq_peer *peer;
@@ -224,8 +224,8 @@ static void apply_entry(struct lq_replica *replica)
     }
 }
 
-/* When a snapshot is long overdue, applying waits until the disk has what the snapshot would
- * include. */
+/* While a snapshot is overdue, applying waits until the entries that the snapshot would cover are
+ * durable on this node. */
 static bool must_wait_for_disk(const struct lq_replica *replica)
 {
     return lq_snapshotter_is_overdue(replica) &&
@@ -243,8 +243,9 @@ bool lq_apply_is_ready(const struct lq_replica *replica)
     return lq_apply_has_more(replica) && replica->stop == NULL && !must_wait_for_disk(replica);
 }
 
-/* A change of members may end this node's leadership: that is looked at afterwards, since what is
- * applied here was committed while it led, and its table time tells how old that is. */
+/* A membership change may end this node's leadership. The role is checked only after the loop,
+ * because these entries were committed while this node was the leader, and its cluster time is
+ * needed to compute their age. */
 void lq_apply(struct lq_replica *replica)
 {
     while (lq_apply_is_ready(replica) && replica->n_commands < replica->turn_commands &&

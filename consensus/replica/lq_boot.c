@@ -2,19 +2,21 @@
 
 #include "lq_planted.h"
 
-/* The highest number that a new disk begins with: room for as many behind it. Numbers are kept in 32
- * bits of an incarnation. */
+/* The highest initial boot number of a new disk, which leaves as many numbers again for later
+ * boots. An incarnation stores the boot number in 32 bits. */
 #define FIRST_MAX (UINT64_C(1) << 30)
 #define END       (UINT64_C(1) << 31)
 
-/* A step is a part of the room that is left, so that the end is not reached: one start in a second
- * comes near it after a month. Another copy takes the same step once in 8192 times or less. */
+/* A step is a fraction of the remaining range, so that the range is never exhausted. At one start
+ * per second, the numbers approach the end after a month. A copy of the disk picks the same step
+ * with a probability of at most 1 in 8192. */
 #define STEP_PART (UINT64_C(1) << 17)
 
-/* The step after an inactive life: `near` covers a few of them. */
+/* The largest step after an inactive boot. It is small, so that the `near` bitmap covers several
+ * such boots. */
 #define SMALL_STEP_MAX 32
 
-/* A start writes two BOOT records (lq_boot_history.h). */
+/* Each start writes two BOOT records (lq_boot_history.h). */
 #define STEP_MIN 2
 
 #define NEAR_BITS 64
@@ -22,8 +24,7 @@
 void lq_boot_begin(struct lq_boot *info, uint64_t boot)
 {
     uint64_t step = boot - info->boot;
-    bool is_unknown =
-        info->boot == 0 && info->is_active; /* lives before it that nothing tells of */
+    bool is_unknown = info->boot == 0 && info->is_active; /* there were unrecorded earlier boots */
     if (info->boot == 0 || info->is_active) {
         *info = (struct lq_boot){
             .boot = boot, .before = is_unknown ? boot - 1 : info->boot, .since = boot};

@@ -1,14 +1,15 @@
-/* Lives: the runs of a node's process over one disk. Each has a boot number, which is durable before
- * any peer hears of it. Peers use these numbers to detect a disk that was rolled back to an older
- * copy. Such a disk has lost what the node acknowledged since, so it must neither vote nor count.
+/* A boot is one run of a node's process on one disk. Each boot has a number, which is durable
+ * before any peer sees it. Peers use boot numbers to detect a disk that was rolled back to an older
+ * copy. Such a disk has lost entries that the node acknowledged, so the node must not vote or count
+ * toward a quorum.
  *
- *   disk           life 70001 | ... life 78113 | ... life 83090 ...
- *   copy of it     life 70001 | ... life 74250 ...       the others know 83090: it is none of these
+ *   real disk      boot 70001 | ... boot 78113 | ... boot 83090 ...
+ *   old copy       boot 70001 | ... boot 74250 ...     peers know 83090, which the copy lacks
  *
- * Numbers grow by random steps, and the hello summarizes the earlier lives. A life is "active" once
- * it may have asked to open its origin, the only way for its number to enter a log. Restarts and
- * votes make no life active, so a copy names the same last active life however often it starts.
- * See docs/decisions/0025-lives-and-hellos.md. */
+ * Boot numbers grow by random steps, and the HELLO summarizes the earlier boots. A boot is "active"
+ * once it may have requested to open its origin, which is the only way for its number to enter a
+ * log. Restarts and votes do not make a boot active, so a rolled-back disk reports the same last
+ * active boot no matter how often it restarts. See docs/decisions/0025-lives-and-hellos.md. */
 #ifndef LQ_BOOT_H
 #define LQ_BOOT_H
 
@@ -17,36 +18,40 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Programs that know this feature level record which lives are active (lq_boot_history.h). */
+/* Releases that support this feature level record which boots are active (lq_boot_history.h). */
 #define LQ_BOOT_ACTIVE_LEVEL 3
 
 struct lq_boot {
-    uint64_t boot;   /* its number; 0: there was none yet */
-    uint64_t before; /* the last active life before it, 0: there is none */
-    uint64_t since;  /* the first life after that one */
-    uint64_t near;   /* bit i: boot - 1 - i was a life, too */
-    uint8_t level;   /* of the hello that described this life; 0: it comes from the journal */
-    bool is_active;  /* journal only; with boot 0: active lives with unknown numbers came before */
+    uint64_t boot;   /* the boot number; 0: no boot yet */
+    uint64_t before; /* the last active boot before this one; 0: none */
+    uint64_t since;  /* the first boot after `before` */
+    uint64_t near;   /* bitmap: bit i is set if boot - 1 - i was also a boot */
+    uint8_t level;   /* feature level of the HELLO; 0: read from the journal */
+    /* Journal only. With `boot` 0, it means that there were active boots with unknown numbers. */
+    bool is_active;
 };
 
-/* A life with this number begins on the disk on which `life` was the last one, or still is. */
+/* Updates `info`, which describes the latest boot of a disk, for a new boot with the number `boot`.
+ */
 void lq_boot_begin(struct lq_boot *info, uint64_t boot);
 
-/* A number for the life that follows, at least 2 above the last; `random` is any number. */
+/* Returns a number for the next boot, at least 2 above the last one. `random` may be any value. */
 uint64_t lq_boot_next(const struct lq_boot *info, uint64_t random);
 
-/* What a hello tells. The first form tells no more than that all earlier lives had lower numbers. */
+/* Extracts the boot history from a HELLO. A level 1 HELLO only implies that all earlier boots had
+ * lower numbers. */
 struct lq_boot lq_boot_of(const struct lq_hello *hello);
 
-/* Whether a life with that number may have been on the same disk: it is this one, or an earlier one.
- * True for all that were. */
+/* Returns whether `boot` may be the current or an earlier boot of the disk that `info` describes.
+ * May return false positives, but no false negatives. */
 bool lq_boot_may_include(const struct lq_boot *info, uint64_t boot);
 
-/* The same for a life that a log records, and that therefore was active. Stricter if the hello came
- * from a program that tracks active lives. */
+/* Like lq_boot_may_include, for a boot that a log records and that was therefore active. The check
+ * is stricter if the HELLO came from a release that tracks active boots. */
 bool lq_boot_may_include_logged(const struct lq_boot *info, uint64_t boot);
 
-/* Whether it surely was: for numbers of lives that are none of this disk. */
+/* Returns whether `info` explicitly lists `boot`. Unlike lq_boot_may_include, this has no false
+ * positives. */
 bool lq_boot_includes(const struct lq_boot *info, uint64_t boot);
 
 #endif

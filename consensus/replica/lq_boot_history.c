@@ -22,7 +22,7 @@ void lq_boot_history_begin(struct lq_boot_history *boots, uint64_t boot)
     lq_boot_begin(&boots->latest, boot);
 }
 
-/* The segments before this header were deleted, so any earlier life may have been active. */
+/* The segments before this header were deleted, so any earlier boot may have been active. */
 static void begin_at_header(struct lq_boot_history *boots, const struct lq_journal_tail *tail)
 {
     lq_boot_begin(&boots->latest, tail->boot);
@@ -34,7 +34,7 @@ static void begin_at_header(struct lq_boot_history *boots, const struct lq_journ
 
 static void read_boot(struct lq_boot_history *boots, uint64_t boot, uint64_t batch)
 {
-    if (batch == boots->boot_batch) { /* the first record of the pair was not a life */
+    if (batch == boots->boot_batch) { /* the pair's first record was only a marker */
         boots->latest = boots->previous;
         lq_boot_begin(&boots->latest, boot);
         return;
@@ -65,7 +65,7 @@ void lq_boot_history_read(struct lq_boot_history *boots, const struct lq_journal
 
 void lq_boot_history_end(struct lq_boot_history *boots, const struct lq_journal_scan *scan)
 {
-    if (boots->latest.boot != scan->state.tail.boot) { /* the only segment holds no record */
+    if (boots->latest.boot != scan->state.tail.boot) { /* the only segment has no records */
         begin_at_header(boots, &scan->state.tail);
     }
 }

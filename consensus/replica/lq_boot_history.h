@@ -1,14 +1,15 @@
-/* A node's own boot history, as its journal records it: the latest life, and the recent active ones
- * (lq_boot.h).
+/* A node's own boot history, as recorded in its journal (the write-ahead log): the latest boot and
+ * the recent active boots (lq_boot.h).
  *
- * Releases 0.1.0 and 0.2.0 must be able to read the journal after a rollback, so the history uses
- * two record patterns that they accept and that change nothing for them:
+ * Releases 0.1.0 and 0.2.0 must be able to read the journal after a downgrade. The history is
+ * therefore encoded in two record patterns that those releases accept and that have no effect on
+ * them:
  *
- *   two BOOT records in one batch     A tracked life, with the second number. It starts inactive.
- *   a TERM record that repeats        The present life is active. The node makes this durable
- *   the term and the vote             before it asks to open its origin.
+ *   two BOOT records in one batch   A tracked boot with the second number, initially inactive.
+ *   a TERM record that repeats      The current boot is active. The node makes this record
+ *   the term and the vote           durable before it requests to open its origin.
  *
- * A life with a single BOOT record was run by an earlier release, and counts as active. */
+ * A boot with a single BOOT record was run by an earlier release, and counts as active. */
 #ifndef LQ_BOOT_HISTORY_H
 #define LQ_BOOT_HISTORY_H
 
@@ -18,28 +19,28 @@
 #define LQ_BOOT_HISTORY_KEPT 64
 
 struct lq_boot_history {
-    struct lq_boot latest;                 /* the latest */
-    uint64_t active[LQ_BOOT_HISTORY_KEPT]; /* boot numbers of earlier active lives, oldest first */
+    struct lq_boot latest;
+    uint64_t active[LQ_BOOT_HISTORY_KEPT]; /* numbers of earlier active boots, oldest first */
     size_t n_active;
-    uint64_t unknown_to; /* any number up to this one may have been an active life */
-    uint64_t term, vote; /* of the latest TERM record, read or written */
-    /* While the journal is read: */
-    struct lq_boot previous; /* `life` before the latest BOOT record */
-    uint64_t boot_batch;     /* the batch of that record, from 1 on */
+    uint64_t unknown_to; /* any number up to this one may have been an active boot */
+    uint64_t term, vote; /* from the latest TERM record that was read or written */
+    /* Used only while the journal is being read: */
+    struct lq_boot previous; /* `latest` before the last BOOT record */
+    uint64_t boot_batch;     /* the batch of that record, counted from 1 */
 };
 
-/* Takes the next record that `scan` reports. `boots` starts zeroed. */
+/* Consumes the next record that `scan` reports. `boots` must start out zeroed. */
 void lq_boot_history_read(struct lq_boot_history *boots, const struct lq_journal_scan *scan,
                           const struct lq_journal_record *record);
 
 /* Completes the history after the last record. */
 void lq_boot_history_end(struct lq_boot_history *boots, const struct lq_journal_scan *scan);
 
-/* Begins a new life, which is not active yet. */
+/* Starts a new boot, which is not active yet. */
 void lq_boot_history_begin(struct lq_boot_history *boots, uint64_t boot);
 
-/* Whether `boot` may be an active life of this disk. True for all that are, and for 0. If this is
- * false for a life that a log records, the disk is an old copy. */
+/* Returns whether `boot` may be an active boot of this disk. Always true for actual active boots,
+ * and for 0. If this returns false for a boot that a log records, the disk was rolled back. */
 bool lq_boot_history_has_active(const struct lq_boot_history *boots, uint64_t boot);
 
 #endif

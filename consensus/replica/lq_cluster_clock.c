@@ -1,10 +1,11 @@
-/* All sums stop at the largest number and all differences at 0: table times come from peers. */
+/* All arithmetic saturates, because cluster times come from peers and are untrusted. */
 #include "lq_cluster_clock.h"
 
-/* Own clocks of two nodes differ in rate by at most 101 / 99, which is 2.02 %: a lower bound of
- * another one's time advances by 98 % of the own clock, an upper bound by 103 %. The former rounds
- * down, so that it also leaves out the millisecond that may not have passed yet: two readings that
- * differ by n ms are more than n - 1 ms apart, and 98 % of n, rounded down, is at most n - 1. */
+/* The clock rates of two nodes differ by at most a factor of 101 / 99, or 2.02%. A lower bound on
+ * another node's time therefore advances at 98% of the local clock, and an upper bound at 103%. The
+ * lower bound rounds down, which also drops the millisecond that may not have fully elapsed: two
+ * readings that differ by n ms are more than n - 1 ms apart, and 98% of n, rounded down, is at most
+ * n - 1. */
 #define SLOWER_PERCENT (2 * LQ_CLOCK_RATE_PERCENT)
 #define FASTER_PERCENT (2 * LQ_CLOCK_RATE_PERCENT + 1)
 
@@ -18,7 +19,7 @@ static uint64_t sub_saturated(uint64_t a, uint64_t b)
     return a > b ? a - b : 0;
 }
 
-/* So many percent of a span, rounded up. */
+/* Returns `percent` percent of a duration, rounded up. */
 static uint64_t percent_of(uint64_t duration_ms, uint64_t percent)
 {
     return duration_ms / 100 * percent + (duration_ms % 100 * percent + 99) / 100;
@@ -30,7 +31,7 @@ static uint64_t estimate_at(const struct lq_cluster_clock *clock, uint64_t own_m
     return add_saturated(clock->cluster_ms, elapsed_ms - percent_of(elapsed_ms, SLOWER_PERCENT));
 }
 
-/* What the leader's table time is at most, when this node's clock shows `own_ms`. */
+/* Returns an upper bound on the leader's cluster time at the local time `own_ms`. */
 static uint64_t upper_bound_at(const struct lq_cluster_clock *clock, uint64_t own_ms)
 {
     uint64_t elapsed_ms = sub_saturated(own_ms, clock->ping_own_ms);
@@ -45,8 +46,8 @@ void lq_cluster_clock_init(struct lq_cluster_clock *clock, uint64_t last_term,
         (struct lq_cluster_clock){.term = last_term, .cluster_ms = last_stamp_ms, .own_ms = own_ms};
 }
 
-/* A leader whose log ends with an entry of another leader leads no more, whether it was told or
- * not. */
+/* If the log now ends with an entry from another term, this node is no longer the leader, even if
+ * lq_cluster_clock_follow was not called. */
 void lq_cluster_clock_observe(struct lq_cluster_clock *clock, uint64_t term, uint64_t cluster_ms,
                               uint64_t own_ms)
 {
@@ -58,11 +59,12 @@ void lq_cluster_clock_observe(struct lq_cluster_clock *clock, uint64_t term, uin
     }
 }
 
-/* The millisecond in which the estimate arrived does not count: it may have come at its end. So
- * table time gains nothing by rounding either when leadership goes round among nodes. */
+/* The millisecond in which the estimate arrived is not counted, because it may have arrived at the
+ * very end of it. This keeps rounding from advancing cluster time when leadership rotates between
+ * nodes. */
 void lq_cluster_clock_lead(struct lq_cluster_clock *clock, uint64_t term, uint64_t own_ms)
 {
-    lq_cluster_clock_follow(clock, own_ms); /* does nothing, unless it led an earlier term */
+    lq_cluster_clock_follow(clock, own_ms); /* needed only if it led an earlier term */
     clock->base_ms = estimate_at(clock, own_ms);
     clock->base_own_ms = own_ms > clock->own_ms ? own_ms : add_saturated(clock->own_ms, 1);
     clock->term = term;
@@ -91,9 +93,9 @@ void lq_cluster_clock_forget_leader(struct lq_cluster_clock *clock)
     clock->knows_leader = false;
 }
 
-/* Each proof is valid by itself, so the one with the lower bound is kept: a message that was long
- * under way proves less than the one before it. An echo that is older than the last one replaces
- * it; this also gets rid of an echo from the future. */
+/* Each sample is valid on its own, so the sample that gives the tighter bound is kept. A delayed
+ * message gives a looser bound than the one before it. A sample with an older echo than the stored
+ * one always replaces it, which also discards an echo from the future. */
 void lq_cluster_clock_sample_leader(struct lq_cluster_clock *clock, uint64_t cluster_ms,
                                     uint64_t echo_own_ms)
 {

@@ -1,15 +1,16 @@
-/* Table time: a lower bound of the real time since the cluster began, in ms, which leases are
- * measured by. Only the leader makes it; the others keep an estimate that is never above it, so
- * that whoever becomes leader next goes on with it (docs/decisions/0011-table-time.md).
+/* Cluster time measures leases. It is a lower bound on the real time since the cluster was created,
+ * in ms. Only the leader advances it. Followers keep an estimate that never exceeds the leader's
+ * value, so that the next leader can continue from its estimate
+ * (docs/decisions/0011-table-time.md).
  *
- * Own clocks may differ in rate by LQ_CLOCK_RATE_PERCENT from real time, so two of them by a little
- * more than twice that: an estimate ages at 98 hundredths of the own clock. Then it stays below
- * what the leader's table time would be by now, however long nothing was heard.
+ * A local clock may drift from real time by LQ_CLOCK_RATE_PERCENT, so two clocks may drift apart by
+ * slightly more than twice that. An estimate therefore advances at 98% of the local clock. It then
+ * stays below the leader's cluster time no matter how long the leader is silent.
  *
- * A new leader may know less than the one before did, and another node more. So the estimate always
- * continues the time of the leader that made the last entry of this node's log, even if another one
- * was ahead: that leader's time is what the leases in the log began by, and so no lease is cut
- * short by a change of leaders. */
+ * A new leader's estimate may be behind the old leader's time, and another node's estimate may be
+ * ahead of the new leader's. The estimate therefore always follows the leader that created the last
+ * entry in this node's log, even if another leader was further ahead. The leases in the log were
+ * started by that leader's time, so a leader change never shortens a lease. */
 #ifndef LQ_CLUSTER_CLOCK_H
 #define LQ_CLUSTER_CLOCK_H
 
@@ -18,56 +19,60 @@
 
 #define LQ_CLOCK_RATE_PERCENT 1
 
-/* "So long ago, or so little known, that nothing can be said." */
+/* The age of a timestamp for which no upper bound is known. */
 #define LQ_AGE_UNKNOWN UINT64_MAX
 
-/* All own times are ms of this node's clock, which never goes back and goes on while the machine
- * sleeps. */
+/* All `own_ms` values are readings of this node's monotonic clock, which keeps running while the
+ * machine is suspended. */
 struct lq_cluster_clock {
-    /* The estimate: the table time of the leader of `term` was at least `table_ms` at `own_ms`. */
+    /* The estimate: the cluster time of the leader of `term` was at least `cluster_ms` at `own_ms`.
+     */
     uint64_t term, cluster_ms, own_ms;
-    /* While leading: table time is base_ms + what passed since base_own_ms. */
+    /* On the leader, cluster time is `base_ms` plus the time elapsed since `base_own_ms`. */
     bool is_leading;
     uint64_t base_ms, base_own_ms;
-    /* What the latest messages of the leader prove: at `ping_own_ms` or later, its table time was
-     * `leader_ms`. */
+    /* The best sample from the leader's messages: its cluster time was `leader_ms` at some point at
+     * or after `ping_own_ms`. */
     bool knows_leader;
     uint64_t leader_ms, ping_own_ms;
 };
 
-/* At the start: the term and stamp of the last entry in the log, 0 if none. */
+/* Initializes the clock from the term and timestamp of the last log entry, or 0 if there is none.
+ */
 void lq_cluster_clock_init(struct lq_cluster_clock *clock, uint64_t last_term,
                            uint64_t last_stamp_ms, uint64_t own_ms);
 
-/* The last entry of this node's log is of `term`, and the table time of that term's leader was at
- * least `table_ms`: it stamped an entry with it, or said so in a message. (A leader's messages
- * count from the first one on after which the log ends with an entry of its term; not before.) If
- * the estimate is of another term, this replaces it; else it raises it, or does nothing. */
+/* Records that the last entry in this node's log is from `term`, and that the cluster time of that
+ * term's leader was at least `cluster_ms`. The value comes from an entry's timestamp or from a
+ * message. A leader's messages count only once the log ends with an entry of its term.
+ *
+ * Replaces an estimate from another term. Within a term, the estimate can only increase. */
 void lq_cluster_clock_observe(struct lq_cluster_clock *clock, uint64_t term, uint64_t cluster_ms,
                               uint64_t own_ms);
 
-/* This node was elected in `term`: the estimate becomes the base, once for the whole term. The last
- * entry of the log that has a stamp was observed right before, with the term of the very last one;
- * then table time is not below any stamp in the log. */
+/* Makes the estimate the base of cluster time for all of `term`, in which this node was elected.
+ * The caller must have just observed the last timestamp in the log, with the term of the very last
+ * entry. Cluster time is then at least every timestamp in the log. */
 void lq_cluster_clock_lead(struct lq_cluster_clock *clock, uint64_t term, uint64_t own_ms);
 
-/* This node leads no more: its table time becomes its estimate. Does nothing when it did not lead. */
+/* Turns the leader's cluster time back into an estimate when it steps down. Does nothing on a
+ * follower. */
 void lq_cluster_clock_follow(struct lq_cluster_clock *clock, uint64_t own_ms);
 
-/* Table time as this node has it at `own_ms`: the leader's own, or the estimate. */
+/* Returns the cluster time at `own_ms`: exact on the leader, and an estimate elsewhere. */
 uint64_t lq_cluster_clock_now(const struct lq_cluster_clock *clock, uint64_t own_ms);
 
-/* The leader is another one now, or none: what was proven about the last one's time is forgotten. */
+/* Discards the sample of the leader's time. Call this when the leader changes or is lost. */
 void lq_cluster_clock_forget_leader(struct lq_cluster_clock *clock);
 
-/* A message of the present leader arrived with its table time, and with the echo of a ping that
- * this node sent at `echo_own_ms` (0: no echo, proves nothing). */
+/* Records a message from the current leader that carries its cluster time and echoes the ping that
+ * this node sent at `echo_own_ms`. A message without an echo (0) is ignored. */
 void lq_cluster_clock_sample_leader(struct lq_cluster_clock *clock, uint64_t cluster_ms,
                                     uint64_t echo_own_ms);
 
-/* How long ago, at most, the leader's table time was `stamp_ms`: a bound in ms of real time up to
- * the rates of clocks. For a leader, by its own table time. LQ_AGE_UNKNOWN when nothing is proven
- * about the present leader. */
+/* Returns an upper bound, in ms and up to clock drift, on how long ago the leader's cluster time
+ * was `stamp_ms`. The leader uses its own cluster time. Returns LQ_AGE_UNKNOWN if there is no
+ * sample from the current leader. */
 uint64_t lq_cluster_clock_age(const struct lq_cluster_clock *clock, uint64_t stamp_ms,
                               uint64_t own_ms);
 

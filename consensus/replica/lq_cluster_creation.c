@@ -5,8 +5,8 @@
 #include "lq_quarantine.h"
 #include "lq_replica_impl.h"
 
-/* Members dial an unreachable peer at least every second. After this long without a hello they are
- * taken to be gone. */
+/* Members dial an unreachable peer at least once per second. After this long without a HELLO, they
+ * are assumed to be gone. */
 #define EXISTING_MS 3000
 
 void lq_creation_start(struct lq_replica *replica)
@@ -68,8 +68,8 @@ bool lq_replica_heard(struct lq_replica *replica, const struct lq_hello *hello)
     if (creation->state == LQ_CREATION_NONE || hello->is_blank || hello->is_fresh) {
         return !lq_creation_blocks_writes(replica);
     }
-    /* A probe comes from a restore of the cluster that used this address. Any other foreign hello
-     * may be a stale address in an unrelated cluster. */
+    /* A probe comes from a restore of the cluster that used this address. Any other HELLO with a
+     * foreign cluster id may be due to a stale address in an unrelated cluster. */
     if (replica->options.cluster != 0 &&
         (hello->cluster == replica->options.cluster ||
          (lq_hello_is_probe(hello) && !creation->is_initialized))) {
@@ -81,7 +81,7 @@ bool lq_replica_heard(struct lq_replica *replica, const struct lq_hello *hello)
     return !lq_creation_blocks_writes(replica);
 }
 
-/* ---- Creating. */
+/* ---- Creating the cluster. */
 
 void lq_replica_init(struct lq_replica *replica, uint64_t cluster, uint64_t quarantine_ms)
 {
@@ -89,14 +89,15 @@ void lq_replica_init(struct lq_replica *replica, uint64_t cluster, uint64_t quar
     LQ_CHECK(lq_creation_allows_init(&status) && cluster != 0);
     replica->options.cluster = replica->options.instance = cluster;
     replica->options.quarantine_ms = quarantine_ms;
-    replica->store.journal.cluster = cluster; /* no segment has been begun yet */
+    replica->store.journal.cluster = cluster; /* no segment has been written yet */
     replica->creation.state = LQ_CREATION_FORMING;
     replica->creation.is_initialized = true;
     lq_creation_try(replica);
 }
 
-/* A hello is not enough: a node that knows of the existing cluster also says that it is empty, and
- * refuses only after the answer. Its first message shows that it has accepted the link. */
+/* A HELLO is not enough. A peer that knows of an existing cluster also reports an empty disk, and
+ * refuses the link only after this node's reply. The peer's first message proves that it accepted
+ * the link. */
 static bool are_all_connected(struct lq_replica *replica)
 {
     const struct lq_members *members = &replica->options.bootstrap;
@@ -110,7 +111,8 @@ static bool are_all_connected(struct lq_replica *replica)
     return true;
 }
 
-/* Every first member writes the same first entry: the list of members, in term 1. */
+/* Writes the first log entry, which is identical on all initial members: the configuration, in term
+ * 1. */
 static void create(struct lq_replica *replica)
 {
     struct lq_journal_record entry = {

@@ -1,5 +1,5 @@
-/* Both operations find an old life (a table, and where it stood in which cluster), check that it
- * can go on, and write down the new one. */
+/* Recover and restore both load the old state (a lock table, with its log position and cluster id),
+ * validate it, and produce the files of the new cluster. */
 #include "lq_disaster_recovery.h"
 
 #include "lq_check.h"
@@ -15,8 +15,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Indexes and terms that no cluster reaches; a file that says more is not ours. Tokens and boot
- * counters must leave room for the life to come. */
+/* No real cluster reaches these indexes and terms, so a file that exceeds them is invalid. Tokens
+ * and boot counters must leave headroom for the new cluster. */
 #define POINT_MAX (UINT64_C(1) << 61)
 #define TOKEN_MAX (UINT64_MAX / 4)
 #define BOOT_MAX  (UINT32_MAX / 2)
@@ -27,11 +27,11 @@ struct old_state {
     struct lq_table *table;
     uint64_t cluster;
     struct lq_raftlog_point last;
-    uint64_t term;         /* the highest that was seen */
-    uint64_t boot;         /* of this node, as far as its journal tells; 0: there is none */
-    uint64_t max_lease_ms; /* the highest in its log; 0: there is none */
+    uint64_t term;         /* the highest term seen */
+    uint64_t boot;         /* this node's last boot in the journal; 0: none */
+    uint64_t max_lease_ms; /* the highest max_lease in the log; 0: none */
     struct lq_members members;
-    bool was_standby; /* or no member at all */
+    bool was_standby; /* this node was a standby or not a member */
 };
 
 __attribute__((format(printf, 2, 3))) static bool refuse(struct lq_disaster_recovery *result,
@@ -44,7 +44,7 @@ __attribute__((format(printf, 2, 3))) static bool refuse(struct lq_disaster_reco
     return false;
 }
 
-/* ---- What is not done. */
+/* ---- Validation. */
 
 static bool check_options(struct lq_disaster_recovery *result,
                           const struct lq_disaster_recovery_options *options)
@@ -61,7 +61,7 @@ static bool check_options(struct lq_disaster_recovery *result,
                   LQ_ADDRESS_MAX);
 }
 
-/* The boot counter that is to stand in the new journal: the next start uses the one after it. */
+/* Returns the boot counter for the new journal. The next start uses a higher number. */
 static uint64_t boot_of(const struct old_state *old, uint32_t node)
 {
     struct lq_origin_state origin;
@@ -131,7 +131,7 @@ static void place(struct lq_buffer *segment, const struct lq_journal_write *writ
     memcpy(segment->bytes + write->offset, write->bytes, write->len);
 }
 
-/* A journal that knows nothing but how far the old life went, and where the snapshot stands. */
+/* Writes a journal that contains only the term, the snapshot's position and the boot counter. */
 static void write_segment(struct lq_disaster_recovery *result, uint64_t boot,
                           const struct lq_disaster_recovery_options *options)
 {
@@ -157,7 +157,8 @@ static void write_segment(struct lq_disaster_recovery *result, uint64_t boot,
     lq_journal_done(&journal);
 }
 
-/* Returns whether the wall clock was of no use for it. */
+/* Advances the last token past those of the old cluster. Returns true if the wall clock was too far
+ * behind to be used for that. */
 static bool advance_tokens(struct lq_table *table,
                            const struct lq_disaster_recovery_options *options)
 {
@@ -169,7 +170,7 @@ static bool advance_tokens(struct lq_table *table,
 
 /* ---- Quarantine. */
 
-/* Level 1 has no max_lease: its leases last up to 255 s, whatever the option said. */
+/* Feature level 1 has no max_lease. Its leases last up to 255 s regardless of the option. */
 static void find_longest_lease(struct lq_disaster_recovery *result, const struct old_state *old,
                                const struct lq_disaster_recovery_options *options)
 {
@@ -183,7 +184,8 @@ static void find_longest_lease(struct lq_disaster_recovery *result, const struct
     result->lease_ms = lq_later(max_ms, lq_table_longest_lease_ms(old->table));
 }
 
-/* The old cluster may itself be a restore: its former members and an unfinished quarantine still count. */
+/* The old cluster may itself have been restored. The new cluster inherits its former members and
+ * any unfinished quarantine. */
 static void quarantine(struct lq_disaster_recovery *result, const struct old_state *old,
                        const struct lq_disaster_recovery_options *options)
 {
@@ -220,7 +222,7 @@ static void quarantine(struct lq_disaster_recovery *result, const struct old_sta
     lq_buffer_done(&former);
 }
 
-/* ---- Both operations. */
+/* ---- Shared by recover and restore. */
 
 static bool build_cluster(struct lq_disaster_recovery *result, const struct old_state *old,
                           const struct lq_disaster_recovery_options *options)
@@ -238,7 +240,7 @@ static bool build_cluster(struct lq_disaster_recovery *result, const struct old_
     result->term = (old->term > old->last.term ? old->term : old->last.term) + 1;
     result->dropped = lq_table_counts(old->table).waiters;
     result->old_level = lq_table_level(old->table);
-    quarantine(result, old, options); /* while the waiters are still there */
+    quarantine(result, old, options); /* must run before the waiters are dropped */
     is_clock_behind = advance_tokens(old->table, options);
     lq_table_forget_origins(
         old->table, (struct lq_origin_id){.node = options->node, .incarnation = boot << 32 | 1});
@@ -262,7 +264,7 @@ static bool build_cluster(struct lq_disaster_recovery *result, const struct old_
     return true;
 }
 
-/* ---- From the disk of a survivor. */
+/* ---- Recovering from a survivor's disk. */
 
 static bool may_recover(struct lq_disaster_recovery *result, const struct lq_recovery *recovery,
                         const struct lq_disaster_recovery_options *options)
@@ -313,7 +315,7 @@ bool lq_disaster_recovery_recover(struct lq_recovery *recovery,
     return build_cluster(ret, &old, options);
 }
 
-/* ---- From a backup. */
+/* ---- Restoring from a backup. */
 
 bool lq_disaster_recovery_restore(const uint8_t *bytes, size_t len,
                                   const struct lq_disaster_recovery_options *options,

@@ -1,35 +1,35 @@
-/* Offline operations on stored state: a new cluster of one node, made of what one disk still holds.
+/* Disaster recovery: offline operations that build a new single-node cluster from stored state.
  *
- *   recover   a cluster has lost its quorum for good: from the snapshot and log of one survivor
- *   restore   from a snapshot file alone, which an operator put aside as a backup
+ *   recover   from one survivor's snapshot and log, after a permanent loss of quorum
+ *   restore   from a snapshot file that an operator saved as a backup
  *
- * Both end with the bytes of two files for an empty data directory, a snapshot and the first
- * segment of a journal, from which lq_recovery and lq_replica_new start a node that is the only
- * member and voter. Others are added to it as to any cluster. The files that were read are not
- * changed. Nobody but an operator decides to do this: docs/decisions/0013-rebirth.md says when, and
- * what is lost.
+ * Both produce the contents of two files for an empty data directory: a snapshot and the first
+ * journal (write-ahead log) segment. lq_recovery and lq_replica_new start a node from them that is
+ * the only member and voter. Other nodes are then added as usual. The input files are not modified.
+ * Only an operator can start these operations; docs/decisions/0013-rebirth.md explains when to use
+ * them and what is lost.
  *
- * Everything on the disk is taken. A disk does not know for sure which of its last entries were
- * committed: the commit index is not stored, and behind the last one that was heard of there are
- * entries which may have been committed, and answered to clients, or not. Recovery applies all of
- * them. To leave one out could undo what a client was told; to apply one that nobody confirmed does
- * what the client asked for at that time, and its outcome was unknown to it anyway. What other
- * disks had behind the last entry here is lost, confirmed or not.
+ * Recovery applies every entry on the disk. The commit index is not stored, so the last entries may
+ * or may not have been committed and acknowledged to clients. Omitting one could undo an
+ * acknowledged operation. Applying an uncommitted one only performs a request whose outcome was
+ * unknown to its client anyway. Entries that only other disks had are lost, whether committed or
+ * not.
  *
- * So that the old cluster and the new one can never be taken for each other, and no old promise is
- * given away twice:
- *   - the cluster id is new: hellos, journals and snapshots of the old one are refused;
- *   - the snapshot stands one index behind the last entry, in a term above all that was seen;
- *   - the last token is lifted to the wall clock, as when a cluster begins (lq_feature_level.h): none is given
- *     again that the old cluster may have given behind the last entry, nor one of a cluster that was
- *     made earlier out of the same state. Only if the clock stands before the last token, that is
- *     raised by LQ_DISASTER_RECOVERY_TOKENS instead, which is no help against the latter;
- *   - all origins are closed, so waiters leave the queues, and the boot counter is not below that
- *     of any life that this node id had, so the next life is a new origin;
- *   - locks stay held and leases go on from the last entry's time: time without a cluster does not
- *     count, so they end late rather than early;
- *   - the new cluster is at level 3 and in quarantine until every lease of the old one must have ended,
- *     and it probes the old members' addresses (lq_quarantine.h). */
+ * These rules keep the old and new clusters apart, and prevent a lock or token from being granted
+ * twice:
+ * - The cluster id is new, so HELLOs, journals and snapshots of the old cluster are refused.
+ * - The snapshot's index is one past the last entry, and its term is higher than any term seen.
+ * - The last token advances to the wall clock, as in a new cluster (lq_feature_level.h). This
+ *   avoids both the tokens that the old cluster may have issued after the last entry and the tokens
+ *   of an earlier recovery from the same state. If the clock is behind the last token, the token
+ *   advances by LQ_DISASTER_RECOVERY_TOKENS instead, which does not protect against an earlier
+ *   recovery.
+ * - All origins are closed, which drops their waiters. The boot counter is at least that of any
+ *   earlier boot with this node id, so the next boot is a new origin.
+ * - Locks stay held, and leases resume from the time of the last entry. Downtime does not count, so
+ *   leases end late rather than early.
+ * - The new cluster is at feature level 3. It stays in quarantine until every lease of the old
+ *   cluster must have expired, and it probes the addresses of the old members (lq_quarantine.h). */
 #ifndef LQ_DISASTER_RECOVERY_H
 #define LQ_DISASTER_RECOVERY_H
 
@@ -40,52 +40,54 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* More grants than a cluster makes in 10 days at a million per second. */
+/* More tokens than a cluster issues in 10 days at a million grants per second. */
 #define LQ_DISASTER_RECOVERY_TOKENS (UINT64_C(1) << 40)
 
 struct lq_disaster_recovery_options {
-    uint64_t cluster; /* the new id: random, not 0, not the old one */
-    /* recover: the id of the disk's node, which keeps it. restore: any but 0; other nodes that the
-     * old cluster had must not use theirs again in the new one, unless they never served. */
+    uint64_t cluster; /* the new id: random, not 0, and not the old id */
+    /* For recover, the id of the node that owns the disk. For restore, any id except 0. Other nodes
+     * of the old cluster must not reuse their ids in the new cluster, unless they never served
+     * clients. */
     uint32_t node;
-    const char *address;    /* of this node, "HOST:PORT" */
-    uint64_t segment_bytes; /* of journal files, as in lq_replica_options */
+    const char *address;    /* this node's "HOST:PORT" */
+    uint64_t segment_bytes; /* size of a journal file, as in lq_replica_options */
     uint64_t salt;          /* random, not 0 */
-    uint64_t wall_us;       /* the wall clock: microseconds since 1970 */
-    uint64_t max_lease_ms;  /* of the old cluster, as the operator gave it; 0: not given */
-    uint64_t quarantine_ms; /* the least that the operator wants */
-    bool is_drill;          /* the old members' addresses are not to be probed */
-    uint8_t secret[16];     /* restore: keys hash maps; random */
+    uint64_t wall_us;       /* the wall clock, in microseconds since 1970 */
+    uint64_t max_lease_ms;  /* the old cluster's max_lease, from the operator; 0: not given */
+    uint64_t quarantine_ms; /* minimum quarantine requested by the operator */
+    bool is_drill;          /* do not probe the addresses of the old members */
+    uint8_t secret[16];     /* restore only: random key for the hash maps */
 };
 
-/* The new files, or why there are none. */
+/* The contents of the new files, or the reason for a refusal. */
 struct lq_disaster_recovery {
-    struct lq_buffer snapshot; /* a snapshot file; its name is made of the next two */
+    struct lq_buffer snapshot; /* the snapshot file, named after `index` and `term` */
     uint64_t index, term;
-    struct lq_buffer segment; /* segment 1, the whole file */
+    struct lq_buffer segment; /* the whole file of journal segment 1 */
     uint64_t old_cluster;
-    uint64_t last_index, last_term; /* where the old cluster's log ends here */
-    uint64_t keys;                  /* locks that stay held */
-    uint64_t dropped;               /* waiters that left the queues */
-    uint64_t last_token;            /* the next one is greater */
+    uint64_t last_index, last_term; /* the last entry recovered from the old cluster */
+    uint64_t keys;                  /* number of locks that stay held */
+    uint64_t dropped;               /* number of waiters that were dropped */
+    uint64_t last_token;            /* all new tokens are greater */
     uint8_t old_level;              /* see lq_feature_level.h */
-    uint64_t lease_ms;              /* the longest that a client of the old cluster may have */
+    uint64_t lease_ms; /* the longest lease that a client of the old cluster may hold */
     bool
-        is_lease_assumed; /* neither the state nor the operator gave max_lease: the default counts */
+        /* Neither the state nor the operator gave max_lease, so the default was used. */
+        is_lease_assumed;
     uint64_t quarantine_ms;
-    struct lq_members former; /* whose addresses the new cluster probes */
-    char text[512];           /* what was done, or why it was refused, for the operator */
+    struct lq_members former; /* the addresses that the new cluster probes */
+    char text[512];           /* summary or error message for the operator */
 };
 
-/* Makes the files of a new cluster out of what `recovery` found, after its verdict; it takes the
- * table over and is good for lq_recovery_free only afterwards. Returns false, with no bytes and a
- * text, when the disk or the options do not allow it. Either way `ret` is freed with
- * lq_disaster_recovery_done. */
+/* Builds the files of a new cluster from `recovery`, after lq_recovery_end. This consumes the
+ * recovered table, so afterwards `recovery` may only be passed to lq_recovery_free. Returns false,
+ * with empty files and an error in `text`, if the disk or the options are unsuitable. In either
+ * case, free `ret` with lq_disaster_recovery_done. */
 bool lq_disaster_recovery_recover(struct lq_recovery *recovery,
                                   const struct lq_disaster_recovery_options *options,
                                   struct lq_disaster_recovery *ret);
 
-/* The same out of the bytes of a snapshot file, which nobody has checked. */
+/* Like lq_disaster_recovery_recover, but reads the untrusted contents of a snapshot file. */
 bool lq_disaster_recovery_restore(const uint8_t *bytes, size_t len,
                                   const struct lq_disaster_recovery_options *options,
                                   struct lq_disaster_recovery *ret);

@@ -9,13 +9,13 @@
 #include <stdio.h>
 #include <string.h>
 
-/* How many entries raft allows on their way to a peer: no limit in effect, since lq_engine_send.c
- * has its own. */
+/* Effectively disables libraft's limit on in-flight entries per peer. lq_engine_send.c has its own
+ * flow control. */
 #define INFLIGHT_ENTRIES (1U << 30)
 
-/* How soon raft asks again for a snapshot to be sent that has not arrived: a running transfer is
- * not disturbed by that, and one that was given up is begun anew. (A refusal at another index than
- * that of the snapshot raft asked for first tells it nothing.) */
+/* How soon libraft requests a snapshot transfer again if the snapshot has not arrived. The request
+ * does not disturb a running transfer, and restarts an abandoned one. A timeout is needed because
+ * libraft ignores a rejection at any index other than that of the snapshot it first requested. */
 #define INSTALL_TIMEOUT_MS 2000
 
 struct lq_engine *lq_engine_new(const struct lq_engine_options *options,
@@ -32,9 +32,9 @@ struct lq_engine *lq_engine_new(const struct lq_engine_options *options,
     raft_seed(&engine->raft, options->seed);
     raft_set_pre_vote(&engine->raft, true);
     raft_set_election_timeout(&engine->raft, options->election_ms);
-    /* Heartbeats are paced by lq_engine_tick: if raft left one out because entries were just sent,
-     * a healthy peer would not have been heard since the last tick, and raft would go back to
-     * probing it. */
+    /* lq_engine_tick paces the heartbeats. If libraft skipped a heartbeat because it had just sent
+     * entries, a healthy peer would not have responded since the last tick, and libraft would fall
+     * back to probing it. */
     raft_set_heartbeat_timeout(&engine->raft, 1);
     raft_set_install_snapshot_timeout(&engine->raft, INSTALL_TIMEOUT_MS);
     raft_set_max_inflight_entries(&engine->raft, INFLIGHT_ENTRIES);
@@ -71,7 +71,7 @@ void lq_engine_configuration(const struct lq_members *members,
     }
 }
 
-/* ---- Members, as the engine has them. */
+/* ---- The engine's copy of the configuration. */
 
 static void refresh_members(struct lq_engine *engine)
 {
@@ -107,8 +107,9 @@ void lq_engine_raise_term(struct lq_engine *engine)
 
 /* ---- Steps. */
 
-/* Puts an entry that a step keeps into the log, with its type and checksum as they came. Raft hands
- * back the array that it was given; an entry from elsewhere is its own. */
+/* Appends an entry that libraft accepted to the log, with its original type and checksum. libraft
+ * returns the same array that it was given, so an entry outside that array is one that libraft
+ * created. */
 static void store_entry(struct lq_engine *engine, const struct raft_entry *entry, uint64_t index)
 {
     uintptr_t at = (uintptr_t)entry, first = (uintptr_t)engine->step_entries;
@@ -129,7 +130,7 @@ static void store_entries(struct lq_engine *engine, const struct raft_update *up
     LQ_CHECK(index > engine->log->base.index);
     if (index <= lq_raftlog_last(engine->log).index) {
         lq_raftlog_truncate(engine->log, index);
-        engine->members_from = NULL; /* they may have been rolled back */
+        engine->members_from = NULL; /* the configuration may have been rolled back */
     }
     for (unsigned i = 0; i < update->entries.n; i++) {
         const struct raft_entry *entry = &update->entries.batch[i];
@@ -153,8 +154,8 @@ static void begin_install(struct lq_engine *engine, const struct raft_update *up
     engine->callbacks.on_install(engine->callbacks.context, engine->log->base);
 }
 
-/* What raft asks for after a step, in the order that safety needs: term and vote, entries,
- * messages. */
+/* Handles the output of a libraft step, in the order that safety requires: term and vote, then
+ * entries, then messages. */
 static void handle_update(struct lq_engine *engine, const struct raft_update *update)
 {
     struct lq_engine_callbacks *callbacks = &engine->callbacks;
@@ -243,9 +244,9 @@ static bool is_overdue_follower(const struct lq_engine *engine)
            raft_timeout(&engine->raft) <= engine->now_ms + engine->skipped_ms;
 }
 
-/* When a follower has not heard of its leader for the least election timeout, by raft's clock. From
- * then on it gives its pre-vote to whoever asks first; raft alone would let it wait until its own
- * timeout has passed, too. */
+/* Returns the time, on libraft's clock, at which the leader will have been silent for the minimum
+ * election timeout. From then on, this follower grants its pre-vote to the first candidate. By
+ * default, libraft would refuse until the follower's own randomized timeout had also expired. */
 static uint64_t silence_ms(const struct lq_engine *engine)
 {
     return engine->raft.election_timer_start + engine->options.election_ms;
@@ -259,9 +260,10 @@ static void forget_silent_leader(struct lq_engine *engine)
     }
 }
 
-/* A candidate whose vote led to nothing asks in advance again, and is no longer allowed to disturb
- * a leader. Raft alone would begin one real vote after the other: the term of a node that does not
- * hear its leader would grow, and depose that leader in the end. */
+/* Returns a candidate to the pre-vote phase after a failed election, and revokes its permission to
+ * disrupt a leader. By default, libraft would start one real election after another. The term of a
+ * node that cannot hear the leader would then keep growing, and would eventually depose the leader.
+ */
 static void back_to_pre_vote(struct lq_engine *engine)
 {
     if (engine->raft.state == RAFT_CANDIDATE) {
@@ -325,7 +327,7 @@ void lq_engine_stored(struct lq_engine *engine, uint64_t index)
 bool lq_engine_submit(struct lq_engine *engine, enum lq_entry_type type, const uint8_t *bytes,
                       size_t len)
 {
-    void *base = (void *)(uintptr_t)bytes; /* read only: the log copies it */
+    void *base = (void *)(uintptr_t)bytes; /* not modified: the log copies the bytes */
     uint8_t own_type = (uint8_t)type;
     struct raft_entry entry = {.type = lq_engine_raft_type(own_type),
                                .term = raft_current_term(&engine->raft),

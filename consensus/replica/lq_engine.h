@@ -1,10 +1,10 @@
-/* Raft, seen from the replica: the only place that talks to libraft's raft_step. What libraft takes
- * for granted is checked here, since its distribution builds do not: misuse must not reach it, and
- * bytes of peers are not believed. Its known traps are handled here and named in
+/* The replica's interface to Raft, and the only caller of libraft's raft_step. Distribution builds
+ * of libraft do not check its preconditions, so the engine does: neither misuse nor unvalidated
+ * peer input may reach the library. The engine also works around the libraft pitfalls listed in
  * docs/decisions/0012-raft-step.md.
  *
- * Calls return after the effects of the step were handed to the user's functions. Times are ms of
- * the node's clock. */
+ * Each function invokes the callbacks for its step before it returns. Times are in ms of the node's
+ * clock. */
 #ifndef LQ_ENGINE_H
 #define LQ_ENGINE_H
 
@@ -17,44 +17,43 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The types of log entries. The first three have raft's numbers; others are ordinary commands to
- * raft, which is never shown a type that it does not know. */
+/* Log entry types. The first three match libraft's numbers. The others are passed to libraft as
+ * ordinary commands, so that it never sees an unknown type. */
 enum lq_entry_type {
     LQ_ENTRY_COMMANDS = 1,
-    LQ_ENTRY_BARRIER = 2, /* raft's own, at the beginning of a term */
+    LQ_ENTRY_BARRIER = 2, /* libraft's no-op entry at the start of a term */
     LQ_ENTRY_MEMBERS = 3,
-    LQ_ENTRY_LEVEL = 4, /* lq_feature_level.h; unknown at level 1 */
+    LQ_ENTRY_LEVEL = 4, /* see lq_feature_level.h; not supported at level 1 */
 };
 
 #define LQ_ENTRY_LAST LQ_ENTRY_LEVEL
 
-/* What an entry can be to this program, whatever it was that made it. */
+/* The result of validating a log entry from any source. */
 enum lq_entry_verdict {
     LQ_ENTRY_VALID,
-    LQ_ENTRY_INVALID, /* no node writes that */
-    LQ_ENTRY_TOO_NEW, /* it belongs to a level above `level_max`, so to a later release */
+    LQ_ENTRY_INVALID, /* no release writes such an entry */
+    LQ_ENTRY_TOO_NEW, /* written by a later release, at a level above `level_max` */
 };
 enum lq_entry_verdict lq_engine_check_entry(uint8_t type, const uint8_t *bytes, size_t len,
                                             uint8_t level_max);
 
 struct lq_engine;
 
-/* What the engine needs done, in the order of the calls. */
+/* Work that the engine delegates to the replica. It must be done in the order of the calls. */
 struct lq_engine_callbacks {
     void *context;
-    /* To be durable before any message leaves. */
+    /* Persists the term and vote. They must be durable before any message is sent. */
     void (*on_term)(void *context, uint64_t term, uint64_t vote);
-    /* The log has new entries from `first` to its end, which may replace others; to be made
-     * durable. */
+    /* Persists the new log entries from `first` to the end. They may replace existing entries. */
     void (*on_entries)(void *context, uint64_t first);
-    /* A message for `node`, time and pings not filled in. */
+    /* Sends a message to `node`. Its time and ping fields are not filled in yet. */
     void (*on_message)(void *context, uint32_t node, const struct lq_message *message,
                        const struct lq_message_entry *entries);
-    /* `node` lacks entries that are no longer in the log, so it needs the snapshot at `point`.
-     * Called again and again until it has that snapshot. */
+    /* Reports that `node` needs the snapshot at `point`, because the entries it lacks were
+     * compacted. Called repeatedly until the node has that snapshot. */
     void (*on_snapshot_wanted)(void *context, uint32_t node, struct lq_raftlog_point point);
-    /* The snapshot that was offered with lq_engine_install replaces everything: the log is empty
-     * behind it. To be made durable, then lq_engine_installed. */
+    /* Reports that the snapshot offered with lq_engine_install replaces the whole log. The replica
+     * makes that durable and then calls lq_engine_installed. */
     void (*on_install)(void *context, struct lq_raftlog_point point);
 };
 
@@ -62,15 +61,15 @@ struct lq_engine_options {
     uint32_t node;
     uint32_t seed;
     uint32_t heartbeat_ms, election_ms;
-    size_t message_bytes; /* entries in one message, at most, unless a single one is larger */
-    uint8_t level_max;    /* entries of a higher level are not taken */
+    size_t message_bytes; /* limit on the entries in one message; one larger entry is allowed */
+    uint8_t level_max;    /* entries of a higher feature level are rejected */
 };
 
-/* What the node starts from. */
+/* The persistent state that a node starts from. */
 struct lq_engine_start {
     uint64_t term, vote;
     struct lq_raftlog_point snapshot; /* 0, 0: none */
-    const struct lq_members *members; /* those of the snapshot, and the entry that made them */
+    const struct lq_members *members; /* the snapshot's configuration, and its log index */
     uint64_t members_index;
 };
 
@@ -79,48 +78,49 @@ struct lq_engine *lq_engine_new(const struct lq_engine_options *options,
                                 struct lq_raftlog *log);
 void lq_engine_free(struct lq_engine *engine);
 
-/* Starts it over what `log` holds. */
+/* Starts Raft from `start` and the current contents of the log. */
 void lq_engine_start(struct lq_engine *engine, const struct lq_engine_start *start,
                      uint64_t now_ms);
 
-/* Sets the time of the calls to come. */
+/* Sets the time for subsequent calls. */
 void lq_engine_set_time(struct lq_engine *engine, uint64_t now_ms);
 
-/* Timers that are due at the present time. */
+/* Runs the election or heartbeat timer if it is due. */
 void lq_engine_tick(struct lq_engine *engine);
 uint64_t lq_engine_deadline(const struct lq_engine *engine);
 
-/* A raft message of a peer, whose entries' checksums were verified. A message that makes no sense
- * is ignored. */
+/* Handles a Raft message from a peer. The caller has verified the checksums of its entries. Invalid
+ * messages are ignored. */
 void lq_engine_receive(struct lq_engine *engine, uint32_t node, const struct lq_message *message);
 
-/* Entries up to `index` are durable, and are still those of the log. */
+/* Reports that the entries up to `index` are durable and have not been replaced since. */
 void lq_engine_stored(struct lq_engine *engine, uint64_t index);
 
-/* Appends an entry to the log. False: this node can't, now. A leader only. */
+/* Appends an entry to the leader's log. Returns false if this node is not the leader or cannot
+ * accept the entry now. */
 bool lq_engine_submit(struct lq_engine *engine, enum lq_entry_type type, const uint8_t *bytes,
                       size_t len);
 
-/* The members of the entry at `index` were applied: to be said for every such entry. */
+/* Reports that the configuration entry at `index` was applied. Call this for every such entry. */
 void lq_engine_configured(struct lq_engine *engine, uint64_t index,
                           const struct lq_members *members);
 
-/* This node's own snapshot at `index` is durable; the log keeps the entries above `keep_from` only,
- * which is at or below `index`. */
+/* Reports that this node's snapshot at `point` is durable. The log then keeps only the entries
+ * after `keep_from`, which must not exceed the snapshot's index. */
 void lq_engine_snapshot_taken(struct lq_engine *engine, struct lq_raftlog_point point,
                               uint64_t keep_from, const struct lq_members *members,
                               uint64_t members_index);
 
-/* Frees entries that the log need not keep, some at a time; returns whether there are more. */
+/* Frees one batch of compacted entries. Returns whether more remain. */
 bool lq_engine_compact(struct lq_engine *engine);
 
-/* A whole, verified snapshot of the leader is on the disk. True: it is being installed, on_install
- * was called. False: it is of no use. */
+/* Offers a complete, verified snapshot from the leader that is on disk. Returns true, after calling
+ * on_install, if the snapshot is being installed. Returns false if it is not needed. */
 bool lq_engine_install(struct lq_engine *engine, uint32_t from, struct lq_raftlog_point point,
                        const struct lq_members *members, uint64_t members_index);
 void lq_engine_installed(struct lq_engine *engine);
 
-/* Promotion: `node` is to catch up first. */
+/* Starts catching up `node`, which is the first step of its promotion. */
 void lq_engine_catch_up(struct lq_engine *engine, uint32_t node);
 
 enum lq_catch_up {
@@ -131,28 +131,29 @@ enum lq_catch_up {
 };
 enum lq_catch_up lq_engine_catch_up_state(const struct lq_engine *engine, uint32_t node);
 
-/* Hands leadership to a voter that has the whole log; false when it can't be, now. */
+/* Transfers leadership to a voter whose log is up to date. Returns false if that is not possible
+ * now. */
 bool lq_engine_transfer(struct lq_engine *engine, uint32_t node);
 bool lq_engine_is_transferring(const struct lq_engine *engine);
 
-/* A new link with that node stands, or the last one broke: what was on its way is lost. */
+/* Reports that a link to `node` came up or went down. Messages in flight are assumed lost. */
 void lq_engine_peer_linked(struct lq_engine *engine, uint32_t node, bool is_linked);
 
-/* The queue to that node is full: entries are not sent to it. */
+/* Reports whether the send queue to `node` is full. No entries are sent while it is. */
 void lq_engine_peer_full(struct lq_engine *engine, uint32_t node, bool is_full);
 
-/* The leader's process is known to be gone: this node follows nobody, so that it gives its pre-vote
- * to whoever asks. */
+/* Forgets a leader whose process is known to be dead, so that this node grants its pre-vote to any
+ * candidate. */
 void lq_engine_forget_leader(struct lq_engine *engine, uint32_t dead_leader);
 
-/* The same, and no waiting for the election timeout, as far as
- * that is safe now. Returns whether an election was begun. */
+/* Expires the election timeout now, if that is safe. Returns whether an election was started. */
 bool lq_engine_skip_timeout(struct lq_engine *engine);
 
-/* Whether calling it again may help: no leader was found yet, and no real vote is under way. */
+/* Returns whether lq_engine_skip_timeout may still help: no new leader is known, and no real
+ * election (as opposed to a pre-vote) is in progress. */
 bool lq_engine_may_skip(const struct lq_engine *engine, uint32_t dead_leader);
 
-/* ---- Reading. */
+/* ---- Status. */
 
 enum lq_engine_role {
     LQ_ENGINE_FOLLOWER,
@@ -169,13 +170,15 @@ uint64_t lq_engine_last_stored(const struct lq_engine *engine);
 bool lq_engine_is_installing(const struct lq_engine *engine);
 bool lq_engine_can_change(const struct lq_engine *engine);
 
-/* The members in force: of the newest entry that has some, committed or not. */
+/* Returns the current configuration: the latest one in the log, whether committed or not. */
 const struct lq_members *lq_engine_members(const struct lq_engine *engine);
 
-/* Whether they are committed: until then another leader may take them back. */
+/* Returns whether the current configuration is committed. Until then, another leader may roll it
+ * back. */
 bool lq_engine_are_members_committed(const struct lq_engine *engine);
 
-/* Why the node must stop, or NULL. Once this is set, no call does anything. */
+/* Returns the reason why the node must stop, or NULL. Once it is set, all other calls do nothing.
+ */
 const char *lq_engine_fault(const struct lq_engine *engine);
 
 #endif

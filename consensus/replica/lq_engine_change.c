@@ -1,11 +1,11 @@
-/* Members, snapshots and leadership: what the replica tells raft besides messages and entries. */
+/* Passes membership changes, snapshots and leadership transfers to libraft. */
 #include "lq_check.h"
 #include "lq_engine_impl.h"
 
-/* Entries freed in one turn. */
+/* Log entries freed per event loop iteration. */
 #define COMPACT_ENTRIES 4096
 
-/* libraft names peers by address; nobody looks at it here. */
+/* libraft requires an address for each peer, but the engine never uses it. */
 static const char any_address[] = "peer";
 
 void lq_engine_configured(struct lq_engine *engine, uint64_t index,
@@ -67,7 +67,7 @@ bool lq_engine_install(struct lq_engine *engine, uint32_t from, struct lq_raftlo
     message.install_snapshot.data.base = raft_malloc(1);
     (void)lq_engine_step(engine, &event, false);
     if (!engine->raft.snapshot.installing) {
-        return false; /* raft has freed what it was given */
+        return false; /* libraft has freed the buffers in the message */
     }
     raft_free(message.install_snapshot.data.base);
     return true;

@@ -1,4 +1,4 @@
-/* What the engine tells about raft's state, and elections that need not wait. */
+/* Entry validation, accessors for libraft's state, and support for fast elections. */
 #include "lq_engine.h"
 #include "lq_engine_impl.h"
 
@@ -116,7 +116,7 @@ const char *lq_engine_fault(const struct lq_engine *engine)
     return engine->fault;
 }
 
-/* ---- Leaders whose process is gone. */
+/* ---- Fast elections after a leader's process has died. */
 
 void lq_engine_forget_leader(struct lq_engine *engine, uint32_t dead_leader)
 {
@@ -140,7 +140,7 @@ bool lq_engine_may_skip(const struct lq_engine *engine, uint32_t dead_leader)
     if (raft->state == RAFT_LEADER) {
         return false;
     }
-    /* A vote for another than the dead one belongs to an election that is under way. */
+    /* A vote for any third node means that an election is already in progress. */
     return (raft->follower_state.current_leader.id == 0 ||
             raft->follower_state.current_leader.id == dead_leader) &&
            (raft->voted_for == 0 || raft->voted_for == dead_leader ||

@@ -1,14 +1,14 @@
-/* Messages on their way in: what raft would take on trust is checked first. */
+/* Incoming Raft messages. libraft trusts its input, so every message is validated here first. */
 #include "lq_check.h"
 #include "lq_engine_impl.h"
 #include "lq_mem.h"
 
-/* The versions of messages that libraft 0.22 speaks. */
+/* The message versions that libraft 0.22 uses. */
 #define VOTE_VERSION          2
 #define VOTE_RESULT_VERSION   2
 #define APPEND_RESULT_VERSION 2
 
-/* No cluster reaches indexes or terms beyond this. */
+/* No real cluster reaches indexes or terms above this value. */
 #define NUMBER_MAX (UINT64_C(1) << 62)
 
 static char any_address[] = "peer";
@@ -23,7 +23,7 @@ static void feed(struct lq_engine *engine, struct raft_message *message, uint32_
 
 /* ---- AppendEntries. */
 
-/* The entries of one APPEND, as raft wants them. */
+/* The entries of one APPEND message, in libraft's format. */
 struct batch {
     struct raft_entry *entries;
     uint8_t *types;
@@ -31,7 +31,7 @@ struct batch {
     uint32_t count;
 };
 
-/* Reads the entries; false when they can't be a piece of a leader's log. */
+/* Decodes the entries into `batch`. Returns false if they cannot be part of a leader's log. */
 static bool read_entries(struct batch *batch, struct lq_message message, uint8_t level_max)
 {
     struct lq_message_entry entry;
@@ -53,14 +53,14 @@ static bool read_entries(struct batch *batch, struct lq_message message, uint8_t
     return true;
 }
 
-/* Feeds the entries [from, to) of the batch, behind the entry before them. */
+/* Passes the entries [from, to) of `batch` to libraft as one AppendEntries request. */
 static void feed_range(struct lq_engine *engine, uint32_t node, const struct lq_message *message,
                        const struct batch *batch, uint32_t from, uint32_t to)
 {
     struct raft_message request = {.type = RAFT_APPEND_ENTRIES};
     struct raft_append_entries *append = &request.append_entries;
     if (engine->fault != NULL) {
-        return; /* the piece before was refused: raft takes nothing more, and would free nothing */
+        return; /* an earlier range failed, so libraft would neither accept nor free this one */
     }
     append->term = message->term;
     append->leader_commit = message->commit;
@@ -68,7 +68,7 @@ static void feed_range(struct lq_engine *engine, uint32_t node, const struct lq_
     append->prev_log_term = from == 0 ? message->prev_term : batch->entries[from - 1].term;
     append->n_entries = to - from;
     if (to > from) {
-        void *owner = raft_malloc(1); /* what raft frees; the bytes stay where they are */
+        void *owner = raft_malloc(1); /* a dummy for libraft to free; the bytes are not copied */
         LQ_CHECK(owner != NULL);
         append->entries = batch->entries + from;
         for (uint32_t i = from; i < to; i++) {
@@ -84,10 +84,11 @@ static void feed_range(struct lq_engine *engine, uint32_t node, const struct lq_
     engine->step_checks = NULL;
 }
 
-/* Raft remembers one list of members that may be rolled back, and what to roll back to. A leader
- * changes members only when the change before is committed; so when a new list follows an earlier
- * one, the earlier one is committed, whether the commit index says so yet or not, and raft is told.
- * Otherwise raft would roll back to the list before that. */
+/* Marks the pending configuration as committed before a newer one is appended at `index`. libraft
+ * remembers only one uncommitted configuration and one to roll back to. A leader starts a change
+ * only after the previous one is committed, so the earlier configuration is committed even if the
+ * commit index does not show it yet. Without this step, libraft could roll back one configuration
+ * too far. */
 static void commit_pending_members(struct lq_engine *engine, uint64_t index)
 {
     uint64_t pending = engine->raft.configuration_uncommitted_index;
@@ -101,8 +102,8 @@ static void commit_pending_members(struct lq_engine *engine, uint64_t index)
     }
 }
 
-/* New members always come first in what raft is fed: of those that are not the first new entry it
- * records a wrong index. */
+/* Splits the batch so that each configuration entry starts a request. libraft records the wrong
+ * index for a configuration entry that is not the first new entry. */
 static void feed_entries(struct lq_engine *engine, uint32_t node, const struct lq_message *message,
                          const struct batch *batch, uint32_t from)
 {
@@ -120,9 +121,9 @@ static void feed_entries(struct lq_engine *engine, uint32_t node, const struct l
     feed_range(engine, node, message, batch, from, batch->count);
 }
 
-/* Feeds what is behind this node's snapshot. Raft does not know any more which entries it had
- * before that: it would take them for new ones and append them at the end. They are committed, so
- * the leader's are the same. */
+/* Passes only the entries after this node's snapshot. libraft no longer knows the earlier entries,
+ * so it would treat them as new and append them at the end. They are committed, and therefore
+ * identical to the leader's. */
 static void feed_after_snapshot(struct lq_engine *engine, uint32_t node,
                                 const struct lq_message *message, const struct batch *batch)
 {
@@ -146,7 +147,7 @@ static void receive_append(struct lq_engine *engine, uint32_t node,
     if (message->term == 0 || is_from_start != (message->prev_term == 0) ||
         message->prev_term > message->term || message->prev_index > NUMBER_MAX ||
         (message->term == engine->raft.current_term && engine->raft.state == RAFT_LEADER)) {
-        return; /* this node leads this term, so nobody else does */
+        return; /* malformed, or from a second leader in this node's own term */
     }
     batch.entries = lq_calloc(message->count + 1, sizeof *batch.entries);
     batch.types = lq_calloc(message->count + 1, sizeof *batch.types);
@@ -167,7 +168,8 @@ static void receive_append_result(struct lq_engine *engine, uint32_t node,
     if (engine->raft.state != RAFT_LEADER) {
         return;
     }
-    /* Older than what is known already: raft assumes that a peer never forgets what it has. */
+    /* Ignore a stale rejection, because libraft assumes that a peer never loses acknowledged
+     * entries. */
     if (message->term == engine->raft.current_term && message->rejected > 0 &&
         (message->rejected <= match || message->last_index < match ||
          message->last_index >= message->rejected)) {
@@ -188,9 +190,9 @@ static void receive_append_result(struct lq_engine *engine, uint32_t node,
     }
 }
 
-/* ---- Votes. */
+/* ---- RequestVote. */
 
-/* This node as raft's configuration lists it, or NULL. */
+/* Returns this node's record in libraft's configuration, or NULL. */
 static struct raft_server *own_server(struct lq_engine *engine)
 {
     struct raft_configuration *configuration = &engine->raft.configuration;
@@ -202,9 +204,9 @@ static struct raft_server *own_server(struct lq_engine *engine)
     return NULL;
 }
 
-/* A standby votes, too. An entry that it has not got yet may have made it a voter, and that entry
- * can't be committed without its vote; the candidate knows whose votes count. Raft alone would
- * always refuse, so it is shown this node as a voter while it decides. */
+/* Standbys vote too. An entry that this node has not received yet may have made it a voter, and
+ * that entry may need its vote to be committed. The candidate knows whose votes count. libraft
+ * always refuses on a standby, so this node is temporarily presented to it as a voter. */
 static void receive_vote(struct lq_engine *engine, uint32_t node, const struct lq_message *message)
 {
     struct raft_message vote = {.type = RAFT_REQUEST_VOTE};
@@ -223,13 +225,13 @@ static void receive_vote(struct lq_engine *engine, uint32_t node, const struct l
     feed(engine, &vote, node);
     if (own != NULL) {
         own->role = role;
-        engine->members_from = NULL; /* whatever was copied meanwhile */
+        engine->members_from = NULL; /* discard any copy that has the temporary role */
     }
 }
 
-/* Raft reads the fields of a candidate before it checks that this node is one. In another state
- * these bytes hold something else. A vote in advance that was given for another term than the next
- * one does not count. */
+/* libraft reads its candidate state before it checks that this node is a candidate, and in any
+ * other role that memory holds unrelated data. A granted pre-vote counts only if it is for the next
+ * term. */
 static void receive_vote_result(struct lq_engine *engine, uint32_t node,
                                 const struct lq_message *message)
 {
@@ -252,7 +254,7 @@ static void receive_timeout_now(struct lq_engine *engine, uint32_t node,
     struct raft_message now = {.type = RAFT_TIMEOUT_NOW};
     if (message->last_index == 0 || lq_raftlog_last(engine->log).index == 0 ||
         lq_engine_is_sole_voter(engine)) {
-        return; /* a sole voter leads by itself, in a term of its own */
+        return; /* invalid, or this node is the sole voter and elects itself in a new term */
     }
     now.timeout_now.term = message->term;
     now.timeout_now.last_log_index = message->last_index;

@@ -1,24 +1,25 @@
-/* Messages on their way out. Raft says when a peer is to hear something, and what its log lacks as
- * far as raft knows. What it gets is decided here, in one of two ways:
+/* Outgoing Raft messages.
  *
- *   probing     nobody knows yet up to where the peer's log is like ours. Raft's messages go out as
- *               they are, one at a time: with heartbeats of its own switched off, raft would send
- * the same again with every submission to a peer that does not answer. streaming   the peer has
- * accepted something. Links keep the order, so it gets entry after entry without a wait for
- * answers, however long those take, as far as its window and its queue have room. Answers, or room
- * in the queue, let it go on.
+ * libraft decides when a peer needs a message, and tracks which entries the peer lacks. This file
+ * decides which entries to send. Each peer is in one of two modes:
  *
- * A refusal, a broken link, or another role of this node end a stream. */
+ *   probing     The point where the peer's log matches ours is unknown. libraft's messages are
+ *               sent unchanged, one at a time. With its heartbeat interval disabled, libraft
+ *               would otherwise repeat the probe to a silent peer on every submission.
+ *   streaming   The peer has accepted an AppendEntries. Links preserve order, so entries are
+ *               pipelined without waiting for responses, as long as the window and the send
+ *               queue have space. Responses, or space in the queue, resume the stream.
+ *
+ * A rejection, a broken link or a change of this node's role ends a stream. */
 #include "lq_check.h"
 #include "lq_engine_impl.h"
 #include "lq_mem.h"
 
-/* Bytes of entries that may be on their way to a peer, or wait for its disk: as much as a link of
- * 400 Mbit/s carries in a round trip of 300 ms, and half of what a follower lets wait for its disk.
- */
+/* Limit on the unacknowledged entry bytes per peer. A 400 Mbit/s link carries this much in a 300 ms
+ * round trip, and it is half of a follower's disk backlog limit. */
 #define WINDOW_BYTES (UINT32_C(16) << 20)
 
-/* Bytes that are added to a peer's queue at a time: it tells only afterwards that it is full. */
+/* Bytes added to a peer's send queue at a time. A full queue is only reported afterwards. */
 #define SEND_BYTES (UINT32_C(1) << 20)
 
 struct lq_engine_peer *lq_engine_peer(struct lq_engine *engine, uint32_t node)
@@ -28,7 +29,7 @@ struct lq_engine_peer *lq_engine_peer(struct lq_engine *engine, uint32_t node)
             return &engine->peers[i];
         }
     }
-    if (engine->n_peers == LQ_MEMBERS_MAX) { /* full of nodes that are gone: start anew */
+    if (engine->n_peers == LQ_MEMBERS_MAX) { /* the array is full of former members, so reset it */
         engine->n_peers = 0;
     }
     engine->peers[engine->n_peers] =
@@ -47,8 +48,8 @@ void lq_engine_forget_sent(struct lq_engine *engine)
 
 /* ---- One message. */
 
-/* How many entries from `first` on fit into one message, of at most `n`; at least one. Adds their
- * bytes. */
+/* Returns how many of the `n` entries from `first` on fit into one message, but at least 1. Adds
+ * their size to `bytes`. */
 static uint32_t count_fitting(const struct lq_engine *engine, uint64_t first, uint64_t n,
                               size_t *bytes)
 {
@@ -91,7 +92,8 @@ static void send_entries(struct lq_engine *engine, struct lq_engine_peer *peer,
 
 /* ---- Probing. */
 
-/* Entries go out as an answer to the peer's own, or once a heartbeat; not into a full queue. */
+/* Sends a probe. Entries are sent only in reply to the peer's response or once per heartbeat
+ * interval, and never into a full queue. */
 static void probe(struct lq_engine *engine, struct lq_engine_peer *peer,
                   const struct raft_append_entries *append)
 {
@@ -121,8 +123,8 @@ static uint64_t in_flight_bytes(const struct lq_engine *engine, const struct lq_
     return lq_raftlog_end(engine->log, peer->next - 1) - lq_raftlog_end(engine->log, match);
 }
 
-/* A stream goes on behind what the peer is known to have, whatever the peer says. A node that is no
- * longer a member has no stream. */
+/* Keeps the next index above the match index, whatever the peer reports. Ends the stream of a node
+ * that is no longer a member. */
 static void sync_next_index(struct lq_engine_peer *peer, uint64_t match)
 {
     if (match == 0) {
@@ -132,8 +134,8 @@ static void sync_next_index(struct lq_engine_peer *peer, uint64_t match)
     }
 }
 
-/* Sends the next `n` entries at most; with 0 only the commit index. Ends the stream if the log no
- * longer has what the peer needs next: raft will find that the peer needs a snapshot. */
+/* Sends up to `n` entries, or only the commit index if `n` is 0. Ends the stream if the entries
+ * that the peer needs were compacted; libraft then detects that the peer needs a snapshot. */
 static void send_next(struct lq_engine *engine, struct lq_engine_peer *peer, uint64_t n,
                       size_t *bytes)
 {
@@ -190,7 +192,7 @@ void lq_engine_refused(struct lq_engine *engine, uint32_t node)
     peer->next = peer->probe_end = 0;
 }
 
-/* ---- The peer's link. */
+/* ---- Link events. */
 
 void lq_engine_peer_full(struct lq_engine *engine, uint32_t node, bool is_full)
 {
@@ -203,21 +205,21 @@ void lq_engine_peer_linked(struct lq_engine *engine, uint32_t node, bool is_link
     struct lq_engine_peer *peer = lq_engine_peer(engine, node);
     *peer = (struct lq_engine_peer){.node = node, .sent_commit = UINT64_MAX};
     if (is_linked) {
-        lq_engine_accepted(engine, node); /* it has what it was known to have */
+        lq_engine_accepted(engine, node); /* resume after the known match index */
     }
 }
 
-/* ---- What raft asks for. */
+/* ---- Messages from libraft. */
 
 static void send_append(struct lq_engine *engine, uint32_t node,
                         const struct raft_append_entries *append)
 {
     struct lq_engine_peer *peer = lq_engine_peer(engine, node);
-    /* Raft's own heartbeat interval is next to nothing, so it sends a heartbeat after each
-     * answer. */
+    /* libraft's heartbeat interval is set to 1 ms, so it emits a heartbeat after every response.
+     * Most of those are unnecessary. */
     bool must_send = engine->is_heartbeat || peer->sent_commit != append->leader_commit;
     if (peer->next != 0) {
-        peer->is_due = peer->is_due || must_send; /* with the entries, once the step is over */
+        peer->is_due = peer->is_due || must_send; /* lq_engine_stream sends it after the step */
     } else if (append->n_entries > 0 || must_send) {
         probe(engine, peer, append);
     }
@@ -228,8 +230,9 @@ static uint64_t smaller(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* When raft refuses entries because its term is higher, it leaves the last index unset: whatever
- * was on the stack would go out. In all other cases it is what is put here. */
+/* When libraft rejects entries because its term is higher, it leaves the last index uninitialized,
+ * which would leak stack contents. This function recomputes the index, which gives libraft's value
+ * in all other cases. */
 static struct lq_message append_result(const struct lq_engine *engine,
                                        const struct raft_append_entries_result *result)
 {
@@ -242,9 +245,9 @@ static struct lq_message append_result(const struct lq_engine *engine,
                                .last_index = last};
 }
 
-/* Raft repeats the candidate's term in the answer to a pre-vote, also when it refuses because its
- * own is higher. The candidate would never hear of that, and a node with the higher term but the
- * shorter log and one with the longer log would refuse each other for ever. */
+/* libraft echoes the candidate's term in a pre-vote response, even when it refuses because its own
+ * term is higher. The candidate would never learn the higher term. A node with the higher term and
+ * a node with the longer log would then refuse each other forever. */
 static struct lq_message vote_result(const struct lq_engine *engine,
                                      const struct raft_request_vote_result *result)
 {
@@ -267,7 +270,7 @@ void lq_engine_send(struct lq_engine *engine, const struct raft_message *from)
     case RAFT_APPEND_ENTRIES:
         send_append(engine, node, &from->append_entries);
         return;
-    case RAFT_INSTALL_SNAPSHOT: /* its configuration and data are not filled in */
+    case RAFT_INSTALL_SNAPSHOT: /* libraft leaves the configuration and data unset */
         lq_engine_refused(engine, node);
         callbacks->on_snapshot_wanted(callbacks->context, node,
                                       (struct lq_raftlog_point){from->install_snapshot.last_index,

@@ -1,12 +1,13 @@
-/* Entries, as the leader puts them together: openings and closings of origins, then the segments
- * that came, in their order, then the ends of leases. So a client that cancelled a request, or is
- * gone, has left the queue before a key is handed on. Only when an acquire or a release meets a
- * lease that is over, the end of that lease goes right before the command (lq_expiry.h).
+/* Builds the leader's log entries. An entry holds control commands (such as origin opens and
+ * closes), then the queued segments of client commands in arrival order, then lease expiries. A
+ * client that cancelled or disconnected therefore leaves the wait queue before the key is granted
+ * to the next waiter. The exception is a command, such as an acquire or release, that touches an
+ * expired lease: the EXPIRE for that lease goes directly before the command (lq_expiry.h).
  *
- * An entry has two limits. Clients' commands, ends of leases and admissions each stop once they have
- * taken entry_bytes. And no command is added unless it fits below the hard limit, which is what a
- * journal segment and a message can hold. What does not fit goes into the next entry, so a segment of
- * an origin may be split at any command. */
+ * An entry has two size limits. Client commands, expiries and admissions each stop once they have
+ * used entry_bytes. In addition, no command may exceed the hard limit, which is what fits into a
+ * journal segment and into a message. Commands that do not fit go into the next entry, so an
+ * origin's segment may be split between any two commands. */
 #include "lq_leader_impl.h"
 
 #include "lq_check.h"
@@ -15,11 +16,11 @@
 #include "lq_mem.h"
 #include "lq_planted.h"
 
-/* ---- Room in the entry. */
+/* ---- Size limits. */
 
 _Static_assert(LQ_ENTRY_MAX <= LQ_MESSAGE_MAX / 2, "an entry fits into a message");
 
-/* The hard limit. A larger entry would stop followers of releases 0.1.0 and 0.2.0. */
+/* Returns the hard limit. A larger entry would stop followers that run release 0.1.0 or 0.2.0. */
 static size_t entry_max(const struct lq_replica *replica)
 {
     size_t len = lq_journal_entry_max(replica->options.segment_bytes);
@@ -29,7 +30,7 @@ static size_t entry_max(const struct lq_replica *replica)
     return len < LQ_ENTRY_MAX ? len : LQ_ENTRY_MAX;
 }
 
-/* The most that a client's command and `n_expires` EXPIREs ahead of it add to an entry. */
+/* Returns an upper bound on the size of a client command with `n_expires` EXPIREs before it. */
 static size_t command_bytes(size_t key_len, size_t n_expires)
 {
     return 2 * LQ_SEGMENT_HEADER + n_expires * LQ_EXPIRE_BYTES(key_len) + LQ_COMMAND_BYTES(key_len);
@@ -40,9 +41,9 @@ struct draft {
     struct lq_replica *replica;
     struct lq_expiry expiry;
     size_t len_max;   /* the hard limit */
-    size_t empty_len; /* of its header */
+    size_t empty_len; /* size of the entry's header */
     bool has_expired, has_admitted;
-    bool needs_barrier; /* a command waits for the entries in flight */
+    bool needs_barrier; /* a command must wait until the entries in flight are applied */
 };
 
 static bool fits(const struct draft *draft, size_t len)
@@ -50,14 +51,15 @@ static bool fits(const struct draft *draft, size_t len)
     return len <= draft->len_max - draft->replica->lead.entry.len;
 }
 
-/* ---- Commands of the leader's own. */
+/* ---- Commands that the leader generates. */
 
-/* A segment of them at the end of the entry; its position is 0 until it has one. */
+/* A segment of leader commands at the end of the entry. `at.position` is 0 until the first command
+ * is added. */
 struct leader_segment {
     struct lq_lead *lead;
     struct lq_segment_at at;
     const struct draft *draft;
-    size_t len_max; /* of the entry, beyond which ends of leases wait for the next one */
+    size_t len_max; /* entry size beyond which further commands wait for the next entry */
 };
 
 static struct leader_segment leader_segment_of(const struct draft *draft)
@@ -69,8 +71,8 @@ static struct leader_segment leader_segment_of(const struct draft *draft)
                                        lead->entry.len + draft->replica->options.entry_bytes};
 }
 
-/* Whether an EXPIRE or ADMIT may be added. If not even the first one fits, the next entry is reserved
- * for them, so that clients' commands cannot starve them. */
+/* Returns whether an EXPIRE or ADMIT may be added. If not even the first one fits, reserves the
+ * next entry for these commands, so that client commands cannot starve them. */
 static bool has_room(const struct leader_segment *segment, const struct lq_command *command)
 {
     if (!fits(segment->draft, LQ_SEGMENT_HEADER + LQ_EXPIRE_BYTES(command->key_len))) {
@@ -90,7 +92,8 @@ static void add_leader_command(struct leader_segment *segment, const struct lq_c
     lq_segment_add(entry, &segment->at, command);
 }
 
-/* They come first and always fit: at most 2 * LQ_MEMBERS_MAX commands of 13 bytes. */
+/* Control commands come first and always fit: there are at most 2 * LQ_MEMBERS_MAX of 13 bytes
+ * each. */
 static void add_controls(struct lq_lead *lead)
 {
     struct leader_segment segment = {.lead = lead};
@@ -100,8 +103,8 @@ static void add_controls(struct lq_lead *lead)
     lead->n_controls = 0;
 }
 
-/* Adds an EXPIRE, but not for every command that meets the same lease. A token may displace another
- * one here. That does no harm, since a second EXPIRE does nothing. */
+/* Adds an EXPIRE unless the entry already has one for the same token. A slot collision can cause a
+ * duplicate, which is harmless because a second EXPIRE does nothing. */
 static void add_expire(struct leader_segment *segment, const struct lq_command *expire)
 {
     uint64_t *slot = &segment->lead->expired[expire->token % LQ_EXPIRED_SLOTS];
@@ -119,11 +122,12 @@ static void visit_expired(void *context, const struct lq_command *expire)
     }
 }
 
-/* ---- Leases that end. */
+/* ---- Lease expiry. */
 
-/* Leases that are over are noted in one turn and ended in the next one, behind all that has come by
- * then: after a pause, what still lay in the sockets is heard before keys are handed on. None are
- * noted while the ends of others are in flight: those would be proposed again. */
+/* Records that leases have ended. They are expired in the next iteration, after all commands that
+ * have arrived by then. After a pause, input that is still in the sockets is therefore processed
+ * before keys are granted again. Records nothing while earlier expiries are in flight, because
+ * those would be proposed twice. */
 static void record_expired(struct lq_replica *replica)
 {
     struct lq_lead *lead = &replica->lead;
@@ -135,7 +139,7 @@ static void record_expired(struct lq_replica *replica)
     }
 }
 
-/* Ends the leases that were noted, if all that came before is in the entry. */
+/* Adds EXPIREs for the recorded leases, once all segments that arrived earlier are in an entry. */
 static void add_expired(struct draft *draft)
 {
     struct lq_lead *lead = &draft->replica->lead;
@@ -151,9 +155,10 @@ static void add_expired(struct draft *draft)
     }
 }
 
-/* ---- Waiters for whom there is room. */
+/* ---- Admitting waiters. */
 
-/* One command lets in a limited number: the next one goes on from there, once that was applied. */
+/* One command admits a limited number of waiters. The next ADMIT continues from there, after the
+ * previous one has been applied. */
 bool lq_lead_is_admitting(const struct lq_replica *replica)
 {
     struct lq_command admit;
@@ -177,10 +182,10 @@ static void add_admits(struct draft *draft)
     }
 }
 
-/* ---- Segments of origins. */
+/* ---- Client commands. */
 
-/* Adds a command behind the EXPIREs that it needs. `at` is the origin's segment at the end of the
- * entry, if there is one. Returns false, and adds nothing, if the command has to wait. */
+/* Adds a command, preceded by any EXPIREs that it needs. `at` is the origin's open segment at the
+ * end of the entry, if any. Returns false, and adds nothing, if the command must wait. */
 static bool add_command(struct draft *draft, const struct lq_command *command,
                         struct lq_segment_at *at)
 {
@@ -210,7 +215,7 @@ static bool add_command(struct draft *draft, const struct lq_command *command,
     return true;
 }
 
-/* Adds what is left of a segment, as far as possible; returns whether that was all of it. */
+/* Adds as much of a queued segment as possible. Returns whether all of it is now in an entry. */
 static bool add_segment(struct draft *draft, struct lq_queued_segment *queued)
 {
     struct lq_buffer *entry = &draft->replica->lead.entry;
@@ -246,7 +251,8 @@ static void drop_segment(struct lq_lead *lead)
     lq_free(queued);
 }
 
-/* Moves the segments that came into the entry, up to entry_bytes; the first may exceed that. */
+/* Moves queued segments into the entry, up to entry_bytes. The first segment may exceed that limit.
+ */
 static void add_segments(struct draft *draft)
 {
     struct lq_lead *lead = &draft->replica->lead;
@@ -262,9 +268,10 @@ static void add_segments(struct draft *draft)
     }
 }
 
-/* ---- The entry. */
+/* ---- Proposing. */
 
-/* Raft did not take it: cursors begin anew from the table, and origins send again. */
+/* Handles an entry that libraft refused. The cursors are rebuilt from the table, and the origins
+ * resend their commands. */
 static void on_refused(struct lq_lead *lead)
 {
     lead->n_cursors = 0;
@@ -273,7 +280,7 @@ static void on_refused(struct lq_lead *lead)
     }
 }
 
-/* Fills the entry that was begun. */
+/* Adds commands to an entry that has only its header so far. */
 static void fill(struct draft *draft, uint64_t time_ms)
 {
     struct lq_lead *lead = &draft->replica->lead;

@@ -5,7 +5,7 @@
 #include "lq_planted.h"
 #include "lq_replica_impl.h"
 
-/* The stamp of the oldest entry with commands that is not applied yet, or LQ_NEVER. */
+/* Returns the timestamp of the oldest unapplied entry that has commands, or LQ_NEVER. */
 static uint64_t oldest_in_flight_ms(const struct lq_replica *replica)
 {
     uint64_t last = lq_raftlog_last(&replica->log).index;
@@ -32,7 +32,8 @@ struct lq_expiry lq_expiry_at(const struct lq_replica *replica, uint64_t time_ms
                          !LQ_PLANTED(LQ_PLANT_EXPIRE_APPLIED_ONLY)};
 }
 
-/* Whether the outcome depends on who holds the key. A renewal checks its own lease. */
+/* Returns whether the command's outcome depends on who holds the key. A renewal checks its own
+ * lease. */
 static bool depends_on_holders(const struct lq_command *command)
 {
     return command->type == LQ_COMMAND_ACQUIRE || command->type == LQ_COMMAND_RELEASE ||

@@ -1,21 +1,21 @@
-/* Elections that need not wait for the timeout of a silent leader, since there is none:
+/* Fast elections skip the election timeout when it is clear that there is no leader:
+ * - The leader's process died: its link broke and a new connection was refused, or it reconnected
+ *   with a new boot number.
+ * - This node has just started, is linked to a quorum, and has seen no leader for two heartbeat
+ *   intervals. In that case all nodes were down.
  *
- *   - its process is gone: the link broke and a new connection was refused, or a new life answered;
- *   - this node has just started, is linked with a majority, and no leader has shown itself for two
- *     heartbeats: all of them were down.
- *
- * Raft's clock is moved forward, again and again, until there is a leader or a real vote is under
- * way. This changes only when elections begin: each begins with a pre-vote, which nodes that hear a
- * leader refuse. */
+ * libraft's clock is advanced repeatedly until there is a leader or a real election is in progress.
+ * This only changes when elections start. Each one still starts with a pre-vote, which nodes that
+ * hear from a leader refuse. */
 #include "lq_replica_impl.h"
 
-/* Tries of an election that need not wait: the voters one after the other, each again and again, so
- * that they do not split their votes. */
+/* Timing of the attempts. Voters try in order of rank and retry periodically, which avoids split
+ * votes. */
 #define RANK_DELAY_MS 20
 #define RETRY_MS      20
 #define JITTER_MS     6
 
-/* How many voters come before this one in an election without the dead leader. */
+/* Returns the number of voters with a lower id than this node, not counting the dead leader. */
 static uint64_t rank(const struct lq_replica *replica)
 {
     const struct lq_members *members = lq_replica_members(replica);
@@ -63,7 +63,7 @@ void lq_fast_election_turn(struct lq_replica *replica)
 {
     struct lq_fast_election *fast_election = &replica->fast_election;
     if (fast_election->is_starting && lq_peers_has_quorum(replica, lq_replica_members(replica))) {
-        /* The vote that was stored may be that of the election before: its winner is down, too. */
+        /* The stored vote may be from the previous election, whose winner is also down. */
         begin(replica, fast_election->last_vote, 2 * (uint64_t)replica->options.heartbeat_ms);
     }
     if (!fast_election->is_active || replica->now_ms < fast_election->at_ms) {

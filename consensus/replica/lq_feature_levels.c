@@ -1,18 +1,21 @@
-/* Levels: which one this node's log holds, which members know the next one, and who raises it: an
- * operator, or the first leader of a new cluster. What a level is, is told in protocol/lq_feature_level.h.
+/* Tracks the feature level of this node's log and the levels that members support, and raises the
+ * level. An operator or the first leader of a new cluster can raise it. protocol/lq_feature_level.h
+ * defines the levels.
  *
- * A new cluster begins at level 1, and its first leader raises that before any origin is opened, so
- * that nothing is granted ahead of the entry, which lifts the last token to the wall clock. Thus the
- * tokens of a cluster that is founded anew are above those of the one before. It can't be done while
- * a first member is not known to know more, or the clock is wrong. A leader waits a little for that:
- * what a peer said first may be the hello of an earlier release, and a clock may be set soon after a
- * machine started. Then it goes on without. */
+ * A new cluster starts at level 1. Its first leader raises the level before it opens any origin, so
+ * nothing is granted before the level entry, which advances the last token to the wall clock. A
+ * re-created cluster therefore issues higher tokens than its predecessor.
+ *
+ * That requires every initial member to be known to support a higher level, and a plausible wall
+ * clock. The leader waits briefly for both, because a peer's first HELLO may use the format of an
+ * earlier release, and a clock may be set shortly after the machine boots. After the wait, the
+ * leader proceeds without them. */
 #include "lq_check.h"
 #include "lq_feature_level.h"
 #include "lq_replica_impl.h"
 
-/* How long the first leader waits: time enough for a node to start again, or, where a peer seems to
- * be of an earlier release, to be asked once more. */
+/* How long the first leader waits. UNKNOWN_MS allows a node to restart. RELEASE_MS allows one more
+ * version probe of a peer that appears to run an earlier release. */
 #define UNKNOWN_MS 3000
 #define RELEASE_MS 1000
 
@@ -24,8 +27,8 @@ uint8_t lq_levels_in_log(const struct lq_replica *replica)
     return replica->levels.logged > active ? replica->levels.logged : active;
 }
 
-/* New entries may stand in the place of others, which are gone, and with them the level that they
- * raised. What is applied stays. */
+/* New entries may replace existing ones, including an entry that raised the level. Applied entries
+ * are never replaced. */
 void lq_levels_logged(struct lq_replica *replica, uint64_t first)
 {
     struct lq_levels *levels = &replica->levels;
@@ -57,7 +60,7 @@ void lq_levels_applied(struct lq_replica *replica)
     }
 }
 
-/* ---- Who knows what. */
+/* ---- Levels that members support. */
 
 enum lq_level_lack lq_replica_lacks(struct lq_replica *replica, uint32_t node, uint8_t level)
 {
@@ -85,7 +88,7 @@ static bool all_support(struct lq_replica *replica, uint8_t level)
     return true;
 }
 
-/* ---- Raising. */
+/* ---- Raising the level. */
 
 bool lq_levels_is_unused(const struct lq_replica *replica)
 {
@@ -106,7 +109,8 @@ void lq_replica_set_wall(struct lq_replica *replica, uint64_t wall_us)
     replica->levels.wall_us = wall_us;
 }
 
-/* A cluster that has served keeps the id by which its clients know it already. */
+/* Builds the level entry. A cluster that has served clients keeps the instance id that they already
+ * know. */
 static struct lq_level_entry entry_for(struct lq_replica *replica, uint8_t level)
 {
     const struct lq_replica_options *options = &replica->options;
@@ -161,9 +165,9 @@ bool lq_levels_is_initial_raise_pending(const struct lq_replica *replica)
            !replica->levels.is_settled && lq_levels_is_unused(replica);
 }
 
-/* The first member that is not known to know the level: why, and which. One that died since counts as
- * ready. Only a release with level 3 can be initialized, so the first members of such a cluster all
- * know it. */
+/* Finds the first member that is not known to support `level`, and returns the reason. A member
+ * that supported the level before it went down counts as ready. `loquet cluster init` requires
+ * level 3, so all initial members of an initialized cluster support that level. */
 static enum lq_level_lack first_blocker(struct lq_replica *replica, uint8_t level,
                                         uint32_t *ret_node)
 {
@@ -192,7 +196,8 @@ static uint8_t highest_supported(struct lq_replica *replica)
     return level;
 }
 
-/* In each turn of the leader. Turns come: the home asks for its origin again and again. */
+/* Needs no deadline of its own, because the proposer's retries to open its origin keep the event
+ * loop running. */
 void lq_levels_turn(struct lq_replica *replica)
 {
     struct lq_levels *levels = &replica->levels;

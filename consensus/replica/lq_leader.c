@@ -1,14 +1,16 @@
-/* The leader's part: it takes the segments of all origins, in the order of their numbers, puts them
- * into entries, with the leases that end, and owes each origin the outcomes. It proposes
- * nothing before all entries of earlier terms are applied, so that its cursors are the table's. */
+/* The leader accepts command segments from all origins in sequence order, puts them into log
+ * entries together with lease expiries, and sends each origin its outcomes. It proposes no commands
+ * until all entries of earlier terms are applied, so that its per-origin cursors agree with the
+ * table. */
 #include "lq_leader_impl.h"
 
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_planted.h"
 
-/* While a lock is held or a quarantine lasts, and nothing else is logged, an empty entry this often keeps table time in
- * the log: a restart of all nodes loses no more. */
+/* While a lock is held or a quarantine is active, an idle leader logs an empty entry at this
+ * interval. The entry persists cluster time, so a restart of all nodes loses at most this much of
+ * it. */
 #define IDLE_ENTRY_MS 1000
 
 void lq_lead_init(struct lq_replica *replica)
@@ -48,12 +50,12 @@ void lq_lead_begin(struct lq_replica *replica)
     lq_peer_rtt_begin(replica);
     for (size_t i = 0; i < replica->n_peers; i++) {
         struct lq_peer *peer = &replica->peers[i];
-        peer->received_loop = replica->loop_ms; /* silence counts from the election on */
+        peer->received_loop = replica->loop_ms; /* peer silence is measured from the election */
         peer->refused_loop = replica->loop_ms;
         peer->n_outcomes = 0;
         peer->has_progress = false;
     }
-    lq_lead_propose(replica); /* each term begins with an entry of its own */
+    lq_lead_propose(replica); /* every term starts with an entry of that term */
 }
 
 void lq_lead_end(struct lq_replica *replica)
@@ -72,9 +74,9 @@ void lq_lead_end(struct lq_replica *replica)
     replica->replacing.new_node = replica->replacing.done_new = 0;
 }
 
-/* ---- Segments of origins. */
+/* ---- Segments from origins. */
 
-/* The cursor of an origin that is open in the table, or NULL. */
+/* Returns the cursor of origin `id`, or NULL if that origin is not open in the table. */
 static struct lq_cursor *cursor_of(struct lq_replica *replica, struct lq_origin_id id)
 {
     struct lq_lead *lead = &replica->lead;
@@ -91,7 +93,7 @@ static struct lq_cursor *cursor_of(struct lq_replica *replica, struct lq_origin_
     }
     if (cursor == NULL) {
         if (lead->n_cursors == LQ_MEMBERS_MAX) {
-            lead->n_cursors = 0; /* full of nodes that are gone: all begin anew from the table */
+            lead->n_cursors = 0; /* full of former members: rebuild all from the table */
         }
         cursor = &lead->cursors[lead->n_cursors++];
         *cursor = (struct lq_cursor){0};
@@ -102,8 +104,8 @@ static struct lq_cursor *cursor_of(struct lq_replica *replica, struct lq_origin_
     return cursor;
 }
 
-/* Whether the bytes begin as a segment of that node's origin does; `ret_commands` is ready to read
- * it. */
+/* Returns whether `bytes` starts with a valid header for a segment from the origin of `node`. If
+ * so, `ret_commands` is ready to read the commands. */
 static bool open_segment(uint32_t node, const uint8_t *bytes, size_t len,
                          struct lq_commands *ret_commands)
 {
@@ -112,7 +114,7 @@ static bool open_segment(uint32_t node, const uint8_t *bytes, size_t len,
            ret_commands->segment.origin.node == node;
 }
 
-/* Whether the rest of it is a segment, too, down to the last command. */
+/* Returns whether all remaining commands of the segment can be decoded. */
 static bool is_well_formed(struct lq_commands *commands)
 {
     struct lq_command command;
@@ -138,8 +140,8 @@ static void request_resend(struct lq_replica *replica, const struct lq_cursor *c
     }
 }
 
-/* Commands are taken from now on. Those that came before were dropped, so all origins are asked to
- * send them again. */
+/* Requests a resend from every open origin. The leader dropped the commands that arrived before it
+ * was ready. */
 static void request_resend_from_all(struct lq_replica *replica)
 {
     struct lq_origin_state origin = {0};
@@ -172,7 +174,8 @@ static void enqueue(struct lq_lead *lead, const uint8_t *bytes, size_t len)
     lead->n_queued++;
 }
 
-/* The origin sends what was applied already, so it has missed the answer: it is told again. */
+/* Schedules another progress report for an origin that resent old commands and so must have missed
+ * the last report. */
 static void repeat_progress(struct lq_replica *replica, uint32_t node)
 {
     struct lq_peer *peer = lq_peer_find(replica, node);
@@ -192,11 +195,12 @@ bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *by
     }
     cursor = lead->is_ready ? cursor_of(replica, commands.segment.origin) : NULL;
     if (cursor == NULL) {
-        return true; /* not ready: it will come again; closed: its node will see that in the log */
+        /* if not ready, a resend follows; if closed, the node will see that in the log */
+        return true;
     }
     last_seq = commands.segment.first_seq + commands.segment.n_commands - 1;
     if (commands.segment.first_seq > cursor->last_seq + 1) {
-        if (!cursor->is_dropped) { /* else it is asked for once there is room */
+        if (!cursor->is_dropped) { /* otherwise the resend is requested once there is space */
             request_resend(replica, cursor);
         }
     } else if (last_seq <= cursor->last_seq && !LQ_PLANTED(LQ_PLANT_NO_DEDUPLICATION)) {
@@ -208,7 +212,7 @@ bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *by
     } else if (commands.level > lq_levels_in_log(replica)) {
         return false;
     } else if (commands.level > lq_table_level(replica->table)) {
-        cursor->is_dropped = true; /* its origin has applied more than this node */
+        cursor->is_dropped = true; /* the origin has applied a newer level than this node */
     } else {
         cursor->last_seq = last_seq;
         enqueue(lead, bytes, len);
@@ -228,9 +232,9 @@ void lq_lead_request_dropped(struct lq_replica *replica)
     }
 }
 
-/* ---- Orders: openings and closings of origins, and the quarantine. */
+/* ---- Control commands: opening and closing origins, and the quarantine. */
 
-/* Puts an order in; false when it is there already, or can't be now. */
+/* Queues a control command. Returns false if it is already queued or cannot be queued now. */
 static bool queue_control(struct lq_replica *replica, struct lq_command command)
 {
     struct lq_lead *lead = &replica->lead;
@@ -278,7 +282,7 @@ void lq_lead_close(struct lq_replica *replica, struct lq_origin_id id)
     }
 }
 
-/* ---- Outcomes owed to the origins of others. */
+/* ---- Outcomes for the origins of other nodes. */
 
 void lq_lead_queue_outcome(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
@@ -290,7 +294,7 @@ void lq_lead_queue_outcome(struct lq_replica *replica, const struct lq_outcome *
         return;
     }
     if (peer->outcomes_of != outcome->origin.incarnation) {
-        peer->n_outcomes = 0; /* that life is over: nobody asks for them any more */
+        peer->n_outcomes = 0; /* drop the outcomes for an earlier incarnation */
     }
     if (peer->n_outcomes == peer->outcomes_cap) {
         peer->outcomes_cap = peer->outcomes_cap == 0 ? 64 : 2 * peer->outcomes_cap;
@@ -337,7 +341,7 @@ static bool keeps_time(const struct lq_replica *replica)
            lq_table_instance(replica->table)->is_quarantined;
 }
 
-/* When table time will be at `table_ms`, by the own clock. */
+/* Returns the local time at which cluster time will reach `cluster_ms`. */
 static uint64_t own_time_of(const struct lq_replica *replica, uint64_t cluster_ms)
 {
     uint64_t now = lq_replica_cluster_ms(replica);

@@ -1,4 +1,4 @@
-/* Inside of the leader's part: what its files share. Nobody else includes this. */
+/* Internal interface between lq_leader.c and lq_entry_builder.c. */
 #ifndef LQ_LEADER_IMPL_H
 #define LQ_LEADER_IMPL_H
 
@@ -6,33 +6,35 @@
 
 #include <string.h>
 
-/* Outcomes in one message. */
+/* Maximum number of outcomes in one message. */
 #define LQ_OUTCOMES_MAX 8192
 
-/* A segment of an origin that waits for its entry. */
+/* A segment of client commands that waits to be put into an entry. */
 struct lq_queued_segment {
     struct lq_list in_queue;
-    struct lq_commands rest; /* the commands that are in no entry yet */
+    struct lq_commands rest; /* the commands that are not in an entry yet */
     size_t len;
     uint8_t bytes[];
 };
 
-/* Sends a peer what its origin is owed. */
+/* Sends `peer` the pending outcomes and progress of its origin. */
 void lq_lead_send_outcomes(struct lq_replica *replica, struct lq_peer *peer);
 
-/* Asks for what was not taken for want of room, once there is some. */
+/* Requests a resend of dropped segments, once the queue has space again. */
 void lq_lead_request_dropped(struct lq_replica *replica);
 
-/* When one more entry may be proposed; LQ_NEVER: not before others were applied. */
+/* Returns when the next entry may be proposed, or LQ_NEVER if earlier entries must be applied
+ * first. */
 uint64_t lq_lead_next_proposal_ms(const struct lq_replica *replica);
 
-/* Proposes one entry with what is due and what was gathered, as far as it fits; perhaps empty. */
+/* Proposes one entry with as many due and queued commands as fit. The entry may be empty. */
 void lq_lead_propose(struct lq_replica *replica);
 
-/* Whether waiters can be let in that the last commands left out. */
+/* Returns whether there are waiters that can be admitted but that earlier commands did not reach.
+ */
 bool lq_lead_is_admitting(const struct lq_replica *replica);
 
-/* Whether an entry is due only to keep table time in the log. */
+/* Returns whether an empty entry is due to persist cluster time. */
 bool lq_lead_is_idle_due(const struct lq_replica *replica);
 
 #endif

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-/* A record that waits for the next batch, with its bytes. */
+/* A record that waits for the next batch, with a copy of its payload. */
 struct waiting {
     struct lq_list in_store;
     struct lq_journal_record record;
@@ -32,7 +32,7 @@ void lq_store_done(struct lq_store *store)
     lq_journal_done(&store->journal);
 }
 
-/* ---- Putting. */
+/* ---- Queuing records. */
 
 static void record_replaced(struct lq_store *store, uint64_t index)
 {
@@ -44,8 +44,8 @@ static void record_replaced(struct lq_store *store, uint64_t index)
         (struct lq_replaced){.position = store->n_put, .index = index};
 }
 
-/* Follows the log through a record: what was put before and is replaced now must not be reported as
- * durable for what stands there now. */
+/* Tracks the last log index across `record`. Remembers truncations, so that the write of a replaced
+ * entry is not reported as making its replacement durable. */
 static void track_log(struct lq_store *store, const struct lq_journal_record *record)
 {
     if (record->kind == LQ_JOURNAL_ENTRY) {
@@ -54,7 +54,7 @@ static void track_log(struct lq_store *store, const struct lq_journal_record *re
         }
         store->last_index = record->index;
     } else if (record->kind == LQ_JOURNAL_RESTART) {
-        record_replaced(store, record->index + 1); /* up to there the snapshot has them */
+        record_replaced(store, record->index + 1); /* the snapshot covers the earlier entries */
         store->last_index = record->index;
     }
 }
@@ -84,7 +84,7 @@ uint64_t lq_store_put(struct lq_store *store, const struct lq_journal_record *re
     return store->n_put;
 }
 
-/* Moves records that waited into the gathering batch, as far as it has room. */
+/* Moves as many waiting records as fit into the open batch. */
 static void fill_batch(struct lq_store *store)
 {
     while (!lq_list_is_empty(&store->waiting)) {
@@ -195,7 +195,7 @@ void lq_store_trim(struct lq_store *store, uint64_t first_index)
 {
     uint64_t number;
     if (store->is_deleting || store->state == LQ_STORE_BEGINNING) {
-        return; /* the one before a segment that is being begun is still to be sealed */
+        return; /* the previous segment must stay until it has been sealed */
     }
     number = lq_journal_deletable(&store->journal, first_index);
     if (number > 0) {

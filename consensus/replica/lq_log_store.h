@@ -1,5 +1,6 @@
-/* The journal at work: records are put, gathered into batches, written one batch at a time, and
- * counted as durable. The shell's answers drive it; what is to be done goes to the effects. */
+/* Drives the journal (the write-ahead log). The store queues records, groups them into batches,
+ * writes one batch at a time, and tracks which records are durable. It emits disk operations as
+ * effects, and advances when the I/O layer reports their completion. */
 #ifndef LQ_LOG_STORE_H
 #define LQ_LOG_STORE_H
 
@@ -10,18 +11,18 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* How long a full disk is left alone before it is asked again. */
+/* Delay before retrying after the disk was full. */
 #define LQ_STORE_RETRY_MS 500
 
 enum lq_store_state {
     LQ_STORE_IDLE,
-    LQ_STORE_ALLOCATING, /* a file for the next segment is being made */
-    LQ_STORE_FULL,       /* there was no room; asked again at retry_ms */
-    LQ_STORE_BEGINNING,  /* the next segment is being begun */
+    LQ_STORE_ALLOCATING, /* the file for the next segment is being allocated */
+    LQ_STORE_FULL,       /* the disk was full; retry at `retry_ms` */
+    LQ_STORE_BEGINNING,  /* the header of the next segment is being written */
     LQ_STORE_WRITING,    /* a batch is in flight */
 };
 
-/* An entry that was put replaced others, from `index` on; remembered until it is durable. */
+/* The record at `position` truncated the log from `index` on. Kept until that record is durable. */
 struct lq_replaced {
     uint64_t position, index;
 };
@@ -30,15 +31,15 @@ struct lq_store {
     struct lq_journal journal;
     struct lq_effects *effects;
     enum lq_store_state state;
-    uint64_t since_ms; /* when what the disk does now was begun */
+    uint64_t since_ms; /* when the current disk operation started */
     uint64_t retry_ms;
-    uint64_t n_put;           /* records put so far: the position of the latest */
-    uint64_t n_journal;       /* of them, those in the journal's batches */
-    uint64_t n_in_flight;     /* of them, those in the batch in flight or durable */
-    uint64_t n_durable;       /* of them, those that are durable */
-    uint64_t in_flight_index; /* last entry of the log with the batch in flight */
-    uint64_t last_index;      /* last entry of the log with all that was put */
-    struct lq_list waiting;   /* records that the gathering batch had no room for */
+    uint64_t n_put;           /* position of the last record queued; positions count from 1 */
+    uint64_t n_journal;       /* position of the last record added to a batch */
+    uint64_t n_in_flight;     /* position of the last record in flight or durable */
+    uint64_t n_durable;       /* position of the last durable record */
+    uint64_t in_flight_index; /* last log index as of the batch in flight */
+    uint64_t last_index;      /* last log index as of the last record queued */
+    struct lq_list waiting;   /* records that did not fit into the open batch */
     uint64_t waiting_bytes;
     struct lq_replaced *replaced;
     size_t n_replaced, replaced_cap;
@@ -46,43 +47,44 @@ struct lq_store {
     bool is_waiting_for_space; /* see lq_replica_waiting_for_space */
 };
 
-/* Takes over a journal that was begun or resumed. */
+/* Takes ownership of a new or resumed journal. */
 void lq_store_init(struct lq_store *store, const struct lq_journal *journal,
                    struct lq_effects *effects);
 void lq_store_done(struct lq_store *store);
 
-/* Puts a record; its bytes are copied. Returns its position: it is durable when lq_store_durable is
- * at or above that. */
+/* Queues a copy of `record` and returns its position. The record is durable once lq_store_durable
+ * reaches that position. */
 uint64_t lq_store_put(struct lq_store *store, const struct lq_journal_record *record);
 
 uint64_t lq_store_durable(const struct lq_store *store);
 
-/* Whether the disk lacks space for a new segment, or for an effect in progress. */
+/* Returns whether the disk lacks space for a new segment or for an effect in progress. */
 bool lq_store_is_full(const struct lq_store *store);
 
-/* Bytes that wait for the disk. */
+/* Returns the number of bytes that are not yet durable. */
 uint64_t lq_store_backlog(const struct lq_store *store);
 
-/* Starts whatever can be started. To be called at the end of each turn, and at retry_ms. */
+/* Starts the next disk operation if possible. Call this at the end of each iteration and at
+ * `retry_ms`. */
 void lq_store_run(struct lq_store *store, uint64_t now_ms);
 
-/* The shell's answers. */
+/* Completions from the I/O layer. */
 void lq_store_allocated(struct lq_store *store, uint64_t salt);
 void lq_store_no_space(struct lq_store *store, uint64_t now_ms);
 void lq_store_segment_ready(struct lq_store *store);
 
-/* The batch in flight is durable. Returns the highest index up to which the log, as it is now, is
- * durable by that; 0 when it says nothing. */
+/* Reports that the batch in flight is durable. Returns the index up to which this write makes the
+ * current log durable, or 0 if there is none. */
 uint64_t lq_store_written(struct lq_store *store);
 
-/* Deletes an old segment if the log from `first_index` on does without it. */
+/* Deletes the oldest segment if it is not needed for the log from `first_index` on. */
 void lq_store_trim(struct lq_store *store, uint64_t first_index);
 void lq_store_deleted(struct lq_store *store);
 
-/* Since when the disk has owed an answer, LQ_NEVER: it owes none. */
+/* Returns when the pending disk operation started, or LQ_NEVER if none is pending. */
 uint64_t lq_store_waiting_since(const struct lq_store *store);
 
-/* When lq_store_run should be called without any event. */
+/* Returns when lq_store_run is next due if no event occurs. */
 uint64_t lq_store_deadline(const struct lq_store *store);
 
 #endif

@@ -5,8 +5,8 @@
 #include <endian.h>
 #include <string.h>
 
-#define HEAD_LEN  9u  /* format and number */
-#define FIXED_LEN 10u /* of a member: id, the NUL behind its address, role */
+#define HEAD_LEN  9u  /* format and member count */
+#define FIXED_LEN 10u /* per member: id, the address's NUL terminator, role */
 #define ALIGNMENT 8u
 
 /* ---- The list. */
@@ -41,7 +41,7 @@ size_t lq_members_n_voters(const struct lq_members *members)
     return n;
 }
 
-/* Printable ASCII without spaces, of a length that fits. */
+/* Returns whether `address` is printable ASCII without spaces, and has a valid length. */
 static bool is_address(const char *address)
 {
     size_t len = strlen(address);
@@ -89,7 +89,7 @@ void lq_members_add_addresses(struct lq_members *members, const struct lq_member
     }
 }
 
-/* What is behind the last member stays zero, so that equal lists are equal bytes in memory too. */
+/* Unused slots stay zeroed, so that equal lists are also bytewise equal in memory. */
 bool lq_members_remove(struct lq_members *members, uint32_t node)
 {
     size_t at = index_of(members, node);
@@ -113,7 +113,7 @@ bool lq_members_set_role(struct lq_members *members, uint32_t node, enum lq_role
     return true;
 }
 
-/* ---- The byte form. */
+/* ---- Encoding and decoding. */
 
 static size_t padded(size_t len)
 {

@@ -1,9 +1,11 @@
-/* The members of a cluster: ids, addresses and roles, in the byte form that raft keeps in its log.
- * The bytes come from peers and files, so they are checked here before raft sees them.
+/* A cluster configuration: the ids, addresses and roles of its members. The encoding is the one
+ * that libraft uses in its log. Encoded configurations come from peers and files, so they are
+ * validated here before libraft sees them.
  *
- *   members   format u8 = 1 | n u64 | n of: id u64, address: bytes and a NUL, role u8 | zeros up to
- *             a multiple of 8; all numbers little-endian, as raft has them
- */
+ *   members   format u8 = 1 | n u64 | n times: id u64, NUL-terminated address, role u8
+ *             | zero padding to a multiple of 8
+ *
+ * All numbers are little-endian, as in libraft. */
 #ifndef LQ_MEMBERS_H
 #define LQ_MEMBERS_H
 
@@ -14,11 +16,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The numbers are raft's. */
+/* The values match libraft's. */
 enum lq_role {
-    LQ_ROLE_STANDBY = 0, /* receives the log, does not vote */
+    LQ_ROLE_STANDBY = 0, /* receives the log, but does not count toward a quorum */
     LQ_ROLE_VOTER = 1,
-    LQ_ROLE_SPARE = 2, /* listed only */
+    LQ_ROLE_SPARE = 2, /* listed, but receives nothing */
 };
 
 struct lq_member {
@@ -27,22 +29,22 @@ struct lq_member {
     char address[LQ_ADDRESS_MAX + 1];
 };
 
-/* In the order in which they were added. */
+/* Members are listed in the order in which they were added. */
 struct lq_members {
     size_t n;
     struct lq_member items[LQ_MEMBERS_MAX];
 };
 
-/* The member, or NULL. */
+/* Returns the member with the id `node`, or NULL. */
 const struct lq_member *lq_members_find(const struct lq_members *members, uint32_t node);
 
-/* Whether that node is a member and votes. */
+/* Returns whether `node` is a voting member. */
 bool lq_members_is_voter(const struct lq_members *members, uint32_t node);
 
 size_t lq_members_n_voters(const struct lq_members *members);
 
-/* Adds a member at the end; false when it is listed already, by id or address, when the id is 0 or
- * the address empty or too long, or the list is full. */
+/* Appends a member. Returns false if the id or address is already listed, the id is 0, the address
+ * is invalid, or the list is full. */
 bool lq_members_add(struct lq_members *members, uint32_t node, const char *address,
                     enum lq_role role);
 
@@ -52,17 +54,17 @@ bool lq_members_add(struct lq_members *members, uint32_t node, const char *addre
 void lq_members_add_addresses(struct lq_members *members, const struct lq_members *from,
                               const char *except_address);
 
-/* Takes a member out; false when it is none. */
+/* Removes a member. Returns false if `node` is not a member. */
 bool lq_members_remove(struct lq_members *members, uint32_t node);
 
-/* Gives a member another role; false when it is none. */
+/* Changes a member's role. Returns false if `node` is not a member. */
 bool lq_members_set_role(struct lq_members *members, uint32_t node, enum lq_role role);
 
-/* Appends the byte form of at least one member. */
+/* Appends the encoding of `members`, which must not be empty, to `out`. */
 void lq_members_encode(const struct lq_members *members, struct lq_buffer *out);
 
-/* Reads the byte form, all of `len` bytes; false unless it is exactly what lq_members_encode makes
- * of at least one member. */
+/* Decodes all `len` bytes. Returns false unless they are exactly what lq_members_encode produces
+ * for a non-empty list. */
 bool lq_members_decode(struct lq_members *ret_members, const uint8_t *bytes, size_t len);
 
 #endif

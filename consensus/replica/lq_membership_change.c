@@ -1,14 +1,15 @@
-/* Changes of membership and of leadership, one at a time, each safe to repeat. */
+/* Membership changes and leadership transfers. They run one at a time, and each is idempotent. */
 #include "lq_check.h"
 #include "lq_replica_impl.h"
 
-/* How long a transfer is tried before the leader goes on. */
+/* A leadership transfer is abandoned after this many election timeouts. */
 #define TRANSFER_ELECTIONS 4
 
-/* A leader hands over when its disk has not answered for this many election timeouts. */
+/* A leader transfers leadership when its disk has stalled for this many election timeouts. */
 #define DISK_ELECTIONS 2
 
-/* A removed node stays up this long: if it leads, it still has to tell the others. */
+/* A removed node stays up this long, so that a removed leader can still tell the others that the
+ * change is committed. */
 #define REMOVED_MS 500
 
 static bool submit(struct lq_replica *replica, const struct lq_members *members)
@@ -22,11 +23,13 @@ static bool submit(struct lq_replica *replica, const struct lq_members *members)
     return is_accepted;
 }
 
-/* Changes the list of members if raft can take a change now and more than half of the remaining
- * voters are up. If they are not, it can't be committed, and may even end the cluster: this node
- * has an entry more than the one that it is about to leave, so neither votes for the other, and
- * both wait for those that are down. At least two voters must remain, or this node alone: another
- * node, as the only voter, would lead without an election in a term that had a leader. */
+/* Proposes a new configuration if libraft can accept a change and a quorum of the new voters is up.
+ * Without that quorum the change cannot commit, and may even stall the cluster: this node would
+ * have one more entry than the node it is about to leave behind, so neither would vote for the
+ * other, and both would wait for the nodes that are down.
+ *
+ * At least two voters must remain, or this node alone. If another node became the sole voter, it
+ * would lead without an election, in a term that already had a leader. */
 static enum lq_change_result change_list(struct lq_replica *replica,
                                          const struct lq_members *members)
 {
@@ -41,8 +44,8 @@ static enum lq_change_result change_list(struct lq_replica *replica,
     return submit(replica, members) ? LQ_CHANGE_STARTED : LQ_CHANGE_BUSY;
 }
 
-/* Adds a node to the list. False when that is not allowed, for instance because an earlier node had
- * this id. */
+/* Adds `node` to `members` as a standby. Returns false if that is not allowed, for example because
+ * an earlier node used this id. */
 static bool add_standby(struct lq_replica *replica, struct lq_members *members, uint32_t node,
                         const char *address)
 {
@@ -65,7 +68,8 @@ static enum lq_change_result add(struct lq_replica *replica, uint32_t node, cons
     return change_list(replica, &members);
 }
 
-/* Whether the node's present life has opened its origin: it is here, and its disk is known. */
+/* Returns whether the current boot of `node` has opened its origin, which shows that the node is up
+ * and its disk is known. */
 static bool has_origin(struct lq_replica *replica, uint32_t node)
 {
     const struct lq_peer *peer = lq_peer_find(replica, node);
@@ -91,7 +95,7 @@ static enum lq_change_result promote(struct lq_replica *replica, uint32_t node)
         return LQ_CHANGE_BUSY;
     }
     if (!has_origin(replica, node)) {
-        return LQ_CHANGE_BUSY; /* it has not got that far yet */
+        return LQ_CHANGE_BUSY; /* the node has not caught up far enough yet */
     }
     replica->promoting = node;
     replica->is_catching_up = false;
@@ -112,7 +116,7 @@ static enum lq_change_result remove_member(struct lq_replica *replica, uint32_t 
 {
     struct lq_members members = *lq_engine_members(replica->engine);
     if (replica->replacing.new_node == node) {
-        replica->replacing.new_node = 0; /* the removal gives up the replacement */
+        replica->replacing.new_node = 0; /* removing the new node cancels the replacement */
     }
     if (!lq_members_remove(&members, node)) {
         return LQ_CHANGE_DONE;
@@ -123,7 +127,7 @@ static enum lq_change_result remove_member(struct lq_replica *replica, uint32_t 
     return change_list(replica, &members);
 }
 
-/* The linked voter that has the most of the log. */
+/* Returns the linked voter with the highest match index, or 0. */
 static uint32_t most_up_to_date(const struct lq_replica *replica)
 {
     uint32_t node = 0;
@@ -158,8 +162,8 @@ static enum lq_change_result transfer(struct lq_replica *replica, uint32_t node)
     return LQ_CHANGE_STARTED;
 }
 
-/* The members in force may not be committed yet. Without a majority they never are, and the next
- * leader has others: so nothing is called done before. */
+/* Reports DONE only once the current configuration is committed. Without a quorum it never will be,
+ * and the next leader may have a different configuration. */
 static enum lq_change_result when_committed(const struct lq_replica *replica,
                                             enum lq_change_result result)
 {
@@ -192,7 +196,8 @@ enum lq_change_result lq_replica_change(struct lq_replica *replica, enum lq_chan
     return LQ_CHANGE_INVALID;
 }
 
-/* Whether it could be added if `old_node`, whose address it may have, were gone. */
+/* Returns whether `node` could be added once `old_node`, which may have the same address, is
+ * removed. */
 static bool can_add(struct lq_replica *replica, uint32_t old_node, uint32_t node,
                     const char *address)
 {
@@ -242,7 +247,7 @@ enum lq_change_result lq_replica_replace(struct lq_replica *replica, uint32_t ol
     return LQ_CHANGE_STARTED;
 }
 
-/* ---- In each turn. */
+/* ---- Work done in each iteration. */
 
 static void fail(struct lq_replica *replica, uint32_t node, enum lq_change_kind kind)
 {
@@ -256,9 +261,9 @@ static void finish_replacing(struct lq_replica *replica)
     replica->replacing.new_node = 0;
 }
 
-/* The next step of a replacement. The old one goes last, so that the cluster is never weaker;
- * unless the new one has its address, for then it is gone already, and no two members may share
- * one. */
+/* Performs the next step of a replacement. The old node is removed last, so that fault tolerance
+ * never drops. If the new node has the same address, the old node is removed first: it must be down
+ * already, and members cannot share an address. */
 static enum lq_change_result replacing_step(struct lq_replica *replica)
 {
     const struct lq_members *members = lq_engine_members(replica->engine);
@@ -297,7 +302,7 @@ static void continue_promotion(struct lq_replica *replica)
         if (lq_engine_can_change(replica->engine)) {
             replica->is_catching_up = true;
             lq_engine_catch_up(replica->engine, node);
-            /* Raft looks at its progress only when an entry of ours is acknowledged. */
+            /* libraft checks catch-up progress only when a new entry is acknowledged. */
             lq_lead_propose_empty(replica);
         }
         return;
@@ -330,7 +335,7 @@ static void continue_transfer(struct lq_replica *replica)
     }
 }
 
-/* Whether this node's disk is full, or has not answered for long: another node should lead. */
+/* Returns whether this node's disk is full or stalled, in which case another node should lead. */
 static bool is_disk_bad(const struct lq_replica *replica)
 {
     uint64_t since_ms = lq_store_waiting_since(&replica->store);

@@ -1,14 +1,16 @@
-/* Changes of membership and leadership, as the rest of the replica sees them. */
+/* Internal interface for membership changes and leadership transfers. */
 #ifndef LQ_MEMBERSHIP_CHANGE_H
 #define LQ_MEMBERSHIP_CHANGE_H
 
 #include "lq_replica.h"
 
-/* Goes on with what is under way, and with what a full disk or the end of this node asks for. */
+/* Advances the changes in progress, and starts a leadership transfer if the disk is full or stalled
+ * or the node is shutting down. */
 void lq_change_turn(struct lq_replica *replica);
 uint64_t lq_change_deadline(const struct lq_replica *replica);
 
-/* Whether the leader proposes nothing now: it is handing over, or its disk is full. */
+/* Returns whether the leader must not propose now, because it is transferring leadership or its
+ * disk is full, stalled or backlogged. */
 bool lq_change_stops_proposals(const struct lq_replica *replica);
 
 #endif

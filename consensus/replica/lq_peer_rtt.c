@@ -1,33 +1,34 @@
-/* Distances between nodes, in time, and what follows from them for a leader.
+/* Round-trip times (RTT) to peers, and the leader's pacing for slow followers.
  *
- * While a majority is near, a voter far away may fall behind, and nobody notices until one of the
- * near ones dies: then nothing can be decided before it has caught up. So a leader keeps one voter
- * more within reach than a majority has. When that one falls behind, the leader leaves pauses
- * between its entries: they become fewer and larger, and the voter gets them in time. The leader
- * waits only for a voter that otherwise keeps up. A voter that is down, stands still, is far behind
- * or is being sent a snapshot has to catch up by itself first, and the others do not wait for
- * it. */
+ * While a quorum is nearby, a distant voter can fall behind unnoticed. If a nearby voter then dies,
+ * nothing commits until the distant one has caught up. The leader therefore keeps one voter more
+ * than a quorum up to date. When that voter lags, the leader pauses between entries. Entries become
+ * fewer and larger, which lets the voter keep up.
+ *
+ * The leader only slows down for a voter that normally keeps up. It does not wait for a voter that
+ * is down, stalled, far behind or receiving a snapshot. Such a voter must first catch up on its
+ * own. */
 #include "lq_replica_impl.h"
 
-/* How far a voter may be behind, in ms, not counting its round trip. */
+/* How far a voter may lag, in addition to its RTT, before the leader slows down. */
 #define LAG_MAX_MS 500
 
-/* A voter that is this far behind is out of reach: its link or disk is slower than those of the
- * others. */
+/* The leader stops waiting for a voter that lags this far. That voter's link or disk is slower than
+ * those of the others. */
 #define LAG_GIVE_UP_MS 4000
 
-/* A voter that lacks entries and has taken none for this long, not counting its round trip, stands
- * still. This is less than BEHIND_MS, so that the leader never waits for a voter in vain. */
+/* A voter counts as stalled if it lacks entries and has acknowledged none for this long, plus its
+ * RTT. This is less than LAG_MAX_MS, so the leader never slows down for a stalled voter. */
 #define STALL_MS 300
 
 /* The longest pause between two entries. */
 #define PAUSE_MS 250
 
-/* A time that has grown is taken over in steps, so that messages which a fault held back and which
- * come all at once change little. */
+/* An RTT estimate rises in limited steps, so that a burst of messages delayed by a fault has little
+ * effect on it. */
 #define STEP_MS      100
 #define NEXT_STEP_MS 50
-#define RTT_MAX_MS   1000 /* longer trips are not those of a link, but of a queue on it */
+#define RTT_MAX_MS   1000 /* longer samples measure queuing, not the link */
 
 void lq_rtt_record(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms)
 {
@@ -64,9 +65,9 @@ uint64_t lq_peer_rtt_commit_ms(struct lq_replica *replica)
     return n_needed > 0 && n >= n_needed ? rtts[n_needed - 1] : 0;
 }
 
-/* ---- The leader's followers. */
+/* ---- Follower lag. */
 
-/* How long the peer has lacked entries, at least; 0 if it has all. */
+/* Returns a lower bound on how long the peer has lacked entries, or 0 if it is up to date. */
 static uint64_t lag_ms(const struct lq_replica *replica, const struct lq_peer *peer)
 {
     return peer->lag.match < lq_raftlog_last(&replica->log).index
@@ -83,7 +84,7 @@ static void update_lag(struct lq_replica *replica, struct lq_peer *peer)
         lag->match = match;
         lag->moved_ms = replica->now_ms;
     }
-    if (match >= lag->mark) { /* all that was there at that time */
+    if (match >= lag->mark) { /* the peer has everything that existed at `mark_ms` */
         lag->is_keeping_up = replica->now_ms - lag->mark_ms <= LAG_MAX_MS + peer->rtt.ms;
         lag->mark = last;
         lag->mark_ms = replica->now_ms;
@@ -117,13 +118,13 @@ void lq_peer_rtt_turn(struct lq_replica *replica)
         late_ms = lag_ms(replica, peer);
         if (peer->lag.is_keeping_up && late_ms <= allowed_ms) {
             n_keeping_up++;
-        } else if (peer->lag.is_keeping_up) { /* of several, the one that is closest */
+        } else if (peer->lag.is_keeping_up) { /* pace for the least delayed of the lagging voters */
             is_waited_for = true;
             pause_ms = late_ms - allowed_ms < pause_ms ? late_ms - allowed_ms : pause_ms;
         }
     }
-    /* Otherwise one voter may die and the others are still a majority within reach, or there is no
-     * voter to wait for. */
+    /* No pause is needed if a quorum would still be up to date after losing one voter, or if there
+     * is no voter to wait for. */
     is_waited_for = is_waited_for && n_keeping_up <= lq_members_n_voters(members) / 2 + 1;
     replica->lead.pause_ms = is_waited_for ? pause_ms : 0;
 }

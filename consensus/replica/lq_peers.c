@@ -1,13 +1,14 @@
-/* The other nodes: links, messages in both directions, and what follows from a link that broke. */
+/* Tracks the other nodes: their links, their outgoing messages, and the effects of a broken link.
+ */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_planted.h"
 #include "lq_replica_impl.h"
 
-/* How long a link that was refused stays down before the peer's origin is closed. */
+/* The leader closes a peer's origin this long after a connection to the peer was refused. */
 #define REFUSED_MS 100
 
-/* ---- The list. */
+/* ---- The peer list. */
 
 struct lq_peer *lq_peer_find(struct lq_replica *replica, uint32_t node)
 {
@@ -33,13 +34,13 @@ static bool is_member(const struct lq_replica *replica, uint32_t node)
            lq_members_find(&replica->replay.members, node) != NULL;
 }
 
-/* Whether the node belongs here: it is a member, or this node does not know yet who is. */
+/* Returns whether `node` is a member, or this node does not know the membership yet. */
 static bool belongs(const struct lq_replica *replica, uint32_t node)
 {
     return lq_replica_members(replica)->n == 0 || is_member(replica, node);
 }
 
-/* Forgets a peer that is no member any more, or not yet one. */
+/* Disconnects and forgets a peer that is not a member, to free its slot. */
 static void evict(struct lq_replica *replica, struct lq_peer *peer)
 {
     if (peer->is_linked) {
@@ -51,8 +52,8 @@ static void evict(struct lq_replica *replica, struct lq_peer *peer)
     clear_peer(peer);
 }
 
-/* A place for one more peer: an unused one, or that of a stranger that is gone. A member may take
- * the place of any stranger. */
+/* Returns a slot for a new peer, or NULL. The slot is unused or belonged to a disconnected
+ * non-member. A member may also evict a connected non-member. */
 static struct lq_peer *find_slot(struct lq_replica *replica, bool is_for_member)
 {
     const size_t max = sizeof replica->peers / sizeof replica->peers[0];
@@ -94,7 +95,7 @@ void lq_peers_free(struct lq_replica *replica)
 
 /* ---- Sending. */
 
-/* Whether what must wait for term and vote has to wait now. */
+/* Returns whether Raft messages must wait for the term and vote to become durable. */
 static bool must_hold(const struct lq_replica *replica)
 {
     return lq_store_durable(&replica->store) < replica->hold_position &&
@@ -113,7 +114,7 @@ void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,
     full.time_ms = lq_replica_cluster_ms(replica);
     full.ping_ms = replica->now_ms;
     full.echo_ms = peer->ping_ms;
-    if (!waits) { /* else the others may hear nothing for as long as the disk stands still */
+    if (!waits) { /* a held message must not suppress pings while the disk is stalled */
         peer->sent_ms = replica->now_ms;
     }
     lq_message_put(waits ? &peer->held : &peer->ready, &full, entries, outcomes);
@@ -135,14 +136,15 @@ void lq_peers_release(struct lq_replica *replica)
 
 /* ---- Links. */
 
-/* Whether the peer is one of those that this node forms the cluster with, or just did. */
+/* Returns whether this node is creating, or has just created, the cluster together with `node`. */
 static bool is_initial_member(const struct lq_replica *replica, uint32_t node)
 {
     return lq_rollback_is_new_node(replica) &&
            lq_members_find(&replica->options.bootstrap, node) != NULL;
 }
 
-/* What a node of level 1 reads is the first form. */
+/* Returns the HELLO as this node would parse it. A node limited to feature level 1 only understands
+ * the first format. */
 static struct lq_hello as_read(const struct lq_replica *replica, const struct lq_hello *hello)
 {
     return replica->options.level_max == 1 ? lq_hello_first_form(hello) : *hello;
@@ -153,7 +155,8 @@ uint8_t lq_replica_peer_level(const struct lq_replica *replica)
     return lq_levels_in_log(replica);
 }
 
-/* What a node of an earlier release can be told comes before its level, which it can't. */
+/* The feature level is checked last, because a node of an earlier release can understand the other
+ * refusals but not that one. */
 static enum lq_link_verdict check_hello(struct lq_replica *replica, const struct lq_hello *hello)
 {
     enum lq_link_verdict verdict;
@@ -179,7 +182,7 @@ static enum lq_link_verdict accept_link(struct lq_replica *replica, const struct
         return LQ_LINK_WRONG_NODE;
     }
     if (peer->boot != 0 && hello->boot > peer->boot && replica->leader == peer->node) {
-        lq_fast_election_leader_died(replica); /* that life of it is over */
+        lq_fast_election_leader_died(replica); /* the leader has restarted */
     }
     peer->ready.len = peer->held.len = 0;
     peer->is_linked = true;
@@ -196,7 +199,8 @@ static enum lq_link_verdict accept_link(struct lq_replica *replica, const struct
         lq_engine_peer_linked(replica->engine, peer->node, true);
     }
     if (peer->node == replica->leader) {
-        replica->proposer.sent_to = 0; /* what was handed on while there was no link is lost */
+        /* resend the submissions that were lost while the link was down */
+        replica->proposer.sent_to = 0;
     }
     lq_peer_send(replica, peer, &(struct lq_message){.kind = LQ_MESSAGE_PING}, NULL, NULL, false);
     return LQ_LINK_OK;
@@ -243,11 +247,12 @@ bool lq_peers_has_quorum(const struct lq_replica *replica, const struct lq_membe
 
 void lq_replica_link_refused(struct lq_replica *replica, uint32_t node, enum lq_link_verdict reason)
 {
-    if (reason == LQ_LINK_NOT_MEMBER) { /* for ever: ids are used once */
+    if (reason == LQ_LINK_NOT_MEMBER) { /* permanent, because ids are never reused */
         lq_replica_stop(replica,
                         "this node was removed from the cluster, says node %u" LQ_REJOIN_ADVICE,
                         (unsigned)node);
-    } else if (reason == LQ_LINK_OLD_DISK) { /* others may not know, and let it vote */
+        /* other peers may not know, and would count its votes */
+    } else if (reason == LQ_LINK_OLD_DISK) {
         lq_rollback_stop_reported(replica, node);
     } else if (reason == LQ_LINK_LOST_DISK) {
         lq_creation_forbid(replica, node);
@@ -267,7 +272,8 @@ void lq_replica_link_full(struct lq_replica *replica, uint32_t node, bool is_ful
 
 /* ---- Timers. */
 
-/* The leader closes the origins of nodes that are gone, or silent for too long. */
+/* Closes the origins of nodes that are dead or have been silent for too long. Runs on the leader.
+ */
 static void watch_origins(struct lq_replica *replica)
 {
     struct lq_origin_state origin = {0};
@@ -282,7 +288,8 @@ static void watch_origins(struct lq_replica *replica)
     }
 }
 
-/* What this node may learn only after a link was made, from the log. */
+/* Returns the reason to close an established link, or NULL. This node may learn the reason from the
+ * log only after it accepted the link. */
 static const char *fault_of(const struct lq_replica *replica, const struct lq_peer *peer)
 {
     if (lq_creation_refuses(replica, peer->is_new)) {

@@ -1,27 +1,28 @@
-/* This node's origin: how the commands of its clients get to the leader and are applied exactly
- * once.
+/* The proposer forwards the commands of this node's clients to the leader, and ensures that each is
+ * applied exactly once.
  *
- * The table applies a command only if its number follows the last one. So a command is numbered
- * once, when there is a leader to hand it to, and kept in the outbox until it is known to be
- * applied; whatever happens to leaders, links and messages, it is handed on again under the same
- * number. Its outcome comes from the leader, or from this node's own table: the first one counts. */
+ * The table applies a command only if its sequence number directly follows the origin's previous
+ * one. A command is numbered once, when there is a leader to send it to, and stays in the outbox
+ * until it is known to be applied. After a leader change, a broken link or a lost message, it is
+ * resent with the same number. Its outcome comes from the leader or from the local table, whichever
+ * is first. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_planted.h"
 #include "lq_replica_impl.h"
 
-/* How often the opening of the origin is asked for. */
+/* Interval between requests to open or close the origin. */
 #define OPEN_RETRY_MS 50
 
-/* Parcels that made no progress for this long, or for twice the way to those who decide and back, are
- * sent again, some at a time. */
+/* Submissions are resent, RETRY_COUNT at a time, after no progress for RETRY_MS or twice the RTT,
+ * whichever is longer. */
 #define RETRY_MS    150
 #define RETRY_COUNT 16
 
-/* Parcels handed on in one turn: a megabyte. */
+/* Submissions sent per iteration, about one megabyte in total. */
 #define SEND_COUNT 64
 
-/* A leader's "send again" within this time after the last one is about the same loss. */
+/* A RESEND that arrives this soon after the previous one is assumed to report the same loss. */
 #define RESEND_PAUSE_MS 5
 
 static void drop_submission(struct lq_proposer *proposer, struct lq_submission *submission)
@@ -87,7 +88,7 @@ bool lq_proposer_is_serving(const struct lq_replica *replica)
     return replica->proposer.is_open && replica->leader != 0 && replica->stop == NULL;
 }
 
-/* ---- Numbering. */
+/* ---- Sequence numbers. */
 
 static struct lq_submission *open_submission(struct lq_replica *replica)
 {
@@ -125,13 +126,13 @@ uint64_t lq_proposer_number(struct lq_replica *replica, struct lq_command *comma
     return command->seq;
 }
 
-/* ---- Handing on. */
+/* ---- Sending to the leader. */
 
 static void send_submission(struct lq_replica *replica, struct lq_submission *submission)
 {
     struct lq_proposer *proposer = &replica->proposer;
     if (proposer->submission == submission) {
-        proposer->submission = NULL; /* it is complete */
+        proposer->submission = NULL; /* a sent submission takes no more commands */
     }
     submission->is_sent = true;
     if (submission->sent_term != replica->term) {
@@ -155,7 +156,7 @@ static void send_submission(struct lq_replica *replica, struct lq_submission *su
     }
 }
 
-/* Planted: what is handed on again is numbered anew. */
+/* Mutant: resends commands under new sequence numbers. */
 static void renumber(struct lq_proposer *proposer)
 {
     struct lq_submission *last, *copy;
@@ -180,7 +181,7 @@ static void renumber(struct lq_proposer *proposer)
     proposer->submission = NULL;
 }
 
-/* Parcels with numbers from `seq` on, at most `max` of them, are to be handed on again. */
+/* Marks up to `max` submissions for resending, starting with the one that contains `seq`. */
 static void retry_from(struct lq_proposer *proposer, uint64_t seq, unsigned max)
 {
     struct lq_list *at = proposer->outbox.next;
@@ -197,7 +198,7 @@ void lq_proposer_resend(struct lq_replica *replica, uint64_t next_seq)
 {
     struct lq_proposer *proposer = &replica->proposer;
     uint64_t pause_ms = RESEND_PAUSE_MS;
-    if (next_seq == proposer->resent_seq) { /* what was handed on again may still be under way */
+    if (next_seq == proposer->resent_seq) { /* the previous resend may still be in flight */
         pause_ms += lq_peer_rtt_commit_ms(replica);
     }
     if (replica->now_ms >= proposer->resent_ms + pause_ms) {
@@ -207,7 +208,7 @@ void lq_proposer_resend(struct lq_replica *replica, uint64_t next_seq)
     }
 }
 
-/* The first parcel that may have to be handed on: new ones are the last. */
+/* Returns the first submission that may be unsent. New submissions are at the tail. */
 static struct lq_list *first_unsent(struct lq_proposer *proposer)
 {
     struct lq_list *at = &proposer->outbox;
@@ -259,7 +260,7 @@ void lq_proposer_applied(struct lq_replica *replica, uint64_t seq)
     }
 }
 
-/* ---- Opening and closing. */
+/* ---- Opening and closing the origin. */
 
 static void opened(struct lq_replica *replica, const struct lq_origin_state *state)
 {
@@ -269,7 +270,7 @@ static void opened(struct lq_replica *replica, const struct lq_origin_state *sta
     lq_effects_note(&replica->effects, LQ_NOTE_SERVING, proposer->id.incarnation, 0);
 }
 
-/* This life of the origin is over, and the next one begins. The outcome of numbered requests will
+/* Starts a new incarnation after the origin was closed. The outcomes of its numbered requests will
  * never be known. */
 static void closed(struct lq_replica *replica)
 {
@@ -302,7 +303,7 @@ void lq_proposer_check_origin(struct lq_replica *replica)
     }
 }
 
-/* Whether the leader is to be asked to open the origin or, when this node leaves, to close it. */
+/* Returns whether to ask the leader to open the origin or, during shutdown, to close it. */
 static bool needs_origin_request(const struct lq_replica *replica)
 {
     const struct lq_proposer *proposer = &replica->proposer;
@@ -331,7 +332,7 @@ static void request_origin_change(struct lq_replica *replica)
     }
 }
 
-/* ---- Turns. */
+/* ---- Work done in each iteration. */
 
 static void watch_leader(struct lq_replica *replica)
 {
@@ -343,8 +344,7 @@ static void watch_leader(struct lq_replica *replica)
     proposer->sent_term = replica->term;
     if (replica->leader != 0) {
         proposer->requested_ms = 0;
-        proposer->resent_ms =
-            0; /* a new leader drops what comes before it is ready, and asks once */
+        proposer->resent_ms = 0; /* a new leader requests a resend only once, so do not ignore it */
         proposer->resent_seq = 0;
         renumber(proposer);
         retry_from(proposer, 0, UINT32_MAX);

@@ -1,11 +1,11 @@
-/* The sessions' backend in cluster mode: requests come in and are numbered or held, waits are
- * cancelled, patience ends, answers go out. */
+/* The session backend in cluster mode. It numbers or holds back incoming requests, cancels waits,
+ * times out requests, and returns responses. */
 #include "lq_check.h"
 #include "lq_frame.h"
 #include "lq_planted.h"
 #include "lq_proposer_impl.h"
 
-/* Requests numbered, or given up, in one turn; the rest follows in the next. */
+/* Limit on the requests that are numbered, rejected or timed out per iteration. */
 #define TURN_REQUESTS 2048
 
 static struct lq_replica *replica_of(struct lq_backend *backend)
@@ -45,7 +45,7 @@ static void backend_submit(struct lq_backend *backend, struct lq_request *reques
     lq_list_init(&request->in_timer);
     request->is_overdue = request->is_followed = false;
     if (request->op == LQ_OP_ACQUIRE && request->wait_ms > 0) {
-        lq_proposer_answer(replica, request, LQ_ANSWER_OPEN, 0); /* its wait runs from now */
+        lq_proposer_answer(replica, request, LQ_ANSWER_OPEN, 0); /* the wait starts now */
     }
     if (replica->proposer.n_held == 0 && can_number(replica)) {
         lq_proposer_number_request(replica, request);
@@ -64,7 +64,7 @@ static void backend_cancel(struct lq_backend *backend, struct lq_request *reques
         return;
     }
     if (request->by_seq.link == NULL || request->backend_state == LQ_PROPOSER_CONFIRMING) {
-        return; /* its answer is on its way */
+        return; /* the response is already on its way */
     }
     (void)lq_proposer_number(replica, &cancel);
     lq_proposer_set_timer(replica, request, LQ_PROPOSER_TIMER_ACQUIRE);
@@ -74,7 +74,7 @@ static void backend_cancel(struct lq_backend *backend, struct lq_request *reques
     }
 }
 
-/* What was held back for want of a leader or of room. */
+/* Submits the requests that were held back for lack of a leader or of outbox space. */
 static void submit_held(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;
@@ -95,9 +95,9 @@ static enum lq_answer_kind refusal_of(const struct lq_replica *replica,
                                                                             : LQ_ANSWER_REFUSED;
 }
 
-/* This node can't decide, perhaps for long: clients that can be told so ask another server. Answers
- * about a token keep their order, so a request that follows one that a leader may have seen waits
- * with that one. */
+/* Rejects held requests while this node is not ready, so that clients that understand the rejection
+ * can try another server. Responses for one token must stay in order, so a request stays held if a
+ * leader may have seen an earlier request for the same token. */
 static void reject_held(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;
@@ -158,7 +158,7 @@ static void backend_begin(struct lq_backend *backend, uint64_t now_ms)
 
 static void backend_end(struct lq_backend *backend)
 {
-    (void)backend; /* lq_replica_flush does it, after the hub's turn */
+    (void)backend; /* lq_replica_flush sends the batch after lq_hub_turn */
 }
 
 static bool backend_take(struct lq_backend *backend, struct lq_answer *ret_answer)

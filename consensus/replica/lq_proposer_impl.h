@@ -1,4 +1,4 @@
-/* Inside of the origin: what its files share. Nobody else includes this. */
+/* Internal interface shared by the lq_proposer*.c files. */
 #ifndef LQ_PROPOSER_IMPL_H
 #define LQ_PROPOSER_IMPL_H
 
@@ -7,36 +7,34 @@
 enum lq_proposer_state {
     LQ_PROPOSER_HELD,
     LQ_PROPOSER_SENT,
-    LQ_PROPOSER_CONFIRMING, /* its grant or renewal is too old to be told: another renewal is under way
-                         */
+    LQ_PROPOSER_CONFIRMING, /* the outcome was stale, so a renewal is confirming it */
 };
 
-/* How long each kind of request is waited for; one list each. */
+/* Request timeout classes. Each has its own duration and its own list. */
 enum lq_proposer_timer {
-    LQ_PROPOSER_TIMER_BUSY,    /* acquires with wait 0 that found no leader */
-    LQ_PROPOSER_TIMER_ACQUIRE, /* an acquire whose wait is over */
+    LQ_PROPOSER_TIMER_BUSY,    /* an acquire without a wait that is held back */
+    LQ_PROPOSER_TIMER_ACQUIRE, /* an acquire whose wait has ended */
     LQ_PROPOSER_TIMER_CHANGE,  /* a release or renewal */
     LQ_PROPOSER_NO_TIMER,
 };
 
-/* The request's patience begins anew, or ends. */
+/* Restarts the request's timer, or stops it if `timer` is LQ_PROPOSER_NO_TIMER. */
 void lq_proposer_set_timer(struct lq_replica *replica, struct lq_request *request,
                            enum lq_proposer_timer timer);
 
-/* Gives a request its number and puts its command into the outbox. */
+/* Assigns a sequence number to `request` and adds its command to the outbox. */
 void lq_proposer_number_request(struct lq_replica *replica, struct lq_request *request);
 
-/* The last answer of a numbered request whose outcome will not be known. A question changes nothing,
- * so that it certainly was not done. */
+/* Gives the final response to a numbered request whose outcome will never be known. A query changes
+ * nothing, so it is reported as definitely not done. */
 void lq_proposer_give_up(struct lq_replica *replica, struct lq_request *request);
 
-/* Adds a release or renewal to those that later ones with the same token can find, or removes
- * it. */
+/* Adds a release or renewal to the index by token, or removes it. Later requests use the index to
+ * find earlier ones for the same token. */
 void lq_proposer_list_by_token(struct lq_proposer *proposer, struct lq_request *request);
 void lq_proposer_unlist_by_token(struct lq_proposer *proposer, struct lq_request *request);
 
-/* Whether its session has sent another one with the same token before, which is not answered yet.
- */
+/* Returns whether the request's session has an earlier pending request for the same token. */
 bool lq_proposer_has_predecessor(const struct lq_proposer *proposer,
                                  const struct lq_request *request);
 

@@ -1,21 +1,23 @@
-/* Whether this node can decide for its clients, so that they know where to ask.
+/* Tracks whether this node can commit client requests, so that clients can choose a server.
  *
- *   NOT READY ---- all is well ----> READY ---- nothing was well for long ----> NOT READY
+ *   NOT READY ---- a check succeeds ----> READY ---- checks keep failing ----> NOT READY
  *
- * While it is ready, requests wait for a leader: an election is over before anybody notices. While
- * it is not, requests that no other node has seen are given back to clients that can be told so
- * (lq_proposer_backend.c). A node that has not found a leader since its start is not ready. */
+ * While the node is ready, requests wait for a leader, so clients do not notice a normal election.
+ * While it is not ready, requests that no other node has seen are rejected, provided that the
+ * client understands the rejection (lq_proposer_backend.c). A node is not ready until it has found
+ * its first leader. */
 #include "lq_proposer_impl.h"
 
-/* Longer than any election that succeeds: after two timeouts the silence of a leader is noticed at
- * the latest, and if the votes are split, two more pass before the next attempt. */
+/* The node becomes not ready after failing its checks for this many election timeouts. That is
+ * longer than any successful election: a silent leader is detected within two timeouts, and a split
+ * vote adds two more. */
 #define NOT_READY_ELECTIONS UINT64_C(6)
 
-/* How often a node that is ready looks at itself. */
+/* Interval between checks while the node is ready. */
 #define CHECK_MS 20
 
-/* From here on requests are given back unless an earlier one with the same token is under way, so
- * it must be possible to find those. */
+/* Indexes the pending releases and renewals by token. A node that is not ready rejects a request
+ * unless an earlier one for the same token is pending, so it must be able to find those. */
 static void index_changes(struct lq_proposer *proposer)
 {
     for (struct lq_list *at = proposer->changes.next; at != &proposer->changes; at = at->next) {

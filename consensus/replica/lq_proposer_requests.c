@@ -1,12 +1,12 @@
-/* Requests of sessions at their origin, and their answers.
+/* The life cycle of a client request on the node that received it.
  *
- *   HELD ---- numbered ----> SENT -- outcome QUEUED --> SENT -- outcome --> answer
+ *   HELD ---- numbered ----> SENT -- outcome QUEUED --> SENT -- outcome --> response
  *    |                         |                                  |
- *    cancelled, given up       given up: OVERDUE, and goes on     too old: CONFIRMING -> answer
- *    -> answer                                                    once a new renewal proved it
+ *    cancelled or timed out    timed out: OVERDUE,                stale: CONFIRMING, then the
+ *    -> response               but stays pending                  response after a renewal
  *
- * No answer is invented: what is held was never seen by anybody and may be answered here; what has
- * a number is answered by its outcome alone. */
+ * Responses are never guessed. No other node has seen a held request, so it can be rejected
+ * locally. A request with a sequence number is resolved only by its outcome. */
 #include "lq_check.h"
 #include "lq_frame.h"
 #include "lq_mem.h"
@@ -17,10 +17,10 @@
 
 static const uint64_t timeout_ms_of[LQ_PROPOSER_TIMERS] = {1000, 5000, 10000};
 
-/* A grant that old is confirmed before it is delivered: 500 ms, or a quarter of its lease. */
+/* A grant is confirmed before delivery if it is older than this, or than a quarter of its lease. */
 #define FRESH_MS 500
 
-/* Decisions that take longer than this are due to faults, not to distances. */
+/* Commits that take longer than this are attributed to faults rather than to network latency. */
 #define SLOW_MS 500
 
 void lq_proposer_answer(struct lq_replica *replica, struct lq_request *request,
@@ -88,7 +88,7 @@ bool lq_proposer_has_predecessor(const struct lq_proposer *proposer,
     return false;
 }
 
-/* Renewals that wait for their outcome learn of what their sessions send after them. */
+/* Flags the pending renewals that have the same session and token as the later request `next`. */
 static void mark_followed(struct lq_proposer *proposer, const struct lq_request *next)
 {
     struct lq_map_node *node = lq_map_chain(&proposer->by_token, lq_map_spread(next->token));
@@ -106,7 +106,7 @@ static void list_by_seq(struct lq_proposer *proposer, struct lq_request *request
     lq_map_insert(&proposer->by_seq, &request->by_seq, lq_map_spread(seq));
 }
 
-/* The last answer of a numbered request. */
+/* Gives the final response to a numbered request. */
 static void finish(struct lq_replica *replica, struct lq_request *request, enum lq_answer_kind kind,
                    uint64_t token)
 {
@@ -152,9 +152,9 @@ void lq_proposer_give_up(struct lq_replica *replica, struct lq_request *request)
 
 /* ---- Outcomes. */
 
-/* Whether an answer about this lease may be told: it is younger than `limit_ms`. Where nodes are so far
- * apart that a new renewal would hardly be younger, the limit is three times the time that a renewal
- * takes. Some of the lease must be left in any case. */
+/* Returns whether the outcome is recent enough to report, which normally means younger than
+ * `limit_ms`. If latency is so high that another renewal would be no fresher, the limit is three
+ * times the duration of a renewal instead, as long as a quarter of the lease remains. */
 static bool is_young(struct lq_replica *replica, const struct lq_outcome *outcome,
                      uint64_t limit_ms)
 {
@@ -174,15 +174,16 @@ static bool is_fresh(struct lq_replica *replica, const struct lq_outcome *outcom
     return is_young(replica, outcome, lq_earlier(outcome->lease_ms / 4, FRESH_MS));
 }
 
-/* Whether enough of a renewed lease is left for "renewed" to be true when it is heard. */
+/* Returns whether enough of a renewed lease remains for the renewal to still be valid when the
+ * client receives the response. */
 static bool is_renewal_fresh(struct lq_replica *replica, const struct lq_outcome *outcome)
 {
     return is_young(replica, outcome, outcome->lease_ms / 2);
 }
 
-/* Renews a lock whose answer is too old to be told, so that the answer is fresh. The renewal may
- * come too late as well, so this is repeated until the request is overdue. Then its session ends; a
- * grant that the client did not hear of is released. */
+/* Renews a lock whose outcome is too stale to report, to get a fresh outcome. The renewal's outcome
+ * may be stale too, so this repeats until the request is overdue. The session is then closed, and a
+ * grant that the client never received is released. */
 static void confirm(struct lq_replica *replica, struct lq_request *request, uint64_t token)
 {
     const struct lq_caller *caller = request->caller;
@@ -201,8 +202,8 @@ static void confirm(struct lq_replica *replica, struct lq_request *request, uint
     }
 }
 
-/* A grant, or its renewal: told only if it is fresh. If no client can hear of it, the hub releases
- * it at once. */
+/* Handles a grant or the renewal that confirms it, and reports it only if it is fresh. If the
+ * client is gone, the hub releases the grant at once. */
 static void granted(struct lq_replica *replica, struct lq_request *request,
                     const struct lq_outcome *outcome)
 {
@@ -213,9 +214,9 @@ static void granted(struct lq_replica *replica, struct lq_request *request,
     }
 }
 
-/* A renewal is told while enough of its lease is left, and else repeated. It can't be repeated if
- * its session sent more about the same token, which must be answered after it: then it is unknown
- * how long the lease still runs. */
+/* Reports a renewal if enough of its lease remains, and otherwise repeats it. The renewal cannot be
+ * repeated if its session has sent a later request for the same token, because responses must stay
+ * in order. In that case the remaining lease is unknown. */
 static void renewed(struct lq_replica *replica, struct lq_request *request,
                     const struct lq_outcome *outcome)
 {
@@ -226,12 +227,13 @@ static void renewed(struct lq_replica *replica, struct lq_request *request,
         finish(replica, request, LQ_ANSWER_LOST, 0);
     } else {
         lq_list_remove(&request->in_held);
-        lq_list_append(&replica->proposer.changes, &request->in_held); /* its number is the last */
+        /* it now has the highest sequence number */
+        lq_list_append(&replica->proposer.changes, &request->in_held);
         confirm(replica, request, request->token);
     }
 }
 
-/* The own table has just applied a question: it can be asked now. */
+/* Responds to a query from the local table, which has just applied the query's LOOK command. */
 static void answer_query(struct lq_replica *replica, struct lq_request *request)
 {
     if (request->is_unfit) {
@@ -242,8 +244,8 @@ static void answer_query(struct lq_replica *replica, struct lq_request *request)
     finish(replica, request, LQ_ANSWER_FOUND, 0);
 }
 
-/* The table refused the command. If that was the renewal which should confirm a grant or another
- * renewal, those took effect all the same. */
+/* Handles a command that the table refused. If the command was a confirming renewal, the original
+ * grant or renewal still took effect, so the request must not be reported as refused. */
 static void refused(struct lq_replica *replica, struct lq_request *request,
                     enum lq_answer_kind kind)
 {
@@ -251,7 +253,8 @@ static void refused(struct lq_replica *replica, struct lq_request *request,
     finish(replica, request, is_first ? kind : LQ_ANSWER_LOST, 0);
 }
 
-/* Whether a request can have this outcome: what the leader sends is not trusted. */
+/* Returns whether `kind` is a possible outcome of `request`. Outcomes from the leader are
+ * untrusted. */
 static bool is_outcome_of(const struct lq_request *request, uint8_t kind)
 {
     bool is_acquire = request->op == LQ_OP_ACQUIRE && request->backend_state == LQ_PROPOSER_SENT;
@@ -286,10 +289,10 @@ void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *ou
 {
     struct lq_request *request = find(&replica->proposer, outcome->seq);
     if (request == NULL || !is_outcome_of(request, outcome->kind)) {
-        return; /* it was told before, or is of a cancel */
+        return; /* a duplicate outcome, or the outcome of a cancel */
     }
     if (lq_request_is_change(request) && replica->proposer.changes.next != &request->in_held) {
-        return; /* the one before was not told: the own table will tell both, in their order */
+        return; /* an earlier outcome was missed; the local table will report both in order */
     }
     switch ((enum lq_outcome_kind)outcome->kind) {
     case LQ_OUTCOME_GRANTED:
@@ -343,7 +346,7 @@ void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *ou
     }
 }
 
-/* ---- All numbered requests at once. */
+/* ---- Operations on all numbered requests. */
 
 struct all {
     struct lq_request **items;
@@ -362,7 +365,7 @@ static int by_number(const void *a, const void *b)
     return ((*left)->seq > (*right)->seq) - ((*left)->seq < (*right)->seq);
 }
 
-/* In the order of their numbers; free with lq_free. */
+/* Returns the numbered requests in sequence order. Free `items` with lq_free. */
 static struct all all_numbered(struct lq_proposer *proposer)
 {
     struct all all = {.items = lq_calloc(proposer->by_seq.count + 1, sizeof(struct lq_request *))};
@@ -380,8 +383,8 @@ void lq_proposer_drop_numbered(struct lq_replica *replica)
     lq_free(all.items);
 }
 
-/* Requests whose outcomes a snapshot replaced: an acquire may be waiting or holding; the outcome of
- * everything else will never be known. */
+/* Resolves a request whose outcome was skipped by an installed snapshot. The table shows whether an
+ * acquire is waiting or holding. Any other outcome will never be known. */
 static void look_up(struct lq_replica *replica, struct lq_request *request)
 {
     struct lq_outcome outcome;

@@ -4,15 +4,15 @@
 
 #include <stdio.h>
 
-/* How long a node waits for its first round of probes. A connection attempt takes 2 s at most, but a
- * name lookup has no limit. */
+/* How long a node waits for its first round of probes. A connection attempt takes at most 2 s, but
+ * a DNS lookup has no time limit. */
 #define FIRST_ROUND_MS 3000
 
-/* An order that did not take effect is repeated after this long. */
+/* Retry interval for a quarantine command that has not taken effect. */
 #define REPEAT_MS 100
 
-/* max_lease may have been raised after the backup, or not be in it. The node's own option is then the
- * best evidence of it. */
+/* Returns the quarantine length. max_lease may have been raised after the backup was taken, or may
+ * be missing from it. This node's own option is then the best available estimate. */
 static uint64_t length_ms(const struct lq_replica *replica)
 {
     const struct lq_instance *instance = lq_table_instance(replica->table);
@@ -21,7 +21,7 @@ static uint64_t length_ms(const struct lq_replica *replica)
                     lq_later(replica->options.quarantine_ms, lq_quarantine_for_ms(lease_ms)));
 }
 
-/* Below level 3 a new cluster's quarantine counts from table time 0. */
+/* Below feature level 3, the quarantine of a new cluster starts at cluster time 0. */
 static uint64_t left_ms(const struct lq_replica *replica)
 {
     uint64_t end_ms = lq_table_instance(replica->table)->quarantine_since_ms + length_ms(replica);
@@ -43,8 +43,9 @@ static bool is_probing(const struct lq_replica *replica)
     return lq_instance_is_probing(lq_table_instance(replica->table));
 }
 
-/* After a restore on new machines, only the configuration names those that may have restored the same
- * backup. Node ids of the two lists collide, so the result has its own. */
+/* Lists the former members and the configured initial members. After a restore on new machines,
+ * only the configuration names the nodes that may have restored the same backup. The ids in the
+ * result are not real node ids. */
 static void former_members(const struct lq_replica *replica, struct lq_members *ret_members)
 {
     const struct lq_instance *instance = lq_table_instance(replica->table);
@@ -86,9 +87,10 @@ struct lq_quarantine_status lq_replica_quarantine(const struct lq_replica *repli
     return status;
 }
 
-/* Only `bootstrap` gives a cluster an instance id that differs from its cluster id. There the option
- * `quarantine` lets requests wait as they do without a leader, as in earlier releases. After a restart,
- * another instance may be serving already. */
+/* Only a cluster created with `bootstrap` has an instance id that differs from its cluster id.
+ * During its initial quarantine origins stay closed, so requests wait as they would without a
+ * leader, as in earlier releases. After a restart, origins also stay closed while another instance
+ * may be serving. */
 bool lq_quarantine_may_open(const struct lq_replica *replica)
 {
     if (lq_quarantine_is_active(replica)) {
@@ -97,7 +99,7 @@ bool lq_quarantine_may_open(const struct lq_replica *replica)
     }
     if (replica->options.quarantine_ms > 0 && lq_levels_is_unused(replica) &&
         lq_levels_in_log(replica) > lq_table_level(replica->table)) {
-        return false; /* the entry that begins the quarantine is not applied yet */
+        return false; /* the entry that starts the quarantine is not applied yet */
     }
     return !awaits_probes(replica) && !sees_other(replica);
 }
@@ -133,8 +135,8 @@ void lq_replica_to_probe(struct lq_replica *replica, struct lq_members *ret_memb
     }
 }
 
-/* A node that wants TLS does not name its cluster. At a member's address that is one of ours on which
- * TLS has just been turned on. */
+/* A node that requires TLS does not reveal its cluster id. At a member's address, such a node is
+ * assumed to be that member, with TLS newly enabled. */
 void lq_replica_probe_answered(struct lq_replica *replica, const char *address, uint64_t cluster)
 {
     struct lq_quarantine *quarantine = &replica->quarantine;
@@ -153,7 +155,7 @@ void lq_replica_probed_all(struct lq_replica *replica)
     replica->quarantine.has_probed_all = true;
 }
 
-/* ---- The leader's orders. */
+/* ---- Quarantine commands on the leader. */
 
 enum lq_change_result lq_replica_end_quarantine(struct lq_replica *replica,
                                                 enum lq_quarantine_action action)
@@ -180,7 +182,8 @@ enum lq_change_result lq_replica_end_quarantine(struct lq_replica *replica,
     return LQ_CHANGE_STARTED;
 }
 
-/* When the leader orders the end, by its own clock; LQ_NEVER: not as things stand. */
+/* Returns the local time at which the leader proposes to end the quarantine, or LQ_NEVER if there
+ * is nothing to propose. */
 static uint64_t expiry_ms(const struct lq_replica *replica)
 {
     uint64_t due_ms;

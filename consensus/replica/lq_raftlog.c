@@ -1,4 +1,5 @@
-/* A ring that doubles when it is full, so that dropping at either end moves nothing. */
+/* The log is a ring buffer that doubles when full, so removing entries at either end moves nothing.
+ */
 #include "lq_raftlog.h"
 
 #include "lq_check.h"
@@ -14,7 +15,7 @@ static struct lq_raftlog_entry *slot(const struct lq_raftlog *log, size_t at)
     return &log->entries[(log->first + at) & (log->cap - 1)];
 }
 
-/* Whether `index` is that of an entry here, in a way that no index makes overflow. */
+/* Returns whether the log has an entry at `index`. Cannot overflow for any index. */
 static bool has(const struct lq_raftlog *log, uint64_t index)
 {
     return index > log->base.index && index - log->base.index <= log->count;
@@ -70,7 +71,7 @@ uint64_t lq_raftlog_end(const struct lq_raftlog *log, uint64_t index)
 static void grow(struct lq_raftlog *log)
 {
     size_t cap = log->cap == 0 ? CAP_MIN : 2 * log->cap;
-    size_t to_end = log->cap - log->first; /* entries from the first one to where the ring turns */
+    size_t to_end = log->cap - log->first; /* entries before the ring wraps around */
     log->entries = lq_realloc(log->entries, cap, sizeof *log->entries);
     if (log->count > to_end) {
         memcpy(log->entries + log->cap, log->entries, (log->count - to_end) * sizeof *log->entries);

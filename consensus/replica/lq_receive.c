@@ -1,16 +1,16 @@
-/* Messages of the other nodes, each to whom it concerns. */
+/* Validates messages from peers and dispatches them to the parts of the replica. */
 #include "lq_check.h"
 #include "lq_planted.h"
 #include "lq_replica_impl.h"
 
-/* Terms that a peer can be ahead. */
+/* The most that a peer's term may be ahead of this node's. */
 #define TERM_STEP_MAX (UINT64_C(1) << 32)
 
-/* How often a removed node is told that it is. */
+/* Minimum interval between REMOVED messages to a removed node. */
 #define REMOVED_RETRY_MS 50
 
-/* Whether the message was sent by the present leader while it led this term. (What says no term may
- * be older.) */
+/* Returns whether the current leader sent the message in the current term. A message type that
+ * carries no term may predate this term, so it does not count. */
 static bool is_from_leader(const struct lq_replica *replica, const struct lq_peer *peer,
                            const struct lq_message *message)
 {
@@ -18,7 +18,8 @@ static bool is_from_leader(const struct lq_replica *replica, const struct lq_pee
            (message->kind == LQ_MESSAGE_APPEND || lq_message_has_outcomes(message->kind));
 }
 
-/* The sender is alive, and if it is the leader its table time counts. */
+/* Records that the sender is alive and updates its RTT. If the sender is the leader, also records
+ * its commit index and cluster time. */
 static void record_contact(struct lq_replica *replica, struct lq_peer *peer,
                            const struct lq_message *message)
 {
@@ -43,7 +44,7 @@ static void record_contact(struct lq_replica *replica, struct lq_peer *peer,
     }
 }
 
-/* Every entry's checksum, made by its leader, is verified here. */
+/* Verifies the checksum of every entry. The leader that created an entry computed its checksum. */
 static bool verify_entries(struct lq_message message)
 {
     struct lq_message_entry entry;
@@ -59,8 +60,8 @@ static bool verify_entries(struct lq_message message)
     return true;
 }
 
-/* The log can't go on here without an entry that this node does not know. (Release 0.1.0 only
- * ignores such an entry.) */
+/* Stops this node if the message has an entry from a later release, because the log cannot continue
+ * without that entry. Release 0.1.0 only ignores such an entry. */
 static void stop_if_too_new(struct lq_replica *replica, struct lq_message message)
 {
     uint8_t level_max = replica->options.level_max;
@@ -82,14 +83,14 @@ static bool receive_raft(struct lq_replica *replica, uint32_t node,
                          const struct lq_message *message)
 {
     if (message->term > replica->term + TERM_STEP_MAX) {
-        return false; /* no cluster gets there: it would leave none for the others */
+        return false; /* implausible, and such jumps could exhaust the term numbers */
     }
     if (message->kind == LQ_MESSAGE_APPEND && message->count > 0) {
         if (!verify_entries(*message)) {
-            return false; /* damaged on its way: another link will bring it whole */
+            return false; /* corrupted in transit; it is resent on a new link */
         }
         if (lq_store_backlog(&replica->store) > LQ_BACKLOG_BYTES_MAX) {
-            return true; /* the disk is behind: the leader will send it again */
+            return true; /* the disk is backlogged; the leader will resend the entries */
         }
         if (message->term >= replica->term) {
             stop_if_too_new(replica, *message);
@@ -109,7 +110,7 @@ static void receive_outcomes(struct lq_replica *replica, uint32_t node, struct l
     }
     while (lq_message_next_outcome(message, &item)) {
         if (item.kind == LQ_OUTCOME_LOOKED) {
-            continue; /* only the own table knows what there was to see */
+            continue; /* a query's result must be read from the local table */
         }
         lq_proposer_outcome(replica, &(struct lq_outcome){.kind = item.kind,
                                                           .lease_ms = item.lease_ms,
@@ -121,8 +122,8 @@ static void receive_outcomes(struct lq_replica *replica, uint32_t node, struct l
     lq_proposer_applied(replica, message->through);
 }
 
-/* Whether the peer was removed, as far as this node has applied the log. It may not know: raft
- * tells nothing to those that are no members. */
+/* Returns whether the applied log shows that the peer was removed. The peer may not know that,
+ * because Raft sends nothing to non-members. */
 static bool is_removed(const struct lq_replica *replica, const struct lq_peer *peer)
 {
     struct lq_origin_state origin;
@@ -131,7 +132,8 @@ static bool is_removed(const struct lq_replica *replica, const struct lq_peer *p
            (peer->was_member || lq_table_origin(replica->table, peer->node, &origin));
 }
 
-/* The others say that this node is no member: they are ahead, or it would know. */
+/* Handles a peer's report that this node was removed. The report counts only if the peer has
+ * applied more of the log than this node. */
 static void receive_removed(struct lq_replica *replica, uint64_t index)
 {
     if (index > replica->applied) {
@@ -239,7 +241,7 @@ bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t
     }
     if (lq_rollback_lost_disk(replica, peer) ||
         (peer->needs_boot_check && lq_rollback_is_stale(replica, peer))) {
-        return true; /* its messages are ignored; its link is closed later in the turn */
+        return true; /* ignore the message; lq_peers_turn closes the link */
     }
     if (!peer->has_received) {
         peer->has_received = true;

@@ -15,7 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* How an operator goes on when what a disk holds can't be trusted. */
+/* Advice for the operator when the data on a disk cannot be trusted. */
 #define REJOIN                                                                                     \
     "; nothing was changed. If the other nodes still form a majority, remove this node from the "  \
     "cluster, empty its data directory and add it again under a new id"
@@ -89,7 +89,7 @@ bool lq_recovery_snapshot(struct lq_recovery *recovery, const uint8_t *bytes, si
     return recovery->has_snapshot;
 }
 
-/* The entry before `index`, as far as the journal knows its term. */
+/* Returns the log position before `index`. Its term is 0 if the journal does not know it. */
 static struct lq_raftlog_point point_before(const struct lq_journal_state *state, uint64_t index)
 {
     struct lq_raftlog_point point = {.index = index - 1};
@@ -133,7 +133,7 @@ void lq_recovery_segment(struct lq_recovery *recovery, uint64_t number, const ui
     }
 }
 
-/* ---- Judging. */
+/* ---- Validation. */
 
 static enum lq_recovery_verdict check_journal(struct lq_recovery *recovery)
 {
@@ -175,7 +175,7 @@ static enum lq_recovery_verdict refuse_too_new(struct lq_recovery *recovery, con
     return LQ_RECOVERY_LATER;
 }
 
-/* Whether the log goes on behind the snapshot without a gap, and agrees with it. */
+/* Checks that the log agrees with the snapshot and continues from it without a gap. */
 static enum lq_recovery_verdict check_snapshot(struct lq_recovery *recovery,
                                                enum lq_recovery_verdict verdict)
 {
@@ -200,12 +200,12 @@ static enum lq_recovery_verdict check_snapshot(struct lq_recovery *recovery,
         recovery->needs_restart = true;
         lq_raftlog_restart(log, at);
     } else if (log->base.term == 0 && log->base.index > 0) {
-        lq_raftlog_compact(log, at.index); /* what stands before the first entry is not known */
+        lq_raftlog_compact(log, at.index); /* the term before the first entry is unknown */
     }
     return verdict;
 }
 
-/* Every entry must be what the replica and raft can take. */
+/* Checks that the replica and libraft can process every entry. */
 static enum lq_recovery_verdict check_entries(struct lq_recovery *recovery,
                                               enum lq_recovery_verdict verdict)
 {
@@ -231,7 +231,7 @@ enum lq_recovery_verdict lq_recovery_end(struct lq_recovery *recovery)
     enum lq_recovery_verdict verdict = check_journal(recovery);
     const struct lq_journal_point *last = &recovery->scan.state.tail.last;
     if (verdict != LQ_RECOVERY_CORRUPT && !recovery->has_log && last->index > 0) {
-        /* Only the header of a segment without a record tells of the log. */
+        /* The only segment has no records, so the log position comes from its header. */
         lq_raftlog_restart(&recovery->log, (struct lq_raftlog_point){last->index, last->term});
     }
     if (recovery->is_too_new) {
@@ -251,7 +251,7 @@ enum lq_recovery_verdict lq_recovery_end(struct lq_recovery *recovery)
     return verdict;
 }
 
-/* Leaders say in each entry how long leases may be. */
+/* Tracks the highest max_lease in the log. The leader records its limit in every command entry. */
 static void record_max_lease(struct lq_recovery *recovery, const struct lq_raftlog_entry *entry)
 {
     struct lq_commands commands;
@@ -276,7 +276,7 @@ bool lq_recovery_replay(struct lq_recovery *recovery, struct lq_members *ret_mem
                    recovery->snapshot.members_index);
     while (fault == LQ_REPLAY_OK && index < last) {
         const struct lq_raftlog_entry *entry = lq_raftlog_at(&recovery->log, ++index);
-        LQ_CHECK(entry != NULL); /* lq_recovery_end has seen that there is no gap */
+        LQ_CHECK(entry != NULL); /* lq_recovery_end checked that there is no gap */
         record_max_lease(recovery, entry);
         fault = lq_replay_entry(&replay, index, entry);
     }

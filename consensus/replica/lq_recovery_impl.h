@@ -1,4 +1,4 @@
-/* What a recovery holds, for lq_replica_new, which takes it over. Nobody else includes this. */
+/* Internal state of a recovery. lq_replica_new and disaster recovery take it over. */
 #ifndef LQ_RECOVERY_IMPL_H
 #define LQ_RECOVERY_IMPL_H
 
@@ -14,20 +14,20 @@ struct lq_recovery {
     uint8_t level_max;
     struct lq_journal_scan scan;
     size_t n_segments;
-    bool is_refused; /* a segment was: no more are looked at */
+    bool is_refused; /* a segment was refused, so later segments are skipped */
     enum lq_recovery_verdict verdict;
-    uint64_t fault_segment; /* that `text` is about; 0: none */
+    uint64_t fault_segment; /* the segment that `text` refers to; 0: none */
     char text[512];
-    bool is_too_new; /* a snapshot is of a level above `level_max` */
+    bool is_too_new; /* a snapshot has a feature level above `level_max` */
     bool has_snapshot;
     struct lq_snapfile_head snapshot;
     uint64_t snapshot_total, snapshot_check;
-    struct lq_table *table; /* as of the snapshot, or NULL */
-    bool has_log;           /* `log` was begun */
+    struct lq_table *table; /* loaded from the snapshot, or NULL */
+    bool has_log;           /* the base of `log` has been set */
     struct lq_raftlog log;
     struct lq_boot_history boots;
-    uint64_t lease_ms;  /* the highest cap on leases in the log, once that was replayed */
-    bool needs_restart; /* the snapshot stands instead of what the journal holds */
+    uint64_t lease_ms;  /* the highest max_lease in the log; set by the replay */
+    bool needs_restart; /* the snapshot replaces the log in the journal */
 };
 
 #endif

@@ -47,7 +47,8 @@ static void report_command(struct lq_replay *replay, const struct lq_stamp *stam
     replay->outcomes.count = 0;
 }
 
-/* Reads the next commands, as many as are looked ahead at; LQ_COMMANDS_ONE when there may be more. */
+/* Decodes the next batch of commands and prefetches their table data. Returns LQ_COMMANDS_ONE if
+ * more commands may follow. */
 static enum lq_commands_next read_ahead(const struct lq_table *table, struct lq_commands *commands,
                                         struct lq_prefetch *prefetch)
 {
@@ -76,7 +77,7 @@ static enum lq_replay_fault apply_commands(struct lq_replay *replay,
     do {
         next = read_ahead(replay->table, &commands, &prefetch);
         if (commands.level > lq_table_level(replay->table)) {
-            return LQ_REPLAY_LEVEL; /* others would not have understood it */
+            return LQ_REPLAY_LEVEL; /* older members could not have applied this command */
         }
         for (size_t i = 0; i < prefetch.n; i++) {
             lq_table_apply_ahead(replay->table, &prefetch, i, &commands.stamp, &replay->outcomes);
@@ -86,7 +87,8 @@ static enum lq_replay_fault apply_commands(struct lq_replay *replay,
     return next == LQ_COMMANDS_END ? LQ_REPLAY_OK : LQ_REPLAY_COMMANDS;
 }
 
-/* The origins of nodes that are members no more are closed, at the time of the last entry. */
+/* Applies a configuration entry. Closes the origins of removed nodes, using the table's current
+ * time. */
 static enum lq_replay_fault apply_members(struct lq_replay *replay, uint64_t index,
                                           const struct lq_raftlog_entry *entry)
 {

@@ -6,10 +6,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* Time in which the loop did not run, beyond this, does not count as silence of others. */
+/* One iteration advances loop time by at most this much, so that a pause of this process is not
+ * mistaken for silence of its peers. */
 #define LOOP_STEP_MS 200
 
-/* The largest idle buffer for messages that is kept. */
+/* A message buffer larger than this is freed instead of reused. */
 #define KEEP_BYTES (UINT32_C(1) << 20)
 
 uint64_t lq_replica_random(struct lq_replica *replica, uint64_t low, uint64_t high)
@@ -77,7 +78,7 @@ void lq_replica_watch_role(struct lq_replica *replica)
     replica->term = term;
     replica->leader = leader;
     if (leader != 0) {
-        lq_fast_election_end(replica); /* a new one, or a new life of it */
+        lq_fast_election_end(replica); /* a new leader, or the old one after a restart */
     }
     log_role(replica);
     if (role == LQ_ENGINE_LEADER && !replica->lead.is_leading) {
@@ -85,13 +86,13 @@ void lq_replica_watch_role(struct lq_replica *replica)
     }
 }
 
-/* ---- Turns. */
+/* ---- Event loop iterations. */
 
 void lq_replica_wake(struct lq_replica *replica, uint64_t now_ms)
 {
     uint64_t elapsed_ms = now_ms - replica->now_ms;
     LQ_CHECK(now_ms >= replica->now_ms);
-    replica->now_ms = now_ms; /* goes on after a stop, too: the hub's turn still comes */
+    replica->now_ms = now_ms; /* updated even after a stop, because lq_hub_turn still runs */
     if (replica->stop != NULL) {
         return;
     }
@@ -130,7 +131,7 @@ void lq_replica_flush(struct lq_replica *replica)
     if (replica->stop != NULL) {
         return;
     }
-    lq_apply_reset_budget(replica); /* events of the next turn apply, too */
+    lq_apply_reset_budget(replica); /* the next iteration's events also apply entries */
     lq_proposer_flush(replica);
     lq_lead_flush(replica);
     lq_replica_write(replica);
@@ -138,8 +139,8 @@ void lq_replica_flush(struct lq_replica *replica)
     lq_replica_watch_role(replica);
 }
 
-/* The messages of one peer that may leave, as one effect. Two buffers take turns, so that none is
- * made anew. */
+/* Returns the sendable messages for one peer as a single effect. Swaps two buffers to avoid an
+ * allocation. */
 static bool take_messages(struct lq_replica *replica, struct lq_effect *ret_effect)
 {
     for (size_t i = 0; i < replica->n_peers; i++) {

@@ -1,22 +1,30 @@
-/* A node of a cluster without its sockets, files and clock: log, raft, table time, origins, lock
- * table, snapshots and membership behind one set of events and effects. The shell (server/, or the
- * simulator) tells it what happened and carries out what it asks for, in order.
+/* A cluster node without I/O. The replica contains the Raft log, the cluster clock, the lock table,
+ * snapshots and membership. The I/O layer (server/, or the simulator) reports events to the replica
+ * and executes the effects that it returns, in order.
  *
- * A turn:
- *   1. lq_replica_wake(now)              the time; each message comes with its own
- *   2. events                            links, messages, writes that are durable, requests
- *   3. lq_replica_turn                   timers that are due: after a pause, what came in it counts
- *   4. lq_hub_turn(now)                  sessions: their backend is lq_replica_backend
- *   5. lq_replica_flush                  what was gathered in the turn goes out as one batch
- *   6. lq_replica_take until false       the effects
- * The next turn is due when something happens, at the latest at lq_hub_deadline, which includes
- * lq_replica_deadline.
+ * Terms used in this directory:
+ *   journal        the write-ahead log on disk
+ *   boot           one run of a node's process (lq_boot.h)
+ *   origin         a node incarnation that may submit commands; opened and closed through the log
+ *   link           a connection to a peer that has completed the HELLO handshake
+ *   cluster time   the replicated clock that measures leases (lq_cluster_clock.h)
  *
- * Life: lq_recovery reads what the disk holds; lq_replica_new starts from it. The first batch
- * raises the boot counter; once it is durable (`boot` of lq_replica_status) links may be made.
- * A STOP effect ends it: the process says why and exits.
+ * One event loop iteration:
+ *   1. lq_replica_wake(now)      sets the time; each message also carries its arrival time
+ *   2. events                    links, messages, completed writes, requests
+ *   3. lq_replica_turn           runs timers, after the input that arrived during any pause
+ *   4. lq_hub_turn(now)          runs the sessions, whose backend is lq_replica_backend
+ *   5. lq_replica_flush          emits the iteration's output as one batch
+ *   6. lq_replica_take           returns the effects; call it until it returns false
  *
- * All times are ms of the node's own clock, which never goes back. */
+ * The next iteration is due at the next event, or at lq_hub_deadline at the latest. That deadline
+ * includes lq_replica_deadline.
+ *
+ * At startup, lq_recovery reads the disk and lq_replica_new starts from the result. The first
+ * journal batch raises the boot counter. Links may be opened once that batch is durable (see `boot`
+ * in lq_replica_status). After a STOP effect, the process logs the reason and exits.
+ *
+ * All times are in ms of the node's monotonic clock. */
 #ifndef LQ_REPLICA_H
 #define LQ_REPLICA_H
 
@@ -37,195 +45,218 @@
 struct lq_replica;
 
 struct lq_replica_options {
-    uint64_t cluster; /* id: nodes of other clusters are not talked to; 0: see lq_replica_init */
-    uint32_t node;    /* this node's id, not 0 */
-    /* Only for the first start of a new cluster: its members, the same at all of them. Empty for a
-     * node that is added later. Ignored when the disk holds anything. */
+    /* Cluster id. Peers with another id are refused. 0: not set yet, see lq_replica_init. */
+    uint64_t cluster;
+    uint32_t node; /* this node's id, not 0 */
+    /* The initial members of a new cluster, identical on all of them. Used only at the first start,
+     * and ignored once the disk has any state. Empty for a node that is added later. */
     struct lq_members bootstrap;
     struct lq_members
-        configured; /* the first members of the configuration; a restored node probes them */
+        configured; /* Initial members listed in the configuration; a restored node probes them. */
     enum lq_creation_record creation_record;
     uint32_t
-        create_delay_ms; /* how long it listens for an existing cluster first (lq_cluster_creation.h) */
-    struct lq_caps caps; /* used while this node leads */
-    uint8_t secret[16];  /* keys hash maps; random */
-    uint32_t seed;       /* random: of delays, and of a new disk's boot counter */
+        /* How long to listen for an existing cluster before creating one (lq_cluster_creation.h).
+         */
+        create_delay_ms;
+    struct lq_caps caps; /* limits that apply while this node is the leader */
+    uint8_t secret[16];  /* random key for the hash maps */
+    uint32_t seed;       /* random seed for delays and for a new disk's boot counter */
     uint32_t heartbeat_ms;
-    uint32_t election_ms;       /* silence before an election: this to twice this */
-    uint32_t origin_timeout_ms; /* a silent node's waiters leave the queues after this */
-    uint64_t segment_bytes;     /* of journal files */
-    uint32_t entry_bytes;       /* of clients' commands in one entry */
-    uint64_t snapshot_entries;  /* entries between two snapshots */
-    uint64_t snapshot_bytes;    /* or bytes of entries */
-    uint64_t trailing_entries;  /* kept behind a snapshot, for followers that lag a little */
-    uint64_t outbox_bytes;      /* commands that wait for their outcome; beyond it requests wait */
-    /* The quarantine of a cluster that this node creates, and the least that it keeps as the leader. */
+    uint32_t election_ms;       /* election timeout; randomized between 1 and 2 times this */
+    uint32_t origin_timeout_ms; /* a silent node's waiters are dequeued after this long */
+    uint64_t segment_bytes;     /* size of a journal file */
+    uint32_t entry_bytes;       /* target size of the client commands in one entry */
+    uint64_t snapshot_entries;  /* take a snapshot after this many entries */
+    uint64_t snapshot_bytes;    /* or after this many bytes of entries */
+    uint64_t trailing_entries;  /* entries kept after a snapshot, for slow followers */
+    /* Limit on the size of commands that await their outcome. Further requests are held back. */
+    uint64_t outbox_bytes;
+    /* Quarantine length for a cluster that this node creates, and the minimum that this node
+     * enforces as leader. */
     uint64_t quarantine_ms;
-    uint64_t instance; /* id for a cluster that this node creates: random; 0: drawn from `seed` */
-    /* For tests: the highest level that this node knows. A lower one than LQ_LEVEL_MAX makes it behave
-     * as a node of an earlier release; lq_recovery_limit does the same for what its disk holds. */
+    uint64_t instance; /* random id for a cluster created here; 0: derive it from `seed` */
+    /* For tests: the highest feature level that this node supports. A value below LQ_LEVEL_MAX
+     * emulates an earlier release. lq_recovery_limit does the same for reading the disk. */
     uint8_t level_max;
 };
 
-/* The defaults of everything but ids, members, secret and seed. */
+/* Sets the default for every option except the ids, members, secret and seed. */
 void lq_replica_defaults(struct lq_replica_options *options);
 
-/* What is wrong with the options, in words for the operator, or NULL. */
+/* Returns an error message for the operator if the options are invalid, otherwise NULL. */
 const char *lq_replica_options_fault(const struct lq_replica_options *options);
 
-/* Starts a node from what `recovery` found, and takes that over; `recovery` is good for
- * lq_recovery_free only afterwards. Its verdict must not be a refusal, and the options be sound. */
+/* Starts a node from the state that `recovery` read, and takes ownership of that state. Afterwards
+ * `recovery` may only be passed to lq_recovery_free. The recovery must not have been refused, and
+ * the options must be valid. */
 struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
                                   struct lq_recovery *recovery, uint64_t now_ms);
 
-/* NULL is fine. The hub over its backend is freed first. */
+/* Frees the replica; accepts NULL. Free the hub that uses its backend first. */
 void lq_replica_free(struct lq_replica *replica);
 
 /* ---- Events. */
 
-/* Begins a turn; may be called again in it. */
+/* Starts an event loop iteration and sets the time. May be called again within the iteration. */
 void lq_replica_wake(struct lq_replica *replica, uint64_t now_ms);
 
-/* The wall clock in microseconds since 1970, to be told in each turn. Only tokens begin with it, when
- * the level is raised; table time does not know it. */
+/* Sets the wall clock, in microseconds since 1970. Call this in every iteration. The wall clock
+ * only sets the starting token when the feature level is raised; cluster time does not depend on
+ * it. */
 void lq_replica_set_wall(struct lq_replica *replica, uint64_t wall_us);
 
-/* After the events: what is due by now. */
+/* Runs the timers that are due. Call this after the iteration's events. */
 void lq_replica_turn(struct lq_replica *replica);
 
 enum lq_link_verdict {
     LQ_LINK_OK,
     LQ_LINK_WRONG_CLUSTER,
-    LQ_LINK_WRONG_NODE, /* the hello was meant for another node, or came from one we do not ask */
-    LQ_LINK_NOT_MEMBER, /* the peer was removed; tell it with a REMOVED message, then close */
-    LQ_LINK_LOST_DISK,  /* the peer is blank although it was here before: it must rejoin under a
-                           new id */
-    LQ_LINK_OLD_DISK,   /* the peer's disk does not know a later life of it: it is a copy */
-    LQ_LINK_OLD_LIFE,   /* a hello of an earlier life of the peer than the linked one */
-    LQ_LINK_OLD_LEVEL,  /* the peer does not know the level of the log */
+    LQ_LINK_WRONG_NODE, /* the HELLO is for another node, or its sender is unexpected */
+    LQ_LINK_NOT_MEMBER, /* the peer was removed; send it a REMOVED message, then close */
+    LQ_LINK_LOST_DISK,  /* A known peer has an empty disk. It must rejoin under a new id. */
+    LQ_LINK_OLD_DISK,   /* the peer's disk was rolled back: it lacks a later boot */
+    LQ_LINK_OLD_LIFE,   /* the HELLO is from an earlier boot than the linked one */
+    LQ_LINK_OLD_LEVEL,  /* the peer does not support the log's feature level */
 };
 
-/* A connection with a peer stands, whoever made it, and this is its hello. OK: it is the link to
- * that node from now on; the shell closes an earlier one. Anything else: close it. */
+/* Reports a new inbound or outbound peer connection and the peer's HELLO. On LQ_LINK_OK, the
+ * connection becomes the link to that node and the caller closes any earlier link. On any other
+ * result, the caller closes the new connection. */
 enum lq_link_verdict lq_replica_link_up(struct lq_replica *replica, const struct lq_hello *hello);
 
-/* The link to that node broke, and no other stands. `is_refused`: a new connection was refused, so
- * its process is gone; may be told later than the break. */
+/* Reports that the link to `node` is down and has no replacement. `is_refused` means that a new
+ * connection was refused, so the peer's process is dead. The refusal may be reported in a later
+ * call. */
 void lq_replica_link_down(struct lq_replica *replica, uint32_t node, bool is_refused);
 
-/* That node refused the link, and gave this reason. A node that was removed stops: it can serve no
- * client, and would only be in their way. Other reasons can be mended while it runs. */
+/* Reports that `node` refused the link for `reason`. If this node was removed, it stops, because it
+ * cannot serve clients and would only get in their way. It also stops if its disk was rolled back.
+ * Other causes can be fixed while the node runs. */
 void lq_replica_link_refused(struct lq_replica *replica, uint32_t node,
                              enum lq_link_verdict reason);
 
-/* Bytes wait in the queue to that node: while it is full only what is small and new is sent. */
+/* Reports whether the send queue to `node` is full. While it is, only small, new messages are sent.
+ */
 void lq_replica_link_full(struct lq_replica *replica, uint32_t node, bool is_full);
 
-/* A message came over the link of that node. The body is not trusted. False: it is no message; the
- * link is to be closed. `now_ms` is the own clock, read after the message came, not before, when
- * the turn began: what the leader says of its time counts from then, so an older reading would make
- * that time run ahead, and cut leases short once this node leads. */
+/* Handles a message from `node`. The body is untrusted. Returns false if the message is invalid, in
+ * which case the caller closes the link.
+ *
+ * `now_ms` must be read after the message arrived, not at the start of the iteration. The leader's
+ * cluster time in the message is anchored at `now_ms`. An earlier reading would make this node's
+ * estimate run ahead, and shorten leases if this node later becomes the leader. */
 bool lq_replica_receive(struct lq_replica *replica, uint32_t node, const uint8_t *body, size_t len,
                         uint64_t now_ms);
 
-/* The disk answers, see the effects. */
-void lq_replica_allocated(struct lq_replica *replica, uint64_t salt); /* random, not 0 */
+/* Completions of disk effects; see enum lq_effect_kind. */
+void lq_replica_allocated(struct lq_replica *replica, uint64_t salt); /* `salt`: random, not 0 */
 void lq_replica_no_room(struct lq_replica *replica);
 void lq_replica_segment_ready(struct lq_replica *replica);
 void lq_replica_written(struct lq_replica *replica);
 void lq_replica_deleted(struct lq_replica *replica);
 void lq_replica_snapshot_finished(struct lq_replica *replica, bool is_incoming);
-void lq_replica_snapshot_failed(struct lq_replica *replica, bool is_incoming); /* no room */
+/* the disk is full */
+void lq_replica_snapshot_failed(struct lq_replica *replica, bool is_incoming);
 void lq_replica_snapshot_loaded(struct lq_replica *replica, const uint8_t *bytes, size_t len);
-/* The same after lq_snapshot_load_new; takes the table out of it if it is the one. */
+/* Like lq_replica_snapshot_loaded, but takes the result of lq_snapshot_load_new. Takes ownership of
+ * the table in `restored` if it is the expected snapshot. */
 void lq_replica_snapshot_restored(struct lq_replica *replica, struct lq_snapshot_load *restored);
 void lq_replica_snapshot_read(struct lq_replica *replica, uint64_t offset, const uint8_t *bytes,
-                              size_t len); /* len 0: it could not be read */
+                              size_t len); /* `len` 0: the read failed */
 
-/* Whether a disk effect is blocked until space is freed. Its answer follows as usual. */
+/* Reports whether a disk effect is blocked until space is freed. Its completion follows as usual.
+ */
 void lq_replica_waiting_for_space(struct lq_replica *replica, bool is_waiting);
 
-/* This node is about to stop in an orderly way: it hands leadership over and closes its origin.
- * lq_replica_has_left tells when that is done, or there is nobody to tell. */
+/* Starts a graceful shutdown: the node closes its origin and transfers leadership.
+ * lq_replica_has_left returns true once that is done or has timed out. */
 void lq_replica_leave(struct lq_replica *replica);
 bool lq_replica_has_left(const struct lq_replica *replica);
 
 /* ---- Effects. */
 
 enum lq_effect_kind {
-    /* A file of `len` zero bytes under a temporary name, allocated. Then lq_replica_allocated; or
-     * lq_replica_no_room, and it is asked again later. */
+    /* Allocate a file of `len` zero bytes under a temporary name. Complete with
+     * lq_replica_allocated, or with lq_replica_no_room, after which the effect is retried later. */
     LQ_EFFECT_ALLOCATE,
-    /* That file becomes a segment: steps 2 to 4 of lq_journal_begin_segment, `write` being the
-     * header and `seal` the seal. Then lq_replica_segment_ready. */
+    /* Turn the allocated file into a segment: perform steps 2 to 4 of lq_journal_begin_segment,
+     * with `write` as the header and `seal` as the seal. Complete with lq_replica_segment_ready. */
     LQ_EFFECT_SEGMENT,
-    /* `write` is to be written and made durable. Then lq_replica_written. One at a time. */
+    /* Perform `write` and make it durable. Complete with lq_replica_written. At most one write is
+     * in flight. */
     LQ_EFFECT_WRITE,
-    /* Segment `number` is removed, its directory made durable. Then lq_replica_deleted. */
+    /* Delete segment `number` and sync its directory. Complete with lq_replica_deleted. */
     LQ_EFFECT_DELETE,
-    /* `bytes`, whole messages, go to `node`; dropped when there is no link. */
+    /* Send `bytes`, which holds whole messages, to `node`. Drop them if there is no link. */
     LQ_EFFECT_SEND,
-    /* The link of `node` is to be closed: `text` says why. */
+    /* Close the link to `node`. `text` gives the reason. */
     LQ_EFFECT_UNLINK,
-    /* `bytes` belong at `offset` of the temporary file of `snapshot`; offset 0 begins it anew. If
-     * there is no room: lq_replica_snapshot_failed, and what else comes for this file is ignored
-     * until it is begun anew. */
+    /* Write `bytes` at `offset` in the temporary file of `snapshot`. Offset 0 starts a new file. If
+     * the disk is full, call lq_replica_snapshot_failed and ignore further effects for this file
+     * until it is started again. */
     LQ_EFFECT_SNAPSHOT_WRITE,
-    /* That file is complete: durable, then renamed to its name, its directory made durable. Then
-     * lq_replica_snapshot_finished; or lq_replica_snapshot_failed. */
+    /* Sync the temporary file of `snapshot`, rename it to its final name, and sync the directory.
+     * Complete with lq_replica_snapshot_finished or lq_replica_snapshot_failed. */
     LQ_EFFECT_SNAPSHOT_FINISH,
-    /* The temporary file of `snapshot` is of no use any more. */
+    /* Delete the temporary file of `snapshot`. */
     LQ_EFFECT_SNAPSHOT_DROP,
-    /* The finished file of `snapshot` is of no use any more. (What stood beside the accepted
-     * one at the start is the shell's to remove: the next older one may stay until the next start.)
-     */
+    /* Delete the finished file of `snapshot`. The I/O layer itself removes snapshots that were
+     * already on disk at startup, other than the one in use. It may keep the next older one until
+     * the next start. */
     LQ_EFFECT_SNAPSHOT_DELETE,
-    /* The whole temporary file of the incoming `snapshot`, which is verified before it is finished:
-     * lq_replica_snapshot_loaded; or, off the replica's thread, lq_snapshot_load_new with `state_max`
-     * and `secret`, and lq_replica_snapshot_restored. */
+    /* Read the whole temporary file of the incoming `snapshot`, so that it can be verified before
+     * it is finished. Complete with lq_replica_snapshot_loaded. Alternatively, call
+     * lq_snapshot_load_new on another thread with `state_max` and `secret`, and complete with
+     * lq_replica_snapshot_restored. */
     LQ_EFFECT_SNAPSHOT_LOAD,
-    /* `len` bytes at `offset` of the finished file of `snapshot`: lq_replica_snapshot_read. */
+    /* Read `len` bytes at `offset` from the finished file of `snapshot`. Complete with
+     * lq_replica_snapshot_read. */
     LQ_EFFECT_SNAPSHOT_READ,
-    /* For the log of the shell. */
+    /* Log the event `note`, with its arguments `a` and `b`. */
     LQ_EFFECT_NOTE,
-    /* Stop the process; `text` says why. Nothing else follows. With `is_old_copy`, the shell
-     * records durably that no node may start on this disk again. */
+    /* Stop the process. `text` gives the reason, and no other effect follows. If the disk was
+     * rolled back, the I/O layer durably records that no node may start on this disk again. */
     LQ_EFFECT_STOP,
 };
 
-/* Which snapshot; its file name is made of these. An incoming one has a temporary file of its own
- * until it is finished. */
+/* Identifies a snapshot and determines its file name. An incoming snapshot uses a separate
+ * temporary file until it is finished. */
 struct lq_snapshot_name {
     uint64_t index, term;
     bool is_incoming;
 };
 
 enum lq_note {
-    LQ_NOTE_FOLLOWER = 1,       /* a: term, b: the leader, 0 if unknown */
-    LQ_NOTE_CANDIDATE = 2,      /* a: term */
-    LQ_NOTE_LEADER = 3,         /* a: term */
-    LQ_NOTE_SERVING = 4,        /* a: incarnation: clients are served from now on */
-    LQ_NOTE_CLOSED = 5,         /* a: incarnation: this node's origin was closed */
-    LQ_NOTE_MEMBERS = 6,        /* a: index: other members */
-    LQ_NOTE_SNAPSHOT = 7,       /* a: index of a snapshot taken */
-    LQ_NOTE_INSTALLED = 8,      /* a: index of a snapshot installed */
-    LQ_NOTE_ORIGIN_DEAD = 9,    /* a: node whose origin is being closed by this leader */
-    LQ_NOTE_FULL = 10,          /* the disk is full */
-    LQ_NOTE_ROOM = 11,          /* and has room again */
-    LQ_NOTE_SKIP = 12,          /* no waiting for the timeout: a: the leader whose process is gone;
-                                   0: none was up when this node started */
-    LQ_NOTE_CHANGE_FAILED = 13, /* a: the node that was to be promoted, replaced or to lead, and did
-                                   not get there in time; b: enum lq_change_kind */
-    LQ_NOTE_LEVEL = 14,         /* a: the level that is active from now on, b: the last token */
-    LQ_NOTE_LEVEL_KEPT = 15,    /* the new cluster begins at level 1, because of node a; b: enum
-                                   lq_level_lack */
-    LQ_NOTE_CLOCK = 16,         /* the level is raised, and the last token not lifted: a: the wall
-                                   clock, which is wrong */
+    LQ_NOTE_FOLLOWER = 1,    /* a: term, b: the leader, 0 if unknown */
+    LQ_NOTE_CANDIDATE = 2,   /* a: term */
+    LQ_NOTE_LEADER = 3,      /* a: term */
+    LQ_NOTE_SERVING = 4,     /* this node now serves clients; a: incarnation */
+    LQ_NOTE_CLOSED = 5,      /* this node's origin was closed; a: incarnation */
+    LQ_NOTE_MEMBERS = 6,     /* the membership changed; a: log index */
+    LQ_NOTE_SNAPSHOT = 7,    /* a snapshot was taken; a: its index */
+    LQ_NOTE_INSTALLED = 8,   /* a snapshot was installed; a: its index */
+    LQ_NOTE_ORIGIN_DEAD = 9, /* this leader is closing the origin of node a */
+    LQ_NOTE_FULL = 10,       /* the disk is full */
+    LQ_NOTE_ROOM = 11,       /* the disk has space again */
+    /* An election starts without waiting for the timeout. a: the leader whose process died, or 0 if
+     * there was no leader when this node started. */
+    LQ_NOTE_SKIP = 12,
+    /* A promotion, replacement or leadership transfer did not complete in time. a: the target node,
+     * b: enum lq_change_kind. */
+    LQ_NOTE_CHANGE_FAILED = 13,
+    LQ_NOTE_LEVEL = 14, /* a: the new feature level, b: the last token */
+    /* Node a keeps the new cluster at feature level 1. b: enum lq_level_lack. */
+    LQ_NOTE_LEVEL_KEPT = 15,
+    /* The feature level was raised without advancing the last token, because the wall clock is
+     * wrong. a: the wall clock. */
+    LQ_NOTE_CLOCK = 16,
     LQ_NOTE_CREATION_FORBIDDEN =
-        17,                        /* a: the node by which the cluster is known to exist. The shell
-                                        records this, and dials no peer from now on */
-    LQ_NOTE_QUARANTINE = 18,       /* a: 1 it has begun, 0 it has ended; b: ms left */
-    LQ_NOTE_QUARANTINE_SHORT = 19, /* the new cluster's is shorter than this node's option: a: ms */
+        /* Node a revealed that the cluster already exists. The I/O layer records this and stops
+         * dialing peers. */
+    17,
+    LQ_NOTE_QUARANTINE = 18, /* a: 1 if the quarantine started, 0 if it ended; b: ms left */
+    /* The new cluster's quarantine is shorter than this node's option. a: its length in ms. */
+    LQ_NOTE_QUARANTINE_SHORT = 19,
 };
 
 struct lq_effect {
@@ -235,7 +266,7 @@ struct lq_effect {
     uint64_t offset;
     const uint8_t *bytes; /* valid until the next call of lq_replica_take */
     size_t len;
-    struct lq_journal_write write, seal; /* their bytes are valid until the disk's answer */
+    struct lq_journal_write write, seal; /* their bytes stay valid until the completion */
     struct lq_snapshot_name snapshot;
     uint64_t state_max;
     uint8_t secret[16];
@@ -245,71 +276,75 @@ struct lq_effect {
     bool is_old_copy;
 };
 
-/* Ends the turn's gathering. */
+/* Ends the iteration: proposes, writes and sends the batched output. */
 void lq_replica_flush(struct lq_replica *replica);
 
-/* Fills the next effect, or returns false. */
+/* Stores the next effect in `ret_effect`. Returns false if there is none. */
 bool lq_replica_take(struct lq_replica *replica, struct lq_effect *ret_effect);
 
-/* When the next turn is due without any event: ms, 0 for at once, LQ_NEVER. */
+/* Returns when the next iteration is due if no event occurs: a time in ms, 0 for immediately, or
+ * LQ_NEVER. */
 uint64_t lq_replica_deadline(const struct lq_replica *replica);
 
-/* ---- Membership and leadership. On the leader; elsewhere NOT_LEADER. Each is safe to repeat: what
- * is already so is DONE. */
+/* ---- Membership and leadership changes. Only the leader accepts them; other nodes return
+ * NOT_LEADER. All are idempotent: a change that has already taken effect returns DONE. */
 
 enum lq_change_result {
-    LQ_CHANGE_DONE,       /* already so */
-    LQ_CHANGE_STARTED,    /* under way; lq_replica_members tells when it is so */
-    LQ_CHANGE_BUSY,       /* another one is under way, or too many voters are down for it */
-    LQ_CHANGE_NOT_LEADER, /* ask lq_replica_status().leader */
-    LQ_CHANGE_INVALID,    /* no such member, an address in use, the last voter, ... */
+    LQ_CHANGE_DONE,       /* the change has taken effect */
+    LQ_CHANGE_STARTED,    /* in progress; poll lq_replica_members for the result */
+    LQ_CHANGE_BUSY,       /* another change is in progress, or too many voters are down */
+    LQ_CHANGE_NOT_LEADER, /* retry on lq_replica_status().leader */
+    LQ_CHANGE_INVALID,    /* unknown member, address in use, last voter, ... */
 };
 
 enum lq_change_kind {
-    LQ_CHANGE_ADD,      /* as a standby; needs the address */
-    LQ_CHANGE_PROMOTE,  /* a standby that has caught up becomes a voter */
-    LQ_CHANGE_DEMOTE,   /* a voter becomes a standby */
-    LQ_CHANGE_REMOVE,   /* a member is none any more; its origin is closed */
-    LQ_CHANGE_TRANSFER, /* leadership to that voter, 0: to the one that is furthest */
+    LQ_CHANGE_ADD,      /* add a node as a standby; needs the address */
+    LQ_CHANGE_PROMOTE,  /* make a standby a voter once it has caught up */
+    LQ_CHANGE_DEMOTE,   /* make a voter a standby */
+    LQ_CHANGE_REMOVE,   /* remove a member and close its origin */
+    LQ_CHANGE_TRANSFER, /* transfer leadership to a voter; node 0: the most up to date */
 };
 
 enum lq_change_result lq_replica_change(struct lq_replica *replica, enum lq_change_kind kind,
                                         uint32_t node, const char *address);
 
-/* Puts `new_node` at `address` in the place of `old_node`, one step after the other: it is added,
- * catches up, becomes a voter if the old one was, and then the old one is removed. Where the new
- * one has the address of the old one, that is removed first. Whoever leads goes on where the last
- * leader was when it is asked again; if the old one is gone by then, the new one becomes a voter.
- * Removing the new node gives it up. DONE once all of it is so. */
+/* Replaces `old_node` with `new_node` at `address`, in steps. The new node is added, catches up,
+ * and is promoted if the old node was a voter. Then the old node is removed. If both have the same
+ * address, the old node is removed first. Returns DONE once all steps are complete.
+ *
+ * After a leader change, repeat the call and the new leader resumes the replacement. If the old
+ * node is already gone by then, the new node becomes a voter. Removing the new node cancels the
+ * replacement. */
 enum lq_change_result lq_replica_replace(struct lq_replica *replica, uint32_t old_node,
                                          uint32_t new_node, const char *address);
 
-/* ---- Levels (lq_feature_level.h). */
+/* ---- Feature levels (lq_feature_level.h). */
 
-/* Why a member is not known to be ready for a level. */
+/* Why a member is not known to support a feature level. */
 enum lq_level_lack {
     LQ_LACKS_NOTHING,
-    LQ_LACKS_RELEASE, /* it runs an earlier release */
-    LQ_LACKS_CONTACT, /* it was not linked with this node since that started */
-    LQ_LACKS_LINK,    /* it was ready when it was linked last, and is down now */
+    LQ_LACKS_RELEASE, /* the member runs an earlier release */
+    LQ_LACKS_CONTACT, /* the member has not connected since this node started */
+    LQ_LACKS_LINK,    /* the member supported the level, but is down now */
 };
 enum lq_level_lack lq_replica_lacks(struct lq_replica *replica, uint32_t node, uint8_t level);
 
-/* Raises the level to the highest that this node knows. On the leader; safe to repeat. INVALID: a member
- * is not ready for it, and nothing changed. */
+/* Raises the feature level to the highest one that this node supports. Leader only; idempotent.
+ * Returns INVALID, and changes nothing, if a member is not ready for that level. */
 enum lq_change_result lq_replica_raise(struct lq_replica *replica);
 
 /* ---- Backups. */
 
-/* Names the newest finished snapshot, if it includes the log up to `index`. If not, returns false and
- * makes one due, provided that so much is applied. To be repeated for as long as it is wanted. */
+/* Stores the name of the newest finished snapshot in `ret_name` if it covers the log up to `index`.
+ * Otherwise returns false, and schedules a snapshot if `index` has been applied. Repeat the call
+ * until it succeeds. */
 bool lq_replica_want_snapshot(struct lq_replica *replica, uint64_t index,
                               struct lq_snapshot_name *ret_name);
 
-/* ---- Reading. */
+/* ---- Status. */
 
 enum lq_replica_role {
-    LQ_REPLICA_WAITING, /* blank: not yet part of a cluster */
+    LQ_REPLICA_WAITING, /* empty, and not yet part of a cluster */
     LQ_REPLICA_FOLLOWER,
     LQ_REPLICA_CANDIDATE,
     LQ_REPLICA_LEADER,
@@ -317,69 +352,76 @@ enum lq_replica_role {
 
 struct lq_replica_status {
     enum lq_replica_role role;
-    bool is_serving;   /* requests of clients are taken into the log: the origin is open */
-    bool is_full;      /* the disk is */
-    uint8_t level;     /* the active one */
+    bool is_serving;   /* the origin is open, so client requests can enter the log */
+    bool is_full;      /* the disk is full */
+    uint8_t level;     /* the active feature level */
     uint32_t leader;   /* 0: unknown */
     uint64_t instance; /* the instance id; 0: not known yet */
     uint64_t term;
     uint64_t boot;        /* durable boot counter; 0: not durable yet */
-    uint64_t incarnation; /* of the own origin */
+    uint64_t incarnation; /* of this node's origin */
     uint64_t first_index, last_index, durable_index, commit_index, applied_index;
     uint64_t snapshot_index;
     uint64_t table_ms;
-    uint64_t outbox_bytes, held_requests; /* numbered commands; requests without a number yet */
+    /* Size of the commands that have a sequence number; count of the requests that have none yet.
+     */
+    uint64_t outbox_bytes, held_requests;
     uint64_t log_bytes;
-    uint64_t queued_bytes; /* effects not taken yet */
+    uint64_t queued_bytes; /* size of the pending effects and journal writes */
 };
 
 struct lq_replica_status lq_replica_status(const struct lq_replica *replica);
 
-/* Why a client's request could not be committed through this node now, in words, or NULL if it
- * could, as far as one can know: it takes requests, those before were committed, and the leader has
- * answered it within an election timeout or so; or it leads, and so has a majority. */
+/* Returns the reason why this node cannot commit a client request now, or NULL if it is ready as
+ * far as it can tell. A node is ready if it accepts requests, its earlier requests were committed,
+ * and the leader responded within about one election timeout. A leader needs such responses from a
+ * quorum. */
 const char *lq_replica_not_ready(struct lq_replica *replica);
 
 #define LQ_NOT_READY_QUARANTINE "the cluster is in quarantine: nothing is granted"
 
-/* Another node as this one sees it. */
+/* This node's view of a peer. */
 struct lq_replica_peer {
     bool is_linked;
-    bool is_new;          /* it has just begun: a cluster can be formed with it */
-    uint8_t level;        /* the highest that it knows; 0: it was not linked yet */
-    uint64_t boot;        /* of the life that is, or was, linked */
-    uint64_t echo_age_ms; /* since the latest ping was sent that it has answered; LQ_NEVER: none */
-    uint64_t match_index; /* on the leader: what it is known to have; else 0 */
+    bool is_new;          /* the peer has no history, so it may help create a cluster */
+    uint8_t level;        /* highest feature level that it supports; 0: never linked */
+    uint64_t boot;        /* boot number in the peer's latest accepted HELLO */
+    uint64_t echo_age_ms; /* age of the latest ping that it echoed; LQ_NEVER: none */
+    uint64_t match_index; /* Raft's matchIndex on the leader, otherwise 0 */
 };
 
-/* Fills it, or returns false when this node knows nothing of it. */
+/* Fills `ret_peer`. Returns false if this node knows nothing about `node`. */
 bool lq_replica_peer(struct lq_replica *replica, uint32_t node, struct lq_replica_peer *ret_peer);
 
-/* The level that a peer has to know: the highest in this node's log. */
+/* Returns the feature level that peers must support, which is the highest level in this node's log.
+ */
 uint8_t lq_replica_peer_level(const struct lq_replica *replica);
 
-/* The members in force here (the newest that are in the log, committed or not). */
+/* Returns the current configuration: the latest one in the log, whether committed or not. */
 const struct lq_members *lq_replica_members(const struct lq_replica *replica);
 
-/* What to say at the head of a link to that node. Only once the boot counter is durable. */
+/* Returns the HELLO to send on a new connection to node `to`. Call this only after the boot counter
+ * is durable. */
 struct lq_hello lq_replica_hello(const struct lq_replica *replica, uint32_t to);
 
-/* For tests and tools: called for each command that this node applies from now on, with its
- * outcomes, before anybody hears of them; and once per entry with `command` NULL, when all of it
- * was applied. The commands of a snapshot are not seen. */
+/* For tests and tools. Called for each command that this node applies, with its outcomes, before
+ * they are delivered. Also called with a NULL `command` at the end of each entry. Not called for
+ * commands that an installed snapshot covers. */
 typedef void lq_replica_on_applied(void *context, uint64_t index, const struct lq_stamp *stamp,
                                    const struct lq_command *command,
                                    const struct lq_outcome *outcomes, size_t n_outcomes);
 void lq_replica_observe(struct lq_replica *replica, lq_replica_on_applied *on_applied,
                         void *context);
 
-/* Tells a monitor, which stays the caller's, of all that is applied. Before the first turn. */
+/* Attaches a monitor that observes every applied command. The caller keeps ownership. Call this
+ * before the first iteration. */
 void lq_replica_monitor(struct lq_replica *replica, struct lq_monitor *monitor);
 
-/* The sessions' backend. */
+/* Returns the backend for client sessions. */
 struct lq_backend *lq_replica_backend(struct lq_replica *replica);
 
-/* To be read and listed. A snapshot may put another one in its place, in any turn. */
+/* Returns the lock table, for reading and listing. Installing a snapshot may replace the table in
+ * any iteration. */
 struct lq_table *lq_replica_table(const struct lq_replica *replica);
 
 #endif

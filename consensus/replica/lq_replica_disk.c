@@ -1,4 +1,4 @@
-/* The disk's answers, and what the replica tells about itself. */
+/* Disk completions, accessors and graceful shutdown. */
 #include "lq_check.h"
 #include "lq_planted.h"
 #include "lq_replica_impl.h"
@@ -44,7 +44,8 @@ void lq_replica_deleted(struct lq_replica *replica)
     lq_store_deleted(&replica->store);
 }
 
-/* The boot counter is durable: this life may serve. */
+/* Assigns the first origin id of this boot once the boot counter is durable. The node may serve
+ * from then on. */
 static void assign_origin_id(struct lq_replica *replica)
 {
     struct lq_proposer *proposer = &replica->proposer;
@@ -75,7 +76,7 @@ void lq_replica_written(struct lq_replica *replica)
     lq_apply(replica);
 }
 
-/* ---- Reading. */
+/* ---- Accessors. */
 
 const struct lq_members *lq_replica_members(const struct lq_replica *replica)
 {
@@ -83,7 +84,7 @@ const struct lq_members *lq_replica_members(const struct lq_replica *replica)
     return members->n > 0 ? members : &replica->options.bootstrap;
 }
 
-/* Whether nothing is here that the forming of a cluster does not make. */
+/* Returns whether this node has only the state that cluster creation writes. */
 static bool is_fresh(const struct lq_replica *replica)
 {
     return replica->term == 1 && lq_raftlog_last(&replica->log).index == 1 &&
@@ -122,7 +123,7 @@ void lq_replica_observe(struct lq_replica *replica, lq_replica_on_applied *on_ap
     replica->on_applied_context = context;
 }
 
-/* ---- Leaving: the origin is closed first, then leadership goes. */
+/* ---- Graceful shutdown: close the origin first, then transfer leadership. */
 
 void lq_replica_leave(struct lq_replica *replica)
 {

@@ -1,5 +1,4 @@
-/* Inside of the replica: what its parts (lq_replica_state.h) ask of each other. Nobody else
- * includes this. */
+/* Internal interfaces between the parts of the replica. Their state is in lq_replica_state.h. */
 #ifndef LQ_REPLICA_IMPL_H
 #define LQ_REPLICA_IMPL_H
 
@@ -9,148 +8,161 @@
 
 /* ---- lq_replica.c */
 
-/* The node must stop: `format` says why. */
+/* Stops the node, with a reason formatted from `format`. Only the first reason is kept. */
 __attribute__((format(printf, 2, 3))) void lq_replica_stop(struct lq_replica *replica,
                                                            const char *format, ...);
 
-/* The end of what a removed node is told. */
+/* Suffix for the message that a node logs when it can no longer be a member. */
 #define LQ_REJOIN_ADVICE                                                                           \
     "; to come back it must be added under a new id, with an empty data directory"
 
-/* From `low` to `high`. */
+/* Returns a pseudorandom number from `low` to `high`, inclusive. */
 uint64_t lq_replica_random(struct lq_replica *replica, uint64_t low, uint64_t high);
-/* Looks whether role, term or leader changed, and acts on it. To be called after the engine was. */
+/* Detects and handles a change of role, term or leader. Call this after every call into the engine.
+ */
 void lq_replica_watch_role(struct lq_replica *replica);
 
-/* Starts writing what was put into the journal, unless this node may not yet. */
+/* Starts writing the queued journal records, unless cluster creation still blocks writes. */
 void lq_replica_write(struct lq_replica *replica);
 
-/* Puts a record into the journal that messages wait for. */
+/* Queues a journal record. Raft messages are held back until the record is durable. */
 void lq_replica_put_held(struct lq_replica *replica, const struct lq_journal_record *record);
 
-/* Starts raft over what the log holds. */
+/* Starts Raft from the current log. */
 void lq_replica_start_engine(struct lq_replica *replica, uint64_t term, uint64_t vote);
 
-/* The stamp of the last entry in the log that has one, or the time of the state. */
+/* Returns the timestamp of the last log entry that has one, or else the time of the lock table. */
 uint64_t lq_replica_last_stamp(const struct lq_replica *replica);
 
-/* Table time as this node has it now. */
+/* Returns this node's current value of cluster time. */
 uint64_t lq_replica_cluster_ms(const struct lq_replica *replica);
 
 /* ---- lq_peers.c */
 
-/* The peer, or NULL when it was never linked and is no member. */
+/* Returns the peer, or NULL if this node has no record of it. */
 struct lq_peer *lq_peer_find(struct lq_replica *replica, uint32_t node);
 struct lq_peer *lq_peer_get(struct lq_replica *replica, uint32_t node);
 
-/* Makes a message for a peer, with the time, its ping and ours. Dropped when it is not linked.
- * `is_held`: it must not leave before term and vote are durable. */
+/* Queues a message for `peer`, adding the cluster time, a ping and the echo of the peer's ping.
+ * Drops the message if the peer is not linked. With `is_held`, the message waits until the term and
+ * vote are durable. */
 void lq_peer_send(struct lq_replica *replica, struct lq_peer *peer,
                   const struct lq_message *message, const struct lq_message_entry *entries,
                   const struct lq_message_outcome *outcomes, bool is_held);
 
-/* Lets go what was held, once it may leave. */
+/* Releases the held messages if the term and vote are durable. */
 void lq_peers_release(struct lq_replica *replica);
 
-/* Pings, elections that need not wait, in each turn. */
+/* Sends pings, rechecks linked peers, and closes the origins of dead nodes. Runs in every
+ * iteration. */
 void lq_peers_turn(struct lq_replica *replica);
 uint64_t lq_peers_deadline(const struct lq_replica *replica);
 
 void lq_peers_free(struct lq_replica *replica);
 
-/* Whether more than half of these voters are linked, or are this node. */
+/* Returns whether a quorum of the voters in `members` is linked, counting this node. */
 bool lq_peers_has_quorum(const struct lq_replica *replica, const struct lq_members *members);
 
 /* ---- lq_rollback_detection.c */
 
-/* What a hello tells of the sender's disk. */
+/* Checks a HELLO for signs that the sender's disk was lost or rolled back. */
 enum lq_link_verdict lq_rollback_check_hello(struct lq_replica *replica,
                                              const struct lq_hello *hello);
 
-/* Entries from `first` on are in the log. May stop this node. */
+/* Scans the new log entries from `first` on for boots. Stops this node if they show that its disk
+ * was rolled back. */
 void lq_rollback_logged(struct lq_replica *replica, uint64_t first);
 
-/* Stops this node if log or state tell of a life of it that is not on its disk. */
+/* Stops this node if the log or the table records a boot of this node that its disk lacks. */
 void lq_rollback_check_own(struct lq_replica *replica);
 
-/* Stops this node because `node` has found that its disk is an old copy. */
+/* Stops this node because `node` reported that this node's disk was rolled back. */
 void lq_rollback_stop_reported(struct lq_replica *replica, uint32_t node);
 
-/* Once there is a leader, records in the journal that this life is active (lq_boot.h). */
+/* Records in the journal that this boot is active (lq_boot.h), as soon as there is a leader. */
 void lq_rollback_turn(struct lq_replica *replica);
 
-/* Whether that record is durable. Only then may the life ask to open its origin. */
+/* Returns whether the record that marks this boot as active is durable. The origin may be opened
+ * only after that. */
 bool lq_rollback_is_active(const struct lq_replica *replica);
 
-/* Takes note of the life in an accepted hello, and sends LAST_BOOT. To be called on a new link before
- * any other message is sent, so that an old copy stops before it can vote or acknowledge. */
+/* Records the boot in an accepted HELLO and sends LAST_BOOT. Call this before sending any other
+ * message on a new link, so that a rolled-back peer stops before it can vote or acknowledge
+ * entries. */
 void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
                         const struct lq_hello *hello);
 
-/* The log of `node` records that life of this node. Stops this node if its disk lacks the life. */
+/* Handles LAST_BOOT: the log of `node` records `boot` for this node. Stops this node if its disk
+ * lacks that boot. */
 void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, uint64_t boot);
 
-/* Whether this node has too little of the log to tell a new peer from one that lost its disk. */
+/* Returns whether this node has too little of the log to distinguish a new peer from a peer that
+ * lost its disk. */
 bool lq_rollback_is_new_node(const struct lq_replica *replica);
 
-/* Whether it knows that the peer was here before with another disk. */
+/* Returns whether the peer is known to have been a member with a different disk. */
 bool lq_rollback_lost_disk(const struct lq_replica *replica, const struct lq_peer *peer);
 
-/* Whether log or state tell of a life of that node which the linked one has not on its disk. */
+/* Returns whether the log or the table records a boot of the peer that is missing from the history
+ * in its HELLO. */
 bool lq_rollback_is_stale(const struct lq_replica *replica, const struct lq_peer *peer);
 
 /* ---- lq_peer_rtt.c */
 
-/* Something took that long lately. */
+/* Adds a sample to a round-trip time (RTT) estimate. */
 void lq_rtt_record(struct lq_rtt *rtt, uint64_t sample_ms, uint64_t now_ms);
 
-/* How long a message of this node takes to those who decide about it, and back: to the leader, or
- * from there to the voters that its majority needs. */
+/* Returns the RTT to the nodes that commit this node's commands. On a follower, that is the RTT to
+ * the leader. On the leader, it is the RTT to the slowest voter of the nearest quorum. */
 uint64_t lq_peer_rtt_commit_ms(struct lq_replica *replica);
 
-/* The leader looks how far its followers are, and whether it has to leave them time. */
+/* Resets (begin) and updates (turn) the leader's record of follower lag, and the resulting pause
+ * between entries. */
 void lq_peer_rtt_begin(struct lq_replica *replica);
 void lq_peer_rtt_turn(struct lq_replica *replica);
 
 /* ---- lq_feature_levels.c */
 
-/* The highest level that this node's log holds, committed or not: peers that do not know it are
- * refused. */
+/* Returns the highest feature level in this node's log, committed or not. Peers that do not support
+ * it are refused. */
 uint8_t lq_levels_in_log(const struct lq_replica *replica);
 
-/* The entries from `first` on are new in the log. */
+/* Scans the new log entries from `first` on for feature level changes. */
 void lq_levels_logged(struct lq_replica *replica, uint64_t first);
 
-/* An entry that raises the level was applied. */
+/* Handles an applied entry that raised the feature level. */
 void lq_levels_applied(struct lq_replica *replica);
 
-/* The instance id; 0: not known yet. Below level 3 it is the cluster id. */
+/* Returns the instance id, or 0 if it is not known yet. Below feature level 3 it is the cluster id.
+ */
 uint64_t lq_levels_instance(const struct lq_replica *replica);
 
-/* Whether no origin was ever opened, and so no client served. */
+/* Returns whether no origin was ever opened, which means that no client was ever served. */
 bool lq_levels_is_unused(const struct lq_replica *replica);
 
-/* Whether the first leader of a new cluster has yet to raise its level, or to find that it can't. */
+/* Returns whether the first leader of a new cluster has yet to raise the feature level or give up
+ * on raising it. */
 bool lq_levels_is_initial_raise_pending(const struct lq_replica *replica);
 
-/* The leader of a new cluster raises its level. */
+/* Raises the feature level of a new cluster, on its leader. */
 void lq_levels_turn(struct lq_replica *replica);
 
 /* ---- lq_cluster_creation.c */
 
-/* An empty node that is among the first members starts. */
+/* Starts cluster creation on an empty node that is an initial member. */
 void lq_creation_start(struct lq_replica *replica);
 
-/* Whether nothing may be written to the disk yet. */
+/* Returns whether this node must not write to its disk yet. */
 bool lq_creation_blocks_writes(const struct lq_replica *replica);
 
-/* That node has shown that the cluster exists already. */
+/* Forbids creating the cluster, because `node` revealed that it already exists. */
 void lq_creation_forbid(struct lq_replica *replica, uint32_t node);
 
-/* Whether a link must be refused because the peer would create the cluster with this node's help. */
+/* Returns whether to refuse a link because the peer would use this node to create the cluster
+ * again. */
 bool lq_creation_refuses(const struct lq_replica *replica, bool is_peer_new);
 
-/* Creates the cluster if this node may, and all first members have met. */
+/* Creates the cluster if that is allowed and all initial members are connected. */
 void lq_creation_try(struct lq_replica *replica);
 uint64_t lq_creation_deadline(const struct lq_replica *replica);
 
@@ -158,7 +170,7 @@ uint64_t lq_creation_deadline(const struct lq_replica *replica);
 
 bool lq_quarantine_is_active(const struct lq_replica *replica);
 
-/* Whether the leader may open origins. */
+/* Returns whether the leader may open origins. */
 bool lq_quarantine_may_open(const struct lq_replica *replica);
 
 void lq_quarantine_turn(struct lq_replica *replica);
@@ -166,13 +178,13 @@ uint64_t lq_quarantine_deadline(const struct lq_replica *replica);
 
 /* ---- lq_fast_election.c */
 
-/* The leader's process is gone. */
+/* Schedules a fast election because the leader's process died. */
 void lq_fast_election_leader_died(struct lq_replica *replica);
 
-/* Raft begins, with the vote that the disk has. */
+/* Prepares a fast election when Raft starts. `vote` is the vote stored on disk. */
 void lq_fast_election_start(struct lq_replica *replica, uint64_t vote);
 
-/* There is a leader. */
+/* Cancels the fast election because a leader is known. */
 void lq_fast_election_end(struct lq_replica *replica);
 
 void lq_fast_election_turn(struct lq_replica *replica);
@@ -180,22 +192,24 @@ uint64_t lq_fast_election_deadline(const struct lq_replica *replica);
 
 /* ---- lq_apply.c */
 
-/* Applies what is committed, as far as the turn has room; lq_apply_renew ends a turn. */
+/* Applies committed entries, up to the budget of this iteration. lq_apply_reset_budget grants the
+ * budget for the next one. */
 void lq_apply(struct lq_replica *replica);
 void lq_apply_reset_budget(struct lq_replica *replica);
 
-/* The state is that of the newest snapshot, or empty: what comes is applied to it. */
+/* Prepares to apply entries to the table, which is empty or was loaded from the newest snapshot. */
 void lq_apply_begin(struct lq_replica *replica);
 
-/* The same for a snapshot that was installed on a node that runs: its members may be others. */
+/* Like lq_apply_begin, for a snapshot installed on a running node. The snapshot may change the
+ * membership. */
 void lq_apply_install(struct lq_replica *replica);
 
 bool lq_apply_has_more(const struct lq_replica *replica);
 
-/* The same, and nothing speaks against applying it now. */
+/* Returns whether a committed entry is waiting and can be applied now. */
 bool lq_apply_is_ready(const struct lq_replica *replica);
 
-/* A digest of another voter came. */
+/* Handles a state digest from `node`. */
 void lq_apply_digest(struct lq_replica *replica, uint32_t node, uint64_t index, uint64_t digest);
 
 /* ---- lq_proposer.c */
@@ -204,64 +218,68 @@ void lq_proposer_init(struct lq_replica *replica);
 void lq_proposer_done(struct lq_replica *replica);
 extern const struct lq_backend_ops lq_proposer_ops;
 
-/* An outcome for the own origin, from the own table or from the leader. */
+/* Handles an outcome for this node's origin, from the local table or from the leader. */
 void lq_proposer_outcome(struct lq_replica *replica, const struct lq_outcome *outcome);
 
-/* Commands up to `seq` were applied somewhere where it counts. */
+/* Records that the commands up to `seq` were applied, here or on the leader. */
 void lq_proposer_applied(struct lq_replica *replica, uint64_t seq);
 
-/* The leader expects `next_seq`. */
+/* Handles the leader's request to resend the commands from `next_seq` on. */
 void lq_proposer_resend(struct lq_replica *replica, uint64_t next_seq);
 
-/* Looks at what the table says of the own origin, after an entry with orders. */
+/* Updates the proposer from the table's record of this node's origin. Call this after applying an
+ * entry. */
 void lq_proposer_check_origin(struct lq_replica *replica);
 
-/* Another state was installed: looks up every request in it. */
+/* Resolves the pending requests against the table of a newly installed snapshot. */
 void lq_proposer_snapshot_installed(struct lq_replica *replica);
 
-/* Opens, hands on, hands on again, gives up: what is due. */
+/* Runs the proposer's timers: checks readiness, opens or closes the origin, and schedules resends.
+ */
 void lq_proposer_turn(struct lq_replica *replica);
 void lq_proposer_flush(struct lq_replica *replica);
 uint64_t lq_proposer_deadline(const struct lq_replica *replica);
 
-/* Whether commands can be numbered now. */
+/* Returns whether new commands can be submitted now. */
 bool lq_proposer_is_serving(const struct lq_replica *replica);
 
-/* lq_proposer_ready.c: looks whether this node can decide, and tells the sessions. */
+/* Checks whether this node is ready, and publishes the result to the sessions
+ * (lq_proposer_ready.c). */
 void lq_proposer_check_ready(struct lq_replica *replica);
 uint64_t lq_proposer_ready_deadline(const struct lq_replica *replica);
 
-/* ---- lq_proposer_requests.c: requests and their answers. */
+/* ---- lq_proposer_requests.c: requests and their responses. */
 
 void lq_proposer_answer(struct lq_replica *replica, struct lq_request *request,
                         enum lq_answer_kind kind, uint64_t token);
 void lq_proposer_drop_numbered(struct lq_replica *replica);
 uint64_t lq_proposer_request_deadline(const struct lq_replica *replica);
 
-/* Numbers a command and puts it into the outbox; returns its number. */
+/* Assigns the next sequence number to `command` and adds it to the outbox. Returns the number. */
 uint64_t lq_proposer_number(struct lq_replica *replica, struct lq_command *command);
 
 /* ---- lq_leader.c */
 
 void lq_lead_init(struct lq_replica *replica);
 void lq_lead_done(struct lq_replica *replica);
-void lq_lead_begin(struct lq_replica *replica); /* elected */
-void lq_lead_end(struct lq_replica *replica);   /* no longer */
+void lq_lead_begin(struct lq_replica *replica); /* this node was elected */
+void lq_lead_end(struct lq_replica *replica);   /* this node stepped down */
 
-/* A segment of `node`'s origin. False: the bytes are no such segment. */
+/* Accepts a segment of commands from the origin of `node`. Returns false if the segment is invalid.
+ */
 bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *bytes, size_t len);
 void lq_lead_open(struct lq_replica *replica, struct lq_origin_id id);
 void lq_lead_close(struct lq_replica *replica, struct lq_origin_id id);
-/* Returns false if it was ordered already, or can't be now. */
+/* Queues a quarantine command. Returns false if it is already queued or cannot be queued now. */
 bool lq_lead_queue_quarantine(struct lq_replica *replica, enum lq_quarantine_action action);
 void lq_lead_applied(struct lq_replica *replica);
 void lq_lead_turn(struct lq_replica *replica);
 void lq_lead_flush(struct lq_replica *replica);
 uint64_t lq_lead_deadline(const struct lq_replica *replica);
-/* Proposes an entry now, whether there is something to put into it or not. */
+/* Proposes an entry now, even if it has no commands. */
 void lq_lead_propose_empty(struct lq_replica *replica);
 
-/* Owes an outcome to the origin of another node. */
+/* Queues an outcome to be sent to the origin on another node. */
 void lq_lead_queue_outcome(struct lq_replica *replica, const struct lq_outcome *outcome);
 
 /* ---- lq_snapshotter.c */
@@ -270,16 +288,17 @@ void lq_snapshotter_done(struct lq_replica *replica);
 void lq_snapshotter_turn(struct lq_replica *replica);
 uint64_t lq_snapshotter_deadline(const struct lq_replica *replica);
 
-/* Whether the log has grown to twice of what a snapshot should have cut off. */
+/* Returns whether a snapshot should have started by now: the log has grown to twice the snapshot
+ * threshold, or a backup is waiting. */
 bool lq_snapshotter_is_overdue(const struct lq_replica *replica);
-void lq_snapshotter_durable(struct lq_replica *replica); /* more records are */
+void lq_snapshotter_durable(struct lq_replica *replica); /* call after each journal write */
 void lq_snapshotter_abort(struct lq_replica *replica);
 
-/* Takes a table that is no longer the state, and frees it in slices. NULL: frees what is left of an
- * earlier one now. */
+/* Takes ownership of a replaced table and frees it incrementally. First frees what remains of any
+ * earlier one. `table` may be NULL. */
 void lq_snapshotter_retire_table(struct lq_replica *replica, struct lq_table *table);
 
-/* `finished` is the newest from now on; its mark goes into the journal. */
+/* Makes `finished` the newest snapshot and queues its mark in the journal. */
 void lq_snapshotter_use(struct lq_replica *replica, const struct lq_durable_snapshot *finished,
                         enum lq_journal_kind mark);
 

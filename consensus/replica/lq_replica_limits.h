@@ -1,53 +1,54 @@
-/* Limits of a node's work and memory, each with its reason. What an operator may change is in
- * struct lq_replica_options. */
+/* Fixed limits on a node's work and memory. Configurable limits are in struct lq_replica_options.
+ */
 #ifndef LQ_REPLICA_LIMITS_H
 #define LQ_REPLICA_LIMITS_H
 
 #include "lq_entry.h"
 
-/* Commands applied in one turn; the rest follows in the next. */
+/* Commands applied per event loop iteration. The rest wait for the next iteration. */
 #define LQ_TURN_COMMANDS 1024
 
-/* Entries proposed and not applied yet; beyond this, commands gather. Where a commit takes long,
- * more entries may be under way: otherwise a command that comes right after the first ones would
- * wait for two commits. */
+/* Limit on entries that are proposed but not yet applied. At the limit, commands are batched. When
+ * commits are slow, the leader may exceed it by one entry per LQ_INFLIGHT_PAUSE_MS, up to
+ * LQ_INFLIGHT_SLOW_MAX. Otherwise a command that just missed an entry would wait for two commits.
+ */
 #define LQ_INFLIGHT_MAX      4
 #define LQ_INFLIGHT_PAUSE_MS 20
 #define LQ_INFLIGHT_SLOW_MAX 64
 
-/* The largest entry of commands, however large journal segments are: half of a message between nodes. */
+/* Maximum size of a command entry, regardless of the journal segment size. It is half the maximum
+ * size of a peer message. */
 #define LQ_ENTRY_MAX (UINT32_C(2) << 20)
 
-/* Tokens that a leader remembers while it puts an entry together: those whose lease it has ended.
- */
+/* Slots in which the leader remembers the tokens that it has expired in the entry being built. */
 #define LQ_EXPIRED_SLOTS 256
 
-/* Bytes of a peer's snapshot that travel at a time. */
+/* Size of one chunk of a snapshot transfer. */
 #define LQ_CHUNK_BYTES (UINT32_C(128) << 10)
 
-/* Bytes of commands in one parcel of an origin: small beside an entry, so that entries fill well. A
- * segment is at most that, its header and one command more. */
+/* Target size of the commands in one submission to the leader. It is small compared to an entry, so
+ * that entries pack well. A submission may exceed it by its header and one command. */
 #define LQ_SUBMISSION_BYTES (UINT32_C(16) << 10)
 #define LQ_SUBMISSION_MAX   (LQ_SUBMISSION_BYTES + LQ_SEGMENT_HEADER + LQ_COMMAND_MAX)
 
-/* A peer to which nothing was sent this long gets a ping, so that every node that may be elected
- * knows table time. */
+/* A peer is pinged after this long without a message, so that every potential leader keeps track of
+ * cluster time. */
 #define LQ_PING_MS 100
 
-/* Linked nodes that are no members: nodes about to be added. */
+/* Limit on linked peers that are not members, such as nodes about to be added. */
 #define LQ_NON_MEMBERS_MAX 3
 
-/* Bytes of submissions that a leader keeps for entries to come; beyond it they are not taken, and
- * come again. */
+/* Limit on the submissions that a leader queues for future entries. The leader drops any more, and
+ * their origins resend them. */
 #define LQ_LEADER_QUEUE_BYTES_MAX (UINT64_C(8) << 20)
 
-/* Bytes that may wait for a slow disk before entries of the leader are not taken. */
+/* A follower ignores new entries while its disk backlog exceeds this size. */
 #define LQ_BACKLOG_BYTES_MAX (UINT64_C(32) << 20)
 
-/* Bytes that may wait for the leader's own disk before it proposes no more. */
+/* A leader stops proposing while its disk backlog exceeds this size. */
 #define LQ_PROPOSE_BYTES_MAX (UINT64_C(8) << 20)
 
-/* The state at indexes that are multiples of this is compared among all voters. */
+/* Voters compare state digests at every log index that is a multiple of LQ_DIGEST_STEP. */
 #define LQ_DIGEST_STEP  64
 #define LQ_DIGESTS_KEPT 16
 

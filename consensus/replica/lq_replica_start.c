@@ -1,4 +1,4 @@
-/* How a replica begins, what raft asks of it, and how it ends. */
+/* The replica's options, startup and teardown, and its callbacks for the Raft engine. */
 #include "lq_check.h"
 #include "lq_feature_level.h"
 #include "lq_limits.h"
@@ -7,7 +7,7 @@
 #include "lq_recovery_impl.h"
 #include "lq_replica_impl.h"
 
-/* Entries in one message, in bytes. */
+/* Size limit for the entries in one message. */
 #define MESSAGE_BYTES (UINT32_C(256) << 10)
 
 void lq_replica_defaults(struct lq_replica_options *options)
@@ -61,7 +61,7 @@ const char *lq_replica_options_fault(const struct lq_replica_options *options)
     return NULL;
 }
 
-/* ---- What raft asks for. */
+/* ---- Engine callbacks. */
 
 void lq_replica_put_held(struct lq_replica *replica, const struct lq_journal_record *record)
 {
@@ -100,8 +100,9 @@ uint64_t lq_replica_last_stamp(const struct lq_replica *replica)
     return lq_table_counts(replica->table).time_ms;
 }
 
-/* What was received says how far the leader's time is. (What this node makes as the leader says
- * nothing new; and raft's first entry of a term comes before the clock knows of it.) */
+/* Updates a follower's estimate of cluster time from the entries that it received. A leader's own
+ * entries add no information, and libraft appends the first entry of a term before the clock knows
+ * about that term. */
 static void observe_stamps(struct lq_replica *replica)
 {
     if (lq_engine_role(replica->engine) == LQ_ENGINE_FOLLOWER) {
@@ -168,7 +169,7 @@ void lq_replica_start_engine(struct lq_replica *replica, uint64_t term, uint64_t
     lq_replica_watch_role(replica);
 }
 
-/* ---- Beginning and end. */
+/* ---- Startup and teardown. */
 
 static void create_engine(struct lq_replica *replica)
 {
@@ -229,7 +230,7 @@ static bool tracks_active_boots(const struct lq_replica *replica)
     return replica->options.level_max >= LQ_BOOT_ACTIVE_LEVEL;
 }
 
-/* The number of this life. Release 0.1.0 counts by one. */
+/* Chooses the number of this boot. When emulating release 0.1.0, the number increases by one. */
 static void begin_boot(struct lq_replica *replica, const struct lq_boot_history *boots)
 {
     const struct lq_boot *last = &boots->latest;
@@ -246,8 +247,8 @@ static void begin_boot(struct lq_replica *replica, const struct lq_boot_history 
     lq_rollback_check_own(replica);
 }
 
-/* The first batch of this life: what the snapshot means for the journal, and then its number, so
- * that only what the life leaves follows that. */
+/* Queues the first journal batch of this boot: any records that the snapshot requires, then the
+ * boot number. The BOOT record comes last, so that only this boot's own activity follows it. */
 static void put_first_records(struct lq_replica *replica, bool needs_restart)
 {
     const struct lq_journal_tail tail = replica->store.journal.state.tail;
@@ -255,7 +256,7 @@ static void put_first_records(struct lq_replica *replica, bool needs_restart)
     struct lq_journal_record mark = {
         .kind = LQ_JOURNAL_MARK, .index = name->index, .term = name->term};
     if (needs_restart) {
-        if (tail.term < name->term) { /* a mark's term is one that was seen */
+        if (tail.term < name->term) { /* the journal must record a term before a mark uses it */
             lq_replica_put_held(
                 replica, &(struct lq_journal_record){.kind = LQ_JOURNAL_TERM, .term = name->term});
         }
@@ -278,7 +279,7 @@ static bool is_sole_voter(const struct lq_replica *replica, const struct lq_memb
     return lq_members_n_voters(members) == 1 && lq_members_is_voter(members, replica->options.node);
 }
 
-/* Raft begins at once, unless this is the first start of a node that is to form a cluster. */
+/* Starts Raft immediately, unless this is the first start of a node that must create a cluster. */
 static void begin_raft(struct lq_replica *replica, const struct lq_recovery_facts *facts)
 {
     struct lq_journal_tail tail = replica->store.journal.state.tail;
@@ -289,8 +290,8 @@ static void begin_raft(struct lq_replica *replica, const struct lq_recovery_fact
         return;
     }
     if (tail.term > 0 && is_sole_voter(replica, &facts->members)) {
-        /* Raft lets the sole voter lead at once in its old term, in which a standby may have an
-         * entry that is not on this disk. */
+        /* Start a new term. libraft would let a sole voter lead in its old term, in which a standby
+         * may have an entry that is missing from this disk. */
         tail.term++;
         tail.vote = replica->options.node;
         lq_replica_put_held(replica, &(struct lq_journal_record){.kind = LQ_JOURNAL_TERM,
@@ -300,8 +301,8 @@ static void begin_raft(struct lq_replica *replica, const struct lq_recovery_fact
     lq_replica_start_engine(replica, tail.term, tail.vote);
 }
 
-/* Keeps entries small beside a journal segment, so that segments fill well and the leader rarely has
- * to split a parcel. The hard limit of an entry is in lq_entry_builder.c. */
+/* Keeps entries small compared to a journal segment, so that segments pack well and the leader
+ * rarely has to split a submission. The hard limit on entry size is in lq_entry_builder.c. */
 static void limit_entries(struct lq_replica_options *options)
 {
     size_t max_bytes = lq_journal_entry_max(options->segment_bytes) / 8;
@@ -327,7 +328,7 @@ struct lq_replica *lq_replica_new(const struct lq_replica_options *options,
     adopt_snapshot(replica, recovery);
     adopt_journal(replica, recovery);
     replica->backend.level =
-        lq_table_level(replica->table); /* clients may ask before a turn begins */
+        lq_table_level(replica->table); /* clients may query this before the first iteration */
     replica->backend.instance = lq_levels_instance(replica);
     lq_cluster_clock_init(&replica->clock, lq_raftlog_last(&replica->log).term,
                           lq_replica_last_stamp(replica), now_ms);

@@ -1,4 +1,4 @@
-/* What a node tells of itself: its state, the others as it sees them, whether it is of use. */
+/* Reports a node's status, its view of its peers, and its readiness. */
 #include "lq_check.h"
 #include "lq_replica_impl.h"
 
@@ -41,10 +41,10 @@ struct lq_replica_status lq_replica_status(const struct lq_replica *replica)
 
 /* ---- Readiness. */
 
-/* Commands that wait for more election timeouts than this are not merely slow. */
+/* A command that is pending for more than this many election timeouts counts as stalled. */
 #define STALLED_ELECTIONS UINT64_C(4)
 
-/* A ping comes back within this of a peer that is well. */
+/* Returns whether the peer echoed a ping as recently as a healthy peer would have. */
 static bool is_responsive(const struct lq_replica *replica, const struct lq_peer *peer)
 {
     return peer != NULL && peer->is_linked && peer->echoed_ms != 0 &&
@@ -64,8 +64,8 @@ static bool has_quorum(struct lq_replica *replica)
     return n_responsive > lq_members_n_voters(members) / 2;
 }
 
-/* Whether the oldest command of this node's clients has waited for longer than an election takes:
- * all contacts may be well and the disks of a majority full or stuck all the same. */
+/* Returns whether this node's oldest pending command has waited longer than an election takes. That
+ * can happen with healthy links, if the disks of a quorum are full or stalled. */
 static bool is_stalled(const struct lq_replica *replica)
 {
     const struct lq_proposer *proposer = &replica->proposer;
@@ -74,8 +74,8 @@ static bool is_stalled(const struct lq_replica *replica)
                proposer->progress_ms + STALLED_ELECTIONS * replica->options.election_ms;
 }
 
-/* Whether it lacks what was committed some time ago: it has just come back, or its link or disk
- * can't keep up. */
+/* Returns whether this node has yet to apply entries that were committed a while ago. It may have
+ * just restarted, or its link or disk may be too slow. */
 static bool lags(const struct lq_replica *replica)
 {
     return replica->applied < replica->leader_commit &&

@@ -1,9 +1,10 @@
-/* Which life of a peer says hello, and whether its disk is the one that it had: a disk that was lost,
- * or put back to an older copy, has forgotten what it voted and acknowledged.
+/* Checks which boot of a peer sent a HELLO, and whether the peer still has the same disk. A node
+ * whose disk was lost or rolled back has forgotten its votes and acknowledgements.
  *
- * What this node knows of others' lives is in its memory, for as long as it runs; and in its log and
- * state, where each life opens its origin. An entry proves that a life was there, whether it is ever
- * applied or not. (If none of those that are up remembers the later life, nothing can tell.) */
+ * This node knows about its peers' boots from two sources. It remembers their HELLOs while it runs,
+ * and its log and table record each boot that opened an origin. An entry proves that a boot
+ * existed, even if the entry is never applied. If no running node knows about the later boot, a
+ * rollback cannot be detected. */
 #include "lq_check.h"
 #include "lq_entry.h"
 #include "lq_mem.h"
@@ -28,7 +29,7 @@ void lq_rollback_stop_reported(struct lq_replica *replica, uint32_t node)
     lq_replica_stop(replica, ROLLED_BACK ", says node %u" LQ_REJOIN_ADVICE, (unsigned)node);
 }
 
-/* Whether this disk has a life that some log records. */
+/* Returns whether this disk's history includes `boot`, which some node's log records. */
 static bool has_own(const struct lq_replica *replica, uint64_t boot)
 {
     return LQ_PLANTED(LQ_PLANT_RESTARTS_HIDE_COPY)
@@ -43,8 +44,8 @@ void lq_rollback_receive_last_boot(struct lq_replica *replica, uint32_t node, ui
     }
 }
 
-/* This does not wait until the node knows that it is a member: by then, a backlog of entries may be
- * ahead of the record, and would keep the node from serving. */
+/* This does not wait until the node knows that it is a member. By then a backlog of entries could
+ * be queued before the record, which would delay serving. */
 void lq_rollback_turn(struct lq_replica *replica)
 {
     const struct lq_journal_record repeated = {
@@ -62,7 +63,7 @@ bool lq_rollback_is_active(const struct lq_replica *replica)
            lq_store_durable(&replica->store) >= replica->rollback.active_position;
 }
 
-/* ---- What the log tells. */
+/* ---- Boots recorded in the log. */
 
 static struct lq_logged_boot *logged(const struct lq_replica *replica, uint32_t node)
 {
@@ -74,7 +75,7 @@ static struct lq_logged_boot *logged(const struct lq_replica *replica, uint32_t 
     return NULL;
 }
 
-/* A life of that node opened its origin. */
+/* Records the boot that opened `origin`. */
 static void record_origin(struct lq_replica *replica, struct lq_origin_id origin)
 {
     struct lq_rollback *rollback = &replica->rollback;
@@ -100,7 +101,7 @@ static void record_origin(struct lq_replica *replica, struct lq_origin_id origin
     }
 }
 
-/* Openings stand at the head of an entry, so no more of it is read. */
+/* ORIGIN_OPEN commands are at the start of an entry, so the rest of each entry is skipped. */
 void lq_rollback_logged(struct lq_replica *replica, uint64_t first)
 {
     for (uint64_t index = first; index <= lq_raftlog_last(&replica->log).index; index++) {
@@ -121,7 +122,7 @@ void lq_rollback_logged(struct lq_replica *replica, uint64_t first)
     }
 }
 
-/* The latest life of that node of which log or state tell, 0: they tell of none. */
+/* Returns the latest boot of `node` in the log or the table, or 0 if there is none. */
 static uint64_t latest(const struct lq_replica *replica, uint32_t node)
 {
     const struct lq_logged_boot *info = logged(replica, node);
@@ -140,11 +141,11 @@ void lq_rollback_check_own(struct lq_replica *replica)
     }
 }
 
-/* ---- Disks that were lost. */
+/* ---- Lost disks. */
 
-/* Whether a peer may have had a blank disk when it linked: it was never here before, or it has
- * joined since and opened its origin in this life. Any other voter, or known node, has lost its
- * disk, and its votes with it. */
+/* Returns whether it is legitimate for a peer to have linked with an empty disk. That is so if the
+ * peer is a new non-voter, or if it has since opened its origin in the same boot. Any other voter
+ * or known node has lost its disk, and with it its votes. */
 static bool is_joining(const struct lq_replica *replica, uint32_t node, uint64_t boot)
 {
     struct lq_origin_state origin;
@@ -171,9 +172,9 @@ bool lq_rollback_is_stale(const struct lq_replica *replica, const struct lq_peer
     return !lq_boot_may_include_logged(&peer->boot_info, latest(replica, peer->node));
 }
 
-/* ---- Hellos. */
+/* ---- Checking a HELLO. */
 
-/* What log and state tell of the peer's disk. */
+/* Checks the peer's HELLO against the log and the table. */
 static enum lq_link_verdict check_disk(const struct lq_replica *replica,
                                        const struct lq_hello *hello)
 {
@@ -191,8 +192,9 @@ static enum lq_link_verdict check_disk(const struct lq_replica *replica,
                                                                            : LQ_LINK_OLD_DISK;
 }
 
-/* Whether the disk has a life that was refused as that of a copy. A late hello of an earlier life
- * of the real disk is refused in the same way; then the log records a later life of that disk. */
+/* Returns whether the disk's history includes a boot that was already refused as a rollback. A
+ * delayed HELLO from an earlier boot of the real disk is refused in the same way, so this makes an
+ * exception if the log records a later boot of that disk. */
 static bool has_refused_boot(const struct lq_replica *replica, const struct lq_peer *peer,
                              const struct lq_boot *info)
 {
@@ -201,8 +203,8 @@ static bool has_refused_boot(const struct lq_replica *replica, const struct lq_p
            !(logged_boot > peer->rolled_back_boot && lq_boot_includes(info, logged_boot));
 }
 
-/* Whether two hellos with the same boot number come from different disks. The first form has no
- * history to compare, and any node may fall back to it. */
+/* Returns whether two HELLOs with the same boot number come from different disks. A level 1 HELLO
+ * has no history to compare, and any node may fall back to that format. */
 static bool is_twin(const struct lq_boot *known, const struct lq_boot *info)
 {
     bool has_history = info->level > 1 || LQ_PLANTED(LQ_PLANT_FALLBACK_IS_COPY);
@@ -210,8 +212,9 @@ static bool is_twin(const struct lq_boot *known, const struct lq_boot *info)
            info->since != known->since;
 }
 
-/* Whether a life that was linked here shows that this one is of a copy. One that was blank, or had just
- * founded the cluster, had nothing to lose: its disk may have been emptied since. */
+/* Returns whether an earlier link from this peer shows that its disk was rolled back. A peer that
+ * was empty or had just created the cluster had nothing to lose, so its disk may have been wiped
+ * since. */
 static bool is_rolled_back(const struct lq_replica *replica, const struct lq_peer *peer,
                            const struct lq_boot *info)
 {
@@ -220,8 +223,8 @@ static bool is_rolled_back(const struct lq_replica *replica, const struct lq_pee
             (!lq_boot_may_include(info, peer->boot) || is_twin(&peer->boot_info, info)));
 }
 
-/* Numbers of a blank disk begin anew, so a low one does not mean an earlier life: the disk is judged
- * first. */
+/* An empty disk starts a new series of boot numbers, so a lower number does not imply an earlier
+ * boot. For an empty peer, the disk is therefore checked first. */
 enum lq_link_verdict lq_rollback_check_hello(struct lq_replica *replica,
                                              const struct lq_hello *hello)
 {
@@ -248,7 +251,8 @@ void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
 {
     const struct lq_message message = {.kind = LQ_MESSAGE_LAST_BOOT,
                                        .boot = latest(replica, peer->node)};
-    if (hello->level > 1 || hello->boot != peer->boot_info.boot) { /* else keep the known history */
+    /* otherwise keep the known history */
+    if (hello->level > 1 || hello->boot != peer->boot_info.boot) {
         peer->boot_info = lq_boot_of(hello);
     }
     if (message.boot != 0 && hello->level >= LQ_BOOT_ACTIVE_LEVEL &&

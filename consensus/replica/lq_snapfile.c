@@ -1,5 +1,5 @@
-/* Blocks are packed independently of each other, so the bytes depend on the state alone, not on
- * where in memory its pieces were. */
+/* Blocks are compressed independently, so the output depends only on the state, and not on where
+ * its pieces were in memory. */
 #include "lq_snapfile.h"
 
 #include "lq_check.h"
@@ -11,9 +11,9 @@
 #include <string.h>
 #include <xxhash.h>
 
-#define MEMBERS_MAX 4096u /* longest byte form of LQ_MEMBERS_MAX members */
+#define MEMBERS_MAX 4096u /* limit on the encoded size of LQ_MEMBERS_MAX members */
 
-/* Bytes that are unpacked at a time: a few hostile bytes can't make the state grow by more at
+/* Bytes decompressed per step. This limits how much a small malicious input can grow the buffer at
  * once. */
 #define DECOMPRESS_LEN ((size_t)256 * 1024)
 
@@ -27,11 +27,11 @@ static const LZ4F_preferences_t preferences = {
 
 struct lq_snapfile_writer {
     LZ4F_cctx *compressor;
-    XXH3_state_t *hash; /* of all bytes of the file so far */
+    XXH3_state_t *hash; /* running hash of the file so far */
     uint64_t state_len, file_len;
 };
 
-/* `out` has got new bytes of the file from `start` on. */
+/* Adds the bytes of `out` from `start` on to the file's hash and length. */
 static void account_bytes(struct lq_snapfile_writer *writer, const struct lq_buffer *out,
                           size_t start)
 {
@@ -145,7 +145,7 @@ const char *lq_snapfile_fault_text(enum lq_snapfile_fault fault)
     return "unknown fault";
 }
 
-/* Reads the header; `ret_len` is how much of the file it is. */
+/* Reads the header, and stores its size in `ret_len`. */
 static enum lq_snapfile_fault read_head(const uint8_t *bytes, size_t len,
                                         struct lq_snapfile_head *ret_head, size_t *ret_len)
 {
@@ -178,7 +178,7 @@ static enum lq_snapfile_fault read_head(const uint8_t *bytes, size_t len,
                : LQ_SNAPFILE_HEADER;
 }
 
-/* Whether a frame begins as ours do. */
+/* Returns whether the LZ4 frame header has exactly the settings that the writer uses. */
 static bool is_our_frame(LZ4F_dctx *decompressor, struct lq_reader *frame)
 {
     LZ4F_frameInfo_t info = LZ4F_INIT_FRAMEINFO;
@@ -191,8 +191,8 @@ static bool is_our_frame(LZ4F_dctx *decompressor, struct lq_reader *frame)
            info.dictID == 0 && info.blockChecksumFlag == LZ4F_noBlockChecksum;
 }
 
-/* Unpacks to the end of the frame, which is the end of the bytes, or until there is more than
- * `state_len`. */
+/* Decompresses the frame. Returns true only if it ends exactly at the end of the input and yields
+ * exactly `state_len` bytes. Stops as soon as the output exceeds `state_len`. */
 static bool decompress(LZ4F_dctx *decompressor, struct lq_reader *frame, uint64_t state_len,
                        struct lq_buffer *state)
 {
@@ -200,7 +200,8 @@ static bool decompress(LZ4F_dctx *decompressor, struct lq_reader *frame, uint64_
     while (hint != 0 && state->len <= state_len) {
         uint64_t due = state_len - state->len;
         size_t used = frame->left, start = state->len;
-        size_t made = due < DECOMPRESS_LEN ? (size_t)due + 1 : DECOMPRESS_LEN; /* one more shows */
+        /* +1 detects excess data */
+        size_t made = due < DECOMPRESS_LEN ? (size_t)due + 1 : DECOMPRESS_LEN;
         uint8_t *room = lq_buffer_extend(state, made);
         hint = LZ4F_decompress(decompressor, room, &made, frame->at, &used, NULL);
         if (LZ4F_isError(hint) || (made == 0 && used == 0)) {

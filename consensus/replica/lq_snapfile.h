@@ -1,14 +1,14 @@
-/* A snapshot as a file: where in the log it stands, who the members were, and the table's state
- * (lq_snapshot.h) packed with LZ4. It is written in pieces as the state comes out of the table, and
- * read as a whole. Numbers are big-endian.
+/* The snapshot file format: a log position, the configuration, and the LZ4-compressed table state
+ * (lq_snapshot.h). A file is written incrementally as the table is serialized, and is read as a
+ * whole. Numbers are big-endian.
  *
- *   header    magic "LQSN" | version u8 = 1 | reserved u8[3] = 0 | cluster u64 | index u64 | term u64
- *             | members_index u64 | members: len u32, bytes (lq_members.h) | check u64 of all before
- *   state     one LZ4 frame (content checksum on)
- *   trailer   len u64 of the unpacked state | check u64 of all bytes before
+ *   header    magic "LQSN" | version u8 = 1 | reserved u8[3] = 0 | cluster u64 | index u64
+ *             | term u64 | members_index u64 | members: len u32, bytes (lq_members.h)
+ *             | checksum u64 of the preceding header bytes
+ *   state     one LZ4 frame, with a content checksum
+ *   trailer   uncompressed length u64 of the state | checksum u64 of all preceding bytes
  *
- * Checks are XXH3 of 64 bits.
- */
+ * Checksums are 64-bit XXH3. */
 #ifndef LQ_SNAPFILE_H
 #define LQ_SNAPFILE_H
 
@@ -19,13 +19,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The oldest header and trailer a reader needs to see: no file is shorter. */
+/* A lower bound on the file size. Anything shorter cannot hold a header and a trailer. */
 #define LQ_SNAPFILE_MIN 64
 
 struct lq_snapfile_head {
     uint64_t cluster;
-    uint64_t index, term;   /* of the last entry that the state includes */
-    uint64_t members_index; /* of the entry that made these the members */
+    uint64_t index, term;   /* the last entry that the snapshot includes */
+    uint64_t members_index; /* index of the configuration entry for `members` */
     struct lq_members members;
 };
 
@@ -33,23 +33,23 @@ struct lq_snapfile_head {
 
 struct lq_snapfile_writer;
 
-/* Begins a file: appends its first bytes to `out`. Never NULL. */
+/* Starts a file and appends its header to `out`. Never returns NULL. */
 struct lq_snapfile_writer *lq_snapfile_begin(const struct lq_snapfile_head *head,
                                              struct lq_buffer *out);
 
-/* Packs a piece of the state and appends to `out` what of the file is ready by now. */
+/* Compresses a piece of the state, and appends any finished output to `out`. */
 void lq_snapfile_add(struct lq_snapfile_writer *writer, const uint8_t *state, size_t len,
                      struct lq_buffer *out);
 
-/* Appends the rest of the file. `ret_total` is the size of the whole file, `ret_check` the checksum
- * in its last 8 bytes, which stands for the file as a whole. */
+/* Appends the rest of the file to `out`. Stores the file size in `ret_total`. Stores the checksum
+ * from the last 8 bytes, which identifies the whole file, in `ret_check`. */
 void lq_snapfile_end(struct lq_snapfile_writer *writer, struct lq_buffer *out, uint64_t *ret_total,
                      uint64_t *ret_check);
 
-/* Frees the writer, whether it came to its end or not; NULL is fine. */
+/* Frees the writer, finished or not; accepts NULL. */
 void lq_snapfile_free(struct lq_snapfile_writer *writer);
 
-/* ---- Reading: for bytes that nobody has checked. */
+/* ---- Reading. The input is untrusted. */
 
 enum lq_snapfile_fault {
     LQ_SNAPFILE_OK = 0,
@@ -61,12 +61,12 @@ enum lq_snapfile_fault {
     LQ_SNAPFILE_STATE = 6,
 };
 
-/* What is wrong, in words for the operator. */
+/* Returns an error message for the operator. */
 const char *lq_snapfile_fault_text(enum lq_snapfile_fault fault);
 
-/* Reads a whole file: its head, and the state unpacked and appended to `state`, which is empty and
- * never grows beyond what the trailer says, nor beyond `state_max`. `ret_check` is the file's
- * checksum. Memory is not taken on the word of unchecked bytes. */
+/* Reads a whole file. Stores its header in `ret_head` and its checksum in `ret_check`, and
+ * decompresses the state into `state`, which must be empty. The state is limited by both the length
+ * in the trailer and `state_max`. No allocation is based on unverified input. */
 enum lq_snapfile_fault lq_snapfile_read(const uint8_t *bytes, size_t len, uint64_t state_max,
                                         struct lq_snapfile_head *ret_head, struct lq_buffer *state,
                                         uint64_t *ret_check);

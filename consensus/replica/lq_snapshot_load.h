@@ -1,6 +1,6 @@
-/* A snapshot's file, read in every byte and made a table. That is the long part of taking over the
- * state of a leader, about a microsecond for each lock; it needs nothing of the replica, so a shell
- * may do it on another thread than the replica's. */
+/* Verifies a snapshot file and builds a lock table from it. This is the slow part of installing a
+ * snapshot, at about a microsecond per lock. It does not touch the replica, so the I/O layer may
+ * run it on another thread. */
 #ifndef LQ_SNAPSHOT_LOAD_H
 #define LQ_SNAPSHOT_LOAD_H
 
@@ -8,16 +8,17 @@
 #include "lq_table.h"
 
 struct lq_snapshot_load {
-    struct lq_table *table; /* NULL: the bytes are no snapshot, or it was taken over */
+    struct lq_table *table; /* NULL if the file is invalid or the replica has taken the table */
     struct lq_snapfile_head head;
-    uint64_t total, check; /* of the file */
+    uint64_t total, check; /* the file's size and checksum */
 };
 
-/* Never NULL. `state_max`, `secret`: as the effect SNAPSHOT_LOAD has them. */
+/* Loads a snapshot; never returns NULL. `state_max` and `secret` come from LQ_EFFECT_SNAPSHOT_LOAD.
+ */
 struct lq_snapshot_load *lq_snapshot_load_new(const uint8_t *bytes, size_t len, uint64_t state_max,
                                               const uint8_t secret[16]);
 
-/* NULL is fine. */
+/* Frees the result and any table that it still owns; accepts NULL. */
 void lq_snapshot_load_free(struct lq_snapshot_load *restored);
 
 #endif

@@ -1,24 +1,26 @@
-/* Snapshots on their way from the leader to a follower whose next entry the log has no more. Raft
- * knows nothing of pieces: they travel beside it, and it is told when the whole file is on the
- * follower's disk, verified. */
+/* Transfers a snapshot from the leader to a follower whose next entry has been compacted (Raft's
+ * InstallSnapshot). The chunks bypass libraft, which is notified only when the whole file is on the
+ * follower's disk and verified. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_replica_impl.h"
 
-/* A transfer that makes no progress for this long is given up; raft will ask for another. */
+/* A transfer is abandoned after this long without progress. libraft then requests another. */
 #define GIVE_UP_MS 30000
 
-/* The same once the follower has all of it: it reads millions of locks, then the log. */
+/* The timeout once the follower has the whole file. It may have to load millions of locks and then
+ * catch up on the log. */
 #define INSTALL_MS 120000
 
-/* A peer that refuses a snapshot, because its disk is full or damages it, gets no other for this
- * long. */
+/* A peer that refuses a snapshot, because its disk is full or corrupted the file, is not sent
+ * another for this long. */
 #define REFUSED_MS 2000
 
-/* A transfer keeps newer snapshots from being taken as long as it moves. */
+/* A transfer postpones new snapshots as long as it has made progress within this time. */
 #define PIN_MS 10000
 
-/* The largest snapshot that is taken from a peer: what the caps allow, several times. */
+/* Returns the size limit for a received snapshot, which is several times the configured state
+ * limit. */
 static uint64_t total_max(const struct lq_replica *replica)
 {
     return 4 * replica->options.caps.state_bytes + (UINT64_C(64) << 20);
@@ -35,9 +37,8 @@ void lq_transfer_want(struct lq_replica *replica, uint32_t node, struct lq_raftl
 {
     const struct lq_durable_snapshot *newest = &replica->snapshots.newest;
     struct lq_peer *peer = lq_peer_find(replica, node);
-    /* The follower may not be able to go on from the snapshot that it installed: a leader that got
-     * the same snapshot itself lacks the log before it. Then the follower needs the next
-     * snapshot. */
+    /* A follower that has installed a snapshot may need the next one too. A leader that itself
+     * received the same snapshot lacks the log before it, and cannot continue from there. */
     if (peer == NULL || !peer->is_linked ||
         (peer->sending.is_active && !peer->sending.is_installed) ||
         replica->now_ms < peer->refused_until_ms || newest->name.index < point.index) {
@@ -75,7 +76,7 @@ static void read_chunk(struct lq_replica *replica, struct lq_peer *peer)
                                        .len = left < LQ_CHUNK_BYTES ? left : LQ_CHUNK_BYTES});
 }
 
-/* When the peer gets its next piece. */
+/* Returns when the next chunk is due for `peer`. */
 static uint64_t due_ms(const struct lq_replica *replica, const struct lq_peer *peer)
 {
     const struct lq_sending *sending = &peer->sending;
@@ -104,9 +105,10 @@ static void send_chunk(struct lq_replica *replica, struct lq_peer *peer, const u
                  NULL, NULL, false);
 }
 
-/* The follower has every byte, and answers again only when it has installed them. The transfer goes
- * on until it has caught up, so that the log is kept from there on (lq_snapshotter.c): otherwise its
- * next entry would be gone, and another snapshot due, again and again. */
+/* Returns whether the follower has the whole file. It responds again only after installing the
+ * snapshot. The transfer stays active until the follower has caught up, so that the entries after
+ * the snapshot are kept (lq_snapshotter.c). Otherwise the follower could need one snapshot after
+ * another. */
 static bool is_complete(const struct lq_sending *sending)
 {
     return sending->wanted == sending->total;
@@ -124,7 +126,7 @@ void lq_transfer_turn(struct lq_replica *replica)
         }
         if (replica->now_ms >= due_ms(replica, peer)) {
             if (is_complete(sending)) {
-                send_chunk(replica, peer, NULL, 0); /* asks */
+                send_chunk(replica, peer, NULL, 0); /* an empty chunk polls for the result */
             } else {
                 read_chunk(replica, peer);
             }
@@ -152,7 +154,7 @@ void lq_replica_snapshot_read(struct lq_replica *replica, uint64_t offset, const
     }
     sending->is_reading = false;
     if (len == 0) {
-        sending->is_active = false; /* a newer one took its place */
+        sending->is_active = false; /* a newer snapshot has replaced the file */
     }
     if (!sending->is_active || offset != sending->wanted) {
         return;
@@ -204,8 +206,8 @@ static bool is_present(const struct lq_receiving *receiving, const struct lq_mes
            receiving->total == chunk->total;
 }
 
-/* What is complete is read back and verified before it gets the name of a snapshot. Meanwhile no
- * chunk is answered. */
+/* Reads back a complete file to verify it before it gets its final name. Chunks are ignored in the
+ * meantime. */
 static void load(struct lq_replica *replica)
 {
     struct lq_receiving *receiving = &replica->snapshots.receiving;
@@ -236,7 +238,8 @@ void lq_transfer_chunk(struct lq_replica *replica, uint32_t node, const struct l
         return;
     }
     if (chunk->index <= replica->applied) {
-        answer_chunk(replica, node, chunk, chunk->total); /* no use for it any more */
+        /* this node is already past the snapshot */
+        answer_chunk(replica, node, chunk, chunk->total);
         return;
     }
     if (!is_present(receiving, chunk) && chunk->offset == 0) {
@@ -267,7 +270,7 @@ void lq_transfer_chunk(struct lq_replica *replica, uint32_t node, const struct l
     }
 }
 
-/* Only what is good in every byte, and what was announced, will be installed. */
+/* Accepts a loaded snapshot only if it is valid and matches what the leader announced. */
 static bool accept_restored(struct lq_replica *replica, struct lq_snapshot_load *restored)
 {
     struct lq_snapshotter *snapshots = &replica->snapshots;
@@ -293,7 +296,7 @@ void lq_replica_snapshot_restored(struct lq_replica *replica, struct lq_snapshot
 {
     struct lq_receiving *receiving = &replica->snapshots.receiving;
     if (replica->stop != NULL || !receiving->is_loading) {
-        return; /* it was given up meanwhile */
+        return; /* the transfer was abandoned in the meantime */
     }
     receiving->is_loading = false;
     if (!accept_restored(replica, restored)) {
@@ -320,7 +323,7 @@ void lq_transfer_finished(struct lq_replica *replica)
     struct lq_raftlog_point point = {incoming->name.index, incoming->name.term};
     struct lq_snapshot_name name = {.index = point.index, .term = point.term};
     if (!snapshots->receiving.is_finishing) {
-        return; /* it was given up meanwhile */
+        return; /* the transfer was abandoned in the meantime */
     }
     snapshots->receiving = (struct lq_receiving){0};
     if (!snapshots->is_marking && lq_engine_install(replica->engine, replica->leader, point,
@@ -331,7 +334,7 @@ void lq_transfer_finished(struct lq_replica *replica)
         lq_effects_put(&replica->effects,
                        &(struct lq_effect){.kind = LQ_EFFECT_SNAPSHOT_DELETE, .snapshot = name});
     }
-    lq_table_free(snapshots->restored); /* what was not installed */
+    lq_table_free(snapshots->restored); /* NULL if the snapshot was installed */
     snapshots->restored = NULL;
     lq_replica_watch_role(replica);
 }
@@ -357,7 +360,7 @@ void lq_transfer_failed(struct lq_replica *replica)
     snapshots->restored = NULL;
 }
 
-/* Raft takes it: from now on this is the state. */
+/* Replaces this node's state with the snapshot that libraft has accepted. */
 void lq_transfer_install(struct lq_replica *replica, struct lq_raftlog_point point)
 {
     struct lq_snapshotter *snapshots = &replica->snapshots;

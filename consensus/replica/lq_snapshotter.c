@@ -1,24 +1,25 @@
-/* Snapshots of this node's own state: taken in slices while commands go on being applied, written,
- * marked in the journal, and then the log before them may go. */
+/* Takes snapshots of this node's state. A snapshot is written incrementally while commands are
+ * still being applied. It is then marked in the journal, after which the log before it can be
+ * compacted. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_replica_impl.h"
 
-/* Locks written in one turn: about a millisecond. */
+/* Maximum number of locks written per iteration, which takes about a millisecond. */
 #define BATCH_LOCKS 1000
 
-/* Without hurry, so many in a millisecond: all nodes take their snapshots at the same time, and every
- * commit would wait behind a slice at each of them. */
+/* Locks written per millisecond when the snapshot is not urgent. All nodes take their snapshots at
+ * the same time, so at full speed every commit would wait for a batch on each node. */
 #define PACED_LOCKS 128
 
-/* A snapshot for which a backup waits is spread over this time at most. The backup may have to wait for
- * two. */
+/* A snapshot that a backup is waiting for is spread over at most this long. A backup may have to
+ * wait for two snapshots. */
 #define BACKUP_MS 3000
 
-/* How long a disk without room for a snapshot is left alone. */
+/* Delay before retrying a snapshot that failed because the disk was full. */
 #define RETRY_MS 5000
 
-/* Bytes of effects that may wait before the next slice. */
+/* The next batch waits while the queued effects exceed this size. */
 #define EFFECT_BYTES_MAX (UINT64_C(8) << 20)
 
 static void end_taking(struct lq_replica *replica)
@@ -48,7 +49,7 @@ void lq_snapshotter_abort(struct lq_replica *replica)
 {
     struct lq_snapshot_job *taking = &replica->snapshots.taking;
     if (taking->is_finishing) {
-        taking->is_dropped = true; /* it will be reported, and is of no use then */
+        taking->is_dropped = true; /* discard it when its completion is reported */
         return;
     }
     if (taking->snapshot == NULL) {
@@ -59,9 +60,10 @@ void lq_snapshotter_abort(struct lq_replica *replica)
     end_taking(replica);
 }
 
-/* ---- Taking. */
+/* ---- Taking a snapshot. */
 
-/* Whether `times` the usual number of entries, or of bytes, were applied since the last snapshot. */
+/* Returns whether `times` the snapshot threshold, in entries or bytes, was applied since the last
+ * snapshot. */
 static bool has_grown(const struct lq_replica *replica, uint64_t times)
 {
     const struct lq_snapshotter *snapshots = &replica->snapshots;
@@ -70,7 +72,8 @@ static bool has_grown(const struct lq_replica *replica, uint64_t times)
            replica->applied_bytes - snapshots->bytes_at >= times * options->snapshot_bytes;
 }
 
-/* A backup waits while a follower is sent the newest one, which would have to begin anew. */
+/* Returns whether a backup needs a new snapshot now. The backup waits while a follower is receiving
+ * the newest snapshot, because that transfer would have to restart. */
 static bool is_wanted(const struct lq_replica *replica)
 {
     return replica->snapshots.wanted > replica->snapshots.newest.name.index &&
@@ -107,8 +110,8 @@ bool lq_snapshotter_is_overdue(const struct lq_replica *replica)
 static bool may_begin(const struct lq_replica *replica)
 {
     const struct lq_snapshotter *snapshots = &replica->snapshots;
-    /* After a start from an older snapshot, because the newest was damaged, the journal's mark is ahead
-     * of the table for a while. A mark never goes back. */
+    /* If the newest snapshot was corrupt and the node started from an older one, the journal's mark
+     * is ahead of the table for a while. A mark must never move backward. */
     if (replica->applied < replica->store.journal.state.tail.mark.index) {
         return false;
     }
@@ -154,7 +157,8 @@ static void write_out(struct lq_replica *replica)
     }
 }
 
-/* SLICE_LOCKS: there is no time for a pause. */
+/* Returns how many locks to write in the next batch. BATCH_LOCKS means that the snapshot is urgent
+ * and runs without pauses. */
 static uint64_t next_batch_size(const struct lq_replica *replica)
 {
     const struct lq_snapshotter *snapshots = &replica->snapshots;
@@ -216,11 +220,12 @@ void lq_snapshotter_turn(struct lq_replica *replica)
     lq_store_trim(&replica->store, replica->log.base.index + 1);
 }
 
-/* ---- Durable. */
+/* ---- Durable snapshots. */
 
-/* The log is kept behind this entry: some for followers that lag, as far as memory allows, and all
- * from the last one in a snapshot that a follower is being sent. (That one, too: raft goes on
- * behind an entry only if it knows its term.) */
+/* Returns the index after which log entries are kept. Some trailing entries are kept for slow
+ * followers, within a memory limit. While a follower is being sent a snapshot, all entries from
+ * that snapshot's last one on are kept. That last entry is included because libraft can continue
+ * after an entry only if it knows its term. */
 static uint64_t keep_from(const struct lq_replica *replica, uint64_t index)
 {
     const struct lq_replica_options *options = &replica->options;
