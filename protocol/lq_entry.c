@@ -92,7 +92,7 @@ static bool needs_long_form(const struct lq_command *command)
     }
 }
 
-static bool fits_kind(uint8_t type, uint8_t kind)
+static bool matches_kind(uint8_t type, uint8_t kind)
 {
     return lq_command_is_from_origin(type) == (kind == LQ_SEGMENT_ORIGIN);
 }
@@ -206,7 +206,7 @@ void lq_segment_add(struct lq_buffer *out, struct lq_segment_at *at,
     bool is_long = needs_long_form(command);
     const char *field = is_long ? long_fields_of(command->type) : fields_of(command->type);
     size_t len;
-    LQ_CHECK(field != NULL && fits_kind(command->type, out->bytes[at->position]));
+    LQ_CHECK(field != NULL && matches_kind(command->type, out->bytes[at->position]));
     lq_write_u8(&writer, (uint8_t)(command->type | (is_long ? LONG : 0)));
     for (; *field != '\0'; field++) {
         if (*field == 'n') {
@@ -260,15 +260,15 @@ static bool skip_zeros(struct lq_reader *reader)
 
 /* Whether the header makes sense by itself: known kind, a leader's segment without origin, numbers
  * that do not run over, and as many bytes as the smallest commands would take. */
-static bool is_sound(const struct lq_segment *segment)
+static bool is_valid_segment(const struct lq_segment *segment)
 {
-    bool is_origins = segment->kind == LQ_SEGMENT_ORIGIN;
+    bool is_origin = segment->kind == LQ_SEGMENT_ORIGIN;
     bool has_origin =
         segment->origin.node != 0 || segment->origin.incarnation != 0 || segment->first_seq != 0;
-    if (!is_origins && (segment->kind != LQ_SEGMENT_LEADER || has_origin)) {
+    if (!is_origin && (segment->kind != LQ_SEGMENT_LEADER || has_origin)) {
         return false;
     }
-    if (is_origins &&
+    if (is_origin &&
         (segment->first_seq == 0 || segment->first_seq > UINT64_MAX - segment->n_commands)) {
         return false;
     }
@@ -286,7 +286,8 @@ static bool open_segment(struct lq_commands *commands)
     segment.first_seq = lq_read_u64(reader);
     segment.n_commands = lq_read_u32(reader);
     segment.len = lq_read_u32(reader);
-    if (reader->failed || !is_reserved_zero || !is_sound(&segment) || segment.len > reader->left) {
+    if (reader->failed || !is_reserved_zero || !is_valid_segment(&segment) ||
+        segment.len > reader->left) {
         return false;
     }
     commands->segment = segment;
@@ -443,7 +444,7 @@ static bool read_command(struct lq_commands *commands, struct lq_command *ret_co
     bool is_long = (type & LONG) != 0;
     struct lq_command command = {.type = (uint8_t)(type & ~LONG)};
     const char *field = is_long ? long_fields_of(command.type) : fields_of(command.type);
-    if (reader.failed || field == NULL || !fits_kind(command.type, segment->kind)) {
+    if (reader.failed || field == NULL || !matches_kind(command.type, segment->kind)) {
         return false;
     }
     command.limit = command.type == LQ_COMMAND_ACQUIRE;

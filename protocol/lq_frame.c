@@ -34,7 +34,7 @@ static const struct layout requests[] = {
     {LQ_OP_WHO, 3, BODY_KEY, "x"},        {LQ_OP_EXTEND_ONLY, 13, BODY_KEY, "Lt"},
 };
 
-static const struct layout answers[] = {
+static const struct layout responses[] = {
     {LQ_OP_ACQUIRE, 17, BODY_KEY, "to"},
     {LQ_OP_RELEASE, 9, BODY_KEY, "t"},
     {LQ_OP_TIMEOUT, 9, BODY_KEY, "o"},
@@ -57,7 +57,7 @@ struct grammar {
 };
 
 static const struct grammar request_grammar = {requests, sizeof requests / sizeof *requests};
-static const struct grammar answer_grammar = {answers, sizeof answers / sizeof *answers};
+static const struct grammar response_grammar = {responses, sizeof responses / sizeof *responses};
 
 static const struct layout *find(const struct grammar *grammar, uint8_t op)
 {
@@ -311,7 +311,7 @@ enum lq_decoded lq_request_decode(const uint8_t *bytes, size_t len, struct lq_fr
 enum lq_decoded lq_answer_decode(const uint8_t *bytes, size_t len, struct lq_frame *ret_frame,
                                  size_t *ret_used)
 {
-    return decode(&answer_grammar, bytes, len, ret_frame, ret_used);
+    return decode(&response_grammar, bytes, len, ret_frame, ret_used);
 }
 
 size_t lq_request_encode(const struct lq_frame *frame, uint8_t *ret_bytes, size_t cap)
@@ -321,7 +321,7 @@ size_t lq_request_encode(const struct lq_frame *frame, uint8_t *ret_bytes, size_
 
 size_t lq_answer_encode(const struct lq_frame *frame, uint8_t *ret_bytes, size_t cap)
 {
-    return encode(&answer_grammar, frame, ret_bytes, cap);
+    return encode(&response_grammar, frame, ret_bytes, cap);
 }
 
 const char *lq_wire_error_text(uint8_t code)

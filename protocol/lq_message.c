@@ -78,23 +78,23 @@ static const struct layout *layout_of(uint8_t kind)
 
 /* ---- Writing. */
 
-static void write_numbers(struct lq_writer *writer, const uint16_t *places,
+static void write_numbers(struct lq_writer *writer, const uint16_t *offsets,
                           const struct lq_message *message)
 {
-    for (; *places != 0; places++) {
+    for (; *offsets != 0; offsets++) {
         uint64_t number;
-        memcpy(&number, (const uint8_t *)message + *places, sizeof number);
+        memcpy(&number, (const uint8_t *)message + *offsets, sizeof number);
         lq_write_u64(writer, number);
     }
 }
 
-static void write_flags(struct lq_writer *writer, const uint16_t *places,
+static void write_flags(struct lq_writer *writer, const uint16_t *offsets,
                         const struct lq_message *message)
 {
     uint8_t flags = 0;
-    for (unsigned bit = 1; *places != 0; places++, bit <<= 1) {
+    for (unsigned bit = 1; *offsets != 0; offsets++, bit <<= 1) {
         bool is_set;
-        memcpy(&is_set, (const uint8_t *)message + *places, sizeof is_set);
+        memcpy(&is_set, (const uint8_t *)message + *offsets, sizeof is_set);
         flags = (uint8_t)(flags | (is_set ? bit : 0));
     }
     lq_write_u8(writer, flags);
@@ -221,7 +221,7 @@ void lq_message_put(struct lq_buffer *out, const struct lq_message *message,
     LQ_CHECK(layout != NULL);
     LQ_CHECK(entries == NULL || layout->tail == TAIL_ENTRIES);
     LQ_CHECK(outcomes == NULL || lq_message_has_outcomes(message->kind));
-    for (const uint16_t *place = layout->numbers; *place != 0; place++) {
+    for (const uint16_t *offset = layout->numbers; *offset != 0; offset++) {
         body_len += NUMBER_BYTES;
     }
     rest = tail_bytes(layout->tail, message, entries);
@@ -240,21 +240,22 @@ void lq_message_put(struct lq_buffer *out, const struct lq_message *message,
 
 /* ---- Reading. */
 
-static void read_numbers(struct lq_reader *reader, const uint16_t *places,
+static void read_numbers(struct lq_reader *reader, const uint16_t *offsets,
                          struct lq_message *message)
 {
-    for (; *places != 0; places++) {
+    for (; *offsets != 0; offsets++) {
         uint64_t number = lq_read_u64(reader);
-        memcpy((uint8_t *)message + *places, &number, sizeof number);
+        memcpy((uint8_t *)message + *offsets, &number, sizeof number);
     }
 }
 
-static void read_flags(struct lq_reader *reader, const uint16_t *places, struct lq_message *message)
+static void read_flags(struct lq_reader *reader, const uint16_t *offsets,
+                       struct lq_message *message)
 {
     unsigned flags = lq_read_u8(reader);
-    for (; *places != 0; places++, flags >>= 1) {
+    for (; *offsets != 0; offsets++, flags >>= 1) {
         bool is_set = (flags & 1) != 0;
-        memcpy((uint8_t *)message + *places, &is_set, sizeof is_set);
+        memcpy((uint8_t *)message + *offsets, &is_set, sizeof is_set);
     }
     reader->failed = reader->failed || flags != 0; /* bits that the kind does not have */
 }

@@ -9,9 +9,9 @@
 #define HELLO_VERSION   1
 #define HELLO_VERSION_2 2
 
-#define HELLO_BLANK    1
-#define HELLO_FRESH    2
-#define HELLO_QUESTION 4
+#define HELLO_BLANK 1
+#define HELLO_FRESH 2
+#define HELLO_PROBE 4
 
 #define REFUSAL_VERSION   1
 #define REFUSAL_VERSION_2 2
@@ -20,7 +20,7 @@ static const uint8_t hello_magic[] = {'L', 'Q', 'N', 'D'};
 static const uint8_t refusal_magic[] = {'L', 'Q', 'N', 'R'};
 
 /* What both forms have behind the first eight bytes. */
-static void put_names(struct lq_writer *writer, const struct lq_hello *hello)
+static void put_ids(struct lq_writer *writer, const struct lq_hello *hello)
 {
     lq_write_u64(writer, hello->cluster);
     lq_write_u32(writer, hello->from);
@@ -33,7 +33,7 @@ static uint8_t flags_of(const struct lq_hello *hello)
     return hello->is_blank ? HELLO_BLANK : hello->is_fresh ? HELLO_FRESH : 0;
 }
 
-static void put_first_form(struct lq_buffer *out, const struct lq_hello *hello)
+static void put_v1(struct lq_buffer *out, const struct lq_hello *hello)
 {
     struct lq_writer writer = lq_writer_of(lq_buffer_extend(out, LQ_HELLO_BYTES), LQ_HELLO_BYTES);
     lq_write_u32(&writer, LQ_HELLO_BYTES - LQ_MESSAGE_LEN_BYTES);
@@ -41,7 +41,7 @@ static void put_first_form(struct lq_buffer *out, const struct lq_hello *hello)
     lq_write_u8(&writer, HELLO_VERSION);
     lq_write_u8(&writer, flags_of(hello));
     lq_write_u16(&writer, 0);
-    put_names(&writer, hello);
+    put_ids(&writer, hello);
     LQ_CHECK(!writer.failed && writer.left == 0);
 }
 
@@ -50,17 +50,17 @@ void lq_hello_put(struct lq_buffer *out, const struct lq_hello *hello)
     struct lq_writer writer;
     LQ_CHECK(hello->from != 0 && hello->to != 0 && hello->boot != 0);
     if (hello->level <= 1) {
-        put_first_form(out, hello);
+        put_v1(out, hello);
         return;
     }
     writer = lq_writer_of(lq_buffer_extend(out, LQ_HELLO_2_BYTES), LQ_HELLO_2_BYTES);
     lq_write_u32(&writer, LQ_HELLO_2_BYTES - LQ_MESSAGE_LEN_BYTES);
     lq_write_bytes(&writer, hello_magic, sizeof hello_magic);
     lq_write_u8(&writer, HELLO_VERSION_2);
-    lq_write_u8(&writer, flags_of(hello) | (hello->is_question ? HELLO_QUESTION : 0));
+    lq_write_u8(&writer, flags_of(hello) | (hello->is_question ? HELLO_PROBE : 0));
     lq_write_u8(&writer, hello->level);
     lq_write_u8(&writer, 0);
-    put_names(&writer, hello);
+    put_ids(&writer, hello);
     lq_write_u64(&writer, hello->before);
     lq_write_u64(&writer, hello->since);
     lq_write_u64(&writer, hello->near);
@@ -119,7 +119,7 @@ enum lq_framed lq_message_unframe(const uint8_t *bytes, size_t len, size_t max,
     return LQ_FRAMED_ONE;
 }
 
-static struct lq_hello read_names(struct lq_reader *reader)
+static struct lq_hello read_ids(struct lq_reader *reader)
 {
     struct lq_hello hello = {.level = 1};
     hello.cluster = lq_read_u64(reader);
@@ -129,20 +129,20 @@ static struct lq_hello read_names(struct lq_reader *reader)
     return hello;
 }
 
-static bool has_names(const struct lq_hello *hello)
+static bool has_ids(const struct lq_hello *hello)
 {
     return hello->from != 0 && hello->to != 0 && hello->boot != 0;
 }
 
-static bool decode_first_form(struct lq_reader *reader, struct lq_hello *ret_hello)
+static bool decode_v1(struct lq_reader *reader, struct lq_hello *ret_hello)
 {
     uint8_t flags = lq_read_u8(reader);
     uint16_t reserved = lq_read_u16(reader);
-    struct lq_hello hello = read_names(reader);
+    struct lq_hello hello = read_ids(reader);
     hello.is_blank = flags == HELLO_BLANK;
     hello.is_fresh = flags == HELLO_FRESH;
     if (reader->failed || reader->left != 0 || flags > HELLO_FRESH || reserved != 0 ||
-        !has_names(&hello)) {
+        !has_ids(&hello)) {
         return false;
     }
     *ret_hello = hello;
@@ -150,13 +150,13 @@ static bool decode_first_form(struct lq_reader *reader, struct lq_hello *ret_hel
 }
 
 /* The lives of a disk follow each other: before < since <= boot. */
-static bool decode_second_form(struct lq_reader *reader, struct lq_hello *ret_hello)
+static bool decode_v2(struct lq_reader *reader, struct lq_hello *ret_hello)
 {
     uint8_t flags = lq_read_u8(reader), level = lq_read_u8(reader);
     uint64_t reserved = lq_read_u8(reader);
-    struct lq_hello hello = read_names(reader);
-    hello.is_question = (flags & HELLO_QUESTION) != 0;
-    flags &= (uint8_t)~HELLO_QUESTION;
+    struct lq_hello hello = read_ids(reader);
+    hello.is_question = (flags & HELLO_PROBE) != 0;
+    flags &= (uint8_t)~HELLO_PROBE;
     hello.is_blank = flags == HELLO_BLANK;
     hello.is_fresh = flags == HELLO_FRESH;
     hello.level = level;
@@ -165,7 +165,7 @@ static bool decode_second_form(struct lq_reader *reader, struct lq_hello *ret_he
     hello.near = lq_read_u64(reader);
     reserved |= lq_read_u64(reader);
     if (reader->failed || reader->left != 0 || flags > HELLO_FRESH || level < 2 || reserved != 0 ||
-        !has_names(&hello) || hello.before >= hello.since || hello.since > hello.boot) {
+        !has_ids(&hello) || hello.before >= hello.since || hello.since > hello.boot) {
         return false;
     }
     *ret_hello = hello;
@@ -180,8 +180,8 @@ bool lq_hello_decode(const uint8_t *body, size_t len, struct lq_hello *ret_hello
     if (reader.failed || memcmp(magic, hello_magic, sizeof hello_magic) != 0) {
         return false;
     }
-    return (version == HELLO_VERSION && decode_first_form(&reader, ret_hello)) ||
-           (version == HELLO_VERSION_2 && decode_second_form(&reader, ret_hello));
+    return (version == HELLO_VERSION && decode_v1(&reader, ret_hello)) ||
+           (version == HELLO_VERSION_2 && decode_v2(&reader, ret_hello));
 }
 
 bool lq_refusal_decode(const uint8_t *body, size_t len, struct lq_refusal *ret_refusal)

@@ -14,17 +14,17 @@
  * half, and this bounds what a name costs. */
 #define CLEAN_MAX (2 * LQ_NAME_MAX)
 
-#define UNSHOWN 0xFFFD
+#define REPLACEMENT 0xFFFD
 
 struct clean {
     uint8_t bytes[CLEAN_MAX];
     size_t len;
     ucs4_t last;   /* the latest character; 0 at the beginning */
-    bool is_plain; /* ASCII, which is in NFC */
+    bool is_ascii; /* ASCII, which is in NFC */
 };
 
 /* What stands for a character in a name; 0: nothing. */
-static ucs4_t shown(ucs4_t character)
+static ucs4_t printable(ucs4_t character)
 {
     if (uc_is_property_white_space(character)) {
         return ' '; /* of any kind, between lines, too */
@@ -35,18 +35,18 @@ static ucs4_t shown(ucs4_t character)
     return uc_is_cntrl(character) || uc_is_property_bidi_control(character) ||
                    uc_is_property_zero_width(character) ||
                    uc_is_property_default_ignorable_code_point(character)
-               ? UNSHOWN
+               ? REPLACEMENT
                : character;
 }
 
 static void add(struct clean *clean, ucs4_t character)
 {
-    bool is_again = character == clean->last && (character == ' ' || character == UNSHOWN);
-    if (character == 0 || is_again || (character == ' ' && clean->len == 0)) {
+    bool is_repeat = character == clean->last && (character == ' ' || character == REPLACEMENT);
+    if (character == 0 || is_repeat || (character == ' ' && clean->len == 0)) {
         return;
     }
     clean->last = character;
-    clean->is_plain = clean->is_plain && character < 0x80;
+    clean->is_ascii = clean->is_ascii && character < 0x80;
     clean->len += (size_t)u8_uctomb(clean->bytes + clean->len, character, 4);
 }
 
@@ -55,13 +55,13 @@ static void clean_up(const uint8_t *text, size_t len, struct clean *ret_clean)
     size_t at = 0;
     ret_clean->len = 0;
     ret_clean->last = 0;
-    ret_clean->is_plain = true;
+    ret_clean->is_ascii = true;
     while (at < len && ret_clean->len <= CLEAN_MAX - 4) {
         ucs4_t character = text[at];
         int used = 1;
         if (character < ' ' || character > '~') {
             used = u8_mbtoucr(&character, text + at, len - at);
-            character = used < 0 ? UNSHOWN : shown(character);
+            character = used < 0 ? REPLACEMENT : printable(character);
         }
         add(ret_clean, character);
         at += used < 0 ? 1 : (size_t)used;
@@ -70,7 +70,7 @@ static void clean_up(const uint8_t *text, size_t len, struct clean *ret_clean)
 }
 
 /* The most of a text that fits, without the half of what people take for one character. */
-static size_t cut(const uint8_t *text, size_t len, size_t room)
+static size_t truncated_len(const uint8_t *text, size_t len, size_t room)
 {
     const uint8_t *at = text, *next;
     if (len <= room) {
@@ -91,11 +91,11 @@ static size_t put(const uint8_t *text, size_t len, uint8_t *ret_bytes, size_t ro
     size_t n;
     clean_up(text, len, &clean);
     n = clean.len;
-    if (!clean.is_plain) {
+    if (!clean.is_ascii) {
         bytes = composed = u8_normalize(UNINORM_NFC, clean.bytes, clean.len, NULL, &n);
         LQ_CHECK(composed != NULL);
     }
-    n = cut(bytes, n, room);
+    n = truncated_len(bytes, n, room);
     if (n > 0) {
         memcpy(ret_bytes, bytes, n);
     }
@@ -117,16 +117,16 @@ size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim
     }
     if (len == 0) {
         ret_name[len++] = '?'; /* a claim never stands first */
-        text_len = cut(text, text_len, LQ_NAME_MAX - 2);
+        text_len = truncated_len(text, text_len, LQ_NAME_MAX - 2);
     }
     ret_name[len] = ' ';
     memcpy(ret_name + len + 1, text, text_len);
     return len + 1 + text_len;
 }
 
-size_t lq_name_remark(const uint8_t *text, size_t len, uint8_t ret_remark[LQ_NAME_MAX])
+size_t lq_name_remark(const uint8_t *text, size_t len, uint8_t ret_text[LQ_NAME_MAX])
 {
-    return put(text, len, ret_remark, LQ_NAME_MAX);
+    return put(text, len, ret_text, LQ_NAME_MAX);
 }
 
 size_t lq_name_known_len(const uint8_t *name, size_t len)

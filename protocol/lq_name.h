@@ -19,7 +19,7 @@ size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim
                     uint8_t ret_name[LQ_NAME_MAX]);
 
 /* The same for a remark of somebody's, such as why a lock is released by force. */
-size_t lq_name_remark(const uint8_t *text, size_t len, uint8_t ret_remark[LQ_NAME_MAX]);
+size_t lq_name_remark(const uint8_t *text, size_t len, uint8_t ret_text[LQ_NAME_MAX]);
 
 /* The length of its first word. */
 size_t lq_name_known_len(const uint8_t *name, size_t len);

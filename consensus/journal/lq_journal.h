@@ -121,7 +121,7 @@ enum lq_journal_fault {
     LQ_JOURNAL_VOTE_CHANGED = 26,
     LQ_JOURNAL_BOOT_BACK = 27,
     LQ_JOURNAL_MARK_BACK = 28,
-    LQ_JOURNAL_MARK_ALONE = 29,
+    LQ_JOURNAL_MARK_NOT_IN_LOG = 29,
 };
 
 /* What is wrong, in words for the operator, to be followed by file and offset. */
@@ -230,7 +230,7 @@ struct lq_journal {
         bool is_closed;
     } segment;
     bool is_in_flight;
-    struct lq_journal_batch gathering, flying;
+    struct lq_journal_batch pending, in_flight;
     uint8_t header[LQ_SECTOR], seal[LQ_SECTOR];
 };
 

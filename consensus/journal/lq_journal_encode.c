@@ -45,8 +45,8 @@ static void append(struct lq_journal_batch *batch, const uint8_t *bytes, size_t 
 
 static void init_batches(struct lq_journal *journal)
 {
-    journal->gathering = (struct lq_journal_batch){.used = LQ_BATCH_HEAD};
-    journal->flying = (struct lq_journal_batch){.used = LQ_BATCH_HEAD};
+    journal->pending = (struct lq_journal_batch){.used = LQ_BATCH_HEAD};
+    journal->in_flight = (struct lq_journal_batch){.used = LQ_BATCH_HEAD};
 }
 
 void lq_journal_init(struct lq_journal *journal, uint64_t cluster, uint64_t node,
@@ -88,19 +88,19 @@ void lq_journal_done(struct lq_journal *journal)
 {
     lq_journal_state_done(&journal->state);
     lq_journal_ends_done(&journal->ends);
-    lq_free(journal->gathering.sectors);
-    lq_free(journal->flying.sectors);
+    lq_free(journal->pending.sectors);
+    lq_free(journal->in_flight.sectors);
     init_batches(journal);
 }
 
 bool lq_journal_is_empty(const struct lq_journal *journal)
 {
-    return journal->gathering.used == LQ_BATCH_HEAD;
+    return journal->pending.used == LQ_BATCH_HEAD;
 }
 
 bool lq_journal_put(struct lq_journal *journal, const struct lq_journal_record *record)
 {
-    struct lq_journal_batch *batch = &journal->gathering;
+    struct lq_journal_batch *batch = &journal->pending;
     uint8_t head[LQ_RECORD_HEAD];
     size_t head_len = lq_journal_record_write(record, head);
     uint64_t used = (uint64_t)batch->used + head_len + record->len;
@@ -114,30 +114,30 @@ bool lq_journal_put(struct lq_journal *journal, const struct lq_journal_record *
     return true;
 }
 
-static void change_batches(struct lq_journal *journal)
+static void swap_batches(struct lq_journal *journal)
 {
-    struct lq_journal_batch finished = journal->gathering;
-    journal->gathering = journal->flying;
-    journal->gathering.used = LQ_BATCH_HEAD;
-    journal->flying = finished;
+    struct lq_journal_batch finished = journal->pending;
+    journal->pending = journal->in_flight;
+    journal->pending.used = LQ_BATCH_HEAD;
+    journal->in_flight = finished;
 }
 
 bool lq_journal_finish(struct lq_journal *journal, struct lq_journal_write *ret_write)
 {
-    uint64_t len = lq_batch_bytes(journal->gathering.used);
+    uint64_t len = lq_batch_bytes(journal->pending.used);
     LQ_CHECK(!journal->is_in_flight && !lq_journal_is_empty(journal));
     if (journal->segment.number == 0 || journal->segment.is_closed ||
         len > lq_segment_data_end(journal->segment.bytes) - journal->segment.end) {
         return false;
     }
     journal->segment.seq++;
-    lq_batch_complete(journal->gathering.sectors, journal->gathering.used - LQ_BATCH_HEAD,
+    lq_batch_complete(journal->pending.sectors, journal->pending.used - LQ_BATCH_HEAD,
                       journal->segment.salt, journal->segment.seq);
     *ret_write = (struct lq_journal_write){.number = journal->segment.number,
                                            .offset = journal->segment.end,
-                                           .bytes = journal->gathering.sectors,
+                                           .bytes = journal->pending.sectors,
                                            .len = (size_t)len};
-    change_batches(journal);
+    swap_batches(journal);
     journal->segment.end += len;
     journal->placed = journal->state.tail;
     journal->is_in_flight = true;
@@ -175,7 +175,7 @@ static struct lq_journal_write seal_segment(struct lq_journal *journal, uint64_t
 
 uint64_t lq_journal_next_segment_bytes(const struct lq_journal *journal)
 {
-    uint64_t needed = lq_batch_bytes(journal->gathering.used) + 2 * LQ_SECTOR; /* header, seal */
+    uint64_t needed = lq_batch_bytes(journal->pending.used) + 2 * LQ_SECTOR; /* header, seal */
     LQ_CHECK(needed <= LQ_JOURNAL_SEGMENT_MAX);
     return needed > journal->segment_bytes ? needed : journal->segment_bytes;
 }

@@ -62,7 +62,7 @@ const char *lq_journal_fault_text(enum lq_journal_fault fault)
         return "the boot counter did not grow";
     case LQ_JOURNAL_MARK_BACK:
         return "a snapshot mark went back, or its term does not fit";
-    case LQ_JOURNAL_MARK_ALONE:
+    case LQ_JOURNAL_MARK_NOT_IN_LOG:
         return "a snapshot mark's entry is not in the log";
     }
     return "a fault unknown to this version";

@@ -77,7 +77,7 @@ static const uint8_t *gather_body(struct lq_journal_scan *scan, const uint8_t *s
     return scan->body + LQ_BATCH_HEAD;
 }
 
-static enum step take_records(struct lq_journal_scan *scan, const uint8_t *sectors, size_t len)
+static enum step scan_records(struct lq_journal_scan *scan, const uint8_t *sectors, size_t len)
 {
     struct lq_reader reader = lq_reader_of(gather_body(scan, sectors, len), len);
     while (reader.left > 0) {
@@ -125,7 +125,7 @@ static struct survey survey(const struct lq_journal_scan *scan, const uint8_t *s
 
 /* The sector in which a batch would begin is zero, or there is none: the segment ends here, or the
  * first sector of its last batch was not written. */
-static enum step judge_end(struct lq_journal_scan *scan, const uint8_t *segment)
+static enum step classify_end(struct lq_journal_scan *scan, const uint8_t *segment)
 {
     uint64_t data_end = lq_segment_data_end(scan->header.segment_bytes);
     struct survey rest;
@@ -139,7 +139,8 @@ static enum step judge_end(struct lq_journal_scan *scan, const uint8_t *segment)
 }
 
 /* A batch of `len` bytes has a wrong checksum: it is torn, or it is damaged. */
-static enum step judge_bad(struct lq_journal_scan *scan, const uint8_t *segment, uint64_t len)
+static enum step classify_bad_checksum(struct lq_journal_scan *scan, const uint8_t *segment,
+                                       uint64_t len)
 {
     uint64_t batch_end = scan->end + len;
     struct survey batch = survey(scan, segment, scan->end, batch_end);
@@ -177,7 +178,7 @@ static enum step next_batch(struct lq_journal_scan *scan, const uint8_t *segment
     const uint8_t *sectors = segment + scan->end;
     struct lq_batch_head head;
     if (room == 0 || lq_journal_is_zero(sectors, LQ_SECTOR)) {
-        return judge_end(scan, segment);
+        return classify_end(scan, segment);
     }
     if (!lq_batch_head_read(sectors, scan->header.salt, &head)) {
         return refuse_batch(scan, LQ_JOURNAL_BATCH_HEAD, scan->end);
@@ -190,12 +191,12 @@ static enum step next_batch(struct lq_journal_scan *scan, const uint8_t *segment
         return refuse_batch(scan, LQ_JOURNAL_BATCH_LENGTH, scan->end);
     }
     if (lq_batch_checksum(sectors, (size_t)len, scan->header.salt) != head.checksum) {
-        return judge_bad(scan, segment, len);
+        return classify_bad_checksum(scan, segment, len);
     }
     if (!stamps_are_right(scan, sectors, len)) {
         return refuse_batch(scan, LQ_JOURNAL_STAMP, scan->end);
     }
-    if (take_records(scan, sectors, head.len) == STEP_FAULT) {
+    if (scan_records(scan, sectors, head.len) == STEP_FAULT) {
         return STEP_FAULT;
     }
     scan->end += len;
@@ -203,7 +204,7 @@ static enum step next_batch(struct lq_journal_scan *scan, const uint8_t *segment
     return STEP_BATCH;
 }
 
-static bool take_batches(struct lq_journal_scan *scan, const uint8_t *segment)
+static bool scan_batches(struct lq_journal_scan *scan, const uint8_t *segment)
 {
     enum step step;
     do {
@@ -222,7 +223,7 @@ static bool take_batches(struct lq_journal_scan *scan, const uint8_t *segment)
 /* ---- Segments. */
 
 /* The seal of this segment, which tells again where it ends. */
-static bool take_seal(struct lq_journal_scan *scan, const uint8_t *segment)
+static bool scan_seal(struct lq_journal_scan *scan, const uint8_t *segment)
 {
     uint64_t at = lq_segment_data_end(scan->header.segment_bytes);
     uint64_t number = scan->header.number;
@@ -271,7 +272,7 @@ static bool follow(struct lq_journal_scan *scan, const struct lq_journal_header 
     return true;
 }
 
-static bool take_header(struct lq_journal_scan *scan, uint64_t number, const uint8_t *bytes,
+static bool scan_header(struct lq_journal_scan *scan, uint64_t number, const uint8_t *bytes,
                         size_t len)
 {
     struct lq_journal_header header;
@@ -312,8 +313,8 @@ bool lq_journal_scan_segment(struct lq_journal_scan *scan, uint64_t number, cons
                              size_t len)
 {
     LQ_CHECK(number > 0 && number > scan->header.number);
-    return scan->finding.fault == LQ_JOURNAL_OK && take_header(scan, number, bytes, len) &&
-           take_batches(scan, bytes) && take_seal(scan, bytes);
+    return scan->finding.fault == LQ_JOURNAL_OK && scan_header(scan, number, bytes, len) &&
+           scan_batches(scan, bytes) && scan_seal(scan, bytes);
 }
 
 enum lq_journal_verdict lq_journal_scan_end(struct lq_journal_scan *scan,

@@ -161,7 +161,7 @@ void lq_journal_header_write(const struct lq_journal_header *header, uint8_t ret
     close_sector(&writer, ret_sector);
 }
 
-static bool header_is_sound(const struct lq_journal_header *header)
+static bool header_is_valid(const struct lq_journal_header *header)
 {
     bool is_first = header->number == 1;
     return header->segment_bytes >= LQ_JOURNAL_SEGMENT_MIN &&
@@ -196,7 +196,7 @@ enum lq_journal_fault lq_journal_header_read(const uint8_t *sector,
     header.prev_end = lq_read_u64(&reader);
     header.prev_seq = lq_read_u64(&reader);
     header.tail = read_tail(&reader);
-    if (!lq_journal_is_zero(reader.at, reader.left) || !header_is_sound(&header)) {
+    if (!lq_journal_is_zero(reader.at, reader.left) || !header_is_valid(&header)) {
         return LQ_JOURNAL_HEADER;
     }
     *ret_header = header;

@@ -48,7 +48,7 @@ static size_t runs_up_to(const struct lq_journal_state *state, uint64_t index)
     return low;
 }
 
-static void begin_log_behind(struct lq_journal_state *state, struct lq_journal_point last)
+static void begin_log_after(struct lq_journal_state *state, struct lq_journal_point last)
 {
     state->tail.last = last;
     state->first_index = last.index + 1;
@@ -61,7 +61,7 @@ static void begin_log_behind(struct lq_journal_state *state, struct lq_journal_p
 void lq_journal_state_begin(struct lq_journal_state *state, const struct lq_journal_tail *tail)
 {
     state->tail = *tail;
-    begin_log_behind(state, tail->last);
+    begin_log_after(state, tail->last);
 }
 
 static bool is_point(struct lq_journal_point point)
@@ -158,11 +158,11 @@ static enum lq_journal_fault fold_mark(struct lq_journal_state *state,
         return LQ_JOURNAL_MARK_BACK;
     }
     if (record->kind == LQ_JOURNAL_MARK && !has_mark(state, mark)) {
-        return LQ_JOURNAL_MARK_ALONE;
+        return LQ_JOURNAL_MARK_NOT_IN_LOG;
     }
     tail->mark = mark;
     if (record->kind == LQ_JOURNAL_RESTART) {
-        begin_log_behind(state, mark);
+        begin_log_after(state, mark);
     } else if (known > 1) { /* nothing asks below the mark any more */
         state->n_runs -= known - 1;
         memmove(state->runs, state->runs + known - 1, state->n_runs * sizeof *state->runs);

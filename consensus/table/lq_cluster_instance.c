@@ -97,22 +97,22 @@ void lq_instance_quarantine(struct lq_apply *apply)
 
 /* ---- The longest lease. */
 
-static void note_length(uint32_t *longest_ms, uint16_t length)
+static void update_longest(uint32_t *longest_ms, uint16_t length)
 {
     *longest_ms = lq_deadline_ms(length) > *longest_ms ? lq_deadline_ms(length) : *longest_ms;
 }
 
 static void visit_waiter(struct lq_map_node *node, void *longest_ms)
 {
-    note_length(longest_ms, LQ_CONTAINER(node, struct lq_waiter, by_command)->length);
+    update_longest(longest_ms, LQ_CONTAINER(node, struct lq_waiter, by_command)->length);
 }
 
 uint32_t lq_table_longest_lease_ms(const struct lq_table *table)
 {
     uint32_t longest_ms = 0;
-    for (uint16_t length = 1; length < LQ_SPAN_LENGTHS; length++) {
+    for (uint16_t length = 1; length < LQ_DEADLINE_CLASSES; length++) {
         if ((table->leases.used[length / 64] >> (length % 64) & 1) != 0) {
-            note_length(&longest_ms, length);
+            update_longest(&longest_ms, length);
         }
     }
     lq_map_each(&table->waiters, visit_waiter, &longest_ms);

@@ -10,7 +10,7 @@ struct cursor {
 
 static struct lq_deadline *first_of(const struct lq_deadline_list *length)
 {
-    return LQ_CONTAINER(length->spans.next, struct lq_deadline, in_length);
+    return LQ_CONTAINER(length->deadlines.next, struct lq_deadline, in_length);
 }
 
 /* Whether there is a list for exactly this long. */
@@ -22,7 +22,7 @@ static bool is_whole(uint32_t ms)
 uint16_t lq_deadline_length(uint32_t ms)
 {
     uint32_t shift, number;
-    LQ_CHECK(ms >= LQ_LEASE_MIN_MS && ms <= LQ_SPAN_MAX_MS);
+    LQ_CHECK(ms >= LQ_LEASE_MIN_MS && ms <= LQ_DEADLINE_MAX_MS);
     if (is_whole(ms)) {
         return (uint16_t)(ms / 1000); /* the usual case */
     }
@@ -34,132 +34,136 @@ uint16_t lq_deadline_length(uint32_t ms)
     return (uint16_t)(256 + 64 * (shift - 3) + number - 64);
 }
 
-void lq_deadlines_init(struct lq_deadlines *spans)
+void lq_deadlines_init(struct lq_deadlines *deadlines)
 {
-    *spans = (struct lq_deadlines){0};
-    lq_heap_init(&spans->heap);
-    for (size_t i = 0; i < LQ_SPAN_LENGTHS; i++) {
-        lq_list_init(&spans->lengths[i].spans);
-        spans->lengths[i].by_first.place = LQ_HEAP_OUT;
+    *deadlines = (struct lq_deadlines){0};
+    lq_heap_init(&deadlines->heap);
+    for (size_t i = 0; i < LQ_DEADLINE_CLASSES; i++) {
+        lq_list_init(&deadlines->lengths[i].deadlines);
+        deadlines->lengths[i].by_first.place = LQ_HEAP_OUT;
     }
 }
 
-void lq_deadlines_done(struct lq_deadlines *spans)
+void lq_deadlines_done(struct lq_deadlines *deadlines)
 {
-    lq_heap_done(&spans->heap);
+    lq_heap_done(&deadlines->heap);
 }
 
-void lq_deadline_init(struct lq_deadline *span)
+void lq_deadline_init(struct lq_deadline *deadline)
 {
-    lq_list_init(&span->in_length);
-    span->end_ms = LQ_NEVER;
+    lq_list_init(&deadline->in_length);
+    deadline->end_ms = LQ_NEVER;
 }
 
-void lq_deadlines_begin(struct lq_deadlines *spans, struct lq_deadline *span, uint64_t now_ms,
-                        uint16_t length)
+void lq_deadlines_begin(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
+                        uint64_t now_ms, uint16_t length)
 {
-    LQ_CHECK(now_ms >= spans->now_ms);
-    spans->now_ms = now_ms;
-    span->end_ms = lq_deadline_end(now_ms, length);
-    lq_deadlines_resume(spans, span, length);
+    LQ_CHECK(now_ms >= deadlines->now_ms);
+    deadlines->now_ms = now_ms;
+    deadline->end_ms = lq_deadline_end(now_ms, length);
+    lq_deadlines_resume(deadlines, deadline, length);
 }
 
-void lq_deadlines_resume(struct lq_deadlines *spans, struct lq_deadline *span, uint16_t length)
+void lq_deadlines_resume(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
+                         uint16_t length)
 {
-    struct lq_deadline_list *list = &spans->lengths[length];
-    const struct lq_list *last = list->spans.prev;
-    LQ_CHECK(length >= 1 && length < LQ_SPAN_LENGTHS && !lq_deadline_is_running(span));
-    LQ_CHECK(last == &list->spans ||
-             LQ_CONTAINER(last, struct lq_deadline, in_length)->end_ms <= span->end_ms);
-    if (lq_list_is_empty(&list->spans)) {
-        lq_heap_insert(&spans->heap, &list->by_first, span->end_ms);
-        spans->used[length / 64] |= UINT64_C(1) << length % 64;
+    struct lq_deadline_list *list = &deadlines->lengths[length];
+    const struct lq_list *last = list->deadlines.prev;
+    LQ_CHECK(length >= 1 && length < LQ_DEADLINE_CLASSES && !lq_deadline_is_running(deadline));
+    LQ_CHECK(last == &list->deadlines ||
+             LQ_CONTAINER(last, struct lq_deadline, in_length)->end_ms <= deadline->end_ms);
+    if (lq_list_is_empty(&list->deadlines)) {
+        lq_heap_insert(&deadlines->heap, &list->by_first, deadline->end_ms);
+        deadlines->used[length / 64] |= UINT64_C(1) << length % 64;
     }
-    lq_list_append(&list->spans, &span->in_length);
+    lq_list_append(&list->deadlines, &deadline->in_length);
 }
 
-void lq_deadlines_remove(struct lq_deadlines *spans, struct lq_deadline *span, uint16_t length)
+void lq_deadlines_remove(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
+                         uint16_t length)
 {
-    struct lq_deadline_list *list = &spans->lengths[length];
-    bool is_first = list->spans.next == &span->in_length;
-    LQ_CHECK(lq_deadline_is_running(span) && span->exact.no_list != NULL);
-    lq_list_remove(&span->in_length);
-    if (lq_list_is_empty(&list->spans)) {
-        lq_heap_remove(&spans->heap, &list->by_first);
-        spans->used[length / 64] &= ~(UINT64_C(1) << length % 64);
+    struct lq_deadline_list *list = &deadlines->lengths[length];
+    bool is_first = list->deadlines.next == &deadline->in_length;
+    LQ_CHECK(lq_deadline_is_running(deadline) && deadline->exact.no_list != NULL);
+    lq_list_remove(&deadline->in_length);
+    if (lq_list_is_empty(&list->deadlines)) {
+        lq_heap_remove(&deadlines->heap, &list->by_first);
+        deadlines->used[length / 64] &= ~(UINT64_C(1) << length % 64);
     } else if (is_first) {
-        lq_heap_move(&spans->heap, &list->by_first, first_of(list)->end_ms);
+        lq_heap_move(&deadlines->heap, &list->by_first, first_of(list)->end_ms);
     }
 }
 
-void lq_deadlines_begin_exact(struct lq_deadlines *spans, struct lq_deadline *span, uint64_t now_ms,
-                              uint32_t ms)
+void lq_deadlines_begin_exact(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
+                              uint64_t now_ms, uint32_t ms)
 {
-    LQ_CHECK(ms >= 1 && !lq_deadline_is_running(span));
+    LQ_CHECK(ms >= 1 && !lq_deadline_is_running(deadline));
     if (is_whole(ms)) {
-        lq_deadlines_begin(spans, span, now_ms, (uint16_t)(ms / 1000));
+        lq_deadlines_begin(deadlines, deadline, now_ms, (uint16_t)(ms / 1000));
         return;
     }
-    span->end_ms = now_ms + ms + 1;
-    span->exact.no_list = NULL;
-    span->exact.by_end.place = LQ_HEAP_OUT;
-    lq_heap_insert(&spans->heap, &span->exact.by_end, span->end_ms);
+    deadline->end_ms = now_ms + ms + 1;
+    deadline->exact.no_list = NULL;
+    deadline->exact.by_end.place = LQ_HEAP_OUT;
+    lq_heap_insert(&deadlines->heap, &deadline->exact.by_end, deadline->end_ms);
 }
 
-void lq_deadlines_remove_exact(struct lq_deadlines *spans, struct lq_deadline *span, uint32_t ms)
+void lq_deadlines_remove_exact(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
+                               uint32_t ms)
 {
     if (is_whole(ms)) {
-        lq_deadlines_remove(spans, span, (uint16_t)(ms / 1000));
+        lq_deadlines_remove(deadlines, deadline, (uint16_t)(ms / 1000));
         return;
     }
-    LQ_CHECK(span->exact.no_list == NULL);
-    lq_heap_remove(&spans->heap, &span->exact.by_end);
-    lq_list_init(&span->in_length);
+    LQ_CHECK(deadline->exact.no_list == NULL);
+    lq_heap_remove(&deadlines->heap, &deadline->exact.by_end);
+    lq_list_init(&deadline->in_length);
 }
 
 /* Whether a member of the heap is a list, not an exact span. */
-static bool is_list(const struct lq_deadlines *spans, const struct lq_heap_node *node)
+static bool is_list(const struct lq_deadlines *deadlines, const struct lq_heap_node *node)
 {
-    uintptr_t at = (uintptr_t)node, begin = (uintptr_t)spans->lengths;
-    return at >= begin && at < begin + sizeof spans->lengths;
+    uintptr_t at = (uintptr_t)node, begin = (uintptr_t)deadlines->lengths;
+    return at >= begin && at < begin + sizeof deadlines->lengths;
 }
 
-struct lq_deadline *lq_deadlines_first(const struct lq_deadlines *spans)
+struct lq_deadline *lq_deadlines_first(const struct lq_deadlines *deadlines)
 {
-    const struct lq_heap_node *node = lq_heap_first(&spans->heap);
+    const struct lq_heap_node *node = lq_heap_first(&deadlines->heap);
     if (node == NULL) {
         return NULL;
     }
-    return is_list(spans, node) ? first_of(LQ_CONTAINER(node, struct lq_deadline_list, by_first))
-                                : LQ_CONTAINER(node, struct lq_deadline, exact.by_end);
+    return is_list(deadlines, node)
+               ? first_of(LQ_CONTAINER(node, struct lq_deadline_list, by_first))
+               : LQ_CONTAINER(node, struct lq_deadline, exact.by_end);
 }
 
-uint64_t lq_deadlines_first_ms(const struct lq_deadlines *spans)
+uint64_t lq_deadlines_first_ms(const struct lq_deadlines *deadlines)
 {
-    return lq_heap_first_ms(&spans->heap);
+    return lq_heap_first_ms(&deadlines->heap);
 }
 
 /* The span at `at` if it has ended, NULL at the end of its list or before those that run on. */
-static const struct lq_deadline *ended_at(const struct lq_deadline_list *length,
-                                          const struct lq_list *at, uint64_t time_ms)
+static const struct lq_deadline *expired_at(const struct lq_deadline_list *length,
+                                            const struct lq_list *at, uint64_t time_ms)
 {
-    const struct lq_deadline *span = LQ_CONTAINER(at, const struct lq_deadline, in_length);
-    return at == &length->spans || span->end_ms > time_ms ? NULL : span;
+    const struct lq_deadline *deadline = LQ_CONTAINER(at, const struct lq_deadline, in_length);
+    return at == &length->deadlines || deadline->end_ms > time_ms ? NULL : deadline;
 }
 
 /* Finds the first span of each length that has one which ended; returns how many there are. */
-static size_t find_ended(const struct lq_deadlines *spans, uint64_t time_ms,
-                         struct cursor *ret_cursors)
+static size_t find_expired(const struct lq_deadlines *deadlines, uint64_t time_ms,
+                           struct cursor *ret_cursors)
 {
     size_t n = 0;
-    if (lq_deadlines_first_ms(spans) > time_ms) {
+    if (lq_deadlines_first_ms(deadlines) > time_ms) {
         return 0; /* the usual case */
     }
-    for (size_t i = 0; i < LQ_SPAN_LENGTHS / 64; i++) {
-        for (uint64_t left = spans->used[i]; left != 0; left &= left - 1) {
+    for (size_t i = 0; i < LQ_DEADLINE_CLASSES / 64; i++) {
+        for (uint64_t left = deadlines->used[i]; left != 0; left &= left - 1) {
             const struct lq_deadline_list *length =
-                &spans->lengths[64 * i + (size_t)__builtin_ctzll(left)];
-            const struct lq_deadline *next = ended_at(length, length->spans.next, time_ms);
+                &deadlines->lengths[64 * i + (size_t)__builtin_ctzll(left)];
+            const struct lq_deadline *next = expired_at(length, length->deadlines.next, time_ms);
             if (next != NULL) {
                 ret_cursors[n++] = (struct cursor){.length = length, .next = next};
             }
@@ -168,12 +172,12 @@ static size_t find_ended(const struct lq_deadlines *spans, uint64_t time_ms,
     return n;
 }
 
-size_t lq_deadlines_each_ended(const struct lq_deadlines *spans, uint64_t time_ms, size_t max,
-                               void (*visit)(const struct lq_deadline *span, void *argument),
-                               void *argument)
+size_t lq_deadlines_each_expired(const struct lq_deadlines *deadlines, uint64_t time_ms, size_t max,
+                                 void (*visit)(const struct lq_deadline *deadline, void *argument),
+                                 void *argument)
 {
-    struct cursor cursors[LQ_SPAN_LENGTHS];
-    size_t n = find_ended(spans, time_ms, cursors), visited = 0;
+    struct cursor cursors[LQ_DEADLINE_CLASSES];
+    size_t n = find_expired(deadlines, time_ms, cursors), visited = 0;
     while (n > 0) { /* a round */
         size_t n_left = 0;
         for (size_t i = 0; i < n; i++) {
@@ -183,7 +187,7 @@ size_t lq_deadlines_each_ended(const struct lq_deadlines *spans, uint64_t time_m
             }
             visit(cursor.next, argument);
             visited++;
-            cursor.next = ended_at(cursor.length, cursor.next->in_length.next, time_ms);
+            cursor.next = expired_at(cursor.length, cursor.next->in_length.next, time_ms);
             if (cursor.next != NULL) {
                 cursors[n_left++] = cursor;
             }

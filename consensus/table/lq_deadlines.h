@@ -19,10 +19,10 @@
 
 /* A length is a small number: 1 to 255 are whole seconds, those above are for all others. 0 is
  * none. */
-#define LQ_SPAN_LENGTHS 1408
+#define LQ_DEADLINE_CLASSES 1408
 
 /* The longest one: a day, rounded up. */
-#define LQ_SPAN_MAX_MS 87031808
+#define LQ_DEADLINE_MAX_MS 87031808
 
 /* Lives inside the member, which also remembers the length. */
 struct lq_deadline {
@@ -38,20 +38,20 @@ struct lq_deadline {
 
 /* The spans of one length. */
 struct lq_deadline_list {
-    struct lq_list spans;
+    struct lq_list deadlines;
     struct lq_heap_node by_first; /* by the end of the first span, while there is one */
 };
 
 struct lq_deadlines {
-    struct lq_deadline_list lengths[LQ_SPAN_LENGTHS];
-    uint64_t used[LQ_SPAN_LENGTHS / 64]; /* a bit for each length that has spans */
-    struct lq_heap heap;                 /* struct lq_deadline_list, and exact spans */
-    uint64_t now_ms;                     /* the latest beginning */
+    struct lq_deadline_list lengths[LQ_DEADLINE_CLASSES];
+    uint64_t used[LQ_DEADLINE_CLASSES / 64]; /* a bit for each length that has spans */
+    struct lq_heap heap;                     /* struct lq_deadline_list, and exact spans */
+    uint64_t now_ms;                         /* the latest beginning */
 };
 
 /* ---- Lengths. */
 
-/* The shortest length that is not below `ms`, which is LQ_LEASE_MIN_MS to LQ_SPAN_MAX_MS. */
+/* The shortest length that is not below `ms`, which is LQ_LEASE_MIN_MS to LQ_DEADLINE_MAX_MS. */
 uint16_t lq_deadline_length(uint32_t ms);
 
 /* How long that is. */
@@ -69,7 +69,7 @@ static inline uint64_t lq_deadline_end(uint64_t now_ms, uint16_t length)
 }
 
 /* The other way round: when a span of that length began which ends at `end_ms`. */
-static inline uint64_t lq_deadline_beginning(uint64_t end_ms, uint16_t length)
+static inline uint64_t lq_deadline_start(uint64_t end_ms, uint16_t length)
 {
     return end_ms - lq_deadline_end(0, length);
 }
@@ -92,48 +92,51 @@ static inline uint64_t lq_deadline_renewed_ms(uint64_t granted_ms, uint64_t end_
 
 /* ---- Spans. */
 
-/* `spans` must not move in memory afterwards. */
-void lq_deadlines_init(struct lq_deadlines *spans);
+/* `deadlines` must not move in memory afterwards. */
+void lq_deadlines_init(struct lq_deadlines *deadlines);
 
 /* Members still inside are merely forgotten. */
-void lq_deadlines_done(struct lq_deadlines *spans);
+void lq_deadlines_done(struct lq_deadlines *deadlines);
 
 /* Sets up a span that is in no structure. */
-void lq_deadline_init(struct lq_deadline *span);
+void lq_deadline_init(struct lq_deadline *deadline);
 
 /* The span, which is not running, begins at `now_ms` (never below that of an earlier call). */
-void lq_deadlines_begin(struct lq_deadlines *spans, struct lq_deadline *span, uint64_t now_ms,
-                        uint16_t length);
+void lq_deadlines_begin(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
+                        uint64_t now_ms, uint16_t length);
 
 /* Lets a span run on whose `end_ms` is set already. Of one length, those must be resumed in the
  * order of their ends. */
-void lq_deadlines_resume(struct lq_deadlines *spans, struct lq_deadline *span, uint16_t length);
+void lq_deadlines_resume(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
+                         uint16_t length);
 
 /* Takes a running span of that length out. */
-void lq_deadlines_remove(struct lq_deadlines *spans, struct lq_deadline *span, uint16_t length);
+void lq_deadlines_remove(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
+                         uint16_t length);
 
 /* The same for a span of exactly `ms`, which is above 0 and the same in both calls. */
-void lq_deadlines_begin_exact(struct lq_deadlines *spans, struct lq_deadline *span, uint64_t now_ms,
-                              uint32_t ms);
-void lq_deadlines_remove_exact(struct lq_deadlines *spans, struct lq_deadline *span, uint32_t ms);
+void lq_deadlines_begin_exact(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
+                              uint64_t now_ms, uint32_t ms);
+void lq_deadlines_remove_exact(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
+                               uint32_t ms);
 
 /* The running span that ends first, or NULL. */
-struct lq_deadline *lq_deadlines_first(const struct lq_deadlines *spans);
+struct lq_deadline *lq_deadlines_first(const struct lq_deadlines *deadlines);
 
 /* When that is, or LQ_NEVER. */
-uint64_t lq_deadlines_first_ms(const struct lq_deadlines *spans);
+uint64_t lq_deadlines_first_ms(const struct lq_deadlines *deadlines);
 
 /* Calls `visit` for running spans that have ended at `time_ms`, at most `max` of them, and returns
  * for how many. Each length in turn, by its number, gives its next one, so that when there are more
  * than `max` none of the lengths starves. `visit` must not change anything here. Not for exact
  * spans. */
-size_t lq_deadlines_each_ended(const struct lq_deadlines *spans, uint64_t time_ms, size_t max,
-                               void (*visit)(const struct lq_deadline *span, void *argument),
-                               void *argument);
+size_t lq_deadlines_each_expired(const struct lq_deadlines *deadlines, uint64_t time_ms, size_t max,
+                                 void (*visit)(const struct lq_deadline *deadline, void *argument),
+                                 void *argument);
 
-static inline bool lq_deadline_is_running(const struct lq_deadline *span)
+static inline bool lq_deadline_is_running(const struct lq_deadline *deadline)
 {
-    return span->in_length.next != &span->in_length;
+    return deadline->in_length.next != &deadline->in_length;
 }
 
 #endif

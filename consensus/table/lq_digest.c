@@ -15,7 +15,7 @@ enum domain {
     DOMAIN_WAITER = 2,
     DOMAIN_ORIGIN = 3,
     DOMAIN_TABLE = 4,
-    DOMAIN_CROWD = 5,
+    DOMAIN_SHARED_LOCK = 5,
     DOMAIN_INSTANCE = 6,
 };
 
@@ -84,12 +84,12 @@ uint64_t lq_digest_grant(const struct lq_table *table, const struct lq_grant *gr
     return end(&hasher);
 }
 
-uint64_t lq_digest_crowd(const struct lq_lock *lock)
+uint64_t lq_digest_shared_lock(const struct lq_lock *lock)
 {
     struct hasher hasher;
-    begin(&hasher, DOMAIN_CROWD);
+    begin(&hasher, DOMAIN_SHARED_LOCK);
     lq_write_u64(&hasher.writer, XXH3_64bits(lock->key, lock->key_len));
-    lq_write_u64(&hasher.writer, lock->crowd->token);
+    lq_write_u64(&hasher.writer, lock->shared->token);
     return end(&hasher);
 }
 
@@ -172,7 +172,7 @@ static uint64_t finish(const struct lq_table *table, uint64_t sum)
 
 uint64_t lq_table_digest(const struct lq_table *table)
 {
-    return table->is_alone ? lq_table_digest_recomputed(table) : finish(table, table->digest);
+    return table->is_standalone ? lq_table_digest_recomputed(table) : finish(table, table->digest);
 }
 
 /* A sum over the whole state. */
@@ -186,7 +186,7 @@ static void add_lock(struct lq_map_node *node, void *argument)
     const struct lq_lock *lock = LQ_CONTAINER(node, struct lq_lock, by_key);
     struct sum *sum = argument;
     sum->digest +=
-        lock->is_shared ? lq_digest_crowd(lock) : lq_digest_grant(sum->table, &lock->grant);
+        lock->is_shared ? lq_digest_shared_lock(lock) : lq_digest_grant(sum->table, &lock->grant);
 }
 
 static void add_sharer(struct lq_map_node *node, void *argument)

@@ -31,13 +31,13 @@ struct lq_grant *lq_grant_find(const struct lq_table *table, struct lq_lock *loc
 struct lq_grant *lq_grant_first(struct lq_lock *lock)
 {
     return lock->is_shared
-               ? &LQ_CONTAINER(lock->crowd->sharers.next, struct lq_sharer, in_crowd)->grant
+               ? &LQ_CONTAINER(lock->shared->sharers.next, struct lq_sharer, in_shared)->grant
                : &lock->grant;
 }
 
 const struct lq_grant *lq_grant_ends_first(const struct lq_lock *lock)
 {
-    return lock->is_shared ? lq_shared_holders_ends_first(lock->crowd) : &lock->grant;
+    return lock->is_shared ? lq_shared_holders_ends_first(lock->shared) : &lock->grant;
 }
 
 /* Whether this command was granted. */

@@ -42,7 +42,7 @@ struct ring {
     struct mark marks[MARKS];
 };
 
-enum { USUAL, LOSSES };
+enum { REGULAR, LOSSES };
 
 struct lq_history {
     uint64_t n_records;
@@ -60,7 +60,7 @@ struct lq_history *lq_history_new(size_t bytes)
 {
     struct lq_history *history = lq_calloc(1, sizeof *history);
     LQ_CHECK(bytes >= LQ_HISTORY_BYTES_MIN);
-    init_ring(&history->rings[USUAL], bytes - bytes / 4);
+    init_ring(&history->rings[REGULAR], bytes - bytes / 4);
     init_ring(&history->rings[LOSSES], bytes / 4);
     return history;
 }
@@ -68,7 +68,7 @@ struct lq_history *lq_history_new(size_t bytes)
 void lq_history_free(struct lq_history *history)
 {
     if (history != NULL) {
-        lq_free(history->rings[USUAL].bytes);
+        lq_free(history->rings[REGULAR].bytes);
         lq_free(history->rings[LOSSES].bytes);
         lq_free(history);
     }
@@ -107,7 +107,7 @@ static inline uint8_t *put(uint8_t *to, const uint8_t *text, size_t len)
 void lq_history_add(struct lq_history *history, const struct lq_event *event, uint64_t key_hash)
 {
     const struct lq_event_facts *facts = &event->facts;
-    struct ring *ring = &history->rings[facts->kind >= LQ_EVENT_EXPIRED ? LOSSES : USUAL];
+    struct ring *ring = &history->rings[facts->kind >= LQ_EVENT_EXPIRED ? LOSSES : REGULAR];
     struct record *record = (struct record *)(void *)(ring->bytes + ring->at);
     size_t size = size_of(facts);
     uint8_t *to;
@@ -148,28 +148,29 @@ static uint64_t reach_of(const struct ring *ring)
 
 struct lq_history_reach lq_history_reach(const struct lq_history *history)
 {
-    uint64_t usual_ms = reach_of(&history->rings[USUAL]);
+    uint64_t regular_ms = reach_of(&history->rings[REGULAR]);
     uint64_t losses_ms = reach_of(&history->rings[LOSSES]);
-    return (struct lq_history_reach){.all_ms = usual_ms > losses_ms ? usual_ms : losses_ms,
+    return (struct lq_history_reach){.all_ms = regular_ms > losses_ms ? regular_ms : losses_ms,
                                      .losses_ms = losses_ms};
 }
 
-void lq_recall_begin(struct lq_recall *recall, const struct lq_history *history, uint64_t key_hash)
+void lq_recall_begin(struct lq_recall *search, const struct lq_history *history, uint64_t key_hash)
 {
-    recall->n = 0;
-    recall->has_more = false;
-    lq_buffer_init(&recall->found);
-    recall->next[USUAL] = recall->only_losses ? 0 : history->rings[USUAL].chains[key_hash % CHAINS];
-    recall->next[LOSSES] = history->rings[LOSSES].chains[key_hash % CHAINS];
+    search->n = 0;
+    search->has_more = false;
+    lq_buffer_init(&search->found);
+    search->next[REGULAR] =
+        search->only_losses ? 0 : history->rings[REGULAR].chains[key_hash % CHAINS];
+    search->next[LOSSES] = history->rings[LOSSES].chains[key_hash % CHAINS];
 }
 
-bool lq_recall_next(const struct lq_recall *recall, size_t *at, struct lq_event *ret_event)
+bool lq_recall_next(const struct lq_recall *search, size_t *at, struct lq_event *ret_event)
 {
     const struct record *record;
-    if (*at == recall->found.len) {
+    if (*at == search->found.len) {
         return false;
     }
-    record = (const struct record *)(const void *)(recall->found.bytes + *at);
+    record = (const struct record *)(const void *)(search->found.bytes + *at);
     *at += size_of(&record->facts);
     ret_event->facts = record->facts;
     ret_event->key = record->texts;
@@ -188,29 +189,29 @@ static const struct record *record_at(const struct ring *ring, uint64_t position
 }
 
 /* The newer of the next records of both chains, or NULL at their ends. */
-static const struct record *take_next(struct lq_recall *recall, const struct lq_history *history)
+static const struct record *take_next(struct lq_recall *search, const struct lq_history *history)
 {
-    const struct record *usual = record_at(&history->rings[USUAL], recall->next[USUAL]);
-    const struct record *loss = record_at(&history->rings[LOSSES], recall->next[LOSSES]);
-    if (loss != NULL && (usual == NULL || loss->number > usual->number)) {
-        recall->next[LOSSES] = loss->before;
+    const struct record *regular = record_at(&history->rings[REGULAR], search->next[REGULAR]);
+    const struct record *loss = record_at(&history->rings[LOSSES], search->next[LOSSES]);
+    if (loss != NULL && (regular == NULL || loss->number > regular->number)) {
+        search->next[LOSSES] = loss->before;
         return loss;
     }
-    if (usual != NULL) {
-        recall->next[USUAL] = usual->before;
+    if (regular != NULL) {
+        search->next[REGULAR] = regular->before;
     }
-    return usual;
+    return regular;
 }
 
 /* Whether it is a renewal, and a later one of its token was found. */
-static bool is_outdated(const struct lq_recall *recall, const struct lq_event_facts *facts)
+static bool is_outdated(const struct lq_recall *search, const struct lq_event_facts *facts)
 {
     struct lq_event later;
     size_t at = 0;
     if (facts->kind != LQ_EVENT_RENEWED) {
         return false;
     }
-    while (lq_recall_next(recall, &at, &later)) {
+    while (lq_recall_next(search, &at, &later)) {
         if (later.facts.kind == facts->kind && later.facts.token == facts->token) {
             return true;
         }
@@ -218,51 +219,51 @@ static bool is_outdated(const struct lq_recall *recall, const struct lq_event_fa
     return false;
 }
 
-static bool is_wanted(const struct lq_recall *recall, const struct record *record)
+static bool is_wanted(const struct lq_recall *search, const struct record *record)
 {
-    return (recall->token == 0 || record->facts.token == recall->token) &&
-           record->facts.key_len == recall->key_len &&
-           memcmp(record->texts, recall->key, recall->key_len) == 0 &&
-           !is_outdated(recall, &record->facts);
+    return (search->token == 0 || record->facts.token == search->token) &&
+           record->facts.key_len == search->key_len &&
+           memcmp(record->texts, search->key, search->key_len) == 0 &&
+           !is_outdated(search, &record->facts);
 }
 
 /* An older late renewal takes the place of the second that was found of its token. So the first one
  * stays, which tells by how much the lock was missed, and the last. */
-static void drop_late_between(struct lq_recall *recall, uint64_t token)
+static void drop_late_between(struct lq_recall *search, uint64_t token)
 {
-    struct lq_buffer *found = &recall->found;
+    struct lq_buffer *found = &search->found;
     struct lq_event later;
     size_t n = 0;
-    for (size_t at = 0, end = 0; lq_recall_next(recall, &end, &later); at = end) {
+    for (size_t at = 0, end = 0; lq_recall_next(search, &end, &later); at = end) {
         n += later.facts.kind == LQ_EVENT_LATE_RENEWAL && later.facts.token == token;
         if (n == 2) {
             memmove(found->bytes + at, found->bytes + end, found->len - end);
             found->len -= end - at;
-            recall->n--;
+            search->n--;
             return;
         }
     }
 }
 
-bool lq_recall_step(struct lq_recall *recall, const struct lq_history *history, uint64_t budget)
+bool lq_recall_step(struct lq_recall *search, const struct lq_history *history, uint64_t budget)
 {
     for (; budget > 0; budget--) {
-        const struct record *record = take_next(recall, history);
+        const struct record *record = take_next(search, history);
         if (record == NULL) {
             return true;
         }
-        if (!is_wanted(recall, record)) {
+        if (!is_wanted(search, record)) {
             continue;
         }
         if (record->facts.kind == LQ_EVENT_LATE_RENEWAL) {
-            drop_late_between(recall, record->facts.token);
+            drop_late_between(search, record->facts.token);
         }
-        if (recall->n == recall->limit) {
-            recall->has_more = true;
+        if (search->n == search->limit) {
+            search->has_more = true;
             return true;
         }
-        lq_buffer_add(&recall->found, record, size_of(&record->facts));
-        recall->n++;
+        lq_buffer_add(&search->found, record, size_of(&record->facts));
+        search->n++;
     }
     return false;
 }

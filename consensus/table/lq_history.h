@@ -80,13 +80,13 @@ struct lq_recall {
 };
 
 /* Begins with the newest event. The caller frees `found` with lq_buffer_done. */
-void lq_recall_begin(struct lq_recall *recall, const struct lq_history *history, uint64_t key_hash);
+void lq_recall_begin(struct lq_recall *search, const struct lq_history *history, uint64_t key_hash);
 
 /* Looks at `budget` events at most; true when it is done. Of the renewals of a token only the last is
  * found, and of the late ones the first and the last. */
-bool lq_recall_step(struct lq_recall *recall, const struct lq_history *history, uint64_t budget);
+bool lq_recall_step(struct lq_recall *search, const struct lq_history *history, uint64_t budget);
 
 /* Goes through what was found, the newest first: `*at` begins at 0. The texts lie in `found`. */
-bool lq_recall_next(const struct lq_recall *recall, size_t *at, struct lq_event *ret_event);
+bool lq_recall_next(const struct lq_recall *search, size_t *at, struct lq_event *ret_event);
 
 #endif

@@ -47,7 +47,7 @@ void lq_hot_free(struct lq_hot *hot)
     lq_free(hot);
 }
 
-static uint64_t draw(struct lq_hot *hot, uint64_t below)
+static uint64_t random_below(struct lq_hot *hot, uint64_t below)
 {
     return lq_map_spread(lq_map_spread(++hot->n_draws)) % below;
 }
@@ -64,7 +64,7 @@ static void halve(struct lq_hot *hot, struct window *window)
     window->n = window->keys_len = 0;
     window->stride *= 2;
     for (size_t i = 0; i < SAMPLES; i += 2) {
-        struct sample sample = window->samples[i + draw(hot, 2)];
+        struct sample sample = window->samples[i + random_below(hot, 2)];
         keep(window, window->keys + sample.key_at, sample.key_len, sample.key_hash);
     }
 }
@@ -81,8 +81,8 @@ static struct window *window_at(struct lq_hot *hot, uint64_t time_ms)
     return window;
 }
 
-void lq_hot_note(struct lq_hot *hot, uint64_t time_ms, const uint8_t *key, uint16_t key_len,
-                 uint64_t key_hash)
+void lq_hot_record(struct lq_hot *hot, uint64_t time_ms, const uint8_t *key, uint16_t key_len,
+                   uint64_t key_hash)
 {
     struct window *window;
     if (hot->skip > 0 && time_ms < hot->end_ms) {
@@ -94,19 +94,19 @@ void lq_hot_note(struct lq_hot *hot, uint64_t time_ms, const uint8_t *key, uint1
     if (window->n == SAMPLES) {
         halve(hot, window);
     }
-    hot->skip = draw(hot, 2 * window->stride - 1);
+    hot->skip = random_below(hot, 2 * window->stride - 1);
 }
 
 /* ---- Reading. */
 
-struct vote {
+struct weighted_sample {
     uint64_t key_hash;
     struct lq_hot_key key;
 };
 
 static int by_hash(const void *a, const void *b)
 {
-    const struct vote *left = a, *right = b;
+    const struct weighted_sample *left = a, *right = b;
     return (left->key_hash > right->key_hash) - (left->key_hash < right->key_hash);
 }
 
@@ -124,13 +124,14 @@ static void rank(struct lq_hottest *hottest, struct lq_hot_key key)
     }
 }
 
-static void count_votes(struct lq_hottest *hottest, struct vote *votes, size_t n)
+static void rank_samples(struct lq_hottest *hottest, struct weighted_sample *weighted, size_t n)
 {
-    qsort(votes, n, sizeof *votes, by_hash);
+    qsort(weighted, n, sizeof *weighted, by_hash);
     for (size_t first = 0, end; first < n; first = end) {
-        struct lq_hot_key key = votes[first].key;
-        for (end = first + 1; end < n && votes[end].key_hash == votes[first].key_hash; end++) {
-            key.acquires += votes[end].key.acquires;
+        struct lq_hot_key key = weighted[first].key;
+        for (end = first + 1; end < n && weighted[end].key_hash == weighted[first].key_hash;
+             end++) {
+            key.acquires += weighted[end].key.acquires;
         }
         if (hottest->is_exact || end - first >= SAMPLES_MIN) {
             rank(hottest, key);
@@ -143,16 +144,16 @@ struct lq_hottest lq_hot_read(const struct lq_hot *hot, uint64_t time_ms)
     uint64_t number = time_ms / LQ_HOT_WINDOW_MS;
     struct lq_hottest hottest = {.from_ms = number == 0 ? 0 : (number - 1) * LQ_HOT_WINDOW_MS,
                                  .is_exact = true};
-    struct vote votes[2 * SAMPLES];
+    struct weighted_sample weighted[2 * SAMPLES];
     size_t n = 0;
     for (const struct window *window = hot->windows; window < hot->windows + 2; window++) {
         for (size_t i = 0; window->from_ms >= hottest.from_ms && i < window->n; i++) {
             const struct sample *sample = &window->samples[i];
-            votes[n++] = (struct vote){
+            weighted[n++] = (struct weighted_sample){
                 sample->key_hash, {window->keys + sample->key_at, sample->key_len, window->stride}};
             hottest.is_exact = hottest.is_exact && window->stride == 1;
         }
     }
-    count_votes(&hottest, votes, n);
+    rank_samples(&hottest, weighted, n);
     return hottest;
 }

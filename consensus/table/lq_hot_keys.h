@@ -18,11 +18,11 @@ struct lq_hot *lq_hot_new(void);
 void lq_hot_free(struct lq_hot *hot);
 
 /* An acquire at `time_ms`, which never decreases. Keys are told apart by their hashes. */
-void lq_hot_note(struct lq_hot *hot, uint64_t time_ms, const uint8_t *key, uint16_t key_len,
-                 uint64_t key_hash);
+void lq_hot_record(struct lq_hot *hot, uint64_t time_ms, const uint8_t *key, uint16_t key_len,
+                   uint64_t key_hash);
 
 struct lq_hot_key {
-    const uint8_t *key; /* valid until the next lq_hot_note */
+    const uint8_t *key; /* valid until the next lq_hot_record */
     uint16_t key_len;
     uint64_t acquires;
 };

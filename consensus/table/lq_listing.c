@@ -69,12 +69,12 @@ static void offer(struct lq_table *table, struct lq_lock *lock, struct lq_listin
     copy(table, lock, place, row);
 }
 
-void lq_census_visit(struct lq_table *table, struct lq_queue *queue)
+void lq_queue_scan_visit(struct lq_table *table, struct lq_queue *queue)
 {
     const struct lq_query *query = &table->lister->query;
     struct lq_listing_place place = {.n_waiters = query->kind == LQ_LIST_QUEUES ? queue->count : 0,
                                      .token = lq_lock_token(queue->lock)};
-    queue->census = table->census;
+    queue->scan_id = table->scan_id;
     lq_list_remove(&queue->in_queues);
     lq_list_append(&table->queues, &queue->in_queues);
     if (query->number != 0 && (query->after.token == 0 || is_before(query->after, place)) &&
@@ -87,7 +87,7 @@ void lq_census_visit(struct lq_table *table, struct lq_queue *queue)
 static struct lq_queue *next_to_visit(const struct lq_table *table)
 {
     struct lq_queue *first = LQ_CONTAINER(table->queues.next, struct lq_queue, in_queues);
-    return lq_list_is_empty(&table->queues) || first->census == table->census ? NULL : first;
+    return lq_list_is_empty(&table->queues) || first->scan_id == table->scan_id ? NULL : first;
 }
 
 static bool list_queues(struct lq_table *table, const struct lq_query *query, struct lq_moment now,
@@ -96,14 +96,14 @@ static bool list_queues(struct lq_table *table, const struct lq_query *query, st
     struct lq_queue *queue;
     if (table->lister->query.number != query->number) {
         table->lister->query = *query;
-        table->census++;
+        table->scan_id++;
         begin_listing(table, now);
     }
     for (uint64_t spent = 0; (queue = next_to_visit(table)) != NULL; spent += VISIT_COST) {
         if (spent >= budget) {
             return false;
         }
-        lq_census_visit(table, queue);
+        lq_queue_scan_visit(table, queue);
     }
     return true;
 }

@@ -79,13 +79,13 @@ static void add_sharer(struct lq_apply *apply, struct lq_lock *lock,
 {
     struct lq_sharer *sharer = lq_sharer_new(lock, grantee->name);
     begin_grant(apply, &sharer->grant, grantee);
-    lq_shared_holders_enter(apply->table, sharer);
+    lq_shared_holders_add(apply->table, sharer);
 }
 
 static void remove_sharer(struct lq_table *table, struct lq_grant *grant)
 {
     lq_deadlines_remove(&table->leases, &grant->lease, grant->length);
-    lq_shared_holders_leave(table, LQ_CONTAINER(grant, struct lq_sharer, grant));
+    lq_shared_holders_remove(table, LQ_CONTAINER(grant, struct lq_sharer, grant));
 }
 
 /* Gives a lock without a holder its first one. */
@@ -95,10 +95,10 @@ static void occupy(struct lq_apply *apply, struct lq_lock *lock, const struct lq
     if (grantee->limit == 1) {
         lock->name = grantee->name;
         begin_grant(apply, &lock->grant, grantee);
-        lq_digest_grant_enter(table, &lock->grant);
+        lq_digest_grant_add(table, &lock->grant);
     } else {
         lq_shared_holders_begin(lock, table->last_token + 1);
-        table->digest += lq_digest_crowd(lock);
+        table->digest += lq_digest_shared_lock(lock);
         add_sharer(apply, lock, grantee);
     }
     lq_list_append(&table->in_order, &lock->in_order);
@@ -112,10 +112,10 @@ static void vacate(struct lq_table *table, struct lq_lock *lock)
     lq_list_remove(&lock->in_order);
     if (lock->is_shared) {
         remove_sharer(table, lq_grant_first(lock));
-        table->digest -= lq_digest_crowd(lock);
+        table->digest -= lq_digest_shared_lock(lock);
         lq_shared_holders_end(lock);
     } else {
-        lq_digest_grant_leave(table, &lock->grant);
+        lq_digest_grant_remove(table, &lock->grant);
         lq_deadlines_remove(&table->leases, &lock->grant.lease, lock->grant.length);
         lq_name_drop(table, lock->name);
     }
@@ -162,8 +162,8 @@ void lq_lock_register(struct lq_apply *apply, const struct lq_grantee *grantee)
 
 bool lq_lock_fits(const struct lq_lock *lock, uint16_t limit)
 {
-    return lock->is_shared && lock->crowd->count < limit &&
-           lock->crowd->count < lq_heap_first_ms(&lock->crowd->limits);
+    return lock->is_shared && lock->shared->count < limit &&
+           lock->shared->count < lq_heap_first_ms(&lock->shared->limits);
 }
 
 void lq_lock_join(struct lq_apply *apply, struct lq_lock *lock, const struct lq_grantee *grantee)
@@ -190,14 +190,14 @@ void lq_lock_admit(struct lq_apply *apply, struct lq_lock *lock, uint32_t max)
         struct lq_grantee first = lq_queue_take(table, lock);
         add_sharer(apply, lock, &first);
     }
-    lq_queue_settle(table, lock);
+    lq_queue_reindex(table, lock);
 }
 
-void lq_lock_pass_on(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant)
+void lq_lock_end_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant)
 {
     struct lq_table *table = apply->table;
     lq_monitor_ending(apply, grant);
-    if (lock->is_shared && lock->crowd->count > 1) {
+    if (lock->is_shared && lock->shared->count > 1) {
         lq_lock_will_change(table, lock);
         remove_sharer(table, grant);
         lq_lock_admit(apply, lock, LQ_ADMIT_WITH);
@@ -213,15 +213,15 @@ void lq_lock_pass_on(struct lq_apply *apply, struct lq_lock *lock, struct lq_gra
 
 void lq_lock_expire_sharers(struct lq_apply *apply, struct lq_lock *lock)
 {
-    struct lq_grant *grant = lq_shared_holders_ends_first(lock->crowd);
+    struct lq_grant *grant = lq_shared_holders_ends_first(lock->shared);
     lq_lock_will_change(apply->table, lock);
-    while (lock->crowd->count > 1 && grant->lease.end_ms <= apply->stamp->time_ms) {
+    while (lock->shared->count > 1 && grant->lease.end_ms <= apply->stamp->time_ms) {
         lq_monitor_ending(apply, grant);
         remove_sharer(apply->table, grant);
-        grant = lq_shared_holders_ends_first(lock->crowd);
+        grant = lq_shared_holders_ends_first(lock->shared);
     }
     if (grant->lease.end_ms <= apply->stamp->time_ms) {
-        lq_lock_pass_on(apply, lock, grant);
+        lq_lock_end_grant(apply, lock, grant);
     } else {
         lq_lock_admit(apply, lock, LQ_ADMIT_WITH);
     }
@@ -233,14 +233,14 @@ void lq_lock_renew(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant
     struct lq_table *table = apply->table;
     lq_lock_will_change(table, lock);
     lq_monitor_renewing(apply, grant, length);
-    lq_digest_grant_leave(table, grant);
+    lq_digest_grant_remove(table, grant);
     lq_deadlines_remove(&table->leases, &grant->lease, grant->length);
     grant->length = length;
     lq_deadlines_begin(&table->leases, &grant->lease, apply->stamp->time_ms, length);
-    lq_digest_grant_enter(table, grant);
+    lq_digest_grant_add(table, grant);
     if (lock->is_shared) {
-        lq_heap_move(&lock->crowd->ends, &LQ_CONTAINER(grant, struct lq_sharer, grant)->by_end,
+        lq_heap_move(&lock->shared->ends, &LQ_CONTAINER(grant, struct lq_sharer, grant)->by_end,
                      grant->lease.end_ms);
     }
-    lq_queue_settle(table, lock);
+    lq_queue_reindex(table, lock);
 }

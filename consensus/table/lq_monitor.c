@@ -71,13 +71,13 @@ static inline void describe(const struct lq_apply *apply, const struct lq_grant 
 
 /* ---- Beginnings. */
 
-void lq_monitor_asked(const struct lq_apply *apply)
+void lq_monitor_acquire(const struct lq_apply *apply)
 {
     struct lq_monitor *monitor = apply->table->monitor;
     if (is_counting(monitor)) {
         monitor->counts.acquires++;
-        lq_hot_note(monitor->hot, apply->table->time_ms, apply->command->key,
-                    apply->command->key_len, apply->key_hash);
+        lq_hot_record(monitor->hot, apply->table->time_ms, apply->command->key,
+                      apply->command->key_len, apply->key_hash);
     }
 }
 
@@ -169,7 +169,7 @@ void lq_monitor_leaving(const struct lq_table *table, const struct lq_waiter *wa
 static void count_renewal(struct lq_monitor_counts *counts, const struct lq_grant *grant,
                           uint64_t now_ms)
 {
-    uint64_t used_ms = now_ms - lq_deadline_beginning(grant->lease.end_ms, grant->length);
+    uint64_t used_ms = now_ms - lq_deadline_start(grant->lease.end_ms, grant->length);
     uint64_t ppm = used_ms * 1000000 / lq_deadline_ms(grant->length);
     counts->renewals++;
     counts->renewed_in[ppm == 0 ? 0 : (ppm - 1) / (1000000 / LQ_MONITOR_TENTHS)]++;
@@ -200,7 +200,7 @@ void lq_monitor_renewing(const struct lq_apply *apply, const struct lq_grant *gr
     }
 }
 
-void lq_monitor_too_late(const struct lq_apply *apply)
+void lq_monitor_late_renewal(const struct lq_apply *apply)
 {
     struct lq_monitor *monitor = apply->table->monitor;
     const struct lq_command *command = apply->command;

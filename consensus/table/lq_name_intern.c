@@ -35,7 +35,7 @@ void lq_names_done(struct lq_names *names)
     lq_free(names->items);
 }
 
-static uint64_t weight_of(const struct lq_name *name)
+static uint64_t bytes_of(const struct lq_name *name)
 {
     return LQ_NAME_BYTES + (uint64_t)name->len;
 }
@@ -78,7 +78,7 @@ static void forget(struct lq_names *names, struct lq_name *name)
 
 /* A name's place among the recent ones. Two may have the same: then each has to be looked up after the
  * other. */
-static uint16_t place_of(const uint8_t *text, uint8_t len)
+static uint16_t slot_of(const uint8_t *text, uint8_t len)
 {
     const uint64_t factor = UINT64_C(0x9E3779B97F4A7C15);
     uint64_t mixed = len, word = 0;
@@ -118,9 +118,9 @@ static struct lq_name *find_or_add(struct lq_table *table, const uint8_t *text, 
     return names->recent[place];
 }
 
-uint32_t lq_name_look_up(struct lq_table *table, const uint8_t *text, uint8_t len)
+uint32_t lq_name_intern(struct lq_table *table, const uint8_t *text, uint8_t len)
 {
-    uint16_t place = place_of(text, len);
+    uint16_t place = slot_of(text, len);
     const struct lq_name *name = table->names.recent[place];
     if (name == NULL || !is_name(name, text, len)) {
         name = find_or_add(table, text, len, place);
@@ -128,20 +128,20 @@ uint32_t lq_name_look_up(struct lq_table *table, const uint8_t *text, uint8_t le
     return name->number;
 }
 
-uint64_t lq_name_room(const struct lq_table *table, uint32_t number)
+uint64_t lq_name_added_bytes(const struct lq_table *table, uint32_t number)
 {
     const struct lq_name *name = lq_name_of(table, number);
-    return name == NULL || name->count > 0 ? 0 : weight_of(name);
+    return name == NULL || name->count > 0 ? 0 : bytes_of(name);
 }
 
-void lq_name_count(struct lq_table *table, uint32_t number)
+void lq_name_ref(struct lq_table *table, uint32_t number)
 {
     struct lq_name *name = table->names.items[number].name;
-    table->state_bytes += name->count == 0 ? weight_of(name) : 0;
+    table->state_bytes += name->count == 0 ? bytes_of(name) : 0;
     name->count++;
 }
 
-void lq_name_discount(struct lq_table *table, uint32_t number)
+void lq_name_unref(struct lq_table *table, uint32_t number)
 {
     struct lq_name *name = table->names.items[number].name;
     LQ_CHECK(name->count > 0);
@@ -149,7 +149,7 @@ void lq_name_discount(struct lq_table *table, uint32_t number)
     if (name->count > 0) {
         return;
     }
-    table->state_bytes -= weight_of(name);
+    table->state_bytes -= bytes_of(name);
     if (table->names.recent[name->place] != name) {
         forget(&table->names, name);
     }

@@ -36,7 +36,7 @@ struct lq_origin *lq_origin_find_open(const struct lq_table *table, struct lq_or
     return origin;
 }
 
-static void answer(struct lq_apply *apply, enum lq_outcome_kind kind)
+static void emit(struct lq_apply *apply, enum lq_outcome_kind kind)
 {
     lq_outcomes_add(apply->outcomes,
                     (struct lq_outcome){.kind = (uint8_t)kind, .origin = apply->command->origin});
@@ -77,7 +77,7 @@ void lq_origin_open(struct lq_apply *apply)
     struct lq_origin *origin = lq_origin_of_node(apply->table, id.node);
     if (origin != NULL && (id.incarnation < origin->id.incarnation ||
                            (id.incarnation == origin->id.incarnation && !origin->is_open))) {
-        answer(apply, LQ_OUTCOME_REFUSED);
+        emit(apply, LQ_OUTCOME_REFUSED);
         return;
     }
     if (origin == NULL) {
@@ -88,7 +88,7 @@ void lq_origin_open(struct lq_apply *apply)
     }
     origin->id = id;
     origin->is_open = true;
-    answer(apply, LQ_OUTCOME_OPENED);
+    emit(apply, LQ_OUTCOME_OPENED);
 }
 
 void lq_origin_close(struct lq_apply *apply)
@@ -97,7 +97,7 @@ void lq_origin_close(struct lq_apply *apply)
     if (origin != NULL) {
         close_origin(apply->table, origin);
     }
-    answer(apply, LQ_OUTCOME_CLOSED);
+    emit(apply, LQ_OUTCOME_CLOSED);
 }
 
 /* ---- Reading. */
@@ -158,9 +158,9 @@ void lq_table_reborn(struct lq_table *table, uint64_t token_raise, uint64_t toke
 /* No node has incarnation 0. The map of sharers by command does not hash the incarnation. */
 static void detach(struct lq_table *table, struct lq_grant *grant)
 {
-    lq_digest_grant_leave(table, grant);
+    lq_digest_grant_remove(table, grant);
     grant->incarnation = 0;
-    lq_digest_grant_enter(table, grant);
+    lq_digest_grant_add(table, grant);
 }
 
 void lq_table_forget_origins(struct lq_table *table, struct lq_origin_id first)
@@ -172,9 +172,9 @@ void lq_table_forget_origins(struct lq_table *table, struct lq_origin_id first)
             detach(table, &lock->grant);
             continue;
         }
-        for (struct lq_list *in = lock->crowd->sharers.next; in != &lock->crowd->sharers;
+        for (struct lq_list *in = lock->shared->sharers.next; in != &lock->shared->sharers;
              in = in->next) {
-            detach(table, &LQ_CONTAINER(in, struct lq_sharer, in_crowd)->grant);
+            detach(table, &LQ_CONTAINER(in, struct lq_sharer, in_shared)->grant);
         }
     }
     for (struct lq_list *at = table->origins.next, *next; at != &table->origins; at = next) {

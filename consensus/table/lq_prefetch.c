@@ -17,7 +17,7 @@ static void fetch_lock(const struct lq_table *table, uint64_t key_hash)
     }
 }
 
-static void fetch_neighbours(const struct lq_table *table, uint64_t key_hash)
+static void fetch_neighbors(const struct lq_table *table, uint64_t key_hash)
 {
     const struct lq_map_node *node = *lq_map_bucket(&table->locks, key_hash);
     const struct lq_lock *lock;
@@ -34,22 +34,22 @@ static void fetch_neighbours(const struct lq_table *table, uint64_t key_hash)
     }
 }
 
-void lq_table_look_ahead(const struct lq_table *table, struct lq_prefetch *ahead)
+void lq_table_look_ahead(const struct lq_table *table, struct lq_prefetch *batch)
 {
-    for (size_t i = 0; i < ahead->n; i++) {
-        ahead->key_hashes[i] = lq_command_hash(table, &ahead->commands[i]);
-        __builtin_prefetch(lq_map_bucket(&table->locks, ahead->key_hashes[i]));
+    for (size_t i = 0; i < batch->n; i++) {
+        batch->key_hashes[i] = lq_command_hash(table, &batch->commands[i]);
+        __builtin_prefetch(lq_map_bucket(&table->locks, batch->key_hashes[i]));
     }
-    for (size_t i = 0; i < ahead->n; i++) {
-        fetch_lock(table, ahead->key_hashes[i]);
+    for (size_t i = 0; i < batch->n; i++) {
+        fetch_lock(table, batch->key_hashes[i]);
     }
-    for (size_t i = 0; i < ahead->n; i++) {
-        fetch_neighbours(table, ahead->key_hashes[i]);
+    for (size_t i = 0; i < batch->n; i++) {
+        fetch_neighbors(table, batch->key_hashes[i]);
     }
 }
 
-void lq_table_apply_ahead(struct lq_table *table, const struct lq_prefetch *ahead, size_t i,
+void lq_table_apply_ahead(struct lq_table *table, const struct lq_prefetch *batch, size_t i,
                           const struct lq_stamp *stamp, struct lq_outcomes *outcomes)
 {
-    lq_table_apply_hashed(table, &ahead->commands[i], ahead->key_hashes[i], stamp, outcomes);
+    lq_table_apply_hashed(table, &batch->commands[i], batch->key_hashes[i], stamp, outcomes);
 }

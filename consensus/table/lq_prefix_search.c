@@ -11,7 +11,7 @@
 
 struct lq_searches {
     uint64_t n_steps;
-    struct lq_prefix_search items[LQ_SEARCHES_KEPT];
+    struct lq_prefix_search items[LQ_SEARCH_CACHE_SIZE];
 };
 
 bool lq_prefix_search_has_prefix(const struct lq_lock *lock, const struct lq_query *query)
@@ -48,7 +48,7 @@ static size_t count_up_to(const struct lq_prefix_search *search, uint64_t token)
 
 void lq_searches_forget(struct lq_table *table, struct lq_lock *lock)
 {
-    for (size_t i = 0; i < LQ_SEARCHES_KEPT; i++) {
+    for (size_t i = 0; i < LQ_SEARCH_CACHE_SIZE; i++) {
         struct lq_prefix_search *search = &table->searches->items[i];
         size_t n = count_up_to(search, lq_lock_token(lock));
         if (n > 0 && search->found[n - 1] == lock) {
@@ -68,7 +68,7 @@ void lq_searches_forget(struct lq_table *table, struct lq_lock *lock)
 static struct lq_lock *nearest(const struct lq_searches *searches, uint64_t token)
 {
     struct lq_lock *best = NULL;
-    for (size_t i = 0; i < LQ_SEARCHES_KEPT; i++) {
+    for (size_t i = 0; i < LQ_SEARCH_CACHE_SIZE; i++) {
         const struct lq_prefix_search *search = &searches->items[i];
         size_t n = count_up_to(search, token);
         if (n > 0 && (best == NULL || lq_lock_token(search->found[n - 1]) > lq_lock_token(best))) {
@@ -83,7 +83,7 @@ static struct lq_prefix_search *search_for(struct lq_searches *searches,
                                            const struct lq_query *query)
 {
     struct lq_prefix_search *oldest = &searches->items[0];
-    for (size_t i = 0; i < LQ_SEARCHES_KEPT; i++) {
+    for (size_t i = 0; i < LQ_SEARCH_CACHE_SIZE; i++) {
         struct lq_prefix_search *search = &searches->items[i];
         if (search->after == query->after.token && search->prefix_len == query->prefix_len &&
             memcmp(search->prefix, query->prefix, query->prefix_len) == 0) {

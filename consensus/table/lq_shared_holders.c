@@ -25,22 +25,22 @@ uint64_t lq_sharer_hash_command(const struct lq_map_node *node, const void *tabl
 
 void lq_shared_holders_begin(struct lq_lock *lock, uint64_t token)
 {
-    struct lq_shared_holders *crowd = lq_malloc(sizeof *crowd);
-    *crowd = (struct lq_shared_holders){.token = token};
-    lq_list_init(&crowd->sharers);
-    lq_heap_init(&crowd->ends);
-    lq_heap_init(&crowd->limits);
-    lock->crowd = crowd;
+    struct lq_shared_holders *shared = lq_malloc(sizeof *shared);
+    *shared = (struct lq_shared_holders){.token = token};
+    lq_list_init(&shared->sharers);
+    lq_heap_init(&shared->ends);
+    lq_heap_init(&shared->limits);
+    lock->shared = shared;
     lock->is_shared = true;
 }
 
 void lq_shared_holders_end(struct lq_lock *lock)
 {
-    struct lq_shared_holders *crowd = lock->crowd;
-    LQ_CHECK(lq_list_is_empty(&crowd->sharers));
-    lq_heap_done(&crowd->ends);
-    lq_heap_done(&crowd->limits);
-    lq_free(crowd);
+    struct lq_shared_holders *shared = lock->shared;
+    LQ_CHECK(lq_list_is_empty(&shared->sharers));
+    lq_heap_done(&shared->ends);
+    lq_heap_done(&shared->limits);
+    lq_free(shared);
     lock->is_shared = false;
     lock->grant = (struct lq_grant){0};
     lq_deadline_init(&lock->grant.lease);
@@ -55,36 +55,36 @@ struct lq_sharer *lq_sharer_new(struct lq_lock *lock, uint32_t name)
     return sharer;
 }
 
-void lq_shared_holders_enter(struct lq_table *table, struct lq_sharer *sharer)
+void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer)
 {
-    struct lq_shared_holders *crowd = sharer->lock->crowd;
+    struct lq_shared_holders *shared = sharer->lock->shared;
     const struct lq_grant *grant = &sharer->grant;
-    lq_list_append(&crowd->sharers, &sharer->in_crowd);
-    crowd->count++;
-    lq_heap_insert(&crowd->ends, &sharer->by_end, grant->lease.end_ms);
-    lq_heap_insert(&crowd->limits, &sharer->by_limit, grant->limit);
+    lq_list_append(&shared->sharers, &sharer->in_shared);
+    shared->count++;
+    lq_heap_insert(&shared->ends, &sharer->by_end, grant->lease.end_ms);
+    lq_heap_insert(&shared->limits, &sharer->by_limit, grant->limit);
     lq_map_insert(&table->by_token, &sharer->by_token, lq_map_spread(grant->token));
-    if (!table->is_alone) {
+    if (!table->is_standalone) {
         lq_map_insert(&table->by_command, &sharer->by_command,
                       hash_command(grant->node, grant->seq));
     }
     table->state_bytes += LQ_SHARER_BYTES;
-    lq_digest_grant_enter(table, grant);
+    lq_digest_grant_add(table, grant);
 }
 
-void lq_shared_holders_leave(struct lq_table *table, struct lq_sharer *sharer)
+void lq_shared_holders_remove(struct lq_table *table, struct lq_sharer *sharer)
 {
-    struct lq_shared_holders *crowd = sharer->lock->crowd;
-    lq_digest_grant_leave(table, &sharer->grant);
+    struct lq_shared_holders *shared = sharer->lock->shared;
+    lq_digest_grant_remove(table, &sharer->grant);
     table->state_bytes -= LQ_SHARER_BYTES;
-    if (!table->is_alone) {
+    if (!table->is_standalone) {
         lq_map_remove(&table->by_command, &sharer->by_command);
     }
     lq_map_remove(&table->by_token, &sharer->by_token);
-    lq_heap_remove(&crowd->limits, &sharer->by_limit);
-    lq_heap_remove(&crowd->ends, &sharer->by_end);
-    lq_list_remove(&sharer->in_crowd);
-    crowd->count--;
+    lq_heap_remove(&shared->limits, &sharer->by_limit);
+    lq_heap_remove(&shared->ends, &sharer->by_end);
+    lq_list_remove(&sharer->in_shared);
+    shared->count--;
     lq_name_drop(table, sharer->name);
     lq_free(sharer);
 }

@@ -49,7 +49,7 @@ static uint16_t read_length(struct restore *restore)
 {
     uint32_t ms = restore->version == 1 ? 1000 * (uint32_t)lq_read_u8(&restore->reader)
                                         : lq_read_u32(&restore->reader);
-    uint16_t length = ms < LQ_LEASE_MIN_MS || ms > LQ_SPAN_MAX_MS ? 0 : lq_deadline_length(ms);
+    uint16_t length = ms < LQ_LEASE_MIN_MS || ms > LQ_DEADLINE_MAX_MS ? 0 : lq_deadline_length(ms);
     return lq_deadline_ms(length) == ms ? length : 0;
 }
 
@@ -72,7 +72,7 @@ static bool read_name(struct restore *restore, uint32_t *ret_name)
 
 /* ---- Holders. */
 
-static void note_grant(struct restore *restore, struct lq_grant *grant)
+static void collect_grant(struct restore *restore, struct lq_grant *grant)
 {
     if (restore->n_grants == restore->cap_grants) {
         restore->cap_grants = restore->cap_grants == 0 ? 64 : 2 * restore->cap_grants;
@@ -83,14 +83,14 @@ static void note_grant(struct restore *restore, struct lq_grant *grant)
 }
 
 /* Whether a grant with these fields can stand in a valid table. */
-static bool is_sound(const struct lq_table *table, const struct lq_grant *grant)
+static bool is_valid_grant(const struct lq_table *table, const struct lq_grant *grant)
 {
     uint64_t end_ms = grant->lease.end_ms;
     return grant->token >= 1 && grant->token <= table->last_token && grant->length != 0 &&
            grant->limit != 0 && end_ms >= lq_deadline_end(0, grant->length) &&
            end_ms <= lq_deadline_end(table->time_ms, grant->length) &&
            (grant->granted_ms == LQ_NEVER ||
-            grant->granted_ms <= lq_deadline_beginning(end_ms, grant->length));
+            grant->granted_ms <= lq_deadline_start(end_ms, grant->length));
 }
 
 /* Reads the fields of a holder, its name aside; false when they are not valid. */
@@ -107,7 +107,7 @@ static bool read_grant(struct restore *restore, struct lq_grant *ret_grant)
     grant.incarnation = lq_read_u64(reader);
     grant.seq = lq_read_u64(reader);
     *ret_grant = grant;
-    return !reader->failed && is_sound(restore->table, &grant);
+    return !reader->failed && is_valid_grant(restore->table, &grant);
 }
 
 /* Puts the fields that were read where the grant is to stand; its lease does not run yet. */
@@ -116,24 +116,24 @@ static void put_grant(struct restore *restore, struct lq_grant *place,
 {
     *place = *fields;
     lq_list_init(&place->lease.in_length);
-    note_grant(restore, place);
+    collect_grant(restore, place);
 }
 
-static void put_alone(struct restore *restore, struct lq_lock *lock, const struct lq_grant *fields,
-                      uint32_t name)
+static void put_exclusive(struct restore *restore, struct lq_lock *lock,
+                          const struct lq_grant *fields, uint32_t name)
 {
     lock->name = name;
     lq_name_hold(restore->table, name);
     put_grant(restore, &lock->grant, fields);
-    lq_digest_grant_enter(restore->table, &lock->grant);
+    lq_digest_grant_add(restore->table, &lock->grant);
 }
 
 static bool read_sharer(struct restore *restore, struct lq_lock *lock)
 {
-    const struct lq_list *last = lock->crowd->sharers.prev;
-    uint64_t above = last == &lock->crowd->sharers
-                         ? lock->crowd->token - 1
-                         : LQ_CONTAINER(last, const struct lq_sharer, in_crowd)->grant.token;
+    const struct lq_list *last = lock->shared->sharers.prev;
+    uint64_t above = last == &lock->shared->sharers
+                         ? lock->shared->token - 1
+                         : LQ_CONTAINER(last, const struct lq_sharer, in_shared)->grant.token;
     struct lq_sharer *sharer;
     struct lq_grant fields;
     uint32_t name;
@@ -144,7 +144,7 @@ static bool read_sharer(struct restore *restore, struct lq_lock *lock)
     lq_name_hold(restore->table, name);
     sharer = lq_sharer_new(lock, name);
     put_grant(restore, &sharer->grant, &fields);
-    lq_shared_holders_enter(restore->table, sharer);
+    lq_shared_holders_add(restore->table, sharer);
     return true;
 }
 
@@ -152,13 +152,13 @@ static bool read_sharers(struct restore *restore, struct lq_lock *lock, uint64_t
                          uint16_t n_holders)
 {
     lq_shared_holders_begin(lock, token);
-    restore->table->digest += lq_digest_crowd(lock);
+    restore->table->digest += lq_digest_shared_lock(lock);
     for (uint16_t i = 0; i < n_holders; i++) {
         if (!read_sharer(restore, lock)) {
             return false;
         }
     }
-    return n_holders <= lq_heap_first_ms(&lock->crowd->limits);
+    return n_holders <= lq_heap_first_ms(&lock->shared->limits);
 }
 
 /* ---- Locks. */
@@ -184,7 +184,7 @@ static struct lq_lock *read_lock_1(struct restore *restore, uint32_t *ret_waiter
     struct lq_grant fields;
     struct lq_lock *lock = read_grant(restore, &fields) ? read_key(restore) : NULL;
     if (lock != NULL) {
-        put_alone(restore, lock, &fields, 0);
+        put_exclusive(restore, lock, &fields, 0);
         *ret_waiters = lq_read_u32(&restore->reader);
     }
     return lock;
@@ -210,7 +210,7 @@ static struct lq_lock *read_lock_2(struct restore *restore, uint32_t *ret_waiter
     if (n_holders > 1 || fields.token != token || !read_name(restore, &name)) {
         return NULL;
     }
-    put_alone(restore, lock, &fields, name);
+    put_exclusive(restore, lock, &fields, name);
     return lock;
 }
 
@@ -263,7 +263,7 @@ static bool read_lock_and_queue(struct restore *restore)
             return false;
         }
     }
-    lq_queue_settle(restore->table, lock);
+    lq_queue_reindex(restore->table, lock);
     return true;
 }
 

@@ -26,14 +26,15 @@ struct lq_snapshot {
     bool is_complete;
 };
 
-static struct lq_writer room(struct lq_buffer *out, size_t len)
+static struct lq_writer append_writer(struct lq_buffer *out, size_t len)
 {
     return lq_writer_of(lq_buffer_extend(out, len), len);
 }
 
 static void write_instance(const struct lq_instance *instance, struct lq_buffer *out)
 {
-    struct lq_writer writer = room(out, LQ_SNAPSHOT_INSTANCE + (size_t)instance->former_len);
+    struct lq_writer writer =
+        append_writer(out, LQ_SNAPSHOT_INSTANCE + (size_t)instance->former_len);
     lq_write_u64(&writer, instance->id);
     lq_write_u64(&writer, instance->max_lease_ms);
     lq_write_u64(&writer, instance->quarantine_ms);
@@ -48,7 +49,7 @@ static void write_instance(const struct lq_instance *instance, struct lq_buffer 
 
 static void write_header(const struct lq_table *table, struct lq_buffer *out)
 {
-    struct lq_writer writer = room(out, LQ_SNAPSHOT_HEADER);
+    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_HEADER);
     uint32_t n_origins = 0;
     for (const struct lq_list *at = table->origins.next; at != &table->origins; at = at->next) {
         n_origins++;
@@ -65,7 +66,7 @@ static void write_header(const struct lq_table *table, struct lq_buffer *out)
 
 static void write_origin(const struct lq_origin *origin, struct lq_buffer *out)
 {
-    struct lq_writer writer = room(out, LQ_SNAPSHOT_ORIGIN);
+    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_ORIGIN);
     lq_write_u32(&writer, origin->id.node);
     lq_write_u64(&writer, origin->id.incarnation);
     lq_write_u8(&writer, origin->is_open ? 1 : 0);
@@ -83,7 +84,7 @@ static uint64_t count_waiters(const struct lq_lock *lock)
 
 static void write_waiter_1(const struct lq_waiter *waiter, struct lq_buffer *out)
 {
-    struct lq_writer writer = room(out, LQ_SNAPSHOT_WAITER);
+    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_WAITER);
     lq_write_u32(&writer, waiter->origin->id.node);
     lq_write_u64(&writer, waiter->seq);
     lq_write_u64(&writer, waiter->owner);
@@ -94,7 +95,7 @@ static void write_waiter_1(const struct lq_waiter *waiter, struct lq_buffer *out
 /* A lock of level 1 has one holder, and leases of whole seconds. */
 static void write_lock_1(const struct lq_lock *lock, struct lq_buffer *out)
 {
-    struct lq_writer writer = room(out, LQ_SNAPSHOT_LOCK + (size_t)lock->key_len);
+    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_LOCK + (size_t)lock->key_len);
     const struct lq_grant *grant = &lock->grant;
     LQ_CHECK(!lock->is_shared && grant->length <= LQ_SECONDS_MAX);
     lq_write_u64(&writer, grant->token);
@@ -124,7 +125,7 @@ static void write_name(const struct lq_name *name, struct lq_buffer *out)
 static void write_waiter_2(const struct lq_table *table, const struct lq_waiter *waiter,
                            struct lq_buffer *out)
 {
-    struct lq_writer writer = room(out, LQ_SNAPSHOT_WAITER_2 - 1);
+    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_WAITER_2 - 1);
     lq_write_u32(&writer, waiter->origin->id.node);
     lq_write_u64(&writer, waiter->seq);
     lq_write_u64(&writer, waiter->owner);
@@ -139,7 +140,7 @@ static void write_waiter_2(const struct lq_table *table, const struct lq_waiter 
 static void write_holder(const struct lq_table *table, const struct lq_grant *grant,
                          struct lq_buffer *out)
 {
-    struct lq_writer writer = room(out, LQ_SNAPSHOT_HOLDER_2 - 1);
+    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_HOLDER_2 - 1);
     lq_write_u64(&writer, grant->token);
     lq_write_u64(&writer, grant->owner);
     lq_write_u64(&writer, grant->lease.end_ms);
@@ -156,9 +157,9 @@ static void write_holder(const struct lq_table *table, const struct lq_grant *gr
 static void write_lock_2(const struct lq_table *table, const struct lq_lock *lock,
                          struct lq_buffer *out)
 {
-    struct lq_writer writer = room(out, LQ_SNAPSHOT_LOCK_2 + (size_t)lock->key_len);
+    struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_LOCK_2 + (size_t)lock->key_len);
     lq_write_u64(&writer, lq_lock_token(lock));
-    lq_write_u16(&writer, lock->is_shared ? (uint16_t)lock->crowd->count : 1);
+    lq_write_u16(&writer, lock->is_shared ? (uint16_t)lock->shared->count : 1);
     lq_write_u32(&writer, (uint32_t)count_waiters(lock));
     lq_write_u16(&writer, lock->key_len);
     lq_write_bytes(&writer, lock->key, lock->key_len);
@@ -167,9 +168,9 @@ static void write_lock_2(const struct lq_table *table, const struct lq_lock *loc
         write_holder(table, &lock->grant, out);
         return;
     }
-    for (const struct lq_list *at = lock->crowd->sharers.next; at != &lock->crowd->sharers;
+    for (const struct lq_list *at = lock->shared->sharers.next; at != &lock->shared->sharers;
          at = at->next) {
-        write_holder(table, &LQ_CONTAINER(at, const struct lq_sharer, in_crowd)->grant, out);
+        write_holder(table, &LQ_CONTAINER(at, const struct lq_sharer, in_shared)->grant, out);
     }
 }
 
@@ -180,8 +181,8 @@ static void write_lock(const struct lq_snapshot *snapshot, const struct lq_lock 
 {
     const struct lq_table *table = snapshot->table;
     const struct lq_list *at = lock->queue == NULL ? NULL : &lock->queue->waiters;
-    bool is_first = lq_snapshot_version(snapshot->level) == 1;
-    if (is_first) {
+    bool is_v1 = lq_snapshot_version(snapshot->level) == 1;
+    if (is_v1) {
         write_lock_1(lock, out);
     } else {
         write_lock_2(table, lock, out);
@@ -190,7 +191,7 @@ static void write_lock(const struct lq_snapshot *snapshot, const struct lq_lock 
         const struct lq_waiter *waiter;
         at = at->next;
         waiter = LQ_CONTAINER(at, const struct lq_waiter, in_queue);
-        if (is_first) {
+        if (is_v1) {
             write_waiter_1(waiter, out);
         } else {
             write_waiter_2(table, waiter, out);
@@ -201,7 +202,7 @@ static void write_lock(const struct lq_snapshot *snapshot, const struct lq_lock 
 struct lq_snapshot *lq_snapshot_begin(struct lq_table *table, struct lq_buffer *out)
 {
     struct lq_snapshot *snapshot = lq_calloc(1, sizeof *snapshot);
-    LQ_CHECK(table->snapshot == NULL && !table->is_alone);
+    LQ_CHECK(table->snapshot == NULL && !table->is_standalone);
     snapshot->table = table;
     snapshot->next = table->in_order.next;
     snapshot->level = table->level;
@@ -238,7 +239,7 @@ static bool is_outstanding(const struct lq_snapshot *snapshot, const struct lq_l
            lq_lock_token(lock) <= snapshot->last_token;
 }
 
-void lq_snapshot_keep(struct lq_snapshot *snapshot, struct lq_lock *lock)
+void lq_snapshot_preserve(struct lq_snapshot *snapshot, struct lq_lock *lock)
 {
     struct preserved *preserved;
     if (!is_outstanding(snapshot, lock)) {
@@ -251,7 +252,7 @@ void lq_snapshot_keep(struct lq_snapshot *snapshot, struct lq_lock *lock)
     lock->is_preserved = true;
 }
 
-void lq_snapshot_pass(struct lq_snapshot *snapshot, struct lq_lock *lock)
+void lq_snapshot_unlink(struct lq_snapshot *snapshot, struct lq_lock *lock)
 {
     if (snapshot->next == &lock->in_order) {
         snapshot->next = snapshot->next->next;
@@ -276,7 +277,7 @@ static void drop(struct lq_snapshot *snapshot, struct preserved *preserved)
 static uint64_t cost_of(const struct lq_lock *lock)
 {
     uint64_t n_waiters = lock == NULL || lock->queue == NULL ? 0 : lock->queue->count;
-    uint64_t n_sharers = lock == NULL || !lock->is_shared ? 0 : lock->crowd->count;
+    uint64_t n_sharers = lock == NULL || !lock->is_shared ? 0 : lock->shared->count;
     return 1 + (n_waiters + n_sharers) / 8;
 }
 
@@ -305,7 +306,7 @@ bool lq_snapshot_step(struct lq_snapshot *snapshot, uint64_t budget, struct lq_b
         if (lock != NULL || preserved != NULL) {
             write_next(snapshot, lock, preserved, out);
         } else {
-            struct lq_writer writer = room(out, sizeof snapshot->digest);
+            struct lq_writer writer = append_writer(out, sizeof snapshot->digest);
             lq_write_u64(&writer, snapshot->digest);
             snapshot->is_complete = true;
         }

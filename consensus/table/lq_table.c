@@ -52,13 +52,13 @@ struct lq_table *lq_table_new(const uint8_t secret[16], uint64_t first_token)
 struct lq_table *lq_table_new_alone(const uint8_t secret[16], uint64_t first_token)
 {
     struct lq_table *table = lq_table_new(secret, first_token);
-    table->is_alone = true;
+    table->is_standalone = true;
     table->level = LQ_LEVEL_MAX;
     return table;
 }
 
 /* Answers the command being applied. */
-static void answer(struct lq_apply *apply, enum lq_outcome_kind kind)
+static void emit(struct lq_apply *apply, enum lq_outcome_kind kind)
 {
     lq_outcomes_add(apply->outcomes, (struct lq_outcome){.kind = (uint8_t)kind,
                                                          .origin = apply->command->origin,
@@ -78,67 +78,71 @@ static bool has_room(const struct lq_apply *apply, uint64_t bytes)
     return apply->table->state_bytes + bytes <= apply->stamp->caps.state_bytes;
 }
 
-static bool has_room_for_key(const struct lq_apply *apply, const struct lq_grantee *who)
+static bool has_room_for_key(const struct lq_apply *apply, const struct lq_grantee *grantee)
 {
     const struct lq_table *table = apply->table;
     uint64_t bytes = LQ_LOCK_BYTES + (uint64_t)apply->command->key_len;
-    bytes += lq_name_room(table, who->name) + (who->limit == 1 ? 0 : LQ_SHARER_BYTES);
+    bytes +=
+        lq_name_added_bytes(table, grantee->name) + (grantee->limit == 1 ? 0 : LQ_SHARER_BYTES);
     return table->locks.count < apply->stamp->caps.keys && has_room(apply, bytes);
 }
 
 static bool has_room_for_waiter(const struct lq_apply *apply, const struct lq_lock *lock,
-                                const struct lq_grantee *who)
+                                const struct lq_grantee *grantee)
 {
     const struct lq_table *table = apply->table;
     const struct lq_caps *caps = &apply->stamp->caps;
     uint64_t here = lock->queue == NULL ? 0 : lock->queue->count;
     return here < caps->waiters_per_key && table->waiters.count < caps->waiters &&
-           has_room(apply, lq_waiter_bytes(lock->key_len) + lq_name_room(table, who->name));
+           has_room(apply,
+                    lq_waiter_bytes(lock->key_len) + lq_name_added_bytes(table, grantee->name));
 }
 
 static void enqueue(struct lq_apply *apply, struct lq_lock *lock, struct lq_origin *origin,
-                    const struct lq_grantee *who)
+                    const struct lq_grantee *grantee)
 {
     struct lq_waiter *waiter = lq_malloc(sizeof *waiter);
     bool has_times = apply->table->level > 1;
     *waiter = (struct lq_waiter){.lock = lock,
                                  .origin = origin,
-                                 .seq = who->seq,
-                                 .owner = who->owner,
+                                 .seq = grantee->seq,
+                                 .owner = grantee->owner,
                                  .queued_ms = has_times ? apply->stamp->time_ms : LQ_NEVER,
                                  .wait_ms = has_times ? apply->command->wait_ms : 0,
-                                 .name = who->name,
-                                 .length = who->length,
-                                 .limit = who->limit};
+                                 .name = grantee->name,
+                                 .length = grantee->length,
+                                 .limit = grantee->limit};
     lq_queue_add(apply->table, waiter);
-    answer(apply, LQ_OUTCOME_QUEUED);
+    emit(apply, LQ_OUTCOME_QUEUED);
 }
 
 /* Whether the key can be had at once: nobody waits for it, and there is room beside its holders. */
-static bool is_open_to(const struct lq_lock *lock, const struct lq_grantee *who)
+static bool can_join(const struct lq_lock *lock, const struct lq_grantee *grantee)
 {
-    return (lock->queue == NULL || LQ_PLANTED(LQ_PLANT_OVERTAKE)) && lq_lock_fits(lock, who->limit);
+    return (lock->queue == NULL || LQ_PLANTED(LQ_PLANT_OVERTAKE)) &&
+           lq_lock_fits(lock, grantee->limit);
 }
 
 static void acquire_as(struct lq_apply *apply, struct lq_origin *origin,
-                       const struct lq_grantee *who)
+                       const struct lq_grantee *grantee)
 {
     struct lq_lock *lock = find_lock(apply);
-    if (lock == NULL && has_room_for_key(apply, who)) {
-        lq_lock_register(apply, who);
+    if (lock == NULL && has_room_for_key(apply, grantee)) {
+        lq_lock_register(apply, grantee);
     } else if (lock == NULL) {
-        answer(apply, LQ_OUTCOME_BUSY);
-    } else if (is_open_to(lock, who) &&
-               has_room(apply, LQ_SHARER_BYTES + lq_name_room(apply->table, who->name))) {
-        lq_lock_join(apply, lock, who);
-    } else if (is_open_to(lock, who)) {
-        answer(apply, LQ_OUTCOME_BUSY);
+        emit(apply, LQ_OUTCOME_BUSY);
+    } else if (can_join(lock, grantee) &&
+               has_room(apply,
+                        LQ_SHARER_BYTES + lq_name_added_bytes(apply->table, grantee->name))) {
+        lq_lock_join(apply, lock, grantee);
+    } else if (can_join(lock, grantee)) {
+        emit(apply, LQ_OUTCOME_BUSY);
     } else if (apply->command->wait_ms == 0) {
-        answer(apply, LQ_OUTCOME_TIMEOUT);
-    } else if (has_room_for_waiter(apply, lock, who)) {
-        enqueue(apply, lock, origin, who);
+        emit(apply, LQ_OUTCOME_TIMEOUT);
+    } else if (has_room_for_waiter(apply, lock, grantee)) {
+        enqueue(apply, lock, origin, grantee);
     } else {
-        answer(apply, LQ_OUTCOME_BUSY);
+        emit(apply, LQ_OUTCOME_BUSY);
     }
 }
 
@@ -152,19 +156,20 @@ static bool is_too_long(const struct lq_apply *apply)
 static void acquire(struct lq_apply *apply, struct lq_origin *origin)
 {
     const struct lq_command *command = apply->command;
-    struct lq_grantee who;
+    struct lq_grantee grantee;
     if (is_too_long(apply)) {
-        answer(apply, LQ_OUTCOME_TOO_LONG);
+        emit(apply, LQ_OUTCOME_TOO_LONG);
         return;
     }
-    who = (struct lq_grantee){.origin = command->origin,
-                              .seq = command->seq,
-                              .owner = command->owner,
-                              .name = lq_name_find(apply->table, command->name, command->name_len),
-                              .length = lq_deadline_length(command->lease_ms),
-                              .limit = command->limit};
-    lq_monitor_asked(apply);
-    acquire_as(apply, origin, &who);
+    grantee =
+        (struct lq_grantee){.origin = command->origin,
+                            .seq = command->seq,
+                            .owner = command->owner,
+                            .name = lq_name_find(apply->table, command->name, command->name_len),
+                            .length = lq_deadline_length(command->lease_ms),
+                            .limit = command->limit};
+    lq_monitor_acquire(apply);
+    acquire_as(apply, origin, &grantee);
 }
 
 /* The grant that the command names by its token, or NULL. */
@@ -185,11 +190,11 @@ static void release(struct lq_apply *apply)
     struct lq_lock *lock = find_lock(apply);
     struct lq_grant *grant = find_grant(apply, lock);
     if (grant == NULL) {
-        answer(apply, LQ_OUTCOME_NOT_HELD);
+        emit(apply, LQ_OUTCOME_NOT_HELD);
         return;
     }
-    answer(apply, LQ_OUTCOME_RELEASED);
-    lq_lock_pass_on(apply, lock, grant);
+    emit(apply, LQ_OUTCOME_RELEASED);
+    lq_lock_end_grant(apply, lock, grant);
 }
 
 static uint32_t rounded_ms(uint64_t lease_ms)
@@ -199,7 +204,7 @@ static uint32_t rounded_ms(uint64_t lease_ms)
 
 /* From level 3 the cap also bounds a renewal for the lease that the grant has. That lease was rounded
  * up, and one just below a cap of whole seconds is rounded further than the cap itself. */
-static bool is_kept_too_long(const struct lq_apply *apply, const struct lq_grant *grant)
+static bool is_reused_lease_too_long(const struct lq_apply *apply, const struct lq_grant *grant)
 {
     uint64_t max_ms = apply->stamp->caps.lease_ms;
     uint32_t has_ms = lq_deadline_ms(grant->length);
@@ -220,13 +225,13 @@ static void renew(struct lq_apply *apply)
     bool is_held = grant != NULL && grant->lease.end_ms > apply->stamp->time_ms;
     enum lq_outcome_kind kind = LQ_OUTCOME_UNCHANGED;
     uint16_t length;
-    if (is_too_long(apply) || (is_held && is_kept_too_long(apply, grant))) {
-        answer(apply, LQ_OUTCOME_TOO_LONG);
+    if (is_too_long(apply) || (is_held && is_reused_lease_too_long(apply, grant))) {
+        emit(apply, LQ_OUTCOME_TOO_LONG);
         return;
     }
     if (!is_held) {
-        lq_monitor_too_late(apply);
-        answer(apply, LQ_OUTCOME_NOT_HELD);
+        lq_monitor_late_renewal(apply);
+        emit(apply, LQ_OUTCOME_NOT_HELD);
         return;
     }
     length = command->lease_ms == 0 ? grant->length : lq_deadline_length(command->lease_ms);
@@ -248,7 +253,7 @@ static void cancel(struct lq_apply *apply, const struct lq_origin *origin)
     struct lq_waiter *waiter = lq_waiter_find(apply->table, origin, apply->command->target);
     struct lq_lock *lock;
     if (waiter == NULL) {
-        answer(apply, LQ_OUTCOME_NOT_QUEUED);
+        emit(apply, LQ_OUTCOME_NOT_QUEUED);
         return;
     }
     lock = waiter->lock;
@@ -276,7 +281,7 @@ static struct lq_grant *find_expired(const struct lq_apply *apply, struct lq_loc
     if (lock == NULL || apply->table->level < 3 || LQ_PLANTED(LQ_PLANT_EXPIRE_FIRST_ONLY)) {
         return NULL;
     }
-    grant = lock->is_shared ? lq_shared_holders_ends_first(lock->crowd) : &lock->grant;
+    grant = lock->is_shared ? lq_shared_holders_ends_first(lock->shared) : &lock->grant;
     return grant->lease.end_ms <= apply->stamp->time_ms ? grant : NULL;
 }
 
@@ -285,15 +290,15 @@ static void expire(struct lq_apply *apply)
     struct lq_lock *lock = find_lock(apply);
     struct lq_grant *grant = find_expired(apply, lock);
     if (grant == NULL) {
-        answer(apply, LQ_OUTCOME_STALE);
+        emit(apply, LQ_OUTCOME_STALE);
         return;
     }
-    answer(apply, LQ_OUTCOME_EXPIRED);
-    if (lock->is_shared && !apply->table->is_alone &&
+    emit(apply, LQ_OUTCOME_EXPIRED);
+    if (lock->is_shared && !apply->table->is_standalone &&
         grant->lease.end_ms <= apply->stamp->time_ms) {
         lq_lock_expire_sharers(apply, lock); /* so that an acquire needs only one ahead of it */
     } else {
-        lq_lock_pass_on(apply, lock, grant);
+        lq_lock_end_grant(apply, lock, grant);
     }
 }
 
@@ -301,7 +306,7 @@ static void expire(struct lq_apply *apply)
 static void admit(struct lq_apply *apply)
 {
     struct lq_lock *lock = find_lock(apply);
-    answer(apply, LQ_OUTCOME_ADMITTED);
+    emit(apply, LQ_OUTCOME_ADMITTED);
     if (lock != NULL) {
         lq_lock_admit(apply, lock, LQ_ADMIT_MAX);
     }
@@ -321,15 +326,15 @@ static void apply_from_origin(struct lq_apply *apply)
 {
     const struct lq_command *command = apply->command;
     struct lq_origin *origin = lq_origin_find_open(apply->table, command->origin);
-    bool is_again =
+    bool is_duplicate =
         LQ_PLANTED(LQ_PLANT_NO_DEDUPLICATION) && origin != NULL && command->seq <= origin->last_seq;
-    if (origin == NULL || (command->seq != origin->last_seq + 1 && !is_again)) {
-        answer(apply, LQ_OUTCOME_SKIPPED);
+    if (origin == NULL || (command->seq != origin->last_seq + 1 && !is_duplicate)) {
+        emit(apply, LQ_OUTCOME_SKIPPED);
         return;
     }
-    origin->last_seq = is_again ? origin->last_seq : command->seq;
+    origin->last_seq = is_duplicate ? origin->last_seq : command->seq;
     if (is_quarantined(apply)) {
-        answer(apply, LQ_OUTCOME_QUARANTINED);
+        emit(apply, LQ_OUTCOME_QUARANTINED);
         return;
     }
     switch ((enum lq_command_type)command->type) {
@@ -348,7 +353,7 @@ static void apply_from_origin(struct lq_apply *apply)
         cancel(apply, origin);
         break;
     case LQ_COMMAND_LOOK:
-        answer(apply, LQ_OUTCOME_LOOKED);
+        emit(apply, LQ_OUTCOME_LOOKED);
         break;
     case LQ_COMMAND_EXPIRE:
     case LQ_COMMAND_ADMIT:

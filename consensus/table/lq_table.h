@@ -125,10 +125,10 @@ struct lq_prefetch {
 };
 
 /* Fetches what the commands, which are well formed, will need; changes nothing. */
-void lq_table_look_ahead(const struct lq_table *table, struct lq_prefetch *ahead);
+void lq_table_look_ahead(const struct lq_table *table, struct lq_prefetch *batch);
 
 /* Applies the command at `i`, as lq_table_apply does. */
-void lq_table_apply_ahead(struct lq_table *table, const struct lq_prefetch *ahead, size_t i,
+void lq_table_apply_ahead(struct lq_table *table, const struct lq_prefetch *batch, size_t i,
                           const struct lq_stamp *stamp, struct lq_outcomes *outcomes);
 
 /* ---- Reading. */
@@ -263,9 +263,9 @@ size_t lq_table_origins(const struct lq_table *table, struct lq_origin_state *re
 
 /* What became of an ACQUIRE whose outcomes were not seen, because a snapshot took their place. */
 enum lq_fate {
-    LQ_FATE_WAITING, /* it is queued */
-    LQ_FATE_HOLDING, /* the key is held by its grant */
-    LQ_FATE_GONE,    /* neither: not applied, or refused, cancelled, or its grant ended */
+    LQ_ACQUIRE_WAITING, /* it is queued */
+    LQ_FATE_HOLDING,    /* the key is held by its grant */
+    LQ_FATE_GONE,       /* neither: not applied, or refused, cancelled, or its grant ended */
 };
 
 /* The fate of the acquire (origin, seq) of a key. HOLDING: also fills the outcome GRANTED that it

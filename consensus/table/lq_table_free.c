@@ -9,9 +9,9 @@ static uint64_t free_lock(struct lq_lock *lock)
     struct lq_list *member;
     uint64_t n = 1;
     if (lock->is_shared) {
-        n = lock->crowd->count;
-        while ((member = lq_list_take(&lock->crowd->sharers)) != NULL) {
-            lq_free(LQ_CONTAINER(member, struct lq_sharer, in_crowd));
+        n = lock->shared->count;
+        while ((member = lq_list_take(&lock->shared->sharers)) != NULL) {
+            lq_free(LQ_CONTAINER(member, struct lq_sharer, in_shared));
         }
         lq_shared_holders_end(lock);
     }
@@ -33,7 +33,7 @@ static void visit_waiter(struct lq_map_node *node, void *argument)
 }
 
 /* What is left once locks and waiters are freed. */
-static void free_frame(struct lq_table *table)
+static void free_remainder(struct lq_table *table)
 {
     struct lq_list *member;
     while ((member = lq_list_take(&table->origins)) != NULL) {
@@ -60,7 +60,7 @@ void lq_table_free(struct lq_table *table)
     LQ_CHECK(table->snapshot == NULL);
     lq_map_each(&table->waiters, visit_waiter, NULL);
     lq_map_each(&table->locks, visit_lock, NULL);
-    free_frame(table);
+    free_remainder(table);
 }
 
 bool lq_table_free_part(struct lq_table *table, uint64_t budget)
@@ -82,6 +82,6 @@ bool lq_table_free_part(struct lq_table *table, uint64_t budget)
     if (lq_names_free_part(&table->names, budget) == 0) {
         return false; /* there may be more */
     }
-    free_frame(table);
+    free_remainder(table);
     return true;
 }

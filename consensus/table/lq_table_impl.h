@@ -32,7 +32,7 @@ struct lq_queue {
     struct lq_heap_node by_deadline; /* the lock's, among the contended ones */
     struct lq_list in_admits;        /* while there is room for the first waiter */
     struct lq_list in_queues;
-    uint64_t census; /* the last that visited it, or in which it was made */
+    uint64_t scan_id; /* the last that visited it, or in which it was made */
 };
 
 /* A registered key. Its fields are ordered for size: a million of these are held. */
@@ -41,8 +41,8 @@ struct lq_lock {
     struct lq_map_node by_key;
     struct lq_queue *queue; /* NULL: nobody waits */
     union {
-        struct lq_grant grant;           /* the only holder */
-        struct lq_shared_holders *crowd; /* is_shared: the holders */
+        struct lq_grant grant;            /* the only holder */
+        struct lq_shared_holders *shared; /* is_shared: the holders */
     };
     uint32_t name; /* of the only holder, see lq_name_intern.c */
     uint16_t key_len;
@@ -62,7 +62,7 @@ struct lq_shared_holders {
 };
 
 struct lq_sharer {
-    struct lq_list in_crowd;     /* what neighbours change stands together, for the cache */
+    struct lq_list in_shared;    /* what neighbours change stands together, for the cache */
     struct lq_map_node by_token; /* among all sharers of the table */
     struct lq_heap_node by_end;
     struct lq_heap_node by_limit;
@@ -145,7 +145,7 @@ struct lq_table {
     struct lq_instance instance;
     uint8_t *former_members; /* owned; the instance points here */
     uint8_t level;
-    bool is_alone;                /* see lq_table_new_alone */
+    bool is_standalone;           /* see lq_table_new_alone */
     struct lq_snapshot *snapshot; /* being written, or NULL */
     uint64_t digest;              /* sum over locks and waiters, see lq_digest.c */
 
@@ -154,7 +154,7 @@ struct lq_table {
     struct lq_searches *searches; /* see lq_prefix_search.c */
     struct lq_lister *lister;     /* see lq_listing.c */
     struct lq_list queues;        /* struct lq_queue, all */
-    uint64_t census;              /* the number of the latest */
+    uint64_t scan_id;             /* the number of the latest */
 };
 
 /* The command being applied, as its steps hand it on. */
@@ -194,31 +194,31 @@ uint64_t lq_names_free_part(struct lq_names *names, uint64_t budget);
 
 /* The number of a name; 0 for none (`len` 0). It is valid until the next call, or as long as somebody
  * carries it. */
-uint32_t lq_name_look_up(struct lq_table *table, const uint8_t *text, uint8_t len);
+uint32_t lq_name_intern(struct lq_table *table, const uint8_t *text, uint8_t len);
 
 static inline uint32_t lq_name_find(struct lq_table *table, const uint8_t *text, uint8_t len)
 {
-    return len == 0 ? 0 : lq_name_look_up(table, text, len);
+    return len == 0 ? 0 : lq_name_intern(table, text, len);
 }
 
 /* What it would add to the size of the state if one more carried it. */
-uint64_t lq_name_room(const struct lq_table *table, uint32_t number);
+uint64_t lq_name_added_bytes(const struct lq_table *table, uint32_t number);
 
 /* One more, or one less, carries this name, which is not 0. */
-void lq_name_count(struct lq_table *table, uint32_t number);
-void lq_name_discount(struct lq_table *table, uint32_t number);
+void lq_name_ref(struct lq_table *table, uint32_t number);
+void lq_name_unref(struct lq_table *table, uint32_t number);
 
 static inline void lq_name_hold(struct lq_table *table, uint32_t number)
 {
     if (number != 0) {
-        lq_name_count(table, number);
+        lq_name_ref(table, number);
     }
 }
 
 static inline void lq_name_drop(struct lq_table *table, uint32_t number)
 {
     if (number != 0) {
-        lq_name_discount(table, number);
+        lq_name_unref(table, number);
     }
 }
 
@@ -250,7 +250,7 @@ static inline struct lq_lock *lq_lock_of_link(const struct lq_list *link)
 /* What locks are ordered by: the token of the holder, or of the first that its crowd had. */
 static inline uint64_t lq_lock_token(const struct lq_lock *lock)
 {
-    return lock->is_shared ? lock->crowd->token : lock->grant.token;
+    return lock->is_shared ? lock->shared->token : lock->grant.token;
 }
 
 /* Registers a key, which has no holder yet: that is the caller's to mend. */
@@ -278,7 +278,7 @@ bool lq_lock_fits(const struct lq_lock *lock, uint16_t limit);
 void lq_lock_join(struct lq_apply *apply, struct lq_lock *lock, const struct lq_grantee *grantee);
 
 /* Ends a grant: waiters that fit are granted, as lq_lock_admit does, or the key is deleted. */
-void lq_lock_pass_on(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant);
+void lq_lock_end_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant);
 
 /* The same for all grants of a shared lock whose lease has ended; there is one. */
 void lq_lock_expire_sharers(struct lq_apply *apply, struct lq_lock *lock);
@@ -324,13 +324,13 @@ void lq_shared_holders_end(struct lq_lock *lock);
 struct lq_sharer *lq_sharer_new(struct lq_lock *lock, uint32_t name);
 
 /* Adds a sharer whose grant is complete, or takes it out and frees it; its lease aside. */
-void lq_shared_holders_enter(struct lq_table *table, struct lq_sharer *sharer);
-void lq_shared_holders_leave(struct lq_table *table, struct lq_sharer *sharer);
+void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer);
+void lq_shared_holders_remove(struct lq_table *table, struct lq_sharer *sharer);
 
 /* The sharer whose lease ends first. */
-static inline struct lq_grant *lq_shared_holders_ends_first(const struct lq_shared_holders *crowd)
+static inline struct lq_grant *lq_shared_holders_ends_first(const struct lq_shared_holders *shared)
 {
-    return &LQ_CONTAINER(lq_heap_first(&crowd->ends), struct lq_sharer, by_end)->grant;
+    return &LQ_CONTAINER(lq_heap_first(&shared->ends), struct lq_sharer, by_end)->grant;
 }
 
 struct lq_sharer *lq_sharer_find(const struct lq_table *table, const struct lq_lock *lock,
@@ -355,7 +355,7 @@ bool lq_queue_has_room(const struct lq_lock *lock);
 
 /* To be called when holders or waiters of a lock changed: its deadline counts while somebody waits,
  * and it is noted whether there is room for the first of them. */
-void lq_queue_settle(struct lq_table *table, struct lq_lock *lock);
+void lq_queue_reindex(struct lq_table *table, struct lq_lock *lock);
 
 /* Takes a waiter out of its queue and frees it. */
 void lq_waiter_remove(struct lq_table *table, struct lq_waiter *waiter);
@@ -371,10 +371,10 @@ struct lq_holder lq_holder_of(const struct lq_table *table, const struct lq_gran
 /* ---- lq_monitor.c: each does nothing unless the table has a monitor. */
 
 /* An acquire came; a grant was made; a renewal is refused. */
-void lq_monitor_asked(const struct lq_apply *apply);
+void lq_monitor_acquire(const struct lq_apply *apply);
 void lq_monitor_granted(const struct lq_apply *apply, const struct lq_grant *grant,
                         uint64_t queued_ms);
-void lq_monitor_too_late(const struct lq_apply *apply);
+void lq_monitor_late_renewal(const struct lq_apply *apply);
 
 /* To be called before a grant is renewed or ends, and before a waiter leaves without one. */
 void lq_monitor_renewing(const struct lq_apply *apply, const struct lq_grant *grant,
@@ -385,19 +385,19 @@ void lq_monitor_leaving(const struct lq_table *table, const struct lq_waiter *wa
 
 /* ---- lq_snapshot_write.c, lq_listing.c, lq_prefix_search.c: those who read the table in slices. */
 
-void lq_snapshot_keep(struct lq_snapshot *snapshot, struct lq_lock *lock);
-void lq_snapshot_pass(struct lq_snapshot *snapshot, struct lq_lock *lock);
-void lq_census_visit(struct lq_table *table, struct lq_queue *queue);
+void lq_snapshot_preserve(struct lq_snapshot *snapshot, struct lq_lock *lock);
+void lq_snapshot_unlink(struct lq_snapshot *snapshot, struct lq_lock *lock);
+void lq_queue_scan_visit(struct lq_table *table, struct lq_queue *queue);
 void lq_searches_forget(struct lq_table *table, struct lq_lock *lock);
 
 /* To be called before a lock, or anything of its queue, is changed. */
 static inline void lq_lock_will_change(struct lq_table *table, struct lq_lock *lock)
 {
     if (table->snapshot != NULL) {
-        lq_snapshot_keep(table->snapshot, lock);
+        lq_snapshot_preserve(table->snapshot, lock);
     }
-    if (lock->queue != NULL && lock->queue->census != table->census) {
-        lq_census_visit(table, lock->queue);
+    if (lock->queue != NULL && lock->queue->scan_id != table->scan_id) {
+        lq_queue_scan_visit(table, lock->queue);
     }
 }
 
@@ -405,7 +405,7 @@ static inline void lq_lock_will_change(struct lq_table *table, struct lq_lock *l
 static inline void lq_lock_will_move(struct lq_table *table, struct lq_lock *lock)
 {
     if (table->snapshot != NULL) {
-        lq_snapshot_pass(table->snapshot, lock);
+        lq_snapshot_unlink(table->snapshot, lock);
     }
     if (lock->is_searched) {
         lq_searches_forget(table, lock);
@@ -435,29 +435,29 @@ void lq_origin_drop_waiters(struct lq_table *table, struct lq_origin *origin);
 /* What a holder, a crowd without its sharers, or a waiter at its place in the queue contributes to the
  * digest. */
 uint64_t lq_digest_grant(const struct lq_table *table, const struct lq_grant *grant);
-uint64_t lq_digest_crowd(const struct lq_lock *lock);
+uint64_t lq_digest_shared_lock(const struct lq_lock *lock);
 uint64_t lq_digest_waiter(const struct lq_table *table, const struct lq_waiter *waiter);
 
 /* Adds that to the digest, or takes it away again. Around each change: leave with the old values, enter
  * with the new ones. */
-static inline void lq_digest_grant_enter(struct lq_table *table, const struct lq_grant *grant)
+static inline void lq_digest_grant_add(struct lq_table *table, const struct lq_grant *grant)
 {
-    table->digest += table->is_alone ? 0 : lq_digest_grant(table, grant);
+    table->digest += table->is_standalone ? 0 : lq_digest_grant(table, grant);
 }
 
-static inline void lq_digest_grant_leave(struct lq_table *table, const struct lq_grant *grant)
+static inline void lq_digest_grant_remove(struct lq_table *table, const struct lq_grant *grant)
 {
-    table->digest -= table->is_alone ? 0 : lq_digest_grant(table, grant);
+    table->digest -= table->is_standalone ? 0 : lq_digest_grant(table, grant);
 }
 
-static inline void lq_digest_waiter_enter(struct lq_table *table, const struct lq_waiter *waiter)
+static inline void lq_digest_waiter_add(struct lq_table *table, const struct lq_waiter *waiter)
 {
-    table->digest += table->is_alone ? 0 : lq_digest_waiter(table, waiter);
+    table->digest += table->is_standalone ? 0 : lq_digest_waiter(table, waiter);
 }
 
-static inline void lq_digest_waiter_leave(struct lq_table *table, const struct lq_waiter *waiter)
+static inline void lq_digest_waiter_remove(struct lq_table *table, const struct lq_waiter *waiter)
 {
-    table->digest -= table->is_alone ? 0 : lq_digest_waiter(table, waiter);
+    table->digest -= table->is_standalone ? 0 : lq_digest_waiter(table, waiter);
 }
 
 /* ---- lq_cluster_instance.c */

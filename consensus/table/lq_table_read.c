@@ -69,7 +69,7 @@ void lq_table_key_expired(const struct lq_table *table, const uint8_t *key, size
     struct lq_heap_node *nodes[LQ_EXPIRED_LISTED + 1];
     size_t n = 0;
     if (lock != NULL && lock->is_shared) {
-        n = lq_heap_up_to(&lock->crowd->ends, time_ms, nodes, LQ_EXPIRED_LISTED + 1);
+        n = lq_heap_up_to(&lock->shared->ends, time_ms, nodes, LQ_EXPIRED_LISTED + 1);
         for (size_t i = 0; i < n && i < LQ_EXPIRED_LISTED; i++) {
             ret_expired->tokens[i] = LQ_CONTAINER(nodes[i], struct lq_sharer, by_end)->grant.token;
         }
@@ -98,7 +98,7 @@ size_t lq_table_due_all(const struct lq_table *table, uint64_t time_ms, size_t m
                         void *context)
 {
     struct due_visit all = {.visit = visit, .context = context};
-    return lq_deadlines_each_ended(&table->leases, time_ms, max, visit_due, &all);
+    return lq_deadlines_each_expired(&table->leases, time_ms, max, visit_due, &all);
 }
 
 /* ---- Holders. */
@@ -110,20 +110,20 @@ static const struct lq_grant *grant_at(const struct lq_lock *lock, size_t index)
     if (!lock->is_shared) {
         return index == 0 ? &lock->grant : NULL;
     }
-    if (index >= lock->crowd->count) {
+    if (index >= lock->shared->count) {
         return NULL;
     }
-    for (at = lock->crowd->sharers.next; index > 0; index--) {
+    for (at = lock->shared->sharers.next; index > 0; index--) {
         at = at->next;
     }
-    return &LQ_CONTAINER(at, const struct lq_sharer, in_crowd)->grant;
+    return &LQ_CONTAINER(at, const struct lq_sharer, in_shared)->grant;
 }
 
 static struct lq_holder count_of(const struct lq_lock *lock)
 {
     return (struct lq_holder){
-        .n_holders = lock->is_shared ? (uint16_t)lock->crowd->count : 1,
-        .limit = lock->is_shared ? (uint16_t)lq_heap_first_ms(&lock->crowd->limits) : 1,
+        .n_holders = lock->is_shared ? (uint16_t)lock->shared->count : 1,
+        .limit = lock->is_shared ? (uint16_t)lq_heap_first_ms(&lock->shared->limits) : 1,
         .n_waiters = lock->queue == NULL ? 0 : (uint32_t)lock->queue->count};
 }
 
@@ -169,16 +169,16 @@ bool lq_table_grant(const struct lq_table *table, const uint8_t *key, size_t key
 }
 
 /* The holder behind this one, or NULL. */
-static const struct lq_grant *grant_behind(const struct lq_lock *lock, const struct lq_grant *grant)
+static const struct lq_grant *next_grant(const struct lq_lock *lock, const struct lq_grant *grant)
 {
     const struct lq_list *next;
     if (!lock->is_shared) {
         return NULL;
     }
-    next = LQ_CONTAINER(grant, const struct lq_sharer, grant)->in_crowd.next;
-    return next == &lock->crowd->sharers
+    next = LQ_CONTAINER(grant, const struct lq_sharer, grant)->in_shared.next;
+    return next == &lock->shared->sharers
                ? NULL
-               : &LQ_CONTAINER(next, const struct lq_sharer, in_crowd)->grant;
+               : &LQ_CONTAINER(next, const struct lq_sharer, in_shared)->grant;
 }
 
 size_t lq_table_holders(const struct lq_table *table, const uint8_t *key, size_t key_len,
@@ -187,7 +187,7 @@ size_t lq_table_holders(const struct lq_table *table, const uint8_t *key, size_t
     const struct lq_lock *lock = lock_of(table, key, key_len);
     const struct lq_grant *grant = lock == NULL ? NULL : grant_at(lock, range.offset);
     size_t n = 0;
-    for (; grant != NULL && n < range.max; grant = grant_behind(lock, grant)) {
+    for (; grant != NULL && n < range.max; grant = next_grant(lock, grant)) {
         ret_holders[n++] = lq_holder_of(table, grant);
     }
     return n;
@@ -268,18 +268,17 @@ enum lq_fate lq_table_fate(const struct lq_table *table, struct lq_origin_id ori
     const struct lq_grant *grant =
         lock == NULL ? NULL : lq_grant_of_command(table, lock, origin, seq);
     if (open != NULL && lq_waiter_find(table, open, seq) != NULL) {
-        return LQ_FATE_WAITING;
+        return LQ_ACQUIRE_WAITING;
     }
     if (grant == NULL) {
         return LQ_FATE_GONE;
     }
-    *ret =
-        (struct lq_outcome){.kind = LQ_OUTCOME_GRANTED,
-                            .lease_ms = lq_deadline_ms(grant->length),
-                            .origin = origin,
-                            .seq = seq,
-                            .token = grant->token,
-                            .stamp_ms = lq_deadline_beginning(grant->lease.end_ms, grant->length)};
+    *ret = (struct lq_outcome){.kind = LQ_OUTCOME_GRANTED,
+                               .lease_ms = lq_deadline_ms(grant->length),
+                               .origin = origin,
+                               .seq = seq,
+                               .token = grant->token,
+                               .stamp_ms = lq_deadline_start(grant->lease.end_ms, grant->length)};
     return LQ_FATE_HOLDING;
 }
 

@@ -40,8 +40,8 @@ static struct lq_waiter *first_of(const struct lq_queue *queue)
 static void make_queue(struct lq_table *table, struct lq_lock *lock)
 {
     struct lq_queue *queue = lq_malloc(sizeof *queue);
-    *queue =
-        (struct lq_queue){.lock = lock, .by_deadline.place = LQ_HEAP_OUT, .census = table->census};
+    *queue = (struct lq_queue){
+        .lock = lock, .by_deadline.place = LQ_HEAP_OUT, .scan_id = table->scan_id};
     lq_list_append(&table->queues, &queue->in_queues);
     lq_list_init(&queue->waiters);
     lq_list_init(&queue->in_admits);
@@ -72,7 +72,7 @@ void lq_queue_add(struct lq_table *table, struct lq_waiter *waiter)
     lq_map_insert(&table->waiters, &waiter->by_command, hash_command(waiter->origin, waiter->seq));
     table->state_bytes += lq_waiter_bytes(lock->key_len);
     lq_name_hold(table, waiter->name);
-    lq_digest_waiter_enter(table, waiter);
+    lq_digest_waiter_add(table, waiter);
 }
 
 bool lq_queue_has_room(const struct lq_lock *lock)
@@ -80,7 +80,7 @@ bool lq_queue_has_room(const struct lq_lock *lock)
     return lock->queue != NULL && lq_lock_fits(lock, first_of(lock->queue)->limit);
 }
 
-void lq_queue_settle(struct lq_table *table, struct lq_lock *lock)
+void lq_queue_reindex(struct lq_table *table, struct lq_lock *lock)
 {
     struct lq_queue *queue = lock->queue;
     if (queue == NULL) {
@@ -117,25 +117,24 @@ static void forget_waiter(struct lq_table *table, struct lq_waiter *waiter)
 /* Takes neighbours, from `first` to `last`, out of their queue and frees them. From the back, so
  * that each still has its predecessor when it leaves the digest; only the waiter behind them gets a
  * new predecessor. */
-static void remove_neighbours(struct lq_table *table, struct lq_waiter *first,
-                              struct lq_waiter *last)
+static void remove_range(struct lq_table *table, struct lq_waiter *first, struct lq_waiter *last)
 {
     struct lq_lock *lock = first->lock;
     struct lq_list *before = first->in_queue.prev, *at = &last->in_queue;
     struct lq_waiter *next = successor(last);
     lq_lock_will_change(table, lock);
     if (next != NULL) {
-        lq_digest_waiter_leave(table, next);
+        lq_digest_waiter_remove(table, next);
     }
     before->next = last->in_queue.next;
     before->next->prev = before;
     if (next != NULL) {
-        lq_digest_waiter_enter(table, next);
+        lq_digest_waiter_add(table, next);
     }
     while (at != before) {
         struct lq_waiter *waiter = LQ_CONTAINER(at, struct lq_waiter, in_queue);
         at = at->prev;
-        lq_digest_waiter_leave(table, waiter);
+        lq_digest_waiter_remove(table, waiter);
         forget_waiter(table, waiter);
     }
     if (lock->queue->count == 0) {
@@ -147,8 +146,8 @@ void lq_waiter_remove(struct lq_table *table, struct lq_waiter *waiter)
 {
     struct lq_lock *lock = waiter->lock;
     lq_monitor_leaving(table, waiter, LQ_EVENT_CANCELLED);
-    remove_neighbours(table, waiter, waiter);
-    lq_queue_settle(table, lock);
+    remove_range(table, waiter, waiter);
+    lq_queue_reindex(table, lock);
 }
 
 void lq_waiter_remove_run(struct lq_table *table, struct lq_waiter *first)
@@ -160,8 +159,8 @@ void lq_waiter_remove_run(struct lq_table *table, struct lq_waiter *first)
         lq_monitor_leaving(table, next, LQ_EVENT_DROPPED);
         last = next;
     }
-    remove_neighbours(table, first, last);
-    lq_queue_settle(table, lock);
+    remove_range(table, first, last);
+    lq_queue_reindex(table, lock);
 }
 
 struct lq_grantee lq_queue_take(struct lq_table *table, struct lq_lock *lock)
@@ -175,6 +174,6 @@ struct lq_grantee lq_queue_take(struct lq_table *table, struct lq_lock *lock)
                                  .length = first->length,
                                  .limit = first->limit};
     lq_name_hold(table, grantee.name); /* for the grant that it becomes */
-    remove_neighbours(table, first, first);
+    remove_range(table, first, first);
     return grantee;
 }

@@ -29,7 +29,7 @@ static bool is_one_of(char c, const char *chars)
 }
 
 /* Goes over `len` bytes. */
-static void pass(struct lq_conf *conf, size_t len)
+static void advance(struct lq_conf *conf, size_t len)
 {
     for (; len > 0; len--) {
         conf->line += *conf->at++ == '\n';
@@ -38,38 +38,38 @@ static void pass(struct lq_conf *conf, size_t len)
 
 /* ---- What begins at conf->at. Each goes over it, and returns END if there is nothing to say. */
 
-static enum lq_conf_find pass_text(struct lq_conf *conf)
+static enum lq_conf_find scan_string(struct lq_conf *conf)
 {
     size_t len = 1;
     while (conf->at[len] != '"') {
         len += conf->at[len] == '\\';
         if (conf->at[len] == '\n' || conf->at[len] == '\0') {
-            return LQ_CONF_OPEN_TEXT;
+            return LQ_CONF_OPEN_STRING;
         }
         len++;
     }
-    pass(conf, len + 1);
+    advance(conf, len + 1);
     return LQ_CONF_END;
 }
 
-static enum lq_conf_find pass_comment(struct lq_conf *conf)
+static enum lq_conf_find scan_comment(struct lq_conf *conf)
 {
     const char *end = strstr(conf->at + 2, "*/");
     if (end == NULL) {
         return LQ_CONF_OPEN_COMMENT;
     }
-    pass(conf, (size_t)(end + 2 - conf->at));
+    advance(conf, (size_t)(end + 2 - conf->at));
     return LQ_CONF_END;
 }
 
-static enum lq_conf_find pass_name(struct lq_conf *conf)
+static enum lq_conf_find scan_name(struct lq_conf *conf)
 {
     size_t len = strspn(conf->at, LETTERS DIGITS "_-*");
     size_t kept = len < LQ_CONF_NAME ? len : LQ_CONF_NAME - 1;
     memcpy(conf->name, conf->at, kept);
     conf->name[kept] = '\0';
     conf->name_line = conf->line;
-    pass(conf, len);
+    advance(conf, len);
     return LQ_CONF_END;
 }
 
@@ -102,7 +102,7 @@ static enum lq_conf_find refuse_number(struct lq_conf *conf, enum lq_conf_find f
     return fault;
 }
 
-static enum lq_conf_find pass_number(struct lq_conf *conf)
+static enum lq_conf_find scan_number(struct lq_conf *conf)
 {
     const char *digits = conf->at + strspn(conf->at, "+-"), *end;
     bool is_hex = digits[0] == '0' && (digits[1] | 0x20) == 'x';
@@ -115,24 +115,24 @@ static enum lq_conf_find pass_number(struct lq_conf *conf)
     } else if (*end != 'L' && is_large(digits, len, is_hex ? 16 : 10)) {
         return refuse_number(conf, LQ_CONF_LARGE);
     }
-    pass(conf, (size_t)(end + strspn(end, "L") - conf->at));
+    advance(conf, (size_t)(end + strspn(end, "L") - conf->at));
     return LQ_CONF_END;
 }
 
 /* @include "path", if it stands there: libconfig is not to see it. */
-static enum lq_conf_find take_include(struct lq_conf *conf)
+static enum lq_conf_find scan_include(struct lq_conf *conf)
 {
     static const char word[] = "@include";
     size_t blanks = strspn(conf->at + sizeof word - 1, " \t"), len = 0;
     char *end = conf->at + sizeof word - 1 + blanks;
     if (blanks == 0 || *end != '"') {
-        pass(conf, 1);
+        advance(conf, 1);
         return LQ_CONF_END;
     }
     for (end++; *end != '"'; end++) {
         end += *end == '\\';
         if (*end == '\n' || *end == '\0') {
-            return LQ_CONF_OPEN_TEXT;
+            return LQ_CONF_OPEN_STRING;
         }
         if (len == LQ_CONF_PATH - 1) {
             return LQ_CONF_LONG_PATH;
@@ -145,41 +145,41 @@ static enum lq_conf_find take_include(struct lq_conf *conf)
 }
 
 /* Other than in names and numbers, which begin with what is listed there. */
-static enum lq_conf_find pass_other(struct lq_conf *conf)
+static enum lq_conf_find scan_other(struct lq_conf *conf)
 {
     if (*conf->at == '#' || strncmp(conf->at, "//", 2) == 0) {
-        pass(conf, strcspn(conf->at, "\n"));
+        advance(conf, strcspn(conf->at, "\n"));
     } else if (strncmp(conf->at, "\xC2\xA0", 2) == 0) { /* a blank that does not break */
         memset(conf->at, ' ', 2);
     } else {
-        pass(conf, 1);
+        advance(conf, 1);
     }
     return LQ_CONF_END;
 }
 
-static enum lq_conf_find pass_token(struct lq_conf *conf)
+static enum lq_conf_find scan_token(struct lq_conf *conf)
 {
     const char *at = conf->at;
     if (*at == '"') {
-        return pass_text(conf);
+        return scan_string(conf);
     }
     if (strncmp(at, "/*", 2) == 0) {
-        return pass_comment(conf);
+        return scan_comment(conf);
     }
     if (strncmp(at, "@include", strlen("@include")) == 0) {
-        return take_include(conf);
+        return scan_include(conf);
     }
     if (is_one_of(*at, LETTERS "*")) {
-        return pass_name(conf);
+        return scan_name(conf);
     }
-    return is_one_of(*at, DIGITS "+-.") ? pass_number(conf) : pass_other(conf);
+    return is_one_of(*at, DIGITS "+-.") ? scan_number(conf) : scan_other(conf);
 }
 
 enum lq_conf_find lq_conf_next(struct lq_conf *conf)
 {
     enum lq_conf_find found = LQ_CONF_END;
     while (found == LQ_CONF_END && *conf->at != '\0') {
-        found = pass_token(conf);
+        found = scan_token(conf);
     }
     return found;
 }
@@ -191,7 +191,7 @@ const char *lq_conf_fault_text(enum lq_conf_find fault)
         return "a number above 2147483647 needs an L behind it, or quotes: \"8G\", \"8589934592\"";
     case LQ_CONF_ZERO:
         return "a number that begins with 0 can be read in two ways: leave the 0 out";
-    case LQ_CONF_OPEN_TEXT:
+    case LQ_CONF_OPEN_STRING:
         return "a text in quotes ends on its own line: a quote is missing";
     case LQ_CONF_OPEN_COMMENT:
         return "the comment that begins here with /* is never closed";

@@ -23,7 +23,7 @@ enum lq_conf_find {
     /* Faults, at `line`; that of a number is where its key stands. */
     LQ_CONF_LARGE,        /* an integer that libconfig would cut */
     LQ_CONF_ZERO,         /* an integer that begins with 0: some take it for octal */
-    LQ_CONF_OPEN_TEXT,    /* a text in quotes that goes beyond its line */
+    LQ_CONF_OPEN_STRING,  /* a text in quotes that goes beyond its line */
     LQ_CONF_OPEN_COMMENT, /* a comment that is never closed */
     LQ_CONF_LONG_PATH,    /* of a file to be included */
 };

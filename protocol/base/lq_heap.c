@@ -76,7 +76,7 @@ static void sift_down(struct lq_heap *heap, size_t place, struct lq_heap_entry v
 }
 
 /* Puts `value` where it belongs, starting from a place that is free. */
-static void settle(struct lq_heap *heap, size_t place, struct lq_heap_entry value)
+static void sift(struct lq_heap *heap, size_t place, struct lq_heap_entry value)
 {
     if (place > 0 && value.at_ms < entry(heap, (place - 1) / CHILDREN)->at_ms) {
         sift_up(heap, place, value);
@@ -85,26 +85,26 @@ static void settle(struct lq_heap *heap, size_t place, struct lq_heap_entry valu
     }
 }
 
-static void add_segment(struct lq_heap *heap, size_t room)
+static void add_segment(struct lq_heap *heap, size_t capacity)
 {
     if (heap->n_segments == heap->cap_segments) {
         heap->cap_segments = heap->cap_segments == 0 ? 1 : 4 * heap->cap_segments;
         heap->segments =
             lq_realloc(heap->segments, heap->cap_segments, sizeof(struct lq_heap_entry *));
     }
-    heap->segments[heap->n_segments] = lq_malloc(room * sizeof(struct lq_heap_entry));
+    heap->segments[heap->n_segments] = lq_malloc(capacity * sizeof(struct lq_heap_entry));
     heap->n_segments++;
-    heap->room += room;
+    heap->capacity += capacity;
 }
 
 static void grow(struct lq_heap *heap)
 {
-    if (heap->n_segments != 1 || heap->room == SEGMENT) {
+    if (heap->n_segments != 1 || heap->capacity == SEGMENT) {
         add_segment(heap, heap->n_segments == 0 ? SMALLEST : SEGMENT);
         return;
     }
-    heap->room *= 2;
-    heap->segments[0] = lq_realloc(heap->segments[0], heap->room, sizeof(struct lq_heap_entry));
+    heap->capacity *= 2;
+    heap->segments[0] = lq_realloc(heap->segments[0], heap->capacity, sizeof(struct lq_heap_entry));
 }
 
 /* Keeps one spare segment, so that a count that swings around a boundary does not allocate each
@@ -113,7 +113,7 @@ static void drop_segments(struct lq_heap *heap)
 {
     while (heap->n_segments > heap->count / SEGMENT + 2) {
         heap->n_segments--;
-        heap->room -= SEGMENT;
+        heap->capacity -= SEGMENT;
         lq_free(heap->segments[heap->n_segments]);
     }
 }
@@ -121,7 +121,7 @@ static void drop_segments(struct lq_heap *heap)
 void lq_heap_insert(struct lq_heap *heap, struct lq_heap_node *node, uint64_t at_ms)
 {
     LQ_CHECK(node->place == LQ_HEAP_OUT && heap->count < LQ_HEAP_OUT - 1);
-    if (heap->count == heap->room) {
+    if (heap->count == heap->capacity) {
         grow(heap);
     }
     heap->count++;
@@ -131,7 +131,7 @@ void lq_heap_insert(struct lq_heap *heap, struct lq_heap_node *node, uint64_t at
 void lq_heap_move(struct lq_heap *heap, struct lq_heap_node *node, uint64_t at_ms)
 {
     LQ_CHECK(node->place < heap->count && entry(heap, node->place)->node == node);
-    settle(heap, node->place, (struct lq_heap_entry){.at_ms = at_ms, .node = node});
+    sift(heap, node->place, (struct lq_heap_entry){.at_ms = at_ms, .node = node});
 }
 
 void lq_heap_remove(struct lq_heap *heap, struct lq_heap_node *node)
@@ -140,7 +140,7 @@ void lq_heap_remove(struct lq_heap *heap, struct lq_heap_node *node)
     LQ_CHECK(place < heap->count && entry(heap, place)->node == node);
     heap->count--;
     if (place < heap->count) {
-        settle(heap, place, *entry(heap, heap->count));
+        sift(heap, place, *entry(heap, heap->count));
     }
     node->place = LQ_HEAP_OUT;
     drop_segments(heap);

@@ -33,7 +33,7 @@ struct lq_heap_entry;
 struct lq_heap {
     struct lq_heap_entry **segments;
     size_t n_segments;   /* allocated */
-    size_t room;         /* members that fit into them */
+    size_t capacity;     /* members that fit into them */
     size_t cap_segments; /* room in the array of pointers */
     size_t count;        /* members */
 };

@@ -10,7 +10,7 @@
  * The time asleep can be misread in one direction only. CLOCK_BOOTTIME is read first, so a pause
  * between the two makes it too small, never too large; and the largest one seen counts. Too large
  * would be for good: a server would end leases early from then on. Too small lets a client believe
- * in its lease for too long, so a look that took LQ_LEASE_CLOCK_LOOK_NS is not trusted, and the next
+ * in its lease for too long, so a look that took LQ_LEASE_CLOCK_SAMPLE_NS is not trusted, and the next
  * call looks again. Until then, what is told is at least the time at which the call began, but for
  * the tenth of the pause by which the clocks may differ.
  *
@@ -25,7 +25,7 @@
 #include <stdint.h>
 
 /* How long the time asleep is believed, and how exact it is. */
-#define LQ_LEASE_CLOCK_LOOK_NS 1000000
+#define LQ_LEASE_CLOCK_SAMPLE_NS 1000000
 
 enum lq_lease_clock_clock {
     LQ_LEASE_CLOCK_RAW = 0,       /* CLOCK_MONOTONIC_RAW */
@@ -37,8 +37,8 @@ enum lq_lease_clock_clock {
 typedef int64_t lq_lease_clock_read_fn(void *context, enum lq_lease_clock_clock clock);
 
 struct lq_lease_clock {
-    _Atomic int64_t asleep_ns; /* the largest seen */
-    _Atomic int64_t looked_ns; /* when it was last seen, by CLOCK_MONOTONIC_RAW */
+    _Atomic int64_t suspended_ns; /* the largest seen */
+    _Atomic int64_t sampled_ns;   /* when it was last seen, by CLOCK_MONOTONIC_RAW */
 };
 
 /* Nothing was seen. Halved, so that differences stay in range. */
@@ -48,7 +48,7 @@ struct lq_lease_clock {
     }
 
 /* The time in microseconds. */
-uint64_t lq_lease_clock_us(struct lq_lease_clock *steady, lq_lease_clock_read_fn *read,
+uint64_t lq_lease_clock_us(struct lq_lease_clock *lease_clock, lq_lease_clock_read_fn *read,
                            void *context);
 
 /* By how many millionths the corrected clock was faster than the hardware, while the one advanced

@@ -111,7 +111,7 @@
 #define LQ_PAGE_OFFSET_MAX 20000
 
 /* Searches that are kept up, so that asking again costs little: a few people with a page each. */
-#define LQ_SEARCHES_KEPT 16
+#define LQ_SEARCH_CACHE_SIZE 16
 
 /* The smallest history: its quarter for losses has room for several of the largest events. */
 #define LQ_HISTORY_BYTES_MIN 65536

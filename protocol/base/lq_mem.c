@@ -6,8 +6,8 @@
 
 /* Frees after which sorting is worth a call, and the size of the allocation that brings it about:
  * larger than any free list of exact sizes, smaller than what comes from the kernel. */
-#define SETTLE_FREES 128
-#define SETTLE_BYTES ((size_t)256 << 10)
+#define CONSOLIDATE_FREES 128
+#define CONSOLIDATE_BYTES ((size_t)256 << 10)
 
 /* The client library keeps no state outside of its handles, and is called by any thread: nothing is
  * counted there. */
@@ -52,8 +52,8 @@ void lq_free(void *memory)
 #ifndef LOQUET_LIBRARY
 void lq_mem_settle(void)
 {
-    if (frees >= SETTLE_FREES) {
-        void *volatile memory = malloc(SETTLE_BYTES); /* volatile: not to be optimised away */
+    if (frees >= CONSOLIDATE_FREES) {
+        void *volatile memory = malloc(CONSOLIDATE_BYTES); /* volatile: not to be optimised away */
         free(memory);
         frees = 0;
     }

@@ -11,10 +11,10 @@ void lq_pool_init(struct lq_pool *pool, size_t size, size_t keep)
 
 static void *take_idle(struct lq_pool *pool)
 {
-    void *piece = pool->idle;
-    pool->idle = *(void **)piece;
+    void *block = pool->idle;
+    pool->idle = *(void **)block;
     pool->n_idle--;
-    return piece;
+    return block;
 }
 
 void lq_pool_done(struct lq_pool *pool)
@@ -29,13 +29,13 @@ void *lq_pool_get(struct lq_pool *pool)
     return pool->idle == NULL ? lq_malloc(pool->size) : take_idle(pool);
 }
 
-void lq_pool_put(struct lq_pool *pool, void *piece)
+void lq_pool_put(struct lq_pool *pool, void *block)
 {
     if (pool->n_idle == pool->keep) {
-        lq_free(piece);
+        lq_free(block);
         return;
     }
-    *(void **)piece = pool->idle;
-    pool->idle = piece;
+    *(void **)block = pool->idle;
+    pool->idle = block;
     pool->n_idle++;
 }

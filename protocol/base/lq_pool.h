@@ -23,6 +23,6 @@ void lq_pool_done(struct lq_pool *pool);
 void *lq_pool_get(struct lq_pool *pool);
 
 /* Takes a piece back. */
-void lq_pool_put(struct lq_pool *pool, void *piece);
+void lq_pool_put(struct lq_pool *pool, void *block);
 
 #endif

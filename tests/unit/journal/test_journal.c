@@ -22,7 +22,7 @@ static void check_all(const struct rig *rig)
     reading_done(&reading);
 }
 
-START_TEST(no_segment_is_a_blank_journal)
+START_TEST(a_journal_without_segments_is_blank)
 {
     struct files none = {0};
     expect(&none, LQ_JOURNAL_BLANK, LQ_JOURNAL_OK);
@@ -47,8 +47,8 @@ static struct lq_journal_record seen[16];
 static size_t n_seen;
 static uint8_t seen_bytes[16][64];
 
-static void see(void *context, const struct lq_journal_record *record,
-                const struct lq_journal_state *state)
+static void collect(void *context, const struct lq_journal_record *record,
+                    const struct lq_journal_state *state)
 {
     ck_assert_ptr_eq(context, seen);
     ck_assert_uint_ge(state->tail.term, record->term);
@@ -60,7 +60,7 @@ static void see(void *context, const struct lq_journal_record *record,
     n_seen++;
 }
 
-START_TEST(every_field_comes_back)
+START_TEST(every_field_round_trips)
 {
     static const uint8_t bytes[] = "payload";
     struct lq_journal_scan scan;
@@ -73,7 +73,7 @@ START_TEST(every_field_comes_back)
     rig_put_mark(&rig, 1, 5);
     rig_put(&rig, entry_of(2, 7, NULL, 0));
     rig_flush(&rig);
-    lq_journal_scan_init(&scan, 0, 0, see, seen);
+    lq_journal_scan_init(&scan, 0, 0, collect, seen);
     ck_assert(lq_journal_scan_segment(&scan, 1, rig.files.bytes[0], rig.files.lens[0]));
     ck_assert_int_eq(lq_journal_scan_end(&scan, &finding), LQ_JOURNAL_CLEAN);
     ck_assert_uint_eq(n_seen, 5);
@@ -117,7 +117,7 @@ START_TEST(the_check_of_an_entry_covers_every_field)
 END_TEST
 
 /* The bytes of one small journal, as a number: a change of it is a change of the format. */
-START_TEST(the_bytes_stay_as_they_are)
+START_TEST(the_on_disk_format_is_stable)
 {
     static const uint8_t bytes[600] = "payload";
     struct lq_journal_write write, header, seal;
@@ -138,7 +138,7 @@ START_TEST(the_bytes_stay_as_they_are)
     files_write(&rig.files, &seal);
     image.bytes = rig.files.bytes[0];
     image.len = SEGMENT;
-    ck_assert_uint_eq(print_of(&image), UINT64_C(1096003544904502239));
+    ck_assert_uint_eq(fingerprint_of(&image), UINT64_C(1096003544904502239));
     rig_done(&rig);
 }
 END_TEST
@@ -259,7 +259,7 @@ START_TEST(an_oversized_entry_gets_a_larger_segment)
 END_TEST
 
 /* Entries of random sizes in batches of random sizes, a batch gathering while one is in flight. */
-START_TEST(random_batches_come_back)
+START_TEST(random_batches_round_trip)
 {
     struct rig rig;
     rig_init(&rig, SEGMENT, (uint64_t)_i);
@@ -280,7 +280,7 @@ START_TEST(random_batches_come_back)
 }
 END_TEST
 
-START_TEST(gathering_needs_no_memory_once_warm)
+START_TEST(batching_does_not_allocate_once_warm)
 {
     uint64_t allocations = 0;
     struct rig rig;
@@ -304,7 +304,7 @@ END_TEST
 /* ---- Segments. */
 
 /* Six segments; marks let the oldest ones go, one by one. */
-START_TEST(old_segments_go_once_a_mark_covers_them)
+START_TEST(old_segments_are_deletable_once_a_mark_covers_them)
 {
     uint64_t last[7] = {0}, number;
     struct rig rig;
@@ -401,7 +401,7 @@ static void resume(struct rig *rig, enum lq_journal_verdict verdict)
     reading_done(&reading);
 }
 
-START_TEST(a_clean_journal_is_gone_on_with_in_its_last_segment)
+START_TEST(a_clean_journal_resumes_in_its_last_segment)
 {
     struct rig rig;
     rig_init(&rig, SEGMENT, 0);
@@ -418,7 +418,7 @@ START_TEST(a_clean_journal_is_gone_on_with_in_its_last_segment)
 }
 END_TEST
 
-START_TEST(a_torn_journal_is_gone_on_with_in_a_new_segment)
+START_TEST(a_torn_journal_resumes_in_a_new_segment)
 {
     struct lq_journal_write write;
     struct rig rig;
@@ -470,22 +470,22 @@ int main(void)
     TCase *tcase = tcase_create("journal");
     tcase_set_timeout(tcase, 60);
     (void)lq_test_seed();
-    tcase_add_test(tcase, no_segment_is_a_blank_journal);
+    tcase_add_test(tcase, a_journal_without_segments_is_blank);
     tcase_add_test(tcase, a_segment_without_batches_is_clean);
-    tcase_add_test(tcase, every_field_comes_back);
+    tcase_add_test(tcase, every_field_round_trips);
     tcase_add_test(tcase, the_check_of_an_entry_covers_every_field);
-    tcase_add_test(tcase, the_bytes_stay_as_they_are);
+    tcase_add_test(tcase, the_on_disk_format_is_stable);
     tcase_add_test(tcase, a_batch_takes_as_many_sectors_as_it_needs);
     tcase_add_test(tcase, a_batch_goes_to_the_next_segment_when_it_does_not_fit);
     tcase_add_test(tcase, a_batch_is_at_most_a_segment);
     tcase_add_test(tcase, an_oversized_entry_gets_a_larger_segment);
-    tcase_add_loop_test(tcase, random_batches_come_back, 0, 20);
-    tcase_add_test(tcase, gathering_needs_no_memory_once_warm);
-    tcase_add_test(tcase, old_segments_go_once_a_mark_covers_them);
+    tcase_add_loop_test(tcase, random_batches_round_trip, 0, 20);
+    tcase_add_test(tcase, batching_does_not_allocate_once_warm);
+    tcase_add_test(tcase, old_segments_are_deletable_once_a_mark_covers_them);
     tcase_add_test(tcase, a_mark_counts_when_its_own_batch_is_durable);
     tcase_add_test(tcase, the_newest_segment_is_enough_when_the_mark_is_at_the_end);
-    tcase_add_test(tcase, a_clean_journal_is_gone_on_with_in_its_last_segment);
-    tcase_add_test(tcase, a_torn_journal_is_gone_on_with_in_a_new_segment);
+    tcase_add_test(tcase, a_clean_journal_resumes_in_its_last_segment);
+    tcase_add_test(tcase, a_torn_journal_resumes_in_a_new_segment);
     tcase_add_test(tcase, a_segment_without_a_sealed_predecessor_takes_no_batches);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

@@ -7,8 +7,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define BYTES_MAX 2500
-#define LIFE      2500 /* batches before a journal ends and another begins */
+#define BYTES_MAX       2500
+#define JOURNAL_BATCHES 2500 /* batches before a journal ends and another begins */
 
 struct crash {
     struct rig rig;
@@ -30,7 +30,7 @@ static bool happens(struct crash *crash, uint64_t one_in)
 
 struct plain_log {
     uint64_t first, last;
-    uint64_t prints[LOG_MAX]; /* of entries first to last */
+    uint64_t fingerprints[LOG_MAX]; /* of entries first to last */
 };
 
 static void replay(struct plain_log *log, const struct trace *trace)
@@ -42,7 +42,7 @@ static void replay(struct plain_log *log, const struct trace *trace)
         if (record->kind == LQ_JOURNAL_ENTRY) {
             LQ_HOT_ASSERT(record->index < LOG_MAX && record->index >= log->first);
             log->last = record->index;
-            log->prints[record->index] = trace->items[i].print;
+            log->fingerprints[record->index] = trace->items[i].fingerprint;
         } else if (record->kind == LQ_JOURNAL_RESTART) {
             log->first = record->index + 1;
             log->last = record->index;
@@ -60,10 +60,10 @@ static void build(void *context, const struct lq_journal_record *record,
                   const struct lq_journal_state *state)
 {
     struct built_log *built = context;
-    reading_take(&built->reading, record, state);
+    reading_on_record(&built->reading, record, state);
     if (record->kind == LQ_JOURNAL_ENTRY) {
         LQ_HOT_ASSERT(record->index < LOG_MAX);
-        built->log.prints[record->index] = print_of(record);
+        built->log.fingerprints[record->index] = fingerprint_of(record);
     }
     built->log.first = state->first_index;
     built->log.last = state->tail.last.index;
@@ -78,7 +78,7 @@ static void check_log(const struct built_log *built, const struct trace *trace)
     LQ_HOT_ASSERT(state->tail.last.index == plain.last && first >= plain.first);
     LQ_HOT_ASSERT(first <= state->tail.mark.index + 1);
     for (uint64_t i = first; i <= plain.last; i++) {
-        LQ_HOT_ASSERT(built->log.prints[i] == plain.prints[i]);
+        LQ_HOT_ASSERT(built->log.fingerprints[i] == plain.fingerprints[i]);
     }
 }
 
@@ -176,7 +176,7 @@ static bool flush(struct crash *crash)
     }
     if (happens(crash, 2)) { /* the next batch gathers already */
         struct lq_journal_record record =
-            draw_record(&rig->rand, &rig->journal.state, crash->bytes, BYTES_MAX);
+            random_record(&rig->rand, &rig->journal.state, crash->bytes, BYTES_MAX);
         (void)rig_try(rig, record);
     }
     if (happens(crash, 6)) {
@@ -213,13 +213,13 @@ static bool delete_old(struct crash *crash)
     return true;
 }
 
-static bool live(struct crash *crash)
+static bool run_batch(struct crash *crash)
 {
     struct rig *rig = &crash->rig;
     uint64_t n = 1 + lq_rand_below(&rig->rand, 6);
     for (uint64_t i = 0; i < n; i++) {
-        struct lq_journal_record record = draw_record(&rig->rand, &rig->journal.state, crash->bytes,
-                                                      happens(crash, 4) ? BYTES_MAX : 100);
+        struct lq_journal_record record = random_record(
+            &rig->rand, &rig->journal.state, crash->bytes, happens(crash, 4) ? BYTES_MAX : 100);
         crash->restarts += record.kind == LQ_JOURNAL_RESTART;
         if (!rig_try(rig, record)) {
             break;
@@ -235,27 +235,27 @@ static bool live(struct crash *crash)
 }
 
 /* A journal of a few thousand batches, from its bootstrap on. */
-static void live_long(struct crash *crash, uint64_t stream, uint64_t batches)
+static void run_journal(struct crash *crash, uint64_t stream, uint64_t batches)
 {
     rig_init(&crash->rig, LQ_JOURNAL_SEGMENT_MIN, stream);
     lq_rand_fill(&crash->rig.rand, crash->bytes, BYTES_MAX);
     (void)begin_segment(crash);
     crash->n_durable = 0;
     for (uint64_t i = 0; i < batches; i++) {
-        if (!live(crash)) {
+        if (!run_batch(crash)) {
             recover(crash);
         }
     }
     rig_done(&crash->rig);
 }
 
-START_TEST(durable_records_survive_and_others_do_not_come_half)
+START_TEST(durable_records_survive_and_batches_are_atomic)
 {
     uint64_t batches = lq_test_number("LQ_OPS", 10000), done = 0;
     struct crash *crash = calloc(1, sizeof *crash);
     while (done < batches) {
-        uint64_t n = batches - done < LIFE ? batches - done : LIFE;
-        live_long(crash, done, n);
+        uint64_t n = batches - done < JOURNAL_BATCHES ? batches - done : JOURNAL_BATCHES;
+        run_journal(crash, done, n);
         done += n;
     }
     (void)printf("%" PRIu64 " crashes, %" PRIu64 " torn and %" PRIu64
@@ -275,7 +275,7 @@ int main(void)
     TCase *tcase = tcase_create("crash");
     (void)lq_test_seed();
     tcase_set_timeout(tcase, 600);
-    tcase_add_test(tcase, durable_records_survive_and_others_do_not_come_half);
+    tcase_add_test(tcase, durable_records_survive_and_batches_are_atomic);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -92,7 +92,7 @@ END_TEST
 
 /* A torn batch tells its length in its head. A sector behind it is none of its own, even with the
  * stamp of one. */
-START_TEST(nothing_stands_behind_a_torn_batch)
+START_TEST(data_after_a_torn_batch_is_corruption)
 {
     struct lq_writer writer;
     struct rig rig;
@@ -111,7 +111,7 @@ START_TEST(nothing_stands_behind_a_torn_batch)
 END_TEST
 
 /* A sector is written as a whole or not at all, so a part of one is rot. */
-START_TEST(a_part_of_a_sector_is_not_torn)
+START_TEST(a_partial_sector_is_corruption)
 {
     struct rig rig;
     uint64_t end, begin;
@@ -124,7 +124,7 @@ START_TEST(a_part_of_a_sector_is_not_torn)
                cut % LQ_SECTOR == 0          ? LQ_JOURNAL_OK
                : cut < begin + LQ_BATCH_HEAD ? LQ_JOURNAL_BATCH_HEAD
                                              : LQ_JOURNAL_STAMP);
-        memcpy(newest(&rig) + begin, rig.journal.flying.sectors, (size_t)3 * LQ_SECTOR);
+        memcpy(newest(&rig) + begin, rig.journal.in_flight.sectors, (size_t)3 * LQ_SECTOR);
     }
     expect(&rig.files, LQ_JOURNAL_CLEAN, LQ_JOURNAL_OK);
     rig_done(&rig);
@@ -192,7 +192,7 @@ END_TEST
 
 /* Whole sectors: zeroed, filled with noise, with another sector, exchanged. Only a zeroed sector of
  * the last batch can't be told from a torn one; everything else that changes a byte is found. */
-START_TEST(rotten_sectors_are_found)
+START_TEST(corrupt_sectors_are_found)
 {
     size_t n = SEGMENT / LQ_SECTOR;
     struct rig rig;
@@ -233,7 +233,7 @@ START_TEST(rotten_sectors_are_found)
 }
 END_TEST
 
-START_TEST(a_file_of_another_size_is_found)
+START_TEST(a_wrong_file_size_is_found)
 {
     struct rig rig;
     build(&rig, 4);
@@ -317,12 +317,12 @@ int main(void)
     (void)lq_test_seed();
     tcase_set_timeout(tcase, 120);
     tcase_add_loop_test(tcase, any_subset_of_the_sectors_of_the_last_batch, 1, 9);
-    tcase_add_test(tcase, nothing_stands_behind_a_torn_batch);
-    tcase_add_test(tcase, a_part_of_a_sector_is_not_torn);
+    tcase_add_test(tcase, data_after_a_torn_batch_is_corruption);
+    tcase_add_test(tcase, a_partial_sector_is_corruption);
     tcase_add_test(tcase, every_flipped_bit_is_found);
     tcase_add_test(tcase, a_flipped_bit_beside_a_torn_batch_changes_no_record);
-    tcase_add_loop_test(tcase, rotten_sectors_are_found, 10, 15);
-    tcase_add_test(tcase, a_file_of_another_size_is_found);
+    tcase_add_loop_test(tcase, corrupt_sectors_are_found, 10, 15);
+    tcase_add_test(tcase, a_wrong_file_size_is_found);
     tcase_add_test(tcase, a_lost_batch_before_a_seal_is_found);
     tcase_add_test(tcase, a_lost_batch_before_an_empty_successor_is_found);
     tcase_add_test(tcase, a_lost_seal_is_found_once_the_successor_was_written_to);

@@ -32,7 +32,7 @@ static uint8_t *forge(struct rig *rig, const uint8_t *records, size_t len, uint6
 }
 
 /* Writes checksums of a batch anew after its bytes were changed. */
-static void sum_again(const struct rig *rig, uint8_t *sector)
+static void update_checksum(const struct rig *rig, uint8_t *sector)
 {
     struct lq_writer writer = lq_writer_of(sector, 8);
     lq_write_u64(&writer, lq_batch_checksum(sector, LQ_SECTOR, rig->journal.segment.salt));
@@ -135,8 +135,8 @@ START_TEST(marks)
     ck_assert_int_eq(fault_of_mark(mark, 4, 1), LQ_JOURNAL_OK);
     ck_assert_int_eq(fault_of_mark(mark, 5, 1), LQ_JOURNAL_OK);
     ck_assert_int_eq(fault_of_mark(mark, 9, 3), LQ_JOURNAL_OK);
-    ck_assert_int_eq(fault_of_mark(mark, 5, 3), LQ_JOURNAL_MARK_ALONE);
-    ck_assert_int_eq(fault_of_mark(mark, 10, 3), LQ_JOURNAL_MARK_ALONE);
+    ck_assert_int_eq(fault_of_mark(mark, 5, 3), LQ_JOURNAL_MARK_NOT_IN_LOG);
+    ck_assert_int_eq(fault_of_mark(mark, 10, 3), LQ_JOURNAL_MARK_NOT_IN_LOG);
     ck_assert_int_eq(fault_of_mark(restart, 4, 1), LQ_JOURNAL_OK);
     ck_assert_int_eq(fault_of_mark(restart, 5, 3), LQ_JOURNAL_OK);
     ck_assert_int_eq(fault_of_mark(restart, 1000, 5), LQ_JOURNAL_OK);
@@ -152,7 +152,7 @@ START_TEST(marks)
 END_TEST
 
 /* Records cut short, with lengths beyond the batch, of unknown kinds. */
-START_TEST(bytes_that_are_no_records)
+START_TEST(malformed_records)
 {
     struct lq_journal_record record = {.kind = LQ_JOURNAL_TERM, .term = 9};
     uint8_t bytes[LQ_RECORD_HEAD + 8] = {0};
@@ -191,13 +191,13 @@ START_TEST(heads_of_batches)
     sector = forge(&rig, boot, sizeof boot, 2);
     expect(&rig.files, LQ_JOURNAL_CLEAN, LQ_JOURNAL_OK);
     sector[LQ_SECTOR - 1] ^= 2;
-    sum_again(&rig, sector);
+    update_checksum(&rig, sector);
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_STAMP);
     sector = forge(&rig, boot, sizeof boot, 2);
     sector[8] ^= 1; /* its magic */
     writer = lq_writer_of(sector + 24, 4);
     lq_write_u32(&writer, lq_batch_head_check(sector, rig.journal.segment.salt));
-    sum_again(&rig, sector);
+    update_checksum(&rig, sector);
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_BATCH_HEAD);
     for (uint64_t seq = 0; seq < 5; seq++) {
         (void)forge(&rig, boot, sizeof boot, seq);
@@ -251,7 +251,7 @@ static enum lq_journal_fault fault_of_header(const struct lq_journal_header *hea
         ck_assert_int_eq(fault_of_header(&header), LQ_JOURNAL_HEADER);                             \
     } while (0)
 
-START_TEST(headers_that_no_journal_has)
+START_TEST(invalid_headers)
 {
     const struct lq_journal_header good = {
         .segment_bytes = SEGMENT,
@@ -311,7 +311,7 @@ START_TEST(bits_of_headers_and_seals)
 }
 END_TEST
 
-START_TEST(a_later_version_is_told_as_such)
+START_TEST(a_newer_format_version_is_reported)
 {
     struct rig rig;
     build(&rig);
@@ -333,7 +333,7 @@ END_TEST
 /* Each fault is told in words of its own. */
 START_TEST(every_fault_has_a_text)
 {
-    for (int i = 0; i <= LQ_JOURNAL_MARK_ALONE; i++) {
+    for (int i = 0; i <= LQ_JOURNAL_MARK_NOT_IN_LOG; i++) {
         const char *text = lq_journal_fault_text((enum lq_journal_fault)i);
         ck_assert_uint_gt(strlen(text), 5);
         for (int j = 0; j < i; j++) {
@@ -352,12 +352,12 @@ int main(void)
     tcase_add_test(tcase, entries);
     tcase_add_test(tcase, terms_votes_and_boots);
     tcase_add_test(tcase, marks);
-    tcase_add_test(tcase, bytes_that_are_no_records);
+    tcase_add_test(tcase, malformed_records);
     tcase_add_test(tcase, heads_of_batches);
     tcase_add_test(tcase, lengths_of_batches);
-    tcase_add_test(tcase, headers_that_no_journal_has);
+    tcase_add_test(tcase, invalid_headers);
     tcase_add_test(tcase, bits_of_headers_and_seals);
-    tcase_add_test(tcase, a_later_version_is_told_as_such);
+    tcase_add_test(tcase, a_newer_format_version_is_reported);
     tcase_add_test(tcase, every_fault_has_a_text);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

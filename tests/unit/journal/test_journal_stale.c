@@ -43,7 +43,7 @@ START_TEST(a_segment_missing_anywhere_is_found)
 END_TEST
 
 /* A crash before the directory was durable: the segment may be gone, nothing was in it. */
-START_TEST(a_newest_segment_that_nothing_names_may_be_missing)
+START_TEST(an_unreferenced_newest_segment_may_be_missing)
 {
     struct rig rig;
     build(&rig, 2);
@@ -105,7 +105,7 @@ START_TEST(an_older_copy_of_a_sealed_segment_is_found)
 END_TEST
 
 /* Two lives that went apart in segment 2: no segment of the one fits the other. */
-START_TEST(segments_of_another_life_are_found)
+START_TEST(segments_of_a_diverged_journal_are_found)
 {
     struct rig rig;
     struct files other, mixed;
@@ -136,7 +136,7 @@ START_TEST(segments_of_another_life_are_found)
 }
 END_TEST
 
-START_TEST(segments_of_others_are_found)
+START_TEST(segments_of_another_node_or_cluster_are_found)
 {
     struct lq_journal_header header;
     struct rig rig;
@@ -167,7 +167,7 @@ END_TEST
         expect(&rig.files, LQ_JOURNAL_CORRUPT, fault);                                             \
     } while (0)
 
-START_TEST(a_header_that_does_not_go_on_where_the_segment_before_ends_is_found)
+START_TEST(a_header_that_does_not_continue_the_previous_segment_is_found)
 {
     struct lq_journal_header good;
     struct rig rig;
@@ -280,7 +280,7 @@ START_TEST(the_remains_of_a_torn_batch_are_zeros_or_what_they_were)
 END_TEST
 
 /* A batch in flight when the successor is begun could tear although the successor counts it in. */
-START_TEST(nothing_is_begun_while_a_batch_is_in_flight)
+START_TEST(starting_a_segment_during_a_write_aborts)
 {
     struct lq_journal_write header, seal;
     struct rig rig;
@@ -299,17 +299,17 @@ int main(void)
     tcase_set_timeout(tcase, 60);
     (void)lq_test_seed();
     tcase_add_loop_test(tcase, a_segment_missing_anywhere_is_found, 0, 4);
-    tcase_add_test(tcase, a_newest_segment_that_nothing_names_may_be_missing);
+    tcase_add_test(tcase, an_unreferenced_newest_segment_may_be_missing);
     tcase_add_test(tcase, deleted_segments_leave_no_gap);
     tcase_add_test(tcase, a_segment_under_the_name_of_another_is_found);
     tcase_add_test(tcase, an_older_copy_of_a_sealed_segment_is_found);
-    tcase_add_test(tcase, segments_of_another_life_are_found);
-    tcase_add_test(tcase, segments_of_others_are_found);
-    tcase_add_test(tcase, a_header_that_does_not_go_on_where_the_segment_before_ends_is_found);
+    tcase_add_test(tcase, segments_of_a_diverged_journal_are_found);
+    tcase_add_test(tcase, segments_of_another_node_or_cluster_are_found);
+    tcase_add_test(tcase, a_header_that_does_not_continue_the_previous_segment_is_found);
     tcase_add_test(tcase, a_seal_of_another_segment_is_found);
     tcase_add_test(tcase, a_torn_batch_that_was_dropped_does_not_come_back);
     tcase_add_test(tcase, the_remains_of_a_torn_batch_are_zeros_or_what_they_were);
-    tcase_add_test_raise_signal(tcase, nothing_is_begun_while_a_batch_is_in_flight, SIGABRT);
+    tcase_add_test_raise_signal(tcase, starting_a_segment_during_a_write_aborts, SIGABRT);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -27,7 +27,7 @@ static uint64_t term_before(const struct model *model, uint64_t index)
     return known == 0 || model->mark.term > known ? model->mark.term : known;
 }
 
-static bool takes_entry(struct model *model, uint64_t index, uint64_t term)
+static bool accepts_entry(struct model *model, uint64_t index, uint64_t term)
 {
     if (index == 0 || index > model->last + 1 || index <= model->mark.index || term == 0 ||
         term > model->term || term < term_before(model, index)) {
@@ -51,7 +51,7 @@ static bool fits(const struct model *model, struct lq_journal_point mark)
     return false;
 }
 
-static bool takes_mark(struct model *model, struct lq_journal_point mark, bool is_restart)
+static bool accepts_mark(struct model *model, struct lq_journal_point mark, bool is_restart)
 {
     if (mark.index == 0 || mark.term == 0 || mark.index < model->mark.index ||
         mark.term < model->mark.term || mark.term > model->term ||
@@ -71,15 +71,15 @@ static bool takes_mark(struct model *model, struct lq_journal_point mark, bool i
     return true;
 }
 
-static bool takes(struct model *model, const struct lq_journal_record *record)
+static bool model_accepts(struct model *model, const struct lq_journal_record *record)
 {
     switch ((enum lq_journal_kind)record->kind) {
     case LQ_JOURNAL_ENTRY:
-        return takes_entry(model, record->index, record->term);
+        return accepts_entry(model, record->index, record->term);
     case LQ_JOURNAL_MARK:
     case LQ_JOURNAL_RESTART:
-        return takes_mark(model, (struct lq_journal_point){record->index, record->term},
-                          record->kind == LQ_JOURNAL_RESTART);
+        return accepts_mark(model, (struct lq_journal_point){record->index, record->term},
+                            record->kind == LQ_JOURNAL_RESTART);
     case LQ_JOURNAL_BOOT:
         if (record->boot <= model->boot) {
             return false;
@@ -114,7 +114,8 @@ static void check_equal(const struct lq_journal_state *state, const struct model
 }
 
 /* A record with any small numbers, most of which make no sense. */
-static struct lq_journal_record draw_any(struct lq_rand *rand, const struct model *model)
+static struct lq_journal_record random_unchecked_record(struct lq_rand *rand,
+                                                        const struct model *model)
 {
     uint64_t around = model->last < 6 ? 0 : model->last - 6;
     return (struct lq_journal_record){.kind = (uint8_t)(1 + lq_rand_below(rand, 5)),
@@ -126,7 +127,7 @@ static struct lq_journal_record draw_any(struct lq_rand *rand, const struct mode
 }
 
 /* Records at random, sensible or not, from an empty journal or from where deleted segments ended. */
-START_TEST(equals_a_plain_model_at_random)
+START_TEST(matches_the_model_on_random_records)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     struct lq_journal_tail tail = {.term = 9, .mark = {4, 2}, .last = {30, 5}};
@@ -140,10 +141,10 @@ START_TEST(equals_a_plain_model_at_random)
     model_begin(model, &tail);
     while (model->last < LOG_MAX - 10) {
         struct lq_journal_record record = lq_rand_below(&rand, 3) == 0
-                                              ? draw_any(&rand, model)
-                                              : draw_record(&rand, &state, NULL, 0);
-        bool is_taken = takes(model, &record);
-        LQ_HOT_ASSERT((lq_journal_state_fold(&state, &record) == LQ_JOURNAL_OK) == is_taken);
+                                              ? random_unchecked_record(&rand, model)
+                                              : random_record(&rand, &state, NULL, 0);
+        bool is_accepted = model_accepts(model, &record);
+        LQ_HOT_ASSERT((lq_journal_state_fold(&state, &record) == LQ_JOURNAL_OK) == is_accepted);
         check_equal(&state, model);
     }
     lq_journal_state_done(&state);
@@ -253,7 +254,7 @@ START_TEST(a_mark_can_lie_in_a_deleted_segment)
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 1}, .last = {8, 2}};
     lq_journal_state_init(&state);
     lq_journal_state_begin(&state, &tail);
-    ck_assert_int_eq(mark(LQ_JOURNAL_MARK, 5, 3), LQ_JOURNAL_MARK_ALONE);
+    ck_assert_int_eq(mark(LQ_JOURNAL_MARK, 5, 3), LQ_JOURNAL_MARK_NOT_IN_LOG);
     ck_assert_int_eq(mark(LQ_JOURNAL_MARK, 5, 1), LQ_JOURNAL_OK);
     ck_assert_int_eq(entry(9, 2), LQ_JOURNAL_OK);
     ck_assert_int_eq(mark(LQ_JOURNAL_MARK, 8, 2), LQ_JOURNAL_OK);
@@ -267,7 +268,7 @@ int main(void)
     TCase *tcase = tcase_create("state");
     (void)lq_test_seed();
     tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, equals_a_plain_model_at_random, 0, 4);
+    tcase_add_loop_test(tcase, matches_the_model_on_random_records, 0, 4);
     tcase_add_test(tcase, a_mark_keeps_the_log);
     tcase_add_test(tcase, a_restart_drops_the_log);
     tcase_add_test(tcase, a_restart_can_be_ahead_of_the_log);

@@ -44,17 +44,17 @@ static const struct {
     {"# a = 3\n\na = /* 3\n */ 8589934592;", LQ_CONF_LARGE, 3},
     {"a8589934592 = \"8589934592 # \\\" /*\"; b = 8589934592;", LQ_CONF_LARGE, 1},
     {"a = 3; /* 8589934592 * / \n", LQ_CONF_OPEN_COMMENT, 1},
-    {"a = 3;\r\nb = \"x;\r\nc = \"y\";", LQ_CONF_OPEN_TEXT, 2},
-    {"a = \"x", LQ_CONF_OPEN_TEXT, 1},
-    {"a = \"x\\", LQ_CONF_OPEN_TEXT, 1},
-    {"@include \"x", LQ_CONF_OPEN_TEXT, 1},
-    {"@include \"x\\", LQ_CONF_OPEN_TEXT, 1},
+    {"a = 3;\r\nb = \"x;\r\nc = \"y\";", LQ_CONF_OPEN_STRING, 2},
+    {"a = \"x", LQ_CONF_OPEN_STRING, 1},
+    {"a = \"x\\", LQ_CONF_OPEN_STRING, 1},
+    {"@include \"x", LQ_CONF_OPEN_STRING, 1},
+    {"@include \"x\\", LQ_CONF_OPEN_STRING, 1},
     {"@include x", LQ_CONF_END, 2},
     {"@include", LQ_CONF_END, 2},
     {"# a\r# b\ra = 8589934592;", LQ_CONF_LARGE, 3},
 };
 
-START_TEST(what_is_found)
+START_TEST(scan_results)
 {
     enum lq_conf_find found = begin(rows[_i].text);
     ck_assert_msg(found == rows[_i].found && conf.line == rows[_i].line, "%s: %d at line %u",
@@ -73,7 +73,7 @@ START_TEST(a_fault_names_its_key)
 }
 END_TEST
 
-START_TEST(other_files_are_named_in_turn)
+START_TEST(includes_are_reported_in_order)
 {
     ck_assert_int_eq(
         begin("a = 1;\n @include \t\"b \\\"c\\\\d\" # e\n@include \"f\"\n#@include \"g\"\n"),
@@ -99,7 +99,7 @@ START_TEST(a_path_that_is_too_long)
 }
 END_TEST
 
-START_TEST(what_libconfig_would_take_for_faults)
+START_TEST(bom_nbsp_and_cr_are_normalized)
 {
     ck_assert_int_eq(begin("\xEF\xBB\xBF"
                            "a\xC2\xA0= \"\xC2\xA0\";\r\nb = 2;\r# c"),
@@ -112,11 +112,11 @@ static Suite *suite_of_conf(void)
 {
     Suite *suite = suite_create("conf");
     TCase *tcase = tcase_create("conf");
-    tcase_add_loop_test(tcase, what_is_found, 0, (int)(sizeof rows / sizeof *rows));
+    tcase_add_loop_test(tcase, scan_results, 0, (int)(sizeof rows / sizeof *rows));
     tcase_add_test(tcase, a_fault_names_its_key);
-    tcase_add_test(tcase, other_files_are_named_in_turn);
+    tcase_add_test(tcase, includes_are_reported_in_order);
     tcase_add_test(tcase, a_path_that_is_too_long);
-    tcase_add_test(tcase, what_libconfig_would_take_for_faults);
+    tcase_add_test(tcase, bom_nbsp_and_cr_are_normalized);
     suite_add_tcase(suite, tcase);
     return suite;
 }

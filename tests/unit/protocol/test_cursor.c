@@ -91,7 +91,7 @@ START_TEST(hostile_lengths_do_not_wrap)
 }
 END_TEST
 
-START_TEST(an_empty_reader_fails_only_when_asked)
+START_TEST(an_empty_reader_fails_only_when_read)
 {
     struct lq_reader reader = lq_reader_of(NULL, 0);
 
@@ -160,7 +160,7 @@ START_TEST(a_write_beyond_the_end_is_sticky)
 }
 END_TEST
 
-START_TEST(what_is_written_is_read_back)
+START_TEST(values_round_trip)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 1);
 
@@ -194,10 +194,10 @@ static Suite *cursor_suite(void)
     tcase_add_test(reader, reads_bytes_in_place);
     tcase_add_loop_test(reader, a_read_beyond_the_end_is_sticky, 0, n_widths);
     tcase_add_test(reader, hostile_lengths_do_not_wrap);
-    tcase_add_test(reader, an_empty_reader_fails_only_when_asked);
+    tcase_add_test(reader, an_empty_reader_fails_only_when_read);
     tcase_add_test(writer, writes_big_endian_to_the_last_byte);
     tcase_add_loop_test(writer, a_write_beyond_the_end_is_sticky, 0, n_widths);
-    tcase_add_test(writer, what_is_written_is_read_back);
+    tcase_add_test(writer, values_round_trip);
     suite_add_tcase(suite, reader);
     suite_add_tcase(suite, writer);
     return suite;

@@ -134,7 +134,7 @@ START_TEST(durations_are_written)
 END_TEST
 
 /* The longest texts fit; in less room they are cut. */
-START_TEST(texts_have_room)
+START_TEST(formatted_durations_fit)
 {
     char text[LQ_DURATION_TEXT_MAX];
     for (uint64_t ms = UINT64_MAX; ms > 0; ms /= 3) {
@@ -155,7 +155,7 @@ int main(void)
 
     tcase_add_loop_test(tcase, durations_are_read, 0, (int)(sizeof durations / sizeof *durations));
     tcase_add_loop_test(tcase, durations_are_written, 0, (int)(sizeof texts / sizeof *texts));
-    tcase_add_test(tcase, texts_have_room);
+    tcase_add_test(tcase, formatted_durations_fit);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

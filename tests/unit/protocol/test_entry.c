@@ -16,7 +16,7 @@ static const struct lq_stamp stamp = {
     .caps = {
         .keys = 1, .waiters_per_key = 2, .waiters = 3, .state_bytes = UINT64_MAX, .lease_ms = 5}};
 static const struct lq_origin_id origin = {.node = 7, .incarnation = UINT64_C(0x1122334455667788)};
-static const struct lq_origin_id nobody = {0};
+static const struct lq_origin_id no_origin = {0};
 
 static const uint8_t origin_types[] = {LQ_COMMAND_ACQUIRE,       LQ_COMMAND_RELEASE,
                                        LQ_COMMAND_RENEW,         LQ_COMMAND_CANCEL,
@@ -129,16 +129,16 @@ struct script {
 static void write_segment(struct lq_buffer *out, struct lq_rand *rand, enum lq_segment_kind kind,
                           uint64_t first_seq, struct script *script)
 {
-    bool is_origins = kind == LQ_SEGMENT_ORIGIN;
+    bool is_origin = kind == LQ_SEGMENT_ORIGIN;
     struct lq_segment_at at =
-        lq_segment_begin(out, kind, is_origins ? origin : nobody, is_origins ? first_seq : 0);
+        lq_segment_begin(out, kind, is_origin ? origin : no_origin, is_origin ? first_seq : 0);
     size_t n = 1 + lq_rand_below(rand, 8);
     for (size_t i = 0; i < n; i++) {
-        uint8_t type = is_origins ? origin_types[lq_rand_below(rand, sizeof origin_types)]
-                                  : leader_types[lq_rand_below(rand, sizeof leader_types)];
+        uint8_t type = is_origin ? origin_types[lq_rand_below(rand, sizeof origin_types)]
+                                 : leader_types[lq_rand_below(rand, sizeof leader_types)];
         struct lq_command *command = &script->commands[script->n];
         *command = draw(rand, type, script->keys[script->n]);
-        if (is_origins) {
+        if (is_origin) {
             command->origin = origin;
             command->seq = first_seq + i;
         }
@@ -165,7 +165,7 @@ static void write_entry(struct lq_buffer *out, struct lq_rand *rand, struct scri
     }
 }
 
-START_TEST(what_is_written_is_read)
+START_TEST(encoding_round_trips)
 {
     static struct script script;
     struct lq_rand rand = lq_rand_of(seed, 1);
@@ -237,7 +237,7 @@ static bool reads(const uint8_t *bytes, size_t len)
 
 /* No proper prefix is an entry, and no entry with something behind it. Each is in memory of exactly
  * its size. */
-START_TEST(cut_off_or_longer_entries_are_refused)
+START_TEST(truncated_or_extended_entries_are_rejected)
 {
     static struct script script;
     struct lq_rand rand = lq_rand_of(seed, 2);
@@ -304,7 +304,7 @@ START_TEST(faults_are_refused)
 }
 END_TEST
 
-START_TEST(sequence_numbers_do_not_run_over)
+START_TEST(sequence_number_overflow_is_rejected)
 {
     struct lq_command command = {.type = LQ_COMMAND_CANCEL, .target = 1};
     struct lq_buffer out;
@@ -324,11 +324,11 @@ int main(void)
     TCase *tests = tcase_create("entry");
     seed = lq_test_seed();
     tcase_set_timeout(tests, 120);
-    tcase_add_test(tests, what_is_written_is_read);
+    tcase_add_test(tests, encoding_round_trips);
     tcase_add_test(tests, the_bytes_are_as_documented);
-    tcase_add_test(tests, cut_off_or_longer_entries_are_refused);
+    tcase_add_test(tests, truncated_or_extended_entries_are_rejected);
     tcase_add_loop_test(tests, faults_are_refused, 0, (int)(sizeof faults / sizeof *faults));
-    tcase_add_test(tests, sequence_numbers_do_not_run_over);
+    tcase_add_test(tests, sequence_number_overflow_is_rejected);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);
 }

@@ -114,7 +114,7 @@ static const struct example examples[] = {
 #define N_EXAMPLES (int)(sizeof examples / sizeof *examples)
 
 /* Every room from none to one byte more than needed; nothing is written beyond the frame. */
-static void encode_into_any_room(const struct example *example)
+static void encode_into_every_buffer_size(const struct example *example)
 {
     uint8_t bytes[64];
 
@@ -141,7 +141,7 @@ START_TEST(decodes_and_encodes_example)
     ck_assert(lq_props_equal(&frame, &example->frame));
     ck_assert_ptr_eq(frame.key, example->bytes + example->len - 1 - frame.key_len);
     ck_assert_ptr_null(lq_props_fault(example->direction, example->bytes, example->len));
-    encode_into_any_room(example);
+    encode_into_every_buffer_size(example);
 }
 END_TEST
 
@@ -307,7 +307,7 @@ END_TEST
 
 /* ---- Our own misuse stops the process. */
 
-START_TEST(encoding_an_answer_as_a_request_aborts)
+START_TEST(encoding_a_response_as_a_request_aborts)
 {
     const struct lq_frame frame = {.op = LQ_OP_TIMEOUT, KEY("k")};
     uint8_t bytes[32];
@@ -345,7 +345,7 @@ static Suite *frame_suite(void)
     tcase_add_test(bad, key_length_is_bounded_for_every_op);
     tcase_add_test(bad, the_earlier_fault_wins);
     tcase_add_test(bad, every_code_has_its_text);
-    tcase_add_test_raise_signal(bad, encoding_an_answer_as_a_request_aborts, SIGABRT);
+    tcase_add_test_raise_signal(bad, encoding_a_response_as_a_request_aborts, SIGABRT);
     tcase_add_test_raise_signal(bad, encoding_a_ping_with_a_key_aborts, SIGABRT);
     tcase_add_test_raise_signal(bad, encoding_a_key_too_long_aborts, SIGABRT);
     suite_add_tcase(suite, ops);

@@ -71,7 +71,7 @@ START_TEST(any_split_gives_the_same_frames)
 }
 END_TEST
 
-START_TEST(drawn_frames_have_all_properties)
+START_TEST(random_frames_have_all_properties)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 2);
     uint64_t rounds = lq_test_number("LQ_SEEDS", 20) * 5;
@@ -120,7 +120,7 @@ static Suite *frame_stream_suite(void)
 
     tcase_set_timeout(streams, 100);
     tcase_add_test(streams, any_split_gives_the_same_frames);
-    tcase_add_test(streams, drawn_frames_have_all_properties);
+    tcase_add_test(streams, random_frames_have_all_properties);
     tcase_add_test(streams, damaged_streams_have_all_properties);
     suite_add_tcase(suite, streams);
     return suite;

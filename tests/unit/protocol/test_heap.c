@@ -74,7 +74,7 @@ START_TEST(an_empty_heap_has_no_first)
 END_TEST
 
 /* Few members and few times, so that every shape and every tie occurs; a time of LQ_NEVER, too. */
-START_TEST(equals_an_array_at_random)
+START_TEST(matches_an_array_on_random_operations)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     size_t n = 1 + lq_rand_below(&rand, 60);
@@ -139,7 +139,7 @@ END_TEST
 
 /* Room for 4096 members a segment: none is kept far beyond need, and a count that swings around a
  * boundary allocates nothing. */
-START_TEST(segments_are_given_back)
+START_TEST(unused_segments_are_freed)
 {
     const size_t n = 20000, segment = 4096;
     struct item *items = new_items(n);
@@ -176,9 +176,9 @@ static Suite *heap_suite(void)
     TCase *tcase = tcase_create("heap");
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, an_empty_heap_has_no_first);
-    tcase_add_loop_test(tcase, equals_an_array_at_random, 0, 40);
+    tcase_add_loop_test(tcase, matches_an_array_on_random_operations, 0, 40);
     tcase_add_test(tcase, many_come_out_in_order);
-    tcase_add_test(tcase, segments_are_given_back);
+    tcase_add_test(tcase, unused_segments_are_freed);
     suite_add_tcase(suite, tcase);
     return suite;
 }

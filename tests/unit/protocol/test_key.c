@@ -140,7 +140,7 @@ START_TEST(random_bytes)
 }
 END_TEST
 
-START_TEST(length_decides)
+START_TEST(key_length_is_bounded)
 {
     uint8_t bytes[LQ_KEY_MAX + 1];
 
@@ -155,7 +155,7 @@ START_TEST(length_decides)
 }
 END_TEST
 
-START_TEST(a_line_feed_anywhere_is_no_key)
+START_TEST(a_line_feed_anywhere_is_invalid)
 {
     for (size_t len = 1; len <= 20; len++) {
         for (size_t at = 0; at < len; at++) {
@@ -203,8 +203,8 @@ static Suite *key_suite(void)
     tcase_add_test(utf8, edges_of_three_and_four_bytes);
     tcase_add_test(utf8, a_character_at_every_place);
     tcase_add_test(utf8, random_bytes);
-    tcase_add_test(valid, length_decides);
-    tcase_add_test(valid, a_line_feed_anywhere_is_no_key);
+    tcase_add_test(valid, key_length_is_bounded);
+    tcase_add_test(valid, a_line_feed_anywhere_is_invalid);
     tcase_add_test(valid, every_other_ascii_byte_is_a_key);
     tcase_add_test(valid, longest_key_of_wide_characters);
     suite_add_tcase(suite, utf8);

@@ -20,9 +20,9 @@ struct machine {
     int64_t slew_ppm;
     unsigned n_reads, pause_at; /* counts readings; ahead of that one the process is paused */
     int64_t pause_ns;
-    bool sleeps;       /* and the machine with it */
-    bool pauses_looks; /* the process is paused amid each look at the time asleep */
-    struct lq_lease_clock steady;
+    bool sleeps;         /* and the machine with it */
+    bool pauses_samples; /* the process is paused amid each look at the time asleep */
+    struct lq_lease_clock lease_clock;
     struct lq_rand *rand; /* pauses and sleeps at random; NULL: as said above */
     int64_t paused_ns;    /* in this call */
 };
@@ -34,7 +34,7 @@ static struct machine machine_new(int64_t slew_ppm)
                             .corrected_ns = 5000 * S,
                             .slew_ppm = slew_ppm,
                             .pause_at = UINT32_MAX,
-                            .steady = LQ_LEASE_CLOCK_INIT};
+                            .lease_clock = LQ_LEASE_CLOCK_INIT};
 }
 
 static void run(struct machine *machine, int64_t ns)
@@ -80,7 +80,7 @@ static int64_t read_clock(void *context, enum lq_lease_clock_clock clock)
         draw_pause(machine);
     }
     if (machine->n_reads++ == machine->pause_at ||
-        (machine->pauses_looks && clock == LQ_LEASE_CLOCK_MONOTONIC)) {
+        (machine->pauses_samples && clock == LQ_LEASE_CLOCK_MONOTONIC)) {
         pause_process(machine, machine->pause_ns, machine->sleeps);
     }
     run(machine, READ_NS);
@@ -98,10 +98,10 @@ static int64_t read_clock(void *context, enum lq_lease_clock_clock clock)
 static int64_t now_us(struct machine *machine)
 {
     machine->paused_ns = 0;
-    return (int64_t)lq_lease_clock_us(&machine->steady, read_clock, machine);
+    return (int64_t)lq_lease_clock_us(&machine->lease_clock, read_clock, machine);
 }
 
-START_TEST(runs_as_the_hardware_does)
+START_TEST(follows_the_raw_clock)
 {
     static const int64_t slews[] = {0, 83333, -83333, 100000, -100000};
     struct machine machine = machine_new(slews[_i]);
@@ -114,7 +114,7 @@ START_TEST(runs_as_the_hardware_does)
 }
 END_TEST
 
-START_TEST(goes_on_while_the_machine_sleeps)
+START_TEST(advances_during_suspend)
 {
     struct machine machine = machine_new(-83333);
     int64_t began_us = now_us(&machine), began_ns = machine.true_ns;
@@ -129,7 +129,7 @@ END_TEST
 /* The process is paused ahead of each reading in turn, just after the machine woke up or just
  * before. What it is told then may be as old as the call, but not older; it is right the next time.
  */
-START_TEST(a_pause_between_readings_passes)
+START_TEST(recovers_from_a_pause_between_reads)
 {
     for (int slew_ppm = -100000; slew_ppm <= 100000; slew_ppm += 100000) {
         struct machine machine = machine_new(slew_ppm);
@@ -150,12 +150,12 @@ START_TEST(a_pause_between_readings_passes)
 END_TEST
 
 /* It is not believed what a look said that was interrupted, however often that happens. */
-START_TEST(what_could_not_be_seen_is_looked_for_again)
+START_TEST(an_interrupted_sample_is_retaken)
 {
     struct machine machine = machine_new(100000);
     int64_t first_us = now_us(&machine), first_ns = machine.true_ns;
 
-    machine.pauses_looks = true;
+    machine.pauses_samples = true;
     machine.pause_ns = 50 * MS;
     for (int i = 0; i < 20; i++) {
         int64_t before_ns;
@@ -163,7 +163,7 @@ START_TEST(what_could_not_be_seen_is_looked_for_again)
         before_ns = machine.true_ns;
         ck_assert_int_ge(now_us(&machine) - first_us, (before_ns - first_ns) / US - 5 * MS / US);
     }
-    machine.pauses_looks = false;
+    machine.pauses_samples = false;
     ck_assert_int_le(labs(now_us(&machine) - first_us - (machine.true_ns - first_ns) / US), 1);
 }
 END_TEST
@@ -175,7 +175,7 @@ START_TEST(never_goes_back)
     struct machine machine = machine_new(_i == 0 ? 100000 : -100000);
     int64_t last_us = now_us(&machine);
 
-    machine.pauses_looks = true;
+    machine.pauses_samples = true;
     machine.pause_ns = 900 * US;
     for (int i = 0; i < 1000000; i++) {
         int64_t us = now_us(&machine);
@@ -186,7 +186,7 @@ START_TEST(never_goes_back)
 END_TEST
 
 /* Where much happens, a time costs one reading. */
-START_TEST(looks_once_a_millisecond)
+START_TEST(samples_once_per_millisecond)
 {
     struct machine machine = machine_new(0);
     unsigned n_before;
@@ -229,7 +229,8 @@ START_TEST(is_bounded_at_random)
     for (int i = 0; i < 20000; i++) {
         int64_t before_ns = machine.true_ns, us = now_us(&machine);
         int64_t behind_us =
-            (LQ_LEASE_CLOCK_LOOK_NS + LQ_LEASE_CLOCK_LOOK_NS / 10 + machine.paused_ns / 10) / US +
+            (LQ_LEASE_CLOCK_SAMPLE_NS + LQ_LEASE_CLOCK_SAMPLE_NS / 10 + machine.paused_ns / 10) /
+                US +
             2;
         LQ_HOT_ASSERT(us >= last_us);
         LQ_HOT_ASSERT(us - first_us <= (machine.true_ns - first_ns) / US + 1);
@@ -239,7 +240,7 @@ START_TEST(is_bounded_at_random)
 }
 END_TEST
 
-START_TEST(the_slew_is_told)
+START_TEST(slew_is_computed)
 {
     ck_assert_int_eq(lq_lease_clock_slew_ppm(600 * S, 650 * S), 83333);
     ck_assert_int_eq(lq_lease_clock_slew_ppm(600 * S, 550 * S), -83333);
@@ -248,19 +249,19 @@ START_TEST(the_slew_is_told)
 }
 END_TEST
 
-static Suite *steady_suite(void)
+static Suite *lease_clock_suite(void)
 {
     Suite *suite = suite_create("steady");
     TCase *tcase = tcase_create("steady");
-    tcase_add_loop_test(tcase, runs_as_the_hardware_does, 0, 5);
-    tcase_add_test(tcase, goes_on_while_the_machine_sleeps);
-    tcase_add_loop_test(tcase, a_pause_between_readings_passes, 0, 12);
-    tcase_add_test(tcase, what_could_not_be_seen_is_looked_for_again);
+    tcase_add_loop_test(tcase, follows_the_raw_clock, 0, 5);
+    tcase_add_test(tcase, advances_during_suspend);
+    tcase_add_loop_test(tcase, recovers_from_a_pause_between_reads, 0, 12);
+    tcase_add_test(tcase, an_interrupted_sample_is_retaken);
     tcase_add_loop_test(tcase, never_goes_back, 0, 2);
-    tcase_add_test(tcase, looks_once_a_millisecond);
+    tcase_add_test(tcase, samples_once_per_millisecond);
     tcase_add_test(tcase, starts_above_zero);
     tcase_add_loop_test(tcase, is_bounded_at_random, 0, 50);
-    tcase_add_test(tcase, the_slew_is_told);
+    tcase_add_test(tcase, slew_is_computed);
     suite_add_tcase(suite, tcase);
     return suite;
 }
@@ -268,5 +269,5 @@ static Suite *steady_suite(void)
 int main(void)
 {
     (void)lq_test_seed();
-    return lq_test_run(steady_suite());
+    return lq_test_run(lease_clock_suite());
 }

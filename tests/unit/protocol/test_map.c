@@ -192,7 +192,7 @@ START_TEST(grows_and_shrinks_without_losing_any)
 END_TEST
 
 /* A walk whose size wanders up and down, through resizes that begin, go on and end at random. */
-START_TEST(equals_an_array_at_random)
+START_TEST(matches_an_array_on_random_operations)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     struct both both;
@@ -215,7 +215,7 @@ START_TEST(equals_an_array_at_random)
 }
 END_TEST
 
-START_TEST(equal_keys_stand_side_by_side)
+START_TEST(duplicate_keys_coexist)
 {
     struct both both;
     both_init(&both, hash_well);
@@ -237,7 +237,7 @@ START_TEST(equal_keys_stand_side_by_side)
 }
 END_TEST
 
-START_TEST(gives_buckets_back)
+START_TEST(shrinks_after_removals)
 {
     struct both both;
     size_t most;
@@ -261,7 +261,7 @@ START_TEST(gives_buckets_back)
 }
 END_TEST
 
-START_TEST(room_that_was_reserved)
+START_TEST(reserving_avoids_resizes)
 {
     struct both both;
     size_t reserved;
@@ -310,10 +310,10 @@ static Suite *map_suite(void)
     TCase *tcase = tcase_create("map");
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, grows_and_shrinks_without_losing_any, 0, (int)N_HASHES);
-    tcase_add_loop_test(tcase, equals_an_array_at_random, 0, 3 * (int)N_HASHES);
-    tcase_add_test(tcase, equal_keys_stand_side_by_side);
-    tcase_add_test(tcase, gives_buckets_back);
-    tcase_add_test(tcase, room_that_was_reserved);
+    tcase_add_loop_test(tcase, matches_an_array_on_random_operations, 0, 3 * (int)N_HASHES);
+    tcase_add_test(tcase, duplicate_keys_coexist);
+    tcase_add_test(tcase, shrinks_after_removals);
+    tcase_add_test(tcase, reserving_avoids_resizes);
     tcase_add_test(tcase, chains_stay_short);
     suite_add_tcase(suite, tcase);
     return suite;

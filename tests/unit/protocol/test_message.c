@@ -179,7 +179,7 @@ static bool has_outcomes(struct lq_message *got, const struct sample *wanted)
 }
 
 /* Writes a decoded message again and compares it with the body that it came from. */
-static bool is_same_again(struct lq_message message, const uint8_t *body, size_t len)
+static bool reencodes_identically(struct lq_message message, const uint8_t *body, size_t len)
 {
     bool is_append = message.kind == LQ_MESSAGE_APPEND;
     bool is_outcomes = lq_message_has_outcomes(message.kind);
@@ -212,7 +212,7 @@ static bool accepts(const uint8_t *body, size_t len)
     bool is_accepted, is_right;
     memcpy(bytes, body, len);
     is_accepted = lq_message_decode(bytes, len, &message);
-    is_right = is_accepted ? is_same_again(message, bytes, len) : message.kind == UINT8_MAX;
+    is_right = is_accepted ? reencodes_identically(message, bytes, len) : message.kind == UINT8_MAX;
     lq_free(bytes);
     if (!is_right) {
         ck_abort_msg("%s",
@@ -222,7 +222,7 @@ static bool accepts(const uint8_t *body, size_t len)
 }
 
 /* A drawn message as bytes; the body begins behind the length. */
-static struct sample *drawn(struct lq_rand *rand, uint8_t kind, struct lq_buffer *out)
+static struct sample *random_message(struct lq_rand *rand, uint8_t kind, struct lq_buffer *out)
 {
     static struct sample sample;
     lq_buffer_init(out);
@@ -231,13 +231,13 @@ static struct sample *drawn(struct lq_rand *rand, uint8_t kind, struct lq_buffer
     return &sample;
 }
 
-START_TEST(what_is_written_is_read)
+START_TEST(encoding_round_trips)
 {
     struct lq_rand rand = lq_rand_of(seed, 1);
     for (uint64_t round = 0; round < lq_test_number("LQ_OPS", 20000); round++) {
         uint8_t kind = (uint8_t)(1 + round % KINDS);
         struct lq_buffer out;
-        struct sample *sample = drawn(&rand, kind, &out);
+        struct sample *sample = random_message(&rand, kind, &out);
         const uint8_t *body;
         size_t body_len, used;
         struct lq_message message;
@@ -255,13 +255,13 @@ START_TEST(what_is_written_is_read)
 END_TEST
 
 /* The bytes of SUBMIT and CHUNK end where the body ends: those may be cut, all else may not. */
-START_TEST(cut_off_or_longer_bodies_are_refused)
+START_TEST(truncated_or_extended_bodies_are_rejected)
 {
     struct lq_rand rand = lq_rand_of(seed, 2);
     for (unsigned round = 0; round < 5 * KINDS; round++) {
         uint8_t kind = (uint8_t)(1 + round % KINDS);
         struct lq_buffer out;
-        struct sample *sample = drawn(&rand, kind, &out);
+        struct sample *sample = random_message(&rand, kind, &out);
         size_t whole, fixed;
         lq_buffer_add(&out, "", 1);
         whole = out.len - LQ_MESSAGE_LEN_BYTES - 1;
@@ -281,7 +281,7 @@ START_TEST(reserved_bytes_must_be_zero)
     struct lq_rand rand = lq_rand_of(seed, 3);
     for (uint8_t kind = 1; kind <= (uint8_t)KINDS; kind++) {
         struct lq_buffer out;
-        (void)drawn(&rand, kind, &out);
+        (void)random_message(&rand, kind, &out);
         for (size_t bit = 8; bit < 32; bit++) {
             uint8_t *at = out.bytes + LQ_MESSAGE_LEN_BYTES + bit / 8;
             *at = (uint8_t)(1U << bit % 8);
@@ -302,7 +302,7 @@ START_TEST(unknown_flags_are_refused)
     struct lq_rand rand = lq_rand_of(seed, 4);
     for (size_t i = 0; i < sizeof flagged / sizeof *flagged; i++) {
         struct lq_buffer out;
-        (void)drawn(&rand, flagged[i].kind, &out);
+        (void)random_message(&rand, flagged[i].kind, &out);
         for (unsigned flags = 0; flags <= UINT8_MAX; flags++) {
             out.bytes[out.len - 1] = (uint8_t)flags; /* they come last */
             ck_assert_int_eq(
@@ -333,7 +333,7 @@ static const struct {
     const char *why;
     uint32_t value;
     uint8_t kind;
-} lies[] = {
+} corruptions[] = {
     {COUNT_AT, "entries that nobody counted", 0, LQ_MESSAGE_APPEND},
     {COUNT_AT, "an entry too few", 1, LQ_MESSAGE_APPEND},
     {COUNT_AT, "an entry too many", 3, LQ_MESSAGE_APPEND},
@@ -352,9 +352,9 @@ static const struct {
     {OUTCOMES_AT + 30, "a second outcome of kind 255", UINT32_MAX, LQ_MESSAGE_OUTCOMES},
 };
 
-START_TEST(lies_are_refused)
+START_TEST(wrong_counts_and_lengths_are_rejected)
 {
-    struct sample sample = {.message = {.kind = lies[_i].kind, .count = 2},
+    struct sample sample = {.message = {.kind = corruptions[_i].kind, .count = 2},
                             .entries = {{.len = 40}, {.len = 40}},
                             .outcomes = {{.kind = 1}, {.kind = 15}}};
     struct lq_buffer out;
@@ -363,15 +363,15 @@ START_TEST(lies_are_refused)
     lq_buffer_init(&out);
     put(&out, &sample);
     ck_assert(accepts(out.bytes + LQ_MESSAGE_LEN_BYTES, out.len - LQ_MESSAGE_LEN_BYTES));
-    writer = lq_writer_of(out.bytes + LQ_MESSAGE_LEN_BYTES + lies[_i].at, 4);
-    lq_write_u32(&writer, lies[_i].value);
+    writer = lq_writer_of(out.bytes + LQ_MESSAGE_LEN_BYTES + corruptions[_i].at, 4);
+    lq_write_u32(&writer, corruptions[_i].value);
     ck_assert_msg(!accepts(out.bytes + LQ_MESSAGE_LEN_BYTES, out.len - LQ_MESSAGE_LEN_BYTES),
-                  "%s: accepted", lies[_i].why);
+                  "%s: accepted", corruptions[_i].why);
     lq_buffer_done(&out);
 }
 END_TEST
 
-START_TEST(an_entry_takes_what_is_said)
+START_TEST(entry_size_matches_the_encoding)
 {
     struct sample sample = {.message = {.kind = LQ_MESSAGE_APPEND}};
     struct lq_buffer out;
@@ -411,7 +411,7 @@ START_TEST(the_largest_body_is_read)
 }
 END_TEST
 
-START_TEST(a_larger_body_is_a_bug)
+START_TEST(encoding_an_oversized_body_aborts)
 {
     struct lq_buffer out;
     lq_buffer_init(&out);
@@ -427,7 +427,7 @@ START_TEST(changed_bytes_are_refused_or_written_the_same)
     for (uint64_t round = 0; round < lq_test_number("LQ_OPS", 20000); round++) {
         struct lq_buffer out;
         uint8_t kind = (uint8_t)(1 + lq_rand_below(&rand, KINDS));
-        (void)drawn(&rand, kind, &out);
+        (void)random_message(&rand, kind, &out);
         for (uint64_t i = lq_rand_below(&rand, 4); i < 4; i++) {
             size_t at = LQ_MESSAGE_LEN_BYTES + lq_rand_below(&rand, out.len - LQ_MESSAGE_LEN_BYTES);
             out.bytes[at] = (uint8_t)(out.bytes[at] ^ 1U << lq_rand_below(&rand, 8));
@@ -444,15 +444,16 @@ int main(void)
     TCase *tests = tcase_create("message");
     seed = lq_test_seed();
     tcase_set_timeout(tests, 120);
-    tcase_add_test(tests, what_is_written_is_read);
-    tcase_add_test(tests, cut_off_or_longer_bodies_are_refused);
+    tcase_add_test(tests, encoding_round_trips);
+    tcase_add_test(tests, truncated_or_extended_bodies_are_rejected);
     tcase_add_test(tests, reserved_bytes_must_be_zero);
     tcase_add_test(tests, unknown_flags_are_refused);
     tcase_add_test(tests, unknown_kinds_are_refused);
-    tcase_add_loop_test(tests, lies_are_refused, 0, (int)(sizeof lies / sizeof *lies));
-    tcase_add_test(tests, an_entry_takes_what_is_said);
+    tcase_add_loop_test(tests, wrong_counts_and_lengths_are_rejected, 0,
+                        (int)(sizeof corruptions / sizeof *corruptions));
+    tcase_add_test(tests, entry_size_matches_the_encoding);
     tcase_add_test(tests, the_largest_body_is_read);
-    tcase_add_test_raise_signal(tests, a_larger_body_is_a_bug, SIGABRT);
+    tcase_add_test_raise_signal(tests, encoding_an_oversized_body_aborts, SIGABRT);
     tcase_add_test(tests, changed_bytes_are_refused_or_written_the_same);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);

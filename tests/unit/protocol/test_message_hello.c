@@ -63,7 +63,7 @@ static const struct {
     {LQ_MESSAGE_MAX, LQ_MESSAGE_MAX + 1, LQ_FRAMED_BAD},
 };
 
-START_TEST(lengths_are_judged_at_once)
+START_TEST(lengths_are_validated_at_once)
 {
     struct lq_buffer out;
     size_t body_len, used;
@@ -183,7 +183,7 @@ START_TEST(a_hello_is_read_as_written)
 END_TEST
 
 /* What a node of level 1 is told of the same sender. */
-START_TEST(the_first_form_keeps_what_it_has_room_for)
+START_TEST(version_1_keeps_only_its_own_fields)
 {
     struct lq_rand rand = lq_rand_of(seed, 7);
     struct lq_hello hello = draw(&rand, 2), first = lq_hello_first_form(&hello);
@@ -238,7 +238,7 @@ START_TEST(no_bit_of_its_first_bytes_may_differ)
 }
 END_TEST
 
-START_TEST(room_to_grow_is_zero)
+START_TEST(reserved_bytes_must_be_zero)
 {
     struct lq_rand rand = lq_rand_of(seed, 8);
     struct lq_hello hello = draw(&rand, 2);
@@ -256,7 +256,7 @@ START_TEST(room_to_grow_is_zero)
 END_TEST
 
 /* The lives of a disk follow each other. */
-START_TEST(lives_are_in_order)
+START_TEST(boot_numbers_must_be_ordered)
 {
     static const struct {
         uint64_t before, since, boot;
@@ -276,7 +276,7 @@ START_TEST(lives_are_in_order)
 }
 END_TEST
 
-START_TEST(nobody_is_node_0_or_boots_for_the_0th_time)
+START_TEST(node_ids_and_boot_must_be_nonzero)
 {
     static const struct {
         size_t at, len;
@@ -304,13 +304,13 @@ END_TEST
 static bool is_refusal(const uint8_t *body, size_t len, struct lq_refusal *ret_refusal)
 {
     uint8_t *bytes = lq_malloc(len + (len == 0));
-    bool is_taken;
+    bool is_accepted;
     memcpy(bytes, body, len);
     *ret_refusal = (struct lq_refusal){.reason = UINT8_MAX};
-    is_taken = lq_refusal_decode(bytes, len, ret_refusal);
-    ck_assert(is_taken == (ret_refusal->reason != UINT8_MAX));
+    is_accepted = lq_refusal_decode(bytes, len, ret_refusal);
+    ck_assert(is_accepted == (ret_refusal->reason != UINT8_MAX));
     lq_free(bytes);
-    return is_taken;
+    return is_accepted;
 }
 
 START_TEST(a_refusal_is_read_as_written)
@@ -353,7 +353,7 @@ START_TEST(no_bit_of_a_refusal_may_differ)
 }
 END_TEST
 
-START_TEST(a_refusal_is_no_hello_and_no_message)
+START_TEST(a_refusal_does_not_decode_as_hello_or_message)
 {
     struct lq_refusal refusal = {.reason = LQ_REFUSAL_NOT_MEMBER, .cluster = 9};
     struct lq_message message;
@@ -372,19 +372,19 @@ int main(void)
     Suite *suite = suite_create("message_hello");
     TCase *tests = tcase_create("message_hello");
     seed = lq_test_seed();
-    tcase_add_loop_test(tests, lengths_are_judged_at_once, 0,
+    tcase_add_loop_test(tests, lengths_are_validated_at_once, 0,
                         (int)(sizeof lengths / sizeof *lengths));
     tcase_add_test(tests, frames_come_out_with_their_last_byte);
     tcase_add_loop_test(tests, a_hello_is_read_as_written, 0, N_LEVELS);
-    tcase_add_test(tests, the_first_form_keeps_what_it_has_room_for);
+    tcase_add_test(tests, version_1_keeps_only_its_own_fields);
     tcase_add_loop_test(tests, a_hello_has_its_exact_length, 0, N_LEVELS);
     tcase_add_loop_test(tests, no_bit_of_its_first_bytes_may_differ, 0, N_LEVELS);
-    tcase_add_test(tests, room_to_grow_is_zero);
-    tcase_add_test(tests, lives_are_in_order);
-    tcase_add_test(tests, nobody_is_node_0_or_boots_for_the_0th_time);
+    tcase_add_test(tests, reserved_bytes_must_be_zero);
+    tcase_add_test(tests, boot_numbers_must_be_ordered);
+    tcase_add_test(tests, node_ids_and_boot_must_be_nonzero);
     tcase_add_test(tests, a_refusal_is_read_as_written);
     tcase_add_test(tests, no_bit_of_a_refusal_may_differ);
-    tcase_add_test(tests, a_refusal_is_no_hello_and_no_message);
+    tcase_add_test(tests, a_refusal_does_not_decode_as_hello_or_message);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);
 }

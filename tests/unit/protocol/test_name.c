@@ -59,7 +59,7 @@ static const struct {
     {"x", "=1+1,\"a\"<b>", "x =1+1,\"a\"<b>"},
 };
 
-START_TEST(names_are_made)
+START_TEST(names_are_sanitized)
 {
     size_t len = make(names[_i].known, names[_i].claim, strlen(names[_i].claim));
     ck_assert_msg(len == strlen(names[_i].name) && memcmp(name, names[_i].name, len) == 0,
@@ -68,7 +68,7 @@ START_TEST(names_are_made)
 END_TEST
 
 /* Whatever is cut, what is left ends with a whole character. */
-START_TEST(long_names_are_cut)
+START_TEST(long_names_are_truncated)
 {
     char claim[1024];
     memset(claim, 'a', sizeof claim);
@@ -151,8 +151,8 @@ int main(void)
     Suite *suite = suite_create("name");
     TCase *tcase = tcase_create("name");
 
-    tcase_add_loop_test(tcase, names_are_made, 0, (int)(sizeof names / sizeof *names));
-    tcase_add_test(tcase, long_names_are_cut);
+    tcase_add_loop_test(tcase, names_are_sanitized, 0, (int)(sizeof names / sizeof *names));
+    tcase_add_test(tcase, long_names_are_truncated);
     tcase_add_test(tcase, a_long_first_word_leaves_no_room);
     tcase_add_test(tcase, the_first_word);
     tcase_add_test(tcase, anything_becomes_a_name);

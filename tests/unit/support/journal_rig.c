@@ -54,18 +54,18 @@ void files_copy(struct files *ret_files, const struct files *files)
 
 /* ---- Records. */
 
-uint64_t print_of(const struct lq_journal_record *record)
+uint64_t fingerprint_of(const struct lq_journal_record *record)
 {
     const uint64_t fields[] = {record->kind, record->type, record->len,  record->index,
                                record->term, record->vote, record->boot, record->check};
-    uint64_t print = UINT64_C(0xcbf29ce484222325);
+    uint64_t fingerprint = UINT64_C(0xcbf29ce484222325);
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
-        print = (print ^ fields[i]) * UINT64_C(0x100000001b3) + (print >> 29);
+        fingerprint = (fingerprint ^ fields[i]) * UINT64_C(0x100000001b3) + (fingerprint >> 29);
     }
     for (size_t i = 0; i < record->len; i++) {
-        print = (print ^ record->bytes[i]) * UINT64_C(0x100000001b3);
+        fingerprint = (fingerprint ^ record->bytes[i]) * UINT64_C(0x100000001b3);
     }
-    return print;
+    return fingerprint;
 }
 
 static void trace_add(struct trace *trace, const struct lq_journal_record *record)
@@ -74,7 +74,8 @@ static void trace_add(struct trace *trace, const struct lq_journal_record *recor
         trace->cap = trace->cap == 0 ? 256 : 2 * trace->cap;
         trace->items = realloc(trace->items, trace->cap * sizeof *trace->items);
     }
-    trace->items[trace->n] = (struct traced){.record = *record, .print = print_of(record)};
+    trace->items[trace->n] =
+        (struct traced){.record = *record, .fingerprint = fingerprint_of(record)};
     trace->items[trace->n++].record.bytes = NULL;
 }
 
@@ -108,8 +109,8 @@ uint64_t term_at(const struct lq_journal_state *state, uint64_t index)
 }
 
 /* Draws a mark that makes sense, or a restart somewhere behind the mark. */
-static struct lq_journal_record draw_mark(struct lq_rand *rand,
-                                          const struct lq_journal_state *state)
+static struct lq_journal_record random_mark(struct lq_rand *rand,
+                                            const struct lq_journal_state *state)
 {
     uint64_t from = state->tail.mark.index, to = state->tail.last.index;
     struct lq_journal_record mark = {.kind = LQ_JOURNAL_MARK};
@@ -123,8 +124,8 @@ static struct lq_journal_record draw_mark(struct lq_rand *rand,
     return mark;
 }
 
-struct lq_journal_record draw_record(struct lq_rand *rand, const struct lq_journal_state *state,
-                                     const uint8_t *bytes, size_t len_max)
+struct lq_journal_record random_record(struct lq_rand *rand, const struct lq_journal_state *state,
+                                       const uint8_t *bytes, size_t len_max)
 {
     const struct lq_journal_tail *tail = &state->tail;
     uint64_t kind = tail->term == 0 ? 0 : lq_rand_below(rand, 12);
@@ -140,7 +141,7 @@ struct lq_journal_record draw_record(struct lq_rand *rand, const struct lq_journ
         return (struct lq_journal_record){.kind = LQ_JOURNAL_BOOT, .boot = tail->boot + 1};
     }
     if (kind == 2) {
-        return draw_mark(rand, state);
+        return random_mark(rand, state);
     }
     if (kind == 3) {
         index = tail->mark.index + 1 + lq_rand_below(rand, index - tail->mark.index);
@@ -239,8 +240,8 @@ void rig_flush(struct rig *rig)
 
 /* ---- Reading. */
 
-void reading_take(void *context, const struct lq_journal_record *record,
-                  const struct lq_journal_state *state)
+void reading_on_record(void *context, const struct lq_journal_record *record,
+                       const struct lq_journal_state *state)
 {
     struct reading *reading = context;
     LQ_HOT_ASSERT(record->kind != LQ_JOURNAL_ENTRY || state->tail.last.index == record->index);
@@ -250,7 +251,7 @@ void reading_take(void *context, const struct lq_journal_record *record,
 void reading_init(struct reading *ret_reading, const struct files *files)
 {
     *ret_reading = (struct reading){0};
-    lq_journal_scan_init(&ret_reading->scan, CLUSTER, NODE, reading_take, ret_reading);
+    lq_journal_scan_init(&ret_reading->scan, CLUSTER, NODE, reading_on_record, ret_reading);
     for (size_t i = 0; i < files->n; i++) {
         if (!lq_journal_scan_segment(&ret_reading->scan, files->names[i], files->bytes[i],
                                      files->lens[i])) {
@@ -274,7 +275,8 @@ bool reading_equals(const struct reading *reading, const struct trace *written, 
         at++;
     }
     while (at < written->n && written->items[at].seq <= seq && written->items[at].seq > 0) {
-        if (n == reading->trace.n || reading->trace.items[n].print != written->items[at].print) {
+        if (n == reading->trace.n ||
+            reading->trace.items[n].fingerprint != written->items[at].fingerprint) {
             return false;
         }
         at++;

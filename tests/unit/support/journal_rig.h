@@ -39,12 +39,12 @@ void files_copy(struct files *ret_files, const struct files *files);
 /* ---- Records. */
 
 /* A record in 64 bits; equal records have equal prints, others hardly ever. */
-uint64_t print_of(const struct lq_journal_record *record);
+uint64_t fingerprint_of(const struct lq_journal_record *record);
 
 /* Records in the order of writing, with the segment and the sequence number of their batch. */
 struct traced {
     struct lq_journal_record record; /* without its bytes */
-    uint64_t print, segment, seq;
+    uint64_t fingerprint, segment, seq;
 };
 
 struct trace {
@@ -59,8 +59,8 @@ uint64_t term_at(const struct lq_journal_state *state, uint64_t index);
 
 /* Draws a record of any kind that makes sense after `state`; an entry has at most `len_max` of the
  * `bytes`. */
-struct lq_journal_record draw_record(struct lq_rand *rand, const struct lq_journal_state *state,
-                                     const uint8_t *bytes, size_t len_max);
+struct lq_journal_record random_record(struct lq_rand *rand, const struct lq_journal_state *state,
+                                       const uint8_t *bytes, size_t len_max);
 
 /* ---- A journal and its files. */
 
@@ -110,8 +110,8 @@ struct reading {
     struct trace trace;
 };
 
-void reading_take(void *context, const struct lq_journal_record *record,
-                  const struct lq_journal_state *state);
+void reading_on_record(void *context, const struct lq_journal_record *record,
+                       const struct lq_journal_state *state);
 
 /* Each segment lies in memory of exactly its size, so that a sanitizer sees a read beyond. */
 void reading_init(struct reading *ret_reading, const struct files *files);

@@ -135,7 +135,7 @@ static const char *name_of(uint8_t kind)
     return names[kind];
 }
 
-__attribute__((format(printf, 2, 3))) static void write_words(struct lq_table_rig *rig,
+__attribute__((format(printf, 2, 3))) static void append_text(struct lq_table_rig *rig,
                                                               const char *format, ...)
 {
     size_t len = strlen(rig->text);
@@ -149,24 +149,24 @@ __attribute__((format(printf, 2, 3))) static void write_words(struct lq_table_ri
 
 static void write_outcome(struct lq_table_rig *rig, const struct lq_outcome *outcome)
 {
-    write_words(rig, "%s", rig->text[0] == '\0' ? "" : "; ");
+    append_text(rig, "%s", rig->text[0] == '\0' ? "" : "; ");
     if (outcome->origin.node != 0) {
-        write_words(rig, "%" PRIu32, outcome->origin.node);
+        append_text(rig, "%" PRIu32, outcome->origin.node);
         if (outcome->origin.incarnation != 1) {
-            write_words(rig, ".%" PRIu64, outcome->origin.incarnation);
+            append_text(rig, ".%" PRIu64, outcome->origin.incarnation);
         }
-        write_words(rig, "/%" PRIu64 " ", outcome->seq);
+        append_text(rig, "/%" PRIu64 " ", outcome->seq);
     }
-    write_words(rig, "%s", name_of(outcome->kind));
+    append_text(rig, "%s", name_of(outcome->kind));
     if (outcome->kind == LQ_OUTCOME_GRANTED) {
-        write_words(rig, " %" PRIu64, outcome->token);
+        append_text(rig, " %" PRIu64, outcome->token);
     }
 }
 
-const char *lq_table_rig_do(struct lq_table_rig *rig, const char *words)
+const char *lq_table_rig_do(struct lq_table_rig *rig, const char *script)
 {
     rig->text[0] = '\0';
-    for (const char *at = words; *at != '\0'; at += strspn(at, "; ")) {
+    for (const char *at = script; *at != '\0'; at += strspn(at, "; ")) {
         struct lq_command command;
         if (take_name(rig, &at)) {
             continue;
@@ -182,10 +182,10 @@ const char *lq_table_rig_do(struct lq_table_rig *rig, const char *words)
     return rig->text;
 }
 
-const char *lq_table_rig_after(struct lq_table_rig *rig, uint64_t ms, const char *words)
+const char *lq_table_rig_after(struct lq_table_rig *rig, uint64_t ms, const char *script)
 {
     rig->stamp.time_ms += ms;
-    return lq_table_rig_do(rig, words);
+    return lq_table_rig_do(rig, script);
 }
 
 const char *lq_table_rig_due(struct lq_table_rig *rig, enum lq_which which)
@@ -194,7 +194,7 @@ const char *lq_table_rig_due(struct lq_table_rig *rig, enum lq_which which)
     rig->text[0] = '\0';
     if (lq_table_due(rig->table, which, rig->stamp.time_ms, &expire)) {
         LQ_CHECK(expire.type == LQ_COMMAND_EXPIRE);
-        write_words(rig, "%" PRIu64 " %.*s", expire.token, expire.key_len,
+        append_text(rig, "%" PRIu64 " %.*s", expire.token, expire.key_len,
                     (const char *)expire.key);
     }
     return rig->text;

@@ -35,10 +35,10 @@ void lq_table_rig_done(struct lq_table_rig *rig);
 
 /* Applies commands given as words and returns all their outcomes as words, valid until the next
  * call; also checks that the kept digest equals the recomputed one after each. */
-const char *lq_table_rig_do(struct lq_table_rig *rig, const char *words);
+const char *lq_table_rig_do(struct lq_table_rig *rig, const char *script);
 
 /* The same after `ms` have passed. */
-const char *lq_table_rig_after(struct lq_table_rig *rig, uint64_t ms, const char *words);
+const char *lq_table_rig_after(struct lq_table_rig *rig, uint64_t ms, const char *script);
 
 /* "token key" of the lock among those that is due first, "" when none is due now. */
 const char *lq_table_rig_due(struct lq_table_rig *rig, enum lq_which which);

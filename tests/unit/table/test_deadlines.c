@@ -7,14 +7,14 @@
 #include <stdlib.h>
 
 struct item {
-    struct lq_deadline span;
+    struct lq_deadline deadline;
     uint64_t end_ms;
     uint16_t length;
     uint32_t exact_ms; /* both 0: not running */
 };
 
 struct both {
-    struct lq_deadlines spans;
+    struct lq_deadlines deadlines;
     struct item *items;
     size_t n;
     uint64_t now_ms;
@@ -23,15 +23,15 @@ struct both {
 static void both_init(struct both *both, size_t n)
 {
     *both = (struct both){.items = calloc(n, sizeof *both->items), .n = n, .now_ms = 100};
-    lq_deadlines_init(&both->spans);
+    lq_deadlines_init(&both->deadlines);
     for (size_t i = 0; i < n; i++) {
-        lq_deadline_init(&both->items[i].span);
+        lq_deadline_init(&both->items[i].deadline);
     }
 }
 
 static void both_done(struct both *both)
 {
-    lq_deadlines_done(&both->spans);
+    lq_deadlines_done(&both->deadlines);
     free(both->items);
 }
 
@@ -45,9 +45,9 @@ static void begin(struct both *both, size_t at, uint16_t length)
     struct item *item = &both->items[at];
     item->length = length;
     item->end_ms = both->now_ms + lq_deadline_ms(length) + 1;
-    lq_deadlines_begin(&both->spans, &item->span, both->now_ms, length);
-    LQ_HOT_ASSERT(item->span.end_ms == item->end_ms);
-    LQ_HOT_ASSERT(lq_deadline_is_running(&item->span));
+    lq_deadlines_begin(&both->deadlines, &item->deadline, both->now_ms, length);
+    LQ_HOT_ASSERT(item->deadline.end_ms == item->end_ms);
+    LQ_HOT_ASSERT(lq_deadline_is_running(&item->deadline));
 }
 
 static void begin_exact(struct both *both, size_t at, uint32_t ms)
@@ -55,39 +55,39 @@ static void begin_exact(struct both *both, size_t at, uint32_t ms)
     struct item *item = &both->items[at];
     item->exact_ms = ms;
     item->end_ms = both->now_ms + ms + 1;
-    lq_deadlines_begin_exact(&both->spans, &item->span, both->now_ms, ms);
-    LQ_HOT_ASSERT(item->span.end_ms == item->end_ms);
-    LQ_HOT_ASSERT(lq_deadline_is_running(&item->span));
+    lq_deadlines_begin_exact(&both->deadlines, &item->deadline, both->now_ms, ms);
+    LQ_HOT_ASSERT(item->deadline.end_ms == item->end_ms);
+    LQ_HOT_ASSERT(lq_deadline_is_running(&item->deadline));
 }
 
 static void drop(struct both *both, size_t at)
 {
     struct item *item = &both->items[at];
     if (item->exact_ms != 0) {
-        lq_deadlines_remove_exact(&both->spans, &item->span, item->exact_ms);
+        lq_deadlines_remove_exact(&both->deadlines, &item->deadline, item->exact_ms);
     } else {
-        lq_deadlines_remove(&both->spans, &item->span, item->length);
+        lq_deadlines_remove(&both->deadlines, &item->deadline, item->length);
     }
     item->exact_ms = item->length = 0;
-    LQ_HOT_ASSERT(!lq_deadline_is_running(&item->span));
+    LQ_HOT_ASSERT(!lq_deadline_is_running(&item->deadline));
 }
 
 /* The one that ends first, by looking at all, has the same end as the one that is told. */
 static void check_first(const struct both *both)
 {
-    const struct lq_deadline *first = lq_deadlines_first(&both->spans);
+    const struct lq_deadline *first = lq_deadlines_first(&both->deadlines);
     uint64_t end_ms = LQ_NEVER;
     for (size_t i = 0; i < both->n; i++) {
         if (is_running(&both->items[i]) && both->items[i].end_ms < end_ms) {
             end_ms = both->items[i].end_ms;
         }
     }
-    LQ_HOT_ASSERT(lq_deadlines_first_ms(&both->spans) == end_ms);
+    LQ_HOT_ASSERT(lq_deadlines_first_ms(&both->deadlines) == end_ms);
     LQ_HOT_ASSERT((first == NULL) == (end_ms == LQ_NEVER));
     LQ_HOT_ASSERT(first == NULL || first->end_ms == end_ms);
 }
 
-START_TEST(a_span_is_never_a_moment_short)
+START_TEST(a_deadline_never_expires_early)
 {
     ck_assert_uint_eq(lq_deadline_end(0, 1), 1001);
     ck_assert_uint_eq(lq_deadline_end(5, 255), 255006);
@@ -100,14 +100,14 @@ START_TEST(lengths_are_rounded_up)
     for (uint32_t ms = LQ_LEASE_MIN_MS; ms <= LQ_LEASE_MAX_MS; ms += 1 + ms / 3000) {
         uint16_t length = lq_deadline_length(ms);
         uint32_t is_ms = lq_deadline_ms(length);
-        LQ_HOT_ASSERT(length < LQ_SPAN_LENGTHS && is_ms >= ms && 64 * (is_ms - ms) < ms);
+        LQ_HOT_ASSERT(length < LQ_DEADLINE_CLASSES && is_ms >= ms && 64 * (is_ms - ms) < ms);
         LQ_HOT_ASSERT(lq_deadline_length(is_ms) == length);
     }
     for (uint32_t seconds = 1; seconds <= LQ_SECONDS_MAX; seconds++) {
         ck_assert_uint_eq(lq_deadline_length(1000 * seconds), seconds);
         ck_assert_uint_eq(lq_deadline_ms((uint16_t)seconds), 1000 * seconds);
     }
-    ck_assert_uint_eq(lq_deadline_ms(lq_deadline_length(LQ_LEASE_MAX_MS)), LQ_SPAN_MAX_MS);
+    ck_assert_uint_eq(lq_deadline_ms(lq_deadline_length(LQ_LEASE_MAX_MS)), LQ_DEADLINE_MAX_MS);
 }
 END_TEST
 
@@ -127,7 +127,7 @@ static void begin_some(struct both *both, size_t at, struct lq_rand *rand, uint6
 }
 
 /* Few lengths and times that stand still, so that ties and lists of several occur; or many. */
-START_TEST(equals_an_array_at_random)
+START_TEST(matches_an_array_on_random_operations)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
     uint64_t n_lengths = _i % 2 == 0 ? 3 : 255;
@@ -162,7 +162,7 @@ START_TEST(equal_lengths_keep_their_order)
     }
     for (size_t i = 0; i < 100; i++) {
         if (i % 5 != 0) {
-            ck_assert_ptr_eq(lq_deadlines_first(&both.spans), &both.items[i].span);
+            ck_assert_ptr_eq(lq_deadlines_first(&both.deadlines), &both.items[i].deadline);
             drop(&both, i);
         }
     }
@@ -171,14 +171,14 @@ START_TEST(equal_lengths_keep_their_order)
 }
 END_TEST
 
-static void note_ended(const struct lq_deadline *span, void *argument)
+static void record_expired(const struct lq_deadline *deadline, void *argument)
 {
     uint64_t **ends_ms = argument;
-    *(*ends_ms)++ = span->end_ms;
+    *(*ends_ms)++ = deadline->end_ms;
 }
 
 /* Each length in turn, so that none starves. */
-START_TEST(each_length_has_its_share_of_what_ended)
+START_TEST(expired_deadlines_are_visited_round_robin)
 {
     static const uint32_t lengths_ms[] = {1000, 1000, 1000, 2000, 2000, 1500, 9000};
     struct both both;
@@ -188,27 +188,30 @@ START_TEST(each_length_has_its_share_of_what_ended)
         both.now_ms++;
         begin(&both, i, lq_deadline_length(lengths_ms[i]));
     }
-    ck_assert_uint_eq(lq_deadlines_each_ended(&both.spans, 100 + 1001, 9, note_ended, &next), 0);
-    ck_assert_uint_eq(lq_deadlines_each_ended(&both.spans, 5000, 4, note_ended, &next), 4);
+    ck_assert_uint_eq(
+        lq_deadlines_each_expired(&both.deadlines, 100 + 1001, 9, record_expired, &next), 0);
+    ck_assert_uint_eq(lq_deadlines_each_expired(&both.deadlines, 5000, 4, record_expired, &next),
+                      4);
     ck_assert_uint_eq(ends_ms[0], 101 + 1001);
     ck_assert_uint_eq(ends_ms[1], 104 + 2001);
     ck_assert_uint_eq(ends_ms[2], 106 + 1505);
     ck_assert_uint_eq(ends_ms[3], 102 + 1001);
-    ck_assert_uint_eq(lq_deadlines_each_ended(&both.spans, 5000, 9, note_ended, &next), 6);
+    ck_assert_uint_eq(lq_deadlines_each_expired(&both.deadlines, 5000, 9, record_expired, &next),
+                      6);
     both_done(&both);
 }
 END_TEST
 
-static Suite *spans_suite(void)
+static Suite *deadlines_suite(void)
 {
     Suite *suite = suite_create("spans");
     TCase *tcase = tcase_create("spans");
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, a_span_is_never_a_moment_short);
+    tcase_add_test(tcase, a_deadline_never_expires_early);
     tcase_add_test(tcase, lengths_are_rounded_up);
-    tcase_add_loop_test(tcase, equals_an_array_at_random, 0, 20);
+    tcase_add_loop_test(tcase, matches_an_array_on_random_operations, 0, 20);
     tcase_add_test(tcase, equal_lengths_keep_their_order);
-    tcase_add_test(tcase, each_length_has_its_share_of_what_ended);
+    tcase_add_test(tcase, expired_deadlines_are_visited_round_robin);
     suite_add_tcase(suite, tcase);
     return suite;
 }
@@ -216,5 +219,5 @@ static Suite *spans_suite(void)
 int main(void)
 {
     (void)lq_test_seed();
-    return lq_test_run(spans_suite());
+    return lq_test_run(deadlines_suite());
 }

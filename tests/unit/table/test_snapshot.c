@@ -195,29 +195,29 @@ static void assert_same_bytes(const struct lq_buffer *a, const struct lq_buffer 
 }
 
 /* One snapshot in slices, with commands between them; now and then it is given up half way. */
-static void take_in_slices(struct bench *bench, bool is_raised)
+static void take_incrementally(struct bench *bench, bool is_raised)
 {
-    struct lq_buffer whole = take(bench->tables[0]), sliced = {0};
-    struct lq_snapshot *snapshot = lq_snapshot_begin(bench->tables[0], &sliced);
-    bool is_complete = false, is_given_up = !is_raised && lq_rand_below(&bench->rand, 5) == 0;
+    struct lq_buffer whole = take(bench->tables[0]), incremental = {0};
+    struct lq_snapshot *snapshot = lq_snapshot_begin(bench->tables[0], &incremental);
+    bool is_complete = false, is_abandoned = !is_raised && lq_rand_below(&bench->rand, 5) == 0;
     if (is_raised) {
         raise(bench);
     }
-    while (!is_complete && !(is_given_up && lq_rand_below(&bench->rand, 8) == 0)) {
+    while (!is_complete && !(is_abandoned && lq_rand_below(&bench->rand, 8) == 0)) {
         for (uint64_t n = lq_rand_below(&bench->rand, 30); n > 0; n--) {
             step(bench);
         }
-        is_complete = lq_snapshot_step(snapshot, 1 + lq_rand_below(&bench->rand, 5), &sliced);
+        is_complete = lq_snapshot_step(snapshot, 1 + lq_rand_below(&bench->rand, 5), &incremental);
     }
     lq_snapshot_end(snapshot);
     if (is_complete) {
-        assert_same_bytes(&whole, &sliced);
+        assert_same_bytes(&whole, &incremental);
     }
     lq_buffer_done(&whole);
-    lq_buffer_done(&sliced);
+    lq_buffer_done(&incremental);
 }
 
-START_TEST(slices_between_commands_give_the_state_at_the_beginning)
+START_TEST(an_incremental_snapshot_has_the_state_at_its_start)
 {
     struct bench bench;
     bench_init(&bench, 1);
@@ -225,14 +225,14 @@ START_TEST(slices_between_commands_give_the_state_at_the_beginning)
         for (int n = 0; n < 50; n++) {
             step(&bench);
         }
-        take_in_slices(&bench, i == 100);
+        take_incrementally(&bench, i == 100);
     }
     bench_done(&bench);
 }
 END_TEST
 
 /* The restored table has another secret, and goes on with the same commands to the same states. */
-START_TEST(a_restored_table_goes_on_as_the_first)
+START_TEST(a_restored_table_behaves_like_the_original)
 {
     struct bench bench;
     bench_init(&bench, 2);
@@ -283,7 +283,7 @@ static struct lq_buffer draw_snapshot(struct bench *bench)
     return take(bench->tables[0]);
 }
 
-START_TEST(every_flipped_bit_and_every_cut_is_refused)
+START_TEST(every_bit_flip_and_truncation_is_rejected)
 {
     struct bench bench;
     struct lq_buffer bytes;
@@ -327,9 +327,9 @@ int main(void)
     TCase *tests = tcase_create("snapshot");
     seed = lq_test_seed();
     tcase_set_timeout(tests, 300);
-    tcase_add_test(tests, slices_between_commands_give_the_state_at_the_beginning);
-    tcase_add_test(tests, a_restored_table_goes_on_as_the_first);
-    tcase_add_loop_test(tests, every_flipped_bit_and_every_cut_is_refused, 0, 2); /* a level each */
+    tcase_add_test(tests, an_incremental_snapshot_has_the_state_at_its_start);
+    tcase_add_test(tests, a_restored_table_behaves_like_the_original);
+    tcase_add_loop_test(tests, every_bit_flip_and_truncation_is_rejected, 0, 2); /* a level each */
     tcase_add_test(tests, an_empty_table_has_a_snapshot_too);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);

@@ -19,8 +19,8 @@ static void teardown(void)
     lq_table_rig_done(&rig);
 }
 
-#define DO(words, outcomes)        ck_assert_str_eq(lq_table_rig_do(&rig, words), outcomes)
-#define AFTER(ms, words, outcomes) ck_assert_str_eq(lq_table_rig_after(&rig, ms, words), outcomes)
+#define DO(script, outcomes)        ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
+#define AFTER(ms, script, outcomes) ck_assert_str_eq(lq_table_rig_after(&rig, ms, script), outcomes)
 
 static struct lq_table_counts counts(void)
 {
@@ -66,7 +66,7 @@ START_TEST(an_expired_holder_still_holds_until_its_expire)
 }
 END_TEST
 
-START_TEST(any_byte_may_stand_in_a_key)
+START_TEST(a_key_may_contain_any_byte)
 {
     uint8_t key[LQ_KEY_MAX];
     struct lq_command command = {.type = LQ_COMMAND_ACQUIRE,
@@ -170,7 +170,7 @@ START_TEST(renew_is_refused_without_the_grant)
 }
 END_TEST
 
-START_TEST(renew_holds_off_those_who_wait)
+START_TEST(renew_postpones_the_grant_to_waiters)
 {
     DO("A 1 0 1 7 k; A 1 9 1 8 k", "1/1 granted 1; 1/2 queued");
     AFTER(1000, "K 1 9 1 k", "1/3 renewed");
@@ -181,7 +181,7 @@ END_TEST
 
 /* ---- Cancel. */
 
-START_TEST(cancel_takes_its_place_from_the_queue)
+START_TEST(cancel_removes_the_waiter)
 {
     DO("A 1 0 5 1 k; A 1 9 5 2 k; A 1 9 5 3 k; A 1 9 5 4 k",
        "1/1 granted 1; 1/2 queued; 1/3 queued; 1/4 queued");
@@ -236,7 +236,7 @@ START_TEST(expire_hands_over_in_order)
 END_TEST
 
 /* What is due, earliest first, and never a ms early; contended ones are among all. */
-START_TEST(due_locks_are_told_in_time)
+START_TEST(expired_locks_are_reported_on_time)
 {
     DO("A 1 0 3 1 a; A 1 0 2 2 b; A 1 0 1 3 c; A 1 9 1 4 b",
        "1/1 granted 1; 1/2 granted 2; 1/3 granted 3; 1/4 queued");
@@ -282,7 +282,7 @@ static Suite *table_suite(void)
     tcase_add_test(tcase, wait_0_on_a_held_key_times_out);
     tcase_add_test(tcase, the_same_owner_gets_no_special_treatment);
     tcase_add_test(tcase, an_expired_holder_still_holds_until_its_expire);
-    tcase_add_test(tcase, any_byte_may_stand_in_a_key);
+    tcase_add_test(tcase, a_key_may_contain_any_byte);
     tcase_add_test(tcase, release_with_the_token_deletes_the_key);
     tcase_add_test(tcase, release_hands_over_in_order);
     tcase_add_test(tcase, release_with_another_token_does_nothing);
@@ -291,13 +291,13 @@ static Suite *table_suite(void)
     tcase_add_test(tcase, renew_counts_from_now);
     tcase_add_test(tcase, renew_may_shorten);
     tcase_add_test(tcase, renew_is_refused_without_the_grant);
-    tcase_add_test(tcase, renew_holds_off_those_who_wait);
-    tcase_add_test(tcase, cancel_takes_its_place_from_the_queue);
+    tcase_add_test(tcase, renew_postpones_the_grant_to_waiters);
+    tcase_add_test(tcase, cancel_removes_the_waiter);
     tcase_add_test(tcase, cancel_of_head_and_tail);
     tcase_add_test(tcase, cancel_of_what_is_not_queued);
     tcase_add_test(tcase, expire_needs_token_and_time);
     tcase_add_test(tcase, expire_hands_over_in_order);
-    tcase_add_test(tcase, due_locks_are_told_in_time);
+    tcase_add_test(tcase, expired_locks_are_reported_on_time);
     tcase_add_test(tcase, the_due_lock_of_one_key);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -15,7 +15,7 @@ static void teardown(void)
     lq_table_rig_done(&rig);
 }
 
-#define DO(words, outcomes) ck_assert_str_eq(lq_table_rig_do(&rig, words), outcomes)
+#define DO(script, outcomes) ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
 
 START_TEST(keys)
 {
@@ -80,7 +80,7 @@ END_TEST
 
 /* Row by row: the key's cap comes first and only for a new key; wait 0 is T whatever the caps; the
  * queue's come last. */
-START_TEST(the_order_of_the_rows)
+START_TEST(the_order_of_the_limit_checks)
 {
     DO("A 1 0 5 1 a", "1/1 granted 1");
     rig.stamp.caps = (struct lq_caps){0};
@@ -92,7 +92,7 @@ START_TEST(the_order_of_the_rows)
 END_TEST
 
 /* Caps that fall below what is there refuse what is new and take nothing away. */
-START_TEST(caps_may_change_with_every_stamp)
+START_TEST(limits_may_change_with_every_command)
 {
     DO("A 1 0 5 1 a; A 1 0 5 2 b; A 1 9 5 3 a; A 1 9 5 4 a",
        "1/1 granted 1; 1/2 granted 2; 1/3 queued; 1/4 queued");
@@ -135,8 +135,8 @@ static Suite *table_caps_suite(void)
     tcase_add_test(tcase, no_waiters_at_all);
     tcase_add_test(tcase, state_bytes_for_a_key);
     tcase_add_test(tcase, state_bytes_for_a_waiter);
-    tcase_add_test(tcase, the_order_of_the_rows);
-    tcase_add_test(tcase, caps_may_change_with_every_stamp);
+    tcase_add_test(tcase, the_order_of_the_limit_checks);
+    tcase_add_test(tcase, limits_may_change_with_every_command);
     tcase_add_test(tcase, counts_add_up);
     suite_add_tcase(suite, tcase);
     return suite;

@@ -24,12 +24,12 @@ static void teardown(void)
     lq_table_rig_done(&rig);
 }
 
-#define DO(words, outcomes) ck_assert_str_eq(lq_table_rig_do(&rig, words), outcomes)
+#define DO(script, outcomes) ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
 
 /* Applies without a look at the outcomes. */
-static void do_quietly(const char *words)
+static void run_script(const char *script)
 {
-    (void)lq_table_rig_do(&rig, words);
+    (void)lq_table_rig_do(&rig, script);
 }
 
 /* ---- All that is due. */
@@ -39,7 +39,7 @@ struct visits {
     char text[1024];
 };
 
-static void note(void *context, const struct lq_command *expire)
+static void record_expire(void *context, const struct lq_command *expire)
 {
     struct visits *visits = context;
     size_t len = strlen(visits->text);
@@ -50,12 +50,12 @@ static void note(void *context, const struct lq_command *expire)
 }
 
 /* That exactly these are due at that time, of at most `max`; nothing changes. */
-static void check_due(uint64_t time_ms, size_t max, const char *words)
+static void check_due(uint64_t time_ms, size_t max, const char *script)
 {
     struct visits visits = {0};
     uint64_t digest = lq_table_digest(rig.table);
-    size_t n = lq_table_due_all(rig.table, time_ms, max, note, &visits);
-    ck_assert_str_eq(visits.text, words);
+    size_t n = lq_table_due_all(rig.table, time_ms, max, record_expire, &visits);
+    ck_assert_str_eq(visits.text, script);
     ck_assert_uint_eq(n, visits.n);
     ck_assert_uint_eq(lq_table_digest(rig.table), digest);
     ck_assert_uint_eq(lq_table_digest_recomputed(rig.table), digest);
@@ -64,7 +64,7 @@ static void check_due(uint64_t time_ms, size_t max, const char *words)
 START_TEST(nothing_is_due)
 {
     check_due(UINT64_MAX, SIZE_MAX, "");
-    do_quietly("A 1 0 2 7 k");
+    run_script("A 1 0 2 7 k");
     check_due(3000, SIZE_MAX, "");
     check_due(3001, SIZE_MAX, "1 k");
     check_due(3001, 0, "");
@@ -75,7 +75,7 @@ END_TEST
 /* Each length in turn gives one, and those of one length come in the order of their ends. */
 START_TEST(every_length_has_its_share)
 {
-    do_quietly("A 1 0 2 7 a; A 1 0 255 7 b; A 1 0 1 7 c; A 1 0 2 7 d; A 1 9 2 8 a");
+    run_script("A 1 0 2 7 a; A 1 0 255 7 b; A 1 0 1 7 c; A 1 0 2 7 d; A 1 9 2 8 a");
     (void)lq_table_rig_after(&rig, 1, "A 1 0 1 7 e; A 2 0 1 7 f; K 1 1 1 a");
     check_due(2001, SIZE_MAX, "3 c");
     check_due(2002, SIZE_MAX, "3 c; 5 e; 6 f; 1 a");
@@ -104,16 +104,17 @@ static void check_expiry(void *context, const struct lq_command *expire)
 }
 
 /* As many as there are to expire one by one. */
-START_TEST(drawn_leases)
+START_TEST(random_leases)
 {
     struct lq_rand rand = lq_rand_of(seed, 1);
     struct expiries all;
     struct lq_command expire;
     size_t n = 0;
     for (int i = 0; i < 2000; i++) {
-        char words[64];
-        (void)snprintf(words, sizeof words, "A 1 0 %d 7 %d", 1 + (int)lq_rand_below(&rand, 255), i);
-        (void)lq_table_rig_after(&rig, lq_rand_below(&rand, 100), words);
+        char script[64];
+        (void)snprintf(script, sizeof script, "A 1 0 %d 7 %d", 1 + (int)lq_rand_below(&rand, 255),
+                       i);
+        (void)lq_table_rig_after(&rig, lq_rand_below(&rand, 100), script);
     }
     rig.stamp.time_ms += 50000;
     all = (struct expiries){.table = rig.table, .time_ms = rig.stamp.time_ms};
@@ -143,16 +144,16 @@ static void check_origin(uint32_t node, uint64_t incarnation, bool is_open, uint
     ck_assert_uint_eq(state.n_waiters, n_waiters);
 }
 
-START_TEST(origins_are_told)
+START_TEST(origins_are_reported)
 {
     struct lq_origin_state states[5] = {{.last_seq = 99}};
     ck_assert(!lq_table_origin(rig.table, 3, states));
     ck_assert_uint_eq(states[0].last_seq, 99);
     check_origin(1, 1, true, 0, 0);
-    do_quietly("O 7.4; O 0; A 1 0 5 1 k; A 1 9 5 2 k; A 1 9 5 3 k; A 2 9 5 4 k; R 2 9 k");
+    run_script("O 7.4; O 0; A 1 0 5 1 k; A 1 9 5 2 k; A 1 9 5 3 k; A 2 9 5 4 k; R 2 9 k");
     check_origin(1, 1, true, 3, 2);
     check_origin(2, 1, true, 2, 1);
-    do_quietly("R 1 1 k; C 1 3; Q 2; Q 7.4; O 1.5");
+    run_script("R 1 1 k; C 1 3; Q 2; Q 7.4; O 1.5");
     check_origin(1, 5, true, 0, 0);
     check_origin(2, 1, false, 2, 0);
     check_origin(7, 4, false, 0, 0);
@@ -173,17 +174,17 @@ END_TEST
 
 /* ---- The fate of one acquire. */
 
-static enum lq_fate fate_of(uint32_t node, uint64_t incarnation, uint64_t seq, const char *key,
-                            struct lq_outcome *ret)
+static enum lq_fate status_of(uint32_t node, uint64_t incarnation, uint64_t seq, const char *key,
+                              struct lq_outcome *ret)
 {
     return lq_table_fate(rig.table, (struct lq_origin_id){.node = node, .incarnation = incarnation},
                          seq, (const uint8_t *)key, strlen(key), ret);
 }
 
-static void check_fate(uint32_t node, uint64_t seq, const char *key, enum lq_fate fate)
+static void check_status(uint32_t node, uint64_t seq, const char *key, enum lq_fate status)
 {
     struct lq_outcome untouched = {.kind = 99};
-    ck_assert_int_eq(fate_of(node, 1, seq, key, &untouched), fate);
+    ck_assert_int_eq(status_of(node, 1, seq, key, &untouched), status);
     ck_assert_int_eq(untouched.kind, 99);
 }
 
@@ -191,7 +192,7 @@ static void check_holds(uint32_t node, uint64_t seq, const char *key, uint64_t t
                         uint8_t lease_s, uint64_t stamp_ms)
 {
     struct lq_outcome outcome;
-    ck_assert_int_eq(fate_of(node, 1, seq, key, &outcome), LQ_FATE_HOLDING);
+    ck_assert_int_eq(status_of(node, 1, seq, key, &outcome), LQ_FATE_HOLDING);
     ck_assert_int_eq(outcome.kind, LQ_OUTCOME_GRANTED);
     ck_assert_uint_eq(outcome.origin.node, node);
     ck_assert_uint_eq(outcome.origin.incarnation, 1);
@@ -201,46 +202,46 @@ static void check_holds(uint32_t node, uint64_t seq, const char *key, uint64_t t
     ck_assert_uint_eq(outcome.stamp_ms, stamp_ms);
 }
 
-START_TEST(fates)
+START_TEST(acquire_status)
 {
     struct lq_outcome outcome;
-    do_quietly("A 1 0 5 1 k; A 1 9 6 2 k; A 2 9 7 3 k; A 1 0 5 4 k; A 1 0 5 5 j");
+    run_script("A 1 0 5 1 k; A 1 9 6 2 k; A 2 9 7 3 k; A 1 0 5 4 k; A 1 0 5 5 j");
     check_holds(1, 1, "k", 1, 5, 1000);
     check_holds(1, 4, "j", 2, 5, 1000);
-    check_fate(1, 2, "k", LQ_FATE_WAITING);
-    check_fate(2, 1, "k", LQ_FATE_WAITING);
-    check_fate(1, 3, "k", LQ_FATE_GONE); /* timeout */
-    check_fate(1, 5, "k", LQ_FATE_GONE); /* not applied yet */
-    check_fate(1, 1, "j", LQ_FATE_GONE); /* another key */
-    check_fate(2, 9, "i", LQ_FATE_GONE);
-    check_fate(3, 1, "k", LQ_FATE_GONE); /* an origin that never was */
-    ck_assert_int_eq(fate_of(1, 2, 1, "k", &outcome), LQ_FATE_GONE);
-    ck_assert_int_eq(fate_of(1, 2, 2, "k", &outcome), LQ_FATE_GONE);
+    check_status(1, 2, "k", LQ_ACQUIRE_WAITING);
+    check_status(2, 1, "k", LQ_ACQUIRE_WAITING);
+    check_status(1, 3, "k", LQ_FATE_GONE); /* timeout */
+    check_status(1, 5, "k", LQ_FATE_GONE); /* not applied yet */
+    check_status(1, 1, "j", LQ_FATE_GONE); /* another key */
+    check_status(2, 9, "i", LQ_FATE_GONE);
+    check_status(3, 1, "k", LQ_FATE_GONE); /* an origin that never was */
+    ck_assert_int_eq(status_of(1, 2, 1, "k", &outcome), LQ_FATE_GONE);
+    ck_assert_int_eq(status_of(1, 2, 2, "k", &outcome), LQ_FATE_GONE);
     (void)lq_table_rig_after(&rig, 700, "R 1 1 k");
-    check_fate(1, 1, "k", LQ_FATE_GONE);
+    check_status(1, 1, "k", LQ_FATE_GONE);
     check_holds(1, 2, "k", 3, 6, 1700);
     (void)lq_table_rig_after(&rig, 50, "K 2 9 3 k; C 2 1"); /* renewed by another */
     check_holds(1, 2, "k", 3, 9, 1750);
-    check_fate(2, 1, "k", LQ_FATE_GONE); /* cancelled */
+    check_status(2, 1, "k", LQ_FATE_GONE); /* cancelled */
 }
 END_TEST
 
 /* A lease that has ended is held until its Expire, and a grant outlives its origin. */
-START_TEST(fates_near_the_end)
+START_TEST(acquire_status_after_expiry_and_close)
 {
     struct lq_outcome outcome;
-    do_quietly("A 1 0 5 1 k; A 1 9 6 2 k");
+    run_script("A 1 0 5 1 k; A 1 9 6 2 k");
     (void)lq_table_rig_after(&rig, 9000, "O 3");
     check_holds(1, 1, "k", 1, 5, 1000);
-    do_quietly("O 1.2");
+    run_script("O 1.2");
     check_holds(1, 1, "k", 1, 5, 1000);
-    check_fate(1, 2, "k", LQ_FATE_GONE);
-    do_quietly("A 1.2/1 9 5 7 k");
-    ck_assert_int_eq(fate_of(1, 2, 1, "k", &outcome), LQ_FATE_WAITING);
-    check_fate(1, 1, "j", LQ_FATE_GONE);
+    check_status(1, 2, "k", LQ_FATE_GONE);
+    run_script("A 1.2/1 9 5 7 k");
+    ck_assert_int_eq(status_of(1, 2, 1, "k", &outcome), LQ_ACQUIRE_WAITING);
+    check_status(1, 1, "j", LQ_FATE_GONE);
     DO("X 1 k", "expired; 1.2/1 granted 2");
-    check_fate(1, 1, "k", LQ_FATE_GONE);
-    ck_assert_int_eq(fate_of(1, 2, 1, "k", &outcome), LQ_FATE_HOLDING);
+    check_status(1, 1, "k", LQ_FATE_GONE);
+    ck_assert_int_eq(status_of(1, 2, 1, "k", &outcome), LQ_FATE_HOLDING);
     ck_assert_uint_eq(outcome.stamp_ms, 10000);
 }
 END_TEST
@@ -266,14 +267,14 @@ static void pass_through_snapshot(void)
     lq_buffer_done(&bytes);
 }
 
-START_TEST(a_snapshot_keeps_fates_and_origins)
+START_TEST(a_snapshot_keeps_acquire_status_and_origins)
 {
-    do_quietly("A 1 0 255 1 k; A 1 9 6 2 k; A 2 9 7 3 k; A 2 0 1 4 j; K 2 9 1 k; Q 2");
+    run_script("A 1 0 255 1 k; A 1 9 6 2 k; A 2 9 7 3 k; A 2 0 1 4 j; K 2 9 1 k; Q 2");
     pass_through_snapshot();
     check_holds(1, 1, "k", 1, 9, 1000);
     check_holds(2, 2, "j", 2, 1, 1000);
-    check_fate(1, 2, "k", LQ_FATE_WAITING);
-    check_fate(2, 1, "k", LQ_FATE_GONE);
+    check_status(1, 2, "k", LQ_ACQUIRE_WAITING);
+    check_status(2, 1, "k", LQ_FATE_GONE);
     check_origin(1, 1, true, 2, 1);
     check_origin(2, 1, false, 3, 0);
     check_due(2001, SIZE_MAX, "2 j");
@@ -283,7 +284,7 @@ END_TEST
 /* ---- Closing with many waiters. The rig compares the digests after each command. */
 
 /* Who waits for k, in their order, as the rest of the grants that follow one another. */
-static void check_queue(const char *words)
+static void check_queue(const char *script)
 {
     char all[1024] = "", force[32];
     for (int seq = 1; lq_table_counts(rig.table).waiters > 0; seq++) {
@@ -295,7 +296,7 @@ static void check_queue(const char *words)
         (void)snprintf(all + strlen(all), sizeof all - strlen(all), "%.*s",
                        (int)(strcspn(granted + 2, " ") + 1), granted + 2);
     }
-    ck_assert_str_eq(all, words);
+    ck_assert_str_eq(all, script);
 }
 
 struct closing {
@@ -315,24 +316,24 @@ static const struct closing closings[] = {
     {"1122112211", "2/1 2/2 2/3 2/4 "},
 };
 
-START_TEST(closing_takes_out_runs)
+START_TEST(closing_removes_runs_of_waiters)
 {
     const struct closing *closing = &closings[_i];
     size_t n_gone = strlen(closing->queue) - strlen(closing->left) / strlen("2/1 ");
-    char words[32];
-    do_quietly("O 3; O 4; A 4 0 5 9 k; A 4 0 5 9 j");
+    char script[32];
+    run_script("O 3; O 4; A 4 0 5 9 k; A 4 0 5 9 j");
     for (const char *at = closing->queue; *at != '\0'; at++) {
-        (void)snprintf(words, sizeof words, "A %c 9 5 7 k", *at);
-        do_quietly(words);
+        (void)snprintf(script, sizeof script, "A %c 9 5 7 k", *at);
+        run_script(script);
     }
     if (_i % 2 == 1) {
-        do_quietly("A 1 9 5 7 j"); /* and another queue */
+        run_script("A 1 9 5 7 j"); /* and another queue */
         n_gone++;
     }
     DO("Q 1", "1/0 closed");
     check_origin(1, 1, false, n_gone, 0);
     check_queue(closing->left);
-    do_quietly("F 4 k; F 4 j");
+    run_script("F 4 k; F 4 j");
     ck_assert_uint_eq(lq_table_counts(rig.table).state_bytes, 0);
 }
 END_TEST
@@ -343,7 +344,7 @@ START_TEST(closing_during_a_snapshot)
     struct lq_buffer bytes = {0};
     struct lq_snapshot *snapshot;
     uint64_t digest;
-    do_quietly("A 2 0 5 9 a; A 2 0 5 9 b; A 1 9 5 1 a; A 1 9 5 2 b; A 2 9 5 3 b; A 1 9 5 4 b");
+    run_script("A 2 0 5 9 a; A 2 0 5 9 b; A 1 9 5 1 a; A 1 9 5 2 b; A 2 9 5 3 b; A 1 9 5 4 b");
     digest = lq_table_digest(rig.table);
     snapshot = lq_snapshot_begin(rig.table, &bytes);
     DO("Q 1", "1/0 closed");
@@ -359,9 +360,9 @@ END_TEST
 
 /* ---- Another life. */
 
-START_TEST(reborn)
+START_TEST(recovery_closes_origins_and_raises_tokens)
 {
-    do_quietly("O 3; Q 3; A 1 0 5 1 k; A 1 9 5 2 k; A 2 9 5 3 k; A 2 0 9 4 j; A 1 9 5 5 j");
+    run_script("O 3; Q 3; A 1 0 5 1 k; A 1 9 5 2 k; A 2 9 5 3 k; A 2 0 9 4 j; A 1 9 5 5 j");
     lq_table_reborn(rig.table, UINT64_C(1) << 40, 0);
     ck_assert_uint_eq(lq_table_digest(rig.table), lq_table_digest_recomputed(rig.table));
     ck_assert_uint_eq(lq_table_counts(rig.table).waiters, 0);
@@ -380,7 +381,7 @@ START_TEST(reborn)
 }
 END_TEST
 
-START_TEST(reborn_empty)
+START_TEST(recovery_of_an_empty_table)
 {
     struct lq_table *table = lq_table_new((const uint8_t[16]){1}, 1);
     lq_table_reborn(table, 0, 0);
@@ -392,9 +393,9 @@ START_TEST(reborn_empty)
 }
 END_TEST
 
-START_TEST(tokens_never_begin_again)
+START_TEST(token_overflow_aborts)
 {
-    do_quietly("A 1 0 5 1 k");
+    run_script("A 1 0 5 1 k");
     lq_table_reborn(rig.table, UINT64_MAX, 0);
 }
 END_TEST
@@ -407,17 +408,17 @@ static Suite *table_cluster_suite(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, nothing_is_due);
     tcase_add_test(tcase, every_length_has_its_share);
-    tcase_add_test(tcase, drawn_leases);
-    tcase_add_test(tcase, origins_are_told);
-    tcase_add_test(tcase, fates);
-    tcase_add_test(tcase, fates_near_the_end);
-    tcase_add_test(tcase, a_snapshot_keeps_fates_and_origins);
-    tcase_add_loop_test(tcase, closing_takes_out_runs, 0,
+    tcase_add_test(tcase, random_leases);
+    tcase_add_test(tcase, origins_are_reported);
+    tcase_add_test(tcase, acquire_status);
+    tcase_add_test(tcase, acquire_status_after_expiry_and_close);
+    tcase_add_test(tcase, a_snapshot_keeps_acquire_status_and_origins);
+    tcase_add_loop_test(tcase, closing_removes_runs_of_waiters, 0,
                         (int)(sizeof closings / sizeof *closings));
     tcase_add_test(tcase, closing_during_a_snapshot);
-    tcase_add_test(tcase, reborn);
-    tcase_add_test(tcase, reborn_empty);
-    tcase_add_test_raise_signal(tcase, tokens_never_begin_again, SIGABRT);
+    tcase_add_test(tcase, recovery_closes_origins_and_raises_tokens);
+    tcase_add_test(tcase, recovery_of_an_empty_table);
+    tcase_add_test_raise_signal(tcase, token_overflow_aborts, SIGABRT);
     suite_add_tcase(suite, tcase);
     return suite;
 }

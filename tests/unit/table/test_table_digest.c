@@ -7,13 +7,13 @@
 #include <stdio.h>
 
 /* The digest after these commands, at this time. */
-static uint64_t digest_at(uint64_t time_ms, const char *words)
+static uint64_t digest_at(uint64_t time_ms, const char *script)
 {
     struct lq_table_rig rig;
     uint64_t digest;
     lq_table_rig_init(&rig);
     rig.stamp.time_ms = time_ms;
-    (void)lq_table_rig_do(&rig, words);
+    (void)lq_table_rig_do(&rig, script);
     digest = lq_table_digest(rig.table);
     ck_assert_uint_eq(digest, lq_table_digest_recomputed(rig.table));
     lq_table_rig_done(&rig);
@@ -44,7 +44,7 @@ static const char *const others[] = {
     BASE "; K 1 6 1 key", /* renewed */
 };
 
-START_TEST(tells_states_apart)
+START_TEST(distinguishes_states)
 {
     uint64_t digests[sizeof others / sizeof *others + 2];
     size_t n = 0;
@@ -62,13 +62,13 @@ START_TEST(tells_states_apart)
 END_TEST
 
 /* The digest after these commands at level 2. */
-static uint64_t digest_at_2(const char *words)
+static uint64_t digest_at_2(const char *script)
 {
     struct lq_table_rig rig;
     uint64_t digest;
     lq_table_rig_init(&rig);
     lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
-    (void)lq_table_rig_do(&rig, words);
+    (void)lq_table_rig_do(&rig, script);
     digest = lq_table_digest(rig.table);
     lq_table_rig_done(&rig);
     return digest;
@@ -90,7 +90,7 @@ static const char *const others_2[] = {
     "S 1 0 5000 3 6 j; I a; S 1 0 5000 3 7 key; R 1 1 j",
 };
 
-START_TEST(tells_states_of_level_2_apart)
+START_TEST(distinguishes_level_2_states)
 {
     const size_t n = sizeof others_2 / sizeof *others_2;
     for (size_t i = 0; i < n; i++) {
@@ -104,7 +104,7 @@ START_TEST(tells_states_of_level_2_apart)
 END_TEST
 
 /* Keys registered in another order, or through a queue of another shape, but the same state. */
-START_TEST(does_not_depend_on_the_way)
+START_TEST(does_not_depend_on_command_history)
 {
     ck_assert_uint_eq(digest_at(1000, "O 4; O 3; O 5"), digest_at(1000, "O 5; O 3; O 4"));
     ck_assert_uint_eq(digest_at(1000, "O 3; Q 3; O 3.2"), digest_at(1000, "O 3.2"));
@@ -172,9 +172,9 @@ static Suite *table_digest_suite(void)
     Suite *suite = suite_create("table_digest");
     TCase *tcase = tcase_create("digest");
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, tells_states_apart);
-    tcase_add_test(tcase, tells_states_of_level_2_apart);
-    tcase_add_test(tcase, does_not_depend_on_the_way);
+    tcase_add_test(tcase, distinguishes_states);
+    tcase_add_test(tcase, distinguishes_level_2_states);
+    tcase_add_test(tcase, does_not_depend_on_command_history);
     tcase_add_test(tcase, what_has_no_effect_shows_only_in_seqs);
     tcase_add_test(tcase, does_not_depend_on_secret_or_map);
     tcase_add_test(tcase, has_a_fixed_value);

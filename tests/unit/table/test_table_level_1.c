@@ -142,7 +142,7 @@ static void step(struct history *history)
     }
 }
 
-static struct known come_to(struct history *history)
+static struct known checkpoint_of(struct history *history)
 {
     struct known is = {.digest = lq_table_digest(history->table),
                        .outcomes = history->seen,
@@ -169,7 +169,7 @@ static void begin(struct history *history)
     lq_outcomes_init(&history->outcomes);
 }
 
-START_TEST(comes_to_what_the_release_came_to)
+START_TEST(matches_release_0_1_0)
 {
     struct history history;
     begin(&history);
@@ -178,7 +178,7 @@ START_TEST(comes_to_what_the_release_came_to)
         for (int i = 0; i < CHECKPOINT; i++) {
             step(&history);
         }
-        is = come_to(&history);
+        is = checkpoint_of(&history);
         ck_assert_uint_eq(is.outcomes, known[at].outcomes);
         ck_assert_uint_eq(is.digest, known[at].digest);
         ck_assert_uint_eq(is.snapshot_len, known[at].snapshot_len);
@@ -194,7 +194,7 @@ static Suite *table_level_1_suite(void)
     Suite *suite = suite_create("table_level_1");
     TCase *tcase = tcase_create("level 1");
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, comes_to_what_the_release_came_to);
+    tcase_add_test(tcase, matches_release_0_1_0);
     suite_add_tcase(suite, tcase);
     return suite;
 }

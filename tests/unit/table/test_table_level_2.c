@@ -19,8 +19,8 @@ static void teardown(void)
     lq_table_rig_done(&rig);
 }
 
-#define DO(words, outcomes)        ck_assert_str_eq(lq_table_rig_do(&rig, words), outcomes)
-#define AFTER(ms, words, outcomes) ck_assert_str_eq(lq_table_rig_after(&rig, ms, words), outcomes)
+#define DO(script, outcomes)        ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
+#define AFTER(ms, script, outcomes) ck_assert_str_eq(lq_table_rig_after(&rig, ms, script), outcomes)
 
 static struct lq_holder holder(const char *key)
 {
@@ -41,7 +41,7 @@ static uint64_t size(void)
     return lq_table_counts(rig.table).state_bytes;
 }
 
-START_TEST(a_raise_changes_no_lock)
+START_TEST(raising_the_level_changes_no_lock)
 {
     uint64_t before_bytes;
     DO("A 1 0 5 1 a; A 2 9 5 2 a", "1/1 granted 1; 2/1 queued");
@@ -77,7 +77,7 @@ START_TEST(leases_are_rounded_up)
 }
 END_TEST
 
-START_TEST(the_cap_on_leases)
+START_TEST(max_lease_is_enforced)
 {
     lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
     rig.stamp.caps.lease_ms = 60001;
@@ -102,7 +102,7 @@ START_TEST(names_follow_their_acquire)
 }
 END_TEST
 
-START_TEST(a_name_weighs_once)
+START_TEST(a_name_counts_once_toward_the_state_size)
 {
     uint64_t plain_bytes = LQ_LOCK_BYTES + 1, name_bytes = LQ_NAME_BYTES + 5;
     lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
@@ -121,14 +121,14 @@ END_TEST
 /* More names than are kept as recent ones, some of them held and some not. */
 START_TEST(many_names)
 {
-    char words[64];
+    char script[64];
     lq_table_raise(rig.table, &(struct lq_level_entry){.level = 2});
     for (unsigned i = 0; i < 3000; i++) {
-        (void)snprintf(words, sizeof words, "I client-%u; A 1 0 5 1 %u", i * 7 % 1000, i);
-        (void)lq_table_rig_do(&rig, words);
+        (void)snprintf(script, sizeof script, "I client-%u; A 1 0 5 1 %u", i * 7 % 1000, i);
+        (void)lq_table_rig_do(&rig, script);
         if (i % 3 > 0) {
-            (void)snprintf(words, sizeof words, "R 1 %u %u", i + 1, i);
-            (void)lq_table_rig_do(&rig, words);
+            (void)snprintf(script, sizeof script, "R 1 %u %u", i + 1, i);
+            (void)lq_table_rig_do(&rig, script);
         }
     }
     for (unsigned i = 0; i < 3000; i += 3) {
@@ -138,14 +138,14 @@ START_TEST(many_names)
         assert_name(key, name);
     }
     for (unsigned i = 0; i < 3000; i += 3) {
-        (void)snprintf(words, sizeof words, "R 1 %u %u", i + 1, i);
-        (void)lq_table_rig_do(&rig, words);
+        (void)snprintf(script, sizeof script, "R 1 %u %u", i + 1, i);
+        (void)lq_table_rig_do(&rig, script);
     }
     ck_assert_uint_eq(size(), 0);
 }
 END_TEST
 
-START_TEST(a_new_life_begins_above_all_tokens)
+START_TEST(recovery_continues_above_all_tokens)
 {
     DO("A 1 0 5 1 a", "1/1 granted 1");
     lq_table_reborn(rig.table, 10, 5);
@@ -161,13 +161,13 @@ static Suite *table_level_2_suite(void)
     TCase *tcase = tcase_create("level 2");
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, a_raise_changes_no_lock);
+    tcase_add_test(tcase, raising_the_level_changes_no_lock);
     tcase_add_test(tcase, leases_are_rounded_up);
-    tcase_add_test(tcase, the_cap_on_leases);
+    tcase_add_test(tcase, max_lease_is_enforced);
     tcase_add_test(tcase, names_follow_their_acquire);
-    tcase_add_test(tcase, a_name_weighs_once);
+    tcase_add_test(tcase, a_name_counts_once_toward_the_state_size);
     tcase_add_test(tcase, many_names);
-    tcase_add_test(tcase, a_new_life_begins_above_all_tokens);
+    tcase_add_test(tcase, recovery_continues_above_all_tokens);
     suite_add_tcase(suite, tcase);
     return suite;
 }

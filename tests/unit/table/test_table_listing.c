@@ -38,7 +38,7 @@ static void teardown(void)
 }
 
 /* After a command: a key was taken anew if none of its earlier holders is left. */
-static void look(uint64_t last_token)
+static void refresh(uint64_t last_token)
 {
     for (struct seen *seen = present; seen < present + KEYS; seen++) {
         (void)lq_table_holder(rig.table, (const uint8_t *)seen->key, strlen(seen->key), 0,
@@ -53,19 +53,20 @@ static void change(struct lq_rand *rand)
 {
     const struct seen *seen = &present[lq_rand_below(rand, KEYS)];
     uint64_t what = lq_rand_below(rand, 10), last_token = lq_table_counts(rig.table).last_token;
-    char words[80];
+    char script[80];
     if (what < 4 && seen->holder.n_waiters < 4) {
-        (void)snprintf(words, sizeof words, "S 1 9000 900000 %d 1 %s", what == 0 ? 3 : 1,
+        (void)snprintf(script, sizeof script, "S 1 9000 900000 %d 1 %s", what == 0 ? 3 : 1,
                        seen->key);
     } else if (what < 8) {
-        (void)snprintf(words, sizeof words, "R 2 %" PRIu64 " %s", seen->holder.token, seen->key);
+        (void)snprintf(script, sizeof script, "R 2 %" PRIu64 " %s", seen->holder.token, seen->key);
     } else if (what < 9) {
-        (void)snprintf(words, sizeof words, "L 2 0 %" PRIu64 " %s", seen->holder.token, seen->key);
+        (void)snprintf(script, sizeof script, "L 2 0 %" PRIu64 " %s", seen->holder.token,
+                       seen->key);
     } else {
-        (void)snprintf(words, sizeof words, "C 1 %" PRIu64, rig.seqs[1]);
+        (void)snprintf(script, sizeof script, "C 1 %" PRIu64, rig.seqs[1]);
     }
-    (void)lq_table_rig_after(&rig, 1, words);
-    look(last_token);
+    (void)lq_table_rig_after(&rig, 1, script);
+    refresh(last_token);
 }
 
 static int compare(const void *a, const void *b)
@@ -128,11 +129,11 @@ static struct lq_query draw_query(struct lq_rand *rand, uint64_t number)
     return query;
 }
 
-START_TEST(a_listing_shows_the_moment_that_it_names)
+START_TEST(a_listing_matches_the_state_at_its_index)
 {
     static struct seen moments[STEPS_MAX][KEYS];
     struct lq_rand rand = lq_rand_of(seed, 1);
-    uint64_t n_queries = lq_test_number("LQ_OPS", 30000) / 10, n_sliced = 0;
+    uint64_t n_queries = lq_test_number("LQ_OPS", 30000) / 10, n_incremental = 0;
     for (uint64_t number = 1; number <= n_queries; number++) {
         struct lq_query query = draw_query(&rand, number);
         const struct lq_listing *listing = NULL;
@@ -146,15 +147,15 @@ START_TEST(a_listing_shows_the_moment_that_it_names)
         ck_assert(listing != NULL || last == 2);
         if (listing != NULL) {
             assert_shows(listing, moments[listing->as_of.index], &query);
-            n_sliced += step > 1;
+            n_incremental += step > 1;
         }
     }
-    ck_assert_uint_gt(n_sliced, n_queries / 4);
+    ck_assert_uint_gt(n_incremental, n_queries / 4);
 }
 END_TEST
 
 /* How many slices of ten locks it takes. */
-static unsigned slices_of(struct lq_query *query, const struct lq_listing **ret_listing)
+static unsigned steps_of(struct lq_query *query, const struct lq_listing **ret_listing)
 {
     unsigned n = 1;
     query->number++;
@@ -164,21 +165,21 @@ static unsigned slices_of(struct lq_query *query, const struct lq_listing **ret_
     return n;
 }
 
-START_TEST(asking_again_and_paging_walk_nothing_twice)
+START_TEST(repeating_and_paging_rescan_nothing)
 {
     struct lq_query rare = {.limit = 5, .prefix = "z", .prefix_len = 1}, pages = {.limit = 9};
     const struct lq_listing *listing;
-    char words[40];
+    char script[40];
     for (unsigned i = 0; i < 300; i++) {
-        (void)snprintf(words, sizeof words, "A 1 0 60 1 k%u", i);
-        (void)lq_table_rig_do(&rig, words);
+        (void)snprintf(script, sizeof script, "A 1 0 60 1 k%u", i);
+        (void)lq_table_rig_do(&rig, script);
     }
-    ck_assert_uint_eq(slices_of(&rare, &listing), 30);
+    ck_assert_uint_eq(steps_of(&rare, &listing), 30);
     (void)lq_table_rig_do(&rig, "R 1 300 k299; A 1 0 60 1 z");
-    ck_assert_uint_eq(slices_of(&rare, &listing), 1);
+    ck_assert_uint_eq(steps_of(&rare, &listing), 1);
     ck_assert_uint_eq(listing->n, 1);
     for (unsigned page = 0; page < 33; page++) {
-        ck_assert_uint_eq(slices_of(&pages, &listing), 1);
+        ck_assert_uint_eq(steps_of(&pages, &listing), 1);
         ck_assert_uint_eq(listing->rows[0]->holder.token, 9 * page + 1);
         pages.after = listing->rows[8]->place;
     }
@@ -192,8 +193,8 @@ int main(void)
     seed = lq_test_seed();
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, a_listing_shows_the_moment_that_it_names);
-    tcase_add_test(tcase, asking_again_and_paging_walk_nothing_twice);
+    tcase_add_test(tcase, a_listing_matches_the_state_at_its_index);
+    tcase_add_test(tcase, repeating_and_paging_rescan_nothing);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

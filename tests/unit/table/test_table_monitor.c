@@ -37,31 +37,31 @@ static void teardown(void)
     lq_monitor_done(&monitor);
 }
 
-static void after(uint64_t ms, const char *words)
+static void after(uint64_t ms, const char *script)
 {
-    (void)lq_table_rig_after(&rig, ms, words);
+    (void)lq_table_rig_after(&rig, ms, script);
 }
 
 /* "kind token name/by; ..." of the key k, the newest first. */
-static const char *story(struct lq_recall recall)
+static const char *history_text(struct lq_recall search)
 {
     static const char *const kinds[] = {"granted", "handed",  "released", "renewed", "cancelled",
                                         "dropped", "expired", "forced",   "late"};
     static char text[1024];
     struct lq_event event;
     size_t len = 0;
-    recall.key = (const uint8_t *)"k";
-    recall.key_len = 1;
-    lq_recall_begin(&recall, monitor.history, lq_key_hash(rig.table, recall.key, 1));
-    while (!lq_recall_step(&recall, monitor.history, 1)) {
+    search.key = (const uint8_t *)"k";
+    search.key_len = 1;
+    lq_recall_begin(&search, monitor.history, lq_key_hash(rig.table, search.key, 1));
+    while (!lq_recall_step(&search, monitor.history, 1)) {
     }
-    for (size_t at = 0; lq_recall_next(&recall, &at, &event);) {
+    for (size_t at = 0; lq_recall_next(&search, &at, &event);) {
         len += (size_t)snprintf(text + len, sizeof text - len, "%s %" PRIu64 " %.*s/%.*s; ",
                                 kinds[event.facts.kind], event.facts.token, event.facts.name_len,
                                 event.name, event.facts.by_len, event.by);
     }
-    (void)snprintf(text + len, sizeof text - len, "%s", recall.has_more ? "more" : "end");
-    lq_buffer_done(&recall.found);
+    (void)snprintf(text + len, sizeof text - len, "%s", search.has_more ? "more" : "end");
+    lq_buffer_done(&search.found);
     return text;
 }
 
@@ -72,12 +72,12 @@ START_TEST(every_kind_of_event)
     after(0, "I a; A 1 0 5 1 k; I b; A 1 9 5 1 k; I c; A 1 9 5 1 k; I d; A 1 9 5 1 k; A 2 9 5 1 k");
     after(1000, "C 1 4; Q 2; I x; K 1 5 1 k; I y; K 1 5 1 k; I a; K 1 5 1 k");
     after(5003, "K 1 5 1 k; I -; X 1 k; I op; G 1 2 k; I c; R 1 3 k");
-    ck_assert_str_eq(story(all),
+    ck_assert_str_eq(history_text(all),
                      "released 3 c/c; handed 3 c/; forced 2 b/op; handed 2 b/; expired 1 a/; late "
                      "1 /a; renewed 1 a/y; dropped 0 d/; cancelled 0 d/; granted 1 a/; end");
-    ck_assert_str_eq(story((struct lq_recall){.limit = 2, .token = 2}),
+    ck_assert_str_eq(history_text((struct lq_recall){.limit = 2, .token = 2}),
                      "forced 2 b/op; handed 2 b/; end");
-    ck_assert_str_eq(story((struct lq_recall){.limit = 2, .only_losses = true}),
+    ck_assert_str_eq(history_text((struct lq_recall){.limit = 2, .only_losses = true}),
                      "forced 2 b/op; expired 1 a/; more");
     ck_assert_uint_eq(n_losses, 2);
     ck_assert_uint_eq(monitor.counts.acquires, 5);
@@ -89,44 +89,45 @@ START_TEST(every_kind_of_event)
 }
 END_TEST
 
-START_TEST(of_late_renewals_the_first_and_the_last_are_found)
+START_TEST(the_first_and_last_late_renewal_are_kept)
 {
     after(0, "I a; A 1 0 5 1 k");
     after(5003, "I first; K 1 5 1 k; I -; X 1 k; I b; K 1 5 1 k; K 1 5 1 k; I last; K 1 5 1 k");
-    ck_assert_str_eq(story(all), "late 1 /last; expired 1 a/; late 1 /first; granted 1 a/; end");
-    ck_assert_str_eq(story((struct lq_recall){.limit = 3, .only_losses = true}),
+    ck_assert_str_eq(history_text(all),
+                     "late 1 /last; expired 1 a/; late 1 /first; granted 1 a/; end");
+    ck_assert_str_eq(history_text((struct lq_recall){.limit = 3, .only_losses = true}),
                      "late 1 /last; expired 1 a/; late 1 /first; end");
 }
 END_TEST
 
-START_TEST(sharers_come_in_by_a_cancel_and_expire_together)
+START_TEST(shared_holders_are_admitted_by_a_cancel_and_expire_together)
 {
     after(0, "S 1 0 1000 9 1 k; A 1 9 5 1 k; S 1 9000 1000 9 1 k");
     after(1, "C 1 2");
     after(2000, "X 1 k");
-    ck_assert_str_eq(story(all),
+    ck_assert_str_eq(history_text(all),
                      "expired 2 /; expired 1 /; handed 2 /; cancelled 0 /; granted 1 /; end");
 }
 END_TEST
 
-START_TEST(what_is_read_again_is_history_but_no_news)
+START_TEST(replayed_entries_are_recorded_but_not_counted)
 {
     monitor.index = 7;
     after(0, "A 1 0 5 1 k; G 1 1 k");
-    ck_assert_str_eq(story(all), "forced 1 /; granted 1 /; end");
+    ck_assert_str_eq(history_text(all), "forced 1 /; granted 1 /; end");
     ck_assert_uint_eq(n_losses + monitor.counts.grants + monitor.counts.forced, 0);
 }
 END_TEST
 
-START_TEST(a_loss_outlasts_a_flood)
+START_TEST(other_events_do_not_evict_a_loss)
 {
-    char words[60];
+    char script[60];
     after(0, "A 1 0 5 1 k; G 1 1 k");
     for (unsigned token = 2; token < 1000; token++) {
-        (void)snprintf(words, sizeof words, "A 1 0 5 1 other; R 1 %u other", token);
-        after(1, words);
+        (void)snprintf(script, sizeof script, "A 1 0 5 1 other; R 1 %u other", token);
+        after(1, script);
     }
-    ck_assert_str_eq(story(all), "forced 1 /; end");
+    ck_assert_str_eq(history_text(all), "forced 1 /; end");
     ck_assert_uint_eq(lq_history_reach(monitor.history).losses_ms, 0);
     ck_assert_uint_gt(lq_history_reach(monitor.history).all_ms, 1500);
 }
@@ -146,27 +147,27 @@ static void add_numbered(struct lq_rand *rand, const uint8_t *key, uint16_t key_
 }
 
 /* While the rings turn under a look-up, it finds whole events, and all within the reach. */
-START_TEST(rings_turn)
+START_TEST(a_search_survives_ring_wraparound)
 {
     static const uint8_t key[LQ_KEY_MAX];
     struct lq_rand rand = lq_rand_of(seed, (uint64_t)_i);
     uint16_t key_len = _i == 0 ? 1 : LQ_KEY_MAX;
     for (uint64_t n = 0; n < 5000;) {
-        struct lq_recall recall = {.key = key, .key_len = key_len, .limit = SIZE_MAX};
+        struct lq_recall search = {.key = key, .key_len = key_len, .limit = SIZE_MAX};
         uint64_t next = n, reach_ms;
         struct lq_event event;
-        lq_recall_begin(&recall, monitor.history, 1);
+        lq_recall_begin(&search, monitor.history, 1);
         do {
             add_numbered(&rand, key, key_len, ++n);
-        } while (!lq_recall_step(&recall, monitor.history, 2));
+        } while (!lq_recall_step(&search, monitor.history, 2));
         reach_ms = lq_history_reach(monitor.history).all_ms;
-        for (size_t at = 0; lq_recall_next(&recall, &at, &event); next = event.facts.time_ms - 1) {
+        for (size_t at = 0; lq_recall_next(&search, &at, &event); next = event.facts.time_ms - 1) {
             ck_assert(next > reach_ms ? event.facts.time_ms == next : event.facts.time_ms <= next);
             ck_assert_uint_eq(event.reason[event.facts.reason_len - 1],
                               (uint8_t)event.facts.time_ms);
         }
         ck_assert(next <= reach_ms && (reach_ms == 0 || reach_ms + 8 < n));
-        lq_buffer_done(&recall.found);
+        lq_buffer_done(&search.found);
     }
 }
 END_TEST
@@ -190,7 +191,7 @@ START_TEST(many_are_sampled)
     struct lq_hottest hottest;
     for (uint64_t i = 0; i < 800000; i++) {
         uint64_t key = i % 2 == 0 ? 0 : i % 8 == 1 ? 1 : i;
-        lq_hot_note(monitor.hot, i / 100, (const uint8_t *)&key, sizeof key, key);
+        lq_hot_record(monitor.hot, i / 100, (const uint8_t *)&key, sizeof key, key);
     }
     hottest = lq_hot_read(monitor.hot, 8000);
     ck_assert(!hottest.is_exact && hottest.n == 2);
@@ -207,11 +208,11 @@ int main(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, every_kind_of_event);
-    tcase_add_test(tcase, of_late_renewals_the_first_and_the_last_are_found);
-    tcase_add_test(tcase, sharers_come_in_by_a_cancel_and_expire_together);
-    tcase_add_test(tcase, what_is_read_again_is_history_but_no_news);
-    tcase_add_test(tcase, a_loss_outlasts_a_flood);
-    tcase_add_loop_test(tcase, rings_turn, 0, 2);
+    tcase_add_test(tcase, the_first_and_last_late_renewal_are_kept);
+    tcase_add_test(tcase, shared_holders_are_admitted_by_a_cancel_and_expire_together);
+    tcase_add_test(tcase, replayed_entries_are_recorded_but_not_counted);
+    tcase_add_test(tcase, other_events_do_not_evict_a_loss);
+    tcase_add_loop_test(tcase, a_search_survives_ring_wraparound, 0, 2);
     tcase_add_test(tcase, few_acquires_are_counted_and_forgotten);
     tcase_add_test(tcase, many_are_sampled);
     suite_add_tcase(suite, tcase);

@@ -14,7 +14,7 @@ static void teardown(void)
     lq_table_rig_done(&rig);
 }
 
-#define DO(words, outcomes) ck_assert_str_eq(lq_table_rig_do(&rig, words), outcomes)
+#define DO(script, outcomes) ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
 
 START_TEST(an_origin_that_was_never_opened_is_skipped)
 {
@@ -54,14 +54,14 @@ START_TEST(origins_have_seqs_of_their_own)
 }
 END_TEST
 
-START_TEST(opening_the_open_one_again_changes_nothing)
+START_TEST(reopening_an_open_origin_changes_nothing)
 {
     DO("A 1/1 0 5 1 a; A 1/2 9 5 2 a; O 1; A 1/2 9 5 2 a; R 1/3 1 a",
        "1/1 granted 1; 1/2 queued; 1/0 opened; 1/2 skipped; 1/3 released; 1/2 granted 2");
 }
 END_TEST
 
-START_TEST(a_closed_one_never_comes_back)
+START_TEST(a_closed_origin_cannot_reopen)
 {
     DO("Q 1; O 1; A 1/1 0 5 1 a", "1/0 closed; 1/0 refused; 1/1 skipped");
     DO("O 1.2; O 1.1; O 1.2; A 1.2/1 0 5 1 a; A 1.1/2 0 5 1 b",
@@ -125,8 +125,8 @@ static Suite *table_origins_suite(void)
     tcase_add_test(tcase, only_the_next_seq_takes_effect);
     tcase_add_test(tcase, every_outcome_uses_its_seq_up);
     tcase_add_test(tcase, origins_have_seqs_of_their_own);
-    tcase_add_test(tcase, opening_the_open_one_again_changes_nothing);
-    tcase_add_test(tcase, a_closed_one_never_comes_back);
+    tcase_add_test(tcase, reopening_an_open_origin_changes_nothing);
+    tcase_add_test(tcase, a_closed_origin_cannot_reopen);
     tcase_add_test(tcase, a_new_incarnation_replaces_the_old);
     tcase_add_test(tcase, closing_removes_the_waiters_only);
     tcase_add_test(tcase, closing_twice_is_closed);

@@ -20,8 +20,8 @@ static void teardown(void)
     lq_table_rig_done(&rig);
 }
 
-#define DO(words, outcomes)        ck_assert_str_eq(lq_table_rig_do(&rig, words), outcomes)
-#define AFTER(ms, words, outcomes) ck_assert_str_eq(lq_table_rig_after(&rig, ms, words), outcomes)
+#define DO(script, outcomes)        ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
+#define AFTER(ms, script, outcomes) ck_assert_str_eq(lq_table_rig_after(&rig, ms, script), outcomes)
 
 static bool has_admit(void)
 {
@@ -36,7 +36,7 @@ static struct lq_holder holder(size_t index)
     return is;
 }
 
-START_TEST(as_many_as_the_smallest_limit)
+START_TEST(the_lowest_limit_bounds_the_holders)
 {
     DO("S 1 0 5000 3 1 k; S 1 0 5000 9 2 k; S 2 0 5000 3 3 k",
        "1/1 granted 1; 1/2 granted 2; 2/1 granted 3");
@@ -50,7 +50,7 @@ START_TEST(as_many_as_the_smallest_limit)
 }
 END_TEST
 
-START_TEST(readers_and_writers)
+START_TEST(read_write_lock)
 {
     DO("S 1 0 5000 65535 1 k; S 1 0 5000 65535 2 k; A 1 9 5 3 k",
        "1/1 granted 1; 1/2 granted 2; 1/3 queued");
@@ -99,7 +99,7 @@ START_TEST(what_makes_no_room)
 END_TEST
 
 /* All waiters of a closed origin leave before anybody comes in, and that is left to an ADMIT. */
-START_TEST(a_closed_origin_lets_nobody_in_by_itself)
+START_TEST(closing_an_origin_admits_no_waiter)
 {
     DO("S 2 0 5000 9 1 k; A 2 9 5 2 k; S 2 900 5000 9 3 k; S 1 900 5000 9 4 k; Q 2",
        "2/1 granted 1; 2/2 queued; 2/3 queued; 1/1 queued; 2/0 closed");
@@ -110,7 +110,7 @@ START_TEST(a_closed_origin_lets_nobody_in_by_itself)
 }
 END_TEST
 
-START_TEST(each_has_a_lease_of_its_own)
+START_TEST(each_holder_has_its_own_lease)
 {
     struct lq_command expire;
     DO("S 1 0 9000 9 1 k; S 1 0 2500 9 2 k; S 1 0 4000 9 3 k",
@@ -131,7 +131,7 @@ START_TEST(each_has_a_lease_of_its_own)
 END_TEST
 
 /* One EXPIRE ends all that are due, so that whoever comes next meets none of them. */
-START_TEST(due_sharers_end_together)
+START_TEST(expired_shared_grants_end_together)
 {
     DO("S 1 0 2000 9 1 k; S 1 0 1500 9 2 k; S 1 0 9000 9 3 k; S 1 0 1000 9 4 k; S 1 900 5000 3 5 k",
        "1/1 granted 1; 1/2 granted 2; 1/3 granted 3; 1/4 granted 4; 1/5 queued");
@@ -144,7 +144,7 @@ START_TEST(due_sharers_end_together)
 END_TEST
 
 /* A single server asks again, so that it can stop when a turn is full. */
-START_TEST(due_sharers_of_a_table_that_is_alone)
+START_TEST(a_standalone_table_expires_shared_grants_singly)
 {
     static const uint8_t secret[16] = {1};
     struct lq_command expire;
@@ -163,7 +163,7 @@ START_TEST(due_sharers_of_a_table_that_is_alone)
 }
 END_TEST
 
-START_TEST(fates_of_sharers)
+START_TEST(acquire_status_of_shared_holders)
 {
     struct lq_outcome grant;
     const uint8_t *key = (const uint8_t *)"k";
@@ -174,14 +174,14 @@ START_TEST(fates_of_sharers)
     ck_assert_uint_eq(grant.token, 2);
     ck_assert_uint_eq(grant.lease_ms, 1504);
     ck_assert_uint_eq(grant.stamp_ms, 1000);
-    ck_assert_int_eq(lq_table_fate(rig.table, origin, 3, key, 1, &grant), LQ_FATE_WAITING);
+    ck_assert_int_eq(lq_table_fate(rig.table, origin, 3, key, 1, &grant), LQ_ACQUIRE_WAITING);
     DO("R 1 2 k", "1/4 released; 1/3 granted 3");
     ck_assert_int_eq(lq_table_fate(rig.table, origin, 2, key, 1, &grant), LQ_FATE_GONE);
     ck_assert_int_eq(lq_table_fate(rig.table, origin, 3, key, 1, &grant), LQ_FATE_HOLDING);
 }
 END_TEST
 
-START_TEST(room_for_sharers)
+START_TEST(shared_holders_count_toward_the_state_size)
 {
     rig.stamp.caps.state_bytes = LQ_LOCK_BYTES + 1 + 2 * LQ_SHARER_BYTES;
     DO("S 1 0 5000 9 1 k; S 1 0 5000 9 2 k; S 1 0 5000 9 3 k",
@@ -232,7 +232,7 @@ START_TEST(ten_thousand_readers_behind_a_writer)
 }
 END_TEST
 
-START_TEST(as_many_holders_as_there_can_be)
+START_TEST(maximum_number_of_holders)
 {
     for (int i = 0; i < 65535; i++) {
         acquire(0, 65535);
@@ -251,18 +251,18 @@ static Suite *table_shared_suite(void)
     TCase *tcase = tcase_create("shared");
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, as_many_as_the_smallest_limit);
-    tcase_add_test(tcase, readers_and_writers);
+    tcase_add_test(tcase, the_lowest_limit_bounds_the_holders);
+    tcase_add_test(tcase, read_write_lock);
     tcase_add_loop_test(tcase, every_event_that_makes_room, 0, sizeof events / sizeof *events);
     tcase_add_test(tcase, what_makes_no_room);
-    tcase_add_test(tcase, a_closed_origin_lets_nobody_in_by_itself);
-    tcase_add_test(tcase, each_has_a_lease_of_its_own);
-    tcase_add_test(tcase, due_sharers_end_together);
-    tcase_add_test(tcase, due_sharers_of_a_table_that_is_alone);
-    tcase_add_test(tcase, fates_of_sharers);
-    tcase_add_test(tcase, room_for_sharers);
+    tcase_add_test(tcase, closing_an_origin_admits_no_waiter);
+    tcase_add_test(tcase, each_holder_has_its_own_lease);
+    tcase_add_test(tcase, expired_shared_grants_end_together);
+    tcase_add_test(tcase, a_standalone_table_expires_shared_grants_singly);
+    tcase_add_test(tcase, acquire_status_of_shared_holders);
+    tcase_add_test(tcase, shared_holders_count_toward_the_state_size);
     tcase_add_test(tcase, ten_thousand_readers_behind_a_writer);
-    tcase_add_test(tcase, as_many_holders_as_there_can_be);
+    tcase_add_test(tcase, maximum_number_of_holders);
     suite_add_tcase(suite, tcase);
     return suite;
 }
