@@ -5,20 +5,20 @@
 
 #include <string.h>
 
-/* In the type of a command that stands in its long form. */
+/* Bit of the type byte that marks a command encoded in its long form. */
 #define LONG 0x80
 
-/* In place of a name's length: the name before, again. */
+/* Name length that means "same name as the previous one in this segment". */
 #define SAME_NAME 255
 
-/* Where the counters stand that are raised as things are added. */
+/* Offsets of the header counters that are updated as segments and commands are appended. */
 #define ENTRY_SEGMENTS_AT   4
 #define SEGMENT_COMMANDS_AT 24
 #define SEGMENT_LEN_AT      28
 
-/* ---- Which fields a command has, in their order: w wait and l lease in seconds, W and L the same in
- * milliseconds, m limit, x index, o owner, t token, g target, n name, r reason, k key, i origin,
- * a action. */
+/* ---- Command layouts. Each letter is a field, in encoding order: w wait and l lease (seconds), W
+ * wait and L lease (milliseconds), m limit, x index, o owner, t token, g target, n name, r reason,
+ * k key, i origin, a action. */
 
 static const char *fields_of(uint8_t type)
 {
@@ -74,7 +74,7 @@ static bool has_short_lease(const struct lq_command *command)
     return command->lease_ms > 0 && is_seconds(command->lease_ms);
 }
 
-/* Whether only the long form can hold it. */
+/* Returns true if the short form cannot represent the command. */
 static bool needs_long_form(const struct lq_command *command)
 {
     switch (command->type) {
@@ -97,7 +97,7 @@ static bool matches_kind(uint8_t type, uint8_t kind)
     return lq_command_is_from_origin(type) == (kind == LQ_SEGMENT_ORIGIN);
 }
 
-/* ---- Writing. */
+/* ---- Encoding. */
 
 static void write_field(struct lq_writer *writer, char field, const struct lq_command *command)
 {
@@ -151,7 +151,8 @@ static void write_field(struct lq_writer *writer, char field, const struct lq_co
     }
 }
 
-/* Writes the name, or that it is the one before; `end` is where it will stand in `out`. */
+/* Writes the client name, or SAME_NAME if it repeats the previous name. `end` is the offset that
+ * the field will have in `out`. */
 static void write_name(struct lq_writer *writer, const struct lq_buffer *out,
                        struct lq_segment_at *at, size_t end, const struct lq_command *command)
 {
@@ -250,7 +251,7 @@ void lq_entry_count_segment(struct lq_buffer *out)
     set_u32(out->bytes + ENTRY_SEGMENTS_AT, get_u32(out->bytes + ENTRY_SEGMENTS_AT) + 1);
 }
 
-/* ---- Reading. */
+/* ---- Decoding. */
 
 static bool skip_zeros(struct lq_reader *reader)
 {
@@ -258,8 +259,8 @@ static bool skip_zeros(struct lq_reader *reader)
     return bytes != NULL && bytes[0] == 0 && bytes[1] == 0 && bytes[2] == 0;
 }
 
-/* Whether the header makes sense by itself: known kind, a leader's segment without origin, numbers
- * that do not run over, and as many bytes as the smallest commands would take. */
+/* Validates a segment header: the kind is known, a leader segment has no origin, the sequence
+ * numbers do not overflow, and there is at least one byte per command. */
 static bool is_valid_segment(const struct lq_segment *segment)
 {
     bool is_origin = segment->kind == LQ_SEGMENT_ORIGIN;
@@ -335,7 +336,7 @@ static void read_key(struct lq_reader *reader, struct lq_command *command)
     }
 }
 
-/* A name: printable UTF-8, as lq_name.h makes it. */
+/* Reads a client name, which must be valid UTF-8 (see lq_name.h). */
 static void read_name(struct lq_commands *commands, struct lq_reader *reader,
                       struct lq_command *command)
 {
@@ -365,7 +366,7 @@ static void read_reason(struct lq_reader *reader, struct lq_command *command)
                      !lq_key_is_utf8(command->reason, command->reason_len);
 }
 
-/* A lease in milliseconds; a renewal's may be 0. */
+/* Reads a lease in milliseconds. Only a renewal may have a lease of 0. */
 static void read_lease(struct lq_reader *reader, struct lq_command *command)
 {
     bool may_be_zero = lq_command_is_renewal(command->type);
@@ -460,7 +461,7 @@ static bool read_command(struct lq_commands *commands, struct lq_command *ret_co
         }
     }
     if (reader.failed || (is_long && !needs_long_form(&command))) {
-        return false; /* there is one form for each command */
+        return false; /* each command has exactly one valid encoding */
     }
     if (command.type > LQ_COMMAND_ADMIT) {
         commands->level = 3;

@@ -1,8 +1,8 @@
-/* The payload of a log entry: a header with the leader's stamp, then segments of commands. Numbers
- * are big-endian.
+/* The payload of a Raft log entry: a header with the leader's timestamp and limits, followed by
+ * segments of commands. Integers are big-endian.
  *
  *   header    version u8 = 1 or 2 | reserved u8[3] = 0 | segments u32 | time_ms u64
- *             | caps: keys u64, waiters_per_key u64, waiters u64, state_bytes u64
+ *             | limits: keys u64, waiters_per_key u64, waiters u64, state_bytes u64
  *             | version 2: lease_ms u64
  *   segment   kind u8 | reserved u8[3] = 0 | node u32 | incarnation u64 | first_seq u64
  *             | commands u32 | len u32 | `len` bytes of commands
@@ -24,18 +24,18 @@
  *               FORCE_RELEASE               token u64, name, reason, key
  *               RENEW                       lease_ms u32, token u64, name, key
  *   key       len u16 | bytes
- *   name      len u8 | bytes; len 255: the name before in this segment, again
+ *   name      len u8 | bytes; len 255 repeats the previous name in this segment
  *   reason    len u8 | bytes
  *
- * `wait` and `lease` are seconds. A wait is ended by its origin; the table only shows it. Long
- * forms, LOOK, ADMIT and version 2 belong to level 2 (lq_feature_level.h): they are written only once that is
- * active, and a command gets its long form only if the short one can't hold it. EXTEND_ONLY and QUARANTINE
- * belong to level 3.
+ * `wait` and `lease` are in seconds. The origin enforces the wait timeout; the table stores it only
+ * for display. The long forms, LOOK, ADMIT and version 2 require feature level 2
+ * (lq_feature_level.h) and are written only once that level is active. A command uses its long form
+ * only if the short form cannot represent it. EXTEND_ONLY and QUARANTINE require feature level 3.
  *
- * An origin's segment (kind 1) holds commands of that origin, numbered from first_seq on. It is
- * made by the origin, sent to the leader and copied into the entry as it is. A leader's segment
- * (kind 2) holds EXPIRE, ADMIT, QUARANTINE, ORIGIN_OPEN and ORIGIN_CLOSE; its node, incarnation and
- * first_seq are 0. */
+ * An origin segment (kind 1) holds the commands of one origin, numbered consecutively from
+ * first_seq. The origin encodes the segment and sends it to the leader, which copies it into the
+ * entry unchanged. A leader segment (kind 2) holds EXPIRE, ADMIT, QUARANTINE, ORIGIN_OPEN and
+ * ORIGIN_CLOSE commands; its node, incarnation and first_seq are 0. */
 #ifndef LQ_ENTRY_H
 #define LQ_ENTRY_H
 
@@ -48,14 +48,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define LQ_ENTRY_HEADER   48 /* of version 1 */
+#define LQ_ENTRY_HEADER   48 /* header size in version 1 */
 #define LQ_ENTRY_HEADER_2 56
 #define LQ_SEGMENT_HEADER 32
 
-/* Largest encoded command: a FORCE_RELEASE with the longest name, reason and key. */
+/* Size of the largest encoded command: a FORCE_RELEASE with the longest name, reason and key. */
 #define LQ_COMMAND_MAX (13 + 2 * LQ_NAME_MAX + LQ_KEY_MAX)
 
-/* No command with a key of that length is longer than this; an EXPIRE or ADMIT, than the second. */
+/* Upper bounds on the encoded size for a given key length: of any command, and of an EXPIRE or
+ * ADMIT. */
 #define LQ_COMMAND_BYTES(key_len) (LQ_COMMAND_MAX - LQ_KEY_MAX + (size_t)(key_len))
 #define LQ_EXPIRE_BYTES(key_len)  (11 + (size_t)(key_len))
 
@@ -64,69 +65,70 @@ enum lq_segment_kind {
     LQ_SEGMENT_LEADER = 2,
 };
 
-/* What the header of a segment says. */
+/* The decoded header of a segment. */
 struct lq_segment {
     uint8_t kind; /* enum lq_segment_kind */
     struct lq_origin_id origin;
     uint64_t first_seq;
     uint32_t n_commands;
-    uint32_t len; /* of the commands, in bytes */
+    uint32_t len; /* total size of the commands in bytes */
 };
 
-/* ---- Writing. A segment is begun, filled, and complete at any time. */
+/* ---- Encoding. The segment header is updated with every command, so no final step is needed. */
 
-/* A segment that is being filled. */
+/* Encoder state of the segment being written. */
 struct lq_segment_at {
-    size_t position; /* where it begins in the buffer */
-    size_t name_at;  /* where the latest name in it stands, behind its length; 0: there is none */
+    size_t position; /* offset of the segment in the buffer */
+    size_t name_at;  /* offset of the segment's latest name, after its length byte; 0 if none */
 };
 
-/* Begins a segment at the end of `out`. */
+/* Starts a segment at the end of `out`. */
 struct lq_segment_at lq_segment_begin(struct lq_buffer *out, enum lq_segment_kind kind,
                                       struct lq_origin_id origin, uint64_t first_seq);
 
-/* Appends a command to the segment, which must be the last thing in `out`. The command must fit the
- * kind, and its seq the number of commands before it. */
+/* Appends a command to the segment, which must be at the end of `out`. The command's type must
+ * match the segment's kind, and its `seq` must be the next in sequence. */
 void lq_segment_add(struct lq_buffer *out, struct lq_segment_at *at,
                     const struct lq_command *command);
 
-/* Begins an entry at the end of `out`, which must be empty, in the form of that level. At level 1
- * caps.lease_ms is not written. */
+/* Writes an entry header in the format of feature level `level` to `out`, which must be empty.
+ * Level 1 omits caps.lease_ms. */
 void lq_entry_begin(struct lq_buffer *out, const struct lq_stamp *stamp, uint8_t level);
 
-/* Counts a segment that was appended to the entry, whether begun there or copied. */
+/* Increments the entry's segment count. Call it for each segment that is encoded or copied into
+ * `out`. */
 void lq_entry_count_segment(struct lq_buffer *out);
 
-/* ---- Reading. All of it is for bytes that nobody has checked. */
+/* ---- Decoding. These functions accept untrusted input. */
 
-/* Goes through the commands of one segment, or of all segments of an entry. */
+/* An iterator over the commands of one segment, or of all segments of an entry. */
 struct lq_commands {
     struct lq_reader reader;
-    struct lq_stamp stamp;     /* entries only */
-    uint32_t segments_left;    /* after the present one */
-    uint32_t commands_left;    /* of the present one */
-    const uint8_t *end;        /* of the present one */
-    struct lq_segment segment; /* the present one */
-    const uint8_t *name;       /* the latest in the present one */
+    struct lq_stamp stamp;     /* set only when iterating over an entry */
+    uint32_t segments_left;    /* segments after the current segment */
+    uint32_t commands_left;    /* unread commands in the current segment */
+    const uint8_t *end;        /* end of the current segment */
+    struct lq_segment segment; /* header of the current segment */
+    const uint8_t *name;       /* latest client name in the current segment */
     uint8_t name_len;
-    uint8_t level; /* that what was read so far belongs to */
+    uint8_t level; /* feature level required by the input decoded so far */
 };
 
 enum lq_commands_next {
-    LQ_COMMANDS_ONE, /* a command was read */
-    LQ_COMMANDS_END, /* all were read, and nothing is left over */
-    LQ_COMMANDS_BAD, /* the bytes are not a valid segment or entry */
+    LQ_COMMANDS_ONE, /* a command was decoded */
+    LQ_COMMANDS_END, /* all commands were decoded, and no bytes remain */
+    LQ_COMMANDS_BAD, /* the segment or entry is malformed */
 };
 
-/* Begins to read an entry; false when its header is not valid. The bytes must stay while commands
- * are read. */
+/* Starts iterating over an entry. Returns false if its header is invalid. `bytes` must stay valid
+ * during the iteration. */
 bool lq_entry_open(struct lq_commands *ret_commands, const uint8_t *bytes, size_t len);
 
-/* Begins to read exactly one segment; false when its header is not valid. `ret_commands->segment`
- * tells what it is. */
+/* Starts iterating over a single segment and stores its header in `ret_commands->segment`. Returns
+ * false if the header is invalid. */
 bool lq_segment_open(struct lq_commands *ret_commands, const uint8_t *bytes, size_t len);
 
-/* Reads the next command; its key lies inside the bytes. */
+/* Decodes the next command. The command's key points into the input bytes. */
 enum lq_commands_next lq_commands_next(struct lq_commands *commands,
                                        struct lq_command *ret_command);
 

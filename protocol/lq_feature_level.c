@@ -7,7 +7,7 @@
 #define ENTRY_BYTES   16
 #define ENTRY_3_BYTES 48
 
-/* Wall clocks outside of the years 2024 to 2199 are wrong. */
+/* A wall clock outside the years 2024 to 2199 is assumed to be wrong. */
 #define WALL_MIN_US (UINT64_C(1704067200) * 1000000)
 #define WALL_MAX_US (UINT64_C(7258118400) * 1000000)
 

@@ -1,19 +1,22 @@
-/* Levels: what may be written into the replicated log, and so what a node must be able to read. All
- * nodes read every level up to their own highest one; what is written is bound by the active level,
- * which is part of the replicated state.
+/* Feature levels. The feature level (cluster version) determines what may be written to the
+ * replicated log, and therefore what every node must be able to read. A node reads all levels up to
+ * the highest that it supports, but writes only at the active level, which is part of the
+ * replicated state.
  *
  *   1   release 0.1.0
- *   2   clients' names, times in milliseconds, several holders of a key, questions about locks,
- *       release of one grant by force
- *   3   instance id, replicated quarantine, extend-only renewal, max_lease also bounds a renewal
- *       for the current lease, EXPIRE ends the expired leases of its key whatever token it names
+ *   2   client names, times in milliseconds, shared locks, lock queries, forced release of a
+ *       single grant
+ *   3   instance id, replicated quarantine, extend-only renewal; max_lease also limits a renewal
+ *       that reuses the current duration; EXPIRE ends all expired leases of its key regardless
+ *       of the token that it names
  *
- * An entry of the type LQ_ENTRY_LEVEL raises it, when an operator asks for that and all members know
- * the new level (docs/operations.md, "Upgrade"). It also lifts the last token, so that a cluster
- * which is founded anew goes on above the tokens of the one before.
+ * A log entry of type LQ_ENTRY_LEVEL raises the level, once an operator requests it and all members
+ * support the new level (docs/operations.md, "Upgrade"). The entry also raises the last fencing
+ * token, so that a re-created cluster issues higher tokens than its predecessor.
  *
- *   level entry   level u8 | reserved u8[7] = 0 | token u64: the next one is above it
- *                 | from level 3: instance u64 | max_lease_ms u64 | time_ms u64 | quarantine_ms u64 */
+ *   level entry   level u8 | reserved u8[7] = 0 | token u64 (the next token is higher)
+ *                 | from level 3: instance u64 | max_lease_ms u64 | time_ms u64 | quarantine_ms u64
+ */
 #ifndef LQ_FEATURE_LEVEL_H
 #define LQ_FEATURE_LEVEL_H
 
@@ -23,28 +26,29 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The highest level that this program knows. */
+/* The highest feature level that this build supports. */
 #define LQ_LEVEL_MAX 3
 
 struct lq_level_entry {
     uint8_t level;
     uint64_t token;
-    /* From level 3. */
-    uint64_t instance;      /* the cluster's instance id, not 0 */
-    uint64_t max_lease_ms;  /* the leader's; 0: no cap */
-    uint64_t time_ms;       /* table time at which the entry was made */
-    uint64_t quarantine_ms; /* a new cluster's quarantine, counted from time_ms; 0: none */
+    /* The remaining fields exist from feature level 3. */
+    uint64_t instance;      /* the cluster's instance id; never 0 */
+    uint64_t max_lease_ms;  /* the leader's max_lease; 0 means unlimited */
+    uint64_t time_ms;       /* cluster time at which the entry was created */
+    uint64_t quarantine_ms; /* quarantine of a new cluster, measured from time_ms; 0 if none */
 };
 
-/* The last token of a cluster that begins when the wall clock shows `wall_us`: microseconds since
- * 1970, as no cluster gives more than a million tokens in a second. 0: the clock can't be right. */
+/* Returns the initial "last token" for a cluster created at wall clock time `wall_us`, or 0 if that
+ * time is implausible. The token is the number of microseconds since 1970, which exceeds all
+ * earlier tokens because no cluster issues more than a million tokens per second. */
 uint64_t lq_level_token(uint64_t wall_us);
 
-/* Appends the bytes of an entry. */
+/* Appends the encoded entry to `out`. */
 void lq_level_put(struct lq_buffer *out, const struct lq_level_entry *entry);
 
-/* Reads them; false when they are none. Of a level above LQ_LEVEL_MAX nothing else is read: it is the
- * caller's to refuse. */
+/* Decodes a level entry. Returns false if it is malformed. If the level is above LQ_LEVEL_MAX, only
+ * `level` is decoded, and the caller must reject the entry. */
 bool lq_level_decode(const uint8_t *bytes, size_t len, struct lq_level_entry *ret_entry);
 
 #endif

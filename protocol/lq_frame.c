@@ -1,8 +1,13 @@
-/* Frames from one table: each op has a string of header fields, in their order on the wire
- *   w wait  l lease  c code  v level  y ready  f what failed  n length of the name (u8)
- *   m limit  x index  h holders (u16)   q waiters  W wait  L lease (u32)   o owner  t token  d held (u64)
- * and says what stands between header and line feed. The decoder consumes the header by its size
- * first and only then looks for the line feed, since header bytes may be 0A. */
+/* A table-driven frame codec. Each opcode has a layout string that lists its header fields in wire
+ * order:
+ *
+ *   u8    w wait_s, l lease_s, c code, v level, y ready, f failed_op, n name_len
+ *   u16   m limit, x index, h holders
+ *   u32   q waiters, W wait_ms, L lease_ms
+ *   u64   o owner, t token, d held_ms
+ *
+ * The layout also specifies the body between the header and the line feed. The decoder skips the
+ * fixed-size header before it searches for the line feed, because header bytes may be 0x0A. */
 #include "lq_frame.h"
 
 #include "lq_check.h"
@@ -14,14 +19,14 @@
 
 enum body {
     BODY_KEY,       /* 1 to LQ_KEY_MAX bytes of UTF-8 */
-    BODY_NONE,      /* the line feed follows at once */
-    BODY_TEXT,      /* 0 to LQ_KEY_MAX bytes, for people */
-    BODY_NAMED_KEY, /* a name, whose length is the last byte of the header, then a key */
+    BODY_NONE,      /* the line feed directly follows the header */
+    BODY_TEXT,      /* 0 to LQ_KEY_MAX bytes of human-readable text */
+    BODY_NAMED_KEY, /* a name, whose length is the last header byte, followed by a key */
 };
 
 struct layout {
     uint8_t op;
-    uint8_t header_len; /* op byte included */
+    uint8_t header_len; /* including the opcode byte */
     enum body body;
     const char *fields;
 };
@@ -50,7 +55,7 @@ static const struct layout responses[] = {
     {LQ_OP_INSTANCE, 9, BODY_NONE, "o"},
 };
 
-/* One direction of the protocol. */
+/* The frame layouts of one direction: requests or responses. */
 struct grammar {
     const struct layout *layouts;
     size_t n;
@@ -187,8 +192,8 @@ static void write_field(struct lq_writer *writer, char field, const struct lq_fr
     }
 }
 
-/* Whether the lease byte of this header has come and is 0. The lease is the last u8 field of its
- * header. */
+/* Returns true if the one-byte lease field has been received and is 0. The lease is the last u8
+ * field of its header. */
 static int lease_is_zero(const struct layout *layout, const uint8_t *bytes, size_t len)
 {
     for (size_t i = 0; layout->fields[i] == 'w' || layout->fields[i] == 'l'; i++) {
@@ -199,19 +204,19 @@ static int lease_is_zero(const struct layout *layout, const uint8_t *bytes, size
     return 0;
 }
 
-/* The length of the name ahead of the key; `bytes` has the whole header. */
+/* Returns the length of the name that precedes the key. `bytes` must hold the complete header. */
 static size_t name_len_of(const struct layout *layout, const uint8_t *bytes)
 {
     return layout->body == BODY_NAMED_KEY ? bytes[layout->header_len - 1] : 0;
 }
 
-/* How long what stands between header and line feed may be. */
+/* Returns the maximum length of the body, which lies between the header and the line feed. */
 static size_t body_max(const struct layout *layout, size_t name_len)
 {
     return layout->body == BODY_NONE ? 0 : name_len + LQ_KEY_MAX;
 }
 
-/* Checks a whole key; LQ_WIRE_OK when it is one. */
+/* Validates a complete key. Returns LQ_WIRE_OK or the error to report. */
 static enum lq_wire_error check_key(const uint8_t *bytes, size_t len)
 {
     if (len == 0) {
@@ -220,7 +225,7 @@ static enum lq_wire_error check_key(const uint8_t *bytes, size_t len)
     return lq_key_is_utf8(bytes, len) ? LQ_WIRE_OK : LQ_WIRE_KEY_NOT_UTF8;
 }
 
-/* The same for what stands between header and line feed. */
+/* Validates a complete frame body. Returns LQ_WIRE_OK or the error to report. */
 static enum lq_wire_error check_body(enum body body, const uint8_t *bytes, size_t len,
                                      size_t name_len)
 {

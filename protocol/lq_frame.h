@@ -1,35 +1,36 @@
-/* The frames of the client protocol: docs/protocol.md is the rule, this is its code. Both
- * directions, pure: bytes in, a frame out, and back. A frame is a fixed header, then a key (or
- * nothing, or a text), then one line feed. */
+/* Encoding and decoding of the client protocol's requests and responses, as specified in
+ * docs/protocol.md. This module does no I/O. A frame consists of a fixed-size header, a body (a
+ * key, a text or nothing) and a line feed. */
 #ifndef LQ_FRAME_H
 #define LQ_FRAME_H
 
 #include <stddef.h>
 #include <stdint.h>
 
-/* The op byte. An answer may share its letter with the request. */
+/* The opcode, which is the first byte of a frame. A response may have the same opcode as its
+ * request. */
 enum lq_op {
-    LQ_OP_ACQUIRE = 'A',  /* request; answer: granted */
-    LQ_OP_RELEASE = 'R',  /* request; answer: released */
-    LQ_OP_RENEW = 'K',    /* request; answer: renewed */
+    LQ_OP_ACQUIRE = 'A',  /* request; as a response: the lock was granted */
+    LQ_OP_RELEASE = 'R',  /* request; as a response: the lock was released */
+    LQ_OP_RENEW = 'K',    /* request; as a response: the lease was renewed */
     LQ_OP_CANCEL = 'C',   /* request only */
-    LQ_OP_PING = 'P',     /* request and answer */
-    LQ_OP_TIMEOUT = 'T',  /* answer: not granted, the wait is over */
-    LQ_OP_BUSY = 'B',     /* answer: not granted, no room */
-    LQ_OP_NOT_HELD = 'N', /* answer: this token does not hold the key */
-    LQ_OP_ERROR = 'E',    /* answer: the server closes the connection */
-    LQ_OP_INFO = 'I',     /* request: who the client is; answer: whether the server can decide */
-    LQ_OP_FAILED = 'F',   /* answer: that request certainly was not done */
-    LQ_OP_SHARE =
-        'S', /* request: acquire, with a limit of holders and times in ms; answered as A */
-    LQ_OP_EXTEND = 'L',      /* request: renew, in ms; answered as K */
-    LQ_OP_WHO = 'W',         /* request and answer: who holds the key */
-    LQ_OP_EXTEND_ONLY = 'X', /* request: an L that never shortens the lease; answer: the lease
-                                already ends later, so nothing changed */
-    LQ_OP_INSTANCE = 'D',    /* answer: the cluster's instance id */
+    LQ_OP_PING = 'P',     /* request and response */
+    LQ_OP_TIMEOUT = 'T',  /* response: not granted, the wait timed out */
+    LQ_OP_BUSY = 'B',     /* response: not granted, a server limit was reached */
+    LQ_OP_NOT_HELD = 'N', /* response: this token does not hold the key */
+    LQ_OP_ERROR = 'E',    /* response: fatal error, the server closes the connection */
+    LQ_OP_INFO = 'I',     /* request: the client's name; response: the server's readiness */
+    LQ_OP_FAILED = 'F',   /* response: the request definitely had no effect */
+    LQ_OP_SHARE = 'S',    /* request: like ACQUIRE, with a holder limit and times in ms */
+    LQ_OP_EXTEND = 'L',   /* request: like RENEW, with the lease in ms */
+    LQ_OP_WHO = 'W',      /* request and response: queries the holders of a key */
+    /* Request: like EXTEND, but never shortens the lease. Response: the lease already ends later,
+     * so nothing changed. */
+    LQ_OP_EXTEND_ONLY = 'X',
+    LQ_OP_INSTANCE = 'D', /* response: the cluster's instance id */
 };
 
-/* The code of an error frame. */
+/* Error codes of the ERROR frame. */
 enum lq_wire_error {
     LQ_WIRE_OK = 0, /* never sent */
     LQ_WIRE_UNKNOWN_OP = 1,
@@ -42,87 +43,100 @@ enum lq_wire_error {
     LQ_WIRE_LEASE_TOO_LONG = 8,
     LQ_WIRE_NO_RIGHT = 9,
     LQ_WIRE_NEEDS_TLS = 10,
-    LQ_WIRE_CERTIFICATE = 11, /* that of this connection is no longer accepted */
+    LQ_WIRE_CERTIFICATE = 11, /* the connection's certificate is no longer accepted */
 };
 
-/* The reason in an F. Others may come: none of them means that anything was done. */
+/* Reason codes of the FAILED frame. Later versions may add codes. Every code means that the request
+ * had no effect. */
 enum lq_wire_reason {
     LQ_REASON_NONE = 0, /* never sent */
     LQ_REASON_NO_RIGHT = 1,
-    LQ_REASON_RANGE = 2, /* a number is outside of what the protocol or the servers allow */
-    LQ_REASON_LEVEL = 3, /* the servers of this cluster do not all know that request yet */
+    LQ_REASON_RANGE = 2, /* a value is outside the range that the protocol or server allows */
+    LQ_REASON_LEVEL = 3, /* the cluster's feature level does not support this request yet */
     LQ_REASON_NO_LEADER = 4,
     LQ_REASON_STOPPING = 5,
     LQ_REASON_QUARANTINE = 6, /* locks of an earlier server or cluster may still be held */
 };
 
-/* The nonce of a P that asks for the frames I and F: "loquet?2". Others get neither. */
+/* The PING nonce ("loquet?2") with which a client opts in to INFO and FAILED frames. The server
+ * sends neither to other clients. */
 #define LQ_PROBE_NONCE UINT64_C(0x6c6f717565743f32)
 
-/* The nonce that also asks for D, and for levels above 2 in I: "loquet?3". */
+/* The PING nonce ("loquet?3") that additionally opts in to INSTANCE frames, and to feature levels
+ * above 2 in INFO frames. */
 #define LQ_PROBE_3_NONCE UINT64_C(0x6c6f717565743f33)
 
-/* In the answer W: the lock is older than the level that keeps the time of grants. */
+/* Value of `held_ms` in a WHO response for a lock granted at feature level 1, which does not record
+ * grant times. */
 #define LQ_HELD_UNKNOWN UINT64_MAX
 
-/* One frame of either direction. Fields that its op does not have are 0. */
+/* A decoded request or response. Fields that its opcode does not use are 0. */
 struct lq_frame {
-    uint8_t op;        /* enum lq_op, or any byte on its way in */
-    uint8_t wait_s;    /* request A */
-    uint8_t lease_s;   /* requests A, K */
-    uint8_t code;      /* E: enum lq_wire_error; a bad request: the code to answer it with;
-                          F: enum lq_wire_reason */
-    uint8_t level;     /* answer I: what may be asked of the server */
-    uint8_t ready;     /* answer I: 1 it can decide now, 0 ask another one */
-    uint8_t failed_op; /* F: the op of the request */
-    uint16_t key_len;  /* bytes at `key` */
-    uint8_t name_len;  /* answer W: bytes at `name` */
-    uint16_t limit;    /* S: the most holders; answer W: the smallest limit of the holders */
-    uint16_t index;    /* W: which holder, from 0, the longest-standing first */
+    uint8_t op;      /* enum lq_op; any byte value if decoding failed */
+    uint8_t wait_s;  /* ACQUIRE request */
+    uint8_t lease_s; /* ACQUIRE and RENEW requests */
+    /* ERROR: enum lq_wire_error. FAILED: enum lq_wire_reason. After LQ_DECODED_BAD: the error code
+     * to respond with. */
+    uint8_t code;
+    uint8_t level;     /* INFO response: the feature level that clients may use */
+    uint8_t ready;     /* INFO response: 1 if the server is ready, 0 to try another server */
+    uint8_t failed_op; /* FAILED: opcode of the request that failed */
+    uint16_t key_len;  /* length of `key` */
+    uint8_t name_len;  /* WHO response: length of `name` */
+    uint16_t limit; /* SHARE: maximum number of holders. WHO response: the holders' lowest limit */
+    uint16_t index; /* WHO: index of the holder; 0 is the oldest */
     uint16_t
-        holders; /* answer W: how many there are; 0: the key is free, and only `waiters` counts */
-    uint32_t waiters;  /* answer W */
-    uint32_t wait_ms;  /* S */
-    uint32_t lease_ms; /* S; L, X: 0 is as long as the lease it has; answer W: what is left of it */
-    uint64_t held_ms;  /* answer W: since the grant; LQ_HELD_UNKNOWN */
-    uint64_t owner; /* A, S, T, B, C: correlation of one acquire; P: its nonce; F: the number of the
-                          request: its owner or token; D: the instance id, 0 for none */
-    uint64_t token; /* R, N, K, L, X, answer A: the fencing token */
-    const uint8_t
-        *name; /* answer W: as `key`; first what the server knows, then, behind a blank, what
-                            the client said of itself */
-    const uint8_t *key; /* not owned: inside the decoded bytes, or the caller's; E, I: the text */
+        /* WHO response: number of holders. If 0, the key is free and only `waiters` is meaningful.
+         */
+        holders;
+    uint32_t waiters; /* WHO response: number of waiters */
+    uint32_t wait_ms; /* SHARE request */
+    /* SHARE, EXTEND, EXTEND_ONLY: the lease; 0 in a renewal reuses the current duration. WHO
+     * response: the remaining lease. */
+    uint32_t lease_ms;
+    uint64_t held_ms; /* WHO response: time since the grant, or LQ_HELD_UNKNOWN */
+    /* ACQUIRE, SHARE, TIMEOUT, BUSY, CANCEL: the correlation id of the acquire. PING: the nonce.
+     * FAILED: the owner or token of the failed request. INSTANCE: the instance id, or 0 if there is
+     * none. */
+    uint64_t owner;
+    /* The fencing token, in RELEASE, NOT_HELD, RENEW, EXTEND, EXTEND_ONLY and the ACQUIRE response.
+     */
+    uint64_t token;
+    const uint8_t *name; /* WHO response: the holder's name (lq_name.h); not owned, like `key` */
+    /* Not owned: points into the decoded bytes or to the caller's memory. ERROR and INFO frames
+     * carry their text here. */
+    const uint8_t *key;
 };
 
 enum lq_decoded {
-    LQ_DECODED_FRAME, /* a whole, valid frame */
-    LQ_DECODED_MORE,  /* the bytes so far are the beginning of a frame */
-    LQ_DECODED_BAD,   /* no continuation can make this valid; frame.code says why */
+    LQ_DECODED_FRAME, /* a complete, valid frame */
+    LQ_DECODED_MORE,  /* the frame is incomplete */
+    LQ_DECODED_BAD,   /* the frame is invalid whatever follows; `code` holds the error */
 };
 
-/* Decodes the request at the start of `len` bytes.
- * FRAME: fills `ret_frame` and sets `ret_used` to its size in bytes. MORE: call again with the same
- * bytes and more behind them; at most LQ_FRAME_MAX bytes can be outstanding. BAD: only
- * `ret_frame->code` and `op` are set. The result depends on the bytes alone, not on how they were
- * split. Of several faults, that of the earlier byte is reported: unknown op, lease 0, then the
- * key. */
+/* Decodes the request at the start of `bytes`. Returns one of:
+ * - LQ_DECODED_FRAME: `ret_frame` is filled, and `ret_used` is the frame's size in bytes.
+ * - LQ_DECODED_MORE: call again once more bytes have been appended. An incomplete frame never
+ *   exceeds LQ_FRAME_MAX bytes.
+ * - LQ_DECODED_BAD: only `code` and `op` of `ret_frame` are set.
+ * The result does not depend on how the input was split across reads. If a frame has several
+ * errors, the earliest is reported: unknown opcode, then a lease of 0, then an invalid key. */
 enum lq_decoded lq_request_decode(const uint8_t *bytes, size_t len, struct lq_frame *ret_frame,
                                   size_t *ret_used);
 
-/* The same for answers, as a client reads them. An E's text is its key. */
+/* Decodes a response, like lq_request_decode. The text of an ERROR frame is returned in `key`. */
 enum lq_decoded lq_answer_decode(const uint8_t *bytes, size_t len, struct lq_frame *ret_frame,
                                  size_t *ret_used);
 
-/* Writes a request to `ret_bytes` (`cap` bytes long) and returns its size, or 0 when it does not
- * fit. The caller has checked the key (lq_key_is_valid) and the lease; the op must be one of a
- * request. */
+/* Encodes a request into `ret_bytes`, which holds `cap` bytes. Returns the frame's size, or 0 if it
+ * does not fit. The caller must pass a request opcode, a valid key (lq_key_is_valid) and a valid
+ * lease. */
 size_t lq_request_encode(const struct lq_frame *frame, uint8_t *ret_bytes, size_t cap);
 
-/* The same for answers. */
+/* Encodes a response, like lq_request_encode. */
 size_t lq_answer_encode(const struct lq_frame *frame, uint8_t *ret_bytes, size_t cap);
 
-/* The text that goes with an error code: what was wrong, in words for the person who wrote the
- * client. */
+/* Returns the message for an ERROR code. The message is addressed to the author of the client. */
 const char *lq_wire_error_text(uint8_t code);
 
 #endif

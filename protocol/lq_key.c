@@ -5,7 +5,8 @@
 #include <string.h>
 #include <unistr.h>
 
-/* Most keys are plain ASCII: eight bytes at a time find the first that is not. */
+/* Returns the length of the leading ASCII run. Most keys are pure ASCII, so this fast path checks
+ * eight bytes at a time. */
 static size_t ascii_prefix(const uint8_t *bytes, size_t len)
 {
     size_t at = 0;

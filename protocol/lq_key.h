@@ -1,4 +1,5 @@
-/* What a key may be: 1 to LQ_KEY_MAX bytes of valid UTF-8 without line feed (protocol, "Frames"). */
+/* Key validation. A key is 1 to LQ_KEY_MAX bytes of valid UTF-8 without a line feed
+ * (docs/protocol.md, "Frames"). */
 #ifndef LQ_KEY_H
 #define LQ_KEY_H
 
@@ -6,11 +7,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Whether `len` bytes are valid UTF-8: no overlong form, no surrogate, nothing above U+10FFFF. NUL
- * is valid. */
+/* Returns true if the bytes are valid UTF-8: no overlong encodings, no surrogates and nothing above
+ * U+10FFFF. NUL is allowed. */
 bool lq_key_is_utf8(const uint8_t *bytes, size_t len);
 
-/* Whether these bytes may be a key. For callers that make frames; a decoder finds out on the way. */
+/* Returns true if the bytes are a valid key. Call it before encoding a frame; the frame decoder
+ * does its own validation. */
 bool lq_key_is_valid(const uint8_t *bytes, size_t len);
 
 #endif

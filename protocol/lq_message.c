@@ -1,22 +1,23 @@
-/* Messages from one table: a kind has some numbers of 8 bytes, in their order on the wire, and then
- * at most one thing more: flags, items behind their count, or bytes up to the end. The decoder
- * walks all items once and believes a count only when the bytes left could hold as many. */
+/* A table-driven codec for peer messages. Each kind of message has a list of 64-bit fields in wire
+ * order, followed by at most one tail: flags, a counted list of items, or raw bytes up to the end.
+ * The decoder validates every item, and accepts a count only if the remaining bytes could hold that
+ * many items. */
 #include "lq_message.h"
 
 #include "lq_check.h"
 
 #include <string.h>
 
-/* What stands in every body before the numbers of its kind. */
+/* Size of the header that is common to all message kinds. */
 #define HEADER_BYTES 28
 
 #define NUMBER_BYTES    8
 #define COUNT_BYTES     4
-#define ENTRY_BYTES     21 /* without the bytes of the entry */
+#define ENTRY_BYTES     21 /* excluding the entry's payload */
 #define OUTCOME_BYTES   26
 #define OUTCOME_2_BYTES 29
 
-/* The last kind of an outcome that each of the two messages may have. */
+/* The highest outcome kind that OUTCOMES and OUTCOMES_2 may carry, respectively. */
 #define OUTCOME_KIND_LAST   15
 #define OUTCOME_2_KIND_LAST 20
 
@@ -29,16 +30,17 @@ enum tail {
     TAIL_ENTRIES,
     TAIL_OUTCOMES,
     TAIL_OUTCOMES_2,
-    TAIL_BYTES, /* all that is left */
+    TAIL_BYTES, /* all remaining bytes */
 };
 
-/* Members are named by their place in struct lq_message. `kind` is at 0, so 0 ends a list. */
+/* Layouts identify a field by its offset in struct lq_message. Offset 0 belongs to `kind`, so it
+ * can terminate a list. */
 #define AT(member) offsetof(struct lq_message, member)
 _Static_assert(AT(kind) == 0, "place 0 must not be a number or a flag");
 
 struct layout {
     uint16_t numbers[NUMBERS_MAX + 1];
-    uint16_t flags[FLAGS_MAX + 1]; /* the first has bit 1, the second bit 2 */
+    uint16_t flags[FLAGS_MAX + 1]; /* the first flag has mask 1, the second mask 2 */
     enum tail tail;
 };
 
@@ -69,14 +71,14 @@ static const struct layout layouts[] = {
 };
 /* clang-format on */
 
-/* The layout of a kind, NULL when there is no such kind. */
+/* Returns the layout of `kind`, or NULL if the kind is unknown. */
 static const struct layout *layout_of(uint8_t kind)
 {
     return kind >= LQ_MESSAGE_VOTE && kind < sizeof layouts / sizeof *layouts ? &layouts[kind]
                                                                               : NULL;
 }
 
-/* ---- Writing. */
+/* ---- Encoding. */
 
 static void write_numbers(struct lq_writer *writer, const uint16_t *offsets,
                           const struct lq_message *message)
@@ -113,7 +115,7 @@ static void write_entries(struct lq_writer *writer, const struct lq_message_entr
     }
 }
 
-/* What of an outcome depends on the message that it stands in. */
+/* The parts of an outcome's encoding that differ between OUTCOMES and OUTCOMES_2. */
 struct outcome_form {
     size_t bytes;
     uint8_t kind_last;
@@ -238,7 +240,7 @@ void lq_message_put(struct lq_buffer *out, const struct lq_message *message,
     LQ_CHECK(!writer.failed && writer.left == 0);
 }
 
-/* ---- Reading. */
+/* ---- Decoding. */
 
 static void read_numbers(struct lq_reader *reader, const uint16_t *offsets,
                          struct lq_message *message)
@@ -257,7 +259,7 @@ static void read_flags(struct lq_reader *reader, const uint16_t *offsets,
         bool is_set = (flags & 1) != 0;
         memcpy((uint8_t *)message + *offsets, &is_set, sizeof is_set);
     }
-    reader->failed = reader->failed || flags != 0; /* bits that the kind does not have */
+    reader->failed = reader->failed || flags != 0; /* reject flags that this kind does not define */
 }
 
 static struct lq_message_entry read_entry(struct lq_reader *reader)
@@ -282,7 +284,7 @@ static struct lq_message_outcome read_outcome(struct lq_reader *reader, enum tai
     return outcome;
 }
 
-/* Reads a count, notes where the items begin, and goes through all of them. */
+/* Reads the item count, records where the items start, and validates every item. */
 static void read_items(struct lq_reader *reader, enum tail tail, struct lq_message *message)
 {
     size_t smallest = tail == TAIL_ENTRIES ? ENTRY_BYTES : form_of(tail).bytes;
@@ -346,7 +348,7 @@ bool lq_message_next_entry(struct lq_message *message, struct lq_message_entry *
         return false;
     }
     *ret_entry = read_entry(&message->items);
-    LQ_CHECK(!message->items.failed); /* the decoder went through all of them */
+    LQ_CHECK(!message->items.failed); /* lq_message_decode validated every item */
     return true;
 }
 
@@ -358,6 +360,6 @@ bool lq_message_next_outcome(struct lq_message *message, struct lq_message_outco
         return false;
     }
     *ret_outcome = read_outcome(&message->items, tail);
-    LQ_CHECK(!message->items.failed); /* the decoder went through all of them */
+    LQ_CHECK(!message->items.failed); /* lq_message_decode validated every item */
     return true;
 }

@@ -1,15 +1,15 @@
-/* What nodes tell each other. A link carries one HELLO in each direction, or a REFUSAL in place of
- * the second, then messages; each is a length and a body, that of a message with the same header
- * for all kinds. Numbers are big-endian.
+/* The peer protocol, which nodes speak over links (peer connections). A link starts with one HELLO
+ * in each direction, or with a HELLO and a REFUSAL, and then carries messages. Each frame is a
+ * length followed by a body, and all kinds of message share one header. Integers are big-endian.
  *
  *   frame     len u32 of what follows, at most LQ_MESSAGE_MAX | body
- *   hello     magic "LQND" | version u8 = 1 | flags u8 (0, 1: blank, 2: fresh) | reserved u16 = 0 | cluster u64
- *             | from u32 | to u32 | boot u64
- *   hello 2   magic "LQND" | version u8 = 2 | flags u8 (the same, and 4: a question) | level u8, from 2 on
- *             | reserved u8 = 0 | cluster u64 | from u32 | to u32 | boot u64 | before u64 | since u64
- *             | near u64 | reserved u64 = 0
- *   refusal   magic "LQNR" | version u8 = 1, 2 for reasons from OLD_LEVEL on | reason u8 (enum lq_refusal_reason)
- *             | reserved u16 = 0 | cluster u64
+ *   hello 1   magic "LQND" | version u8 = 1 | flags u8 (0, 1: blank, 2: fresh) | reserved u16 = 0
+ *             | cluster u64 | from u32 | to u32 | boot u64
+ *   hello 2   magic "LQND" | version u8 = 2 | flags u8 (as above, and 4: probe) | level u8 >= 2
+ *             | reserved u8 = 0 | cluster u64 | from u32 | to u32 | boot u64 | before u64
+ *             | since u64 | near u64 | reserved u64 = 0
+ *   refusal   magic "LQNR" | version u8 = 1, or 2 for reasons from OLD_LEVEL up
+ *             | reason u8 (enum lq_refusal_reason) | reserved u16 = 0 | cluster u64
  *   message   kind u8 | reserved u8[3] = 0 | time_ms u64 | ping_ms u64 | echo_ms u64 | by kind:
  *     VOTE           term u64, last_index u64, last_term u64, flags u8 (1: pre-vote, 2: disrupts)
  *     VOTE_RESULT    term u64, flags u8 (1: pre-vote, 2: granted)
@@ -23,36 +23,35 @@
  *     RESEND         term u64, incarnation u64, next_seq u64
  *     OUTCOMES       term u64, incarnation u64, through u64, outcomes u32,
  *                    then each: kind u8, lease u8, seq u64, token u64, stamp_ms u64
- *     OUTCOMES_2     the same with lease_ms u32 in place of lease; from level 2 on (lq_feature_level.h)
+ *     OUTCOMES_2     like OUTCOMES, with lease_ms u32 instead of lease; needs feature level 2
  *     PING           nothing
  *     REMOVED        index u64
  *     DIGEST         index u64, digest u64
  *     CHUNK          term u64, index u64, index_term u64, total u64, check u64, offset u64, bytes
  *     CHUNK_RESULT   term u64, index u64, check u64, next u64, flags u8 (1: refused)
- *     LAST_BOOT      boot u64; the first message of a link, only to peers whose hello says level 3 or more
+ *     LAST_BOOT      boot u64; a link's first message, if the peer supports feature level 3
  *
- * `time_ms` is the sender's table time; `ping_ms` the sender's own clock, to be echoed; `echo_ms`
- * the latest ping_ms that the sender has from the receiver, 0 if none. They prove how fresh a
- * message is (docs/decisions/0011-table-time.md).
+ * `time_ms` is the sender's cluster time. `ping_ms` is the sender's local clock, which the receiver
+ * echoes. `echo_ms` is the latest `ping_ms` that the sender got from the receiver, or 0. Together
+ * they bound the age of a message (docs/decisions/0011-table-time.md).
  *
- * The handshake: the side that dialled sends HELLO and waits. The other side answers
+ * In the handshake, the dialer sends HELLO and waits. The acceptor does one of the following:
+ * - It responds with its own HELLO, which establishes the link. Messages then flow in both
+ *   directions; the dialer sends its first message after it has read this HELLO.
+ * - It responds with a REFUSAL and closes the connection. The dialer backs off for a long time,
+ *   except after LQ_REFUSAL_ANOTHER, which only means that another connection between the two nodes
+ *   was kept.
+ * - It defers its decision. The connection is closed after 5 s without a response, or if the dialer
+ *   sends anything meanwhile.
+ * A dialer that rejects the acceptor's HELLO sends a REFUSAL as its second and last frame. A
+ * REFUSAL is valid only in these two positions.
  *
- *   with its own HELLO   The link stands. Messages follow in both directions; the dialler sends its
- *                        first one when it has read this HELLO.
- *   with a REFUSAL       The connection is closed, and the dialler waits long before it tries again.
- *                        After ANOTHER it tries again soon: that only means that a different
- *                        connection with the same node is kept.
- *   not yet              It has not decided. After 5 s without an answer, or if the dialler sends
- *                        anything in the meantime, the connection is closed.
- *
- * A dialler that does not accept the HELLO it got sends a REFUSAL directly behind its own HELLO, and
- * nothing else. A REFUSAL is valid in these two places only.
- *
- * Nodes of level 1 know the first form of the hello alone, and close a connection that begins with
- * another. So the dialler begins with HELLO 2, and if the other side closes without a word, says
- * HELLO on a connection of its own. The answer has the form of the hello that it answers; reasons
- * from OLD_LEVEL on are never told to a node that said the first form. A question is answered as
- * any hello, and then the connection ends: it never becomes a link. */
+ * Nodes of feature level 1 understand only version 1 of HELLO, and close a connection that starts
+ * with another version. The dialer therefore tries version 2 first. If the peer closes without a
+ * response, the dialer retries with version 1 on a new connection. The response uses the same
+ * version as the dialer's HELLO, and a node that sent version 1 never receives a reason from
+ * LQ_REFUSAL_OLD_LEVEL up. A HELLO with the probe flag gets the usual response, but the connection
+ * then closes and never becomes a link. */
 #ifndef LQ_MESSAGE_H
 #define LQ_MESSAGE_H
 
@@ -63,7 +62,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Largest body: a batch of entries or a chunk of a snapshot, with room to spare. */
+/* Maximum body size: enough for a batch of entries or a snapshot chunk, with a margin. */
 #define LQ_MESSAGE_MAX (UINT32_C(4) << 20)
 
 #define LQ_MESSAGE_LEN_BYTES 4
@@ -71,29 +70,31 @@
 #define LQ_HELLO_2_BYTES     (LQ_MESSAGE_LEN_BYTES + 64)
 #define LQ_REFUSAL_BYTES     (LQ_MESSAGE_LEN_BYTES + 16)
 
-/* Longest body at the head of a link; what claims more is neither HELLO nor REFUSAL. */
+/* Maximum body size during the handshake. A longer frame is neither a HELLO nor a REFUSAL. */
 #define LQ_GREETING_MAX 64
 
-/* The sender of a hello: which life of which node it is, and whom it means to talk to. A life is
- * one run of the node's process; its number, the boot number, is greater than those of all lives
- * before it on the same disk. */
+/* The HELLO message, which identifies the sender, its boot and the intended receiver. A boot is one
+ * run of the node's process. Its boot number is greater than that of every earlier boot on the same
+ * disk. */
 struct lq_hello {
-    bool is_blank;    /* it was never part of a cluster */
-    bool is_fresh;    /* it is part of one in which nothing happened yet */
-    bool is_question; /* it asks for the other's hello, and wants no link */
+    bool is_blank;    /* the sender has never been part of a cluster */
+    bool is_fresh;    /* the sender's cluster has had no activity yet */
+    bool is_question; /* a probe: the sender wants only the peer's HELLO, not a link */
     uint8_t
-        level; /* the highest that it knows (lq_feature_level.h); 1: the first form, without what
-                         follows `boot` */
+        /* The highest feature level that the sender supports. Level 1 implies a version 1 HELLO,
+         * which lacks the fields after `boot`. */
+        level;
     uint64_t cluster;
     uint32_t from, to;
-    uint64_t boot;   /* of this life */
-    uint64_t before; /* of the last active life before it (lq_boot.h), 0: there is none. At level
-                        2: of the last one that left more than its number on the disk */
-    uint64_t since;  /* of the first life behind that one */
-    uint64_t near;   /* bit i: boot - 1 - i was a life of that disk, too */
+    uint64_t boot; /* number of the current boot */
+    /* The last active boot before this one (lq_boot.h), or 0 if none. At feature level 2: the last
+     * boot that wrote more than its boot number to the disk. */
+    uint64_t before;
+    uint64_t since; /* the first boot after `before` */
+    uint64_t near;  /* bit i is set if boot number `boot` - 1 - i also ran on this disk */
 };
 
-/* Why a node is refused; the numbers stand on the wire. */
+/* Reasons for refusing a peer. The values are part of the wire format. */
 enum lq_refusal_reason {
     LQ_REFUSAL_WRONG_CLUSTER = 1,
     LQ_REFUSAL_WRONG_NODE = 2,
@@ -101,15 +102,15 @@ enum lq_refusal_reason {
     LQ_REFUSAL_LOST_DISK = 4,
     LQ_REFUSAL_OLD_DISK = 5,
     LQ_REFUSAL_OLD_LIFE = 6,
-    LQ_REFUSAL_ANOTHER = 7,   /* another connection with the same node is kept */
-    LQ_REFUSAL_OLD_LEVEL = 8, /* the log holds what that node can't read */
+    LQ_REFUSAL_ANOTHER = 7,   /* another connection to the same node is kept instead */
+    LQ_REFUSAL_OLD_LEVEL = 8, /* the log requires a feature level that the node lacks */
     LQ_REFUSAL_NEEDS_TLS = 9,
-    LQ_REFUSAL_WRONG_HOST = 10, /* its certificate is not for the address of that member */
+    LQ_REFUSAL_WRONG_HOST = 10, /* the certificate does not match the member's address */
 };
 
 #define LQ_REFUSAL_LAST LQ_REFUSAL_WRONG_HOST
 
-/* The sender of a refusal: why, and of which cluster it is. */
+/* The REFUSAL message: the reason and the sender's cluster id. */
 struct lq_refusal {
     uint8_t reason; /* enum lq_refusal_reason */
     uint64_t cluster;
@@ -121,18 +122,18 @@ enum lq_message_kind {
     LQ_MESSAGE_APPEND = 3,
     LQ_MESSAGE_APPEND_RESULT = 4,
     LQ_MESSAGE_TIMEOUT_NOW = 5,
-    LQ_MESSAGE_OPEN = 6,      /* to the leader: open this incarnation of the sender */
-    LQ_MESSAGE_CLOSE = 7,     /* to the leader: close it, the sender stops */
-    LQ_MESSAGE_SUBMIT = 8,    /* to the leader of that term: commands of the sender */
-    LQ_MESSAGE_RESEND = 9,    /* from the leader: it expects next_seq */
-    LQ_MESSAGE_OUTCOMES = 10, /* from the leader: what the receiver's commands led to */
+    LQ_MESSAGE_OPEN = 6,      /* to the leader: open this incarnation as the sender's origin */
+    LQ_MESSAGE_CLOSE = 7,     /* to the leader: close the origin; the sender is stopping */
+    LQ_MESSAGE_SUBMIT = 8,    /* to the leader of `term`: commands from the sender */
+    LQ_MESSAGE_RESEND = 9,    /* from the leader: resend commands starting at `next_seq` */
+    LQ_MESSAGE_OUTCOMES = 10, /* from the leader: outcomes of the receiver's commands */
     LQ_MESSAGE_PING = 11,
-    LQ_MESSAGE_REMOVED = 12,      /* the receiver is no member as of that index */
-    LQ_MESSAGE_DIGEST = 13,       /* of the state at that index */
-    LQ_MESSAGE_CHUNK = 14,        /* a piece of the snapshot at (index, index_term) */
-    LQ_MESSAGE_CHUNK_RESULT = 15, /* the piece wanted next; all were received when it is `total` */
+    LQ_MESSAGE_REMOVED = 12,      /* the receiver is no longer a member as of `index` */
+    LQ_MESSAGE_DIGEST = 13,       /* digest of the state machine at `index` */
+    LQ_MESSAGE_CHUNK = 14,        /* a chunk of the snapshot at (`index`, `index_term`) */
+    LQ_MESSAGE_CHUNK_RESULT = 15, /* the next offset to send; `total` once complete */
     LQ_MESSAGE_OUTCOMES_2 = 16,
-    LQ_MESSAGE_LAST_BOOT = 17, /* the receiver's latest life in the sender's log or state */
+    LQ_MESSAGE_LAST_BOOT = 17, /* the receiver's latest boot in the sender's log or state */
 };
 
 static inline bool lq_message_has_outcomes(uint8_t kind)
@@ -140,26 +141,26 @@ static inline bool lq_message_has_outcomes(uint8_t kind)
     return kind == LQ_MESSAGE_OUTCOMES || kind == LQ_MESSAGE_OUTCOMES_2;
 }
 
-/* An entry inside APPEND. */
+/* A log entry in an APPEND message. */
 struct lq_message_entry {
     uint64_t term;
-    uint64_t check; /* lq_journal_entry_check */
+    uint64_t check; /* checksum from lq_journal_entry_check */
     uint8_t type;
     uint32_t len;
     const uint8_t *bytes;
 };
 
-/* An outcome inside OUTCOMES; the numbers of `kind` are those of enum lq_outcome_kind. */
+/* An outcome in an OUTCOMES or OUTCOMES_2 message. `kind` is an enum lq_outcome_kind. */
 struct lq_message_outcome {
     uint8_t kind;
-    uint32_t lease_ms; /* OUTCOMES: whole seconds, at most 255 */
+    uint32_t lease_ms; /* in OUTCOMES, limited to whole seconds up to 255 */
     uint64_t seq;
     uint64_t token;
     uint64_t stamp_ms;
 };
 
-/* One message. Fields that its kind does not have are 0. Pointers are not owned: they lead into the
- * decoded bytes, or are the caller's. */
+/* A decoded message. Fields that its kind does not use are 0. Pointers are not owned: they point
+ * into the decoded bytes or to the caller's memory. */
 struct lq_message {
     uint8_t kind; /* enum lq_message_kind */
     bool is_pre_vote;
@@ -168,79 +169,82 @@ struct lq_message {
     bool is_refused;
     uint64_t time_ms, ping_ms, echo_ms;
     uint64_t term;
-    uint64_t last_index, last_term; /* VOTE, TIMEOUT_NOW; APPEND_RESULT: last_index */
+    uint64_t last_index, last_term; /* VOTE, TIMEOUT_NOW; APPEND_RESULT has only last_index */
     uint64_t prev_index, prev_term; /* APPEND */
     uint64_t commit;                /* APPEND */
     uint64_t rejected;              /* APPEND_RESULT */
     uint64_t incarnation;           /* OPEN, CLOSE, RESEND, OUTCOMES */
     uint64_t next_seq;              /* RESEND */
-    uint64_t through;               /* OUTCOMES: all commands up to this number were applied */
+    uint64_t through;               /* OUTCOMES: highest sequence number applied */
     uint64_t index;                 /* REMOVED, DIGEST, CHUNK, CHUNK_RESULT */
     uint64_t index_term;            /* CHUNK */
     uint64_t digest;                /* DIGEST */
     uint64_t boot;                  /* LAST_BOOT */
-    uint64_t total, check;          /* CHUNK, CHUNK_RESULT (check): size and checksum of it all */
-    uint64_t offset;                /* CHUNK; CHUNK_RESULT: the piece wanted next */
-    uint32_t count;                 /* APPEND: entries; OUTCOMES: outcomes */
-    const uint8_t *bytes;           /* SUBMIT: a segment; CHUNK: the piece */
+    uint64_t total, check;          /* snapshot size (CHUNK) and checksum (also CHUNK_RESULT) */
+    uint64_t offset;                /* CHUNK: chunk offset; CHUNK_RESULT: next offset to send */
+    uint32_t count;                 /* number of entries (APPEND) or outcomes (OUTCOMES) */
+    const uint8_t *bytes;           /* SUBMIT: a segment of commands; CHUNK: snapshot data */
     size_t len;
-    struct lq_reader items; /* APPEND, OUTCOMES, decoded: read with lq_message_next_* */
+    struct lq_reader items; /* decoded entries or outcomes; read with lq_message_next_* */
 };
 
-/* ---- Writing: each appends one whole frame, length included. The bytes that it copies must not be
- * inside `out`. */
+/* ---- Encoding. Each function appends one complete frame, including its length. The bytes to be
+ * copied must not lie inside `out`. */
 
-/* None of from, to and boot may be 0. */
+/* Appends a HELLO. `from`, `to` and `boot` must be nonzero. */
 void lq_hello_put(struct lq_buffer *out, const struct lq_hello *hello);
 
-/* What is left of it in the first form. */
+/* Returns `hello` reduced to the fields of a version 1 HELLO. */
 struct lq_hello lq_hello_first_form(const struct lq_hello *hello);
 
-/* Whether an OLD_DISK refusal proves anything if it answers the first form of this hello. Release
- * 0.2.0 also refuses a healthy node that has greeted it in both forms, if their `since` differs. */
+/* Returns true if LQ_REFUSAL_OLD_DISK in response to version 1 of this HELLO proves a disk
+ * rollback. Release 0.2.0 also refuses a healthy node that has sent it both versions, if they imply
+ * different values of `since`. */
 static inline bool lq_hello_trusts_first_form_refusal(const struct lq_hello *hello)
 {
     return hello->level <= 1 || hello->since == hello->boot;
 }
 
-/* `reason` is one of enum lq_refusal_reason. */
+/* Appends a REFUSAL. `reason` must be an enum lq_refusal_reason. */
 void lq_refusal_put(struct lq_buffer *out, const struct lq_refusal *refusal);
 
-/* For APPEND and both kinds of OUTCOMES: `entries` or `outcomes` has message->count items; NULL for all other
- * kinds. The body must not become larger than LQ_MESSAGE_MAX. */
+/* Appends a message. For APPEND, `entries` holds message->count items, and for OUTCOMES and
+ * OUTCOMES_2, `outcomes` does. Both are NULL otherwise. The body must not exceed LQ_MESSAGE_MAX. */
 void lq_message_put(struct lq_buffer *out, const struct lq_message *message,
                     const struct lq_message_entry *entries,
                     const struct lq_message_outcome *outcomes);
 
-/* What an entry takes inside APPEND, in bytes. */
+/* Returns the encoded size, within an APPEND message, of an entry with `len` bytes of payload. */
 size_t lq_message_entry_bytes(size_t len);
 
-/* ---- Reading: all of it for bytes that nobody has checked. */
+/* ---- Decoding. These functions accept untrusted input. */
 
 enum lq_framed {
-    LQ_FRAMED_ONE,  /* a whole frame: its body is `ret_body` */
+    LQ_FRAMED_ONE,  /* a complete frame; `ret_body` points to its body */
     LQ_FRAMED_MORE, /* more bytes are needed */
-    LQ_FRAMED_BAD,  /* longer than `max`, or empty: close the link */
+    LQ_FRAMED_BAD,  /* the body is empty or longer than `max`; close the link */
 };
 
-/* Finds the body of the first frame in `bytes`; ONE: sets `ret_used` to the bytes of the frame. */
+/* Locates the body of the first frame in `bytes`. On LQ_FRAMED_ONE, sets `ret_used` to the size of
+ * the whole frame. */
 enum lq_framed lq_message_unframe(const uint8_t *bytes, size_t len, size_t max,
                                   const uint8_t **ret_body, size_t *ret_body_len, size_t *ret_used);
 
-/* Decodes the body of a hello of either form; false when it is none. Here and below the
- * outputs stay untouched unless the function succeeds. */
+/* Decodes the body of a HELLO of either version. Returns false if it is malformed. This function
+ * and those below leave their outputs unchanged on failure. */
 bool lq_hello_decode(const uint8_t *body, size_t len, struct lq_hello *ret_hello);
 
-/* Decodes the body of a refusal; false when it is none, of another version, or for a reason that is
- * not known. */
+/* Decodes the body of a REFUSAL. Returns false if it is malformed or has an unknown version or
+ * reason. */
 bool lq_refusal_decode(const uint8_t *body, size_t len, struct lq_refusal *ret_refusal);
 
-/* Decodes the body of a message, down to the last item: when it returns true, reading the items
- * does not fail. What the bytes of entries, segments and chunks mean is not looked at. A body
- * longer than LQ_MESSAGE_MAX is none. */
+/* Decodes the body of a message and validates all of its items, so that reading them later cannot
+ * fail. Does not interpret the payload of entries, segments or chunks. Returns false if the body is
+ * malformed or longer than LQ_MESSAGE_MAX. */
 bool lq_message_decode(const uint8_t *body, size_t len, struct lq_message *ret_message);
 
-/* Reads the next item of a decoded APPEND or OUTCOMES (either kind); false when there is none left. */
+/* These functions read the next item of a decoded APPEND, OUTCOMES or OUTCOMES_2 message. They
+ * return false if no items remain. */
 bool lq_message_next_entry(struct lq_message *message, struct lq_message_entry *ret_entry);
 bool lq_message_next_outcome(struct lq_message *message, struct lq_message_outcome *ret_outcome);
 

@@ -1,5 +1,4 @@
-/* What stands around messages on a link: the hello that comes first, the refusal that may answer
- * it, and the length before each body. */
+/* Framing and handshake of the peer protocol: the length prefix, HELLO and REFUSAL. */
 #include "lq_message.h"
 
 #include "lq_check.h"
@@ -19,7 +18,7 @@
 static const uint8_t hello_magic[] = {'L', 'Q', 'N', 'D'};
 static const uint8_t refusal_magic[] = {'L', 'Q', 'N', 'R'};
 
-/* What both forms have behind the first eight bytes. */
+/* Writes the ids that follow the first eight bytes in both versions of HELLO. */
 static void put_ids(struct lq_writer *writer, const struct lq_hello *hello)
 {
     lq_write_u64(writer, hello->cluster);
@@ -79,7 +78,7 @@ struct lq_hello lq_hello_first_form(const struct lq_hello *hello)
                              .boot = hello->boot};
 }
 
-/* Reasons that nodes of level 1 do not know stand in a version of their own. */
+/* Returns the REFUSAL version for `reason`. Reasons unknown to feature level 1 need version 2. */
 static uint8_t refusal_version(uint8_t reason)
 {
     return reason <= LQ_REFUSAL_ANOTHER ? REFUSAL_VERSION : REFUSAL_VERSION_2;
@@ -149,7 +148,7 @@ static bool decode_v1(struct lq_reader *reader, struct lq_hello *ret_hello)
     return true;
 }
 
-/* The lives of a disk follow each other: before < since <= boot. */
+/* Decodes a version 2 HELLO. Its boot numbers must satisfy before < since <= boot. */
 static bool decode_v2(struct lq_reader *reader, struct lq_hello *ret_hello)
 {
     uint8_t flags = lq_read_u8(reader), level = lq_read_u8(reader);

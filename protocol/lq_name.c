@@ -10,8 +10,8 @@
 #include <uninorm.h>
 #include <unistr.h>
 
-/* What is looked at of a text, in bytes once it is clean. NFC may make it shorter, but hardly ever by
- * half, and this bounds what a name costs. */
+/* Maximum size of the sanitized text before normalization, which bounds the cost of a name. NFC can
+ * shorten a text, but almost never by half. */
 #define CLEAN_MAX (2 * LQ_NAME_MAX)
 
 #define REPLACEMENT 0xFFFD
@@ -19,18 +19,18 @@
 struct clean {
     uint8_t bytes[CLEAN_MAX];
     size_t len;
-    ucs4_t last;   /* the latest character; 0 at the beginning */
-    bool is_ascii; /* ASCII, which is in NFC */
+    ucs4_t last;   /* last character appended; 0 initially */
+    bool is_ascii; /* the text is pure ASCII and therefore already in NFC */
 };
 
-/* What stands for a character in a name; 0: nothing. */
+/* Returns the character that represents `character` in a name, or 0 to drop it. */
 static ucs4_t printable(ucs4_t character)
 {
     if (uc_is_property_white_space(character)) {
-        return ' '; /* of any kind, between lines, too */
+        return ' '; /* any whitespace, including line breaks */
     }
     if (uc_is_property_variation_selector(character)) {
-        return 0; /* picks one of the looks of a character */
+        return 0; /* only selects a glyph variant */
     }
     return uc_is_cntrl(character) || uc_is_property_bidi_control(character) ||
                    uc_is_property_zero_width(character) ||
@@ -69,7 +69,8 @@ static void clean_up(const uint8_t *text, size_t len, struct clean *ret_clean)
     ret_clean->len -= ret_clean->last == ' ';
 }
 
-/* The most of a text that fits, without the half of what people take for one character. */
+/* Returns the length of the longest prefix that fits in `room` bytes and does not split a grapheme
+ * cluster. */
 static size_t truncated_len(const uint8_t *text, size_t len, size_t room)
 {
     const uint8_t *at = text, *next;
@@ -82,7 +83,7 @@ static size_t truncated_len(const uint8_t *text, size_t len, size_t room)
     return (size_t)(at - text) - (at > text && at[-1] == ' ');
 }
 
-/* Writes a text as it is kept; returns its length. */
+/* Sanitizes, normalizes and truncates `text` into `ret_bytes`. Returns the resulting length. */
 static size_t put(const uint8_t *text, size_t len, uint8_t *ret_bytes, size_t room)
 {
     struct clean clean;
@@ -109,14 +110,15 @@ size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim
     uint8_t text[LQ_NAME_MAX];
     size_t len = put(known, known_len, ret_name, LQ_NAME_MAX), text_len;
     for (size_t i = 0; i < len; i++) {
-        ret_name[i] = ret_name[i] == ' ' ? '_' : ret_name[i]; /* it is one word */
+        /* the first part must be a single word */
+        ret_name[i] = ret_name[i] == ' ' ? '_' : ret_name[i];
     }
     text_len = put(claim, claim_len, text, len + 1 < LQ_NAME_MAX ? LQ_NAME_MAX - len - 1 : 0);
     if (text_len == 0) {
         return len;
     }
     if (len == 0) {
-        ret_name[len++] = '?'; /* a claim never stands first */
+        ret_name[len++] = '?'; /* the self-reported part must never be the first word */
         text_len = truncated_len(text, text_len, LQ_NAME_MAX - 2);
     }
     ret_name[len] = ' ';

@@ -1,9 +1,10 @@
-/* Names of clients, as locks carry them and people read them. The first word is what the server knows
- * by itself: an address. Behind a blank stands what the client says of itself, which may be anything.
+/* Client names, which are stored with locks and displayed to people. The first word of a name comes
+ * from the server, and is normally the client's address. It is followed by a space and the client's
+ * self-reported name, which is untrusted.
  *
- * A name is made when a client gives it, once, so that whoever shows it has no more to do than with
- * any text: valid UTF-8 in NFC, one line, at most LQ_NAME_MAX bytes, no character that a terminal
- * obeys or that hides or reorders others. Pure. */
+ * A name is sanitized once, when the client sends it, so that it can be displayed like any other
+ * text. The result is a single line of valid UTF-8 in NFC, at most LQ_NAME_MAX bytes long, without
+ * control characters or characters that hide or reorder text. This module does no I/O. */
 #ifndef LQ_NAME_H
 #define LQ_NAME_H
 
@@ -12,16 +13,18 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Makes a name and returns its length: 0 if neither part has a character that shows. Nothing is
- * refused. What is too long is cut at the end of a character, blanks in a row become one, and U+FFFD
- * stands for what can't be shown. */
+/* Builds a name from the server's part, `known`, and the client's part, `claim`. Returns its
+ * length, which is 0 if neither part has a visible character. Never fails: long names are truncated
+ * at a character boundary, runs of whitespace become one space, and U+FFFD replaces unprintable
+ * characters. */
 size_t lq_name_make(const uint8_t *known, size_t known_len, const uint8_t *claim, size_t claim_len,
                     uint8_t ret_name[LQ_NAME_MAX]);
 
-/* The same for a remark of somebody's, such as why a lock is released by force. */
+/* Sanitizes free text in the same way, such as the reason for a forced release. Returns its length.
+ */
 size_t lq_name_remark(const uint8_t *text, size_t len, uint8_t ret_text[LQ_NAME_MAX]);
 
-/* The length of its first word. */
+/* Returns the length of the name's first word, which is the part that the server supplied. */
 size_t lq_name_known_len(const uint8_t *name, size_t len);
 
 #endif

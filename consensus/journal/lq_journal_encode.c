@@ -1,10 +1,10 @@
-/* The writing side of the journal. Records go straight to where they will stand in the sectors of
- * the batch being gathered. Finishing a batch gives it its place and sequence number, fills in
- * stamps and checksums and changes buffers, so that the next batch gathers while this one is
- * written. The memory is kept from batch to batch.
+/* The journal writer. Records are copied directly to their final position in the sectors of the
+ * pending batch. Finishing a batch assigns its file offset and sequence number, fills in the sector
+ * stamps and checksums, and swaps the two buffers, so that the next batch can collect records
+ * during the write. The buffers are reused.
  *
- * No batch is finished and no segment begun while one is in flight: a header that tells of a batch
- * which a crash then tears would make the journal contradict itself. */
+ * No batch is finished and no segment is started while a batch is in flight. Otherwise a segment
+ * header could refer to a batch that a crash then tears, and the journal would be inconsistent. */
 #include "lq_check.h"
 #include "lq_journal_impl.h"
 #include "lq_mem.h"
@@ -13,7 +13,7 @@
 
 #define BATCH_CAP_MIN (8 * LQ_SECTOR)
 
-/* ---- A batch in memory. */
+/* ---- Batch buffers. */
 
 static void reserve(struct lq_journal_batch *batch, size_t more)
 {
@@ -28,7 +28,8 @@ static void reserve(struct lq_journal_batch *batch, size_t more)
     }
 }
 
-/* Appends bytes, for which there is room, around the stamps. */
+/* Appends bytes to the batch, skipping the stamp at the end of each sector. The space must already
+ * be reserved. */
 static void append(struct lq_journal_batch *batch, const uint8_t *bytes, size_t len)
 {
     while (len > 0) {
@@ -60,9 +61,9 @@ void lq_journal_init(struct lq_journal *journal, uint64_t cluster, uint64_t node
     init_batches(journal);
 }
 
-/* A torn batch is not written over, since what remains of it would look like a part of a later one;
- * and a segment whose predecessor is not sealed takes no batches. In both cases the next batch
- * begins a segment. */
+/* The next batch starts a new segment in two cases. A torn batch is never overwritten, because its
+ * remains could be mistaken for part of a later batch. A segment whose predecessor is not sealed
+ * must not receive batches. */
 void lq_journal_resume(struct lq_journal *journal, struct lq_journal_scan *scan,
                        uint64_t segment_bytes)
 {
@@ -157,7 +158,8 @@ static struct lq_journal_write sector_write(uint64_t number, uint64_t offset, co
         .number = number, .offset = offset, .bytes = sector, .len = LQ_SECTOR};
 }
 
-/* Makes the seal of the present segment, if there is one, and remembers where it ended. */
+/* Encodes the seal of the current segment, if there is a segment, and records its last log index.
+ */
 static struct lq_journal_write seal_segment(struct lq_journal *journal, uint64_t successor_salt)
 {
     struct lq_journal_seal seal = {.number = journal->segment.number,
@@ -175,7 +177,8 @@ static struct lq_journal_write seal_segment(struct lq_journal *journal, uint64_t
 
 uint64_t lq_journal_next_segment_bytes(const struct lq_journal *journal)
 {
-    uint64_t needed = lq_batch_bytes(journal->pending.used) + 2 * LQ_SECTOR; /* header, seal */
+    /* plus header and seal */
+    uint64_t needed = lq_batch_bytes(journal->pending.used) + 2 * LQ_SECTOR;
     LQ_CHECK(needed <= LQ_JOURNAL_SEGMENT_MAX);
     return needed > journal->segment_bytes ? needed : journal->segment_bytes;
 }

@@ -1,4 +1,4 @@
-/* The one table of texts for what can be wrong with a journal. */
+/* Error messages for journal corruption. */
 #include "lq_journal.h"
 
 const char *lq_journal_fault_text(enum lq_journal_fault fault)

@@ -1,6 +1,7 @@
-/* Inside of the journal: how its bytes lie. lq_journal_*.c share it, and tests that forge bytes.
+/* The on-disk layout of the journal (the write-ahead log). This header is private to lq_journal_*.c
+ * and to the tests that forge segments.
  *
- *   segment  header sector | batches, each from one sector boundary to another | zeros | seal sector
+ *   segment  header sector | sector-aligned batches | zeros | seal sector
  *   batch    sectors of 508 bytes of body and a stamp u32; the rest of the last body is zero
  *   body     checksum u64 | magic u32 | len u32 | seq u64 | head check u32 | `len` bytes of records
  *   record   ENTRY 1 u8 | type u8 | len u32 | index u64 | term u64 | check u64 | bytes
@@ -8,9 +9,9 @@
  *            BOOT  3 u8 | boot u64
  *            MARK  4 u8, RESTART 5 u8 | index u64 | term u64
  *
- * Numbers are big-endian. The checksum covers all that follows it to the end of the batch's last
- * sector, stamps included; the head check covers what stands between them. All are seeded with the
- * segment's salt. */
+ * Integers are big-endian. The checksum covers everything after it, up to the end of the batch's
+ * last sector, including the stamps. The head check covers the fields between the checksum and
+ * itself. The checksum, the head check and the stamps are seeded with the segment's salt. */
 #ifndef LQ_JOURNAL_IMPL_H
 #define LQ_JOURNAL_IMPL_H
 
@@ -19,88 +20,90 @@
 
 #define LQ_SECTOR_STAMP 4
 #define LQ_SECTOR_BODY  (LQ_SECTOR - LQ_SECTOR_STAMP)
-#define LQ_BATCH_HEAD   28 /* at the beginning of a batch's first sector */
-#define LQ_RECORD_HEAD  30 /* of an ENTRY, the largest */
+#define LQ_BATCH_HEAD   28 /* size of the head at the start of a batch's first sector */
+#define LQ_RECORD_HEAD  30 /* size of the largest record head, that of an ENTRY */
 
-/* Indexes, terms and the like never come near the end of their 64 bits, so that adding 1 is safe. */
+/* Upper bound on indexes, terms and similar counters, so that incrementing them cannot overflow. */
 #define LQ_JOURNAL_NUMBER_MAX (UINT64_C(1) << 62)
 
 /* ---- lq_journal_sector.c: sectors, checksums, headers and seals. */
 
-/* Whether `len` bytes (at least 1) are all zero. */
+/* Returns true if all `len` bytes are zero. `len` must be at least 1. */
 bool lq_journal_is_zero(const uint8_t *bytes, size_t len);
 
-/* Bytes of the sectors that take `body` bytes, head included. */
+/* Returns the on-disk size of a batch whose head and records total `body` bytes. */
 static inline uint64_t lq_batch_bytes(uint64_t body)
 {
     return (body + LQ_SECTOR_BODY - 1) / LQ_SECTOR_BODY * LQ_SECTOR;
 }
 
-/* The end of the part of a segment that takes batches. */
+/* Returns the file offset at which the space for batches ends and the seal starts. */
 static inline uint64_t lq_segment_data_end(uint64_t segment_bytes)
 {
     return segment_bytes - LQ_SECTOR;
 }
 
-/* The most bytes of body, head included, that a batch can have in a segment of this size. */
+/* Returns the maximum size of a batch's head and records in a segment of `segment_bytes`. */
 static inline size_t lq_batch_body_max(uint64_t segment_bytes)
 {
     return (size_t)((segment_bytes - 2 * LQ_SECTOR) / LQ_SECTOR * LQ_SECTOR_BODY);
 }
 
-/* The stamp of the sector `place` (0, 1, ...) of a batch: at least two bits of it are set, so that
- * no single flipped bit makes a written sector look like zeros, or zeros like a written one. */
+/* Returns the stamp that marks a sector as sector `place` (counted from 0) of batch `seq`. At least
+ * two bits are always set, so a single bit flip cannot make a written sector look unwritten, or the
+ * reverse. */
 uint32_t lq_batch_stamp(uint64_t salt, uint64_t seq, uint64_t place);
 uint32_t lq_batch_stamp_read(const uint8_t *sector);
 
 struct lq_batch_head {
     uint64_t checksum;
-    uint32_t len; /* of the records */
+    uint32_t len; /* total size of the records */
     uint64_t seq;
 };
 
-/* Makes a batch out of `len` bytes of records that stand behind the room for the head, distributed
- * over the sectors: clears what is behind them and writes stamps, head and checksum. */
+/* Completes a batch whose sectors already hold `len` bytes of records after the space for the head.
+ * Zeroes the rest of the last sector, and writes the stamps, the head and the checksum. */
 void lq_batch_complete(uint8_t *sectors, size_t len, uint64_t salt, uint64_t seq);
 
-/* Reads the head from a batch's first sector; false when its check is wrong. */
+/* Decodes the head in a batch's first sector. Returns false if its magic number or check is wrong.
+ */
 bool lq_batch_head_read(const uint8_t *sector, uint64_t salt, struct lq_batch_head *ret_head);
 
-/* The check of a head, over the fields between the two checksums. */
+/* Computes the head check, which covers the magic number, the length and the sequence number. */
 uint32_t lq_batch_head_check(const uint8_t *sector, uint64_t salt);
 
-/* The checksum of a batch of `bytes` bytes of sectors. */
+/* Computes the checksum of a batch whose on-disk size is `bytes`. */
 uint64_t lq_batch_checksum(const uint8_t *sectors, size_t bytes, uint64_t salt);
 
-/* Writes the checksum of a header or seal, over all that stands before it. */
+/* Stores the checksum of a header or seal sector in the sector's last bytes. */
 void lq_journal_sum_sector(uint8_t *sector);
 
 void lq_journal_header_write(const struct lq_journal_header *header, uint8_t ret_sector[LQ_SECTOR]);
 
-/* Fills `ret_header` and returns OK, or what is wrong with the sector taken by itself. */
+/* Decodes and validates a header sector in isolation. Returns LQ_JOURNAL_OK or the fault. */
 enum lq_journal_fault lq_journal_header_read(const uint8_t *sector,
                                              struct lq_journal_header *ret_header);
 
-/* The end of a segment that has a successor. */
+/* The seal, which is written to a segment's last sector once the next segment exists. */
 struct lq_journal_seal {
-    uint64_t number, salt; /* of the segment */
-    uint64_t end, seq;     /* where its last batch ends, and that batch */
+    uint64_t number, salt; /* number and salt of the sealed segment */
+    uint64_t end, seq;     /* end offset and sequence number of its last batch */
     uint64_t successor_salt;
 };
 
 void lq_journal_seal_write(const struct lq_journal_seal *seal, uint8_t ret_sector[LQ_SECTOR]);
 
-/* False when the sector is no seal. */
+/* Decodes a seal sector. Returns false if the sector is not a valid seal. */
 bool lq_journal_seal_read(const uint8_t *sector, struct lq_journal_seal *ret_seal);
 
 /* ---- lq_journal_record.c. */
 
-/* Writes what stands before the bytes of an entry, or a whole record of another kind. Returns its
- * size. */
+/* Encodes a record, except for the payload of an ENTRY. Returns the number of bytes written. */
 size_t lq_journal_record_write(const struct lq_journal_record *record,
                                uint8_t ret_head[LQ_RECORD_HEAD]);
 
-/* Reads the next record, its bytes inside those of the reader; OK, RECORD or ENTRY_CHECK. */
+/* Decodes the next record, whose payload points into the reader's input. Returns LQ_JOURNAL_OK,
+ * LQ_JOURNAL_RECORD or LQ_JOURNAL_ENTRY_CHECK. */
 enum lq_journal_fault lq_journal_record_read(struct lq_reader *reader,
                                              struct lq_journal_record *ret_record);
 
@@ -109,15 +112,16 @@ enum lq_journal_fault lq_journal_record_read(struct lq_reader *reader,
 void lq_journal_state_init(struct lq_journal_state *state);
 void lq_journal_state_done(struct lq_journal_state *state);
 
-/* Sets a fresh state to what a header says. Its log is empty and ends at the last point. */
+/* Initializes a fresh state from a segment header. The log is empty and continues after
+ * `tail->last`. */
 void lq_journal_state_begin(struct lq_journal_state *state, const struct lq_journal_tail *tail);
 
-/* Whether a header can say this at all. */
+/* Returns true if the state from a segment header is internally consistent. */
 bool lq_journal_tail_is_sound(const struct lq_journal_tail *tail);
 bool lq_journal_tail_equals(const struct lq_journal_tail *a, const struct lq_journal_tail *b);
 
-/* Takes a record in. Returns OK, or what is wrong with it after those before; the state is then
- * unchanged. */
+/* Applies a record to the state. Returns LQ_JOURNAL_OK, or leaves the state unchanged and returns
+ * the fault if the record is inconsistent with the earlier records. */
 enum lq_journal_fault lq_journal_state_fold(struct lq_journal_state *state,
                                             const struct lq_journal_record *record);
 

@@ -1,4 +1,4 @@
-/* Records of the journal, one by one. lq_journal_impl.h shows their bytes. */
+/* Encoding and decoding of journal records. lq_journal_impl.h describes the layout. */
 #include "lq_check.h"
 #include "lq_journal_impl.h"
 
@@ -61,7 +61,7 @@ static void read_entry(struct lq_reader *reader, struct lq_journal_record *recor
     record->bytes = lq_read_bytes(reader, record->len);
 }
 
-/* Reads the fields behind the kind; false when no record is of this kind. */
+/* Reads the fields that follow the kind byte. Returns false if the kind is unknown. */
 static bool read_fields(struct lq_reader *reader, struct lq_journal_record *record)
 {
     switch ((enum lq_journal_kind)record->kind) {

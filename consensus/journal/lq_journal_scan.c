@@ -1,6 +1,6 @@
-/* The reading side of the journal. Every byte of every segment must be explained: header, good
- * batches, and behind them zeros, up to a seal or zeros in the last sector. The only other thing
- * that a crash can leave is a part of the one batch that was in flight, at the very end:
+/* The journal reader, which runs at startup. Every byte of a segment must be accounted for: the
+ * header, valid batches, then zeros, and finally a seal or zeros in the last sector. The only other
+ * thing that a crash can leave is part of the single in-flight batch, at the very end:
  *
  *        .--------- good batch ---------.
  *        v                              |
@@ -10,9 +10,9 @@
  *        |
  *        '--- anything else -------------> corrupt
  *
- * A torn batch looks like one that was never acknowledged: at least one of its sectors is zero,
- * each of the others carries its stamp, and nothing stands behind it. Neither the seal nor the next
- * segment's header may count it in. */
+ * A batch counts as torn only if it cannot have been acknowledged: at least one of its sectors is
+ * zero, every other sector has the correct stamp, and nothing follows it. Neither the seal nor the
+ * next segment's header may include the torn batch. */
 #include "lq_check.h"
 #include "lq_journal_impl.h"
 #include "lq_mem.h"
@@ -20,8 +20,8 @@
 #include <string.h>
 
 enum step {
-    STEP_BATCH, /* a good batch was taken; there may be more */
-    STEP_END,   /* zeros from here on */
+    STEP_BATCH, /* a valid batch was consumed; more may follow */
+    STEP_END,   /* only zeros remain */
     STEP_TORN,
     STEP_FAULT,
 };
@@ -44,7 +44,7 @@ void lq_journal_scan_done(struct lq_journal_scan *scan)
     scan->body_cap = 0;
 }
 
-/* The segment is found corrupt. */
+/* Records a finding and returns false. Any fault but LQ_JOURNAL_OK marks the journal as corrupt. */
 static bool refuse(struct lq_journal_scan *scan, enum lq_journal_fault fault, uint64_t number,
                    uint64_t offset)
 {
@@ -62,7 +62,7 @@ static enum step refuse_batch(struct lq_journal_scan *scan, enum lq_journal_faul
 
 /* ---- Records of a batch. */
 
-/* Puts the body together without stamps, `len` bytes of records, which it returns. */
+/* Copies a batch into scan->body without its stamps, and returns its `len` bytes of records. */
 static const uint8_t *gather_body(struct lq_journal_scan *scan, const uint8_t *sectors, size_t len)
 {
     size_t n = (size_t)lq_batch_bytes(LQ_BATCH_HEAD + len) / LQ_SECTOR;
@@ -98,10 +98,10 @@ static enum step scan_records(struct lq_journal_scan *scan, const uint8_t *secto
 
 /* ---- Batches of a segment. */
 
-/* What stands in a range of sectors where the next batch could have been written. */
+/* Classification of a range of sectors that could belong to the next batch. */
 struct survey {
     bool has_written, has_zero;
-    uint64_t bad_stamp_at; /* file offset of the first that is neither; 0: none */
+    uint64_t bad_stamp_at; /* offset of the first nonzero sector with a wrong stamp, or 0 */
 };
 
 static struct survey survey(const struct lq_journal_scan *scan, const uint8_t *segment,
@@ -123,8 +123,8 @@ static struct survey survey(const struct lq_journal_scan *scan, const uint8_t *s
     return found;
 }
 
-/* The sector in which a batch would begin is zero, or there is none: the segment ends here, or the
- * first sector of its last batch was not written. */
+/* Handles a zero sector, or the end of the segment, where the next batch would start. Either the
+ * segment's data ends here, or the last batch is torn and its first sector was not written. */
 static enum step classify_end(struct lq_journal_scan *scan, const uint8_t *segment)
 {
     uint64_t data_end = lq_segment_data_end(scan->header.segment_bytes);
@@ -138,7 +138,7 @@ static enum step classify_end(struct lq_journal_scan *scan, const uint8_t *segme
                                  : STEP_TORN;
 }
 
-/* A batch of `len` bytes has a wrong checksum: it is torn, or it is damaged. */
+/* Determines whether a batch of `len` bytes with a wrong checksum is torn or corrupt. */
 static enum step classify_bad_checksum(struct lq_journal_scan *scan, const uint8_t *segment,
                                        uint64_t len)
 {
@@ -171,7 +171,7 @@ static bool stamps_are_right(const struct lq_journal_scan *scan, const uint8_t *
     return true;
 }
 
-/* Judges what stands at scan->end; moves it behind a good batch. */
+/* Scans the batch at scan->end, and advances scan->end past the batch if it is valid. */
 static enum step next_batch(struct lq_journal_scan *scan, const uint8_t *segment)
 {
     uint64_t room = lq_segment_data_end(scan->header.segment_bytes) - scan->end, len;
@@ -222,7 +222,8 @@ static bool scan_batches(struct lq_journal_scan *scan, const uint8_t *segment)
 
 /* ---- Segments. */
 
-/* The seal of this segment, which tells again where it ends. */
+/* Verifies the segment's seal, if any. The seal must agree with the scan on where the segment ends.
+ */
 static bool scan_seal(struct lq_journal_scan *scan, const uint8_t *segment)
 {
     uint64_t at = lq_segment_data_end(scan->header.segment_bytes);
@@ -246,7 +247,8 @@ static bool scan_seal(struct lq_journal_scan *scan, const uint8_t *segment)
     return true;
 }
 
-/* The first segment that exists: earlier ones were covered by a snapshot and deleted. */
+/* Initializes the scan from the oldest segment. Any earlier segments were covered by a snapshot and
+ * deleted. */
 static void begin_with(struct lq_journal_scan *scan, const struct lq_journal_header *header)
 {
     lq_journal_state_begin(&scan->state, &header->tail);
@@ -254,7 +256,7 @@ static void begin_with(struct lq_journal_scan *scan, const struct lq_journal_hea
     scan->follows_sealed = true;
 }
 
-/* Goes on from the segment before, if the header says that it does. */
+/* Verifies that `header` continues exactly where the previous segment ended. */
 static bool follow(struct lq_journal_scan *scan, const struct lq_journal_header *header)
 {
     bool is_sealed = scan->successor_salt != 0;

@@ -1,17 +1,17 @@
-/* Sectors of the journal: stamps, checksums, heads of batches, headers and seals of segments. A
- * header and a seal are one sector each, so they are written as a whole or not at all. */
+/* Sector-level encoding of the journal: stamps, checksums, batch heads, and segment headers and
+ * seals. A header or seal occupies exactly one sector, so it is written atomically. */
 #include "lq_check.h"
 #include "lq_journal_impl.h"
 
 #include <string.h>
 #include <xxhash.h>
 
-#define BATCH_MAGIC  UINT32_C(0x4C514A62)         /* LQJb */
-#define HEADER_MAGIC UINT64_C(0x4C6F717565744A0A) /* LoquetJ, line feed */
-#define SEAL_MAGIC   UINT64_C(0x4C6F71756574530A) /* LoquetS, line feed */
+#define BATCH_MAGIC  UINT32_C(0x4C514A62)         /* "LQJb" */
+#define HEADER_MAGIC UINT64_C(0x4C6F717565744A0A) /* "LoquetJ\n" */
+#define SEAL_MAGIC   UINT64_C(0x4C6F71756574530A) /* "LoquetS\n" */
 #define VERSION      1
 
-/* The last bytes of a header or seal: its checksum, at this place in every version. */
+/* Offset of the checksum in a header or seal. It is the same in every format version. */
 #define SUM_AT (LQ_SECTOR - 8)
 
 #define CHECKSUM_BYTES 8
@@ -111,7 +111,7 @@ void lq_journal_sum_sector(uint8_t *sector)
     lq_write_u64(&writer, sum_of(sector));
 }
 
-/* Clears what no field has taken, up to the checksum, and writes that. */
+/* Zeroes the unused bytes of a header or seal, and writes its checksum. */
 static void close_sector(const struct lq_writer *writer, uint8_t *sector)
 {
     LQ_CHECK(!writer->failed);

@@ -1,12 +1,13 @@
-/* What the records of a journal add up to, and which record makes sense after those before. The
- * writer and the scan go through the same function: the scan accepts no record that the writer
- * would refuse.
+/* Replays journal records into a state, and checks that each record is consistent with the earlier
+ * ones. The writer and the scan use the same function, so the scan rejects every record that the
+ * writer would reject.
  *
- * Of the log only the terms are kept, as runs of equal ones: they tell whether terms decrease along
- * the log, and whether a snapshot's last entry is in it. When the oldest segments are gone, the
- * first header says where the log stood; below that point terms are unknown, and the snapshot marks
- * that allowed the deletion cover it. That is why a RESTART is a record of its own: whether a mark
- * left the log as it was could not be told from the terms any more. */
+ * The state keeps only the terms of the log entries, run-length encoded. They suffice to check that
+ * terms never decrease along the log and that a snapshot's last entry is in the log. After old
+ * segments are deleted, the first remaining header supplies the log position. Terms before that
+ * position are unknown, but the snapshot marks that allowed the deletion cover those entries.
+ * RESTART is a separate kind of record for this reason: without the old terms, the scan could not
+ * infer whether a snapshot kept or discarded the log. */
 #include "lq_check.h"
 #include "lq_journal_impl.h"
 #include "lq_mem.h"
@@ -33,7 +34,7 @@ static void push_run(struct lq_journal_state *state, uint64_t index, uint64_t te
     state->runs[state->n_runs++] = (struct lq_journal_point){.index = index, .term = term};
 }
 
-/* How many runs begin at or below `index`. */
+/* Returns the number of term runs that start at or before `index`. */
 static size_t runs_up_to(const struct lq_journal_state *state, uint64_t index)
 {
     size_t low = 0, high = state->n_runs;
@@ -107,7 +108,7 @@ static enum lq_journal_fault fold_entry(struct lq_journal_state *state, uint64_t
         push_run(state, index, term);
     }
     if (index < state->first_index) {
-        state->first_index = index; /* replaces entries of a segment that is gone */
+        state->first_index = index; /* the entry replaces entries of a deleted segment */
     }
     tail->last = (struct lq_journal_point){.index = index, .term = term};
     return LQ_JOURNAL_OK;
@@ -135,8 +136,8 @@ static enum lq_journal_fault fold_boot(struct lq_journal_tail *tail, uint64_t bo
     return LQ_JOURNAL_OK;
 }
 
-/* The entry that the mark names is in the log, as far as is known: when it stood in a deleted
- * segment, the terms behind it still bound its own. */
+/* Returns true if the snapshot's last entry can be in the log. If that entry was in a deleted
+ * segment, its term is only checked against the earliest known term. */
 static bool has_mark(const struct lq_journal_state *state, struct lq_journal_point mark)
 {
     size_t known = runs_up_to(state, mark.index);
@@ -163,7 +164,7 @@ static enum lq_journal_fault fold_mark(struct lq_journal_state *state,
     tail->mark = mark;
     if (record->kind == LQ_JOURNAL_RESTART) {
         begin_log_after(state, mark);
-    } else if (known > 1) { /* nothing asks below the mark any more */
+    } else if (known > 1) { /* runs before the snapshot mark are no longer needed */
         state->n_runs -= known - 1;
         memmove(state->runs, state->runs + known - 1, state->n_runs * sizeof *state->runs);
     }

@@ -1,12 +1,12 @@
-/* The replicated state of a cluster instance: its id, the leader's max_lease, and its quarantine.
+/* The replicated state of a cluster instance: its id, the leader's max_lease and its quarantine.
  *
  *   created or restored ---> QUARANTINED --- EXPIRE, END, FORCE_END ---> SERVING
  *                              ^    |                                       |
  *                              +----+------------- RESTART -----------------+
  *
  * A quarantined table refuses acquires, so its queues are empty and neither a release nor an expiry
- * can hand a key over. RESTART empties the queues to keep that true. The leader decides when each
- * command is due (replica/lq_quarantine.c). */
+ * can pass a key to a waiter. RESTART empties the queues to preserve this invariant. The leader
+ * decides when to propose each command (replica/lq_quarantine.c). */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"
@@ -75,7 +75,7 @@ void lq_instance_quarantine(struct lq_apply *apply)
     struct lq_instance *instance = &table->instance;
     switch ((enum lq_quarantine_action)apply->command->action) {
     case LQ_QUARANTINE_RESTART:
-        if (lq_instance_is_probing(instance)) { /* else a FORCE_END came first */
+        if (lq_instance_is_probing(instance)) { /* false if a FORCE_END was applied first */
             restart(apply);
         }
         break;

@@ -2,7 +2,7 @@
 
 #include "lq_check.h"
 
-/* A walk along one length. */
+/* An iterator over the deadlines of one length class. */
 struct cursor {
     const struct lq_deadline_list *length;
     const struct lq_deadline *next;
@@ -13,7 +13,7 @@ static struct lq_deadline *first_of(const struct lq_deadline_list *length)
     return LQ_CONTAINER(length->deadlines.next, struct lq_deadline, in_length);
 }
 
-/* Whether there is a list for exactly this long. */
+/* Returns true if `ms` is a whole number of seconds that has its own length class. */
 static bool is_whole(uint32_t ms)
 {
     return ms % 1000 == 0 && ms <= 1000 * LQ_SECONDS_MAX;
@@ -24,12 +24,12 @@ uint16_t lq_deadline_length(uint32_t ms)
     uint32_t shift, number;
     LQ_CHECK(ms >= LQ_LEASE_MIN_MS && ms <= LQ_DEADLINE_MAX_MS);
     if (is_whole(ms)) {
-        return (uint16_t)(ms / 1000); /* the usual case */
+        return (uint16_t)(ms / 1000); /* common case */
     }
-    shift = 25 - (uint32_t)__builtin_clz(ms); /* 7 bits are left, the first of them set */
+    shift = 25 - (uint32_t)__builtin_clz(ms); /* keep the 7 most significant bits */
     number = (ms + (1U << shift) - 1) >> shift;
     if (is_whole(number << shift)) {
-        return (uint16_t)((number << shift) / 1000); /* a length has one number */
+        return (uint16_t)((number << shift) / 1000); /* a duration must map to a single class */
     }
     return (uint16_t)(256 + 64 * (shift - 3) + number - 64);
 }
@@ -120,7 +120,8 @@ void lq_deadlines_remove_exact(struct lq_deadlines *deadlines, struct lq_deadlin
     lq_list_init(&deadline->in_length);
 }
 
-/* Whether a member of the heap is a list, not an exact span. */
+/* Returns true if a heap node belongs to a list, and false if it belongs to an unrounded deadline.
+ */
 static bool is_list(const struct lq_deadlines *deadlines, const struct lq_heap_node *node)
 {
     uintptr_t at = (uintptr_t)node, begin = (uintptr_t)deadlines->lengths;
@@ -143,7 +144,8 @@ uint64_t lq_deadlines_first_ms(const struct lq_deadlines *deadlines)
     return lq_heap_first_ms(&deadlines->heap);
 }
 
-/* The span at `at` if it has ended, NULL at the end of its list or before those that run on. */
+/* Returns the deadline at `at` if it has expired, or NULL if it has not or `at` is the end of the
+ * list. */
 static const struct lq_deadline *expired_at(const struct lq_deadline_list *length,
                                             const struct lq_list *at, uint64_t time_ms)
 {
@@ -151,13 +153,14 @@ static const struct lq_deadline *expired_at(const struct lq_deadline_list *lengt
     return at == &length->deadlines || deadline->end_ms > time_ms ? NULL : deadline;
 }
 
-/* Finds the first span of each length that has one which ended; returns how many there are. */
+/* Stores a cursor for each length class that has an expired deadline. Returns the number of
+ * cursors. */
 static size_t find_expired(const struct lq_deadlines *deadlines, uint64_t time_ms,
                            struct cursor *ret_cursors)
 {
     size_t n = 0;
     if (lq_deadlines_first_ms(deadlines) > time_ms) {
-        return 0; /* the usual case */
+        return 0; /* common case */
     }
     for (size_t i = 0; i < LQ_DEADLINE_CLASSES / 64; i++) {
         for (uint64_t left = deadlines->used[i]; left != 0; left &= left - 1) {
@@ -178,7 +181,7 @@ size_t lq_deadlines_each_expired(const struct lq_deadlines *deadlines, uint64_t 
 {
     struct cursor cursors[LQ_DEADLINE_CLASSES];
     size_t n = find_expired(deadlines, time_ms, cursors), visited = 0;
-    while (n > 0) { /* a round */
+    while (n > 0) { /* each pass visits one deadline per length class */
         size_t n_left = 0;
         for (size_t i = 0; i < n; i++) {
             struct cursor cursor = cursors[i];

@@ -1,12 +1,13 @@
-/* Deadlines of spans that begin now: leases and waits. Time does not go back, so the spans of one
- * length end in the order in which they begin: each length is a list that is sorted by itself, and a
- * min-heap over the lists finds the next deadline. Beginning and removing a span touches its
- * neighbours, never a million others.
+/* A timer queue for leases and waits. Time never goes backward, so deadlines of equal duration
+ * expire in the order in which they were started. Each duration therefore has a FIFO list that is
+ * sorted by construction, and a min-heap over the lists yields the next deadline. Starting or
+ * removing a deadline touches only its list neighbors, however many deadlines exist.
  *
- * For that there must not be too many lengths. Whole seconds from 1 to 255 have a list each. A lease
- * of another length is rounded up to a number of 7 significant bits, so by less than 1/64: some 1,050
- * lengths from a second to a day. A wait has to end on time: if it is no such whole second, it is in
- * no list but stands in the heap by itself (lq_deadlines_begin_exact). */
+ * This design requires a small number of distinct durations, called length classes. Each whole
+ * number of seconds from 1 to 255 is a class. Any other lease is rounded up to 7 significant bits,
+ * which adds less than 1/64 and gives about 1,050 classes from one second to one day. A wait must
+ * time out on schedule, so a wait of any other duration is not rounded but gets its own heap node
+ * (lq_deadlines_begin_exact). */
 #ifndef LQ_DEADLINES_H
 #define LQ_DEADLINES_H
 
@@ -17,72 +18,76 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A length is a small number: 1 to 255 are whole seconds, those above are for all others. 0 is
- * none. */
+/* Number of length classes. Classes 1 to 255 are whole seconds, higher classes are the rounded
+ * durations, and 0 is invalid. */
 #define LQ_DEADLINE_CLASSES 1408
 
-/* The longest one: a day, rounded up. */
+/* The longest duration: one day, rounded up to its length class. */
 #define LQ_DEADLINE_MAX_MS 87031808
 
-/* Lives inside the member, which also remembers the length. */
+/* A deadline. It is embedded in its owner, which must also store the length class. */
 struct lq_deadline {
     union {
         struct lq_list in_length;
         struct {
-            struct lq_list *no_list; /* NULL */
+            struct lq_list *no_list; /* always NULL; distinguishes the two variants */
             struct lq_heap_node by_end;
-        } exact; /* one that is in no list */
+        } exact; /* for an unrounded deadline, which is in the heap and not in a list */
     };
     uint64_t end_ms;
 };
 
-/* The spans of one length. */
+/* The running deadlines of one length class. */
 struct lq_deadline_list {
     struct lq_list deadlines;
-    struct lq_heap_node by_first; /* by the end of the first span, while there is one */
+    struct lq_heap_node by_first; /* keyed by the first deadline; in the heap while not empty */
 };
 
 struct lq_deadlines {
     struct lq_deadline_list lengths[LQ_DEADLINE_CLASSES];
-    uint64_t used[LQ_DEADLINE_CLASSES / 64]; /* a bit for each length that has spans */
-    struct lq_heap heap;                     /* struct lq_deadline_list, and exact spans */
-    uint64_t now_ms;                         /* the latest beginning */
+    /* bitmap of the length classes whose list is not empty */
+    uint64_t used[LQ_DEADLINE_CLASSES / 64];
+    struct lq_heap heap; /* lists and unrounded deadlines, by expiry time */
+    uint64_t now_ms;     /* most recent start time */
 };
 
-/* ---- Lengths. */
+/* ---- Length classes. */
 
-/* The shortest length that is not below `ms`, which is LQ_LEASE_MIN_MS to LQ_DEADLINE_MAX_MS. */
+/* Returns the shortest length class that lasts at least `ms`, which must be between LQ_LEASE_MIN_MS
+ * and LQ_DEADLINE_MAX_MS. */
 uint16_t lq_deadline_length(uint32_t ms);
 
-/* How long that is. */
+/* Returns the duration of a length class in milliseconds. */
 static inline uint32_t lq_deadline_ms(uint16_t length)
 {
     uint32_t others = (uint32_t)length - 256;
     return length < 256 ? 1000 * (uint32_t)length : (64 + others % 64) << (others / 64 + 3);
 }
 
-/* The end of a span that begins at `now_ms`. Clocks are read in whole milliseconds, rounded down,
- * so one more makes sure that the whole span has passed when the clock shows the end. */
+/* Returns the expiry time of a deadline that starts at `now_ms`. Clocks are rounded down to whole
+ * milliseconds, so one extra millisecond guarantees that the full duration has elapsed at expiry.
+ */
 static inline uint64_t lq_deadline_end(uint64_t now_ms, uint16_t length)
 {
     return now_ms + lq_deadline_ms(length) + 1;
 }
 
-/* The other way round: when a span of that length began which ends at `end_ms`. */
+/* Returns the start time of a deadline that expires at `end_ms`; the inverse of lq_deadline_end. */
 static inline uint64_t lq_deadline_start(uint64_t end_ms, uint16_t length)
 {
     return end_ms - lq_deadline_end(0, length);
 }
 
-/* What is left of a span, without that millisecond; but 0 only if it is over. */
+/* Returns the remaining time without the extra millisecond, but at least 1 until the deadline
+ * expires. */
 static inline uint32_t lq_deadline_left_ms(uint64_t end_ms, uint64_t now_ms)
 {
     uint64_t left = end_ms > now_ms ? end_ms - now_ms : 0;
     return (uint32_t)(left > 1 ? left - 1 : left);
 }
 
-/* When a lease was last renewed, or LQ_NEVER if it counts from its grant or the time of that is
- * unknown. */
+/* Returns the time of a lease's last renewal, or LQ_NEVER if it was never renewed or its grant time
+ * is unknown. */
 static inline uint64_t lq_deadline_renewed_ms(uint64_t granted_ms, uint64_t end_ms,
                                               uint32_t lease_ms)
 {
@@ -90,46 +95,47 @@ static inline uint64_t lq_deadline_renewed_ms(uint64_t granted_ms, uint64_t end_
     return began_ms > granted_ms ? began_ms : LQ_NEVER;
 }
 
-/* ---- Spans. */
+/* ---- The timer queue. */
 
-/* `deadlines` must not move in memory afterwards. */
+/* Initializes an empty queue, which must not be moved in memory afterward. */
 void lq_deadlines_init(struct lq_deadlines *deadlines);
 
-/* Members still inside are merely forgotten. */
+/* Frees the queue. Any deadlines that are still running are left untouched. */
 void lq_deadlines_done(struct lq_deadlines *deadlines);
 
-/* Sets up a span that is in no structure. */
+/* Initializes a deadline as not running. */
 void lq_deadline_init(struct lq_deadline *deadline);
 
-/* The span, which is not running, begins at `now_ms` (never below that of an earlier call). */
+/* Starts `deadline`, which must not be running, at `now_ms`. `now_ms` must never decrease. */
 void lq_deadlines_begin(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
                         uint64_t now_ms, uint16_t length);
 
-/* Lets a span run on whose `end_ms` is set already. Of one length, those must be resumed in the
- * order of their ends. */
+/* Starts a deadline whose `end_ms` is already set. Deadlines of the same length class must be
+ * resumed in order of expiry. */
 void lq_deadlines_resume(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
                          uint16_t length);
 
-/* Takes a running span of that length out. */
+/* Removes a running deadline of the length class `length`. */
 void lq_deadlines_remove(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
                          uint16_t length);
 
-/* The same for a span of exactly `ms`, which is above 0 and the same in both calls. */
+/* These functions start and remove a deadline of exactly `ms` milliseconds, without rounding. `ms`
+ * must be positive and the same in both calls. */
 void lq_deadlines_begin_exact(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
                               uint64_t now_ms, uint32_t ms);
 void lq_deadlines_remove_exact(struct lq_deadlines *deadlines, struct lq_deadline *deadline,
                                uint32_t ms);
 
-/* The running span that ends first, or NULL. */
+/* Returns the running deadline that expires first, or NULL. */
 struct lq_deadline *lq_deadlines_first(const struct lq_deadlines *deadlines);
 
-/* When that is, or LQ_NEVER. */
+/* Returns the earliest expiry time, or LQ_NEVER. */
 uint64_t lq_deadlines_first_ms(const struct lq_deadlines *deadlines);
 
-/* Calls `visit` for running spans that have ended at `time_ms`, at most `max` of them, and returns
- * for how many. Each length in turn, by its number, gives its next one, so that when there are more
- * than `max` none of the lengths starves. `visit` must not change anything here. Not for exact
- * spans. */
+/* Calls `visit` for up to `max` deadlines that have expired at `time_ms`, and returns their number.
+ * The length classes are visited round-robin in ascending order, so that no class starves if more
+ * than `max` deadlines have expired. `visit` must not modify the queue. Unrounded deadlines are not
+ * supported. */
 size_t lq_deadlines_each_expired(const struct lq_deadlines *deadlines, uint64_t time_ms, size_t max,
                                  void (*visit)(const struct lq_deadline *deadline, void *argument),
                                  void *argument);

@@ -1,15 +1,16 @@
-/* The state digest: a sum, modulo 2^64, of one hash per lock and one per waiter, mixed with the few
- * global values when it is asked for. A sum can be kept up with each change and does not depend on
- * the order of a hash map. A waiter's hash names its predecessor, so that the order of a queue
- * counts, yet a hand-over changes two hashes, not all. The hash is XXH3 without secret over fields
- * in big-endian order: it finds faults, not attackers. */
+/* The state digest, which detects divergence between replicas. It is the sum modulo 2^64 of one
+ * hash per lock and one per waiter, combined with the few global values on demand. A sum can be
+ * updated incrementally and does not depend on the order of a hash map. A waiter's hash includes
+ * its predecessor, so the queue order affects the digest, yet granting to the first waiter changes
+ * only two hashes. The hash is unkeyed XXH3 over big-endian fields: it detects faults, not attacks.
+ */
 #include "lq_check.h"
 #include "lq_cursor.h"
 #include "lq_table_impl.h"
 
 #include <xxhash.h>
 
-/* Domain numbers keep a lock, a waiter and the globals from ever hashing alike. */
+/* Domain separation tags, which keep different kinds of object from having the same hash input. */
 enum domain {
     DOMAIN_LOCK = 1,
     DOMAIN_WAITER = 2,
@@ -38,22 +39,22 @@ static uint64_t end(const struct hasher *hasher)
     return XXH3_64bits(hasher->bytes, sizeof hasher->bytes - hasher->writer.left);
 }
 
-/* The digest of a name; 0 for nobody. */
+/* Returns the hash of a client name, or 0 if there is no name. */
 static uint64_t digest_of_name(const struct lq_table *table, uint32_t number)
 {
     const struct lq_name *name = lq_name_of(table, number);
     return name == NULL ? 0 : name->digest;
 }
 
-/* Whole seconds, which are all that level 1 knows, as they stood then; of others only that they are
- * none: they follow with the fields of level 2. */
+/* Writes a lease of whole seconds as feature level 1 did. Any other lease is written as 0 here and
+ * hashed with the fields of level 2. */
 static void write_length(struct lq_writer *writer, uint16_t length)
 {
     lq_write_u8(writer, length <= LQ_SECONDS_MAX ? (uint8_t)length : 0);
 }
 
-/* What level 2 added to holders and waiters, as one number: so the fields stay within 64 bytes, up to
- * which XXH3 is quicker. */
+/* Combines the holder and waiter fields that feature level 2 added into one integer. This keeps the
+ * hash input within 64 bytes, where XXH3 is faster. */
 static uint64_t mix_new_fields(const struct lq_table *table, uint64_t since_ms, uint32_t name,
                                uint16_t length, uint16_t limit)
 {
@@ -61,8 +62,8 @@ static uint64_t mix_new_fields(const struct lq_table *table, uint64_t since_ms, 
            lq_map_spread(~((uint64_t)length << 16 | limit));
 }
 
-/* What level 2 added counts only if it is there: so nothing has to be hashed anew when the level is
- * raised. */
+/* The fields of feature level 2 are hashed only if they are set, so raising the level requires no
+ * rehashing. */
 uint64_t lq_digest_grant(const struct lq_table *table, const struct lq_grant *grant)
 {
     const struct lq_lock *lock = lq_grant_lock(grant);
@@ -146,7 +147,7 @@ static uint64_t hash_instance(const struct lq_instance *instance)
     return end(&hasher);
 }
 
-/* Mixes the sum over locks and waiters with the origins and the global values. */
+/* Combines the sum of the lock and waiter hashes with the origins and the global values. */
 static uint64_t finish(const struct lq_table *table, uint64_t sum)
 {
     struct hasher hasher;
@@ -175,7 +176,7 @@ uint64_t lq_table_digest(const struct lq_table *table)
     return table->is_standalone ? lq_table_digest_recomputed(table) : finish(table, table->digest);
 }
 
-/* A sum over the whole state. */
+/* Accumulator for recomputing the digest from the whole state. */
 struct sum {
     const struct lq_table *table;
     uint64_t digest;

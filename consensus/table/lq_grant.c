@@ -1,5 +1,5 @@
-/* Holders of locks, wherever they stand: the only one in its lock, those of a shared lock in its
- * crowd. A limit of 1 tells the former. */
+/* Uniform access to grants. An exclusive grant (limit 1) is embedded in its lock, and a shared
+ * grant is embedded in a struct lq_sharer. */
 #include "lq_table_impl.h"
 
 static const struct lq_sharer *sharer_of(const struct lq_grant *grant)
@@ -40,7 +40,7 @@ const struct lq_grant *lq_grant_ends_first(const struct lq_lock *lock)
     return lock->is_shared ? lq_shared_holders_ends_first(lock->shared) : &lock->grant;
 }
 
-/* Whether this command was granted. */
+/* Returns true if `grant` resulted from the acquire (`origin`, `seq`). */
 static bool is_of_command(const struct lq_grant *grant, struct lq_origin_id origin, uint64_t seq)
 {
     return grant->node == origin.node && grant->incarnation == origin.incarnation &&

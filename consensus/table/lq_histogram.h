@@ -1,5 +1,5 @@
-/* How often something took how long. All histograms have the same bounds: from a quick disk's write
- * to the longest lease. */
+/* A histogram of durations. All histograms use the same bucket bounds, which range from a write to
+ * a fast disk to the longest lease. */
 #ifndef LQ_HISTOGRAM_H
 #define LQ_HISTOGRAM_H
 
@@ -8,10 +8,10 @@
 
 #define LQ_HISTOGRAM_BOUNDS 22
 
-/* Empty when all is 0. */
+/* A zero-initialized histogram is empty. */
 struct lq_histogram {
     uint64_t sum_us;
-    /* Values up to each bound and above the one before; the last has those above all. */
+    /* Non-cumulative count per bucket. The last bucket counts the values above all bounds. */
     uint64_t counts[LQ_HISTOGRAM_BOUNDS + 1];
 };
 

@@ -1,7 +1,8 @@
-/* Two rings of records, one for losses and one for all else. Adding is a copy and nothing more: no
- * record is ever taken out. A record's position counts all bytes that came before it, so its position
- * alone tells whether it was written over. Records whose keys hash alike are chained, the newest
- * first, so that a look-up reads few besides those of its key. */
+/* The history consists of two ring buffers, one for loss events and one for all other events.
+ * Adding a record only copies it; records are overwritten but never removed. A record's position
+ * counts all bytes written before it, so the position alone shows whether the record has been
+ * overwritten. Records in the same hash bucket are chained, newest first, so a lookup reads few
+ * records of other keys. */
 #include "lq_history.h"
 
 #include "lq_check.h"
@@ -10,20 +11,20 @@
 
 #include <string.h>
 
-/* Chains of a ring: few enough for their heads to stay in the processor's cache. */
+/* Number of hash chains per ring: few enough that their heads stay in the CPU cache. */
 #define CHAINS 512
 
-/* Places in a ring whose time is noted, to tell how far back it reaches. */
+/* Number of timestamped positions per ring, used to report how far back the ring reaches. */
 #define MARKS 64
 
-/* So far ahead of the writing, memory is fetched. */
+/* Prefetch distance ahead of the write position. */
 #define FETCH_BYTES 512
 
 struct record {
-    uint64_t before; /* position of the next older one in its chain */
-    uint64_t number; /* orders the records of both rings */
+    uint64_t before; /* position of the next older record in the same chain */
+    uint64_t number; /* sequence number, which orders records across both rings */
     struct lq_event_facts facts;
-    uint8_t texts[]; /* key, name, by, reason */
+    uint8_t texts[]; /* concatenation of key, name, by and reason */
 };
 
 #define RECORD_MAX (sizeof(struct record) + LQ_KEY_MAX + 3 * UINT8_MAX + 8)
@@ -33,10 +34,11 @@ struct mark {
 };
 
 struct ring {
-    uint8_t *bytes; /* a record that begins within `size` may end behind it */
+    uint8_t *bytes; /* records do not wrap, so the last one may extend past `size` */
     size_t size;
-    size_t at;     /* head % size */
-    uint64_t head; /* position of the next record; begins at 2 * size, so that 0 is long gone */
+    size_t at; /* head % size */
+    /* Position of the next record. It starts at 2 * size, so position 0 counts as overwritten. */
+    uint64_t head;
     uint64_t next_mark, n_marks;
     uint64_t chains[CHAINS];
     struct mark marks[MARKS];
@@ -85,9 +87,10 @@ static bool is_kept(const struct ring *ring, uint64_t position)
     return ring->head - position <= ring->size;
 }
 
-/* ---- Adding. */
+/* ---- Adding events. */
 
-/* Texts are short, so a few pieces of a fixed size, the last of which overlaps, take less than a call. */
+/* Copies a string and returns the end of the copy. The strings are short, so a few fixed-size
+ * copies, the last of which overlaps, are cheaper than a call to memcpy. */
 static inline uint8_t *put(uint8_t *to, const uint8_t *text, size_t len)
 {
     if (len >= 16) {
@@ -130,7 +133,7 @@ void lq_history_add(struct lq_history *history, const struct lq_event *event, ui
     ring->at -= ring->at >= ring->size ? ring->size : 0;
 }
 
-/* ---- Reading. */
+/* ---- Queries. */
 
 static uint64_t reach_of(const struct ring *ring)
 {
@@ -180,7 +183,7 @@ bool lq_recall_next(const struct lq_recall *search, size_t *at, struct lq_event 
     return true;
 }
 
-/* NULL: it was written over. */
+/* Returns the record at `position`, or NULL if it has been overwritten. */
 static const struct record *record_at(const struct ring *ring, uint64_t position)
 {
     return is_kept(ring, position)
@@ -188,7 +191,8 @@ static const struct record *record_at(const struct ring *ring, uint64_t position
                : NULL;
 }
 
-/* The newer of the next records of both chains, or NULL at their ends. */
+/* Consumes and returns the newer of the next records in the two chains, or NULL if both are
+ * exhausted. */
 static const struct record *take_next(struct lq_recall *search, const struct lq_history *history)
 {
     const struct record *regular = record_at(&history->rings[REGULAR], search->next[REGULAR]);
@@ -203,7 +207,8 @@ static const struct record *take_next(struct lq_recall *search, const struct lq_
     return regular;
 }
 
-/* Whether it is a renewal, and a later one of its token was found. */
+/* Returns true if the event is a renewal and the results already hold a later renewal of its token.
+ */
 static bool is_outdated(const struct lq_recall *search, const struct lq_event_facts *facts)
 {
     struct lq_event later;
@@ -227,8 +232,9 @@ static bool is_wanted(const struct lq_recall *search, const struct record *recor
            !is_outdated(search, &record->facts);
 }
 
-/* An older late renewal takes the place of the second that was found of its token. So the first one
- * stays, which tells by how much the lock was missed, and the last. */
+/* Makes room for an older late renewal of `token` by dropping the second such result. The results
+ * thus keep the latest late renewal and the earliest, which shows by how much the client missed its
+ * deadline. */
 static void drop_late_between(struct lq_recall *search, uint64_t token)
 {
     struct lq_buffer *found = &search->found;

@@ -1,5 +1,5 @@
-/* The latest changes of locks, in bounded memory. Each node makes its own from what it applies; it
- * is no part of the replicated state. Times are table time. */
+/* A bounded history of recent lock events. Each node builds its own history from the commands that
+ * it applies; the history is not replicated. All times are cluster time. */
 #ifndef LQ_HISTORY_H
 #define LQ_HISTORY_H
 
@@ -13,80 +13,85 @@ enum lq_event_kind {
     LQ_EVENT_GRANTED,
     LQ_EVENT_HANDED_ON, /* granted after waiting */
     LQ_EVENT_RELEASED,
-    LQ_EVENT_RENEWED,   /* by another than the holder */
-    LQ_EVENT_CANCELLED, /* a waiter left */
-    LQ_EVENT_DROPPED,   /* a waiter's origin was closed */
-    /* Losses: kept apart, so that they outlast the flood of the others. */
+    LQ_EVENT_RENEWED,   /* renewed by a client other than the holder */
+    LQ_EVENT_CANCELLED, /* a waiter canceled its acquire */
+    LQ_EVENT_DROPPED,   /* a waiter was dropped because its origin was closed */
+    /* Loss events. They are stored separately, so that the far more frequent events above do not
+     * evict them. */
     LQ_EVENT_EXPIRED,
     LQ_EVENT_FORCED,
-    LQ_EVENT_LATE_RENEWAL, /* it was refused */
+    LQ_EVENT_LATE_RENEWAL, /* a renewal was refused because the lock was no longer held */
 };
 
-/* An event without its texts. */
+/* The fixed-size fields of an event. */
 struct lq_event_facts {
     uint64_t index, time_ms;
-    uint64_t token;    /* 0: it is about a waiter */
-    uint64_t since_ms; /* of the grant; HANDED_ON and waiters: of the queueing. LQ_NEVER: unknown */
-    uint64_t end_ms;   /* of a grant's lease */
-    uint32_t lease_ms; /* 0: unknown */
-    uint32_t node;     /* 0: unknown */
+    uint64_t token; /* 0 if the event concerns a waiter */
+    /* Grant time, or the time of queueing for HANDED_ON and waiter events. LQ_NEVER if unknown. */
+    uint64_t since_ms;
+    uint64_t end_ms;   /* expiry time of the grant's lease */
+    uint32_t lease_ms; /* 0 if unknown */
+    uint32_t node;     /* 0 if unknown */
     uint16_t key_len;
     uint8_t name_len, by_len, reason_len;
     uint8_t kind; /* enum lq_event_kind */
 };
 
-/* The texts are not owned, and don't count where their length is 0. */
+/* An event with its strings. The strings are not owned, and are ignored if their length is 0. */
 struct lq_event {
     struct lq_event_facts facts;
     const uint8_t *key;
-    const uint8_t *name; /* whose grant or wait it is */
-    const uint8_t *by;   /* who did it */
+    const uint8_t *name; /* name of the holder or waiter */
+    const uint8_t *by;   /* name of the client that caused the event */
     const uint8_t *reason;
 };
 
 struct lq_history;
 
-/* Keeps about `bytes` of events, at least LQ_HISTORY_BYTES_MIN. */
+/* Creates a history of about `bytes` bytes, which must be at least LQ_HISTORY_BYTES_MIN. */
 struct lq_history *lq_history_new(size_t bytes);
 
-/* NULL is fine. */
+/* Frees `history`, which may be NULL. */
 void lq_history_free(struct lq_history *history);
 
-/* Copies an event in, over the oldest ones. Equal keys must have equal hashes. */
+/* Copies an event into the history, overwriting the oldest events. Equal keys must have equal
+ * hashes. */
 void lq_history_add(struct lq_history *history, const struct lq_event *event, uint64_t key_hash);
 
-/* No event, and no loss, that came after these times was written over; 0 while none at all was. */
+/* How far back the history is complete: it holds every event after `all_ms` and every loss event
+ * after `losses_ms`. A time is 0 if nothing has been overwritten yet. */
 struct lq_history_reach {
     uint64_t all_ms, losses_ms;
 };
 struct lq_history_reach lq_history_reach(const struct lq_history *history);
 
-/* ---- Looking for the events of a key, in slices between which others may be added. */
+/* ---- Incremental search for the events of a key. Events may be added between the steps. */
 
 struct lq_recall {
-    /* What is asked for; the caller's to set. */
+    /* Query parameters, set by the caller. */
     const uint8_t *key; /* not owned */
     size_t key_len;
-    uint64_t token; /* 0: any */
+    uint64_t token; /* 0 matches any token */
     bool only_losses;
     size_t limit;
 
-    /* What was found. */
+    /* Results. */
     size_t n;
     bool has_more;
     struct lq_buffer found;
 
-    uint64_t next[2]; /* where to go on in each ring */
+    uint64_t next[2]; /* position at which to continue in each ring buffer */
 };
 
-/* Begins with the newest event. The caller frees `found` with lq_buffer_done. */
+/* Starts the search at the newest event. The caller must free `found` with lq_buffer_done. */
 void lq_recall_begin(struct lq_recall *search, const struct lq_history *history, uint64_t key_hash);
 
-/* Looks at `budget` events at most; true when it is done. Of the renewals of a token only the last is
- * found, and of the late ones the first and the last. */
+/* Examines up to `budget` events, and returns true once the search is complete. For each token, the
+ * results include only the last renewal, and only the first and last late renewal. */
 bool lq_recall_step(struct lq_recall *search, const struct lq_history *history, uint64_t budget);
 
-/* Goes through what was found, the newest first: `*at` begins at 0. The texts lie in `found`. */
+/* Iterates over the results, newest first. `*at` must start at 0. The strings point into `found`.
+ */
 bool lq_recall_next(const struct lq_recall *search, size_t *at, struct lq_event *ret_event);
 
 #endif

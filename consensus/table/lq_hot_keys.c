@@ -1,6 +1,7 @@
-/* A window takes every acquire until it is full. Then it drops half of its samples and takes half as
- * many from there on, so each sample always stands for `stride` acquires. Gaps between samples vary,
- * since clients take their keys in turn, and a fixed gap would see only some of them. */
+/* A window records every acquire until it is full. It then drops half of its samples and halves the
+ * sampling rate, so every sample represents `stride` acquires. The gaps between samples are
+ * randomized, because clients often cycle through their keys and a fixed gap would miss some of
+ * them. */
 #include "lq_hot_keys.h"
 
 #include "lq_limits.h"
@@ -12,7 +13,7 @@
 
 #define SAMPLES 512
 
-/* Fewer samples of a key than this are chance. */
+/* A key with fewer samples than this is statistical noise. */
 #define SAMPLES_MIN 4
 
 struct sample {
@@ -27,12 +28,12 @@ struct window {
     size_t n;
     uint32_t keys_len;
     struct sample samples[SAMPLES];
-    uint8_t keys[SAMPLES * LQ_KEY_MAX]; /* one behind the other */
+    uint8_t keys[SAMPLES * LQ_KEY_MAX]; /* the sampled keys, concatenated */
 };
 
 struct lq_hot {
-    uint64_t skip;   /* acquires before the next sample */
-    uint64_t end_ms; /* of the present window */
+    uint64_t skip;   /* number of acquires to skip before the next sample */
+    uint64_t end_ms; /* end of the current window */
     uint64_t n_draws;
     struct window windows[2];
 };
@@ -97,7 +98,7 @@ void lq_hot_record(struct lq_hot *hot, uint64_t time_ms, const uint8_t *key, uin
     hot->skip = random_below(hot, 2 * window->stride - 1);
 }
 
-/* ---- Reading. */
+/* ---- Queries. */
 
 struct weighted_sample {
     uint64_t key_hash;

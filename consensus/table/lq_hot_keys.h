@@ -1,5 +1,5 @@
-/* The keys that are asked for most. All acquires are counted while they are few; of many, a sample
- * of bounded size. So a busy server pays one decrement for most of them. */
+/* Tracks the most frequently acquired keys. At low rates every acquire is counted. At high rates
+ * only a bounded sample is kept, so most acquires cost a busy server a single decrement. */
 #ifndef LQ_HOT_KEYS_H
 #define LQ_HOT_KEYS_H
 
@@ -9,7 +9,7 @@
 
 #define LQ_HOT_KEYS 10
 
-/* Acquires count in the window in which they came, and in the next. */
+/* Length of a sampling window. The statistics cover the current and the previous window. */
 #define LQ_HOT_WINDOW_MS 5000
 
 struct lq_hot;
@@ -17,7 +17,7 @@ struct lq_hot;
 struct lq_hot *lq_hot_new(void);
 void lq_hot_free(struct lq_hot *hot);
 
-/* An acquire at `time_ms`, which never decreases. Keys are told apart by their hashes. */
+/* Records an acquire at `time_ms`, which must never decrease. Keys are compared by hash only. */
 void lq_hot_record(struct lq_hot *hot, uint64_t time_ms, const uint8_t *key, uint16_t key_len,
                    uint64_t key_hash);
 
@@ -28,10 +28,10 @@ struct lq_hot_key {
 };
 
 struct lq_hottest {
-    uint64_t from_ms; /* what came since counts */
-    bool is_exact;    /* else keys are left out that are too rare in the sample to tell */
+    uint64_t from_ms; /* start of the period covered */
+    bool is_exact;    /* false if sampled; keys with too few samples are then omitted */
     size_t n;
-    struct lq_hot_key keys[LQ_HOT_KEYS]; /* the hottest first */
+    struct lq_hot_key keys[LQ_HOT_KEYS]; /* most frequently acquired first */
 };
 
 struct lq_hottest lq_hot_read(const struct lq_hot *hot, uint64_t time_ms);

@@ -1,8 +1,11 @@
-/* Listings of all locks come from a search (lq_prefix_search.c), and show the moment at which it ends.
+/* A listing of all locks comes from a prefix search (lq_prefix_search.c) and shows the state at the
+ * end of that search.
  *
- * Queues come, go and change their length anywhere in that order. So for them a census visits every
- * queue that there was at its beginning, and keeps copies of the best. Whoever is about to change a
- * lock whose queue was not visited yet has it visited first: the listing shows the beginning. */
+ * That method does not work for listings of contended locks, because queues appear, disappear and
+ * change length anywhere in the lock order. Instead, a queue scan visits every queue that existed
+ * when the scan started, and copies those that belong on the page. Before a lock with an unvisited
+ * queue is modified, its queue is visited out of turn. Such a listing therefore shows the state at
+ * the start of the scan. */
 #include "lq_listing.h"
 
 #include "lq_check.h"
@@ -11,11 +14,11 @@
 
 #include <string.h>
 
-/* What a visit takes of the budget: it reads queue and lock, and may copy them. */
+/* Budget charged for visiting a queue, which reads the queue and its lock and may copy both. */
 #define VISIT_COST 4
 
 struct lq_lister {
-    struct lq_query query; /* of the census under way; its number is 0 without one */
+    struct lq_query query; /* query of the queue scan in progress; `number` is 0 if none */
     struct lq_listing listing;
     struct lq_row rows[LQ_PAGE_MAX + 1];
 };
@@ -41,14 +44,14 @@ static void copy(const struct lq_table *table, struct lq_lock *lock, struct lq_l
     memcpy(ret_row->key, lock->key, lock->key_len);
 }
 
-/* ---- Queues. */
+/* ---- Listing locks with waiters. */
 
 static bool is_before(struct lq_listing_place a, struct lq_listing_place b)
 {
     return a.n_waiters != b.n_waiters ? a.n_waiters > b.n_waiters : a.token < b.token;
 }
 
-/* Puts a lock in its place, if that is on the page; the last row makes room. */
+/* Inserts a lock into the sorted page if it belongs there, evicting the last row of a full page. */
 static void offer(struct lq_table *table, struct lq_lock *lock, struct lq_listing_place place)
 {
     struct lq_lister *lister = table->lister;
@@ -83,7 +86,8 @@ void lq_queue_scan_visit(struct lq_table *table, struct lq_queue *queue)
     }
 }
 
-/* Those that were visited, and new ones, stand at the end. NULL: no other is left. */
+/* Returns the next unvisited queue, or NULL if none remains. Visited and newly created queues are
+ * at the end of the list. */
 static struct lq_queue *next_to_visit(const struct lq_table *table)
 {
     struct lq_queue *first = LQ_CONTAINER(table->queues.next, struct lq_queue, in_queues);
@@ -108,7 +112,7 @@ static bool list_queues(struct lq_table *table, const struct lq_query *query, st
     return true;
 }
 
-/* ---- All locks. */
+/* ---- Listing all locks. */
 
 static bool list_all(struct lq_table *table, const struct lq_query *query, struct lq_moment now,
                      uint64_t budget)

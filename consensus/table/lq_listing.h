@@ -1,5 +1,6 @@
-/* A page of the locks of a table. It is made in slices while commands go on being applied, and is
- * all the same exactly what the table held at one moment (docs/decisions/0026-seeing-locks.md). */
+/* Paginated listing of locks. A page is built incrementally while commands continue to be applied,
+ * yet it shows the exact state of the table at a single point in time
+ * (docs/decisions/0026-seeing-locks.md). */
 #ifndef LQ_LISTING_H
 #define LQ_LISTING_H
 
@@ -7,19 +8,19 @@
 #include "lq_table.h"
 
 enum lq_listing_kind {
-    LQ_LIST_ALL,     /* the key that has been held for longest comes first */
-    LQ_LIST_WAITING, /* the same, of keys that somebody waits for */
-    LQ_LIST_QUEUES,  /* those, the longest queue first */
+    LQ_LIST_ALL,     /* all keys, longest held first */
+    LQ_LIST_WAITING, /* keys with waiters, longest held first */
+    LQ_LIST_QUEUES,  /* keys with waiters, longest queue first */
 };
 
-/* Where a lock stands in a listing. */
+/* The sort key of a lock in a listing, also used as the pagination cursor. */
 struct lq_listing_place {
     uint64_t n_waiters; /* 0 unless LQ_LIST_QUEUES */
-    uint64_t token;     /* with which the key was taken; 0: before all locks */
+    uint64_t token;     /* token with which the key was first acquired; 0 sorts before all locks */
 };
 
 struct lq_query {
-    uint64_t number; /* not 0, and not that of the query before */
+    uint64_t number; /* query id; nonzero and different from that of the previous query */
     enum lq_listing_kind kind;
     struct lq_listing_place after;
     size_t limit; /* 1 to LQ_PAGE_MAX */
@@ -27,30 +28,31 @@ struct lq_query {
     uint8_t prefix[LQ_KEY_MAX];
 };
 
-/* What the caller calls the present state of the table. */
+/* The log index and the times that the caller associates with the table's current state. */
 struct lq_moment {
     uint64_t index, time_ms, wall_ms;
 };
 
-/* A copy of a lock, with its longest-standing holder. */
+/* A copy of a lock and its oldest holder. */
 struct lq_row {
     struct lq_listing_place place;
-    struct lq_holder holder; /* its name is the one below */
+    struct lq_holder holder; /* holder.name points to `name` below */
     uint16_t key_len;
     uint8_t name[LQ_NAME_MAX];
     uint8_t key[LQ_KEY_MAX];
 };
 
 struct lq_listing {
-    struct lq_moment as_of; /* of one of the calls that made it */
+    struct lq_moment as_of; /* the `now` argument of the call whose state the page shows */
     struct lq_table_counts counts;
-    size_t n; /* one above the limit if there are more */
+    size_t n; /* number of rows; the query's limit plus 1 if more locks match */
     struct lq_row *rows[LQ_PAGE_MAX + 1];
 };
 
-/* Goes on with a query, looking at `budget` locks at most. NULL: call again, at this table or at the
- * one that took its place. Another query gives this one up. The listing is the table's, valid until
- * the next call. The state of the table is not changed. */
+/* Advances a query by examining up to `budget` locks. Returns NULL if the page is incomplete; call
+ * again, on this table or on the table that replaced it. Starting another query abandons this one.
+ * The table owns the returned listing, which is valid until the next call. Does not change the
+ * replicated state. */
 const struct lq_listing *lq_table_list(struct lq_table *table, const struct lq_query *query,
                                        struct lq_moment now, uint64_t budget);
 

@@ -1,6 +1,7 @@
-/* Registered keys and who holds them. A lock lives from its registration until a release or an expiry
- * finds nobody waiting, so it always has a holder: one alone, or a crowd of sharers. Maps, heaps, the
- * size and the digest are changed here together, so that they always agree. */
+/* Locks and their holders. A lock exists from its first grant until its last holder is released or
+ * expires with no waiter queued, so a lock always has either one exclusive holder or some shared
+ * holders. This file updates the maps, heaps, state size and digest together to keep them
+ * consistent. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_planted.h"
@@ -45,13 +46,13 @@ static uint64_t lock_bytes(const struct lq_lock *lock)
 
 /* ---- Grants. */
 
-/* Fills a grant that does not run: it gets the next token, and its lease begins. GRANTED. */
+/* Initializes a grant with the next fencing token, starts its lease and emits GRANTED. */
 static void begin_grant(struct lq_apply *apply, struct lq_grant *grant,
                         const struct lq_grantee *grantee)
 {
     struct lq_table *table = apply->table;
     uint64_t now_ms = apply->stamp->time_ms;
-    LQ_CHECK(table->last_token < UINT64_MAX); /* tokens only grow */
+    LQ_CHECK(table->last_token < UINT64_MAX); /* tokens must never wrap around */
     if (!LQ_PLANTED(LQ_PLANT_TOKEN_AGAIN) || apply->command->type != LQ_COMMAND_EXPIRE) {
         table->last_token++;
     }
@@ -88,7 +89,7 @@ static void remove_sharer(struct lq_table *table, struct lq_grant *grant)
     lq_shared_holders_remove(table, LQ_CONTAINER(grant, struct lq_sharer, grant));
 }
 
-/* Gives a lock without a holder its first one. */
+/* Grants a lock that has no holder to `grantee`. */
 static void occupy(struct lq_apply *apply, struct lq_lock *lock, const struct lq_grantee *grantee)
 {
     struct lq_table *table = apply->table;
@@ -104,7 +105,7 @@ static void occupy(struct lq_apply *apply, struct lq_lock *lock, const struct lq
     lq_list_append(&table->in_order, &lock->in_order);
 }
 
-/* Takes the last holder away. */
+/* Removes the last holder of a lock. */
 static void vacate(struct lq_table *table, struct lq_lock *lock)
 {
     lq_lock_will_change(table, lock);
@@ -123,7 +124,8 @@ static void vacate(struct lq_table *table, struct lq_lock *lock)
 
 /* ---- Locks. */
 
-/* At least the whole structure, whose padding may reach beyond the bytes of a short key. */
+/* Returns the allocation size of a lock. It is at least the size of the structure, whose padding
+ * may extend past a short key. */
 static size_t lock_size(size_t key_len)
 {
     size_t size = offsetof(struct lq_lock, key) + key_len;
@@ -173,7 +175,7 @@ void lq_lock_join(struct lq_apply *apply, struct lq_lock *lock, const struct lq_
     add_sharer(apply, lock, grantee);
 }
 
-/* Whether the first waiter may come in. */
+/* Returns true if the first waiter can be granted. */
 static bool may_enter(const struct lq_apply *apply, const struct lq_lock *lock)
 {
     if (LQ_PLANTED(LQ_PLANT_LIMIT_FORGOTTEN) && apply->command->type == LQ_COMMAND_CANCEL &&

@@ -1,4 +1,4 @@
-/* Changes of the lock table become counts and events. */
+/* Turns changes of the lock table into counters and history events. */
 #include "lq_monitor.h"
 
 #include "lq_table_impl.h"
@@ -46,7 +46,7 @@ static inline void set_name(struct lq_event *event, const struct lq_table *table
     event->facts.name_len = name == NULL ? 0 : name->len;
 }
 
-/* What the command does to a grant of its key. */
+/* Fills `ret_event` with the effect of the current command on `grant`. */
 static inline void describe(const struct lq_apply *apply, const struct lq_grant *grant,
                             enum lq_event_kind kind, struct lq_event *ret_event)
 {
@@ -69,7 +69,7 @@ static inline void describe(const struct lq_apply *apply, const struct lq_grant 
     set_name(ret_event, apply->table, lq_grant_name(grant));
 }
 
-/* ---- Beginnings. */
+/* ---- Acquires and grants. */
 
 void lq_monitor_acquire(const struct lq_apply *apply)
 {
@@ -102,7 +102,7 @@ void lq_monitor_granted(const struct lq_apply *apply, const struct lq_grant *gra
     }
 }
 
-/* ---- Ends. */
+/* ---- Releases, expiries and cancellations. */
 
 static void count_end(struct lq_monitor_counts *counts, const struct lq_grant *grant,
                       enum lq_event_kind kind, uint64_t now_ms)
@@ -182,7 +182,8 @@ static bool is_by_holder(const struct lq_event *event)
     return event->facts.by_len == len && (len == 0 || memcmp(event->by, event->name, len) == 0);
 }
 
-/* A holder's own renewals would push all else out, and the end of its lease tells of the last one. */
+/* A holder's own renewals are not recorded in the history. They would evict all other events, and
+ * the lease's expiry time already implies the last renewal. */
 void lq_monitor_renewing(const struct lq_apply *apply, const struct lq_grant *grant,
                          uint16_t length)
 {

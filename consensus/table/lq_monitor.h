@@ -1,6 +1,6 @@
-/* What a server notes of its lock table for people: counts, hot keys and history. The table tells it
- * of each change and never reads it, so nodes agree whatever their monitors are. It outlives the
- * table, which a snapshot may replace. */
+/* Observability for the lock table: counters, hot keys and the event history. The table reports
+ * each change to the monitor but never reads from it, so the monitor cannot make replicas diverge.
+ * The monitor outlives the table, which is replaced when a snapshot is installed. */
 #ifndef LQ_MONITOR_H
 #define LQ_MONITOR_H
 
@@ -12,17 +12,18 @@
 #define LQ_MONITOR_GAPS   8
 #define LQ_MONITOR_TENTHS 10
 
-/* docs/metrics.md has the meanings. */
+/* Counters behind the metrics that docs/metrics.md describes. */
 struct lq_monitor_counts {
     uint64_t acquires, grants, handovers, releases, expiries, forced, renewals, late_renewals;
     struct lq_histogram hold, expiry_delay;
-    uint64_t renewed_in[LQ_MONITOR_TENTHS + 1]; /* by the tenth of the lease; the last stays 0 */
-    uint64_t renewed_sum_ppm;                   /* the parts of their leases, in millionths */
+    /* Renewals by the tenth of the lease in which they arrived. The last element stays 0. */
+    uint64_t renewed_in[LQ_MONITOR_TENTHS + 1];
+    uint64_t renewed_sum_ppm; /* sum of the lease fractions used up at renewal, in ppm */
 };
 
 enum lq_gap_kind {
-    LQ_GAP_START,    /* the process began: entries up to `index` were in its log already */
-    LQ_GAP_SNAPSHOT, /* entries up to `index` were skipped */
+    LQ_GAP_START,    /* process start: entries up to `index` were already in the log */
+    LQ_GAP_SNAPSHOT, /* snapshot install: entries up to `index` were skipped */
 };
 
 struct lq_gap {
@@ -31,25 +32,26 @@ struct lq_gap {
 };
 
 struct lq_monitor {
-    uint64_t index;     /* of what is being applied, or was last: who feeds the table sets it */
-    uint64_t old_index; /* up to here an earlier process has counted and told what happened */
-    struct lq_history *history; /* NULL: none is kept */
+    uint64_t index;     /* log index being applied, or last applied; set by the table's caller */
+    uint64_t old_index; /* entries up to this index were counted and logged by an earlier process */
+    struct lq_history *history; /* NULL if the history is disabled */
     struct lq_hot *hot;
     struct lq_monitor_counts counts;
-    uint64_t from_ms; /* the time of the present table when it came: nothing since was missed */
-    struct lq_gap gaps[LQ_MONITOR_GAPS]; /* the newest first */
+    uint64_t from_ms; /* cluster time when the table was attached; no event since was missed */
+    struct lq_gap gaps[LQ_MONITOR_GAPS]; /* gaps in the history, newest first */
     size_t n_gaps;
-    /* Called, unless NULL, when a grant expires or is ended by force. It must not touch the table. */
+    /* Optional callback for a grant that expires or is force-released. It must not access the
+     * table. */
     void (*on_loss)(void *context, const struct lq_event *event);
     void *context;
 };
 
-/* `history_bytes`: 0 for no history, else as lq_history_new. */
+/* Initializes a monitor. `history_bytes` is passed to lq_history_new; 0 disables the history. */
 void lq_monitor_init(struct lq_monitor *monitor, size_t history_bytes);
 void lq_monitor_done(struct lq_monitor *monitor);
 
-/* Has the table tell this monitor of its changes from now on; `gap` is why it saw none before. All
- * tables of one monitor must have the same secret. */
+/* Makes `table` report its changes to `monitor`. `gap` records why earlier changes were not
+ * observed. All tables attached to one monitor must use the same hash secret. */
 void lq_monitor_attach(struct lq_monitor *monitor, struct lq_table *table, struct lq_gap gap);
 
 #endif

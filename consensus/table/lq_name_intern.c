@@ -1,6 +1,7 @@
-/* Names of clients, kept once for all locks and waiters that carry them. The next command mostly
- * comes from one of the last few clients: a small table of recent names finds those without a
- * look-up, and keeps them although their only lock was just released. */
+/* Interning of client names: each name is stored once for all locks and waiters that refer to it.
+ * Most commands come from a recently active client, so a small direct-mapped cache finds recent
+ * names without a hash map lookup. The cache also keeps a name alive after its last lock is
+ * released. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"
@@ -16,7 +17,7 @@ static uint64_t hash_name(const struct lq_map_node *node, const void *table)
 
 void lq_names_init(struct lq_table *table)
 {
-    table->names = (struct lq_names){.n_items = 1}; /* 0 is nobody's number */
+    table->names = (struct lq_names){.n_items = 1}; /* id 0 is reserved for "no name" */
     lq_map_init(&table->names.by_text, hash_name, table);
 }
 
@@ -76,8 +77,8 @@ static void forget(struct lq_names *names, struct lq_name *name)
     lq_free(name);
 }
 
-/* A name's place among the recent ones. Two may have the same: then each has to be looked up after the
- * other. */
+/* Returns the cache slot of a name. Names that share a slot evict each other, and then need a hash
+ * map lookup. */
 static uint16_t slot_of(const uint8_t *text, uint8_t len)
 {
     const uint64_t factor = UINT64_C(0x9E3779B97F4A7C15);
@@ -86,7 +87,7 @@ static uint16_t slot_of(const uint8_t *text, uint8_t len)
         memcpy(&word, text + at, sizeof word);
         mixed = (mixed ^ word) * factor;
     }
-    if (len >= sizeof word) { /* the rest, with some bytes a second time */
+    if (len >= sizeof word) { /* the last word, which may overlap the previous word */
         memcpy(&word, text + len - sizeof word, sizeof word);
     } else {
         memcpy(&word, text, len);
@@ -100,7 +101,8 @@ static bool is_name(const struct lq_name *name, const uint8_t *text, uint8_t len
     return name->len == len && memcmp(name->text, text, len) == 0;
 }
 
-/* Looks among all names, adds it if it is none of them, and makes it a recent one. */
+/* Looks a name up in the hash map, interns it if it is new, and stores it in the cache slot
+ * `place`. */
 static struct lq_name *find_or_add(struct lq_table *table, const uint8_t *text, uint8_t len,
                                    uint16_t place)
 {

@@ -1,12 +1,12 @@
-/* Origins: which life of which node may send commands. For each node the table keeps its highest
- * incarnation for ever, open or closed; a lower one, or a closed one, never comes back (design,
- * section 6). */
+/* Origins: the node incarnations that may submit commands. The table permanently records the
+ * highest incarnation of each node, whether open or closed, so a lower or closed incarnation can
+ * never be reopened. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"
 
-/* The entry of a node, or the one before which it would have to be inserted (the end: the list
- * itself). */
+/* Returns the list entry of `node`, or the entry before which it would be inserted. The list head
+ * stands for the end of the list. */
 static struct lq_list *place_of(const struct lq_table *table, uint32_t node)
 {
     struct lq_list *at = table->origins.next;
@@ -50,7 +50,7 @@ void lq_origin_drop_waiters(struct lq_table *table, struct lq_origin *origin)
     }
 }
 
-/* Its waiters leave the queues, so that no key is handed to a dead client. */
+/* Closes an origin and drops its waiters, so that no lock is granted to a disconnected client. */
 static void close_origin(struct lq_table *table, struct lq_origin *origin)
 {
     lq_origin_drop_waiters(table, origin);
@@ -67,7 +67,7 @@ static struct lq_origin *new_origin(void)
 static struct lq_origin *add_origin(struct lq_table *table, uint32_t node)
 {
     struct lq_origin *origin = new_origin();
-    lq_list_append(place_of(table, node), &origin->in_table); /* before that place */
+    lq_list_append(place_of(table, node), &origin->in_table); /* inserts before that entry */
     return origin;
 }
 
@@ -100,7 +100,7 @@ void lq_origin_close(struct lq_apply *apply)
     emit(apply, LQ_OUTCOME_CLOSED);
 }
 
-/* ---- Reading. */
+/* ---- Queries. */
 
 static struct lq_origin_state state_of(const struct lq_origin *origin)
 {
@@ -143,7 +143,7 @@ size_t lq_table_origins(const struct lq_table *table, struct lq_origin_state *re
     return n;
 }
 
-/* ---- From outside of the log. */
+/* ---- Changes that bypass the log: disaster recovery and snapshot loading. */
 
 void lq_table_reborn(struct lq_table *table, uint64_t token_raise, uint64_t token_floor)
 {
@@ -155,7 +155,8 @@ void lq_table_reborn(struct lq_table *table, uint64_t token_raise, uint64_t toke
     table->last_token = token_floor > table->last_token ? token_floor : table->last_token;
 }
 
-/* No node has incarnation 0. The map of sharers by command does not hash the incarnation. */
+/* Detaches a grant from its acquire by setting the incarnation to 0, which no node uses.
+ * table->by_command needs no update, because its hash omits the incarnation. */
 static void detach(struct lq_table *table, struct lq_grant *grant)
 {
     lq_digest_grant_remove(table, grant);

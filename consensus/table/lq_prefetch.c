@@ -1,9 +1,9 @@
-/* Looking ahead: what the next commands need of the table's memory is fetched for all of them at
- * once. With more locks than the cache holds, each command would wait for it several times: for its
- * bucket, for the lock, for the lock's neighbours in its lists. */
+/* Prefetches the memory that a batch of commands will access. When the table is larger than the CPU
+ * cache, each command would otherwise stall several times: on its hash bucket, on the lock, and on
+ * the lock's list neighbors. */
 #include "lq_table_impl.h"
 
-/* A lock and its key take two to three lines of cache. */
+/* Cache line size. A lock with its key spans two or three lines. */
 #define LINE 64
 
 static void fetch_lock(const struct lq_table *table, uint64_t key_hash)

@@ -1,8 +1,10 @@
-/* Locks stand in a list by their tokens, and join it only at its end. So what a search has passed can
- * only lose locks, and if the search is told of that, what it found stays right for ever. It is kept:
- * who asks the same once a second pays only for the locks that came since.
+/* Locks are listed in token order, and new locks are only appended. The part of the list that a
+ * search has scanned can therefore only lose locks, and the search's results stay correct as long
+ * as it is notified of each removal. Searches are cached, so a client that repeats a query every
+ * second pays only for the locks added since.
  *
- * Locks that a search points to are marked, so that all others leave without a look at it. */
+ * Locks that a search points to are flagged, so that removing any other lock costs nothing extra.
+ */
 #include "lq_prefix_search.h"
 
 #include "lq_mem.h"
@@ -20,7 +22,7 @@ bool lq_prefix_search_has_prefix(const struct lq_lock *lock, const struct lq_que
            memcmp(lock->key, query->prefix, query->prefix_len) == 0;
 }
 
-/* The search has looked at all locks up to this link. */
+/* Records that the search has examined all locks up to and including `link`. */
 static void set_seen(const struct lq_table *table, struct lq_prefix_search *search,
                      struct lq_list *link)
 {
@@ -31,7 +33,7 @@ static void set_seen(const struct lq_table *table, struct lq_prefix_search *sear
     }
 }
 
-/* How many of the locks found have a token up to this one. */
+/* Returns the number of results whose token is at most `token`. */
 static size_t count_up_to(const struct lq_prefix_search *search, uint64_t token)
 {
     size_t low = 0, high = search->n;
@@ -63,8 +65,8 @@ void lq_searches_forget(struct lq_table *table, struct lq_lock *lock)
     lock->is_searched = false;
 }
 
-/* The last lock up to that token that any search knows, or NULL: a page begins where the one before
- * ended, without walking there. */
+/* Returns the last lock with a token of at most `token` in the results of any cached search, or
+ * NULL. This lets a page start where the previous page ended, without walking the list. */
 static struct lq_lock *nearest(const struct lq_searches *searches, uint64_t token)
 {
     struct lq_lock *best = NULL;
@@ -78,7 +80,7 @@ static struct lq_lock *nearest(const struct lq_searches *searches, uint64_t toke
     return best;
 }
 
-/* The search that was kept for it, or a new one in place of that which was not used for longest. */
+/* Returns the cached search for `query`, or starts a new search in the least recently used slot. */
 static struct lq_prefix_search *search_for(struct lq_searches *searches,
                                            const struct lq_query *query)
 {

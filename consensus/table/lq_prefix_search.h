@@ -1,4 +1,5 @@
-/* Searches for the oldest locks with a prefix. Inside of the lock table, for lq_listing.c. */
+/* Finds the oldest locks whose key has a given prefix. Internal to the lock table; used by
+ * lq_listing.c. */
 #ifndef LQ_PREFIX_SEARCH_H
 #define LQ_PREFIX_SEARCH_H
 
@@ -6,17 +7,17 @@
 #include "lq_table_impl.h"
 
 struct lq_prefix_search {
-    uint64_t used; /* the greater, the later; 0: this place is free */
+    uint64_t used; /* LRU counter, higher if used more recently; 0 if the slot is free */
     uint64_t after;
-    struct lq_lock *seen; /* the last lock that was looked at; NULL: none */
+    struct lq_lock *seen; /* last lock examined, or NULL */
     size_t n;
-    struct lq_lock *found[LQ_PAGE_MAX + 1]; /* all that fit up to there, in their order */
+    struct lq_lock *found[LQ_PAGE_MAX + 1]; /* all matches up to `seen`, in token order */
     size_t prefix_len;
     uint8_t prefix[LQ_KEY_MAX];
 };
 
-/* Goes on with the search for that query; returns it once it has more locks than the limit, or all
- * that there are now. Else NULL. */
+/* Advances the search for `query` by up to `budget` locks. Returns the search once it has found
+ * more locks than the query's limit or has reached the end of the table, and NULL until then. */
 const struct lq_prefix_search *lq_prefix_search_step(struct lq_table *table,
                                                      const struct lq_query *query, uint64_t budget);
 

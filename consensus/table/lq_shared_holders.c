@@ -1,6 +1,6 @@
-/* The holders of a shared lock. Each has a limit above 1, and they are never more than the smallest of
- * these. There may be 65,535 of them: so their tokens are in a map, and heaps know the lease that
- * ends first and the smallest limit. */
+/* The holders of a shared lock (a semaphore or a read lock). Each holder has a limit above 1, and
+ * the number of holders never exceeds the lowest limit. A lock can have up to 65,535 holders, so a
+ * hash map finds them by token, and heaps track the earliest expiry and the lowest limit. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"

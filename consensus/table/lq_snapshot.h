@@ -1,6 +1,8 @@
-/* The table's state as bytes, in one canonical form: equal states give equal bytes on every
- * replica. Written in slices while commands go on being applied; the bytes are the state at the
- * moment of lq_snapshot_begin. Numbers are big-endian. A table of level 1 writes version 1:
+/* Snapshots of the lock table. The encoding is canonical: equal states produce equal bytes on every
+ * replica. A snapshot is written incrementally while commands continue to be applied, and captures
+ * the state at the time of lq_snapshot_begin. Integers are big-endian.
+ *
+ * Feature level 1 writes version 1:
  *
  *   header    version u8 = 1 | reserved u8[7] = 0 | time_ms u64 | last_token u64
  *             | origins u32 | locks u64
@@ -11,10 +13,11 @@
  *   waiter    node u32 | seq u64 | owner u64 | lease u8               in the order of the queue
  *   trailer   digest u64
  *
- * All later levels write version 2, which has the same trailer and origins, and else:
+ * Later feature levels write version 2, which keeps the origins and the trailer but changes the
+ * rest:
  *
  *   header    version u8 = 2 | level u8 | reserved u8[6] = 0 | the rest as above
- *   instance  id u64 | max_lease_ms u64 | quarantine_ms u64            from level 3, after the header
+ *   instance  id u64 | max_lease_ms u64 | quarantine_ms u64           from level 3, after the header
  *             | quarantine_since_ms u64 | flags u8 (LQ_INSTANCE_*)
  *             | former members: len u16, bytes
  *   lock      token u64 | holders u16 | waiters u32 | key: len u16, bytes
@@ -24,8 +27,9 @@
  *   waiter    node u32 | seq u64 | owner u64 | lease_ms u32 | limit u16
  *             | queued_ms u64 | wait_ms u32 | name: len u8, bytes
  *
- * A waiter's incarnation is that of its node's origin, which is open. The token of a lock is that of
- * its only holder, or of the first of those that share it, who may have left. */
+ * A waiter's incarnation is not stored: it is that of its node's origin, which must be open. A
+ * lock's token is that of its exclusive holder, or of its first shared holder, which may since have
+ * released it. */
 #ifndef LQ_SNAPSHOT_H
 #define LQ_SNAPSHOT_H
 
@@ -38,23 +42,24 @@
 
 struct lq_snapshot;
 
-/* Begins a snapshot of the table as it is now, and appends its header and origins to `out`. At most
- * one at a time. End it with lq_snapshot_end, at the latest before the table is freed. */
+/* Starts a snapshot of the table's current state, and appends the header and the origins to `out`.
+ * A table can have only one snapshot in progress. Call lq_snapshot_end before freeing the table. */
 struct lq_snapshot *lq_snapshot_begin(struct lq_table *table, struct lq_buffer *out);
 
-/* Appends at most `budget` more locks (8 waiters count as one) to `out`, whose earlier bytes the
- * caller may have taken away; with the last one, the trailer. Returns whether the snapshot is
- * complete. */
+/* Appends up to `budget` more locks to `out`, where 8 waiters count as one lock, and appends the
+ * trailer after the last lock. The caller may drain `out` between calls. Returns true once the
+ * snapshot is complete. */
 bool lq_snapshot_step(struct lq_snapshot *snapshot, uint64_t budget, struct lq_buffer *out);
 
-/* Frees the snapshot, complete or not; NULL is fine. */
+/* Frees `snapshot`, which may be incomplete or NULL. */
 void lq_snapshot_end(struct lq_snapshot *snapshot);
 
-/* The level (lq_feature_level.h) that one needs to know to read these bytes, if they are a snapshot. */
+/* Returns the feature level (lq_feature_level.h) needed to read a snapshot. Does not validate it.
+ */
 uint8_t lq_snapshot_level(const uint8_t *bytes, size_t len);
 
-/* Makes a table from a whole snapshot. `secret` as in lq_table_new. Returns NULL when the bytes are
- * not one: nothing is believed without a check, down to the digest. */
+/* Builds a table from a complete snapshot. `secret` is as in lq_table_new. Validates every field
+ * and the digest, and returns NULL if the snapshot is invalid. */
 struct lq_table *lq_snapshot_restore(const uint8_t *bytes, size_t len, const uint8_t secret[16]);
 
 #endif

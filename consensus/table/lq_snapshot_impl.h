@@ -1,5 +1,4 @@
-/* Inside of snapshots and of the table that they are taken of: what lq_snapshot_write.c and
- * lq_snapshot_read.c share. Nobody else includes this. */
+/* Definitions that are private to lq_snapshot_write.c and lq_snapshot_read.c. */
 #ifndef LQ_SNAPSHOT_IMPL_H
 #define LQ_SNAPSHOT_IMPL_H
 
@@ -8,17 +7,17 @@
 #include "lq_snapshot_format.h"
 #include "lq_table_impl.h"
 
-/* What a table of this level writes. */
+/* Returns the snapshot format version for a feature level. */
 static inline uint8_t lq_snapshot_version(uint8_t level)
 {
     return level == 1 ? 1 : 2;
 }
 
-/* No real table comes near these limits. Nothing that is computed from smaller numbers
- * overflows. */
+/* Upper bound on the times and tokens in a snapshot. No real table comes close, and arithmetic on
+ * smaller values cannot overflow. */
 #define LQ_SNAPSHOT_NUMBER_MAX (UINT64_MAX / 2)
 
-/* Sizes in bytes of the parts, see lq_snapshot.h; without keys and names. */
+/* Sizes in bytes of the records described in lq_snapshot.h, excluding keys and names. */
 #define LQ_SNAPSHOT_INSTANCE 35
 #define LQ_SNAPSHOT_ORIGIN   21
 #define LQ_SNAPSHOT_LOCK     51

@@ -1,6 +1,6 @@
-/* Making a table of a snapshot. The bytes may come from a disk or from another node, so each part
- * is checked where it is read; at the end the digest of the table that came of them has to be the
- * one that they name. */
+/* Builds a table from a snapshot. The bytes come from a disk or another node, so every record is
+ * validated as it is read. Finally, the digest of the resulting table must match the digest in the
+ * snapshot. */
 #include "lq_feature_level.h"
 #include "lq_key.h"
 #include "lq_limits.h"
@@ -14,7 +14,7 @@ struct restore {
     struct lq_table *table;
     struct lq_reader reader;
     uint8_t version;
-    struct lq_grant **grants; /* for sorting by the beginning of their leases */
+    struct lq_grant **grants; /* all grants, collected to be sorted before their leases start */
     size_t n_grants, cap_grants;
 };
 
@@ -42,9 +42,10 @@ static bool read_origin(struct restore *restore)
     return !reader->failed && is_open <= 1 && lq_origin_restore(table, id, is_open == 1, last_seq);
 }
 
-/* ---- What holders and waiters have in common. */
+/* ---- Fields common to holders and waiters. */
 
-/* Reads the length of a lease in the form of the version; 0 if there is none like it. */
+/* Reads a lease duration and returns its length class, or 0 if no class has exactly that duration.
+ */
 static uint16_t read_length(struct restore *restore)
 {
     uint32_t ms = restore->version == 1 ? 1000 * (uint32_t)lq_read_u8(&restore->reader)
@@ -58,7 +59,7 @@ static uint16_t read_limit(struct restore *restore)
     return restore->version == 1 ? 1 : lq_read_u16(&restore->reader);
 }
 
-/* Reads a name and tells its number, which nobody holds yet; false when it is none. */
+/* Reads and interns a client name, without taking a reference. Returns false if it is invalid. */
 static bool read_name(struct restore *restore, uint32_t *ret_name)
 {
     uint8_t len = restore->version == 1 ? 0 : lq_read_u8(&restore->reader);
@@ -82,7 +83,7 @@ static void collect_grant(struct restore *restore, struct lq_grant *grant)
     restore->grants[restore->n_grants++] = grant;
 }
 
-/* Whether a grant with these fields can stand in a valid table. */
+/* Returns true if the grant's fields are valid and consistent with the table. */
 static bool is_valid_grant(const struct lq_table *table, const struct lq_grant *grant)
 {
     uint64_t end_ms = grant->lease.end_ms;
@@ -93,7 +94,7 @@ static bool is_valid_grant(const struct lq_table *table, const struct lq_grant *
             grant->granted_ms <= lq_deadline_start(end_ms, grant->length));
 }
 
-/* Reads the fields of a holder, its name aside; false when they are not valid. */
+/* Reads all fields of a holder except its name. Returns false if they are invalid. */
 static bool read_grant(struct restore *restore, struct lq_grant *ret_grant)
 {
     struct lq_reader *reader = &restore->reader;
@@ -110,7 +111,7 @@ static bool read_grant(struct restore *restore, struct lq_grant *ret_grant)
     return !reader->failed && is_valid_grant(restore->table, &grant);
 }
 
-/* Puts the fields that were read where the grant is to stand; its lease does not run yet. */
+/* Copies a decoded grant to its final location, `place`. Its lease is started later. */
 static void put_grant(struct restore *restore, struct lq_grant *place,
                       const struct lq_grant *fields)
 {
@@ -163,7 +164,8 @@ static bool read_sharers(struct restore *restore, struct lq_lock *lock, uint64_t
 
 /* ---- Locks. */
 
-/* Reads a key and registers it, without a holder; NULL when there can be no such lock. */
+/* Reads a key and creates its lock, without a holder. Returns NULL if the key is invalid or a
+ * duplicate. */
 static struct lq_lock *read_key(struct restore *restore)
 {
     uint16_t len = lq_read_u16(&restore->reader);
@@ -178,7 +180,7 @@ static struct lq_lock *read_key(struct restore *restore)
                : NULL;
 }
 
-/* Reads a lock up to its waiters; NULL when it is not valid. */
+/* Reads a version 1 lock record, excluding its waiters. Returns NULL if the record is invalid. */
 static struct lq_lock *read_lock_1(struct restore *restore, uint32_t *ret_waiters)
 {
     struct lq_grant fields;
@@ -204,7 +206,7 @@ static struct lq_lock *read_lock_2(struct restore *restore, uint32_t *ret_waiter
         return NULL;
     }
     if (fields.limit > 1) {
-        *reader = at; /* it is the first of those that share it */
+        *reader = at; /* rewind to reread this grant as the first shared holder */
         return read_sharers(restore, lock, token, n_holders) ? lock : NULL;
     }
     if (n_holders > 1 || fields.token != token || !read_name(restore, &name)) {
@@ -214,7 +216,7 @@ static struct lq_lock *read_lock_2(struct restore *restore, uint32_t *ret_waiter
     return lock;
 }
 
-/* Puts a lock behind the others; false when it does not belong there. */
+/* Appends a lock to table->in_order. Returns false if its token is out of order. */
 static bool put_in_order(struct lq_table *table, struct lq_lock *lock)
 {
     const struct lq_list *last = table->in_order.prev;
@@ -267,7 +269,7 @@ static bool read_lock_and_queue(struct restore *restore)
     return true;
 }
 
-/* ---- The whole. */
+/* ---- The snapshot as a whole. */
 
 uint8_t lq_snapshot_level(const uint8_t *bytes, size_t len)
 {
@@ -277,7 +279,8 @@ uint8_t lq_snapshot_level(const uint8_t *bytes, size_t len)
     return bytes[0] == 2 ? bytes[1] : UINT8_MAX;
 }
 
-/* Adopts the header's version and feature level. Returns false if they are unknown or inconsistent. */
+/* Reads the format version and the feature level. Returns false if they are unknown or
+ * inconsistent. */
 static bool adopt_version(struct restore *restore, const struct lq_snapshot_header *header)
 {
     restore->version = header->version;
@@ -334,7 +337,7 @@ static bool read_parts(struct restore *restore)
         }
     }
     if (header.n_locks > reader->left / LQ_SNAPSHOT_LOCK) {
-        return false; /* more than there are bytes for */
+        return false; /* the remaining bytes cannot hold that many locks */
     }
     lq_map_reserve(&restore->table->locks, header.n_locks);
     for (uint64_t i = 0; i < header.n_locks; i++) {
@@ -371,7 +374,8 @@ static void sort(struct restore *restore, int (*compare_grants)(const void *a, c
     }
 }
 
-/* Whether each token was given once. Without sharers the order of the locks has shown it. */
+/* Returns true if no two grants have the same token. Without shared holders, the strict order of
+ * the locks already proves this. */
 static bool has_each_token_once(struct restore *restore)
 {
     if (restore->table->by_token.count == 0) {
@@ -386,7 +390,7 @@ static bool has_each_token_once(struct restore *restore)
     return true;
 }
 
-/* Leases of one length run in the order in which they began, which is that of their ends. */
+/* Starts all leases in order of expiry, as lq_deadlines_resume requires. */
 static void start_leases(struct restore *restore)
 {
     sort(restore, by_lease_end);

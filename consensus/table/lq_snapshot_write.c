@@ -1,15 +1,15 @@
-/* Writing a snapshot while the table goes on. The locks stand in a list by ascending token, since
- * tokens only grow: a new grant goes to the end. A cursor walks the part of the list that existed
- * at the beginning. Whoever is about to change or remove a lock which the cursor has not reached
- * calls lq_lock_will_change: the lock is encoded as it was and kept aside until the cursor comes
- * to its token. So the cost of a snapshot is spread over slices, and a change costs one encoding at
- * most, once per lock and snapshot. */
+/* Writes a snapshot incrementally, using copy-on-write, while the table keeps changing. The locks
+ * are listed in ascending token order, because a new grant has the highest token and is appended. A
+ * cursor walks the part of the list that existed when the snapshot started. Before a lock ahead of
+ * the cursor is modified or removed, lq_lock_will_change encodes its old state, and this copy is
+ * kept until the cursor reaches its token. The cost of a snapshot is thus spread over many steps,
+ * and each lock is copied at most once per snapshot. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_planted.h"
 #include "lq_snapshot_impl.h"
 
-/* A lock as it was when the snapshot began, encoded. */
+/* The encoded state that a lock had when the snapshot started. */
 struct preserved {
     struct lq_heap_node by_token;
     uint64_t token;
@@ -18,11 +18,11 @@ struct preserved {
 
 struct lq_snapshot {
     struct lq_table *table;
-    struct lq_list *next; /* the cursor: the next lock in the list, or its end */
-    uint64_t last_token;  /* later grants are not part of the snapshot */
+    struct lq_list *next; /* the cursor: the next lock to write, or the list head at the end */
+    uint64_t last_token;  /* grants with a higher token are not part of the snapshot */
     uint64_t digest;
-    uint8_t level;            /* at the beginning: the table's may have been raised since */
-    struct lq_heap preserved; /* by token */
+    uint8_t level;            /* feature level at the start; the table's may since be higher */
+    struct lq_heap preserved; /* struct preserved, keyed by token */
     bool is_complete;
 };
 
@@ -92,7 +92,7 @@ static void write_waiter_1(const struct lq_waiter *waiter, struct lq_buffer *out
     LQ_CHECK(!writer.failed && writer.left == 0);
 }
 
-/* A lock of level 1 has one holder, and leases of whole seconds. */
+/* Encodes a lock of feature level 1, which has a single holder and a lease of whole seconds. */
 static void write_lock_1(const struct lq_lock *lock, struct lq_buffer *out)
 {
     struct lq_writer writer = append_writer(out, LQ_SNAPSHOT_LOCK + (size_t)lock->key_len);
@@ -174,7 +174,7 @@ static void write_lock_2(const struct lq_table *table, const struct lq_lock *loc
     }
 }
 
-/* ---- Both. */
+/* ---- Code common to both versions. */
 
 static void write_lock(const struct lq_snapshot *snapshot, const struct lq_lock *lock,
                        struct lq_buffer *out)
@@ -220,7 +220,8 @@ struct lq_snapshot *lq_snapshot_begin(struct lq_table *table, struct lq_buffer *
     return snapshot;
 }
 
-/* The lock under the cursor, if it belongs to the snapshot; else NULL. */
+/* Returns the lock at the cursor, or NULL if the cursor has passed the last lock of the snapshot.
+ */
 static struct lq_lock *under_cursor(const struct lq_snapshot *snapshot)
 {
     struct lq_lock *lock = lq_lock_of_link(snapshot->next);
@@ -231,7 +232,7 @@ static struct lq_lock *under_cursor(const struct lq_snapshot *snapshot)
     return lock;
 }
 
-/* Whether the lock belongs to the snapshot and was neither written nor preserved. */
+/* Returns true if the lock belongs to the snapshot and has been neither written nor copied yet. */
 static bool is_outstanding(const struct lq_snapshot *snapshot, const struct lq_lock *lock)
 {
     const struct lq_lock *next = under_cursor(snapshot);
@@ -273,7 +274,7 @@ static void drop(struct lq_snapshot *snapshot, struct preserved *preserved)
     lq_free(preserved);
 }
 
-/* What a lock takes of the budget, with its waiters and sharers. */
+/* Returns the budget charged for a lock, including its waiters and shared holders. */
 static uint64_t cost_of(const struct lq_lock *lock)
 {
     uint64_t n_waiters = lock == NULL || lock->queue == NULL ? 0 : lock->queue->count;
@@ -281,12 +282,12 @@ static uint64_t cost_of(const struct lq_lock *lock)
     return 1 + (n_waiters + n_sharers) / 8;
 }
 
-/* Writes the lock with the next token, from the list or from those kept aside. */
+/* Writes the lock with the next token, taking it from either the live list or the saved copies. */
 static void write_next(struct lq_snapshot *snapshot, struct lq_lock *lock,
                        struct preserved *preserved, struct lq_buffer *out)
 {
     if (lock != NULL && lock->is_preserved) {
-        lock->is_preserved = false; /* it is among those kept aside, as it was */
+        lock->is_preserved = false; /* skip the live lock; its saved copy is written instead */
         snapshot->next = snapshot->next->next;
     } else if (lock != NULL && (preserved == NULL || lq_lock_token(lock) < preserved->token)) {
         write_lock(snapshot, lock, out);

@@ -1,5 +1,5 @@
-/* Commands of the lock table, one small function each. The matrices of docs/protocol.md can be read
- * off here. */
+/* Applies commands to the lock table, with one function per command. The functions mirror the
+ * outcome tables in docs/protocol.md. */
 #include "lq_table.h"
 
 #include "lq_check.h"
@@ -57,7 +57,7 @@ struct lq_table *lq_table_new_alone(const uint8_t secret[16], uint64_t first_tok
     return table;
 }
 
-/* Answers the command being applied. */
+/* Emits an outcome for the command that is being applied. */
 static void emit(struct lq_apply *apply, enum lq_outcome_kind kind)
 {
     lq_outcomes_add(apply->outcomes, (struct lq_outcome){.kind = (uint8_t)kind,
@@ -65,14 +65,14 @@ static void emit(struct lq_apply *apply, enum lq_outcome_kind kind)
                                                          .seq = apply->command->seq});
 }
 
-/* The lock of the command's key, or NULL. */
+/* Returns the lock for the command's key, or NULL if the key is free. */
 static struct lq_lock *find_lock(const struct lq_apply *apply)
 {
     const struct lq_command *command = apply->command;
     return lq_lock_find(apply->table, command->key, command->key_len, apply->key_hash);
 }
 
-/* Whether the state may grow by that many bytes. */
+/* Returns true if the state can grow by `bytes` without exceeding its size limit. */
 static bool has_room(const struct lq_apply *apply, uint64_t bytes)
 {
     return apply->table->state_bytes + bytes <= apply->stamp->caps.state_bytes;
@@ -116,7 +116,8 @@ static void enqueue(struct lq_apply *apply, struct lq_lock *lock, struct lq_orig
     emit(apply, LQ_OUTCOME_QUEUED);
 }
 
-/* Whether the key can be had at once: nobody waits for it, and there is room beside its holders. */
+/* Returns true if a held lock can be granted at once: it has no waiters and can take another
+ * holder. */
 static bool can_join(const struct lq_lock *lock, const struct lq_grantee *grantee)
 {
     return (lock->queue == NULL || LQ_PLANTED(LQ_PLANT_OVERTAKE)) &&
@@ -146,7 +147,8 @@ static void acquire_as(struct lq_apply *apply, struct lq_origin *origin,
     }
 }
 
-/* Whether the lease that is asked for is above the cap of the leader. Level 1 has none. */
+/* Returns true if the requested lease exceeds the leader's max_lease. Feature level 1 has no such
+ * limit. */
 static bool is_too_long(const struct lq_apply *apply)
 {
     uint64_t max_ms = apply->stamp->caps.lease_ms;
@@ -172,7 +174,7 @@ static void acquire(struct lq_apply *apply, struct lq_origin *origin)
     acquire_as(apply, origin, &grantee);
 }
 
-/* The grant that the command names by its token, or NULL. */
+/* Returns the grant that the command's token identifies, or NULL. */
 static struct lq_grant *find_grant(const struct lq_apply *apply, struct lq_lock *lock)
 {
     const struct lq_command *command = apply->command;
@@ -202,8 +204,9 @@ static uint32_t rounded_ms(uint64_t lease_ms)
     return lq_deadline_ms(lq_deadline_length((uint32_t)lease_ms));
 }
 
-/* From level 3 the cap also bounds a renewal for the lease that the grant has. That lease was rounded
- * up, and one just below a cap of whole seconds is rounded further than the cap itself. */
+/* Returns true if a renewal that reuses the grant's current duration exceeds max_lease, which
+ * applies from feature level 3. The comparison allows for rounding: the grant's lease was rounded
+ * up, and a lease just below a max_lease of whole seconds can round up to more than max_lease. */
 static bool is_reused_lease_too_long(const struct lq_apply *apply, const struct lq_grant *grant)
 {
     uint64_t max_ms = apply->stamp->caps.lease_ms;
@@ -216,7 +219,7 @@ static bool is_reused_lease_too_long(const struct lq_apply *apply, const struct 
            (has_ms > rounded_ms(max_ms) && has_ms > rounded_ms(max_ms - 1));
 }
 
-/* RENEW and EXTEND_ONLY. */
+/* Applies a RENEW or EXTEND_ONLY command. */
 static void renew(struct lq_apply *apply)
 {
     const struct lq_command *command = apply->command;
@@ -262,12 +265,14 @@ static void cancel(struct lq_apply *apply, const struct lq_origin *origin)
                                                          .seq = waiter->seq});
     if (!LQ_PLANTED(LQ_PLANT_GRANT_CANCELLED)) {
         lq_waiter_remove(apply->table, waiter);
-        lq_lock_admit(apply, lock, LQ_ADMIT_WITH); /* those behind it may fit */
+        /* the waiters after the canceled one may now fit */
+        lq_lock_admit(apply, lock, LQ_ADMIT_WITH);
     }
 }
 
-/* The grant that an EXPIRE ends: it names the token, and the lease was not renewed meanwhile. From
- * level 3 on, the token is only a hint: the command ends whichever leases of its key are over. */
+/* Returns the grant that an EXPIRE ends, or NULL. The grant must have the command's token and must
+ * not have been renewed in the meantime. From feature level 3 the token is only a hint, and the
+ * command ends any expired lease of its key. */
 static struct lq_grant *find_expired(const struct lq_apply *apply, struct lq_lock *lock)
 {
     struct lq_grant *grant = find_grant(apply, lock);
@@ -296,13 +301,15 @@ static void expire(struct lq_apply *apply)
     emit(apply, LQ_OUTCOME_EXPIRED);
     if (lock->is_shared && !apply->table->is_standalone &&
         grant->lease.end_ms <= apply->stamp->time_ms) {
-        lq_lock_expire_sharers(apply, lock); /* so that an acquire needs only one ahead of it */
+        /* End all expired grants, so that a single EXPIRE before an acquire is enough. */
+        lq_lock_expire_sharers(apply, lock);
     } else {
         lq_lock_end_grant(apply, lock, grant);
     }
 }
 
-/* Lets in those for whom the command that made room had no time. */
+/* Applies an ADMIT command, which grants the waiters left over when an earlier command reached its
+ * limit of grants. */
 static void admit(struct lq_apply *apply)
 {
     struct lq_lock *lock = find_lock(apply);
@@ -312,8 +319,8 @@ static void admit(struct lq_apply *apply)
     }
 }
 
-/* A holder that a restored table knows may have been replaced since the backup, so the table can
- * vouch for nobody. */
+/* Returns true if the quarantine blocks the command. Any holder in a restored table may have been
+ * replaced since the backup, so the table cannot confirm any holder. */
 static bool is_quarantined(const struct lq_apply *apply)
 {
     uint8_t type = apply->command->type;
@@ -321,7 +328,7 @@ static bool is_quarantined(const struct lq_apply *apply)
            (type == LQ_COMMAND_ACQUIRE || type == LQ_COMMAND_LOOK || lq_command_is_renewal(type));
 }
 
-/* Commands of clients take effect exactly once, in the order of their origin. */
+/* Applies a client's command exactly once, in the sequence order of its origin. */
 static void apply_from_origin(struct lq_apply *apply)
 {
     const struct lq_command *command = apply->command;
@@ -444,7 +451,7 @@ void lq_table_raise(struct lq_table *table, const struct lq_level_entry *entry)
 {
     LQ_CHECK(entry->level >= table->level && entry->level <= LQ_LEVEL_MAX);
     if (table->level < 3 && entry->level >= 3) {
-        /* A quarantine needs empty queues; only new clusters ask for one. */
+        /* A quarantine requires empty queues. Only a new cluster requests a quarantine here. */
         table->instance = (struct lq_instance){.id = entry->instance,
                                                .max_lease_ms = entry->max_lease_ms,
                                                .quarantine_ms = entry->quarantine_ms,

@@ -1,9 +1,9 @@
-/* The end of a lock table: at once, or in slices while others are served. */
+/* Frees a lock table, either at once or incrementally while the server keeps serving requests. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"
 
-/* Frees a lock with its holders, but without its waiters; returns how many holders there were. */
+/* Frees a lock and its holders, but not its waiters. Returns the number of holders. */
 static uint64_t free_lock(struct lq_lock *lock)
 {
     struct lq_list *member;
@@ -32,7 +32,7 @@ static void visit_waiter(struct lq_map_node *node, void *argument)
     lq_free(LQ_CONTAINER(node, struct lq_waiter, by_command));
 }
 
-/* What is left once locks and waiters are freed. */
+/* Frees the remainder of a table whose locks and waiters have been freed. */
 static void free_remainder(struct lq_table *table)
 {
     struct lq_list *member;
@@ -80,7 +80,7 @@ bool lq_table_free_part(struct lq_table *table, uint64_t budget)
         budget -= n < budget ? n : budget;
     }
     if (lq_names_free_part(&table->names, budget) == 0) {
-        return false; /* there may be more */
+        return false; /* the budget is used up, so objects may remain */
     }
     free_remainder(table);
     return true;

@@ -1,5 +1,4 @@
-/* Inside of the lock table: the records and the steps that its files share. Nobody else includes
- * this. */
+/* Private structures and functions that the source files of the lock table share. */
 #ifndef LQ_TABLE_IMPL_H
 #define LQ_TABLE_IMPL_H
 
@@ -10,172 +9,175 @@
 #include "lq_map.h"
 #include "lq_table.h"
 
-/* One holder of a key: the acquire that was granted, and its lease. It stands in its lock if it is
- * alone by its limit (1), else in a sharer. Its name stands beside it, where it costs no padding. */
+/* One holder of a key: a granted acquire and its lease. An exclusive grant (limit 1) is embedded in
+ * struct lq_lock, and a shared grant in struct lq_sharer. The holder's name is stored in the
+ * enclosing structure, where it needs no padding. */
 struct lq_grant {
-    struct lq_deadline lease; /* has ended when table time is at or past its end */
+    struct lq_deadline lease; /* expired once cluster time reaches lease.end_ms */
     uint64_t token;
-    uint64_t owner;       /* of the acquire */
-    uint64_t incarnation; /* of the acquire's origin */
-    uint64_t seq;         /* of the acquire */
-    uint64_t granted_ms;  /* LQ_NEVER: unknown, it was granted at level 1 */
-    uint32_t node;        /* of the acquire's origin */
-    uint16_t length;      /* of the lease, see lq_deadlines.h */
+    uint64_t owner;       /* correlation id of the acquire */
+    uint64_t incarnation; /* incarnation of the acquire's origin */
+    uint64_t seq;         /* sequence number of the acquire */
+    uint64_t granted_ms;  /* LQ_NEVER if granted at feature level 1 */
+    uint32_t node;        /* node of the acquire's origin */
+    uint16_t length;      /* length class of the lease (lq_deadlines.h) */
     uint16_t limit;
 };
 
-/* The waiters of one key, in the order in which they came. Exists only while there are some. */
+/* The FIFO queue of a key's waiters. A queue exists only while it has waiters. */
 struct lq_queue {
     struct lq_list waiters;
     uint64_t count;
     struct lq_lock *lock;
-    struct lq_heap_node by_deadline; /* the lock's, among the contended ones */
-    struct lq_list in_admits;        /* while there is room for the first waiter */
+    struct lq_heap_node by_deadline; /* in table->contended, keyed by the lock's earliest expiry */
+    struct lq_list in_admits;        /* in table->admits while the first waiter can be granted */
     struct lq_list in_queues;
-    uint64_t scan_id; /* the last that visited it, or in which it was made */
+    uint64_t scan_id; /* id of the last queue scan that visited this queue, or saw it created */
 };
 
-/* A registered key. Its fields are ordered for size: a million of these are held. */
+/* A held key. The fields are ordered to minimize padding, since a table may hold millions of locks.
+ */
 struct lq_lock {
     struct lq_list in_order;
     struct lq_map_node by_key;
-    struct lq_queue *queue; /* NULL: nobody waits */
+    struct lq_queue *queue; /* NULL if there are no waiters */
     union {
-        struct lq_grant grant;            /* the only holder */
-        struct lq_shared_holders *shared; /* is_shared: the holders */
+        struct lq_grant grant;            /* if !is_shared: the exclusive holder */
+        struct lq_shared_holders *shared; /* if is_shared: the shared holders */
     };
-    uint32_t name; /* of the only holder, see lq_name_intern.c */
+    uint32_t name; /* name id of the exclusive holder (lq_name_intern.c) */
     uint16_t key_len;
     bool is_shared;
-    bool is_preserved : 1; /* by the snapshot that is being written */
-    bool is_searched : 1;  /* a search may point to it */
+    bool is_preserved : 1; /* the snapshot in progress has saved a copy of this lock */
+    bool is_searched : 1;  /* a prefix search may point to this lock */
     uint8_t key[];
 };
 
-/* The holders of a key that let others in beside them: each has a limit above 1. */
+/* The shared holders of a key, each of which has a limit above 1. */
 struct lq_shared_holders {
-    uint64_t token;         /* of the grant with which it began: what the lock is ordered by */
-    struct lq_list sharers; /* by ascending token: the longest-standing first */
+    uint64_t token;         /* token of the first shared grant; the lock's sort key */
+    struct lq_list sharers; /* in ascending token order, so the oldest is first */
     uint32_t count;
-    struct lq_heap ends;   /* struct lq_sharer, by the end of the lease */
-    struct lq_heap limits; /* the same, by the limit */
+    struct lq_heap ends;   /* struct lq_sharer, keyed by lease expiry */
+    struct lq_heap limits; /* struct lq_sharer, keyed by limit */
 };
 
 struct lq_sharer {
-    struct lq_list in_shared;    /* what neighbours change stands together, for the cache */
-    struct lq_map_node by_token; /* among all sharers of the table */
+    struct lq_list in_shared;    /* fields that neighbors modify are adjacent, for cache locality */
+    struct lq_map_node by_token; /* in table->by_token */
     struct lq_heap_node by_end;
     struct lq_heap_node by_limit;
     struct lq_grant grant;
-    struct lq_map_node by_command; /* like by_token, by (origin, seq) */
+    struct lq_map_node by_command; /* in table->by_command, keyed by (origin, seq) */
     struct lq_lock *lock;
     uint32_t name;
 };
 
 /* A queued acquire. */
 struct lq_waiter {
-    struct lq_map_node by_command; /* by (origin, seq) */
+    struct lq_map_node by_command; /* in table->waiters, keyed by (origin, seq) */
     struct lq_list in_queue;
     struct lq_list in_origin;
     struct lq_lock *lock;
-    struct lq_origin *origin; /* open: closing it removes its waiters */
+    struct lq_origin *origin; /* always open, because closing an origin drops its waiters */
     uint64_t seq;
     uint64_t owner;
-    uint64_t queued_ms; /* LQ_NEVER: unknown, it came at level 1 */
-    uint32_t wait_ms;   /* what it asked for; 0 if it came at level 1 */
+    uint64_t queued_ms; /* LQ_NEVER if queued at feature level 1 */
+    uint32_t wait_ms;   /* requested wait timeout; 0 if queued at feature level 1 */
     uint32_t name;
     uint16_t length;
     uint16_t limit;
 };
 
-/* A name that a client gave itself, kept once for all that carry it. */
+/* An interned, reference-counted client name. */
 struct lq_name {
     struct lq_map_node by_text;
-    uint64_t count;  /* of locks, sharers and waiters that carry it */
-    uint64_t digest; /* of the text */
-    uint32_t number; /* by which they refer to it */
-    uint16_t place;  /* among the recent ones */
+    uint64_t count;  /* references from locks, shared holders and waiters */
+    uint64_t digest; /* hash of the text, for the state digest */
+    uint32_t number; /* name id, which those references store */
+    uint16_t place;  /* slot in the cache of recent names */
     uint8_t len;
     uint8_t text[];
 };
 
 struct lq_name_item {
-    struct lq_name *name; /* NULL: the number is free */
-    uint32_t next_free;   /* then: the next free one, or 0 */
+    struct lq_name *name; /* NULL if this id is free */
+    uint32_t next_free;   /* if this id is free: the next free id, or 0 */
 };
 
-/* Places for names that were used lately, see lq_name_intern.c. */
+/* Number of slots in the cache of recently used names (lq_name_intern.c). */
 #define LQ_NAMES_RECENT 4096
 
-/* All names, by text and by number. The numbers are this table's own affair: a replica has others. */
+/* All interned names, indexed by text and by id. Ids are local to a table and differ between
+ * replicas. */
 struct lq_names {
     struct lq_map by_text;
-    struct lq_name_item *items; /* by number; 0 is nobody's */
+    struct lq_name_item *items; /* indexed by name id; id 0 means no name */
     uint32_t n_items, cap_items;
-    uint32_t first_free; /* 0: none is */
+    uint32_t first_free; /* head of the list of free ids; 0 if empty */
     struct lq_name *recent[LQ_NAMES_RECENT];
 };
 
-/* What the table knows of a node that ever served clients: kept for ever, so that an incarnation is
- * never used twice. */
+/* The origin record of a node that has served clients. It is never deleted, so that an incarnation
+ * cannot be reused. */
 struct lq_origin {
     struct lq_list in_table;
-    struct lq_origin_id id; /* the highest incarnation of its node */
+    struct lq_origin_id id; /* the node's highest incarnation */
     bool is_open;
-    uint64_t last_seq;      /* of the last command applied */
-    struct lq_list waiters; /* struct lq_waiter, of this incarnation */
+    uint64_t last_seq;      /* sequence number of the last applied command */
+    struct lq_list waiters; /* struct lq_waiter: the waiters of this incarnation */
     uint64_t n_waiters;
 };
 
 struct lq_table {
     uint8_t secret[16];
-    struct lq_map locks;      /* struct lq_lock */
-    struct lq_map waiters;    /* struct lq_waiter */
-    struct lq_map by_token;   /* struct lq_sharer */
-    struct lq_map by_command; /* struct lq_sharer, by (origin, seq); not if the table is alone */
+    struct lq_map locks;      /* struct lq_lock, by key */
+    struct lq_map waiters;    /* struct lq_waiter, by (origin, seq) */
+    struct lq_map by_token;   /* struct lq_sharer, by token */
+    struct lq_map by_command; /* struct lq_sharer, by (origin, seq); unused in standalone mode */
     struct lq_names names;
-    struct lq_deadlines leases; /* struct lq_grant, all */
-    struct lq_heap contended;   /* struct lq_queue, by the deadline of their locks */
-    struct lq_list in_order;    /* struct lq_lock, all, by lq_lock_token */
-    struct lq_list origins;     /* struct lq_origin, by ascending node */
-    struct lq_list admits;      /* struct lq_queue, those with room for their first waiter */
+    struct lq_deadlines leases; /* the lease of every struct lq_grant */
+    struct lq_heap contended;   /* struct lq_queue, keyed by the lock's earliest expiry */
+    struct lq_list in_order;    /* every struct lq_lock, sorted by lq_lock_token */
+    struct lq_list origins;     /* struct lq_origin, sorted by node id */
+    struct lq_list admits;      /* struct lq_queue whose first waiter can be granted */
     uint64_t last_token;
     uint64_t time_ms;
     uint64_t state_bytes;
     struct lq_instance instance;
-    uint8_t *former_members; /* owned; the instance points here */
+    uint8_t *former_members; /* owned storage for instance.former_members */
     uint8_t level;
     bool is_standalone;           /* see lq_table_new_alone */
-    struct lq_snapshot *snapshot; /* being written, or NULL */
-    uint64_t digest;              /* sum over locks and waiters, see lq_digest.c */
+    struct lq_snapshot *snapshot; /* the snapshot in progress, or NULL */
+    uint64_t digest;              /* sum of the lock and waiter hashes (lq_digest.c) */
 
-    /* For those who look on; no part of the state. */
-    struct lq_monitor *monitor;   /* not owned; may be NULL, as the next two */
-    struct lq_searches *searches; /* see lq_prefix_search.c */
-    struct lq_lister *lister;     /* see lq_listing.c */
-    struct lq_list queues;        /* struct lq_queue, all */
-    uint64_t scan_id;             /* the number of the latest */
+    /* The remaining fields serve monitoring and listings, and are not replicated. */
+    struct lq_monitor *monitor;   /* not owned; may be NULL */
+    struct lq_searches *searches; /* NULL until first used (lq_prefix_search.c) */
+    struct lq_lister *lister;     /* NULL until first used (lq_listing.c) */
+    struct lq_list queues;        /* every struct lq_queue */
+    uint64_t scan_id;             /* id of the latest queue scan (lq_listing.c) */
 };
 
-/* The command being applied, as its steps hand it on. */
+/* The context of the command that is being applied. */
 struct lq_apply {
     struct lq_table *table;
     const struct lq_command *command;
     const struct lq_stamp *stamp;
     struct lq_outcomes *outcomes;
-    uint64_t key_hash; /* of the command's key, if it has one */
+    uint64_t key_hash; /* hash of the command's key, if it has a key */
 };
 
 /* ---- lq_table.c */
 
-/* lq_table_apply, with the hash of the command's key as lq_command_hash gives it. */
+/* Like lq_table_apply, with `key_hash` precomputed by lq_command_hash. */
 void lq_table_apply_hashed(struct lq_table *table, const struct lq_command *command,
                            uint64_t key_hash, const struct lq_stamp *stamp,
                            struct lq_outcomes *outcomes);
 
 void lq_outcomes_grow(struct lq_outcomes *outcomes);
 
-/* Appends an outcome for the command (origin, seq). */
+/* Appends an outcome, growing the array if necessary. */
 static inline void lq_outcomes_add(struct lq_outcomes *outcomes, struct lq_outcome outcome)
 {
     if (outcomes->count == outcomes->cap) {
@@ -189,11 +191,11 @@ static inline void lq_outcomes_add(struct lq_outcomes *outcomes, struct lq_outco
 void lq_names_init(struct lq_table *table);
 void lq_names_done(struct lq_names *names);
 
-/* Frees at most `budget` names of a table that is no longer needed; returns what is left of it. */
+/* Frees up to `budget` names of a table that is being destroyed. Returns the unused budget. */
 uint64_t lq_names_free_part(struct lq_names *names, uint64_t budget);
 
-/* The number of a name; 0 for none (`len` 0). It is valid until the next call, or as long as somebody
- * carries it. */
+/* Interns a name and returns its id. lq_name_find also accepts an empty name, and returns 0 for it.
+ * The id is valid until the next call, or for as long as the name is referenced. */
 uint32_t lq_name_intern(struct lq_table *table, const uint8_t *text, uint8_t len);
 
 static inline uint32_t lq_name_find(struct lq_table *table, const uint8_t *text, uint8_t len)
@@ -201,10 +203,10 @@ static inline uint32_t lq_name_find(struct lq_table *table, const uint8_t *text,
     return len == 0 ? 0 : lq_name_intern(table, text, len);
 }
 
-/* What it would add to the size of the state if one more carried it. */
+/* Returns the number of bytes by which one more reference to the name would grow the state. */
 uint64_t lq_name_added_bytes(const struct lq_table *table, uint32_t number);
 
-/* One more, or one less, carries this name, which is not 0. */
+/* These functions increment and decrement a name's reference count. `number` must not be 0. */
 void lq_name_ref(struct lq_table *table, uint32_t number);
 void lq_name_unref(struct lq_table *table, uint32_t number);
 
@@ -222,17 +224,17 @@ static inline void lq_name_drop(struct lq_table *table, uint32_t number)
     }
 }
 
-/* NULL for 0. */
+/* Returns the name with the id `number`, or NULL for id 0. */
 static inline const struct lq_name *lq_name_of(const struct lq_table *table, uint32_t number)
 {
     return number == 0 ? NULL : table->names.items[number].name;
 }
 
-/* ---- lq_lock.c: registered keys and who holds them. */
+/* ---- lq_lock.c: locks and their holders. */
 
 uint64_t lq_lock_hash(const struct lq_map_node *node, const void *table);
 
-/* The hash of the command's key; 0 when it has none. */
+/* Returns the hash of the command's key, or 0 if the command has no key. */
 static inline uint64_t lq_command_hash(const struct lq_table *table,
                                        const struct lq_command *command)
 {
@@ -247,65 +249,67 @@ static inline struct lq_lock *lq_lock_of_link(const struct lq_list *link)
     return LQ_CONTAINER(link, struct lq_lock, in_order);
 }
 
-/* What locks are ordered by: the token of the holder, or of the first that its crowd had. */
+/* Returns the lock's sort key: the token of its exclusive holder or of its first shared grant. */
 static inline uint64_t lq_lock_token(const struct lq_lock *lock)
 {
     return lock->is_shared ? lock->shared->token : lock->grant.token;
 }
 
-/* Registers a key, which has no holder yet: that is the caller's to mend. */
+/* Adds a lock without a holder to the table. The caller must then give it a holder. */
 struct lq_lock *lq_lock_new(struct lq_table *table, const uint8_t *key, uint16_t key_len,
                             uint64_t key_hash);
 
-/* Who is granted: an acquire that just came, or one that waited. */
+/* The recipient of a grant: either a new acquire or a former waiter. */
 struct lq_grantee {
     struct lq_origin_id origin;
     uint64_t seq;
     uint64_t owner;
-    uint64_t queued_ms; /* of one that waited */
+    uint64_t queued_ms; /* set only for a former waiter */
     uint32_t name;
     uint16_t length;
     uint16_t limit;
 };
 
-/* Registers the key of an ACQUIRE and grants it; GRANTED. */
+/* Creates the lock for an ACQUIRE of a free key, grants it and emits GRANTED. */
 void lq_lock_register(struct lq_apply *apply, const struct lq_grantee *grantee);
 
-/* Whether one more with this limit may hold the lock beside those that do, waiters aside. */
+/* Returns true if the lock can take another holder with this `limit`. Ignores the wait queue. */
 bool lq_lock_fits(const struct lq_lock *lock, uint16_t limit);
 
-/* Lets an acquire that fits in beside the others; GRANTED. */
+/* Adds a shared holder and emits GRANTED. lq_lock_fits must be true for the grantee. */
 void lq_lock_join(struct lq_apply *apply, struct lq_lock *lock, const struct lq_grantee *grantee);
 
-/* Ends a grant: waiters that fit are granted, as lq_lock_admit does, or the key is deleted. */
+/* Ends a grant, then grants the lock to waiters that fit, as lq_lock_admit does. Deletes the lock
+ * if it has no holders or waiters left. */
 void lq_lock_end_grant(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant);
 
-/* The same for all grants of a shared lock whose lease has ended; there is one. */
+/* Like lq_lock_end_grant, for all expired grants of a shared lock. At least one must be expired. */
 void lq_lock_expire_sharers(struct lq_apply *apply, struct lq_lock *lock);
 
-/* Grants the first waiter while it fits, at most `max` times; GRANTED. */
+/* Grants the lock to up to `max` waiters from the head of the queue, stopping at the first that
+ * does not fit. Emits GRANTED for each. */
 void lq_lock_admit(struct lq_apply *apply, struct lq_lock *lock, uint32_t max);
 
-/* The grant goes on; its lease, of this length, counts from now. */
+/* Restarts the grant's lease at the current time, with the length class `length`. */
 void lq_lock_renew(struct lq_apply *apply, struct lq_lock *lock, struct lq_grant *grant,
                    uint16_t length);
 
-/* ---- lq_grant.c: holders, wherever they stand. */
+/* ---- lq_grant.c: uniform access to exclusive and shared grants. */
 
-/* The lock of a grant, and the number of its name. */
+/* These functions return a grant's lock and the id of its holder's name. */
 const struct lq_lock *lq_grant_lock(const struct lq_grant *grant);
 uint32_t lq_grant_name(const struct lq_grant *grant);
 
-/* The grant of this lock with this token, or NULL. */
+/* Returns the grant of `lock` that has `token`, or NULL. */
 struct lq_grant *lq_grant_find(const struct lq_table *table, struct lq_lock *lock, uint64_t token);
 
-/* The longest-standing holder. */
+/* Returns the grant of the oldest holder. */
 struct lq_grant *lq_grant_first(struct lq_lock *lock);
 
-/* The holder whose lease ends first. */
+/* Returns the grant whose lease expires first. */
 const struct lq_grant *lq_grant_ends_first(const struct lq_lock *lock);
 
-/* The grant of this acquire, or NULL. Not if the table is alone. */
+/* Returns the grant of the acquire (`origin`, `seq`), or NULL. Not supported in standalone mode. */
 const struct lq_grant *lq_grant_of_command(const struct lq_table *table, const struct lq_lock *lock,
                                            struct lq_origin_id origin, uint64_t seq);
 
@@ -314,20 +318,22 @@ const struct lq_grant *lq_grant_of_command(const struct lq_table *table, const s
 uint64_t lq_sharer_hash_token(const struct lq_map_node *node, const void *table);
 uint64_t lq_sharer_hash_command(const struct lq_map_node *node, const void *table);
 
-/* Makes a lock without holder a shared one, which the grant with this token will be the first of. */
+/* Converts a lock without a holder to a shared lock. `token` is that of its first shared grant. */
 void lq_shared_holders_begin(struct lq_lock *lock, uint64_t token);
 
-/* Frees the crowd, whose last sharer left. */
+/* Frees the lock's set of shared holders, which must be empty. */
 void lq_shared_holders_end(struct lq_lock *lock);
 
-/* A sharer for this lock, which is in no structure yet; takes over that its name is counted. */
+/* Allocates a shared holder for `lock` without linking it. Takes over the caller's reference to
+ * `name`. */
 struct lq_sharer *lq_sharer_new(struct lq_lock *lock, uint32_t name);
 
-/* Adds a sharer whose grant is complete, or takes it out and frees it; its lease aside. */
+/* These functions link a shared holder whose grant is filled in, and unlink and free a shared
+ * holder. The caller starts and stops the lease. */
 void lq_shared_holders_add(struct lq_table *table, struct lq_sharer *sharer);
 void lq_shared_holders_remove(struct lq_table *table, struct lq_sharer *sharer);
 
-/* The sharer whose lease ends first. */
+/* Returns the shared grant whose lease expires first. */
 static inline struct lq_grant *lq_shared_holders_ends_first(const struct lq_shared_holders *shared)
 {
     return &LQ_CONTAINER(lq_heap_first(&shared->ends), struct lq_sharer, by_end)->grant;
@@ -338,59 +344,61 @@ struct lq_sharer *lq_sharer_find(const struct lq_table *table, const struct lq_l
 struct lq_sharer *lq_sharer_of_command(const struct lq_table *table, const struct lq_lock *lock,
                                        struct lq_origin_id origin, uint64_t seq);
 
-/* ---- lq_wait_queue.c: who waits. */
+/* ---- lq_wait_queue.c: waiters and their queues. */
 
 uint64_t lq_waiter_hash(const struct lq_map_node *node, const void *table);
 struct lq_waiter *lq_waiter_find(const struct lq_table *table, const struct lq_origin *origin,
                                  uint64_t seq);
 
-/* Puts a waiter, whose own fields are set, at the end of its lock's queue. */
+/* Appends an initialized waiter to the queue of its lock. */
 void lq_queue_add(struct lq_table *table, struct lq_waiter *waiter);
 
-/* Takes the first waiter out, frees it, and returns who it was; its name is still counted. */
+/* Removes and frees the first waiter, and returns it as a grantee that owns a reference to its
+ * name. */
 struct lq_grantee lq_queue_take(struct lq_table *table, struct lq_lock *lock);
 
-/* Whether somebody waits, and there is room for the first one. */
+/* Returns true if the lock has a waiter and the first waiter can be granted. */
 bool lq_queue_has_room(const struct lq_lock *lock);
 
-/* To be called when holders or waiters of a lock changed: its deadline counts while somebody waits,
- * and it is noted whether there is room for the first of them. */
+/* Updates the queue's position in table->contended and its membership in table->admits. Call it
+ * after the holders or waiters of a lock have changed. */
 void lq_queue_reindex(struct lq_table *table, struct lq_lock *lock);
 
-/* Takes a waiter out of its queue and frees it. */
+/* Removes a waiter from its queue and frees it. */
 void lq_waiter_remove(struct lq_table *table, struct lq_waiter *waiter);
 
-/* The same for a waiter and those of the same origin that stand right behind it: cheaper than one
- * by one. */
+/* Removes and frees `first` and the waiters of the same origin that directly follow it. This is
+ * cheaper than removing them one by one. */
 void lq_waiter_remove_run(struct lq_table *table, struct lq_waiter *first);
 
 /* ---- lq_table_read.c */
 
 struct lq_holder lq_holder_of(const struct lq_table *table, const struct lq_grant *grant);
 
-/* ---- lq_monitor.c: each does nothing unless the table has a monitor. */
+/* ---- lq_monitor.c: these hooks do nothing if the table has no monitor. */
 
-/* An acquire came; a grant was made; a renewal is refused. */
+/* These hooks report an acquire, a grant and a refused renewal. */
 void lq_monitor_acquire(const struct lq_apply *apply);
 void lq_monitor_granted(const struct lq_apply *apply, const struct lq_grant *grant,
                         uint64_t queued_ms);
 void lq_monitor_late_renewal(const struct lq_apply *apply);
 
-/* To be called before a grant is renewed or ends, and before a waiter leaves without one. */
+/* Call these hooks before a grant is renewed, before a grant ends, and before a waiter leaves
+ * without a grant. */
 void lq_monitor_renewing(const struct lq_apply *apply, const struct lq_grant *grant,
                          uint16_t length);
 void lq_monitor_ending(const struct lq_apply *apply, const struct lq_grant *grant);
 void lq_monitor_leaving(const struct lq_table *table, const struct lq_waiter *waiter,
                         enum lq_event_kind kind);
 
-/* ---- lq_snapshot_write.c, lq_listing.c, lq_prefix_search.c: those who read the table in slices. */
+/* ---- lq_snapshot_write.c, lq_listing.c, lq_prefix_search.c: hooks for incremental readers. */
 
 void lq_snapshot_preserve(struct lq_snapshot *snapshot, struct lq_lock *lock);
 void lq_snapshot_unlink(struct lq_snapshot *snapshot, struct lq_lock *lock);
 void lq_queue_scan_visit(struct lq_table *table, struct lq_queue *queue);
 void lq_searches_forget(struct lq_table *table, struct lq_lock *lock);
 
-/* To be called before a lock, or anything of its queue, is changed. */
+/* Notifies incremental readers. Call it before modifying a lock or its queue. */
 static inline void lq_lock_will_change(struct lq_table *table, struct lq_lock *lock)
 {
     if (table->snapshot != NULL) {
@@ -401,7 +409,8 @@ static inline void lq_lock_will_change(struct lq_table *table, struct lq_lock *l
     }
 }
 
-/* To be called, after that, before a lock leaves its place in the order. */
+/* Notifies incremental readers. Call it after lq_lock_will_change and before removing a lock from
+ * table->in_order. */
 static inline void lq_lock_will_move(struct lq_table *table, struct lq_lock *lock)
 {
     if (table->snapshot != NULL) {
@@ -414,32 +423,32 @@ static inline void lq_lock_will_move(struct lq_table *table, struct lq_lock *loc
 
 /* ---- lq_origin.c */
 
-/* Adds an origin as a snapshot has it; false when its node is not above all others. */
+/* Adds an origin from a snapshot. Returns false unless its node id is above all existing ones. */
 bool lq_origin_restore(struct lq_table *table, struct lq_origin_id id, bool is_open,
                        uint64_t last_seq);
 
-/* The origin of that node, open or not; NULL when it has none. */
+/* Returns the origin of `node`, whether open or closed, or NULL if the node has none. */
 struct lq_origin *lq_origin_of_node(const struct lq_table *table, uint32_t node);
 
-/* The origin with exactly this node and incarnation, if it is open; else NULL. */
+/* Returns the origin with exactly this node and incarnation if it is open, and NULL otherwise. */
 struct lq_origin *lq_origin_find_open(const struct lq_table *table, struct lq_origin_id id);
 
 void lq_origin_open(struct lq_apply *apply);
 void lq_origin_close(struct lq_apply *apply);
 
-/* Removes all waiters of that origin from their queues, without outcomes. */
+/* Removes all waiters of `origin` from their queues, without emitting outcomes. */
 void lq_origin_drop_waiters(struct lq_table *table, struct lq_origin *origin);
 
 /* ---- lq_digest.c */
 
-/* What a holder, a crowd without its sharers, or a waiter at its place in the queue contributes to the
- * digest. */
+/* These functions return an object's contribution to the digest: of a grant, of a shared lock
+ * excluding its holders, and of a waiter at its position in the queue. */
 uint64_t lq_digest_grant(const struct lq_table *table, const struct lq_grant *grant);
 uint64_t lq_digest_shared_lock(const struct lq_lock *lock);
 uint64_t lq_digest_waiter(const struct lq_table *table, const struct lq_waiter *waiter);
 
-/* Adds that to the digest, or takes it away again. Around each change: leave with the old values, enter
- * with the new ones. */
+/* These functions add an object's contribution to the digest, or subtract it. Call *_leave before
+ * modifying the object and *_enter afterward. */
 static inline void lq_digest_grant_add(struct lq_table *table, const struct lq_grant *grant)
 {
     table->digest += table->is_standalone ? 0 : lq_digest_grant(table, grant);

@@ -1,4 +1,4 @@
-/* What can be asked about a lock table: which leases have ended, who holds a key, how much there is. */
+/* Read-only queries of the lock table: expired leases, holders, waiters and counts. */
 #include "lq_table_impl.h"
 
 static struct lq_lock *lock_of(const struct lq_table *table, const uint8_t *key, size_t key_len)
@@ -12,7 +12,7 @@ uint64_t lq_table_next_deadline(const struct lq_table *table, enum lq_which whic
                                  : lq_heap_first_ms(&table->contended);
 }
 
-/* The grant among those whose lease ends first, or NULL. */
+/* Returns the selected grant whose lease expires first, or NULL. */
 static const struct lq_grant *first_grant(const struct lq_table *table, enum lq_which which)
 {
     struct lq_deadline *lease = lq_deadlines_first(&table->leases);
@@ -34,7 +34,7 @@ static struct lq_command expire_of(const struct lq_grant *grant)
                                .key = lock->key};
 }
 
-/* The EXPIRE of this grant, if its lease has ended. */
+/* If the grant's lease has expired, stores an EXPIRE command for it and returns true. */
 static bool due(const struct lq_grant *grant, uint64_t time_ms, struct lq_command *ret_expire)
 {
     if (grant->lease.end_ms > time_ms) {
@@ -56,7 +56,7 @@ bool lq_table_key_due(const struct lq_table *table, const uint8_t *key, size_t k
 {
     const struct lq_lock *lock;
     if (lq_table_next_deadline(table, LQ_WHICH_ALL) > time_ms) {
-        return false; /* nothing at all is due: the usual case, without a look-up */
+        return false; /* common case: no lease has expired, so skip the lookup */
     }
     lock = lock_of(table, key, key_len);
     return lock != NULL && due(lq_grant_ends_first(lock), time_ms, ret_expire);
@@ -80,7 +80,7 @@ void lq_table_key_expired(const struct lq_table *table, const uint8_t *key, size
     ret_expired->n = ret_expired->has_more ? LQ_EXPIRED_LISTED : n;
 }
 
-/* What is handed through to a caller's function. */
+/* The caller's callback and its context, passed through lq_deadlines_each_expired. */
 struct due_visit {
     void (*visit)(void *context, const struct lq_command *expire);
     void *context;
@@ -103,7 +103,7 @@ size_t lq_table_due_all(const struct lq_table *table, uint64_t time_ms, size_t m
 
 /* ---- Holders. */
 
-/* The holder at `index`, or NULL. */
+/* Returns the grant of the holder at `index`, or NULL. */
 static const struct lq_grant *grant_at(const struct lq_lock *lock, size_t index)
 {
     const struct lq_list *at;
@@ -168,7 +168,7 @@ bool lq_table_grant(const struct lq_table *table, const uint8_t *key, size_t key
     return grant != NULL;
 }
 
-/* The holder behind this one, or NULL. */
+/* Returns the grant that follows `grant` in token order, or NULL. */
 static const struct lq_grant *next_grant(const struct lq_lock *lock, const struct lq_grant *grant)
 {
     const struct lq_list *next;

@@ -1,11 +1,11 @@
-/* Who waits for a lock. A waiter lives from its queueing until it is granted, cancelled, or its
- * origin is closed; a queue, while there are waiters. */
+/* Wait queues. A waiter exists from the time it is queued until it is granted or canceled, or its
+ * origin is closed. A queue exists only while it has waiters. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_table_impl.h"
 
-/* Sequence numbers are given by servers, not chosen by clients: spreading them is enough (Fibonacci
- * hashing). */
+/* Servers assign the sequence numbers and clients cannot choose them, so unkeyed Fibonacci hashing
+ * is sufficient. */
 static uint64_t hash_command(const struct lq_origin *origin, uint64_t seq)
 {
     return lq_map_spread(seq ^ ((uint64_t)origin->id.node << 40));
@@ -36,7 +36,8 @@ static struct lq_waiter *first_of(const struct lq_queue *queue)
     return LQ_CONTAINER(queue->waiters.next, struct lq_waiter, in_queue);
 }
 
-/* The first waiter comes: from here on somebody depends on the lock's deadline. */
+/* Creates the queue for a lock's first waiter, and starts tracking the lock's expiry as contended.
+ */
 static void make_queue(struct lq_table *table, struct lq_lock *lock)
 {
     struct lq_queue *queue = lq_malloc(sizeof *queue);
@@ -94,7 +95,7 @@ void lq_queue_reindex(struct lq_table *table, struct lq_lock *lock)
     }
 }
 
-/* The waiter behind this one, or NULL. Its predecessor is part of what it adds to the digest. */
+/* Returns the next waiter in the queue, or NULL. That waiter's digest hash depends on `waiter`. */
 static struct lq_waiter *successor(const struct lq_waiter *waiter)
 {
     const struct lq_list *next = waiter->in_queue.next;
@@ -102,7 +103,7 @@ static struct lq_waiter *successor(const struct lq_waiter *waiter)
                                                  : LQ_CONTAINER(next, struct lq_waiter, in_queue);
 }
 
-/* Frees a waiter that left its queue and the digest. */
+/* Frees a waiter that has already been removed from its queue and from the digest. */
 static void forget_waiter(struct lq_table *table, struct lq_waiter *waiter)
 {
     lq_list_remove(&waiter->in_origin);
@@ -114,9 +115,9 @@ static void forget_waiter(struct lq_table *table, struct lq_waiter *waiter)
     lq_free(waiter);
 }
 
-/* Takes neighbours, from `first` to `last`, out of their queue and frees them. From the back, so
- * that each still has its predecessor when it leaves the digest; only the waiter behind them gets a
- * new predecessor. */
+/* Removes and frees the consecutive waiters from `first` to `last`. Works backward, so that each
+ * waiter still has its predecessor when its hash is subtracted from the digest. Only the waiter
+ * after `last` gets a new predecessor. */
 static void remove_range(struct lq_table *table, struct lq_waiter *first, struct lq_waiter *last)
 {
     struct lq_lock *lock = first->lock;
@@ -173,7 +174,7 @@ struct lq_grantee lq_queue_take(struct lq_table *table, struct lq_lock *lock)
                                  .name = first->name,
                                  .length = first->length,
                                  .limit = first->limit};
-    lq_name_hold(table, grantee.name); /* for the grant that it becomes */
+    lq_name_hold(table, grantee.name); /* this reference passes to the new grant */
     remove_range(table, first, first);
     return grantee;
 }

@@ -1,4 +1,4 @@
-/* Bytes that grow at the end. */
+/* A growable byte buffer. */
 #ifndef LQ_BUFFER_H
 #define LQ_BUFFER_H
 
@@ -13,11 +13,11 @@ struct lq_buffer {
 void lq_buffer_init(struct lq_buffer *buffer);
 void lq_buffer_done(struct lq_buffer *buffer);
 
-/* Makes `len` bytes of room at the end, counts them as used and returns where they begin. Earlier
- * pointers into the buffer are no longer valid. */
+/* Appends `len` uninitialized bytes and returns a pointer to them. Invalidates all earlier pointers
+ * into the buffer. */
 uint8_t *lq_buffer_extend(struct lq_buffer *buffer, size_t len);
 
-/* Appends a copy of `len` bytes, which are not inside the buffer. */
+/* Appends a copy of `len` bytes. `bytes` must not point into the buffer. */
 void lq_buffer_add(struct lq_buffer *buffer, const void *bytes, size_t len);
 
 #endif

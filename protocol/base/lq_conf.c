@@ -28,7 +28,7 @@ static bool is_one_of(char c, const char *chars)
     return c != '\0' && strchr(chars, c) != NULL;
 }
 
-/* Goes over `len` bytes. */
+/* Advances by `len` bytes, counting lines. */
 static void advance(struct lq_conf *conf, size_t len)
 {
     for (; len > 0; len--) {
@@ -36,7 +36,8 @@ static void advance(struct lq_conf *conf, size_t len)
     }
 }
 
-/* ---- What begins at conf->at. Each goes over it, and returns END if there is nothing to say. */
+/* ---- Tokens. Each function consumes the token at conf->at, and returns LQ_CONF_END if it has
+ * nothing to report. */
 
 static enum lq_conf_find scan_string(struct lq_conf *conf)
 {
@@ -73,13 +74,13 @@ static enum lq_conf_find scan_name(struct lq_conf *conf)
     return LQ_CONF_END;
 }
 
-/* The value of a digit in any case; the caller knows that it is one. */
+/* Returns the value of `c`, which must be a decimal or hexadecimal digit in either case. */
 static unsigned digit(char c)
 {
     return c <= '9' ? (unsigned)(c - '0') : (unsigned)((c | 0x20) - 'a') + 10;
 }
 
-/* Whether the digits say more than an int of libconfig can keep. */
+/* Returns true if the number overflows libconfig's 32-bit int. */
 static bool is_large(const char *digits, size_t len, unsigned base)
 {
     uint64_t value = 0;
@@ -89,7 +90,7 @@ static bool is_large(const char *digits, size_t len, unsigned base)
     return value > INT32_MAX;
 }
 
-/* Whether digits that end there are the beginning of a number with a fraction or an exponent. */
+/* Returns true if a fraction or an exponent follows the digits that end at `end`. */
 static bool is_float(const char *end)
 {
     const char *next = end + 1 + (*end == '\0' ? 0 : strspn(end + 1, "+-"));
@@ -119,7 +120,7 @@ static enum lq_conf_find scan_number(struct lq_conf *conf)
     return LQ_CONF_END;
 }
 
-/* @include "path", if it stands there: libconfig is not to see it. */
+/* Parses an @include "path" directive and overwrites it with spaces to hide it from libconfig. */
 static enum lq_conf_find scan_include(struct lq_conf *conf)
 {
     static const char word[] = "@include";
@@ -144,12 +145,12 @@ static enum lq_conf_find scan_include(struct lq_conf *conf)
     return LQ_CONF_INCLUDE;
 }
 
-/* Other than in names and numbers, which begin with what is listed there. */
+/* Skips a line comment, or a character that does not start any other token. */
 static enum lq_conf_find scan_other(struct lq_conf *conf)
 {
     if (*conf->at == '#' || strncmp(conf->at, "//", 2) == 0) {
         advance(conf, strcspn(conf->at, "\n"));
-    } else if (strncmp(conf->at, "\xC2\xA0", 2) == 0) { /* a blank that does not break */
+    } else if (strncmp(conf->at, "\xC2\xA0", 2) == 0) { /* no-break space (U+00A0) */
         memset(conf->at, ' ', 2);
     } else {
         advance(conf, 1);

@@ -1,48 +1,46 @@
-/* The text of a configuration file, made ready for libconfig, which reads `key = value;` for
- * loquetd and loquet. What libconfig (1.5) can't do by itself, or does without a word:
- *
- *   - an integer beyond 32 bits without an L behind it is cut to another number
- *   - a comment that is never closed hides the rest of the file
- *   - a last line that is a comment needs a line feed
- *   - a byte order mark, a blank that doesn't break, and lines that end with CR are faults
- *   - a file that is included is looked for where the program was started
- *
- * Pure: the caller reads files, also those that are included. */
+/* A preprocessor for the configuration files of loquetd and loquet, whose `key = value;` syntax is
+ * parsed by libconfig. It works around these shortcomings of libconfig 1.5:
+ * - An integer wider than 32 bits is silently truncated unless it has an L suffix.
+ * - An unterminated comment silently hides the rest of the file.
+ * - A comment on the last line must end with a line feed.
+ * - A byte order mark, a no-break space and CR line endings are syntax errors.
+ * - Included files are resolved relative to the working directory.
+ * This module does no I/O. The caller reads all files, including those named by @include. */
 #ifndef LQ_CONF_H
 #define LQ_CONF_H
 
 #define LQ_CONF_NAME 64
 #define LQ_CONF_PATH 256
 
-/* How deep files may include others. */
+/* Maximum nesting depth of @include. */
 #define LQ_CONF_DEPTH 8
 
 enum lq_conf_find {
-    LQ_CONF_END,     /* the rest is libconfig's */
-    LQ_CONF_INCLUDE, /* `path` is to be read, too; blank from now on */
-    /* Faults, at `line`; that of a number is where its key stands. */
-    LQ_CONF_LARGE,        /* an integer that libconfig would cut */
-    LQ_CONF_ZERO,         /* an integer that begins with 0: some take it for octal */
-    LQ_CONF_OPEN_STRING,  /* a text in quotes that goes beyond its line */
-    LQ_CONF_OPEN_COMMENT, /* a comment that is never closed */
-    LQ_CONF_LONG_PATH,    /* of a file to be included */
+    LQ_CONF_END,     /* end of the text; pass it to libconfig */
+    LQ_CONF_INCLUDE, /* an @include, now blanked out; the caller must read `path` */
+    /* Errors, located at `line`. For a bad number, `line` is the line of its key. */
+    LQ_CONF_LARGE,        /* an integer that libconfig would truncate */
+    LQ_CONF_ZERO,         /* an integer with a leading 0, which could be read as octal */
+    LQ_CONF_OPEN_STRING,  /* a string with no closing quote on its line */
+    LQ_CONF_OPEN_COMMENT, /* an unterminated comment */
+    LQ_CONF_LONG_PATH,    /* an @include path that is too long */
 };
 
 struct lq_conf {
-    char *at;                /* what comes next */
-    unsigned line;           /* of that, from 1 */
-    char name[LQ_CONF_NAME]; /* the latest key, perhaps cut; "": none yet */
+    char *at;                /* next character to scan */
+    unsigned line;           /* line number of `at`, starting at 1 */
+    char name[LQ_CONF_NAME]; /* most recent key, possibly truncated; empty before the first key */
     unsigned name_line;
     char path[LQ_CONF_PATH];
 };
 
-/* Begins with a text, which is changed in place and needs room for one more byte behind its NUL. */
+/* Starts scanning `text`, which is modified in place and must have one spare byte after its NUL. */
 void lq_conf_begin(struct lq_conf *conf, char *text);
 
-/* The next thing that the caller has to know. After a fault there is nothing more to ask. */
+/* Scans to the next @include, error or the end of the text. Must not be called after an error. */
 enum lq_conf_find lq_conf_next(struct lq_conf *conf);
 
-/* A fault in words. */
+/* Returns the message for an error. */
 const char *lq_conf_fault_text(enum lq_conf_find fault);
 
 #endif

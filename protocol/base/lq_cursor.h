@@ -1,5 +1,6 @@
-/* Bounded cursors over bytes. Errors are sticky: read or write everything, then look once at
- * `failed`. Numbers are big-endian, as on the wire. A cursor never owns the bytes. */
+/* Bounds-checked cursors for reading and writing bytes. Errors are sticky: read or write all
+ * fields, then check `failed` once. Integers are big-endian, as on the wire. A cursor never owns
+ * its bytes. */
 #ifndef LQ_CURSOR_H
 #define LQ_CURSOR_H
 
@@ -12,17 +13,18 @@
 struct lq_reader {
     const uint8_t *at;
     size_t left;
-    bool failed; /* more was asked for than was left; every later read gives 0 or NULL */
+    bool failed; /* a read ran past the end; all later reads return 0 or NULL */
 };
 
 struct lq_writer {
     uint8_t *at;
     size_t left;
-    bool failed; /* more was written than fits; nothing is written from then on */
+    bool failed; /* a write did not fit; all later writes are ignored */
 };
 
-/* Every field of every request passes here. Inlined, a cursor stays in registers and a field is one
- * move; left to itself, the compiler calls memcpy even for a single byte. */
+/* Inlining is forced because every field of every request goes through these functions. When
+ * inlined, a cursor stays in registers and a field costs one move. Otherwise the compiler calls
+ * memcpy even for a single byte. */
 #define LQ_CURSOR_FN __attribute__((always_inline)) static inline
 
 LQ_CURSOR_FN struct lq_reader lq_reader_of(const uint8_t *bytes, size_t len)
@@ -30,8 +32,7 @@ LQ_CURSOR_FN struct lq_reader lq_reader_of(const uint8_t *bytes, size_t len)
     return (struct lq_reader){.at = bytes, .left = len};
 }
 
-/* Returns a pointer to the next `len` bytes, inside the bytes being read, or NULL when fewer are
- * left. */
+/* Consumes `len` bytes and returns a pointer to them in the input, or NULL if fewer remain. */
 LQ_CURSOR_FN const uint8_t *lq_read_bytes(struct lq_reader *reader, size_t len)
 {
     const uint8_t *bytes = reader->at;
@@ -44,7 +45,7 @@ LQ_CURSOR_FN const uint8_t *lq_read_bytes(struct lq_reader *reader, size_t len)
     return bytes;
 }
 
-/* Copies the next `len` bytes; leaves `ret_value` as it is when fewer are left. */
+/* Copies the next `len` bytes to `ret_value`, or leaves `ret_value` unchanged if fewer remain. */
 LQ_CURSOR_FN void lq_read_into(struct lq_reader *reader, void *ret_value, size_t len)
 {
     const uint8_t *bytes = lq_read_bytes(reader, len);
@@ -93,7 +94,7 @@ LQ_CURSOR_FN void lq_write_bytes(struct lq_writer *writer, const void *bytes, si
         return;
     }
     if (len == 0) {
-        return; /* `bytes` may be NULL then */
+        return; /* `bytes` may be NULL if `len` is 0 */
     }
     memcpy(writer->at, bytes, len);
     writer->at += len;

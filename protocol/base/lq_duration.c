@@ -15,9 +15,9 @@
 #define HOUR_MS   (60 * MINUTE_MS)
 #define DAY_MS    (24 * HOUR_MS)
 
-/* ---- Reading. */
+/* ---- Parsing. */
 
-/* What a unit may be called; longer names also with an "s" at the end. */
+/* Accepted unit names. Names longer than two letters also accept a plural "s". */
 static const struct {
     const char *name;
     uint32_t ms;
@@ -29,7 +29,7 @@ static const struct {
     {"hour", HOUR_MS}, {"d", DAY_MS},      {"day", DAY_MS},
 };
 
-/* The unit of `len` letters in milliseconds; 0: there is none of that name. */
+/* Returns the length of the named unit in milliseconds, or 0 if the name is unknown. */
 static uint32_t find_unit(const char *name, size_t len)
 {
     for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
@@ -42,7 +42,7 @@ static uint32_t find_unit(const char *name, size_t len)
     return 0;
 }
 
-/* Whole units, or LQ_DURATION_MAX_MS if they are more. */
+/* Converts the integer part of a number to milliseconds, saturating at LQ_DURATION_MAX_MS. */
 static uint64_t read_whole(const char *digits, size_t len, uint64_t per_unit)
 {
     uint64_t value = 0;
@@ -55,8 +55,8 @@ static uint64_t read_whole(const char *digits, size_t len, uint64_t per_unit)
     return value;
 }
 
-/* What is behind the point, rounded up: exact for any number of digits, since it begins with the
- * last. */
+/* Converts the fractional part of a number to milliseconds, rounding up. Working from the last
+ * digit to the first keeps the result exact for any number of digits. */
 static uint64_t read_fraction(const char *digits, size_t len, uint64_t per_unit)
 {
     uint64_t value = 0;
@@ -69,13 +69,14 @@ static uint64_t read_fraction(const char *digits, size_t len, uint64_t per_unit)
     return value + is_more;
 }
 
-/* A number and its unit, which was given or not. */
+/* One component of a duration: a number with an optional unit. */
 struct part {
     uint64_t ms;
-    uint32_t unit_ms; /* 0: none */
+    uint32_t unit_ms; /* 0 if no unit was given */
 };
 
-/* Reads the part at `at`, and returns where the next one begins; NULL: there is none. */
+/* Parses the component at `at`. Returns the start of the next component, or NULL on a syntax error.
+ */
 static const char *read_part(const char *at, struct part *ret_part)
 {
     const char *whole = at, *fraction, *unit;
@@ -106,7 +107,7 @@ static const char *read_part(const char *at, struct part *ret_part)
 bool lq_duration_read(const char *text, uint64_t max_ms, uint64_t *ret_ms)
 {
     const char *at = text + strspn(text, BLANKS);
-    uint32_t unit_ms = UINT32_MAX; /* of the part before */
+    uint32_t unit_ms = UINT32_MAX; /* unit of the previous component */
     uint64_t sum_ms = 0;
 
     at += *at == '+';
@@ -117,7 +118,8 @@ bool lq_duration_read(const char *text, uint64_t max_ms, uint64_t *ret_ms)
         if (at == NULL || part.unit_ms >= unit_ms || (part.unit_ms == 0 && !is_first)) {
             return false;
         }
-        unit_ms = part.unit_ms; /* nothing is shorter than no unit: nothing may follow it */
+        /* units must decrease, so a component without a unit (0) is the last */
+        unit_ms = part.unit_ms;
         sum_ms += part.ms;
         if (sum_ms > max_ms) {
             return false;
@@ -127,12 +129,13 @@ bool lq_duration_read(const char *text, uint64_t max_ms, uint64_t *ret_ms)
     return true;
 }
 
-/* ---- Writing. */
+/* ---- Formatting. */
 
-/* The longest lease of release 0.1.0, which gave all of them in seconds. */
+/* Durations up to this length are printed in seconds. It is the longest lease of release 0.1.0,
+ * which printed all leases in seconds. */
 #define SECONDS_MS (255 * SECOND_MS)
 
-/* Appends a text, behind a blank if there is one already. */
+/* Appends formatted text, preceded by a space if `text` is not empty. */
 __attribute__((format(printf, 3, 4))) static void append(char *text, size_t cap, const char *format,
                                                          ...)
 {
@@ -149,7 +152,7 @@ __attribute__((format(printf, 3, 4))) static void append(char *text, size_t cap,
     va_end(arguments);
 }
 
-/* Appends seconds with as many decimals as they need. */
+/* Appends `ms` as seconds, without trailing zeros. */
 static void append_seconds(char *text, size_t cap, uint64_t ms)
 {
     char decimals[8];
@@ -161,7 +164,8 @@ static void append_seconds(char *text, size_t cap, uint64_t ms)
     append(text, cap, "%" PRIu64 "%.*s s", ms / SECOND_MS, len, decimals);
 }
 
-/* Writes it in seconds if it is no longer than `seconds_ms`, else in all units that it has. */
+/* Formats `ms` as seconds if it is at most `seconds_ms`, and otherwise as days, hours, minutes and
+ * seconds, omitting the zero components. */
 static void write_units(char *ret_text, size_t cap, uint64_t ms, uint64_t seconds_ms)
 {
     static const struct {

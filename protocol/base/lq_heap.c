@@ -3,8 +3,8 @@
 #include "lq_check.h"
 #include "lq_mem.h"
 
-#define SEGMENT  ((size_t)4096) /* entries: 64 KiB */
-#define SMALLEST ((size_t)2)    /* entries that the first segment begins with */
+#define SEGMENT  ((size_t)4096) /* entries per segment (64 KiB) */
+#define SMALLEST ((size_t)2)    /* initial capacity of the first segment */
 #define CHILDREN ((size_t)4)
 
 struct lq_heap_entry {
@@ -50,7 +50,7 @@ static void sift_up(struct lq_heap *heap, size_t place, struct lq_heap_entry val
     put(heap, place, value);
 }
 
-/* The child with the smallest time; `place` has at least one. */
+/* Returns the position of the smallest child. The node at `place` must have a child. */
 static size_t smallest_child(const struct lq_heap *heap, size_t place)
 {
     size_t first = CHILDREN * place + 1, best = first;
@@ -75,7 +75,7 @@ static void sift_down(struct lq_heap *heap, size_t place, struct lq_heap_entry v
     put(heap, place, value);
 }
 
-/* Puts `value` where it belongs, starting from a place that is free. */
+/* Inserts `value` at the vacant position `place` and sifts it up or down to restore heap order. */
 static void sift(struct lq_heap *heap, size_t place, struct lq_heap_entry value)
 {
     if (place > 0 && value.at_ms < entry(heap, (place - 1) / CHILDREN)->at_ms) {
@@ -107,8 +107,8 @@ static void grow(struct lq_heap *heap)
     heap->segments[0] = lq_realloc(heap->segments[0], heap->capacity, sizeof(struct lq_heap_entry));
 }
 
-/* Keeps one spare segment, so that a count that swings around a boundary does not allocate each
- * time. */
+/* Frees unused segments. Keeps one spare, so that a count that oscillates around a segment boundary
+ * does not cause repeated allocations. */
 static void drop_segments(struct lq_heap *heap)
 {
     while (heap->n_segments > heap->count / SEGMENT + 2) {
@@ -156,7 +156,7 @@ uint64_t lq_heap_first_ms(const struct lq_heap *heap)
     return heap->count == 0 ? LQ_NEVER : entry(heap, 0)->at_ms;
 }
 
-/* A breadth-first walk, with the result as its queue. */
+/* Traverses the heap breadth-first, using `ret_nodes` as the queue. */
 size_t lq_heap_up_to(const struct lq_heap *heap, uint64_t at_ms, struct lq_heap_node **ret_nodes,
                      size_t max)
 {

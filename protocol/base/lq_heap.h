@@ -1,6 +1,6 @@
-/* A min-heap of times, or other numbers, whose members know their place, so that any of them can be
- * moved or removed. Four children a node (half the levels of a binary heap), in segments, so that
- * growing never copies the whole heap; the first segment begins small. */
+/* An intrusive min-heap, keyed by times or other integers. Each node records its position, so any
+ * member can be updated or removed. The heap is 4-ary, which halves the depth of a binary heap. It
+ * is stored in segments, so growing never copies the whole heap. The first segment starts small. */
 #ifndef LQ_HEAP_H
 #define LQ_HEAP_H
 
@@ -8,14 +8,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Lives inside the member. */
+/* Embed this node in the structure that is stored in the heap. */
 struct lq_heap_node {
-    uint32_t place; /* LQ_HEAP_OUT while in no heap */
+    uint32_t place; /* position in the heap, or LQ_HEAP_OUT if not in a heap */
 };
 
 #define LQ_HEAP_OUT UINT32_MAX
 
-/* No time: what lq_heap_first_ms gives for an empty heap, and "never" wherever a deadline is told. */
+/* The time value that means "no deadline". lq_heap_first_ms returns it for an empty heap. */
 #define LQ_NEVER UINT64_MAX
 
 static inline uint64_t lq_earlier(uint64_t a_ms, uint64_t b_ms)
@@ -32,34 +32,34 @@ struct lq_heap_entry;
 
 struct lq_heap {
     struct lq_heap_entry **segments;
-    size_t n_segments;   /* allocated */
-    size_t capacity;     /* members that fit into them */
-    size_t cap_segments; /* room in the array of pointers */
-    size_t count;        /* members */
+    size_t n_segments;   /* number of allocated segments */
+    size_t capacity;     /* total capacity of the segments, in members */
+    size_t cap_segments; /* capacity of the `segments` array */
+    size_t count;        /* number of members */
 };
 
 void lq_heap_init(struct lq_heap *heap);
 
-/* Frees the heap; members still inside are merely forgotten. */
+/* Frees the heap's storage. Any remaining members are neither freed nor updated. */
 void lq_heap_done(struct lq_heap *heap);
 
-/* Adds a member that is in no heap. */
+/* Inserts `node`, which must not be in a heap, with the key `at_ms`. */
 void lq_heap_insert(struct lq_heap *heap, struct lq_heap_node *node, uint64_t at_ms);
 
-/* Gives a member of this heap another time. */
+/* Changes the key of `node`, which must be in this heap. */
 void lq_heap_move(struct lq_heap *heap, struct lq_heap_node *node, uint64_t at_ms);
 
-/* Removes a member of this heap. */
+/* Removes `node`, which must be in this heap. */
 void lq_heap_remove(struct lq_heap *heap, struct lq_heap_node *node);
 
-/* The member with the smallest time, or NULL. Among equal times: any. */
+/* Returns the member with the smallest key, or NULL if the heap is empty. Ties are arbitrary. */
 struct lq_heap_node *lq_heap_first(const struct lq_heap *heap);
 
-/* The smallest time, or LQ_NEVER. */
+/* Returns the smallest key, or LQ_NEVER if the heap is empty. */
 uint64_t lq_heap_first_ms(const struct lq_heap *heap);
 
-/* Fills `ret_nodes` with members whose time is at most `at_ms`, `max` of them at most, and returns how
- * many. The first has the smallest time. Takes time in proportion to the result. */
+/* Stores up to `max` members whose key is at most `at_ms` in `ret_nodes`, and returns their number.
+ * The first member has the smallest key. The cost is proportional to the size of the result. */
 size_t lq_heap_up_to(const struct lq_heap *heap, uint64_t at_ms, struct lq_heap_node **ret_nodes,
                      size_t max);
 

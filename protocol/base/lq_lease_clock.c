@@ -2,14 +2,14 @@
 
 #include "lq_planted.h"
 
-/* Attempts to read the time asleep without a pause in between. */
+/* Maximum number of attempts to sample the suspended time without being preempted. */
 #define SAMPLE_ATTEMPTS 4
 
-/* A year. In a time namespace CLOCK_BOOTTIME may have begun a moment ago, while the hardware's
- * clock is behind the corrected one by some thousandths of the time that the machine has run. */
+/* An offset of one year that keeps the result positive. In a time namespace CLOCK_BOOTTIME may be
+ * close to zero, while the raw clock lags the adjusted clock by a few thousandths of the uptime. */
 #define EPOCH_OFFSET_US INT64_C(31536000000000)
 
-/* Whatever other threads learn meanwhile. */
+/* Raises the recorded suspended time, unless another thread has stored a larger value. */
 static void raise_suspended(struct lq_lease_clock *lease_clock, int64_t suspended_ns)
 {
     int64_t known_ns = atomic_load(&lease_clock->suspended_ns);
@@ -19,8 +19,8 @@ static void raise_suspended(struct lq_lease_clock *lease_clock, int64_t suspende
     }
 }
 
-/* Reads the time asleep, at `raw_ns`: if a pause makes that long ago, it counts as not seen. Returns
- * what the hardware's clock says afterwards. */
+/* Samples the suspended time and dates the sample `raw_ns`, so that the sample is already stale if
+ * the thread is preempted meanwhile. Returns a new reading of the raw clock. */
 static int64_t sample(struct lq_lease_clock *lease_clock, int64_t raw_ns,
                       lq_lease_clock_read_fn *read, void *context)
 {

@@ -1,30 +1,32 @@
-/* The clock of leases. Server and client must agree on how long a second is, and the clocks that
- * the system corrects do not: a time service may let them run a tenth too fast or too slow for
- * hours (chrony as Debian sets it up: a twelfth). CLOCK_MONOTONIC_RAW is never corrected, but
- * stands still while the machine sleeps. So the time here is
+/* The clock that measures leases. Server and client must agree on the length of a second, and
+ * NTP-adjusted clocks do not: a time service may slew them by up to 10% for hours (by 1/12 with
+ * Debian's chrony configuration). CLOCK_MONOTONIC_RAW is never adjusted, but it stops while the
+ * machine is suspended. The lease clock is therefore
  *
- *     CLOCK_MONOTONIC_RAW + the time asleep, which is CLOCK_BOOTTIME - CLOCK_MONOTONIC
+ *     CLOCK_MONOTONIC_RAW + suspended time, where suspended time = CLOCK_BOOTTIME - CLOCK_MONOTONIC
  *
- * It never goes back, and is no time of any other clock: only differences mean something.
+ * The clock is monotonic and has an arbitrary epoch, so only differences are meaningful.
  *
- * The time asleep can be misread in one direction only. CLOCK_BOOTTIME is read first, so a pause
- * between the two makes it too small, never too large; and the largest one seen counts. Too large
- * would be for good: a server would end leases early from then on. Too small lets a client believe
- * in its lease for too long, so a look that took LQ_LEASE_CLOCK_SAMPLE_NS is not trusted, and the next
- * call looks again. Until then, what is told is at least the time at which the call began, but for
- * the tenth of the pause by which the clocks may differ.
+ * A sample of the suspended time can err in one direction only. CLOCK_BOOTTIME is read first, so
+ * preemption between the two reads makes the sample too small, never too large, and the largest
+ * sample is kept. An overestimate would be permanent and would make a server expire leases early.
+ * An underestimate lets a client trust its lease for too long, so a sample that took
+ * LQ_LEASE_CLOCK_SAMPLE_NS or longer is not trusted, and the next call samples again. Until then,
+ * the result is no earlier than the start of the call, apart from the slew during the preemption
+ * (at most 10% of its length).
  *
- * One look holds for as long. The machine can't have slept unnoticed: it stops processes well
- * before this clock, and lets them go on well after it. So most calls read a single clock.
+ * A sample stays valid for LQ_LEASE_CLOCK_SAMPLE_NS, so most calls read only one clock. A suspend
+ * cannot go unnoticed in that interval, because the kernel freezes processes well before the raw
+ * clock stops and thaws them well after it restarts.
  *
- * Pure: the clocks are read by the caller's function. Any number of threads may share one. */
+ * This module makes no system calls: a callback reads the clocks. A lease clock is thread-safe. */
 #ifndef LQ_LEASE_CLOCK_H
 #define LQ_LEASE_CLOCK_H
 
 #include <stdatomic.h>
 #include <stdint.h>
 
-/* How long the time asleep is believed, and how exact it is. */
+/* How long a sample of the suspended time stays valid, and also the sample's precision. */
 #define LQ_LEASE_CLOCK_SAMPLE_NS 1000000
 
 enum lq_lease_clock_clock {
@@ -33,26 +35,27 @@ enum lq_lease_clock_clock {
     LQ_LEASE_CLOCK_BOOTTIME = 2,  /* CLOCK_BOOTTIME */
 };
 
-/* Returns the clock's time in nanoseconds. */
+/* Returns the current time of `clock` in nanoseconds. */
 typedef int64_t lq_lease_clock_read_fn(void *context, enum lq_lease_clock_clock clock);
 
 struct lq_lease_clock {
-    _Atomic int64_t suspended_ns; /* the largest seen */
-    _Atomic int64_t sampled_ns;   /* when it was last seen, by CLOCK_MONOTONIC_RAW */
+    _Atomic int64_t suspended_ns; /* largest suspended time sampled so far */
+    _Atomic int64_t sampled_ns;   /* CLOCK_MONOTONIC_RAW time of the latest sample */
 };
 
-/* Nothing was seen. Halved, so that differences stay in range. */
+/* Initializer for a clock without a sample. INT64_MIN is halved so that subtraction cannot
+ * overflow. */
 #define LQ_LEASE_CLOCK_INIT                                                                        \
     {                                                                                              \
         INT64_MIN / 2, INT64_MIN / 2                                                               \
     }
 
-/* The time in microseconds. */
+/* Returns the current lease clock time in microseconds. */
 uint64_t lq_lease_clock_us(struct lq_lease_clock *lease_clock, lq_lease_clock_read_fn *read,
                            void *context);
 
-/* By how many millionths the corrected clock was faster than the hardware, while the one advanced
- * by `monotonic_ns` and the other by `raw_ns`, which is a millisecond at least. */
+/* Returns how much faster the adjusted clock ran than the raw clock, in parts per million. The
+ * arguments are the time that elapsed on each clock. `raw_ns` must be at least one millisecond. */
 int64_t lq_lease_clock_slew_ppm(int64_t raw_ns, int64_t monotonic_ns);
 
 #endif

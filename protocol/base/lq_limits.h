@@ -1,148 +1,165 @@
-/* All limits, each with its reason. Caps that an operator may change are defaults here and options
- * of loquetd. */
+/* All limits, each with its rationale. For a limit that is an option of loquetd, the value here is
+ * the default. */
 #ifndef LQ_LIMITS_H
 #define LQ_LIMITS_H
 
-/* ---- The wire (docs/protocol.md); part of the protocol, not configurable. */
+/* ---- Wire protocol (docs/protocol.md). These limits are not configurable. */
 
-/* Longest key in bytes: room for any path or URL people name locks by, small enough to copy without
- * a thought. */
+/* Maximum key length in bytes: enough for any path or URL used as a lock name, and cheap to copy.
+ */
 #define LQ_KEY_MAX 1024
 
-/* Longest name of a client in bytes, as locks carry it: an address, a blank, and what the client says
- * of itself. What is longer is cut. */
+/* Maximum length in bytes of the client name stored with a lock, which consists of an address, a
+ * space and the client's self-reported name. Longer names are truncated. */
 #define LQ_NAME_MAX 200
 
-/* Largest header of any frame: the answer W. */
+/* Size of the largest frame header, which is that of the WHO response. */
 #define LQ_HEADER_MAX 24
 
-/* Largest frame of either direction: the answer W with its name, whose length is one byte, and key. */
+/* Size of the largest frame in either direction: a WHO response with a name (whose length is a
+ * one-byte field) and a key. */
 #define LQ_FRAME_MAX (LQ_HEADER_MAX + 255 + LQ_KEY_MAX + 1)
 
-/* `wait` and `lease` of A and K are one byte on the wire, in seconds. */
+/* ACQUIRE and RENEW frames encode `wait` and `lease` in seconds, as one byte each. */
 #define LQ_SECONDS_MAX 255
 
-/* Those of S and L are milliseconds: up to a day, which is what a nightly job may take. */
+/* SHARE and EXTEND frames use milliseconds and allow up to one day, enough for a nightly job. */
 #define LQ_WAIT_MAX_MS  86400000
 #define LQ_LEASE_MIN_MS 1000
 #define LQ_LEASE_MAX_MS 86400000
 
-/* Holders that W can ask for by their place, the longest-standing first. */
+/* Highest holder index that a WHO request can query. Index 0 is the oldest holder. */
 #define LQ_HOLDER_INDEX_MAX 999
 
-/* ---- Caps of the lock table (docs/protocol.md, "Caps"). */
+/* ---- Limits of the lock table (see docs/protocol.md). */
 
-/* Keys registered at once. */
+/* Maximum number of keys held at the same time. */
 #define LQ_KEYS_DEFAULT 4000000
 
-/* Waiters on one key: beyond it, waiting longer than 255 s is near certain anyway. */
+/* Maximum number of waiters on one key. A longer queue almost certainly means waiting over 255 s.
+ */
 #define LQ_WAITERS_PER_KEY_DEFAULT 10000
 
-/* Waiters on all keys. */
+/* Maximum number of waiters across all keys. */
 #define LQ_WAITERS_DEFAULT 1000000
 
-/* Bytes of table state, counted as lq_table.h says. */
+/* Maximum size of the table's state in bytes. lq_table.h defines the accounting. */
 #define LQ_STATE_BYTES_DEFAULT (UINT64_C(2) << 30)
 
-/* The longest lease. A lock whose holder died is blocked for as long, and forced recovery has to wait
- * for it. */
+/* Maximum lease. A lock whose holder died stays blocked for up to this long, and forced recovery
+ * must wait as long. */
 #define LQ_LEASE_DEFAULT_MS 3600000
 
-/* The longest quarantine: above the longest lease with its rounding and the margin for clock drift. */
+/* Maximum quarantine. It exceeds the longest lease plus rounding and the margin for clock drift. */
 #define LQ_QUARANTINE_MAX_MS (2 * LQ_LEASE_MAX_MS)
 
-/* ---- Caps of connections. */
+/* ---- Limits of client connections. */
 
-/* Open requests of one connection. */
+/* Maximum number of pending requests per connection. */
 #define LQ_REQUESTS_DEFAULT 65536
 
-/* Unread answers of one connection before its reading is paused. */
+/* The server stops reading from a connection when the client has this many bytes of unread
+ * responses. */
 #define LQ_UNREAD_BYTES_DEFAULT (UINT64_C(64) << 20)
 
-/* Unread answers of all connections before those that do not read are not read from either: the sum
- * of many stalled clients must not exhaust the machine although none of them reaches its own cap. */
+/* When the unread responses of all connections exceed this size, the server stops reading from
+ * every client that is not reading its responses. Otherwise many stalled clients could exhaust
+ * memory while each stays under the per-connection limit. */
 #define LQ_UNREAD_TOTAL_DEFAULT (UINT64_C(1) << 30)
 
-/* How long the reading of a connection may stay paused before it is closed. */
+/* The server closes a connection after reading from it has been paused for this long. */
 #define LQ_UNREAD_TIMEOUT_S_DEFAULT 30
 
-/* ---- Work in one turn of the loop (bound: 10 ms of CPU). Its unit is about a microsecond. */
+/* ---- Work per event loop iteration, which must stay under 10 ms of CPU time. One unit of work is
+ * about one microsecond. */
 
-/* What is taken in before the turn acts. A frame counts 1: most cost less, a queued acquire up
- * to 4. */
+/* Units of input that an iteration accepts before it processes them. A frame counts as one unit:
+ * most frames cost less, and a queued acquire costs up to 4 microseconds. */
 #define LQ_TURN_WORK 1024
 
-/* What a system call (reading, writing, accepting or closing a connection) counts. */
+/* Units of work charged for a system call (read, write, accept or close). */
 #define LQ_TURN_CALL_COST 8
 
-/* Bytes read from one connection at a time: at most 819 requests, by which a turn may exceed its
- * measure. */
+/* Maximum number of bytes per read from a connection. One read holds at most 819 requests, so an
+ * iteration can exceed its budget by that many. */
 #define LQ_READ_BYTES 8192
 
-/* Expired locks removed or handed on in one turn; the rest follows in the next turn, before new
- * requests. */
+/* Maximum number of expired locks that one iteration removes or passes to a waiter. The next
+ * iteration handles the remainder before any new requests. */
 #define LQ_TURN_EXPIRES 512
 
-/* Waiters that are let in beside others in one turn, besides those that come in with a release or an
- * expiry; the rest follows in the next. Each may be on a connection of its own, and so cost a call. */
+/* Maximum number of waiters that one iteration admits as additional shared holders, not counting
+ * those admitted by a release or an expiry. The next iteration admits the remainder. Each waiter
+ * may have its own connection and therefore cost a system call. */
 #define LQ_TURN_ADMITS 512
 
-/* Waits that end in one turn; the rest follows in the next. */
+/* Maximum number of waits that time out in one iteration. The next iteration handles the remainder.
+ */
 #define LQ_TURN_TIMEOUTS 512
 
-/* Requests cancelled, and unsent answers looked at, for sessions that end, in one turn. */
+/* Maximum number of requests canceled and unsent responses inspected for closing sessions in one
+ * iteration. */
 #define LQ_TURN_ENDINGS 512
 
-/* Hash buckets moved in each operation on a map that is being resized: a doubling is over after
- * half as many insertions as lead to the next. A bucket costs two cache misses, about 0.3 us. */
+/* Number of hash buckets that each operation migrates while a map is being resized. At this rate a
+ * doubling completes halfway to the next doubling. A bucket costs two cache misses, about 0.3 us.
+ */
 #define LQ_MAP_STEP 2
 
-/* Locks, or events of the history, that a search looks at in one turn: up to two cache misses each. */
+/* Maximum number of locks or history events that a search examines in one iteration. Each costs up
+ * to two cache misses. */
 #define LQ_TURN_SEARCHED 4096
 
-/* ---- Seeing locks (docs/locks-api.md). */
+/* ---- Lock inspection API (docs/locks-api.md). */
 
-/* Locks, waiters or events in one answer, and bytes of keys in it: it is made in one turn. */
+/* Number of locks, waiters or events per response, and the total size of its keys. These are
+ * bounded because a response is built in a single iteration. */
 #define LQ_PAGE_DEFAULT   50
 #define LQ_PAGE_MAX       250
 #define LQ_PAGE_KEY_BYTES 32768
 
-/* Holders and waiters of one key that an answer may pass over: they are walked in one turn. */
+/* Maximum offset into the holders and waiters of a key. Skipping to the offset walks the list in a
+ * single iteration. */
 #define LQ_PAGE_OFFSET_MAX 20000
 
-/* Searches that are kept up, so that asking again costs little: a few people with a page each. */
+/* Number of prefix searches that are cached to make polling cheap: enough for a few web UI users.
+ */
 #define LQ_SEARCH_CACHE_SIZE 16
 
-/* The smallest history: its quarter for losses has room for several of the largest events. */
+/* Minimum size of the event history. The quarter that is reserved for lost locks must hold several
+ * events of the maximum size. */
 #define LQ_HISTORY_BYTES_MIN 65536
 
-/* Lines of one kind about locks or clients that are logged in a second; the others are counted. */
+/* Maximum number of log lines per second for each kind of message about locks or clients. Further
+ * lines are only counted. */
 #define LQ_LOG_LINES_PER_S 20
 
 /* ---- Time. */
 
-/* Period of simple mode's sweep of expired keys (protocol, "Expiry"). */
+/* Interval at which a standalone server sweeps expired keys (docs/protocol.md, "Expiry"). */
 #define LQ_SWEEP_MS_DEFAULT 5000
 
-/* A connection that was told E, or whose input ended, is closed after its answers left, or after
- * this long. */
+/* After an ERROR frame or the end of input, a connection is closed once its responses are sent, or
+ * after this timeout. */
 #define LQ_LINGER_MS 1000
 
-/* Vanished hosts are noticed within this time (docs/protocol.md, "End of a connection"). */
+/* The server detects an unreachable client host within this time (see docs/protocol.md). */
 #define LQ_VANISHED_MS 15000
 
 /* ---- TLS. */
 
-/* From accepting a connection to the end of its handshake: thousands may be ahead of it. */
+/* Timeout from accepting a connection to completing its handshake. It allows for thousands of
+ * handshakes queued ahead. */
 #define LQ_HANDSHAKE_MS 10000
 
-/* Between the alerts of two handshakes that failed on one port, and how late one comes at most: before
- * a client's 5 s for an attempt are over. */
+/* Minimum interval between the TLS alerts for failed handshakes on one port, and the maximum delay
+ * of an alert. The delay is shorter than a client's 5 s timeout for a connection attempt. */
 #define LQ_ALERT_GAP_MS  20
 #define LQ_ALERT_LATE_MS 4000
 
-/* Connections in their handshake on the peer port, and on the admin port; fewer where that is more
- * than a sixteenth of the descriptors. Those of clients count as connections. */
+/* Maximum number of concurrent handshakes on the peer port, and likewise on the admin port. It is
+ * reduced to 1/16 of the file descriptor limit if that is lower. Handshakes on the client port
+ * count toward the connection limit instead. */
 #define LQ_HANDSHAKES_MAX 1024
 
 #endif

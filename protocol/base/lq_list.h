@@ -1,6 +1,6 @@
-/* A circular, doubly linked list whose links live inside the members. The list itself is one link;
- * an empty list, and a member outside of any list, points to itself. Membership costs no memory
- * beyond the link, removal no search. */
+/* An intrusive, circular, doubly linked list. The list head is itself a link. The head of an empty
+ * list points to itself, and so does a member that is not in a list. Insertion allocates nothing,
+ * and removal takes constant time. */
 #ifndef LQ_LIST_H
 #define LQ_LIST_H
 
@@ -12,7 +12,7 @@ struct lq_list {
     struct lq_list *next, *prev;
 };
 
-/* The structure of type `type` whose field `field` is at `pointer`. */
+/* Returns the structure of type `type` whose member `field` is at `pointer` (container_of). */
 #define LQ_CONTAINER(pointer, type, field) ((type *)((uintptr_t)(pointer)-offsetof(type, field)))
 
 static inline void lq_list_init(struct lq_list *list)
@@ -25,7 +25,7 @@ static inline bool lq_list_is_empty(const struct lq_list *list)
     return list->next == list;
 }
 
-/* Puts `member`, which is in no list, at the end. */
+/* Appends `member`, which must not be in a list. */
 static inline void lq_list_append(struct lq_list *list, struct lq_list *member)
 {
     member->next = list;
@@ -34,7 +34,7 @@ static inline void lq_list_append(struct lq_list *list, struct lq_list *member)
     list->prev = member;
 }
 
-/* Takes `member` out of its list; does nothing when it is in none. */
+/* Removes `member` from its list. Does nothing if `member` is not in a list. */
 static inline void lq_list_remove(struct lq_list *member)
 {
     member->prev->next = member->next;
@@ -42,7 +42,7 @@ static inline void lq_list_remove(struct lq_list *member)
     lq_list_init(member);
 }
 
-/* Takes the first member out and returns it; NULL when the list is empty. */
+/* Removes and returns the first member, or returns NULL if the list is empty. */
 static inline struct lq_list *lq_list_take(struct lq_list *list)
 {
     struct lq_list *first = list->next;
@@ -53,7 +53,8 @@ static inline struct lq_list *lq_list_take(struct lq_list *list)
     return first;
 }
 
-/* Moves all members of `from`, in their order, to the end of `list`; `from` is empty afterwards. */
+/* Moves all members of `from` to the end of `list`, preserving their order and leaving `from`
+ * empty. */
 static inline void lq_list_splice(struct lq_list *list, struct lq_list *from)
 {
     if (lq_list_is_empty(from)) {

@@ -1,6 +1,6 @@
-/* While the map is resized there are two arrays, and the place of a hash follows one rule: in the
- * old array if its bucket there was not moved yet, else in the new one. So each hash has exactly
- * one chain at any time. */
+/* During a resize the map has two bucket arrays. A hash belongs to the old array if its bucket
+ * there has not been migrated yet, and to the new array otherwise. Each hash therefore has exactly
+ * one chain at all times. */
 #include "lq_map.h"
 
 #include "lq_check.h"
@@ -11,7 +11,7 @@
 
 #define BUCKETS_MIN ((size_t)16)
 
-/* A map of this size does not shrink: it would grow again with the next batch of requests. */
+/* A map does not shrink below this size, because the next batch of requests would grow it again. */
 #define BUCKETS_KEPT ((size_t)2048)
 
 void lq_map_init(struct lq_map *map, lq_map_hash_fn *hash, const void *context)
@@ -66,8 +66,8 @@ static void resize(struct lq_map *map, size_t n_buckets)
     map->buckets = lq_calloc(n_buckets, sizeof(struct lq_map_node *));
 }
 
-/* Moves one bucket of the old array. Its nodes' place changes from old to new at the moment `moved`
- * passes it. */
+/* Migrates the next bucket of the old array. Once `moved` is incremented, lookups for the bucket's
+ * nodes go to the new array. */
 static void move_bucket(struct lq_map *map)
 {
     struct lq_map_node *node = map->old[map->moved];
@@ -84,12 +84,12 @@ static bool is_too_empty(const struct lq_map *map)
     return map->n_buckets > BUCKETS_KEPT && map->count < map->n_buckets / 8;
 }
 
-/* Goes on with a resize, or begins one: doubles at one node a bucket, halves at one node in eight
- * buckets. */
+/* Continues or starts a resize. The map doubles when the load factor exceeds 1, and halves when it
+ * falls below 1/8. */
 static void step(struct lq_map *map)
 {
     if (map->count >= map->n_min / 2) {
-        map->n_min = BUCKETS_MIN; /* the nodes that room was reserved for are there */
+        map->n_min = BUCKETS_MIN; /* the reserved space is in use, so the map may shrink again */
     }
     if (map->old == NULL) {
         if (map->count > map->n_buckets) {
@@ -108,7 +108,7 @@ static void step(struct lq_map *map)
     }
 }
 
-/* Mostly there is nothing to do. */
+/* Skips the call to step() in the common case that no resize is needed. */
 static void step_if_due(struct lq_map *map)
 {
     if (map->old != NULL || map->count > map->n_buckets || is_too_empty(map) ||

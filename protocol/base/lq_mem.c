@@ -4,18 +4,20 @@
 
 #include <stdlib.h>
 
-/* Frees after which sorting is worth a call, and the size of the allocation that brings it about:
- * larger than any free list of exact sizes, smaller than what comes from the kernel. */
+/* Consolidation runs after CONSOLIDATE_FREES calls to lq_free. Allocating CONSOLIDATE_BYTES makes
+ * the allocator sort its free chunks: the size is above that of any exact-size bin, but too small
+ * to be served directly by the kernel. */
 #define CONSOLIDATE_FREES 128
 #define CONSOLIDATE_BYTES ((size_t)256 << 10)
 
-/* The client library keeps no state outside of its handles, and is called by any thread: nothing is
- * counted there. */
+/* The client library counts nothing, because it keeps no global state and any thread may call it.
+ */
 #ifdef LOQUET_LIBRARY
 #define COUNT(counter) ((void)0)
 #else
 #define COUNT(counter) ((counter)++)
-/* Of the thread itself: the loop settles what it freed, tests look at what they did. */
+/* The counters are per thread: the event loop acts on its own frees, and a test checks its own
+ * allocations. */
 static _Thread_local uint64_t allocations, frees;
 #endif
 
@@ -53,7 +55,8 @@ void lq_free(void *memory)
 void lq_mem_settle(void)
 {
     if (frees >= CONSOLIDATE_FREES) {
-        void *volatile memory = malloc(CONSOLIDATE_BYTES); /* volatile: not to be optimised away */
+        /* volatile keeps the allocation from being optimized out */
+        void *volatile memory = malloc(CONSOLIDATE_BYTES);
         free(memory);
         frees = 0;
     }

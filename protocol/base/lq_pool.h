@@ -1,28 +1,27 @@
-/* A stock of equally sized pieces of memory, so that what comes and goes with each request costs no
- * allocation once the stock has warmed up. Keeps at most `keep` idle pieces; the rest goes back to
- * the system. */
+/* A pool of fixed-size memory blocks. Once the pool is warm, per-request objects need no
+ * allocation. The pool caches at most `keep` idle blocks and frees any others. */
 #ifndef LQ_POOL_H
 #define LQ_POOL_H
 
 #include <stddef.h>
 
 struct lq_pool {
-    void *idle; /* each idle piece begins with a pointer to the next */
+    void *idle; /* free list; each idle block starts with a pointer to the next */
     size_t n_idle;
     size_t keep;
-    size_t size; /* of a piece, in bytes */
+    size_t size; /* block size in bytes */
 };
 
-/* `size`: at least that of a pointer. */
+/* Initializes an empty pool. `size` must be at least the size of a pointer. */
 void lq_pool_init(struct lq_pool *pool, size_t size, size_t keep);
 
-/* Frees the idle pieces; those in use are the user's to give back before. */
+/* Frees the idle blocks. The caller must first return all blocks that are in use. */
 void lq_pool_done(struct lq_pool *pool);
 
-/* Returns a piece, contents undefined; never NULL. */
+/* Returns an uninitialized block. Never returns NULL. */
 void *lq_pool_get(struct lq_pool *pool);
 
-/* Takes a piece back. */
+/* Returns a block to the pool. */
 void lq_pool_put(struct lq_pool *pool, void *block);
 
 #endif

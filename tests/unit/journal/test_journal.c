@@ -1,14 +1,14 @@
-/* The journal without any damage: what is written is read back, at all sizes around the boundaries
- * of sectors and segments; segments are begun, deleted and gone on with. */
+/* Tests of an undamaged journal: records are read back as written, at all sizes around sector and
+ * segment boundaries, and segments are started, deleted and resumed correctly. */
 #include "lq_mem.h"
 #include "support/journal_rig.h"
 
 #define SEGMENT ((uint64_t)16 * LQ_SECTOR)
 
-/* Payload of an entry that fills the body of one sector together with the batch's head. */
+/* Payload size at which one entry and the batch head exactly fill a sector's body. */
 #define ONE_SECTOR (LQ_SECTOR_BODY - LQ_BATCH_HEAD - LQ_RECORD_HEAD)
 
-/* What was written comes back; both sides see the same state. */
+/* Checks that a scan replays all written records and reaches the same state as the writer. */
 static void check_all(const struct rig *rig)
 {
     const struct lq_journal_tail *tail = &rig->journal.placed;
@@ -116,7 +116,7 @@ START_TEST(the_check_of_an_entry_covers_every_field)
 }
 END_TEST
 
-/* The bytes of one small journal, as a number: a change of it is a change of the format. */
+/* Pins the fingerprint of a small journal. If it changes, the on-disk format has changed. */
 START_TEST(the_on_disk_format_is_stable)
 {
     static const uint8_t bytes[600] = "payload";
@@ -145,7 +145,7 @@ END_TEST
 
 /* ---- Sizes. */
 
-/* Behind the body there are zeros, not what an earlier batch left in the buffer. */
+/* Checks that the last sector is padded with zeros, not with leftovers of an earlier batch. */
 static void check_padding(const struct lq_journal_write *write, size_t body)
 {
     size_t in_last = body - (write->len / LQ_SECTOR - 1) * LQ_SECTOR_BODY;
@@ -154,7 +154,7 @@ static void check_padding(const struct lq_journal_write *write, size_t body)
     }
 }
 
-/* Batches of one entry of every size: one sector as long as it fits, then two, then three. */
+/* Writes single-entry batches of every size, which take one, then two, then three sectors. */
 START_TEST(a_batch_takes_as_many_sectors_as_it_needs)
 {
     struct rig rig;
@@ -171,7 +171,7 @@ START_TEST(a_batch_takes_as_many_sectors_as_it_needs)
         files_write(&rig.files, &write);
         lq_journal_durable(&rig.journal);
         check_all(&rig);
-        if (rig.files.n == 20) { /* begin again */
+        if (rig.files.n == 20) { /* start over with an empty journal */
             rig_done(&rig);
             rig_init(&rig, LQ_JOURNAL_SEGMENT_MIN, len);
             rig_put_term(&rig, 1, 0);
@@ -182,8 +182,8 @@ START_TEST(a_batch_takes_as_many_sectors_as_it_needs)
 }
 END_TEST
 
-/* A segment's last batch ends around its end, with every number of sectors left and around every
- * boundary of the last one. */
+/* For each number of free sectors, writes a batch that is one byte smaller than the free space,
+ * fits exactly, or is one byte too large. */
 START_TEST(a_batch_goes_to_the_next_segment_when_it_does_not_fit)
 {
     size_t room = (LQ_JOURNAL_SEGMENT_MIN - 2 * LQ_SECTOR) / LQ_SECTOR;
@@ -223,7 +223,7 @@ START_TEST(a_batch_is_at_most_a_segment)
     rig_flush(&rig);
     ck_assert_uint_eq(rig.files.n, 2);
     check_all(&rig);
-    rig_append(&rig, most - 9); /* the record of 9 bytes goes to the last byte */
+    rig_append(&rig, most - 9); /* the 9-byte BOOT record then fills the segment exactly */
     ck_assert(rig_try(&rig, boot));
     boot.boot = 2;
     ck_assert(!rig_try(&rig, boot));
@@ -235,7 +235,7 @@ START_TEST(a_batch_is_at_most_a_segment)
 }
 END_TEST
 
-/* A leader with larger segments makes such entries. */
+/* A leader that is configured with larger segments can send such an entry. */
 START_TEST(an_oversized_entry_gets_a_larger_segment)
 {
     size_t most = lq_journal_entry_max(LQ_JOURNAL_SEGMENT_MIN);
@@ -258,7 +258,7 @@ START_TEST(an_oversized_entry_gets_a_larger_segment)
 }
 END_TEST
 
-/* Entries of random sizes in batches of random sizes, a batch gathering while one is in flight. */
+/* Writes entries and batches of random sizes, adding to the next batch while one is in flight. */
 START_TEST(random_batches_round_trip)
 {
     struct rig rig;
@@ -270,7 +270,7 @@ START_TEST(random_batches_round_trip)
         rig_append(&rig, lq_rand_below(&rig.rand, 900));
         write = rig_finish(&rig);
         for (uint64_t n = lq_rand_below(&rig.rand, 5); n > 0; n--) {
-            rig_append(&rig, lq_rand_below(&rig.rand, 60)); /* for the next batch */
+            rig_append(&rig, lq_rand_below(&rig.rand, 60)); /* goes into the next batch */
         }
         files_write(&rig.files, &write);
         lq_journal_durable(&rig.journal);
@@ -292,7 +292,7 @@ START_TEST(batching_does_not_allocate_once_warm)
             rig_append(&rig, 300);
         }
         rig_flush(&rig);
-        if (round == 1) { /* both buffers have been used */
+        if (round == 1) { /* both buffers have grown by now */
             allocations = lq_mem_allocations();
         }
     }
@@ -303,7 +303,7 @@ END_TEST
 
 /* ---- Segments. */
 
-/* Six segments; marks let the oldest ones go, one by one. */
+/* Writes six segments, then deletes one by one those that a snapshot mark covers. */
 START_TEST(old_segments_are_deletable_once_a_mark_covers_them)
 {
     uint64_t last[7] = {0}, number;
@@ -317,12 +317,14 @@ START_TEST(old_segments_are_deletable_once_a_mark_covers_them)
         last[rig.files.n] = rig.journal.placed.last.index;
     }
     ck_assert_uint_eq(lq_journal_deletable(&rig.journal, 1), 0);
-    ck_assert_uint_eq(lq_journal_deletable(&rig.journal, UINT64_MAX), 0); /* no mark */
+    ck_assert_uint_eq(lq_journal_deletable(&rig.journal, UINT64_MAX), 0); /* there is no mark yet */
     rig_put_term(&rig, 9, 3);
     rig_put_mark(&rig, last[2], 1);
-    ck_assert_uint_eq(lq_journal_deletable(&rig.journal, UINT64_MAX), 0); /* not finished */
+    /* the mark is not durable yet */
+    ck_assert_uint_eq(lq_journal_deletable(&rig.journal, UINT64_MAX), 0);
     rig_flush(&rig);
-    ck_assert_uint_eq(lq_journal_deletable(&rig.journal, last[1]), 0); /* kept for followers */
+    /* still needed for followers */
+    ck_assert_uint_eq(lq_journal_deletable(&rig.journal, last[1]), 0);
     ck_assert_uint_eq(lq_journal_deletable(&rig.journal, last[1] + 1), 1);
     while ((number = lq_journal_deletable(&rig.journal, UINT64_MAX)) != 0) {
         ck_assert_uint_eq(number, rig.files.names[0]);
@@ -331,13 +333,13 @@ START_TEST(old_segments_are_deletable_once_a_mark_covers_them)
         check_all(&rig);
     }
     ck_assert_uint_eq(rig.files.names[0], 3);
-    files_remove(&rig.files, 0); /* one too many */
+    files_remove(&rig.files, 0); /* delete a segment that is still needed */
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_OLDEST_MISSING);
     rig_done(&rig);
 }
 END_TEST
 
-/* A mark that gathers while the batch before is in flight is not durable with that one. */
+/* A mark that is added while a batch is in flight does not become durable with that batch. */
 START_TEST(a_mark_counts_when_its_own_batch_is_durable)
 {
     struct lq_journal_write write;
@@ -363,7 +365,7 @@ START_TEST(a_mark_counts_when_its_own_batch_is_durable)
 }
 END_TEST
 
-/* The newest segment alone tells term, vote, boot counter and mark. */
+/* The newest segment's header alone restores the term, vote, boot number and snapshot mark. */
 START_TEST(the_newest_segment_is_enough_when_the_mark_is_at_the_end)
 {
     struct reading reading;
@@ -390,7 +392,7 @@ START_TEST(the_newest_segment_is_enough_when_the_mark_is_at_the_end)
 }
 END_TEST
 
-/* Goes on in the journal that the files hold, as a new process does. */
+/* Scans the files and resumes the journal, as a restarted process does. */
 static void resume(struct rig *rig, enum lq_journal_verdict verdict)
 {
     struct reading reading;
@@ -413,7 +415,7 @@ START_TEST(a_clean_journal_resumes_in_its_last_segment)
         check_all(&rig);
         resume(&rig, LQ_JOURNAL_CLEAN);
     }
-    ck_assert_uint_eq(rig.files.n, 3); /* 29 batches, 14 in a segment */
+    ck_assert_uint_eq(rig.files.n, 3); /* 29 batches at 14 per segment */
     rig_done(&rig);
 }
 END_TEST
@@ -446,7 +448,8 @@ START_TEST(a_torn_journal_resumes_in_a_new_segment)
 }
 END_TEST
 
-/* Dying between the rename of a segment and the seal of the one before. */
+/* Simulates a crash after a segment was renamed into place, but before its predecessor was sealed.
+ */
 START_TEST(a_segment_without_a_sealed_predecessor_takes_no_batches)
 {
     struct rig rig;

@@ -1,21 +1,22 @@
-/* Crashes at random. A simulated disk takes one write at a time, as the journal asks for; a crash
- * cuts it short, so that any of its sectors may have arrived, and an entry of the directory may be
- * there or not. After each crash exactly the records of durable batches are there, and those of the
- * batch in flight if all of its sectors were. LQ_OPS is the number of batches. */
+/* Randomized crash test. A simulated disk performs the journal's writes one at a time. A crash
+ * interrupts a write, so any subset of its sectors may be on disk, and a directory entry may or may
+ * not exist. After each crash, the scan must return exactly the records of the durable batches,
+ * plus those of the in-flight batch if all of its sectors were written. LQ_OPS sets the number of
+ * batches. */
 #include "support/journal_rig.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #define BYTES_MAX       2500
-#define JOURNAL_BATCHES 2500 /* batches before a journal ends and another begins */
+#define JOURNAL_BATCHES 2500 /* batches per journal; then the test starts a new journal */
 
 struct crash {
     struct rig rig;
-    size_t n_durable; /* records whose batch is durable */
+    size_t n_durable; /* number of records in durable batches */
     uint64_t crashes, torn, whole, lost, deleted, half_begun, restarts;
-    bool is_whole;    /* the batch in flight reached the disk as a whole */
-    bool has_remains; /* of a torn batch, at the end of the newest segment */
+    bool is_whole;    /* every sector of the in-flight batch reached the disk */
+    bool has_remains; /* the newest segment ends with the remains of a torn batch */
     uint8_t bytes[BYTES_MAX];
 };
 
@@ -24,13 +25,13 @@ static bool happens(struct crash *crash, uint64_t one_in)
     return lq_rand_below(&crash->rig.rand, one_in) == 0;
 }
 
-/* ---- What the log must be: all records ever, replayed without any cleverness. */
+/* ---- Reference model: the log that results from naively replaying every record ever written. */
 
 #define LOG_MAX 50000
 
 struct plain_log {
     uint64_t first, last;
-    uint64_t fingerprints[LOG_MAX]; /* of entries first to last */
+    uint64_t fingerprints[LOG_MAX]; /* entry fingerprints, valid from index `first` to `last` */
 };
 
 static void replay(struct plain_log *log, const struct trace *trace)
@@ -50,7 +51,7 @@ static void replay(struct plain_log *log, const struct trace *trace)
     }
 }
 
-/* The log that a receiver of records builds, by the rule that lq_journal.h states. */
+/* The log that a scan callback builds by following the contract of lq_journal_on_record. */
 struct built_log {
     struct reading reading;
     struct plain_log log;
@@ -84,7 +85,8 @@ static void check_log(const struct built_log *built, const struct trace *trace)
 
 /* ---- Crashes. */
 
-/* A new process: recovers, checks, goes on. What was not durable is gone from the trace. */
+/* Simulates a restart: scans and checks the journal, then resumes it. Drops the records that did
+ * not reach the disk from the trace. */
 static void recover(struct crash *crash)
 {
     static struct built_log built;
@@ -119,7 +121,7 @@ static void recover(struct crash *crash)
     rig_put_boot(rig, rig->journal.state.tail.boot + 1);
 }
 
-/* Any of the sectors of a write arrive. Returns whether all did. */
+/* Writes a random subset of the sectors of `write`. Returns true if all were written. */
 static bool write_some(struct crash *crash, const struct lq_journal_write *write)
 {
     uint8_t *at = files_find(&crash->rig.files, write->number) + write->offset;
@@ -135,7 +137,8 @@ static bool write_some(struct crash *crash, const struct lq_journal_write *write
     return is_whole;
 }
 
-/* ---- Steps of a life; each returns false when the process died in it. */
+/* ---- Steps of the simulated process. Each returns false if the process crashed during the step.
+ */
 
 static bool begin_segment(struct crash *crash)
 {
@@ -143,7 +146,7 @@ static bool begin_segment(struct crash *crash)
     struct lq_journal_write header, seal;
     lq_journal_begin_segment(&rig->journal, lq_rand_next(&rig->rand) | 1, &header, &seal);
     if (rig->files.n > 0 && happens(crash, 10)) {
-        return false; /* the file has no name yet */
+        return false; /* crash before the file is renamed into place */
     }
     (void)files_add(&rig->files, header.number, (size_t)rig->journal.segment_bytes);
     files_write(&rig->files, &header);
@@ -174,7 +177,7 @@ static bool flush(struct crash *crash)
         rig->written.items[rig->n_finished].segment = write.number;
         rig->written.items[rig->n_finished].seq = rig->journal.segment.seq;
     }
-    if (happens(crash, 2)) { /* the next batch gathers already */
+    if (happens(crash, 2)) { /* add a record to the next batch while this one is in flight */
         struct lq_journal_record record =
             random_record(&rig->rand, &rig->journal.state, crash->bytes, BYTES_MAX);
         (void)rig_try(rig, record);
@@ -225,7 +228,7 @@ static bool run_batch(struct crash *crash)
             break;
         }
     }
-    if (rig->files.n > FILES_MAX - 8) { /* nothing went for long */
+    if (rig->files.n > FILES_MAX - 8) { /* force a snapshot so that segments can be deleted */
         const struct lq_journal_tail *tail = &rig->journal.state.tail;
         struct lq_journal_record mark = {
             .kind = LQ_JOURNAL_RESTART, .index = tail->last.index + 1, .term = tail->term};
@@ -234,7 +237,7 @@ static bool run_batch(struct crash *crash)
     return flush(crash) && (!happens(crash, 3) || delete_old(crash)) && !happens(crash, 30);
 }
 
-/* A journal of a few thousand batches, from its bootstrap on. */
+/* Runs a new journal for `batches` batches, recovering after every crash. */
 static void run_journal(struct crash *crash, uint64_t stream, uint64_t batches)
 {
     rig_init(&crash->rig, LQ_JOURNAL_SEGMENT_MIN, stream);

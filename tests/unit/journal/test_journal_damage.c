@@ -1,11 +1,11 @@
-/* Damage to stored journals: torn last batches are told apart from rot, and rot is found wherever
- * it is. */
+/* Tests of damaged journals: the scan distinguishes a torn last batch from corruption, and detects
+ * corruption anywhere. */
 #include "support/journal_rig.h"
 
 #define SEGMENT ((uint64_t)16 * LQ_SECTOR)
 
-/* Three segments, all kinds of records, batches of one to seven sectors, and room behind the last
- * batch, which takes three sectors. */
+/* Builds a journal of three segments, with all kinds of records and batches of one to seven
+ * sectors. The last batch takes three sectors and is followed by free space. */
 static void build(struct rig *rig, uint64_t stream)
 {
     rig_init(rig, SEGMENT, stream);
@@ -19,7 +19,8 @@ static void build(struct rig *rig, uint64_t stream)
         rig_append(rig, 10);
         if (i % 4 == 0) {
             rig_put_term(rig, i, i % 3);
-            rig_put_entry(rig, rig->journal.state.tail.last.index, 300); /* replaces one */
+            /* replaces the last entry */
+            rig_put_entry(rig, rig->journal.state.tail.last.index, 300);
         }
         if (i == 6) {
             rig_put_mark(rig, 1, 1);
@@ -39,8 +40,8 @@ static uint8_t *newest(const struct rig *rig)
 
 /* ---- Torn batches. */
 
-/* The last batch has `n` sectors. All subsets of them reached the disk: none is a clean end, all a
- * whole batch, and anything else is torn. */
+/* Tries every subset of the `n` sectors of the last batch. The journal is clean if none or all of
+ * them reached the disk, and torn otherwise. */
 static void tear_in_all_ways(size_t n, bool is_payload_zero)
 {
     static const uint8_t zeros[4096];
@@ -90,8 +91,8 @@ START_TEST(any_subset_of_the_sectors_of_the_last_batch)
 }
 END_TEST
 
-/* A torn batch tells its length in its head. A sector behind it is none of its own, even with the
- * stamp of one. */
+/* A torn batch's head gives its length. A sector beyond that length is corruption, even if it has
+ * the batch's stamp. */
 START_TEST(data_after_a_torn_batch_is_corruption)
 {
     struct lq_writer writer;
@@ -104,13 +105,14 @@ START_TEST(data_after_a_torn_batch_is_corruption)
     writer = lq_writer_of(newest(&rig) + end + LQ_SECTOR_BODY, LQ_SECTOR_STAMP);
     lq_write_u32(&writer, lq_batch_stamp(rig.journal.segment.salt, rig.journal.segment.seq, 3));
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_STRAY);
-    memset(newest(&rig) + end - (size_t)3 * LQ_SECTOR, 0, LQ_SECTOR); /* its head is lost, too */
+    /* without the head, the length is unknown */
+    memset(newest(&rig) + end - (size_t)3 * LQ_SECTOR, 0, LQ_SECTOR);
     expect(&rig.files, LQ_JOURNAL_TORN, LQ_JOURNAL_OK);
     rig_done(&rig);
 }
 END_TEST
 
-/* A sector is written as a whole or not at all, so a part of one is rot. */
+/* Sector writes are atomic, so a partially written sector is corruption. */
 START_TEST(a_partial_sector_is_corruption)
 {
     struct rig rig;
@@ -131,9 +133,10 @@ START_TEST(a_partial_sector_is_corruption)
 }
 END_TEST
 
-/* ---- Rot. */
+/* ---- Corruption. */
 
-/* One flipped bit of each byte, zeros too; from LQ_OPS=100000 on each bit of each byte. */
+/* Flips one random bit in every byte, including the unused space. With LQ_OPS of 100000 or more,
+ * flips every bit. */
 START_TEST(every_flipped_bit_is_found)
 {
     uint64_t tries = lq_test_number("LQ_OPS", 1) < 100000 ? 1 : 8;
@@ -159,8 +162,8 @@ START_TEST(every_flipped_bit_is_found)
 }
 END_TEST
 
-/* The same with a torn last batch: what is left of it may rot unseen, since it is dropped anyway,
- * but it never comes back, and nothing else goes. */
+/* Flips bits in a journal whose last batch is torn. A flip inside the torn batch may go undetected,
+ * because the batch is dropped anyway, but it never revives that batch or loses another record. */
 START_TEST(a_flipped_bit_beside_a_torn_batch_changes_no_record)
 {
     struct rig rig;
@@ -190,8 +193,8 @@ START_TEST(a_flipped_bit_beside_a_torn_batch_changes_no_record)
 }
 END_TEST
 
-/* Whole sectors: zeroed, filled with noise, with another sector, exchanged. Only a zeroed sector of
- * the last batch can't be told from a torn one; everything else that changes a byte is found. */
+/* Zeroes a sector, fills it with noise, overwrites it with another sector, or swaps two sectors. A
+ * zeroed sector in the last batch looks like a torn write. Every other change must be detected. */
 START_TEST(corrupt_sectors_are_found)
 {
     size_t n = SEGMENT / LQ_SECTOR;
@@ -240,7 +243,7 @@ START_TEST(a_wrong_file_size_is_found)
     for (size_t i = 0; i < rig.files.n; i++) {
         for (size_t len = 0; len < SEGMENT; len += len < 1100 ? 1 : 171) {
             struct files files;
-            uint8_t *shorter = malloc(len + 1); /* + 1: not an empty one */
+            uint8_t *shorter = malloc(len + 1); /* + 1 avoids malloc(0) */
             files_copy(&files, &rig.files);
             memcpy(shorter, files.bytes[i], len);
             free(files.bytes[i]);
@@ -254,7 +257,8 @@ START_TEST(a_wrong_file_size_is_found)
 }
 END_TEST
 
-/* ---- Seals: the end of a segment that has a successor is known, so nothing of it can be torn. */
+/* ---- Seals. The end of a segment with a successor is known, so its last batch cannot pass as
+ * torn. */
 
 START_TEST(a_lost_batch_before_a_seal_is_found)
 {
@@ -279,7 +283,7 @@ START_TEST(a_lost_batch_before_a_seal_is_found)
 }
 END_TEST
 
-/* Without the seal the successor's header still tells the end. */
+/* Even without a seal, the successor's header records where the segment ended. */
 START_TEST(a_lost_batch_before_an_empty_successor_is_found)
 {
     struct rig rig;

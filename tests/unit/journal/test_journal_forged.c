@@ -1,10 +1,11 @@
-/* Bytes with right checksums that no journal would write: heads, headers, seals and records made by
- * hand. Each fault has its case. */
+/* Tests with forged batch heads, segment headers, seals and records: their checksums are correct,
+ * but no journal would write them. Each fault has a test case. */
 #include "support/journal_rig.h"
 
 #define SEGMENT ((uint64_t)16 * LQ_SECTOR)
 
-/* Terms 1 and 3 along a log of 9 entries, term 5 with a vote for 2, a mark at 4, boot 7. */
+/* Builds a journal with 9 entries in terms 1 and 3, a snapshot mark at index 4, boot number 7, and
+ * current term 5 with a vote for node 2. */
 static void build(struct rig *rig)
 {
     rig_init(rig, SEGMENT, 0);
@@ -22,7 +23,7 @@ static void build(struct rig *rig)
     rig_flush(rig);
 }
 
-/* A batch of `len` bytes (one sector) behind the good ones, numbered `seq`. */
+/* Appends a one-sector batch with `len` bytes of records and the sequence number `seq`. */
 static uint8_t *forge(struct rig *rig, const uint8_t *records, size_t len, uint64_t seq)
 {
     uint8_t *sector = rig->files.bytes[0] + rig->journal.segment.end;
@@ -31,14 +32,14 @@ static uint8_t *forge(struct rig *rig, const uint8_t *records, size_t len, uint6
     return sector;
 }
 
-/* Writes checksums of a batch anew after its bytes were changed. */
+/* Recomputes the checksum of a modified batch. */
 static void update_checksum(const struct rig *rig, uint8_t *sector)
 {
     struct lq_writer writer = lq_writer_of(sector, 8);
     lq_write_u64(&writer, lq_batch_checksum(sector, LQ_SECTOR, rig->journal.segment.salt));
 }
 
-/* What the scan says to one forged record behind the good ones. */
+/* Appends a forged record to a valid journal, and returns the fault that the scan reports. */
 static enum lq_journal_fault fault_of(const struct lq_journal_record *record)
 {
     uint8_t bytes[LQ_RECORD_HEAD + 64];
@@ -98,7 +99,7 @@ START_TEST(entries)
     ck_assert_int_eq(fault_of(&record), LQ_JOURNAL_ENTRY_CHECK);
     ck_assert_int_eq(fault_of_entry(10, 3), LQ_JOURNAL_OK);
     ck_assert_int_eq(fault_of_entry(10, 4), LQ_JOURNAL_OK);
-    ck_assert_int_eq(fault_of_entry(5, 1), LQ_JOURNAL_OK); /* replaces 5 to 9 */
+    ck_assert_int_eq(fault_of_entry(5, 1), LQ_JOURNAL_OK); /* replaces entries 5 to 9 */
     ck_assert_int_eq(fault_of_entry(5, 5), LQ_JOURNAL_OK);
     ck_assert_int_eq(fault_of_entry(0, 5), LQ_JOURNAL_ENTRY_GAP);
     ck_assert_int_eq(fault_of_entry(11, 5), LQ_JOURNAL_ENTRY_GAP);
@@ -151,7 +152,7 @@ START_TEST(marks)
 }
 END_TEST
 
-/* Records cut short, with lengths beyond the batch, of unknown kinds. */
+/* Records that are truncated, extend past their batch, or have an unknown kind. */
 START_TEST(malformed_records)
 {
     struct lq_journal_record record = {.kind = LQ_JOURNAL_TERM, .term = 9};
@@ -163,7 +164,7 @@ START_TEST(malformed_records)
         (void)forge(&rig, bytes, cut, 2);
         expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_RECORD);
     }
-    (void)forge(&rig, bytes, len + 1, 2); /* kind 0 behind it */
+    (void)forge(&rig, bytes, len + 1, 2); /* the extra byte is a record of kind 0 */
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_RECORD);
     for (unsigned kind = 0; kind < 256; kind += kind == 0 ? 6 : 1) {
         bytes[0] = (uint8_t)kind;
@@ -174,7 +175,7 @@ START_TEST(malformed_records)
     for (uint32_t beyond = 9; beyond != 0; beyond = beyond < 1000 ? beyond + 1 : beyond << 1) {
         record.len = beyond;
         (void)lq_journal_record_write(&record, bytes);
-        (void)forge(&rig, bytes, sizeof bytes, 2); /* 8 bytes are there */
+        (void)forge(&rig, bytes, sizeof bytes, 2); /* only 8 bytes of payload follow */
         expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_RECORD);
     }
     rig_done(&rig);
@@ -194,7 +195,7 @@ START_TEST(heads_of_batches)
     update_checksum(&rig, sector);
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_STAMP);
     sector = forge(&rig, boot, sizeof boot, 2);
-    sector[8] ^= 1; /* its magic */
+    sector[8] ^= 1; /* corrupt the magic number */
     writer = lq_writer_of(sector + 24, 4);
     lq_write_u32(&writer, lq_batch_head_check(sector, rig.journal.segment.salt));
     update_checksum(&rig, sector);
@@ -210,7 +211,7 @@ START_TEST(heads_of_batches)
 }
 END_TEST
 
-/* A head with a right check and any length: never believed beyond the segment's end. */
+/* A batch length that extends past the segment is rejected, even if the head check is correct. */
 START_TEST(lengths_of_batches)
 {
     static const uint32_t lens[] = {LQ_SECTOR_BODY * 12, LQ_SECTOR_BODY * 14, 1U << 20, 1U << 31,
@@ -286,7 +287,7 @@ START_TEST(invalid_headers)
 }
 END_TEST
 
-/* Every bit of a header or seal counts, reserved ones too. */
+/* Flipping any bit of a header or seal, including a reserved bit, invalidates it. */
 START_TEST(bits_of_headers_and_seals)
 {
     const struct lq_journal_seal seal = {
@@ -330,7 +331,7 @@ START_TEST(a_newer_format_version_is_reported)
 }
 END_TEST
 
-/* Each fault is told in words of its own. */
+/* Each fault has a distinct message. */
 START_TEST(every_fault_has_a_text)
 {
     for (int i = 0; i <= LQ_JOURNAL_MARK_NOT_IN_LOG; i++) {

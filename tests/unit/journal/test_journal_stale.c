@@ -1,5 +1,5 @@
-/* Which segments there are: missing ones, stale ones, those of others, and what a crash can leave
- * of a change of segments. */
+/* Tests of the set of segments: missing segments, stale segments, segments of another node or
+ * cluster, and crashes while switching to a new segment. */
 #include "support/journal_rig.h"
 
 #include <signal.h>
@@ -42,7 +42,7 @@ START_TEST(a_segment_missing_anywhere_is_found)
 }
 END_TEST
 
-/* A crash before the directory was durable: the segment may be gone, nothing was in it. */
+/* After a crash before the directory was synced, the new and still empty segment may be missing. */
 START_TEST(an_unreferenced_newest_segment_may_be_missing)
 {
     struct rig rig;
@@ -56,7 +56,7 @@ START_TEST(an_unreferenced_newest_segment_may_be_missing)
 }
 END_TEST
 
-/* Oldest segments go one by one, so any number of them can be missing, as far as a mark covers. */
+/* Segments are deleted oldest first, so any prefix that a snapshot mark covers may be missing. */
 START_TEST(deleted_segments_leave_no_gap)
 {
     struct rig rig;
@@ -87,7 +87,7 @@ START_TEST(a_segment_under_the_name_of_another_is_found)
 }
 END_TEST
 
-/* An older copy of a segment, as from a backup, in place of the newer one. */
+/* Replaces a segment with an older copy of itself, as if restored from a backup. */
 START_TEST(an_older_copy_of_a_sealed_segment_is_found)
 {
     struct rig rig;
@@ -97,14 +97,14 @@ START_TEST(an_older_copy_of_a_sealed_segment_is_found)
     grow(&rig, 3);
     memcpy(rig.files.bytes[1], old.bytes[1], SEGMENT);
     expect(&rig.files, LQ_JOURNAL_CORRUPT, LQ_JOURNAL_BATCH_LOST);
-    files_remove(&rig.files, 2); /* alone, it is a journal that was true once */
+    files_remove(&rig.files, 2); /* without the successor, this is a valid earlier journal */
     expect(&rig.files, LQ_JOURNAL_CLEAN, LQ_JOURNAL_OK);
     files_done(&old);
     rig_done(&rig);
 }
 END_TEST
 
-/* Two lives that went apart in segment 2: no segment of the one fits the other. */
+/* Two journals diverge in segment 2. From there on, no segment of one is accepted in the other. */
 START_TEST(segments_of_a_diverged_journal_are_found)
 {
     struct rig rig;
@@ -115,7 +115,7 @@ START_TEST(segments_of_a_diverged_journal_are_found)
     grow(&rig, 2);
     files_copy(&other, &rig.files);
     grow(&rig, 4);
-    mixed = rig.files; /* the other life goes on in the copies */
+    mixed = rig.files; /* the second journal continues from the copied files */
     rig.files = other;
     other = mixed;
     lq_journal_done(&rig.journal);
@@ -158,7 +158,7 @@ START_TEST(segments_of_another_node_or_cluster_are_found)
 }
 END_TEST
 
-/* What the scan says when one field of the second segment's header is another one. */
+/* Changes one field of the second segment's header, and expects the scan to report `fault`. */
 #define EXPECT_WITH(fault, change)                                                                 \
     do {                                                                                           \
         struct lq_journal_header header = good;                                                    \
@@ -189,7 +189,7 @@ START_TEST(a_header_that_does_not_continue_the_previous_segment_is_found)
 }
 END_TEST
 
-/* What the scan says when one field of the first segment's seal is another one. */
+/* Changes one field of the first segment's seal, and expects the scan to report `fault`. */
 #define EXPECT_SEAL_WITH(fault, change)                                                            \
     do {                                                                                           \
         struct lq_journal_seal seal = good;                                                        \
@@ -219,10 +219,10 @@ START_TEST(a_seal_of_another_segment_is_found)
 }
 END_TEST
 
-/* ---- A torn batch in front of a later segment. */
+/* ---- A torn batch followed by a later segment. */
 
-/* A journal with a torn batch, with which a new process went on. Returns the torn write as it would
- * have been whole. */
+/* Builds a journal that was resumed after a torn batch. Returns the complete write that was torn.
+ */
 static struct lq_journal_write build_torn(struct rig *rig, uint8_t ret_whole[4 * LQ_SECTOR])
 {
     struct lq_journal_write write;
@@ -262,7 +262,8 @@ START_TEST(a_torn_batch_that_was_dropped_does_not_come_back)
 }
 END_TEST
 
-/* What is left of it may be given back to the file system, and rot in it is found all the same. */
+/* The remains of a torn batch may be deallocated and read as zeros, but corruption in them is still
+ * detected. */
 START_TEST(the_remains_of_a_torn_batch_are_zeros_or_what_they_were)
 {
     uint8_t whole[4 * LQ_SECTOR];
@@ -279,7 +280,8 @@ START_TEST(the_remains_of_a_torn_batch_are_zeros_or_what_they_were)
 }
 END_TEST
 
-/* A batch in flight when the successor is begun could tear although the successor counts it in. */
+/* If a segment were started while a batch is in flight, its header could refer to a batch that then
+ * tears. */
 START_TEST(starting_a_segment_during_a_write_aborts)
 {
     struct lq_journal_write header, seal;

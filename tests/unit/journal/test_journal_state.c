@@ -1,4 +1,4 @@
-/* What records add up to, against a plain model that keeps the term of every entry. */
+/* Compares the journal's replayed state with a simple model that stores the term of every entry. */
 #include "support/journal_rig.h"
 
 #define LOG_MAX 4096
@@ -6,7 +6,7 @@
 struct model {
     uint64_t term, vote, boot, first, last;
     struct lq_journal_point mark;
-    uint64_t terms[LOG_MAX]; /* 0: not known */
+    uint64_t terms[LOG_MAX]; /* 0 if unknown */
 };
 
 static void model_begin(struct model *model, const struct lq_journal_tail *tail)
@@ -20,7 +20,7 @@ static void model_begin(struct model *model, const struct lq_journal_tail *tail)
     model->terms[tail->last.index] = tail->last.term;
 }
 
-/* The lowest term that an entry at `index` may have. */
+/* Returns the lowest term that an entry at `index` may have. */
 static uint64_t term_before(const struct model *model, uint64_t index)
 {
     uint64_t known = model->terms[index - 1];
@@ -40,7 +40,8 @@ static bool accepts_entry(struct model *model, uint64_t index, uint64_t term)
     return true;
 }
 
-/* The term of the entry is not above that of any behind it. */
+/* Returns true if the mark matches the term of its entry or, if that is unknown, does not exceed
+ * the next known term. */
 static bool fits(const struct model *model, struct lq_journal_point mark)
 {
     for (uint64_t i = mark.index; i <= model->last; i++) {
@@ -113,7 +114,8 @@ static void check_equal(const struct lq_journal_state *state, const struct model
     LQ_HOT_ASSERT(lq_journal_tail_is_sound(tail));
 }
 
-/* A record with any small numbers, most of which make no sense. */
+/* Generates a record with arbitrary values near the current state. Most such records are invalid.
+ */
 static struct lq_journal_record random_unchecked_record(struct lq_rand *rand,
                                                         const struct model *model)
 {
@@ -126,7 +128,8 @@ static struct lq_journal_record random_unchecked_record(struct lq_rand *rand,
                                       .boot = model->boot + lq_rand_below(rand, 2)};
 }
 
-/* Records at random, sensible or not, from an empty journal or from where deleted segments ended. */
+/* Applies random valid and invalid records, starting either from an empty journal or from the state
+ * after deleted segments. */
 START_TEST(matches_the_model_on_random_records)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -152,7 +155,7 @@ START_TEST(matches_the_model_on_random_records)
 }
 END_TEST
 
-/* ---- The cases that matter, by name. */
+/* ---- Specific cases. */
 
 static struct lq_journal_state state;
 
@@ -169,7 +172,7 @@ static enum lq_journal_fault mark(enum lq_journal_kind kind, uint64_t index, uin
         &state, &(struct lq_journal_record){.kind = (uint8_t)kind, .index = index, .term = term});
 }
 
-/* Entries 1 to 5 of term 1, 6 to 8 of term 2. */
+/* Sets up a log with entries 1 to 5 in term 1, and 6 to 8 in term 2. */
 static void begin(void)
 {
     struct lq_journal_record term = {.kind = LQ_JOURNAL_TERM, .term = 9};
@@ -220,7 +223,8 @@ START_TEST(a_restart_can_be_ahead_of_the_log)
 }
 END_TEST
 
-/* The first segment that is there begins after 8; 7 and 8 were not committed and are replaced. */
+/* The oldest remaining segment starts after index 8. The uncommitted entries 7 and 8 are replaced.
+ */
 START_TEST(an_entry_can_replace_some_of_a_deleted_segment)
 {
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 1}, .last = {8, 2}};
@@ -234,7 +238,8 @@ START_TEST(an_entry_can_replace_some_of_a_deleted_segment)
 }
 END_TEST
 
-/* The same with an entry of the mark's own term: its term is known from then on. */
+/* Replaces an entry of a deleted segment with one in the mark's term. The entry's term is then
+ * known. */
 START_TEST(an_entry_of_the_term_of_the_mark_is_known)
 {
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 2}, .last = {8, 2}};
@@ -248,7 +253,7 @@ START_TEST(an_entry_of_the_term_of_the_mark_is_known)
 }
 END_TEST
 
-/* Its mark is older than the deleted entries: of its own term only a bound is known. */
+/* The mark names an entry of a deleted segment, so only an upper bound on its term is known. */
 START_TEST(a_mark_can_lie_in_a_deleted_segment)
 {
     struct lq_journal_tail tail = {.term = 9, .mark = {2, 1}, .last = {8, 2}};

@@ -1,4 +1,4 @@
-/* What is seen to in a configuration file before libconfig reads it. */
+/* Tests of the preprocessor that checks a configuration file before libconfig parses it. */
 #include "lq_conf.h"
 #include "lq_test.h"
 

@@ -1,4 +1,5 @@
-/* The bounded cursors: big-endian numbers, exact ends, sticky failure, hostile lengths. */
+/* Tests of the bounds-checked cursors: big-endian integers, exact bounds, sticky errors and huge
+ * lengths. */
 #include "lq_cursor.h"
 #include "lq_test.h"
 
@@ -33,7 +34,7 @@ START_TEST(reads_bytes_in_place)
 }
 END_TEST
 
-/* Asks for width `width` from `left` bytes. */
+/* Reads an integer of `width` bytes. */
 static uint64_t read_width(struct lq_reader *reader, int width)
 {
     switch (width) {
@@ -50,8 +51,8 @@ static uint64_t read_width(struct lq_reader *reader, int width)
 
 static const int widths[] = {1, 2, 4, 8};
 
-/* One byte too few, for each width: 0 comes back, nothing is consumed, and nothing is ever read
- * again, not even what would fit. */
+/* For each width, reads from an input that is one byte too short. The read returns 0 and consumes
+ * nothing, and all later reads fail, even those that would fit. */
 START_TEST(a_read_beyond_the_end_is_sticky)
 {
     int width = widths[_i];
@@ -139,8 +140,8 @@ static void write_width(struct lq_writer *writer, int width)
     }
 }
 
-/* One byte too little room, for each width: not even a part of the number is written, and nothing
- * after it either, though it would fit. */
+/* For each width, writes to a buffer that is one byte too small. No part of the integer is written,
+ * and all later writes fail, even those that would fit. */
 START_TEST(a_write_beyond_the_end_is_sticky)
 {
     int width = widths[_i];

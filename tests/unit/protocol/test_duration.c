@@ -1,4 +1,4 @@
-/* Lengths of time as people write them. */
+/* Tests of parsing and formatting human-readable durations. */
 #include "lq_duration.h"
 #include "lq_test.h"
 
@@ -27,7 +27,7 @@ static const struct {
     {"24h", DAY},
     {"1440m", DAY},
     {"86400", DAY},
-    /* Units in other words, more of them, and what people write for a point. */
+    /* Alternative unit names, multiple components and decimal commas. */
     {"500ms", 500},
     {"5S", 5000},
     {"5 s", 5000},
@@ -45,21 +45,21 @@ static const struct {
     {"1,5", 1500},
     {"0,25 h", 900000},
     {"1.500", 1500},
-    /* A fraction of a millisecond makes it one longer. */
+    /* Fractions of a millisecond are rounded up. */
     {"0.0001", 1},
     {"0.0010", 1},
     {"0.0010000000000000000000000000000000000001", 2},
     {"0.00001m", 1},
     {"1.0000001h", 3600001},
     {"86399.9999", DAY},
-    /* More than the longest. */
+    /* Durations above the maximum. */
     {"86400.0001", WRONG},
     {"24.0000001h", WRONG},
     {"25h", WRONG},
     {"18446744073709551616", WRONG},
     {"18446744073709551616h", WRONG},
     {"99999999999999999999999999999999999999999999999999999999999999999999999999999999", WRONG},
-    /* No length of time. */
+    /* Syntax errors. */
     {"", WRONG},
     {" ", WRONG},
     {".", WRONG},
@@ -133,7 +133,7 @@ START_TEST(durations_are_written)
 }
 END_TEST
 
-/* The longest texts fit; in less room they are cut. */
+/* The longest durations fit in LQ_DURATION_TEXT_MAX, and a smaller buffer truncates the text. */
 START_TEST(formatted_durations_fit)
 {
     char text[LQ_DURATION_TEXT_MAX];

@@ -1,6 +1,5 @@
-/* Log entries: what is written is read back, in any mix of segments; a segment copied into an entry
- * is the same as one written there; and no bytes whatever are read beyond their end or believed
- * without a check. */
+/* Tests of the log entry codec: any mix of segments round-trips, a segment copied into an entry
+ * equals one encoded in place, and the decoder validates all input without reading past its end. */
 #include "lq_entry.h"
 #include "lq_key.h"
 #include "lq_limits.h"
@@ -24,7 +23,7 @@ static const uint8_t origin_types[] = {LQ_COMMAND_ACQUIRE,       LQ_COMMAND_RELE
 static const uint8_t leader_types[] = {LQ_COMMAND_EXPIRE, LQ_COMMAND_ORIGIN_OPEN,
                                        LQ_COMMAND_ORIGIN_CLOSE, LQ_COMMAND_ADMIT};
 
-/* Two have the same length. */
+/* Two of the names have the same length. */
 static const uint8_t *const names[] = {(const uint8_t *)"10.0.0.1 web-3/4711 deploy",
                                        (const uint8_t *)"10.0.0.2 web-4/4711 deploy",
                                        (const uint8_t *)"\xc3\xa9"};
@@ -35,7 +34,7 @@ static bool is_named(uint8_t type)
            type == LQ_COMMAND_FORCE_RELEASE;
 }
 
-/* A valid command of that type with every field that it has; `key` is where its key goes. */
+/* Generates a valid random command of `type`, with its key stored in `key`. */
 static struct lq_command draw(struct lq_rand *rand, uint8_t type, uint8_t key[LQ_KEY_MAX])
 {
     struct lq_command command = {.type = type};
@@ -115,17 +114,17 @@ static void assert_equal(const struct lq_command *got, const struct lq_command *
 
 #define COMMANDS 200
 
-/* About as many are in an entry; LQ_OPS counts commands. */
+/* Approximate number of commands per entry, which converts LQ_OPS (in commands) to rounds. */
 #define COMMANDS_USUAL 10
 
-/* What was written, to be compared with what is read. */
+/* The encoded commands, kept for comparison with the decoded commands. */
 struct script {
     struct lq_command commands[COMMANDS];
     uint8_t keys[COMMANDS][LQ_KEY_MAX];
     size_t n;
 };
 
-/* Fills a segment of either kind with a few random commands and notes them as they should be read. */
+/* Encodes a segment with a few random commands, and records the expected decoding in `script`. */
 static void write_segment(struct lq_buffer *out, struct lq_rand *rand, enum lq_segment_kind kind,
                           uint64_t first_seq, struct script *script)
 {
@@ -147,7 +146,7 @@ static void write_segment(struct lq_buffer *out, struct lq_rand *rand, enum lq_s
     }
 }
 
-/* An entry of several segments, some written in place, some copied from a buffer of their own. */
+/* Builds an entry from up to four segments, each encoded separately and then copied in. */
 static void write_entry(struct lq_buffer *out, struct lq_rand *rand, struct script *script)
 {
     size_t n = lq_rand_below(rand, 5);
@@ -187,14 +186,14 @@ START_TEST(encoding_round_trips)
 }
 END_TEST
 
-/* The format is a promise to logs on disks: these bytes must stay what they are. */
+/* Existing logs on disk use this format, so these bytes must never change. */
 START_TEST(the_bytes_are_as_documented)
 {
     static const uint8_t wanted[] = {
         1,    0,    0,    0,    0,    0,    0,    1, /* version, segments */
         1,    2,    3,    4,    5,    6,    7,    8, /* time */
         0,    0,    0,    0,    0,    0,    0,    1,    0,    0,    0,    0,    0,    0,
-        0,    2, /* caps */
+        0,    2, /* limits */
         0,    0,    0,    0,    0,    0,    0,    3,    0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
         0xff, 0xff, 1,    0,    0,    0,    0,    0,    0,    7, /* kind, node */
         0x11, 0x22, 0x33, 0x44, 0x55, 0x66, 0x77, 0x88,          /* incarnation */
@@ -221,7 +220,7 @@ START_TEST(the_bytes_are_as_documented)
 }
 END_TEST
 
-/* Reads all; true when the end was reached without a fault. */
+/* Decodes a whole entry. Returns true if it is valid. */
 static bool reads(const uint8_t *bytes, size_t len)
 {
     struct lq_commands commands;
@@ -235,8 +234,8 @@ static bool reads(const uint8_t *bytes, size_t len)
     return next == LQ_COMMANDS_END;
 }
 
-/* No proper prefix is an entry, and no entry with something behind it. Each is in memory of exactly
- * its size. */
+/* A truncated entry is invalid, and so is an entry with trailing bytes. Each input is allocated at
+ * its exact size, so a sanitizer detects any overread. */
 START_TEST(truncated_or_extended_entries_are_rejected)
 {
     static struct script script;
@@ -257,7 +256,7 @@ START_TEST(truncated_or_extended_entries_are_rejected)
 }
 END_TEST
 
-/* One ACQUIRE `k`: a byte of it is changed to something that must be refused. */
+/* Single-byte changes that invalidate an entry holding one ACQUIRE of the key "k". */
 static const struct {
     size_t at;
     uint8_t value;

@@ -1,6 +1,6 @@
-/* The frames of the client protocol, both directions: each op byte by byte, faults and which of
- * several is reported. The vectors in tests/golden hold more of the plain cases, in a form that
- * clients in other languages use too; streams are in test_frame_stream.c. */
+/* Tests of the client protocol's requests and responses: the exact bytes of each opcode, invalid
+ * frames, and the precedence of errors. tests/golden has more valid frames, which the clients in
+ * other languages also use. test_frame_stream.c covers streams of frames. */
 #include "lq_props.h"
 
 #include <signal.h>
@@ -13,7 +13,7 @@
 static const struct lq_direction *const directions[] = {&lq_requests, &lq_answers};
 #define N_DIRECTIONS 2
 
-/* ---- Each op. */
+/* ---- Examples of each opcode. */
 
 struct example {
     const struct lq_direction *direction;
@@ -86,7 +86,7 @@ static const struct example examples[] = {
     {&lq_answers,
      BYTES("F\n\n\n\n\n\n\n\n\n\nk\n"),
      {.op = 'F', .failed_op = 10, .code = 10, .owner = FEEDS, KEY("k")}},
-    /* Every header byte that may be one is a line feed. */
+    /* Headers in which every possible byte is a line feed. */
     {&lq_requests,
      BYTES("A\n\n\n\n\n\n\n\n\n\nk\n"),
      {.op = 'A', .wait_s = 10, .lease_s = 10, .owner = FEEDS, KEY("k")}},
@@ -102,18 +102,18 @@ static const struct example examples[] = {
     {&lq_answers, BYTES("T\n\n\n\n\n\n\n\nk\n"), {.op = 'T', .owner = FEEDS, KEY("k")}},
     {&lq_answers, BYTES("P\n\n\n\n\n\n\n\n\n"), {.op = 'P', .owner = FEEDS, KEY("")}},
     {&lq_answers, BYTES("E\n\n"), {.op = 'E', .code = 10, KEY("")}},
-    /* A key of every kind of byte that is not a line feed; NUL and carriage return are nothing
-       special. */
+    /* A key may hold any character but the line feed, including NUL and carriage return. */
     {&lq_requests,
      BYTES("R\1\2\3\4\5\6\7\10\0\r\x7F\xC3\xA9\xF0\x9F\x94\x92\n"),
      {.op = 'R', .token = NUMBER, KEY("\0\r\x7F\xC3\xA9\xF0\x9F\x94\x92")}},
-    /* wait 0 is one attempt, and an error code need not be known. */
+    /* A wait of 0 is valid and means a single attempt. An unknown error code is valid too. */
     {&lq_requests, BYTES("A\0\1\0\0\0\0\0\0\0\0k\n"), {.op = 'A', .lease_s = 1, KEY("k")}},
     {&lq_answers, BYTES("E\xFFsome\n"), {.op = 'E', .code = 255, KEY("some")}},
 };
 #define N_EXAMPLES (int)(sizeof examples / sizeof *examples)
 
-/* Every room from none to one byte more than needed; nothing is written beyond the frame. */
+/* Encodes into buffers of every size, from 0 to one byte more than needed, and checks that nothing
+ * is written past the buffer or the frame. */
 static void encode_into_every_buffer_size(const struct example *example)
 {
     uint8_t bytes[64];
@@ -160,12 +160,12 @@ START_TEST(every_op_has_an_example)
 }
 END_TEST
 
-/* ---- Faults. */
+/* ---- Invalid frames. */
 
 struct fault {
     const struct lq_direction *direction;
     const uint8_t *bytes;
-    size_t len; /* the first length at which the fault is known */
+    size_t len; /* the shortest input in which the error can be detected */
     uint8_t code;
 };
 
@@ -239,7 +239,8 @@ START_TEST(every_other_op_is_unknown_at_once)
 }
 END_TEST
 
-/* The longest key is taken; one byte more is a fault as soon as it came, line feed or not. */
+/* A key of the maximum length is accepted. One more byte is an error immediately, without waiting
+ * for the line feed. */
 START_TEST(key_length_is_bounded_for_every_op)
 {
     uint8_t bytes[LQ_FRAME_MAX + 1];
@@ -267,7 +268,7 @@ START_TEST(key_length_is_bounded_for_every_op)
 }
 END_TEST
 
-/* Several faults in one frame: that of the earlier byte is told. */
+/* If a frame has several errors, the decoder reports the one at the earliest byte. */
 START_TEST(the_earlier_fault_wins)
 {
     uint8_t bytes[LQ_FRAME_MAX + 1];
@@ -284,7 +285,7 @@ START_TEST(the_earlier_fault_wins)
     expect_bad(&lq_requests, bytes, sizeof bytes, LQ_WIRE_KEY_TOO_LONG);
     bytes[sizeof bytes - 1] = '\n';
     expect_bad(&lq_requests, bytes, sizeof bytes, LQ_WIRE_KEY_TOO_LONG);
-    /* A zero where another op has its lease is nothing. */
+    /* A zero byte at the offset of another opcode's lease field is not an error. */
     expect_more(&lq_requests, BYTES("R\0\0"));
     expect_more(&lq_answers, BYTES("K\0"));
     expect_more(&lq_answers, BYTES("A\0\0"));
@@ -305,7 +306,7 @@ START_TEST(every_code_has_its_text)
 }
 END_TEST
 
-/* ---- Our own misuse stops the process. */
+/* ---- Misuse of the encoder aborts the process. */
 
 START_TEST(encoding_a_response_as_a_request_aborts)
 {

@@ -1,5 +1,6 @@
-/* Whole streams of frames, drawn by the seed: any split gives the same frames, and valid, damaged
- * or cut streams have the properties that lq_props.h lists. LQ_SEEDS is the number of rounds. */
+/* Tests with random streams of frames: every way of splitting a stream yields the same frames, and
+ * valid, damaged and truncated streams satisfy the properties in lq_props.h. LQ_SEEDS sets the
+ * number of rounds. */
 #include "lq_props.h"
 
 #include <string.h>
@@ -27,8 +28,8 @@ static void draw_stream(struct stream *stream, const struct lq_direction *direct
     }
 }
 
-/* Feeds a stream in pieces of at most `piece_max` bytes, as a connection would, and checks that the
- * same frames come out. */
+/* Feeds a stream to the decoder in chunks of at most `piece_max` bytes, as a connection would, and
+ * checks the decoded frames. */
 static void feed(const struct lq_direction *direction, const struct stream *stream,
                  struct lq_rand *rand, size_t piece_max)
 {
@@ -89,7 +90,7 @@ START_TEST(random_frames_have_all_properties)
 }
 END_TEST
 
-/* Valid frames with a few bytes changed, cut or doubled. */
+/* Duplicates a valid frame, truncates the result and changes a few of its bytes. */
 START_TEST(damaged_streams_have_all_properties)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 3);

@@ -1,5 +1,5 @@
-/* The heap of times against a plain array: the first is always the smallest, wherever members are
- * moved or removed; segments come and go. */
+/* Compares the heap with a plain array: the minimum is correct after any updates and removals, and
+ * segments are allocated and freed as needed. */
 #include "lq_heap.h"
 #include "lq_list.h"
 #include "lq_mem.h"
@@ -40,7 +40,7 @@ static struct item *new_items(size_t n)
     return items;
 }
 
-/* The smallest time by looking at all. */
+/* Finds the smallest key by linear search. */
 static uint64_t smallest(const struct item *items, size_t n)
 {
     uint64_t found = LQ_NEVER;
@@ -73,7 +73,7 @@ START_TEST(an_empty_heap_has_no_first)
 }
 END_TEST
 
-/* Few members and few times, so that every shape and every tie occurs; a time of LQ_NEVER, too. */
+/* Uses few members and few distinct keys, including LQ_NEVER, to cover all heap shapes and ties. */
 START_TEST(matches_an_array_on_random_operations)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -105,7 +105,7 @@ START_TEST(matches_an_array_on_random_operations)
 }
 END_TEST
 
-/* Through several segments: what comes out is sorted, also after many were removed in the middle. */
+/* A heap of several segments yields its members in order, even after many removals and updates. */
 START_TEST(many_come_out_in_order)
 {
     const size_t n = 30000;
@@ -137,8 +137,8 @@ START_TEST(many_come_out_in_order)
 }
 END_TEST
 
-/* Room for 4096 members a segment: none is kept far beyond need, and a count that swings around a
- * boundary allocates nothing. */
+/* A segment holds 4096 members. Surplus segments are freed, and a count that oscillates around a
+ * segment boundary allocates nothing. */
 START_TEST(unused_segments_are_freed)
 {
     const size_t n = 20000, segment = 4096;

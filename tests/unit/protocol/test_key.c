@@ -1,12 +1,12 @@
-/* Which bytes may be a key. The UTF-8 check is compared with a second one written straight from the
- * table of RFC 3629, over every short sequence that can tell them apart. */
+/* Tests of key validation. The UTF-8 check is compared with a naive implementation of the table in
+ * RFC 3629, on all short sequences that could reveal a difference. */
 #include "lq_key.h"
 #include "lq_limits.h"
 #include "lq_test.h"
 
 #include <string.h>
 
-/* Rows of the table "Syntax of UTF-8 Byte Sequences": a range for each byte of a character. */
+/* A row of the RFC's table "Syntax of UTF-8 Byte Sequences": the valid range of each byte. */
 struct row {
     size_t len;
     uint8_t lowest[4], highest[4];
@@ -63,7 +63,7 @@ static void compare(const uint8_t *bytes, size_t len)
     }
 }
 
-/* Bytes at which some row of the table begins or ends, and their neighbours. */
+/* The boundaries of the table's byte ranges, and their neighbors. */
 static const uint8_t edges[] = {0x00, 0x0A, 0x41, 0x7F, 0x80, 0x81, 0x8F, 0x90, 0x91,
                                 0x9F, 0xA0, 0xA1, 0xBE, 0xBF, 0xC0, 0xC1, 0xC2, 0xDF,
                                 0xE0, 0xE1, 0xEC, 0xED, 0xEE, 0xEF, 0xF0, 0xF1, 0xF3,
@@ -98,7 +98,8 @@ START_TEST(edges_of_three_and_four_bytes)
 }
 END_TEST
 
-/* The check takes ASCII in steps of eight bytes: a character, whole or broken, at each place. */
+/* The check skips ASCII eight bytes at a time, so place valid and invalid characters at every
+ * offset. */
 START_TEST(a_character_at_every_place)
 {
     static const char *const inserts[] = {"\x80",
@@ -169,7 +170,7 @@ START_TEST(a_line_feed_anywhere_is_invalid)
 }
 END_TEST
 
-/* Only the line feed is special: control characters and NUL are not. */
+/* Only the line feed is forbidden. NUL and other control characters are allowed. */
 START_TEST(every_other_ascii_byte_is_a_key)
 {
     for (unsigned int c = 0; c < 128; c++) {

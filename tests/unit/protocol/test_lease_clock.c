@@ -1,5 +1,5 @@
-/* The clock of leases on a machine whose system corrects its clocks, that sleeps, and that pauses
- * the process between any two readings. */
+/* Tests of the lease clock on a simulated machine that slews its clocks, suspends, and preempts the
+ * process between any two clock reads. */
 #include "lq_lease_clock.h"
 #include "lq_test.h"
 #include "support/hot_assert.h"
@@ -11,20 +11,20 @@
 #define MS INT64_C(1000000)
 #define S  INT64_C(1000000000)
 
-/* A reading takes so long. */
+/* Time that one clock read takes. */
 #define READ_NS 40
 
 struct machine {
-    int64_t true_ns; /* all that passed */
+    int64_t true_ns; /* real elapsed time, including suspends */
     int64_t raw_ns, corrected_ns, asleep_ns;
     int64_t slew_ppm;
-    unsigned n_reads, pause_at; /* counts readings; ahead of that one the process is paused */
+    unsigned n_reads, pause_at; /* clock reads so far, and the read before which to pause */
     int64_t pause_ns;
-    bool sleeps;         /* and the machine with it */
-    bool pauses_samples; /* the process is paused amid each look at the time asleep */
+    bool sleeps;         /* the pause suspends the whole machine */
+    bool pauses_samples; /* pause during every sample of the suspended time */
     struct lq_lease_clock lease_clock;
-    struct lq_rand *rand; /* pauses and sleeps at random; NULL: as said above */
-    int64_t paused_ns;    /* in this call */
+    struct lq_rand *rand; /* if not NULL, also pause and suspend at random */
+    int64_t paused_ns;    /* time paused during the current call */
 };
 
 static struct machine machine_new(int64_t slew_ppm)
@@ -44,7 +44,8 @@ static void run(struct machine *machine, int64_t ns)
     machine->corrected_ns += ns + ns / 1000 * machine->slew_ppm / 1000;
 }
 
-/* Processes are stopped before the clocks are, and go on after them. */
+/* Suspends the machine. Processes are frozen before the clocks stop, and thawed after they restart.
+ */
 static void sleep_for(struct machine *machine, int64_t ns)
 {
     run(machine, MS);
@@ -126,9 +127,8 @@ START_TEST(advances_during_suspend)
 }
 END_TEST
 
-/* The process is paused ahead of each reading in turn, just after the machine woke up or just
- * before. What it is told then may be as old as the call, but not older; it is right the next time.
- */
+/* Pauses or suspends the process before each clock read in turn. The result may be as old as the
+ * start of the call, but no older, and the next call is exact again. */
 START_TEST(recovers_from_a_pause_between_reads)
 {
     for (int slew_ppm = -100000; slew_ppm <= 100000; slew_ppm += 100000) {
@@ -149,7 +149,7 @@ START_TEST(recovers_from_a_pause_between_reads)
 }
 END_TEST
 
-/* It is not believed what a look said that was interrupted, however often that happens. */
+/* A sample that was interrupted by a pause is never trusted, however often this happens. */
 START_TEST(an_interrupted_sample_is_retaken)
 {
     struct machine machine = machine_new(100000);
@@ -168,8 +168,8 @@ START_TEST(an_interrupted_sample_is_retaken)
 }
 END_TEST
 
-/* Each look is interrupted, for less than it takes to be believed, while somebody reads the time
- * again and again. */
+/* Reads the time in a tight loop while every sample is paused for slightly less than the time that
+ * would invalidate it. */
 START_TEST(never_goes_back)
 {
     struct machine machine = machine_new(_i == 0 ? 100000 : -100000);
@@ -185,7 +185,7 @@ START_TEST(never_goes_back)
 }
 END_TEST
 
-/* Where much happens, a time costs one reading. */
+/* When called frequently, the lease clock mostly reads a single system clock. */
 START_TEST(samples_once_per_millisecond)
 {
     struct machine machine = machine_new(0);
@@ -201,7 +201,7 @@ START_TEST(samples_once_per_millisecond)
 }
 END_TEST
 
-/* A time namespace that begins at zero, on a machine whose clock was corrected for years. */
+/* Simulates a time namespace that starts at zero, on a machine whose clock was slewed for years. */
 START_TEST(starts_above_zero)
 {
     struct machine machine = machine_new(0);
@@ -216,9 +216,9 @@ START_TEST(starts_above_zero)
 }
 END_TEST
 
-/* Whatever happens, it never goes back, is never ahead, and is behind by no more than the call took
- * and the exactness of a look, whose millisecond is up to 1.1 ms by a corrected clock; but for the
- * share of a pause that the slew makes. */
+/* Under random pauses and suspends, the clock never goes backward and never runs ahead. It lags by
+ * at most the duration of the call, plus the precision of a sample (1 ms, or 1.1 ms on a slewed
+ * clock), plus the slew during a pause. */
 START_TEST(is_bounded_at_random)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);

@@ -1,5 +1,5 @@
-/* The hash map against a plain array: every lookup in every phase of growing and shrinking, equal
- * keys, and the bound on what one operation may move. */
+/* Compares the hash map with a plain array: lookups in every phase of growing and shrinking,
+ * duplicate keys, and the bound on how many buckets one operation migrates. */
 #include "lq_limits.h"
 #include "lq_list.h"
 #include "lq_map.h"
@@ -13,8 +13,8 @@
 struct item {
     struct lq_map_node node;
     uint64_t key;
-    size_t at;   /* place in `items` */
-    int n_found; /* by a walk over a chain or the map */
+    size_t at;   /* index in `items` */
+    int n_found; /* number of times that lq_map_each visited this item */
 };
 
 static struct item *item_of(struct lq_map_node *node)
@@ -22,7 +22,7 @@ static struct item *item_of(struct lq_map_node *node)
     return LQ_CONTAINER(node, struct item, node);
 }
 
-/* ---- Hashes: a good one, one whose low bits are poor, one that hardly tells keys apart. */
+/* ---- Hash functions: a good one, one with constant low bits, and one with only three values. */
 
 static uint64_t hash_well(uint64_t key)
 {
@@ -44,7 +44,7 @@ typedef uint64_t hash_fn(uint64_t key);
 static hash_fn *const hashes[] = {hash_well, hash_high, hash_poorly};
 #define N_HASHES (sizeof hashes / sizeof *hashes)
 
-/* ---- A map, and the array that says what is in it. */
+/* ---- A map paired with a reference array of its items. */
 
 struct both {
     struct lq_map map;
@@ -71,7 +71,7 @@ static void free_item(struct lq_map_node *node, void *argument)
     free(item_of(node));
 }
 
-/* Frees the items from within lq_map_each, as the table does. */
+/* Frees the items from within lq_map_each, as the lock table does. */
 static void both_done(struct both *both)
 {
     size_t freed = 0;
@@ -81,7 +81,7 @@ static void both_done(struct both *both)
     free(both->items);
 }
 
-/* What an operation may have done to the arrays, given the map as it was before. */
+/* Checks that one operation migrated at most LQ_MAP_STEP buckets and kept the map's invariants. */
 static void check_step(const struct lq_map *before, const struct lq_map *after)
 {
     if (before->old == NULL) {
@@ -123,7 +123,7 @@ static void both_remove(struct both *both, size_t at)
     free(item);
 }
 
-/* How many nodes with this key a lookup finds. */
+/* Returns the number of nodes with `key` that a lookup finds. */
 static size_t find(const struct both *both, uint64_t key)
 {
     size_t count = 0;
@@ -149,7 +149,7 @@ static void count_visit(struct lq_map_node *node, void *argument)
     ++*(size_t *)argument;
 }
 
-/* Every node is found by its key, and visited once. */
+/* Checks that a lookup finds every node and that lq_map_each visits each node once. */
 static void check_all(struct both *both)
 {
     size_t visited = 0;
@@ -169,7 +169,7 @@ static void check_all(struct both *both)
 
 /* ---- Tests. */
 
-/* Up to many sizes and down again, everything looked at after every operation while small. */
+/* Grows the map to various sizes and empties it again, checking all nodes after every operation. */
 START_TEST(grows_and_shrinks_without_losing_any)
 {
     static const size_t sizes[] = {1, 15, 16, 17, 18, 31, 32, 33, 40, 65, 129, 200, 257, 700};
@@ -191,7 +191,7 @@ START_TEST(grows_and_shrinks_without_losing_any)
 }
 END_TEST
 
-/* A walk whose size wanders up and down, through resizes that begin, go on and end at random. */
+/* Inserts and removes at random, so that resizes start, progress and finish at arbitrary points. */
 START_TEST(matches_an_array_on_random_operations)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -250,7 +250,7 @@ START_TEST(shrinks_after_removals)
     while (both.n > 10) {
         both_remove(&both, both.n - 1);
     }
-    for (size_t i = 0; i < 40000; i++) { /* what a resize has left goes on with any operation */
+    for (size_t i = 0; i < 40000; i++) { /* any operation advances the pending resizes */
         both_insert(&both, i);
         both_remove(&both, both.n - 1);
     }
@@ -286,7 +286,7 @@ START_TEST(reserving_avoids_resizes)
 }
 END_TEST
 
-/* Chains stay short with a good hash, however far a resize is. */
+/* With a good hash function, chains stay short at every stage of a resize. */
 START_TEST(chains_stay_short)
 {
     struct both both;

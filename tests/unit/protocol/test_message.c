@@ -1,7 +1,6 @@
-/* Messages between nodes: what is written is read back, field by field and item by item; nothing
- * cut off, lengthened or changed where a value is fixed is accepted; counts and lengths that lie
- * are not believed; and a decoder never reads beyond the bytes that it has. The bytes themselves
- * are in tests/golden/messages.json. */
+/* Tests of the peer message codec. Every field and item round-trips. The decoder rejects truncated
+ * or extended messages, changed constants, and wrong counts and lengths, and never reads past its
+ * input. tests/golden/messages.json pins the exact bytes. */
 #include "lq_mem.h"
 #include "lq_message.h"
 #include "lq_test.h"
@@ -13,16 +12,16 @@
 #define ITEMS_MAX 6
 #define BYTES_MAX 200
 
-/* Where things stand in a body. */
+/* Offsets within a message body. */
 #define NUMBERS_AT  28
-#define COUNT_AT    (NUMBERS_AT + 32) /* APPEND */
+#define COUNT_AT    (NUMBERS_AT + 32) /* entry count of an APPEND */
 #define ENTRY_AT    (COUNT_AT + 4)
 #define LEN_AT      (ENTRY_AT + 17)
-#define OUTCOMES_AT (NUMBERS_AT + 24) /* OUTCOMES: its count */
+#define OUTCOMES_AT (NUMBERS_AT + 24) /* outcome count of an OUTCOMES */
 
 static uint64_t seed;
 
-/* A message with all that it points to. */
+/* A message together with the storage that it points to. */
 struct sample {
     struct lq_message message;
     struct lq_message_entry entries[ITEMS_MAX];
@@ -69,7 +68,7 @@ static void draw_outcomes(struct lq_rand *rand, struct sample *sample)
     }
 }
 
-/* The members that a kind has, as lq_message.h documents them: every number of it, in any order. */
+/* The 64-bit fields of each message kind, as documented in lq_message.h, in any order. */
 static const struct {
     size_t numbers[6];
 } members[KINDS + 1] = {
@@ -138,10 +137,10 @@ static bool has_bytes(uint8_t kind)
     return kind == LQ_MESSAGE_SUBMIT || kind == LQ_MESSAGE_CHUNK;
 }
 
-/* Plain functions, without assertions inside: Check takes long for each one. */
+/* These comparisons avoid Check's assertions, which are slow. */
 static bool is_equal(const struct lq_message *got, const struct lq_message *wanted)
 {
-    /* All numbers lie side by side, those that the kind does not have too: they are 0. */
+    /* The 64-bit fields are contiguous, so compare them all at once. Unused fields are 0. */
     size_t numbers = offsetof(struct lq_message, count) - offsetof(struct lq_message, time_ms);
     return got->kind == wanted->kind && got->is_pre_vote == wanted->is_pre_vote &&
            got->is_disrupting == wanted->is_disrupting && got->is_granted == wanted->is_granted &&
@@ -178,7 +177,7 @@ static bool has_outcomes(struct lq_message *got, const struct sample *wanted)
     return !lq_message_next_outcome(got, &outcome);
 }
 
-/* Writes a decoded message again and compares it with the body that it came from. */
+/* Returns true if re-encoding a decoded message reproduces `body`. */
 static bool reencodes_identically(struct lq_message message, const uint8_t *body, size_t len)
 {
     bool is_append = message.kind == LQ_MESSAGE_APPEND;
@@ -203,8 +202,9 @@ static bool reencodes_identically(struct lq_message message, const uint8_t *body
     return is_same;
 }
 
-/* Decodes the body in memory of exactly its size, so that a sanitizer sees a read beyond. What is
- * refused leaves the output as it was, what is accepted is written the same again. */
+/* Returns true if the decoder accepts `body`. Also checks that a rejected body leaves the output
+ * unchanged and that an accepted body re-encodes identically. The input is allocated at its exact
+ * size, so a sanitizer detects any overread. */
 static bool accepts(const uint8_t *body, size_t len)
 {
     struct lq_message message = {.kind = UINT8_MAX};
@@ -221,7 +221,7 @@ static bool accepts(const uint8_t *body, size_t len)
     return is_accepted;
 }
 
-/* A drawn message as bytes; the body begins behind the length. */
+/* Encodes a random message into `out`, including the length prefix. */
 static struct sample *random_message(struct lq_rand *rand, uint8_t kind, struct lq_buffer *out)
 {
     static struct sample sample;
@@ -254,7 +254,8 @@ START_TEST(encoding_round_trips)
 }
 END_TEST
 
-/* The bytes of SUBMIT and CHUNK end where the body ends: those may be cut, all else may not. */
+/* Only the raw bytes of SUBMIT and CHUNK may vary in length, since they extend to the end of the
+ * body. */
 START_TEST(truncated_or_extended_bodies_are_rejected)
 {
     struct lq_rand rand = lq_rand_of(seed, 2);
@@ -304,7 +305,7 @@ START_TEST(unknown_flags_are_refused)
         struct lq_buffer out;
         (void)random_message(&rand, flagged[i].kind, &out);
         for (unsigned flags = 0; flags <= UINT8_MAX; flags++) {
-            out.bytes[out.len - 1] = (uint8_t)flags; /* they come last */
+            out.bytes[out.len - 1] = (uint8_t)flags; /* the flags are the last byte */
             ck_assert_int_eq(
                 accepts(out.bytes + LQ_MESSAGE_LEN_BYTES, out.len - LQ_MESSAGE_LEN_BYTES),
                 (flags & ~(unsigned)flagged[i].known) == 0);
@@ -325,8 +326,8 @@ START_TEST(unknown_kinds_are_refused)
 }
 END_TEST
 
-/* ---- Counts and lengths that lie: four bytes of an APPEND of two entries or an OUTCOMES of two
- * outcomes are changed. */
+/* ---- Wrong counts and lengths. Each case overwrites four bytes of an APPEND with two entries, or
+ * of an OUTCOMES with two outcomes. */
 
 static const struct {
     size_t at;
@@ -419,7 +420,7 @@ START_TEST(encoding_an_oversized_body_aborts)
 }
 END_TEST
 
-/* ---- Bytes that only look like messages. */
+/* ---- Randomly corrupted messages. */
 
 START_TEST(changed_bytes_are_refused_or_written_the_same)
 {

@@ -1,5 +1,5 @@
-/* What stands around messages on a link: frames by their length, whatever way the bytes come in,
- * the hello and the refusal. */
+/* Tests of the peer protocol's framing and handshake: length prefixes with any split of the input,
+ * HELLO and REFUSAL. */
 #include "lq_mem.h"
 #include "lq_message.h"
 #include "lq_test.h"
@@ -14,7 +14,8 @@ static uint64_t seed;
 
 /* ---- Frames. */
 
-/* Unframes in memory of exactly `len` bytes; what is no frame leaves the outputs as they were. */
+/* Calls lq_message_unframe on an exactly sized copy, and checks that the outputs are unchanged
+ * unless it finds a frame. */
 static enum lq_framed unframe(const uint8_t *bytes, size_t len, size_t max, size_t *ret_body_len,
                               size_t *ret_used)
 {
@@ -45,7 +46,7 @@ static void add_frame(struct lq_buffer *out, uint32_t claimed, size_t len)
     memset(lq_buffer_extend(out, len), 'x', len);
 }
 
-/* A length is judged as soon as its four bytes are there. */
+/* The length prefix is validated as soon as its four bytes have arrived. */
 static const struct {
     size_t max;
     uint32_t claimed;
@@ -79,7 +80,7 @@ START_TEST(lengths_are_validated_at_once)
 }
 END_TEST
 
-/* A stream of frames, given one byte more at a time: each comes out with its last byte. */
+/* Feeds a stream one byte at a time. Each frame is returned exactly when its last byte arrives. */
 START_TEST(frames_come_out_with_their_last_byte)
 {
     struct lq_rand rand = lq_rand_of(seed, 1);
@@ -104,7 +105,7 @@ START_TEST(frames_come_out_with_their_last_byte)
 }
 END_TEST
 
-/* ---- The hello, in both forms: each test runs with one of these levels. */
+/* ---- HELLO. The loop tests run with each of these feature levels, which covers both versions. */
 
 static const uint8_t levels[] = {1, 2, 255};
 
@@ -117,7 +118,7 @@ static size_t body_of(uint8_t level)
 
 static bool accepts(const uint8_t *body, size_t len)
 {
-    struct lq_hello hello = {.boot = 0}; /* no hello has that */
+    struct lq_hello hello = {.boot = 0}; /* no valid HELLO has boot 0 */
     uint8_t *bytes = lq_malloc(len + (len == 0));
     bool is_accepted;
     memcpy(bytes, body, len);
@@ -182,7 +183,8 @@ START_TEST(a_hello_is_read_as_written)
 }
 END_TEST
 
-/* What a node of level 1 is told of the same sender. */
+/* Reducing a HELLO to version 1 keeps exactly the fields that a node of feature level 1
+ * understands. */
 START_TEST(version_1_keeps_only_its_own_fields)
 {
     struct lq_rand rand = lq_rand_of(seed, 7);
@@ -210,7 +212,8 @@ START_TEST(a_hello_has_its_exact_length)
 }
 END_TEST
 
-/* Whether the first eight bytes may begin a hello of that length. */
+/* Returns true if the version, flags, level and reserved bytes are valid for a HELLO of `len`
+ * bytes. */
 static bool may_begin(const uint8_t *at, size_t len)
 {
     return len == HELLO_BODY
@@ -218,7 +221,8 @@ static bool may_begin(const uint8_t *at, size_t len)
                : at[4] == 2 && at[5] < 8 && (at[5] & 3) != 3 && at[6] >= 2 && at[7] == 0;
 }
 
-/* Every bit of magic, version, flags, level and reserved, but for those that make another hello. */
+/* Flipping any bit of the first eight bytes is rejected, unless the result is another valid HELLO.
+ */
 START_TEST(no_bit_of_its_first_bytes_may_differ)
 {
     struct lq_rand rand = lq_rand_of(seed, 4);
@@ -255,7 +259,7 @@ START_TEST(reserved_bytes_must_be_zero)
 }
 END_TEST
 
-/* The lives of a disk follow each other. */
+/* The boot numbers must satisfy before < since <= boot. */
 START_TEST(boot_numbers_must_be_ordered)
 {
     static const struct {
@@ -298,9 +302,9 @@ START_TEST(node_ids_and_boot_must_be_nonzero)
 }
 END_TEST
 
-/* ---- The refusal. */
+/* ---- REFUSAL. */
 
-/* Decodes in memory of exactly `len` bytes; what is none leaves the output as it was. */
+/* Decodes an exactly sized copy, and checks that a failure leaves the output unchanged. */
 static bool is_refusal(const uint8_t *body, size_t len, struct lq_refusal *ret_refusal)
 {
     uint8_t *bytes = lq_malloc(len + (len == 0));
@@ -335,7 +339,8 @@ START_TEST(a_refusal_is_read_as_written)
 }
 END_TEST
 
-/* Every bit of magic, version, reason and reserved, but for those that make another known reason. */
+/* Flipping any bit of the first eight bytes is rejected, unless the result is another valid reason.
+ */
 START_TEST(no_bit_of_a_refusal_may_differ)
 {
     struct lq_refusal wanted = {.reason = LQ_REFUSAL_LOST_DISK, .cluster = 9}, refusal;

@@ -1,4 +1,4 @@
-/* Names of clients: what becomes of anything that a client may say. */
+/* Tests of how arbitrary client input is sanitized into a client name. */
 #include "lq_key.h"
 #include "lq_name.h"
 #include "lq_test.h"
@@ -22,9 +22,9 @@ static const struct {
     {"10.0.0.7", "web-3/4711 deploy", "10.0.0.7 web-3/4711 deploy"},
     {"2001:db8::7", "web-3", "2001:db8::7 web-3"},
     {"", "", ""},
-    {"", "10.0.0.1", "? 10.0.0.1"}, /* what the client says is never the first word */
+    {"", "10.0.0.1", "? 10.0.0.1"}, /* the client's part is never the first word */
     {"a name", "b", "a_name b"},
-    /* Blanks of every kind are one blank, and none stands at an end. */
+    /* Any run of whitespace becomes one space, and both ends are trimmed. */
     {"x", "  a   b  ", "x a b"},
     {"x", " \t\r ", "x"},
     {"x", "a\u00a0\u2003b\u3000", "x a b"},
@@ -32,7 +32,7 @@ static const struct {
      "a\u2028b\u2029c\xc2\x85"
      "d\vE",
      "x a b c d E"},
-    /* Characters that a terminal obeys, that hide or that reorder others. */
+    /* Control characters, and characters that hide or reorder text. */
     {"x", "\033[31mred", "x \ufffd[31mred"},
     {"x", "a\001\002\003b", "x a\ufffdb"},
     {"x", "a\177b", "x a\ufffdb"},
@@ -44,12 +44,12 @@ static const struct {
     {"x", "a\u2066b\u2069", "x a\ufffdb\ufffd"},
     {"x", "a\u200bb\ufeffc", "x a\ufffdb\ufffdc"},
     {"x", "a\u00adb\u2060c", "x a\ufffdb\ufffdc"},
-    {"x", "a\u3164b", "x a\ufffdb"}, /* looks like a blank */
-    /* What is no UTF-8. */
+    {"x", "a\u3164b", "x a\ufffdb"}, /* Hangul filler, which looks like a space */
+    /* Invalid UTF-8. */
     {"x", "a\xff\xfe\xed\xa0\x80z", "x a\ufffdz"},
     {"x", "\xc3", "x \ufffd"},
     {"x", "a\xc0\xaf", "x a\ufffd"},
-    /* Text of people stays text, in one written form. */
+    /* Ordinary text is preserved, and normalized to NFC. */
     {"x", "J\u00f6rg", "x J\u00f6rg"},
     {"x", "Jo\u0308rg", "x J\u00f6rg"},
     {"x", "\u1112\u1161\u11ab", "x \ud55c"},
@@ -67,18 +67,18 @@ START_TEST(names_are_sanitized)
 }
 END_TEST
 
-/* Whatever is cut, what is left ends with a whole character. */
+/* A truncated name always ends with a complete character. */
 START_TEST(long_names_are_truncated)
 {
     char claim[1024];
     memset(claim, 'a', sizeof claim);
     ck_assert_uint_eq(make("10.0.0.7", claim, sizeof claim), LQ_NAME_MAX);
     for (size_t i = 0; i + 3 <= sizeof claim; i += 3) {
-        memcpy(claim + i, "e\u0301", 3); /* two bytes in NFC */
+        memcpy(claim + i, "e\u0301", 3); /* NFC composes this into two bytes */
     }
     ck_assert_uint_eq(make("10.0.0.7", claim, 1023), LQ_NAME_MAX - 1);
     for (size_t i = 0; i + 3 <= sizeof claim; i += 3) {
-        memcpy(claim + i, "x\u0301", 3); /* nothing shorter */
+        memcpy(claim + i, "x\u0301", 3); /* this has no composed form */
     }
     ck_assert_uint_eq(make("10.0.0.77", claim, 1023), 10 + 189);
     ck_assert_mem_eq(name + 10 + 186, "x\u0301", 3);
@@ -120,7 +120,8 @@ static bool is_name(size_t len)
     return is_good;
 }
 
-/* Any bytes, and any characters: the result is a name, and stays as it is when it is made again. */
+/* Arbitrary bytes and characters yield a valid name, and sanitizing that name again does not change
+ * it. */
 START_TEST(anything_becomes_a_name)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 1);

@@ -1,5 +1,5 @@
-/* An assertion for loops of millions: Check's own ones tell the parent process each time they pass,
- * this one only when it fails. */
+/* A cheap assertion for loops with millions of iterations. The Check framework's assertions report
+ * every success to the parent process; this macro reports only failures. */
 #ifndef LQ_HOT_ASSERT_H
 #define LQ_HOT_ASSERT_H
 

@@ -108,7 +108,7 @@ uint64_t term_at(const struct lq_journal_state *state, uint64_t index)
     return 0;
 }
 
-/* Draws a mark that makes sense, or a restart somewhere behind the mark. */
+/* Generates a valid MARK record, or a RESTART record at some index after the current mark. */
 static struct lq_journal_record random_mark(struct lq_rand *rand,
                                             const struct lq_journal_state *state)
 {
@@ -238,7 +238,7 @@ void rig_flush(struct rig *rig)
     lq_journal_durable(&rig->journal);
 }
 
-/* ---- Reading. */
+/* ---- Scanning. */
 
 void reading_on_record(void *context, const struct lq_journal_record *record,
                        const struct lq_journal_state *state)

@@ -1,5 +1,5 @@
-/* What the tests of the journal share: segment files in memory, a journal that writes to them,
- * prints of all records that were written, by batch, and a scan that collects what it is told. */
+/* Fixture for the journal tests: in-memory segment files, a journal that writes to them, a trace of
+ * all written records by batch, and a scan that collects the records that it replays. */
 #ifndef JOURNAL_RIG_H
 #define JOURNAL_RIG_H
 
@@ -16,7 +16,7 @@
 
 /* ---- Files. */
 
-/* Segment files in ascending order; `names` are their numbers. */
+/* Segment files in ascending order. `names` holds their segment numbers. */
 struct files {
     uint8_t *bytes[FILES_MAX];
     size_t lens[FILES_MAX];
@@ -38,12 +38,13 @@ void files_copy(struct files *ret_files, const struct files *files);
 
 /* ---- Records. */
 
-/* A record in 64 bits; equal records have equal prints, others hardly ever. */
+/* Returns a 64-bit fingerprint of a record. Different records almost never have the same
+ * fingerprint. */
 uint64_t fingerprint_of(const struct lq_journal_record *record);
 
-/* Records in the order of writing, with the segment and the sequence number of their batch. */
+/* A written record, with the segment number and the sequence number of its batch. */
 struct traced {
-    struct lq_journal_record record; /* without its bytes */
+    struct lq_journal_record record; /* without its payload */
     uint64_t fingerprint, segment, seq;
 };
 
@@ -54,11 +55,11 @@ struct trace {
 
 struct lq_journal_record entry_of(uint64_t index, uint64_t term, const uint8_t *bytes, size_t len);
 
-/* The term of the entry at `index`, from the last one down to where terms are known; 0: not known. */
+/* Returns the term of the entry at `index`, or 0 if the state does not know it. */
 uint64_t term_at(const struct lq_journal_state *state, uint64_t index);
 
-/* Draws a record of any kind that makes sense after `state`; an entry has at most `len_max` of the
- * `bytes`. */
+/* Generates a random record of any kind that is valid after `state`. An entry's payload is at most
+ * the first `len_max` bytes of `bytes`. */
 struct lq_journal_record random_record(struct lq_rand *rand, const struct lq_journal_state *state,
                                        const uint8_t *bytes, size_t len_max);
 
@@ -67,7 +68,7 @@ struct lq_journal_record random_record(struct lq_rand *rand, const struct lq_jou
 struct rig {
     struct lq_journal journal;
     struct files files;
-    struct trace written; /* records of finished batches, then those of the batch being gathered */
+    struct trace written; /* records of the finished batches, then of the pending batch */
     size_t n_finished;
     struct lq_rand rand;
 };
@@ -86,23 +87,23 @@ void rig_put_mark(struct rig *rig, uint64_t index, uint64_t term);
 
 void rig_put_boot(struct rig *rig, uint64_t boot);
 
-/* Puts an entry of the present term at `index` with `len` (at most 4096) random bytes. */
+/* Adds an entry of the current term at `index`, with `len` (at most 4096) random bytes. */
 void rig_put_entry(struct rig *rig, uint64_t index, size_t len);
 
 void rig_append(struct rig *rig, size_t len);
 
-/* Begins a segment and makes it durable, seal included. */
+/* Starts a segment, writing its header and the previous segment's seal. */
 void rig_begin_segment(struct rig *rig);
 
-/* Finishes the batch, in a new segment if need be, without writing it. */
+/* Finishes the pending batch without writing it. Starts a new segment if necessary. */
 struct lq_journal_write rig_finish(struct rig *rig);
 
-/* Finishes the batch and makes it durable. */
+/* Finishes the pending batch, writes it and reports it as durable. */
 void rig_flush(struct rig *rig);
 
-/* ---- Reading. */
+/* ---- Scanning. */
 
-/* A scan and what it told. */
+/* A completed scan with its verdict and the records that it replayed. */
 struct reading {
     struct lq_journal_scan scan;
     struct lq_journal_finding finding;
@@ -113,17 +114,19 @@ struct reading {
 void reading_on_record(void *context, const struct lq_journal_record *record,
                        const struct lq_journal_state *state);
 
-/* Each segment lies in memory of exactly its size, so that a sanitizer sees a read beyond. */
+/* Scans `files`. Each segment is allocated at its exact size, so a sanitizer detects any overread.
+ */
 void reading_init(struct reading *ret_reading, const struct files *files);
 
 void reading_done(struct reading *reading);
 
-/* Whether what was read are the records written to segments from `oldest` on in batches up to
- * `seq`. */
+/* Returns true if the scan replayed exactly the records that were written from segment `oldest`
+ * onward, up to and including batch `seq`. */
 bool reading_equals(const struct reading *reading, const struct trace *written, uint64_t oldest,
                     uint64_t seq);
 
-/* Scans the files and asserts the verdict, and for CORRUPT the fault. */
+/* Scans the files and asserts the verdict and the fault, which is LQ_JOURNAL_OK unless the verdict
+ * is CORRUPT. */
 void expect(const struct files *files, enum lq_journal_verdict verdict,
             enum lq_journal_fault fault);
 

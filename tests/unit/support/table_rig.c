@@ -66,7 +66,7 @@ static enum lq_command_type type_of(char letter)
     return (enum lq_command_type)(found - letters + 1);
 }
 
-/* The numbers between origin and key. */
+/* Parses the numeric arguments between the origin and the key. */
 static void numbers(const char **at, char letter, struct lq_command *command)
 {
     bool is_long = letter == 'S' || letter == 'L';
@@ -110,7 +110,7 @@ static struct lq_command command_of(struct lq_table_rig *rig, const char **at)
     return command;
 }
 
-/* Takes "I name" if it stands here. */
+/* Consumes an "I name" directive if one comes next. Returns true if it did. */
 static bool take_name(struct lq_table_rig *rig, const char **at)
 {
     const char *word = *at + strspn(*at, " ");

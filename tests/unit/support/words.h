@@ -1,14 +1,14 @@
-/* Texts in which tests say what is sent and applied: words between blanks, up to a semicolon. A test
- * that can't say what it means is wrong, so it stops at once. */
+/* Tokenizer for the test fixtures' script languages. Words are separated by spaces, and a semicolon
+ * ends a command. A syntax error is a bug in the test, so it aborts. */
 #ifndef WORDS_H
 #define WORDS_H
 
 #include <stdint.h>
 
-/* The next word, which there must be; `*at` moves behind it. */
+/* Returns the next word, which must exist, and advances `*at` past it. */
 const char *lq_words_next(const char **at);
 
-/* The same for a decimal number. */
+/* Parses the next word as a decimal number, and advances `*at` past it. */
 uint64_t lq_format_number(const char **at);
 
 #endif

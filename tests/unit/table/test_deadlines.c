@@ -1,5 +1,5 @@
-/* Spans of all kinds of lengths against an array: which one ends first, after any beginnings and
- * removals, in time that never goes back. */
+/* Compares the deadline queue with a plain array. After any sequence of starts and removals, with
+ * monotonic time, both must agree on which deadline expires first. */
 #include "lq_deadlines.h"
 #include "lq_test.h"
 #include "support/hot_assert.h"
@@ -10,7 +10,7 @@ struct item {
     struct lq_deadline deadline;
     uint64_t end_ms;
     uint16_t length;
-    uint32_t exact_ms; /* both 0: not running */
+    uint32_t exact_ms; /* not running if this and `length` are both 0 */
 };
 
 struct both {
@@ -72,7 +72,7 @@ static void drop(struct both *both, size_t at)
     LQ_HOT_ASSERT(!lq_deadline_is_running(&item->deadline));
 }
 
-/* The one that ends first, by looking at all, has the same end as the one that is told. */
+/* Checks the queue's earliest deadline against a linear search. */
 static void check_first(const struct both *both)
 {
     const struct lq_deadline *first = lq_deadlines_first(&both->deadlines);
@@ -94,7 +94,7 @@ START_TEST(a_deadline_never_expires_early)
 }
 END_TEST
 
-/* A length is never shorter than what was asked for, and longer by less than 1/64. */
+/* A length class is never shorter than the requested duration, and exceeds it by less than 1/64. */
 START_TEST(lengths_are_rounded_up)
 {
     for (uint32_t ms = LQ_LEASE_MIN_MS; ms <= LQ_LEASE_MAX_MS; ms += 1 + ms / 3000) {
@@ -126,7 +126,8 @@ static void begin_some(struct both *both, size_t at, struct lq_rand *rand, uint6
     }
 }
 
-/* Few lengths and times that stand still, so that ties and lists of several occur; or many. */
+/* Even runs use few durations, which produces ties and long lists because the time often stands
+ * still. Odd runs use many durations. */
 START_TEST(matches_an_array_on_random_operations)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -148,7 +149,7 @@ START_TEST(matches_an_array_on_random_operations)
 }
 END_TEST
 
-/* Those of one length come in the order in which they began: FIFO of what is due together. */
+/* Deadlines of the same duration expire in FIFO order, even if their expiry times are equal. */
 START_TEST(equal_lengths_keep_their_order)
 {
     struct both both;
@@ -177,7 +178,7 @@ static void record_expired(const struct lq_deadline *deadline, void *argument)
     *(*ends_ms)++ = deadline->end_ms;
 }
 
-/* Each length in turn, so that none starves. */
+/* Expired deadlines are visited round-robin by length class, so that no class starves. */
 START_TEST(expired_deadlines_are_visited_round_robin)
 {
     static const uint32_t lengths_ms[] = {1000, 1000, 1000, 2000, 2000, 1500, 9000};

@@ -1,6 +1,6 @@
-/* Snapshots of the table: written in slices between commands they are the state at their beginning,
- * to the byte; restored they go on exactly as the table that they were taken of; and no damaged
- * snapshot becomes a table. All of it at both levels, and while the level is raised. */
+/* Tests of table snapshots. A snapshot that is written incrementally between commands equals the
+ * state at its start, byte for byte. A restored table behaves exactly like the original. A damaged
+ * snapshot is rejected. The tests run at feature levels 1 and 2, and while the level is raised. */
 #include "lq_mem.h"
 #include "lq_snapshot.h"
 #include "lq_test.h"
@@ -11,14 +11,14 @@
 #define NODES 3
 #define KEYS  40
 
-/* About as many commands are applied for each snapshot; LQ_OPS counts commands. */
+/* Approximate number of commands per snapshot, which converts LQ_OPS (in commands) to rounds. */
 #define STEPS_USUAL 200
 
 static uint64_t seed;
 static const uint8_t secret[16] = {1};
 static const uint8_t other_secret[16] = {2};
 
-/* A table that random commands are applied to; `twins` get the same ones. */
+/* One or two tables that receive the same random commands. */
 struct bench {
     struct lq_table *tables[2];
     struct lq_outcomes outcomes;
@@ -68,14 +68,14 @@ static void set_key(struct bench *bench, struct lq_command *command)
     command->key_len = (uint16_t)len;
 }
 
-/* Tokens are guessed among the recent ones, so that many are right. */
+/* Returns a random recent token, so that many commands name a valid token. */
 static uint64_t guess_token(struct bench *bench)
 {
     uint64_t last = lq_table_counts(bench->tables[0]).last_token;
     return last - lq_rand_below(&bench->rand, last < KEYS ? last + 1 : KEYS);
 }
 
-/* What level 2 adds to a request. */
+/* Randomizes the fields that feature level 2 adds to a command. */
 static void draw_long_form(struct bench *bench, struct lq_command *command)
 {
     static const uint16_t limits[] = {1, 2, 3, 65535};
@@ -135,10 +135,10 @@ static void open_or_close(struct bench *bench)
                                .origin = {.node = node, .incarnation = bench->incarnation[node]}});
 }
 
-/* Applies a command of the table's own. */
+/* Applies a command that the table itself generated (EXPIRE or ADMIT). */
 static void apply_own(struct bench *bench, struct lq_command command)
 {
-    uint8_t key[64]; /* the table's goes away with the lock */
+    uint8_t key[64]; /* copy the key, because the original is freed with its lock */
     ck_assert_uint_le(command.key_len, sizeof key);
     memcpy(key, command.key, command.key_len);
     command.key = key;
@@ -178,7 +178,7 @@ static void step(struct bench *bench)
     }
 }
 
-/* The whole snapshot, written at once. */
+/* Returns a complete snapshot, written in a single step. */
 static struct lq_buffer take(struct lq_table *table)
 {
     struct lq_buffer out = {0};
@@ -194,7 +194,8 @@ static void assert_same_bytes(const struct lq_buffer *a, const struct lq_buffer 
     ck_assert_mem_eq(a->bytes, b->bytes, a->len);
 }
 
-/* One snapshot in slices, with commands between them; now and then it is given up half way. */
+/* Writes a snapshot in small steps with commands in between, and compares it with one written at
+ * once. Sometimes abandons the snapshot halfway. */
 static void take_incrementally(struct bench *bench, bool is_raised)
 {
     struct lq_buffer whole = take(bench->tables[0]), incremental = {0};
@@ -231,7 +232,7 @@ START_TEST(an_incremental_snapshot_has_the_state_at_its_start)
 }
 END_TEST
 
-/* The restored table has another secret, and goes on with the same commands to the same states. */
+/* A restored table has a different hash secret, yet the same commands lead to the same states. */
 START_TEST(a_restored_table_behaves_like_the_original)
 {
     struct bench bench;
@@ -265,8 +266,7 @@ END_TEST
 
 static bool is_accepted(const uint8_t *bytes, size_t len)
 {
-    uint8_t *copy =
-        lq_calloc(len, 1); /* of exactly that size, so that a sanitizer sees a read beyond */
+    uint8_t *copy = lq_calloc(len, 1); /* The exact size lets a sanitizer detect overreads. */
     struct lq_table *table;
     memcpy(copy, bytes, len);
     table = lq_snapshot_restore(copy, len, secret);
@@ -329,7 +329,8 @@ int main(void)
     tcase_set_timeout(tests, 300);
     tcase_add_test(tests, an_incremental_snapshot_has_the_state_at_its_start);
     tcase_add_test(tests, a_restored_table_behaves_like_the_original);
-    tcase_add_loop_test(tests, every_bit_flip_and_truncation_is_rejected, 0, 2); /* a level each */
+    /* one run per level */
+    tcase_add_loop_test(tests, every_bit_flip_and_truncation_is_rejected, 0, 2);
     tcase_add_test(tests, an_empty_table_has_a_snapshot_too);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);

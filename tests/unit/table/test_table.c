@@ -1,5 +1,5 @@
-/* The lock table, row by row: both matrices of docs/protocol.md, queues, renewals, cancels and
- * expiries. How commands and outcomes are written: table_rig.h. */
+/* Tests of the lock table: each row of the acquire and release tables in docs/protocol.md, and
+ * queues, renewals, cancellations and expiries. table_rig.h explains the script language. */
 #include "lq_heap.h"
 #include "lq_limits.h"
 #include "lq_test.h"
@@ -108,7 +108,7 @@ START_TEST(release_hands_over_in_order)
     AFTER(10, "R 1 1 k", "1/3 released; 2/1 granted 2");
     ck_assert_uint_eq(rig.outcomes.items[1].lease_ms, 6000);
     ck_assert_uint_eq(rig.outcomes.items[1].stamp_ms, 1010);
-    DO("A 1 0 5 5 k; A 1 9 5 6 k", "1/4 timeout; 1/5 queued"); /* nobody barges in */
+    DO("A 1 0 5 5 k; A 1 9 5 6 k", "1/4 timeout; 1/5 queued"); /* no overtaking the queue */
     DO("R 1 2 k; R 1 3 k; R 1 4 k; R 1 5 k", "1/6 released; 1/2 granted 3; 1/7 released; "
                                              "2/2 granted 4; 1/8 released; 1/5 granted 5; "
                                              "1/9 released");
@@ -145,7 +145,7 @@ END_TEST
 START_TEST(renew_counts_from_now)
 {
     DO("A 1 0 5 7 k", "1/1 granted 1");
-    AFTER(4000, "K 2 2 1 k", "2/1 renewed"); /* ends at 7001, after the first end at 6001 */
+    AFTER(4000, "K 2 2 1 k", "2/1 renewed"); /* expiry moves from 6001 to 7001 */
     AFTER(2000, "X 1 k", "stale");
     ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_WHICH_ALL), 7001);
     AFTER(1, "X 1 k", "expired");
@@ -163,8 +163,8 @@ START_TEST(renew_is_refused_without_the_grant)
 {
     DO("A 1 0 5 7 k", "1/1 granted 1");
     DO("K 1 5 2 k; K 1 5 0 k; K 1 5 1 j", "1/2 not held; 1/3 not held; 1/4 not held");
-    AFTER(5000, "K 1 5 1 k", "1/5 renewed");  /* the last ms */
-    AFTER(5001, "K 1 5 1 k", "1/6 not held"); /* ended, not yet swept */
+    AFTER(5000, "K 1 5 1 k", "1/5 renewed");  /* in the lease's last millisecond */
+    AFTER(5001, "K 1 5 1 k", "1/6 not held"); /* expired, but not yet removed */
     ck_assert_uint_eq(counts().keys, 1);
     DO("X 1 k; K 1 5 1 k", "expired; 1/7 not held");
 }
@@ -205,7 +205,7 @@ START_TEST(cancel_of_what_is_not_queued)
 {
     DO("A 1 0 5 1 k; C 1 1; C 1 99; C 1 2", "1/1 granted 1; 1/2 not queued; 1/3 not queued; "
                                             "1/4 not queued");
-    DO("A 2 9 5 2 k; C 1 1", "2/1 queued; 1/5 not queued"); /* another origin's */
+    DO("A 2 9 5 2 k; C 1 1", "2/1 queued; 1/5 not queued"); /* seq 1 is queued by origin 2 */
     ck_assert_uint_eq(counts().waiters, 1);
     DO("C 2 1", "2/1 cancelled");
     DO("R 1 1 k", "1/6 released");
@@ -235,7 +235,8 @@ START_TEST(expire_hands_over_in_order)
 }
 END_TEST
 
-/* What is due, earliest first, and never a ms early; contended ones are among all. */
+/* Expired leases are reported earliest first and never early. LQ_WHICH_ALL includes contended
+ * locks. */
 START_TEST(expired_locks_are_reported_on_time)
 {
     DO("A 1 0 3 1 a; A 1 0 2 2 b; A 1 0 1 3 c; A 1 9 1 4 b",

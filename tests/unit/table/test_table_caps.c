@@ -1,5 +1,5 @@
-/* Caps of the lock table, one by one, exactly at their edge; their order among the rows of the
- * acquire matrix; and that they come with each command's stamp. */
+/* Tests of the lock table's limits: each limit at its exact boundary, the order in which an acquire
+ * checks them, and changes from one command's stamp to the next. */
 #include "lq_test.h"
 #include "support/table_rig.h"
 
@@ -22,9 +22,10 @@ START_TEST(keys)
     rig.stamp.caps.keys = 2;
     DO("A 1 0 5 1 a; A 1 9 5 2 b; A 1 0 5 3 c; A 1 9 5 4 c",
        "1/1 granted 1; 1/2 granted 2; 1/3 busy; 1/4 busy");
-    DO("A 1 0 5 5 a; A 1 9 5 6 a", "1/5 timeout; 1/6 queued"); /* no new key */
+    DO("A 1 0 5 5 a; A 1 9 5 6 a", "1/5 timeout; 1/6 queued"); /* these acquires add no key */
     DO("R 1 2 b; A 1 0 5 7 c; A 1 0 5 8 b", "1/7 released; 1/8 granted 3; 1/9 busy");
-    DO("R 1 1 a; A 1 0 5 9 b", "1/10 released; 1/6 granted 4; 1/11 busy"); /* handed on */
+    /* The key passes to the waiter, so it still counts. */
+    DO("R 1 1 a; A 1 0 5 9 b", "1/10 released; 1/6 granted 4; 1/11 busy");
 }
 END_TEST
 
@@ -44,7 +45,7 @@ START_TEST(waiters)
     rig.stamp.caps.waiters = 2;
     DO("A 1 0 5 1 a; A 1 0 5 2 b; A 1 9 5 3 a; A 1 9 5 4 b; A 1 9 5 5 a; A 1 9 5 6 b",
        "1/1 granted 1; 1/2 granted 2; 1/3 queued; 1/4 queued; 1/5 busy; 1/6 busy");
-    DO("A 1 0 5 7 a; A 1 9 5 8 c", "1/7 timeout; 1/8 granted 3"); /* not queued: no waiter */
+    DO("A 1 0 5 7 a; A 1 9 5 8 c", "1/7 timeout; 1/8 granted 3"); /* neither acquire is queued */
     DO("R 1 1 a; A 1 9 5 9 b", "1/9 released; 1/3 granted 4; 1/10 queued");
 }
 END_TEST
@@ -56,7 +57,7 @@ START_TEST(no_waiters_at_all)
 }
 END_TEST
 
-/* Room for a lock and its key of 3 bytes to the byte, then one byte less. */
+/* Next to the lock "abc", the size limit leaves room for exactly one lock with a 4-byte key. */
 START_TEST(state_bytes_for_a_key)
 {
     rig.stamp.caps.state_bytes = 2 * LQ_LOCK_BYTES + 3 + 4;
@@ -78,8 +79,8 @@ START_TEST(state_bytes_for_a_waiter)
 }
 END_TEST
 
-/* Row by row: the key's cap comes first and only for a new key; wait 0 is T whatever the caps; the
- * queue's come last. */
+/* The key limit is checked first, and only for a new key. An acquire of a held key with a wait of 0
+ * times out regardless of the limits. The queue limits are checked last. */
 START_TEST(the_order_of_the_limit_checks)
 {
     DO("A 1 0 5 1 a", "1/1 granted 1");
@@ -87,11 +88,11 @@ START_TEST(the_order_of_the_limit_checks)
     DO("A 1 0 5 2 a; A 1 9 5 3 a; A 1 0 5 4 b; A 1 9 5 5 b",
        "1/2 timeout; 1/3 busy; 1/4 busy; 1/5 busy");
     DO("K 1 5 1 a; R 1 1 a; R 1 1 a; A 1 0 5 6 a",
-       "1/6 renewed; 1/7 released; 1/8 not held; 1/9 busy"); /* R, K know no cap */
+       "1/6 renewed; 1/7 released; 1/8 not held; 1/9 busy"); /* release and renew ignore limits */
 }
 END_TEST
 
-/* Caps that fall below what is there refuse what is new and take nothing away. */
+/* Lowering a limit below the current usage refuses new acquires but evicts nothing. */
 START_TEST(limits_may_change_with_every_command)
 {
     DO("A 1 0 5 1 a; A 1 0 5 2 b; A 1 9 5 3 a; A 1 9 5 4 a",
@@ -101,7 +102,7 @@ START_TEST(limits_may_change_with_every_command)
     DO("A 1 0 5 5 c; A 1 9 5 6 a; A 1 9 5 7 b", "1/5 busy; 1/6 busy; 1/7 busy");
     DO("R 1 1 a; R 1 3 a; R 1 4 a; R 1 2 b",
        "1/8 released; 1/3 granted 3; 1/9 released; 1/4 granted 4; 1/10 released; 1/11 released");
-    DO("A 1 0 5 8 c", "1/12 busy"); /* one byte too much */
+    DO("A 1 0 5 8 c", "1/12 busy"); /* one byte over the limit */
     rig.stamp.caps.state_bytes++;
     DO("A 1 0 5 9 c", "1/13 granted 5");
 }

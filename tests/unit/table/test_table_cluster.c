@@ -1,6 +1,5 @@
-/* What cluster mode asks of the table beyond applying commands: all that is due, the origins, the
- * fate of one acquire, closing an origin with many waiters, and another life after a forced
- * recovery. */
+/* Tests of the table functions that only a cluster uses: listing all expired leases, querying
+ * origins, the status of an acquire, closing an origin with many waiters, and forced recovery. */
 #include "lq_snapshot.h"
 #include "lq_test.h"
 #include "support/hot_assert.h"
@@ -26,13 +25,13 @@ static void teardown(void)
 
 #define DO(script, outcomes) ck_assert_str_eq(lq_table_rig_do(&rig, script), outcomes)
 
-/* Applies without a look at the outcomes. */
+/* Runs a script and ignores its outcomes. */
 static void run_script(const char *script)
 {
     (void)lq_table_rig_do(&rig, script);
 }
 
-/* ---- All that is due. */
+/* ---- Listing all expired leases. */
 
 struct visits {
     size_t n;
@@ -49,7 +48,8 @@ static void record_expire(void *context, const struct lq_command *expire)
     visits->n++;
 }
 
-/* That exactly these are due at that time, of at most `max`; nothing changes. */
+/* Checks that lq_table_due_all reports exactly the expected leases and does not change the table.
+ */
 static void check_due(uint64_t time_ms, size_t max, const char *script)
 {
     struct visits visits = {0};
@@ -72,7 +72,7 @@ START_TEST(nothing_is_due)
 }
 END_TEST
 
-/* Each length in turn gives one, and those of one length come in the order of their ends. */
+/* Lease durations are visited round-robin, and leases of one duration in order of expiry. */
 START_TEST(every_length_has_its_share)
 {
     run_script("A 1 0 2 7 a; A 1 0 255 7 b; A 1 0 1 7 c; A 1 0 2 7 d; A 1 9 2 8 a");
@@ -103,7 +103,7 @@ static void check_expiry(void *context, const struct lq_command *expire)
     expiries->n++;
 }
 
-/* As many as there are to expire one by one. */
+/* With random leases, lq_table_due_all reports as many as lq_table_due yields one by one. */
 START_TEST(random_leases)
 {
     struct lq_rand rand = lq_rand_of(seed, 1);
@@ -172,7 +172,7 @@ START_TEST(origins_are_reported)
 }
 END_TEST
 
-/* ---- The fate of one acquire. */
+/* ---- The status of an acquire. */
 
 static enum lq_fate status_of(uint32_t node, uint64_t incarnation, uint64_t seq, const char *key,
                               struct lq_outcome *ret)
@@ -210,23 +210,23 @@ START_TEST(acquire_status)
     check_holds(1, 4, "j", 2, 5, 1000);
     check_status(1, 2, "k", LQ_ACQUIRE_WAITING);
     check_status(2, 1, "k", LQ_ACQUIRE_WAITING);
-    check_status(1, 3, "k", LQ_FATE_GONE); /* timeout */
+    check_status(1, 3, "k", LQ_FATE_GONE); /* timed out */
     check_status(1, 5, "k", LQ_FATE_GONE); /* not applied yet */
-    check_status(1, 1, "j", LQ_FATE_GONE); /* another key */
+    check_status(1, 1, "j", LQ_FATE_GONE); /* wrong key */
     check_status(2, 9, "i", LQ_FATE_GONE);
-    check_status(3, 1, "k", LQ_FATE_GONE); /* an origin that never was */
+    check_status(3, 1, "k", LQ_FATE_GONE); /* unknown origin */
     ck_assert_int_eq(status_of(1, 2, 1, "k", &outcome), LQ_FATE_GONE);
     ck_assert_int_eq(status_of(1, 2, 2, "k", &outcome), LQ_FATE_GONE);
     (void)lq_table_rig_after(&rig, 700, "R 1 1 k");
     check_status(1, 1, "k", LQ_FATE_GONE);
     check_holds(1, 2, "k", 3, 6, 1700);
-    (void)lq_table_rig_after(&rig, 50, "K 2 9 3 k; C 2 1"); /* renewed by another */
+    (void)lq_table_rig_after(&rig, 50, "K 2 9 3 k; C 2 1"); /* renewed through another origin */
     check_holds(1, 2, "k", 3, 9, 1750);
-    check_status(2, 1, "k", LQ_FATE_GONE); /* cancelled */
+    check_status(2, 1, "k", LQ_FATE_GONE); /* canceled */
 }
 END_TEST
 
-/* A lease that has ended is held until its Expire, and a grant outlives its origin. */
+/* An expired lease is held until its EXPIRE is applied, and a grant outlives its origin. */
 START_TEST(acquire_status_after_expiry_and_close)
 {
     struct lq_outcome outcome;
@@ -246,7 +246,7 @@ START_TEST(acquire_status_after_expiry_and_close)
 }
 END_TEST
 
-/* Puts the table that a snapshot makes in the place of the rig's. */
+/* Replaces the fixture's table with one restored from a snapshot. */
 static void restore(const struct lq_buffer *bytes)
 {
     static const uint8_t secret[16] = {9};
@@ -281,9 +281,9 @@ START_TEST(a_snapshot_keeps_acquire_status_and_origins)
 }
 END_TEST
 
-/* ---- Closing with many waiters. The rig compares the digests after each command. */
+/* ---- Closing an origin with many waiters. The fixture verifies the digest after each command. */
 
-/* Who waits for k, in their order, as the rest of the grants that follow one another. */
+/* Checks the order of the waiters for "k" by force-releasing the lock until the queue is empty. */
 static void check_queue(const char *script)
 {
     char all[1024] = "", force[32];
@@ -300,8 +300,8 @@ static void check_queue(const char *script)
 }
 
 struct closing {
-    const char *queue; /* the nodes that wait, in their order */
-    const char *left;  /* who is there after node 1 was closed */
+    const char *queue; /* node id of each waiter, in queue order */
+    const char *left;  /* the waiters that remain after origin 1 is closed */
 };
 
 static const struct closing closings[] = {
@@ -327,7 +327,7 @@ START_TEST(closing_removes_runs_of_waiters)
         run_script(script);
     }
     if (_i % 2 == 1) {
-        run_script("A 1 9 5 7 j"); /* and another queue */
+        run_script("A 1 9 5 7 j"); /* odd runs also wait for a second key */
         n_gone++;
     }
     DO("Q 1", "1/0 closed");
@@ -338,7 +338,7 @@ START_TEST(closing_removes_runs_of_waiters)
 }
 END_TEST
 
-/* What a snapshot saw of the queues before stays in it. */
+/* A snapshot in progress keeps the waiters that a later close removes. */
 START_TEST(closing_during_a_snapshot)
 {
     struct lq_buffer bytes = {0};
@@ -358,7 +358,7 @@ START_TEST(closing_during_a_snapshot)
 }
 END_TEST
 
-/* ---- Another life. */
+/* ---- Forced recovery. */
 
 START_TEST(recovery_closes_origins_and_raises_tokens)
 {

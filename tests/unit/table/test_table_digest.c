@@ -1,12 +1,12 @@
-/* The state digest: it tells states apart by each of their fields, does not depend on what is not
- * state, and is the same on every machine. That the kept digest equals the recomputed one is
- * checked after each command, here by the rig and in tests/sim/test_table_model.c. */
+/* Tests of the state digest: it depends on every field of the state, on nothing else, and is the
+ * same on every machine. The fixture, and tests/sim/test_table_model.c, also check after each
+ * command that the incremental digest equals the recomputed digest. */
 #include "lq_test.h"
 #include "support/table_rig.h"
 
 #include <stdio.h>
 
-/* The digest after these commands, at this time. */
+/* Returns the digest after running a script at `time_ms`. */
 static uint64_t digest_at(uint64_t time_ms, const char *script)
 {
     struct lq_table_rig rig;
@@ -22,26 +22,26 @@ static uint64_t digest_at(uint64_t time_ms, const char *script)
 
 #define BASE "A 1 0 5 7 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key"
 
-/* Each differs from BASE in one thing. */
+/* Each of these scripts differs from BASE in one respect. */
 static const char *const others[] = {
     "",
     "A 1 0 5 7 kez; A 1 9 6 8 kez; A 2 9 7 9 kez; A 1 9 8 10 kez",  /* key */
     "A 1 0 5 1 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* owner of the holder */
-    "A 1 0 4 7 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* its lease */
+    "A 1 0 4 7 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* holder's lease */
     "A 1 0 5 7 key; A 1 9 6 1 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* owner of a waiter */
-    "A 1 0 5 7 key; A 1 9 5 8 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* its lease */
-    "A 1 0 5 7 key; A 2 9 7 9 key; A 1 9 6 8 key; A 1 9 8 10 key",  /* order of the queue */
-    "A 1 0 5 7 key; A 1 9 6 8 key; A 1 9 8 10 key; A 2 9 7 9 key",  /* its other end */
-    "A 2 0 5 7 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* who was granted */
+    "A 1 0 5 7 key; A 1 9 5 8 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* waiter's lease */
+    "A 1 0 5 7 key; A 2 9 7 9 key; A 1 9 6 8 key; A 1 9 8 10 key",  /* order at the head */
+    "A 1 0 5 7 key; A 1 9 6 8 key; A 1 9 8 10 key; A 2 9 7 9 key",  /* order at the tail */
+    "A 2 0 5 7 key; A 1 9 6 8 key; A 2 9 7 9 key; A 1 9 8 10 key",  /* holder's origin */
     "A 1 0 5 7 key; A 1 9 6 8 key; A 2 9 7 9 key",                  /* number of waiters */
-    BASE "; A 1 0 5 9 key",                                         /* a seq used up */
+    BASE "; A 1 0 5 9 key",                                         /* an extra seq */
     BASE "; A 1 0 5 9 j; R 1 2 j",                                  /* last token */
-    BASE "; O 3",                                                   /* an origin more */
-    BASE "; Q 3; O 3; Q 3",                                         /* and closed */
-    BASE "; O 3.2",                                                 /* its incarnation */
-    BASE "; O 3; O 4; A 3 0 5 9 key; A 4 0 5 9 key; A 3 0 5 9 key", /* their seqs */
+    BASE "; O 3",                                                   /* an extra origin */
+    BASE "; Q 3; O 3; Q 3",                                         /* a closed origin */
+    BASE "; O 3.2",                                                 /* incarnation */
+    BASE "; O 3; O 4; A 3 0 5 9 key; A 4 0 5 9 key; A 3 0 5 9 key", /* origins' seqs */
     BASE "; O 3; O 4; A 3 0 5 9 key; A 4 0 5 9 key; A 4 0 5 9 key",
-    BASE "; K 1 6 1 key", /* renewed */
+    BASE "; K 1 6 1 key", /* a renewed lease */
 };
 
 START_TEST(distinguishes_states)
@@ -61,7 +61,7 @@ START_TEST(distinguishes_states)
 }
 END_TEST
 
-/* The digest after these commands at level 2. */
+/* Returns the digest after running a script at feature level 2. */
 static uint64_t digest_at_2(const char *script)
 {
     struct lq_table_rig rig;
@@ -74,19 +74,19 @@ static uint64_t digest_at_2(const char *script)
     return digest;
 }
 
-/* The same for what level 2 added: each in one thing. */
+/* Scripts that differ in the fields that feature level 2 added. */
 static const char *const others_2[] = {
     "I a; S 1 0 5000 1 7 key; S 1 9 5000 1 8 key",
     "I b; S 1 0 5000 1 7 key; I a; S 1 9 5000 1 8 key", /* name of the holder */
-    "I -; S 1 0 5000 1 7 key; I a; S 1 9 5000 1 8 key", /* that it has one */
+    "I -; S 1 0 5000 1 7 key; I a; S 1 9 5000 1 8 key", /* holder without a name */
     "I a; S 1 0 5000 1 7 key; I b; S 1 9 5000 1 8 key", /* name of a waiter */
-    "I a; S 1 0 5001 1 7 key; S 1 9 5000 1 8 key",      /* lease */
+    "I a; S 1 0 5001 1 7 key; S 1 9 5000 1 8 key",      /* lease of the holder */
     "I a; S 1 0 5000 1 7 key; S 1 9 5001 1 8 key",      /* lease of a waiter */
     "I a; S 1 0 5000 1 7 key; S 1 9 5000 2 8 key",      /* limit of a waiter */
     "I a; S 1 0 5000 2 7 key; S 1 9 5000 1 8 key",      /* limit of the holder */
     "I a; S 1 0 5000 3 7 key; S 1 9 5000 1 8 key",
     "I a; S 1 0 5000 3 7 key; S 1 0 5000 3 8 key",            /* one more holder */
-    "S 1 0 5000 3 6 key; I a; S 1 0 5000 3 7 key; R 1 1 key", /* with whom the crowd began */
+    "S 1 0 5000 3 6 key; I a; S 1 0 5000 3 7 key; R 1 1 key", /* first shared token */
     "S 1 0 5000 3 6 j; I a; S 1 0 5000 3 7 key; R 1 1 j",
 };
 
@@ -99,11 +99,11 @@ START_TEST(distinguishes_level_2_states)
                           "states %zu and %zu have one digest", i, j);
         }
     }
-    ck_assert_uint_ne(digest_at_2(BASE), digest_at(1000, BASE)); /* the level, the time of grants */
+    ck_assert_uint_ne(digest_at_2(BASE), digest_at(1000, BASE)); /* level and grant times differ */
 }
 END_TEST
 
-/* Keys registered in another order, or through a queue of another shape, but the same state. */
+/* Different command sequences that lead to the same state have the same digest. */
 START_TEST(does_not_depend_on_command_history)
 {
     ck_assert_uint_eq(digest_at(1000, "O 4; O 3; O 5"), digest_at(1000, "O 5; O 3; O 4"));
@@ -115,7 +115,8 @@ START_TEST(does_not_depend_on_command_history)
 }
 END_TEST
 
-/* Refusals that change nothing but seqs; and an expire that does nothing. */
+/* A refused command changes only its origin's sequence number. A skipped command or a stale EXPIRE
+ * changes nothing. */
 START_TEST(what_has_no_effect_shows_only_in_seqs)
 {
     ck_assert_uint_eq(digest_at(1000, BASE), digest_at(1000, BASE "; X 1 key; X 9 key; X 1 j"));
@@ -124,7 +125,7 @@ START_TEST(what_has_no_effect_shows_only_in_seqs)
 }
 END_TEST
 
-/* Many keys, so that the maps have grown, in two orders and under two secrets. */
+/* Uses enough keys to resize the hash maps, and two secrets that give the maps different orders. */
 START_TEST(does_not_depend_on_secret_or_map)
 {
     uint64_t digests[2];
@@ -160,7 +161,7 @@ START_TEST(does_not_depend_on_secret_or_map)
 }
 END_TEST
 
-/* A digest is compared between versions and machines: it must not change unnoticed. */
+/* Digests are compared across versions and machines, so this value must not change. */
 START_TEST(has_a_fixed_value)
 {
     ck_assert_uint_eq(digest_at(1000, BASE), UINT64_C(16026286668612992767));

@@ -1,6 +1,7 @@
-/* Level 1 is what release 0.1.0 wrote, and its nodes apply the same log beside ours: so they must come to
- * the same outcomes, digests and snapshots, to the byte. The numbers below were made by the lock table
- * of that release with this very history; they never change. */
+/* Compatibility test for feature level 1. Nodes of release 0.1.0 may apply the same log as this
+ * version, so both must produce identical outcomes, digests and snapshots. The expected values
+ * below came from that release's lock table, running this exact command sequence. Never update
+ * them. */
 #include "lq_snapshot.h"
 #include "lq_test.h"
 
@@ -9,9 +10,9 @@
 
 #define KEYS       24
 #define NODES      3
-#define CHECKPOINT 5000 /* commands */
+#define CHECKPOINT 5000 /* commands between comparisons */
 
-/* What the release came to after each 5,000 commands. */
+/* The results of release 0.1.0 at each checkpoint. */
 static const struct known {
     uint64_t digest, outcomes, snapshot, snapshot_len;
 } known[] = {
@@ -29,13 +30,13 @@ static const struct known {
      1293},
 };
 
-/* The history must not depend on anything but this file. */
+/* Generator of the command sequence, which must depend on nothing outside this file. */
 struct history {
     struct lq_table *table;
     struct lq_outcomes outcomes;
     struct lq_stamp stamp;
     uint64_t random, incarnation[NODES + 1], seq[NODES + 1];
-    uint64_t seen; /* a hash of all outcomes */
+    uint64_t seen; /* hash of all outcomes so far */
 };
 
 static uint64_t draw(struct history *history, uint64_t below)
@@ -44,7 +45,7 @@ static uint64_t draw(struct history *history, uint64_t below)
     return (history->random >> 33) % below;
 }
 
-/* FNV-1a, a number at a time. */
+/* Mixes one integer into an FNV-1a hash. */
 static void mix(uint64_t *hash, uint64_t number)
 {
     for (int i = 0; i < 8; i++) {
@@ -80,7 +81,8 @@ static void open_or_close(struct history *history, uint32_t node)
     apply(history, &command);
 }
 
-/* All that are due first, or one that may be stale. */
+/* Expires all contended locks that are due or, one time in five, applies a possibly stale EXPIRE.
+ */
 static void expire(struct history *history, struct lq_command command)
 {
     struct lq_command due;

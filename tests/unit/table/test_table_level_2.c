@@ -1,5 +1,5 @@
-/* What level 2 adds to a plain lock: leases in milliseconds with a cap, the name of the holder, and the
- * time of its grant; and what the raise itself changes. */
+/* Tests of what feature level 2 adds to an exclusive lock (millisecond leases, max_lease, the
+ * holder's name and the grant time), and of the effect of raising the level. */
 #include "lq_heap.h"
 #include "lq_test.h"
 #include "support/table_rig.h"
@@ -55,7 +55,7 @@ START_TEST(raising_the_level_changes_no_lock)
     DO("K 1 5 1 a; R 1 1 a", "1/2 renewed; 1/3 released; 2/1 granted 101");
     ck_assert_uint_eq(holder("a").granted_ms, 1000);
     lq_table_raise(rig.table,
-                   &(struct lq_level_entry){.level = 2, .token = 7}); /* tokens never fall */
+                   &(struct lq_level_entry){.level = 2, .token = 7}); /* tokens never decrease */
     DO("R 1 101 a; A 1 0 5 1 a", "1/4 released; 1/5 granted 102");
 }
 END_TEST
@@ -70,7 +70,7 @@ START_TEST(leases_are_rounded_up)
     ck_assert_uint_eq(rig.outcomes.items[0].lease_ms, 255000);
     DO("L 1 86400000 1 a", "1/3 renewed");
     ck_assert_uint_eq(rig.outcomes.items[0].lease_ms, 87031808);
-    AFTER(50, "L 1 0 1 a", "1/4 renewed"); /* for as long as it has */
+    AFTER(50, "L 1 0 1 a", "1/4 renewed"); /* lease 0 reuses the current duration */
     ck_assert_uint_eq(rig.outcomes.items[0].lease_ms, 87031808);
     ck_assert_uint_eq(holder("a").end_ms, 1050 + 87031808 + 1);
     ck_assert_uint_eq(holder("a").granted_ms, 1000);
@@ -85,7 +85,8 @@ START_TEST(max_lease_is_enforced)
        "1/1 too long; 1/2 granted 1; 1/3 too long; 1/4 too long");
     DO("L 1 60002 1 a; L 1 60002 9 a; L 1 60000 1 a", "1/5 too long; 1/6 too long; 1/7 renewed");
     rig.stamp.caps.lease_ms = 30000;
-    DO("L 1 0 1 a; L 1 60000 1 a", "1/8 renewed; 1/9 too long"); /* nothing longer was asked for */
+    /* At this level, max_lease does not apply to a renewal with lease 0. */
+    DO("L 1 0 1 a; L 1 60000 1 a", "1/8 renewed; 1/9 too long");
 }
 END_TEST
 
@@ -118,7 +119,7 @@ START_TEST(a_name_counts_once_toward_the_state_size)
 }
 END_TEST
 
-/* More names than are kept as recent ones, some of them held and some not. */
+/* Interns many names, some of which stay referenced while others are released. */
 START_TEST(many_names)
 {
     char script[64];

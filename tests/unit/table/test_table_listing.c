@@ -1,4 +1,5 @@
-/* Listings that are made in slices while the table changes, against the table as it was key by key. */
+/* Builds listings incrementally while the table changes, and compares each with a key-by-key record
+ * of the table at the reported point in time. */
 #include "lq_listing.h"
 #include "lq_test.h"
 #include "table_rig.h"
@@ -14,7 +15,7 @@
 static struct lq_table_rig rig;
 static uint64_t seed;
 
-/* What each key looks like, and the token with which it was taken. */
+/* The state of one key, and the token with which the key was first acquired. */
 struct seen {
     char key[8];
     struct lq_holder holder;
@@ -37,7 +38,8 @@ static void teardown(void)
     lq_table_rig_done(&rig);
 }
 
-/* After a command: a key was taken anew if none of its earlier holders is left. */
+/* Refreshes `present` after a command. A key counts as newly acquired if none of its earlier
+ * holders remain. */
 static void refresh(uint64_t last_token)
 {
     for (struct seen *seen = present; seen < present + KEYS; seen++) {
@@ -138,7 +140,8 @@ START_TEST(a_listing_matches_the_state_at_its_index)
         struct lq_query query = draw_query(&rand, number);
         const struct lq_listing *listing = NULL;
         uint64_t step = 0,
-                 last = lq_rand_below(&rand, 10) == 0 ? 2 : STEPS_MAX; /* some are given up */
+                 /* abandon some queries early */
+            last = lq_rand_below(&rand, 10) == 0 ? 2 : STEPS_MAX;
         for (; listing == NULL && step < last; step++) {
             change(&rand);
             memcpy(moments[step], present, sizeof present);
@@ -154,7 +157,7 @@ START_TEST(a_listing_matches_the_state_at_its_index)
 }
 END_TEST
 
-/* How many slices of ten locks it takes. */
+/* Completes a query in steps of ten locks, and returns the number of steps. */
 static unsigned steps_of(struct lq_query *query, const struct lq_listing **ret_listing)
 {
     unsigned n = 1;

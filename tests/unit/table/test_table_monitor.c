@@ -1,4 +1,4 @@
-/* What a monitor makes of the changes of a table: history, counts and hot keys. */
+/* Tests of the table monitor: the event history, the counters and the hot keys. */
 #include "lq_limits.h"
 #include "lq_monitor.h"
 #include "lq_test.h"
@@ -42,7 +42,7 @@ static void after(uint64_t ms, const char *script)
     (void)lq_table_rig_after(&rig, ms, script);
 }
 
-/* "kind token name/by; ..." of the key k, the newest first. */
+/* Formats the history of the key "k" as "kind token name/by; ...", newest first. */
 static const char *history_text(struct lq_recall search)
 {
     static const char *const kinds[] = {"granted", "handed",  "released", "renewed", "cancelled",
@@ -133,7 +133,7 @@ START_TEST(other_events_do_not_evict_a_loss)
 }
 END_TEST
 
-/* Event number `n`, of a size of its own, whose texts tell the number. */
+/* Adds event number `n`, with strings of random length that are filled with that number. */
 static void add_numbered(struct lq_rand *rand, const uint8_t *key, uint16_t key_len, uint64_t n)
 {
     uint8_t text[LQ_NAME_MAX];
@@ -146,7 +146,8 @@ static void add_numbered(struct lq_rand *rand, const uint8_t *key, uint16_t key_
     lq_history_add(monitor.history, &event, 1);
 }
 
-/* While the rings turn under a look-up, it finds whole events, and all within the reach. */
+/* While the ring buffers wrap around during a search, the search returns only intact events,
+ * including all events within the history's reported reach. */
 START_TEST(a_search_survives_ring_wraparound)
 {
     static const uint8_t key[LQ_KEY_MAX];
@@ -185,7 +186,7 @@ START_TEST(few_acquires_are_counted_and_forgotten)
 }
 END_TEST
 
-/* In a fixed rhythm, among keys that come once. */
+/* Two hot keys recur with a fixed period, among keys that occur only once. */
 START_TEST(many_are_sampled)
 {
     struct lq_hottest hottest;

@@ -1,4 +1,4 @@
-/* Origins: who may send commands, and that each command takes effect exactly once. */
+/* Tests of origins: which node incarnations may submit commands, and exactly-once application. */
 #include "lq_test.h"
 #include "support/table_rig.h"
 
@@ -35,7 +35,7 @@ START_TEST(only_the_next_seq_takes_effect)
 }
 END_TEST
 
-/* A refusal counts as applied; so does what only queued. */
+/* A refused or queued command consumes its sequence number like any other. */
 START_TEST(every_outcome_uses_its_seq_up)
 {
     DO("A 1/1 0 5 1 k; A 1/2 0 5 2 k; A 1/3 9 5 3 k; R 1/4 9 k; K 1/5 5 9 k; C 1/6 99; F 1/7 j",
@@ -66,14 +66,14 @@ START_TEST(a_closed_origin_cannot_reopen)
     DO("Q 1; O 1; A 1/1 0 5 1 a", "1/0 closed; 1/0 refused; 1/1 skipped");
     DO("O 1.2; O 1.1; O 1.2; A 1.2/1 0 5 1 a; A 1.1/2 0 5 1 b",
        "1.2/0 opened; 1/0 refused; 1.2/0 opened; 1.2/1 granted 1; 1/2 skipped");
-    DO("Q 1.1; A 1.2/2 0 5 2 b", "1/0 closed; 1.2/2 granted 2");   /* the old one only */
-    DO("Q 1.3; A 1.2/3 0 5 2 c", "1.3/0 closed; 1.2/3 granted 3"); /* not yet there */
+    DO("Q 1.1; A 1.2/2 0 5 2 b", "1/0 closed; 1.2/2 granted 2"); /* closing an old one is a no-op */
+    DO("Q 1.3; A 1.2/3 0 5 2 c", "1.3/0 closed; 1.2/3 granted 3"); /* so is closing a future one */
     DO("O 1.3; O 1.2; A 1.3/1 0 5 2 d", "1.3/0 opened; 1.2/0 refused; 1.3/1 granted 4");
     DO("Q 5; O 5.0; A 5.0/1 0 5 1 e", "5/0 closed; 5.0/0 opened; 5.0/1 granted 5");
 }
 END_TEST
 
-/* A higher incarnation closes the one before, and begins with seq 1. */
+/* Opening a higher incarnation closes the previous one, and sequence numbers restart at 1. */
 START_TEST(a_new_incarnation_replaces_the_old)
 {
     DO("A 1/1 0 5 1 a; A 1/2 9 5 2 a; A 2/1 9 5 3 a; A 1/3 9 5 4 a",
@@ -85,7 +85,7 @@ START_TEST(a_new_incarnation_replaces_the_old)
 }
 END_TEST
 
-/* Nothing is handed to the dead; what they hold stays until it is released or expires. */
+/* A closed origin gets no new grants, but its existing grants stay until released or expired. */
 START_TEST(closing_removes_the_waiters_only)
 {
     DO("A 1/1 0 5 1 a; A 1/2 9 5 2 a; A 2/1 9 5 3 a; A 1/3 9 5 4 a; A 2/2 0 5 5 b; A 1/4 9 5 6 b",
@@ -102,11 +102,12 @@ END_TEST
 START_TEST(closing_twice_is_closed)
 {
     DO("Q 1; Q 1; Q 4; A 1/1 0 5 1 a", "1/0 closed; 1/0 closed; 4/0 closed; 1/1 skipped");
-    DO("O 4; A 4/1 0 5 1 a", "4/0 opened; 4/1 granted 1"); /* it was never there */
+    /* closing an unknown origin left no record */
+    DO("O 4; A 4/1 0 5 1 a", "4/0 opened; 4/1 granted 1");
 }
 END_TEST
 
-/* Grants of an incarnation that is gone expire and are released like any other. */
+/* The grants of a superseded incarnation expire and can be released like any others. */
 START_TEST(grants_outlive_their_origin)
 {
     DO("A 1/1 0 1 1 a; A 1/2 0 1 2 b; O 1.2; R 1.2/1 1 a",

@@ -1,5 +1,6 @@
-/* Several holders of a key (docs/protocol.md, "More than one holder, and longer times"): who fits, who
- * waits, and that whoever is at the head of the queue comes in after every event that makes room. */
+/* Tests of shared locks, that is, semaphores and read-write locks (docs/protocol.md): which
+ * acquires are granted and which wait, and that every event that frees a slot admits the head of
+ * the queue. */
 #include "lq_feature_level.h"
 #include "lq_heap.h"
 #include "lq_test.h"
@@ -41,9 +42,11 @@ START_TEST(the_lowest_limit_bounds_the_holders)
     DO("S 1 0 5000 3 1 k; S 1 0 5000 9 2 k; S 2 0 5000 3 3 k",
        "1/1 granted 1; 1/2 granted 2; 2/1 granted 3");
     DO("S 1 0 5000 9 4 k; S 1 0 5000 3 5 k", "1/3 timeout; 1/4 timeout");
-    DO("R 1 1 k; S 1 0 5000 2 6 k", "1/5 released; 1/6 timeout"); /* its own limit counts, too */
+    /* the acquire's own limit applies */
+    DO("R 1 1 k; S 1 0 5000 2 6 k", "1/5 released; 1/6 timeout");
     DO("S 1 0 5000 9 7 k; R 2 3 k; S 1 0 5000 9 8 k; S 1 0 5000 9 9 k",
-       "1/7 granted 4; 2/2 released; 1/8 granted 5; 1/9 granted 6"); /* nobody has 3 any more */
+       /* no holder with limit 3 remains */
+       "1/7 granted 4; 2/2 released; 1/8 granted 5; 1/9 granted 6");
     ck_assert_uint_eq(holder(0).limit, 9);
     ck_assert_uint_eq(holder(0).n_holders, 4);
     ck_assert_uint_eq(holder(3).token, 6);
@@ -55,7 +58,7 @@ START_TEST(read_write_lock)
     DO("S 1 0 5000 65535 1 k; S 1 0 5000 65535 2 k; A 1 9 5 3 k",
        "1/1 granted 1; 1/2 granted 2; 1/3 queued");
     DO("S 1 0 5000 65535 4 k; S 1 900 5000 65535 5 k; S 1 900 5000 65535 6 k",
-       "1/4 timeout; 1/5 queued; 1/6 queued"); /* nobody overtakes the writer */
+       "1/4 timeout; 1/5 queued; 1/6 queued"); /* readers do not overtake the writer */
     DO("R 1 1 k", "1/7 released");
     DO("R 1 2 k", "1/8 released; 1/3 granted 3");
     DO("R 1 3 k", "1/9 released; 1/5 granted 4; 1/6 granted 5");
@@ -65,7 +68,7 @@ START_TEST(read_write_lock)
 }
 END_TEST
 
-/* Two readers, a writer who waits, and a reader behind it. */
+/* Two readers hold the lock, a writer waits, and a third reader waits after the writer. */
 #define BLOCKED "S 1 0 3000 9 1 k; S 1 0 9000 9 2 k; A 2 9 5 3 k; S 1 900 5000 9 4 k"
 
 static const struct {
@@ -98,13 +101,13 @@ START_TEST(what_makes_no_room)
 }
 END_TEST
 
-/* All waiters of a closed origin leave before anybody comes in, and that is left to an ADMIT. */
+/* Closing an origin drops all of its waiters but grants nothing. A separate ADMIT does that. */
 START_TEST(closing_an_origin_admits_no_waiter)
 {
     DO("S 2 0 5000 9 1 k; A 2 9 5 2 k; S 2 900 5000 9 3 k; S 1 900 5000 9 4 k; Q 2",
        "2/1 granted 1; 2/2 queued; 2/3 queued; 1/1 queued; 2/0 closed");
     ck_assert(has_admit());
-    DO("S 1 0 5000 9 5 k", "1/2 timeout"); /* somebody still waits */
+    DO("S 1 0 5000 9 5 k", "1/2 timeout"); /* the queue is not empty yet */
     DO("D k", "admitted; 1/1 granted 2");
     ck_assert(!has_admit());
 }
@@ -121,7 +124,7 @@ START_TEST(each_holder_has_its_own_lease)
     ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_WHICH_CONTENDED), holder(1).end_ms);
     DO("L 1 8000 2 k", "1/5 renewed");
     ck_assert_uint_eq(lq_table_next_deadline(rig.table, LQ_WHICH_CONTENDED), holder(2).end_ms);
-    AFTER(8001, "L 1 8000 2 k", "1/6 not held"); /* over, though nobody has ended it yet */
+    AFTER(8001, "L 1 8000 2 k", "1/6 not held"); /* expired, although no EXPIRE was applied yet */
     ck_assert(lq_table_key_due(rig.table, (const uint8_t *)"k", 1, rig.stamp.time_ms, &expire));
     lq_table_apply(rig.table, &expire, &rig.stamp, &rig.outcomes);
     ck_assert(!lq_table_key_due(rig.table, (const uint8_t *)"k", 1, rig.stamp.time_ms, &expire));
@@ -130,12 +133,13 @@ START_TEST(each_holder_has_its_own_lease)
 }
 END_TEST
 
-/* One EXPIRE ends all that are due, so that whoever comes next meets none of them. */
+/* One EXPIRE ends all expired grants of a key, so the next acquire is not blocked by any of them.
+ */
 START_TEST(expired_shared_grants_end_together)
 {
     DO("S 1 0 2000 9 1 k; S 1 0 1500 9 2 k; S 1 0 9000 9 3 k; S 1 0 1000 9 4 k; S 1 900 5000 3 5 k",
        "1/1 granted 1; 1/2 granted 2; 1/3 granted 3; 1/4 granted 4; 1/5 queued");
-    AFTER(1600, "X 1 k", "stale"); /* that one runs on, so nothing ends */
+    AFTER(1600, "X 1 k", "stale"); /* token 1 has not expired, so no grant ends */
     DO("X 2 k", "expired; 1/5 granted 5");
     ck_assert_uint_eq(holder(0).n_holders, 3);
     AFTER(9000, "A 1 9 5 6 k; X 5 k", "1/6 queued; expired; 1/6 granted 6");
@@ -143,7 +147,8 @@ START_TEST(expired_shared_grants_end_together)
 }
 END_TEST
 
-/* A single server asks again, so that it can stop when a turn is full. */
+/* In standalone mode each EXPIRE ends one grant, so the server can stop when its budget for the
+ * iteration is used up. */
 START_TEST(a_standalone_table_expires_shared_grants_singly)
 {
     static const uint8_t secret[16] = {1};
@@ -192,7 +197,7 @@ START_TEST(shared_holders_count_toward_the_state_size)
 }
 END_TEST
 
-/* ---- Many. */
+/* ---- Many holders and waiters. */
 
 static void acquire(uint32_t wait_ms, uint16_t limit)
 {
