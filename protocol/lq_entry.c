@@ -147,7 +147,7 @@ static void write_field(struct lq_writer *writer, char field, const struct lq_co
         lq_write_u64(writer, command->origin.incarnation);
         break;
     default:
-        LQ_BUG("a field that no command has");
+        LQ_BUG("unknown command field");
     }
 }
 
@@ -432,7 +432,7 @@ static void read_field(struct lq_reader *reader, char field, struct lq_command *
         command->origin.incarnation = lq_read_u64(reader);
         break;
     default:
-        LQ_BUG("a field that no command has");
+        LQ_BUG("unknown command field");
     }
 }
 

@@ -132,7 +132,7 @@ static void read_field(struct lq_reader *reader, char field, struct lq_frame *fr
         frame->held_ms = lq_read_u64(reader);
         break;
     default:
-        LQ_BUG("a field that no frame has");
+        LQ_BUG("unknown frame field");
     }
 }
 
@@ -188,7 +188,7 @@ static void write_field(struct lq_writer *writer, char field, const struct lq_fr
         lq_write_u64(writer, frame->held_ms);
         break;
     default:
-        LQ_BUG("a field that no frame has");
+        LQ_BUG("unknown frame field");
     }
 }
 
@@ -335,27 +335,27 @@ const char *lq_wire_error_text(uint8_t code)
     case LQ_WIRE_OK:
         return "no error";
     case LQ_WIRE_UNKNOWN_OP:
-        return "unknown op: a request begins with A, R, K, C, P, I, S, L, W or X";
+        return "unknown opcode: a request must start with A, R, K, C, P, I, S, L, W or X";
     case LQ_WIRE_EMPTY_KEY:
-        return "empty key: a key has 1 to 1024 bytes";
+        return "empty key: a key must have 1 to 1024 bytes";
     case LQ_WIRE_KEY_TOO_LONG:
-        return "key too long: no line feed within 1024 bytes (P takes no key)";
+        return "key too long: no line feed within 1024 bytes (a ping has no key)";
     case LQ_WIRE_KEY_NOT_UTF8:
         return "key is not valid UTF-8";
     case LQ_WIRE_LEASE_ZERO:
-        return "lease is 0: give 1 to 255 seconds";
+        return "lease is 0: it must be 1 to 255 seconds";
     case LQ_WIRE_SHUTTING_DOWN:
         return "server is shutting down";
     case LQ_WIRE_NO_LEADER:
-        return "no leader here, so this was not done: ask another server";
+        return "request not executed: this server has no leader; try another server";
     case LQ_WIRE_LEASE_TOO_LONG:
-        return "the lease is longer than max_lease of this server, so this was not done";
+        return "request not executed: the lease exceeds the server's max_lease";
     case LQ_WIRE_NO_RIGHT:
-        return "the name of this client lacks the right, so this was not done";
+        return "request not executed: permission denied (this client lacks the right)";
     case LQ_WIRE_NEEDS_TLS:
-        return "this server speaks only TLS: give the client its CA, a certificate and a key";
+        return "this server speaks only TLS: configure the client with a CA, certificate and key";
     case LQ_WIRE_CERTIFICATE:
-        return "the certificate of this connection is no longer accepted";
+        return "the client certificate of this connection is no longer accepted";
     }
-    return "error code unknown to this version";
+    return "unknown error code";
 }

@@ -36,7 +36,7 @@ enum tail {
 /* Layouts identify a field by its offset in struct lq_message. Offset 0 belongs to `kind`, so it
  * can terminate a list. */
 #define AT(member) offsetof(struct lq_message, member)
-_Static_assert(AT(kind) == 0, "place 0 must not be a number or a flag");
+_Static_assert(AT(kind) == 0, "offset 0 must not be a number or a flag");
 
 struct layout {
     uint16_t numbers[NUMBERS_MAX + 1];
@@ -51,7 +51,8 @@ static const struct layout layouts[] = {
     [LQ_MESSAGE_VOTE] = {{AT(term), AT(last_index), AT(last_term)},
                          {AT(is_pre_vote), AT(is_disrupting)}, TAIL_FLAGS},
     [LQ_MESSAGE_VOTE_RESULT] = {{AT(term)}, {AT(is_pre_vote), AT(is_granted)}, TAIL_FLAGS},
-    [LQ_MESSAGE_APPEND] = {{AT(term), AT(prev_index), AT(prev_term), AT(commit)}, {0}, TAIL_ENTRIES},
+    [LQ_MESSAGE_APPEND] = {{AT(term), AT(prev_index), AT(prev_term), AT(commit)},
+                           {0}, TAIL_ENTRIES},
     [LQ_MESSAGE_APPEND_RESULT] = {{AT(term), AT(rejected), AT(last_index)}, {0}, TAIL_NONE},
     [LQ_MESSAGE_TIMEOUT_NOW] = {{AT(term), AT(last_index), AT(last_term)}, {0}, TAIL_NONE},
     [LQ_MESSAGE_OPEN] = {{AT(incarnation)}, {0}, TAIL_NONE},
@@ -187,7 +188,7 @@ static size_t tail_bytes(enum tail tail, const struct lq_message *message,
     case TAIL_BYTES:
         return message->len;
     }
-    LQ_BUG("a tail that no message has");
+    LQ_BUG("unknown message tail");
 }
 
 static void write_tail(struct lq_writer *writer, const struct layout *layout,

@@ -1,6 +1,6 @@
 /* The parts of the snapshot file format that both the server and the command line decode. The
- * server's lq_snapfile.h (file), lq_members.h (member list) and lq_snapshot.h (table state) show the
- * complete layouts.
+ * server's lq_snapfile.h (file), lq_members.h (member list) and lq_snapshot.h (table state) show
+ * the complete layouts.
  *
  * These functions only split bytes into fields. The caller checks `reader->failed`, the checksums
  * and the values. */

@@ -7,63 +7,63 @@ const char *lq_journal_fault_text(enum lq_journal_fault fault)
     case LQ_JOURNAL_OK:
         return "no fault";
     case LQ_JOURNAL_SEGMENT_MISSING:
-        return "this segment is missing, yet there are older and newer ones";
+        return "the segment is missing, but older and newer segments exist";
     case LQ_JOURNAL_NEWEST_MISSING:
-        return "this segment is missing, yet the one before was sealed because it existed";
+        return "the segment is missing, but the previous segment's seal shows that it existed";
     case LQ_JOURNAL_OLDEST_MISSING:
-        return "the log begins behind the end of the newest snapshot: older segments are missing";
+        return "older segments are missing: there is a gap between the newest snapshot and the log";
     case LQ_JOURNAL_SIZE:
-        return "the file does not have the size that it was made with";
+        return "the file size differs from the size that the segment was created with";
     case LQ_JOURNAL_HEADER:
-        return "the segment's header is damaged";
+        return "the segment header is damaged";
     case LQ_JOURNAL_VERSION:
-        return "the segment has a format that this version does not know";
+        return "the segment's format version is not supported by this release";
     case LQ_JOURNAL_OTHER_CLUSTER:
         return "the segment belongs to another cluster (or to this one before a forced recovery)";
     case LQ_JOURNAL_OTHER_NODE:
         return "the segment belongs to another node";
     case LQ_JOURNAL_OTHER_SEGMENT:
-        return "the file holds another segment than its name says";
+        return "the segment number in the header does not match the file name";
     case LQ_JOURNAL_CHAIN:
-        return "the segment does not continue the one before it: one of them is stale";
+        return "the segment does not continue the previous segment: one of the two is stale";
     case LQ_JOURNAL_SEAL:
-        return "the seal at the segment's end is damaged or contradicts the segment";
+        return "the seal at the end of the segment is damaged or does not match the segment";
     case LQ_JOURNAL_SEAL_MISSING:
-        return "the segment has no seal, yet its successor was written to";
+        return "the segment is not sealed, but the next segment contains data";
     case LQ_JOURNAL_BATCH_HEAD:
-        return "the head of a batch is damaged";
+        return "a batch header is damaged";
     case LQ_JOURNAL_BATCH_SEQ:
-        return "a batch has another sequence number than the next one";
+        return "a batch has an unexpected sequence number";
     case LQ_JOURNAL_BATCH_LENGTH:
-        return "a batch has a length that cannot be";
+        return "a batch has an invalid length";
     case LQ_JOURNAL_BATCH_CHECKSUM:
-        return "a batch was written whole, but its checksum is wrong";
+        return "a batch was written completely, but its checksum is wrong";
     case LQ_JOURNAL_STAMP:
-        return "a sector does not carry the stamp of its batch";
+        return "a sector does not belong to its batch (wrong sector stamp)";
     case LQ_JOURNAL_STRAY:
-        return "there are bytes where nothing can have been written";
+        return "unexpected data in an unwritten part of the segment";
     case LQ_JOURNAL_BATCH_LOST:
-        return "a batch that was durable is missing or damaged from here on";
+        return "a durable batch is missing or damaged at this offset";
     case LQ_JOURNAL_RECORD:
-        return "a batch holds a record that is none";
+        return "a batch contains a malformed record";
     case LQ_JOURNAL_ENTRY_CHECK:
-        return "a log entry does not have the checksum that its leader gave it";
+        return "a log entry does not match the checksum that its leader computed";
     case LQ_JOURNAL_ENTRY_GAP:
-        return "a log entry's index leaves a gap";
+        return "there is a gap in the log entry indexes";
     case LQ_JOURNAL_ENTRY_COVERED:
-        return "a log entry replaces one that a snapshot covers";
+        return "a log entry overwrites an entry that a snapshot covers";
     case LQ_JOURNAL_ENTRY_TERM:
-        return "a log entry's term is below that of the entry before, or above the current one";
+        return "a log entry's term is below the previous entry's term or above the current term";
     case LQ_JOURNAL_TERM_BACK:
-        return "the term went back";
+        return "the term decreased";
     case LQ_JOURNAL_VOTE_CHANGED:
-        return "a second vote was given in one term";
+        return "the vote changed within a term";
     case LQ_JOURNAL_BOOT_BACK:
-        return "the boot counter did not grow";
+        return "the boot number did not increase";
     case LQ_JOURNAL_MARK_BACK:
-        return "a snapshot mark went back, or its term does not fit";
+        return "a snapshot record has a lower index than the previous one, or an invalid term";
     case LQ_JOURNAL_MARK_NOT_IN_LOG:
-        return "a snapshot mark's entry is not in the log";
+        return "the last entry of a snapshot is not in the log";
     }
-    return "a fault unknown to this version";
+    return "unknown journal error";
 }

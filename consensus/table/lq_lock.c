@@ -11,7 +11,7 @@
 #include <string.h>
 
 _Static_assert(crypto_shorthash_KEYBYTES == 16 && crypto_shorthash_BYTES == 8,
-               "SipHash-2-4 as libsodium has it");
+               "crypto_shorthash must be SipHash-2-4");
 
 uint64_t lq_key_hash(const struct lq_table *table, const uint8_t *key, size_t key_len)
 {

@@ -17,7 +17,7 @@
  * rest:
  *
  *   header    version u8 = 2 | level u8 | reserved u8[6] = 0 | the rest as above
- *   instance  id u64 | max_lease_ms u64 | quarantine_ms u64           from level 3, after the header
+ *   instance  id u64 | max_lease_ms u64 | quarantine_ms u64  after the header, from level 3
  *             | quarantine_since_ms u64 | flags u8 (LQ_INSTANCE_*)
  *             | former members: len u16, bytes
  *   lock      token u64 | holders u16 | waiters u32 | key: len u16, bytes

@@ -367,7 +367,7 @@ static void apply_from_origin(struct lq_apply *apply)
     case LQ_COMMAND_ORIGIN_OPEN:
     case LQ_COMMAND_ORIGIN_CLOSE:
     case LQ_COMMAND_QUARANTINE:
-        LQ_BUG("a command of the leader");
+        LQ_BUG("a leader command has an origin");
     }
 }
 

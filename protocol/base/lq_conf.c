@@ -189,15 +189,15 @@ const char *lq_conf_fault_text(enum lq_conf_find fault)
 {
     switch (fault) {
     case LQ_CONF_LARGE:
-        return "a number above 2147483647 needs an L behind it, or quotes: \"8G\", \"8589934592\"";
+        return "a number above 2147483647 needs an L suffix or quotes: \"8G\", \"8589934592\"";
     case LQ_CONF_ZERO:
-        return "a number that begins with 0 can be read in two ways: leave the 0 out";
+        return "a number that begins with 0 could be octal or decimal: remove the leading 0";
     case LQ_CONF_OPEN_STRING:
-        return "a text in quotes ends on its own line: a quote is missing";
+        return "unterminated string: a quote is missing on this line";
     case LQ_CONF_OPEN_COMMENT:
-        return "the comment that begins here with /* is never closed";
+        return "the /* comment that starts here is never closed";
     case LQ_CONF_LONG_PATH:
-        return "the path of the file to include is too long";
+        return "the @include path is too long";
     case LQ_CONF_END:
     case LQ_CONF_INCLUDE:
         break;

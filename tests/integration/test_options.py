@@ -249,7 +249,7 @@ class ConfigFile(OptionsCase):
         ):
             with self.subTest(text):
                 path = self.config(text)
-                self.assertRefused(("--config", path), "%s:%d: max_state_bytes" % (path, line), "an L behind it")
+                self.assertRefused(("--config", path), "%s:%d: max_state_bytes" % (path, line), "needs an L suffix")
 
     def test_missing_ends(self):
         path = self.config("sweep_ms = 100;\n/* max_keys = 1;\n")

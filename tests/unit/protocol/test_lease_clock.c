@@ -251,8 +251,8 @@ END_TEST
 
 static Suite *lease_clock_suite(void)
 {
-    Suite *suite = suite_create("steady");
-    TCase *tcase = tcase_create("steady");
+    Suite *suite = suite_create("lease_clock");
+    TCase *tcase = tcase_create("lease_clock");
     tcase_add_loop_test(tcase, follows_the_raw_clock, 0, 5);
     tcase_add_test(tcase, advances_during_suspend);
     tcase_add_loop_test(tcase, recovers_from_a_pause_between_reads, 0, 12);

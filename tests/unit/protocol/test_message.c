@@ -215,8 +215,8 @@ static bool accepts(const uint8_t *body, size_t len)
     is_right = is_accepted ? reencodes_identically(message, bytes, len) : message.kind == UINT8_MAX;
     lq_free(bytes);
     if (!is_right) {
-        ck_abort_msg("%s",
-                     is_accepted ? "accepted, but written otherwise" : "refused, but given out");
+        ck_abort_msg("%s", is_accepted ? "accepted, but re-encoded differently"
+                                       : "rejected, but output modified");
     }
     return is_accepted;
 }
@@ -335,19 +335,19 @@ static const struct {
     uint32_t value;
     uint8_t kind;
 } corruptions[] = {
-    {COUNT_AT, "entries that nobody counted", 0, LQ_MESSAGE_APPEND},
-    {COUNT_AT, "an entry too few", 1, LQ_MESSAGE_APPEND},
-    {COUNT_AT, "an entry too many", 3, LQ_MESSAGE_APPEND},
-    {COUNT_AT, "entries without end", UINT32_MAX, LQ_MESSAGE_APPEND},
-    {LEN_AT, "an entry cut to nothing", 0, LQ_MESSAGE_APPEND},
+    {COUNT_AT, "an entry count of 0", 0, LQ_MESSAGE_APPEND},
+    {COUNT_AT, "an entry count that is too low", 1, LQ_MESSAGE_APPEND},
+    {COUNT_AT, "an entry count that is too high", 3, LQ_MESSAGE_APPEND},
+    {COUNT_AT, "a huge entry count", UINT32_MAX, LQ_MESSAGE_APPEND},
+    {LEN_AT, "an entry length of 0", 0, LQ_MESSAGE_APPEND},
     {LEN_AT, "an entry cut by a byte", 39, LQ_MESSAGE_APPEND},
     {LEN_AT, "an entry longer by a byte", 41, LQ_MESSAGE_APPEND},
-    {LEN_AT, "an entry that takes in the next one", 101, LQ_MESSAGE_APPEND},
-    {LEN_AT, "an entry without end", UINT32_MAX, LQ_MESSAGE_APPEND},
-    {OUTCOMES_AT, "outcomes that nobody counted", 0, LQ_MESSAGE_OUTCOMES},
-    {OUTCOMES_AT, "an outcome too few", 1, LQ_MESSAGE_OUTCOMES},
-    {OUTCOMES_AT, "an outcome too many", 3, LQ_MESSAGE_OUTCOMES},
-    {OUTCOMES_AT, "outcomes without end", UINT32_MAX, LQ_MESSAGE_OUTCOMES},
+    {LEN_AT, "an entry that overlaps the next one", 101, LQ_MESSAGE_APPEND},
+    {LEN_AT, "a huge entry length", UINT32_MAX, LQ_MESSAGE_APPEND},
+    {OUTCOMES_AT, "an outcome count of 0", 0, LQ_MESSAGE_OUTCOMES},
+    {OUTCOMES_AT, "an outcome count that is too low", 1, LQ_MESSAGE_OUTCOMES},
+    {OUTCOMES_AT, "an outcome count that is too high", 3, LQ_MESSAGE_OUTCOMES},
+    {OUTCOMES_AT, "a huge outcome count", UINT32_MAX, LQ_MESSAGE_OUTCOMES},
     {OUTCOMES_AT + 4, "an outcome of kind 0", 0, LQ_MESSAGE_OUTCOMES},
     {OUTCOMES_AT + 4, "an outcome of kind 16", UINT32_C(16) << 24, LQ_MESSAGE_OUTCOMES},
     {OUTCOMES_AT + 30, "a second outcome of kind 255", UINT32_MAX, LQ_MESSAGE_OUTCOMES},

@@ -6,6 +6,6 @@
 #include <check.h>
 
 #define LQ_HOT_ASSERT(condition)                                                                   \
-    (__builtin_expect(!(condition), 0) ? ck_abort_msg("not so: %s", #condition) : (void)0)
+    (__builtin_expect(!(condition), 0) ? ck_abort_msg("assertion failed: %s", #condition) : (void)0)
 
 #endif

@@ -205,8 +205,8 @@ END_TEST
 
 static Suite *deadlines_suite(void)
 {
-    Suite *suite = suite_create("spans");
-    TCase *tcase = tcase_create("spans");
+    Suite *suite = suite_create("deadlines");
+    TCase *tcase = tcase_create("deadlines");
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, a_deadline_never_expires_early);
     tcase_add_test(tcase, lengths_are_rounded_up);

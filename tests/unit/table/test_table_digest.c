@@ -55,7 +55,8 @@ START_TEST(distinguishes_states)
     }
     for (size_t i = 0; i < n; i++) {
         for (size_t j = 0; j < i; j++) {
-            ck_assert_msg(digests[i] != digests[j], "states %zu and %zu have one digest", i, j);
+            ck_assert_msg(digests[i] != digests[j], "states %zu and %zu have the same digest", i,
+                          j);
         }
     }
 }
@@ -96,7 +97,7 @@ START_TEST(distinguishes_level_2_states)
     for (size_t i = 0; i < n; i++) {
         for (size_t j = 0; j < i; j++) {
             ck_assert_msg(digest_at_2(others_2[i]) != digest_at_2(others_2[j]),
-                          "states %zu and %zu have one digest", i, j);
+                          "states %zu and %zu have the same digest", i, j);
         }
     }
     ck_assert_uint_ne(digest_at_2(BASE), digest_at(1000, BASE)); /* level and grant times differ */

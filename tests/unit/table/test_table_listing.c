@@ -106,13 +106,14 @@ static void assert_shows(const struct lq_listing *listing, const struct seen *th
     for (size_t i = 0; i < listing->n; i++) {
         const struct lq_row *row = listing->rows[i];
         const struct lq_holder *wanted = &rows[i].holder;
-        ck_assert_msg(
-            row->key_len == strlen(rows[i].key) &&
-                memcmp(row->key, rows[i].key, row->key_len) == 0 &&
-                row->holder.token == wanted->token && row->holder.end_ms == wanted->end_ms &&
-                row->holder.n_holders == wanted->n_holders &&
-                row->holder.n_waiters == wanted->n_waiters,
-            "query %" PRIu64 ", row %zu is not %s as it was", query->number, i, rows[i].key);
+        ck_assert_msg(row->key_len == strlen(rows[i].key) &&
+                          memcmp(row->key, rows[i].key, row->key_len) == 0 &&
+                          row->holder.token == wanted->token &&
+                          row->holder.end_ms == wanted->end_ms &&
+                          row->holder.n_holders == wanted->n_holders &&
+                          row->holder.n_waiters == wanted->n_waiters,
+                      "query %" PRIu64 ", row %zu does not match the state of %s", query->number, i,
+                      rows[i].key);
     }
 }
 
