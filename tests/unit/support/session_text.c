@@ -16,7 +16,7 @@
 
 static uint8_t seconds(const char **at)
 {
-    uint64_t value = lq_format_number(at);
+    uint64_t value = lq_words_number(at);
     LQ_CHECK(value <= LQ_SECONDS_MAX);
     return (uint8_t)value;
 }
@@ -34,47 +34,47 @@ static struct lq_frame request_of(const char **at)
     case LQ_OP_ACQUIRE:
         frame.wait_s = seconds(at);
         frame.lease_s = seconds(at);
-        frame.owner = lq_format_number(at);
+        frame.owner = lq_words_number(at);
         key(at, &frame);
         break;
     case LQ_OP_RENEW:
         frame.lease_s = seconds(at);
-        frame.token = lq_format_number(at);
+        frame.token = lq_words_number(at);
         key(at, &frame);
         break;
     case LQ_OP_RELEASE:
-        frame.token = lq_format_number(at);
+        frame.token = lq_words_number(at);
         key(at, &frame);
         break;
     case LQ_OP_CANCEL:
-        frame.owner = lq_format_number(at);
+        frame.owner = lq_words_number(at);
         key(at, &frame);
         break;
     case LQ_OP_PING:
         frame.owner = strncmp(*at, " probe3", 7) == 0  ? LQ_PROBE_3_NONCE
                       : strncmp(*at, " probe", 6) == 0 ? LQ_PROBE_NONCE
                                                        : 0;
-        frame.owner = frame.owner == 0 ? lq_format_number(at) : frame.owner;
+        frame.owner = frame.owner == 0 ? lq_words_number(at) : frame.owner;
         *at += strcspn(*at, ";");
         break;
     case LQ_OP_INFO:
         key(at, &frame);
         break;
     case LQ_OP_SHARE:
-        frame.wait_ms = (uint32_t)lq_format_number(at);
-        frame.lease_ms = (uint32_t)lq_format_number(at);
-        frame.limit = (uint16_t)lq_format_number(at);
-        frame.owner = lq_format_number(at);
+        frame.wait_ms = (uint32_t)lq_words_number(at);
+        frame.lease_ms = (uint32_t)lq_words_number(at);
+        frame.limit = (uint16_t)lq_words_number(at);
+        frame.owner = lq_words_number(at);
         key(at, &frame);
         break;
     case LQ_OP_EXTEND:
     case LQ_OP_EXTEND_ONLY:
-        frame.lease_ms = (uint32_t)lq_format_number(at);
-        frame.token = lq_format_number(at);
+        frame.lease_ms = (uint32_t)lq_words_number(at);
+        frame.token = lq_words_number(at);
         key(at, &frame);
         break;
     case LQ_OP_WHO:
-        frame.index = (uint16_t)lq_format_number(at);
+        frame.index = (uint16_t)lq_words_number(at);
         key(at, &frame);
         break;
     case LQ_OP_TIMEOUT:

@@ -72,20 +72,20 @@ static void numbers(const char **at, char letter, struct lq_command *command)
     bool is_long = letter == 'S' || letter == 'L';
     uint32_t unit_ms = is_long ? 1 : 1000;
     if (command->type == LQ_COMMAND_ACQUIRE) {
-        command->wait_ms = unit_ms * (uint32_t)lq_format_number(at);
+        command->wait_ms = unit_ms * (uint32_t)lq_words_number(at);
     }
     if (command->type == LQ_COMMAND_ACQUIRE || command->type == LQ_COMMAND_RENEW) {
-        command->lease_ms = unit_ms * (uint32_t)lq_format_number(at);
+        command->lease_ms = unit_ms * (uint32_t)lq_words_number(at);
     }
     if (command->type == LQ_COMMAND_ACQUIRE) {
-        command->limit = is_long ? (uint16_t)lq_format_number(at) : 1;
-        command->owner = lq_format_number(at);
+        command->limit = is_long ? (uint16_t)lq_words_number(at) : 1;
+        command->owner = lq_words_number(at);
     }
     if (strchr("RKLXG", letter) != NULL) {
-        command->token = lq_format_number(at);
+        command->token = lq_words_number(at);
     }
     if (command->type == LQ_COMMAND_LOOK) {
-        command->index = (uint16_t)lq_format_number(at);
+        command->index = (uint16_t)lq_words_number(at);
     }
 }
 
@@ -99,7 +99,7 @@ static struct lq_command command_of(struct lq_table_rig *rig, const char **at)
     }
     numbers(at, letter, &command);
     if (type == LQ_COMMAND_CANCEL) {
-        command.target = lq_format_number(at);
+        command.target = lq_words_number(at);
     } else if (type != LQ_COMMAND_ORIGIN_OPEN && type != LQ_COMMAND_ORIGIN_CLOSE) {
         key(at, &command);
     }

@@ -13,7 +13,7 @@ const char *lq_words_next(const char **at)
     return start;
 }
 
-uint64_t lq_format_number(const char **at)
+uint64_t lq_words_number(const char **at)
 {
     char *end = NULL;
     uint64_t value = strtoull(lq_words_next(at), &end, 10);

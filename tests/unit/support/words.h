@@ -9,6 +9,6 @@
 const char *lq_words_next(const char **at);
 
 /* Parses the next word as a decimal number, and advances `*at` past it. */
-uint64_t lq_format_number(const char **at);
+uint64_t lq_words_number(const char **at);
 
 #endif
