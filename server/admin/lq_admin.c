@@ -26,25 +26,25 @@
 /* ---- Runs. */
 
 /* When the oldest connection is to be cut. */
-static uint64_t cut_at_ms(const struct lq_admin *admin)
+static uint64_t next_timeout_ms(const struct lq_admin *admin)
 {
-    bool is_crowded = admin->n_links >= LQ_ADMIN_LINKS_MAX;
-    if (lq_list_is_empty(&admin->links)) {
+    bool is_full = admin->n_conns >= LQ_ADMIN_LINKS_MAX;
+    if (lq_list_is_empty(&admin->conns)) {
         return LQ_NEVER;
     }
-    return LQ_CONTAINER(admin->links.next, struct lq_admin_conn, in_links)->since_ms +
-           (is_crowded ? lq_earlier(admin->timeout_ms, LQ_ADMIN_CROWDED_MS) : admin->timeout_ms);
+    return LQ_CONTAINER(admin->conns.next, struct lq_admin_conn, in_conns)->since_ms +
+           (is_full ? lq_earlier(admin->timeout_ms, LQ_ADMIN_FULL_TIMEOUT_MS) : admin->timeout_ms);
 }
 
-static void cut_slow(struct lq_admin *admin, uint64_t now_ms)
+static void close_timed_out(struct lq_admin *admin, uint64_t now_ms)
 {
-    while (cut_at_ms(admin) <= now_ms) {
-        struct lq_admin_conn *link =
-            LQ_CONTAINER(admin->links.next, struct lq_admin_conn, in_links);
-        lq_list_remove(&link->in_links);
-        (void)shutdown(link->fd, SHUT_RDWR); /* may be closed by its client already */
-        if (link->tunnel != NULL) {
-            lq_admin_tunnel_close(link->tunnel);
+    while (next_timeout_ms(admin) <= now_ms) {
+        struct lq_admin_conn *conn =
+            LQ_CONTAINER(admin->conns.next, struct lq_admin_conn, in_conns);
+        lq_list_remove(&conn->in_conns);
+        (void)shutdown(conn->fd, SHUT_RDWR); /* may be closed by its client already */
+        if (conn->tunnel != NULL) {
+            lq_admin_tunnel_close(conn->tunnel);
         }
     }
 }
@@ -53,7 +53,7 @@ static void on_timer(uv_timer_t *timer);
 
 static void arm(struct lq_admin *admin, uint64_t now_ms)
 {
-    uint64_t at_ms = lq_earlier(cut_at_ms(admin), admin->accept_again_ms);
+    uint64_t at_ms = lq_earlier(next_timeout_ms(admin), admin->accept_again_ms);
     MHD_UNSIGNED_LONG_LONG wait_ms;
     if (MHD_get_timeout(admin->daemon, &wait_ms) == MHD_YES) {
         at_ms = lq_earlier(at_ms, now_ms + wait_ms);
@@ -73,9 +73,9 @@ void lq_admin_run(struct lq_admin *admin)
 {
     uint64_t now_ms;
     lq_admin_jobs_step(admin);
-    lq_admin_links_run(admin);
+    lq_admin_conns_run(admin);
     now_ms = lq_clock_ms();
-    cut_slow(admin, now_ms);
+    close_timed_out(admin, now_ms);
     if (admin->accept_again_ms <= now_ms) {
         lq_admin_listen_resume(admin);
     }
@@ -124,11 +124,11 @@ void lq_admin_stop(struct lq_admin *admin)
     (void)close(admin->fd);
     admin->fd = -1;
     lq_admin_jobs_step(admin);
-    lq_admin_links_run(admin); /* their answers */
+    lq_admin_conns_run(admin); /* their answers */
     MHD_stop_daemon(admin->daemon);
-    LQ_CHECK(admin->n_links == 0);
+    LQ_CHECK(admin->n_conns == 0);
     lq_admin_tunnels_stop(admin);
-    lq_handshaker_stop(admin->gate);
+    lq_handshaker_stop(admin->handshaker);
 }
 
 /* ---- Starting. */
@@ -151,7 +151,7 @@ struct lq_admin *lq_admin_start(uv_loop_t *loop, int fd, const char *address,
     admin->accept_again_ms = LQ_NEVER;
     admin->timeout_ms = LQ_ADMIN_TIMEOUT_MS;
     lq_list_init(&admin->jobs);
-    lq_list_init(&admin->links);
+    lq_list_init(&admin->conns);
     lq_list_init(&admin->pending);
     lq_list_init(&admin->tunnels);
     json_set_alloc_funcs(lq_malloc, lq_free);             /* so JSON never lacks memory either */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 /* Of a name or key in a message; the log has all of it. */
-#define SHOWN 120
+#define QUOTE_MAX 120
 
 bool lq_admin_allows(const struct lq_security *security, const char *names,
                      const struct lq_need *need)
@@ -14,9 +14,9 @@ bool lq_admin_allows(const struct lq_security *security, const char *names,
 }
 
 /* Ends at the end of a character. */
-static int shown_of(const uint8_t *text, size_t len)
+static int quoted_len(const uint8_t *text, size_t len)
 {
-    size_t shown = len < SHOWN ? len : SHOWN;
+    size_t shown = len < QUOTE_MAX ? len : QUOTE_MAX;
     while (shown > 0 && shown < len && (text[shown] & 0xc0) == 0x80) {
         shown--;
     }
@@ -27,16 +27,16 @@ static struct lq_admin_answer deny(const struct lq_admin_request *request,
                                    const struct lq_need *need)
 {
     const char *names = request->names;
-    int name_len = shown_of((const uint8_t *)names, strcspn(names, " "));
-    int key_len = shown_of(need->key, need->key_len);
+    int name_len = quoted_len((const uint8_t *)names, strcspn(names, " "));
+    int key_len = quoted_len(need->key, need->key_len);
     bool is_prefix = need->kind == LQ_NEED_PREFIX;
     lq_security_denied(request->user->security, request->address, names, need);
     if (need->kind == LQ_NEED_SOME) {
-        return lq_admin_fault(MHD_HTTP_FORBIDDEN, "right",
+        return lq_admin_error(MHD_HTTP_FORBIDDEN, "right",
                               "%.*s lacks the right 'see' on any key: no rule names it", name_len,
                               names);
     }
-    return lq_admin_fault(
+    return lq_admin_error(
         MHD_HTTP_FORBIDDEN, "right", "%.*s lacks the right '%s' on '%.*s%s%s'%s", name_len, names,
         lq_right_word(need->right), key_len, (const char *)need->key,
         (size_t)key_len < need->key_len ? "..." : "", is_prefix ? "*" : "",
@@ -44,8 +44,8 @@ static struct lq_admin_answer deny(const struct lq_admin_request *request,
 }
 
 /* The key is read as the handler will read it, so the two can't differ. */
-static struct lq_admin_answer check_right(const struct lq_admin_request *request,
-                                          enum lq_admin_access access)
+static struct lq_admin_answer check_permission(const struct lq_admin_request *request,
+                                               enum lq_admin_access access)
 {
     struct lq_admin_query query = {.request = request};
     uint8_t key[LQ_KEY_MAX] = {0};
@@ -84,17 +84,17 @@ struct lq_admin_answer lq_admin_check_access(const struct lq_admin_request *requ
     }
     if (!request->is_encrypted && !lq_security_takes_plain(security)) {
         lq_security_refused(security, LQ_PORT_ADMIN, request->address, "", "it does not speak TLS");
-        return lq_admin_fault(MHD_HTTP_FORBIDDEN, "tls",
+        return lq_admin_error(MHD_HTTP_FORBIDDEN, "tls",
                               "this server speaks only TLS, but for /livez and /readyz: use https");
     }
     if (request->is_encrypted && request->names == NULL && security->trust->clients.n > 0) {
         lq_security_refused(security, LQ_PORT_ADMIN, request->address, "",
                             "it showed no certificate");
-        return lq_admin_fault(MHD_HTTP_FORBIDDEN, "certificate",
+        return lq_admin_error(MHD_HTTP_FORBIDDEN, "certificate",
                               "a client certificate is required, and none was shown; for browsers "
                               "see docs/security.md");
     }
-    return check_right(request, access);
+    return check_permission(request, access);
 }
 
 json_t *lq_admin_security(const struct lq_node_view *view)

@@ -35,11 +35,12 @@ static json_t *histogram_of(const struct lq_histogram *histogram)
 static json_t *latency_of(const struct lq_node_view *view)
 {
     json_t *object = json_object();
-    bool is_single = lq_admin_is_single(view);
+    bool is_standalone = lq_admin_is_standalone(view);
     lq_admin_set(object, "bounds_us", numbers_of(lq_histogram_bounds_us, LQ_HISTOGRAM_BOUNDS));
     lq_admin_set(object, "wait", histogram_of(&view->hub.until_granted));
-    lq_admin_set(object, "commit", is_single ? json_null() : histogram_of(&view->record.commits));
-    lq_admin_set(object, "journal", is_single ? json_null() : histogram_of(&view->disk.times));
+    lq_admin_set(object, "commit",
+                 is_standalone ? json_null() : histogram_of(&view->record.commits));
+    lq_admin_set(object, "journal", is_standalone ? json_null() : histogram_of(&view->disk.times));
     return object;
 }
 
@@ -82,25 +83,26 @@ static json_t *leaders_of(const struct lq_node_view *view)
     return array;
 }
 
-static struct lq_admin_answer tell(struct lq_admin_job *job, const struct lq_node_view *view)
+static struct lq_admin_answer report_activity(struct lq_admin_job *job,
+                                              const struct lq_node_view *view)
 {
     struct lq_moment now = lq_admin_now(view);
-    struct lq_admin_answer answer = lq_admin_picture(view, now);
-    lq_admin_set_since(answer.json, "uptime_ms", view->started_ms, view->now_ms);
-    lq_admin_set_number(answer.json, "keys", view->table.keys);
-    lq_admin_set_number(answer.json, "waiters", view->table.waiters);
-    lq_admin_set_number(answer.json, "connections", view->connections);
-    lq_admin_set(answer.json, "counters", counters_of(&view->monitor->counts));
-    lq_admin_set(answer.json, "latency", latency_of(view));
-    lq_admin_set(answer.json, "hot", hot_of(view, job->names, now.time_ms));
-    lq_admin_set(answer.json, "leaders", leaders_of(view));
-    return answer;
+    struct lq_admin_answer response = lq_admin_response_as_of(view, now);
+    lq_admin_set_since(response.json, "uptime_ms", view->started_ms, view->now_ms);
+    lq_admin_set_number(response.json, "keys", view->table.keys);
+    lq_admin_set_number(response.json, "waiters", view->table.waiters);
+    lq_admin_set_number(response.json, "connections", view->connections);
+    lq_admin_set(response.json, "counters", counters_of(&view->monitor->counts));
+    lq_admin_set(response.json, "latency", latency_of(view));
+    lq_admin_set(response.json, "hot", hot_of(view, job->names, now.time_ms));
+    lq_admin_set(response.json, "leaders", leaders_of(view));
+    return response;
 }
 
 struct lq_admin_answer lq_admin_activity(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
-    return lq_admin_query_end(&query)
-               ? lq_admin_later(&(struct lq_admin_job){.step = tell, .names = request->names})
-               : query.fault;
+    return lq_admin_query_end(&query) ? lq_admin_defer(&(struct lq_admin_job){
+                                            .step = report_activity, .names = request->names})
+                                      : query.fault;
 }

@@ -10,55 +10,55 @@
 
 #define TLS_HANDSHAKE_RECORD 0x16
 
-void lq_admin_conn_refresh(struct lq_admin *admin, struct lq_admin_conn *link)
+void lq_admin_conn_refresh(struct lq_admin *admin, struct lq_admin_conn *conn)
 {
-    lq_list_remove(&link->in_links);
-    link->since_ms = lq_clock_ms();
-    lq_list_append(&admin->links, &link->in_links);
+    lq_list_remove(&conn->in_conns);
+    conn->since_ms = lq_clock_ms();
+    lq_list_append(&admin->conns, &conn->in_conns);
 }
 
-static void free_link(struct lq_admin *admin, struct lq_admin_conn *link)
+static void free_conn(struct lq_admin *admin, struct lq_admin_conn *conn)
 {
-    if (link->tunnel != NULL) {
-        lq_admin_tunnel_leave(link->tunnel);
+    if (conn->tunnel != NULL) {
+        lq_admin_tunnel_detach(conn->tunnel);
     }
-    lq_list_remove(&link->in_links);
-    lq_free(link);
-    admin->n_links--;
+    lq_list_remove(&conn->in_conns);
+    lq_free(conn);
+    admin->n_conns--;
     lq_admin_listen_resume(admin);
 }
 
 static struct lq_admin_conn *find_pending(struct lq_admin *admin, int fd)
 {
     for (struct lq_list *at = admin->pending.next; at != &admin->pending; at = at->next) {
-        struct lq_admin_conn *link = LQ_CONTAINER(at, struct lq_admin_conn, in_links);
-        if (link->fd == fd) {
-            return link;
+        struct lq_admin_conn *conn = LQ_CONTAINER(at, struct lq_admin_conn, in_conns);
+        if (conn->fd == fd) {
+            return conn;
         }
     }
     return NULL;
 }
 
 /* NULL: the link was dropped already. Its client is unknown then, so the socket is shut down. */
-static struct lq_admin_conn *start_link(struct lq_admin *admin, struct MHD_Connection *connection)
+static struct lq_admin_conn *start_conn(struct lq_admin *admin, struct MHD_Connection *connection)
 {
     int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-    struct lq_admin_conn *link = find_pending(admin, fd);
-    if (link == NULL) {
+    struct lq_admin_conn *conn = find_pending(admin, fd);
+    if (conn == NULL) {
         (void)shutdown(fd, SHUT_RDWR);
     } else {
-        lq_admin_conn_refresh(admin, link);
+        lq_admin_conn_refresh(admin, conn);
     }
-    return link;
+    return conn;
 }
 
 void lq_admin_conn_notify(void *admin, struct MHD_Connection *connection, void **socket_context,
                           enum MHD_ConnectionNotificationCode code)
 {
     if (code == MHD_CONNECTION_NOTIFY_STARTED) {
-        *socket_context = start_link(admin, connection);
+        *socket_context = start_conn(admin, connection);
     } else if (code == MHD_CONNECTION_NOTIFY_CLOSED && *socket_context != NULL) {
-        free_link(admin, *socket_context);
+        free_conn(admin, *socket_context);
     }
 }
 
@@ -67,50 +67,50 @@ void lq_admin_conn_notify(void *admin, struct MHD_Connection *connection, void *
 struct lq_admin_conn *lq_admin_conn_add(struct lq_admin *admin, int fd)
 {
     const struct sockaddr_in unused = {.sin_family = AF_INET};
-    struct lq_admin_conn *link = lq_calloc(1, sizeof *link);
-    link->fd = fd;
-    lq_stream_address(fd, link->address);
-    lq_list_append(&admin->pending, &link->in_links);
-    admin->n_links++;
+    struct lq_admin_conn *conn = lq_calloc(1, sizeof *conn);
+    conn->fd = fd;
+    lq_stream_address(fd, conn->address);
+    lq_list_append(&admin->pending, &conn->in_conns);
+    admin->n_conns++;
     if (MHD_add_connection(admin->daemon, fd, (const struct sockaddr *)&unused, sizeof unused) ==
         MHD_YES) {
-        return link;
+        return conn;
     }
-    link = find_pending(admin, fd); /* already freed if it was started and closed again */
-    if (link != NULL) {
-        free_link(admin, link);
+    conn = find_pending(admin, fd); /* already freed if it was started and closed again */
+    if (conn != NULL) {
+        free_conn(admin, conn);
     }
     return NULL;
 }
 
 /* A plain response is how a TLS client learns that this port has no TLS. libmicrohttpd 1.0 would
  * close the connection without one. */
-static void reject_handshake(struct lq_admin_conn *link)
+static void reject_handshake(struct lq_admin_conn *conn)
 {
     static const char response[] = "HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n";
     uint8_t bytes[4096];
-    if (link->has_input || recv(link->fd, bytes, 1, MSG_PEEK) != 1) {
+    if (conn->has_input || recv(conn->fd, bytes, 1, MSG_PEEK) != 1) {
         return;
     }
-    link->has_input = true;
+    conn->has_input = true;
     /* Closing with unread bytes would reset the connection. */
-    if (bytes[0] == TLS_HANDSHAKE_RECORD && recv(link->fd, bytes, sizeof bytes, 0) > 0) {
-        (void)send(link->fd, response, sizeof response - 1, MSG_NOSIGNAL);
-        (void)shutdown(link->fd, SHUT_RDWR);
+    if (bytes[0] == TLS_HANDSHAKE_RECORD && recv(conn->fd, bytes, sizeof bytes, 0) > 0) {
+        (void)send(conn->fd, response, sizeof response - 1, MSG_NOSIGNAL);
+        (void)shutdown(conn->fd, SHUT_RDWR);
     }
 }
 
-void lq_admin_links_run(struct lq_admin *admin)
+void lq_admin_conns_run(struct lq_admin *admin)
 {
     struct lq_list *dropped;
-    for (struct lq_list *at = admin->links.next; at != &admin->links; at = at->next) {
-        reject_handshake(LQ_CONTAINER(at, struct lq_admin_conn, in_links));
+    for (struct lq_list *at = admin->conns.next; at != &admin->conns; at = at->next) {
+        reject_handshake(LQ_CONTAINER(at, struct lq_admin_conn, in_conns));
     }
     admin->is_running = true;
     (void)MHD_run(admin->daemon);
     admin->is_running = false;
     /* libmicrohttpd closes a connection that it cannot start without reporting it. */
     while ((dropped = lq_list_take(&admin->pending)) != NULL) {
-        free_link(admin, LQ_CONTAINER(dropped, struct lq_admin_conn, in_links));
+        free_conn(admin, LQ_CONTAINER(dropped, struct lq_admin_conn, in_conns));
     }
 }

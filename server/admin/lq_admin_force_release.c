@@ -12,37 +12,37 @@ struct lq_admin_answer lq_admin_ping(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
     uint64_t nonce = lq_admin_query_number(&query, "nonce", 1, UINT64_MAX);
-    struct lq_admin_answer answer = {.status = MHD_HTTP_OK};
+    struct lq_admin_answer response = {.status = MHD_HTTP_OK};
     if (nonce == 0) {
         lq_admin_query_fail(&query, LQ_ADMIN_INVALID("nonce: is missing"));
     }
     if (!lq_admin_query_end(&query)) {
         return query.fault;
     }
-    answer.json = json_object();
-    lq_admin_set_bool(answer.json, "seen", lq_hub_was_pinged(request->view->sessions, nonce));
-    return answer;
+    response.json = json_object();
+    lq_admin_set_bool(response.json, "seen", lq_hub_was_pinged(request->view->sessions, nonce));
+    return response;
 }
 
 /* ---- Outcomes. */
 
 struct lq_admin_answer lq_admin_force_unknown(void)
 {
-    return lq_admin_fault(MHD_HTTP_GATEWAY_TIMEOUT, "unknown",
+    return lq_admin_error(MHD_HTTP_GATEWAY_TIMEOUT, "unknown",
                           "this node did not learn whether the lock was released, and it may still "
                           "be: look at it, or ask again");
 }
 
 static struct lq_admin_answer unavailable(const char *why)
 {
-    return lq_admin_fault(MHD_HTTP_SERVICE_UNAVAILABLE, "unavailable",
+    return lq_admin_error(MHD_HTTP_SERVICE_UNAVAILABLE, "unavailable",
                           "nothing was released, since this server can't decide now: %s", why);
 }
 
 static bool is_still_shown(const struct lq_admin_job *job, const struct lq_node_view *view)
 {
     struct lq_holder holder;
-    return view->now_ms < job->asked_ms + APPLY_MS &&
+    return view->now_ms < job->started_ms + APPLY_MS &&
            lq_table_grant(view->locks, job->key, job->key_len, job->token, &holder);
 }
 
@@ -53,9 +53,9 @@ static struct lq_admin_answer await(struct lq_admin_job *job, const struct lq_no
         if (is_still_shown(job, view)) {
             break;
         }
-        return lq_admin_word(MHD_HTTP_OK, "released");
+        return lq_admin_success(MHD_HTTP_OK, "released");
     case LQ_FORCE_RELEASE_NOT_HELD:
-        return lq_admin_fault(MHD_HTTP_CONFLICT, "not_held",
+        return lq_admin_error(MHD_HTTP_CONFLICT, "not_held",
                               "nothing was released: that token does not hold the key (any more)");
     case LQ_FORCE_RELEASE_REFUSED:
         return unavailable("it reached no leader");
@@ -70,13 +70,13 @@ static struct lq_admin_answer await(struct lq_admin_job *job, const struct lq_no
 /* ---- The request. */
 
 /* The texts stay the body's. A token as a number may have been rounded on its way, to a neighbour. */
-static void take_field(struct lq_admin_query *query, const char *name, const json_t *value,
-                       struct lq_force_release_order *order)
+static void parse_field(struct lq_admin_query *query, const char *name, const json_t *value,
+                        struct lq_force_release_order *params)
 {
     const char *text = json_string_value(value);
     if (strcmp(name, "token") == 0) {
-        if (text == NULL || !lq_admin_decimal(text, strlen(text), &order->token) ||
-            order->token == 0) {
+        if (text == NULL || !lq_admin_decimal(text, strlen(text), &params->token) ||
+            params->token == 0) {
             lq_admin_query_fail(
                 query, LQ_ADMIN_INVALID("token: the holder's is wanted, as a string of digits"));
         }
@@ -85,32 +85,32 @@ static void take_field(struct lq_admin_query *query, const char *name, const jso
     } else if (text == NULL) {
         lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: a string is wanted", name));
     } else if (strcmp(name, "by") == 0) {
-        order->by = text;
+        params->by = text;
     } else {
-        order->reason = text;
+        params->reason = text;
     }
 }
 
 static struct lq_admin_answer begin(const struct lq_admin_request *request,
-                                    const struct lq_force_release_order *order)
+                                    const struct lq_force_release_order *params)
 {
     const struct lq_node_view *view = request->view;
-    struct lq_admin_job job = {.step = await, .key_len = order->key_len, .token = order->token};
+    struct lq_admin_job job = {.step = await, .key_len = params->key_len, .token = params->token};
     /* A single server releases also while it grants nothing. */
-    if (view->is_stopping || (!view->is_ready && !lq_admin_is_single(view))) {
+    if (view->is_stopping || (!view->is_ready && !lq_admin_is_standalone(view))) {
         return unavailable(view->not_ready);
     }
     if (view->replica.level < 2) {
-        return lq_admin_fault(MHD_HTTP_CONFLICT, "level",
+        return lq_admin_error(MHD_HTTP_CONFLICT, "level",
                               "nothing was released: that needs level 2, and the cluster is at "
                               "level 1. See: loquet cluster raise");
     }
     if (!request->has_room) {
         return unavailable("too many requests about locks are under way");
     }
-    memcpy(job.key, order->key, order->key_len);
-    job.force = lq_force_release_begin(view->sessions, order);
-    return lq_admin_later(&job);
+    memcpy(job.key, params->key, params->key_len);
+    job.force = lq_force_release_begin(view->sessions, params);
+    return lq_admin_defer(&job);
 }
 
 struct lq_admin_answer lq_admin_force(const struct lq_admin_request *request)
@@ -119,24 +119,24 @@ struct lq_admin_answer lq_admin_force(const struct lq_admin_request *request)
     uint8_t key[LQ_KEY_MAX];
     const char *known = request->names != NULL ? request->names : request->address;
     char who[LQ_NAME_MAX + 1];
-    struct lq_force_release_order order = {
+    struct lq_force_release_order params = {
         .key = key, .address = who, .by = request->by, .reason = ""};
-    struct lq_admin_answer answer;
-    json_t *body = lq_admin_body(request, &answer), *value;
+    struct lq_admin_answer response;
+    json_t *body = lq_admin_body(request, &response), *value;
     const char *name;
     if (body == NULL) {
-        return answer;
+        return response;
     }
     (void)snprintf(who, sizeof who, "%.*s", (int)strcspn(known, " "), known);
-    order.key_len = lq_admin_query_key(&query, key);
+    params.key_len = lq_admin_query_key(&query, key);
     json_object_foreach(body, name, value)
     {
-        take_field(&query, name, value, &order);
+        parse_field(&query, name, value, &params);
     }
-    if (order.token == 0) {
+    if (params.token == 0) {
         lq_admin_query_fail(&query, LQ_ADMIN_INVALID("token: is missing; GET /v1/lock tells it"));
     }
-    answer = lq_admin_query_end(&query) ? begin(request, &order) : query.fault;
+    response = lq_admin_query_end(&query) ? begin(request, &params) : query.fault;
     json_decref(body);
-    return answer;
+    return response;
 }

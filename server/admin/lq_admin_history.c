@@ -45,7 +45,7 @@ static json_t *event_of(const struct lq_node_view *view, const struct lq_event *
     if (facts->token == 0 && kinds[facts->kind].has_waited) {
         lq_admin_set(object, "token", json_null());
     } else {
-        lq_admin_set_wide(object, "token", facts->token);
+        lq_admin_set_u64_string(object, "token", facts->token);
     }
     lq_admin_set_bytes(object, "name", event->name, facts->name_len);
     lq_admin_set_origin(object, view, facts->node);
@@ -81,30 +81,32 @@ static void set_reach(json_t *object, const struct lq_monitor *monitor, uint64_t
                        now_ms);
 }
 
-static struct lq_admin_answer go_on(struct lq_admin_job *job, const struct lq_node_view *view)
+static struct lq_admin_answer continue_search(struct lq_admin_job *job,
+                                              const struct lq_node_view *view)
 {
     const struct lq_history *history = view->monitor->history;
-    struct lq_admin_answer answer = {0};
+    struct lq_admin_answer response = {0};
     struct lq_event event;
     json_t *events;
     if (history != NULL && !lq_recall_step(&job->recall, history, LQ_TURN_SEARCHED)) {
-        return answer;
+        return response;
     }
-    answer = lq_admin_picture(view, job->as_of);
+    response = lq_admin_response_as_of(view, job->as_of);
     events = json_array();
     for (size_t at = 0; lq_recall_next(&job->recall, &at, &event);) {
         (void)json_array_append_new(events, event_of(view, &event, job->as_of.time_ms));
     }
-    lq_admin_set_bytes(answer.json, "key", job->key, job->key_len);
-    lq_admin_set_bool(answer.json, "enabled", history != NULL);
-    lq_admin_set_bool(answer.json, "more", job->recall.has_more);
-    set_reach(answer.json, view->monitor, job->as_of.time_ms);
-    lq_admin_set(answer.json, "gaps", gaps_of(view->monitor, job->as_of.time_ms));
-    lq_admin_set(answer.json, "events", events);
-    return answer;
+    lq_admin_set_bytes(response.json, "key", job->key, job->key_len);
+    lq_admin_set_bool(response.json, "enabled", history != NULL);
+    lq_admin_set_bool(response.json, "more", job->recall.has_more);
+    set_reach(response.json, view->monitor, job->as_of.time_ms);
+    lq_admin_set(response.json, "gaps", gaps_of(view->monitor, job->as_of.time_ms));
+    lq_admin_set(response.json, "events", events);
+    return response;
 }
 
-static struct lq_admin_answer begin(struct lq_admin_job *job, const struct lq_node_view *view)
+static struct lq_admin_answer start_search(struct lq_admin_job *job,
+                                           const struct lq_node_view *view)
 {
     job->as_of = lq_admin_now(view);
     job->recall.key = job->key;
@@ -113,17 +115,17 @@ static struct lq_admin_answer begin(struct lq_admin_job *job, const struct lq_no
         lq_recall_begin(&job->recall, view->monitor->history,
                         lq_key_hash(view->locks, job->key, job->key_len));
     }
-    job->step = go_on;
-    return go_on(job, view);
+    job->step = continue_search;
+    return continue_search(job, view);
 }
 
 struct lq_admin_answer lq_admin_history(const struct lq_admin_request *request)
 {
     struct lq_admin_query query = {.request = request};
-    struct lq_admin_job job = {.step = begin};
+    struct lq_admin_job job = {.step = start_search};
     job.key_len = lq_admin_query_key(&query, job.key);
     job.recall.token = lq_admin_query_number(&query, "token", 1, UINT64_MAX);
     job.recall.only_losses = lq_admin_query_is(&query, "lost", "false", "true");
     job.recall.limit = lq_admin_query_limit(&query);
-    return lq_admin_query_end(&query) ? lq_admin_later(&job) : query.fault;
+    return lq_admin_query_end(&query) ? lq_admin_defer(&job) : query.fault;
 }

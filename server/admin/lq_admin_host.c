@@ -5,7 +5,7 @@
 #include <strings.h>
 
 /* Takes the host out of "HOST", "HOST:PORT", "[IPV6]" or "[IPV6]:PORT". */
-static bool take_host(const char *header, char ret_host[LQ_HOST_MAX + 1], bool *ret_is_bracketed)
+static bool parse_host(const char *header, char ret_host[LQ_HOST_MAX + 1], bool *ret_is_bracketed)
 {
     bool is_bracketed = header[0] == '[';
     const char *host = header + is_bracketed;
@@ -37,7 +37,7 @@ bool lq_admin_host_is_known(const char *header, const char *own, const struct lq
     if (header == NULL) {
         return true; /* no browser leaves it out */
     }
-    if (!take_host(header, host, &is_bracketed)) {
+    if (!parse_host(header, host, &is_bracketed)) {
         return false;
     }
     if (is_bracketed) {

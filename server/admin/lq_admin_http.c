@@ -26,7 +26,7 @@ static const char *header_of(struct MHD_Connection *connection, const char *name
     return MHD_lookup_connection_value(connection, MHD_HEADER_KIND, name);
 }
 
-static struct lq_admin_conn *link_of(struct MHD_Connection *connection)
+static struct lq_admin_conn *conn_of(struct MHD_Connection *connection)
 {
     return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 }
@@ -54,56 +54,56 @@ enum MHD_Result lq_admin_http_respond(struct MHD_Connection *connection, unsigne
 }
 
 /* NULL if libmicrohttpd fails to create it. */
-static struct MHD_Response *response_for(const struct lq_admin_answer *answer)
+static struct MHD_Response *response_for(const struct lq_admin_answer *response)
 {
-    const char *policy = answer->policy == NULL ? "default-src 'none'" : answer->policy;
+    const char *policy = response->policy == NULL ? "default-src 'none'" : response->policy;
     char *text;
     size_t len;
-    struct MHD_Response *response;
-    if (answer->json == NULL) {
-        text = lq_malloc(strlen(answer->text) + 2);
-        len = (size_t)(stpcpy(text, answer->text) - text);
+    struct MHD_Response *http;
+    if (response->json == NULL) {
+        text = lq_malloc(strlen(response->text) + 2);
+        len = (size_t)(stpcpy(text, response->text) - text);
     } else {
-        text = json_dumps(answer->json, JSON_INDENT(2));
+        text = json_dumps(response->json, JSON_INDENT(2));
         LQ_CHECK(text != NULL);
         len = strlen(text);
         text = lq_realloc(text, len + 2, 1);
     }
     text[len++] = '\n';
-    response = MHD_create_response_from_buffer_with_free_callback(len, text, lq_free);
-    if (response == NULL) {
+    http = MHD_create_response_from_buffer_with_free_callback(len, text, lq_free);
+    if (http == NULL) {
         lq_free(text);
         return NULL;
     }
-    if (!add_header(response, "Content-Security-Policy", policy) ||
-        (answer->allow[0] != '\0' && !add_header(response, MHD_HTTP_HEADER_ALLOW, answer->allow))) {
-        MHD_destroy_response(response);
+    if (!add_header(http, "Content-Security-Policy", policy) ||
+        (response->allow[0] != '\0' && !add_header(http, MHD_HTTP_HEADER_ALLOW, response->allow))) {
+        MHD_destroy_response(http);
         return NULL;
     }
-    return response;
+    return http;
 }
 
 /* Queues an answer and frees what it owns. MHD_NO closes the connection. */
-static enum MHD_Result reply(struct MHD_Connection *connection, struct lq_admin_answer answer)
+static enum MHD_Result reply(struct MHD_Connection *connection, struct lq_admin_answer response)
 {
-    const char *type = answer.type != NULL   ? answer.type
-                       : answer.json == NULL ? "text/plain"
-                                             : "application/json";
+    const char *type = response.type != NULL   ? response.type
+                       : response.json == NULL ? "text/plain"
+                                               : "application/json";
     enum MHD_Result result =
-        lq_admin_http_respond(connection, answer.status, response_for(&answer), type);
-    json_decref(answer.json);
-    lq_free(answer.memory);
+        lq_admin_http_respond(connection, response.status, response_for(&response), type);
+    json_decref(response.json);
+    lq_free(response.memory);
     return result;
 }
 
 static struct lq_admin_answer too_long(void)
 {
-    return lq_admin_fault(MHD_HTTP_CONTENT_TOO_LARGE, "too_large",
+    return lq_admin_error(MHD_HTTP_CONTENT_TOO_LARGE, "too_large",
                           "the body has more than %d bytes", LQ_ADMIN_BODY_MAX);
 }
 
-static enum MHD_Result take_parameter(void *context, enum MHD_ValueKind kind, const char *name,
-                                      size_t name_len, const char *value, size_t len)
+static enum MHD_Result add_parameter(void *context, enum MHD_ValueKind kind, const char *name,
+                                     size_t name_len, const char *value, size_t len)
 {
     struct lq_admin_request *request = context;
     (void)kind;
@@ -114,16 +114,16 @@ static enum MHD_Result take_parameter(void *context, enum MHD_ValueKind kind, co
     return request->n_parameters < LQ_ADMIN_PARAMETERS_MAX ? MHD_YES : MHD_NO;
 }
 
-static void take_head(struct MHD_Connection *connection, struct lq_admin_request *request)
+static void read_headers(struct MHD_Connection *connection, struct lq_admin_request *request)
 {
     const char *by = header_of(connection, "Loquet-By");
-    const struct lq_admin_conn *link = link_of(connection);
+    const struct lq_admin_conn *conn = conn_of(connection);
     request->content_type = header_of(connection, MHD_HTTP_HEADER_CONTENT_TYPE);
-    request->address = link->address;
-    request->is_encrypted = link->is_encrypted;
-    request->names = link->names[0] == '\0' ? NULL : link->names;
+    request->address = conn->address;
+    request->is_encrypted = conn->is_encrypted;
+    request->names = conn->names[0] == '\0' ? NULL : conn->names;
     request->by = by == NULL ? "" : by;
-    (void)MHD_get_connection_values_n(connection, MHD_GET_ARGUMENT_KIND, take_parameter, request);
+    (void)MHD_get_connection_values_n(connection, MHD_GET_ARGUMENT_KIND, add_parameter, request);
 }
 
 static void log_change(struct lq_admin *admin, const struct lq_admin_request *request)
@@ -140,16 +140,17 @@ static void log_change(struct lq_admin *admin, const struct lq_admin_request *re
     }
 }
 
-static struct lq_admin_answer answer_to(struct lq_admin *admin, struct MHD_Connection *connection,
-                                        struct lq_admin_request *request)
+static struct lq_admin_answer handle_request(struct lq_admin *admin,
+                                             struct MHD_Connection *connection,
+                                             struct lq_admin_request *request)
 {
     const char *host = header_of(connection, MHD_HTTP_HEADER_HOST);
     request->view = admin->user.view(admin->user.context);
     /* Over TLS a browser has held the host against the certificate. */
-    if (!link_of(connection)->is_encrypted &&
+    if (!conn_of(connection)->is_encrypted &&
         !lq_admin_host_is_known(host, admin->address.host, request->view->members) &&
         !lq_admin_host_is_known(host, request->view->name, request->view->members)) {
-        return lq_admin_fault(
+        return lq_admin_error(
             MHD_HTTP_FORBIDDEN, "host",
             "this server is not known as '%s': use its IP address or the host "
             "that its admin or peer address has, or start it with that as its --name",
@@ -158,7 +159,7 @@ static struct lq_admin_answer answer_to(struct lq_admin *admin, struct MHD_Conne
     if (request->body_len > LQ_ADMIN_BODY_MAX) {
         return too_long();
     }
-    take_head(connection, request);
+    read_headers(connection, request);
     request->has_room = lq_admin_has_room(admin);
     return lq_admin_answer(request);
 }
@@ -167,31 +168,31 @@ static struct lq_admin_answer answer_to(struct lq_admin *admin, struct MHD_Conne
 
 void lq_admin_http_suspend(struct MHD_Connection *connection)
 {
-    lq_list_remove(&link_of(connection)->in_links);
+    lq_list_remove(&conn_of(connection)->in_conns);
     MHD_suspend_connection(connection);
 }
 
 void lq_admin_http_resume(struct lq_admin *admin, struct MHD_Connection *connection)
 {
-    lq_admin_conn_refresh(admin, link_of(connection));
+    lq_admin_conn_refresh(admin, conn_of(connection));
     MHD_resume_connection(connection);
 }
 
 void lq_admin_http_progress(struct lq_admin *admin, struct MHD_Connection *connection)
 {
-    if (!lq_list_is_empty(&link_of(connection)->in_links)) {
-        lq_admin_conn_refresh(admin, link_of(connection));
+    if (!lq_list_is_empty(&conn_of(connection)->in_conns)) {
+        lq_admin_conn_refresh(admin, conn_of(connection));
     }
 }
 
 static enum MHD_Result reply_for(struct MHD_Connection *connection, struct lq_admin_job *job)
 {
-    struct lq_admin_answer answer = job->answer;
-    if (answer.json == NULL) {
+    struct lq_admin_answer response = job->response;
+    if (response.json == NULL) {
         return lq_admin_snapshot_reply(job);
     }
-    json_incref(answer.json);
-    return reply(connection, answer);
+    json_incref(response.json);
+    return reply(connection, response);
 }
 
 /* ---- Requests. */
@@ -207,7 +208,7 @@ static enum MHD_Result begin(struct MHD_Connection *connection, void **ret_input
     return MHD_YES;
 }
 
-static enum MHD_Result take(struct input *input, const char *bytes, size_t len)
+static enum MHD_Result append_body(struct input *input, const char *bytes, size_t len)
 {
     if (input->len < LQ_ADMIN_BODY_MAX) {
         size_t room = LQ_ADMIN_BODY_MAX - input->len;
@@ -225,10 +226,10 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     struct lq_admin *admin = context;
     struct input *input = *request_context;
     struct lq_admin_request request = {.user = &admin->user, .method = method, .path = path};
-    struct lq_admin_answer answer;
-    const struct lq_admin_conn *link = link_of(connection);
+    struct lq_admin_answer response;
+    const struct lq_admin_conn *conn = conn_of(connection);
     (void)version;
-    if (link == NULL || (link->is_encrypted && link->tunnel == NULL)) {
+    if (conn == NULL || (conn->is_encrypted && conn->tunnel == NULL)) {
         return MHD_NO; /* left over from a client that may be locked out by now */
     }
     if (input == NULL) {
@@ -237,41 +238,41 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     if (*bytes_left > 0) {
         size_t len = *bytes_left;
         *bytes_left = 0;
-        return take(input, bytes, len);
+        return append_body(input, bytes, len);
     }
     if (input->job != NULL) {
         return reply_for(connection, input->job);
     }
     request.body = input->body;
     request.body_len = input->len;
-    answer = answer_to(admin, connection, &request);
-    if (answer.is_change) {
+    response = handle_request(admin, connection, &request);
+    if (response.is_change) {
         log_change(admin, &request);
     }
-    if (answer.job == NULL) {
-        return reply(connection, answer);
+    if (response.job == NULL) {
+        return reply(connection, response);
     }
-    input->job = answer.job;
+    input->job = response.job;
     return lq_admin_job_begin(admin, input->job, connection) ? MHD_YES
                                                              : reply_for(connection, input->job);
 }
 
 /* ---- What becomes of connections. */
 
-static void on_answered(void *context, struct MHD_Connection *connection, void **request_context,
-                        enum MHD_RequestTerminationCode code)
+static void on_completed(void *context, struct MHD_Connection *connection, void **request_context,
+                         enum MHD_RequestTerminationCode code)
 {
     struct lq_admin *admin = context;
-    struct lq_admin_conn *link = link_of(connection);
+    struct lq_admin_conn *conn = conn_of(connection);
     struct input *input = *request_context;
     if (input != NULL) {
         lq_admin_job_free(input->job);
         lq_free(input);
     }
     *request_context = NULL;
-    if (code == MHD_REQUEST_TERMINATED_COMPLETED_OK && link != NULL &&
-        !lq_list_is_empty(&link->in_links)) {
-        lq_admin_conn_refresh(admin, link);
+    if (code == MHD_REQUEST_TERMINATED_COMPLETED_OK && conn != NULL &&
+        !lq_list_is_empty(&conn->in_conns)) {
+        lq_admin_conn_refresh(admin, conn);
     }
 }
 
@@ -279,8 +280,8 @@ struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin)
 {
     return MHD_start_daemon(MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME, 0,
                             NULL, NULL, on_request, admin, MHD_OPTION_NOTIFY_CONNECTION,
-                            lq_admin_conn_notify, admin, MHD_OPTION_NOTIFY_COMPLETED, on_answered,
+                            lq_admin_conn_notify, admin, MHD_OPTION_NOTIFY_COMPLETED, on_completed,
                             admin, MHD_OPTION_CONNECTION_LIMIT, (unsigned)LQ_ADMIN_LINKS_MAX,
-                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, LQ_ADMIN_LINK_BYTES,
+                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, LQ_ADMIN_CONN_BYTES,
                             MHD_OPTION_END);
 }

@@ -38,8 +38,8 @@
 
 /* How long a connection may live without a request that is answered, so that nobody holds a place
  * by saying little or nothing; and the same while all places are taken. */
-#define LQ_ADMIN_TIMEOUT_MS 10000
-#define LQ_ADMIN_CROWDED_MS 1000
+#define LQ_ADMIN_TIMEOUT_MS      10000
+#define LQ_ADMIN_FULL_TIMEOUT_MS 1000
 
 /* The longest body of a request; all that are right are far shorter. */
 #define LQ_ADMIN_BODY_MAX 4096
@@ -49,7 +49,7 @@
 #define LQ_ADMIN_DISCARD_MAX 65536
 
 /* Memory that libmicrohttpd has for one connection: its headers and a piece of its body. */
-#define LQ_ADMIN_LINK_BYTES ((size_t)16384)
+#define LQ_ADMIN_CONN_BYTES ((size_t)16384)
 
 /* Requests that are answered later, at once: the other connections stay free for probes. And how long
  * each may take. */
@@ -61,7 +61,7 @@
 
 /* One connection. */
 struct lq_admin_conn {
-    struct lq_list in_links; /* of those that were not cut, the one that is due first at the head */
+    struct lq_list in_conns; /* of those that were not cut, the one that is due first at the head */
     uint64_t since_ms;       /* accepted, or its latest request was answered */
     int fd;                  /* libmicrohttpd's */
     char address[LQ_STREAM_ADDRESS];
@@ -76,18 +76,18 @@ struct lq_admin {
     struct lq_address address; /* as configured */
     uv_loop_t *loop;
     struct MHD_Daemon *daemon;
-    uv_poll_t poll;             /* the daemon's epoll descriptor */
-    uv_timer_t timer;           /* what is due next, of everything here */
-    uv_poll_t accepting;        /* the listening socket */
-    int fd;                     /* the listening socket; -1: none (any more) */
-    bool is_accepting;          /* `accepting` runs: there is room, and there are descriptors */
-    uint64_t accept_again_ms;   /* after running out of descriptors; else LQ_NEVER */
-    struct lq_handshaker *gate; /* NULL: without TLS */
+    uv_poll_t poll;           /* the daemon's epoll descriptor */
+    uv_timer_t timer;         /* what is due next, of everything here */
+    uv_poll_t accepting;      /* the listening socket */
+    int fd;                   /* the listening socket; -1: none (any more) */
+    bool is_accepting;        /* `accepting` runs: there is room, and there are descriptors */
+    uint64_t accept_again_ms; /* after running out of descriptors; else LQ_NEVER */
+    struct lq_handshaker *handshaker; /* NULL: without TLS */
     struct lq_list tunnels;
     size_t n_tunnels;
-    struct lq_list links;
+    struct lq_list conns;
     struct lq_list pending; /* links that libmicrohttpd has not reported as started yet */
-    size_t n_links;         /* including pending links and those that were cut */
+    size_t n_conns;         /* including pending links and those that were cut */
     uint64_t timeout_ms;
     struct lq_list jobs; /* in the order in which they came */
     size_t n_jobs;
@@ -120,7 +120,7 @@ void lq_admin_listen_admit(struct lq_admin *admin);
 void lq_admin_tunnel_open(struct lq_admin *admin, struct lq_stream stream);
 
 /* Its link is gone: it ends once the client has the rest. */
-void lq_admin_tunnel_leave(struct lq_admin_tunnel *tunnel);
+void lq_admin_tunnel_detach(struct lq_admin_tunnel *tunnel);
 
 void lq_admin_tunnel_close(struct lq_admin_tunnel *tunnel);
 
@@ -133,10 +133,10 @@ void lq_admin_tunnels_stop(struct lq_admin *admin);
 struct lq_admin_conn *lq_admin_conn_add(struct lq_admin *admin, int fd);
 
 /* Lets libmicrohttpd read, dispatch and write whatever is ready. */
-void lq_admin_links_run(struct lq_admin *admin);
+void lq_admin_conns_run(struct lq_admin *admin);
 
 /* Restarts the connection's timeout. */
-void lq_admin_conn_refresh(struct lq_admin *admin, struct lq_admin_conn *link);
+void lq_admin_conn_refresh(struct lq_admin *admin, struct lq_admin_conn *conn);
 
 /* The callback for MHD_OPTION_NOTIFY_CONNECTION. */
 void lq_admin_conn_notify(void *admin, struct MHD_Connection *connection, void **socket_context,
@@ -278,12 +278,12 @@ struct lq_admin_job {
     struct lq_admin *admin;
     struct lq_list in_jobs;
     struct MHD_Connection *connection;
-    uint64_t asked_ms;
-    struct lq_admin_answer answer; /* once it is done */
+    uint64_t started_ms;
+    struct lq_admin_answer response; /* once it is done */
 };
 
 /* An answer that a copy of this job will make. */
-struct lq_admin_answer lq_admin_later(const struct lq_admin_job *job);
+struct lq_admin_answer lq_admin_defer(const struct lq_admin_job *job);
 
 static inline bool lq_admin_has_room(const struct lq_admin *admin)
 {
@@ -315,7 +315,7 @@ struct lq_admin_answer lq_admin_metrics(const struct lq_admin_request *request);
 /* ---- lq_admin_snapshot.c */
 
 struct lq_admin_answer lq_admin_snapshot(const struct lq_admin_request *request);
-struct lq_admin_answer lq_admin_snapshot_late(void);
+struct lq_admin_answer lq_admin_snapshot_timeout(void);
 
 /* Queues the file of a job whose answer has no JSON. The job must live until the request is over. */
 enum MHD_Result lq_admin_snapshot_reply(struct lq_admin_job *job);
@@ -325,7 +325,7 @@ void lq_admin_snapshot_drop(struct lq_admin_job *job);
 
 /* ---- lq_admin_status.c */
 
-static inline bool lq_admin_is_single(const struct lq_node_view *view)
+static inline bool lq_admin_is_standalone(const struct lq_node_view *view)
 {
     return view->node == 0;
 }
@@ -333,9 +333,10 @@ static inline bool lq_admin_is_single(const struct lq_node_view *view)
 struct lq_moment lq_admin_now(const struct lq_node_view *view);
 
 /* An answer that says which moment it shows, and is to be filled further. */
-struct lq_admin_answer lq_admin_picture(const struct lq_node_view *view, struct lq_moment moment);
+struct lq_admin_answer lq_admin_response_as_of(const struct lq_node_view *view,
+                                               struct lq_moment moment);
 
-struct lq_admin_answer lq_admin_page(const struct lq_admin_request *request);
+struct lq_admin_answer lq_admin_web_ui(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_livez(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_readyz(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_status(const struct lq_admin_request *request);
@@ -379,7 +380,7 @@ void lq_admin_set_number(json_t *object, const char *name, uint64_t number);
 void lq_admin_set_bool(json_t *object, const char *name, bool value);
 
 /* All 64 bits, in decimal, as a string: readers that keep numbers as doubles would round them. */
-void lq_admin_set_wide(json_t *object, const char *name, uint64_t number);
+void lq_admin_set_u64_string(json_t *object, const char *name, uint64_t number);
 
 /* A cluster or instance id in 16 hexadecimal digits, or null for 0. */
 void lq_admin_set_id(json_t *object, const char *name, uint64_t id);
@@ -397,15 +398,15 @@ void lq_admin_set_bytes(json_t *object, const char *name, const uint8_t *bytes, 
 void lq_admin_set_since(json_t *object, const char *name, uint64_t then_ms, uint64_t now_ms);
 
 /* The body of a request as an object, the caller's; an empty one is {}. NULL: `ret_fault` says why. */
-json_t *lq_admin_body(const struct lq_admin_request *request, struct lq_admin_answer *ret_fault);
+json_t *lq_admin_body(const struct lq_admin_request *request, struct lq_admin_answer *ret_error);
 
 /* {"result": word} with that status. */
-struct lq_admin_answer lq_admin_word(unsigned status, const char *word);
+struct lq_admin_answer lq_admin_success(unsigned status, const char *word);
 
 /* {"error": error, "message": ...} with that status. */
 __attribute__((format(printf, 3, 4))) struct lq_admin_answer
-lq_admin_fault(unsigned status, const char *error, const char *format, ...);
+lq_admin_error(unsigned status, const char *error, const char *format, ...);
 
-#define LQ_ADMIN_INVALID(...) lq_admin_fault(MHD_HTTP_BAD_REQUEST, "invalid", __VA_ARGS__)
+#define LQ_ADMIN_INVALID(...) lq_admin_error(MHD_HTTP_BAD_REQUEST, "invalid", __VA_ARGS__)
 
 #endif

@@ -76,12 +76,13 @@ struct body {
     bool is_forced;
 };
 
-typedef struct lq_admin_answer take_field(const char *name, const json_t *value, struct body *body);
+typedef struct lq_admin_answer parse_field(const char *name, const json_t *value,
+                                           struct body *body);
 
-static const struct lq_admin_answer no_fault = {.status = 0};
+static const struct lq_admin_answer no_error = {.status = 0};
 
-static struct lq_admin_answer take_init_field(const char *name, const json_t *value,
-                                              struct body *body)
+static struct lq_admin_answer parse_init_field(const char *name, const json_t *value,
+                                               struct body *body)
 {
     const char *text = json_string_value(value);
     json_int_t number = json_integer_value(value);
@@ -89,7 +90,7 @@ static struct lq_admin_answer take_init_field(const char *name, const json_t *va
         bool is_id = text != NULL && strlen(text) == ID_DIGITS &&
                      strspn(text, "0123456789abcdefABCDEF") == ID_DIGITS;
         body->cluster = is_id ? strtoull(text, NULL, 16) : 0;
-        return no_fault;
+        return no_error;
     }
     if (strcmp(name, "quarantine_ms") != 0) {
         return LQ_ADMIN_INVALID("%s: there is no such field here", name);
@@ -99,29 +100,29 @@ static struct lq_admin_answer take_init_field(const char *name, const json_t *va
                                 LQ_QUARANTINE_MAX_MS);
     }
     body->quarantine_ms = (uint64_t)number;
-    return no_fault;
+    return no_error;
 }
 
-static struct lq_admin_answer take_end_field(const char *name, const json_t *value,
-                                             struct body *body)
+static struct lq_admin_answer parse_end_field(const char *name, const json_t *value,
+                                              struct body *body)
 {
     if (strcmp(name, "force") != 0) {
         return LQ_ADMIN_INVALID("%s: there is no such field here", name);
     }
     body->is_forced = json_is_true(value);
-    return json_is_boolean(value) ? no_fault : LQ_ADMIN_INVALID("force: must be true or false");
+    return json_is_boolean(value) ? no_error : LQ_ADMIN_INVALID("force: must be true or false");
 }
 
-static struct lq_admin_answer read_body(const struct lq_admin_request *request, take_field *take,
+static struct lq_admin_answer read_body(const struct lq_admin_request *request, parse_field *parse,
                                         struct body *ret_body)
 {
-    struct lq_admin_answer fault = no_fault;
+    struct lq_admin_answer fault = no_error;
     json_t *object = lq_admin_body(request, &fault), *value;
     const char *name;
     *ret_body = (struct body){0};
     json_object_foreach(object, name, value)
     {
-        fault = fault.status != 0 ? fault : take(name, value, ret_body);
+        fault = fault.status != 0 ? fault : parse(name, value, ret_body);
     }
     json_decref(object);
     return fault;
@@ -132,16 +133,16 @@ static struct lq_admin_answer read_body(const struct lq_admin_request *request, 
 static struct lq_admin_answer refuse_init(const struct lq_node_view *view)
 {
     if (view->cluster != 0) {
-        return lq_admin_fault(MHD_HTTP_CONFLICT, "exists",
+        return lq_admin_error(MHD_HTTP_CONFLICT, "exists",
                               "node %" PRIu32 " belongs to cluster %016" PRIx64 " already",
                               view->node, view->cluster);
     }
     if (view->creation.existing_cluster != 0) {
-        return lq_admin_fault(MHD_HTTP_CONFLICT, "exists",
+        return lq_admin_error(MHD_HTTP_CONFLICT, "exists",
                               "a running node of cluster %016" PRIx64 " contacts node %" PRIu32,
                               view->creation.existing_cluster, view->node);
     }
-    return lq_admin_fault(MHD_HTTP_CONFLICT, "busy",
+    return lq_admin_error(MHD_HTTP_CONFLICT, "busy",
                           "node %" PRIu32 " is still listening for an existing cluster: ask again",
                           view->node);
 }
@@ -151,7 +152,7 @@ struct lq_admin_answer lq_admin_init(const struct lq_admin_request *request)
     const struct lq_admin_user *user = request->user;
     const struct lq_node_view *view = request->view;
     struct body body;
-    struct lq_admin_answer fault = read_body(request, take_init_field, &body);
+    struct lq_admin_answer fault = read_body(request, parse_init_field, &body);
     if (fault.status != 0) {
         return fault;
     }
@@ -170,7 +171,7 @@ struct lq_admin_answer lq_admin_init(const struct lq_admin_request *request)
     case LQ_INIT_DISK_FAILED:
         break;
     }
-    return lq_admin_fault(MHD_HTTP_INTERNAL_SERVER_ERROR, "disk",
+    return lq_admin_error(MHD_HTTP_INTERNAL_SERVER_ERROR, "disk",
                           "node %" PRIu32 " cannot write to its data directory: see its log",
                           view->node);
 }
@@ -182,7 +183,7 @@ struct lq_admin_answer lq_admin_end_quarantine(const struct lq_admin_request *re
     const struct lq_admin_user *user = request->user;
     const char *other = request->view->quarantine.other_address;
     struct body body;
-    struct lq_admin_answer fault = read_body(request, take_end_field, &body);
+    struct lq_admin_answer fault = read_body(request, parse_end_field, &body);
     enum lq_change_result result;
     if (fault.status != 0) {
         return fault;

@@ -7,7 +7,7 @@
 #include "lq_clock.h"
 #include "lq_mem.h"
 
-struct lq_admin_answer lq_admin_later(const struct lq_admin_job *job)
+struct lq_admin_answer lq_admin_defer(const struct lq_admin_job *job)
 {
     struct lq_admin_job *copy = lq_malloc(sizeof *copy);
     *copy = *job;
@@ -17,7 +17,7 @@ struct lq_admin_answer lq_admin_later(const struct lq_admin_job *job)
 void lq_admin_job_free(struct lq_admin_job *job)
 {
     if (job != NULL) {
-        json_decref(job->answer.json);
+        json_decref(job->response.json);
         lq_buffer_done(&job->recall.found);
         lq_force_release_drop(job->force);
         lq_admin_snapshot_drop(job);
@@ -27,14 +27,14 @@ void lq_admin_job_free(struct lq_admin_job *job)
 
 static struct lq_admin_answer busy(void)
 {
-    return lq_admin_fault(MHD_HTTP_SERVICE_UNAVAILABLE, "busy",
+    return lq_admin_error(MHD_HTTP_SERVICE_UNAVAILABLE, "busy",
                           "too much is asked about locks at once, or the server stops: ask again");
 }
 
 static struct lq_admin_answer give_up(const struct lq_admin_job *job)
 {
     if (job->download != NULL) {
-        return lq_admin_snapshot_late();
+        return lq_admin_snapshot_timeout();
     }
     return job->force != NULL ? lq_admin_force_unknown() : busy();
 }
@@ -43,22 +43,23 @@ bool lq_admin_job_begin(struct lq_admin *admin, struct lq_admin_job *job,
                         struct MHD_Connection *connection)
 {
     if (!lq_admin_has_room(admin)) {
-        job->answer = give_up(job);
+        job->response = give_up(job);
         return false;
     }
     job->admin = admin;
     job->connection = connection;
     job->query.number = ++admin->last_job;
-    job->asked_ms = lq_clock_ms();
+    job->started_ms = lq_clock_ms();
     lq_list_append(&admin->jobs, &job->in_jobs);
     admin->n_jobs++;
     lq_admin_http_suspend(connection);
     return true;
 }
 
-static void finish(struct lq_admin *admin, struct lq_admin_job *job, struct lq_admin_answer answer)
+static void finish(struct lq_admin *admin, struct lq_admin_job *job,
+                   struct lq_admin_answer response)
 {
-    job->answer = answer;
+    job->response = response;
     lq_list_remove(&job->in_jobs);
     admin->n_jobs--;
     lq_admin_http_resume(admin, job->connection);
@@ -74,16 +75,16 @@ void lq_admin_jobs_step(struct lq_admin *admin)
     view = admin->user.view(admin->user.context);
     for (struct lq_list *at = admin->jobs.next, *next; at != &admin->jobs; at = next) {
         struct lq_admin_job *job = LQ_CONTAINER(at, struct lq_admin_job, in_jobs);
-        struct lq_admin_answer answer = {0};
+        struct lq_admin_answer response = {0};
         bool reads = job->force == NULL && job->download == NULL;
         next = at->next;
         if (!reads || !has_read) {
             has_read = has_read || reads;
-            answer = job->step(job, view);
+            response = job->step(job, view);
         }
-        if (answer.status != 0) {
-            finish(admin, job, answer);
-        } else if (lq_clock_ms() >= job->asked_ms + LQ_ADMIN_JOB_MS || admin->fd < 0) {
+        if (response.status != 0) {
+            finish(admin, job, response);
+        } else if (lq_clock_ms() >= job->started_ms + LQ_ADMIN_JOB_MS || admin->fd < 0) {
             finish(admin, job, give_up(job));
         }
     }

@@ -26,7 +26,7 @@ void lq_admin_set_bool(json_t *object, const char *name, bool value)
     lq_admin_set(object, name, json_boolean(value));
 }
 
-void lq_admin_set_wide(json_t *object, const char *name, uint64_t number)
+void lq_admin_set_u64_string(json_t *object, const char *name, uint64_t number)
 {
     lq_admin_set(object, name, json_sprintf("%" PRIu64, number));
 }
@@ -43,7 +43,7 @@ void lq_admin_set_node(json_t *object, const char *name, uint32_t node)
 
 void lq_admin_set_origin(json_t *object, const struct lq_node_view *view, uint32_t node)
 {
-    lq_admin_set_node(object, "node", lq_admin_is_single(view) ? 0 : node);
+    lq_admin_set_node(object, "node", lq_admin_is_standalone(view) ? 0 : node);
 }
 
 void lq_admin_set_bytes(json_t *object, const char *name, const uint8_t *bytes, size_t len)
@@ -57,7 +57,7 @@ void lq_admin_set_since(json_t *object, const char *name, uint64_t then_ms, uint
                         then_ms == LQ_NEVER ? LQ_NEVER : now_ms - lq_earlier(then_ms, now_ms));
 }
 
-json_t *lq_admin_body(const struct lq_admin_request *request, struct lq_admin_answer *ret_fault)
+json_t *lq_admin_body(const struct lq_admin_request *request, struct lq_admin_answer *ret_error)
 {
     json_error_t error = {0};
     json_t *body = request->body_len == 0 ? json_object()
@@ -66,29 +66,29 @@ json_t *lq_admin_body(const struct lq_admin_request *request, struct lq_admin_an
     if (json_is_object(body)) {
         return body;
     }
-    *ret_fault = body == NULL ? LQ_ADMIN_INVALID("the body is no JSON: %s (line %d, column %d)",
+    *ret_error = body == NULL ? LQ_ADMIN_INVALID("the body is no JSON: %s (line %d, column %d)",
                                                  error.text, error.line, error.column)
                               : LQ_ADMIN_INVALID("the body: a JSON object is wanted");
     json_decref(body);
     return NULL;
 }
 
-struct lq_admin_answer lq_admin_word(unsigned status, const char *word)
+struct lq_admin_answer lq_admin_success(unsigned status, const char *word)
 {
-    struct lq_admin_answer answer = {.status = status, .json = json_object()};
-    lq_admin_set_text(answer.json, "result", word);
-    return answer;
+    struct lq_admin_answer response = {.status = status, .json = json_object()};
+    lq_admin_set_text(response.json, "result", word);
+    return response;
 }
 
-struct lq_admin_answer lq_admin_fault(unsigned status, const char *error, const char *format, ...)
+struct lq_admin_answer lq_admin_error(unsigned status, const char *error, const char *format, ...)
 {
-    struct lq_admin_answer answer = {.status = status, .json = json_object()};
+    struct lq_admin_answer response = {.status = status, .json = json_object()};
     va_list arguments;
     json_t *message;
     va_start(arguments, format);
     message = json_vsprintf(format, arguments);
     va_end(arguments);
-    lq_admin_set_text(answer.json, "error", error);
-    lq_admin_set(answer.json, "message", message == NULL ? json_string("(not UTF-8)") : message);
-    return answer;
+    lq_admin_set_text(response.json, "error", error);
+    lq_admin_set(response.json, "message", message == NULL ? json_string("(not UTF-8)") : message);
+    return response;
 }

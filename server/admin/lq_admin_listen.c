@@ -35,7 +35,7 @@ static void on_accept_failed(struct lq_admin *admin, int error)
 
 static bool is_full(const struct lq_admin *admin)
 {
-    return admin->n_links >= LQ_ADMIN_LINKS_MAX || admin->n_tunnels >= LQ_ADMIN_LINKS_MAX;
+    return admin->n_conns >= LQ_ADMIN_LINKS_MAX || admin->n_tunnels >= LQ_ADMIN_LINKS_MAX;
 }
 
 static void accept_some(struct lq_admin *admin)
@@ -54,8 +54,8 @@ static void accept_some(struct lq_admin *admin)
             on_accept_failed(admin, errno);
             return;
         }
-        if (admin->gate != NULL) {
-            lq_handshaker_add(admin->gate, fd);
+        if (admin->handshaker != NULL) {
+            lq_handshaker_add(admin->handshaker, fd);
         } else {
             (void)lq_admin_conn_add(admin, fd);
         }
@@ -65,7 +65,8 @@ static void accept_some(struct lq_admin *admin)
 void lq_admin_listen_admit(struct lq_admin *admin)
 {
     struct lq_stream stream;
-    while (admin->gate != NULL && !is_full(admin) && lq_handshaker_take(admin->gate, &stream)) {
+    while (admin->handshaker != NULL && !is_full(admin) &&
+           lq_handshaker_take(admin->handshaker, &stream)) {
         if (stream.tls != NULL) {
             lq_admin_tunnel_open(admin, stream);
         } else {
@@ -77,7 +78,7 @@ void lq_admin_listen_admit(struct lq_admin *admin)
     }
 }
 
-static void on_gate(void *admin)
+static void on_handshakes(void *admin)
 {
     lq_admin_run(admin);
 }
@@ -109,8 +110,8 @@ bool lq_admin_listen_start(struct lq_admin *admin)
     LQ_CHECK(uv_poll_init_socket(admin->loop, &admin->accepting, admin->fd) == 0);
     lq_admin_listen_resume(admin);
     if (security != NULL) {
-        admin->gate =
-            lq_handshaker_start(security, LQ_PORT_ADMIN, security->handshakes_max, on_gate, admin);
+        admin->handshaker = lq_handshaker_start(security, LQ_PORT_ADMIN, security->handshakes_max,
+                                                on_handshakes, admin);
     }
-    return security == NULL || admin->gate != NULL;
+    return security == NULL || admin->handshaker != NULL;
 }

@@ -9,7 +9,7 @@ static json_t *holder_of(const struct lq_node_view *view, const struct lq_holder
                          uint64_t now_ms)
 {
     json_t *object = json_object();
-    lq_admin_set_wide(object, "token", holder->token);
+    lq_admin_set_u64_string(object, "token", holder->token);
     lq_admin_set_bytes(object, "name", holder->name, holder->name_len);
     lq_admin_set_origin(object, view, holder->node);
     lq_admin_set_since(object, "held_ms", holder->granted_ms, now_ms);
@@ -40,7 +40,7 @@ static json_t *cursor_of(struct lq_listing_place place)
                : json_sprintf("%" PRIu64 ".%" PRIu64, place.n_waiters, place.token);
 }
 
-static void take_cursor(struct lq_admin_query *query, struct lq_query *wanted)
+static void parse_cursor(struct lq_admin_query *query, struct lq_query *wanted)
 {
     const struct lq_admin_parameter *given = lq_admin_query_take(query, "after");
     const char *dot;
@@ -63,13 +63,13 @@ static struct lq_admin_answer list(struct lq_admin_job *job, const struct lq_nod
 {
     const struct lq_listing *listing =
         lq_table_list(view->locks, &job->query, lq_admin_now(view), LQ_TURN_SEARCHED);
-    struct lq_admin_answer answer = {0};
+    struct lq_admin_answer response = {0};
     json_t *locks;
     size_t n = 0;
     if (listing == NULL) {
-        return answer;
+        return response;
     }
-    answer = lq_admin_picture(view, listing->as_of);
+    response = lq_admin_response_as_of(view, listing->as_of);
     locks = json_array();
     for (size_t bytes = 0; n < listing->n && n < job->query.limit && bytes < LQ_PAGE_KEY_BYTES;
          n++) {
@@ -80,12 +80,12 @@ static struct lq_admin_answer list(struct lq_admin_job *job, const struct lq_nod
         (void)json_array_append_new(locks, lock);
         bytes += row->key_len;
     }
-    lq_admin_set_number(answer.json, "keys", listing->counts.keys);
-    lq_admin_set_number(answer.json, "waiters", listing->counts.waiters);
-    lq_admin_set(answer.json, "next",
+    lq_admin_set_number(response.json, "keys", listing->counts.keys);
+    lq_admin_set_number(response.json, "waiters", listing->counts.waiters);
+    lq_admin_set(response.json, "next",
                  n > 0 && n < listing->n ? cursor_of(listing->rows[n - 1]->place) : json_null());
-    lq_admin_set(answer.json, "locks", locks);
-    return answer;
+    lq_admin_set(response.json, "locks", locks);
+    return response;
 }
 
 struct lq_admin_answer lq_admin_locks(const struct lq_admin_request *request)
@@ -98,8 +98,8 @@ struct lq_admin_answer lq_admin_locks(const struct lq_admin_request *request)
                                                                          : LQ_LIST_ALL;
     job.query.prefix_len = lq_admin_query_text(&query, "prefix", job.query.prefix);
     job.query.limit = lq_admin_query_limit(&query);
-    take_cursor(&query, &job.query);
-    return lq_admin_query_end(&query) ? lq_admin_later(&job) : query.fault;
+    parse_cursor(&query, &job.query);
+    return lq_admin_query_end(&query) ? lq_admin_defer(&job) : query.fault;
 }
 
 /* ---- One lock. */
@@ -144,13 +144,13 @@ static json_t *queue_of(const struct lq_admin_job *job, const struct lq_node_vie
 static struct lq_admin_answer show(struct lq_admin_job *job, const struct lq_node_view *view)
 {
     struct lq_moment now = lq_admin_now(view);
-    struct lq_admin_answer answer = lq_admin_picture(view, now);
+    struct lq_admin_answer response = lq_admin_response_as_of(view, now);
     struct lq_holder first;
     (void)lq_table_holder(view->locks, job->key, job->key_len, 0, &first);
-    set_lock(answer.json, job->key, job->key_len, &first);
-    lq_admin_set(answer.json, "holding", holding_of(job, view, now.time_ms));
-    lq_admin_set(answer.json, "queue", queue_of(job, view, now.time_ms));
-    return answer;
+    set_lock(response.json, job->key, job->key_len, &first);
+    lq_admin_set(response.json, "holding", holding_of(job, view, now.time_ms));
+    lq_admin_set(response.json, "queue", queue_of(job, view, now.time_ms));
+    return response;
 }
 
 struct lq_admin_answer lq_admin_lock(const struct lq_admin_request *request)
@@ -161,5 +161,5 @@ struct lq_admin_answer lq_admin_lock(const struct lq_admin_request *request)
     job.token = lq_admin_query_number(&query, "token", 1, UINT64_MAX);
     job.range.max = lq_admin_query_limit(&query);
     job.range.offset = (size_t)lq_admin_query_number(&query, "offset", 0, LQ_PAGE_OFFSET_MAX);
-    return lq_admin_query_end(&query) ? lq_admin_later(&job) : query.fault;
+    return lq_admin_query_end(&query) ? lq_admin_defer(&job) : query.fault;
 }

@@ -18,16 +18,16 @@ struct body {
 };
 
 /* What these functions return when all is well: an answer that is none. */
-static const struct lq_admin_answer no_fault = {.status = 0};
+static const struct lq_admin_answer no_error = {.status = 0};
 
-static struct lq_admin_answer take_node(const json_t *value, struct body *body)
+static struct lq_admin_answer parse_node(const json_t *value, struct body *body)
 {
     json_int_t node = json_integer_value(value);
     if (!json_is_integer(value) || node < 1 || node > UINT32_MAX) {
         return LQ_ADMIN_INVALID("node: a whole number from 1 to %" PRIu32 " is wanted", UINT32_MAX);
     }
     body->node = (uint32_t)node;
-    return no_fault;
+    return no_error;
 }
 
 /* Whether a member may have it: see lq_members_add. Port 0 is nowhere to connect to. */
@@ -43,7 +43,7 @@ static bool is_address(const char *text)
            strspn(address.port, "0") != strlen(address.port);
 }
 
-static struct lq_admin_answer take_address(const json_t *value, struct body *body)
+static struct lq_admin_answer parse_address(const json_t *value, struct body *body)
 {
     const char *text = json_string_value(value);
     if (text == NULL || !is_address(text)) {
@@ -52,46 +52,46 @@ static struct lq_admin_answer take_address(const json_t *value, struct body *bod
             "in brackets");
     }
     memcpy(body->address, text, strlen(text) + 1);
-    return no_fault;
+    return no_error;
 }
 
-static struct lq_admin_answer take_field(const char *name, const json_t *value, unsigned fields,
-                                         struct body *body)
+static struct lq_admin_answer parse_field(const char *name, const json_t *value, unsigned fields,
+                                          struct body *body)
 {
     if (strcmp(name, "node") == 0 && (fields & FIELD_NODE) != 0) {
-        return take_node(value, body);
+        return parse_node(value, body);
     }
     if (strcmp(name, "address") == 0 && (fields & FIELD_ADDRESS) != 0) {
-        return take_address(value, body);
+        return parse_address(value, body);
     }
     return LQ_ADMIN_INVALID("%s: there is no such field here", name);
 }
 
-static struct lq_admin_answer take_fields(json_t *object, unsigned fields, struct body *body)
+static struct lq_admin_answer parse_fields(json_t *object, unsigned fields, struct body *body)
 {
     const char *name;
     json_t *value;
     json_object_foreach(object, name, value)
     {
-        struct lq_admin_answer fault = take_field(name, value, fields, body);
+        struct lq_admin_answer fault = parse_field(name, value, fields, body);
         if (fault.status != 0) {
             return fault;
         }
     }
-    return no_fault;
+    return no_error;
 }
 
 /* Reads a body that may have `fields`, of which `needed` must be there. An empty one is {}. */
 static struct lq_admin_answer read_body(const struct lq_admin_request *request, unsigned fields,
                                         unsigned needed, struct body *ret_body)
 {
-    struct lq_admin_answer fault = no_fault;
+    struct lq_admin_answer fault = no_error;
     json_t *object = lq_admin_body(request, &fault);
     *ret_body = (struct body){0};
     if (object == NULL) {
         return fault;
     }
-    fault = take_fields(object, fields, ret_body);
+    fault = parse_fields(object, fields, ret_body);
     json_decref(object);
     if (fault.status == 0 && (needed & FIELD_NODE) != 0 && ret_body->node == 0) {
         fault = LQ_ADMIN_INVALID("node: is missing");
@@ -113,33 +113,33 @@ struct lq_admin_answer lq_admin_no_body(const struct lq_admin_request *request)
 static struct lq_admin_answer not_leader(const struct lq_node_view *view)
 {
     uint32_t leader = view->replica.leader == view->node ? 0 : view->replica.leader;
-    struct lq_admin_answer answer =
+    struct lq_admin_answer response =
         leader == 0
-            ? lq_admin_fault(MHD_HTTP_CONFLICT, "not_leader",
+            ? lq_admin_error(MHD_HTTP_CONFLICT, "not_leader",
                              "node %" PRIu32 " does not lead, and knows of no leader", view->node)
-            : lq_admin_fault(MHD_HTTP_CONFLICT, "not_leader",
+            : lq_admin_error(MHD_HTTP_CONFLICT, "not_leader",
                              "node %" PRIu32 " does not lead: ask node %" PRIu32 "'s admin address",
                              view->node, leader);
-    lq_admin_set_node(answer.json, "node", view->node);
-    lq_admin_set_node(answer.json, "leader", leader);
-    return answer;
+    lq_admin_set_node(response.json, "node", view->node);
+    lq_admin_set_node(response.json, "leader", leader);
+    return response;
 }
 
 static struct lq_admin_answer busy(const struct lq_node_view *view)
 {
-    struct lq_admin_answer answer =
-        lq_admin_fault(MHD_HTTP_CONFLICT, "busy",
+    struct lq_admin_answer response =
+        lq_admin_error(MHD_HTTP_CONFLICT, "busy",
                        "another change is under way, the node is not that far yet, or too few of "
                        "the voters that would be left are up: ask again");
-    lq_admin_set_node(answer.json, "leader", view->replica.leader);
-    return answer;
+    lq_admin_set_node(response.json, "leader", view->replica.leader);
+    return response;
 }
 
 static struct lq_admin_answer result_of(const char *word, unsigned status)
 {
-    struct lq_admin_answer answer = lq_admin_word(status, word);
-    answer.is_change = true;
-    return answer;
+    struct lq_admin_answer response = lq_admin_success(status, word);
+    response.is_change = true;
+    return response;
 }
 
 struct lq_admin_answer lq_admin_result(const struct lq_admin_request *request,
@@ -173,7 +173,7 @@ static struct lq_admin_answer explain_node(const struct lq_members *members, uin
     if (member == NULL) {
         return LQ_ADMIN_INVALID("node %" PRIu32 " is no member", node);
     }
-    return no_fault;
+    return no_error;
 }
 
 /* Why that node can't be added, or put into another's place (0: nobody's), at that address. */
@@ -201,7 +201,7 @@ static struct lq_admin_answer explain_add(const struct lq_members *members, uint
 }
 
 /* Why that node can't be taken out of the voters. */
-static struct lq_admin_answer explain_loss(const struct lq_members *members, uint32_t node)
+static struct lq_admin_answer explain_removal(const struct lq_members *members, uint32_t node)
 {
     struct lq_admin_answer fault = explain_node(members, node);
     if (fault.status != 0) {
@@ -253,8 +253,8 @@ struct lq_admin_answer lq_admin_promote(const struct lq_admin_request *request)
     return fault.status != 0 ? fault : lq_admin_result(request, result);
 }
 
-static struct lq_admin_answer take_out(const struct lq_admin_request *request,
-                                       enum lq_change_kind kind)
+static struct lq_admin_answer remove_voter(const struct lq_admin_request *request,
+                                           enum lq_change_kind kind)
 {
     struct body body;
     struct lq_admin_answer fault = read_body(request, 0, 0, &body);
@@ -263,18 +263,18 @@ static struct lq_admin_answer take_out(const struct lq_admin_request *request,
         return fault;
     }
     result = change(request, kind, request->node, NULL);
-    return result == LQ_CHANGE_INVALID ? explain_loss(members_of(request), request->node)
+    return result == LQ_CHANGE_INVALID ? explain_removal(members_of(request), request->node)
                                        : lq_admin_result(request, result);
 }
 
 struct lq_admin_answer lq_admin_demote(const struct lq_admin_request *request)
 {
-    return take_out(request, LQ_CHANGE_DEMOTE);
+    return remove_voter(request, LQ_CHANGE_DEMOTE);
 }
 
 struct lq_admin_answer lq_admin_remove(const struct lq_admin_request *request)
 {
-    return take_out(request, LQ_CHANGE_REMOVE);
+    return remove_voter(request, LQ_CHANGE_REMOVE);
 }
 
 struct lq_admin_answer lq_admin_replace(const struct lq_admin_request *request)

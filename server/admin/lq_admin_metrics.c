@@ -129,7 +129,7 @@ static void expose_security(struct lq_prometheus_text *out, const struct lq_node
     lq_expose(out, "counter", "loquet_refused_connections_total",
               "Connections refused or ended over TLS or their certificate.");
     for (enum lq_port_kind port = LQ_PORT_CLIENT; port <= LQ_PORT_ADMIN; port++) {
-        lq_expose_sample(out, security->n_refused[port], "port=\"%s\"", lq_port_word(port));
+        lq_expose_sample(out, security->n_refused[port], "port=\"%s\"", lq_port_name(port));
     }
     lq_expose(out, "counter", "loquet_denied_requests_total", "Requests that lacked this right.");
     for (enum lq_right right = LQ_RIGHT_SEE; right <= LQ_RIGHT_ADMIN; right++) {
@@ -224,7 +224,7 @@ struct lq_admin_answer lq_admin_metrics(const struct lq_admin_request *request)
     if (view->security != NULL) {
         expose_security(&out, view);
     }
-    if (!lq_admin_is_single(view)) {
+    if (!lq_admin_is_standalone(view)) {
         expose_cluster(&out, view);
         expose_log(&out, &view->replica);
         expose_peers(&out, view);

@@ -9,11 +9,11 @@
 static const struct route {
     const char *method;
     const char *pattern;
-    struct lq_admin_answer (*answer)(const struct lq_admin_request *request);
+    struct lq_admin_answer (*response)(const struct lq_admin_request *request);
     enum { ANY, CLUSTER } where;
     enum lq_admin_access access;
 } routes[] = {
-    {"GET", "/", lq_admin_page, ANY, LQ_ACCESS_SEE_SOME},
+    {"GET", "/", lq_admin_web_ui, ANY, LQ_ACCESS_SEE_SOME},
     {"GET", "/livez", lq_admin_livez, ANY, LQ_ACCESS_OPEN},
     {"GET", "/readyz", lq_admin_readyz, ANY, LQ_ACCESS_OPEN},
     {"GET", "/v1/status", lq_admin_status, ANY, LQ_ACCESS_SEE_SOME},
@@ -42,7 +42,7 @@ static const struct route {
 
 /* Reads the digits at `*path` and moves behind them; false when there are none. What is no id of a
  * node (0, or above 32 bits) becomes 0. */
-static bool take_node(const char **path, uint32_t *ret_node)
+static bool parse_node(const char **path, uint32_t *ret_node)
 {
     size_t len = strspn(*path, "0123456789");
     uint64_t node = 0;
@@ -59,11 +59,11 @@ static bool has_node(const struct route *route)
     return strchr(route->pattern, '#') != NULL;
 }
 
-static bool fits(const struct route *route, const char *path, uint32_t *ret_node)
+static bool matches(const struct route *route, const char *path, uint32_t *ret_node)
 {
     for (const char *at = route->pattern; *at != '\0'; at++) {
         if (*at == '#') {
-            if (!take_node(&path, ret_node)) {
+            if (!parse_node(&path, ret_node)) {
                 return false;
             }
         } else if (*at != *path++) {
@@ -87,30 +87,30 @@ static bool is_json(const char *content_type)
     return *rest == '\0' || *rest == ';';
 }
 
-static void allow(struct lq_admin_answer *answer, const char *method)
+static void allow(struct lq_admin_answer *response, const char *method)
 {
-    size_t len = strlen(answer->allow);
+    size_t len = strlen(response->allow);
     bool is_get = strcmp(method, "GET") == 0;
-    (void)snprintf(answer->allow + len, sizeof answer->allow - len, "%s%s%s", len == 0 ? "" : ", ",
-                   method, is_get ? ", HEAD" : "");
+    (void)snprintf(response->allow + len, sizeof response->allow - len, "%s%s%s",
+                   len == 0 ? "" : ", ", method, is_get ? ", HEAD" : "");
 }
 
 static struct lq_admin_answer refuse_method(const struct lq_admin_request *request)
 {
-    struct lq_admin_answer answer = lq_admin_fault(MHD_HTTP_METHOD_NOT_ALLOWED, "method",
-                                                   "%s is not for this path", request->method);
+    struct lq_admin_answer response = lq_admin_error(MHD_HTTP_METHOD_NOT_ALLOWED, "method",
+                                                     "%s is not for this path", request->method);
     uint32_t node;
     for (size_t i = 0; i < N_ROUTES; i++) {
-        if (fits(&routes[i], request->path, &node)) {
-            allow(&answer, routes[i].method);
+        if (matches(&routes[i], request->path, &node)) {
+            allow(&response, routes[i].method);
         }
     }
-    return answer;
+    return response;
 }
 
 static struct lq_admin_answer refuse_path(const struct lq_admin_request *request)
 {
-    return lq_admin_fault(MHD_HTTP_NOT_FOUND, "not_found",
+    return lq_admin_error(MHD_HTTP_NOT_FOUND, "not_found",
                           "there is no '%s'. There are the page at /, /livez, /readyz, /metrics, "
                           "/v1/status, /v1/locks and what docs/operations.md lists",
                           request->path);
@@ -124,18 +124,18 @@ static struct lq_admin_answer call(const struct route *route,
         return refusal;
     }
     if (strcmp(route->method, "POST") == 0 && !is_json(request->content_type)) {
-        return lq_admin_fault(MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, "content_type",
+        return lq_admin_error(MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, "content_type",
                               "a POST needs the header Content-Type: application/json");
     }
-    if (route->where == CLUSTER && lq_admin_is_single(request->view)) {
-        return lq_admin_fault(MHD_HTTP_BAD_REQUEST, "single",
+    if (route->where == CLUSTER && lq_admin_is_standalone(request->view)) {
+        return lq_admin_error(MHD_HTTP_BAD_REQUEST, "single",
                               "this is a single server, not a node of a cluster");
     }
     if (has_node(route) && request->node == 0) {
-        return lq_admin_fault(MHD_HTTP_BAD_REQUEST, "invalid",
+        return lq_admin_error(MHD_HTTP_BAD_REQUEST, "invalid",
                               "the node in the path is a number from 1 to %" PRIu32, UINT32_MAX);
     }
-    return route->answer(request);
+    return route->response(request);
 }
 
 struct lq_admin_answer lq_admin_answer(const struct lq_admin_request *request)
@@ -146,7 +146,7 @@ struct lq_admin_answer lq_admin_answer(const struct lq_admin_request *request)
     struct lq_admin_answer refusal;
     bool is_path = false;
     for (size_t i = 0; i < N_ROUTES; i++) {
-        if (fits(&routes[i], request->path, &read.node)) {
+        if (matches(&routes[i], request->path, &read.node)) {
             is_path = true;
             if (strcmp(routes[i].method, method) == 0) {
                 return call(&routes[i], &read);

@@ -30,13 +30,13 @@ struct lq_admin_download {
 
 static struct lq_admin_answer unavailable(const struct lq_node_view *view)
 {
-    return lq_admin_fault(MHD_HTTP_SERVICE_UNAVAILABLE, "unavailable",
+    return lq_admin_error(MHD_HTTP_SERVICE_UNAVAILABLE, "unavailable",
                           "this node is not ready, so its state may be old: %s", view->not_ready);
 }
 
-struct lq_admin_answer lq_admin_snapshot_late(void)
+struct lq_admin_answer lq_admin_snapshot_timeout(void)
 {
-    return lq_admin_fault(MHD_HTTP_SERVICE_UNAVAILABLE, "busy",
+    return lq_admin_error(MHD_HTTP_SERVICE_UNAVAILABLE, "busy",
                           "there is no such snapshot yet: it is large, others are being sent, or "
                           "the disk has no room for it. Ask again");
 }
@@ -54,7 +54,7 @@ static struct lq_admin_answer await(struct lq_admin_job *job, const struct lq_no
         return (struct lq_admin_answer){0};
     }
     if (error != 0) {
-        return lq_admin_fault(MHD_HTTP_INTERNAL_SERVER_ERROR, "disk",
+        return lq_admin_error(MHD_HTTP_INTERNAL_SERVER_ERROR, "disk",
                               "this node can't open its snapshot: %s", strerror(error));
     }
     download->is_open = true;
@@ -78,7 +78,7 @@ struct lq_admin_answer lq_admin_snapshot(const struct lq_admin_request *request)
     job.download = lq_calloc(1, sizeof *job.download);
     job.download->index = index != 0 ? index : request->view->replica.commit_index;
     (void)snprintf(job.download->client, sizeof job.download->client, "%s", request->address);
-    return lq_admin_later(&job);
+    return lq_admin_defer(&job);
 }
 
 /* ---- Sending it. */

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-struct lq_admin_answer lq_admin_page(const struct lq_admin_request *request)
+struct lq_admin_answer lq_admin_web_ui(const struct lq_admin_request *request)
 {
     (void)request;
     return (struct lq_admin_answer){.status = MHD_HTTP_OK,
@@ -83,7 +83,7 @@ struct lq_admin_answer lq_admin_members(const struct lq_admin_request *request)
 
 const char *lq_admin_role(const struct lq_node_view *view)
 {
-    if (lq_admin_is_single(view)) {
+    if (lq_admin_is_standalone(view)) {
         return "single";
     }
     switch (view->replica.role) {
@@ -167,7 +167,7 @@ static json_t *table_of(const struct lq_node_view *view)
     lq_admin_set_number(object, "keys", view->table.keys);
     lq_admin_set_number(object, "waiters", view->table.waiters);
     lq_admin_set_number(object, "state_bytes", view->table.state_bytes);
-    lq_admin_set_wide(object, "last_token", view->table.last_token);
+    lq_admin_set_u64_string(object, "last_token", view->table.last_token);
     lq_admin_set_number(object, "time_ms", view->table.time_ms);
     lq_admin_set_number(object, "clock_ms", view->replica.table_ms);
     return object;
@@ -216,7 +216,7 @@ static void set_node(json_t *object, const struct lq_node_view *view)
     lq_admin_set_instance(object, view);
     lq_admin_set_bool(object, "serving", view->replica.is_serving);
     lq_admin_set_number(object, "boot", view->replica.boot);
-    lq_admin_set_wide(object, "incarnation", view->replica.incarnation);
+    lq_admin_set_u64_string(object, "incarnation", view->replica.incarnation);
     lq_admin_set(object, "members", members_of(view));
     lq_admin_set(object, "peers", peers_of(view));
     lq_admin_set(object, "forming", forming_of(view));
@@ -236,7 +236,7 @@ struct lq_admin_answer lq_admin_status(const struct lq_admin_request *request)
     lq_admin_set_bool(object, "stopping", view->is_stopping);
     lq_admin_set_number(object, "connections", view->connections);
     lq_admin_set_number(object, "longest_turn_us", view->turns.longest_us);
-    if (!lq_admin_is_single(view)) {
+    if (!lq_admin_is_standalone(view)) {
         set_node(object, view);
     }
     lq_admin_set(object, "level", lq_admin_level(view));
@@ -256,15 +256,16 @@ struct lq_moment lq_admin_now(const struct lq_node_view *view)
                               .wall_ms = view->wall_ms};
 }
 
-struct lq_admin_answer lq_admin_picture(const struct lq_node_view *view, struct lq_moment moment)
+struct lq_admin_answer lq_admin_response_as_of(const struct lq_node_view *view,
+                                               struct lq_moment moment)
 {
-    struct lq_admin_answer answer = {.status = MHD_HTTP_OK, .json = json_object()};
+    struct lq_admin_answer response = {.status = MHD_HTTP_OK, .json = json_object()};
     json_t *as_of = json_object();
     lq_admin_set_number(as_of, "index", moment.index);
     lq_admin_set_number(as_of, "time_ms", moment.time_ms);
     lq_admin_set_number(as_of, "wall_ms", moment.wall_ms);
     lq_admin_set_node(as_of, "node", view->node);
     set_readiness(as_of, view);
-    lq_admin_set(answer.json, "as_of", as_of);
-    return answer;
+    lq_admin_set(response.json, "as_of", as_of);
+    return response;
 }

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 /* Pieces that go one way in one round of the loop. */
-#define PIECES 8
+#define CHUNKS_MAX 8
 
 struct side {
     struct lq_stream stream;
@@ -26,7 +26,7 @@ struct side {
 struct lq_admin_tunnel {
     struct lq_admin *admin;
     struct lq_list in_tunnels;
-    struct lq_admin_conn *link; /* NULL: libmicrohttpd has closed its end */
+    struct lq_admin_conn *conn; /* NULL: libmicrohttpd has closed its end */
     uv_timer_t timer;           /* runs from then on */
     unsigned n_open;            /* handles */
     struct side client, daemon;
@@ -50,8 +50,8 @@ static void close_side(struct side *side)
 
 void lq_admin_tunnel_close(struct lq_admin_tunnel *tunnel)
 {
-    if (tunnel->link != NULL) {
-        tunnel->link->tunnel = NULL;
+    if (tunnel->conn != NULL) {
+        tunnel->conn->tunnel = NULL;
     }
     lq_security_broken(tunnel->admin->user.security, LQ_PORT_ADMIN, &tunnel->client.stream);
     lq_list_remove(&tunnel->in_tunnels);
@@ -64,9 +64,9 @@ void lq_admin_tunnel_close(struct lq_admin_tunnel *tunnel)
 /* ---- Carrying. */
 
 /* False: `to` takes nothing any more. */
-static bool carry(struct side *from, struct side *to)
+static bool relay(struct side *from, struct side *to)
 {
-    for (int i = 0; i < PIECES && !from->has_ended; i++) {
+    for (int i = 0; i < CHUNKS_MAX && !from->has_ended; i++) {
         enum lq_stream_result result = LQ_STREAM_OK;
         size_t len = 0;
         if (from->len == 0) {
@@ -94,7 +94,7 @@ static bool carry(struct side *from, struct side *to)
 
 static void on_event(uv_poll_t *poll, int status, int events);
 
-static void ask(struct side *side, const struct side *other)
+static void update_poll(struct side *side, const struct side *other)
 {
     bool reads = !side->has_ended && side->len == 0;
     bool writes = !other->has_ended && (other->len > 0 || other->stream.has_input);
@@ -102,7 +102,7 @@ static void ask(struct side *side, const struct side *other)
                            on_event) == 0);
 }
 
-static void on_over(uv_timer_t *timer)
+static void on_finished(uv_timer_t *timer)
 {
     struct lq_admin_tunnel *tunnel = timer->data;
     lq_admin_tunnel_close(tunnel);
@@ -115,15 +115,15 @@ static void on_event(uv_poll_t *poll, int status, int events)
     struct lq_admin_tunnel *tunnel = poll->data;
     (void)status;
     (void)events;
-    if (!carry(&tunnel->client, &tunnel->daemon)) {
+    if (!relay(&tunnel->client, &tunnel->daemon)) {
         tunnel->client.has_ended = true; /* an answer may still be there */
     }
-    if (!carry(&tunnel->daemon, &tunnel->client) || tunnel->daemon.has_ended) {
-        on_over(&tunnel->timer);
+    if (!relay(&tunnel->daemon, &tunnel->client) || tunnel->daemon.has_ended) {
+        on_finished(&tunnel->timer);
         return;
     }
-    ask(&tunnel->client, &tunnel->daemon);
-    ask(&tunnel->daemon, &tunnel->client);
+    update_poll(&tunnel->client, &tunnel->daemon);
+    update_poll(&tunnel->daemon, &tunnel->client);
 }
 
 /* ---- Its life. */
@@ -138,22 +138,22 @@ static bool open_side(struct lq_admin_tunnel *tunnel, struct side *side)
     return uv_poll_start(&side->poll, UV_READABLE, on_event) == 0;
 }
 
-static void introduce(struct lq_admin_tunnel *tunnel, struct lq_admin_conn *link)
+static void attach(struct lq_admin_tunnel *tunnel, struct lq_admin_conn *conn)
 {
     const struct lq_identity *identity = lq_tls_identity(&tunnel->client.stream);
-    tunnel->link = link;
-    link->tunnel = tunnel;
-    link->is_encrypted = true;
-    lq_stream_address(tunnel->client.stream.fd, link->address);
+    tunnel->conn = conn;
+    conn->tunnel = tunnel;
+    conn->is_encrypted = true;
+    lq_stream_address(tunnel->client.stream.fd, conn->address);
     if (identity != NULL) {
-        memcpy(link->names, identity->names, strlen(identity->names) + 1);
+        memcpy(conn->names, identity->names, strlen(identity->names) + 1);
     }
 }
 
 void lq_admin_tunnel_open(struct lq_admin *admin, struct lq_stream stream)
 {
     struct lq_admin_tunnel *tunnel;
-    struct lq_admin_conn *link;
+    struct lq_admin_conn *conn;
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) != 0) {
         stream.ops->close(&stream);
@@ -168,18 +168,18 @@ void lq_admin_tunnel_open(struct lq_admin *admin, struct lq_stream stream)
     LQ_CHECK(uv_timer_init(admin->loop, &tunnel->timer) == 0);
     tunnel->timer.data = tunnel;
     tunnel->n_open = 1;
-    link = lq_admin_conn_add(admin, pair[1]);
-    if (link != NULL && open_side(tunnel, &tunnel->client) && open_side(tunnel, &tunnel->daemon)) {
-        introduce(tunnel, link);
+    conn = lq_admin_conn_add(admin, pair[1]);
+    if (conn != NULL && open_side(tunnel, &tunnel->client) && open_side(tunnel, &tunnel->daemon)) {
+        attach(tunnel, conn);
     } else {
         lq_admin_tunnel_close(tunnel);
     }
 }
 
-void lq_admin_tunnel_leave(struct lq_admin_tunnel *tunnel)
+void lq_admin_tunnel_detach(struct lq_admin_tunnel *tunnel)
 {
-    tunnel->link = NULL;
-    LQ_CHECK(uv_timer_start(&tunnel->timer, on_over, tunnel->admin->timeout_ms, 0) == 0);
+    tunnel->conn = NULL;
+    LQ_CHECK(uv_timer_start(&tunnel->timer, on_finished, tunnel->admin->timeout_ms, 0) == 0);
 }
 
 void lq_admin_check_certificates(struct lq_admin *admin)
@@ -200,7 +200,7 @@ void lq_admin_tunnels_stop(struct lq_admin *admin)
     while (!lq_list_is_empty(&admin->tunnels)) {
         struct lq_admin_tunnel *tunnel =
             LQ_CONTAINER(admin->tunnels.next, struct lq_admin_tunnel, in_tunnels);
-        (void)carry(&tunnel->daemon, &tunnel->client);
+        (void)relay(&tunnel->daemon, &tunnel->client);
         lq_admin_tunnel_close(tunnel);
     }
 }

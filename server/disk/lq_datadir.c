@@ -39,7 +39,7 @@ static const char *advice_for(const struct lq_datadir *dir, int error)
     case EDQUOT:
         return "make room on the file system";
     case EIO:
-        return dir->is_alone
+        return dir->is_standalone
                    ? "the disk has failed: see the kernel's log, and give the server a directory "
                      "on "
                      "another one"
@@ -102,7 +102,7 @@ static bool lock(struct lq_datadir *dir, int fd, int kind)
 }
 
 /* A hint for people; nothing depends on it. */
-static void sign(const struct lq_datadir *dir)
+static void write_pid(const struct lq_datadir *dir)
 {
     char text[PID_TEXT];
     int len = snprintf(text, sizeof text, "%ld\n", (long)getpid());
@@ -111,7 +111,7 @@ static void sign(const struct lq_datadir *dir)
     }
 }
 
-static bool make_lock(struct lq_datadir *dir)
+static bool create_lock(struct lq_datadir *dir)
 {
     int error = lq_file_open(dir->fd, LQ_DATADIR_LOCK, O_RDWR | O_CREAT, &dir->lock_fd);
     if (error != 0) {
@@ -120,11 +120,11 @@ static bool make_lock(struct lq_datadir *dir)
     if (!lock(dir, dir->lock_fd, LOCK_EX)) {
         return false;
     }
-    sign(dir);
+    write_pid(dir);
     return true;
 }
 
-bool lq_datadir_hold(struct lq_datadir *dir, int *ret_fd)
+bool lq_datadir_lock_shared(struct lq_datadir *dir, int *ret_fd)
 {
     int fd = -1;
     int error = lq_file_open(dir->fd, LQ_DATADIR_LOCK, O_RDONLY, &fd);
@@ -143,11 +143,11 @@ bool lq_datadir_hold(struct lq_datadir *dir, int *ret_fd)
 
 /* A new directory is durable when the one above it is. It is new until it has an identity: a start
  * may have made it and ended right there. Whoever made it for us may keep the one above closed. */
-static bool sync_parent(struct lq_datadir *dir, bool is_made_here)
+static bool sync_parent(struct lq_datadir *dir, bool is_created_here)
 {
     int fd = -1;
     int error = lq_file_open(dir->fd, "..", O_RDONLY | O_DIRECTORY, &fd);
-    if (error == EACCES && !is_made_here) {
+    if (error == EACCES && !is_created_here) {
         return true;
     }
     if (error == 0) {
@@ -178,13 +178,13 @@ static bool open_directory(struct lq_datadir *dir)
 
 /* Without an identity, the directory may hold only what a first start leaves when it is
  * interrupted. */
-static bool is_ours(struct lq_datadir *dir)
+static bool check_node_files(struct lq_datadir *dir)
 {
     struct lq_datadir_files files;
     bool is_listed = lq_datadir_list(dir, &files), is_good = is_listed;
     for (size_t i = 0; i < files.n && is_good && !dir->has_identity; i++) {
         const struct lq_datadir_file *file = &files.items[i];
-        if (file->kind == LQ_DATADIR_IS_ALONE) {
+        if (file->kind == LQ_DATADIR_IS_TOKENS) {
             is_good =
                 lq_datadir_fail(dir,
                                 "%s: is the directory of a single server. Give the node one of "
@@ -196,7 +196,7 @@ static bool is_ours(struct lq_datadir *dir)
                                       "%s: holds files that are no node's (%s) and no identity: is "
                                       "it the right path? Give the node a directory of its own",
                                       dir->path, file->name);
-        } else if (file->kind != LQ_DATADIR_IS_UNFINISHED && file->kind != LQ_DATADIR_IS_OWN) {
+        } else if (file->kind != LQ_DATADIR_IS_UNFINISHED && file->kind != LQ_DATADIR_IS_METADATA) {
             is_good = lq_datadir_fail(dir,
                                       "%s: holds %s, but its file identity is missing: the "
                                       "directory is not complete. Put the whole of it back; or "
@@ -216,7 +216,7 @@ static bool done_opening(struct lq_datadir *dir, bool is_open)
     return is_open;
 }
 
-static bool fail_to_make(struct lq_datadir *dir, int error)
+static bool fail_to_create(struct lq_datadir *dir, int error)
 {
     return error == EACCES
                ? lq_datadir_fail(dir,
@@ -236,23 +236,24 @@ bool lq_datadir_open(struct lq_datadir *dir, const char *path)
     }
     is_new = mkdir(path, 0700) == 0;
     if (!is_new && errno != EEXIST) {
-        return fail_to_make(dir, errno);
+        return fail_to_create(dir, errno);
     }
     /* The identity is read once more under the lock: whoever held it before may have written it. */
-    return done_opening(dir, open_directory(dir) && lq_datadir_read_identity(dir) && is_ours(dir) &&
+    return done_opening(dir, open_directory(dir) && lq_datadir_read_identity(dir) &&
+                                 check_node_files(dir) &&
                                  (dir->has_identity || sync_parent(dir, is_new)) &&
-                                 make_lock(dir) && lq_datadir_read_identity(dir));
+                                 create_lock(dir) && lq_datadir_read_identity(dir));
 }
 
 /* A directory without the file of a single server may hold nothing else either: it is likely a wrong
  * path. */
-static bool is_alone(struct lq_datadir *dir)
+static bool check_standalone_files(struct lq_datadir *dir)
 {
     struct lq_datadir_files files;
     bool is_good = lq_datadir_list(dir, &files);
-    bool has_file = lq_datadir_files_find(&files, LQ_DATADIR_IS_ALONE) != NULL;
+    bool has_file = lq_datadir_files_find(&files, LQ_DATADIR_IS_TOKENS) != NULL;
     for (size_t i = 0; i < files.n && is_good && !has_file; i++) {
-        is_good = files.items[i].kind == LQ_DATADIR_IS_OWN ||
+        is_good = files.items[i].kind == LQ_DATADIR_IS_METADATA ||
                   lq_datadir_fail(dir,
                                   "%s: holds files that are not a single server's (%s): is it the "
                                   "right path? Give the server a directory of its own",
@@ -272,26 +273,27 @@ static bool has_no_node(struct lq_datadir *dir)
                dir->path, (unsigned)dir->node, (unsigned)dir->node);
 }
 
-bool lq_datadir_open_alone(struct lq_datadir *dir, const char *path)
+bool lq_datadir_open_standalone(struct lq_datadir *dir, const char *path)
 {
     bool is_new;
     if (!set_path(dir, path)) {
         return false;
     }
-    dir->is_alone = true;
+    dir->is_standalone = true;
     is_new = mkdir(path, 0700) == 0;
     if (!is_new && errno != EEXIST) {
-        return fail_to_make(dir, errno);
+        return fail_to_create(dir, errno);
     }
     return done_opening(dir, open_directory(dir) && lq_datadir_read_identity(dir) &&
-                                 has_no_node(dir) && is_alone(dir) && sync_parent(dir, is_new) &&
-                                 make_lock(dir));
+                                 has_no_node(dir) && check_standalone_files(dir) &&
+                                 sync_parent(dir, is_new) && create_lock(dir));
 }
 
 bool lq_datadir_open_read_only(struct lq_datadir *dir, const char *path)
 {
     return set_path(dir, path) &&
-           done_opening(dir, open_directory(dir) && lq_datadir_read_identity(dir) && is_ours(dir));
+           done_opening(dir, open_directory(dir) && lq_datadir_read_identity(dir) &&
+                                 check_node_files(dir));
 }
 
 void lq_datadir_close(struct lq_datadir *dir)

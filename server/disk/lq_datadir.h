@@ -34,7 +34,7 @@ struct lq_datadir {
     bool has_identity;
     uint64_t cluster; /* from the identity; 0: none yet */
     uint32_t node;
-    bool is_alone;                     /* a single server's, no node's */
+    bool is_standalone;                /* a single server's, no node's */
     char text[LQ_DATADIR_TEXT];        /* what went wrong; "" while nothing did */
     char passed_over[LQ_DATADIR_NAME]; /* the newest snapshot that is damaged; "": none */
 };

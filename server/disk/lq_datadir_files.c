@@ -50,7 +50,7 @@ static uint64_t number_at(const char *name, size_t at)
 }
 
 /* Whether the name is the one that its own numbers have. */
-static bool is_exact(const struct lq_datadir_file *file)
+static bool is_canonical(const struct lq_datadir_file *file)
 {
     char name[LQ_DATADIR_NAME];
     if (file->kind == LQ_DATADIR_IS_SEGMENT) {
@@ -67,7 +67,7 @@ static void classify(struct lq_datadir_file *file)
     const char *name = file->name;
     bool is_segment = begins_with(name, SEGMENT), is_snapshot = begins_with(name, SNAPSHOT);
     if (strcmp(name, LQ_DATADIR_TOKENS LQ_DATADIR_TMP) == 0) {
-        file->kind = LQ_DATADIR_IS_ALONE;
+        file->kind = LQ_DATADIR_IS_TOKENS;
     } else if (is_temporary(name)) {
         file->kind = is_segment || is_snapshot || begins_with(name, SPARE) ||
                              strcmp(name, LQ_DATADIR_IDENTITY LQ_DATADIR_TMP) == 0 ||
@@ -78,12 +78,12 @@ static void classify(struct lq_datadir_file *file)
         file->kind = is_segment ? LQ_DATADIR_IS_SEGMENT : LQ_DATADIR_IS_SNAPSHOT;
         file->number = number_at(name, is_segment ? strlen(SEGMENT) : strlen(SNAPSHOT));
         file->term = is_segment ? 0 : number_at(name, strlen(SNAPSHOT) + DIGITS + 1);
-        file->kind = is_exact(file) ? file->kind : LQ_DATADIR_IS_ODD;
+        file->kind = is_canonical(file) ? file->kind : LQ_DATADIR_IS_MISNAMED;
     } else if (strcmp(name, LQ_DATADIR_TOKENS) == 0) {
-        file->kind = LQ_DATADIR_IS_ALONE;
+        file->kind = LQ_DATADIR_IS_TOKENS;
     } else if (strcmp(name, LQ_DATADIR_LOCK) == 0 || strcmp(name, LQ_DATADIR_IDENTITY) == 0 ||
                strcmp(name, LQ_DATADIR_CREATION) == 0) {
-        file->kind = LQ_DATADIR_IS_OWN;
+        file->kind = LQ_DATADIR_IS_METADATA;
     } else {
         file->kind = LQ_DATADIR_IS_FOREIGN;
     }
@@ -112,7 +112,7 @@ static int compare(const void *a, const void *b)
 }
 
 /* Names that a file system, or every directory, has by itself. */
-static bool is_nothing(const char *name)
+static bool is_ignored(const char *name)
 {
     return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, "lost+found") == 0;
 }
@@ -152,7 +152,7 @@ bool lq_datadir_list(struct lq_datadir *dir, struct lq_datadir_files *ret)
     }
     errno = 0;
     while ((entry = readdir(stream)) != NULL) {
-        if (!is_nothing(entry->d_name)) {
+        if (!is_ignored(entry->d_name)) {
             add(dir, ret, entry->d_name);
         }
         errno = 0;
@@ -199,28 +199,28 @@ static void await_writer(int fd, const char *name)
 
 /* After a sync that failed the cache shows what is not on the disk, and the next sync says nothing
  * about it. So what is clean now is dropped, and what is read is what the disk has. */
-static int make_durable(int fd, enum lq_datadir_how how)
+static int make_durable(int fd, enum lq_datadir_read_mode mode)
 {
-    int error = how == LQ_DATADIR_LOOK ? 0 : lq_file_sync(fd);
-    if (error == 0 && how == LQ_DATADIR_DISTRUST) {
+    int error = mode == LQ_DATADIR_READ_ONLY ? 0 : lq_file_sync(fd);
+    if (error == 0 && mode == LQ_DATADIR_UNCACHED) {
         (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
     }
     return error;
 }
 
 bool lq_datadir_read(struct lq_datadir *dir, const char *name, uint64_t max,
-                     enum lq_datadir_how how, struct lq_buffer *bytes)
+                     enum lq_datadir_read_mode mode, struct lq_buffer *bytes)
 {
     int fd = -1;
     int error = lq_file_open(dir->fd, name, O_RDONLY, &fd);
     const char *what = "open";
     bytes->len = 0;
-    if (error == 0 && how == LQ_DATADIR_DISTRUST) {
+    if (error == 0 && mode == LQ_DATADIR_UNCACHED) {
         await_writer(fd, name);
     }
     if (error == 0) {
         what = "sync";
-        error = make_durable(fd, how);
+        error = make_durable(fd, mode);
     }
     if (error == 0) {
         what = "read";

@@ -9,12 +9,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define LQ_DATADIR_LOCK     "lock"
-#define LQ_DATADIR_IDENTITY "identity"
-#define LQ_DATADIR_CREATION "creation"
-#define LQ_DATADIR_OLD_COPY "old-copy"
-#define LQ_DATADIR_TOKENS   "tokens"
-#define LQ_DATADIR_TMP      ".tmp"
+#define LQ_DATADIR_LOCK            "lock"
+#define LQ_DATADIR_IDENTITY        "identity"
+#define LQ_DATADIR_CREATION        "creation"
+#define LQ_DATADIR_ROLLBACK_MARKER "old-copy"
+#define LQ_DATADIR_TOKENS          "tokens"
+#define LQ_DATADIR_TMP             ".tmp"
 
 /* The largest snapshot file that is read: more than the caps of a table allow by far. */
 #define LQ_DATADIR_SNAPSHOT_MAX (UINT64_C(64) << 30)
@@ -36,9 +36,9 @@ enum lq_datadir_kind {
     LQ_DATADIR_IS_SEGMENT,
     LQ_DATADIR_IS_SNAPSHOT,
     LQ_DATADIR_IS_UNFINISHED, /* a temporary file of ours */
-    LQ_DATADIR_IS_OWN,        /* lock, identity, creation */
-    LQ_DATADIR_IS_ALONE,      /* a single server's */
-    LQ_DATADIR_IS_ODD,        /* begins like a file of ours, but no node gives such a name */
+    LQ_DATADIR_IS_METADATA,   /* lock, identity, creation */
+    LQ_DATADIR_IS_TOKENS,     /* a single server's */
+    LQ_DATADIR_IS_MISNAMED,   /* begins like a file of ours, but no node gives such a name */
     LQ_DATADIR_IS_FOREIGN,
 };
 
@@ -65,17 +65,17 @@ void lq_datadir_files_done(struct lq_datadir_files *files);
 const struct lq_datadir_file *lq_datadir_files_find(const struct lq_datadir_files *files,
                                                     enum lq_datadir_kind kind);
 
-enum lq_datadir_how {
-    LQ_DATADIR_LOOK,    /* changes nothing */
-    LQ_DATADIR_SYNC,    /* makes the file durable first */
-    LQ_DATADIR_DISTRUST /* and reads it past the page cache, which may hold what never reached the
+enum lq_datadir_read_mode {
+    LQ_DATADIR_READ_ONLY, /* changes nothing */
+    LQ_DATADIR_SYNC,      /* makes the file durable first */
+    LQ_DATADIR_UNCACHED   /* and reads it past the page cache, which may hold what never reached the
                            disk */
 };
 
 /* Reads a file of at most `max` bytes as a whole into `bytes`, which keeps its memory from file to
  * file. False: see the text. */
 bool lq_datadir_read(struct lq_datadir *dir, const char *name, uint64_t max,
-                     enum lq_datadir_how how, struct lq_buffer *bytes);
+                     enum lq_datadir_read_mode mode, struct lq_buffer *bytes);
 
 /* Writes a short file: its old content or the new one stands there, whatever happens. True: it is
  * durable. False: see the text. */
@@ -89,10 +89,10 @@ bool lq_datadir_read_identity(struct lq_datadir *dir);
 /* ---- lq_datadir.c. */
 
 /* Opens and locks the directory of a single server, as lq_datadir_open does that of a node. */
-bool lq_datadir_open_alone(struct lq_datadir *dir, const char *path);
+bool lq_datadir_open_standalone(struct lq_datadir *dir, const char *path);
 
 /* Takes the lock of a directory that was opened to be read only, if it has one, without changing
  * anything; held until `ret_fd` is closed, which is -1 if there is none. False: a node runs on it. */
-bool lq_datadir_hold(struct lq_datadir *dir, int *ret_fd);
+bool lq_datadir_lock_shared(struct lq_datadir *dir, int *ret_fd);
 
 #endif

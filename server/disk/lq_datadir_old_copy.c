@@ -12,18 +12,19 @@ bool lq_datadir_mark_old_copy(struct lq_datadir *dir, const char *reason)
 {
     char line[LQ_DATADIR_TEXT];
     (void)snprintf(line, sizeof line, "%s\n", reason);
-    return lq_datadir_write(dir, LQ_DATADIR_OLD_COPY, line);
+    return lq_datadir_write(dir, LQ_DATADIR_ROLLBACK_MARKER, line);
 }
 
 bool lq_datadir_is_old_copy(struct lq_datadir *dir)
 {
     struct stat status;
-    if (fstatat(dir->fd, LQ_DATADIR_OLD_COPY, &status, AT_SYMLINK_NOFOLLOW) != 0) {
+    if (fstatat(dir->fd, LQ_DATADIR_ROLLBACK_MARKER, &status, AT_SYMLINK_NOFOLLOW) != 0) {
         return false;
     }
     (void)lq_datadir_fail(dir,
                           "the data directory of this node is an old copy, as an earlier start "
-                          "recorded in %s/" LQ_DATADIR_OLD_COPY "; to come back it must be added "
+                          "recorded in %s/" LQ_DATADIR_ROLLBACK_MARKER
+                          "; to come back it must be added "
                           "under a new id, with an empty data directory",
                           dir->path);
     return true;

@@ -10,7 +10,7 @@
 
 /* How many segments from the newest on are read past the page cache: what is in older ones was
  * durable before their successors were begun. */
-#define N_UNSURE 2
+#define N_UNCACHED 2
 
 struct reading {
     struct lq_datadir *dir;
@@ -21,9 +21,10 @@ struct reading {
     size_t accepted; /* place in `files` of the snapshot that was taken; n: none */
 };
 
-static bool names_are_exact(struct reading *reading)
+static bool check_names(struct reading *reading)
 {
-    const struct lq_datadir_file *odd = lq_datadir_files_find(&reading->files, LQ_DATADIR_IS_ODD);
+    const struct lq_datadir_file *odd =
+        lq_datadir_files_find(&reading->files, LQ_DATADIR_IS_MISNAMED);
     return odd == NULL ||
            lq_datadir_fail(reading->dir,
                            "%s/%s: no node gives a file this name. If it is a copy, move it out "
@@ -37,17 +38,17 @@ static bool sync_directory(struct reading *reading)
     return error == 0 || lq_datadir_fail_file(reading->dir, "", "sync", error);
 }
 
-static enum lq_datadir_how how_to_read(const struct reading *reading, bool is_unsure)
+static enum lq_datadir_read_mode read_mode(const struct reading *reading, bool is_recent)
 {
     if (!reading->is_writable) {
-        return LQ_DATADIR_LOOK;
+        return LQ_DATADIR_READ_ONLY;
     }
-    return is_unsure ? LQ_DATADIR_DISTRUST : LQ_DATADIR_SYNC;
+    return is_recent ? LQ_DATADIR_UNCACHED : LQ_DATADIR_SYNC;
 }
 
 /* It got its name after it was durable, so it is damaged. If an older one and the log do, the node
  * can go on. */
-static void pass_over(struct reading *reading, const struct lq_datadir_file *file)
+static void skip_snapshot(struct reading *reading, const struct lq_datadir_file *file)
 {
     (void)lq_datadir_fail(reading->dir,
                           "%s/%s: this snapshot is damaged and was passed over; an older one and "
@@ -59,7 +60,7 @@ static void pass_over(struct reading *reading, const struct lq_datadir_file *fil
 }
 
 /* Its name is what the running node knows it by. */
-static bool is_named_right(struct reading *reading, const struct lq_datadir_file *file)
+static bool check_snapshot_name(struct reading *reading, const struct lq_datadir_file *file)
 {
     struct lq_recovery_facts facts = lq_recovery_facts(reading->recovery);
     return (facts.snapshot_index == file->number && facts.snapshot_term == file->term) ||
@@ -76,18 +77,18 @@ static bool read_snapshots(struct reading *reading)
     for (size_t i = first; i < first + n && reading->accepted == reading->files.n; i++) {
         const struct lq_datadir_file *file = &reading->files.items[i];
         if (!lq_datadir_read(reading->dir, file->name, LQ_DATADIR_SNAPSHOT_MAX,
-                             how_to_read(reading, false), &reading->bytes)) {
+                             read_mode(reading, false), &reading->bytes)) {
             return false;
         }
         if (lq_recovery_snapshot(reading->recovery, reading->bytes.bytes, reading->bytes.len)) {
             reading->accepted = i;
         } else {
-            pass_over(reading, file);
+            skip_snapshot(reading, file);
         }
     }
     lq_buffer_done(&reading->bytes); /* it can be much larger than a segment */
     return reading->accepted == reading->files.n ||
-           is_named_right(reading, &reading->files.items[reading->accepted]);
+           check_snapshot_name(reading, &reading->files.items[reading->accepted]);
 }
 
 static bool read_segments(struct reading *reading)
@@ -96,7 +97,7 @@ static bool read_segments(struct reading *reading)
     for (size_t i = 0; i < n; i++) {
         const struct lq_datadir_file *file = &reading->files.items[i];
         if (!lq_datadir_read(reading->dir, file->name, LQ_JOURNAL_SEGMENT_MAX,
-                             how_to_read(reading, i + N_UNSURE >= n), &reading->bytes)) {
+                             read_mode(reading, i + N_UNCACHED >= n), &reading->bytes)) {
             return false;
         }
         lq_recovery_segment(reading->recovery, file->number, reading->bytes.bytes,
@@ -105,7 +106,7 @@ static bool read_segments(struct reading *reading)
     return true;
 }
 
-static bool is_useless(const struct reading *reading, size_t i)
+static bool is_obsolete(const struct reading *reading, size_t i)
 {
     bool is_old = i > reading->accepted + 1; /* they stand newest first */
     const struct lq_datadir_file *file = &reading->files.items[i];
@@ -118,20 +119,20 @@ static bool clean_up(struct reading *reading)
     size_t n_removed = 0;
     for (size_t i = 0; i < reading->files.n; i++) {
         const char *name = reading->files.items[i].name;
-        int error = is_useless(reading, i) ? lq_file_remove(reading->dir->fd, name) : 0;
-        if (lq_file_is_no_room(error)) {
+        int error = is_obsolete(reading, i) ? lq_file_remove(reading->dir->fd, name) : 0;
+        if (lq_file_is_no_space(error)) {
             continue; /* a leftover does no harm, and the next start tries again */
         }
         if (error != 0) {
             return lq_datadir_fail_file(reading->dir, name, "remove", error);
         }
-        n_removed += is_useless(reading, i);
+        n_removed += is_obsolete(reading, i);
     }
     return n_removed == 0 || sync_directory(reading);
 }
 
 /* What the recovery found, with the file that it is about. */
-static void say_fault(struct lq_datadir *dir, const struct lq_recovery *recovery)
+static void report_fault(struct lq_datadir *dir, const struct lq_recovery *recovery)
 {
     uint64_t number = lq_recovery_fault_segment(recovery);
     char name[LQ_DATADIR_NAME];
@@ -150,7 +151,7 @@ static bool read_all(struct reading *reading, enum lq_recovery_verdict *ret_verd
         return false;
     }
     reading->accepted = reading->files.n;
-    if (!names_are_exact(reading) || !sync_directory(reading) || !read_snapshots(reading) ||
+    if (!check_names(reading) || !sync_directory(reading) || !read_snapshots(reading) ||
         !read_segments(reading)) {
         return false;
     }
@@ -158,7 +159,7 @@ static bool read_all(struct reading *reading, enum lq_recovery_verdict *ret_verd
     bool is_refused;
     is_refused = lq_recovery_is_refused(*ret_verdict);
     if (is_refused || *ret_verdict == LQ_RECOVERY_TORN) {
-        say_fault(dir, reading->recovery);
+        report_fault(dir, reading->recovery);
     }
     return is_refused || !reading->is_writable || clean_up(reading);
 }

@@ -19,9 +19,9 @@
 
 static void free_results(struct lq_disk_op *op)
 {
-    lq_snapshot_load_free(op->answer.restored);
+    lq_snapshot_load_free(op->result.restored);
     lq_free(op->bytes);
-    op->answer.restored = NULL;
+    op->result.restored = NULL;
     op->bytes = NULL;
 }
 
@@ -52,14 +52,14 @@ static void recycle(struct lq_disk *disk, struct lq_disk_op *op)
     lq_list_append(&disk->free, &op->in_queue);
 }
 
-void lq_disk_answer(struct lq_disk_op *op, enum lq_disk_answer_kind kind)
+void lq_disk_set_result(struct lq_disk_op *op, enum lq_disk_result_kind kind)
 {
-    op->has_answer = true;
-    op->answer.kind = kind;
-    op->answer.is_incoming = op->effect.snapshot.is_incoming;
+    op->has_result = true;
+    op->result.kind = kind;
+    op->result.is_incoming = op->effect.snapshot.is_incoming;
 }
 
-void lq_disk_hand_in(struct lq_disk *disk, struct lq_disk_op *op)
+void lq_disk_finish_on_loop(struct lq_disk *disk, struct lq_disk_op *op)
 {
     LQ_CHECK(pthread_mutex_lock(&disk->mutex) == 0);
     lq_list_append(&disk->finished, &op->in_queue);
@@ -68,7 +68,7 @@ void lq_disk_hand_in(struct lq_disk *disk, struct lq_disk_op *op)
 
 void lq_disk_finish(struct lq_disk *disk, struct lq_disk_op *op)
 {
-    lq_disk_hand_in(disk, op);
+    lq_disk_finish_on_loop(disk, op);
     LQ_CHECK(uv_async_send(&disk->async) == 0);
 }
 
@@ -84,8 +84,8 @@ void lq_disk_fail(struct lq_disk *disk, const char *name, const char *what, int 
                        "reached the disk, and what is read back can't be trusted either. See to "
                        "the disk and the kernel's log, then start the node again",
                        disk->dir->path, name, what, strerror(error));
-        lq_disk_answer(&disk->failure, LQ_DISK_FAILED);
-        disk->failure.answer.text = disk->text;
+        lq_disk_set_result(&disk->failure, LQ_DISK_FAILED);
+        disk->failure.result.text = disk->text;
     }
     LQ_CHECK(pthread_mutex_unlock(&disk->mutex) == 0);
     if (is_first) {
@@ -95,22 +95,22 @@ void lq_disk_fail(struct lq_disk *disk, const char *name, const char *what, int 
 
 /* ---- Submitting. */
 
-static struct lq_disk_worker *lane_of(struct lq_disk *disk, enum lq_effect_kind kind)
+static struct lq_disk_worker *worker_for(struct lq_disk *disk, enum lq_effect_kind kind)
 {
     switch (kind) {
     case LQ_EFFECT_SEGMENT:
     case LQ_EFFECT_WRITE:
-        return &disk->journal_lane;
+        return &disk->journal_worker;
     case LQ_EFFECT_ALLOCATE:
     case LQ_EFFECT_DELETE:
-        return &disk->files_lane;
+        return &disk->files_worker;
     case LQ_EFFECT_SNAPSHOT_WRITE:
     case LQ_EFFECT_SNAPSHOT_FINISH:
     case LQ_EFFECT_SNAPSHOT_DROP:
     case LQ_EFFECT_SNAPSHOT_DELETE:
     case LQ_EFFECT_SNAPSHOT_LOAD:
     case LQ_EFFECT_SNAPSHOT_READ:
-        return &disk->snapshots_lane;
+        return &disk->snapshots_worker;
     case LQ_EFFECT_SEND:
     case LQ_EFFECT_UNLINK:
     case LQ_EFFECT_NOTE:
@@ -131,22 +131,22 @@ static void follow_incoming(struct lq_disk *disk, const struct lq_effect *effect
 
 static void add_to_journal(struct lq_disk *disk, struct lq_disk_op *op)
 {
-    bool is_alone = disk->n_journal_ops++ == 0;
-    if (!is_alone) { /* no replica does that; but the order of a lane is promised */
+    bool is_only_op = disk->n_journal_ops++ == 0;
+    if (!is_only_op) { /* no replica does that; but the order of a lane is promised */
         lq_disk_uring_wait(disk);
     }
-    if (!is_alone || disk->ring == NULL || op->effect.kind != LQ_EFFECT_WRITE || disk->has_failed ||
-        !lq_disk_uring_write(disk, op)) {
-        lq_disk_worker_add(&disk->journal_lane, op);
+    if (!is_only_op || disk->ring == NULL || op->effect.kind != LQ_EFFECT_WRITE ||
+        disk->has_failed || !lq_disk_uring_write(disk, op)) {
+        lq_disk_worker_add(&disk->journal_worker, op);
     }
 }
 
 void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect)
 {
     struct lq_disk_op *op = new_op(disk, effect);
-    struct lq_disk_worker *lane = lane_of(disk, effect->kind);
+    struct lq_disk_worker *worker = worker_for(disk, effect->kind);
     op->effect.bytes = NULL;
-    if (lane == &disk->journal_lane) {
+    if (worker == &disk->journal_worker) {
         add_to_journal(disk, op);
         return;
     }
@@ -164,7 +164,7 @@ void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect)
     if (effect->kind == LQ_EFFECT_SNAPSHOT_WRITE && op->room > 0) {
         memcpy(op->bytes, effect->bytes, effect->len);
     }
-    lq_disk_worker_add(lane, op);
+    lq_disk_worker_add(worker, op);
 }
 
 /* ---- Taking. */
@@ -172,7 +172,7 @@ void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect)
 static void count(struct lq_disk *disk, const struct lq_disk_op *op)
 {
     struct lq_disk_counters *counters = &disk->counters;
-    if (op->answer.kind == LQ_DISK_WRITTEN) {
+    if (op->result.kind == LQ_DISK_WRITTEN) {
         counters->writes++;
         counters->bytes += op->effect.write.len;
         lq_histogram_add(&counters->times, op->took_us);
@@ -192,26 +192,26 @@ static struct lq_disk_op *next_finished(struct lq_disk *disk)
     return link == NULL ? NULL : LQ_CONTAINER(link, struct lq_disk_op, in_queue);
 }
 
-bool lq_disk_take(struct lq_disk *disk, struct lq_disk_answer *ret_answer)
+bool lq_disk_take(struct lq_disk *disk, struct lq_disk_answer *ret_result)
 {
     struct lq_disk_op *op;
     if (disk->taken != NULL) {
         recycle(disk, disk->taken);
         disk->taken = NULL;
     }
-    lq_disk_uring_look(disk);
+    lq_disk_uring_poll(disk);
     while (!disk->is_over && (op = next_finished(disk)) != NULL) {
         if (op == &disk->failure) {
             disk->is_over = true;
-        } else if (op->has_answer) {
+        } else if (op->has_result) {
             disk->taken = op;
-            disk->n_journal_ops -= lane_of(disk, op->effect.kind) == &disk->journal_lane;
+            disk->n_journal_ops -= worker_for(disk, op->effect.kind) == &disk->journal_worker;
             count(disk, op);
         } else {
             recycle(disk, op);
             continue;
         }
-        *ret_answer = op->answer;
+        *ret_result = op->result;
         return true;
     }
     return false;
@@ -235,13 +235,13 @@ static void on_wake(uv_async_t *async)
     (void)async;
 }
 
-static bool start_lanes(struct lq_disk *disk)
+static bool start_workers(struct lq_disk *disk)
 {
-    struct lq_disk_worker *lanes[] = {&disk->files_lane, &disk->snapshots_lane,
-                                      &disk->journal_lane};
+    struct lq_disk_worker *workers[] = {&disk->files_worker, &disk->snapshots_worker,
+                                        &disk->journal_worker};
     int error = 0;
-    for (size_t i = 0; i < sizeof lanes / sizeof *lanes; i++) {
-        int result = lq_disk_worker_start(lanes[i]);
+    for (size_t i = 0; i < sizeof workers / sizeof *workers; i++) {
+        int result = lq_disk_worker_start(workers[i]);
         error = error != 0 ? error : result;
     }
     if (error != 0) {
@@ -258,22 +258,22 @@ struct lq_disk *lq_disk_start(uv_loop_t *loop, const struct lq_datadir *dir)
     disk->dir = dir;
     disk->journal.fd = disk->spare.fd = disk->reading.fd = -1;
     disk->parts[0].fd = disk->parts[1].fd = -1;
-    disk->zeros = lq_calloc(1, LQ_DISK_SLICE);
+    disk->zeros = lq_calloc(1, LQ_DISK_CHUNK);
     lq_list_init(&disk->finished);
     lq_list_init(&disk->free);
     lq_list_init(&disk->failure.in_queue);
     LQ_CHECK(pthread_mutex_init(&disk->mutex, NULL) == 0);
     LQ_CHECK(uv_async_init(loop, &disk->async, on_wake) == 0);
     disk->async.data = disk;
-    disk->journal_lane = (struct lq_disk_worker){
-        .disk = disk, .name = "lq-journal", .carry_out = lq_disk_journal_carry_out};
-    disk->files_lane = (struct lq_disk_worker){.disk = disk,
-                                               .name = "lq-files",
-                                               .carry_out = lq_disk_files_carry_out,
-                                               .idle = lq_disk_spare_idle};
-    disk->snapshots_lane = (struct lq_disk_worker){
-        .disk = disk, .name = "lq-snapshots", .carry_out = lq_disk_snapshots_carry_out};
-    if (!start_lanes(disk)) {
+    disk->journal_worker = (struct lq_disk_worker){
+        .disk = disk, .name = "lq-journal", .execute = lq_disk_journal_execute};
+    disk->files_worker = (struct lq_disk_worker){.disk = disk,
+                                                 .name = "lq-files",
+                                                 .execute = lq_disk_files_execute,
+                                                 .idle = lq_disk_spare_idle};
+    disk->snapshots_worker = (struct lq_disk_worker){
+        .disk = disk, .name = "lq-snapshots", .execute = lq_disk_snapshots_execute};
+    if (!start_workers(disk)) {
         lq_disk_stop(disk);
         return NULL;
     }
@@ -284,9 +284,9 @@ static void on_closed(uv_handle_t *handle)
 {
     struct lq_disk *disk = handle->data;
     lq_list_remove(&disk->failure.in_queue); /* part of the disk itself */
-    free_all(&disk->journal_lane.queue);
-    free_all(&disk->files_lane.queue);
-    free_all(&disk->snapshots_lane.queue);
+    free_all(&disk->journal_worker.queue);
+    free_all(&disk->files_worker.queue);
+    free_all(&disk->snapshots_worker.queue);
     free_all(&disk->finished);
     free_all(&disk->free);
     if (disk->taken != NULL) {
@@ -302,10 +302,10 @@ void lq_disk_stop(struct lq_disk *disk)
 {
     disk->is_stopping = true;
     lq_disk_uring_wait(disk);
-    lq_disk_worker_join(&disk->journal_lane);
+    lq_disk_worker_join(&disk->journal_worker);
     lq_disk_uring_close(disk);
-    lq_disk_worker_join(&disk->files_lane);
-    lq_disk_worker_join(&disk->snapshots_lane);
+    lq_disk_worker_join(&disk->files_worker);
+    lq_disk_worker_join(&disk->snapshots_worker);
     lq_file_close(&disk->journal.fd);
     lq_file_close(&disk->spare.fd);
     lq_file_close(&disk->reading.fd);

@@ -24,7 +24,7 @@
 
 struct lq_disk;
 
-enum lq_disk_answer_kind {
+enum lq_disk_result_kind {
     LQ_DISK_ALLOCATED,
     LQ_DISK_NO_ROOM, /* for ALLOCATE */
     LQ_DISK_SEGMENT_READY,
@@ -38,7 +38,7 @@ enum lq_disk_answer_kind {
 };
 
 struct lq_disk_answer {
-    enum lq_disk_answer_kind kind;
+    enum lq_disk_result_kind kind;
     bool is_incoming;
     uint64_t offset;
     const uint8_t *bytes; /* valid until the next lq_disk_take */
@@ -68,7 +68,7 @@ void lq_disk_use_ring(struct lq_disk *disk);
 void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect);
 
 /* Fills the next answer, or returns false. */
-bool lq_disk_take(struct lq_disk *disk, struct lq_disk_answer *ret_answer);
+bool lq_disk_take(struct lq_disk *disk, struct lq_disk_answer *ret_result);
 
 /* Whether an effect is blocked by a full disk. The loop is woken up when this changes. */
 bool lq_disk_is_waiting_for_space(const struct lq_disk *disk);

@@ -15,14 +15,14 @@
 
 /* Large files are written and made durable in pieces of this size, so that the journal's next write
  * does not wait long behind one. */
-#define LQ_DISK_SLICE ((size_t)256 << 10)
+#define LQ_DISK_CHUNK ((size_t)256 << 10)
 
 /* Names of a file that is to become a segment: while it is filled, and once it is complete. */
-#define LQ_DISK_MAKING "spare-making.tmp"
-#define LQ_DISK_READY  "spare-ready.tmp"
+#define LQ_DISK_SPARE_FILLING "spare-making.tmp"
+#define LQ_DISK_SPARE_READY   "spare-ready.tmp"
 
 /* Batches that a node writes after its start before the next segment is made. */
-#define LQ_DISK_CALM_WRITES 256
+#define LQ_DISK_WARMUP_WRITES 256
 
 struct lq_disk_op {
     struct lq_list in_queue; /* a lane's, or of the finished or the free ones */
@@ -30,21 +30,21 @@ struct lq_disk_op {
     uint8_t *bytes;          /* own: what is to be written, or room for what is read */
     size_t room;
     /* what came of it */
-    bool has_answer; /* else it is only to be freed */
-    struct lq_disk_answer answer;
+    bool has_result; /* else it is only to be freed */
+    struct lq_disk_answer result;
     uint64_t took_us;
 };
 
 struct lq_disk_worker {
     struct lq_disk *disk;
     const char *name;
-    void (*carry_out)(struct lq_disk *disk, struct lq_disk_op *op);
+    void (*execute)(struct lq_disk *disk, struct lq_disk_op *op);
     /* Does a piece of what nobody waits for, NULL: there is no such thing. Returns how long to
      * leave the disk alone before the next one; UINT64_MAX: nothing is left. */
     uint64_t (*idle)(struct lq_disk *disk);
-    _Atomic uint64_t pulse; /* counted before and after each piece of work: odd while at one */
-    uint64_t seen_pulse;    /* by lq_disk_stalled, in the loop's thread */
-    atomic_bool is_full;    /* waiting for disk space in lq_disk_worker_retry */
+    _Atomic uint64_t heartbeat; /* counted before and after each piece of work: odd while at one */
+    uint64_t seen_heartbeat;    /* by lq_disk_stalled, in the loop's thread */
+    atomic_bool is_full;        /* waiting for disk space in lq_disk_worker_retry */
     bool is_started;
     pthread_t thread;
     pthread_mutex_t mutex; /* guards what follows */
@@ -73,14 +73,14 @@ struct lq_disk_spare {
 struct lq_disk_part {
     int fd; /* -1: none */
     struct lq_snapshot_name name;
-    bool has_no_room;    /* the rest is ignored until it is begun anew */
-    uint64_t n_unsynced; /* bytes written since the last sync */
+    bool is_out_of_space; /* the rest is ignored until it is begun anew */
+    uint64_t n_unsynced;  /* bytes written since the last sync */
 };
 
 struct lq_disk {
     const struct lq_datadir *dir;
     uv_async_t async;
-    struct lq_disk_worker journal_lane, files_lane, snapshots_lane;
+    struct lq_disk_worker journal_worker, files_worker, snapshots_worker;
     struct lq_disk_journal journal;
     struct lq_disk_uring *ring; /* NULL: it has none */
     struct lq_disk_spare spare;
@@ -111,22 +111,22 @@ struct lq_disk {
 /* ---- lq_disk_worker.c: threads and queues. */
 
 /* Returns 0, or the errno of pthread_create. The lane must be joined in either case. */
-int lq_disk_worker_start(struct lq_disk_worker *lane);
-void lq_disk_worker_add(struct lq_disk_worker *lane, struct lq_disk_op *op);
+int lq_disk_worker_start(struct lq_disk_worker *worker);
+void lq_disk_worker_add(struct lq_disk_worker *worker, struct lq_disk_op *op);
 
 /* Lets the lane look whether there is something to be done while it is idle. */
-void lq_disk_worker_poke(struct lq_disk_worker *lane);
+void lq_disk_worker_poke(struct lq_disk_worker *worker);
 
 /* Decides whether the lane's thread repeats a call that returned `error` (0 for success). If the
  * disk is full, reports that to the loop, sleeps and returns true, unless the disk is stopping.
  * Only for calls that redo all of their work, never for a bare sync (docs/decisions/0016). */
-bool lq_disk_worker_retry(struct lq_disk_worker *lane, int error);
+bool lq_disk_worker_retry(struct lq_disk_worker *worker, int error);
 
 /* Removes a file, waiting for space if a copy-on-write file system needs some. 0, or an errno. */
-int lq_disk_worker_remove(struct lq_disk_worker *lane, const char *name);
+int lq_disk_worker_remove(struct lq_disk_worker *worker, const char *name);
 
 /* Waits until the thread has ended; disk->is_stopping is set already. */
-void lq_disk_worker_join(struct lq_disk_worker *lane);
+void lq_disk_worker_join(struct lq_disk_worker *worker);
 
 /* ---- lq_disk.c. */
 
@@ -134,10 +134,10 @@ void lq_disk_worker_join(struct lq_disk_worker *lane);
 void lq_disk_finish(struct lq_disk *disk, struct lq_disk_op *op);
 
 /* The same in the loop, which is awake. */
-void lq_disk_hand_in(struct lq_disk *disk, struct lq_disk_op *op);
+void lq_disk_finish_on_loop(struct lq_disk *disk, struct lq_disk_op *op);
 
 /* Notes the answer of an operation. */
-void lq_disk_answer(struct lq_disk_op *op, enum lq_disk_answer_kind kind);
+void lq_disk_set_result(struct lq_disk_op *op, enum lq_disk_result_kind kind);
 
 /* The end: FAILED becomes the last answer, unless it is already. Says what could not be done with
  * which file. */
@@ -145,9 +145,9 @@ void lq_disk_fail(struct lq_disk *disk, const char *name, const char *what, int 
 
 /* ---- lq_disk_journal.c, lq_disk_prealloc.c, lq_disk_snapshots.c: what each thread does. */
 
-void lq_disk_journal_carry_out(struct lq_disk *disk, struct lq_disk_op *op);
-void lq_disk_files_carry_out(struct lq_disk *disk, struct lq_disk_op *op);
-void lq_disk_snapshots_carry_out(struct lq_disk *disk, struct lq_disk_op *op);
+void lq_disk_journal_execute(struct lq_disk *disk, struct lq_disk_op *op);
+void lq_disk_files_execute(struct lq_disk *disk, struct lq_disk_op *op);
+void lq_disk_snapshots_execute(struct lq_disk *disk, struct lq_disk_op *op);
 
 /* A WRITE that began then is durable. */
 void lq_disk_journal_written(struct lq_disk *disk, struct lq_disk_op *op, uint64_t start_us);
@@ -164,7 +164,7 @@ void lq_disk_uring_prepare(struct lq_disk *disk, uint64_t end);
 bool lq_disk_uring_write(struct lq_disk *disk, struct lq_disk_op *op);
 
 /* Finishes that write if it is over; or once it is. */
-void lq_disk_uring_look(struct lq_disk *disk);
+void lq_disk_uring_poll(struct lq_disk *disk);
 void lq_disk_uring_wait(struct lq_disk *disk);
 
 /* After the wait, and the end of the journal's thread. */

@@ -10,24 +10,24 @@
 #include <sys/stat.h>
 
 /* The segment after the open one will be wanted, as large as this one. */
-static void want_spare(struct lq_disk *disk)
+static void request_spare(struct lq_disk *disk)
 {
     disk->journal.is_spare_due = false;
     if (disk->journal.bytes > 0) {
         disk->wanted = disk->journal.bytes;
-        lq_disk_worker_poke(&disk->files_lane);
+        lq_disk_worker_poke(&disk->files_worker);
     }
 }
 
 /* A node that has just started has more urgent things to do with the disk than to fill a file with
  * zeros, unless the one that it has is nearly full. */
-static void want_spare_in_time(struct lq_disk *disk, uint64_t end)
+static void request_spare_if_due(struct lq_disk *disk, uint64_t end)
 {
     struct lq_disk_journal *journal = &disk->journal;
     journal->n_writes++;
     if (journal->is_spare_due &&
-        (journal->n_writes >= LQ_DISK_CALM_WRITES || end >= journal->bytes / 4 * 3)) {
-        want_spare(disk);
+        (journal->n_writes >= LQ_DISK_WARMUP_WRITES || end >= journal->bytes / 4 * 3)) {
+        request_spare(disk);
     }
 }
 
@@ -44,7 +44,7 @@ static int write_durable(struct lq_disk *disk, int fd, const struct lq_journal_w
     do {
         error = lq_file_write_durable(fd, write->bytes, write->len, write->offset,
                                       &disk->journal.is_plain);
-    } while (lq_disk_worker_retry(&disk->journal_lane, error));
+    } while (lq_disk_worker_retry(&disk->journal_worker, error));
     return error;
 }
 
@@ -70,9 +70,9 @@ static int open_segment(struct lq_disk *disk, uint64_t number, const char *name)
 
 void lq_disk_journal_written(struct lq_disk *disk, struct lq_disk_op *op, uint64_t start_us)
 {
-    want_spare_in_time(disk, op->effect.write.offset + op->effect.write.len);
+    request_spare_if_due(disk, op->effect.write.offset + op->effect.write.len);
     op->took_us = lq_clock_us() - start_us;
-    lq_disk_answer(op, LQ_DISK_WRITTEN);
+    lq_disk_set_result(op, LQ_DISK_WRITTEN);
 }
 
 static void write_batch(struct lq_disk *disk, struct lq_disk_op *op)
@@ -101,20 +101,20 @@ static bool begin_segment(struct lq_disk *disk, const struct lq_journal_write *h
 {
     char name[LQ_DATADIR_NAME];
     const char *what = "open";
-    int error = lq_file_open(disk->dir->fd, LQ_DISK_READY, O_RDWR, ret_fd);
+    int error = lq_file_open(disk->dir->fd, LQ_DISK_SPARE_READY, O_RDWR, ret_fd);
     lq_datadir_segment_name(header->number, name);
     if (error == 0) {
         what = "write the header of the next segment to";
         error = write_durable(disk, *ret_fd, header);
     }
     if (error != 0) {
-        lq_disk_fail(disk, LQ_DISK_READY, what, error);
+        lq_disk_fail(disk, LQ_DISK_SPARE_READY, what, error);
         return false;
     }
     what = "rename the new file to";
     do {
-        error = lq_file_rename(disk->dir->fd, LQ_DISK_READY, name);
-    } while (lq_disk_worker_retry(&disk->journal_lane, error));
+        error = lq_file_rename(disk->dir->fd, LQ_DISK_SPARE_READY, name);
+    } while (lq_disk_worker_retry(&disk->journal_worker, error));
     if (error == 0) {
         what = "sync the directory of";
         error = lq_file_sync(disk->dir->fd);
@@ -160,11 +160,11 @@ static void next_segment(struct lq_disk *disk, struct lq_disk_op *op)
     disk->journal.number = op->effect.write.number;
     disk->journal.bytes = size_of(fd);
     lq_disk_uring_prepare(disk, op->effect.write.offset + op->effect.write.len);
-    want_spare(disk);
-    lq_disk_answer(op, LQ_DISK_SEGMENT_READY);
+    request_spare(disk);
+    lq_disk_set_result(op, LQ_DISK_SEGMENT_READY);
 }
 
-void lq_disk_journal_carry_out(struct lq_disk *disk, struct lq_disk_op *op)
+void lq_disk_journal_execute(struct lq_disk *disk, struct lq_disk_op *op)
 {
     if (op->effect.kind == LQ_EFFECT_WRITE) {
         write_batch(disk, op);

@@ -18,10 +18,10 @@
 
 /* ---- Making a spare file. */
 
-static void give_up(struct lq_disk *disk)
+static void discard_spare(struct lq_disk *disk)
 {
     lq_file_close(&disk->spare.fd);
-    (void)lq_file_remove(disk->dir->fd, LQ_DISK_MAKING);
+    (void)lq_file_remove(disk->dir->fd, LQ_DISK_SPARE_FILLING);
     disk->spare = (struct lq_disk_spare){.fd = -1};
 }
 
@@ -31,7 +31,8 @@ static int begin(struct lq_disk *disk, uint64_t len)
     int error;
     lq_file_close(&spare->fd);
     *spare = (struct lq_disk_spare){.fd = -1, .len = len};
-    error = lq_file_open(disk->dir->fd, LQ_DISK_MAKING, O_WRONLY | O_CREAT | O_TRUNC, &spare->fd);
+    error = lq_file_open(disk->dir->fd, LQ_DISK_SPARE_FILLING, O_WRONLY | O_CREAT | O_TRUNC,
+                         &spare->fd);
     return error != 0 ? error : lq_file_reserve(spare->fd, len);
 }
 
@@ -50,7 +51,7 @@ static int grow(struct lq_disk *disk)
 {
     struct lq_disk_spare *spare = &disk->spare;
     uint64_t left = spare->len - spare->done;
-    size_t len = left < LQ_DISK_SLICE ? (size_t)left : LQ_DISK_SLICE;
+    size_t len = left < LQ_DISK_CHUNK ? (size_t)left : LQ_DISK_CHUNK;
     int error = lq_file_write(spare->fd, disk->zeros, len, spare->done);
     if (error == 0) {
         error = lq_file_sync_data(spare->fd);
@@ -66,20 +67,20 @@ static int step(struct lq_disk *disk, uint64_t len)
     return spare->fd >= 0 && spare->len == len ? grow(disk) : begin(disk, len);
 }
 
-static bool is_there(const struct lq_disk *disk, uint64_t len)
+static bool is_spare_ready(const struct lq_disk *disk, uint64_t len)
 {
     return disk->spare.is_ready && disk->spare.len == len;
 }
 
 /* True: there is no room, and the file is given up. Other errors are the end. */
-static bool finds_no_room(struct lq_disk *disk, int error)
+static bool handle_error(struct lq_disk *disk, int error)
 {
-    if (lq_file_is_no_room(error)) {
-        give_up(disk);
+    if (lq_file_is_no_space(error)) {
+        discard_spare(disk);
         return true;
     }
     if (error != 0) {
-        lq_disk_fail(disk, LQ_DISK_MAKING, "make a file for the journal", error);
+        lq_disk_fail(disk, LQ_DISK_SPARE_FILLING, "make a file for the journal", error);
     }
     return false;
 }
@@ -88,11 +89,11 @@ uint64_t lq_disk_spare_idle(struct lq_disk *disk)
 {
     uint64_t len = disk->wanted, start_us = lq_clock_us();
     int error;
-    if (len == 0 || disk->has_failed || is_there(disk, len)) {
+    if (len == 0 || disk->has_failed || is_spare_ready(disk, len)) {
         return UINT64_MAX;
     }
     error = step(disk, len);
-    if (finds_no_room(disk, error)) {
+    if (handle_error(disk, error)) {
         disk->wanted = 0;
     }
     return error != 0 ? UINT64_MAX : lq_clock_us() - start_us;
@@ -103,7 +104,7 @@ uint64_t lq_disk_spare_idle(struct lq_disk *disk)
 static void allocate(struct lq_disk *disk, struct lq_disk_op *op)
 {
     int error = 0;
-    while (error == 0 && !is_there(disk, op->effect.len)) {
+    while (error == 0 && !is_spare_ready(disk, op->effect.len)) {
         if (disk->is_stopping) {
             return;
         }
@@ -111,12 +112,12 @@ static void allocate(struct lq_disk *disk, struct lq_disk_op *op)
     }
     if (error == 0) {
         disk->spare.is_ready = false;
-        error = lq_file_rename(disk->dir->fd, LQ_DISK_MAKING, LQ_DISK_READY);
+        error = lq_file_rename(disk->dir->fd, LQ_DISK_SPARE_FILLING, LQ_DISK_SPARE_READY);
     }
-    if (finds_no_room(disk, error)) {
-        lq_disk_answer(op, LQ_DISK_NO_ROOM);
+    if (handle_error(disk, error)) {
+        lq_disk_set_result(op, LQ_DISK_NO_ROOM);
     } else if (error == 0) {
-        lq_disk_answer(op, LQ_DISK_ALLOCATED);
+        lq_disk_set_result(op, LQ_DISK_ALLOCATED);
     }
 }
 
@@ -126,7 +127,7 @@ static void remove_segment(struct lq_disk *disk, struct lq_disk_op *op)
     const char *what = "remove";
     int error;
     lq_datadir_segment_name(op->effect.number, name);
-    error = lq_disk_worker_remove(&disk->files_lane, name);
+    error = lq_disk_worker_remove(&disk->files_worker, name);
     if (error == 0) {
         what = "sync the directory of";
         error = lq_file_sync(disk->dir->fd);
@@ -135,10 +136,10 @@ static void remove_segment(struct lq_disk *disk, struct lq_disk_op *op)
         lq_disk_fail(disk, name, what, error);
         return;
     }
-    lq_disk_answer(op, LQ_DISK_DELETED);
+    lq_disk_set_result(op, LQ_DISK_DELETED);
 }
 
-void lq_disk_files_carry_out(struct lq_disk *disk, struct lq_disk_op *op)
+void lq_disk_files_execute(struct lq_disk *disk, struct lq_disk_op *op)
 {
     if (op->effect.kind == LQ_EFFECT_ALLOCATE) {
         allocate(disk, op);

@@ -33,19 +33,19 @@ static bool is_same(const struct lq_snapshot_name *a, const struct lq_snapshot_n
 /* ---- The file in the making. */
 
 /* The answer to an operation that failed with `error`: there is no room, or the disk is given up. */
-static void tell(struct lq_disk *disk, struct lq_disk_op *op, const char *what, int error)
+static void report_error(struct lq_disk *disk, struct lq_disk_op *op, const char *what, int error)
 {
     struct lq_disk_part *part = &disk->parts[op->effect.snapshot.is_incoming];
     char name[LQ_DATADIR_NAME];
     part_name(&op->effect.snapshot, name);
-    if (!lq_file_is_no_room(error)) {
+    if (!lq_file_is_no_space(error)) {
         lq_disk_fail(disk, name, what, error);
         return;
     }
     lq_file_close(&part->fd);
     (void)lq_file_remove(disk->dir->fd, name);
-    part->has_no_room = true;
-    lq_disk_answer(op, LQ_DISK_SNAPSHOT_FAILED);
+    part->is_out_of_space = true;
+    lq_disk_set_result(op, LQ_DISK_SNAPSHOT_FAILED);
 }
 
 /* Begins it anew; one of another name that was not dropped would never be finished. */
@@ -68,7 +68,7 @@ static int begin(struct lq_disk *disk, struct lq_disk_part *part,
 static int sync_often(struct lq_disk_part *part, size_t len)
 {
     part->n_unsynced += len;
-    if (part->n_unsynced < LQ_DISK_SLICE) {
+    if (part->n_unsynced < LQ_DISK_CHUNK) {
         return 0;
     }
     part->n_unsynced = 0;
@@ -80,7 +80,7 @@ static void write_part(struct lq_disk *disk, struct lq_disk_op *op)
     const struct lq_effect *effect = &op->effect;
     struct lq_disk_part *part = &disk->parts[effect->snapshot.is_incoming];
     int error = effect->offset == 0 ? begin(disk, part, &effect->snapshot) : 0;
-    if (part->has_no_room) {
+    if (part->is_out_of_space) {
         return;
     }
     if (error == 0) {
@@ -91,7 +91,7 @@ static void write_part(struct lq_disk *disk, struct lq_disk_op *op)
         error = sync_often(part, op->room);
     }
     if (error != 0) {
-        tell(disk, op, "write", error);
+        report_error(disk, op, "write", error);
     }
 }
 
@@ -108,7 +108,7 @@ static void finish_part(struct lq_disk *disk, struct lq_disk_op *op)
     struct lq_disk_part *part = &disk->parts[snapshot->is_incoming];
     char from[LQ_DATADIR_NAME], to[LQ_DATADIR_NAME];
     int error;
-    if (part->has_no_room) {
+    if (part->is_out_of_space) {
         return;
     }
     LQ_CHECK(part->fd >= 0 && is_same(&part->name, snapshot));
@@ -123,16 +123,16 @@ static void finish_part(struct lq_disk *disk, struct lq_disk_op *op)
         error = lq_file_sync(disk->dir->fd);
     }
     if (error != 0) {
-        tell(disk, op, "make durable, or rename,", error);
+        report_error(disk, op, "make durable, or rename,", error);
         return;
     }
     lq_file_close(&part->fd);
-    lq_disk_answer(op, LQ_DISK_SNAPSHOT_FINISHED);
+    lq_disk_set_result(op, LQ_DISK_SNAPSHOT_FINISHED);
 }
 
 static void remove_file(struct lq_disk *disk, const char *name)
 {
-    int error = lq_disk_worker_remove(&disk->snapshots_lane, name);
+    int error = lq_disk_worker_remove(&disk->snapshots_worker, name);
     if (error != 0) {
         lq_disk_fail(disk, name, "remove", error);
     }
@@ -181,10 +181,10 @@ static void read_finished(struct lq_disk *disk, struct lq_disk_op *op)
     if (error == 0) {
         error = lq_file_read(disk->reading.fd, op->bytes, op->room, op->effect.offset, &len);
     }
-    lq_disk_answer(op, LQ_DISK_SNAPSHOT_READ);
-    op->answer.offset = op->effect.offset;
-    op->answer.bytes = op->bytes;
-    op->answer.len = error == 0 ? len : 0;
+    lq_disk_set_result(op, LQ_DISK_SNAPSHOT_READ);
+    op->result.offset = op->effect.offset;
+    op->result.bytes = op->bytes;
+    op->result.len = error == 0 ? len : 0;
 }
 
 /* The same for a file in the making, which is to be verified; the thread does that, too. */
@@ -194,14 +194,14 @@ static void load_part(struct lq_disk *disk, struct lq_disk_op *op)
     size_t len = 0;
     bool is_there = part->fd >= 0 && is_same(&part->name, &op->effect.snapshot);
     int error = is_there ? lq_file_read(part->fd, op->bytes, op->room, 0, &len) : ENOENT;
-    lq_disk_answer(op, LQ_DISK_SNAPSHOT_LOADED);
-    op->answer.bytes = op->bytes;
-    op->answer.len = error == 0 ? len : 0;
-    op->answer.restored =
-        lq_snapshot_load_new(op->bytes, op->answer.len, op->effect.state_max, op->effect.secret);
+    lq_disk_set_result(op, LQ_DISK_SNAPSHOT_LOADED);
+    op->result.bytes = op->bytes;
+    op->result.len = error == 0 ? len : 0;
+    op->result.restored =
+        lq_snapshot_load_new(op->bytes, op->result.len, op->effect.state_max, op->effect.secret);
 }
 
-void lq_disk_snapshots_carry_out(struct lq_disk *disk, struct lq_disk_op *op)
+void lq_disk_snapshots_execute(struct lq_disk *disk, struct lq_disk_op *op)
 {
     static void (*const actions[])(struct lq_disk *, struct lq_disk_op *) = {
         [LQ_EFFECT_SNAPSHOT_WRITE] = write_part, [LQ_EFFECT_SNAPSHOT_FINISH] = finish_part,

@@ -31,17 +31,17 @@ struct lq_disk_uring {
     int fd;               /* of the open segment, direct; -1: none */
     uint64_t number, end; /* of that segment, and of what was written to it */
     uint8_t *blocks;      /* WRITE_MAX bytes; they begin with the block in which `end` lies */
-    const char *lack;     /* why the ring can't be used; NULL: it can */
+    const char *unusable; /* why the ring can't be used; NULL: it can */
     int error;
-    bool is_told, is_given_up;
+    bool is_logged, is_given_up;
     struct lq_disk_op *op; /* in flight; NULL: none */
     size_t len;
     uint64_t start_us;
 };
 
-static void tell_thread(const char *lack, int error)
+static void log_fallback(const char *unusable, int error)
 {
-    lq_log(LQ_LOG_INFO, "the journal is written by a thread", LQ_TEXT("why", lack),
+    lq_log(LQ_LOG_INFO, "the journal is written by a thread", LQ_TEXT("why", unusable),
            LQ_TEXT("reason", strerror(error)));
 }
 
@@ -69,7 +69,7 @@ void lq_disk_uring_prepare(struct lq_disk *disk, uint64_t end)
 {
     struct lq_disk_uring *ring = disk->ring;
     size_t len = 0;
-    if (ring == NULL || ring->lack != NULL) {
+    if (ring == NULL || ring->unusable != NULL) {
         return;
     }
     ring->end = end;
@@ -80,7 +80,7 @@ void lq_disk_uring_prepare(struct lq_disk *disk, uint64_t end)
             lq_file_read(disk->journal.fd, ring->blocks, end % BLOCK, end - end % BLOCK, &len);
     }
     if (ring->error != 0 || len != end % BLOCK) {
-        ring->lack = "its files can't be used with O_DIRECT";
+        ring->unusable = "its files can't be used with O_DIRECT";
         lq_file_close(&ring->fd);
         return;
     }
@@ -92,12 +92,12 @@ void lq_disk_uring_prepare(struct lq_disk *disk, uint64_t end)
 
 static bool is_usable(struct lq_disk_uring *ring)
 {
-    if (ring->lack != NULL && !ring->is_given_up) {
+    if (ring->unusable != NULL && !ring->is_given_up) {
         ring->is_given_up = true;
         lq_file_close(&ring->fd);
-        tell_thread(ring->lack, ring->error);
+        log_fallback(ring->unusable, ring->error);
     }
-    return ring->lack == NULL && ring->fd >= 0;
+    return ring->unusable == NULL && ring->fd >= 0;
 }
 
 bool lq_disk_uring_write(struct lq_disk *disk, struct lq_disk_op *op)
@@ -119,17 +119,17 @@ bool lq_disk_uring_write(struct lq_disk *disk, struct lq_disk_op *op)
     ring->start_us = lq_clock_us();
     n = io_uring_submit(&ring->uring);
     if (n != 1) { /* for good, since the entry is still in the ring */
-        ring->lack = "io_uring takes no write";
+        ring->unusable = "io_uring takes no write";
         ring->error = -n;
         return false;
     }
     ring->op = op;
     ring->len = len;
-    disk->journal_lane.pulse++;
+    disk->journal_worker.heartbeat++;
     return true;
 }
 
-static void note_written(struct lq_disk *disk, struct lq_disk_op *op)
+static void finish_write(struct lq_disk *disk, struct lq_disk_op *op)
 {
     struct lq_disk_uring *ring = disk->ring;
     ring->end += op->effect.write.len;
@@ -137,15 +137,15 @@ static void note_written(struct lq_disk *disk, struct lq_disk_op *op)
         memcpy(ring->blocks, ring->blocks + ring->len - BLOCK, ring->end % BLOCK);
     }
     lq_disk_journal_written(disk, op, ring->start_us);
-    if (!ring->is_told) {
-        ring->is_told = true;
+    if (!ring->is_logged) {
+        ring->is_logged = true;
         lq_log(LQ_LOG_INFO, "the journal is written through io_uring",
                LQ_NUMBER("block_bytes", BLOCK));
     }
 }
 
 /* No fault of the disk: the kernel is too old, wants another alignment, or can have no thread. */
-static bool is_refusal(int result)
+static bool is_unsupported(int result)
 {
     return result == -EINVAL || result == -EOPNOTSUPP || result == -EAGAIN || result == -ECANCELED;
 }
@@ -153,7 +153,7 @@ static bool is_refusal(int result)
 /* A direct write is short when space runs out in the middle. An I/O error fails all of it. */
 static bool is_out_of_space(const struct lq_disk_uring *ring, int result)
 {
-    return lq_file_is_no_room(-result) || (result > 0 && result < (int)ring->len);
+    return lq_file_is_no_space(-result) || (result > 0 && result < (int)ring->len);
 }
 
 static void end_write(struct lq_disk *disk, struct io_uring_cqe *end)
@@ -164,25 +164,25 @@ static void end_write(struct lq_disk *disk, struct io_uring_cqe *end)
     char name[LQ_DATADIR_NAME];
     io_uring_cqe_seen(&ring->uring, end);
     ring->op = NULL;
-    disk->journal_lane.pulse++;
-    if (is_refusal(result)) {
-        ring->lack = "io_uring refuses a write";
+    disk->journal_worker.heartbeat++;
+    if (is_unsupported(result)) {
+        ring->unusable = "io_uring refuses a write";
         ring->error = -result;
     }
-    if (is_refusal(result) || is_out_of_space(ring, result)) {
-        lq_disk_worker_add(&disk->journal_lane, op);
+    if (is_unsupported(result) || is_out_of_space(ring, result)) {
+        lq_disk_worker_add(&disk->journal_worker, op);
         return;
     }
     if (result == (int)ring->len) {
-        note_written(disk, op);
+        finish_write(disk, op);
     } else {
         lq_datadir_segment_name(ring->number, name);
         lq_disk_fail(disk, name, "write to the journal", result < 0 ? -result : EIO);
     }
-    lq_disk_hand_in(disk, op);
+    lq_disk_finish_on_loop(disk, op);
 }
 
-void lq_disk_uring_look(struct lq_disk *disk)
+void lq_disk_uring_poll(struct lq_disk *disk)
 {
     struct io_uring_cqe *end = NULL;
     if (disk->ring != NULL && disk->ring->op != NULL &&
@@ -197,7 +197,7 @@ void lq_disk_uring_wait(struct lq_disk *disk)
         struct io_uring_cqe *end;
         int code = io_uring_wait_cqe(&disk->ring->uring, &end);
         LQ_CHECK(code == 0 || code == -EINTR);
-        lq_disk_uring_look(disk);
+        lq_disk_uring_poll(disk);
     }
 }
 
@@ -207,7 +207,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
 {
     (void)status;
     (void)events;
-    lq_disk_uring_look(poll->data);
+    lq_disk_uring_poll(poll->data);
 }
 
 void lq_disk_use_ring(struct lq_disk *disk)
@@ -221,7 +221,7 @@ void lq_disk_use_ring(struct lq_disk *disk)
         }
     }
     if (code != 0) {
-        tell_thread("io_uring is not allowed, or not there", -code);
+        log_fallback("io_uring is not allowed, or not there", -code);
         lq_free(ring);
         return;
     }

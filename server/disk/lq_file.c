@@ -17,7 +17,7 @@ struct lq_file_calls lq_file_calls = {
     .unlinkat = unlinkat,
 };
 
-bool lq_file_is_no_room(int error)
+bool lq_file_is_no_space(int error)
 {
     return error == ENOSPC || error == EDQUOT;
 }

@@ -28,7 +28,7 @@ struct lq_file_calls {
 extern struct lq_file_calls lq_file_calls;
 
 /* Whether the error says that there is no room left, which is the one that can pass. */
-bool lq_file_is_no_room(int error);
+bool lq_file_is_no_space(int error);
 
 /* Opens `name` in the directory `dir_fd`; `ret_fd` is the caller's. `flags` as for open(2); never
  * follows a link, never becomes a child's. Made with mode 0600. */

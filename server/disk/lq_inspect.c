@@ -18,7 +18,7 @@ enum status {
     STATUS_DAMAGED = 2,
 };
 
-struct look {
+struct inspection {
     struct lq_datadir dir;
     struct lq_datadir_files files;
     struct lq_recovery *recovery;
@@ -65,49 +65,49 @@ static const char *const verdicts[] = {
     [LQ_RECOVERY_CORRUPT] = "corrupt", [LQ_RECOVERY_LATER] = "later",
 };
 
-static void put_identity(struct look *look)
+static void put_identity(struct inspection *inspection)
 {
     char cluster[17];
-    put_text(look->object, "directory", look->dir.path);
-    put_number(look->object, "layout", LQ_DATADIR_VERSION);
-    if (look->dir.has_identity) {
-        (void)snprintf(cluster, sizeof cluster, "%016" PRIx64, look->dir.cluster);
-        put_text(look->object, "cluster", cluster);
-        put_number(look->object, "node", look->dir.node);
+    put_text(inspection->object, "directory", inspection->dir.path);
+    put_number(inspection->object, "layout", LQ_DATADIR_VERSION);
+    if (inspection->dir.has_identity) {
+        (void)snprintf(cluster, sizeof cluster, "%016" PRIx64, inspection->dir.cluster);
+        put_text(inspection->object, "cluster", cluster);
+        put_number(inspection->object, "node", inspection->dir.node);
     }
 }
 
-static void put_verdict(struct look *look)
+static void put_verdict(struct inspection *inspection)
 {
     char text[LQ_DATADIR_TEXT + sizeof MAYBE_RUNNING] = "";
-    put_text(look->object, "verdict", verdicts[look->verdict]);
-    if (lq_recovery_is_refused(look->verdict)) {
-        look->status = STATUS_DAMAGED;
+    put_text(inspection->object, "verdict", verdicts[inspection->verdict]);
+    if (lq_recovery_is_refused(inspection->verdict)) {
+        inspection->status = STATUS_DAMAGED;
     }
-    if (look->dir.text[0] != '\0') {
-        (void)snprintf(text, sizeof text, "%s" MAYBE_RUNNING, look->dir.text);
+    if (inspection->dir.text[0] != '\0') {
+        (void)snprintf(text, sizeof text, "%s" MAYBE_RUNNING, inspection->dir.text);
     }
-    put_text(look->object, "text", text);
+    put_text(inspection->object, "text", text);
 }
 
-static void put_facts(struct look *look)
+static void put_facts(struct inspection *inspection)
 {
-    struct lq_recovery_facts facts = lq_recovery_facts(look->recovery);
-    put_number(look->object, "term", facts.term);
-    put_number(look->object, "vote", facts.vote);
-    put_number(look->object, "boot", facts.boot);
-    put_number(look->object, "first_index", facts.first_index);
-    put_number(look->object, "last_index", facts.last_index);
-    put_number(look->object, "last_term", facts.last_term);
+    struct lq_recovery_facts facts = lq_recovery_facts(inspection->recovery);
+    put_number(inspection->object, "term", facts.term);
+    put_number(inspection->object, "vote", facts.vote);
+    put_number(inspection->object, "boot", facts.boot);
+    put_number(inspection->object, "first_index", facts.first_index);
+    put_number(inspection->object, "last_index", facts.last_index);
+    put_number(inspection->object, "last_term", facts.last_term);
 }
 
-static void put_members(struct look *look, const struct lq_members *members)
+static void put_members(struct inspection *inspection, const struct lq_members *members)
 {
     static const char *const roles[] = {
         [LQ_ROLE_STANDBY] = "standby", [LQ_ROLE_VOTER] = "voter", [LQ_ROLE_SPARE] = "spare"};
     for (size_t i = 0; i < members->n; i++) {
         const struct lq_member *member = &members->items[i];
-        json_t *item = add(look->object, "members");
+        json_t *item = add(inspection->object, "members");
         put_number(item, "node", member->node);
         put_text(item, "address", member->address);
         put_text(item, "role", roles[member->role]);
@@ -115,33 +115,34 @@ static void put_members(struct look *look, const struct lq_members *members)
 }
 
 /* What the log comes to. */
-static void put_state(struct look *look)
+static void put_state(struct inspection *inspection)
 {
     struct lq_members members;
     struct lq_table_counts counts;
-    if (!lq_recovery_replay(look->recovery, &members, &counts)) {
-        put_text(look->object, "state", lq_recovery_text(look->recovery));
-        look->status = STATUS_DAMAGED;
+    if (!lq_recovery_replay(inspection->recovery, &members, &counts)) {
+        put_text(inspection->object, "state", lq_recovery_text(inspection->recovery));
+        inspection->status = STATUS_DAMAGED;
         return;
     }
-    put_members(look, &members);
-    put_number(look->object, "level", lq_recovery_level(look->recovery));
-    put_number(look->object, "held_keys", counts.keys);
-    put_number(look->object, "waiters", counts.waiters);
-    put_number(look->object, "last_token", counts.last_token);
-    put_number(look->object, "table_ms", counts.time_ms);
+    put_members(inspection, &members);
+    put_number(inspection->object, "level", lq_recovery_level(inspection->recovery));
+    put_number(inspection->object, "held_keys", counts.keys);
+    put_number(inspection->object, "waiters", counts.waiters);
+    put_number(inspection->object, "last_token", counts.last_token);
+    put_number(inspection->object, "table_ms", counts.time_ms);
 }
 
 /* ---- Files. */
 
-static const char *snapshot_state(struct look *look, const struct lq_datadir_file *file,
+static const char *snapshot_state(struct inspection *inspection, const struct lq_datadir_file *file,
                                   struct lq_buffer *bytes)
 {
     struct lq_buffer state = {0};
     struct lq_snapfile_head head;
     enum lq_snapfile_fault fault;
     uint64_t check;
-    if (!lq_datadir_read(&look->dir, file->name, LQ_DATADIR_SNAPSHOT_MAX, LQ_DATADIR_LOOK, bytes)) {
+    if (!lq_datadir_read(&inspection->dir, file->name, LQ_DATADIR_SNAPSHOT_MAX,
+                         LQ_DATADIR_READ_ONLY, bytes)) {
         return "the file can't be read";
     }
     fault = lq_snapfile_read(bytes->bytes, bytes->len, UINT64_MAX, &head, &state, &check);
@@ -152,33 +153,34 @@ static const char *snapshot_state(struct look *look, const struct lq_datadir_fil
     if (head.index != file->number || head.term != file->term) {
         return "it is another snapshot than its name says";
     }
-    return look->dir.has_identity && head.cluster != look->dir.cluster ? "it is another cluster's"
-                                                                       : "good";
+    return inspection->dir.has_identity && head.cluster != inspection->dir.cluster
+               ? "it is another cluster's"
+               : "good";
 }
 
-static void put_snapshot(struct look *look, const struct lq_datadir_file *file,
+static void put_snapshot(struct inspection *inspection, const struct lq_datadir_file *file,
                          struct lq_buffer *bytes)
 {
-    json_t *item = add(look->object, "snapshots");
-    const char *state = snapshot_state(look, file, bytes);
+    json_t *item = add(inspection->object, "snapshots");
+    const char *state = snapshot_state(inspection, file, bytes);
     put_number(item, "index", file->number);
     put_number(item, "term", file->term);
     put_number(item, "bytes", file->bytes);
     put_text(item, "state", state);
     if (strcmp(state, "good") != 0) {
-        look->status = STATUS_DAMAGED;
+        inspection->status = STATUS_DAMAGED;
     }
 }
 
-static void put_files(struct look *look)
+static void put_files(struct inspection *inspection)
 {
     struct lq_buffer bytes = {0};
-    for (size_t i = 0; i < look->files.n; i++) {
-        const struct lq_datadir_file *file = &look->files.items[i];
+    for (size_t i = 0; i < inspection->files.n; i++) {
+        const struct lq_datadir_file *file = &inspection->files.items[i];
         if (file->kind == LQ_DATADIR_IS_SNAPSHOT) {
-            put_snapshot(look, file, &bytes);
+            put_snapshot(inspection, file, &bytes);
         } else if (file->kind == LQ_DATADIR_IS_SEGMENT) {
-            json_t *item = add(look->object, "segments");
+            json_t *item = add(inspection->object, "segments");
             put_number(item, "number", file->number);
             put_number(item, "bytes", file->bytes);
         }
@@ -188,39 +190,39 @@ static void put_files(struct look *look)
 
 /* ---- All of it. */
 
-static bool read_it(struct look *look, const char *path)
+static bool read_directory(struct inspection *inspection, const char *path)
 {
     uint8_t secret[16];
     lq_random_fill(secret, sizeof secret);
-    if (!lq_datadir_open_read_only(&look->dir, path)) {
+    if (!lq_datadir_open_read_only(&inspection->dir, path)) {
         return false;
     }
-    look->recovery = lq_datadir_recover(&look->dir, secret, &look->verdict);
-    return look->recovery != NULL && lq_datadir_list(&look->dir, &look->files);
+    inspection->recovery = lq_datadir_recover(&inspection->dir, secret, &inspection->verdict);
+    return inspection->recovery != NULL && lq_datadir_list(&inspection->dir, &inspection->files);
 }
 
 int lq_inspect(const char *path, json_t **ret_object)
 {
-    struct look look = {.dir = {.fd = -1, .lock_fd = -1}, .status = STATUS_GOOD};
-    look.object = json_object();
-    LQ_CHECK(look.object != NULL);
-    if (!read_it(&look, path)) {
-        put_text(look.object, "error", look.dir.text);
-        look.status = STATUS_UNREADABLE;
+    struct inspection inspection = {.dir = {.fd = -1, .lock_fd = -1}, .status = STATUS_GOOD};
+    inspection.object = json_object();
+    LQ_CHECK(inspection.object != NULL);
+    if (!read_directory(&inspection, path)) {
+        put_text(inspection.object, "error", inspection.dir.text);
+        inspection.status = STATUS_UNREADABLE;
     } else {
-        put_identity(&look);
-        put_verdict(&look);
-        put_files(&look);
-        if (!lq_recovery_is_refused(look.verdict)) { /* else nothing that was read counts */
-            put_facts(&look);
-            put_state(&look);
+        put_identity(&inspection);
+        put_verdict(&inspection);
+        put_files(&inspection);
+        if (!lq_recovery_is_refused(inspection.verdict)) { /* else nothing that was read counts */
+            put_facts(&inspection);
+            put_state(&inspection);
         }
     }
-    lq_recovery_free(look.recovery);
-    lq_datadir_files_done(&look.files);
-    lq_datadir_close(&look.dir);
-    *ret_object = look.object;
-    return (int)look.status;
+    lq_recovery_free(inspection.recovery);
+    lq_datadir_files_done(&inspection.files);
+    lq_datadir_close(&inspection.dir);
+    *ret_object = inspection.object;
+    return (int)inspection.status;
 }
 
 int lq_offline_inspect(const char *path, bool as_json, FILE *out)

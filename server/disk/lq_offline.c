@@ -42,7 +42,8 @@ static bool is_valid(const struct lq_offline_options *options, FILE *out)
     return true;
 }
 
-static struct lq_disaster_recovery_options rebirth_options(const struct lq_offline_options *options)
+static struct lq_disaster_recovery_options
+recovery_options(const struct lq_offline_options *options)
 {
     struct lq_disaster_recovery_options ret = {.cluster = lq_random_id(),
                                                .node = options->node,
@@ -64,7 +65,7 @@ static uint64_t seconds_of(uint64_t ms)
     return (ms + 999) / 1000;
 }
 
-static void say_quarantine(const struct lq_disaster_recovery *rebirth, FILE *out)
+static void print_quarantine(const struct lq_disaster_recovery *recovered, FILE *out)
 {
     (void)fprintf(out,
                   "The new cluster is at level %d: releases before 0.3.0 cannot run it.\n"
@@ -72,8 +73,9 @@ static void say_quarantine(const struct lq_disaster_recovery *rebirth, FILE *out
                   "since clients may hold leases of up to %" PRIu64
                   " s that it does not know of. A higher max_lease in the node's configuration "
                   "lengthens that.\n",
-                  LQ_LEVEL_MAX, seconds_of(rebirth->quarantine_ms), seconds_of(rebirth->lease_ms));
-    if (rebirth->is_lease_assumed) {
+                  LQ_LEVEL_MAX, seconds_of(recovered->quarantine_ms),
+                  seconds_of(recovered->lease_ms));
+    if (recovered->is_lease_assumed) {
         (void)fputs(
             "WARNING: this state does not record max_lease, so the default of 1h is assumed. "
             "If the old cluster allowed longer leases, remove the new directory and repeat "
@@ -82,27 +84,28 @@ static void say_quarantine(const struct lq_disaster_recovery *rebirth, FILE *out
     }
 }
 
-static void say_probes(const struct lq_offline_options *options,
-                       const struct lq_disaster_recovery *rebirth, FILE *out)
+static void print_probes(const struct lq_offline_options *options,
+                         const struct lq_disaster_recovery *recovered, FILE *out)
 {
     if (options->is_drill) {
         (void)fputs("This is a drill: it will serve even while the old cluster runs. Keep real "
                     "clients away from it, and give every loquet command its --admin address.\n",
                     out);
-    } else if (rebirth->former.n > 0) {
+    } else if (recovered->former.n > 0) {
         (void)fputs("The quarantine starts over whenever another cluster answers at", out);
-        for (size_t i = 0; i < rebirth->former.n; i++) {
-            (void)fprintf(out, "%s %s", i == 0 ? "" : ",", rebirth->former.items[i].address);
+        for (size_t i = 0; i < recovered->former.n; i++) {
+            (void)fprintf(out, "%s %s", i == 0 ? "" : ",", recovered->former.items[i].address);
         }
         (void)fputs(".\n", out);
     }
 }
 
-static void say_next(const struct lq_offline_options *options,
-                     const struct lq_disaster_recovery *rebirth, uint64_t cluster, FILE *out)
+static void print_next_steps(const struct lq_offline_options *options,
+                             const struct lq_disaster_recovery *recovered, uint64_t cluster,
+                             FILE *out)
 {
-    say_quarantine(rebirth, out);
-    say_probes(options, rebirth, out);
+    print_quarantine(recovered, out);
+    print_probes(options, recovered, out);
     (void)fprintf(
         out,
         "What to do next:\n"
@@ -120,24 +123,26 @@ static void say_next(const struct lq_offline_options *options,
         options->node, options->to, options->address, cluster);
 }
 
-static void say_recovered(const struct lq_offline_options *options,
-                          const struct lq_disaster_recovery *rebirth, uint64_t cluster, FILE *out)
+static void print_recovered(const struct lq_offline_options *options,
+                            const struct lq_disaster_recovery *recovered, uint64_t cluster,
+                            FILE *out)
 {
-    (void)fprintf(out, "made %s out of %s: %s\n", options->to, options->from, rebirth->text);
+    (void)fprintf(out, "made %s out of %s: %s\n", options->to, options->from, recovered->text);
     (void)fprintf(out,
                   "Is it the right survivor? Of all whose disks can be read, take the one whose "
                   "last entry has the highest term, of equal ones the highest index: here term "
                   "%" PRIu64 ", index %" PRIu64 "; loquetd --inspect tells it of the others. If "
                   "another is ahead, remove %s and recover from that one. Never start two.\n",
-                  rebirth->last_term, rebirth->last_index, options->to);
-    say_next(options, rebirth, cluster, out);
+                  recovered->last_term, recovered->last_index, options->to);
+    print_next_steps(options, recovered, cluster, out);
 }
 
-static void say_restored(const struct lq_offline_options *options,
-                         const struct lq_disaster_recovery *rebirth, uint64_t cluster, FILE *out)
+static void print_restored(const struct lq_offline_options *options,
+                           const struct lq_disaster_recovery *recovered, uint64_t cluster,
+                           FILE *out)
 {
-    (void)fprintf(out, "made %s out of %s: %s\n", options->to, options->from, rebirth->text);
-    say_next(options, rebirth, cluster, out);
+    (void)fprintf(out, "made %s out of %s: %s\n", options->to, options->from, recovered->text);
+    print_next_steps(options, recovered, cluster, out);
 }
 
 /* ---- Recover. */
@@ -152,7 +157,7 @@ static struct lq_recovery *read_survivor(const char *path, FILE *out)
     int hold_fd = -1;
     lq_random_fill(secret, sizeof secret);
     if (lq_datadir_open_read_only(&dir, path)) {
-        if (lq_datadir_hold(&dir, &hold_fd)) {
+        if (lq_datadir_lock_shared(&dir, &hold_fd)) {
             recovery = lq_datadir_recover(&dir, secret, &verdict);
         }
         lq_file_close(&hold_fd);
@@ -166,8 +171,8 @@ static struct lq_recovery *read_survivor(const char *path, FILE *out)
 
 int lq_offline_recover(const struct lq_offline_options *options, FILE *out)
 {
-    struct lq_disaster_recovery_options wanted = rebirth_options(options);
-    struct lq_disaster_recovery rebirth = {0};
+    struct lq_disaster_recovery_options wanted = recovery_options(options);
+    struct lq_disaster_recovery recovered = {0};
     struct lq_recovery *recovery;
     bool is_done;
     if (!is_valid(options, out)) {
@@ -177,15 +182,15 @@ int lq_offline_recover(const struct lq_offline_options *options, FILE *out)
     if (recovery == NULL) {
         return 1;
     }
-    is_done = lq_disaster_recovery_recover(recovery, &wanted, &rebirth);
+    is_done = lq_disaster_recovery_recover(recovery, &wanted, &recovered);
     if (!is_done) {
-        (void)fprintf(out, "%s: %s\n", options->from, rebirth.text);
+        (void)fprintf(out, "%s: %s\n", options->from, recovered.text);
     }
-    is_done = is_done && lq_offline_write(options->to, &wanted, &rebirth, out);
+    is_done = is_done && lq_offline_write(options->to, &wanted, &recovered, out);
     if (is_done) {
-        say_recovered(options, &rebirth, wanted.cluster, out);
+        print_recovered(options, &recovered, wanted.cluster, out);
     }
-    lq_disaster_recovery_done(&rebirth);
+    lq_disaster_recovery_done(&recovered);
     lq_recovery_free(recovery);
     return is_done ? 0 : 1;
 }
@@ -225,19 +230,19 @@ static bool read_backup(const char *path, struct lq_buffer *bytes, FILE *out)
 
 int lq_offline_restore(const struct lq_offline_options *options, FILE *out)
 {
-    struct lq_disaster_recovery_options wanted = rebirth_options(options);
-    struct lq_disaster_recovery rebirth = {0};
+    struct lq_disaster_recovery_options wanted = recovery_options(options);
+    struct lq_disaster_recovery recovered = {0};
     struct lq_buffer bytes = {0};
     bool is_done = is_valid(options, out) && read_backup(options->from, &bytes, out);
-    if (is_done && !lq_disaster_recovery_restore(bytes.bytes, bytes.len, &wanted, &rebirth)) {
-        (void)fprintf(out, "%s: %s\n", options->from, rebirth.text);
+    if (is_done && !lq_disaster_recovery_restore(bytes.bytes, bytes.len, &wanted, &recovered)) {
+        (void)fprintf(out, "%s: %s\n", options->from, recovered.text);
         is_done = false;
     }
     lq_buffer_done(&bytes);
-    is_done = is_done && lq_offline_write(options->to, &wanted, &rebirth, out);
+    is_done = is_done && lq_offline_write(options->to, &wanted, &recovered, out);
     if (is_done) {
-        say_restored(options, &rebirth, wanted.cluster, out);
+        print_restored(options, &recovered, wanted.cluster, out);
     }
-    lq_disaster_recovery_done(&rebirth);
+    lq_disaster_recovery_done(&recovered);
     return is_done ? 0 : 1;
 }

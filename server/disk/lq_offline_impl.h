@@ -10,6 +10,6 @@
 /* Makes the data directory `to` with the files of `rebirth`: whole and durable, or not at all. It
  * must not exist, or be empty. False: `out` was told why. */
 bool lq_offline_write(const char *to, const struct lq_disaster_recovery_options *options,
-                      const struct lq_disaster_recovery *rebirth, FILE *out);
+                      const struct lq_disaster_recovery *recovered, FILE *out);
 
 #endif

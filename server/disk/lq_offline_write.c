@@ -27,15 +27,15 @@ static bool write_file(struct lq_datadir *dir, const char *name, const struct lq
 }
 
 static bool fill(struct lq_datadir *dir, const struct lq_disaster_recovery_options *options,
-                 const struct lq_disaster_recovery *rebirth)
+                 const struct lq_disaster_recovery *recovered)
 {
     char snapshot[LQ_DATADIR_NAME], segment[LQ_DATADIR_NAME];
     int error;
-    lq_datadir_snapshot_name(rebirth->index, rebirth->term, snapshot);
+    lq_datadir_snapshot_name(recovered->index, recovered->term, snapshot);
     lq_datadir_segment_name(1, segment);
     if (!lq_datadir_write_creation(dir, &(struct lq_datadir_creation){0}) ||
-        !write_file(dir, snapshot, &rebirth->snapshot) ||
-        !write_file(dir, segment, &rebirth->segment)) {
+        !write_file(dir, snapshot, &recovered->snapshot) ||
+        !write_file(dir, segment, &recovered->segment)) {
         return false;
     }
     error = lq_file_sync(dir->fd);
@@ -52,7 +52,7 @@ static bool refuse_occupied(struct lq_datadir *dir, const char *to)
 }
 
 /* The directory gets its name, and the one above it is durable. */
-static bool give_name(struct lq_datadir *dir, const char *to)
+static bool rename_into_place(struct lq_datadir *dir, const char *to)
 {
     int fd = -1;
     int error = rename(dir->path, to) == 0 ? 0 : errno;
@@ -86,7 +86,7 @@ static void remove_all(struct lq_datadir *dir)
 }
 
 /* `to` without slashes at its end, and room for a suffix. */
-static bool beside(const char *to, size_t room, char *ret_path)
+static bool sibling_template(const char *to, size_t room, char *ret_path)
 {
     size_t len = strlen(to);
     while (len > 1 && to[len - 1] == '/') {
@@ -100,13 +100,13 @@ static bool beside(const char *to, size_t room, char *ret_path)
     return true;
 }
 
-static bool write_beside(const char *to, const struct lq_disaster_recovery_options *options,
-                         const struct lq_disaster_recovery *rebirth, FILE *out)
+static bool write_via_sibling(const char *to, const struct lq_disaster_recovery_options *options,
+                              const struct lq_disaster_recovery *recovered, FILE *out)
 {
     struct lq_datadir dir;
     char path[sizeof dir.path];
     bool is_done;
-    if (!beside(to, sizeof path, path)) {
+    if (!sibling_template(to, sizeof path, path)) {
         (void)fprintf(out, "the path of the new directory must have 1 to %zu bytes\n",
                       sizeof path - sizeof ".XXXXXX");
         return false;
@@ -117,7 +117,7 @@ static bool write_beside(const char *to, const struct lq_disaster_recovery_optio
     }
     is_done = lq_datadir_open(&dir, path);
     if (is_done) {
-        is_done = fill(&dir, options, rebirth) && give_name(&dir, to);
+        is_done = fill(&dir, options, recovered) && rename_into_place(&dir, to);
         if (!is_done) {
             remove_all(&dir);
             (void)rmdir(dir.path);
@@ -133,12 +133,12 @@ static bool write_beside(const char *to, const struct lq_disaster_recovery_optio
 }
 
 static bool write_in_place(const char *to, const struct lq_disaster_recovery_options *options,
-                           const struct lq_disaster_recovery *rebirth, FILE *out)
+                           const struct lq_disaster_recovery *recovered, FILE *out)
 {
     struct lq_datadir dir;
     bool is_done = lq_datadir_open(&dir, to);
     if (is_done) {
-        is_done = dir.has_identity ? refuse_occupied(&dir, to) : fill(&dir, options, rebirth);
+        is_done = dir.has_identity ? refuse_occupied(&dir, to) : fill(&dir, options, recovered);
         if (!is_done && !dir.has_identity) {
             remove_all(&dir);
         }
@@ -160,8 +160,8 @@ static bool is_empty_directory(const char *path)
 }
 
 bool lq_offline_write(const char *to, const struct lq_disaster_recovery_options *options,
-                      const struct lq_disaster_recovery *rebirth, FILE *out)
+                      const struct lq_disaster_recovery *recovered, FILE *out)
 {
-    return is_empty_directory(to) ? write_in_place(to, options, rebirth, out)
-                                  : write_beside(to, options, rebirth, out);
+    return is_empty_directory(to) ? write_in_place(to, options, recovered, out)
+                                  : write_via_sibling(to, options, recovered, out);
 }

@@ -30,7 +30,7 @@ static bool read_tokens(struct lq_datadir *dir, struct lq_tokens *ret_tokens)
 
 bool lq_tokenfile_open(struct lq_datadir *dir, const char *path, struct lq_tokens *ret_tokens)
 {
-    if (!lq_datadir_open_alone(dir, path)) {
+    if (!lq_datadir_open_standalone(dir, path)) {
         return false;
     }
     if (!read_tokens(dir, ret_tokens)) {

@@ -91,9 +91,9 @@ void lq_conn_close(struct lq_conn *conn)
 
 /* ---- States. */
 
-static void ask(struct lq_conn *conn)
+static void update_poll(struct lq_conn *conn)
 {
-    bool only_writes = conn->state == LQ_CONN_CONNECTING && !conn->is_shake_awaited;
+    bool only_writes = conn->state == LQ_CONN_CONNECTING && !conn->handshake_wants_read;
     int interest = only_writes ? 0 : UV_READABLE;
     if (only_writes || conn->out.len > 0) {
         interest |= UV_WRITABLE;
@@ -111,7 +111,7 @@ void lq_conn_move(struct lq_conn *conn, enum lq_conn_state state, uint64_t deadl
     conn->state = state;
     conn->deadline_ms = deadline_ms;
     lq_links_wake_at(conn->links, deadline_ms);
-    ask(conn);
+    update_poll(conn);
 }
 
 void lq_conn_host(const struct lq_conn *conn, char ret_host[LQ_ADDRESS_TEXT])
@@ -132,28 +132,28 @@ static bool may_log(struct lq_conn *conn)
 }
 
 /* The link ended. */
-static void lose(struct lq_conn *conn, enum lq_end end, const char *why)
+static void end_link(struct lq_conn *conn, enum lq_end end, const char *why)
 {
     struct lq_links_peer *peer = conn->peer;
     peer->is_down_due = true;
-    lq_links_note(peer, why);
-    if (!conn->is_untold && (end != LQ_END_BAD || may_log(conn))) {
+    lq_links_set_reason(peer, why);
+    if (!conn->is_unlogged && (end != LQ_END_BAD || may_log(conn))) {
         lq_log(LQ_LOG_WARN, "link down", LQ_NUMBER("node", peer->node),
                LQ_TEXT("address", conn->address), LQ_TEXT("why", why));
     }
     lq_conn_close(conn);
-    lq_version_probe_forget(peer);
+    lq_version_probe_reset(peer);
     if (end == LQ_END_BAD) {
-        lq_dialer_later(peer, conn->links->options.retry_max_ms);
+        lq_dialer_schedule(peer, conn->links->options.retry_max_ms);
     } else {
-        lq_dialer_again(peer);
+        lq_dialer_reconnect(peer);
     }
     peer->since_ms = lq_clock_ms();
-    lq_links_note_due(conn->links);
+    lq_links_schedule(conn->links);
 }
 
 /* A connection that belongs to no peer ended. If it said nothing, it is not logged. */
-static void lose_nameless(struct lq_conn *conn, enum lq_end end, const char *why)
+static void end_unidentified(struct lq_conn *conn, enum lq_end end, const char *why)
 {
     bool is_quiet = (end == LQ_END_CLOSED || end == LQ_END_RESET || end == LQ_END_BROKEN) &&
                     (conn->in.len == 0 || conn->state == LQ_CONN_HELD);
@@ -168,19 +168,19 @@ void lq_conn_end(struct lq_conn *conn, enum lq_end end, const char *why)
 {
     switch (conn->state) {
     case LQ_CONN_CONNECTING:
-    case LQ_CONN_GREETING:
-        if (conn->asked != 0) {
-            lq_version_probe_answered(conn, NULL);
+    case LQ_CONN_HELLO_SENT:
+        if (conn->probed_node != 0) {
+            lq_version_probe_finish(conn, NULL);
         } else {
             lq_dialer_unanswered(conn, end, why);
         }
         break;
     case LQ_CONN_WAITING:
     case LQ_CONN_HELD:
-        lose_nameless(conn, end, why);
+        end_unidentified(conn, end, why);
         break;
     case LQ_CONN_UP:
-        lose(conn, end, why);
+        end_link(conn, end, why);
         break;
     case LQ_CONN_LINGERING:
         lq_conn_close(conn);
@@ -213,7 +213,7 @@ static bool write_once(struct lq_conn *conn)
 }
 
 /* Judged after writing, so that what leaves at once does not count. */
-static void watch_full(struct lq_conn *conn)
+static void update_full(struct lq_conn *conn)
 {
     const struct lq_links_options *options = &conn->links->options;
     if (conn->out.len >= options->full_bytes) {
@@ -221,25 +221,25 @@ static void watch_full(struct lq_conn *conn)
     } else if (conn->out.len < options->full_bytes / 4) {
         conn->is_full = false;
     }
-    if (conn->state == LQ_CONN_UP && conn->is_full != conn->peer->is_told_full) {
-        lq_links_note_due(conn->links);
+    if (conn->state == LQ_CONN_UP && conn->is_full != conn->peer->is_reported_full) {
+        lq_links_schedule(conn->links);
     }
 }
 
 void lq_conn_write(struct lq_conn *conn)
 {
     (void)write_once(conn);
-    ask(conn);
-    watch_full(conn);
+    update_poll(conn);
+    update_full(conn);
 }
 
 void lq_conn_flush(struct lq_conn *conn)
 {
     if ((conn->interest & UV_WRITABLE) == 0) { /* else the loop writes when it can */
         (void)write_once(conn);
-        ask(conn);
+        update_poll(conn);
     }
-    watch_full(conn);
+    update_full(conn);
 }
 
 void lq_conn_linger(struct lq_conn *conn)
@@ -256,19 +256,19 @@ void lq_conn_linger(struct lq_conn *conn)
 
 /* What came while this process stood still is read only after its timers: so a link that seems to
  * be silent gets a second look. */
-static void look_for_silence(struct lq_conn *conn)
+static void check_silence(struct lq_conn *conn)
 {
     uint32_t silence_ms = conn->links->options.silence_ms;
     uint64_t now_ms = lq_clock_ms();
     char why[64];
     if (conn->heard_ms + silence_ms > now_ms) {
         conn->deadline_ms = conn->heard_ms + silence_ms;
-    } else if (conn->doubted_ms != conn->heard_ms) {
-        conn->doubted_ms = conn->heard_ms;
+    } else if (conn->suspected_ms != conn->heard_ms) {
+        conn->suspected_ms = conn->heard_ms;
         conn->deadline_ms = now_ms + silence_ms / 10 + 1;
     } else {
         (void)snprintf(why, sizeof why, "nothing came over it for %u ms", silence_ms);
-        lq_conn_end(conn, LQ_END_SILENT, why);
+        lq_conn_end(conn, LQ_END_TIMEOUT, why);
     }
 }
 
@@ -280,17 +280,17 @@ void lq_conn_expire(struct lq_conn *conn)
     }
     switch (conn->state) {
     case LQ_CONN_CONNECTING:
-        lq_conn_end(conn, LQ_END_SILENT, "nothing answers at its address");
+        lq_conn_end(conn, LQ_END_TIMEOUT, "nothing answers at its address");
         break;
-    case LQ_CONN_GREETING:
+    case LQ_CONN_HELLO_SENT:
     case LQ_CONN_WAITING:
-        lq_conn_end(conn, LQ_END_SILENT, "it did not say hello in time");
+        lq_conn_end(conn, LQ_END_TIMEOUT, "it did not say hello in time");
         break;
     case LQ_CONN_LINGERING:
         lq_conn_close(conn);
         break;
     case LQ_CONN_UP:
-        look_for_silence(conn);
+        check_silence(conn);
         break;
     case LQ_CONN_HELD: /* lq_link_handshake_judge looks after them */
     case LQ_CONN_CLOSED:
@@ -303,7 +303,7 @@ static void on_event(uv_poll_t *poll, int status, int events)
     struct lq_conn *conn = LQ_CONTAINER(poll, struct lq_conn, poll);
     struct lq_links *links = conn->links;
     if (conn->state == LQ_CONN_CONNECTING && conn->stream.tls != NULL) {
-        lq_links_tls_shake(conn);
+        lq_links_tls_handshake(conn);
     } else if (conn->state == LQ_CONN_CONNECTING) {
         lq_dialer_connected(conn);
     } else if (status < 0) {
@@ -317,6 +317,6 @@ static void on_event(uv_poll_t *poll, int status, int events)
         }
     }
     if (links->has_due || links->n_held > 0) {
-        lq_links_settle(links);
+        lq_links_run_pending(links);
     }
 }

@@ -13,7 +13,7 @@
 #define LAST_READS 1024
 
 /* A message over the link. */
-static void take_message(struct lq_conn *conn, const uint8_t *body, size_t len)
+static void handle_message(struct lq_conn *conn, const uint8_t *body, size_t len)
 {
     struct lq_links_user *user = &conn->links->user;
     uint32_t node = conn->peer->node;
@@ -22,8 +22,8 @@ static void take_message(struct lq_conn *conn, const uint8_t *body, size_t len)
         return;
     }
     conn->has_messages = true;
-    if (conn->is_untold) {
-        lq_link_handshake_tell_up(conn, "nothing");
+    if (conn->is_unlogged) {
+        lq_link_handshake_log_up(conn, "nothing");
     }
     user->wake(user->context);
     if (conn->state != LQ_CONN_UP) {
@@ -35,34 +35,34 @@ static void take_message(struct lq_conn *conn, const uint8_t *body, size_t len)
     }
 }
 
-static void take_body(struct lq_conn *conn, const uint8_t *body, size_t len)
+static void handle_body(struct lq_conn *conn, const uint8_t *body, size_t len)
 {
     if (conn->state == LQ_CONN_UP) {
-        take_message(conn, body, len);
+        handle_message(conn, body, len);
     } else {
-        lq_link_handshake_first(conn, body, len);
+        lq_link_handshake_first_message(conn, body, len);
     }
 }
 
-static bool is_taking(const struct lq_conn *conn)
+static bool accepts_frames(const struct lq_conn *conn)
 {
-    return conn->state == LQ_CONN_WAITING || conn->state == LQ_CONN_GREETING ||
+    return conn->state == LQ_CONN_WAITING || conn->state == LQ_CONN_HELLO_SENT ||
            conn->state == LQ_CONN_UP;
 }
 
 /* Takes all whole frames, straight from where they were read to. */
-static void take_frames(struct lq_conn *conn)
+static void parse_frames(struct lq_conn *conn)
 {
     size_t used = 0, len, frame;
     const uint8_t *body;
     enum lq_framed framed = LQ_FRAMED_ONE;
-    while (framed == LQ_FRAMED_ONE && is_taking(conn)) {
+    while (framed == LQ_FRAMED_ONE && accepts_frames(conn)) {
         size_t max = conn->state == LQ_CONN_UP ? LQ_MESSAGE_MAX : LQ_GREETING_MAX;
         framed = lq_message_unframe(conn->in.bytes + used, conn->in.len - used, max, &body, &len,
                                     &frame);
         if (framed == LQ_FRAMED_ONE) {
             used += frame;
-            take_body(conn, body, len);
+            handle_body(conn, body, len);
         }
     }
     if (framed == LQ_FRAMED_BAD) {
@@ -77,7 +77,7 @@ static void take_frames(struct lq_conn *conn)
     conn->in.len -= used;
     if (conn->in.len > 0) {
         memmove(conn->in.bytes, conn->in.bytes + used, conn->in.len);
-    } else if (conn->in.cap > 4 * LQ_ROUND_BYTES) {
+    } else if (conn->in.cap > 4 * LQ_ITERATION_BYTES) {
         lq_buffer_done(&conn->in);
     }
 }
@@ -112,13 +112,13 @@ static void end_reading(struct lq_conn *conn, enum lq_stream_result result)
 
 /* Reads once, at most `max` bytes. Returns how many came, 0 also when it has ended. `ret_is_dry`:
  * there is no more for now. */
-static size_t read_once(struct lq_conn *conn, size_t max, bool *ret_is_dry)
+static size_t read_once(struct lq_conn *conn, size_t max, bool *ret_is_drained)
 {
     size_t room = make_room(conn, max), len = 0, kept = conn->in.len;
     uint8_t *at = lq_buffer_extend(&conn->in, room);
     enum lq_stream_result result = conn->stream.ops->read(&conn->stream, at, room, &len);
     conn->in.len = kept + len;
-    *ret_is_dry = len < room;
+    *ret_is_drained = len < room;
     if (len == 0) {
         end_reading(conn, result);
         return 0;
@@ -130,34 +130,34 @@ static size_t read_once(struct lq_conn *conn, size_t max, bool *ret_is_dry)
         lq_conn_end(conn, LQ_END_BAD, "it went on before its hello was answered");
     } else {
         conn->heard_ms = lq_clock_ms();
-        take_frames(conn);
+        parse_frames(conn);
     }
     return len;
 }
 
 void lq_conn_read(struct lq_conn *conn)
 {
-    bool is_dry = false;
+    bool is_drained = false;
     size_t sum = 0;
-    while (conn->state != LQ_CONN_CLOSED && !is_dry && sum < LQ_ROUND_BYTES) {
-        sum += read_once(conn, LQ_ROUND_BYTES - sum, &is_dry);
+    while (conn->state != LQ_CONN_CLOSED && !is_drained && sum < LQ_ITERATION_BYTES) {
+        sum += read_once(conn, LQ_ITERATION_BYTES - sum, &is_drained);
     }
     /* While this process was paused, many newcomers may have given up. Reading on shows that before
      * they are judged. */
     if (conn->state == LQ_CONN_HELD) {
-        (void)read_once(conn, 1, &is_dry);
+        (void)read_once(conn, 1, &is_drained);
     }
     while (conn->state != LQ_CONN_CLOSED && conn->stream.has_input) {
-        (void)read_once(conn, LQ_ROUND_BYTES, &is_dry);
+        (void)read_once(conn, LQ_ITERATION_BYTES, &is_drained);
     }
 }
 
 void lq_conn_read_rest(struct lq_conn *conn)
 {
-    bool is_dry = false;
-    for (int i = 0; i < LAST_READS && conn->state != LQ_CONN_CLOSED && !is_dry; i++) {
-        if (read_once(conn, LQ_ROUND_BYTES, &is_dry) > 0 && conn->stream.tls != NULL) {
-            is_dry = false; /* records yield less than was read */
+    bool is_drained = false;
+    for (int i = 0; i < LAST_READS && conn->state != LQ_CONN_CLOSED && !is_drained; i++) {
+        if (read_once(conn, LQ_ITERATION_BYTES, &is_drained) > 0 && conn->stream.tls != NULL) {
+            is_drained = false; /* records yield less than was read */
         }
     }
     lq_conn_end(conn, LQ_END_BROKEN, "the connection broke");

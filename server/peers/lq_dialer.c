@@ -34,12 +34,13 @@ static void try_next(struct lq_links_peer *peer);
 
 /* ---- When. */
 
-void lq_dialer_later(struct lq_links_peer *peer, uint64_t delay_ms)
+void lq_dialer_schedule(struct lq_links_peer *peer, uint64_t delay_ms)
 {
     peer->dial.delay_ms = delay_ms;
     peer->dial.at_ms = LQ_NEVER;
     if (peer->is_member) {
-        peer->dial.at_ms = lq_clock_ms() + lq_backoff_draw(delay_ms, lq_links_random(peer->links));
+        peer->dial.at_ms =
+            lq_clock_ms() + lq_backoff_jitter(delay_ms, lq_links_random(peer->links));
         lq_links_wake_at(peer->links, peer->dial.at_ms);
     }
 }
@@ -51,17 +52,17 @@ static uint64_t next_delay(const struct lq_links_peer *peer)
 }
 
 /* A link that breaks as soon as it is made is not made again in a hurry. */
-void lq_dialer_again(struct lq_links_peer *peer)
+void lq_dialer_reconnect(struct lq_links_peer *peer)
 {
-    uint64_t now_ms = lq_clock_ms(), calm_ms = peer->links->options.retry_max_ms;
-    if (now_ms >= peer->since_ms + calm_ms) {
+    uint64_t now_ms = lq_clock_ms(), stable_ms = peer->links->options.retry_max_ms;
+    if (now_ms >= peer->since_ms + stable_ms) {
         peer->dial.delay_ms = 0;
     }
-    if (peer->dial.quick_ms == 0 || now_ms >= peer->dial.quick_ms + calm_ms) {
+    if (peer->dial.quick_ms == 0 || now_ms >= peer->dial.quick_ms + stable_ms) {
         peer->dial.quick_ms = now_ms;
-        lq_dialer_later(peer, 0);
+        lq_dialer_schedule(peer, 0);
     } else {
-        lq_dialer_later(peer, next_delay(peer));
+        lq_dialer_schedule(peer, next_delay(peer));
     }
 }
 
@@ -97,17 +98,17 @@ static void give_up(struct lq_links_peer *peer, const char *why)
     char key[LQ_LIMITER_KEY];
     drop_infos(peer);
     peer->is_refused_due = peer->dial.saw_refused && !peer->dial.saw_other && !is_probe;
-    lq_version_probe_forget(peer);
+    lq_version_probe_reset(peer);
     (void)snprintf(key, sizeof key, "%" PRIu32 " %s", peer->node, why);
-    if (!is_probe && strcmp(peer->told, why) != 0 &&
+    if (!is_probe && strcmp(peer->logged, why) != 0 &&
         lq_limiter_allows(&links->failures, key, lq_clock_ms(), LQ_REFUSED_LOG_MS)) {
-        (void)snprintf(peer->told, sizeof peer->told, "%s", why);
+        (void)snprintf(peer->logged, sizeof peer->logged, "%s", why);
         lq_log(LQ_LOG_INFO, "cannot reach a node", LQ_NUMBER("node", peer->node),
                LQ_TEXT("address", peer->address), LQ_TEXT("why", why));
     }
-    lq_links_note(peer, why);
-    lq_dialer_later(peer, next_delay(peer));
-    lq_links_note_due(peer->links);
+    lq_links_set_reason(peer, why);
+    lq_dialer_schedule(peer, next_delay(peer));
+    lq_links_schedule(peer->links);
 }
 
 void lq_dialer_failed(struct lq_links_peer *peer, enum lq_end end, const char *why)
@@ -125,28 +126,28 @@ void lq_dialer_failed(struct lq_links_peer *peer, enum lq_end end, const char *w
 }
 
 /* Whether the other side read all of a hello that it may not know, and closed. */
-static bool was_not_known(const struct lq_conn *conn, enum lq_end end)
+static bool closed_on_second_form(const struct lq_conn *conn, enum lq_end end)
 {
     int unread = 0;
-    return conn->state == LQ_CONN_GREETING && conn->said_more && conn->stream.tls == NULL &&
-           end == LQ_END_CLOSED && conn->in.len == 0 && conn->out.len == 0 &&
-           ioctl(conn->stream.fd, SIOCOUTQ, &unread) == 0 && unread == 0;
+    return conn->state == LQ_CONN_HELLO_SENT && conn->sent_second_form &&
+           conn->stream.tls == NULL && end == LQ_END_CLOSED && conn->in.len == 0 &&
+           conn->out.len == 0 && ioctl(conn->stream.fd, SIOCOUTQ, &unread) == 0 && unread == 0;
 }
 
 void lq_dialer_unanswered(struct lq_conn *conn, enum lq_end end, const char *why)
 {
     struct lq_links_peer *peer = conn->peer;
     struct lq_links_user *user = &conn->links->user;
-    bool falls_back = was_not_known(conn, end);
+    bool falls_back = closed_on_second_form(conn, end);
     char address[LQ_ADDRESS_TEXT];
     memcpy(address, conn->address, sizeof address);
     lq_conn_close(conn);
     if (!falls_back) {
         lq_dialer_failed(peer, end, why);
     } else if (user->level(user->context) > 1) {
-        lq_dialer_failed(peer, end, lq_link_handshake_note_old(peer, address));
+        lq_dialer_failed(peer, end, lq_link_handshake_log_too_old(peer, address));
         if (peer->dial.conn == NULL) {
-            lq_dialer_later(peer, LQ_OLD_RETRY_MS);
+            lq_dialer_schedule(peer, LQ_OLD_RETRY_MS);
         }
     } else {
         peer->dial.falls_back = true;
@@ -158,16 +159,16 @@ void lq_dialer_unanswered(struct lq_conn *conn, enum lq_end end, const char *why
 /* ---- Connecting. */
 
 /* Whether this host has no way there at all: such an address tells nothing of the peer. */
-static bool is_pointless(int error)
+static bool is_unroutable(int error)
 {
     return error == ENETUNREACH || error == EAFNOSUPPORT || error == EADDRNOTAVAIL;
 }
 
-static void note_error(struct lq_links_peer *peer, int error)
+static void record_error(struct lq_links_peer *peer, int error)
 {
     if (error == ECONNREFUSED || error == ECONNRESET) {
         peer->dial.saw_refused = true;
-    } else if (!is_pointless(error)) {
+    } else if (!is_unroutable(error)) {
         peer->dial.saw_other = true;
     }
 }
@@ -212,14 +213,14 @@ static void try_next(struct lq_links_peer *peer)
             peer->dial.conn = conn;
             return;
         }
-        note_error(peer, error);
+        record_error(peer, error);
     }
     give_up(peer, strerror(error));
 }
 
 /* A port in the range that the kernel takes for outgoing connections may be answered by the dialler
  * itself, when nobody listens there. */
-static bool is_own_echo(int fd)
+static bool is_self_connect(int fd)
 {
     struct sockaddr_storage here, there;
     socklen_t here_len = sizeof here, there_len = sizeof there;
@@ -233,16 +234,16 @@ static int error_of(const struct lq_conn *conn)
     int error = 0;
     socklen_t len = sizeof error;
     LQ_CHECK(getsockopt(conn->stream.fd, SOL_SOCKET, SO_ERROR, &error, &len) == 0);
-    return error == 0 && is_own_echo(conn->stream.fd) ? ECONNREFUSED : error;
+    return error == 0 && is_self_connect(conn->stream.fd) ? ECONNREFUSED : error;
 }
 
-void lq_dialer_greet(struct lq_conn *conn)
+void lq_dialer_send_hello(struct lq_conn *conn)
 {
     struct lq_links *links = conn->links;
-    lq_conn_move(conn, LQ_CONN_GREETING, lq_clock_ms() + LQ_GREETING_MS);
+    lq_conn_move(conn, LQ_CONN_HELLO_SENT, lq_clock_ms() + LQ_GREETING_MS);
     links->user.wake(links->user.context);
-    if (conn->state == LQ_CONN_GREETING) {
-        lq_link_handshake_say(conn, conn->peer->node);
+    if (conn->state == LQ_CONN_HELLO_SENT) {
+        lq_link_handshake_send_hello(conn, conn->peer->node);
     }
 }
 
@@ -250,22 +251,22 @@ void lq_dialer_connected(struct lq_conn *conn)
 {
     struct lq_links_peer *peer = conn->peer;
     int error = error_of(conn);
-    if (conn->asked != 0) {
+    if (conn->probed_node != 0) {
         if (error == 0) {
             lq_version_probe_connected(conn);
         } else {
-            lq_version_probe_answered(conn, NULL);
+            lq_version_probe_finish(conn, NULL);
         }
         return;
     }
     if (error == 0) {
         if (!lq_links_tls_dial(conn)) {
-            lq_dialer_greet(conn);
+            lq_dialer_send_hello(conn);
         }
         return;
     }
     lq_conn_close(conn);
-    note_error(peer, error);
+    record_error(peer, error);
     if (peer->dial.next == NULL) {
         give_up(peer, strerror(error));
     } else {
@@ -275,7 +276,7 @@ void lq_dialer_connected(struct lq_conn *conn)
 
 /* ---- Resolving. */
 
-static void take_infos(struct lq_links_peer *peer, struct addrinfo *infos)
+static void try_addresses(struct lq_links_peer *peer, struct addrinfo *infos)
 {
     peer->dial.infos = peer->dial.next = infos;
     try_next(peer);
@@ -288,19 +289,19 @@ static void on_resolved(void *context, int code, struct addrinfo *infos)
     char why[sizeof peer->text];
     peer->dial.resolving = NULL;
     if (code == 0) {
-        take_infos(peer, infos);
+        try_addresses(peer, infos);
     } else {
         (void)snprintf(why, sizeof why, "cannot resolve its name: %s", gai_strerror(code));
         give_up(peer, why);
     }
-    lq_links_settle(links);
+    lq_links_run_pending(links);
 }
 
 static void resolve(struct lq_links_peer *peer, const struct lq_address *address)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST}, *infos;
     if (getaddrinfo(address->host, address->port, &hints, &infos) == 0) {
-        take_infos(peer, infos);
+        try_addresses(peer, infos);
         return;
     }
     peer->dial.resolving =
@@ -322,11 +323,11 @@ void lq_dialer_start(struct lq_links_peer *peer)
         return;
     }
     if (!links->user.can_greet(links->user.context)) {
-        lq_dialer_later(peer, links->options.retry_min_ms);
+        lq_dialer_schedule(peer, links->options.retry_min_ms);
         return;
     }
     dial->saw_refused = dial->saw_other = false;
-    dial->falls_back = lq_clock_ms() < dial->ask_ms;
+    dial->falls_back = lq_clock_ms() < dial->probe_ms;
     if (lq_address_parse(peer->address, &address)) {
         resolve(peer, &address);
     } else {

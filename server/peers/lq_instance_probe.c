@@ -5,7 +5,7 @@
  * cluster. Name lookup, TLS and retries are those of ordinary links. */
 #include "lq_links_impl.h"
 
-void lq_probe_answered(struct lq_conn *conn, const uint8_t *body, size_t len)
+void lq_instance_probe_finish(struct lq_conn *conn, const uint8_t *body, size_t len)
 {
     struct lq_links_peer *peer = conn->peer;
     struct lq_links_user *user = &conn->links->user;
@@ -19,8 +19,8 @@ void lq_probe_answered(struct lq_conn *conn, const uint8_t *body, size_t len)
         has_state = lq_refusal_decode(body, len, &refusal) && refusal.reason != LQ_REFUSAL_ANOTHER;
     }
     lq_dialer_stop(peer);
-    lq_dialer_later(peer, peer->links->options.retry_max_ms);
-    lq_links_note(peer, "it answered");
+    lq_dialer_schedule(peer, peer->links->options.retry_max_ms);
+    lq_links_set_reason(peer, "it answered");
     if (has_state) {
         user->wake(user->context);
         user->probed(user->context, peer->address, refusal.cluster);

@@ -21,17 +21,18 @@ static struct lq_hello own_hello(const struct lq_links *links, uint32_t to)
     return links->user.hello(links->user.context, to);
 }
 
-void lq_link_handshake_say(struct lq_conn *conn, uint32_t to)
+void lq_link_handshake_send_hello(struct lq_conn *conn, uint32_t to)
 {
     struct lq_hello hello = own_hello(conn->links, to);
-    bool is_more = hello.level > 1;
+    bool has_second_form = hello.level > 1;
     struct lq_buffer bytes;
-    conn->said_more =
-        is_more && (conn->asked != 0 ||
-                    (conn->is_dialled ? !conn->peer->dial.falls_back : conn->hello.level > 1));
-    conn->fell_back = conn->is_dialled && is_more && !conn->said_more;
-    hello = conn->said_more ? hello : lq_hello_first_form(&hello);
-    hello.is_question = conn->asked != 0 || lq_links_are_probes(conn->links);
+    conn->sent_second_form =
+        has_second_form &&
+        (conn->probed_node != 0 ||
+         (conn->is_dialled ? !conn->peer->dial.falls_back : conn->hello.level > 1));
+    conn->fell_back = conn->is_dialled && has_second_form && !conn->sent_second_form;
+    hello = conn->sent_second_form ? hello : lq_hello_first_form(&hello);
+    hello.is_question = conn->probed_node != 0 || lq_links_are_probes(conn->links);
     lq_buffer_init(&bytes);
     lq_hello_put(&bytes, &hello);
     lq_outqueue_add(&conn->out, bytes.bytes, bytes.len);
@@ -50,7 +51,7 @@ static void refused_by_key(uint32_t node, char ret_key[LQ_LIMITER_KEY])
     (void)snprintf(ret_key, LQ_LIMITER_KEY, "by %" PRIu32, node);
 }
 
-static void say_refusal(struct lq_conn *conn, uint8_t reason)
+static void send_refusal(struct lq_conn *conn, uint8_t reason)
 {
     const struct lq_refusal refusal = {
         .reason = reason,
@@ -64,16 +65,16 @@ static void say_refusal(struct lq_conn *conn, uint8_t reason)
 }
 
 /* Says why and ends; but not to a node that does not know the reason: its log would blame this one. */
-static void send_away(struct lq_conn *conn, uint8_t reason)
+static void refuse_or_close(struct lq_conn *conn, uint8_t reason)
 {
     if (reason > LQ_REFUSAL_ANOTHER && conn->hello.level <= 1) {
         lq_conn_close(conn);
     } else {
-        say_refusal(conn, reason);
+        send_refusal(conn, reason);
     }
 }
 
-static void refuse(struct lq_conn *conn, uint8_t reason, const struct lq_link_refusal_words *words)
+static void refuse(struct lq_conn *conn, uint8_t reason, const struct lq_link_refusal_text *text)
 {
     struct lq_links *links = conn->links;
     char key[LQ_LIMITER_KEY], host[LQ_ADDRESS_TEXT], cluster[20];
@@ -83,32 +84,32 @@ static void refuse(struct lq_conn *conn, uint8_t reason, const struct lq_link_re
         id_text(conn->hello.cluster, cluster);
         lq_log(LQ_LOG_WARN, "refused a node", LQ_NUMBER("node", conn->hello.from),
                LQ_TEXT("address", conn->address), LQ_TEXT("its_cluster", cluster),
-               LQ_TEXT("why", words->why), LQ_TEXT("advice", words->advice));
+               LQ_TEXT("why", text->why), LQ_TEXT("advice", text->advice));
     }
-    send_away(conn, reason);
+    refuse_or_close(conn, reason);
 }
 
-void lq_link_handshake_turn_away(struct lq_conn *conn)
+void lq_link_handshake_dismiss(struct lq_conn *conn)
 {
     if (conn->state == LQ_CONN_HELD && conn->hello.level > 1) {
-        say_refusal(conn, LQ_REFUSAL_ANOTHER);
+        send_refusal(conn, LQ_REFUSAL_ANOTHER);
     } else {
         lq_conn_close(conn);
     }
 }
 
-const char *lq_link_handshake_note_old(struct lq_links_peer *peer, const char *address)
+const char *lq_link_handshake_log_too_old(struct lq_links_peer *peer, const char *address)
 {
     static const char why[] = "its release can't read the log any more: that is of a higher level";
     struct lq_hello mine = own_hello(peer->links, peer->node), theirs = {.from = peer->node};
-    struct lq_link_refusal_words words;
+    struct lq_link_refusal_text text;
     char key[LQ_LIMITER_KEY];
-    lq_link_refusal_of_other(LQ_LINK_OLD_LEVEL, &mine, &theirs, &words);
+    lq_link_refusal_of_other(LQ_LINK_OLD_LEVEL, &mine, &theirs, &text);
     (void)snprintf(key, sizeof key, "%" PRIu32 " old", peer->node);
     if (lq_limiter_allows(&peer->links->refusals, key, lq_clock_ms(), LQ_REFUSED_LOG_MS)) {
         lq_log(LQ_LOG_WARN, "refused a node", LQ_NUMBER("node", peer->node),
-               LQ_TEXT("address", address), LQ_TEXT("why", words.why),
-               LQ_TEXT("advice", words.advice));
+               LQ_TEXT("address", address), LQ_TEXT("why", text.why),
+               LQ_TEXT("advice", text.advice));
     }
     return why;
 }
@@ -117,25 +118,25 @@ static void refuse_verdict(struct lq_conn *conn, enum lq_link_verdict verdict)
 {
     struct lq_hello mine = own_hello(conn->links, conn->hello.from);
     struct lq_links_peer *peer = lq_links_find(conn->links, conn->hello.from);
-    struct lq_link_refusal_words words;
-    lq_link_refusal_of_other(verdict, &mine, &conn->hello, &words);
+    struct lq_link_refusal_text text;
+    lq_link_refusal_of_other(verdict, &mine, &conn->hello, &text);
     if (verdict == LQ_LINK_OLD_LEVEL && peer != NULL) {
-        lq_links_note(peer, words.why); /* nobody else tells */
+        lq_links_set_reason(peer, text.why); /* nobody else tells */
     }
-    refuse(conn, lq_link_refusal_reason(verdict), &words);
+    refuse(conn, lq_link_refusal_reason(verdict), &text);
 }
 
 static void refuse_another(struct lq_conn *conn)
 {
-    static const struct lq_link_refusal_words words = {
+    static const struct lq_link_refusal_text text = {
         .why = "the link with that node stands and lives",
         .advice = "none needed; if this goes on, look for two processes with that node-id"};
-    refuse(conn, LQ_REFUSAL_ANOTHER, &words);
+    refuse(conn, LQ_REFUSAL_ANOTHER, &text);
 }
 
-void lq_link_handshake_tell_up(struct lq_conn *conn, const char *replaces)
+void lq_link_handshake_log_up(struct lq_conn *conn, const char *replaces)
 {
-    conn->is_untold = false;
+    conn->is_unlogged = false;
     lq_log(LQ_LOG_INFO, "link up", LQ_NUMBER("node", conn->peer->node),
            LQ_TEXT("address", conn->address),
            LQ_TEXT("dialled_by", conn->is_dialled ? "this node" : "the peer"),
@@ -151,14 +152,14 @@ static bool has_refused(const struct lq_links *links, uint32_t node)
 }
 
 /* What the peer knows, as its answer on that connection tells. */
-static void note_form(struct lq_links_peer *peer, const struct lq_conn *conn)
+static void record_form(struct lq_links_peer *peer, const struct lq_conn *conn)
 {
     if (!conn->fell_back) {
-        lq_version_probe_forget(peer);
-    } else if (peer->dial.ask_ms <= lq_clock_ms()) {
-        lq_version_probe_plan(peer);
+        lq_version_probe_reset(peer);
+    } else if (peer->dial.probe_ms <= lq_clock_ms()) {
+        lq_version_probe_schedule(peer);
     } else {
-        lq_links_wake_at(peer->links, peer->dial.ask_ms);
+        lq_links_wake_at(peer->links, peer->dial.probe_ms);
     }
 }
 
@@ -176,23 +177,23 @@ static void establish(struct lq_conn *conn)
     }
     peer->link = conn;
     conn->peer = peer;
-    note_form(peer, conn);
-    peer->is_down_due = peer->is_refused_due = peer->is_told_full = false;
+    record_form(peer, conn);
+    peer->is_down_due = peer->is_refused_due = peer->is_reported_full = false;
     peer->verdict_due = LQ_LINK_OK;
-    peer->text[0] = peer->told[0] = '\0';
+    peer->text[0] = peer->logged[0] = '\0';
     peer->since_ms = conn->heard_ms = lq_clock_ms();
     lq_conn_move(conn, LQ_CONN_UP, conn->heard_ms + conn->links->options.silence_ms);
-    conn->is_untold = has_refused(conn->links, peer->node);
-    if (!conn->is_untold) {
-        lq_link_handshake_tell_up(conn, older == NULL ? "nothing" : "an older link");
+    conn->is_unlogged = has_refused(conn->links, peer->node);
+    if (!conn->is_unlogged) {
+        lq_link_handshake_log_up(conn, older == NULL ? "nothing" : "an older link");
     }
     if (!conn->is_dialled) {
-        lq_link_handshake_say(conn, peer->node);
+        lq_link_handshake_send_hello(conn, peer->node);
     }
 }
 
 /* Asks the node. False: the connection was closed in the meantime. */
-static bool ask_node(struct lq_conn *conn, enum lq_link_verdict *ret_verdict)
+static bool get_verdict(struct lq_conn *conn, enum lq_link_verdict *ret_verdict)
 {
     struct lq_links_user *user = &conn->links->user;
     enum lq_conn_state state = conn->state;
@@ -207,30 +208,30 @@ static bool ask_node(struct lq_conn *conn, enum lq_link_verdict *ret_verdict)
 /* ---- A connection that was dialled. */
 
 /* A peer that refused this node, in whatever way. */
-static void note_refused(struct lq_links_peer *peer, const char *address,
-                         const struct lq_refusal *refusal)
+static void record_refusal(struct lq_links_peer *peer, const char *address,
+                           const struct lq_refusal *refusal)
 {
     struct lq_links *links = peer->links;
     struct lq_hello mine = own_hello(links, peer->node);
     enum lq_link_verdict verdict = lq_link_refusal_of(refusal->reason);
-    struct lq_link_refusal_words words;
+    struct lq_link_refusal_text text;
     char key[LQ_LIMITER_KEY], cluster[20];
     if (refusal->cluster != links->options.cluster && verdict != LQ_LINK_WRONG_CLUSTER) {
         verdict = LQ_LINK_OK; /* a node of another cluster can have no other reason */
     }
     if (verdict != LQ_LINK_OK) {
         peer->verdict_due = verdict;
-        lq_link_refusal_of_self(verdict, &mine, &words);
-        lq_links_note(peer, words.why);
+        lq_link_refusal_of_self(verdict, &mine, &text);
+        lq_links_set_reason(peer, text.why);
         refused_by_key(peer->node, key);
         id_text(refusal->cluster, cluster);
         if (lq_limiter_allows(&links->refusals, key, lq_clock_ms(), LQ_REFUSED_LOG_MS)) {
             lq_log(LQ_LOG_ERROR, "refused by a node", LQ_NUMBER("node", peer->node),
                    LQ_TEXT("address", address), LQ_TEXT("its_cluster", cluster),
-                   LQ_TEXT("why", words.why), LQ_TEXT("advice", words.advice));
+                   LQ_TEXT("why", text.why), LQ_TEXT("advice", text.advice));
         }
     }
-    lq_links_note_due(links);
+    lq_links_schedule(links);
 }
 
 /* Whether the refusal may be due to the first form of the hello alone. If so, the next attempt uses
@@ -238,18 +239,19 @@ static void note_refused(struct lq_links_peer *peer, const char *address,
 static bool is_inconclusive(const struct lq_conn *conn, const struct lq_refusal *refusal)
 {
     struct lq_hello mine = own_hello(conn->links, conn->peer->node);
-    return refusal->reason == LQ_REFUSAL_OLD_DISK && !conn->said_more &&
+    return refusal->reason == LQ_REFUSAL_OLD_DISK && !conn->sent_second_form &&
            !lq_hello_trusts_first_form_refusal(&mine);
 }
 
 static void retry_second_form(struct lq_links_peer *peer)
 {
-    lq_links_note(peer, "the peer refused the first form of the hello; trying the second form");
-    lq_version_probe_forget(peer);
-    lq_dialer_later(peer, peer->links->options.retry_max_ms);
+    lq_links_set_reason(peer,
+                        "the peer refused the first form of the hello; trying the second form");
+    lq_version_probe_reset(peer);
+    lq_dialer_schedule(peer, peer->links->options.retry_max_ms);
 }
 
-static void take_refusal(struct lq_conn *conn, const struct lq_refusal *refusal)
+static void handle_refusal(struct lq_conn *conn, const struct lq_refusal *refusal)
 {
     struct lq_links_peer *peer = conn->peer;
     const struct lq_links_options *options = &conn->links->options;
@@ -268,37 +270,37 @@ static void take_refusal(struct lq_conn *conn, const struct lq_refusal *refusal)
             lq_backoff_next(peer->dial.delay_ms, options->retry_min_ms, options->retry_max_ms);
     }
     if (refusal->reason == LQ_REFUSAL_ANOTHER && refusal->cluster == 0) {
-        lq_links_note(peer, "its data directory is empty, and it has not been initialized");
+        lq_links_set_reason(peer, "its data directory is empty, and it has not been initialized");
     }
-    note_refused(peer, conn->address, refusal);
-    note_form(peer, conn);
+    record_refusal(peer, conn->address, refusal);
+    record_form(peer, conn);
     lq_dialer_stop(peer);
-    lq_dialer_later(peer, again_ms);
+    lq_dialer_schedule(peer, again_ms);
 }
 
-static void take_answer(struct lq_conn *conn, const struct lq_hello *hello)
+static void handle_reply(struct lq_conn *conn, const struct lq_hello *hello)
 {
     struct lq_links_peer *peer = conn->peer;
     enum lq_link_verdict verdict = LQ_LINK_OK;
     conn->hello = *hello;
     if (hello->from != peer->node) {
         lq_conn_end(conn, LQ_END_BAD, "another node answers at its address");
-    } else if (!ask_node(conn, &verdict)) {
+    } else if (!get_verdict(conn, &verdict)) {
         return;
     } else if (verdict == LQ_LINK_OK) {
         establish(conn);
     } else {
-        lq_links_note(peer, "this node does not accept it");
+        lq_links_set_reason(peer, "this node does not accept it");
         refuse_verdict(conn, verdict);
         lq_dialer_stop(peer);
-        lq_dialer_later(peer, conn->links->options.retry_max_ms);
+        lq_dialer_schedule(peer, conn->links->options.retry_max_ms);
     }
 }
 
 /* ---- Connections that came in. */
 
 /* Tells the node of a hello that came in. False: the connection has ended. */
-static bool is_heard(struct lq_conn *conn, const struct lq_hello *hello)
+static bool report_hello(struct lq_conn *conn, const struct lq_hello *hello)
 {
     struct lq_links_user *user = &conn->links->user;
     if (user->heard == NULL) {
@@ -306,32 +308,32 @@ static bool is_heard(struct lq_conn *conn, const struct lq_hello *hello)
     }
     user->wake(user->context);
     if (conn->state == LQ_CONN_WAITING && !user->heard(user->context, hello)) {
-        say_refusal(conn, LQ_REFUSAL_ANOTHER);
+        send_refusal(conn, LQ_REFUSAL_ANOTHER);
     }
     return conn->state == LQ_CONN_WAITING;
 }
 
-void lq_link_handshake_first(struct lq_conn *conn, const uint8_t *body, size_t len)
+void lq_link_handshake_first_message(struct lq_conn *conn, const uint8_t *body, size_t len)
 {
     struct lq_hello hello;
     struct lq_refusal refusal;
     bool is_hello = lq_hello_decode(body, len, &hello);
-    uint8_t reason = is_hello && !conn->is_dialled ? lq_links_tls_judge(conn, hello.from) : 0;
+    uint8_t reason = is_hello && !conn->is_dialled ? lq_links_tls_authorize(conn, hello.from) : 0;
     if (reason != 0) {
         conn->hello = hello;
-        send_away(conn, reason);
+        refuse_or_close(conn, reason);
     } else if (lq_links_are_probes(conn->links)) {
-        lq_probe_answered(conn, body, len);
-    } else if (is_hello && !conn->is_dialled && !is_heard(conn, &hello)) {
+        lq_instance_probe_finish(conn, body, len);
+    } else if (is_hello && !conn->is_dialled && !report_hello(conn, &hello)) {
         return;
-    } else if (conn->asked != 0) {
-        lq_version_probe_answered(conn, is_hello ? &hello : NULL);
+    } else if (conn->probed_node != 0) {
+        lq_version_probe_finish(conn, is_hello ? &hello : NULL);
     } else if (is_hello && hello.is_question) {
-        lq_version_probe_answer(conn, &hello);
+        lq_version_probe_respond(conn, &hello);
     } else if (conn->is_dialled && is_hello) {
-        take_answer(conn, &hello);
+        handle_reply(conn, &hello);
     } else if (conn->is_dialled && lq_refusal_decode(body, len, &refusal)) {
-        take_refusal(conn, &refusal);
+        handle_refusal(conn, &refusal);
     } else if (is_hello) {
         conn->hello = hello;
         conn->hello_ms = lq_clock_ms();
@@ -356,18 +358,18 @@ bool lq_link_handshake_is_refused(struct lq_conn *conn, const uint8_t *body, siz
     }
     memcpy(address, conn->address, sizeof address);
     lq_conn_end(conn, LQ_END_CLOSED, "it does not accept this node");
-    note_refused(peer, address, &refusal);
-    lq_dialer_later(peer, peer->links->options.retry_max_ms);
+    record_refusal(peer, address, &refusal);
+    lq_dialer_schedule(peer, peer->links->options.retry_max_ms);
     return true;
 }
 
-static enum lq_link_policy contest(const struct lq_conn *conn, uint64_t now_ms)
+static enum lq_link_policy break_tie(const struct lq_conn *conn, uint64_t now_ms)
 {
     const struct lq_links *links = conn->links;
     const struct lq_links_peer *peer = lq_links_find(links, conn->hello.from);
     const struct lq_conn *link = peer == NULL ? NULL : peer->link;
     const struct lq_conn *dialled = peer == NULL ? NULL : peer->dial.conn;
-    return lq_link_policy_judge(&(struct lq_link_policy_state){
+    return lq_link_policy_decide(&(struct lq_link_policy_state){
         .node = links->options.node,
         .peer = conn->hello.from,
         .boot = conn->hello.boot,
@@ -375,7 +377,7 @@ static enum lq_link_policy contest(const struct lq_conn *conn, uint64_t now_ms)
         .is_linked = link != NULL,
         .link_boot = link == NULL ? 0 : link->hello.boot,
         .is_link_alive = link != NULL && link->heard_ms >= conn->hello_ms + LQ_LINK_POLICY_ALIVE_MS,
-        .is_greeting = dialled != NULL && dialled->state == LQ_CONN_GREETING,
+        .is_greeting = dialled != NULL && dialled->state == LQ_CONN_HELLO_SENT,
     });
 }
 
@@ -384,14 +386,14 @@ static void decide(struct lq_conn *conn)
 {
     struct lq_links_peer *peer = lq_links_find(conn->links, conn->hello.from);
     enum lq_link_verdict verdict = LQ_LINK_OK;
-    if (!lq_links_tls_is_of(conn, peer)) { /* it became a member while its hello was held */
-        send_away(conn, LQ_REFUSAL_WRONG_HOST);
+    if (!lq_links_tls_matches_peer(conn, peer)) { /* it became a member while its hello was held */
+        refuse_or_close(conn, LQ_REFUSAL_WRONG_HOST);
         return;
     }
     if (peer != NULL) {
         peer->dial.delay_ms = 0; /* it is there */
     }
-    if (!ask_node(conn, &verdict)) {
+    if (!get_verdict(conn, &verdict)) {
         return;
     }
     if (verdict == LQ_LINK_OK) {
@@ -401,16 +403,16 @@ static void decide(struct lq_conn *conn)
     }
 }
 
-static void judge(struct lq_conn *conn, uint64_t now_ms)
+static void review_held(struct lq_conn *conn, uint64_t now_ms)
 {
     /* A hello for another node is refused as such, whatever links there are. */
     bool is_misdirected = conn->hello.to != conn->links->options.node;
-    switch (is_misdirected ? LQ_LINK_POLICY_TAKE : contest(conn, now_ms)) {
+    switch (is_misdirected ? LQ_LINK_POLICY_TAKE : break_tie(conn, now_ms)) {
     case LQ_LINK_POLICY_TAKE:
         decide(conn);
         break;
     case LQ_LINK_POLICY_WAIT:
-        lq_conn_move(conn, LQ_CONN_HELD, now_ms + LQ_JUDGE_MS);
+        lq_conn_move(conn, LQ_CONN_HELD, now_ms + LQ_RECHECK_MS);
         break;
     case LQ_LINK_POLICY_DROP:
         refuse_another(conn);
@@ -431,7 +433,7 @@ static struct lq_conn *next_held(const struct lq_links *links, uint64_t now_ms)
 }
 
 /* Searched from the start each time, since judging one may close any other. */
-void lq_link_handshake_judge(struct lq_links *links)
+void lq_link_handshake_decide_held(struct lq_links *links)
 {
     uint64_t now_ms = lq_clock_ms();
     struct lq_conn *conn;
@@ -446,11 +448,11 @@ void lq_link_handshake_judge(struct lq_links *links)
     }
     while ((conn = next_held(links, now_ms)) != NULL) {
         if (can_greet) {
-            judge(conn, now_ms);
+            review_held(conn, now_ms);
         } else if (now_ms - conn->hello_ms >= LQ_GREETING_MS) {
-            lq_link_handshake_turn_away(conn);
+            lq_link_handshake_dismiss(conn);
         } else {
-            lq_conn_move(conn, LQ_CONN_HELD, now_ms + LQ_JUDGE_MS);
+            lq_conn_move(conn, LQ_CONN_HELD, now_ms + LQ_RECHECK_MS);
         }
     }
 }

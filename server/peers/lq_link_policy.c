@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum lq_link_policy lq_link_policy_judge(const struct lq_link_policy_state *state)
+enum lq_link_policy lq_link_policy_decide(const struct lq_link_policy_state *state)
 {
     bool waited = state->waited_ms >= LQ_LINK_POLICY_HOLD_MS;
     if (state->is_linked && state->boot == state->link_boot) {
@@ -26,7 +26,7 @@ uint64_t lq_backoff_next(uint64_t delay_ms, uint64_t min_ms, uint64_t max_ms)
     return delay_ms <= max_ms / 2 ? 2 * delay_ms : max_ms;
 }
 
-uint64_t lq_backoff_draw(uint64_t delay_ms, uint64_t random)
+uint64_t lq_backoff_jitter(uint64_t delay_ms, uint64_t random)
 {
     return delay_ms - random % (delay_ms / 2 + 1);
 }

@@ -37,13 +37,13 @@ struct lq_link_policy_state {
  * A peer dials only while it has no link. So if one stands here, the peer has lost it and it ends
  * or is silent; or the peer is a new process, which its boot counter tells; or the newcomer is not
  * from the peer, but somebody repeats what it once said: then the link lives on, and is kept. */
-enum lq_link_policy lq_link_policy_judge(const struct lq_link_policy_state *state);
+enum lq_link_policy lq_link_policy_decide(const struct lq_link_policy_state *state);
 
 /* Waiting between attempts grows from `min_ms` to `max_ms`: after `delay_ms`, 0 at the start. */
 uint64_t lq_backoff_next(uint64_t delay_ms, uint64_t min_ms, uint64_t max_ms);
 
 /* A part of `delay_ms`, from half of it to all, drawn by any number. */
-uint64_t lq_backoff_draw(uint64_t delay_ms, uint64_t random);
+uint64_t lq_backoff_jitter(uint64_t delay_ms, uint64_t random);
 
 /* ---- The same trouble is told once in a while. */
 

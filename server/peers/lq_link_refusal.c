@@ -42,21 +42,21 @@ enum lq_link_verdict lq_link_refusal_of(uint8_t reason)
 
 /* ---- Words. */
 
-__attribute__((format(printf, 2, 3))) static void why(struct lq_link_refusal_words *words,
+__attribute__((format(printf, 2, 3))) static void why(struct lq_link_refusal_text *text,
                                                       const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(words->why, sizeof words->why, format, arguments);
+    (void)vsnprintf(text->why, sizeof text->why, format, arguments);
     va_end(arguments);
 }
 
-__attribute__((format(printf, 2, 3))) static void advise(struct lq_link_refusal_words *words,
+__attribute__((format(printf, 2, 3))) static void advise(struct lq_link_refusal_text *text,
                                                          const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(words->advice, sizeof words->advice, format, arguments);
+    (void)vsnprintf(text->advice, sizeof text->advice, format, arguments);
     va_end(arguments);
 }
 
@@ -66,10 +66,10 @@ static bool is_new(const struct lq_hello *hello)
 }
 
 /* How a node comes back whose id is used up. */
-static void advise_new_id(struct lq_link_refusal_words *words, uint32_t node, uint64_t cluster)
+static void advise_new_id(struct lq_link_refusal_text *text, uint32_t node, uint64_t cluster)
 {
     advise(
-        words,
+        text,
         "an id is used for one disk only. On a node that is ready: loquet member replace %" PRIu32
         " NEW HOST:PORT; then start node %" PRIu32 " with node-id NEW, cluster-id %016" PRIx64
         ", an empty data directory, and without bootstrap",
@@ -77,10 +77,10 @@ static void advise_new_id(struct lq_link_refusal_words *words, uint32_t node, ui
 }
 
 /* The same, or the whole cluster was to be founded anew. `where` is the node that has old data. */
-static void advise_lost_disk(struct lq_link_refusal_words *words, uint32_t node, uint64_t cluster,
+static void advise_lost_disk(struct lq_link_refusal_text *text, uint32_t node, uint64_t cluster,
                              uint32_t where)
 {
-    advise(words,
+    advise(text,
            "if only node %" PRIu32 " lost its disk: on a node that is ready, loquet member replace "
            "%" PRIu32 " NEW HOST:PORT; then start it with node-id NEW, cluster-id %016" PRIx64
            ", an empty data directory, and without bootstrap. If no majority has its disks: "
@@ -90,73 +90,71 @@ static void advise_lost_disk(struct lq_link_refusal_words *words, uint32_t node,
 }
 
 /* Both hellos are known, so it can be said which of the causes it is. */
-static void advise_clusters(struct lq_link_refusal_words *words, const struct lq_hello *mine,
+static void advise_clusters(struct lq_link_refusal_text *text, const struct lq_hello *mine,
                             const struct lq_hello *theirs)
 {
     const struct lq_hello *old = is_new(mine) ? theirs : mine, *new = is_new(mine) ? mine : theirs;
     if (is_new(mine) && is_new(theirs)) {
-        advise(words, "both found a cluster, but not the same: write cluster-name and "
-                      "initial-cluster alike, letter for letter, at all first members");
+        advise(text, "both found a cluster, but not the same: write cluster-name and "
+                     "initial-cluster alike, letter for letter, at all first members");
     } else if (is_new(mine) || is_new(theirs)) {
-        advise(words,
+        advise(text,
                "node %" PRIu32 " is new, and node %" PRIu32 " has the data of another cluster. If "
                "node %" PRIu32 " is to join that, it needs cluster-id %016" PRIx64
                " and no bootstrap. If both are to found a new one, start node %" PRIu32
                " with an empty data directory, too",
                new->from, old->from, new->from, old->cluster, old->from);
     } else {
-        advise(words,
-               "both have data, of different clusters: one of them has the address of the "
-               "other among its members by mistake, or a data directory that is not its own");
+        advise(text, "both have data, of different clusters: one of them has the address of the "
+                     "other among its members by mistake, or a data directory that is not its own");
     }
 }
 
 void lq_link_refusal_of_other(enum lq_link_verdict verdict, const struct lq_hello *mine,
-                              const struct lq_hello *theirs,
-                              struct lq_link_refusal_words *ret_words)
+                              const struct lq_hello *theirs, struct lq_link_refusal_text *ret_text)
 {
     uint32_t node = theirs->from;
     switch (verdict) {
     case LQ_LINK_WRONG_CLUSTER:
-        why(ret_words, "it is of another cluster");
-        advise_clusters(ret_words, mine, theirs);
+        why(ret_text, "it is of another cluster");
+        advise_clusters(ret_text, mine, theirs);
         break;
     case LQ_LINK_WRONG_NODE:
         if (node == mine->from) {
-            why(ret_words, "it has the id of this node");
-            advise(ret_words, "an address among the members leads back to this node, or two nodes "
-                              "have the same node-id");
+            why(ret_text, "it has the id of this node");
+            advise(ret_text, "an address among the members leads back to this node, or two nodes "
+                             "have the same node-id");
         } else if (theirs->to != mine->from) {
-            why(ret_words, "it looks for node %" PRIu32 ", and this is node %" PRIu32, theirs->to,
+            why(ret_text, "it looks for node %" PRIu32 ", and this is node %" PRIu32, theirs->to,
                 mine->from);
-            advise(ret_words,
+            advise(ret_text,
                    "the members have this node's address for node %" PRIu32
                    ", or this one has the wrong node-id",
                    theirs->to);
         } else {
-            why(ret_words, "it is no member");
-            advise(ret_words, "add it: loquet member add %" PRIu32 " HOST:PORT", node);
+            why(ret_text, "it is no member");
+            advise(ret_text, "add it: loquet member add %" PRIu32 " HOST:PORT", node);
         }
         break;
     case LQ_LINK_NOT_MEMBER:
-        why(ret_words, "it was removed from the cluster");
-        advise(ret_words, "stop it; its id can't be used again");
+        why(ret_text, "it was removed from the cluster");
+        advise(ret_text, "stop it; its id can't be used again");
         break;
     case LQ_LINK_LOST_DISK:
-        why(ret_words, "it was here before and came back blank");
-        advise_lost_disk(ret_words, node, mine->cluster, mine->from);
+        why(ret_text, "it was here before and came back blank");
+        advise_lost_disk(ret_text, node, mine->cluster, mine->from);
         break;
     case LQ_LINK_OLD_DISK:
-        why(ret_words, "its data directory is an old copy: it does not know a later life of it");
-        advise_new_id(ret_words, node, mine->cluster);
+        why(ret_text, "its data directory is an old copy: it does not know a later life of it");
+        advise_new_id(ret_text, node, mine->cluster);
         break;
     case LQ_LINK_OLD_LIFE:
-        why(ret_words, "a later life of it was here");
-        advise(ret_words, "look for two processes with node-id %" PRIu32, node);
+        why(ret_text, "a later life of it was here");
+        advise(ret_text, "look for two processes with node-id %" PRIu32, node);
         break;
     case LQ_LINK_OLD_LEVEL:
-        why(ret_words, "its release can't read the log any more: that is of a higher level");
-        advise(ret_words,
+        why(ret_text, "its release can't read the log any more: that is of a higher level");
+        advise(ret_text,
                "install the release of this node on node %" PRIu32
                " and start it again with the data directory that it has",
                node);
@@ -167,44 +165,43 @@ void lq_link_refusal_of_other(enum lq_link_verdict verdict, const struct lq_hell
 }
 
 void lq_link_refusal_of_self(enum lq_link_verdict verdict, const struct lq_hello *mine,
-                             struct lq_link_refusal_words *ret_words)
+                             struct lq_link_refusal_text *ret_text)
 {
     switch (verdict) {
     case LQ_LINK_WRONG_CLUSTER:
-        why(ret_words, "the node there is of another cluster");
-        advise(ret_words, "write cluster-name and initial-cluster alike, letter for letter, at all "
-                          "first members. If they are: one of the two nodes has the data directory "
-                          "of an earlier cluster, which the log there tells");
+        why(ret_text, "the node there is of another cluster");
+        advise(ret_text, "write cluster-name and initial-cluster alike, letter for letter, at all "
+                         "first members. If they are: one of the two nodes has the data directory "
+                         "of an earlier cluster, which the log there tells");
         break;
     case LQ_LINK_WRONG_NODE:
-        why(ret_words, "the node there has another id than was expected, or does not know this "
-                       "one");
-        advise(ret_words,
+        why(ret_text, "the node there has another id than was expected, or does not know this "
+                      "one");
+        advise(ret_text,
                "compare the address that the members have for node %" PRIu32
                " with node-id and peer there; its log tells which node it is",
                mine->to);
         break;
     case LQ_LINK_NOT_MEMBER:
-        why(ret_words, "this node was removed from the cluster");
-        advise(ret_words, "stop it; it can only come back under a new node id, with an empty data "
-                          "directory");
+        why(ret_text, "this node was removed from the cluster");
+        advise(ret_text, "stop it; it can only come back under a new node id, with an empty data "
+                         "directory");
         break;
     case LQ_LINK_LOST_DISK:
-        why(ret_words, "this node's disk was lost or emptied");
-        advise_lost_disk(ret_words, mine->from, mine->cluster, mine->to);
+        why(ret_text, "this node's disk was lost or emptied");
+        advise_lost_disk(ret_text, mine->from, mine->cluster, mine->to);
         break;
     case LQ_LINK_OLD_DISK:
-        why(ret_words, "this node's data directory is a copy, or was restored from a backup");
-        advise_new_id(ret_words, mine->from, mine->cluster);
+        why(ret_text, "this node's data directory is a copy, or was restored from a backup");
+        advise_new_id(ret_text, mine->from, mine->cluster);
         break;
     case LQ_LINK_OLD_LIFE:
-        why(ret_words, "the node there has met a later life of this node");
-        advise(ret_words, "look for another process with node-id %" PRIu32, mine->from);
+        why(ret_text, "the node there has met a later life of this node");
+        advise(ret_text, "look for another process with node-id %" PRIu32, mine->from);
         break;
     case LQ_LINK_OLD_LEVEL:
-        why(ret_words,
-            "this node's release can't read the log any more: that is of a higher level");
-        advise(ret_words,
+        why(ret_text, "this node's release can't read the log any more: that is of a higher level");
+        advise(ret_text,
                "install the release of node %" PRIu32
                " here and start this node again with the data directory that it has",
                mine->to);

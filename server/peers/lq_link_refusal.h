@@ -8,7 +8,7 @@
 
 #include <stdint.h>
 
-struct lq_link_refusal_words {
+struct lq_link_refusal_text {
     char why[128];
     char advice[512];
 };
@@ -22,11 +22,10 @@ enum lq_link_verdict lq_link_refusal_of(uint8_t reason);
 /* For the log of the node that refuses: `mine` is what it says of itself, `theirs` the hello that
  * it refuses. */
 void lq_link_refusal_of_other(enum lq_link_verdict verdict, const struct lq_hello *mine,
-                              const struct lq_hello *theirs,
-                              struct lq_link_refusal_words *ret_words);
+                              const struct lq_hello *theirs, struct lq_link_refusal_text *ret_text);
 
 /* For the log of the node that is refused by mine->to. */
 void lq_link_refusal_of_self(enum lq_link_verdict verdict, const struct lq_hello *mine,
-                             struct lq_link_refusal_words *ret_words);
+                             struct lq_link_refusal_text *ret_text);
 
 #endif

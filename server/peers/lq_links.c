@@ -89,7 +89,7 @@ void lq_links_close(struct lq_links *links)
     while (!lq_list_is_empty(&links->conns)) {
         lq_conn_close(LQ_CONTAINER(links->conns.next, struct lq_conn, in_conns));
     }
-    lq_port_close(links);
+    lq_peer_listener_close(links);
     uv_close((uv_handle_t *)&links->timer, on_timer_closed);
 }
 
@@ -119,7 +119,7 @@ struct lq_links_peer *lq_links_get(struct lq_links *links, uint32_t node)
     return peer;
 }
 
-void lq_links_note(struct lq_links_peer *peer, const char *why)
+void lq_links_set_reason(struct lq_links_peer *peer, const char *why)
 {
     (void)snprintf(peer->text, sizeof peer->text, "%s", why);
 }
@@ -137,18 +137,18 @@ static void set_address(struct lq_links_peer *peer, const char *address)
         if (peer->link != NULL) {
             lq_conn_end(peer->link, LQ_END_CLOSED, "its address has changed");
         }
-    } else if (peer->link != NULL && !lq_links_tls_is_of(peer->link, peer)) {
+    } else if (peer->link != NULL && !lq_links_tls_matches_peer(peer->link, peer)) {
         lq_conn_end(peer->link, LQ_END_BAD, "its certificate does not name its host as a member");
     }
 }
 
-static void plan(struct lq_links_peer *peer)
+static void schedule_dial(struct lq_links_peer *peer)
 {
     const struct lq_dialer *dial = &peer->dial;
     if (peer->link == NULL && dial->conn == NULL && dial->resolving == NULL &&
         dial->at_ms == LQ_NEVER) {
-        lq_dialer_later(peer, 0);
-        lq_links_note_due(peer->links);
+        lq_dialer_schedule(peer, 0);
+        lq_links_schedule(peer->links);
     }
 }
 
@@ -167,7 +167,7 @@ void lq_links_set_members(struct lq_links *links, const struct lq_members *membe
             struct lq_links_peer *peer = lq_links_get(links, member->node);
             peer->is_member = true;
             set_address(peer, member->address);
-            plan(peer);
+            schedule_dial(peer);
         }
     }
 }
@@ -226,13 +226,13 @@ void lq_links_unlink(struct lq_links *links, uint32_t node, const char *text)
         return;
     }
     peer->is_down_due = false;
-    lq_links_note(peer, text);
+    lq_links_set_reason(peer, text);
     if (link != NULL) {
         lq_log(LQ_LOG_WARN, "link closed", LQ_NUMBER("node", node),
                LQ_TEXT("address", link->address), LQ_TEXT("why", text));
         lq_conn_linger(link);
         peer->since_ms = lq_clock_ms();
-        lq_dialer_later(peer, links->options.retry_max_ms);
+        lq_dialer_schedule(peer, links->options.retry_max_ms);
     }
 }
 
@@ -248,13 +248,13 @@ void lq_links_flush(struct lq_links *links)
 
 /* ---- What the node has to be told. */
 
-void lq_links_note_due(struct lq_links *links)
+void lq_links_schedule(struct lq_links *links)
 {
     links->has_due = true;
     lq_links_wake_at(links, 0);
 }
 
-static void tell_down(struct lq_links_peer *peer)
+static void report_down(struct lq_links_peer *peer)
 {
     struct lq_links_user *user = &peer->links->user;
     if (peer->is_down_due && peer->link == NULL) {
@@ -266,12 +266,12 @@ static void tell_down(struct lq_links_peer *peer)
     }
 }
 
-static void tell_rest(struct lq_links_peer *peer)
+static void report_other_events(struct lq_links_peer *peer)
 {
     struct lq_links_user *user = &peer->links->user;
     bool is_full = peer->link != NULL && peer->link->is_full;
     if (!peer->is_refused_due && peer->verdict_due == LQ_LINK_OK &&
-        (peer->link == NULL || is_full == peer->is_told_full)) {
+        (peer->link == NULL || is_full == peer->is_reported_full)) {
         return;
     }
     user->wake(user->context);
@@ -284,14 +284,14 @@ static void tell_rest(struct lq_links_peer *peer)
         peer->verdict_due = LQ_LINK_OK;
         user->refused(user->context, peer->node, verdict);
     }
-    if (peer->link != NULL && peer->link->is_full != peer->is_told_full &&
+    if (peer->link != NULL && peer->link->is_full != peer->is_reported_full &&
         !peer->links->is_closing) {
-        peer->is_told_full = peer->link->is_full;
-        user->full(user->context, peer->node, peer->is_told_full);
+        peer->is_reported_full = peer->link->is_full;
+        user->full(user->context, peer->node, peer->is_reported_full);
     }
 }
 
-void lq_links_settle(struct lq_links *links)
+void lq_links_run_pending(struct lq_links *links)
 {
     uint64_t now_ms = lq_clock_ms();
     if (links->is_closing) {
@@ -299,10 +299,10 @@ void lq_links_settle(struct lq_links *links)
     }
     links->has_due = false;
     for (struct lq_list *at = links->peers.next; at != &links->peers; at = at->next) {
-        tell_down(peer_of(at));
+        report_down(peer_of(at));
     }
     if (links->n_held > 0 && !links->is_closing) {
-        lq_link_handshake_judge(links);
+        lq_link_handshake_decide_held(links);
     }
     for (struct lq_list *at = links->peers.next; at != &links->peers; at = at->next) {
         struct lq_links_peer *peer = peer_of(at);
@@ -310,9 +310,9 @@ void lq_links_settle(struct lq_links *links)
             lq_dialer_start(peer);
         }
         if (lq_version_probe_due(peer) <= now_ms && !links->is_closing) {
-            lq_version_probe_ask(peer);
+            lq_version_probe_start(peer);
         }
-        tell_rest(peer);
+        report_other_events(peer);
     }
 }
 
@@ -364,9 +364,9 @@ static void on_timer(uv_timer_t *timer)
         lq_conn_expire(conn);
     }
     if (links->port_at_ms <= now_ms) {
-        lq_port_resume(links);
+        lq_peer_listener_resume(links);
     }
-    lq_links_settle(links);
+    lq_links_run_pending(links);
     sweep(links);
     arm(links);
 }

@@ -34,7 +34,7 @@
 #define LQ_GREETING_MS 5000
 
 /* Connections that are no link and were not dialled here; the oldest makes room. */
-#define LQ_NAMELESS_MAX 64
+#define LQ_UNIDENTIFIED_MAX 64
 
 /* A peer whose release can't read the log is not dialled sooner, since it logs each attempt. Nor much
  * later: a better one in its place waits for this if its disk is empty, as it does not know whom to
@@ -42,11 +42,11 @@
 #define LQ_OLD_RETRY_MS 5000
 
 /* How often newcomers that wait are judged again, when nothing else happens. */
-#define LQ_JUDGE_MS 20
+#define LQ_RECHECK_MS 20
 
 /* Read from one peer in one round of the loop, and in one call. */
-#define LQ_ROUND_BYTES ((size_t)256 << 10)
-#define LQ_PIECE_BYTES ((size_t)64 << 10)
+#define LQ_ITERATION_BYTES ((size_t)256 << 10)
+#define LQ_PIECE_BYTES     ((size_t)64 << 10)
 
 /* The same fault is logged again after this time. */
 #define LQ_BAD_FRAME_LOG_MS 1000
@@ -58,7 +58,7 @@ struct lq_links_peer;
 
 enum lq_conn_state {
     LQ_CONN_CONNECTING, /* dialled; not connected yet, or in its handshake */
-    LQ_CONN_GREETING,   /* dialled; hello said, the answer is awaited */
+    LQ_CONN_HELLO_SENT, /* dialled; hello said, the answer is awaited */
     LQ_CONN_WAITING,    /* came in; its hello is awaited */
     LQ_CONN_HELD,       /* came in; its hello is there, the answer not decided yet */
     LQ_CONN_UP,         /* the link */
@@ -68,11 +68,11 @@ enum lq_conn_state {
 
 /* How a connection ends. */
 enum lq_end {
-    LQ_END_CLOSED, /* by the other side */
-    LQ_END_RESET,  /* by the kernel of the other side: nobody is there */
-    LQ_END_BROKEN, /* in any other way */
-    LQ_END_SILENT, /* its time is over */
-    LQ_END_BAD,    /* it sent what it may not */
+    LQ_END_CLOSED,  /* by the other side */
+    LQ_END_RESET,   /* by the kernel of the other side: nobody is there */
+    LQ_END_BROKEN,  /* in any other way */
+    LQ_END_TIMEOUT, /* its time is over */
+    LQ_END_BAD,     /* it sent what it may not */
 };
 
 struct lq_conn {
@@ -85,21 +85,21 @@ struct lq_conn {
     bool is_dialled;
     bool is_broken;    /* writing failed: what still can be read is, then it ends */
     bool has_messages; /* UP: a message has come */
-    bool is_untold;    /* UP: the peer has just refused this node, and may do so again: nothing is
+    bool is_unlogged;  /* UP: the peer has just refused this node, and may do so again: nothing is
                           logged of the link before the first message */
     bool is_full;
-    bool is_shake_awaited;  /* CONNECTING: the handshake waits for the other side */
-    bool said_more;         /* this node said its hello in the second form */
-    bool fell_back;         /* or knows that, but the other side seems not to */
-    uint32_t asked;         /* not 0: this connection only asks that node, and becomes no link */
-    int interest;           /* what `poll` asks for */
-    uint64_t deadline_ms;   /* of its state, or LQ_NEVER */
-    uint64_t hello_ms;      /* when the hello of the other side came */
-    uint64_t heard_ms;      /* UP: when something last came */
-    uint64_t doubted_ms;    /* UP: heard_ms when the link was first found silent */
-    struct lq_hello hello;  /* HELD, UP: of the other side */
-    struct lq_buffer in;    /* read, not taken yet: less than one frame between reads */
-    struct lq_outqueue out; /* to be written */
+    bool handshake_wants_read; /* CONNECTING: the handshake waits for the other side */
+    bool sent_second_form;     /* this node said its hello in the second form */
+    bool fell_back;            /* or knows that, but the other side seems not to */
+    uint32_t probed_node;      /* not 0: this connection only asks that node, and becomes no link */
+    int interest;              /* what `poll` asks for */
+    uint64_t deadline_ms;      /* of its state, or LQ_NEVER */
+    uint64_t hello_ms;         /* when the hello of the other side came */
+    uint64_t heard_ms;         /* UP: when something last came */
+    uint64_t suspected_ms;     /* UP: heard_ms when the link was first found silent */
+    struct lq_hello hello;     /* HELD, UP: of the other side */
+    struct lq_buffer in;       /* read, not taken yet: less than one frame between reads */
+    struct lq_outqueue out;    /* to be written */
     uint64_t sent_bytes, received_bytes;
     char address[LQ_ADDRESS_TEXT];
 };
@@ -160,8 +160,8 @@ struct lq_dialer {
     uint64_t delay_ms;             /* the last wait before one */
     uint64_t quick_ms;             /* the last one without a wait, 0: never */
     bool saw_refused, saw_other;   /* what came of the addresses tried so far */
-    uint64_t ask_ms;               /* until then the peer is taken to know only the first form */
-    uint64_t ask_delay_ms;         /* how long that was, 0: it has not been */
+    uint64_t probe_ms;             /* until then the peer is taken to know only the first form */
+    uint64_t probe_delay_ms;       /* how long that was, 0: it has not been */
 };
 
 struct lq_links_peer {
@@ -175,14 +175,14 @@ struct lq_links_peer {
     /* What the user has to be told. */
     bool is_down_due, is_refused_due;
     enum lq_link_verdict verdict_due; /* OK: none */
-    bool is_told_full;
+    bool is_reported_full;
     uint64_t since_ms;
-    char text[128]; /* why no link stands */
-    char told[128]; /* what was logged last of attempts that failed; "" since a link stood */
+    char text[128];   /* why no link stands */
+    char logged[128]; /* what was logged last of attempts that failed; "" since a link stood */
 };
 
 /* A failure of the link or of an attempt, for status. */
-void lq_links_note(struct lq_links_peer *peer, const char *why);
+void lq_links_set_reason(struct lq_links_peer *peer, const char *why);
 
 /* ---- The set. */
 
@@ -193,8 +193,8 @@ struct lq_links {
     struct lq_list peers;
     struct lq_list conns; /* all that are not closed, the oldest first */
     uv_timer_t timer;
-    uint64_t timer_ms;          /* when it goes off, or LQ_NEVER */
-    struct lq_handshaker *gate; /* NULL: without TLS */
+    uint64_t timer_ms;                /* when it goes off, or LQ_NEVER */
+    struct lq_handshaker *handshaker; /* NULL: without TLS */
     uv_poll_t port;
     int port_fd;         /* -1: not listening */
     uint64_t port_at_ms; /* accepting goes on, LQ_NEVER: it does */
@@ -212,10 +212,10 @@ struct lq_links_peer *lq_links_find(const struct lq_links *links, uint32_t node)
 struct lq_links_peer *lq_links_get(struct lq_links *links, uint32_t node);
 
 /* Something is due: lq_links_settle follows, at the latest from the timer. */
-void lq_links_note_due(struct lq_links *links);
+void lq_links_schedule(struct lq_links *links);
 
 /* Tells the user all that is due, judges newcomers, begins attempts. From the loop. */
-void lq_links_settle(struct lq_links *links);
+void lq_links_run_pending(struct lq_links *links);
 
 /* The timer goes off at `at_ms` at the latest. */
 void lq_links_wake_at(struct lq_links *links, uint64_t at_ms);
@@ -228,16 +228,16 @@ uint64_t lq_links_random(struct lq_links *links);
 /* ---- lq_link_handshake.c */
 
 /* Queues and writes the own hello, in the form that the other side knows. */
-void lq_link_handshake_say(struct lq_conn *conn, uint32_t to);
+void lq_link_handshake_send_hello(struct lq_conn *conn, uint32_t to);
 
 /* Logs that the link stands. */
-void lq_link_handshake_tell_up(struct lq_conn *conn, const char *replaces);
+void lq_link_handshake_log_up(struct lq_conn *conn, const char *replaces);
 
 /* The body that a connection WAITING or GREETING began with. May call the user. */
-void lq_link_handshake_first(struct lq_conn *conn, const uint8_t *body, size_t len);
+void lq_link_handshake_first_message(struct lq_conn *conn, const uint8_t *body, size_t len);
 
 /* Judges all connections that are HELD. May call the user. */
-void lq_link_handshake_judge(struct lq_links *links);
+void lq_link_handshake_decide_held(struct lq_links *links);
 
 /* Whether this first message over a link that came in is the refusal of a dialler; if so, the link
  * has ended. */
@@ -245,30 +245,30 @@ bool lq_link_handshake_is_refused(struct lq_conn *conn, const uint8_t *body, siz
 
 /* Closes a connection that is no link, and was not judged. Who said more than the first form gets an
  * answer: silence would tell that node that this one does not know it. */
-void lq_link_handshake_turn_away(struct lq_conn *conn);
+void lq_link_handshake_dismiss(struct lq_conn *conn);
 
 /* The peer closed the connection of an attempt on this node's hello, and the log is beyond what it
  * can read. Returns why it is not reached. */
-const char *lq_link_handshake_note_old(struct lq_links_peer *peer, const char *address);
+const char *lq_link_handshake_log_too_old(struct lq_links_peer *peer, const char *address);
 
 /* ---- lq_version_probe.c */
 
 /* The peer knows only the first form, as far as one can tell: it is asked again later. */
-void lq_version_probe_plan(struct lq_links_peer *peer);
+void lq_version_probe_schedule(struct lq_links_peer *peer);
 
 /* Its process is another one, or it has answered: nothing is known of it. */
-void lq_version_probe_forget(struct lq_links_peer *peer);
+void lq_version_probe_reset(struct lq_links_peer *peer);
 
 /* When a question is due, and asking it. */
 uint64_t lq_version_probe_due(const struct lq_links_peer *peer);
-void lq_version_probe_ask(struct lq_links_peer *peer);
+void lq_version_probe_start(struct lq_links_peer *peer);
 
 /* The connection of a question is connected; and it is over, with the answer if there was one. */
 void lq_version_probe_connected(struct lq_conn *conn);
-void lq_version_probe_answered(struct lq_conn *conn, const struct lq_hello *hello);
+void lq_version_probe_finish(struct lq_conn *conn, const struct lq_hello *hello);
 
 /* Answers the question of another node. */
-void lq_version_probe_answer(struct lq_conn *conn, const struct lq_hello *hello);
+void lq_version_probe_respond(struct lq_conn *conn, const struct lq_hello *hello);
 
 /* ---- lq_instance_probe.c */
 
@@ -278,7 +278,7 @@ static inline bool lq_links_are_probes(const struct lq_links *links)
 }
 
 /* The answer to a probe. May call the user. */
-void lq_probe_answered(struct lq_conn *conn, const uint8_t *body, size_t len);
+void lq_instance_probe_finish(struct lq_conn *conn, const uint8_t *body, size_t len);
 
 /* ---- lq_dialer.c */
 
@@ -295,7 +295,7 @@ void lq_dialer_start(struct lq_links_peer *peer);
 void lq_dialer_connected(struct lq_conn *conn);
 
 /* It is ready for the hello. */
-void lq_dialer_greet(struct lq_conn *conn);
+void lq_dialer_send_hello(struct lq_conn *conn);
 
 /* It ended before it became a link, and is closed already: the next address is tried. */
 void lq_dialer_failed(struct lq_links_peer *peer, enum lq_end end, const char *why);
@@ -304,10 +304,10 @@ void lq_dialer_failed(struct lq_links_peer *peer, enum lq_end end, const char *w
 void lq_dialer_stop(struct lq_links_peer *peer);
 
 /* Plans the next attempt after `delay_ms`, less a part drawn at random. */
-void lq_dialer_later(struct lq_links_peer *peer, uint64_t delay_ms);
+void lq_dialer_schedule(struct lq_links_peer *peer, uint64_t delay_ms);
 
 /* Plans the first attempt after a link ended that had stood since peer->since_ms. */
-void lq_dialer_again(struct lq_links_peer *peer);
+void lq_dialer_reconnect(struct lq_links_peer *peer);
 
 /* ---- lq_links_tls.c */
 
@@ -315,7 +315,7 @@ void lq_dialer_again(struct lq_links_peer *peer);
 bool lq_links_tls_dial(struct lq_conn *conn);
 
 /* Goes on with that. May call the user. */
-void lq_links_tls_shake(struct lq_conn *conn);
+void lq_links_tls_handshake(struct lq_conn *conn);
 
 /* Ends a connection if TLS has failed on it. */
 bool lq_links_tls_end(struct lq_conn *conn);
@@ -324,16 +324,16 @@ bool lq_links_tls_end(struct lq_conn *conn);
 const char *lq_links_tls_refusal(uint8_t reason);
 
 /* False if it has a certificate, the peer (or NULL) an address, and the two do not match. */
-bool lq_links_tls_is_of(const struct lq_conn *conn, const struct lq_links_peer *peer);
+bool lq_links_tls_matches_peer(const struct lq_conn *conn, const struct lq_links_peer *peer);
 
 /* 0 if who came in may speak as that node; else the reason of its refusal, which was logged. */
-uint8_t lq_links_tls_judge(const struct lq_conn *conn, uint32_t node);
+uint8_t lq_links_tls_authorize(const struct lq_conn *conn, uint32_t node);
 
 /* ---- lq_peer_listener.c */
 
 /* Goes on accepting after a pause whose end has come. */
-void lq_port_resume(struct lq_links *links);
+void lq_peer_listener_resume(struct lq_links *links);
 
-void lq_port_close(struct lq_links *links);
+void lq_peer_listener_close(struct lq_links *links);
 
 #endif

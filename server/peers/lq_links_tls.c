@@ -35,28 +35,28 @@ bool lq_links_tls_end(struct lq_conn *conn)
     return kept != NULL;
 }
 
-void lq_links_tls_shake(struct lq_conn *conn)
+void lq_links_tls_handshake(struct lq_conn *conn)
 {
-    enum lq_shake shake = lq_tls_shake(&conn->stream);
+    enum lq_shake result = lq_tls_shake(&conn->stream);
     const char *why;
-    switch (shake) {
+    switch (result) {
     case LQ_SHAKE_READ:
-    case LQ_SHAKE_WRITE:
-        conn->is_shake_awaited = shake == LQ_SHAKE_READ;
+    case LQ_HANDSHAKE_WANT_WRITE:
+        conn->handshake_wants_read = result == LQ_SHAKE_READ;
         lq_conn_move(conn, LQ_CONN_CONNECTING, conn->deadline_ms);
         break;
     case LQ_SHAKE_FAILED:
         lq_tls_refuse(&conn->stream);
         (void)lq_links_tls_end(conn);
         break;
-    case LQ_SHAKE_ENDED:
+    case LQ_HANDSHAKE_CLOSED:
         lq_conn_end(conn, errno == ECONNRESET || errno == EPIPE ? LQ_END_RESET : LQ_END_CLOSED,
                     "it ended the TLS handshake: it stops, or has no certificate");
         break;
     case LQ_SHAKE_DONE:
         why = lq_security_objection(conn->links->options.security, LQ_PORT_PEER, &conn->stream);
         if (why == NULL) {
-            lq_dialer_greet(conn);
+            lq_dialer_send_hello(conn);
         } else {
             lq_conn_end(conn, LQ_END_BAD, why);
         }
@@ -75,14 +75,15 @@ const char *lq_links_tls_refusal(uint8_t reason)
 
 /* ---- Who comes in. */
 
-bool lq_links_tls_is_of(const struct lq_conn *conn, const struct lq_links_peer *peer)
+bool lq_links_tls_matches_peer(const struct lq_conn *conn, const struct lq_links_peer *peer)
 {
     struct lq_address address;
     return conn->stream.tls == NULL || peer == NULL || peer->address[0] == '\0' ||
-           (lq_address_parse(peer->address, &address) && lq_tls_is_of(&conn->stream, address.host));
+           (lq_address_parse(peer->address, &address) &&
+            lq_tls_matches_host(&conn->stream, address.host));
 }
 
-uint8_t lq_links_tls_judge(const struct lq_conn *conn, uint32_t node)
+uint8_t lq_links_tls_authorize(const struct lq_conn *conn, uint32_t node)
 {
     struct lq_security *security = conn->links->options.security;
     const struct lq_links_peer *peer = lq_links_find(conn->links, node);
@@ -93,7 +94,7 @@ uint8_t lq_links_tls_judge(const struct lq_conn *conn, uint32_t node)
         lq_security_refused(security, LQ_PORT_PEER, host, "", "it does not speak TLS");
         return LQ_REFUSAL_NEEDS_TLS;
     }
-    if (identity != NULL && !lq_links_tls_is_of(conn, peer)) {
+    if (identity != NULL && !lq_links_tls_matches_peer(conn, peer)) {
         (void)snprintf(why, sizeof why, "its certificate does not name the host of node %u, at %s",
                        (unsigned)node, peer->address);
         lq_security_refused(security, LQ_PORT_PEER, host, identity->names, why);

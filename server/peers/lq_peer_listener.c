@@ -35,7 +35,7 @@ static void on_accept_failed(struct lq_links *links, int error)
     lq_links_wake_at(links, links->port_at_ms);
 }
 
-void lq_port_resume(struct lq_links *links)
+void lq_peer_listener_resume(struct lq_links *links)
 {
     if (links->port_fd >= 0) {
         links->port_at_ms = LQ_NEVER;
@@ -54,8 +54,8 @@ static void evict(struct lq_links *links)
             n++;
         }
     }
-    if (n >= LQ_NAMELESS_MAX) {
-        lq_link_handshake_turn_away(oldest);
+    if (n >= LQ_UNIDENTIFIED_MAX) {
+        lq_link_handshake_dismiss(oldest);
     }
 }
 
@@ -71,11 +71,11 @@ static void admit(struct lq_links *links, struct lq_stream stream)
     (void)lq_conn_new(links, stream, LQ_CONN_WAITING, (struct sockaddr *)&address, len);
 }
 
-static void on_gate(void *context)
+static void on_handshakes(void *context)
 {
     struct lq_links *links = context;
     struct lq_stream stream;
-    while (lq_handshaker_take(links->gate, &stream)) {
+    while (lq_handshaker_take(links->handshaker, &stream)) {
         admit(links, stream);
     }
 }
@@ -94,8 +94,8 @@ static void on_ready(uv_poll_t *poll, int status, int events)
             on_accept_failed(links, errno);
             return;
         }
-        if (links->gate != NULL) {
-            lq_handshaker_add(links->gate, fd);
+        if (links->handshaker != NULL) {
+            lq_handshaker_add(links->handshaker, fd);
         } else {
             admit(links, lq_stream_tcp(fd));
         }
@@ -107,9 +107,9 @@ bool lq_links_listen(struct lq_links *links, const char *address)
     struct lq_security *security = links->options.security;
     LQ_CHECK(links->port_fd < 0);
     if (security != NULL) {
-        links->gate =
-            lq_handshaker_start(security, LQ_PORT_PEER, security->handshakes_max, on_gate, links);
-        if (links->gate == NULL) {
+        links->handshaker = lq_handshaker_start(security, LQ_PORT_PEER, security->handshakes_max,
+                                                on_handshakes, links);
+        if (links->handshaker == NULL) {
             return false;
         }
     }
@@ -119,7 +119,7 @@ bool lq_links_listen(struct lq_links *links, const char *address)
     }
     LQ_CHECK(uv_poll_init_socket(links->loop, &links->port, links->port_fd) == 0);
     links->n_open++;
-    lq_port_resume(links);
+    lq_peer_listener_resume(links);
     lq_listen_log(links->port_fd, "listening for peers");
     return true;
 }
@@ -129,10 +129,10 @@ static void on_closed(uv_handle_t *handle)
     lq_links_release(LQ_CONTAINER(handle, struct lq_links, port));
 }
 
-void lq_port_close(struct lq_links *links)
+void lq_peer_listener_close(struct lq_links *links)
 {
-    lq_handshaker_stop(links->gate);
-    links->gate = NULL;
+    lq_handshaker_stop(links->handshaker);
+    links->handshaker = NULL;
     if (links->port_fd >= 0) {
         uv_close((uv_handle_t *)&links->port, on_closed);
         (void)close(links->port_fd);

@@ -14,33 +14,35 @@
 #define LAST_MS  3600000
 #define GROWTH   8
 
-void lq_version_probe_plan(struct lq_links_peer *peer)
+void lq_version_probe_schedule(struct lq_links_peer *peer)
 {
     struct lq_dialer *dial = &peer->dial;
-    uint64_t next_ms = dial->ask_delay_ms * GROWTH;
-    dial->ask_delay_ms = dial->ask_delay_ms == 0 ? FIRST_MS : next_ms < LAST_MS ? next_ms : LAST_MS;
-    dial->ask_ms = lq_clock_ms() + dial->ask_delay_ms;
-    lq_links_wake_at(peer->links, dial->ask_ms);
+    uint64_t next_ms = dial->probe_delay_ms * GROWTH;
+    dial->probe_delay_ms = dial->probe_delay_ms == 0 ? FIRST_MS
+                           : next_ms < LAST_MS       ? next_ms
+                                                     : LAST_MS;
+    dial->probe_ms = lq_clock_ms() + dial->probe_delay_ms;
+    lq_links_wake_at(peer->links, dial->probe_ms);
 }
 
-void lq_version_probe_forget(struct lq_links_peer *peer)
+void lq_version_probe_reset(struct lq_links_peer *peer)
 {
-    peer->dial.ask_ms = peer->dial.ask_delay_ms = 0;
+    peer->dial.probe_ms = peer->dial.probe_delay_ms = 0;
 }
 
 uint64_t lq_version_probe_due(const struct lq_links_peer *peer)
 {
-    return peer->link != NULL && peer->link->fell_back ? peer->dial.ask_ms : LQ_NEVER;
+    return peer->link != NULL && peer->link->fell_back ? peer->dial.probe_ms : LQ_NEVER;
 }
 
 /* Where the link leads, since the peer is there. */
-void lq_version_probe_ask(struct lq_links_peer *peer)
+void lq_version_probe_start(struct lq_links_peer *peer)
 {
     struct sockaddr_storage address;
     socklen_t len = sizeof address;
     struct lq_conn *conn;
     int fd;
-    lq_version_probe_plan(peer);
+    lq_version_probe_schedule(peer);
     if (getpeername(peer->link->stream.fd, (struct sockaddr *)&address, &len) != 0) {
         return; /* the link has just ended */
     }
@@ -49,7 +51,7 @@ void lq_version_probe_ask(struct lq_links_peer *peer)
         conn = lq_conn_new(peer->links, lq_stream_tcp(fd), LQ_CONN_CONNECTING,
                            (struct sockaddr *)&address, len);
         if (conn != NULL) {
-            conn->asked = peer->node;
+            conn->probed_node = peer->node;
         }
     }
 }
@@ -57,31 +59,31 @@ void lq_version_probe_ask(struct lq_links_peer *peer)
 void lq_version_probe_connected(struct lq_conn *conn)
 {
     struct lq_links *links = conn->links;
-    lq_conn_move(conn, LQ_CONN_GREETING, lq_clock_ms() + LQ_GREETING_MS);
+    lq_conn_move(conn, LQ_CONN_HELLO_SENT, lq_clock_ms() + LQ_GREETING_MS);
     links->user.wake(links->user.context);
-    if (conn->state == LQ_CONN_GREETING) {
-        lq_link_handshake_say(conn, conn->asked);
+    if (conn->state == LQ_CONN_HELLO_SENT) {
+        lq_link_handshake_send_hello(conn, conn->probed_node);
     }
 }
 
-void lq_version_probe_answered(struct lq_conn *conn, const struct lq_hello *hello)
+void lq_version_probe_finish(struct lq_conn *conn, const struct lq_hello *hello)
 {
-    struct lq_links_peer *peer = lq_links_find(conn->links, conn->asked);
-    bool knows_it = hello != NULL && hello->level > 1 && hello->from == conn->asked;
+    struct lq_links_peer *peer = lq_links_find(conn->links, conn->probed_node);
+    bool knows_second_form = hello != NULL && hello->level > 1 && hello->from == conn->probed_node;
     lq_conn_close(conn);
-    if (knows_it && peer != NULL && peer->link != NULL && peer->link->fell_back) {
-        lq_version_probe_forget(peer);
+    if (knows_second_form && peer != NULL && peer->link != NULL && peer->link->fell_back) {
+        lq_version_probe_reset(peer);
         lq_conn_end(peer->link, LQ_END_CLOSED, "it is made anew: the peer knows more than it said");
     }
 }
 
-void lq_version_probe_answer(struct lq_conn *conn, const struct lq_hello *hello)
+void lq_version_probe_respond(struct lq_conn *conn, const struct lq_hello *hello)
 {
     struct lq_links_user *user = &conn->links->user;
     conn->hello = *hello;
     user->wake(user->context);
     if (conn->state == LQ_CONN_WAITING && user->can_greet(user->context)) {
-        lq_link_handshake_say(conn, hello->from);
+        lq_link_handshake_send_hello(conn, hello->from);
     }
     if (conn->state == LQ_CONN_WAITING) {
         lq_conn_linger(conn);

@@ -13,30 +13,29 @@
 #define NAMES_MAX    256
 #define PURPOSES_MAX 16
 
-struct lq_cert_mark lq_certificate_serial_mark(const gnutls_datum_t *issuer, const uint8_t *serial,
-                                               size_t len)
+struct lq_cert_id lq_certificate_serial_id(const gnutls_datum_t *issuer, const uint8_t *serial,
+                                           size_t len)
 {
-    struct lq_cert_mark mark;
+    struct lq_cert_id id;
     gnutls_hash_hd_t hash;
     LQ_CHECK(gnutls_hash_init(&hash, GNUTLS_DIG_SHA256) == 0);
     LQ_CHECK(gnutls_hash(hash, issuer->data, issuer->size) == 0);
     LQ_CHECK(gnutls_hash(hash, serial, len) == 0);
-    gnutls_hash_deinit(hash, mark.bytes);
-    return mark;
+    gnutls_hash_deinit(hash, id.bytes);
+    return id;
 }
 
-bool lq_certificate_marks(gnutls_x509_crt_t cert, struct lq_cert_mark ret_marks[2])
+bool lq_certificate_ids(gnutls_x509_crt_t cert, struct lq_cert_id ret_ids[2])
 {
     uint8_t serial[64];
-    size_t key_len = sizeof ret_marks[0].bytes, serial_len = sizeof serial;
+    size_t key_len = sizeof ret_ids[0].bytes, serial_len = sizeof serial;
     gnutls_datum_t issuer;
-    if (gnutls_x509_crt_get_key_id(cert, GNUTLS_KEYID_USE_SHA256, ret_marks[0].bytes, &key_len) <
-            0 ||
+    if (gnutls_x509_crt_get_key_id(cert, GNUTLS_KEYID_USE_SHA256, ret_ids[0].bytes, &key_len) < 0 ||
         gnutls_x509_crt_get_serial(cert, serial, &serial_len) < 0 ||
         gnutls_x509_crt_get_raw_issuer_dn(cert, &issuer) < 0) {
         return false;
     }
-    ret_marks[1] = lq_certificate_serial_mark(&issuer, serial, serial_len);
+    ret_ids[1] = lq_certificate_serial_id(&issuer, serial, serial_len);
     gnutls_free(issuer.data);
     return true;
 }
@@ -97,7 +96,7 @@ void lq_certificate_names(gnutls_x509_crt_t cert, char ret_names[LQ_CERTIFICATE_
     add_name(ret_names, name, kept);
 }
 
-bool lq_certificate_is_for(gnutls_x509_crt_t cert, const char *purpose)
+bool lq_certificate_has_purpose(gnutls_x509_crt_t cert, const char *purpose)
 {
     unsigned usage;
     if (gnutls_x509_crt_get_key_usage(cert, &usage, NULL) >= 0 &&
@@ -118,7 +117,7 @@ bool lq_certificate_is_for(gnutls_x509_crt_t cert, const char *purpose)
 }
 
 /* GnuTLS turns to the CN if there is neither a DNS name nor an address. */
-bool lq_certificate_is_of(gnutls_x509_crt_t cert, const char *host)
+bool lq_certificate_matches_host(gnutls_x509_crt_t cert, const char *host)
 {
     int kind = 0;
     for (unsigned i = 0; i < NAMES_MAX && kind != GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE; i++) {

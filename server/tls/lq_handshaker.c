@@ -10,146 +10,151 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-static void free_guest(struct lq_handshaker *gate, struct lq_guest *guest)
+static void free_conn(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
-    if (guest->stream.fd >= 0) {
-        guest->stream.ops->close(&guest->stream);
+    if (conn->stream.fd >= 0) {
+        conn->stream.ops->close(&conn->stream);
     }
-    lq_trust_store_drop(guest->trust);
-    lq_free(guest);
-    gate->n_inside--;
+    lq_trust_store_drop(conn->trust);
+    lq_free(conn);
+    handshaker->n_owned--;
 }
 
-static struct lq_guest *take_guest(struct lq_list *list)
+static struct lq_pending_conn *pop_conn(struct lq_list *list)
 {
     struct lq_list *member = lq_list_take(list);
-    return member == NULL ? NULL : LQ_CONTAINER(member, struct lq_guest, in_list);
+    return member == NULL ? NULL : LQ_CONTAINER(member, struct lq_pending_conn, in_list);
 }
 
-void lq_handshaker_add(struct lq_handshaker *gate, int fd)
+void lq_handshaker_add(struct lq_handshaker *handshaker, int fd)
 {
-    struct lq_guest *guest = lq_calloc(1, sizeof *guest);
-    guest->stream = lq_stream_of(fd);
-    guest->trust = lq_trust_store_hold(gate->security->trust);
-    guest->watcher = -1;
-    gate->n_inside++;
-    LQ_CHECK(pthread_mutex_lock(&gate->mutex) == 0);
-    lq_list_append(&gate->added, &guest->in_list);
-    LQ_CHECK(pthread_mutex_unlock(&gate->mutex) == 0);
-    LQ_CHECK(eventfd_write(gate->bell, 1) == 0);
+    struct lq_pending_conn *conn = lq_calloc(1, sizeof *conn);
+    conn->stream = lq_stream_of(fd);
+    conn->trust = lq_trust_store_hold(handshaker->security->trust);
+    conn->epoll_fd = -1;
+    handshaker->n_owned++;
+    LQ_CHECK(pthread_mutex_lock(&handshaker->mutex) == 0);
+    lq_list_append(&handshaker->added, &conn->in_list);
+    LQ_CHECK(pthread_mutex_unlock(&handshaker->mutex) == 0);
+    LQ_CHECK(eventfd_write(handshaker->wakeup_fd, 1) == 0);
 }
 
-static void on_returned(uv_async_t *news)
+static void on_returned(uv_async_t *async)
 {
-    struct lq_handshaker *gate = LQ_CONTAINER(news, struct lq_handshaker, news);
+    struct lq_handshaker *handshaker = LQ_CONTAINER(async, struct lq_handshaker, async);
     struct lq_list returned;
-    struct lq_guest *guest;
+    struct lq_pending_conn *conn;
     lq_list_init(&returned);
-    LQ_CHECK(pthread_mutex_lock(&gate->mutex) == 0);
-    lq_list_splice(&returned, &gate->returned);
-    LQ_CHECK(pthread_mutex_unlock(&gate->mutex) == 0);
-    while ((guest = take_guest(&returned)) != NULL) {
-        if (guest->fault.why[0] != '\0') {
-            lq_security_refused(gate->security, gate->port, guest->address, guest->fault.names,
-                                guest->fault.why);
+    LQ_CHECK(pthread_mutex_lock(&handshaker->mutex) == 0);
+    lq_list_splice(&returned, &handshaker->returned);
+    LQ_CHECK(pthread_mutex_unlock(&handshaker->mutex) == 0);
+    while ((conn = pop_conn(&returned)) != NULL) {
+        if (conn->fault.why[0] != '\0') {
+            lq_security_refused(handshaker->security, handshaker->port, conn->address,
+                                conn->fault.names, conn->fault.why);
         }
-        if (guest->stream.fd >= 0) {
-            lq_list_append(&gate->through, &guest->in_list);
+        if (conn->stream.fd >= 0) {
+            lq_list_append(&handshaker->ready, &conn->in_list);
         } else {
-            free_guest(gate, guest);
+            free_conn(handshaker, conn);
         }
     }
-    gate->on_news(gate->context);
+    handshaker->on_progress(handshaker->context);
 }
 
 /* It is judged once more: the files may have been read again during its handshake. */
-bool lq_handshaker_take(struct lq_handshaker *gate, struct lq_stream *ret_stream)
+bool lq_handshaker_take(struct lq_handshaker *handshaker, struct lq_stream *ret_stream)
 {
-    struct lq_guest *guest;
+    struct lq_pending_conn *conn;
     bool is_taken = false;
-    while (!is_taken && (guest = take_guest(&gate->through)) != NULL) {
-        is_taken = lq_security_objection(gate->security, gate->port, &guest->stream) == NULL;
+    while (!is_taken && (conn = pop_conn(&handshaker->ready)) != NULL) {
+        is_taken =
+            lq_security_objection(handshaker->security, handshaker->port, &conn->stream) == NULL;
         if (is_taken) {
-            *ret_stream = guest->stream;
-            guest->stream.fd = -1;
+            *ret_stream = conn->stream;
+            conn->stream.fd = -1;
         }
-        free_guest(gate, guest);
+        free_conn(handshaker, conn);
     }
     return is_taken;
 }
 
-size_t lq_handshaker_count(const struct lq_handshaker *gate)
+size_t lq_handshaker_count(const struct lq_handshaker *handshaker)
 {
-    return gate == NULL ? 0 : gate->n_inside;
+    return handshaker == NULL ? 0 : handshaker->n_owned;
 }
 
 /* ---- Beginning and end. */
 
 static void on_closed(uv_handle_t *handle)
 {
-    struct lq_handshaker *gate = LQ_CONTAINER(handle, struct lq_handshaker, news);
-    (void)close(gate->bell);
-    (void)close(gate->fresh);
-    (void)close(gate->begun);
-    (void)pthread_mutex_destroy(&gate->mutex);
-    lq_free(gate);
+    struct lq_handshaker *handshaker = LQ_CONTAINER(handle, struct lq_handshaker, async);
+    (void)close(handshaker->wakeup_fd);
+    (void)close(handshaker->new_epoll);
+    (void)close(handshaker->active_epoll);
+    (void)pthread_mutex_destroy(&handshaker->mutex);
+    lq_free(handshaker);
 }
 
 /* 0, or an errno. */
-static int start_thread(struct lq_handshaker *gate)
+static int start_thread(struct lq_handshaker *handshaker)
 {
-    gate->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    gate->fresh = epoll_create1(EPOLL_CLOEXEC);
-    gate->begun = epoll_create1(EPOLL_CLOEXEC);
-    if (gate->bell < 0 || gate->fresh < 0 || gate->begun < 0) {
+    handshaker->wakeup_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    handshaker->new_epoll = epoll_create1(EPOLL_CLOEXEC);
+    handshaker->active_epoll = epoll_create1(EPOLL_CLOEXEC);
+    if (handshaker->wakeup_fd < 0 || handshaker->new_epoll < 0 || handshaker->active_epoll < 0) {
         return errno;
     }
-    return lq_thread_start(&gate->thread, lq_handshaker_run, gate);
+    return lq_thread_start(&handshaker->thread, lq_handshaker_run, handshaker);
 }
 
 struct lq_handshaker *lq_handshaker_start(struct lq_security *security, enum lq_port_kind port,
-                                          size_t max, void (*on_news)(void *context), void *context)
+                                          size_t max, void (*on_progress)(void *context),
+                                          void *context)
 {
-    struct lq_handshaker *gate = lq_malloc(sizeof *gate);
+    struct lq_handshaker *handshaker = lq_malloc(sizeof *handshaker);
     int error;
-    *gate = (struct lq_handshaker){
-        .port = port, .max = max, .security = security, .on_news = on_news, .context = context};
-    lq_list_init(&gate->added);
-    lq_list_init(&gate->returned);
-    lq_list_init(&gate->through);
-    for (int i = 0; i < LQ_GUEST_STATES; i++) {
-        lq_list_init(&gate->guests[i]);
+    *handshaker = (struct lq_handshaker){.port = port,
+                                         .max = max,
+                                         .security = security,
+                                         .on_progress = on_progress,
+                                         .context = context};
+    lq_list_init(&handshaker->added);
+    lq_list_init(&handshaker->returned);
+    lq_list_init(&handshaker->ready);
+    for (int i = 0; i < LQ_PENDING_STATES; i++) {
+        lq_list_init(&handshaker->pending[i]);
     }
-    LQ_CHECK(pthread_mutex_init(&gate->mutex, NULL) == 0);
-    LQ_CHECK(uv_async_init(security->timer.loop, &gate->news, on_returned) == 0);
-    error = start_thread(gate);
+    LQ_CHECK(pthread_mutex_init(&handshaker->mutex, NULL) == 0);
+    LQ_CHECK(uv_async_init(security->timer.loop, &handshaker->async, on_returned) == 0);
+    error = start_thread(handshaker);
     if (error != 0) {
         lq_log(LQ_LOG_ERROR, "cannot start a thread for handshakes",
                LQ_TEXT("reason", strerror(error)));
-        uv_close((uv_handle_t *)&gate->news, on_closed);
+        uv_close((uv_handle_t *)&handshaker->async, on_closed);
         return NULL;
     }
-    return gate;
+    return handshaker;
 }
 
-void lq_handshaker_stop(struct lq_handshaker *gate)
+void lq_handshaker_stop(struct lq_handshaker *handshaker)
 {
-    struct lq_guest *guest;
-    if (gate == NULL) {
+    struct lq_pending_conn *conn;
+    if (handshaker == NULL) {
         return;
     }
-    LQ_CHECK(pthread_mutex_lock(&gate->mutex) == 0);
-    gate->is_stopping = true;
-    LQ_CHECK(pthread_mutex_unlock(&gate->mutex) == 0);
-    LQ_CHECK(eventfd_write(gate->bell, 1) == 0);
-    LQ_CHECK(pthread_join(gate->thread, NULL) == 0);
-    lq_list_splice(&gate->through, &gate->added);
-    lq_list_splice(&gate->through, &gate->returned);
-    for (int i = 0; i < LQ_GUEST_STATES; i++) {
-        lq_list_splice(&gate->through, &gate->guests[i]);
+    LQ_CHECK(pthread_mutex_lock(&handshaker->mutex) == 0);
+    handshaker->is_stopping = true;
+    LQ_CHECK(pthread_mutex_unlock(&handshaker->mutex) == 0);
+    LQ_CHECK(eventfd_write(handshaker->wakeup_fd, 1) == 0);
+    LQ_CHECK(pthread_join(handshaker->thread, NULL) == 0);
+    lq_list_splice(&handshaker->ready, &handshaker->added);
+    lq_list_splice(&handshaker->ready, &handshaker->returned);
+    for (int i = 0; i < LQ_PENDING_STATES; i++) {
+        lq_list_splice(&handshaker->ready, &handshaker->pending[i]);
     }
-    while ((guest = take_guest(&gate->through)) != NULL) {
-        free_guest(gate, guest);
+    while ((conn = pop_conn(&handshaker->ready)) != NULL) {
+        free_conn(handshaker, conn);
     }
-    uv_close((uv_handle_t *)&gate->news, on_closed);
+    uv_close((uv_handle_t *)&handshaker->async, on_closed);
 }

@@ -8,22 +8,22 @@
 #include <pthread.h>
 
 /* In the order in which they make room. */
-enum lq_guest_state {
-    LQ_GUEST_TOLD,    /* has its alert, which a reset might overtake: is read until it leaves */
-    LQ_GUEST_REFUSED, /* waits for its alert */
-    LQ_GUEST_COMING,
+enum lq_pending_state {
+    LQ_PENDING_ALERTED, /* has its alert, which a reset might overtake: is read until it leaves */
+    LQ_PENDING_REFUSED, /* waits for its alert */
+    LQ_PENDING_HANDSHAKING,
 };
 
-#define LQ_GUEST_STATES 3
+#define LQ_PENDING_STATES 3
 
 /* A connection at the gate. Back at the loop, it is through if its stream is open. */
-struct lq_guest {
+struct lq_pending_conn {
     struct lq_list in_list;
     struct lq_stream stream;
     struct lq_trust_store *trust;
-    enum lq_guest_state state;
-    uint64_t until_ms;
-    int watcher; /* the epoll descriptor that has it, or -1 */
+    enum lq_pending_state state;
+    uint64_t deadline_ms;
+    int epoll_fd; /* the epoll descriptor that has it, or -1 */
     char address[LQ_STREAM_ADDRESS];
     struct lq_tls_fault fault; /* `why` is empty if there is nothing to log */
 };
@@ -31,8 +31,8 @@ struct lq_guest {
 struct lq_handshaker {
     enum lq_port_kind port;
     size_t max;
-    int bell; /* an eventfd that wakes the thread */
-    uv_async_t news;
+    int wakeup_fd; /* an eventfd that wakes the thread */
+    uv_async_t async;
 
     /* Of both. */
     pthread_mutex_t mutex;
@@ -41,16 +41,17 @@ struct lq_handshaker {
 
     /* The loop's. */
     struct lq_security *security;
-    void (*on_news)(void *context);
+    void (*on_progress)(void *context);
     void *context;
     pthread_t thread;
-    struct lq_list through;
-    size_t n_inside;
+    struct lq_list ready;
+    size_t n_owned;
 
     /* The thread's. */
-    int fresh, begun; /* epoll descriptors: guests before their first byte, and all others */
-    struct lq_list guests[LQ_GUEST_STATES]; /* each by `until_ms` */
-    size_t n_guests;
+    int new_epoll,
+        active_epoll; /* epoll descriptors: guests before their first byte, and all others */
+    struct lq_list pending[LQ_PENDING_STATES]; /* each by `until_ms` */
+    size_t n_pending;
     uint64_t alert_at_ms; /* when the latest refusal is told */
 };
 

@@ -20,235 +20,240 @@
 #include <sys/socket.h>
 
 /* Guests that have begun and are served, for each fresh one. */
-#define BEGUN 8
+#define ACTIVE_PER_NEW 8
 
-static void move(struct lq_handshaker *gate, struct lq_guest *guest, enum lq_guest_state state,
-                 uint64_t until_ms)
+static void move(struct lq_handshaker *handshaker, struct lq_pending_conn *conn,
+                 enum lq_pending_state state, uint64_t deadline_ms)
 {
-    lq_list_remove(&guest->in_list);
-    lq_list_append(&gate->guests[state], &guest->in_list);
-    guest->state = state;
-    guest->until_ms = until_ms;
+    lq_list_remove(&conn->in_list);
+    lq_list_append(&handshaker->pending[state], &conn->in_list);
+    conn->state = state;
+    conn->deadline_ms = deadline_ms;
 }
 
-static void unwatch(struct lq_guest *guest)
+static void unwatch(struct lq_pending_conn *conn)
 {
-    if (guest->watcher >= 0) {
-        LQ_CHECK(epoll_ctl(guest->watcher, EPOLL_CTL_DEL, guest->stream.fd, NULL) == 0);
-        guest->watcher = -1;
+    if (conn->epoll_fd >= 0) {
+        LQ_CHECK(epoll_ctl(conn->epoll_fd, EPOLL_CTL_DEL, conn->stream.fd, NULL) == 0);
+        conn->epoll_fd = -1;
     }
 }
 
 /* It is the loop's from here on. */
-static void hand_back(struct lq_handshaker *gate, struct lq_guest *guest)
+static void hand_back(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
-    unwatch(guest);
-    lq_list_remove(&guest->in_list);
-    gate->n_guests--;
-    LQ_CHECK(pthread_mutex_lock(&gate->mutex) == 0);
-    lq_list_append(&gate->returned, &guest->in_list);
-    LQ_CHECK(pthread_mutex_unlock(&gate->mutex) == 0);
-    LQ_CHECK(uv_async_send(&gate->news) == 0);
+    unwatch(conn);
+    lq_list_remove(&conn->in_list);
+    handshaker->n_pending--;
+    LQ_CHECK(pthread_mutex_lock(&handshaker->mutex) == 0);
+    lq_list_append(&handshaker->returned, &conn->in_list);
+    LQ_CHECK(pthread_mutex_unlock(&handshaker->mutex) == 0);
+    LQ_CHECK(uv_async_send(&handshaker->async) == 0);
 }
 
-static void drop(struct lq_handshaker *gate, struct lq_guest *guest)
+static void drop(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
-    unwatch(guest);
-    guest->stream.ops->close(&guest->stream);
-    hand_back(gate, guest);
+    unwatch(conn);
+    conn->stream.ops->close(&conn->stream);
+    hand_back(handshaker, conn);
 }
 
-static void watch(struct lq_handshaker *gate, struct lq_guest *guest, int watcher, uint32_t events)
+static void watch(struct lq_handshaker *handshaker, struct lq_pending_conn *conn, int epoll_fd,
+                  uint32_t events)
 {
-    struct epoll_event event = {.events = events, .data.ptr = guest};
-    unwatch(guest);
-    if (epoll_ctl(watcher, EPOLL_CTL_ADD, guest->stream.fd, &event) == 0) {
-        guest->watcher = watcher;
+    struct epoll_event event = {.events = events, .data.ptr = conn};
+    unwatch(conn);
+    if (epoll_ctl(epoll_fd, EPOLL_CTL_ADD, conn->stream.fd, &event) == 0) {
+        conn->epoll_fd = epoll_fd;
     } else {
-        drop(gate, guest);
+        drop(handshaker, conn);
     }
 }
 
 /* ---- Events. */
 
-static void refuse(struct lq_handshaker *gate, struct lq_guest *guest)
+static void refuse(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
-    uint64_t now_ms = lq_clock_ms(), next_ms = gate->alert_at_ms + LQ_ALERT_GAP_MS;
-    gate->alert_at_ms = next_ms < now_ms ? now_ms : lq_earlier(next_ms, now_ms + LQ_ALERT_LATE_MS);
-    guest->fault = *lq_tls_fault(&guest->stream);
-    move(gate, guest, LQ_GUEST_REFUSED, gate->alert_at_ms);
-    unwatch(guest);
+    uint64_t now_ms = lq_clock_ms(), next_ms = handshaker->alert_at_ms + LQ_ALERT_GAP_MS;
+    handshaker->alert_at_ms =
+        next_ms < now_ms ? now_ms : lq_earlier(next_ms, now_ms + LQ_ALERT_LATE_MS);
+    conn->fault = *lq_tls_fault(&conn->stream);
+    move(handshaker, conn, LQ_PENDING_REFUSED, handshaker->alert_at_ms);
+    unwatch(conn);
 }
 
-static void shake(struct lq_handshaker *gate, struct lq_guest *guest)
+static void advance(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
-    switch (lq_tls_shake(&guest->stream)) {
+    switch (lq_tls_shake(&conn->stream)) {
     case LQ_SHAKE_DONE:
-        hand_back(gate, guest);
+        hand_back(handshaker, conn);
         break;
     case LQ_SHAKE_READ:
-        watch(gate, guest, gate->begun, EPOLLIN);
+        watch(handshaker, conn, handshaker->active_epoll, EPOLLIN);
         break;
-    case LQ_SHAKE_WRITE:
-        watch(gate, guest, gate->begun, EPOLLOUT);
+    case LQ_HANDSHAKE_WANT_WRITE:
+        watch(handshaker, conn, handshaker->active_epoll, EPOLLOUT);
         break;
     case LQ_SHAKE_FAILED:
-        refuse(gate, guest);
+        refuse(handshaker, conn);
         break;
-    case LQ_SHAKE_ENDED:
-        (void)lq_tls_fail(&guest->fault, 0,
+    case LQ_HANDSHAKE_CLOSED:
+        (void)lq_tls_fail(&conn->fault, 0,
                           "it left during the handshake; perhaps it does not accept the "
                           "certificate of this server");
-        drop(gate, guest);
+        drop(handshaker, conn);
         break;
     }
 }
 
-static void begin(struct lq_handshaker *gate, struct lq_guest *guest, uint32_t events)
+static void begin(struct lq_handshaker *handshaker, struct lq_pending_conn *conn, uint32_t events)
 {
     uint8_t first = 0;
-    ssize_t n = recv(guest->stream.fd, &first, 1, MSG_PEEK);
+    ssize_t n = recv(conn->stream.fd, &first, 1, MSG_PEEK);
     if (n < 0 && errno == EAGAIN) {
         return;
     }
     if (n == 1 && first != LQ_TLS_FIRST_BYTE) {
-        hand_back(gate, guest);
+        hand_back(handshaker, conn);
     } else if (n != 1 || (events & EPOLLRDHUP) != 0) {
-        drop(gate, guest); /* it has left: nothing is computed for it */
+        drop(handshaker, conn); /* it has left: nothing is computed for it */
     } else {
-        lq_tls_accept(&guest->stream, guest->trust, gate->port);
-        shake(gate, guest);
+        lq_tls_accept(&conn->stream, conn->trust, handshaker->port);
+        advance(handshaker, conn);
     }
 }
 
-static void drain(struct lq_handshaker *gate, struct lq_guest *guest)
+static void drain(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
     uint8_t bytes[4096];
-    ssize_t n = recv(guest->stream.fd, bytes, sizeof bytes, 0);
+    ssize_t n = recv(conn->stream.fd, bytes, sizeof bytes, 0);
     if (n == 0 || (n < 0 && errno != EAGAIN)) {
-        drop(gate, guest);
+        drop(handshaker, conn);
     }
 }
 
-static void serve(struct lq_handshaker *gate, int watcher, int max)
+static void serve(struct lq_handshaker *handshaker, int epoll_fd, int max)
 {
-    struct epoll_event events[BEGUN];
-    int n = epoll_wait(watcher, events, max, 0);
+    struct epoll_event events[ACTIVE_PER_NEW];
+    int n = epoll_wait(epoll_fd, events, max, 0);
     for (int i = 0; i < n; i++) {
-        struct lq_guest *guest = events[i].data.ptr;
-        if (guest->state == LQ_GUEST_TOLD) {
-            drain(gate, guest);
-        } else if (guest->stream.tls == NULL) {
-            begin(gate, guest, events[i].events);
+        struct lq_pending_conn *conn = events[i].data.ptr;
+        if (conn->state == LQ_PENDING_ALERTED) {
+            drain(handshaker, conn);
+        } else if (conn->stream.tls == NULL) {
+            begin(handshaker, conn, events[i].events);
         } else {
-            shake(gate, guest);
+            advance(handshaker, conn);
         }
     }
 }
 
 /* ---- Time and room. */
 
-static struct lq_guest *first_in(const struct lq_handshaker *gate, int state)
+static struct lq_pending_conn *first_in(const struct lq_handshaker *handshaker, int state)
 {
-    const struct lq_list *list = &gate->guests[state];
-    return lq_list_is_empty(list) ? NULL : LQ_CONTAINER(list->next, struct lq_guest, in_list);
+    const struct lq_list *list = &handshaker->pending[state];
+    return lq_list_is_empty(list) ? NULL
+                                  : LQ_CONTAINER(list->next, struct lq_pending_conn, in_list);
 }
 
-static bool is_silent(const struct lq_guest *guest)
+static bool is_silent(const struct lq_pending_conn *conn)
 {
     uint8_t first = 0;
-    return guest->stream.tls == NULL &&
-           (recv(guest->stream.fd, &first, 1, MSG_PEEK) != 1 || first != LQ_TLS_FIRST_BYTE);
+    return conn->stream.tls == NULL &&
+           (recv(conn->stream.fd, &first, 1, MSG_PEEK) != 1 || first != LQ_TLS_FIRST_BYTE);
 }
 
-static void expire(struct lq_handshaker *gate, struct lq_guest *guest, uint64_t now_ms)
+static void expire(struct lq_handshaker *handshaker, struct lq_pending_conn *conn, uint64_t now_ms)
 {
-    switch (guest->state) {
-    case LQ_GUEST_COMING:
-        if (is_silent(guest)) {
-            hand_back(gate, guest);
+    switch (conn->state) {
+    case LQ_PENDING_HANDSHAKING:
+        if (is_silent(conn)) {
+            hand_back(handshaker, conn);
             break;
         }
-        (void)lq_tls_fail(&guest->fault, 0, "its handshake was not over after %d s",
+        (void)lq_tls_fail(&conn->fault, 0, "its handshake was not over after %d s",
                           LQ_HANDSHAKE_MS / 1000);
-        drop(gate, guest);
+        drop(handshaker, conn);
         break;
-    case LQ_GUEST_REFUSED:
-        lq_tls_refuse(&guest->stream);
-        move(gate, guest, LQ_GUEST_TOLD, now_ms + LQ_LINGER_MS);
-        watch(gate, guest, gate->begun, EPOLLIN);
+    case LQ_PENDING_REFUSED:
+        lq_tls_refuse(&conn->stream);
+        move(handshaker, conn, LQ_PENDING_ALERTED, now_ms + LQ_LINGER_MS);
+        watch(handshaker, conn, handshaker->active_epoll, EPOLLIN);
         break;
-    case LQ_GUEST_TOLD:
-        drop(gate, guest);
+    case LQ_PENDING_ALERTED:
+        drop(handshaker, conn);
         break;
     }
 }
 
 /* Does what is due; returns for how long nothing more is, as poll takes it. */
-static int keep_time(struct lq_handshaker *gate)
+static int expire_due(struct lq_handshaker *handshaker)
 {
     uint64_t now_ms = lq_clock_ms(), next_ms = LQ_NEVER;
-    for (int state = LQ_GUEST_STATES - 1; state >= 0; state--) {
-        struct lq_guest *guest;
-        while ((guest = first_in(gate, state)) != NULL && guest->until_ms <= now_ms) {
-            expire(gate, guest, now_ms);
+    for (int state = LQ_PENDING_STATES - 1; state >= 0; state--) {
+        struct lq_pending_conn *conn;
+        while ((conn = first_in(handshaker, state)) != NULL && conn->deadline_ms <= now_ms) {
+            expire(handshaker, conn, now_ms);
         }
-        next_ms = guest == NULL ? next_ms : lq_earlier(next_ms, guest->until_ms);
+        next_ms = conn == NULL ? next_ms : lq_earlier(next_ms, conn->deadline_ms);
     }
     return next_ms == LQ_NEVER ? -1 : (int)(next_ms - now_ms);
 }
 
-static void make_room(struct lq_handshaker *gate)
+static void make_room(struct lq_handshaker *handshaker)
 {
-    for (int state = 0; state < LQ_GUEST_STATES && gate->n_guests >= gate->max; state++) {
-        struct lq_guest *guest = first_in(gate, state);
-        if (guest == NULL) {
+    for (int state = 0; state < LQ_PENDING_STATES && handshaker->n_pending >= handshaker->max;
+         state++) {
+        struct lq_pending_conn *conn = first_in(handshaker, state);
+        if (conn == NULL) {
             continue;
         }
-        if (state == LQ_GUEST_REFUSED) {
-            lq_tls_refuse(&guest->stream);
-        } else if (state == LQ_GUEST_COMING) {
-            (void)lq_tls_fail(&guest->fault, 0, "it was the oldest of %zu in their handshake",
-                              gate->max);
+        if (state == LQ_PENDING_REFUSED) {
+            lq_tls_refuse(&conn->stream);
+        } else if (state == LQ_PENDING_HANDSHAKING) {
+            (void)lq_tls_fail(&conn->fault, 0, "it was the oldest of %zu in their handshake",
+                              handshaker->max);
         }
-        drop(gate, guest);
+        drop(handshaker, conn);
     }
 }
 
 /* False: the gate stops. */
-static bool answer_bell(struct lq_handshaker *gate)
+static bool accept_added(struct lq_handshaker *handshaker)
 {
     struct lq_list added, *member;
-    eventfd_t rings;
+    eventfd_t count;
     bool is_stopping;
-    (void)eventfd_read(gate->bell, &rings);
+    (void)eventfd_read(handshaker->wakeup_fd, &count);
     lq_list_init(&added);
-    LQ_CHECK(pthread_mutex_lock(&gate->mutex) == 0);
-    lq_list_splice(&added, &gate->added);
-    is_stopping = gate->is_stopping;
-    LQ_CHECK(pthread_mutex_unlock(&gate->mutex) == 0);
+    LQ_CHECK(pthread_mutex_lock(&handshaker->mutex) == 0);
+    lq_list_splice(&added, &handshaker->added);
+    is_stopping = handshaker->is_stopping;
+    LQ_CHECK(pthread_mutex_unlock(&handshaker->mutex) == 0);
     while ((member = lq_list_take(&added)) != NULL) {
-        struct lq_guest *guest = LQ_CONTAINER(member, struct lq_guest, in_list);
-        make_room(gate);
-        gate->n_guests++;
-        guest->stream = lq_stream_tcp(guest->stream.fd);
-        lq_stream_address(guest->stream.fd, guest->address);
-        move(gate, guest, LQ_GUEST_COMING, lq_clock_ms() + LQ_HANDSHAKE_MS);
-        watch(gate, guest, gate->fresh, EPOLLIN | EPOLLRDHUP);
+        struct lq_pending_conn *conn = LQ_CONTAINER(member, struct lq_pending_conn, in_list);
+        make_room(handshaker);
+        handshaker->n_pending++;
+        conn->stream = lq_stream_tcp(conn->stream.fd);
+        lq_stream_address(conn->stream.fd, conn->address);
+        move(handshaker, conn, LQ_PENDING_HANDSHAKING, lq_clock_ms() + LQ_HANDSHAKE_MS);
+        watch(handshaker, conn, handshaker->new_epoll, EPOLLIN | EPOLLRDHUP);
     }
     return !is_stopping;
 }
 
 void *lq_handshaker_run(void *context)
 {
-    struct lq_handshaker *gate = context;
-    struct pollfd polled[] = {
-        {gate->bell, POLLIN, 0}, {gate->begun, POLLIN, 0}, {gate->fresh, POLLIN, 0}};
+    struct lq_handshaker *handshaker = context;
+    struct pollfd polled[] = {{handshaker->wakeup_fd, POLLIN, 0},
+                              {handshaker->active_epoll, POLLIN, 0},
+                              {handshaker->new_epoll, POLLIN, 0}};
     (void)pthread_setname_np(pthread_self(), "lq-gate");
-    while (answer_bell(gate)) {
-        serve(gate, gate->begun, BEGUN);
-        serve(gate, gate->fresh, 1);
-        (void)poll(polled, 3, keep_time(gate));
+    while (accept_added(handshaker)) {
+        serve(handshaker, handshaker->active_epoll, ACTIVE_PER_NEW);
+        serve(handshaker, handshaker->new_epoll, 1);
+        (void)poll(polled, 3, expire_due(handshaker));
     }
     return NULL;
 }

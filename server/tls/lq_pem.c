@@ -40,13 +40,13 @@ static const char *add_block(struct lq_pem *pem, const gnutls_datum_t *block)
                : "a block in it is neither CERTIFICATE nor X509 CRL";
 }
 
-static bool has_only_remarks(const gnutls_datum_t *text)
+static bool has_only_comments(const gnutls_datum_t *text)
 {
-    bool is_remark = false;
+    bool is_comment = false;
     for (unsigned i = 0; i < text->size; i++) {
         unsigned char byte = text->data[i];
-        is_remark = byte == '#' || (is_remark && byte != '\n');
-        if (!is_remark && byte != ' ' && byte != '\t' && byte != '\r' && byte != '\n') {
+        is_comment = byte == '#' || (is_comment && byte != '\n');
+        if (!is_comment && byte != ' ' && byte != '\t' && byte != '\r' && byte != '\n') {
             return false;
         }
     }
@@ -89,7 +89,7 @@ const char *lq_pem_read(struct lq_pem *pem, const gnutls_datum_t *text)
         }
         at = next;
     }
-    return pem->n_certs + pem->n_crls > 0 || has_only_remarks(text)
+    return pem->n_certs + pem->n_crls > 0 || has_only_comments(text)
                ? NULL
                : "it has no certificate in PEM form (-----BEGIN CERTIFICATE-----)";
 }

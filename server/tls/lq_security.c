@@ -11,7 +11,7 @@
 #define WARN_DAYS 14
 #define WARN_MS   3600000
 
-const char *lq_port_word(enum lq_port_kind port)
+const char *lq_port_name(enum lq_port_kind port)
 {
     static const char *const words[LQ_PORTS] = {"client", "peer", "admin"};
     return words[port];
@@ -31,7 +31,7 @@ void lq_security_refused(struct lq_security *security, enum lq_port_kind port, c
     const char *msg = lq_client_log_take(security->notices, LQ_NOTICE_REFUSED);
     security->n_refused[port]++;
     if (msg != NULL) {
-        lq_log(LQ_LOG_WARN, msg, LQ_TEXT("port", lq_port_word(port)), LQ_TEXT("address", address),
+        lq_log(LQ_LOG_WARN, msg, LQ_TEXT("port", lq_port_name(port)), LQ_TEXT("address", address),
                LQ_TEXT("why", why), LQ_TEXT(names[0] == '\0' ? NULL : "claims", names));
     }
 }
@@ -67,7 +67,7 @@ const char *lq_security_objection(struct lq_security *security, enum lq_port_kin
 {
     const struct lq_identity *identity = lq_tls_identity(stream);
     const char *why =
-        identity == NULL ? NULL : lq_trust_store_objection(security->trust, port, identity);
+        identity == NULL ? NULL : lq_trust_store_recheck(security->trust, port, identity);
     char address[LQ_STREAM_ADDRESS];
     if (why != NULL) {
         lq_stream_address(stream->fd, address);
@@ -80,7 +80,7 @@ const char *lq_security_objection(struct lq_security *security, enum lq_port_kin
 
 /* ---- Time. */
 
-static void warn_of_end(const char *which, int64_t ends_s)
+static void warn_of_expiry(const char *which, int64_t ends_s)
 {
     int64_t days = lq_security_days(ends_s);
     char date[LQ_CERTIFICATE_DATE];
@@ -96,15 +96,15 @@ static void warn_of_end(const char *which, int64_t ends_s)
 static void warn(struct lq_security *security)
 {
     security->warn_at_ms = lq_clock_ms() + WARN_MS;
-    warn_of_end("cert", security->trust->ends_s);
-    warn_of_end("ca", security->trust->ca_ends_s);
+    warn_of_expiry("cert", security->trust->ends_s);
+    warn_of_expiry("ca", security->trust->ca_ends_s);
     if (security->config->plain) {
         lq_log(LQ_LOG_WARN, "connections without TLS are taken too, and may do all",
                LQ_TEXT("advice", "take the option plain away once all have certificates"));
     }
 }
 
-static void look_at_all(struct lq_security *security)
+static void recheck_all(struct lq_security *security)
 {
     security->first_end_s = INT64_MAX;
     security->on_change(security->context);
@@ -117,13 +117,13 @@ static void on_second(uv_timer_t *timer)
         warn(security);
     }
     if (lq_trust_store_now_s() > security->first_end_s) {
-        look_at_all(security);
+        recheck_all(security);
     }
 }
 
 /* ---- Reading the files. */
 
-static void tell(struct lq_security *security, const char *msg)
+static void log_loaded(struct lq_security *security, const char *msg)
 {
     const struct lq_trust_store *trust = security->trust;
     char date[LQ_CERTIFICATE_DATE];
@@ -168,9 +168,9 @@ static void on_read(void *context)
     } else {
         security->reload_error.text[0] = '\0';
         security->trust = security->read;
-        look_at_all(security);
+        recheck_all(security);
         lq_trust_store_drop(before);
-        tell(security, "certificates and rights were reloaded");
+        log_loaded(security, "certificates and rights were reloaded");
     }
     if (security->reads_again) {
         lq_security_reload(security);
@@ -197,7 +197,7 @@ bool lq_security_start(struct lq_security *security, uv_loop_t *loop)
         return false;
     }
     LQ_CHECK(uv_timer_start(&security->timer, on_second, 1000, 1000) == 0);
-    tell(security, "TLS is on");
+    log_loaded(security, "TLS is on");
     return true;
 }
 

@@ -65,6 +65,6 @@ void lq_security_broken(struct lq_security *security, enum lq_port_kind port,
 /* Whole days until then, rounded down. */
 int64_t lq_security_days(int64_t ends_s);
 
-const char *lq_port_word(enum lq_port_kind port);
+const char *lq_port_name(enum lq_port_kind port);
 
 #endif

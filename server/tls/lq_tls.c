@@ -15,8 +15,8 @@
 #define RECORD_BYTES ((size_t)16384)
 
 /* Of one read: at least a whole record with all that is around it. */
-#define SEALED_MIN (RECORD_BYTES + 2048 + 5)
-#define SEALED_MAX ((size_t)65536)
+#define CIPHERTEXT_MIN (RECORD_BYTES + 2048 + 5)
+#define CIPHERTEXT_MAX ((size_t)65536)
 
 /* Of one write. */
 #define WRITE_MAX (16 * RECORD_BYTES)
@@ -26,7 +26,7 @@ static size_t least(size_t a, size_t b)
     return a < b ? a : b;
 }
 
-static bool is_passing(int error)
+static bool is_transient(int error)
 {
     return error == EAGAIN || error == EINTR;
 }
@@ -46,29 +46,29 @@ static void drop_front(struct lq_buffer *buffer, size_t len)
 static ssize_t pull(void *context, void *bytes, size_t cap)
 {
     struct lq_tls *tls = context;
-    size_t len = least(cap, tls->sealed.len);
-    if (!tls->is_shaken) {
+    size_t len = least(cap, tls->ciphertext.len);
+    if (!tls->is_established) {
         ssize_t n = recv(tls->fd, bytes, cap, 0);
         const uint8_t *body = bytes;
-        tls->open_alert = n == 2 && body[0] == GNUTLS_AL_FATAL ? body[1] : 0;
-        tls->read_error = n < 0 && !is_passing(errno) ? errno : 0;
+        tls->plaintext_alert = n == 2 && body[0] == GNUTLS_AL_FATAL ? body[1] : 0;
+        tls->read_error = n < 0 && !is_transient(errno) ? errno : 0;
         return n;
     }
     if (len == 0) {
         errno = EAGAIN;
         return -1;
     }
-    memcpy(bytes, tls->sealed.bytes, len);
-    tls->sealed = (struct lq_view){tls->sealed.bytes + len, tls->sealed.len - len};
+    memcpy(bytes, tls->ciphertext.bytes, len);
+    tls->ciphertext = (struct lq_view){tls->ciphertext.bytes + len, tls->ciphertext.len - len};
     return (ssize_t)len;
 }
 
 /* Decrypts all that came; what does not fit is kept. */
-static size_t unseal(struct lq_tls *tls, uint8_t *ret_bytes, size_t cap)
+static size_t decrypt(struct lq_tls *tls, uint8_t *ret_bytes, size_t cap)
 {
     size_t len = 0;
-    while (tls->sealed.len > 0 && tls->end == LQ_STREAM_OK) {
-        size_t before = tls->sealed.len;
+    while (tls->ciphertext.len > 0 && tls->end == LQ_STREAM_OK) {
+        size_t before = tls->ciphertext.len;
         gnutls_packet_t packet = NULL;
         gnutls_datum_t plain;
         ssize_t n = gnutls_record_recv_packet(tls->session, &packet);
@@ -83,27 +83,28 @@ static size_t unseal(struct lq_tls *tls, uint8_t *ret_bytes, size_t cap)
         } else if (n == 0) {
             tls->end = LQ_STREAM_EOF;
         } else if ((n != GNUTLS_E_AGAIN && n != GNUTLS_E_WARNING_ALERT_RECEIVED) ||
-                   tls->sealed.len == before) {
+                   tls->ciphertext.len == before) {
             lq_tls_explain(tls, (int)n);
             tls->end = LQ_STREAM_BROKEN;
             tls->read_error = EPROTO;
         }
         gnutls_packet_deinit(packet);
     }
-    tls->sealed = (struct lq_view){0};
+    tls->ciphertext = (struct lq_view){0};
     return len;
 }
 
 /* An end without close_notify is an end like any other: frames tell themselves when they are whole. */
 static size_t receive(struct lq_tls *tls, uint8_t *ret_bytes, size_t cap)
 {
-    static _Thread_local uint8_t sealed[SEALED_MAX];
-    ssize_t n = recv(tls->fd, sealed, cap < SEALED_MIN ? SEALED_MIN : least(cap, SEALED_MAX), 0);
+    static _Thread_local uint8_t ciphertext[CIPHERTEXT_MAX];
+    ssize_t n = recv(tls->fd, ciphertext,
+                     cap < CIPHERTEXT_MIN ? CIPHERTEXT_MIN : least(cap, CIPHERTEXT_MAX), 0);
     if (n > 0) {
-        tls->sealed = (struct lq_view){sealed, (size_t)n};
-        return unseal(tls, ret_bytes, cap);
+        tls->ciphertext = (struct lq_view){ciphertext, (size_t)n};
+        return decrypt(tls, ret_bytes, cap);
     }
-    if (n == 0 || !is_passing(errno)) {
+    if (n == 0 || !is_transient(errno)) {
         tls->end = n == 0 ? LQ_STREAM_EOF : LQ_STREAM_BROKEN;
         tls->read_error = errno;
     }
@@ -115,7 +116,7 @@ static enum lq_stream_result tls_read(struct lq_stream *stream, uint8_t *ret_byt
 {
     struct lq_tls *tls = stream->tls;
     size_t len = least(cap, tls->in.len);
-    LQ_CHECK(tls->is_shaken && cap > 0);
+    LQ_CHECK(tls->is_established && cap > 0);
     if (len > 0) {
         memcpy(ret_bytes, tls->in.bytes, len);
         drop_front(&tls->in, len);
@@ -133,10 +134,10 @@ static enum lq_stream_result tls_read(struct lq_stream *stream, uint8_t *ret_byt
 
 /* ---- Writing. */
 
-static size_t give(struct lq_tls *tls, const void *bytes, size_t len)
+static size_t send_some(struct lq_tls *tls, const void *bytes, size_t len)
 {
     ssize_t n = send(tls->fd, bytes, len, MSG_NOSIGNAL);
-    if (n < 0 && !is_passing(errno)) {
+    if (n < 0 && !is_transient(errno)) {
         tls->write_error = errno;
     }
     return n < 0 ? 0 : (size_t)n;
@@ -146,9 +147,9 @@ static size_t give(struct lq_tls *tls, const void *bytes, size_t len)
 static ssize_t push(void *context, const void *bytes, size_t len)
 {
     struct lq_tls *tls = context;
-    size_t given = tls->is_shaken && tls->out.len == 0 ? give(tls, bytes, len) : 0;
-    if (given < len) {
-        lq_buffer_add(&tls->out, (const uint8_t *)bytes + given, len - given);
+    size_t sent = tls->is_established && tls->out.len == 0 ? send_some(tls, bytes, len) : 0;
+    if (sent < len) {
+        lq_buffer_add(&tls->out, (const uint8_t *)bytes + sent, len - sent);
     }
     return (ssize_t)len;
 }
@@ -156,7 +157,7 @@ static ssize_t push(void *context, const void *bytes, size_t len)
 enum lq_stream_result lq_tls_flush(struct lq_tls *tls)
 {
     if (tls->out.len > 0 && tls->write_error == 0) {
-        drop_front(&tls->out, give(tls, tls->out.bytes, tls->out.len));
+        drop_front(&tls->out, send_some(tls, tls->out.bytes, tls->out.len));
     }
     return tls->write_error != 0 ? LQ_STREAM_BROKEN
            : tls->out.len > 0    ? LQ_STREAM_BLOCKED
@@ -164,7 +165,7 @@ enum lq_stream_result lq_tls_flush(struct lq_tls *tls)
 }
 
 /* Encrypts one record of what stands behind the first `skip` bytes; false if nothing does. */
-static bool seal(struct lq_tls *tls, const struct lq_view *views, size_t n, size_t skip)
+static bool encrypt_record(struct lq_tls *tls, const struct lq_view *views, size_t n, size_t skip)
 {
     static _Thread_local uint8_t plain[RECORD_BYTES];
     size_t len = 0;
@@ -194,11 +195,11 @@ static enum lq_stream_result tls_write(struct lq_stream *stream, const struct lq
     struct lq_tls *tls = stream->tls;
     enum lq_stream_result result;
     size_t len = 0;
-    LQ_CHECK(tls->is_shaken);
+    LQ_CHECK(tls->is_established);
     while ((result = lq_tls_flush(tls)) == LQ_STREAM_OK) {
         len += tls->out_plain_len;
         tls->out_plain_len = 0;
-        if (len >= WRITE_MAX || !seal(tls, views, n, len)) {
+        if (len >= WRITE_MAX || !encrypt_record(tls, views, n, len)) {
             break;
         }
     }
@@ -211,7 +212,7 @@ static enum lq_stream_result tls_write(struct lq_stream *stream, const struct lq
 /* A record that is not counted as written is never finished. */
 static void tls_shutdown(struct lq_stream *stream)
 {
-    if (stream->tls->is_shaken && stream->tls->out.len == 0) {
+    if (stream->tls->is_established && stream->tls->out.len == 0) {
         (void)gnutls_bye(stream->tls->session, GNUTLS_SHUT_WR);
     }
     (void)shutdown(stream->fd, SHUT_WR);

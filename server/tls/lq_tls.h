@@ -11,10 +11,10 @@
 
 enum lq_shake {
     LQ_SHAKE_DONE,
-    LQ_SHAKE_READ,   /* go on when the descriptor can be read */
-    LQ_SHAKE_WRITE,  /* or written */
-    LQ_SHAKE_FAILED, /* one side refuses the other: see lq_tls_fault */
-    LQ_SHAKE_ENDED,  /* the other side left without a word; errno is 0 unless it broke */
+    LQ_SHAKE_READ,           /* go on when the descriptor can be read */
+    LQ_HANDSHAKE_WANT_WRITE, /* or written */
+    LQ_SHAKE_FAILED,         /* one side refuses the other: see lq_tls_fault */
+    LQ_HANDSHAKE_CLOSED,     /* the other side left without a word; errno is 0 unless it broke */
 };
 
 /* Put TLS over a plain stream of which nothing was read; closing the stream frees all. Who dials
@@ -36,6 +36,6 @@ void lq_tls_refuse(struct lq_stream *stream);
 const struct lq_identity *lq_tls_identity(const struct lq_stream *stream);
 
 /* Whether the other side's certificate is for that host. */
-bool lq_tls_is_of(const struct lq_stream *stream, const char *host);
+bool lq_tls_matches_host(const struct lq_stream *stream, const char *host);
 
 #endif

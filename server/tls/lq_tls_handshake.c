@@ -51,8 +51,9 @@ void lq_tls_explain(struct lq_tls *tls, int code)
     bool is_new = gnutls_protocol_get_version(tls->session) == GNUTLS_TLS1_3;
     if (code == GNUTLS_E_FATAL_ALERT_RECEIVED || code == GNUTLS_E_WARNING_ALERT_RECEIVED) {
         explain_alert(gnutls_alert_get(tls->session), &fault);
-    } else if (code == GNUTLS_E_DECRYPTION_FAILED && tls->open_alert != 0) { /* as OpenSSL does */
-        explain_alert((gnutls_alert_description_t)tls->open_alert, &fault);
+    } else if (code == GNUTLS_E_DECRYPTION_FAILED &&
+               tls->plaintext_alert != 0) { /* as OpenSSL does */
+        explain_alert((gnutls_alert_description_t)tls->plaintext_alert, &fault);
     } else if (code == GNUTLS_E_CERTIFICATE_REQUIRED || code == GNUTLS_E_NO_CERTIFICATE_FOUND) {
         (void)lq_tls_fail(&fault,
                           is_new ? GNUTLS_A_CERTIFICATE_REQUIRED : GNUTLS_A_HANDSHAKE_FAILURE,
@@ -98,12 +99,13 @@ static bool read_chain(gnutls_session_t session, struct lq_pem *chain)
     return is_read;
 }
 
-static bool judge(struct lq_tls *tls, const struct lq_pem *chain, struct lq_tls_fault *ret_fault)
+static bool verify_peer(struct lq_tls *tls, const struct lq_pem *chain,
+                        struct lq_tls_fault *ret_fault)
 {
     lq_free(tls->identity);
     tls->identity = lq_trust_store_judge(tls->trust, tls->port, chain, ret_fault);
     return tls->identity != NULL &&
-           (tls->host == NULL || lq_certificate_is_of(chain->certs[0], tls->host) ||
+           (tls->host == NULL || lq_certificate_matches_host(chain->certs[0], tls->host) ||
             lq_tls_fail(ret_fault, GNUTLS_A_BAD_CERTIFICATE,
                         "its certificate does not name the host %s", tls->host));
 }
@@ -115,7 +117,7 @@ static int on_certificate(gnutls_session_t session)
     struct lq_tls_fault fault = {0};
     struct lq_pem chain = {0};
     bool is_good = read_chain(session, &chain)
-                       ? chain.n_certs == 0 || judge(tls, &chain, &fault)
+                       ? chain.n_certs == 0 || verify_peer(tls, &chain, &fault)
                        : lq_tls_fail(&fault, GNUTLS_A_BAD_CERTIFICATE,
                                      "its certificate is malformed, or its chain longer than 8");
     lq_pem_done(&chain);
@@ -127,14 +129,14 @@ static int on_certificate(gnutls_session_t session)
 
 const struct lq_identity *lq_tls_identity(const struct lq_stream *stream)
 {
-    return stream->tls == NULL || !stream->tls->is_shaken ? NULL : stream->tls->identity;
+    return stream->tls == NULL || !stream->tls->is_established ? NULL : stream->tls->identity;
 }
 
-bool lq_tls_is_of(const struct lq_stream *stream, const char *host)
+bool lq_tls_matches_host(const struct lq_stream *stream, const char *host)
 {
     struct lq_pem chain = {0};
     bool is_of = lq_tls_identity(stream) != NULL && read_chain(stream->tls->session, &chain) &&
-                 chain.n_certs > 0 && lq_certificate_is_of(chain.certs[0], host);
+                 chain.n_certs > 0 && lq_certificate_matches_host(chain.certs[0], host);
     lq_pem_done(&chain);
     return is_of;
 }
@@ -175,26 +177,26 @@ void lq_tls_dial(struct lq_stream *stream, struct lq_trust_store *trust, const c
 enum lq_shake lq_tls_shake(struct lq_stream *stream)
 {
     struct lq_tls *tls = stream->tls;
-    int code = tls->is_shaken ? 0 : gnutls_handshake(tls->session);
+    int code = tls->is_established ? 0 : gnutls_handshake(tls->session);
     if (code == 0 && (tls->fault != NULL || (tls->identity == NULL && needs_certificate(tls)))) {
         code = GNUTLS_E_CERTIFICATE_REQUIRED;
     }
     if (code == GNUTLS_E_PREMATURE_TERMINATION || code == GNUTLS_E_PULL_ERROR ||
         code == GNUTLS_E_SESSION_EOF) {
         errno = tls->read_error;
-        return LQ_SHAKE_ENDED;
+        return LQ_HANDSHAKE_CLOSED;
     }
     if (code != 0 && code != GNUTLS_E_AGAIN && code != GNUTLS_E_INTERRUPTED) {
         lq_tls_explain(tls, code);
         return LQ_SHAKE_FAILED;
     }
-    tls->is_shaken = code == 0;
+    tls->is_established = code == 0;
     if (lq_tls_flush(tls) == LQ_STREAM_BROKEN) {
         errno = tls->write_error;
-        return LQ_SHAKE_ENDED;
+        return LQ_HANDSHAKE_CLOSED;
     }
-    if (tls->out.len > 0 || !tls->is_shaken) {
-        return tls->out.len > 0 ? LQ_SHAKE_WRITE : LQ_SHAKE_READ;
+    if (tls->out.len > 0 || !tls->is_established) {
+        return tls->out.len > 0 ? LQ_HANDSHAKE_WANT_WRITE : LQ_SHAKE_READ;
     }
     gnutls_credentials_clear(
         tls->session); /* so that an old connection keeps no old trust in memory */

@@ -8,12 +8,12 @@
 struct lq_tls {
     gnutls_session_t session;
     int fd;
-    bool is_shaken;
+    bool is_established;
     uint8_t
-        open_alert; /* the latest record of the handshake was this alert, not encrypted; else 0 */
+        plaintext_alert; /* the latest record of the handshake was this alert, not encrypted; else 0 */
     enum lq_stream_result end; /* of the input, behind `in`; OK: it has none yet */
     int read_error, write_error;
-    struct lq_view sealed;        /* during a read: what came, and is not decrypted yet */
+    struct lq_view ciphertext;    /* during a read: what came, and is not decrypted yet */
     struct lq_buffer in;          /* decrypted, and more than was asked for */
     struct lq_buffer out;         /* encrypted, and not taken by the kernel */
     size_t out_plain_len;         /* what that stands for */

@@ -25,9 +25,9 @@ int64_t lq_trust_store_now_s(void)
     return (int64_t)(lq_clock_wall_us() / 1000000);
 }
 
-int lq_cert_mark_compare(const void *one, const void *other)
+int lq_cert_id_compare(const void *one, const void *other)
 {
-    return memcmp(one, other, sizeof(struct lq_cert_mark));
+    return memcmp(one, other, sizeof(struct lq_cert_id));
 }
 
 const struct lq_anchors *lq_trust_store_anchors(const struct lq_trust_store *trust,
@@ -36,8 +36,8 @@ const struct lq_anchors *lq_trust_store_anchors(const struct lq_trust_store *tru
     return port == LQ_PORT_PEER && trust->peers.n > 0 ? &trust->peers : &trust->clients;
 }
 
-bool lq_trust_store_is_in_time(const struct lq_pem *chain, int64_t *ret_ends_s,
-                               struct lq_tls_fault *ret_fault)
+bool lq_trust_store_check_validity(const struct lq_pem *chain, int64_t *ret_ends_s,
+                                   struct lq_tls_fault *ret_fault)
 {
     int64_t now_s = lq_trust_store_now_s(), first_s = INT64_MAX;
     for (unsigned i = 0; i < chain->n_certs; i++) {
@@ -64,11 +64,11 @@ bool lq_trust_store_is_in_time(const struct lq_pem *chain, int64_t *ret_ends_s,
 static bool has_usage(gnutls_x509_crt_t cert, enum lq_port_kind port,
                       struct lq_tls_fault *ret_fault)
 {
-    if (!lq_certificate_is_for(cert, GNUTLS_KP_TLS_WWW_CLIENT)) {
+    if (!lq_certificate_has_purpose(cert, GNUTLS_KP_TLS_WWW_CLIENT)) {
         return lq_tls_fail(ret_fault, GNUTLS_A_UNSUPPORTED_CERTIFICATE,
                            "its certificate lacks the key usage clientAuth, or digitalSignature");
     }
-    return port != LQ_PORT_PEER || lq_certificate_is_for(cert, GNUTLS_KP_TLS_WWW_SERVER) ||
+    return port != LQ_PORT_PEER || lq_certificate_has_purpose(cert, GNUTLS_KP_TLS_WWW_SERVER) ||
            lq_tls_fail(ret_fault, GNUTLS_A_UNSUPPORTED_CERTIFICATE,
                        "its certificate is a client's, not a node's: it lacks the key usage "
                        "serverAuth");
@@ -131,16 +131,16 @@ static const struct lq_anchor *find_anchor(const struct lq_trust_store *trust,
 static struct lq_identity *identity_of(const struct lq_pem *chain, const struct lq_anchor *anchor,
                                        const char *names, int64_t ends_s)
 {
-    size_t n_marks = 2 * ((size_t)chain->n_certs + 1), names_len = strlen(names);
+    size_t n_ids = 2 * ((size_t)chain->n_certs + 1), names_len = strlen(names);
     struct lq_identity *identity =
-        lq_malloc(sizeof *identity + n_marks * sizeof(struct lq_cert_mark) + names_len + 1);
+        lq_malloc(sizeof *identity + n_ids * sizeof(struct lq_cert_id) + names_len + 1);
     bool is_whole = names_len > 0;
-    identity->names = memcpy(identity->marks + n_marks, names, names_len + 1);
+    identity->names = memcpy(identity->ids + n_ids, names, names_len + 1);
     identity->ends_s = anchor->ends_s < ends_s ? anchor->ends_s : ends_s;
-    identity->n_marks = n_marks;
-    memcpy(identity->marks, anchor->marks, sizeof anchor->marks);
+    identity->n_ids = n_ids;
+    memcpy(identity->ids, anchor->ids, sizeof anchor->ids);
     for (size_t i = 0; i < chain->n_certs && is_whole; i++) {
-        is_whole = lq_certificate_marks(chain->certs[i], identity->marks + 2 * (i + 1));
+        is_whole = lq_certificate_ids(chain->certs[i], identity->ids + 2 * (i + 1));
     }
     if (!is_whole) {
         lq_free(identity);
@@ -151,9 +151,9 @@ static struct lq_identity *identity_of(const struct lq_pem *chain, const struct 
 
 static bool is_revoked(const struct lq_trust_store *trust, const struct lq_identity *identity)
 {
-    for (size_t i = 0; i < identity->n_marks && trust->n_revoked > 0; i++) {
-        if (bsearch(&identity->marks[i], trust->revoked, trust->n_revoked,
-                    sizeof(struct lq_cert_mark), lq_cert_mark_compare) != NULL) {
+    for (size_t i = 0; i < identity->n_ids && trust->n_revoked > 0; i++) {
+        if (bsearch(&identity->ids[i], trust->revoked, trust->n_revoked, sizeof(struct lq_cert_id),
+                    lq_cert_id_compare) != NULL) {
             return true;
         }
     }
@@ -169,7 +169,7 @@ struct lq_identity *lq_trust_store_judge(const struct lq_trust_store *trust, enu
     int64_t ends_s = 0;
     lq_certificate_names(chain->certs[0], names);
     (void)snprintf(ret_fault->names, sizeof ret_fault->names, "%.*s", LQ_TLS_WHY - 1, names);
-    if (!lq_trust_store_is_in_time(chain, &ends_s, ret_fault)) {
+    if (!lq_trust_store_check_validity(chain, &ends_s, ret_fault)) {
         return NULL;
     }
     anchor = find_anchor(trust, port, chain, ret_fault);
@@ -190,8 +190,8 @@ struct lq_identity *lq_trust_store_judge(const struct lq_trust_store *trust, enu
     return identity;
 }
 
-const char *lq_trust_store_objection(const struct lq_trust_store *trust, enum lq_port_kind port,
-                                     const struct lq_identity *identity)
+const char *lq_trust_store_recheck(const struct lq_trust_store *trust, enum lq_port_kind port,
+                                   const struct lq_identity *identity)
 {
     const struct lq_anchors *anchors = lq_trust_store_anchors(trust, port);
     if (lq_trust_store_now_s() > identity->ends_s) {
@@ -201,7 +201,7 @@ const char *lq_trust_store_objection(const struct lq_trust_store *trust, enum lq
         return "its certificate is revoked";
     }
     for (size_t i = 0; i < anchors->n; i++) {
-        if (lq_cert_mark_compare(&anchors->items[i].marks[0], &identity->marks[0]) == 0) {
+        if (lq_cert_id_compare(&anchors->items[i].ids[0], &identity->ids[0]) == 0) {
             return NULL;
         }
     }

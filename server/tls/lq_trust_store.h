@@ -28,7 +28,7 @@ enum lq_port_kind {
 /* Each CA has a list of its own, so that it is known which of them a connection depends on. */
 struct lq_anchor {
     gnutls_x509_trust_list_t list;
-    struct lq_cert_mark marks[2];
+    struct lq_cert_id ids[2];
     int64_t ends_s;
 };
 
@@ -39,11 +39,11 @@ struct lq_anchors {
 };
 
 struct lq_trust_store {
-    atomic_uint n_users;
+    atomic_uint n_refs;
     gnutls_certificate_credentials_t credentials;
     gnutls_priority_t priority;
     struct lq_anchors clients, peers; /* without peer_ca, the first are for both */
-    struct lq_cert_mark *revoked;     /* sorted */
+    struct lq_cert_id *revoked;       /* sorted */
     size_t n_revoked;
     bool is_revoked_empty; /* that file has no byte, as while it is overwritten */
     struct lq_acl *rights; /* NULL: all may do all */
@@ -56,8 +56,8 @@ struct lq_trust_store {
 struct lq_identity {
     const char *names; /* see lq_certificate_names; not empty */
     int64_t ends_s;
-    size_t n_marks;
-    struct lq_cert_mark marks[]; /* those of its CA first */
+    size_t n_ids;
+    struct lq_cert_id ids[]; /* those of its CA first */
 };
 
 /* Why a connection is refused. */
@@ -85,17 +85,17 @@ struct lq_identity *lq_trust_store_judge(const struct lq_trust_store *trust, enu
                                          struct lq_tls_fault *ret_fault);
 
 /* The part of that which is about time; `ret_ends_s` is when the first of the chain ends. */
-bool lq_trust_store_is_in_time(const struct lq_pem *chain, int64_t *ret_ends_s,
-                               struct lq_tls_fault *ret_fault);
+bool lq_trust_store_check_validity(const struct lq_pem *chain, int64_t *ret_ends_s,
+                                   struct lq_tls_fault *ret_fault);
 
 /* Why one who was accepted, perhaps by an earlier trust, is so no longer; NULL: it is. */
-const char *lq_trust_store_objection(const struct lq_trust_store *trust, enum lq_port_kind port,
-                                     const struct lq_identity *identity);
+const char *lq_trust_store_recheck(const struct lq_trust_store *trust, enum lq_port_kind port,
+                                   const struct lq_identity *identity);
 
 /* The wall clock, by which certificates count. */
 int64_t lq_trust_store_now_s(void);
 
-int lq_cert_mark_compare(const void *one, const void *other);
+int lq_cert_id_compare(const void *one, const void *other);
 
 /* Fills a fault but for its names; returns false. */
 __attribute__((format(printf, 3, 4))) bool lq_tls_fail(struct lq_tls_fault *ret_fault,

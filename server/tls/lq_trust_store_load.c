@@ -29,7 +29,7 @@ struct loading {
 };
 
 /* Takes the text of one file; returns NULL, or why it can't be used. */
-typedef const char *take_fn(struct loading *loading, const gnutls_datum_t *text);
+typedef const char *parse_fn(struct loading *loading, const gnutls_datum_t *text);
 
 /* ---- Each file. */
 
@@ -42,13 +42,13 @@ static const char *read_certificates(struct lq_pem *pem, const gnutls_datum_t *t
     return why == NULL && pem->n_certs == 0 ? "it has no certificate" : why;
 }
 
-static const char *take_cert(struct loading *loading, const gnutls_datum_t *text)
+static const char *parse_cert(struct loading *loading, const gnutls_datum_t *text)
 {
     const char *why = read_certificates(&loading->own, text);
     return why == NULL && loading->own.n_certs > LQ_CHAIN_MAX ? "its chain is longer than 8" : why;
 }
 
-static const char *take_key(struct loading *loading, const gnutls_datum_t *text)
+static const char *parse_key(struct loading *loading, const gnutls_datum_t *text)
 {
     gnutls_x509_privkey_t key;
     const char *why = NULL;
@@ -70,8 +70,8 @@ static const char *take_key(struct loading *loading, const gnutls_datum_t *text)
     return why;
 }
 
-static const char *take_anchors(struct lq_trust_store *trust, struct lq_anchors *anchors,
-                                const gnutls_datum_t *text)
+static const char *parse_anchors(struct lq_trust_store *trust, struct lq_anchors *anchors,
+                                 const gnutls_datum_t *text)
 {
     const char *why = read_certificates(&anchors->pem, text);
     if (why != NULL) {
@@ -87,7 +87,7 @@ static const char *take_anchors(struct lq_trust_store *trust, struct lq_anchors 
             return "a certificate in it is not that of a CA";
         }
         if (gnutls_x509_trust_list_add_cas(anchor->list, &cert, 1, 0) != 1 ||
-            !lq_certificate_marks(cert, anchor->marks)) {
+            !lq_certificate_ids(cert, anchor->ids)) {
             return "a certificate in it is damaged";
         }
         anchor->ends_s = gnutls_x509_crt_get_expiration_time(cert);
@@ -96,18 +96,18 @@ static const char *take_anchors(struct lq_trust_store *trust, struct lq_anchors 
     return NULL;
 }
 
-static const char *take_ca(struct loading *loading, const gnutls_datum_t *text)
+static const char *parse_ca(struct loading *loading, const gnutls_datum_t *text)
 {
-    return take_anchors(loading->trust, &loading->trust->clients, text);
+    return parse_anchors(loading->trust, &loading->trust->clients, text);
 }
 
-static const char *take_peer_ca(struct loading *loading, const gnutls_datum_t *text)
+static const char *parse_peer_ca(struct loading *loading, const gnutls_datum_t *text)
 {
-    return take_anchors(loading->trust, &loading->trust->peers, text);
+    return parse_anchors(loading->trust, &loading->trust->peers, text);
 }
 
 /* Neither its signature nor its age counts: it only locks out, and the operator put it there. */
-static bool add_crl(struct lq_buffer *marks, gnutls_x509_crl_t crl)
+static bool add_crl(struct lq_buffer *ids, gnutls_x509_crl_t crl)
 {
     gnutls_x509_crl_iter_t at = NULL;
     gnutls_datum_t issuer = {0};
@@ -117,8 +117,8 @@ static bool add_crl(struct lq_buffer *marks, gnutls_x509_crl_t crl)
         size_t len = sizeof serial;
         code = gnutls_x509_crl_iter_crt_serial(crl, &at, serial, &len, NULL);
         if (code >= 0) {
-            struct lq_cert_mark mark = lq_certificate_serial_mark(&issuer, serial, len);
-            lq_buffer_add(marks, &mark, sizeof mark);
+            struct lq_cert_id id = lq_certificate_serial_id(&issuer, serial, len);
+            lq_buffer_add(ids, &id, sizeof id);
         }
     }
     gnutls_x509_crl_iter_deinit(at);
@@ -126,31 +126,31 @@ static bool add_crl(struct lq_buffer *marks, gnutls_x509_crl_t crl)
     return code == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE;
 }
 
-static const char *take_revoked(struct loading *loading, const gnutls_datum_t *text)
+static const char *parse_revoked(struct loading *loading, const gnutls_datum_t *text)
 {
     struct lq_trust_store *trust = loading->trust;
     struct lq_pem pem = {0};
-    struct lq_buffer marks = {0};
+    struct lq_buffer ids = {0};
     const char *why = lq_pem_read(&pem, text);
     for (unsigned i = 0; i < pem.n_certs && why == NULL; i++) {
-        struct lq_cert_mark both[2] = {0};
-        why = lq_certificate_marks(pem.certs[i], both) ? NULL : "a certificate in it is damaged";
-        lq_buffer_add(&marks, &both[0], sizeof both[0]);
+        struct lq_cert_id both[2] = {0};
+        why = lq_certificate_ids(pem.certs[i], both) ? NULL : "a certificate in it is damaged";
+        lq_buffer_add(&ids, &both[0], sizeof both[0]);
     }
     for (unsigned i = 0; i < pem.n_crls && why == NULL; i++) {
-        why = add_crl(&marks, pem.crls[i]) ? NULL : "a CRL in it is damaged";
+        why = add_crl(&ids, pem.crls[i]) ? NULL : "a CRL in it is damaged";
     }
     lq_pem_done(&pem);
-    trust->revoked = (struct lq_cert_mark *)marks.bytes;
+    trust->revoked = (struct lq_cert_id *)ids.bytes;
     trust->is_revoked_empty = text->size == 0;
-    trust->n_revoked = marks.len / sizeof(struct lq_cert_mark);
+    trust->n_revoked = ids.len / sizeof(struct lq_cert_id);
     if (trust->revoked != NULL) {
-        qsort(trust->revoked, trust->n_revoked, sizeof(struct lq_cert_mark), lq_cert_mark_compare);
+        qsort(trust->revoked, trust->n_revoked, sizeof(struct lq_cert_id), lq_cert_id_compare);
     }
     return why;
 }
 
-static const char *take_rights(struct loading *loading, const gnutls_datum_t *text)
+static const char *parse_acl(struct loading *loading, const gnutls_datum_t *text)
 {
     struct lq_acl_fault fault;
     if (text->size == 0) { /* as a file is while it is overwritten */
@@ -164,7 +164,7 @@ static const char *take_rights(struct loading *loading, const gnutls_datum_t *te
     return loading->why;
 }
 
-static const char *take_open(struct loading *loading, int fd, take_fn *take)
+static const char *load_fd(struct loading *loading, int fd, parse_fn *parse)
 {
     struct stat facts;
     gnutls_datum_t text;
@@ -180,14 +180,14 @@ static const char *take_open(struct loading *loading, int fd, take_fn *take)
     len = read(fd, text.data, (size_t)text.size + 1);
     why = len < 0                ? strerrordesc_np(errno)
           : len != facts.st_size ? "it changed while it was read"
-                                 : take(loading, &text);
+                                 : parse(loading, &text);
     explicit_bzero(text.data, text.size);
     lq_free(text.data);
     return why;
 }
 
-static bool take_file(struct loading *loading, const char *option, const char *path, take_fn *take,
-                      struct lq_config_error *ret_error)
+static bool load_file(struct loading *loading, const char *option, const char *path,
+                      parse_fn *parse, struct lq_config_error *ret_error)
 {
     const char *why;
     int fd;
@@ -199,14 +199,14 @@ static bool take_file(struct loading *loading, const char *option, const char *p
         return lq_config_fail(ret_error, "--%s %s: %s (as user %u)", option, path,
                               strerrordesc_np(errno), (unsigned)geteuid());
     }
-    why = take_open(loading, fd, take);
+    why = load_fd(loading, fd, parse);
     (void)close(fd);
     return why == NULL || lq_config_fail(ret_error, "--%s %s: %s", option, path, why);
 }
 
 /* ---- All together. */
 
-static bool has_odd_key(gnutls_x509_crt_t cert)
+static bool has_unsupported_key(gnutls_x509_crt_t cert)
 {
     unsigned bits = 0;
     int kind = gnutls_x509_crt_get_pk_algorithm(cert, &bits);
@@ -222,14 +222,14 @@ static bool is_acceptable(const struct loading *loading, struct lq_tls_fault *re
     struct lq_address peer;
     LQ_CHECK(loading->own.certs != NULL);
     cert = loading->own.certs[0];
-    if (!lq_trust_store_is_in_time(&loading->own, &loading->trust->ends_s, ret_fault)) {
+    if (!lq_trust_store_check_validity(&loading->own, &loading->trust->ends_s, ret_fault)) {
         return false;
     }
-    if (has_odd_key(cert)) {
+    if (has_unsupported_key(cert)) {
         return lq_tls_fail(ret_fault, 0, "its key is too weak, or not RSA, ECDSA or Ed25519");
     }
     if (loading->config->node_id == 0) {
-        return lq_certificate_is_for(cert, GNUTLS_KP_TLS_WWW_SERVER) ||
+        return lq_certificate_has_purpose(cert, GNUTLS_KP_TLS_WWW_SERVER) ||
                lq_tls_fail(ret_fault, 0,
                            "its certificate lacks the key usage serverAuth, or digitalSignature");
     }
@@ -239,7 +239,7 @@ static bool is_acceptable(const struct loading *loading, struct lq_tls_fault *re
     }
     lq_free(identity);
     return !lq_address_parse(loading->config->peer, &peer) ||
-           lq_certificate_is_of(cert, peer.host) ||
+           lq_certificate_matches_host(cert, peer.host) ||
            lq_tls_fail(ret_fault, 0, "its certificate does not name the host of --peer, %s",
                        peer.host);
 }
@@ -254,17 +254,17 @@ struct lq_trust_store *lq_trust_store_load(const struct lq_config *config,
     struct lq_tls_fault fault = {0};
     bool is_whole;
     LQ_CHECK(config->cert[0] != '\0' && config->key[0] != '\0');
-    atomic_init(&trust->n_users, 1);
+    atomic_init(&trust->n_refs, 1);
     trust->ca_ends_s = INT64_MAX;
     LQ_CHECK(gnutls_certificate_allocate_credentials(&trust->credentials) == 0);
     is_whole = (gnutls_priority_init(&trust->priority, priority, NULL) == 0 ||
                 lq_config_fail(ret_error, "the system's GnuTLS does not allow %s", priority)) &&
-               take_file(&loading, "cert", config->cert, take_cert, ret_error) &&
-               take_file(&loading, "key", config->key, take_key, ret_error) &&
-               take_file(&loading, "ca", config->ca, take_ca, ret_error) &&
-               take_file(&loading, "peer-ca", config->peer_ca, take_peer_ca, ret_error) &&
-               take_file(&loading, "revoked", config->revoked, take_revoked, ret_error) &&
-               take_file(&loading, "rights", config->rights, take_rights, ret_error) &&
+               load_file(&loading, "cert", config->cert, parse_cert, ret_error) &&
+               load_file(&loading, "key", config->key, parse_key, ret_error) &&
+               load_file(&loading, "ca", config->ca, parse_ca, ret_error) &&
+               load_file(&loading, "peer-ca", config->peer_ca, parse_peer_ca, ret_error) &&
+               load_file(&loading, "revoked", config->revoked, parse_revoked, ret_error) &&
+               load_file(&loading, "rights", config->rights, parse_acl, ret_error) &&
                (is_acceptable(&loading, &fault) ||
                 lq_config_fail(ret_error, "--cert %s: others would refuse this server: %s",
                                config->cert, fault.why));
@@ -278,7 +278,7 @@ struct lq_trust_store *lq_trust_store_load(const struct lq_config *config,
 
 struct lq_trust_store *lq_trust_store_hold(struct lq_trust_store *trust)
 {
-    atomic_fetch_add(&trust->n_users, 1);
+    atomic_fetch_add(&trust->n_refs, 1);
     return trust;
 }
 
@@ -293,7 +293,7 @@ static void free_anchors(struct lq_anchors *anchors)
 
 void lq_trust_store_drop(struct lq_trust_store *trust)
 {
-    if (trust == NULL || atomic_fetch_sub(&trust->n_users, 1) > 1) {
+    if (trust == NULL || atomic_fetch_sub(&trust->n_refs, 1) > 1) {
         return;
     }
     gnutls_certificate_free_credentials(trust->credentials);

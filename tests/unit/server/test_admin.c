@@ -3,7 +3,7 @@
 
 /* ---- Probes. */
 
-START_TEST(livez_is_ok_whatever_the_node_does)
+START_TEST(livez_is_always_ok)
 {
     struct rig rig;
     struct client client;
@@ -18,7 +18,7 @@ START_TEST(livez_is_ok_whatever_the_node_does)
 }
 END_TEST
 
-START_TEST(readyz_says_why_not)
+START_TEST(readyz_reports_the_reason)
 {
     struct rig rig;
     struct client client;
@@ -119,7 +119,7 @@ static void fill(struct lq_node_view *view)
     view->n_unready = 2;
 }
 
-START_TEST(status_has_all_that_the_view_has)
+START_TEST(status_reports_every_field)
 {
     struct rig rig;
     struct client client;
@@ -164,7 +164,7 @@ START_TEST(status_has_all_that_the_view_has)
 }
 END_TEST
 
-START_TEST(roles_are_words)
+START_TEST(roles_are_reported_by_name)
 {
     static const struct {
         enum lq_replica_role role;
@@ -226,13 +226,14 @@ static const struct {
     {"PUT /v1/leader/transfer", 405, "POST"},
 };
 
-START_TEST(routes_are_these)
+START_TEST(requests_are_routed)
 {
     struct rig rig;
     struct client client;
     char allow[64];
     rig_open(&rig);
-    ck_assert_int_eq(ask(&rig, &client, route_rows[_i].line, JSON_TYPE, ""), route_rows[_i].status);
+    ck_assert_int_eq(send_request(&rig, &client, route_rows[_i].line, JSON_TYPE, ""),
+                     route_rows[_i].status);
     if (route_rows[_i].allow != NULL) {
         (void)snprintf(allow, sizeof allow, "\r\nAllow: %s\r\n", route_rows[_i].allow);
         ck_assert_msg(strstr(client.bytes, allow) != NULL, "%s", client.bytes);
@@ -247,15 +248,15 @@ START_TEST(head_is_get_without_body)
     struct rig rig;
     struct client client;
     rig_open(&rig);
-    ck_assert_int_eq(ask(&rig, &client, "HEAD /v1/status", "", ""), 200);
+    ck_assert_int_eq(send_request(&rig, &client, "HEAD /v1/status", "", ""), 200);
     ck_assert_str_eq(body_of(client.bytes), "");
     rig.view.is_ready = false;
-    ck_assert_int_eq(ask(&rig, &client, "HEAD /readyz", "", ""), 503);
+    ck_assert_int_eq(send_request(&rig, &client, "HEAD /readyz", "", ""), 503);
     rig_close(&rig);
 }
 END_TEST
 
-START_TEST(faults_are_json)
+START_TEST(errors_are_json)
 {
     struct rig rig;
     struct client client;
@@ -303,14 +304,14 @@ static Suite *admin_suite(void)
     Suite *suite = suite_create("admin");
     TCase *tcase = tcase_create("admin");
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, livez_is_ok_whatever_the_node_does);
-    tcase_add_test(tcase, readyz_says_why_not);
+    tcase_add_test(tcase, livez_is_always_ok);
+    tcase_add_test(tcase, readyz_reports_the_reason);
     tcase_add_test(tcase, members_are_listed);
-    tcase_add_test(tcase, status_has_all_that_the_view_has);
-    tcase_add_test(tcase, roles_are_words);
-    tcase_add_loop_test(tcase, routes_are_these, 0, sizeof route_rows / sizeof *route_rows);
+    tcase_add_test(tcase, status_reports_every_field);
+    tcase_add_test(tcase, roles_are_reported_by_name);
+    tcase_add_loop_test(tcase, requests_are_routed, 0, sizeof route_rows / sizeof *route_rows);
     tcase_add_test(tcase, head_is_get_without_body);
-    tcase_add_test(tcase, faults_are_json);
+    tcase_add_test(tcase, errors_are_json);
     tcase_add_test(tcase, listens_on_ipv6_and_by_name);
     tcase_add_test(tcase, an_address_in_use_or_unknown_is_refused);
     suite_add_tcase(suite, tcase);

@@ -70,14 +70,14 @@ START_TEST(requests_under_a_foreign_name_are_refused)
     struct client client;
     rig_open(&rig);
     client_open(&rig, &client);
-    client_say(&rig, &client, request);
+    client_send_text(&rig, &client, request);
     client_await(&rig, &client, 1);
     ck_assert_int_eq(status_of(client.bytes), 403);
     ck_assert_ptr_nonnull(strstr(client.bytes, "\"host\""));
     ck_assert_uint_eq(rig.n_changes, 0);
     client_close(&client);
     client_open(&rig, &client);
-    client_say(&rig, &client, "GET /livez HTTP/1.0\r\n\r\n");
+    client_send_text(&rig, &client, "GET /livez HTTP/1.0\r\n\r\n");
     client_await_end(&rig, &client);
     ck_assert_ptr_nonnull(strstr(client.bytes, " 200 OK"));
     client_close(&client);
@@ -104,14 +104,14 @@ static int post_long(struct rig *rig, struct client *client, size_t len, bool is
                        "Content-Length: %zu\r\n" JSON_TYPE "\r\n",
                        len);
     }
-    client_say(rig, client, head);
+    client_send_text(rig, client, head);
     for (size_t sent = 0; is_chunked && sent < len; sent += 1000) {
-        client_say(rig, client, "3e8\r\n");
+        client_send_text(rig, client, "3e8\r\n");
         client_send(rig, client, body, 1000);
-        client_say(rig, client, "\r\n");
+        client_send_text(rig, client, "\r\n");
     }
     if (is_chunked) {
-        client_say(rig, client, "0\r\n\r\n");
+        client_send_text(rig, client, "0\r\n\r\n");
     } else {
         client_send(rig, client, body, len);
     }
@@ -139,27 +139,27 @@ START_TEST(bodies_are_bounded)
 }
 END_TEST
 
-START_TEST(who_sends_without_end_is_cut_off)
+START_TEST(endless_body_is_disconnected)
 {
     struct rig rig;
     struct client client;
-    uint64_t until_ms = lq_clock_ms() + PATIENCE_MS;
+    uint64_t until_ms = lq_clock_ms() + WAIT_LIMIT_MS;
     rig_open(&rig);
     client_open(&rig, &client);
-    client_say(&rig, &client,
-               "POST /v1/members/3/promote HTTP/1.1\r\nHost: [::1]\r\n"
-               "Transfer-Encoding: chunked\r\n" JSON_TYPE "\r\n");
+    client_send_text(&rig, &client,
+                     "POST /v1/members/3/promote HTTP/1.1\r\nHost: [::1]\r\n"
+                     "Transfer-Encoding: chunked\r\n" JSON_TYPE "\r\n");
     while (!client.is_ended) {
-        client_say(&rig, &client, "4\r\nabcd\r\n");
+        client_send_text(&rig, &client, "4\r\nabcd\r\n");
         ck_assert_msg(lq_clock_ms() < until_ms, "it listens for ever");
     }
     ck_assert_uint_eq(rig.n_changes, 0);
     client_close(&client);
     /* A length far beyond is refused before it comes. */
     client_open(&rig, &client);
-    client_say(&rig, &client,
-               "POST /v1/members HTTP/1.1\r\nHost: [::1]\r\n"
-               "Content-Length: 9999999999\r\n" JSON_TYPE "\r\n");
+    client_send_text(&rig, &client,
+                     "POST /v1/members HTTP/1.1\r\nHost: [::1]\r\n"
+                     "Content-Length: 9999999999\r\n" JSON_TYPE "\r\n");
     client_await(&rig, &client, 1);
     ck_assert_int_eq(status_of(client.bytes), 413);
     client_await_end(&rig, &client);
@@ -189,7 +189,7 @@ START_TEST(malformed_requests_end_without_harm)
     rig.admin->timeout_ms = 100; /* of some it waits for more */
     for (size_t i = 0; i < sizeof requests / sizeof *requests; i++) {
         client_open(&rig, &client);
-        client_say(&rig, &client, requests[i]);
+        client_send_text(&rig, &client, requests[i]);
         client_await_end(&rig, &client);
         client_close(&client);
         ck_assert_int_eq(get(&rig, &client, "/livez"), 200);
@@ -225,17 +225,18 @@ END_TEST
 
 /* ---- Time and number. */
 
-START_TEST(requests_in_a_row_are_answered_in_order)
+START_TEST(pipelined_responses_are_in_order)
 {
     struct rig rig;
     struct client client;
     const char *first, *second, *third;
     rig_open(&rig);
     client_open(&rig, &client);
-    client_say(&rig, &client,
-               GET_LIVEZ "GET /nothing HTTP/1.1\r\nHost: localhost\r\n\r\n"
-                         "POST /v1/members/3/promote HTTP/1.1\r\nHost: localhost\r\n" JSON_TYPE
-                         "Content-Length: 2\r\n\r\n{}" GET_LIVEZ);
+    client_send_text(&rig, &client,
+                     GET_LIVEZ
+                     "GET /nothing HTTP/1.1\r\nHost: localhost\r\n\r\n"
+                     "POST /v1/members/3/promote HTTP/1.1\r\nHost: localhost\r\n" JSON_TYPE
+                     "Content-Length: 2\r\n\r\n{}" GET_LIVEZ);
     client_await(&rig, &client, 4);
     first = strstr(client.bytes, " 200 OK");
     second = strstr(client.bytes, " 404 ");
@@ -247,7 +248,7 @@ START_TEST(requests_in_a_row_are_answered_in_order)
 }
 END_TEST
 
-START_TEST(who_says_too_little_is_cut_off)
+START_TEST(slow_client_times_out)
 {
     struct rig rig;
     struct client client;
@@ -255,25 +256,25 @@ START_TEST(who_says_too_little_is_cut_off)
     rig_open(&rig);
     rig.admin->timeout_ms = 300;
     client_open(&rig, &client);
-    client_say(&rig, &client, "GET /livez HTTP/1.1\r\n");
+    client_send_text(&rig, &client, "GET /livez HTTP/1.1\r\n");
     while (!client.is_ended) { /* a byte each turn: it is never idle */
-        client_say(&rig, &client, "a");
+        client_send_text(&rig, &client, "a");
         (void)usleep(1000);
         rig_turn(&rig);
         client_read(&client);
-        ck_assert_msg(lq_clock_ms() < began_ms + PATIENCE_MS, "it waits for ever");
+        ck_assert_msg(lq_clock_ms() < began_ms + WAIT_LIMIT_MS, "it waits for ever");
     }
     ck_assert_uint_ge(lq_clock_ms() - began_ms, 300);
     ck_assert_uint_eq(count_of(client.bytes, " 200 OK"), 0);
     client_close(&client);
     /* So is who asks and then says nothing. */
     client_open(&rig, &client);
-    client_say(&rig, &client, GET_LIVEZ);
+    client_send_text(&rig, &client, GET_LIVEZ);
     client_await_end(&rig, &client);
     ck_assert_int_eq(status_of(client.bytes), 200);
     client_close(&client);
     rig_turn(&rig); /* libuv 1.45 runs timers after polling, so the shutdown is noticed only now */
-    ck_assert_uint_eq(rig.admin->n_links, 0);
+    ck_assert_uint_eq(rig.admin->n_conns, 0);
     rig_close(&rig);
 }
 END_TEST
@@ -296,7 +297,7 @@ START_TEST(a_tls_handshake_is_answered_in_plain_text)
 }
 END_TEST
 
-START_TEST(who_goes_on_asking_is_kept)
+START_TEST(active_client_stays_connected)
 {
     struct rig rig;
     struct client client;
@@ -306,7 +307,7 @@ START_TEST(who_goes_on_asking_is_kept)
     client_open(&rig, &client);
     while (lq_clock_ms() < until_ms) {
         client.len = 0;
-        client_say(&rig, &client, GET_LIVEZ);
+        client_send_text(&rig, &client, GET_LIVEZ);
         client_await(&rig, &client, 1);
         ck_assert(!client.is_ended);
         (void)usleep(5000);
@@ -316,7 +317,7 @@ START_TEST(who_goes_on_asking_is_kept)
 }
 END_TEST
 
-START_TEST(who_fills_all_places_does_not_keep_them)
+START_TEST(idle_clients_cannot_hold_all_slots)
 {
     static struct client idle[LQ_ADMIN_LINKS_MAX];
     struct rig rig;
@@ -329,7 +330,7 @@ START_TEST(who_fills_all_places_does_not_keep_them)
     }
     ck_assert_int_eq(get(&rig, &client, "/livez"), 200);
     ck_assert_uint_lt(lq_clock_ms() - began_ms, LQ_ADMIN_TIMEOUT_MS / 2);
-    ck_assert_uint_ge(lq_clock_ms() - began_ms, LQ_ADMIN_CROWDED_MS);
+    ck_assert_uint_ge(lq_clock_ms() - began_ms, LQ_ADMIN_FULL_TIMEOUT_MS);
     for (size_t i = 0; i < LQ_ADMIN_LINKS_MAX; i++) {
         client_close(&idle[i]);
     }
@@ -337,7 +338,7 @@ START_TEST(who_fills_all_places_does_not_keep_them)
 }
 END_TEST
 
-START_TEST(more_than_there_are_places_for_are_all_answered)
+START_TEST(clients_beyond_the_limit_are_served)
 {
     static struct client many[3 * LQ_ADMIN_LINKS_MAX];
     size_t n = sizeof many / sizeof *many;
@@ -345,10 +346,10 @@ START_TEST(more_than_there_are_places_for_are_all_answered)
     rig_open(&rig);
     for (size_t i = 0; i < n; i++) {
         client_open(&rig, &many[i]);
-        client_say(&rig, &many[i],
-                   "GET /livez HTTP/1.1\r\nHost: localhost\r\n"
-                   "Connection: close\r\n\r\n");
-        ck_assert_uint_le(rig.admin->n_links, LQ_ADMIN_LINKS_MAX);
+        client_send_text(&rig, &many[i],
+                         "GET /livez HTTP/1.1\r\nHost: localhost\r\n"
+                         "Connection: close\r\n\r\n");
+        ck_assert_uint_le(rig.admin->n_conns, LQ_ADMIN_LINKS_MAX);
     }
     for (size_t i = 0; i < n; i++) {
         client_await_end(&rig, &many[i]);
@@ -360,7 +361,7 @@ START_TEST(more_than_there_are_places_for_are_all_answered)
 END_TEST
 
 /* Under valgrind, which has limits of its own: an accept beyond them takes the connection away. */
-static bool is_watched(void)
+static bool is_under_valgrind(void)
 {
     const char *preload = getenv("LD_PRELOAD");
     return preload != NULL && strstr(preload, "vgpreload") != NULL;
@@ -379,14 +380,14 @@ START_TEST(without_descriptors_connections_wait)
     unsigned turns = 0;
     bool is_over = false;
     uv_timer_t alarm = {.data = &is_over};
-    if (is_watched()) {
+    if (is_under_valgrind()) {
         return;
     }
     rig_open(&rig);
     ck_assert_int_eq(uv_timer_init(&rig.loop, &alarm), 0);
     ck_assert_int_eq(uv_timer_start(&alarm, on_alarm, 300, 0), 0);
     client_open(&rig, &client);
-    client_say(&rig, &client, "");
+    client_send_text(&rig, &client, "");
     ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &before), 0);
     low = before;
     low.rlim_cur = 3;
@@ -395,11 +396,11 @@ START_TEST(without_descriptors_connections_wait)
         (void)uv_run(&rig.loop, UV_RUN_ONCE); /* sleeps until something is due */
         turns++;
     }
-    ck_assert_uint_eq(rig.admin->n_links, 0);
+    ck_assert_uint_eq(rig.admin->n_conns, 0);
     ck_assert_uint_lt(turns, 50); /* and does not spin meanwhile */
     uv_close((uv_handle_t *)&alarm, NULL);
     ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &before), 0);
-    client_say(&rig, &client, GET_LIVEZ);
+    client_send_text(&rig, &client, GET_LIVEZ);
     client_await(&rig, &client, 1);
     ck_assert_int_eq(status_of(client.bytes), 200);
     client_close(&client);
@@ -421,7 +422,7 @@ START_TEST(clients_may_vanish_at_any_time)
         client_close(&client);
     }
     ck_assert_uint_eq(rig.n_changes, 0);
-    while (rig.admin->n_links > 0) {
+    while (rig.admin->n_conns > 0) {
         rig_turn(&rig);
     }
     /* One that asked and is gone before it is answered. */
@@ -442,10 +443,10 @@ START_TEST(stopping_closes_what_is_open)
     rig_open(&rig);
     client_open(&rig, &idle);
     client_open(&rig, &half);
-    client_say(&rig, &half,
-               "POST /v1/members HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n" JSON_TYPE
-               "\r\n{");
-    while (rig.admin->n_links < 2) {
+    client_send_text(
+        &rig, &half,
+        "POST /v1/members HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n" JSON_TYPE "\r\n{");
+    while (rig.admin->n_conns < 2) {
         rig_turn(&rig);
     }
     rig_close(&rig);
@@ -466,15 +467,15 @@ static Suite *hostile_suite(void)
     tcase_add_test(tcase, a_host_of_any_length_is_read);
     tcase_add_test(tcase, requests_under_a_foreign_name_are_refused);
     tcase_add_test(tcase, bodies_are_bounded);
-    tcase_add_test(tcase, who_sends_without_end_is_cut_off);
+    tcase_add_test(tcase, endless_body_is_disconnected);
     tcase_add_test(tcase, malformed_requests_end_without_harm);
     tcase_add_loop_test(tcase, random_bytes_do_no_harm, 0, 3);
-    tcase_add_test(tcase, requests_in_a_row_are_answered_in_order);
-    tcase_add_test(tcase, who_says_too_little_is_cut_off);
+    tcase_add_test(tcase, pipelined_responses_are_in_order);
+    tcase_add_test(tcase, slow_client_times_out);
     tcase_add_loop_test(tcase, a_tls_handshake_is_answered_in_plain_text, 0, 2);
-    tcase_add_test(tcase, who_goes_on_asking_is_kept);
-    tcase_add_test(tcase, who_fills_all_places_does_not_keep_them);
-    tcase_add_test(tcase, more_than_there_are_places_for_are_all_answered);
+    tcase_add_test(tcase, active_client_stays_connected);
+    tcase_add_test(tcase, idle_clients_cannot_hold_all_slots);
+    tcase_add_test(tcase, clients_beyond_the_limit_are_served);
     tcase_add_test(tcase, without_descriptors_connections_wait);
     tcase_add_test(tcase, clients_may_vanish_at_any_time);
     tcase_add_test(tcase, stopping_closes_what_is_open);

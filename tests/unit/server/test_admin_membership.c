@@ -11,7 +11,7 @@ static const struct {
     int kind;
     uint32_t node, new_node;
     const char *address;
-} right_rows[] = {
+} valid_rows[] = {
     {"POST /v1/members", "{\"node\": 4, \"address\": \"h:7312\"}", LQ_CHANGE_ADD, 4, 0, "h:7312"},
     {"POST /v1/members", "{\"address\":\"[::1]:1\",\"node\":4294967295}", LQ_CHANGE_ADD, UINT32_MAX,
      0, "[::1]:1"},
@@ -29,17 +29,18 @@ static const struct {
     {"POST /v1/cluster/raise", "", -2, 0, 0, ""},
 };
 
-START_TEST(right_requests_reach_the_node)
+START_TEST(valid_requests_reach_the_node)
 {
     struct rig rig;
     struct client client;
     rig_open(&rig);
-    ck_assert_int_eq(ask(&rig, &client, right_rows[_i].line, JSON_TYPE, right_rows[_i].body), 202);
+    ck_assert_int_eq(
+        send_request(&rig, &client, valid_rows[_i].line, JSON_TYPE, valid_rows[_i].body), 202);
     ck_assert_uint_eq(rig.n_changes, 1);
-    ck_assert_int_eq(rig.kind, right_rows[_i].kind);
-    ck_assert_uint_eq(rig.node, right_rows[_i].node);
-    ck_assert_uint_eq(rig.new_node, right_rows[_i].new_node);
-    ck_assert_str_eq(rig.address, right_rows[_i].address);
+    ck_assert_int_eq(rig.kind, valid_rows[_i].kind);
+    ck_assert_uint_eq(rig.node, valid_rows[_i].node);
+    ck_assert_uint_eq(rig.new_node, valid_rows[_i].new_node);
+    ck_assert_str_eq(rig.address, valid_rows[_i].address);
     rig_close(&rig);
 }
 END_TEST
@@ -49,7 +50,7 @@ END_TEST
 static const struct {
     const char *line, *body;
     const char *message; /* part of it */
-} wrong_rows[] = {
+} malformed_rows[] = {
     {ADD, "", "node: is missing"},
     {ADD, "{}", "node: is missing"},
     {ADD, "{\"node\": 4}", "address: is missing"},
@@ -89,22 +90,24 @@ static const struct {
     {"POST /v1/leader/transfer", "{\"node\": 2, \"address\": \"h:1\"}", "address: there is no"},
 };
 
-static void assert_fault(const struct client *client, const char *error, const char *message)
+static void assert_error(const struct client *client, const char *error, const char *message)
 {
     json_t *json = json_of(client);
-    const char *said = json_string_value(json_object_get(json, "message"));
+    const char *actual = json_string_value(json_object_get(json, "message"));
     ck_assert_str_eq(json_string_value(json_object_get(json, "error")), error);
-    ck_assert_msg(strstr(said, message) != NULL, "'%s' is not in '%s'", message, said);
+    ck_assert_msg(strstr(actual, message) != NULL, "'%s' is not in '%s'", message, actual);
     json_decref(json);
 }
 
-START_TEST(wrong_bodies_are_refused_by_the_name_of_the_field)
+START_TEST(body_errors_name_the_field)
 {
     struct rig rig;
     struct client client;
     rig_open(&rig);
-    ck_assert_int_eq(ask(&rig, &client, wrong_rows[_i].line, JSON_TYPE, wrong_rows[_i].body), 400);
-    assert_fault(&client, "invalid", wrong_rows[_i].message);
+    ck_assert_int_eq(
+        send_request(&rig, &client, malformed_rows[_i].line, JSON_TYPE, malformed_rows[_i].body),
+        400);
+    assert_error(&client, "invalid", malformed_rows[_i].message);
     ck_assert_uint_eq(rig.n_changes, 0);
     rig_close(&rig);
 }
@@ -129,17 +132,18 @@ START_TEST(a_post_has_to_be_json)
     unsigned n_taken = 0;
     rig_open(&rig);
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        ck_assert_int_eq(ask(&rig, &client, "POST /v1/members/3/promote", rows[i].header, ""),
-                         rows[i].status);
+        ck_assert_int_eq(
+            send_request(&rig, &client, "POST /v1/members/3/promote", rows[i].header, ""),
+            rows[i].status);
         n_taken += rows[i].status == 202;
         ck_assert_uint_eq(rig.n_changes, n_taken);
     }
-    ck_assert_int_eq(ask(&rig, &client, "DELETE /v1/members/3", "", ""), 202);
+    ck_assert_int_eq(send_request(&rig, &client, "DELETE /v1/members/3", "", ""), 202);
     rig_close(&rig);
 }
 END_TEST
 
-START_TEST(results_have_their_status_and_words)
+START_TEST(results_map_to_status_and_body)
 {
     struct rig rig;
     struct client client;
@@ -157,12 +161,12 @@ START_TEST(results_have_their_status_and_words)
     json_decref(json);
     rig.result = LQ_CHANGE_BUSY;
     ck_assert_int_eq(post(&rig, &client, "/v1/members/3/promote", ""), 409);
-    assert_fault(&client, "busy", "another change");
+    assert_error(&client, "busy", "another change");
     rig_close(&rig);
 }
 END_TEST
 
-START_TEST(who_does_not_lead_says_who_does)
+START_TEST(follower_names_the_leader)
 {
     struct rig rig;
     struct client client;
@@ -171,13 +175,13 @@ START_TEST(who_does_not_lead_says_who_does)
     rig.result = LQ_CHANGE_NOT_LEADER;
     rig.view.replica.leader = 2;
     ck_assert_int_eq(post(&rig, &client, "/v1/members/3/promote", ""), 409);
-    assert_fault(&client, "not_leader", "ask node 2");
+    assert_error(&client, "not_leader", "ask node 2");
     json = json_of(&client);
     assert_json(json_object_get(json, "leader"), "2");
     json_decref(json);
     rig.view.replica.leader = 0;
     ck_assert_int_eq(post(&rig, &client, "/v1/leader/transfer", ""), 409);
-    assert_fault(&client, "not_leader", "no leader");
+    assert_error(&client, "not_leader", "no leader");
     json = json_of(&client);
     assert_json(json_object_get(json, "leader"), "null");
     json_decref(json);
@@ -215,15 +219,15 @@ START_TEST(invalid_changes_are_explained)
     rig.view.unready[0] = (struct lq_node_unready){2, LQ_LACKS_RELEASE};
     rig.view.unready[1] = (struct lq_node_unready){3, LQ_LACKS_LINK};
     rig.view.n_unready = 2;
-    ck_assert_int_eq(ask(&rig, &client, invalid_rows[_i].line, JSON_TYPE, invalid_rows[_i].body),
-                     400);
-    assert_fault(&client, "invalid", invalid_rows[_i].message);
+    ck_assert_int_eq(
+        send_request(&rig, &client, invalid_rows[_i].line, JSON_TYPE, invalid_rows[_i].body), 400);
+    assert_error(&client, "invalid", invalid_rows[_i].message);
     ck_assert_uint_eq(rig.n_changes, 1);
     rig_close(&rig);
 }
 END_TEST
 
-START_TEST(the_last_voter_and_a_full_list_are_told)
+START_TEST(last_voter_and_member_limit_are_reported)
 {
     struct rig rig;
     struct client client;
@@ -232,13 +236,13 @@ START_TEST(the_last_voter_and_a_full_list_are_told)
     rig.result = LQ_CHANGE_INVALID;
     ck_assert(lq_members_remove(&rig.members, 2));
     ck_assert_int_eq(post(&rig, &client, "/v1/members/1/remove", ""), 400);
-    assert_fault(&client, "invalid", "the last voter");
+    assert_error(&client, "invalid", "the last voter");
     for (uint32_t node = 10; rig.members.n < LQ_MEMBERS_MAX; node++) {
         (void)snprintf(address, sizeof address, "h:%u", node);
         ck_assert(lq_members_add(&rig.members, node, address, LQ_ROLE_STANDBY));
     }
     ck_assert_int_eq(post(&rig, &client, "/v1/members", "{\"node\":4,\"address\":\"x:1\"}"), 400);
-    assert_fault(&client, "invalid", "there are 15 members already");
+    assert_error(&client, "invalid", "there are 15 members already");
     rig_close(&rig);
 }
 END_TEST
@@ -248,16 +252,16 @@ static Suite *change_suite(void)
     Suite *suite = suite_create("admin_change");
     TCase *tcase = tcase_create("admin_change");
     tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, right_requests_reach_the_node, 0,
-                        sizeof right_rows / sizeof *right_rows);
-    tcase_add_loop_test(tcase, wrong_bodies_are_refused_by_the_name_of_the_field, 0,
-                        sizeof wrong_rows / sizeof *wrong_rows);
+    tcase_add_loop_test(tcase, valid_requests_reach_the_node, 0,
+                        sizeof valid_rows / sizeof *valid_rows);
+    tcase_add_loop_test(tcase, body_errors_name_the_field, 0,
+                        sizeof malformed_rows / sizeof *malformed_rows);
     tcase_add_test(tcase, a_post_has_to_be_json);
-    tcase_add_test(tcase, results_have_their_status_and_words);
-    tcase_add_test(tcase, who_does_not_lead_says_who_does);
+    tcase_add_test(tcase, results_map_to_status_and_body);
+    tcase_add_test(tcase, follower_names_the_leader);
     tcase_add_loop_test(tcase, invalid_changes_are_explained, 0,
                         sizeof invalid_rows / sizeof *invalid_rows);
-    tcase_add_test(tcase, the_last_voter_and_a_full_list_are_told);
+    tcase_add_test(tcase, last_voter_and_member_limit_are_reported);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -77,7 +77,7 @@ START_TEST(members_are_understood)
 }
 END_TEST
 
-START_TEST(the_furthest_is_a_linked_voter)
+START_TEST(transfer_target_is_a_connected_voter)
 {
     struct rig rig;
     struct client client;
@@ -149,7 +149,7 @@ int main(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, status_is_understood);
     tcase_add_test(tcase, members_are_understood);
-    tcase_add_test(tcase, the_furthest_is_a_linked_voter);
+    tcase_add_test(tcase, transfer_target_is_a_connected_voter);
     tcase_add_test(tcase, results_of_changes_are_understood);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

@@ -14,33 +14,33 @@ static void tear_down(void)
     root_done();
 }
 
-static void refuses(const char *words)
+static void refuses(const char *expected)
 {
-    ck_assert(!lq_datadir_open(&dir, home));
-    says(dir.text, words);
+    ck_assert(!lq_datadir_open(&dir, data_path));
+    assert_contains(dir.text, expected);
     ck_assert_int_eq(dir.fd, -1);
     ck_assert_int_eq(dir.lock_fd, -1);
 }
 
-START_TEST(a_new_directory_is_made_for_its_owner_alone)
+START_TEST(new_directory_is_private)
 {
     struct stat status;
-    open_home();
+    open_datadir();
     ck_assert(!dir.has_identity);
     ck_assert_str_eq(dir.text, "");
-    ck_assert_int_eq(stat(home, &status), 0);
+    ck_assert_int_eq(stat(data_path, &status), 0);
     ck_assert_uint_eq(status.st_mode & 0777, 0700);
     lq_datadir_close(&dir);
 }
 END_TEST
 
-START_TEST(an_identity_stays)
+START_TEST(identity_persists)
 {
     struct lq_buffer text;
-    make_home();
+    create_datadir();
     ck_assert(dir.has_identity);
     lq_datadir_close(&dir);
-    open_home();
+    open_datadir();
     ck_assert(dir.has_identity);
     ck_assert_uint_eq(dir.cluster, CLUSTER);
     ck_assert_uint_eq(dir.node, NODE);
@@ -75,7 +75,7 @@ static const char *const bad_identities[] = {
 
 START_TEST(a_damaged_identity_is_refused)
 {
-    ck_assert_int_eq(mkdir(home, 0700), 0);
+    ck_assert_int_eq(mkdir(data_path, 0700), 0);
     write_file("identity", bad_identities[_i], strlen(bad_identities[_i]));
     refuses("identity: is damaged");
     write_file("identity", "loquet-data 1\ncluster 00000000000000c1\nnode 3\n\0", 47);
@@ -87,21 +87,21 @@ END_TEST
 START_TEST(a_newer_layout_is_refused)
 {
     static const char text[] = "loquet-data 2\nwhatever it says\n";
-    ck_assert_int_eq(mkdir(home, 0700), 0);
+    ck_assert_int_eq(mkdir(data_path, 0700), 0);
     write_file("identity", text, sizeof text - 1);
     refuses("layout version 2");
-    ck_assert(!lq_datadir_open_read_only(&dir, home));
-    says(dir.text, "newer version of Loquet");
+    ck_assert(!lq_datadir_open_read_only(&dir, data_path));
+    assert_contains(dir.text, "newer version of Loquet");
 }
 END_TEST
 
-START_TEST(what_a_start_left_is_no_obstacle)
+START_TEST(interrupted_first_start_is_accepted)
 {
-    ck_assert_int_eq(mkdir(home, 0700), 0);
+    ck_assert_int_eq(mkdir(data_path, 0700), 0);
     write_file("lock", "", 0);
     write_file("identity.tmp", "loquet", 6);
     ck_assert_int_eq(mkdir(path_of("lost+found"), 0700), 0);
-    open_home();
+    open_datadir();
     ck_assert(!dir.has_identity);
     lq_datadir_close(&dir);
 }
@@ -110,49 +110,49 @@ END_TEST
 START_TEST(a_directory_of_something_else_is_refused)
 {
     static const char *const names[] = {"passwd", "notes.tmp", "identity.old", "lock2"};
-    ck_assert_int_eq(mkdir(home, 0700), 0);
+    ck_assert_int_eq(mkdir(data_path, 0700), 0);
     write_file(names[_i], "x", 1);
     refuses("is it the right path");
-    says(dir.text, names[_i]);
+    assert_contains(dir.text, names[_i]);
     ck_assert(!exists("lock"));
 }
 END_TEST
 
 START_TEST(files_of_a_node_without_identity_are_refused)
 {
-    ck_assert_int_eq(mkdir(home, 0700), 0);
+    ck_assert_int_eq(mkdir(data_path, 0700), 0);
     write_file(_i == 0 ? segment_of(1) : snapshot_of(5, 1), "x", 1);
     refuses("identity is missing");
 }
 END_TEST
 
-START_TEST(a_path_that_is_none_is_refused)
+START_TEST(invalid_path_is_refused)
 {
     char path[400];
     ck_assert(!lq_datadir_open(&dir, ""));
-    says(dir.text, "1 to 255 bytes");
+    assert_contains(dir.text, "1 to 255 bytes");
     memset(path, 'x', sizeof path - 1);
     path[sizeof path - 1] = '\0';
     ck_assert(!lq_datadir_open(&dir, path));
-    says(dir.text, "1 to 255 bytes");
+    assert_contains(dir.text, "1 to 255 bytes");
     (void)snprintf(path, sizeof path, "%s/no/such", root);
     ck_assert(!lq_datadir_open(&dir, path));
-    says(dir.text, "no/such: can't make the data directory");
-    says(dir.text, "directory above it");
+    assert_contains(dir.text, "no/such: can't make the data directory");
+    assert_contains(dir.text, "directory above it");
     (void)snprintf(path, sizeof path, "%s/file", root);
     ck_assert_int_eq(close(open(path, O_CREAT | O_WRONLY, 0600)), 0);
     ck_assert(!lq_datadir_open(&dir, path));
-    says(dir.text, "Not a directory");
+    assert_contains(dir.text, "Not a directory");
 }
 END_TEST
 
-START_TEST(looking_changes_nothing)
+START_TEST(read_only_open_changes_nothing)
 {
-    ck_assert(!lq_datadir_open_read_only(&dir, home));
-    says(dir.text, "can't open");
-    ck_assert_int_ne(access(home, F_OK), 0);
-    ck_assert_int_eq(mkdir(home, 0700), 0);
-    ck_assert(lq_datadir_open_read_only(&dir, home));
+    ck_assert(!lq_datadir_open_read_only(&dir, data_path));
+    assert_contains(dir.text, "can't open");
+    ck_assert_int_ne(access(data_path, F_OK), 0);
+    ck_assert_int_eq(mkdir(data_path, 0700), 0);
+    ck_assert(lq_datadir_open_read_only(&dir, data_path));
     ck_assert(!exists("lock"));
     ck_assert_int_eq(dir.lock_fd, -1);
     lq_datadir_close(&dir);
@@ -173,7 +173,7 @@ static pid_t hold(int *ret_fd)
     ck_assert_int_ge(pid, 0);
     if (pid == 0) {
         (void)close(down[1]);
-        byte = lq_datadir_open(&dir, home) ? 'y' : 'n';
+        byte = lq_datadir_open(&dir, data_path) ? 'y' : 'n';
         _exit(write(up[1], &byte, 1) == 1 && read(down[0], &byte, 1) == 0 ? 0 : 1);
     }
     (void)close(up[1]);
@@ -187,18 +187,18 @@ static pid_t hold(int *ret_fd)
 
 START_TEST(a_directory_belongs_to_one_process)
 {
-    char words[64];
+    char expected[64];
     int fd;
     pid_t pid = hold(&fd);
-    (void)snprintf(words, sizeof words, "is used by process %ld;", (long)pid);
-    refuses(words);
-    ck_assert(lq_datadir_open_read_only(&dir, home));
+    (void)snprintf(expected, sizeof expected, "is used by process %ld;", (long)pid);
+    refuses(expected);
+    ck_assert(lq_datadir_open_read_only(&dir, data_path));
     lq_datadir_close(&dir);
     write_file("lock", "nonsense", 8);
     refuses("is used by another process;");
     (void)close(fd);
     ck_assert_int_eq(waitpid(pid, NULL, 0), pid);
-    open_home();
+    open_datadir();
     lq_datadir_close(&dir);
 }
 END_TEST
@@ -210,7 +210,7 @@ START_TEST(a_process_that_was_killed_holds_nothing)
     refuses("is used by");
     ck_assert_int_eq(kill(pid, SIGKILL), 0);
     ck_assert_int_eq(waitpid(pid, NULL, 0), pid);
-    open_home();
+    open_datadir();
     lq_datadir_close(&dir);
     (void)close(fd);
 }
@@ -225,12 +225,12 @@ static int failing_sync(int fd)
     return -1;
 }
 
-START_TEST(an_identity_that_is_not_durable_is_none)
+START_TEST(failed_sync_leaves_no_identity)
 {
-    open_home();
+    open_datadir();
     lq_file_calls.fsync = failing_sync;
     ck_assert(!lq_datadir_identify(&dir, CLUSTER, NODE));
-    says(dir.text, "identity: can't write: Input/output error");
+    assert_contains(dir.text, "identity: can't write: Input/output error");
     ck_assert(!dir.has_identity);
     ck_assert(!exists("identity"));
     lq_datadir_close(&dir);
@@ -241,16 +241,16 @@ END_TEST
  * as long as there is no identity. */
 START_TEST(a_directory_is_durable_before_it_has_an_identity)
 {
-    open_home();
+    open_datadir();
     lq_datadir_close(&dir);
     lq_file_calls.fsync = failing_sync;
     refuses("..: can't sync: Input/output error");
     lq_file_calls.fsync = fsync;
-    open_home();
+    open_datadir();
     ck_assert(lq_datadir_identify(&dir, CLUSTER, NODE));
     lq_datadir_close(&dir);
     lq_file_calls.fsync = failing_sync;
-    open_home();
+    open_datadir();
     lq_datadir_close(&dir);
 }
 END_TEST
@@ -260,19 +260,19 @@ static Suite *datadir_suite(void)
     Suite *suite = suite_create("datadir");
     TCase *tcase = tcase_create("datadir");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, a_new_directory_is_made_for_its_owner_alone);
-    tcase_add_test(tcase, an_identity_stays);
+    tcase_add_test(tcase, new_directory_is_private);
+    tcase_add_test(tcase, identity_persists);
     tcase_add_loop_test(tcase, a_damaged_identity_is_refused, 0,
                         sizeof bad_identities / sizeof bad_identities[0]);
     tcase_add_test(tcase, a_newer_layout_is_refused);
-    tcase_add_test(tcase, what_a_start_left_is_no_obstacle);
+    tcase_add_test(tcase, interrupted_first_start_is_accepted);
     tcase_add_loop_test(tcase, a_directory_of_something_else_is_refused, 0, 4);
     tcase_add_loop_test(tcase, files_of_a_node_without_identity_are_refused, 0, 2);
-    tcase_add_test(tcase, a_path_that_is_none_is_refused);
-    tcase_add_test(tcase, looking_changes_nothing);
+    tcase_add_test(tcase, invalid_path_is_refused);
+    tcase_add_test(tcase, read_only_open_changes_nothing);
     tcase_add_test(tcase, a_directory_belongs_to_one_process);
     tcase_add_test(tcase, a_process_that_was_killed_holds_nothing);
-    tcase_add_test(tcase, an_identity_that_is_not_durable_is_none);
+    tcase_add_test(tcase, failed_sync_leaves_no_identity);
     tcase_add_test(tcase, a_directory_is_durable_before_it_has_an_identity);
     suite_add_tcase(suite, tcase);
     return suite;

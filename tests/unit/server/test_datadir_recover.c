@@ -8,7 +8,7 @@ static struct rig rig;
 static void set_up(void)
 {
     root_init();
-    make_home();
+    create_datadir();
     old_disk_init(&rig);
 }
 
@@ -28,18 +28,18 @@ static void write_snapshot(uint64_t index)
 
 static struct lq_recovery_facts facts_of(enum lq_recovery_verdict verdict)
 {
-    struct lq_recovery *recovery = recover_home(verdict);
+    struct lq_recovery *recovery = recover_datadir(verdict);
     struct lq_recovery_facts facts = lq_recovery_facts(recovery);
     lq_recovery_free(recovery);
     return facts;
 }
 
-static void cannot_be_read(const char *words)
+static void cannot_be_read(const char *expected)
 {
     enum lq_recovery_verdict verdict;
     ck_assert_ptr_null(lq_datadir_recover(&dir, hash_secret, &verdict));
-    says(dir.text, words);
-    says(dir.text, home);
+    assert_contains(dir.text, expected);
+    assert_contains(dir.text, data_path);
 }
 
 START_TEST(an_empty_directory_is_blank)
@@ -49,7 +49,7 @@ START_TEST(an_empty_directory_is_blank)
 }
 END_TEST
 
-START_TEST(all_is_found)
+START_TEST(all_state_is_recovered)
 {
     struct lq_recovery_facts facts;
     write_segments(&rig.files);
@@ -75,7 +75,7 @@ START_TEST(segments_are_read_in_the_order_of_their_numbers)
     ck_assert(exists(segment_of(11)));
     /* type 2 to 3 by turns: not all of it is a replica's, so only the journal counts here */
     lq_datadir_close(&dir);
-    ck_assert(lq_datadir_open_read_only(&dir, home));
+    ck_assert(lq_datadir_open_read_only(&dir, data_path));
     {
         enum lq_recovery_verdict verdict;
         struct lq_recovery *recovery = lq_datadir_recover(&dir, hash_secret, &verdict);
@@ -88,7 +88,7 @@ END_TEST
 
 /* ---- Damage. */
 
-START_TEST(a_torn_end_is_told_and_left_out)
+START_TEST(torn_tail_is_reported_and_dropped)
 {
     struct lq_journal_write last;
     static const uint8_t zeros[LQ_SECTOR];
@@ -98,8 +98,8 @@ START_TEST(a_torn_end_is_told_and_left_out)
     write_segments(&rig.files);
     patch(segment_of(1), last.offset + LQ_SECTOR, zeros, sizeof zeros);
     ck_assert_uint_eq(facts_of(LQ_RECOVERY_TORN).last_index, LAST_INDEX);
-    says(dir.text, "torn");
-    says(dir.text, home);
+    assert_contains(dir.text, "torn");
+    assert_contains(dir.text, data_path);
 }
 END_TEST
 
@@ -113,10 +113,10 @@ START_TEST(a_flipped_bit_is_refused)
     write_segments(&rig.files);
     write_file("spare-ready.tmp", "x", 1);
     flip(segment_of(1), _i == 0 ? 2 * LQ_SECTOR + 9 : last.offset + 40);
-    lq_recovery_free(recover_home(LQ_RECOVERY_CORRUPT));
-    says(dir.text, "/segment-00000000000000000001: journal segment 1, offset");
-    says(dir.text, "new id");
-    says(dir.text, home);
+    lq_recovery_free(recover_datadir(LQ_RECOVERY_CORRUPT));
+    assert_contains(dir.text, "/segment-00000000000000000001: journal segment 1, offset");
+    assert_contains(dir.text, "new id");
+    assert_contains(dir.text, data_path);
     ck_assert(exists("spare-ready.tmp")); /* nothing was changed */
 }
 END_TEST
@@ -129,8 +129,8 @@ START_TEST(a_missing_segment_is_refused)
     rig_begin_segment(&rig);
     write_segments(&rig.files);
     ck_assert_int_eq(unlink(path_of(segment_of(1 + (uint64_t)_i))), 0);
-    lq_recovery_free(recover_home(LQ_RECOVERY_CORRUPT));
-    says(dir.text, _i == 1 ? "missing" : "segment");
+    lq_recovery_free(recover_datadir(LQ_RECOVERY_CORRUPT));
+    assert_contains(dir.text, _i == 1 ? "missing" : "segment");
 }
 END_TEST
 
@@ -139,8 +139,8 @@ START_TEST(an_odd_size_is_refused)
     static const off_t sizes[] = {0, 100, SEGMENT_BYTES - 1, SEGMENT_BYTES + LQ_SECTOR};
     write_segments(&rig.files);
     ck_assert_int_eq(truncate(path_of(segment_of(1)), sizes[_i]), 0);
-    lq_recovery_free(recover_home(LQ_RECOVERY_CORRUPT));
-    says(dir.text, "size");
+    lq_recovery_free(recover_datadir(LQ_RECOVERY_CORRUPT));
+    assert_contains(dir.text, "size");
 }
 END_TEST
 
@@ -156,7 +156,7 @@ START_TEST(a_giant_file_is_not_read)
 }
 END_TEST
 
-START_TEST(what_is_no_file_is_not_read)
+START_TEST(special_file_is_not_read)
 {
     ck_assert_int_eq(_i == 0 ? mkdir(path_of(segment_of(1)), 0700)
                              : symlink("/dev/zero", path_of(segment_of(1))),
@@ -165,7 +165,7 @@ START_TEST(what_is_no_file_is_not_read)
 }
 END_TEST
 
-START_TEST(names_that_no_node_gives_are_told)
+START_TEST(invalid_file_names_are_reported)
 {
     static const char *const names[] = {
         "segment-1",
@@ -180,7 +180,7 @@ START_TEST(names_that_no_node_gives_are_told)
     write_segments(&rig.files);
     write_file(names[_i], "x", 1);
     cannot_be_read("no node gives a file this name");
-    says(dir.text, "/s");
+    assert_contains(dir.text, "/s");
 }
 END_TEST
 
@@ -196,7 +196,7 @@ END_TEST
 
 /* ---- Snapshots, and what is removed. */
 
-START_TEST(unfinished_files_and_old_snapshots_go)
+START_TEST(temp_files_and_old_snapshots_are_removed)
 {
     write_segments(&rig.files);
     for (uint64_t index = 3; index <= 6; index++) {
@@ -209,8 +209,8 @@ START_TEST(unfinished_files_and_old_snapshots_go)
     write_file("identity.tmp", "x", 1);
     flip(snapshot_of(6, LAST_TERM), 100);
     ck_assert_uint_eq(facts_of(LQ_RECOVERY_GOOD).snapshot_index, 5);
-    says(dir.text, snapshot_of(6, LAST_TERM));
-    says(dir.text, "passed over");
+    assert_contains(dir.text, snapshot_of(6, LAST_TERM));
+    assert_contains(dir.text, "passed over");
     ck_assert_str_eq(dir.passed_over, snapshot_of(6, LAST_TERM));
     ck_assert(exists(snapshot_of(6, LAST_TERM)) && exists(snapshot_of(5, 1)));
     ck_assert(exists(snapshot_of(4, 1)) && !exists(snapshot_of(3, 1)));
@@ -221,7 +221,7 @@ START_TEST(unfinished_files_and_old_snapshots_go)
 }
 END_TEST
 
-START_TEST(looking_removes_and_syncs_nothing)
+START_TEST(read_only_removes_and_syncs_nothing)
 {
     write_segments(&rig.files);
     for (uint64_t index = 3; index <= 6; index++) {
@@ -230,13 +230,13 @@ START_TEST(looking_removes_and_syncs_nothing)
     write_file("spare-ready.tmp", "x", 1);
     lq_datadir_close(&dir);
     lq_file_calls.fsync = NULL; /* whoever calls it dies */
-    ck_assert(lq_datadir_open_read_only(&dir, home));
+    ck_assert(lq_datadir_open_read_only(&dir, data_path));
     ck_assert_uint_eq(facts_of(LQ_RECOVERY_GOOD).snapshot_index, 6);
     ck_assert(exists("spare-ready.tmp") && exists(snapshot_of(3, 1)));
 }
 END_TEST
 
-START_TEST(a_snapshot_under_the_name_of_another_is_told)
+START_TEST(misnamed_snapshot_is_reported)
 {
     struct lq_buffer file = snapshot_at(4, CLUSTER);
     write_segments(&rig.files);
@@ -252,9 +252,9 @@ START_TEST(segments_of_another_cluster_are_refused)
     lq_datadir_close(&dir);
     ck_assert_int_eq(unlink(path_of("identity")), 0);
     write_file("identity", "loquet-data 1\ncluster 00000000000000c2\nnode 3\n", 46);
-    open_home();
-    lq_recovery_free(recover_home(LQ_RECOVERY_CORRUPT));
-    says(dir.text, "cluster");
+    open_datadir();
+    lq_recovery_free(recover_datadir(LQ_RECOVERY_CORRUPT));
+    assert_contains(dir.text, "cluster");
 }
 END_TEST
 
@@ -283,11 +283,11 @@ static int remove_or_fail(int fd, const char *name, int flags)
     return fails() ? -1 : unlinkat(fd, name, flags);
 }
 
-START_TEST(every_failure_is_told)
+START_TEST(every_failure_is_reported)
 {
-    static const char *const words[] = {"can't sync: Input/output error",
-                                        "can't read: Input/output error",
-                                        "can't remove: Input/output error"};
+    static const char *const expected[] = {"can't sync: Input/output error",
+                                           "can't read: Input/output error",
+                                           "can't remove: Input/output error"};
     write_segments(&rig.files);
     write_snapshot(3);
     write_file("spare-ready.tmp", "x", 1);
@@ -306,13 +306,13 @@ START_TEST(every_failure_is_told)
             break;
         }
         ck_assert_ptr_null(recovery);
-        says(dir.text, words[_i]);
+        assert_contains(dir.text, expected[_i]);
     }
     ck_assert_int_gt(fail_at, _i == 2 ? 1 : 3); /* directory and two files at least */
 }
 END_TEST
 
-START_TEST(no_space_to_remove_a_leftover_is_no_failure)
+START_TEST(enospc_during_cleanup_is_ignored)
 {
     write_segments(&rig.files);
     write_file("spare-making.tmp", "x", 1);
@@ -324,7 +324,7 @@ START_TEST(no_space_to_remove_a_leftover_is_no_failure)
 }
 END_TEST
 
-START_TEST(an_interruption_is_no_failure)
+START_TEST(eintr_is_retried)
 {
     write_segments(&rig.files);
     fail_with = EINTR;
@@ -346,23 +346,23 @@ static Suite *recover_suite(void)
     TCase *tcase = tcase_create("datadir_recover");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, an_empty_directory_is_blank);
-    tcase_add_test(tcase, all_is_found);
+    tcase_add_test(tcase, all_state_is_recovered);
     tcase_add_test(tcase, segments_are_read_in_the_order_of_their_numbers);
-    tcase_add_test(tcase, a_torn_end_is_told_and_left_out);
+    tcase_add_test(tcase, torn_tail_is_reported_and_dropped);
     tcase_add_loop_test(tcase, a_flipped_bit_is_refused, 0, 2);
     tcase_add_loop_test(tcase, a_missing_segment_is_refused, 0, 3);
     tcase_add_loop_test(tcase, an_odd_size_is_refused, 0, 4);
     tcase_add_loop_test(tcase, a_giant_file_is_not_read, 0, 2);
-    tcase_add_loop_test(tcase, what_is_no_file_is_not_read, 0, 2);
-    tcase_add_loop_test(tcase, names_that_no_node_gives_are_told, 0, 8);
+    tcase_add_loop_test(tcase, special_file_is_not_read, 0, 2);
+    tcase_add_loop_test(tcase, invalid_file_names_are_reported, 0, 8);
     tcase_add_test(tcase, other_files_are_left_alone);
-    tcase_add_test(tcase, unfinished_files_and_old_snapshots_go);
-    tcase_add_test(tcase, looking_removes_and_syncs_nothing);
-    tcase_add_test(tcase, a_snapshot_under_the_name_of_another_is_told);
+    tcase_add_test(tcase, temp_files_and_old_snapshots_are_removed);
+    tcase_add_test(tcase, read_only_removes_and_syncs_nothing);
+    tcase_add_test(tcase, misnamed_snapshot_is_reported);
     tcase_add_test(tcase, segments_of_another_cluster_are_refused);
-    tcase_add_test(tcase, no_space_to_remove_a_leftover_is_no_failure);
-    tcase_add_loop_test(tcase, every_failure_is_told, 0, 3);
-    tcase_add_test(tcase, an_interruption_is_no_failure);
+    tcase_add_test(tcase, enospc_during_cleanup_is_ignored);
+    tcase_add_loop_test(tcase, every_failure_is_reported, 0, 3);
+    tcase_add_test(tcase, eintr_is_retried);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -15,7 +15,7 @@ START_TEST(an_allocated_file_is_filled_with_zeros)
 {
     struct stat status;
     allocate();
-    expect_answer(LQ_DISK_ALLOCATED);
+    expect_result(LQ_DISK_ALLOCATED);
     is_zero("spare-ready.tmp", 0, SIZE);
     ck_assert_int_eq(stat(path_of("spare-ready.tmp"), &status), 0);
     ck_assert_int_ge(status.st_blocks * 512, (long)SIZE); /* not sparse */
@@ -23,7 +23,7 @@ START_TEST(an_allocated_file_is_filled_with_zeros)
 }
 END_TEST
 
-START_TEST(it_becomes_a_segment_with_its_header)
+START_TEST(spare_becomes_a_segment_with_a_header)
 {
     struct lq_buffer bytes;
     next_segment();
@@ -36,7 +36,7 @@ START_TEST(it_becomes_a_segment_with_its_header)
 }
 END_TEST
 
-START_TEST(the_one_before_is_sealed)
+START_TEST(previous_segment_is_sealed)
 {
     struct lq_buffer bytes;
     next_segment();
@@ -69,18 +69,18 @@ START_TEST(an_old_segment_is_removed)
     next_segment();
     next_segment();
     submit((struct lq_effect){.kind = LQ_EFFECT_DELETE, .number = 1});
-    expect_answer(LQ_DISK_DELETED);
+    expect_result(LQ_DISK_DELETED);
     ck_assert(!exists(segment_of(1)) && exists(segment_of(2)));
 }
 END_TEST
 
 /* Another size is asked for than was made ahead: after a change of the configuration. */
-START_TEST(a_file_of_another_size_is_made_anew)
+START_TEST(spare_of_another_size_is_recreated)
 {
     struct stat status;
     next_segment();
     submit((struct lq_effect){.kind = LQ_EFFECT_ALLOCATE, .len = 3 * SIZE});
-    expect_answer(LQ_DISK_ALLOCATED);
+    expect_result(LQ_DISK_ALLOCATED);
     ck_assert_int_eq(stat(path_of("spare-ready.tmp"), &status), 0);
     ck_assert_int_eq(status.st_size, 3 * SIZE);
     is_zero("spare-ready.tmp", 0, 3 * SIZE);
@@ -97,14 +97,14 @@ START_TEST(a_thousand_batches_are_found_again)
     }
     ck_assert_uint_gt(journal.segment.number, 5);
     stop_disk();
-    recovery = recover_home(LQ_RECOVERY_GOOD);
+    recovery = recover_datadir(LQ_RECOVERY_GOOD);
     ck_assert_uint_eq(lq_recovery_facts(recovery).term, 1000);
     lq_recovery_free(recovery);
     ck_assert(!exists("spare-making.tmp") && !exists("spare-ready.tmp"));
 }
 END_TEST
 
-START_TEST(a_resumed_journal_is_written_on)
+START_TEST(journal_resumes_after_restart)
 {
     struct lq_recovery *recovery;
     write_term(1);
@@ -112,14 +112,14 @@ START_TEST(a_resumed_journal_is_written_on)
     start_disk();
     write_term(2); /* the segment is opened anew */
     stop_disk();
-    recovery = recover_home(LQ_RECOVERY_GOOD);
+    recovery = recover_datadir(LQ_RECOVERY_GOOD);
     ck_assert_uint_eq(lq_recovery_facts(recovery).term, 2);
     lq_recovery_free(recovery);
 }
 END_TEST
 
 /* The segment before is not the open one: nothing was written since the start. */
-START_TEST(a_segment_of_an_earlier_life_is_sealed)
+START_TEST(segment_of_an_earlier_boot_is_sealed)
 {
     struct lq_recovery *recovery;
     write_term(1);
@@ -128,7 +128,7 @@ START_TEST(a_segment_of_an_earlier_life_is_sealed)
     next_segment();
     write_term(2);
     stop_disk();
-    recovery = recover_home(LQ_RECOVERY_GOOD);
+    recovery = recover_datadir(LQ_RECOVERY_GOOD);
     ck_assert_uint_eq(lq_recovery_facts(recovery).term, 2);
     lq_recovery_free(recovery);
 }
@@ -142,21 +142,21 @@ START_TEST(a_snapshot_is_written_in_pieces)
     write_snapshot_at(5, is_incoming, 0, "first, ");
     write_snapshot_at(5, is_incoming, 7, "second");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, 5, is_incoming));
-    expect_answer(LQ_DISK_SNAPSHOT_FINISHED);
+    expect_result(LQ_DISK_SNAPSHOT_FINISHED);
     ck_assert_int_eq(answer.is_incoming, is_incoming);
-    holds(snapshot_of(5, 1), "first, second");
+    assert_file_equals(snapshot_of(5, 1), "first, second");
     ck_assert(!exists("snapshot-00000000000000000005-00000000000000000001.own.tmp"));
     ck_assert(!exists("snapshot-00000000000000000005-00000000000000000001.in.tmp"));
 }
 END_TEST
 
-START_TEST(offset_0_begins_it_anew)
+START_TEST(offset_0_restarts_a_snapshot)
 {
     write_snapshot_at(5, false, 0, "a longer beginning");
     write_snapshot_at(5, false, 0, "short");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, 5, false));
-    expect_answer(LQ_DISK_SNAPSHOT_FINISHED);
-    holds(snapshot_of(5, 1), "short");
+    expect_result(LQ_DISK_SNAPSHOT_FINISHED);
+    assert_file_equals(snapshot_of(5, 1), "short");
 }
 END_TEST
 
@@ -165,40 +165,40 @@ START_TEST(own_and_incoming_do_not_mix)
     write_snapshot_at(5, false, 0, "own");
     write_snapshot_at(5, true, 0, "incoming");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_LOAD, 5, true));
-    expect_answer(LQ_DISK_SNAPSHOT_LOADED);
+    expect_result(LQ_DISK_SNAPSHOT_LOADED);
     ck_assert_uint_eq(answer.len, 8);
     ck_assert_mem_eq(answer.bytes, "incoming", 8);
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, 5, false));
-    expect_answer(LQ_DISK_SNAPSHOT_FINISHED);
-    holds(snapshot_of(5, 1), "own");
+    expect_result(LQ_DISK_SNAPSHOT_FINISHED);
+    assert_file_equals(snapshot_of(5, 1), "own");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, 5, true));
-    expect_answer(LQ_DISK_SNAPSHOT_FINISHED);
-    holds(snapshot_of(5, 1), "incoming");
+    expect_result(LQ_DISK_SNAPSHOT_FINISHED);
+    assert_file_equals(snapshot_of(5, 1), "incoming");
 }
 END_TEST
 
-START_TEST(a_dropped_one_is_gone)
+START_TEST(dropped_snapshot_is_removed)
 {
     write_snapshot_at(5, true, 0, "of no use");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_DROP, 5, true));
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_LOAD, 5, true));
-    expect_answer(LQ_DISK_SNAPSHOT_LOADED);
+    expect_result(LQ_DISK_SNAPSHOT_LOADED);
     ck_assert_uint_eq(answer.len, 0);
     ck_assert(!exists("snapshot-00000000000000000005-00000000000000000001.in.tmp"));
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_DROP, 6, true)); /* never begun */
     write_snapshot_at(7, true, 0, "next");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_LOAD, 7, true));
-    expect_answer(LQ_DISK_SNAPSHOT_LOADED);
+    expect_result(LQ_DISK_SNAPSHOT_LOADED);
     ck_assert_uint_eq(answer.len, 4);
 }
 END_TEST
 
-START_TEST(one_that_another_took_the_place_of_is_removed)
+START_TEST(superseded_snapshot_is_removed)
 {
     write_snapshot_at(5, true, 0, "left behind");
     write_snapshot_at(6, true, 0, "newer");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_LOAD, 6, true));
-    expect_answer(LQ_DISK_SNAPSHOT_LOADED);
+    expect_result(LQ_DISK_SNAPSHOT_LOADED);
     ck_assert(!exists("snapshot-00000000000000000005-00000000000000000001.in.tmp"));
 }
 END_TEST
@@ -209,18 +209,18 @@ static void expect_read(uint64_t index, uint64_t offset, size_t len, const char 
     effect.offset = offset;
     effect.len = len;
     submit(effect);
-    expect_answer(LQ_DISK_SNAPSHOT_READ);
+    expect_result(LQ_DISK_SNAPSHOT_READ);
     ck_assert_uint_eq(answer.offset, offset);
     ck_assert_uint_eq(answer.len, strlen(text));
     ck_assert_mem_eq(answer.bytes, text, answer.len);
 }
 
-START_TEST(finished_ones_are_read_in_pieces)
+START_TEST(finished_snapshots_are_read_in_chunks)
 {
     for (uint64_t index = 5; index <= 6; index++) {
         write_snapshot_at(index, false, 0, index == 5 ? "the fifth" : "the sixth");
         submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, index, false));
-        expect_answer(LQ_DISK_SNAPSHOT_FINISHED);
+        expect_result(LQ_DISK_SNAPSHOT_FINISHED);
     }
     expect_read(5, 0, 3, "the");
     expect_read(6, 4, 100, "sixth");
@@ -237,15 +237,15 @@ START_TEST(finished_ones_are_read_in_pieces)
 END_TEST
 
 /* A file that is replaced while it is read is not read on. */
-START_TEST(a_replaced_one_is_read_anew)
+START_TEST(replaced_snapshot_is_reopened)
 {
     write_snapshot_at(5, false, 0, "old");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, 5, false));
-    expect_answer(LQ_DISK_SNAPSHOT_FINISHED);
+    expect_result(LQ_DISK_SNAPSHOT_FINISHED);
     expect_read(5, 0, 3, "old");
     write_snapshot_at(5, true, 0, "new");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, 5, true));
-    expect_answer(LQ_DISK_SNAPSHOT_FINISHED);
+    expect_result(LQ_DISK_SNAPSHOT_FINISHED);
     expect_read(5, 0, 3, "new");
 }
 END_TEST
@@ -257,21 +257,21 @@ static Suite *disk_suite(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, disk_set_up, disk_tear_down);
     tcase_add_test(tcase, an_allocated_file_is_filled_with_zeros);
-    tcase_add_test(tcase, it_becomes_a_segment_with_its_header);
-    tcase_add_test(tcase, the_one_before_is_sealed);
+    tcase_add_test(tcase, spare_becomes_a_segment_with_a_header);
+    tcase_add_test(tcase, previous_segment_is_sealed);
     tcase_add_test(tcase, a_batch_is_written_where_it_belongs);
     tcase_add_test(tcase, an_old_segment_is_removed);
-    tcase_add_test(tcase, a_file_of_another_size_is_made_anew);
+    tcase_add_test(tcase, spare_of_another_size_is_recreated);
     tcase_add_test(tcase, a_thousand_batches_are_found_again);
-    tcase_add_test(tcase, a_resumed_journal_is_written_on);
-    tcase_add_test(tcase, a_segment_of_an_earlier_life_is_sealed);
+    tcase_add_test(tcase, journal_resumes_after_restart);
+    tcase_add_test(tcase, segment_of_an_earlier_boot_is_sealed);
     tcase_add_loop_test(tcase, a_snapshot_is_written_in_pieces, 0, 2);
-    tcase_add_test(tcase, offset_0_begins_it_anew);
+    tcase_add_test(tcase, offset_0_restarts_a_snapshot);
     tcase_add_test(tcase, own_and_incoming_do_not_mix);
-    tcase_add_test(tcase, a_dropped_one_is_gone);
-    tcase_add_test(tcase, one_that_another_took_the_place_of_is_removed);
-    tcase_add_test(tcase, finished_ones_are_read_in_pieces);
-    tcase_add_test(tcase, a_replaced_one_is_read_anew);
+    tcase_add_test(tcase, dropped_snapshot_is_removed);
+    tcase_add_test(tcase, superseded_snapshot_is_removed);
+    tcase_add_test(tcase, finished_snapshots_are_read_in_chunks);
+    tcase_add_test(tcase, replaced_snapshot_is_reopened);
     suite_add_tcase(suite, tcase);
     return suite;
 }

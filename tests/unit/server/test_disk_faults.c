@@ -143,10 +143,10 @@ static void write_one_and_wait(void)
 {
     write_term(1);
     allocate();
-    expect_answer(LQ_DISK_ALLOCATED);
+    expect_result(LQ_DISK_ALLOCATED);
 }
 
-START_TEST(a_journal_write_that_fails_is_the_end)
+START_TEST(failed_journal_write_is_fatal)
 {
     static const int errors[] = {EIO, EROFS, EFBIG};
     write_one_and_wait();
@@ -161,12 +161,12 @@ START_TEST(a_journal_write_that_fails_is_the_end)
 END_TEST
 
 /* Header, rename, directory, seal. */
-START_TEST(a_segment_that_fails_is_the_end)
+START_TEST(failed_segment_switch_is_fatal)
 {
     static const struct {
         bool *which;
         int n;
-        const char *words;
+        const char *expected;
     } steps[] = {{&fail_durable, 1, "spare-ready.tmp: can't write the header"},
                  {&fail_renames, 1, "segment-00000000000000000002: can't rename"},
                  {&fail_dir_syncs, 1, "segment-00000000000000000002: can't sync the directory"},
@@ -174,11 +174,11 @@ START_TEST(a_segment_that_fails_is_the_end)
     write_one_and_wait();
     break_disk(steps[_i].which, steps[_i].n, EIO);
     submit_segment();
-    expect_failure(steps[_i].words);
+    expect_failure(steps[_i].expected);
 }
 END_TEST
 
-START_TEST(a_removal_that_fails_is_the_end)
+START_TEST(failed_removal_is_fatal)
 {
     write_one_and_wait();
     break_disk(_i == 0 ? &fail_removals : &fail_dir_syncs, 1, EIO);
@@ -187,7 +187,7 @@ START_TEST(a_removal_that_fails_is_the_end)
 }
 END_TEST
 
-START_TEST(a_missing_segment_is_the_end)
+START_TEST(missing_segment_is_fatal)
 {
     put_term(1);
     last_write = (struct lq_journal_write){
@@ -198,7 +198,7 @@ START_TEST(a_missing_segment_is_the_end)
 END_TEST
 
 /* A kernel or file system that can't write and sync in one call. */
-START_TEST(without_one_call_there_are_two)
+START_TEST(falls_back_to_write_and_sync)
 {
     int before;
     write_one_and_wait();
@@ -209,11 +209,11 @@ START_TEST(without_one_call_there_are_two)
     write_term(3);
     stop_disk();
     fail_with = 0;
-    lq_recovery_free(recover_home(LQ_RECOVERY_GOOD));
+    lq_recovery_free(recover_datadir(LQ_RECOVERY_GOOD));
 }
 END_TEST
 
-START_TEST(an_interruption_is_no_failure)
+START_TEST(eintr_is_retried)
 {
     fail_writes = fail_syncs = fail_dir_syncs = fail_durable = fail_reserving = true;
     fail_with = EINTR;
@@ -236,10 +236,10 @@ static void expect_wait_for_space(void)
     ck_assert(!lq_disk_take(disk, &answer));
 }
 
-static void free_space_and_expect(enum lq_disk_answer_kind kind)
+static void free_space_and_expect(enum lq_disk_result_kind kind)
 {
     fail_with = 0;
-    expect_answer(kind);
+    expect_result(kind);
     ck_assert(!lq_disk_is_waiting_for_space(disk));
 }
 
@@ -257,7 +257,7 @@ static void expect_recovered_term(uint64_t term)
 {
     struct lq_recovery *recovery;
     stop_disk();
-    recovery = recover_home(LQ_RECOVERY_GOOD);
+    recovery = recover_datadir(LQ_RECOVERY_GOOD);
     ck_assert_uint_eq(lq_recovery_facts(recovery).term, term);
     lq_recovery_free(recovery);
 }
@@ -318,21 +318,21 @@ START_TEST(a_directory_sync_is_never_retried)
 }
 END_TEST
 
-START_TEST(no_room_for_a_segment_can_pass)
+START_TEST(enospc_on_allocate_is_recoverable)
 {
     static bool *const which[] = {&fail_reserving, &fail_writes, &fail_syncs, &fail_syncs};
     break_disk(which[_i], 1 + _i / 3, _i == 1 ? EDQUOT : ENOSPC);
     allocate();
-    expect_answer(LQ_DISK_NO_ROOM);
+    expect_result(LQ_DISK_NO_ROOM);
     ck_assert(!exists("spare-making.tmp") && !exists("spare-ready.tmp"));
     allocate();
-    expect_answer(LQ_DISK_NO_ROOM);
+    expect_result(LQ_DISK_NO_ROOM);
     fail_with = 0;
     write_term(1);
 }
 END_TEST
 
-START_TEST(another_failure_to_allocate_is_the_end)
+START_TEST(other_allocate_errors_are_fatal)
 {
     static bool *const which[] = {&fail_reserving, &fail_writes, &fail_syncs, &fail_renames};
     break_disk(which[_i], 1, EIO);
@@ -342,10 +342,10 @@ START_TEST(another_failure_to_allocate_is_the_end)
 END_TEST
 
 /* Made ahead, nobody waits for it: want of room is not told, but a failed sync is. */
-START_TEST(a_file_that_is_made_ahead_may_find_no_room)
+START_TEST(preallocation_tolerates_enospc)
 {
     allocate();
-    expect_answer(LQ_DISK_ALLOCATED);
+    expect_result(LQ_DISK_ALLOCATED);
     break_disk(&fail_reserving, 1, _i == 0 ? ENOSPC : EIO);
     submit_segment();
     await();
@@ -353,7 +353,7 @@ START_TEST(a_file_that_is_made_ahead_may_find_no_room)
         if (answer.kind == LQ_DISK_SEGMENT_READY) {
             await();
         }
-        is_failure("can't make a file");
+        assert_failed("can't make a file");
         return;
     }
     ck_assert_int_eq(answer.kind, LQ_DISK_SEGMENT_READY);
@@ -361,13 +361,13 @@ START_TEST(a_file_that_is_made_ahead_may_find_no_room)
         (void)usleep(1000);
     }
     allocate();
-    expect_answer(LQ_DISK_NO_ROOM);
+    expect_result(LQ_DISK_NO_ROOM);
     fail_with = 0;
     write_term(1);
 }
 END_TEST
 
-START_TEST(no_room_for_a_snapshot_is_told_once)
+START_TEST(snapshot_enospc_is_reported_once)
 {
     bool is_incoming = _i == 1;
     break_disk(&fail_writes, 2, ENOSPC);
@@ -376,9 +376,9 @@ START_TEST(no_room_for_a_snapshot_is_told_once)
     write_snapshot_at(5, is_incoming, 6, "three");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, 5, is_incoming));
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_LOAD, 5, is_incoming));
-    expect_answer(LQ_DISK_SNAPSHOT_FAILED);
+    expect_result(LQ_DISK_SNAPSHOT_FAILED);
     ck_assert_int_eq(answer.is_incoming, is_incoming);
-    expect_answer(LQ_DISK_SNAPSHOT_LOADED);
+    expect_result(LQ_DISK_SNAPSHOT_LOADED);
     ck_assert_uint_eq(answer.len, 0);
     ck_assert(!exists("snapshot-00000000000000000005-00000000000000000001.own.tmp"));
     ck_assert(!exists("snapshot-00000000000000000005-00000000000000000001.in.tmp"));
@@ -386,26 +386,26 @@ START_TEST(no_room_for_a_snapshot_is_told_once)
     fail_with = 0;
     write_snapshot_at(5, is_incoming, 0, "again");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, 5, is_incoming));
-    expect_answer(LQ_DISK_SNAPSHOT_FINISHED);
-    holds(snapshot_of(5, 1), "again");
+    expect_result(LQ_DISK_SNAPSHOT_FINISHED);
+    assert_file_equals(snapshot_of(5, 1), "again");
 }
 END_TEST
 
 /* Some file systems tell of it only when they sync, or need room for the name. */
-START_TEST(no_room_to_finish_a_snapshot)
+START_TEST(enospc_when_finishing_a_snapshot)
 {
     write_snapshot_at(5, false, 0, "one");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_LOAD, 5, false));
-    expect_answer(LQ_DISK_SNAPSHOT_LOADED);
+    expect_result(LQ_DISK_SNAPSHOT_LOADED);
     break_disk(_i == 0 ? &fail_syncs : &fail_renames, 1, EDQUOT);
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, 5, false));
-    expect_answer(LQ_DISK_SNAPSHOT_FAILED);
+    expect_result(LQ_DISK_SNAPSHOT_FAILED);
     ck_assert(!exists(snapshot_of(5, 1)));
     ck_assert(!exists("snapshot-00000000000000000005-00000000000000000001.own.tmp"));
 }
 END_TEST
 
-START_TEST(another_failure_of_a_snapshot_is_the_end)
+START_TEST(other_snapshot_errors_are_fatal)
 {
     static bool *const which[] = {&fail_writes, &fail_syncs, &fail_renames, &fail_dir_syncs,
                                   &fail_removals};
@@ -413,30 +413,30 @@ START_TEST(another_failure_of_a_snapshot_is_the_end)
     write_snapshot_at(5, true, 0, "one");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, 5, true));
     if (_i == 4) {
-        expect_answer(LQ_DISK_SNAPSHOT_FINISHED);
+        expect_result(LQ_DISK_SNAPSHOT_FINISHED);
         submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_DELETE, 5, false));
     }
     expect_failure("snapshot-00000000000000000005-00000000000000000001");
 }
 END_TEST
 
-START_TEST(what_can_not_be_read_is_told_as_nothing)
+START_TEST(unreadable_snapshot_reads_as_empty)
 {
     struct lq_effect effect = snapshot_effect(LQ_EFFECT_SNAPSHOT_READ, 5, false);
     write_snapshot_at(5, false, 0, "one");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, 5, false));
-    expect_answer(LQ_DISK_SNAPSHOT_FINISHED);
+    expect_result(LQ_DISK_SNAPSHOT_FINISHED);
     break_disk(&fail_reads, 1, EIO);
     effect.len = 3;
     submit(effect);
-    expect_answer(LQ_DISK_SNAPSHOT_READ);
+    expect_result(LQ_DISK_SNAPSHOT_READ);
     ck_assert_uint_eq(answer.len, 0);
 }
 END_TEST
 
 /* ---- Lanes, and the end. */
 
-START_TEST(lanes_do_not_wait_for_each_other)
+START_TEST(workers_do_not_wait_for_each_other)
 {
     write_one_and_wait();
     set_gate(true);
@@ -446,14 +446,14 @@ START_TEST(lanes_do_not_wait_for_each_other)
     await_waiting();
     write_snapshot_at(5, false, 0, "meanwhile");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_FINISH, 5, false));
-    expect_answer(LQ_DISK_SNAPSHOT_FINISHED);
+    expect_result(LQ_DISK_SNAPSHOT_FINISHED);
     submit((struct lq_effect){.kind = LQ_EFFECT_DELETE, .number = 99});
-    expect_answer(LQ_DISK_DELETED);
+    expect_result(LQ_DISK_DELETED);
     allocate();
-    expect_answer(LQ_DISK_ALLOCATED);
+    expect_result(LQ_DISK_ALLOCATED);
     ck_assert(!lq_disk_take(disk, &answer));
     set_gate(false);
-    expect_answer(LQ_DISK_WRITTEN);
+    expect_result(LQ_DISK_WRITTEN);
 }
 END_TEST
 
@@ -484,14 +484,14 @@ START_TEST(stopping_waits_for_what_is_in_progress)
     ck_assert_int_eq(pthread_create(&opener, NULL, open_gate, NULL), 0);
     stop_disk();
     ck_assert_int_eq(pthread_join(opener, NULL), 0);
-    recovery = recover_home(LQ_RECOVERY_GOOD);
+    recovery = recover_datadir(LQ_RECOVERY_GOOD);
     ck_assert_uint_eq(lq_recovery_facts(recovery).term, 2);
     lq_recovery_free(recovery);
 }
 END_TEST
 
 /* What was done before the failure is still told, in its order. */
-START_TEST(what_was_done_before_is_answered)
+START_TEST(results_before_a_failure_are_delivered)
 {
     write_one_and_wait();
     break_disk(&fail_removals, 1, EIO);
@@ -502,7 +502,7 @@ START_TEST(what_was_done_before_is_answered)
         (void)usleep(1000);
     }
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_DELETE, 9, false));
-    expect_answer(LQ_DISK_WRITTEN);
+    expect_result(LQ_DISK_WRITTEN);
     expect_failure("can't remove");
 }
 END_TEST
@@ -513,28 +513,28 @@ static Suite *faults_suite(void)
     TCase *tcase = tcase_create("disk_faults");
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, set_up, disk_tear_down);
-    tcase_add_loop_test(tcase, a_journal_write_that_fails_is_the_end, 0, 3);
-    tcase_add_loop_test(tcase, a_segment_that_fails_is_the_end, 0, 4);
-    tcase_add_loop_test(tcase, a_removal_that_fails_is_the_end, 0, 2);
-    tcase_add_test(tcase, a_missing_segment_is_the_end);
-    tcase_add_loop_test(tcase, without_one_call_there_are_two, 0, 2);
-    tcase_add_test(tcase, an_interruption_is_no_failure);
+    tcase_add_loop_test(tcase, failed_journal_write_is_fatal, 0, 3);
+    tcase_add_loop_test(tcase, failed_segment_switch_is_fatal, 0, 4);
+    tcase_add_loop_test(tcase, failed_removal_is_fatal, 0, 2);
+    tcase_add_test(tcase, missing_segment_is_fatal);
+    tcase_add_loop_test(tcase, falls_back_to_write_and_sync, 0, 2);
+    tcase_add_test(tcase, eintr_is_retried);
     tcase_add_loop_test(tcase, a_journal_write_waits_for_space, 0, 2);
     tcase_add_test(tcase, stopping_ends_a_wait_for_space);
     tcase_add_test(tcase, an_io_error_ends_a_wait_for_space);
     tcase_add_loop_test(tcase, a_new_segment_waits_for_space, 0, 3);
     tcase_add_test(tcase, a_removal_waits_for_space);
     tcase_add_test(tcase, a_directory_sync_is_never_retried);
-    tcase_add_loop_test(tcase, no_room_for_a_segment_can_pass, 0, 4);
-    tcase_add_loop_test(tcase, another_failure_to_allocate_is_the_end, 0, 4);
-    tcase_add_loop_test(tcase, a_file_that_is_made_ahead_may_find_no_room, 0, 2);
-    tcase_add_loop_test(tcase, no_room_for_a_snapshot_is_told_once, 0, 2);
-    tcase_add_loop_test(tcase, no_room_to_finish_a_snapshot, 0, 2);
-    tcase_add_loop_test(tcase, another_failure_of_a_snapshot_is_the_end, 0, 5);
-    tcase_add_test(tcase, what_can_not_be_read_is_told_as_nothing);
-    tcase_add_test(tcase, lanes_do_not_wait_for_each_other);
+    tcase_add_loop_test(tcase, enospc_on_allocate_is_recoverable, 0, 4);
+    tcase_add_loop_test(tcase, other_allocate_errors_are_fatal, 0, 4);
+    tcase_add_loop_test(tcase, preallocation_tolerates_enospc, 0, 2);
+    tcase_add_loop_test(tcase, snapshot_enospc_is_reported_once, 0, 2);
+    tcase_add_loop_test(tcase, enospc_when_finishing_a_snapshot, 0, 2);
+    tcase_add_loop_test(tcase, other_snapshot_errors_are_fatal, 0, 5);
+    tcase_add_test(tcase, unreadable_snapshot_reads_as_empty);
+    tcase_add_test(tcase, workers_do_not_wait_for_each_other);
     tcase_add_test(tcase, stopping_waits_for_what_is_in_progress);
-    tcase_add_test(tcase, what_was_done_before_is_answered);
+    tcase_add_test(tcase, results_before_a_failure_are_delivered);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -35,16 +35,16 @@ static void start(uint32_t n)
 /* One node has the other in its list, the other does not: one dials, both are linked. */
 START_TEST(a_link_comes_up_from_either_side)
 {
-    struct node *dialler = &rig.nodes[_i], *other = &rig.nodes[3 - _i];
-    node_start(dialler);
+    struct node *dialer = &rig.nodes[_i], *other = &rig.nodes[3 - _i];
+    node_start(dialer);
     node_start(other);
-    node_join(dialler, 2);
-    RUN_UNTIL(&rig, dialler->told[other->id].is_linked && other->told[dialler->id].is_linked);
-    ck_assert(are_linked(dialler, other));
-    ck_assert_uint_eq(dialler->told[other->id].boot, other->boot);
-    ck_assert_uint_eq(other->told[dialler->id].boot, dialler->boot);
-    ck_assert(lq_links_status(dialler->links, other->id).is_up);
-    ck_assert_str_eq(lq_links_status(dialler->links, other->id).text, "");
+    node_join(dialer, 2);
+    RUN_UNTIL(&rig, dialer->events[other->id].is_linked && other->events[dialer->id].is_linked);
+    ck_assert(are_linked(dialer, other));
+    ck_assert_uint_eq(dialer->events[other->id].boot, other->boot);
+    ck_assert_uint_eq(other->events[dialer->id].boot, dialer->boot);
+    ck_assert(lq_links_status(dialer->links, other->id).is_up);
+    ck_assert_str_eq(lq_links_status(dialer->links, other->id).text, "");
     ck_assert_uint_eq(log_lines(&rig, "msg=\"link up\""), 2);
     ck_assert_uint_eq(log_lines(&rig, "dialled_by=\"the peer\""), 1);
 }
@@ -67,19 +67,19 @@ START_TEST(three_nodes_are_linked)
 END_TEST
 
 /* A node that does not know its boot counter yet says nothing, and hears nothing. */
-START_TEST(nothing_is_said_before_a_node_can_greet)
+START_TEST(no_link_before_a_node_can_send_hello)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     node_start(a);
     node_start(b);
-    b->cannot_greet = true;
+    b->withholds_hello = true;
     node_join(a, 2);
     node_join(b, 2);
     run_for(&rig, 100);
-    ck_assert(!a->told[2].is_linked && !b->told[1].is_linked);
-    b->cannot_greet = false;
+    ck_assert(!a->events[2].is_linked && !b->events[1].is_linked);
+    b->withholds_hello = false;
     RUN_UNTIL(&rig, are_linked(a, b));
-    ck_assert_uint_eq(a->told[2].ups, 1);
+    ck_assert_uint_eq(a->events[2].ups, 1);
 }
 END_TEST
 
@@ -113,8 +113,8 @@ START_TEST(messages_of_all_sizes_arrive_in_order)
     }
     node_flush(a);
     node_flush(b);
-    RUN_UNTIL(&rig, a->told[2].messages == N_SIZES && b->told[1].messages == N_SIZES);
-    ck_assert_uint_eq(a->told[2].downs + b->told[1].downs, 0);
+    RUN_UNTIL(&rig, a->events[2].messages == N_SIZES && b->events[1].messages == N_SIZES);
+    ck_assert_uint_eq(a->events[2].downs + b->events[1].downs, 0);
     ck_assert_uint_eq(lq_links_status(a->links, 2).queued_bytes, 0);
     ck_assert_uint_eq(lq_links_status(a->links, 2).sent_bytes,
                       lq_links_status(b->links, 1).received_bytes);
@@ -133,44 +133,44 @@ START_TEST(many_small_messages_arrive_in_order)
         node_flush(a);
         uv_run(&rig.loop, UV_RUN_NOWAIT);
     }
-    RUN_UNTIL(&rig, b->told[1].messages == n);
+    RUN_UNTIL(&rig, b->events[1].messages == n);
 }
 END_TEST
 
 /* Nothing is written before the end of the turn, and what has no link is dropped. */
-START_TEST(what_is_not_flushed_waits)
+START_TEST(messages_wait_for_flush)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     start(2);
     node_send(a, 2, 100, 0);
     node_send(a, 3, 100, 0);
     run_for(&rig, 20);
-    ck_assert_uint_eq(b->told[1].messages, 0);
+    ck_assert_uint_eq(b->events[1].messages, 0);
     ck_assert_uint_eq(lq_links_status(a->links, 2).queued_bytes, 104);
     node_flush(a);
-    RUN_UNTIL(&rig, b->told[1].messages == 1);
+    RUN_UNTIL(&rig, b->events[1].messages == 1);
 }
 END_TEST
 
 /* ---- A peer stops and comes back. */
 
-START_TEST(a_peer_that_stops_is_told_at_once)
+START_TEST(stopped_peer_is_reported_at_once)
 {
     struct node *a = &rig.nodes[_i], *b = &rig.nodes[3 - _i];
-    struct told *told = &a->told[b->id];
+    struct events *events = &a->events[b->id];
     uint64_t stopped_ms;
     start(2);
     node_send(b, a->id, 5000, 0); /* what it said last is heard */
     node_flush(b);
     node_stop(b);
     stopped_ms = lq_clock_ms();
-    RUN_UNTIL(&rig, told->refused_downs > 0);
-    ck_assert_uint_eq(told->messages, 1);
-    ck_assert_uint_eq(told->downs, 1);
-    ck_assert_uint_ge(told->refused_down_ms, told->down_ms);
+    RUN_UNTIL(&rig, events->refused_downs > 0);
+    ck_assert_uint_eq(events->messages, 1);
+    ck_assert_uint_eq(events->downs, 1);
+    ck_assert_uint_ge(events->refused_down_ms, events->down_ms);
     /* Bounds for a busy machine; an idle one takes no millisecond. */
-    ck_assert_uint_le(told->down_ms - stopped_ms, 500);
-    ck_assert_uint_le(told->refused_down_ms - stopped_ms, 500);
+    ck_assert_uint_le(events->down_ms - stopped_ms, 500);
+    ck_assert_uint_le(events->refused_down_ms - stopped_ms, 500);
     ck_assert(!lq_links_status(a->links, b->id).is_up);
     ck_assert_str_eq(lq_links_status(a->links, b->id).text, "Connection refused");
 }
@@ -194,25 +194,25 @@ static pid_t fork_peer(unsigned port)
 }
 
 /* Idle, and while it has much unread, when the kernel resets its connection. */
-START_TEST(a_killed_process_is_told_at_once)
+START_TEST(killed_peer_is_reported_at_once)
 {
     struct node *a = &rig.nodes[1];
-    struct told *told = &a->told[2];
+    struct events *events = &a->events[2];
     pid_t pid = fork_peer(rig.nodes[2].port);
     uint64_t killed_ms;
     node_start(a);
     node_join(a, 2);
-    RUN_UNTIL(&rig, told->is_linked);
+    RUN_UNTIL(&rig, events->is_linked);
     for (uint32_t i = 0; _i == 1 && i < 20; i++) {
         node_send(a, 2, 1 << 20, i);
     }
     node_flush(a);
-    told->refused_downs = 0; /* of before it listened */
+    events->refused_downs = 0; /* of before it listened */
     killed_ms = lq_clock_ms();
     ck_assert(kill(pid, SIGKILL) == 0);
-    RUN_UNTIL(&rig, told->refused_downs > 0);
-    (void)printf("told %u ms after the kill\n", (unsigned)(told->refused_down_ms - killed_ms));
-    ck_assert_uint_le(told->refused_down_ms - killed_ms, 500);
+    RUN_UNTIL(&rig, events->refused_downs > 0);
+    (void)printf("told %u ms after the kill\n", (unsigned)(events->refused_down_ms - killed_ms));
+    ck_assert_uint_le(events->refused_down_ms - killed_ms, 500);
     ck_assert(waitpid(pid, NULL, 0) == pid);
 }
 END_TEST
@@ -225,23 +225,23 @@ START_TEST(a_peer_that_comes_back_is_linked_again)
         uint64_t boot = b->boot;
         node_stop(b);
         if (round % 2 == 0) {
-            RUN_UNTIL(&rig, a->told[2].refused_downs > 0);
+            RUN_UNTIL(&rig, a->events[2].refused_downs > 0);
         }
         node_start(b);
         if (round > 3) {
             node_join(b, 2); /* else only the other one dials */
         }
-        a->told[2].refused_downs = 0;
-        RUN_UNTIL(&rig, a->told[2].boot > boot && are_linked(a, b));
+        a->events[2].refused_downs = 0;
+        RUN_UNTIL(&rig, a->events[2].boot > boot && are_linked(a, b));
         node_send(a, 2, 100, 0);
         node_flush(a);
-        RUN_UNTIL(&rig, b->told[1].messages == 1);
+        RUN_UNTIL(&rig, b->events[1].messages == 1);
     }
 }
 END_TEST
 
 /* A new process may be there before the end of the old one's connection is seen. */
-START_TEST(a_new_life_replaces_the_old_link)
+START_TEST(later_boot_replaces_the_old_link)
 {
     struct node *a = &rig.nodes[_i], *b = &rig.nodes[3 - _i];
     struct lq_hello hello;
@@ -251,9 +251,9 @@ START_TEST(a_new_life_replaces_the_old_link)
     hello.boot++;
     fd = raw_connect(a->port);
     raw_hello(fd, &hello);
-    RUN_UNTIL(&rig, a->told[b->id].boot == hello.boot);
-    ck_assert_uint_eq(a->told[b->id].ups, 2);
-    ck_assert_uint_eq(a->told[b->id].downs, 0); /* a link stood all the time */
+    RUN_UNTIL(&rig, a->events[b->id].boot == hello.boot);
+    ck_assert_uint_eq(a->events[b->id].ups, 2);
+    ck_assert_uint_eq(a->events[b->id].downs, 0); /* a link stood all the time */
     ck_assert_uint_eq(raw_waiting(fd), LQ_HELLO_BYTES);
     close(fd);
 }
@@ -264,8 +264,8 @@ START_TEST(a_peer_that_was_never_there_is_refused)
     struct node *a = &rig.nodes[1];
     node_start(a);
     node_join(a, 3);
-    RUN_UNTIL(&rig, a->told[2].refused_downs > 0 && a->told[3].refused_downs > 0);
-    ck_assert_uint_eq(a->told[2].downs, 0);
+    RUN_UNTIL(&rig, a->events[2].refused_downs > 0 && a->events[3].refused_downs > 0);
+    ck_assert_uint_eq(a->events[2].downs, 0);
     run_for(&rig, 200);
     ck_assert_uint_eq(log_lines(&rig, "cannot reach a node"), 2); /* however often it tries */
     node_start(&rig.nodes[2]);
@@ -276,7 +276,7 @@ END_TEST
 /* ---- Unlinking, members, names. */
 
 /* What was queued is given to the kernel first; no `down` comes; and then it is linked again. */
-START_TEST(an_unlinked_peer_hears_the_last_words)
+START_TEST(unlink_delivers_queued_messages)
 {
     struct node *a = &rig.nodes[_i], *b = &rig.nodes[3 - _i];
     start(2);
@@ -286,13 +286,13 @@ START_TEST(an_unlinked_peer_hears_the_last_words)
     rig.inside++;
     lq_links_unlink(a->links, b->id, "a reason");
     rig.inside--;
-    a->told[b->id].is_linked = false;
+    a->events[b->id].is_linked = false;
     ck_assert_str_eq(lq_links_status(a->links, b->id).text, "a reason");
-    RUN_UNTIL(&rig, b->told[a->id].downs == 1);
-    ck_assert_uint_eq(b->told[a->id].messages, 1);
-    ck_assert_uint_eq(a->told[b->id].messages, 0);
+    RUN_UNTIL(&rig, b->events[a->id].downs == 1);
+    ck_assert_uint_eq(b->events[a->id].messages, 1);
+    ck_assert_uint_eq(a->events[b->id].messages, 0);
     RUN_UNTIL(&rig, are_linked(a, b));
-    ck_assert_uint_eq(a->told[b->id].downs, 0);
+    ck_assert_uint_eq(a->events[b->id].downs, 0);
     RUN_UNTIL(&rig, count_conns(a) == 1 && count_conns(b) == 1);
 }
 END_TEST
@@ -307,9 +307,9 @@ START_TEST(a_link_may_be_closed_while_it_is_read)
         node_send(a, 2, 100, i);
     }
     node_flush(a);
-    RUN_UNTIL(&rig, a->told[2].downs == 1);
-    ck_assert_uint_eq(b->told[1].messages, 11);
-    ck_assert_uint_eq(b->told[1].downs, 0);
+    RUN_UNTIL(&rig, a->events[2].downs == 1);
+    ck_assert_uint_eq(b->events[1].messages, 11);
+    ck_assert_uint_eq(b->events[1].downs, 0);
 }
 END_TEST
 
@@ -320,16 +320,16 @@ START_TEST(a_member_that_is_dropped_keeps_its_link)
     node_join(a, 1);
     node_send(a, 2, 100, 0);
     node_flush(a);
-    RUN_UNTIL(&rig, b->told[1].messages == 1);
+    RUN_UNTIL(&rig, b->events[1].messages == 1);
     node_stop(b);
-    RUN_UNTIL(&rig, a->told[2].downs == 1);
+    RUN_UNTIL(&rig, a->events[2].downs == 1);
     run_for(&rig, 50);
-    ck_assert_uint_eq(a->told[2].refused_downs, 0); /* nobody dials it */
+    ck_assert_uint_eq(a->events[2].refused_downs, 0); /* nobody dials it */
     RUN_UNTIL(&rig, lq_links_find(a->links, 2) == NULL);
 }
 END_TEST
 
-START_TEST(a_member_that_moves_is_linked_anew)
+START_TEST(moved_member_is_reconnected)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     struct lq_members members = {.n = 0};
@@ -338,7 +338,7 @@ START_TEST(a_member_that_moves_is_linked_anew)
     add_member(&members, 1, a->port);
     add_member(&members, 2, port);
     node_set_members(a, &members);
-    RUN_UNTIL(&rig, a->told[2].downs == 1);
+    RUN_UNTIL(&rig, a->events[2].downs == 1);
     node_stop(b);
     b->port = port;
     node_start(b);
@@ -355,11 +355,11 @@ START_TEST(names_are_resolved)
     add_member_at(&members, 3, "no-such-host.invalid", b->port);
     node_start(a);
     node_set_members(a, &members);
-    RUN_UNTIL(&rig, a->told[2].refused_downs > 0); /* whatever addresses the name has */
+    RUN_UNTIL(&rig, a->events[2].refused_downs > 0); /* whatever addresses the name has */
     node_start(b);
     RUN_UNTIL(&rig, are_linked(a, b));
     RUN_UNTIL(&rig, log_lines(&rig, "cannot resolve") == 1);
-    ck_assert_uint_eq(a->told[3].refused_downs, 0); /* that is no sign of a dead process */
+    ck_assert_uint_eq(a->events[3].refused_downs, 0); /* that is no sign of a dead process */
 }
 END_TEST
 
@@ -367,53 +367,53 @@ END_TEST
 
 /* ---- Silence. */
 
-static void speak(struct node *from, uint32_t to)
+static void send_one(struct node *from, uint32_t to)
 {
-    node_send(from, to, 8, from->rig->nodes[to].told[from->id].next);
+    node_send(from, to, 8, from->rig->nodes[to].events[from->id].next);
     node_flush(from);
 }
 
-START_TEST(a_silent_link_is_made_anew)
+START_TEST(silent_link_is_reconnected)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     uint64_t begin_ms = lq_clock_ms();
     a->silence_ms = 300;
     start(2);
-    RUN_UNTIL(&rig, a->told[2].downs == 1);
+    RUN_UNTIL(&rig, a->events[2].downs == 1);
     ck_assert_uint_ge(lq_clock_ms() - begin_ms, 300);
     ck_assert_uint_eq(log_lines(&rig, "nothing came over it for 300 ms"), 1);
-    RUN_UNTIL(&rig, a->told[2].ups == 2 && are_linked(a, b));
-    ck_assert_uint_eq(a->told[2].refused_downs, 0);
+    RUN_UNTIL(&rig, a->events[2].ups == 2 && are_linked(a, b));
+    ck_assert_uint_eq(a->events[2].refused_downs, 0);
 }
 END_TEST
 
-START_TEST(who_speaks_is_not_silent)
+START_TEST(active_link_does_not_time_out)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     a->silence_ms = 500;
     start(2);
     for (int i = 0; i < 12; i++) {
-        speak(b, 1);
+        send_one(b, 1);
         run_for(&rig, 100);
     }
-    ck_assert_uint_eq(a->told[2].messages, 12);
-    ck_assert_uint_eq(a->told[2].downs, 0);
+    ck_assert_uint_eq(a->events[2].messages, 12);
+    ck_assert_uint_eq(a->events[2].downs, 0);
 }
 END_TEST
 
 /* What came meanwhile is read after the timers. */
-START_TEST(to_stand_still_is_no_silence_of_others)
+START_TEST(own_pause_does_not_time_out_a_link)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
     a->silence_ms = 500;
     start(2);
     for (int i = 0; i < 3; i++) {
-        speak(b, 1);
+        send_one(b, 1);
         ck_assert(usleep(700000) == 0);
         run_for(&rig, 20);
     }
-    ck_assert_uint_eq(a->told[2].messages, 3);
-    ck_assert_uint_eq(a->told[2].downs, 0);
+    ck_assert_uint_eq(a->events[2].messages, 3);
+    ck_assert_uint_eq(a->events[2].downs, 0);
 }
 END_TEST
 
@@ -425,7 +425,7 @@ START_TEST(closing_leaves_nothing)
         for (uint32_t id = 1; id < NODES; id++) {
             node_start(&rig.nodes[id]);
             node_join(&rig.nodes[id], 3);
-            rig.nodes[id].cannot_greet = lq_rand_below(&rig.rand, 6) == 0;
+            rig.nodes[id].withholds_hello = lq_rand_below(&rig.rand, 6) == 0;
         }
         fds[0] = raw_connect(rig.nodes[1].port);
         fds[1] = raw_connect(rig.nodes[1].port);
@@ -458,24 +458,24 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_loop_test(tests, a_link_comes_up_from_either_side, 1, 3);
     tcase_add_loop_test(tests, three_nodes_are_linked, 0, 2);
-    tcase_add_test(tests, nothing_is_said_before_a_node_can_greet);
+    tcase_add_test(tests, no_link_before_a_node_can_send_hello);
     tcase_add_test(tests, messages_of_all_sizes_arrive_in_order);
     tcase_add_test(tests, many_small_messages_arrive_in_order);
-    tcase_add_test(tests, what_is_not_flushed_waits);
-    tcase_add_loop_test(tests, a_peer_that_stops_is_told_at_once, 1, 3);
-    tcase_add_loop_test(tests, a_killed_process_is_told_at_once, 0, 2);
+    tcase_add_test(tests, messages_wait_for_flush);
+    tcase_add_loop_test(tests, stopped_peer_is_reported_at_once, 1, 3);
+    tcase_add_loop_test(tests, killed_peer_is_reported_at_once, 0, 2);
     tcase_add_test(tests, a_peer_that_comes_back_is_linked_again);
-    tcase_add_loop_test(tests, a_new_life_replaces_the_old_link, 1, 3);
+    tcase_add_loop_test(tests, later_boot_replaces_the_old_link, 1, 3);
     tcase_add_test(tests, a_peer_that_was_never_there_is_refused);
-    tcase_add_loop_test(tests, an_unlinked_peer_hears_the_last_words, 1, 3);
+    tcase_add_loop_test(tests, unlink_delivers_queued_messages, 1, 3);
     tcase_add_test(tests, a_link_may_be_closed_while_it_is_read);
     tcase_add_test(tests, a_member_that_is_dropped_keeps_its_link);
-    tcase_add_test(tests, a_member_that_moves_is_linked_anew);
+    tcase_add_test(tests, moved_member_is_reconnected);
     tcase_add_test(tests, names_are_resolved);
     tcase_add_test(tests, closing_leaves_nothing);
-    tcase_add_test(tests, a_silent_link_is_made_anew);
-    tcase_add_test(tests, who_speaks_is_not_silent);
-    tcase_add_test(tests, to_stand_still_is_no_silence_of_others);
+    tcase_add_test(tests, silent_link_is_reconnected);
+    tcase_add_test(tests, active_link_does_not_time_out);
+    tcase_add_test(tests, own_pause_does_not_time_out_a_link);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);
 }

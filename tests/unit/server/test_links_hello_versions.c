@@ -56,40 +56,40 @@ static int link_with_old(void)
     fd = take_hello(&hello);
     ck_assert_uint_eq(hello.level, 1);
     raw_hello(fd, &old_hello);
-    RUN_UNTIL(&rig, a->told[2].is_linked);
+    RUN_UNTIL(&rig, a->events[2].is_linked);
     return fd;
 }
 
-START_TEST(an_old_peer_is_greeted_in_its_form)
+START_TEST(dialer_falls_back_to_the_first_form)
 {
     uint64_t before_ms = lq_clock_ms();
     int fd = link_with_old();
     ck_assert_uint_lt(lq_clock_ms() - before_ms, 1000); /* no wait between the two */
-    ck_assert_uint_eq(a->told[2].ups, 1);
-    ck_assert_uint_eq(a->told[2].downs + a->told[2].refused_downs, 0);
+    ck_assert_uint_eq(a->events[2].ups, 1);
+    ck_assert_uint_eq(a->events[2].downs + a->events[2].refused_downs, 0);
     ck_assert_uint_eq(log_lines(&rig, "cannot reach a node"), 0);
     close(fd);
 }
 END_TEST
 
 /* It is asked now and then, on a connection of its own; the link does not notice. */
-START_TEST(an_old_peer_is_asked_again)
+START_TEST(old_peer_is_probed_again)
 {
     struct lq_hello hello;
     int link = link_with_old(), fd = take_hello(&hello);
     ck_assert(hello.is_question && hello.level == 2 && hello.to == 2);
     close(fd);
     run_for(&rig, 100);
-    ck_assert(a->told[2].is_linked && !raw_is_closed(link));
-    ck_assert_uint_eq(a->told[2].ups, 1);
-    ck_assert_uint_eq(a->told[2].downs + a->told[2].refused_downs, 0);
+    ck_assert(a->events[2].is_linked && !raw_is_closed(link));
+    ck_assert_uint_eq(a->events[2].ups, 1);
+    ck_assert_uint_eq(a->events[2].downs + a->events[2].refused_downs, 0);
     ck_assert_uint_eq(log_lines(&rig, "link down"), 0);
     close(link);
 }
 END_TEST
 
 /* A peer that closed for another reason answers the question, and is linked anew. */
-START_TEST(a_mistake_is_mended)
+START_TEST(mistaken_fallback_is_corrected)
 {
     struct lq_hello hello, mine = old_hello;
     int link = link_with_old(), fd = take_hello(&hello);
@@ -103,13 +103,13 @@ START_TEST(a_mistake_is_mended)
     fd = take_hello(&hello);
     ck_assert(!hello.is_question && hello.level == 2);
     raw_hello(fd, &mine);
-    RUN_UNTIL(&rig, a->told[2].ups == 2);
-    ck_assert_uint_eq(a->told[2].refused_downs, 0);
+    RUN_UNTIL(&rig, a->events[2].ups == 2);
+    ck_assert_uint_eq(a->events[2].refused_downs, 0);
     close(fd);
 }
 END_TEST
 
-START_TEST(a_question_is_answered_and_makes_no_link)
+START_TEST(probe_gets_a_reply_but_no_link)
 {
     struct lq_hello ask = old_hello, hello;
     uint8_t bytes[LQ_HELLO_2_BYTES];
@@ -124,19 +124,19 @@ START_TEST(a_question_is_answered_and_makes_no_link)
         lq_hello_decode(bytes + LQ_MESSAGE_LEN_BYTES, sizeof bytes - LQ_MESSAGE_LEN_BYTES, &hello));
     ck_assert(hello.from == 1 && hello.to == 2 && hello.level == 2);
     RUN_UNTIL(&rig, raw_is_closed(fd));
-    ck_assert(a->told[2].is_linked && !raw_is_closed(link));
-    ck_assert_uint_eq(a->told[2].ups, 1);
+    ck_assert(a->events[2].is_linked && !raw_is_closed(link));
+    ck_assert_uint_eq(a->events[2].ups, 1);
     close(fd);
     close(link);
 }
 END_TEST
 
 /* Who says the first form is answered in it. */
-START_TEST(an_old_dialler_is_answered_in_its_form)
+START_TEST(old_dialer_gets_the_first_form)
 {
     int fd = raw_connect(a->port);
     raw_hello(fd, &old_hello);
-    RUN_UNTIL(&rig, a->told[2].is_linked);
+    RUN_UNTIL(&rig, a->events[2].is_linked);
     RUN_UNTIL(&rig, raw_waiting(fd) == LQ_HELLO_BYTES);
     close(fd);
 }
@@ -167,15 +167,15 @@ START_TEST(a_refused_first_form_is_repeated_in_the_second)
         close(fd);
         fd = raw_connect(a->port);
         raw_hello(fd, &old_hello);
-        RUN_UNTIL(&rig, a->told[2].is_linked);
+        RUN_UNTIL(&rig, a->events[2].is_linked);
     }
     refuse_as_copy(fd);
     fd = take_hello(&hello);
     ck_assert(hello.level == 2 && !hello.is_question);
-    ck_assert_uint_eq(a->told[2].refusals, 0);
+    ck_assert_uint_eq(a->events[2].refusals, 0);
     refuse_as_copy(fd);
-    RUN_UNTIL(&rig, a->told[2].refusals == 1);
-    ck_assert_int_eq(a->told[2].refusal, LQ_LINK_OLD_DISK);
+    RUN_UNTIL(&rig, a->events[2].refusals == 1);
+    ck_assert_int_eq(a->events[2].refusal, LQ_LINK_OLD_DISK);
 }
 END_TEST
 
@@ -185,8 +185,8 @@ START_TEST(a_refused_first_form_counts_if_it_left_nothing_out)
     struct lq_hello hello;
     close(take_hello(&hello));
     refuse_as_copy(take_hello(&hello));
-    RUN_UNTIL(&rig, a->told[2].refusals == 1);
-    ck_assert_int_eq(a->told[2].refusal, LQ_LINK_OLD_DISK);
+    RUN_UNTIL(&rig, a->events[2].refusals == 1);
+    ck_assert_int_eq(a->events[2].refusal, LQ_LINK_OLD_DISK);
 }
 END_TEST
 
@@ -204,7 +204,7 @@ START_TEST(an_old_node_is_not_dialled_in_its_form)
     ck_assert_ptr_nonnull(strstr(lq_links_status(a->links, 2).text, "can't read the log"));
     run_for(&rig, 1500);
     ck_assert_int_lt(accept(port_fd, NULL, NULL), 0); /* its log is not filled */
-    ck_assert_uint_eq(a->told[2].refused_downs, 0);
+    ck_assert_uint_eq(a->events[2].refused_downs, 0);
 }
 END_TEST
 
@@ -224,7 +224,7 @@ START_TEST(an_old_node_that_dials_is_closed)
 END_TEST
 
 /* A later release that knows reasons is told. */
-START_TEST(a_newer_node_hears_why)
+START_TEST(newer_node_receives_the_reason)
 {
     struct node *b = &rig.nodes[2];
     b->level = 2;
@@ -232,8 +232,8 @@ START_TEST(a_newer_node_hears_why)
     a->verdicts[2] = LQ_LINK_OLD_LEVEL;
     node_start(b);
     node_join(b, 1);
-    RUN_UNTIL(&rig, b->told[1].refusals > 0);
-    ck_assert_int_eq(b->told[1].refusal, LQ_LINK_OLD_LEVEL);
+    RUN_UNTIL(&rig, b->events[1].refusals > 0);
+    ck_assert_int_eq(b->events[1].refusal, LQ_LINK_OLD_LEVEL);
     ck_assert_uint_eq(log_lines(&rig, "install the release of node 1 here"), 1);
 }
 END_TEST
@@ -245,16 +245,16 @@ int main(void)
     seed = lq_test_seed();
     tcase_set_timeout(tests, 60);
     tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, an_old_peer_is_greeted_in_its_form);
-    tcase_add_test(tests, an_old_peer_is_asked_again);
-    tcase_add_test(tests, a_mistake_is_mended);
-    tcase_add_test(tests, a_question_is_answered_and_makes_no_link);
-    tcase_add_test(tests, an_old_dialler_is_answered_in_its_form);
+    tcase_add_test(tests, dialer_falls_back_to_the_first_form);
+    tcase_add_test(tests, old_peer_is_probed_again);
+    tcase_add_test(tests, mistaken_fallback_is_corrected);
+    tcase_add_test(tests, probe_gets_a_reply_but_no_link);
+    tcase_add_test(tests, old_dialer_gets_the_first_form);
     tcase_add_loop_test(tests, a_refused_first_form_is_repeated_in_the_second, 0, 2);
     tcase_add_test(tests, a_refused_first_form_counts_if_it_left_nothing_out);
     tcase_add_test(tests, an_old_node_is_not_dialled_in_its_form);
     tcase_add_test(tests, an_old_node_that_dials_is_closed);
-    tcase_add_test(tests, a_newer_node_hears_why);
+    tcase_add_test(tests, newer_node_receives_the_reason);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);
 }

@@ -28,13 +28,13 @@ static void teardown(void)
 /* The link between the two carries messages, and it is still the first one. */
 static void check_unharmed(void)
 {
-    unsigned number = a->told[2].messages;
+    unsigned number = a->events[2].messages;
     node_send(b, 1, 1000, number);
     node_flush(b);
-    RUN_UNTIL(&rig, a->told[2].messages == number + 1);
-    ck_assert_uint_eq(a->told[2].ups, 1);
-    ck_assert_uint_eq(a->told[2].downs, 0);
-    ck_assert_uint_eq(b->told[1].downs, 0);
+    RUN_UNTIL(&rig, a->events[2].messages == number + 1);
+    ck_assert_uint_eq(a->events[2].ups, 1);
+    ck_assert_uint_eq(a->events[2].downs, 0);
+    ck_assert_uint_eq(b->events[1].downs, 0);
 }
 
 /* ---- Strangers. */
@@ -75,14 +75,14 @@ START_TEST(a_stranger_is_closed_with_one_line)
     RUN_UNTIL(&rig, raw_is_closed(fd));
     RUN_UNTIL(&rig, count_conns(a) == 1);
     ck_assert_uint_eq(log_lines(&rig, "") - before, garbage[_i].lines);
-    ck_assert_uint_eq(a->told[3].ups, 0);
+    ck_assert_uint_eq(a->events[3].ups, 0);
     check_unharmed();
     close(fd);
 }
 END_TEST
 
 /* As those who dialled this node while it stood still, and gave up. */
-START_TEST(who_has_left_is_no_link)
+START_TEST(closed_connection_never_becomes_a_link)
 {
     for (int i = 0; i < 10; i++) {
         int fd = raw_connect(a->port);
@@ -90,7 +90,7 @@ START_TEST(who_has_left_is_no_link)
         close(fd);
     }
     run_for(&rig, 50);
-    ck_assert_uint_eq(a->told[3].ups, 0);
+    ck_assert_uint_eq(a->events[3].ups, 0);
     ck_assert_uint_eq(log_lines(&rig, "link up"), 2); /* of the two nodes */
     check_unharmed();
 }
@@ -117,25 +117,25 @@ START_TEST(strangers_of_one_address_get_one_line_a_second)
 END_TEST
 
 /* More than there may be: the oldest make room, and a peer still gets in. */
-START_TEST(a_silent_crowd_keeps_nobody_out)
+START_TEST(idle_connections_do_not_block_peers)
 {
-    enum { CROWD = 3 * LQ_NAMELESS_MAX };
-    int fds[CROWD];
+    enum { N_SILENT = 3 * LQ_UNIDENTIFIED_MAX };
+    int fds[N_SILENT];
     unsigned n_closed = 0;
-    for (int i = 0; i < CROWD; i++) {
+    for (int i = 0; i < N_SILENT; i++) {
         fds[i] = raw_connect(a->port);
         uv_run(&rig.loop, UV_RUN_NOWAIT);
     }
-    RUN_UNTIL(&rig, raw_is_closed(fds[CROWD - LQ_NAMELESS_MAX - 1]));
-    for (int i = 0; i < CROWD; i++) {
+    RUN_UNTIL(&rig, raw_is_closed(fds[N_SILENT - LQ_UNIDENTIFIED_MAX - 1]));
+    for (int i = 0; i < N_SILENT; i++) {
         n_closed += raw_is_closed(fds[i]);
     }
-    ck_assert_uint_eq(n_closed, CROWD - LQ_NAMELESS_MAX);
+    ck_assert_uint_eq(n_closed, N_SILENT - LQ_UNIDENTIFIED_MAX);
     node_start(&rig.nodes[3]);
     node_join(&rig.nodes[3], 3);
     RUN_UNTIL(&rig, are_linked(a, &rig.nodes[3]));
     check_unharmed();
-    for (int i = 0; i < CROWD; i++) {
+    for (int i = 0; i < N_SILENT; i++) {
         close(fds[i]);
     }
 }
@@ -150,19 +150,19 @@ START_TEST(silence_is_closed_in_time)
     struct node *c = &rig.nodes[3];
     raw_send(half, HELLO, 20);
     node_start(c);
-    c->cannot_greet = true; /* its own boot counter does not become durable */
+    c->withholds_hello = true; /* its own boot counter does not become durable */
     held = raw_connect(c->port);
     raw_hello(held, &(struct lq_hello){.cluster = CLUSTER, .from = 1, .to = 3, .boot = 1});
     node_stop(b); /* somebody else listens in its place, and never says a word */
-    RUN_UNTIL(&rig, a->told[2].refused_downs == 1);
+    RUN_UNTIL(&rig, a->events[2].refused_downs == 1);
     mute = raw_listen(b->port);
-    a->told[2].refused_downs = 0;
+    a->events[2].refused_downs = 0;
     RUN_UNTIL(&rig, raw_is_closed(silent) && raw_is_closed(half) && raw_is_closed(held));
     ck_assert_uint_ge(lq_clock_ms() - begin_ms, LQ_GREETING_MS);
     ck_assert_uint_le(lq_clock_ms() - begin_ms, LQ_GREETING_MS + 2000);
     RUN_UNTIL(&rig, log_lines(&rig, "cannot reach a node\" node=2") == 2);
     ck_assert_str_eq(lq_links_status(a->links, 2).text, "it did not say hello in time");
-    ck_assert_uint_eq(a->told[2].refused_downs, 0); /* frozen is not dead */
+    ck_assert_uint_eq(a->events[2].refused_downs, 0); /* frozen is not dead */
     close(mute);
     close(silent);
     close(half);
@@ -198,11 +198,11 @@ START_TEST(a_silent_link_is_replaced)
     int old = raw_connect(a->port), new;
     struct lq_hello hello = {.cluster = CLUSTER, .from = 3, .to = 1, .boot = 7};
     raw_hello(old, &hello);
-    RUN_UNTIL(&rig, a->told[3].ups == 1);
+    RUN_UNTIL(&rig, a->events[3].ups == 1);
     new = raw_connect(a->port);
     raw_hello(new, &hello);
-    RUN_UNTIL(&rig, a->told[3].ups == 2);
-    ck_assert_uint_eq(a->told[3].downs, 0);
+    RUN_UNTIL(&rig, a->events[3].ups == 2);
+    ck_assert_uint_eq(a->events[3].downs, 0);
     RUN_UNTIL(&rig, raw_is_closed(old));
     ck_assert(!raw_is_closed(new));
     check_unharmed();
@@ -211,7 +211,7 @@ START_TEST(a_silent_link_is_replaced)
 }
 END_TEST
 
-START_TEST(an_earlier_life_is_refused)
+START_TEST(earlier_boot_is_refused)
 {
     int fd = raw_connect(a->port);
     struct lq_hello hello = hello_of(b, 1);
@@ -250,10 +250,10 @@ START_TEST(a_bad_message_ends_the_link)
     struct lq_hello hello = {.cluster = CLUSTER, .from = 3, .to = 1, .boot = 7};
     unsigned before;
     raw_hello(fd, &hello);
-    RUN_UNTIL(&rig, a->told[3].is_linked && raw_waiting(fd) == LQ_HELLO_BYTES);
+    RUN_UNTIL(&rig, a->events[3].is_linked && raw_waiting(fd) == LQ_HELLO_BYTES);
     before = log_lines(&rig, "");
     raw_send(fd, bad_messages[_i].bytes, bad_messages[_i].len);
-    RUN_UNTIL(&rig, raw_is_closed(fd) && a->told[3].downs == 1);
+    RUN_UNTIL(&rig, raw_is_closed(fd) && a->events[3].downs == 1);
     ck_assert_uint_eq(log_lines(&rig, "") - before, 1);
     check_unharmed();
     close(fd);
@@ -261,12 +261,12 @@ START_TEST(a_bad_message_ends_the_link)
 END_TEST
 
 /* A length takes no memory: only bytes do. */
-START_TEST(an_announced_message_takes_no_room)
+START_TEST(length_prefix_allocates_nothing)
 {
     int fd = raw_connect(a->port);
     struct lq_hello hello = {.cluster = CLUSTER, .from = 3, .to = 1, .boot = 7};
     raw_hello(fd, &hello);
-    RUN_UNTIL(&rig, a->told[3].is_linked);
+    RUN_UNTIL(&rig, a->events[3].is_linked);
     raw_send(fd, "\0\x40\0\0 a beginning", 16);
     RUN_UNTIL(&rig, lq_links_status(a->links, 3).received_bytes == LQ_HELLO_BYTES + 16);
     ck_assert_uint_le(lq_links_find(a->links, 3)->link->in.cap, 2 * LQ_PIECE_BYTES);
@@ -290,18 +290,18 @@ static const struct {
 };
 
 /* The dialler hears why, each time, and logs it once. */
-START_TEST(a_refused_dialler_hears_why)
+START_TEST(refused_dialer_receives_the_reason)
 {
     struct node *c = &rig.nodes[3];
     a->verdicts[3] = refusals[_i].verdict;
     node_start(c);
     node_join(c, 1);
-    RUN_UNTIL(&rig, c->told[1].refusals >= (_i == 0 ? 3 : 1)); /* each takes a second */
-    ck_assert_int_eq(c->told[1].refusal, refusals[_i].verdict);
+    RUN_UNTIL(&rig, c->events[1].refusals >= (_i == 0 ? 3 : 1)); /* each takes a second */
+    ck_assert_int_eq(c->events[1].refusal, refusals[_i].verdict);
     ck_assert_uint_eq(log_lines(&rig, "refused by a node"), 1);
     ck_assert_uint_eq(log_lines(&rig, refusals[_i].words), 1);
     ck_assert_uint_eq(log_lines(&rig, "refused a node"), 1);
-    ck_assert_uint_eq(c->told[1].ups + c->told[1].downs + c->told[1].refused_downs, 0);
+    ck_assert_uint_eq(c->events[1].ups + c->events[1].downs + c->events[1].refused_downs, 0);
     ck_assert(lq_links_status(c->links, 1).text[0] != '\0');
     check_unharmed();
     if (_i == 0) {
@@ -312,15 +312,15 @@ START_TEST(a_refused_dialler_hears_why)
 END_TEST
 
 /* A node that was dialled hears why too, over the link that it took for good. */
-START_TEST(a_dialler_may_refuse_the_answer)
+START_TEST(dialer_may_refuse_the_reply)
 {
     struct node *c = &rig.nodes[3];
     c->verdicts[1] = refusals[_i].verdict;
     node_start(c);
     node_join(c, 1);
-    RUN_UNTIL(&rig, a->told[3].refusals >= (_i == 0 ? 3 : 1)); /* each takes a second */
-    ck_assert_int_eq(a->told[3].refusal, refusals[_i].verdict);
-    ck_assert_uint_eq(a->told[3].downs, a->told[3].ups);
+    RUN_UNTIL(&rig, a->events[3].refusals >= (_i == 0 ? 3 : 1)); /* each takes a second */
+    ck_assert_int_eq(a->events[3].refusal, refusals[_i].verdict);
+    ck_assert_uint_eq(a->events[3].downs, a->events[3].ups);
     ck_assert_uint_eq(log_lines(&rig, "refused by a node"), 1);
     ck_assert_uint_le(log_lines(&rig, "link up\" node=3"), 1);
     ck_assert_uint_le(log_lines(&rig, "link down\" node=3"), 1);
@@ -334,8 +334,8 @@ START_TEST(a_node_of_another_cluster_is_refused)
     c->cluster = 0xC2;
     node_start(c);
     node_join(c, 1);
-    RUN_UNTIL(&rig, c->told[1].refusals > 0);
-    ck_assert_int_eq(c->told[1].refusal, LQ_LINK_WRONG_CLUSTER);
+    RUN_UNTIL(&rig, c->events[1].refusals > 0);
+    ck_assert_int_eq(c->events[1].refusal, LQ_LINK_WRONG_CLUSTER);
     ck_assert_uint_eq(log_lines(&rig, "its_cluster=00000000000000c1"), 1);
     check_unharmed();
 }
@@ -349,8 +349,8 @@ START_TEST(a_peer_that_does_not_read_is_full_and_recovers)
     struct lq_hello hello = {.cluster = CLUSTER, .from = 3, .to = 1, .boot = 7};
     uint32_t number = 0;
     raw_hello(fd, &hello);
-    RUN_UNTIL(&rig, a->told[3].is_linked);
-    while (!a->told[3].is_full) {
+    RUN_UNTIL(&rig, a->events[3].is_linked);
+    while (!a->events[3].is_full) {
         node_send(a, 3, 60000, number++);
         node_flush(a);
         uv_run(&rig.loop, UV_RUN_NOWAIT);
@@ -359,20 +359,20 @@ START_TEST(a_peer_that_does_not_read_is_full_and_recovers)
     ck_assert(lq_links_status(a->links, 3).is_full);
     ck_assert_uint_ge(lq_links_status(a->links, 3).queued_bytes, 256 << 10);
     check_unharmed();
-    RUN_UNTIL(&rig, !raw_is_closed(fd) && !a->told[3].is_full); /* reads what is there */
+    RUN_UNTIL(&rig, !raw_is_closed(fd) && !a->events[3].is_full); /* reads what is there */
     RUN_UNTIL(&rig, !raw_is_closed(fd) && lq_links_status(a->links, 3).queued_bytes == 0);
-    ck_assert_uint_eq(a->told[3].downs, 0);
+    ck_assert_uint_eq(a->events[3].downs, 0);
     close(fd);
 }
 END_TEST
 
-START_TEST(a_queue_has_an_end)
+START_TEST(send_queue_is_bounded)
 {
     int fd = raw_connect(a->port);
     struct lq_hello hello = {.cluster = CLUSTER, .from = 3, .to = 1, .boot = 7};
     uint32_t number = 0;
     raw_hello(fd, &hello);
-    RUN_UNTIL(&rig, a->told[3].is_linked);
+    RUN_UNTIL(&rig, a->events[3].is_linked);
     while (lq_links_status(a->links, 3).is_up) {
         ck_assert_uint_le(lq_links_status(a->links, 3).queued_bytes, 64 << 20);
         node_send(a, 3, 1 << 20, number++);
@@ -380,8 +380,8 @@ START_TEST(a_queue_has_an_end)
         ck_assert_uint_lt(number, 200);
     }
     ck_assert_uint_ge(number, 64);
-    ck_assert_uint_eq(a->told[3].downs, 0); /* not inside of a call */
-    RUN_UNTIL(&rig, a->told[3].downs == 1);
+    ck_assert_uint_eq(a->events[3].downs, 0); /* not inside of a call */
+    RUN_UNTIL(&rig, a->events[3].downs == 1);
     ck_assert_uint_eq(log_lines(&rig, "too much waits"), 1);
     check_unharmed();
     close(fd);
@@ -398,20 +398,20 @@ int main(void)
     tcase_set_timeout(tests, 120);
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_loop_test(tests, a_stranger_is_closed_with_one_line, 0, N(garbage));
-    tcase_add_test(tests, who_has_left_is_no_link);
+    tcase_add_test(tests, closed_connection_never_becomes_a_link);
     tcase_add_test(tests, strangers_of_one_address_get_one_line_a_second);
-    tcase_add_test(tests, a_silent_crowd_keeps_nobody_out);
+    tcase_add_test(tests, idle_connections_do_not_block_peers);
     tcase_add_test(tests, silence_is_closed_in_time);
     tcase_add_test(tests, a_replayed_hello_changes_nothing);
     tcase_add_test(tests, a_silent_link_is_replaced);
-    tcase_add_test(tests, an_earlier_life_is_refused);
+    tcase_add_test(tests, earlier_boot_is_refused);
     tcase_add_loop_test(tests, a_bad_message_ends_the_link, 0, N(bad_messages));
-    tcase_add_test(tests, an_announced_message_takes_no_room);
-    tcase_add_loop_test(tests, a_refused_dialler_hears_why, 0, N(refusals));
-    tcase_add_loop_test(tests, a_dialler_may_refuse_the_answer, 0, N(refusals));
+    tcase_add_test(tests, length_prefix_allocates_nothing);
+    tcase_add_loop_test(tests, refused_dialer_receives_the_reason, 0, N(refusals));
+    tcase_add_loop_test(tests, dialer_may_refuse_the_reply, 0, N(refusals));
     tcase_add_test(tests, a_node_of_another_cluster_is_refused);
     tcase_add_test(tests, a_peer_that_does_not_read_is_full_and_recovers);
-    tcase_add_test(tests, a_queue_has_an_end);
+    tcase_add_test(tests, send_queue_is_bounded);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);
 }

@@ -15,17 +15,17 @@ static uint64_t seed;
 /* The rules once more, in the words of lq_link_policy.h. */
 static enum lq_link_policy expected(const struct lq_link_policy_state *state)
 {
-    bool is_same_life = state->is_linked && state->boot == state->link_boot;
+    bool is_same_boot = state->is_linked && state->boot == state->link_boot;
     bool competes =
-        is_same_life || (!state->is_linked && state->is_greeting && state->node < state->peer);
-    if (is_same_life && state->is_link_alive) {
+        is_same_boot || (!state->is_linked && state->is_greeting && state->node < state->peer);
+    if (is_same_boot && state->is_link_alive) {
         return LQ_LINK_POLICY_DROP;
     }
     return competes && state->waited_ms < LQ_LINK_POLICY_HOLD_MS ? LQ_LINK_POLICY_WAIT
                                                                  : LQ_LINK_POLICY_TAKE;
 }
 
-START_TEST(every_state_is_judged_by_the_rules)
+START_TEST(every_state_follows_the_rules)
 {
     static const uint64_t waits[] = {0, 1, LQ_LINK_POLICY_HOLD_MS - 1, LQ_LINK_POLICY_HOLD_MS,
                                      60000};
@@ -42,9 +42,9 @@ START_TEST(every_state_is_judged_by_the_rules)
                 .is_link_alive = (bits & 16) != 0,
                 .is_greeting = (bits & 32) != 0,
             };
-            enum lq_link_policy judged = lq_link_policy_judge(&state);
-            ck_assert_int_eq(judged, expected(&state));
-            seen[judged]++;
+            enum lq_link_policy decision = lq_link_policy_decide(&state);
+            ck_assert_int_eq(decision, expected(&state));
+            seen[decision]++;
         }
     }
     ck_assert(seen[LQ_LINK_POLICY_TAKE] > 0 && seen[LQ_LINK_POLICY_WAIT] > 0 &&
@@ -53,18 +53,18 @@ START_TEST(every_state_is_judged_by_the_rules)
 END_TEST
 
 /* When both have said hello, one side takes what the other one leaves unanswered. */
-START_TEST(both_sides_keep_the_same_one)
+START_TEST(both_sides_keep_the_same_connection)
 {
     struct lq_link_policy_state low = {.node = 1, .peer = 2, .is_greeting = true};
     struct lq_link_policy_state high = {.node = 2, .peer = 1, .is_greeting = true};
-    ck_assert_int_eq(lq_link_policy_judge(&low), LQ_LINK_POLICY_WAIT);
-    ck_assert_int_eq(lq_link_policy_judge(&high), LQ_LINK_POLICY_TAKE);
+    ck_assert_int_eq(lq_link_policy_decide(&low), LQ_LINK_POLICY_WAIT);
+    ck_assert_int_eq(lq_link_policy_decide(&high), LQ_LINK_POLICY_TAKE);
 }
 END_TEST
 
 /* ---- Waits. */
 
-START_TEST(waits_double_up_to_the_longest)
+START_TEST(backoff_doubles_up_to_the_maximum)
 {
     static const uint64_t wanted[] = {20, 40, 80, 160, 320, 640, 1000, 1000};
     uint64_t delay_ms = 0;
@@ -77,14 +77,14 @@ START_TEST(waits_double_up_to_the_longest)
 }
 END_TEST
 
-START_TEST(a_drawn_wait_is_half_to_all)
+START_TEST(jitter_is_between_half_and_all)
 {
     struct lq_rand rand = lq_rand_of(seed, 1);
     uint64_t smallest = UINT64_MAX, largest = 0;
-    ck_assert_uint_eq(lq_backoff_draw(0, lq_rand_next(&rand)), 0);
-    ck_assert_uint_eq(lq_backoff_draw(1, lq_rand_next(&rand)), 1);
+    ck_assert_uint_eq(lq_backoff_jitter(0, lq_rand_next(&rand)), 0);
+    ck_assert_uint_eq(lq_backoff_jitter(1, lq_rand_next(&rand)), 1);
     for (int i = 0; i < 1000; i++) {
-        uint64_t drawn = lq_backoff_draw(20, lq_rand_next(&rand));
+        uint64_t drawn = lq_backoff_jitter(20, lq_rand_next(&rand));
         smallest = drawn < smallest ? drawn : smallest;
         largest = drawn > largest ? drawn : largest;
     }
@@ -95,7 +95,7 @@ END_TEST
 
 /* ---- The limiter. */
 
-START_TEST(the_same_trouble_is_told_once_in_a_period)
+START_TEST(a_key_is_logged_once_per_period)
 {
     static struct lq_limiter limiter;
     ck_assert(lq_limiter_allows(&limiter, "a", 1000, 100));
@@ -109,17 +109,17 @@ START_TEST(the_same_trouble_is_told_once_in_a_period)
 END_TEST
 
 /* A crowd of addresses gets no more lines than there is room for. */
-START_TEST(a_crowd_is_told_of_in_part)
+START_TEST(distinct_keys_are_limited)
 {
     static struct lq_limiter limiter;
-    unsigned told = 0;
+    unsigned n_logged = 0;
     for (unsigned i = 0; i < 1000; i++) {
         char key[100];
         (void)snprintf(key, sizeof key, "%090u", i); /* longer than what is compared */
-        told += lq_limiter_allows(&limiter, key + 50, 1000, 100);
+        n_logged += lq_limiter_allows(&limiter, key + 50, 1000, 100);
         ck_assert(!lq_limiter_allows(&limiter, key + 50, 1000, 100));
     }
-    ck_assert_uint_eq(told, LQ_LIMITER_ITEMS);
+    ck_assert_uint_eq(n_logged, LQ_LIMITER_ITEMS);
 }
 END_TEST
 
@@ -174,12 +174,12 @@ int main(void)
     TCase *tests = tcase_create("links_contest");
     seed = lq_test_seed();
     tcase_set_timeout(tests, 60);
-    tcase_add_test(tests, every_state_is_judged_by_the_rules);
-    tcase_add_test(tests, both_sides_keep_the_same_one);
-    tcase_add_test(tests, waits_double_up_to_the_longest);
-    tcase_add_test(tests, a_drawn_wait_is_half_to_all);
-    tcase_add_test(tests, the_same_trouble_is_told_once_in_a_period);
-    tcase_add_test(tests, a_crowd_is_told_of_in_part);
+    tcase_add_test(tests, every_state_follows_the_rules);
+    tcase_add_test(tests, both_sides_keep_the_same_connection);
+    tcase_add_test(tests, backoff_doubles_up_to_the_maximum);
+    tcase_add_test(tests, jitter_is_between_half_and_all);
+    tcase_add_test(tests, a_key_is_logged_once_per_period);
+    tcase_add_test(tests, distinct_keys_are_limited);
     tcase_add_test(tests, what_is_queued_comes_out_in_order);
     suite_add_tcase(suite, tests);
     return lq_test_run(suite);

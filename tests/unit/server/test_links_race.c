@@ -205,18 +205,18 @@ static void teardown(void)
 /* Both have one connection and no other, which carries messages both ways. */
 static void check_linked(unsigned ups)
 {
-    RUN_UNTIL(&rig, a->told[2].is_linked && b->told[1].is_linked && count_conns(a) == 1 &&
+    RUN_UNTIL(&rig, a->events[2].is_linked && b->events[1].is_linked && count_conns(a) == 1 &&
                         count_conns(b) == 1);
     node_send(a, 2, 100, 0);
     node_send(b, 1, 100, 0);
     node_flush(a);
     node_flush(b);
-    RUN_UNTIL(&rig, a->told[2].next == 1 && b->told[1].next == 1);
-    ck_assert_uint_eq(a->told[2].ups, ups);
-    ck_assert_uint_eq(b->told[1].ups, ups);
-    ck_assert_uint_eq(a->told[2].downs, ups - 1);
-    ck_assert_uint_eq(b->told[1].downs, ups - 1);
-    ck_assert_uint_eq(a->told[2].refused_downs + b->told[1].refused_downs, 0);
+    RUN_UNTIL(&rig, a->events[2].next == 1 && b->events[1].next == 1);
+    ck_assert_uint_eq(a->events[2].ups, ups);
+    ck_assert_uint_eq(b->events[1].ups, ups);
+    ck_assert_uint_eq(a->events[2].downs, ups - 1);
+    ck_assert_uint_eq(b->events[1].downs, ups - 1);
+    ck_assert_uint_eq(a->events[2].refused_downs + b->events[1].refused_downs, 0);
 }
 
 START_TEST(both_dial_at_once)
@@ -254,7 +254,7 @@ START_TEST(both_dial_again_at_once)
         join(b);
         check_linked(1);
         net_break();
-        RUN_UNTIL(&rig, a->told[2].downs == 1 && b->told[1].downs == 1);
+        RUN_UNTIL(&rig, a->events[2].downs == 1 && b->events[1].downs == 1);
         check_linked(2);
         node_stop(a);
         node_stop(b);

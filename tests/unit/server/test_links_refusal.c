@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-static struct lq_link_refusal_words words;
+static struct lq_link_refusal_text words;
 
 static void says(const char *about, const char *advice)
 {
@@ -65,7 +65,7 @@ START_TEST(disks)
 END_TEST
 
 /* Whatever the numbers are, nothing is cut; and both sides have something to say. */
-START_TEST(all_is_said_in_full)
+START_TEST(no_text_is_truncated)
 {
     const struct lq_hello mine = {.from = MOST, .to = MOST - 1, .cluster = UINT64_MAX};
     struct lq_hello theirs = {.from = MOST - 1, .to = MOST - 2, .cluster = 1, .is_blank = true};
@@ -91,7 +91,7 @@ static Suite *suite_of_verdicts(void)
     tcase_add_test(tcase, different_clusters);
     tcase_add_test(tcase, wrong_addresses);
     tcase_add_test(tcase, disks);
-    tcase_add_test(tcase, all_is_said_in_full);
+    tcase_add_test(tcase, no_text_is_truncated);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -9,9 +9,9 @@
 #include <sys/syscall.h>
 
 static struct rig rig;
-static char *said; /* what the last operation printed */
-static size_t said_len;
-static char new_home[PATH_LEN], backup_path[PATH_LEN];
+static char *output; /* what the last operation printed */
+static size_t output_len;
+static char new_path[PATH_LEN], backup_path[PATH_LEN];
 
 /* In place of the C library's: with the rule of NFS, where a lock is one of fcntl(2). */
 int flock(int fd, int operation)
@@ -35,9 +35,9 @@ static void write_snapshot(const char *name, uint64_t index)
 static void set_up(void)
 {
     root_init();
-    (void)snprintf(new_home, sizeof new_home, "%s/new", root);
+    (void)snprintf(new_path, sizeof new_path, "%s/new", root);
     (void)snprintf(backup_path, sizeof backup_path, "%s/data/backup", root);
-    make_home();
+    create_datadir();
     old_disk_init(&rig);
     write_segments(&rig.files);
     write_snapshot(snapshot_of(3, 1), 3);
@@ -47,24 +47,24 @@ static void set_up(void)
 static void tear_down(void)
 {
     rig_done(&rig);
-    free(said);
-    said = NULL;
+    free(output);
+    output = NULL;
     root_done();
 }
 
-static FILE *begin_saying(void)
+static FILE *capture_output(void)
 {
     FILE *out;
-    free(said);
-    out = open_memstream(&said, &said_len);
+    free(output);
+    out = open_memstream(&output, &output_len);
     ck_assert_ptr_nonnull(out);
     return out;
 }
 
 static int inspect(bool as_json)
 {
-    FILE *out = begin_saying();
-    int status = lq_offline_inspect(home, as_json, out);
+    FILE *out = capture_output();
+    int status = lq_offline_inspect(data_path, as_json, out);
     ck_assert_int_eq(fclose(out), 0);
     return status;
 }
@@ -72,16 +72,16 @@ static int inspect(bool as_json)
 static struct lq_offline_options options_of(const char *from)
 {
     return (struct lq_offline_options){.from = from,
-                                       .to = new_home,
+                                       .to = new_path,
                                        .node = NODE,
                                        .address = "three.example:7000",
                                        .segment_bytes = SEGMENT_BYTES};
 }
 
-static int do_it(int (*operation)(const struct lq_offline_options *, FILE *),
-                 struct lq_offline_options options)
+static int run_operation(int (*operation)(const struct lq_offline_options *, FILE *),
+                         struct lq_offline_options options)
 {
-    FILE *out = begin_saying();
+    FILE *out = capture_output();
     int status = operation(&options, out);
     ck_assert_int_eq(fclose(out), 0);
     return status;
@@ -102,7 +102,7 @@ static int n_directories(void)
 
 /* ---- Looking. */
 
-START_TEST(all_is_told_as_text)
+START_TEST(inspect_prints_text)
 {
     static const char *const lines[] = {
         "cluster: 00000000000000c1\n",
@@ -126,17 +126,17 @@ START_TEST(all_is_told_as_text)
     };
     ck_assert_int_eq(inspect(false), 0);
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
-        says(said, lines[i]);
+        assert_contains(output, lines[i]);
     }
-    says(said, ", state good\n");
+    assert_contains(output, ", state good\n");
 }
 END_TEST
 
-START_TEST(all_is_told_as_json)
+START_TEST(inspect_prints_json)
 {
     json_t *object, *member;
     ck_assert_int_eq(inspect(true), 0);
-    object = json_loads(said, 0, NULL);
+    object = json_loads(output, 0, NULL);
     ck_assert_ptr_nonnull(object);
     ck_assert_str_eq(json_string_value(json_object_get(object, "cluster")), "00000000000000c1");
     ck_assert_int_eq(json_integer_value(json_object_get(object, "term")), SEEN_TERM);
@@ -149,30 +149,30 @@ START_TEST(all_is_told_as_json)
 }
 END_TEST
 
-START_TEST(a_blank_directory_is_looked_at)
+START_TEST(blank_directory_is_inspected)
 {
-    remove_tree(home);
-    ck_assert_int_eq(mkdir(home, 0700), 0);
+    remove_tree(data_path);
+    ck_assert_int_eq(mkdir(data_path, 0700), 0);
     ck_assert_int_eq(inspect(false), 0);
-    says(said, "verdict: blank\n");
-    says(said, "held_keys: 0\n");
+    assert_contains(output, "verdict: blank\n");
+    assert_contains(output, "held_keys: 0\n");
     ck_assert(!exists("lock"));
 }
 END_TEST
 
-START_TEST(what_can_not_be_looked_at_is_1)
+START_TEST(unreadable_directory_exits_1)
 {
-    remove_tree(home);
+    remove_tree(data_path);
     ck_assert_int_eq(inspect(_i == 1), 1);
-    says(said, "error");
-    says(said, "No such file");
+    assert_contains(output, "error");
+    assert_contains(output, "No such file");
 }
 END_TEST
 
-START_TEST(damage_is_2)
+START_TEST(damage_exits_2)
 {
-    static const char *const words[] = {"verdict: corrupt\n", "state a checksum is wrong",
-                                        "it is another snapshot than its name says"};
+    static const char *const expected[] = {"verdict: corrupt\n", "state a checksum is wrong",
+                                           "it is another snapshot than its name says"};
     if (_i == 0) {
         flip(segment_of(1), 2 * LQ_SECTOR + 9);
     } else if (_i == 1) {
@@ -182,8 +182,8 @@ START_TEST(damage_is_2)
         write_snapshot(snapshot_of(2, 1), 3); /* older: nobody has read it so far */
     }
     ck_assert_int_eq(inspect(false), 2);
-    says(said, words[_i]);
-    ck_assert_int_eq(strstr(said, "last_index") == NULL, _i == 0); /* void, once it is corrupt */
+    assert_contains(output, expected[_i]);
+    ck_assert_int_eq(strstr(output, "last_index") == NULL, _i == 0); /* void, once it is corrupt */
 }
 END_TEST
 
@@ -197,20 +197,20 @@ START_TEST(a_torn_end_may_be_a_running_node)
     write_segments(&rig.files);
     patch(segment_of(1), last.offset + LQ_SECTOR, zeros, sizeof zeros);
     ck_assert_int_eq(inspect(false), 0);
-    says(said, "verdict: torn\n");
-    says(said, "if a node runs on this directory");
+    assert_contains(output, "verdict: torn\n");
+    assert_contains(output, "if a node runs on this directory");
 }
 END_TEST
 
 /* ---- A new cluster. */
 
-static void check_new_home(uint32_t node)
+static void check_new_datadir(uint32_t node)
 {
     struct lq_datadir fresh;
     struct lq_recovery *recovery;
     enum lq_recovery_verdict verdict;
     struct lq_recovery_facts facts;
-    if (!lq_datadir_open(&fresh, new_home)) {
+    if (!lq_datadir_open(&fresh, new_path)) {
         ck_abort_msg("%s", fresh.text);
     }
     ck_assert_uint_eq(fresh.node, node);
@@ -231,18 +231,18 @@ START_TEST(a_survivor_is_recovered)
 {
     struct lq_buffer before = read_file(segment_of(1)), after;
     if (_i == 1) { /* an empty directory, and a slash too many */
-        ck_assert_int_eq(mkdir(new_home, 0700), 0);
-        (void)snprintf(new_home, sizeof new_home, "%s/new/", root);
+        ck_assert_int_eq(mkdir(new_path, 0700), 0);
+        (void)snprintf(new_path, sizeof new_path, "%s/new/", root);
     }
-    if (do_it(lq_offline_recover, options_of(home)) != 0) {
-        ck_abort_msg("%s", said);
+    if (run_operation(lq_offline_recover, options_of(data_path)) != 0) {
+        ck_abort_msg("%s", output);
     }
-    says(said, "up to log index 6 of term 2");
-    says(said, "nothing for 3636 s after its start");
-    says(said, "WARNING: this state does not record max_lease");
-    says(said, "here term 2, index 6");
-    says(said, "Do not repeat this on the other machines");
-    check_new_home(NODE);
+    assert_contains(output, "up to log index 6 of term 2");
+    assert_contains(output, "nothing for 3636 s after its start");
+    assert_contains(output, "WARNING: this state does not record max_lease");
+    assert_contains(output, "here term 2, index 6");
+    assert_contains(output, "Do not repeat this on the other machines");
+    check_new_datadir(NODE);
     after = read_file(segment_of(1));
     ck_assert_uint_eq(after.len, before.len);
     ck_assert_mem_eq(after.bytes, before.bytes, after.len);
@@ -257,48 +257,48 @@ START_TEST(a_backup_is_restored)
     write_snapshot("backup", 5);
     options.node = 9;
     options.max_lease_s = 7200;
-    if (do_it(lq_offline_restore, options) != 0) {
-        ck_abort_msg("%s", said);
+    if (run_operation(lq_offline_restore, options) != 0) {
+        ck_abort_msg("%s", output);
     }
-    says(said, "up to log index 5 of term 1");
-    says(said, "nothing for 7272 s after its start");
-    ck_assert_ptr_null(strstr(said, "WARNING"));
-    check_new_home(9);
+    assert_contains(output, "up to log index 5 of term 1");
+    assert_contains(output, "nothing for 7272 s after its start");
+    ck_assert_ptr_null(strstr(output, "WARNING"));
+    check_new_datadir(9);
 }
 END_TEST
 
-START_TEST(the_new_cluster_can_be_looked_at)
+START_TEST(new_cluster_can_be_inspected)
 {
-    ck_assert_int_eq(do_it(lq_offline_recover, options_of(home)), 0);
-    (void)snprintf(home, sizeof home, "%s", new_home);
+    ck_assert_int_eq(run_operation(lq_offline_recover, options_of(data_path)), 0);
+    (void)snprintf(data_path, sizeof data_path, "%s", new_path);
     ck_assert_int_eq(inspect(false), 0);
-    says(said, "level: 3\n");
-    says(said, "held_keys: 2\n");
-    says(said, "waiters: 0\n");
-    says(said, "member: node 3, address three.example:7000, role voter\n");
+    assert_contains(output, "level: 3\n");
+    assert_contains(output, "held_keys: 2\n");
+    assert_contains(output, "waiters: 0\n");
+    assert_contains(output, "member: node 3, address three.example:7000, role voter\n");
 }
 END_TEST
 
-static void refuses(int status, const char *words)
+static void refuses(int status, const char *expected)
 {
     ck_assert_int_eq(status, 1);
-    says(said, words);
-    ck_assert_int_eq(n_directories(), access(new_home, F_OK) == 0 ? 2 : 1);
+    assert_contains(output, expected);
+    ck_assert_int_eq(n_directories(), access(new_path, F_OK) == 0 ? 2 : 1);
 }
 
 START_TEST(bad_options_are_refused)
 {
-    struct lq_offline_options options = options_of(home);
-    static const char *const words[] = {"id that is not 0", "HOST:PORT", "HOST:PORT",
-                                        "multiple of 512", "not of node 2"};
+    struct lq_offline_options options = options_of(data_path);
+    static const char *const expected[] = {"id that is not 0", "HOST:PORT", "HOST:PORT",
+                                           "multiple of 512", "not of node 2"};
     options.node = _i == 0 ? 0 : _i == 4 ? 2 : NODE;
     options.address = _i == 1 ? "nowhere" : _i == 2 ? NULL : options.address;
     options.segment_bytes = _i == 3 ? 5000 : SEGMENT_BYTES;
-    refuses(do_it(lq_offline_recover, options), words[_i]);
+    refuses(run_operation(lq_offline_recover, options), expected[_i]);
     if (_i < 4) {
         write_snapshot("backup", 5);
         options.from = backup_path;
-        refuses(do_it(lq_offline_restore, options), words[_i]);
+        refuses(run_operation(lq_offline_restore, options), expected[_i]);
     }
 }
 END_TEST
@@ -306,13 +306,13 @@ END_TEST
 START_TEST(a_target_that_is_in_use_is_refused)
 {
     char path[PATH_LEN + 8];
-    (void)snprintf(path, sizeof path, "%s", new_home);
+    (void)snprintf(path, sizeof path, "%s", new_path);
     if (_i == 1) {
-        ck_assert_int_eq(mkdir(new_home, 0700), 0);
-        (void)snprintf(path, sizeof path, "%s/x", new_home);
+        ck_assert_int_eq(mkdir(new_path, 0700), 0);
+        (void)snprintf(path, sizeof path, "%s/x", new_path);
     }
     ck_assert_int_eq(close(open(path, O_CREAT | O_WRONLY, 0600)), 0);
-    refuses(do_it(lq_offline_recover, options_of(home)), "is there already");
+    refuses(run_operation(lq_offline_recover, options_of(data_path)), "is there already");
     ck_assert_int_eq(access(path, F_OK), 0);
 }
 END_TEST
@@ -320,10 +320,10 @@ END_TEST
 START_TEST(a_target_that_can_not_be_made_is_refused)
 {
     static char long_path[400];
-    struct lq_offline_options options = options_of(home);
+    struct lq_offline_options options = options_of(data_path);
     memset(long_path, 'x', sizeof long_path - 1);
     options.to = _i == 0 ? "" : _i == 1 ? long_path : "/no/such/place";
-    refuses(do_it(lq_offline_recover, options), _i < 2 ? "1 to 248 bytes" : "No such file");
+    refuses(run_operation(lq_offline_recover, options), _i < 2 ? "1 to 248 bytes" : "No such file");
 }
 END_TEST
 
@@ -331,10 +331,10 @@ START_TEST(a_running_node_is_not_recovered)
 {
     int fd = open(path_of("lock"), O_RDWR);
     ck_assert_int_eq(flock(fd, LOCK_EX), 0);
-    refuses(do_it(lq_offline_recover, options_of(home)), "is used by");
+    refuses(run_operation(lq_offline_recover, options_of(data_path)), "is used by");
     (void)close(fd);
     ck_assert_int_eq(unlink(path_of("lock")), 0); /* a copy may lack it */
-    ck_assert_int_eq(do_it(lq_offline_recover, options_of(home)), 0);
+    ck_assert_int_eq(run_operation(lq_offline_recover, options_of(data_path)), 0);
     ck_assert(!exists("lock"));
 }
 END_TEST
@@ -342,13 +342,13 @@ END_TEST
 START_TEST(damage_is_not_recovered)
 {
     flip(segment_of(1), 2 * LQ_SECTOR + 9);
-    refuses(do_it(lq_offline_recover, options_of(home)), "Take another survivor");
+    refuses(run_operation(lq_offline_recover, options_of(data_path)), "Take another survivor");
     write_snapshot("backup", 5);
     flip("backup", 100);
-    refuses(do_it(lq_offline_restore, options_of(backup_path)), "the snapshot is not good");
+    refuses(run_operation(lq_offline_restore, options_of(backup_path)), "the snapshot is not good");
     ck_assert_int_eq(unlink(path_of("backup")), 0);
-    refuses(do_it(lq_offline_restore, options_of(backup_path)), "No such file");
-    refuses(do_it(lq_offline_restore, options_of(home)), "Invalid argument");
+    refuses(run_operation(lq_offline_restore, options_of(backup_path)), "No such file");
+    refuses(run_operation(lq_offline_restore, options_of(data_path)), "Invalid argument");
 }
 END_TEST
 
@@ -362,23 +362,23 @@ static int sync_or_fail(int fd)
     return n_left-- > 0 ? fsync(fd) : -1;
 }
 
-START_TEST(half_an_operation_is_none)
+START_TEST(failed_recovery_leaves_nothing)
 {
     int n = 0;
     lq_file_calls.fsync = sync_or_fail;
     for (;; n++) {
         n_left = n;
-        if (do_it(lq_offline_recover, options_of(home)) == 0) {
+        if (run_operation(lq_offline_recover, options_of(data_path)) == 0) {
             break;
         }
-        says(said, "Input/output error");
+        assert_contains(output, "Input/output error");
         ck_assert_int_le(n, 7);
         ck_assert_int_eq(n_directories(), 1);
     }
     ck_assert_int_eq(
         n, 7); /* the one above; identity, directory; snapshot, segment, directory; the one above */
     lq_file_calls.fsync = fsync;
-    check_new_home(NODE);
+    check_new_datadir(NODE);
 }
 END_TEST
 
@@ -387,21 +387,21 @@ static Suite *offline_suite(void)
     Suite *suite = suite_create("offline");
     TCase *tcase = tcase_create("offline");
     tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, all_is_told_as_text);
-    tcase_add_test(tcase, all_is_told_as_json);
-    tcase_add_test(tcase, a_blank_directory_is_looked_at);
-    tcase_add_loop_test(tcase, what_can_not_be_looked_at_is_1, 0, 2);
-    tcase_add_loop_test(tcase, damage_is_2, 0, 3);
+    tcase_add_test(tcase, inspect_prints_text);
+    tcase_add_test(tcase, inspect_prints_json);
+    tcase_add_test(tcase, blank_directory_is_inspected);
+    tcase_add_loop_test(tcase, unreadable_directory_exits_1, 0, 2);
+    tcase_add_loop_test(tcase, damage_exits_2, 0, 3);
     tcase_add_test(tcase, a_torn_end_may_be_a_running_node);
     tcase_add_loop_test(tcase, a_survivor_is_recovered, 0, 2);
     tcase_add_test(tcase, a_backup_is_restored);
-    tcase_add_test(tcase, the_new_cluster_can_be_looked_at);
+    tcase_add_test(tcase, new_cluster_can_be_inspected);
     tcase_add_loop_test(tcase, bad_options_are_refused, 0, 5);
     tcase_add_loop_test(tcase, a_target_that_is_in_use_is_refused, 0, 2);
     tcase_add_loop_test(tcase, a_target_that_can_not_be_made_is_refused, 0, 3);
     tcase_add_test(tcase, a_running_node_is_not_recovered);
     tcase_add_test(tcase, damage_is_not_recovered);
-    tcase_add_test(tcase, half_an_operation_is_none);
+    tcase_add_test(tcase, failed_recovery_leaves_nothing);
     suite_add_tcase(suite, tcase);
     return suite;
 }

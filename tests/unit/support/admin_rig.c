@@ -7,7 +7,7 @@ static const struct lq_node_view *rig_view(void *context)
     return &((struct rig *)context)->view;
 }
 
-static void rig_note(struct rig *rig, int kind, uint32_t node, const char *address)
+static void rig_record(struct rig *rig, int kind, uint32_t node, const char *address)
 {
     rig->n_changes++;
     rig->kind = kind;
@@ -19,7 +19,7 @@ static enum lq_change_result rig_change(void *context, enum lq_change_kind kind,
                                         const char *address)
 {
     struct rig *rig = context;
-    rig_note(rig, (int)kind, node, address);
+    rig_record(rig, (int)kind, node, address);
     return rig->result;
 }
 
@@ -27,7 +27,7 @@ static enum lq_change_result rig_replace(void *context, uint32_t old_node, uint3
                                          const char *address)
 {
     struct rig *rig = context;
-    rig_note(rig, -1, old_node, address);
+    rig_record(rig, -1, old_node, address);
     rig->new_node = new_node;
     return rig->result;
 }
@@ -35,7 +35,7 @@ static enum lq_change_result rig_replace(void *context, uint32_t old_node, uint3
 static enum lq_change_result rig_raise(void *context)
 {
     struct rig *rig = context;
-    rig_note(rig, -2, 0, NULL);
+    rig_record(rig, -2, 0, NULL);
     return rig->result;
 }
 
@@ -119,7 +119,7 @@ void client_read(struct client *client)
 
 void client_send(struct rig *rig, struct client *client, const char *bytes, size_t len)
 {
-    uint64_t until_ms = lq_clock_ms() + PATIENCE_MS;
+    uint64_t until_ms = lq_clock_ms() + WAIT_LIMIT_MS;
     while (len > 0 && !client->is_ended) {
         ssize_t n = send(client->fd, bytes, len, MSG_NOSIGNAL);
         if (n < 0 && errno != EAGAIN) {
@@ -133,7 +133,7 @@ void client_send(struct rig *rig, struct client *client, const char *bytes, size
     }
 }
 
-void client_say(struct rig *rig, struct client *client, const char *text)
+void client_send_text(struct rig *rig, struct client *client, const char *text)
 {
     client_send(rig, client, text, strlen(text));
 }
@@ -149,7 +149,7 @@ size_t count_of(const char *text, const char *word)
 
 void client_await(struct rig *rig, struct client *client, size_t n)
 {
-    uint64_t until_ms = lq_clock_ms() + PATIENCE_MS;
+    uint64_t until_ms = lq_clock_ms() + WAIT_LIMIT_MS;
     do {
         rig_turn(rig);
         client_read(client);
@@ -159,7 +159,7 @@ void client_await(struct rig *rig, struct client *client, size_t n)
 
 void client_await_end(struct rig *rig, struct client *client)
 {
-    uint64_t until_ms = lq_clock_ms() + PATIENCE_MS;
+    uint64_t until_ms = lq_clock_ms() + WAIT_LIMIT_MS;
     while (!client->is_ended) {
         rig_turn(rig);
         client_read(client);
@@ -167,22 +167,22 @@ void client_await_end(struct rig *rig, struct client *client)
     }
 }
 
-int status_of(const char *answer)
+int status_of(const char *response)
 {
     static const char head[] = "HTTP/1.1 ";
-    ck_assert_msg(strncmp(answer, head, strlen(head)) == 0, "no answer: %s", answer);
-    return (int)strtol(answer + strlen(head), NULL, 10);
+    ck_assert_msg(strncmp(response, head, strlen(head)) == 0, "no answer: %s", response);
+    return (int)strtol(response + strlen(head), NULL, 10);
 }
 
-const char *body_of(const char *answer)
+const char *body_of(const char *response)
 {
-    const char *end = strstr(answer, "\r\n\r\n");
+    const char *end = strstr(response, "\r\n\r\n");
     ck_assert_ptr_nonnull(end);
     return end + 4;
 }
 
-int ask(struct rig *rig, struct client *client, const char *line, const char *headers,
-        const char *body)
+int send_request(struct rig *rig, struct client *client, const char *line, const char *headers,
+                 const char *body)
 {
     char request[8192];
     (void)snprintf(request, sizeof request,
@@ -190,7 +190,7 @@ int ask(struct rig *rig, struct client *client, const char *line, const char *he
                    "%zu\r\n\r\n%s",
                    line, headers, strlen(body), body);
     client_open(rig, client);
-    client_say(rig, client, request);
+    client_send_text(rig, client, request);
     client_await_end(rig, client);
     client_close(client);
     return status_of(client->bytes);
@@ -200,14 +200,14 @@ int get(struct rig *rig, struct client *client, const char *path)
 {
     char line[512];
     (void)snprintf(line, sizeof line, "GET %s", path);
-    return ask(rig, client, line, "", "");
+    return send_request(rig, client, line, "", "");
 }
 
 int post(struct rig *rig, struct client *client, const char *path, const char *body)
 {
     char line[512];
     (void)snprintf(line, sizeof line, "POST %s", path);
-    return ask(rig, client, line, JSON_TYPE, body);
+    return send_request(rig, client, line, JSON_TYPE, body);
 }
 
 json_t *json_of(const struct client *client)

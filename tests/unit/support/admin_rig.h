@@ -20,8 +20,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define PATIENCE_MS 20000 /* in which what must come has to come */
-#define TEXT_MAX    65536
+#define WAIT_LIMIT_MS 20000 /* in which what must come has to come */
+#define TEXT_MAX      65536
 
 struct rig {
     uv_loop_t loop;
@@ -66,7 +66,7 @@ void client_read(struct client *client);
 /* Sends all of it, or until the server closes. */
 void client_send(struct rig *rig, struct client *client, const char *bytes, size_t len);
 
-void client_say(struct rig *rig, struct client *client, const char *text);
+void client_send_text(struct rig *rig, struct client *client, const char *text);
 
 size_t count_of(const char *text, const char *word);
 
@@ -76,16 +76,16 @@ void client_await(struct rig *rig, struct client *client, size_t n);
 /* Turns the loop until the server closes. */
 void client_await_end(struct rig *rig, struct client *client);
 
-int status_of(const char *answer);
+int status_of(const char *response);
 
-const char *body_of(const char *answer);
+const char *body_of(const char *response);
 
 #define JSON_TYPE "Content-Type: application/json\r\n"
 
 /* One request on a connection of its own; `headers` are lines with CR LF. The answer is in
  * `client->bytes`; returns its status. */
-int ask(struct rig *rig, struct client *client, const char *line, const char *headers,
-        const char *body);
+int send_request(struct rig *rig, struct client *client, const char *line, const char *headers,
+                 const char *body);
 
 int get(struct rig *rig, struct client *client, const char *path);
 

@@ -1,7 +1,7 @@
 #include "datadir_rig.h"
 
 char root[PATH_LEN - 100];
-char home[PATH_LEN];
+char data_path[PATH_LEN];
 struct lq_datadir dir;
 const uint8_t hash_secret[16] = {4, 5, 6};
 
@@ -10,7 +10,7 @@ void root_init(void)
     const char *tmp = getenv("TMPDIR");
     (void)snprintf(root, sizeof root, "%s/loquet-XXXXXX", tmp == NULL ? "/tmp" : tmp);
     ck_assert_ptr_nonnull(mkdtemp(root));
-    (void)snprintf(home, sizeof home, "%s/data", root);
+    (void)snprintf(data_path, sizeof data_path, "%s/data", root);
 }
 
 void remove_tree(const char *path)
@@ -41,7 +41,7 @@ void root_done(void)
 const char *path_of(const char *name)
 {
     static char path[2 * PATH_LEN];
-    (void)snprintf(path, sizeof path, "%s/%.150s", home, name);
+    (void)snprintf(path, sizeof path, "%s/%.150s", data_path, name);
     return path;
 }
 
@@ -101,16 +101,16 @@ void flip(const char *name, uint64_t offset)
 
 /* ---- The directory. */
 
-void open_home(void)
+void open_datadir(void)
 {
-    if (!lq_datadir_open(&dir, home)) {
+    if (!lq_datadir_open(&dir, data_path)) {
         ck_abort_msg("%s", dir.text);
     }
 }
 
-void make_home(void)
+void create_datadir(void)
 {
-    open_home();
+    open_datadir();
     ck_assert(lq_datadir_identify(&dir, CLUSTER, NODE));
 }
 
@@ -121,7 +121,7 @@ void write_segments(const struct files *files)
     }
 }
 
-struct lq_recovery *recover_home(enum lq_recovery_verdict verdict)
+struct lq_recovery *recover_datadir(enum lq_recovery_verdict verdict)
 {
     enum lq_recovery_verdict found;
     struct lq_recovery *recovery = lq_datadir_recover(&dir, hash_secret, &found);
@@ -132,9 +132,9 @@ struct lq_recovery *recover_home(enum lq_recovery_verdict verdict)
     return recovery;
 }
 
-void says(const char *text, const char *words)
+void assert_contains(const char *text, const char *expected)
 {
-    if (strstr(text, words) == NULL) {
-        ck_abort_msg("no \"%s\" in: %s", words, text);
+    if (strstr(text, expected) == NULL) {
+        ck_abort_msg("no \"%s\" in: %s", expected, text);
     }
 }

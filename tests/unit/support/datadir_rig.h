@@ -17,7 +17,7 @@
 #define PATH_LEN 200
 
 extern char root[PATH_LEN - 100]; /* of this test */
-extern char home[PATH_LEN];       /* the data directory in it, not made yet */
+extern char data_path[PATH_LEN];  /* the data directory in it, not made yet */
 extern struct lq_datadir dir;
 extern const uint8_t hash_secret[16];
 
@@ -49,15 +49,15 @@ void flip(const char *name, uint64_t offset);
 
 /* ---- The directory. */
 
-void open_home(void);
+void open_datadir(void);
 
-void make_home(void);
+void create_datadir(void);
 
 /* Writes the segments of a journal in memory. */
 void write_segments(const struct files *files);
 
-struct lq_recovery *recover_home(enum lq_recovery_verdict verdict);
+struct lq_recovery *recover_datadir(enum lq_recovery_verdict verdict);
 
-void says(const char *text, const char *words);
+void assert_contains(const char *text, const char *expected);
 
 #endif

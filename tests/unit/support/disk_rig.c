@@ -25,7 +25,7 @@ void stop_disk(void)
 void disk_set_up(void)
 {
     root_init();
-    make_home();
+    create_datadir();
     lq_journal_init(&journal, CLUSTER, NODE, SIZE);
     start_disk();
 }
@@ -54,7 +54,7 @@ void await(void)
     }
 }
 
-void expect_answer(enum lq_disk_answer_kind kind)
+void expect_result(enum lq_disk_result_kind kind)
 {
     await();
     if (answer.kind != kind) {
@@ -63,21 +63,21 @@ void expect_answer(enum lq_disk_answer_kind kind)
     }
 }
 
-void is_failure(const char *words)
+void assert_failed(const char *expected)
 {
     ck_assert_int_eq(answer.kind, LQ_DISK_FAILED);
-    says(answer.text, words);
-    says(answer.text, home);
-    says(answer.text, "must stop");
+    assert_contains(answer.text, expected);
+    assert_contains(answer.text, data_path);
+    assert_contains(answer.text, "must stop");
     submit((struct lq_effect){.kind = LQ_EFFECT_DELETE, .number = 77});
     ck_assert(!lq_disk_take(disk, &answer));
     stop_disk();
 }
 
-void expect_failure(const char *words)
+void expect_failure(const char *expected)
 {
     await();
-    is_failure(words);
+    assert_failed(expected);
 }
 
 void allocate(void)
@@ -97,9 +97,9 @@ void submit_segment(void)
 void next_segment(void)
 {
     allocate();
-    expect_answer(LQ_DISK_ALLOCATED);
+    expect_result(LQ_DISK_ALLOCATED);
     submit_segment();
-    expect_answer(LQ_DISK_SEGMENT_READY);
+    expect_result(LQ_DISK_SEGMENT_READY);
 }
 
 void submit_write(void)
@@ -114,7 +114,7 @@ void flush(void)
         ck_assert(lq_journal_finish(&journal, &last_write));
     }
     submit_write();
-    expect_answer(LQ_DISK_WRITTEN);
+    expect_result(LQ_DISK_WRITTEN);
     lq_journal_durable(&journal);
 }
 
@@ -150,7 +150,7 @@ void write_snapshot_at(uint64_t index, bool is_incoming, uint64_t offset, const 
     free(copy);
 }
 
-void holds(const char *name, const char *text)
+void assert_file_equals(const char *name, const char *text)
 {
     struct lq_buffer bytes = read_file(name);
     ck_assert_uint_eq(bytes.len, strlen(text));

@@ -31,12 +31,12 @@ void submit(struct lq_effect effect);
 /* Waits until the disk has an answer; Check's timeout ends a wait for nothing. */
 void await(void);
 
-void expect_answer(enum lq_disk_answer_kind kind);
+void expect_result(enum lq_disk_result_kind kind);
 
 /* The answer is the end: what is said, and that nothing follows. */
-void is_failure(const char *words);
+void assert_failed(const char *expected);
 
-void expect_failure(const char *words);
+void expect_failure(const char *expected);
 
 void allocate(void);
 
@@ -62,6 +62,6 @@ struct lq_effect snapshot_effect(enum lq_effect_kind kind, uint64_t index, bool 
 
 void write_snapshot_at(uint64_t index, bool is_incoming, uint64_t offset, const char *text);
 
-void holds(const char *name, const char *text);
+void assert_file_equals(const char *name, const char *text);
 
 #endif

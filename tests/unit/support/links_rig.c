@@ -2,9 +2,9 @@
 
 /* ---- The user. */
 
-static struct told *told_by(struct node *node, uint32_t peer)
+static struct events *events_of(struct node *node, uint32_t peer)
 {
-    return &node->told[peer < NODES ? peer : NODES];
+    return &node->events[peer < NODES ? peer : NODES];
 }
 
 static void user_wake(void *context)
@@ -28,7 +28,7 @@ static bool user_can_greet(void *context)
 {
     struct node *node = context;
     LQ_HOT_ASSERT(node->rig->inside == 0);
-    return !node->cannot_greet;
+    return !node->withholds_hello;
 }
 
 struct lq_hello hello_of(const struct node *node, uint32_t to)
@@ -55,7 +55,7 @@ static struct lq_hello user_hello(void *context, uint32_t to)
 static enum lq_link_verdict user_up(void *context, const struct lq_hello *hello)
 {
     struct node *node = announced(context);
-    struct told *told = told_by(node, hello->from);
+    struct events *events = events_of(node, hello->from);
     enum lq_link_verdict verdict = node->verdicts[hello->from < NODES ? hello->from : NODES];
     if (hello->cluster != node->cluster) {
         return LQ_LINK_WRONG_CLUSTER;
@@ -63,15 +63,15 @@ static enum lq_link_verdict user_up(void *context, const struct lq_hello *hello)
     if (hello->to != node->id) {
         return LQ_LINK_WRONG_NODE;
     }
-    if (hello->boot < told->boot) {
+    if (hello->boot < events->boot) {
         return LQ_LINK_OLD_LIFE;
     }
     if (verdict == LQ_LINK_OK) {
-        told->ups++;
-        told->is_linked = true;
-        told->is_full = false;
-        told->boot = hello->boot;
-        told->next = 0;
+        events->ups++;
+        events->is_linked = true;
+        events->is_full = false;
+        events->boot = hello->boot;
+        events->next = 0;
     }
     return verdict;
 }
@@ -79,32 +79,32 @@ static enum lq_link_verdict user_up(void *context, const struct lq_hello *hello)
 static void user_down(void *context, uint32_t peer, bool is_refused)
 {
     struct node *node = announced(context);
-    struct told *told = told_by(node, peer);
+    struct events *events = events_of(node, peer);
     if (is_refused) {
-        LQ_HOT_ASSERT(!told->is_linked); /* the break was told before */
-        told->refused_downs++;
-        told->refused_down_ms = lq_clock_ms();
+        LQ_HOT_ASSERT(!events->is_linked); /* the break was told before */
+        events->refused_downs++;
+        events->refused_down_ms = lq_clock_ms();
     } else {
-        LQ_HOT_ASSERT(told->is_linked);
-        told->downs++;
-        told->down_ms = lq_clock_ms();
+        LQ_HOT_ASSERT(events->is_linked);
+        events->downs++;
+        events->down_ms = lq_clock_ms();
     }
-    told->is_linked = false;
+    events->is_linked = false;
 }
 
 static void user_full(void *context, uint32_t peer, bool is_full)
 {
-    struct told *told = told_by(announced(context), peer);
-    LQ_HOT_ASSERT(told->is_linked && told->is_full != is_full);
-    told->is_full = is_full;
+    struct events *events = events_of(announced(context), peer);
+    LQ_HOT_ASSERT(events->is_linked && events->is_full != is_full);
+    events->is_full = is_full;
 }
 
 static void user_refused(void *context, uint32_t peer, enum lq_link_verdict reason)
 {
-    struct told *told = told_by(announced(context), peer);
+    struct events *events = events_of(announced(context), peer);
     LQ_HOT_ASSERT(reason != LQ_LINK_OK);
-    told->refusals++;
-    told->refusal = reason;
+    events->refusals++;
+    events->refusal = reason;
 }
 
 /* A body of `len` bytes, at least 8, with a number; any other is no message. */
@@ -118,14 +118,14 @@ static void fill_body(uint8_t *ret_body, size_t len, uint32_t number)
 static bool user_message(void *context, uint32_t peer, const uint8_t *body, size_t len)
 {
     struct node *node = announced(context);
-    struct told *told = told_by(node, peer);
+    struct events *events = events_of(node, peer);
     uint32_t parts[2];
-    LQ_HOT_ASSERT(told->is_linked);
+    LQ_HOT_ASSERT(events->is_linked);
     if (len < sizeof parts) {
         return false;
     }
     memcpy(parts, body, sizeof parts);
-    if (parts[1] != len || parts[0] != told->next) {
+    if (parts[1] != len || parts[0] != events->next) {
         return false;
     }
     for (size_t i = sizeof parts; i < len; i++) {
@@ -133,11 +133,11 @@ static bool user_message(void *context, uint32_t peer, const uint8_t *body, size
             return false;
         }
     }
-    told->next++;
-    told->messages++;
+    events->next++;
+    events->messages++;
     if (node->unlink_at != 0 && parts[0] == node->unlink_at) {
         lq_links_unlink(node->links, peer, "the test wants it"); /* as a turn inside of wake does */
-        told->is_linked = false;
+        events->is_linked = false;
     }
     return true;
 }
@@ -161,9 +161,9 @@ void node_start(struct node *node)
     lq_links_defaults(&options);
     options.node = node->id;
     options.cluster = node->cluster;
-    options.silence_ms = node->silence_ms != 0 ? node->silence_ms : PATIENCE_MS;
+    options.silence_ms = node->silence_ms != 0 ? node->silence_ms : WAIT_LIMIT_MS;
     node->boot++;
-    memset(node->told, 0, sizeof node->told);
+    memset(node->events, 0, sizeof node->events);
     (void)snprintf(address, sizeof address, "%s:%u", node->rig->host, node->port);
     node->links = lq_links_new(&node->rig->loop, &options, &user);
     LQ_HOT_ASSERT(lq_links_listen(node->links, address));
@@ -233,22 +233,22 @@ static void on_tick(uv_timer_t *timer)
 
 unsigned free_port(struct rig *rig)
 {
-    LQ_HOT_ASSERT(rig->n_marks < RIG_PORTS);
+    LQ_HOT_ASSERT(rig->n_port_claims < RIG_PORTS);
     for (;;) {
         struct sockaddr_in address = {.sin_family = AF_INET};
         unsigned port = 12000 + (unsigned)lq_rand_below(&rig->rand, 18000);
-        int mark = socket(AF_INET, SOCK_DGRAM, 0), fd = socket(AF_INET, SOCK_STREAM, 0);
+        int claim = socket(AF_INET, SOCK_DGRAM, 0), fd = socket(AF_INET, SOCK_STREAM, 0);
         bool is_free;
         address.sin_port = htons((uint16_t)port);
         address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-        is_free = bind(mark, (struct sockaddr *)&address, sizeof address) == 0 &&
+        is_free = bind(claim, (struct sockaddr *)&address, sizeof address) == 0 &&
                   bind(fd, (struct sockaddr *)&address, sizeof address) == 0;
         close(fd);
         if (is_free) {
-            rig->marks[rig->n_marks++] = mark;
+            rig->port_claims[rig->n_port_claims++] = claim;
             return port;
         }
-        close(mark);
+        close(claim);
     }
 }
 
@@ -277,8 +277,8 @@ void rig_done(struct rig *rig)
     ck_assert(uv_run(&rig->loop, UV_RUN_DEFAULT) == 0);
     ck_assert(uv_loop_close(&rig->loop) == 0);
     close(rig->log_fd);
-    while (rig->n_marks > 0) {
-        close(rig->marks[--rig->n_marks]);
+    while (rig->n_port_claims > 0) {
+        close(rig->port_claims[--rig->n_port_claims]);
     }
 }
 

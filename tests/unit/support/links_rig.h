@@ -25,12 +25,12 @@
 #define RIG_PORTS 16
 
 /* Nothing here takes so long on its own. */
-#define PATIENCE_MS 20000
+#define WAIT_LIMIT_MS 20000
 
 struct rig;
 
 /* What one node was told of another. */
-struct told {
+struct events {
     unsigned ups, downs, refused_downs, refusals, messages;
     bool is_linked, is_full;
     enum lq_link_verdict refusal; /* the last one */
@@ -49,9 +49,9 @@ struct node {
     uint8_t log_level; /* that peers have to know */
     unsigned port;
     uint32_t silence_ms; /* 0: nodes of most tests say nothing by themselves, and may be silent */
-    bool cannot_greet;
+    bool withholds_hello;
     enum lq_link_verdict verdicts[NODES + 1]; /* of `up`, by peer */
-    struct told told[NODES + 1];              /* by peer; others at the end */
+    struct events events[NODES + 1];          /* by peer; others at the end */
     bool is_woken;
     uint32_t unlink_at; /* a message with this number makes it unlink its sender; 0: none */
 };
@@ -64,8 +64,8 @@ struct rig {
     int log_fd;
     const char *host; /* that all nodes listen on */
     struct lq_rand rand;
-    int marks[RIG_PORTS]; /* of the ports that free_port gave */
-    unsigned n_marks;
+    int port_claims[RIG_PORTS]; /* of the ports that free_port gave */
+    unsigned n_port_claims;
 };
 
 /* ---- The user. */
@@ -112,7 +112,7 @@ void log_show(const struct rig *rig);
 /* Runs the loop until the condition, an expression, holds. */
 #define RUN_UNTIL(rig, condition)                                                                  \
     do {                                                                                           \
-        uint64_t end_ms_ = lq_clock_ms() + PATIENCE_MS;                                            \
+        uint64_t end_ms_ = lq_clock_ms() + WAIT_LIMIT_MS;                                          \
         while (!(condition)) {                                                                     \
             if (lq_clock_ms() > end_ms_) {                                                         \
                 log_show(rig);                                                                     \
