@@ -1,4 +1,4 @@
-# The admin interface: HTTP and JSON.
+# The admin API: HTTP and JSON.
 add_subdirectory(page)
 
 add_library(lq_admin STATIC

@@ -1,15 +1,15 @@
-/* The life of the admin interface: start (daemon, handles, listening socket), runs, stop.
+/* Starts, runs and stops the admin API.
  *
- * libmicrohttpd runs without threads of its own: it keeps its sockets in an epoll descriptor, which
- * the loop polls; whenever that is ready, or a time has come, it is given one run, in which it
- * reads what there is, has requests answered (lq_admin_http.c) and writes what can be written.
+ * libmicrohttpd runs without its own threads. It keeps its sockets in an epoll descriptor, which
+ * the event loop polls. When that descriptor is ready or the timer fires, libmicrohttpd runs once:
+ * it reads available input, calls the request handlers (lq_admin_http.c) and writes what it can.
  *
- *   accepted -> request -> answered -> request -> ... -> closed by the client
+ *   accepted -> request -> response -> request -> ... -> closed by the client
  *                  \          \
- *                   too long: cut (shut down; libmicrohttpd notices in its next run and closes)
+ *                   timed out: the socket is shut down; libmicrohttpd closes it in its next run
  *
- * Its own timeout counts from the latest byte, so a client could keep a place by sending a byte now
- * and then. Ours counts from the latest answer. */
+ * libmicrohttpd's own timeout counts from the latest byte, so a client could hold a slot by
+ * trickling bytes. The timeout here counts from the latest completed response instead. */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
 #include "lq_clock.h"
@@ -23,9 +23,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* ---- Runs. */
+/* ---- Running. */
 
-/* When the oldest connection is to be cut. */
+/* Returns the time at which the oldest connection times out. */
 static uint64_t next_timeout_ms(const struct lq_admin *admin)
 {
     bool is_full = admin->n_conns >= LQ_ADMIN_LINKS_MAX;
@@ -42,7 +42,7 @@ static void close_timed_out(struct lq_admin *admin, uint64_t now_ms)
         struct lq_admin_conn *conn =
             LQ_CONTAINER(admin->conns.next, struct lq_admin_conn, in_conns);
         lq_list_remove(&conn->in_conns);
-        (void)shutdown(conn->fd, SHUT_RDWR); /* may be closed by its client already */
+        (void)shutdown(conn->fd, SHUT_RDWR); /* the client may have closed already */
         if (conn->tunnel != NULL) {
             lq_admin_tunnel_close(conn->tunnel);
         }
@@ -59,7 +59,7 @@ static void arm(struct lq_admin *admin, uint64_t now_ms)
         at_ms = lq_earlier(at_ms, now_ms + wait_ms);
     }
     if (admin->n_jobs > 0 || admin->n_downloads > 0) {
-        at_ms = now_ms + 1; /* not 0: the loop would call again before it has served a client */
+        at_ms = now_ms + 1; /* with 0, libuv would fire the timer again before serving any client */
     }
     if (at_ms == LQ_NEVER) {
         LQ_CHECK(uv_timer_stop(&admin->timer) == 0);
@@ -118,13 +118,14 @@ void lq_admin_stop(struct lq_admin *admin)
         return;
     }
     LQ_CHECK(!admin->is_running);
-    close_handle(admin, (uv_handle_t *)&admin->accepting); /* before the descriptors go */
+    /* close the handles before their descriptors */
+    close_handle(admin, (uv_handle_t *)&admin->accepting);
     close_handle(admin, (uv_handle_t *)&admin->poll);
     close_handle(admin, (uv_handle_t *)&admin->timer);
     (void)close(admin->fd);
     admin->fd = -1;
     lq_admin_jobs_step(admin);
-    lq_admin_conns_run(admin); /* their answers */
+    lq_admin_conns_run(admin); /* send the jobs' responses */
     MHD_stop_daemon(admin->daemon);
     LQ_CHECK(admin->n_conns == 0);
     lq_admin_tunnels_stop(admin);
@@ -154,8 +155,8 @@ struct lq_admin *lq_admin_start(uv_loop_t *loop, int fd, const char *address,
     lq_list_init(&admin->conns);
     lq_list_init(&admin->pending);
     lq_list_init(&admin->tunnels);
-    json_set_alloc_funcs(lq_malloc, lq_free);             /* so JSON never lacks memory either */
-    LQ_CHECK(lq_address_parse(address, &admin->address)); /* the configuration checked it */
+    json_set_alloc_funcs(lq_malloc, lq_free); /* these abort instead of returning NULL */
+    LQ_CHECK(lq_address_parse(address, &admin->address)); /* validated with the configuration */
     admin->fd = fd;
     lq_listen_log(admin->fd, "listening for admin");
     admin->daemon = lq_admin_http_start(admin);

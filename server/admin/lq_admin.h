@@ -1,30 +1,33 @@
-/* The admin interface: HTTP/1.1 with JSON on a port of its own, for people, scripts, monitors and
- * `loquet`. Driven from the loop of the server; every answer is small, and what takes long to find
- * is looked for in slices.
+/* The admin API: HTTP/1.1 with JSON on a separate port, for operators, scripts, monitoring and
+ * `loquet`. It runs on the server's event loop, so responses are small and long searches run
+ * incrementally.
  *
- *   GET  /                         the page
- *   GET  /metrics                  for Prometheus (docs/metrics.md)
- *   GET  /v1/locks, /v1/lock, /v1/history, /v1/activity, /v1/ping; POST /v1/lock/release
- *                                  seeing locks, and freeing one (docs/locks-api.md)
- *   GET  /livez                    200 "ok": the loop runs
- *   GET  /readyz                   200 "ready", or 503 and the reason: whether this node can have a
- *                                  request of a client committed now
- *   GET  /v1/status                the node, its role, indexes, peers, members, table, counters
- *   GET  /v1/snapshot              the state of the cluster as a file (docs/backup.md)
- *   GET  /v1/members               members: id, address, role, leader
- *   POST /v1/members               {"node": 4, "address": "HOST:PORT"}: add as a standby
- *   POST /v1/members/N/promote     N becomes a voter
- *   POST /v1/members/N/demote      N becomes a standby
- *   POST /v1/members/N/replace     {"node": 5, "address": "HOST:PORT"}: 5 takes the place of N
- *   POST /v1/members/N/remove      N leaves (DELETE /v1/members/N does the same)
- *   POST /v1/leader/transfer       {"node": N}, or {} for the voter that is furthest
- *   POST /v1/cluster/init          {"cluster_id": HEX, "quarantine_ms": N}: at each first member
+ *   GET  /                           the web UI
+ *   GET  /metrics                    Prometheus metrics (docs/metrics.md)
+ *   GET  /v1/locks, /v1/lock, /v1/history, /v1/activity, /v1/ping
+ *                                    inspect locks (docs/locks-api.md)
+ *   POST /v1/lock/release            force-release a lock
+ *   GET  /livez                      200 "ok" while the event loop runs
+ *   GET  /readyz                     200 "ready" if this node can get a client request committed
+ *                                    now, otherwise 503 and the reason
+ *   GET  /v1/status                  the node's role, log indexes, peers, members, table, counters
+ *   GET  /v1/snapshot                the cluster's state as a file (docs/backup.md)
+ *   GET  /v1/members                 each member's id, address and role, and the leader
+ *   POST /v1/members                 {"node": 4, "address": "HOST:PORT"}: add a standby
+ *   POST /v1/members/N/promote       make N a voter
+ *   POST /v1/members/N/demote        make N a standby
+ *   POST /v1/members/N/replace       {"node": 5, "address": "HOST:PORT"}: replace N with 5
+ *   POST /v1/members/N/remove        remove N (same as DELETE /v1/members/N)
+ *   POST /v1/leader/transfer         {"node": N}, or {} for the most up-to-date voter
+ *   POST /v1/cluster/init            {"cluster_id": HEX, "quarantine_ms": N}, sent to every
+ *                                    initial member
  *   POST /v1/cluster/end-quarantine  {} or {"force": true}
- *   POST /v1/cluster/raise         the level of the cluster becomes the highest that all know
+ *   POST /v1/cluster/raise           raise the feature level to the highest that all support
  *
- * Changes: 200 {"result": "done"}, 202 {"result": "started"}: ask again, or watch the members; 409
- * {"error": "busy" | "not_leader", "leader": N, "message": ...}; 400, 404, 405, 413 with "error"
- * and "message" for what is wrong. Changes are only made by the leader: ask it. */
+ * Only the leader makes cluster changes. It returns 200 {"result": "done"} or 202 {"result":
+ * "started"}; after a 202, repeat the request or poll the members. A conflict returns 409 {"error":
+ * "busy" | "not_leader", "leader": N, "message": ...}. An invalid request returns 400, 404, 405 or
+ * 413 with "error" and "message". */
 #ifndef LQ_ADMIN_H
 #define LQ_ADMIN_H
 
@@ -42,72 +45,74 @@
 #include <stdint.h>
 #include <uv.h>
 
-/* Connections at once; one more waits in the kernel's queue. Monitors and people need a few. */
+/* Maximum concurrent connections. Further ones wait in the listen backlog. Monitoring and operators
+ * need only a few. */
 #define LQ_ADMIN_LINKS_MAX 64
 
-/* One other member, or a linked node that is none, as this node sees it. */
+/* This node's view of another member, or of a connected node that is not a member. */
 struct lq_node_peer {
     uint32_t node;
     struct lq_link_status link;
-    uint64_t heard_ms;    /* since it was heard, UINT64_MAX: never */
-    uint64_t match_index; /* on the leader: what it is known to have; else 0 */
+    uint64_t heard_ms;    /* time since the peer's last message; UINT64_MAX if none */
+    uint64_t match_index; /* Raft match index on the leader; 0 on other nodes */
 };
 
-/* One of the first members, of a cluster that is not formed yet. */
+/* An initial member of a cluster that has not formed yet. */
 struct lq_node_first {
     uint32_t node;
-    const char *missing; /* why it has not met this node; NULL: it has */
+    const char *missing; /* why the member has not contacted this node; NULL if it has */
 };
 
-/* A member that is not known to be ready for the next level. */
+/* A member that is not known to support the next feature level. */
 struct lq_node_unready {
     uint32_t node;
     enum lq_level_lack lack;
 };
 
-/* Changes of the leader that a node remembers. */
+/* Number of leader changes that a node remembers. */
 #define LQ_REIGNS_KEPT 64
 
 struct lq_reign {
     uint64_t from_ms, term;
-    uint32_t leader; /* 0: none was known */
+    uint32_t leader; /* 0 if no leader was known */
 };
 
-/* What a node has seen since it started. */
+/* Statistics that a node has collected since it started. */
 struct lq_node_record {
-    struct lq_reign reigns[LQ_REIGNS_KEPT]; /* a ring */
-    uint64_t n_reigns;                      /* all that there were */
+    struct lq_reign reigns[LQ_REIGNS_KEPT]; /* ring buffer */
+    uint64_t n_reigns;                      /* total recorded, including overwritten entries */
     uint64_t leader_changes;
     struct lq_histogram commits;
 };
 
-/* All that the admin interface tells; what it points to lives until the next call or turn. */
+/* Everything that the admin API reports. Pointers stay valid until the next `view` call or the next
+ * event loop iteration. */
 struct lq_node_view {
-    uint32_t node;    /* 0: a single server, which has of `replica` only level and time */
-    const char *name; /* of the node, from its configuration */
-    uint64_t cluster; /* 0: it waits for init */
+    uint32_t node;    /* 0 on a standalone server, where `replica` has only the level and time */
+    const char *name; /* the node's configured name */
+    uint64_t cluster; /* cluster id; 0 while the node waits for `cluster init` */
     uint64_t now_ms, started_ms;
     uint64_t wall_ms, started_wall_us;
     struct lq_replica_status replica;
     struct lq_creation_status creation;
-    uint64_t members_hash; /* of the configured first members and the cluster's name */
+    uint64_t members_hash; /* hash of the configured initial members and cluster name */
     struct lq_quarantine_status quarantine;
-    uint64_t probed_by; /* a restored cluster that takes this one for its predecessor; 0: none */
+    uint64_t probed_by; /* id of a restored cluster that claims to replace this cluster, or 0 */
     bool has_bootstrap;
     bool is_ready;
-    const char *not_ready; /* why not */
+    const char *not_ready; /* why the server is not ready */
     bool is_stopping;
     const struct lq_members *members;
     struct lq_node_peer peers[LQ_MEMBERS_MAX + LQ_MEMBERS_MAX];
     size_t n_peers;
-    struct lq_node_first firsts[LQ_MEMBERS_MAX]; /* while the cluster forms */
+    struct lq_node_first firsts[LQ_MEMBERS_MAX]; /* filled while the cluster forms */
     size_t n_firsts;
-    struct lq_node_unready unready[LQ_MEMBERS_MAX]; /* empty at the highest level */
+    struct lq_node_unready unready[LQ_MEMBERS_MAX]; /* empty at the highest feature level */
     size_t n_unready;
     struct lq_table_counts table;
     struct lq_hub_counters hub;
     uint64_t connections, plain_connections, max_connections;
-    const struct lq_security *security; /* NULL: without TLS */
+    const struct lq_security *security; /* NULL without TLS */
     struct lq_disk_counters disk;
     struct lq_node_record record;
     struct lq_loop_stats turns;
@@ -117,7 +122,7 @@ struct lq_node_view {
     struct lq_hub *sessions;
 };
 
-/* "single", "leader" and so on. */
+/* Returns the name of the server's role: "single", "leader" and so on. */
 const char *lq_admin_role(const struct lq_node_view *view);
 
 #define LQ_OTHER_INSTANCE_ADVICE                                                                   \
@@ -134,7 +139,7 @@ enum lq_init_result {
 
 struct lq_admin_user {
     void *context;
-    struct lq_security *security; /* NULL: without TLS */
+    struct lq_security *security; /* NULL without TLS */
     const struct lq_node_view *(*view)(void *context);
     enum lq_change_result (*change)(void *context, enum lq_change_kind kind, uint32_t node,
                                     const char *address);
@@ -143,24 +148,25 @@ struct lq_admin_user {
     enum lq_change_result (*raise)(void *context);
     enum lq_init_result (*init)(void *context, uint64_t cluster, uint64_t quarantine_ms);
     enum lq_change_result (*end_quarantine)(void *context, enum lq_quarantine_action action);
-    /* As lq_node_snapshot. */
+    /* Opens a snapshot for download. See lq_node_snapshot. */
     int (*snapshot)(void *context, uint64_t index, struct lq_snapshot_reader *ret_file);
 };
 
 struct lq_admin;
 
-/* Serves on `fd`, which listens on HOST:PORT and is taken over in any case; logs "listening for
- * admin" with the address. NULL when that fails, which was logged. */
+/* Starts serving on `fd`, a socket listening on `address` (HOST:PORT), and logs "listening for
+ * admin". Takes ownership of `fd` even on failure. Logs the error and returns NULL on failure. */
 struct lq_admin *lq_admin_start(uv_loop_t *loop, int fd, const char *address,
                                 const struct lq_admin_user *user);
 
 /* Closes connections whose certificate is no longer accepted. */
 void lq_admin_check_certificates(struct lq_admin *admin);
 
-/* NULL is fine. Closes; the loop has to run once more, and the memory is freed from there. */
+/* Closes the admin API. The memory is freed in the next event loop iteration, so the loop must run
+ * once more. Accepts NULL. */
 void lq_admin_stop(struct lq_admin *admin);
 
-/* What an enum lq_role is called, wherever people read it. */
+/* Returns the display name of an enum lq_role value. */
 const char *lq_admin_member_role(uint8_t role);
 
 #endif

@@ -1,9 +1,9 @@
-/* Who may ask what, and what the status says about that. */
+/* Access control for the admin API, and the "security" object of the status. */
 #include "lq_admin_impl.h"
 
 #include <string.h>
 
-/* Of a name or key in a message; the log has all of it. */
+/* Maximum bytes of a name or key quoted in an error message. The log has the full text. */
 #define QUOTE_MAX 120
 
 bool lq_admin_allows(const struct lq_security *security, const char *names,
@@ -13,7 +13,7 @@ bool lq_admin_allows(const struct lq_security *security, const char *names,
            lq_acl_allow(security->trust->rights, names, need);
 }
 
-/* Ends at the end of a character. */
+/* Returns how many bytes of `text` to quote, without splitting a UTF-8 character. */
 static int quoted_len(const uint8_t *text, size_t len)
 {
     size_t shown = len < QUOTE_MAX ? len : QUOTE_MAX;
@@ -43,7 +43,8 @@ static struct lq_admin_answer deny(const struct lq_admin_request *request,
         is_prefix && need->right == LQ_RIGHT_SEE ? ": ask with a prefix that it may see" : "");
 }
 
-/* The key is read as the handler will read it, so the two can't differ. */
+/* Checks the ACL. The key is parsed with the same code as in the handler, so both see the same key.
+ */
 static struct lq_admin_answer check_permission(const struct lq_admin_request *request,
                                                enum lq_admin_access access)
 {

@@ -1,4 +1,5 @@
-/* What goes on, for those who show it live. docs/locks-api.md lists every field. */
+/* GET /v1/activity: counters, latencies and hot keys for live displays. docs/locks-api.md lists
+ * every field. */
 #include "lq_admin_impl.h"
 
 static json_t *counters_of(const struct lq_monitor_counts *counts)
@@ -44,7 +45,7 @@ static json_t *latency_of(const struct lq_node_view *view)
     return object;
 }
 
-/* Those that its reader may see. */
+/* Returns the hot keys for which the client has read permission. */
 static json_t *hot_of(const struct lq_node_view *view, const char *names, uint64_t now_ms)
 {
     struct lq_hottest hottest = lq_hot_read(view->monitor->hot, now_ms);

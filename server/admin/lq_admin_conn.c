@@ -39,7 +39,8 @@ static struct lq_admin_conn *find_pending(struct lq_admin *admin, int fd)
     return NULL;
 }
 
-/* NULL: the link was dropped already. Its client is unknown then, so the socket is shut down. */
+/* Returns the started connection, or NULL if it was already dropped. In that case the client is
+ * unknown, so the socket is shut down. */
 static struct lq_admin_conn *start_conn(struct lq_admin *admin, struct MHD_Connection *connection)
 {
     int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
@@ -62,8 +63,9 @@ void lq_admin_conn_notify(void *admin, struct MHD_Connection *connection, void *
     }
 }
 
-/* libmicrohttpd 0.9 reports a connection as started inside MHD_add_connection, 1.0 in the next
- * MHD_run. Both have the same soname. So the link is created first, and is pending until then. */
+/* libmicrohttpd 0.9 reports a connection as started inside MHD_add_connection, but 1.0 does so in
+ * the next MHD_run, and both have the same soname. So the connection is created first and stays
+ * pending until it is reported. */
 struct lq_admin_conn *lq_admin_conn_add(struct lq_admin *admin, int fd)
 {
     const struct sockaddr_in unused = {.sin_family = AF_INET};
@@ -83,8 +85,8 @@ struct lq_admin_conn *lq_admin_conn_add(struct lq_admin *admin, int fd)
     return NULL;
 }
 
-/* A plain response is how a TLS client learns that this port has no TLS. libmicrohttpd 1.0 would
- * close the connection without one. */
+/* Responds to a TLS handshake with plain HTTP, which shows the client that this port has no TLS.
+ * libmicrohttpd 1.0 would close the connection without a response. */
 static void reject_handshake(struct lq_admin_conn *conn)
 {
     static const char response[] = "HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n";
@@ -109,7 +111,7 @@ void lq_admin_conns_run(struct lq_admin *admin)
     admin->is_running = true;
     (void)MHD_run(admin->daemon);
     admin->is_running = false;
-    /* libmicrohttpd closes a connection that it cannot start without reporting it. */
+    /* libmicrohttpd silently closes a connection that it cannot start. */
     while ((dropped = lq_list_take(&admin->pending)) != NULL) {
         free_conn(admin, LQ_CONTAINER(dropped, struct lq_admin_conn, in_conns));
     }

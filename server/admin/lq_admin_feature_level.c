@@ -1,4 +1,4 @@
-/* The level of the cluster (lq_feature_level.h): what the status tells of it, and raising it. */
+/* Reports and raises the cluster's feature level (lq_feature_level.h). */
 #include "lq_admin_impl.h"
 #include "lq_feature_level.h"
 
@@ -35,7 +35,7 @@ json_t *lq_admin_level(const struct lq_node_view *view)
     return object;
 }
 
-/* Names those who are not ready. */
+/* Returns an error that lists the members that are not ready. */
 static struct lq_admin_answer refuse(const struct lq_node_view *view)
 {
     char text[LQ_MEMBERS_MAX * 72] = "";

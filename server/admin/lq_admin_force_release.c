@@ -1,11 +1,13 @@
-/* Release by force, and the question that comes before it: is this the server that I mean? */
+/* Forced release of a lock, and /v1/ping, with which a client first checks that this admin address
+ * belongs to the server that it is connected to. */
 #include "lq_admin_impl.h"
 
 #include <stdio.h>
 #include <string.h>
 
-/* A follower may hear of the release from the leader before it applies it. Who looks there right after
- * the answer should find the grant gone, so the answer waits for that, but no longer than this. */
+/* A follower may learn the outcome from the leader before it has applied the release itself. A
+ * query right after the response should not show the grant, so the response waits up to this long
+ * for the release to be applied. */
 #define APPLY_MS 1000
 
 struct lq_admin_answer lq_admin_ping(const struct lq_admin_request *request)
@@ -69,7 +71,8 @@ static struct lq_admin_answer await(struct lq_admin_job *job, const struct lq_no
 
 /* ---- The request. */
 
-/* The texts stay the body's. A token as a number may have been rounded on its way, to a neighbour. */
+/* Parses one body field. The strings in `params` point into the body. The token must be a string,
+ * because a JSON number may have been rounded to a neighboring token. */
 static void parse_field(struct lq_admin_query *query, const char *name, const json_t *value,
                         struct lq_force_release_order *params)
 {
@@ -96,7 +99,7 @@ static struct lq_admin_answer begin(const struct lq_admin_request *request,
 {
     const struct lq_node_view *view = request->view;
     struct lq_admin_job job = {.step = await, .key_len = params->key_len, .token = params->token};
-    /* A single server releases also while it grants nothing. */
+    /* A standalone server can release locks even while it is not ready to grant them. */
     if (view->is_stopping || (!view->is_ready && !lq_admin_is_standalone(view))) {
         return unavailable(view->not_ready);
     }

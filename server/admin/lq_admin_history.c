@@ -1,4 +1,4 @@
-/* What happened to a key. docs/locks-api.md lists every field. */
+/* GET /v1/history: the recent events of one key. docs/locks-api.md lists every field. */
 #include "lq_admin_impl.h"
 #include "lq_deadlines.h"
 

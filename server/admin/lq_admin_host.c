@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-/* Takes the host out of "HOST", "HOST:PORT", "[IPV6]" or "[IPV6]:PORT". */
+/* Extracts the host from "HOST", "HOST:PORT", "[IPV6]" or "[IPV6]:PORT". */
 static bool parse_host(const char *header, char ret_host[LQ_HOST_MAX + 1], bool *ret_is_bracketed)
 {
     bool is_bracketed = header[0] == '[';
@@ -35,7 +35,7 @@ bool lq_admin_host_is_known(const char *header, const char *own, const struct lq
     bool is_bracketed;
     struct lq_address address;
     if (header == NULL) {
-        return true; /* no browser leaves it out */
+        return true; /* browsers always send the header */
     }
     if (!parse_host(header, host, &is_bracketed)) {
         return false;

@@ -1,6 +1,6 @@
-/* Requests and answers as libmicrohttpd has them. It calls `on_request` once when the head of a
- * request is there, then with each piece of its body, then once more: then it is answered, or
- * becomes a job, after which it is called a last time. */
+/* The libmicrohttpd callbacks. libmicrohttpd calls `on_request` once when the headers have arrived,
+ * then with each chunk of the body, and then once more. That call either queues the response or
+ * starts a job. After a job, a final call queues the job's response. */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
 #include "lq_clock.h"
@@ -11,13 +11,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Who waits for a change asks for it again and again; it is logged once in this time. */
+/* A client repeats a change request until the change is done, so identical requests are logged only
+ * once in this period. */
 #define CHANGE_LOG_MS 2000
 
-/* A request as it comes in. */
+/* A request that is being received. */
 struct input {
-    struct lq_admin_job *job; /* owned; NULL: it has none */
-    size_t len;               /* of all that came, kept or not */
+    struct lq_admin_job *job; /* owned; NULL if none */
+    size_t len;               /* body bytes received, including discarded ones */
     char body[LQ_ADMIN_BODY_MAX];
 };
 
@@ -31,7 +32,7 @@ static struct lq_admin_conn *conn_of(struct MHD_Connection *connection)
     return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 }
 
-/* ---- Answers. */
+/* ---- Responses. */
 
 static bool add_header(struct MHD_Response *response, const char *name, const char *value)
 {
@@ -53,7 +54,7 @@ enum MHD_Result lq_admin_http_respond(struct MHD_Connection *connection, unsigne
     return is_queued ? MHD_YES : MHD_NO;
 }
 
-/* NULL if libmicrohttpd fails to create it. */
+/* Builds the libmicrohttpd response. Returns NULL on failure. */
 static struct MHD_Response *response_for(const struct lq_admin_answer *response)
 {
     const char *policy = response->policy == NULL ? "default-src 'none'" : response->policy;
@@ -83,7 +84,7 @@ static struct MHD_Response *response_for(const struct lq_admin_answer *response)
     return http;
 }
 
-/* Queues an answer and frees what it owns. MHD_NO closes the connection. */
+/* Queues a response and frees what it owns. Returning MHD_NO closes the connection. */
 static enum MHD_Result reply(struct MHD_Connection *connection, struct lq_admin_answer response)
 {
     const char *type = response.type != NULL   ? response.type
@@ -146,7 +147,7 @@ static struct lq_admin_answer handle_request(struct lq_admin *admin,
 {
     const char *host = header_of(connection, MHD_HTTP_HEADER_HOST);
     request->view = admin->user.view(admin->user.context);
-    /* Over TLS a browser has held the host against the certificate. */
+    /* Over TLS, the browser has already checked the host against the certificate. */
     if (!conn_of(connection)->is_encrypted &&
         !lq_admin_host_is_known(host, admin->address.host, request->view->members) &&
         !lq_admin_host_is_known(host, request->view->name, request->view->members)) {
@@ -197,7 +198,8 @@ static enum MHD_Result reply_for(struct MHD_Connection *connection, struct lq_ad
 
 /* ---- Requests. */
 
-/* The head of a request is there. A body that is announced as far too long is not even read. */
+/* Handles the arrival of the headers. If Content-Length is far too large, rejects the request
+ * without reading the body. */
 static enum MHD_Result begin(struct MHD_Connection *connection, void **ret_input)
 {
     const char *length = header_of(connection, MHD_HTTP_HEADER_CONTENT_LENGTH);
@@ -230,7 +232,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     const struct lq_admin_conn *conn = conn_of(connection);
     (void)version;
     if (conn == NULL || (conn->is_encrypted && conn->tunnel == NULL)) {
-        return MHD_NO; /* left over from a client that may be locked out by now */
+        return MHD_NO; /* buffered input from a client that may no longer be authorized */
     }
     if (input == NULL) {
         return begin(connection, request_context);
@@ -257,7 +259,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
                                                              : reply_for(connection, input->job);
 }
 
-/* ---- What becomes of connections. */
+/* ---- Request completion and daemon setup. */
 
 static void on_completed(void *context, struct MHD_Connection *connection, void **request_context,
                          enum MHD_RequestTerminationCode code)

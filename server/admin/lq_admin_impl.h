@@ -1,22 +1,28 @@
-/* Inside of the admin interface: what the files of server/admin share. Nobody else includes this.
+/* Internal declarations of the admin API, private to server/admin.
  *
- *   lq_admin.c          life, loop, time limits
- *   lq_admin_listen.c   accepting
- *   lq_admin_tls_tunnel.c   TLS in front of libmicrohttpd
- *   lq_admin_access.c   who may ask what
- *   lq_admin_http.c     requests and answers, as libmicrohttpd has them
- *   lq_admin_host.c     which names of this server a request may use
- *   lq_admin_route.c    method and path -> handler
- *   lq_admin_status.c     handlers that tell
- *   lq_admin_membership.c   handlers that change
- *   lq_admin_instance.c creating a cluster, and its quarantine
- *   lq_admin_feature_level.c    the level: telling and raising
- *   lq_admin_query.c    parameters
- *   lq_admin_job.c      requests that are answered later
- *   lq_admin_locks.c, lq_admin_history.c, lq_admin_activity.c, lq_admin_force_release.c   handlers about locks
- *   lq_admin_snapshot.c the state as a file
- *   lq_admin_metrics.c  for Prometheus
- *   lq_admin_json.c     values and faults as JSON */
+ *   lq_admin.c                start and stop, event loop integration, timeouts
+ *   lq_admin_listen.c         accepting connections
+ *   lq_admin_conn.c           tracking connections
+ *   lq_admin_tls_tunnel.c     TLS termination in front of libmicrohttpd
+ *   lq_admin_access.c         access control
+ *   lq_admin_http.c           libmicrohttpd's request and response callbacks
+ *   lq_admin_host.c           validation of the Host header
+ *   lq_admin_route.c          routing by method and path
+ *   lq_admin_query.c          query parameters
+ *   lq_admin_job.c            deferred responses
+ *   lq_admin_json.c           JSON values and errors
+ *
+ * The remaining files contain the handlers:
+ *
+ *   lq_admin_status.c         status, members, health probes, web UI
+ *   lq_admin_membership.c     membership changes and leadership transfer
+ *   lq_admin_instance.c       cluster creation and quarantine
+ *   lq_admin_feature_level.c  reporting and raising the feature level
+ *   lq_admin_locks.c, lq_admin_history.c, lq_admin_activity.c
+ *                             lock inspection
+ *   lq_admin_force_release.c  forced release
+ *   lq_admin_snapshot.c       snapshot download
+ *   lq_admin_metrics.c        Prometheus metrics */
 #ifndef LQ_ADMIN_IMPL_H
 #define LQ_ADMIN_IMPL_H
 
@@ -36,39 +42,39 @@
 #include <stdint.h>
 #include <uv.h>
 
-/* How long a connection may live without a request that is answered, so that nobody holds a place
- * by saying little or nothing; and the same while all places are taken. */
+/* How long a connection may stay open without completing a request, so that a slow or idle client
+ * cannot hold a slot. The shorter timeout applies while all slots are in use. */
 #define LQ_ADMIN_TIMEOUT_MS      10000
 #define LQ_ADMIN_FULL_TIMEOUT_MS 1000
 
-/* The longest body of a request; all that are right are far shorter. */
+/* Maximum size of a request body. Valid bodies are far shorter. */
 #define LQ_ADMIN_BODY_MAX 4096
 
-/* This much of a body that is too long is read before it is refused, since an answer in the middle
- * of it could be lost to a reset. A longer one is not read to its end. */
+/* An oversized body is read and discarded up to this size before it is rejected, because a response
+ * sent in mid-upload could be lost to a TCP reset. A longer body is not read to its end. */
 #define LQ_ADMIN_DISCARD_MAX 65536
 
-/* Memory that libmicrohttpd has for one connection: its headers and a piece of its body. */
+/* libmicrohttpd's memory per connection, for the headers and one chunk of the body. */
 #define LQ_ADMIN_CONN_BYTES ((size_t)16384)
 
-/* Requests that are answered later, at once: the other connections stay free for probes. And how long
- * each may take. */
+/* Maximum concurrent jobs (deferred requests), which leaves connections free for health probes, and
+ * the time limit of each job. */
 #define LQ_ADMIN_JOBS_MAX 48
 #define LQ_ADMIN_JOB_MS   8000
 
-/* Parameters of a request that are looked at: more than any route has. */
+/* Maximum number of query parameters examined. No route accepts this many. */
 #define LQ_ADMIN_PARAMETERS_MAX 8
 
-/* One connection. */
+/* One HTTP connection. */
 struct lq_admin_conn {
-    struct lq_list in_conns; /* of those that were not cut, the one that is due first at the head */
-    uint64_t since_ms;       /* accepted, or its latest request was answered */
-    int fd;                  /* libmicrohttpd's */
+    struct lq_list in_conns; /* in `conns`, ordered by timeout, until the connection times out */
+    uint64_t since_ms;       /* time of the accept or of the latest completed response */
+    int fd;                  /* owned by libmicrohttpd */
     char address[LQ_STREAM_ADDRESS];
     bool has_input; /* its first byte was inspected */
     bool is_encrypted;
-    struct lq_admin_tunnel *tunnel;   /* of such a one; NULL once that is closed */
-    char names[LQ_CERTIFICATE_NAMES]; /* of its certificate, or empty */
+    struct lq_admin_tunnel *tunnel;   /* if encrypted; NULL once the tunnel is closed */
+    char names[LQ_CERTIFICATE_NAMES]; /* names in the client certificate, or empty */
 };
 
 struct lq_admin {
@@ -77,59 +83,63 @@ struct lq_admin {
     uv_loop_t *loop;
     struct MHD_Daemon *daemon;
     uv_poll_t poll;           /* the daemon's epoll descriptor */
-    uv_timer_t timer;         /* what is due next, of everything here */
-    uv_poll_t accepting;      /* the listening socket */
-    int fd;                   /* the listening socket; -1: none (any more) */
-    bool is_accepting;        /* `accepting` runs: there is room, and there are descriptors */
-    uint64_t accept_again_ms; /* after running out of descriptors; else LQ_NEVER */
-    struct lq_handshaker *handshaker; /* NULL: without TLS */
+    uv_timer_t timer;         /* fires at the earliest deadline of any kind */
+    uv_poll_t accepting;      /* polls the listening socket */
+    int fd;                   /* the listening socket; -1 once closed */
+    bool is_accepting;        /* `accepting` is active: a slot and descriptors are available */
+    uint64_t accept_again_ms; /* when to retry after running out of descriptors, or LQ_NEVER */
+    struct lq_handshaker *handshaker; /* NULL without TLS */
     struct lq_list tunnels;
     size_t n_tunnels;
     struct lq_list conns;
-    struct lq_list pending; /* links that libmicrohttpd has not reported as started yet */
-    size_t n_conns;         /* including pending links and those that were cut */
+    struct lq_list pending; /* connections that libmicrohttpd has not reported as started yet */
+    size_t n_conns;         /* includes pending and timed-out connections */
     uint64_t timeout_ms;
-    struct lq_list jobs; /* in the order in which they came */
+    struct lq_list jobs; /* in order of arrival */
     size_t n_jobs;
-    size_t n_downloads; /* snapshots that are being sent */
+    size_t n_downloads; /* snapshot downloads in progress */
     uint64_t last_job;
-    struct lq_limiter changes; /* that were logged */
-    bool is_running;           /* inside of MHD_run */
-    unsigned n_open;           /* handles of the loop */
+    struct lq_limiter changes; /* rate-limits the logging of cluster changes */
+    bool is_running;           /* true during MHD_run */
+    unsigned n_open;           /* libuv handles that are still closing */
 };
 
 /* ---- lq_admin.c */
 
-/* Something may be ready: has libmicrohttpd look, and sets the timer for what comes next. */
+/* Steps the jobs, lets libmicrohttpd process ready sockets, and arms the timer for the next
+ * deadline. */
 void lq_admin_run(struct lq_admin *admin);
 
 /* ---- lq_admin_listen.c */
 
-/* Begins to accept on admin->fd, which listens. False: it can't, which was logged. */
+/* Starts accepting on admin->fd, which must be listening. Logs the error and returns false on
+ * failure. */
 bool lq_admin_listen_start(struct lq_admin *admin);
 
-/* There is room for another connection. */
+/* Resumes accepting after a connection slot has become free. */
 void lq_admin_listen_resume(struct lq_admin *admin);
 
-/* Takes from the gate those for which there is room. */
+/* Admits connections that the handshaker has finished, while slots are free. */
 void lq_admin_listen_admit(struct lq_admin *admin);
 
 /* ---- lq_admin_tls_tunnel.c */
 
-/* Serves an encrypted stream, and owns it from now on. */
+/* Serves an encrypted stream and takes ownership of it. */
 void lq_admin_tunnel_open(struct lq_admin *admin, struct lq_stream stream);
 
-/* Its link is gone: it ends once the client has the rest. */
+/* Detaches the tunnel from its closed HTTP connection. The tunnel closes once the client has
+ * received the remaining output. */
 void lq_admin_tunnel_detach(struct lq_admin_tunnel *tunnel);
 
 void lq_admin_tunnel_close(struct lq_admin_tunnel *tunnel);
 
-/* Closes all, after giving each client as much as it takes at once. */
+/* Closes all tunnels, after sending each client as much pending output as it accepts without
+ * blocking. */
 void lq_admin_tunnels_stop(struct lq_admin *admin);
 
 /* ---- lq_admin_conn.c */
 
-/* Hands a socket to libmicrohttpd. NULL: it was closed instead, which is a connection lost. */
+/* Hands a socket to libmicrohttpd. On failure, the socket is closed and NULL is returned. */
 struct lq_admin_conn *lq_admin_conn_add(struct lq_admin *admin, int fd);
 
 /* Lets libmicrohttpd read, dispatch and write whatever is ready. */
@@ -149,80 +159,86 @@ void lq_admin_conn_notify(void *admin, struct MHD_Connection *connection, void *
 enum MHD_Result lq_admin_http_respond(struct MHD_Connection *connection, unsigned status,
                                       struct MHD_Response *response, const char *type);
 
-/* Has the daemon call what is in this file. NULL when there is no memory or descriptor left. */
+/* Starts the libmicrohttpd daemon with the callbacks of lq_admin_http.c. Returns NULL if memory or
+ * descriptors run out. */
 struct MHD_Daemon *lq_admin_http_start(struct lq_admin *admin);
 
-/* A connection waits for its job, and is not cut meanwhile; it goes on in the next run. */
+/* Suspends a connection while its job runs, and resumes it in the next run. A suspended connection
+ * does not time out. */
 void lq_admin_http_suspend(struct MHD_Connection *connection);
 void lq_admin_http_resume(struct lq_admin *admin, struct MHD_Connection *connection);
 
-/* The client has taken a part of a long answer: its time begins anew. */
+/* Restarts the connection's timeout after the client has read part of a long response. */
 void lq_admin_http_progress(struct lq_admin *admin, struct MHD_Connection *connection);
 
-/* ---- lq_admin_host.c: pure. */
+/* ---- lq_admin_host.c (no I/O) */
 
-/* Whether a request with this Host header may be answered: it has none, or names an IP address,
- * localhost, `own` (what this server is called) or the host of a member's address. A page of a
- * foreign site whose name was made to point here names that site. */
+/* Returns whether a request with this Host header may be served. The header must be absent or name
+ * an IP address, localhost, `own` (this server's name) or the host of a member. This prevents DNS
+ * rebinding: a foreign site whose name resolves to this server sends its own name as the host. */
 bool lq_admin_host_is_known(const char *header, const char *own, const struct lq_members *members);
 
 /* ---- lq_admin_route.c */
 
 struct lq_admin_parameter {
     const char *name;
-    const char *value; /* decoded; may hold NUL */
+    const char *value; /* percent-decoded; may contain NUL */
     size_t len;
 };
 
 struct lq_admin_request {
     const struct lq_admin_user *user;
-    const struct lq_node_view *view; /* as the request came */
+    const struct lq_node_view *view; /* the server's state when the request arrived */
     const char *method;
-    const char *path;         /* decoded, without the query */
-    const char *content_type; /* NULL: none given */
+    const char *path;         /* percent-decoded, without the query string */
+    const char *content_type; /* NULL if the header is absent */
     const char *body;
     size_t body_len;
-    uint32_t node; /* from the path, if it has one */
+    uint32_t node; /* the node id in the path, if any */
     struct lq_admin_parameter parameters[LQ_ADMIN_PARAMETERS_MAX];
     size_t n_parameters;
-    const char *address, *by; /* who asks, and what it calls itself; may be empty */
-    const char *names;        /* of its certificate, as long as its connection lasts; NULL: none */
+    const char *address, *by; /* the client's address and self-reported name; may be empty */
+    /* names in the client certificate, or NULL; valid while the connection is open */
+    const char *names;
     bool is_encrypted;
-    bool has_room; /* for a job */
+    bool has_room; /* a job slot is free */
 };
 
 struct lq_admin_answer {
-    unsigned status;    /* of HTTP; 0: there is no answer yet */
-    json_t *json;       /* owned by whoever has the answer; NULL: `text` */
-    const char *text;   /* lives until the next call of the user */
-    char allow[32];     /* the methods that this path has, when another was used; else empty */
-    const char *type;   /* of `text`; NULL: plain */
-    const char *policy; /* what a browser may do with it; NULL: nothing */
-    void *memory;       /* of `text`, if that is owned like `json` */
-    bool is_change;     /* of the cluster, and it was taken */
-    struct lq_admin_job *job; /* owned, too: it will make the answer */
+    unsigned status;          /* HTTP status; 0 if there is no response yet */
+    json_t *json;             /* JSON body, owned by the response; if NULL, the body is `text` */
+    const char *text;         /* valid until the next lq_admin_user callback */
+    char allow[32];           /* value of the Allow header in a 405 response; otherwise empty */
+    const char *type;         /* content type of `text`; NULL means text/plain */
+    const char *policy;       /* Content-Security-Policy; NULL allows nothing */
+    void *memory;             /* allocation that holds `text`, if the response owns it */
+    bool is_change;           /* the request was a cluster change and was accepted */
+    struct lq_admin_job *job; /* owned job that will produce the response later, or NULL */
 };
 
-/* Does what is asked for and says what came of it. */
+/* Routes the request, runs its handler and returns the response. */
 struct lq_admin_answer lq_admin_answer(const struct lq_admin_request *request);
 
 /* ---- lq_admin_access.c */
 
-/* What a route needs. The strictest is 0, for a route that forgets to say. */
+/* The permission that a route requires. The strictest is 0, so a route that omits it fails closed.
+ */
 enum lq_admin_access {
     LQ_ACCESS_ADMIN_ALL,
-    LQ_ACCESS_ADMIN_KEY, /* of the parameter key */
+    LQ_ACCESS_ADMIN_KEY, /* admin permission on the `key` parameter */
     LQ_ACCESS_SEE_KEY,
-    LQ_ACCESS_SEE_PREFIX, /* of the parameter prefix */
-    LQ_ACCESS_SEE_SOME,   /* for what shows no key */
-    LQ_ACCESS_OPEN,       /* not even TLS */
+    LQ_ACCESS_SEE_PREFIX, /* read permission on the `prefix` parameter */
+    LQ_ACCESS_SEE_SOME,   /* read permission on any key, for routes that reveal no keys */
+    LQ_ACCESS_OPEN,       /* no permission needed, not even TLS */
 };
 
-/* A refusal, which was logged and counted; else an answer with status 0. */
+/* Returns a response with status 0 if the request is allowed. Otherwise logs and counts the denial
+ * and returns the error response. */
 struct lq_admin_answer lq_admin_check_access(const struct lq_admin_request *request,
                                              enum lq_admin_access access);
 
-/* Of a request that was let in, with its `names`. */
+/* Returns whether the ACL grants `need` to an admitted client with the certificate names `names`.
+ */
 bool lq_admin_allows(const struct lq_security *security, const char *names,
                      const struct lq_need *need);
 
@@ -232,14 +248,15 @@ json_t *lq_admin_security(const struct lq_node_view *view);
 
 struct lq_admin_query {
     const struct lq_admin_request *request;
-    unsigned taken;               /* a bit for each parameter */
-    struct lq_admin_answer fault; /* the first; to be answered if lq_admin_query_end is false */
+    unsigned taken;               /* one bit for each parameter that was consumed */
+    struct lq_admin_answer fault; /* the first error; the response if lq_admin_query_end fails */
 };
 
-/* Takes the fault over. */
+/* Records the error unless an earlier one exists. Takes ownership of `fault`. */
 void lq_admin_query_fail(struct lq_admin_query *query, struct lq_admin_answer fault);
 
-/* Where the parameter is not given: NULL, 0, the usual limit, false (it is not `other`), length 0. */
+/* These functions consume one query parameter each. If it is absent they return, in this order,
+ * NULL, 0, the default limit, false (the value is not `other`) and length 0. */
 const struct lq_admin_parameter *lq_admin_query_take(struct lq_admin_query *query,
                                                      const char *name);
 uint64_t lq_admin_query_number(struct lq_admin_query *query, const char *name, uint64_t min,
@@ -250,39 +267,40 @@ bool lq_admin_query_is(struct lq_admin_query *query, const char *name, const cha
 size_t lq_admin_query_text(struct lq_admin_query *query, const char *name,
                            uint8_t ret_text[LQ_KEY_MAX]);
 
-/* The parameter `key`, which must be there. */
+/* Consumes the required parameter `key` and returns its length. */
 size_t lq_admin_query_key(struct lq_admin_query *query, uint8_t ret_key[LQ_KEY_MAX]);
 
-/* Whether all was right, and there are no other parameters than those taken. */
+/* Returns true if every parameter was valid and was consumed. */
 bool lq_admin_query_end(struct lq_admin_query *query);
 
-/* Digits and nothing else, within 64 bits. */
+/* Parses a 64-bit decimal number that consists only of digits. */
 bool lq_admin_decimal(const char *text, size_t len, uint64_t *ret_number);
 
 /* ---- lq_admin_job.c */
 
 struct lq_admin_job {
-    /* The handler's. `step` does a slice of the work, and gives status 0 until it is done. */
+    /* The handler sets these fields. `step` does one batch of work and returns status 0 until the
+     * job is done. */
     struct lq_admin_answer (*step)(struct lq_admin_job *job, const struct lq_node_view *view);
-    struct lq_query query; /* a listing */
+    struct lq_query query; /* for /v1/locks */
     uint8_t key[LQ_KEY_MAX];
     size_t key_len;
-    uint64_t token; /* one lock */
+    uint64_t token; /* for requests about one lock */
     struct lq_range range;
-    struct lq_recall recall; /* history */
-    const char *names;       /* activity: those of its request */
+    struct lq_recall recall; /* for /v1/history */
+    const char *names;       /* for /v1/activity: the requester's certificate names */
     struct lq_moment as_of;
-    struct lq_force_release *force;     /* a release; owned */
-    struct lq_admin_download *download; /* a snapshot; owned */
+    struct lq_force_release *force;     /* for a forced release; owned */
+    struct lq_admin_download *download; /* for /v1/snapshot; owned */
 
     struct lq_admin *admin;
     struct lq_list in_jobs;
     struct MHD_Connection *connection;
     uint64_t started_ms;
-    struct lq_admin_answer response; /* once it is done */
+    struct lq_admin_answer response; /* set when the job is done */
 };
 
-/* An answer that a copy of this job will make. */
+/* Returns a deferred response, which a copy of `job` will produce. */
 struct lq_admin_answer lq_admin_defer(const struct lq_admin_job *job);
 
 static inline bool lq_admin_has_room(const struct lq_admin *admin)
@@ -290,18 +308,18 @@ static inline bool lq_admin_has_room(const struct lq_admin *admin)
     return admin->fd >= 0 && admin->n_jobs < LQ_ADMIN_JOBS_MAX;
 }
 
-/* Suspends the connection until the job, which stays the caller's, is done. False: there is no room,
- * and it has its answer. */
+/* Suspends the connection until the job is done. The caller keeps ownership of the job. If no job
+ * slot is free, sets the job's response and returns false. */
 bool lq_admin_job_begin(struct lq_admin *admin, struct lq_admin_job *job,
                         struct MHD_Connection *connection);
 
-/* Once the listening socket is closed, this ends them all. */
+/* Steps the running jobs. Once the listening socket is closed, finishes all of them. */
 void lq_admin_jobs_step(struct lq_admin *admin);
 
-/* Of one that is done, or was not begun. NULL is fine. */
+/* Frees a job that is done or was never started. Accepts NULL. */
 void lq_admin_job_free(struct lq_admin_job *job);
 
-/* ---- Handlers about locks, and the metrics. */
+/* ---- Lock and metrics handlers. */
 
 struct lq_admin_answer lq_admin_locks(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_lock(const struct lq_admin_request *request);
@@ -317,7 +335,8 @@ struct lq_admin_answer lq_admin_metrics(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_snapshot(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_snapshot_timeout(void);
 
-/* Queues the file of a job whose answer has no JSON. The job must live until the request is over. */
+/* Queues the snapshot file of a job whose response has no JSON. The job must outlive the request.
+ */
 enum MHD_Result lq_admin_snapshot_reply(struct lq_admin_job *job);
 
 /* Frees the job's download, if it has one. */
@@ -332,7 +351,8 @@ static inline bool lq_admin_is_standalone(const struct lq_node_view *view)
 
 struct lq_moment lq_admin_now(const struct lq_node_view *view);
 
-/* An answer that says which moment it shows, and is to be filled further. */
+/* Returns a 200 response whose "as_of" field describes `moment`. The caller adds the other fields.
+ */
 struct lq_admin_answer lq_admin_response_as_of(const struct lq_node_view *view,
                                                struct lq_moment moment);
 
@@ -351,10 +371,10 @@ struct lq_admin_answer lq_admin_remove(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_replace(const struct lq_admin_request *request);
 struct lq_admin_answer lq_admin_transfer(const struct lq_admin_request *request);
 
-/* A fault, if the request has a body with any field; else an answer with status 0. */
+/* Returns an error if the request body has any field, or else a response with status 0. */
 struct lq_admin_answer lq_admin_no_body(const struct lq_admin_request *request);
 
-/* The answer to any result but INVALID, which each change explains itself. */
+/* Returns the response for a change result. Handlers explain LQ_CHANGE_INVALID themselves. */
 struct lq_admin_answer lq_admin_result(const struct lq_admin_request *request,
                                        enum lq_change_result result);
 
@@ -372,38 +392,39 @@ struct lq_admin_answer lq_admin_raise(const struct lq_admin_request *request);
 
 /* ---- lq_admin_json.c */
 
-/* Put a value into an object. What is no UTF-8 becomes a placeholder, a number above 2^63-1 (such
- * as UINT64_MAX for "never") null. */
-void lq_admin_set(json_t *object, const char *name, json_t *value); /* takes `value` over */
+/* These functions set a field of a JSON object. Invalid UTF-8 becomes a placeholder, and a number
+ * above 2^63-1 (such as UINT64_MAX for "never") becomes null. */
+void lq_admin_set(json_t *object, const char *name, json_t *value); /* takes ownership of `value` */
 void lq_admin_set_text(json_t *object, const char *name, const char *text);
 void lq_admin_set_number(json_t *object, const char *name, uint64_t number);
 void lq_admin_set_bool(json_t *object, const char *name, bool value);
 
-/* All 64 bits, in decimal, as a string: readers that keep numbers as doubles would round them. */
+/* Sets a 64-bit number as a decimal string, because parsers that use doubles would round it. */
 void lq_admin_set_u64_string(json_t *object, const char *name, uint64_t number);
 
-/* A cluster or instance id in 16 hexadecimal digits, or null for 0. */
+/* Sets a cluster or instance id as 16 hexadecimal digits, or null for 0. */
 void lq_admin_set_id(json_t *object, const char *name, uint64_t id);
 
-/* A node's id, or null for 0. */
+/* Sets a node id, or null for 0. */
 void lq_admin_set_node(json_t *object, const char *name, uint32_t node);
 
-/* The field "node" of a holder or waiter: null on a single server. */
+/* Sets the "node" field of a holder or waiter, which is null on a standalone server. */
 void lq_admin_set_origin(json_t *object, const struct lq_node_view *view, uint32_t node);
 
-/* A key or a name, which is UTF-8; null if it is empty. */
+/* Sets a key or name, which must be UTF-8, or null if it is empty. */
 void lq_admin_set_bytes(json_t *object, const char *name, const uint8_t *bytes, size_t len);
 
-/* The time from one to the other, at least 0; null if `then_ms` is LQ_NEVER. */
+/* Sets `now_ms` - `then_ms`, clamped at 0, or null if `then_ms` is LQ_NEVER. */
 void lq_admin_set_since(json_t *object, const char *name, uint64_t then_ms, uint64_t now_ms);
 
-/* The body of a request as an object, the caller's; an empty one is {}. NULL: `ret_fault` says why. */
+/* Parses the request body as a JSON object, which the caller owns. An empty body counts as {}. On
+ * failure, sets `ret_error` and returns NULL. */
 json_t *lq_admin_body(const struct lq_admin_request *request, struct lq_admin_answer *ret_error);
 
-/* {"result": word} with that status. */
+/* Returns a response with the body {"result": word}. */
 struct lq_admin_answer lq_admin_success(unsigned status, const char *word);
 
-/* {"error": error, "message": ...} with that status. */
+/* Returns a response with the body {"error": error, "message": ...}. */
 __attribute__((format(printf, 3, 4))) struct lq_admin_answer
 lq_admin_error(unsigned status, const char *error, const char *format, ...);
 

@@ -176,7 +176,7 @@ struct lq_admin_answer lq_admin_init(const struct lq_admin_request *request)
                           view->node);
 }
 
-/* ---- The end of the quarantine. */
+/* ---- Ending the quarantine. */
 
 struct lq_admin_answer lq_admin_end_quarantine(const struct lq_admin_request *request)
 {

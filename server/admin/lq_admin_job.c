@@ -1,8 +1,10 @@
-/* Requests that are answered later: their connection is suspended, and goes on when the job has its
- * answer. Of jobs that read the table or the history only the first has a step in each run, so a turn
- * is short however many ask. Those that wait for the cluster are all looked at.
+/* Jobs are requests with a deferred response. The connection is suspended until the job has
+ * produced the response.
  *
- * Every job gets an answer: when its time is over or the server stops, that which it has for this. */
+ * Among the jobs that read the table or the history, only the oldest is stepped in each run, so an
+ * event loop iteration stays short however many requests are waiting. Jobs that wait for the
+ * cluster are polled in every run. If a job times out or the server stops, the job gets the error
+ * response for its kind. */
 #include "lq_admin_impl.h"
 #include "lq_clock.h"
 #include "lq_mem.h"

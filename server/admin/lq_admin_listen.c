@@ -1,6 +1,6 @@
-/* Accepting for the admin interface: connections are accepted here and handed to
- * libmicrohttpd, so that at the limit, and while the process has no descriptor left, they wait in
- * the kernel's queue without keeping the loop busy. */
+/* Accepts admin connections and hands them to libmicrohttpd. Accepting is done here so that it can
+ * pause at the connection limit or when descriptors run out. New connections then wait in the
+ * listen backlog without keeping the event loop busy. */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
 #include "lq_clock.h"
@@ -10,7 +10,7 @@
 #include <errno.h>
 #include <sys/socket.h>
 
-/* Connections accepted in one turn. */
+/* Maximum connections accepted per event loop iteration. */
 #define ACCEPTS 16
 
 /* Pause after running out of descriptors. */
@@ -30,7 +30,7 @@ static void on_accept_failed(struct lq_admin *admin, int error)
         pause_accepting(admin);
         admin->accept_again_ms = lq_clock_ms() + RETRY_MS;
     }
-    /* Everything else concerns a connection that died while it waited. */
+    /* Any other error concerns only one connection, which died in the backlog. */
 }
 
 static bool is_full(const struct lq_admin *admin)
@@ -87,7 +87,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
 {
     struct lq_admin *admin = LQ_CONTAINER(poll, struct lq_admin, accepting);
     (void)events;
-    if (status < 0) { /* the loop gave this descriptor up: try again in a moment */
+    if (status < 0) { /* libuv stopped polling the socket; retry shortly */
         on_accept_failed(admin, ENOBUFS);
     } else {
         accept_some(admin);

@@ -1,4 +1,5 @@
-/* Who holds locks, and who waits: a page of all, or one key. docs/locks-api.md lists every field. */
+/* GET /v1/locks and /v1/lock: the holders and waiters of a page of keys, or of one key.
+ * docs/locks-api.md lists every field. */
 #include "lq_admin_impl.h"
 #include "lq_deadlines.h"
 
@@ -31,7 +32,7 @@ static void set_lock(json_t *object, const uint8_t *key, size_t key_len,
     lq_admin_set_number(object, "waiters", any->n_waiters);
 }
 
-/* ---- A listing. */
+/* ---- Listing locks. */
 
 static json_t *cursor_of(struct lq_listing_place place)
 {

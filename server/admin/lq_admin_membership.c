@@ -1,5 +1,6 @@
-/* Changes of membership and leadership: the body of the request is read strictly, the node does
- * what is asked for or refuses, and a refusal is put into words by what the members are. */
+/* Handlers for membership changes and leadership transfer. Each parses the body strictly and passes
+ * the change to the node. If the node rejects the change, the handler derives the reason from the
+ * current members. */
 #include "lq_admin_impl.h"
 
 #include <inttypes.h>
@@ -13,11 +14,11 @@ enum field {
 };
 
 struct body {
-    uint32_t node; /* 0: not given */
+    uint32_t node; /* 0 if absent */
     char address[LQ_ADDRESS_MAX + 1];
 };
 
-/* What these functions return when all is well: an answer that is none. */
+/* The parsing functions return this empty response on success. */
 static const struct lq_admin_answer no_error = {.status = 0};
 
 static struct lq_admin_answer parse_node(const json_t *value, struct body *body)
@@ -30,7 +31,8 @@ static struct lq_admin_answer parse_node(const json_t *value, struct body *body)
     return no_error;
 }
 
-/* Whether a member may have it: see lq_members_add. Port 0 is nowhere to connect to. */
+/* Returns whether `text` is a valid member address (see lq_members_add). Port 0 is rejected because
+ * no peer could connect to it. */
 static bool is_address(const char *text)
 {
     struct lq_address address;
@@ -81,7 +83,7 @@ static struct lq_admin_answer parse_fields(json_t *object, unsigned fields, stru
     return no_error;
 }
 
-/* Reads a body that may have `fields`, of which `needed` must be there. An empty one is {}. */
+/* Parses a body that may contain `fields` and must contain `needed`. An empty body counts as {}. */
 static struct lq_admin_answer read_body(const struct lq_admin_request *request, unsigned fields,
                                         unsigned needed, struct body *ret_body)
 {
@@ -160,7 +162,7 @@ struct lq_admin_answer lq_admin_result(const struct lq_admin_request *request,
     return LQ_ADMIN_INVALID("this change cannot be made");
 }
 
-/* ---- Why a change is INVALID. */
+/* ---- Explaining LQ_CHANGE_INVALID. */
 
 static const struct lq_members *members_of(const struct lq_admin_request *request)
 {
@@ -176,7 +178,8 @@ static struct lq_admin_answer explain_node(const struct lq_members *members, uin
     return no_error;
 }
 
-/* Why that node can't be added, or put into another's place (0: nobody's), at that address. */
+/* Explains why the node in `body` cannot be added, or cannot replace `old_node` if that is not 0.
+ */
 static struct lq_admin_answer explain_add(const struct lq_members *members, uint32_t old_node,
                                           const struct body *body)
 {
@@ -200,7 +203,7 @@ static struct lq_admin_answer explain_add(const struct lq_members *members, uint
         "node %" PRIu32 " was a member before: choose an id that was never used here", body->node);
 }
 
-/* Why that node can't be taken out of the voters. */
+/* Explains why `node` cannot be demoted or removed. */
 static struct lq_admin_answer explain_removal(const struct lq_members *members, uint32_t node)
 {
     struct lq_admin_answer fault = explain_node(members, node);

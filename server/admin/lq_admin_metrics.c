@@ -1,4 +1,4 @@
-/* GET /metrics, in the order of docs/metrics.md. Nothing here walks the locks. */
+/* GET /metrics, in the order of docs/metrics.md. No metric requires a scan of the lock table. */
 #include "lq_admin_impl.h"
 #include "lq_feature_level.h"
 #include "lq_prometheus_text.h"
@@ -137,7 +137,7 @@ static void expose_security(struct lq_prometheus_text *out, const struct lq_node
     }
 }
 
-/* ---- A node of a cluster. */
+/* ---- Metrics of cluster nodes only. */
 
 static void expose_cluster(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
@@ -230,7 +230,7 @@ struct lq_admin_answer lq_admin_metrics(const struct lq_admin_request *request)
         expose_peers(&out, view);
         expose_disk(&out, view);
     }
-    out.text.bytes[out.text.len - 1] = '\0'; /* every answer gets its last line feed */
+    out.text.bytes[out.text.len - 1] = '\0'; /* the HTTP layer appends the final newline */
     return (struct lq_admin_answer){.status = MHD_HTTP_OK,
                                     .text = (const char *)out.text.bytes,
                                     .memory = out.text.bytes,

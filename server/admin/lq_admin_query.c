@@ -1,5 +1,6 @@
-/* Parameters of a request, read strictly: a misspelt one would else give an answer to another
- * question. The first fault stays, and what is read after it has its default. */
+/* Strict parsing of query parameters. Ignoring a misspelled parameter would silently change the
+ * meaning of the query. Only the first error is kept, and an invalid parameter yields its default.
+ */
 #include "lq_admin_impl.h"
 #include "lq_key.h"
 

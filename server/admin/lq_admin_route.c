@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-/* '#' stands for the id of a node. */
+/* In a pattern, '#' matches a node id. */
 static const struct route {
     const char *method;
     const char *pattern;
@@ -40,8 +40,8 @@ static const struct route {
 
 #define N_ROUTES (sizeof routes / sizeof *routes)
 
-/* Reads the digits at `*path` and moves behind them; false when there are none. What is no id of a
- * node (0, or above 32 bits) becomes 0. */
+/* Parses the digits at `*path` and advances past them. Returns false if there are none. An invalid
+ * node id (0, or more than 32 bits) is returned as 0. */
 static bool parse_node(const char **path, uint32_t *ret_node)
 {
     size_t len = strspn(*path, "0123456789");
@@ -73,8 +73,9 @@ static bool matches(const struct route *route, const char *path, uint32_t *ret_n
     return *path == '\0';
 }
 
-/* A page of a foreign site can make a browser POST to us, but not with this type. (DELETE needs no
- * such care: browsers ask first, and are told nothing that would let them.) */
+/* Requiring JSON prevents cross-site request forgery: a foreign site can make a browser POST here,
+ * but not with this content type. DELETE needs no check, because browsers send a CORS preflight
+ * first, which this server never approves. */
 static bool is_json(const char *content_type)
 {
     static const char wanted[] = "application/json";
@@ -141,7 +142,7 @@ static struct lq_admin_answer call(const struct route *route,
 struct lq_admin_answer lq_admin_answer(const struct lq_admin_request *request)
 {
     struct lq_admin_request read = *request;
-    /* HEAD is GET; libmicrohttpd leaves the body out. */
+    /* HEAD is handled as GET, and libmicrohttpd omits the body. */
     const char *method = strcmp(request->method, "HEAD") == 0 ? "GET" : request->method;
     struct lq_admin_answer refusal;
     bool is_path = false;

@@ -1,8 +1,9 @@
-/* GET /v1/snapshot: the state of the cluster as a file (docs/backup.md).
+/* GET /v1/snapshot: downloads the cluster's state as a file (docs/backup.md).
  *
- * It is a snapshot like those that the node takes anyway, in slices and into its data directory; the
- * request only makes one due. A job waits for it, and opens it: from then on the node may replace the
- * file. It is sent a block in a run, and never waits for the disk. */
+ * The file is an ordinary snapshot, which the node writes incrementally to its data directory; the
+ * request only triggers one. A job waits for the snapshot and opens it, after which the node is
+ * free to replace the file. One block is sent per run, and the event loop never waits for the disk.
+ */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
 #include "lq_log.h"
@@ -13,20 +14,21 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Takes a tenth of a millisecond. A client has LQ_ADMIN_TIMEOUT_MS for each. */
+/* Sending a block takes about 0.1 ms. The client has LQ_ADMIN_TIMEOUT_MS to read each block. */
 #define BLOCK_BYTES ((size_t)128 * 1024)
 
-/* Each may keep a file on the disk that the node has removed. One more waits. */
+/* Maximum concurrent downloads; further requests wait. Each download can keep a deleted snapshot
+ * file on disk. */
 #define DOWNLOADS_MAX 4
 
 struct lq_admin_download {
-    uint64_t index; /* the least that the snapshot has to include */
+    uint64_t index; /* the snapshot must include at least this log index */
     char client[LQ_STREAM_ADDRESS];
     bool is_open;
     struct lq_snapshot_reader file;
 };
 
-/* ---- Waiting for it. */
+/* ---- Waiting for the snapshot. */
 
 static struct lq_admin_answer unavailable(const struct lq_node_view *view)
 {
@@ -81,9 +83,9 @@ struct lq_admin_answer lq_admin_snapshot(const struct lq_admin_request *request)
     return lq_admin_defer(&job);
 }
 
-/* ---- Sending it. */
+/* ---- Sending the snapshot. */
 
-/* After 0, libmicrohttpd asks again in its next run. */
+/* Reads the next block. If this returns 0, libmicrohttpd calls again in its next run. */
 static ssize_t on_block(void *context, uint64_t offset, char *bytes, size_t cap)
 {
     struct lq_admin_job *job = context;

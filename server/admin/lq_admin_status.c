@@ -1,4 +1,5 @@
-/* What can be asked for: GET only, nothing changes. docs/operations.md lists every field. */
+/* Read-only handlers: the web UI, health probes, members and status. docs/operations.md lists every
+ * field. */
 #include "lq_admin_impl.h"
 #include "lq_limits.h"
 #include "lq_page.h"
@@ -206,7 +207,7 @@ static void set_readiness(json_t *object, const struct lq_node_view *view)
                       is_ready || view->not_ready == NULL ? "" : view->not_ready);
 }
 
-/* What a single server does not have. */
+/* Adds the fields that only cluster nodes have. */
 static void set_node(json_t *object, const struct lq_node_view *view)
 {
     lq_admin_set_id(object, "cluster_id", view->cluster);
@@ -246,7 +247,7 @@ struct lq_admin_answer lq_admin_status(const struct lq_admin_request *request)
     return (struct lq_admin_answer){.status = MHD_HTTP_OK, .json = object};
 }
 
-/* ---- Which moment an answer about locks shows. */
+/* ---- The "as_of" field of responses about locks. */
 
 struct lq_moment lq_admin_now(const struct lq_node_view *view)
 {

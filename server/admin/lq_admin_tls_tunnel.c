@@ -1,9 +1,11 @@
-/* HTTPS: libmicrohttpd gets one end of a socket pair, and what it reads and writes there is carried
- * from and to the encrypted stream. Its own TLS would judge certificates on the loop, in another way
- * than the other ports, and could not share a port with plain probes.
+/* HTTPS support. libmicrohttpd gets one end of a socket pair, and a tunnel relays bytes between the
+ * other end and the TLS stream. libmicrohttpd's own TLS is not used because it would verify
+ * certificates on the event loop, with different rules than the other ports, and could not share
+ * the port with plain-text health probes.
  *
- * A tunnel ends when libmicrohttpd has closed its end and the client has all that came before; or when
- * the client breaks, is cut, or does not take that rest in time. */
+ * A tunnel closes when libmicrohttpd has closed its end and the client has received all output. It
+ * also closes if the client's connection breaks or times out, or if the client does not read the
+ * remaining output in time. */
 #include "lq_admin_impl.h"
 #include "lq_check.h"
 #include "lq_mem.h"
@@ -12,23 +14,23 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Pieces that go one way in one round of the loop. */
+/* Maximum chunks relayed in each direction per event loop iteration. */
 #define CHUNKS_MAX 8
 
 struct side {
     struct lq_stream stream;
     uv_poll_t poll;
-    bool has_ended; /* nothing more is read from it */
-    size_t at, len; /* of what was read from it, and is not written to the other side yet */
+    bool has_ended; /* nothing more will be read from this side */
+    size_t at, len; /* the range of `bytes` not yet written to the other side */
     uint8_t bytes[16384];
 };
 
 struct lq_admin_tunnel {
     struct lq_admin *admin;
     struct lq_list in_tunnels;
-    struct lq_admin_conn *conn; /* NULL: libmicrohttpd has closed its end */
-    uv_timer_t timer;           /* runs from then on */
-    unsigned n_open;            /* handles */
+    struct lq_admin_conn *conn; /* NULL once libmicrohttpd has closed its end */
+    uv_timer_t timer;           /* limits how long the tunnel outlives `conn` */
+    unsigned n_open;            /* open libuv handles */
     struct side client, daemon;
 };
 
@@ -61,9 +63,9 @@ void lq_admin_tunnel_close(struct lq_admin_tunnel *tunnel)
     close_side(&tunnel->daemon);
 }
 
-/* ---- Carrying. */
+/* ---- Relaying. */
 
-/* False: `to` takes nothing any more. */
+/* Copies bytes from `from` to `to`. Returns false if `to` can no longer be written. */
 static bool relay(struct side *from, struct side *to)
 {
     for (int i = 0; i < CHUNKS_MAX && !from->has_ended; i++) {
@@ -109,14 +111,14 @@ static void on_finished(uv_timer_t *timer)
     lq_admin_run(tunnel->admin);
 }
 
-/* An error of a descriptor shows when it is read or written. */
+/* `status` is ignored, because a socket error shows up in the next read or write. */
 static void on_event(uv_poll_t *poll, int status, int events)
 {
     struct lq_admin_tunnel *tunnel = poll->data;
     (void)status;
     (void)events;
     if (!relay(&tunnel->client, &tunnel->daemon)) {
-        tunnel->client.has_ended = true; /* an answer may still be there */
+        tunnel->client.has_ended = true; /* a response may still be pending */
     }
     if (!relay(&tunnel->daemon, &tunnel->client) || tunnel->daemon.has_ended) {
         on_finished(&tunnel->timer);
@@ -126,7 +128,7 @@ static void on_event(uv_poll_t *poll, int status, int events)
     update_poll(&tunnel->daemon, &tunnel->client);
 }
 
-/* ---- Its life. */
+/* ---- Opening and closing. */
 
 static bool open_side(struct lq_admin_tunnel *tunnel, struct side *side)
 {

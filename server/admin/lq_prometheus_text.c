@@ -25,7 +25,8 @@ __attribute__((format(printf, 2, 3))) static void put(struct lq_prometheus_text 
     va_end(arguments);
 }
 
-/* In the shortest form, since a bound is compared as text. */
+/* Writes the number without trailing zeros, because Prometheus compares bucket bounds as strings.
+ */
 static void put_fraction(struct lq_prometheus_text *out, uint64_t millionths)
 {
     put(out, "%" PRIu64 ".%06" PRIu64, millionths / 1000000, millionths % 1000000);

@@ -1,4 +1,4 @@
-# The data directory, read at the start and written by threads; and what is done with it offline.
+# The data directory: recovery at startup, the I/O workers, and the offline operations.
 find_package(Threads REQUIRED)
 add_library(lq_disk STATIC
     lq_file.c lq_datadir.c lq_datadir_identity.c lq_datadir_creation.c lq_datadir_old_copy.c

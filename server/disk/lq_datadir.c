@@ -1,6 +1,6 @@
-/* Life of an open directory: path, descriptor, lock, identity. It stays locked until it is closed;
- * the kernel gives the lock back when the process ends, however it ends, so what stands in the lock
- * file is a hint for people and nothing else. */
+/* Opens, locks and closes a data directory. The directory stays locked until it is closed. The
+ * kernel releases the lock when the process exits for any reason, so the pid in the lock file is
+ * only a hint for operators. */
 #include "lq_datadir.h"
 
 #include "lq_datadir_impl.h"
@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define PID_TEXT 16 /* digits of a process id, line feed, NUL */
+#define PID_TEXT 16 /* a pid, a newline and a NUL */
 
 bool lq_datadir_fail(struct lq_datadir *dir, const char *format, ...)
 {
@@ -26,7 +26,7 @@ bool lq_datadir_fail(struct lq_datadir *dir, const char *format, ...)
     return false;
 }
 
-/* What an operator can do about it. */
+/* Returns advice for the operator on how to fix `error`. */
 static const char *advice_for(const struct lq_datadir *dir, int error)
 {
     switch (error) {
@@ -68,7 +68,7 @@ bool lq_datadir_fail_file(struct lq_datadir *dir, const char *name, const char *
 
 /* ---- The lock. */
 
-/* The process that the lock file names, as text; "another process" when it names none. */
+/* Returns "process PID" from the lock file, or "another process" if the file has no pid. */
 static const char *holder(const struct lq_datadir *dir, char ret_text[32])
 {
     char digits[PID_TEXT] = "";
@@ -86,8 +86,8 @@ static const char *holder(const struct lq_datadir *dir, char ret_text[32])
     return ret_text;
 }
 
-/* `kind`: LOCK_EX for the one that writes, LOCK_SH for those that read. On NFS the first takes a
- * descriptor that was opened for writing, the second one for reading. */
+/* `kind` is LOCK_EX for the writer and LOCK_SH for readers. On NFS, LOCK_EX needs a descriptor that
+ * is open for writing, and LOCK_SH one that is open for reading. */
 static bool lock(struct lq_datadir *dir, int fd, int kind)
 {
     char text[32];
@@ -101,7 +101,7 @@ static bool lock(struct lq_datadir *dir, int fd, int kind)
     return error == 0 || lq_datadir_fail_file(dir, LQ_DATADIR_LOCK, "lock", error);
 }
 
-/* A hint for people; nothing depends on it. */
+/* Writes the pid to the lock file as a hint for operators. Nothing depends on it. */
 static void write_pid(const struct lq_datadir *dir)
 {
     char text[PID_TEXT];
@@ -128,7 +128,7 @@ bool lq_datadir_lock_shared(struct lq_datadir *dir, int *ret_fd)
 {
     int fd = -1;
     int error = lq_file_open(dir->fd, LQ_DATADIR_LOCK, O_RDONLY, &fd);
-    if (error != 0 && error != ENOENT) { /* a copy of a directory may lack it */
+    if (error != 0 && error != ENOENT) { /* a copied directory may have no lock file */
         return lq_datadir_fail_file(dir, LQ_DATADIR_LOCK, "open", error);
     }
     if (fd >= 0 && !lock(dir, fd, LOCK_SH)) {
@@ -141,8 +141,9 @@ bool lq_datadir_lock_shared(struct lq_datadir *dir, int *ret_fd)
 
 /* ---- Opening. */
 
-/* A new directory is durable when the one above it is. It is new until it has an identity: a start
- * may have made it and ended right there. Whoever made it for us may keep the one above closed. */
+/* Syncs the parent directory, which makes a new data directory durable. A directory counts as new
+ * until it has an identity, because an earlier start may have crashed right after creating it. If
+ * this process did not create the directory, an inaccessible parent is tolerated. */
 static bool sync_parent(struct lq_datadir *dir, bool is_created_here)
 {
     int fd = -1;
@@ -171,13 +172,13 @@ static bool set_path(struct lq_datadir *dir, const char *path)
 
 static bool open_directory(struct lq_datadir *dir)
 {
-    /* A link to a directory is fine here, unlike for the files in it. */
+    /* The directory itself may be a symlink, unlike the files in it. */
     dir->fd = open(dir->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     return dir->fd >= 0 || lq_datadir_fail_file(dir, "", "open", errno);
 }
 
-/* Without an identity, the directory may hold only what a first start leaves when it is
- * interrupted. */
+/* Checks that a directory without an identity contains only files that an interrupted first start
+ * can leave. */
 static bool check_node_files(struct lq_datadir *dir)
 {
     struct lq_datadir_files files;
@@ -238,15 +239,16 @@ bool lq_datadir_open(struct lq_datadir *dir, const char *path)
     if (!is_new && errno != EEXIST) {
         return fail_to_create(dir, errno);
     }
-    /* The identity is read once more under the lock: whoever held it before may have written it. */
+    /* Read the identity again under the lock, because the previous lock holder may have written it.
+     */
     return done_opening(dir, open_directory(dir) && lq_datadir_read_identity(dir) &&
                                  check_node_files(dir) &&
                                  (dir->has_identity || sync_parent(dir, is_new)) &&
                                  create_lock(dir) && lq_datadir_read_identity(dir));
 }
 
-/* A directory without the file of a single server may hold nothing else either: it is likely a wrong
- * path. */
+/* Checks that a directory without a token file contains no other data. Otherwise the path is
+ * probably wrong. */
 static bool check_standalone_files(struct lq_datadir *dir)
 {
     struct lq_datadir_files files;

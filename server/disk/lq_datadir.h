@@ -1,16 +1,16 @@
-/* The data directory of a node, what it is made of and who may use it. (That of a single server is
- * in lq_tokenfile.h.)
+/* The data directory of a cluster node: its layout, locking and recovery. For the directory of a
+ * standalone server, see lq_tokenfile.h.
  *
- *   lock                          held by the process that uses the directory
- *   identity                      text: format version, cluster id, node id; written once
- *   creation                      text: only while a cluster is being created, or may not be
- *   segment-NUMBER                journal segments (lq_journal.h), number of 20 digits
- *   snapshot-INDEX-TERM           snapshot files (lq_snapfile.h), two numbers of 20 digits
- *   old-copy                      present once the directory was found to be an old copy
- *   *.tmp                         not finished; removed at the start
+ *   lock                  locked by the process that uses the directory
+ *   identity              text: layout version, cluster id, node id; written once
+ *   creation              text: present while a cluster is being created, or if that is forbidden
+ *   segment-NUMBER        segments of the journal (the write-ahead log, lq_journal.h)
+ *   snapshot-INDEX-TERM   snapshots (lq_snapfile.h)
+ *   old-copy              present once a disk rollback has been detected
+ *   *.tmp                 unfinished files, removed at startup
  *
- * Nothing here runs while a node serves: opening and reading are done before its loop begins. All
- * failures are told as text for the operator, with the path and what to do. */
+ * Numbers in file names have 20 digits. The directory is opened and read before the node starts
+ * serving. Every failure is described in `text` for the operator, with the path and what to do. */
 #ifndef LQ_DATADIR_H
 #define LQ_DATADIR_H
 
@@ -21,62 +21,69 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define LQ_DATADIR_TEXT 1024 /* of a message */
-#define LQ_DATADIR_NAME 64   /* of a file */
+#define LQ_DATADIR_TEXT 1024 /* buffer size for an error message */
+#define LQ_DATADIR_NAME 64   /* buffer size for a file name */
 
-/* Version of the layout above. A directory of another one is refused. */
+/* Version of the layout above. A directory with another version is refused. */
 #define LQ_DATADIR_VERSION 1
 
 struct lq_datadir {
     char path[256];
-    int fd;      /* of the directory */
-    int lock_fd; /* -1: opened to be read only */
+    int fd;      /* the directory itself */
+    int lock_fd; /* -1 if opened read-only */
     bool has_identity;
-    uint64_t cluster; /* from the identity; 0: none yet */
+    uint64_t cluster; /* from the identity file; 0 if there is none yet */
     uint32_t node;
-    bool is_standalone;                /* a single server's, no node's */
-    char text[LQ_DATADIR_TEXT];        /* what went wrong; "" while nothing did */
-    char passed_over[LQ_DATADIR_NAME]; /* the newest snapshot that is damaged; "": none */
+    bool is_standalone;                /* the directory belongs to a standalone server */
+    char text[LQ_DATADIR_TEXT];        /* the latest error message, or "" */
+    char passed_over[LQ_DATADIR_NAME]; /* name of the newest damaged snapshot, or "" */
 };
 
-/* Opens a directory for a node: makes it (mode 0700, parents must be there) unless it exists, takes
- * the lock, reads the identity. False: see `text`; nothing is left open. A directory with files
- * that are not a node's, but without identity, is refused: it is likely a wrong path. */
+/* Opens a node's data directory, locks it and reads the identity. Creates the directory with mode
+ * 0700 if needed; its parent must exist. A directory with unknown files and no identity is refused,
+ * because the path is probably wrong. On failure, sets `text`, leaves nothing open and returns
+ * false. */
 bool lq_datadir_open(struct lq_datadir *dir, const char *path);
 
-/* The same to look only: nothing is made, changed or locked. */
+/* Like lq_datadir_open, but creates, changes and locks nothing. */
 bool lq_datadir_open_read_only(struct lq_datadir *dir, const char *path);
 
-/* Writes the identity of a directory that has none: durable with its name. */
+/* Writes the identity file, which must not exist yet, and syncs the file and the directory. */
 bool lq_datadir_identify(struct lq_datadir *dir, uint64_t cluster, uint32_t node);
 
-/* Records durably that the directory is an old copy; `reason` is for the operator. False: see `text`. */
+/* Durably marks the directory as rolled back (restored from an old copy). `reason` is for the
+ * operator. On failure, sets `text` and returns false. */
 bool lq_datadir_mark_old_copy(struct lq_datadir *dir, const char *reason);
 
-/* Whether the directory has that mark. If so, `text` says what to do. */
+/* Returns whether the directory is marked as rolled back. If so, `text` explains what to do. */
 bool lq_datadir_is_old_copy(struct lq_datadir *dir);
 
 struct lq_datadir_creation {
     enum lq_creation_record record;
-    uint64_t members_hash;  /* initialized: lq_config_founded_id at that time */
-    uint64_t quarantine_ms; /* initialized */
+    uint64_t members_hash;  /* if initialized: lq_config_founded_id at that time */
+    uint64_t quarantine_ms; /* only if initialized */
 };
 
-/* False: see `text`. Writing is durable; writing LQ_CREATION_UNRECORDED removes the file. */
+/* Read and write the `creation` file. Writes are durable, and writing LQ_CREATION_UNRECORDED
+ * removes the file. On failure, both set `text` and return false. */
 bool lq_datadir_read_creation(struct lq_datadir *dir, struct lq_datadir_creation *ret_creation);
 bool lq_datadir_write_creation(struct lq_datadir *dir, const struct lq_datadir_creation *creation);
 
 void lq_datadir_close(struct lq_datadir *dir);
 
-/* Reads all of it: snapshots, newest first, until one is good; then the segments, oldest first.
- * Unless it was opened to be read only, everything that was read is made durable first, unfinished
- * files are removed, and so are finished snapshots older than the accepted one but the newest of
- * them. The recovery, after its verdict, or NULL when a file could not be read (`text`). `secret`
- * keys the table's hashes; free with lq_recovery_free. */
+/* Recovers the node's state. Tries the snapshots, newest first, until one is valid, and then reads
+ * the segments, oldest first.
+ *
+ * Unless the directory is read-only, each file is synced before it is read, and obsolete files are
+ * removed afterwards: temporary files, and all snapshots older than the accepted one except the
+ * newest of those.
+ *
+ * Returns the finished recovery, which the caller frees with lq_recovery_free. If a file cannot be
+ * read, sets `text` and returns NULL. `secret` is the key for the table's hashes. */
 struct lq_recovery *lq_datadir_recover(struct lq_datadir *dir, const uint8_t secret[16],
                                        enum lq_recovery_verdict *ret_verdict);
 
-/* Names of files, relative to the directory. */
+/* These functions format file names, relative to the directory. */
 void lq_datadir_segment_name(uint64_t number, char ret_name[LQ_DATADIR_NAME]);
 void lq_datadir_snapshot_name(uint64_t index, uint64_t term, char ret_name[LQ_DATADIR_NAME]);
 

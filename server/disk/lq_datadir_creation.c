@@ -1,9 +1,8 @@
-/* The file creation: one line that says how far an empty node has come in creating a cluster
+/* The `creation` file: one line that records an empty node's progress in creating a cluster
  * (lq_cluster_creation.h). Releases before 0.3.0 ignore it.
  *
- *   initialized MEMBERS_HASH QUARANTINE_MS     until the cluster's first level entry is applied
- *   forbidden                                  until the directory is emptied
- */
+ *   initialized MEMBERS_HASH QUARANTINE_MS   kept until the first feature level entry is applied
+ *   forbidden                                kept until the directory is emptied */
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
 #include "lq_file.h"
@@ -30,7 +29,7 @@ static void format(const struct lq_datadir_creation *creation, char ret_text[TEX
     }
 }
 
-/* What was understood, written again, must be what the file holds. */
+/* Parses strictly: formatting the parsed values must reproduce the text. */
 static bool parse(const char *text, struct lq_datadir_creation *ret_creation)
 {
     struct lq_datadir_creation creation = {.record = LQ_CREATION_WAS_FORBIDDEN};

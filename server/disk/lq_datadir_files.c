@@ -18,7 +18,7 @@
 #define SEGMENT  "segment-"
 #define SNAPSHOT "snapshot-"
 #define SPARE    "spare-"
-#define DIGITS   20 /* of a number in a name */
+#define DIGITS   20 /* width of a number in a file name */
 
 /* ---- Names. */
 
@@ -43,13 +43,13 @@ static bool is_temporary(const char *name)
     return len > tmp_len && strcmp(name + len - tmp_len, LQ_DATADIR_TMP) == 0;
 }
 
-/* Reads 20 digits. Anything else there is found when the name is written again and compared. */
+/* Parses the number at offset `at`. is_canonical catches malformed names afterwards. */
 static uint64_t number_at(const char *name, size_t at)
 {
     return strlen(name) > at ? strtoull(name + at, NULL, 10) : 0;
 }
 
-/* Whether the name is the one that its own numbers have. */
+/* Returns whether formatting the parsed numbers reproduces the file's name. */
 static bool is_canonical(const struct lq_datadir_file *file)
 {
     char name[LQ_DATADIR_NAME];
@@ -61,7 +61,7 @@ static bool is_canonical(const struct lq_datadir_file *file)
     return file->number != 0 && strcmp(name, file->name) == 0;
 }
 
-/* Sets kind and numbers by the name. */
+/* Sets the file's kind and numbers from its name. */
 static void classify(struct lq_datadir_file *file)
 {
     const char *name = file->name;
@@ -111,7 +111,7 @@ static int compare(const void *a, const void *b)
     return order != 0 ? order : strcmp(left->name, right->name);
 }
 
-/* Names that a file system, or every directory, has by itself. */
+/* Returns whether `name` is an entry that the file system itself creates. */
 static bool is_ignored(const char *name)
 {
     return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, "lost+found") == 0;
@@ -185,9 +185,9 @@ const struct lq_datadir_file *lq_datadir_files_find(const struct lq_datadir_file
     return NULL;
 }
 
-/* ---- Reading one. */
+/* ---- Reading a file. */
 
-/* See open_direct in lq_disk_uring.c. */
+/* Waits for an io_uring write of a killed process to finish. See open_direct in lq_disk_uring.c. */
 static void await_writer(int fd, const char *name)
 {
     if (flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
@@ -197,8 +197,9 @@ static void await_writer(int fd, const char *name)
     }
 }
 
-/* After a sync that failed the cache shows what is not on the disk, and the next sync says nothing
- * about it. So what is clean now is dropped, and what is read is what the disk has. */
+/* After a failed sync, the page cache can hold data that is not on disk, and the next sync reports
+ * no error. LQ_DATADIR_UNCACHED therefore drops the clean pages, so that reads return what is
+ * really on disk. */
 static int make_durable(int fd, enum lq_datadir_read_mode mode)
 {
     int error = mode == LQ_DATADIR_READ_ONLY ? 0 : lq_file_sync(fd);
@@ -230,7 +231,7 @@ bool lq_datadir_read(struct lq_datadir *dir, const char *name, uint64_t max,
     return error == 0 || lq_datadir_fail_file(dir, name, what, error);
 }
 
-/* ---- Writing one. */
+/* ---- Writing a file. */
 
 static int write_new(const struct lq_datadir *dir, const char *name, const char *text)
 {

@@ -1,9 +1,8 @@
-/* The file identity: three lines of text, of exactly one form.
+/* The `identity` file: three lines of text in exactly this format.
  *
  *   loquet-data 1
  *   cluster 0123456789abcdef
- *   node 1
- */
+ *   node 1 */
 #include "lq_check.h"
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
@@ -16,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define IDENTITY_TEXT 128 /* above the longest identity, with its NUL */
+#define IDENTITY_TEXT 128 /* buffer size for the file's text, including the NUL */
 #define MAGIC         "loquet-data "
 
 static void format(char ret_text[IDENTITY_TEXT], uint64_t cluster, uint32_t node)
@@ -27,7 +26,7 @@ static void format(char ret_text[IDENTITY_TEXT], uint64_t cluster, uint32_t node
 
 /* ---- Reading. */
 
-/* The version in the first line, or 0. */
+/* Returns the layout version from the first line, or 0 if that line is malformed. */
 static unsigned long version_of(const char *text)
 {
     char *end;
@@ -54,7 +53,7 @@ static bool parse(struct lq_datadir *dir, const char *text)
     dir->cluster = cluster == NULL ? 0 : strtoull(cluster + strlen("\ncluster "), NULL, 16);
     long_node = node == NULL ? 0 : strtoul(node + strlen("\nnode "), NULL, 10);
     dir->node = long_node > UINT32_MAX ? 0 : (uint32_t)long_node;
-    /* What was understood, written again, must be what stands there. */
+    /* Formatting the parsed values must reproduce the text. */
     format(again, dir->cluster, dir->node);
     dir->has_identity = dir->cluster != 0 && dir->node != 0 && strcmp(text, again) == 0;
     return dir->has_identity ||
@@ -77,7 +76,7 @@ bool lq_datadir_read_identity(struct lq_datadir *dir)
         return lq_datadir_fail_file(dir, LQ_DATADIR_IDENTITY, "read", error);
     }
     if (strlen(text) != len) {
-        text[0] = '\0'; /* a NUL: no text of ours */
+        text[0] = '\0'; /* an embedded NUL means that the file is damaged */
     }
     return parse(dir, text);
 }

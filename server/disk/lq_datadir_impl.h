@@ -1,4 +1,4 @@
-/* What the files of server/disk share about the data directory. Nobody else includes this. */
+/* Internal declarations for the data directory, private to server/disk. */
 #ifndef LQ_DATADIR_IMPL_H
 #define LQ_DATADIR_IMPL_H
 
@@ -16,83 +16,86 @@
 #define LQ_DATADIR_TOKENS          "tokens"
 #define LQ_DATADIR_TMP             ".tmp"
 
-/* The largest snapshot file that is read: more than the caps of a table allow by far. */
+/* Maximum size of a snapshot file that is read. This is far more than the table's limits allow. */
 #define LQ_DATADIR_SNAPSHOT_MAX (UINT64_C(64) << 30)
 
-/* Writes the text of a failure and returns false. */
+/* Stores an error message in dir->text and returns false. */
 __attribute__((format(printf, 2, 3))) bool lq_datadir_fail(struct lq_datadir *dir,
                                                            const char *format, ...);
 
-/* The same for a system call: what could not be done with which file, the error, what to do. */
+/* Like lq_datadir_fail, for a failed system call. The message contains the file, the action `what`,
+ * the error and advice. */
 bool lq_datadir_fail_file(struct lq_datadir *dir, const char *name, const char *what, int error);
 
 /* Reads at most `cap` - 1 bytes of a file into a zeroed buffer. Returns 0 or an errno. */
 int lq_datadir_read_text(const struct lq_datadir *dir, const char *name, char *ret_text, size_t cap,
                          size_t *ret_len);
 
-/* ---- lq_datadir_files.c: what there is. */
+/* ---- lq_datadir_files.c: listing, reading and writing files. */
 
 enum lq_datadir_kind {
     LQ_DATADIR_IS_SEGMENT,
     LQ_DATADIR_IS_SNAPSHOT,
-    LQ_DATADIR_IS_UNFINISHED, /* a temporary file of ours */
+    LQ_DATADIR_IS_UNFINISHED, /* a temporary file created by loquetd */
     LQ_DATADIR_IS_METADATA,   /* lock, identity, creation */
-    LQ_DATADIR_IS_TOKENS,     /* a single server's */
-    LQ_DATADIR_IS_MISNAMED,   /* begins like a file of ours, but no node gives such a name */
+    LQ_DATADIR_IS_TOKENS,     /* the token file of a standalone server */
+    LQ_DATADIR_IS_MISNAMED,   /* has a segment or snapshot prefix, but a malformed name */
     LQ_DATADIR_IS_FOREIGN,
 };
 
 struct lq_datadir_file {
     enum lq_datadir_kind kind;
-    uint64_t number, term; /* of a segment; index and term of a snapshot */
-    uint64_t bytes;        /* size when it was listed */
+    uint64_t number, term; /* the segment number, or the snapshot's index and term */
+    uint64_t bytes;        /* size at the time of listing */
     char name[LQ_DATADIR_NAME];
 };
 
-/* Sorted: segments by number, then snapshots, newest first, then the rest. */
+/* A directory listing: segments by number, then snapshots newest first, then all other files. */
 struct lq_datadir_files {
     struct lq_datadir_file *items;
     size_t n, cap;
-    size_t n_segments, n_snapshots; /* the first of all, and those behind them */
+    size_t n_segments, n_snapshots; /* counts of the first two groups in `items` */
 };
 
-/* Lists the directory; foreign files too, but their names may be cut. False: see the text. Either
- * way `ret` is freed with lq_datadir_files_done. */
+/* Lists the directory, including foreign files, whose names may be truncated. On failure, sets
+ * dir->text and returns false. In both cases, free `ret` with lq_datadir_files_done. */
 bool lq_datadir_list(struct lq_datadir *dir, struct lq_datadir_files *ret);
 void lq_datadir_files_done(struct lq_datadir_files *files);
 
-/* The first file of that kind, or NULL. */
+/* Returns the first file of the given kind, or NULL. */
 const struct lq_datadir_file *lq_datadir_files_find(const struct lq_datadir_files *files,
                                                     enum lq_datadir_kind kind);
 
 enum lq_datadir_read_mode {
     LQ_DATADIR_READ_ONLY, /* changes nothing */
-    LQ_DATADIR_SYNC,      /* makes the file durable first */
-    LQ_DATADIR_UNCACHED   /* and reads it past the page cache, which may hold what never reached the
-                           disk */
+    LQ_DATADIR_SYNC,      /* syncs the file first */
+    /* also bypasses the page cache, which may hold data that never reached the disk */
+    LQ_DATADIR_UNCACHED
 };
 
-/* Reads a file of at most `max` bytes as a whole into `bytes`, which keeps its memory from file to
- * file. False: see the text. */
+/* Reads a whole file of at most `max` bytes into `bytes`, reusing the buffer's memory. On failure,
+ * sets dir->text and returns false. */
 bool lq_datadir_read(struct lq_datadir *dir, const char *name, uint64_t max,
                      enum lq_datadir_read_mode mode, struct lq_buffer *bytes);
 
-/* Writes a short file: its old content or the new one stands there, whatever happens. True: it is
- * durable. False: see the text. */
+/* Atomically and durably replaces a short file: after a crash it has either the old or the new
+ * content. On failure, sets dir->text and returns false. */
 bool lq_datadir_write(struct lq_datadir *dir, const char *name, const char *text);
 
 /* ---- lq_datadir_identity.c. */
 
-/* Fills the ids if there is an identity; false: it is none that this program can read. */
+/* Reads the cluster and node ids, if the identity file exists. Returns false if the file is
+ * unreadable, damaged or of a newer layout. */
 bool lq_datadir_read_identity(struct lq_datadir *dir);
 
 /* ---- lq_datadir.c. */
 
-/* Opens and locks the directory of a single server, as lq_datadir_open does that of a node. */
+/* Opens and locks the directory of a standalone server, as lq_datadir_open does for a node. */
 bool lq_datadir_open_standalone(struct lq_datadir *dir, const char *path);
 
-/* Takes the lock of a directory that was opened to be read only, if it has one, without changing
- * anything; held until `ret_fd` is closed, which is -1 if there is none. False: a node runs on it. */
+/* Takes a shared lock on a directory that was opened read-only, without changing anything. The lock
+ * is held until `ret_fd` is closed; `ret_fd` is -1 if there is no lock file. Returns false if a
+ * node is running on the directory. */
 bool lq_datadir_lock_shared(struct lq_datadir *dir, int *ret_fd);
 
 #endif

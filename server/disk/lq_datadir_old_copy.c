@@ -1,6 +1,7 @@
-/* The file old-copy. A supervisor restarts a node that stopped as an old copy, and the node might then
- * meet only peers that cannot detect the copy. The file keeps it from starting. Only its presence
- * counts, and releases 0.1.0 and 0.2.0 ignore it. */
+/* The `old-copy` file marks a directory that was rolled back to an old copy. A service manager
+ * restarts a node that stopped for this reason, and the node might then reach only peers that
+ * cannot detect the rollback. The marker keeps the node from starting. Only its presence matters,
+ * and releases 0.1.0 and 0.2.0 ignore it. */
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
 

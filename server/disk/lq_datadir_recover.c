@@ -1,6 +1,6 @@
-/* Reading the directory at a start. Directory and files are made durable, read, and judged; only
- * when the verdict is no refusal, and the directory was not opened to be read only, what is of no
- * use is removed. A refused directory stays as it is, as evidence. */
+/* Reads the data directory at startup. The directory and its files are synced, read and validated.
+ * Obsolete files are removed only if recovery accepts the directory and it is not read-only. A
+ * refused directory is left untouched as evidence. */
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
 #include "lq_file.h"
@@ -8,17 +8,17 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* How many segments from the newest on are read past the page cache: what is in older ones was
- * durable before their successors were begun. */
+/* Number of newest segments that are read bypassing the page cache. Older segments were durable
+ * before their successors were started. */
 #define N_UNCACHED 2
 
 struct reading {
     struct lq_datadir *dir;
     struct lq_datadir_files files;
     struct lq_recovery *recovery;
-    struct lq_buffer bytes; /* one file at a time */
+    struct lq_buffer bytes; /* holds one file at a time */
     bool is_writable;
-    size_t accepted; /* place in `files` of the snapshot that was taken; n: none */
+    size_t accepted; /* index in `files` of the accepted snapshot; files.n if none */
 };
 
 static bool check_names(struct reading *reading)
@@ -46,8 +46,9 @@ static enum lq_datadir_read_mode read_mode(const struct reading *reading, bool i
     return is_recent ? LQ_DATADIR_UNCACHED : LQ_DATADIR_SYNC;
 }
 
-/* It got its name after it was durable, so it is damaged. If an older one and the log do, the node
- * can go on. */
+/* Records that a snapshot is damaged. It cannot be merely incomplete, because snapshots are renamed
+ * only after they are durable. The node can still start if an older snapshot and the log suffice.
+ */
 static void skip_snapshot(struct reading *reading, const struct lq_datadir_file *file)
 {
     (void)lq_datadir_fail(reading->dir,
@@ -59,7 +60,8 @@ static void skip_snapshot(struct reading *reading, const struct lq_datadir_file 
     }
 }
 
-/* Its name is what the running node knows it by. */
+/* Checks that the file name matches the snapshot's index and term, because the running node finds
+ * snapshots by name. */
 static bool check_snapshot_name(struct reading *reading, const struct lq_datadir_file *file)
 {
     struct lq_recovery_facts facts = lq_recovery_facts(reading->recovery);
@@ -86,7 +88,7 @@ static bool read_snapshots(struct reading *reading)
             skip_snapshot(reading, file);
         }
     }
-    lq_buffer_done(&reading->bytes); /* it can be much larger than a segment */
+    lq_buffer_done(&reading->bytes); /* a snapshot can be much larger than a segment */
     return reading->accepted == reading->files.n ||
            check_snapshot_name(reading, &reading->files.items[reading->accepted]);
 }
@@ -108,7 +110,7 @@ static bool read_segments(struct reading *reading)
 
 static bool is_obsolete(const struct reading *reading, size_t i)
 {
-    bool is_old = i > reading->accepted + 1; /* they stand newest first */
+    bool is_old = i > reading->accepted + 1; /* snapshots are sorted newest first */
     const struct lq_datadir_file *file = &reading->files.items[i];
     return file->kind == LQ_DATADIR_IS_UNFINISHED ||
            (file->kind == LQ_DATADIR_IS_SNAPSHOT && is_old);
@@ -121,7 +123,7 @@ static bool clean_up(struct reading *reading)
         const char *name = reading->files.items[i].name;
         int error = is_obsolete(reading, i) ? lq_file_remove(reading->dir->fd, name) : 0;
         if (lq_file_is_no_space(error)) {
-            continue; /* a leftover does no harm, and the next start tries again */
+            continue; /* a leftover file is harmless, and the next start tries again */
         }
         if (error != 0) {
             return lq_datadir_fail_file(reading->dir, name, "remove", error);
@@ -131,7 +133,7 @@ static bool clean_up(struct reading *reading)
     return n_removed == 0 || sync_directory(reading);
 }
 
-/* What the recovery found, with the file that it is about. */
+/* Stores the recovery's message in dir->text, prefixed with the path of the affected file. */
 static void report_fault(struct lq_datadir *dir, const struct lq_recovery *recovery)
 {
     uint64_t number = lq_recovery_fault_segment(recovery);

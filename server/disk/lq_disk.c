@@ -1,8 +1,9 @@
-/* Life of a disk: start makes three threads, one per lane; effects go in and answers come out until
- * stop, which joins the threads; the memory is freed when the loop has closed the handle.
+/* Starts and stops the three I/O workers, submits effects to them and collects their results.
+ * Stopping joins the threads, and the memory is freed once the loop has closed the handle.
  *
- * Failure: the first lane whose write or sync fails sets has_failed and appends FAILED to the
- * finished operations. What was finished before is still answered, what comes after is not. */
+ * The first worker whose write or sync fails sets has_failed and appends LQ_DISK_FAILED to the
+ * finished list. Operations that finished earlier still report their results, but later ones do
+ * not. */
 #include "lq_disk.h"
 
 #include "lq_check.h"
@@ -35,7 +36,7 @@ static void free_all(struct lq_list *ops)
     }
 }
 
-/* Journal writes need no memory of their own, so their operations go round. */
+/* Reuses an operation from the free list if possible, so that journal writes allocate no memory. */
 static struct lq_disk_op *new_op(struct lq_disk *disk, const struct lq_effect *effect)
 {
     struct lq_list *link = lq_list_take(&disk->free);
@@ -120,7 +121,7 @@ static struct lq_disk_worker *worker_for(struct lq_disk *disk, enum lq_effect_ki
     LQ_BUG("not an effect of the disk");
 }
 
-/* How long the incoming snapshot's file will be, for the room that a LOAD of it needs. */
+/* Tracks the size of the incoming snapshot, which SNAPSHOT_LOAD needs for its buffer. */
 static void follow_incoming(struct lq_disk *disk, const struct lq_effect *effect)
 {
     uint64_t end = effect->offset + effect->len;
@@ -132,7 +133,7 @@ static void follow_incoming(struct lq_disk *disk, const struct lq_effect *effect
 static void add_to_journal(struct lq_disk *disk, struct lq_disk_op *op)
 {
     bool is_only_op = disk->n_journal_ops++ == 0;
-    if (!is_only_op) { /* no replica does that; but the order of a lane is promised */
+    if (!is_only_op) { /* the replica never overlaps these, but lq_disk.h guarantees their order */
         lq_disk_uring_wait(disk);
     }
     if (!is_only_op || disk->ring == NULL || op->effect.kind != LQ_EFFECT_WRITE ||
@@ -167,7 +168,7 @@ void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect)
     lq_disk_worker_add(worker, op);
 }
 
-/* ---- Taking. */
+/* ---- Collecting results. */
 
 static void count(struct lq_disk *disk, const struct lq_disk_op *op)
 {
@@ -229,7 +230,7 @@ struct lq_disk_counters lq_disk_counters(struct lq_disk *disk)
 
 /* ---- Start and stop. */
 
-/* The loop only has to turn: whoever runs it takes the answers then. */
+/* Only wakes the loop. The node fetches the results during that iteration. */
 static void on_wake(uv_async_t *async)
 {
     (void)async;
@@ -283,7 +284,7 @@ struct lq_disk *lq_disk_start(uv_loop_t *loop, const struct lq_datadir *dir)
 static void on_closed(uv_handle_t *handle)
 {
     struct lq_disk *disk = handle->data;
-    lq_list_remove(&disk->failure.in_queue); /* part of the disk itself */
+    lq_list_remove(&disk->failure.in_queue); /* embedded in the disk, so it must not be freed */
     free_all(&disk->journal_worker.queue);
     free_all(&disk->files_worker.queue);
     free_all(&disk->snapshots_worker.queue);

@@ -1,15 +1,15 @@
-/* The disk of a running node: carries out the disk effects of a replica (lq_replica.h) on threads
- * of its own, and tells when they are done. In the order of their submission within each lane;
- * lanes do not wait for each other:
+/* Disk I/O for a running node. Executes the disk effects of a replica (lq_replica.h) on three
+ * worker threads and reports their results. Each worker executes its effects in submission order
+ * and never waits for another worker:
  *
- *   journal     SEGMENT, WRITE
+ *   journal     SEGMENT, WRITE   (the journal is the write-ahead log)
  *   files       ALLOCATE, DELETE
- *   snapshots   all of SNAPSHOT_*
+ *   snapshots   SNAPSHOT_*
  *
- * An answer is given only when what it stands for is durable, directories included. A write or a
- * sync that failed is never tried again, since the page cache can't be trusted after it: FAILED is
- * the last answer, and the node stops. A full disk (ENOSPC, EDQUOT) is the exception: ALLOCATE and
- * snapshot writes report it in their answer; journal writes and removals wait for space. */
+ * A result is reported only once the change is durable, including directory entries. A failed write
+ * or sync is never retried, because the page cache cannot be trusted afterwards: LQ_DISK_FAILED is
+ * the last result, and the node stops. A full disk (ENOSPC, EDQUOT) is the exception. ALLOCATE and
+ * snapshot writes report it in their result, while journal writes and removals wait for space. */
 #ifndef LQ_DISK_H
 #define LQ_DISK_H
 
@@ -26,15 +26,15 @@ struct lq_disk;
 
 enum lq_disk_result_kind {
     LQ_DISK_ALLOCATED,
-    LQ_DISK_NO_ROOM, /* for ALLOCATE */
+    LQ_DISK_NO_ROOM, /* ALLOCATE found the disk full */
     LQ_DISK_SEGMENT_READY,
     LQ_DISK_WRITTEN,
     LQ_DISK_DELETED,
-    LQ_DISK_SNAPSHOT_FINISHED, /* is_incoming */
-    LQ_DISK_SNAPSHOT_FAILED,   /* is_incoming: no room */
-    LQ_DISK_SNAPSHOT_LOADED,   /* bytes: the whole file; restored: what it holds */
-    LQ_DISK_SNAPSHOT_READ,     /* offset, bytes; len 0: it could not be read */
-    LQ_DISK_FAILED,            /* text; nothing follows */
+    LQ_DISK_SNAPSHOT_FINISHED, /* sets `is_incoming` */
+    LQ_DISK_SNAPSHOT_FAILED,   /* the disk is full; sets `is_incoming` */
+    LQ_DISK_SNAPSHOT_LOADED,   /* `bytes` is the whole file, `restored` its decoded state */
+    LQ_DISK_SNAPSHOT_READ,     /* sets `offset` and `bytes`; `len` is 0 if the read failed */
+    LQ_DISK_FAILED,            /* sets `text`; no further results follow */
 };
 
 struct lq_disk_answer {
@@ -43,44 +43,45 @@ struct lq_disk_answer {
     uint64_t offset;
     const uint8_t *bytes; /* valid until the next lq_disk_take */
     size_t len;
-    struct lq_snapshot_load *restored; /* until then, too, but for what is taken out of it */
+    struct lq_snapshot_load *restored; /* same lifetime, except for parts moved out of it */
     const char *text;
 };
 
-/* What it did since the start, for status and measurements. */
+/* Statistics since startup, for the status and metrics. */
 struct lq_disk_counters {
-    uint64_t writes, bytes;       /* of the journal */
-    uint64_t last_us, longest_us; /* of one journal write, until durable */
-    uint64_t free_bytes;          /* of the file system, looked at now */
-    struct lq_histogram times;    /* of journal writes */
+    uint64_t writes, bytes;       /* journal writes and their total size */
+    uint64_t last_us, longest_us; /* latency of one journal write, until it is durable */
+    uint64_t free_bytes;          /* free space in the file system at the time of the call */
+    struct lq_histogram times;    /* journal write latencies */
 };
 
-/* Starts the threads. `dir` must stay open as long; the loop is woken up whenever an answer is
- * there to be taken. Logs and returns NULL if a thread cannot be created. */
+/* Starts the worker threads. `dir` must stay open while they run. The loop is woken whenever a
+ * result is available. Logs and returns NULL if a thread cannot be created. */
 struct lq_disk *lq_disk_start(uv_loop_t *loop, const struct lq_datadir *dir);
 
-/* Before the first effect: has the journal written through io_uring, where that can be. The log says
- * whether it is. */
+/* Enables io_uring for journal writes where it is available; the log reports which method is used.
+ * Call this before submitting the first effect. */
 void lq_disk_use_ring(struct lq_disk *disk);
 
-/* Takes a disk effect: one from ALLOCATE to DELETE, or SNAPSHOT_*. Bytes of a WRITE or SEGMENT stay
- * the replica's and unchanged until its answer; others are copied. */
+/* Submits a disk effect (ALLOCATE to DELETE, or SNAPSHOT_*). The replica keeps ownership of the
+ * bytes of a WRITE or SEGMENT and must not change them until the result arrives. Other bytes are
+ * copied. */
 void lq_disk_submit(struct lq_disk *disk, const struct lq_effect *effect);
 
-/* Fills the next answer, or returns false. */
+/* Fetches the next result. Returns false if there is none. */
 bool lq_disk_take(struct lq_disk *disk, struct lq_disk_answer *ret_result);
 
-/* Whether an effect is blocked by a full disk. The loop is woken up when this changes. */
+/* Returns whether an effect is blocked by a full disk. The loop is woken when this changes. */
 bool lq_disk_is_waiting_for_space(const struct lq_disk *disk);
 
 struct lq_disk_counters lq_disk_counters(struct lq_disk *disk);
 
-/* The name of a thread that is still at the piece of work which it had when this last returned
- * NULL; NULL: there is none. Never waits. */
+/* Returns the name of a worker that is still on the same operation as when this function last
+ * returned NULL, or NULL if no worker is stalled. Never blocks. */
 const char *lq_disk_stalled(struct lq_disk *disk);
 
-/* Waits for what is in progress, drops what is queued behind it, ends the threads and closes the
- * handle of the loop, which has to run once more. The memory is freed from there. */
+/* Waits for operations in progress, drops queued ones, joins the threads and closes the libuv
+ * handle. The memory is freed in the next event loop iteration, so the loop must run once more. */
 void lq_disk_stop(struct lq_disk *disk);
 
 #endif

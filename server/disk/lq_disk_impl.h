@@ -1,9 +1,9 @@
-/* Inside of the running disk; lq_disk*.c share it, nobody else includes it.
+/* Internal declarations for disk I/O, private to lq_disk*.c.
  *
- * Life of an operation: submit makes it out of an effect and appends it to a lane's queue; the
- * lane's thread takes it out, carries it out, notes what came of it and appends it to the finished
- * ones; take hands its answer to the loop, and makes it free at the next call. So all memory is
- * taken and given back by the loop's thread, and an operation belongs to one thread at any time. */
+ * lq_disk_submit creates an operation from an effect and appends it to a worker's queue. The worker
+ * executes the operation, records the result and appends it to the finished list. lq_disk_take
+ * returns the result to the loop, and recycles the operation on its next call. Operations are thus
+ * allocated and freed by the loop's thread, and only one thread owns an operation at a time. */
 #ifndef LQ_DISK_IMPL_H
 #define LQ_DISK_IMPL_H
 
@@ -13,24 +13,25 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-/* Large files are written and made durable in pieces of this size, so that the journal's next write
- * does not wait long behind one. */
+/* Large files are written and synced in chunks of this size, so that they do not delay the next
+ * journal write for long. */
 #define LQ_DISK_CHUNK ((size_t)256 << 10)
 
-/* Names of a file that is to become a segment: while it is filled, and once it is complete. */
+/* Names of the spare file (the preallocated next segment) while it is being filled, and once it is
+ * complete. */
 #define LQ_DISK_SPARE_FILLING "spare-making.tmp"
 #define LQ_DISK_SPARE_READY   "spare-ready.tmp"
 
-/* Batches that a node writes after its start before the next segment is made. */
+/* Number of batches that a node writes after startup before it preallocates the next segment. */
 #define LQ_DISK_WARMUP_WRITES 256
 
 struct lq_disk_op {
-    struct lq_list in_queue; /* a lane's, or of the finished or the free ones */
-    struct lq_effect effect; /* its `bytes` are not used */
-    uint8_t *bytes;          /* own: what is to be written, or room for what is read */
+    struct lq_list in_queue; /* in a worker's queue, the finished list or the free list */
+    struct lq_effect effect; /* `effect.bytes` is not used */
+    uint8_t *bytes;          /* owned: the data to write, or the buffer to read into */
     size_t room;
-    /* what came of it */
-    bool has_result; /* else it is only to be freed */
+    /* The outcome. */
+    bool has_result; /* if false, the operation is only recycled */
     struct lq_disk_answer result;
     uint64_t took_us;
 };
@@ -39,41 +40,43 @@ struct lq_disk_worker {
     struct lq_disk *disk;
     const char *name;
     void (*execute)(struct lq_disk *disk, struct lq_disk_op *op);
-    /* Does a piece of what nobody waits for, NULL: there is no such thing. Returns how long to
-     * leave the disk alone before the next one; UINT64_MAX: nothing is left. */
+    /* Does one step of background work; NULL if the worker has none. Returns the pause before the
+     * next step in microseconds, or UINT64_MAX if no work is left. */
     uint64_t (*idle)(struct lq_disk *disk);
-    _Atomic uint64_t heartbeat; /* counted before and after each piece of work: odd while at one */
-    uint64_t seen_heartbeat;    /* by lq_disk_stalled, in the loop's thread */
+    _Atomic uint64_t heartbeat; /* incremented before and after each step, so odd while busy */
+    uint64_t seen_heartbeat;    /* as last seen by lq_disk_stalled on the loop's thread */
     atomic_bool is_full;        /* waiting for disk space in lq_disk_worker_retry */
     bool is_started;
     pthread_t thread;
-    pthread_mutex_t mutex; /* guards what follows */
+    pthread_mutex_t mutex; /* guards the fields below */
     pthread_cond_t wake;
     struct lq_list queue;
-    bool is_poked; /* idle is to look again */
+    bool is_poked; /* `idle` should be called again */
 };
 
-/* Of the journal's thread, or of the ring while that has nothing to do: the segment that is written now. */
+/* The segment that is being written. Owned by the journal worker, or by the io_uring path while
+ * that worker is idle. */
 struct lq_disk_journal {
-    int fd;                 /* -1: none yet */
-    uint64_t number, bytes; /* of the open segment */
-    uint64_t n_writes;      /* into it, since it was opened to go on with it */
-    bool is_spare_due;      /* the next one is not being made yet */
+    int fd;                 /* -1 if no segment is open yet */
+    uint64_t number, bytes; /* number and size of the open segment */
+    uint64_t n_writes;      /* writes since an existing segment was reopened */
+    bool is_spare_due;      /* the next segment has not been requested yet */
     bool is_plain;          /* see lq_file_write_durable */
 };
 
-/* Of the files' thread: the file that becomes the next segment. */
+/* The spare file, which becomes the next segment. Owned by the files worker. */
 struct lq_disk_spare {
-    int fd;             /* of the one that is being filled, -1: none is */
-    uint64_t len, done; /* of it, or of the complete one */
+    int fd;             /* open while the file is being filled; otherwise -1 */
+    uint64_t len, done; /* target size and bytes written so far */
     bool is_ready;
 };
 
-/* Of the snapshots' thread: a file that is being written, the own one or the incoming one. */
+/* A partially written snapshot, either this node's own or an incoming one. Owned by the snapshots
+ * worker. */
 struct lq_disk_part {
-    int fd; /* -1: none */
+    int fd; /* -1 if no file is open */
     struct lq_snapshot_name name;
-    bool is_out_of_space; /* the rest is ignored until it is begun anew */
+    bool is_out_of_space; /* further writes are ignored until the snapshot restarts */
     uint64_t n_unsynced;  /* bytes written since the last sync */
 };
 
@@ -82,92 +85,95 @@ struct lq_disk {
     uv_async_t async;
     struct lq_disk_worker journal_worker, files_worker, snapshots_worker;
     struct lq_disk_journal journal;
-    struct lq_disk_uring *ring; /* NULL: it has none */
+    struct lq_disk_uring *ring; /* NULL without io_uring */
     struct lq_disk_spare spare;
-    struct lq_disk_part parts[2]; /* by is_incoming */
+    struct lq_disk_part parts[2]; /* indexed by is_incoming */
     struct {
-        int fd; /* of the finished file that was read last, -1: none */
+        int fd; /* the most recently read finished snapshot, or -1 */
         struct lq_snapshot_name name;
     } reading;
-    uint8_t *zeros;          /* LQ_DISK_SLICE of them */
-    _Atomic uint64_t wanted; /* size of a spare file to be made ahead; 0: none */
+    uint8_t *zeros;          /* a buffer of LQ_DISK_CHUNK zero bytes */
+    _Atomic uint64_t wanted; /* size of the spare file to preallocate, or 0 */
     atomic_bool is_stopping, has_failed;
 
-    pthread_mutex_t mutex; /* guards the next three */
+    pthread_mutex_t mutex; /* guards the next three fields */
     struct lq_list finished;
-    struct lq_disk_op failure; /* the last answer of all, once has_failed */
+    struct lq_disk_op failure; /* the final result, once has_failed is set */
     char text[LQ_DATADIR_TEXT];
 
-    /* the loop's thread */
+    /* Used only by the loop's thread. */
     struct lq_list free;
-    struct lq_disk_op *taken; /* whose answer was handed out last */
-    size_t n_journal_ops;     /* submitted, and not taken back yet */
-    bool is_over;             /* FAILED was taken */
+    struct lq_disk_op *taken; /* the operation whose result was returned last */
+    size_t n_journal_ops;     /* journal operations whose result has not been fetched yet */
+    bool is_over;             /* LQ_DISK_FAILED has been returned */
     struct lq_disk_counters counters;
-    uint64_t incoming_len; /* of the incoming snapshot's file, once all that was submitted is
-                              written */
+    uint64_t incoming_len; /* size of the incoming snapshot once all submitted writes are done */
 };
 
 /* ---- lq_disk_worker.c: threads and queues. */
 
-/* Returns 0, or the errno of pthread_create. The lane must be joined in either case. */
+/* Starts the worker's thread. Returns 0 or an errno. In both cases, the worker must be joined. */
 int lq_disk_worker_start(struct lq_disk_worker *worker);
 void lq_disk_worker_add(struct lq_disk_worker *worker, struct lq_disk_op *op);
 
-/* Lets the lane look whether there is something to be done while it is idle. */
+/* Wakes the worker to check for background work. */
 void lq_disk_worker_poke(struct lq_disk_worker *worker);
 
-/* Decides whether the lane's thread repeats a call that returned `error` (0 for success). If the
- * disk is full, reports that to the loop, sleeps and returns true, unless the disk is stopping.
- * Only for calls that redo all of their work, never for a bare sync (docs/decisions/0016). */
+/* Decides whether the worker should repeat a call that returned `error` (0 for success). If the
+ * disk is full, reports that to the loop, sleeps and returns true, unless the disk is stopping. Use
+ * this only for calls that redo all of their work, never for a bare sync (docs/decisions/0016). */
 bool lq_disk_worker_retry(struct lq_disk_worker *worker, int error);
 
-/* Removes a file, waiting for space if a copy-on-write file system needs some. 0, or an errno. */
+/* Removes a file, waiting for space if a copy-on-write file system needs some. Returns 0 or an
+ * errno. */
 int lq_disk_worker_remove(struct lq_disk_worker *worker, const char *name);
 
-/* Waits until the thread has ended; disk->is_stopping is set already. */
+/* Waits for the worker's thread to exit. disk->is_stopping must already be set. */
 void lq_disk_worker_join(struct lq_disk_worker *worker);
 
 /* ---- lq_disk.c. */
 
-/* Appends an operation to the finished ones and wakes the loop. */
+/* Appends an operation to the finished list and wakes the loop. */
 void lq_disk_finish(struct lq_disk *disk, struct lq_disk_op *op);
 
-/* The same in the loop, which is awake. */
+/* Like lq_disk_finish, without the wakeup, for callers on the loop's thread. */
 void lq_disk_finish_on_loop(struct lq_disk *disk, struct lq_disk_op *op);
 
-/* Notes the answer of an operation. */
+/* Records the result of an operation. */
 void lq_disk_set_result(struct lq_disk_op *op, enum lq_disk_result_kind kind);
 
-/* The end: FAILED becomes the last answer, unless it is already. Says what could not be done with
- * which file. */
+/* Reports a fatal error: the action `what` failed on the file `name`. The first call queues
+ * LQ_DISK_FAILED as the final result, and later calls do nothing. */
 void lq_disk_fail(struct lq_disk *disk, const char *name, const char *what, int error);
 
-/* ---- lq_disk_journal.c, lq_disk_prealloc.c, lq_disk_snapshots.c: what each thread does. */
+/* ---- lq_disk_journal.c, lq_disk_prealloc.c, lq_disk_snapshots.c: the three workers. */
 
 void lq_disk_journal_execute(struct lq_disk *disk, struct lq_disk_op *op);
 void lq_disk_files_execute(struct lq_disk *disk, struct lq_disk_op *op);
 void lq_disk_snapshots_execute(struct lq_disk *disk, struct lq_disk_op *op);
 
-/* A WRITE that began then is durable. */
+/* Completes a WRITE that started at `start_us` and is now durable. */
 void lq_disk_journal_written(struct lq_disk *disk, struct lq_disk_op *op, uint64_t start_us);
 
-/* Makes a spare file ahead of its time, if one is wanted. */
+/* Does one step of preallocating the spare file, if one was requested. */
 uint64_t lq_disk_spare_idle(struct lq_disk *disk);
 
-/* ---- lq_disk_uring.c. But for the write, each does nothing without a ring. */
+/* ---- lq_disk_uring.c. Without io_uring, all functions but lq_disk_uring_write are no-ops. */
 
-/* The journal's thread has written the open segment up to `end`. */
+/* Prepares the next io_uring write, after the journal worker has written the open segment up to
+ * `end`. */
 void lq_disk_uring_prepare(struct lq_disk *disk, uint64_t end);
 
-/* Begins a WRITE while the journal's lane has nothing else. False: it is for the thread. */
+/* Starts a WRITE while the journal worker is idle. Returns false if the worker must do this write
+ * instead. */
 bool lq_disk_uring_write(struct lq_disk *disk, struct lq_disk_op *op);
 
-/* Finishes that write if it is over; or once it is. */
+/* These functions finish the write in flight: the first only if it has completed, the second by
+ * waiting for it. */
 void lq_disk_uring_poll(struct lq_disk *disk);
 void lq_disk_uring_wait(struct lq_disk *disk);
 
-/* After the wait, and the end of the journal's thread. */
+/* Closes the io_uring. Call this after lq_disk_uring_wait and after joining the journal worker. */
 void lq_disk_uring_close(struct lq_disk *disk);
 
 #endif

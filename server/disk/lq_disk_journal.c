@@ -1,5 +1,5 @@
-/* The journal's lane. The file that is written stays open from one batch to the next, until its
- * successor was begun and it was sealed. */
+/* The journal worker. The current segment stays open between batches, until the next segment has
+ * been started and the current one sealed. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_datadir_impl.h"
@@ -9,7 +9,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-/* The segment after the open one will be wanted, as large as this one. */
+/* Asks the files worker to preallocate the next segment, with the same size as the open one. */
 static void request_spare(struct lq_disk *disk)
 {
     disk->journal.is_spare_due = false;
@@ -19,8 +19,8 @@ static void request_spare(struct lq_disk *disk)
     }
 }
 
-/* A node that has just started has more urgent things to do with the disk than to fill a file with
- * zeros, unless the one that it has is nearly full. */
+/* Requests the spare file after the warmup, or earlier if the open segment is nearly full. A node
+ * that has just started has more urgent I/O than filling a file with zeros. */
 static void request_spare_if_due(struct lq_disk *disk, uint64_t end)
 {
     struct lq_disk_journal *journal = &disk->journal;
@@ -37,7 +37,8 @@ static uint64_t size_of(int fd)
     return fstat(fd, &status) == 0 && status.st_size > 0 ? (uint64_t)status.st_size : 0;
 }
 
-/* On a copy-on-write file system even an overwrite needs space. */
+/* Writes durably, and waits for space if the disk is full. On a copy-on-write file system, even an
+ * overwrite needs space. */
 static int write_durable(struct lq_disk *disk, int fd, const struct lq_journal_write *write)
 {
     int error;
@@ -96,7 +97,7 @@ static void write_batch(struct lq_disk *disk, struct lq_disk_op *op)
 
 /* ---- SEGMENT. */
 
-/* The header, durable, then the name, durable. */
+/* Durably writes the header to the spare file, then renames the file and syncs the directory. */
 static bool begin_segment(struct lq_disk *disk, const struct lq_journal_write *header, int *ret_fd)
 {
     char name[LQ_DATADIR_NAME];
@@ -125,7 +126,7 @@ static bool begin_segment(struct lq_disk *disk, const struct lq_journal_write *h
     return error == 0;
 }
 
-/* The last sector of the segment before, which is usually the open one. */
+/* Writes the seal into the last sector of the previous segment, which is usually still open. */
 static bool seal_segment(struct lq_disk *disk, const struct lq_journal_write *seal)
 {
     bool is_open = disk->journal.fd >= 0 && disk->journal.number == seal->number;

@@ -1,12 +1,13 @@
-/* The files' lane: segments to come, and old ones that go.
+/* The files worker, which preallocates segments and removes old ones.
  *
- * A file is really filled with zeros: where room was only reserved, each write would have to change
- * the file system's books as well. That takes a while, in slices so that the journal's writes do
- * not wait behind it. So that the journal never waits for a whole file, the next one is made ahead
- * of its time, when the one before was taken, at half of the disk's speed; ALLOCATE then finds it,
- * or does the rest at full speed.
+ * A new segment is filled with real zeros, because with space that is only reserved, every journal
+ * write would also update file system metadata. Filling takes a while and is done in chunks, so
+ * that it does not delay journal writes. It starts in the background as soon as the previous spare
+ * file is used, and takes half of the disk's time. ALLOCATE then finds the file ready, or finishes
+ * it at full speed.
  *
- * A file that is made ahead and finds no room is given up and not asked about: ALLOCATE will. */
+ * If background filling runs out of space, the file is silently discarded. The next ALLOCATE tries
+ * again and reports a full disk. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_datadir_impl.h"
@@ -16,7 +17,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
-/* ---- Making a spare file. */
+/* ---- Creating the spare file. */
 
 static void discard_spare(struct lq_disk *disk)
 {
@@ -36,7 +37,7 @@ static int begin(struct lq_disk *disk, uint64_t len)
     return error != 0 ? error : lq_file_reserve(spare->fd, len);
 }
 
-/* Complete: durable as to its size and place, and out of the way of the next one. */
+/* Syncs the filled file, including its size and block allocation, closes it and marks it ready. */
 static int complete(struct lq_disk *disk)
 {
     struct lq_disk_spare *spare = &disk->spare;
@@ -46,7 +47,7 @@ static int complete(struct lq_disk *disk)
     return error;
 }
 
-/* Writes one slice; the file is ready, or a little longer. */
+/* Writes one chunk of zeros, and completes the file after the last chunk. */
 static int grow(struct lq_disk *disk)
 {
     struct lq_disk_spare *spare = &disk->spare;
@@ -60,7 +61,7 @@ static int grow(struct lq_disk *disk)
     return error != 0 || spare->done < spare->len ? error : complete(disk);
 }
 
-/* One step on the way to a spare file of that size. */
+/* Does the next step toward a spare file of `len` bytes. */
 static int step(struct lq_disk *disk, uint64_t len)
 {
     const struct lq_disk_spare *spare = &disk->spare;
@@ -72,7 +73,8 @@ static bool is_spare_ready(const struct lq_disk *disk, uint64_t len)
     return disk->spare.is_ready && disk->spare.len == len;
 }
 
-/* True: there is no room, and the file is given up. Other errors are the end. */
+/* If `error` means a full disk, discards the spare file and returns true. Any other error is fatal.
+ */
 static bool handle_error(struct lq_disk *disk, int error)
 {
     if (lq_file_is_no_space(error)) {

@@ -1,9 +1,11 @@
-/* The snapshots' lane. There are at most two files in the making, one of the node's own state and
- * one that a leader sends, each under a temporary name; and one finished file that is being read.
+/* The snapshots worker. At most two snapshots are being written at a time, each under a temporary
+ * name: one of this node's own state, and one received from the leader. One finished snapshot may
+ * also be open for reading.
  *
- * Life of a file in the making: a WRITE at offset 0 begins it, WRITEs fill it, FINISH makes it
- * durable and renames it, DROP removes it. Without room: it is removed, FAILED is told once, and
- * all but a new beginning and DROP passes it by. */
+ * A WRITE at offset 0 starts a partial file, and further WRITEs fill it. FINISH syncs and renames
+ * the file, and DROP removes it. If the disk is full, the file is removed and
+ * LQ_DISK_SNAPSHOT_FAILED is reported once. WRITE and FINISH are then ignored until the next WRITE
+ * at offset 0. */
 #include "lq_check.h"
 #include "lq_datadir_impl.h"
 #include "lq_disk_impl.h"
@@ -30,9 +32,10 @@ static bool is_same(const struct lq_snapshot_name *a, const struct lq_snapshot_n
     return a->index == b->index && a->term == b->term;
 }
 
-/* ---- The file in the making. */
+/* ---- Partial files. */
 
-/* The answer to an operation that failed with `error`: there is no room, or the disk is given up. */
+/* Handles a failed operation. A full disk fails only this snapshot, and any other error is fatal.
+ */
 static void report_error(struct lq_disk *disk, struct lq_disk_op *op, const char *what, int error)
 {
     struct lq_disk_part *part = &disk->parts[op->effect.snapshot.is_incoming];
@@ -48,7 +51,8 @@ static void report_error(struct lq_disk *disk, struct lq_disk_op *op, const char
     lq_disk_set_result(op, LQ_DISK_SNAPSHOT_FAILED);
 }
 
-/* Begins it anew; one of another name that was not dropped would never be finished. */
+/* Starts a new partial file. Removes any previous one with a different name, which would never be
+ * finished. */
 static int begin(struct lq_disk *disk, struct lq_disk_part *part,
                  const struct lq_snapshot_name *snapshot)
 {
@@ -63,8 +67,8 @@ static int begin(struct lq_disk *disk, struct lq_disk_part *part,
     return lq_file_open(disk->dir->fd, name, O_RDWR | O_CREAT | O_TRUNC, &part->fd);
 }
 
-/* Now and then what was written is made durable, so that it does not come all at once at the end
- * and keep the journal waiting. */
+/* Syncs after every LQ_DISK_CHUNK bytes, so that one large sync at the end does not stall the
+ * journal. */
 static int sync_often(struct lq_disk_part *part, size_t len)
 {
     part->n_unsynced += len;
@@ -151,7 +155,7 @@ static void drop_part(struct lq_disk *disk, struct lq_disk_op *op)
 
 /* ---- Finished files. */
 
-/* Need not be durable: what comes back after a crash is removed at the next start. */
+/* The removal need not be durable. If the file reappears after a crash, startup removes it. */
 static void delete_finished(struct lq_disk *disk, struct lq_disk_op *op)
 {
     const struct lq_snapshot_name *snapshot = &op->effect.snapshot;
@@ -173,7 +177,8 @@ static int open_finished(struct lq_disk *disk, const struct lq_snapshot_name *sn
     return lq_file_open(disk->dir->fd, name, O_RDONLY, &disk->reading.fd);
 }
 
-/* What can't be read is told as nothing: the peer gets another snapshot, or this one later. */
+/* Reads part of a finished snapshot. A failed read returns 0 bytes; the peer then gets another
+ * snapshot, or this one later. */
 static void read_finished(struct lq_disk *disk, struct lq_disk_op *op)
 {
     size_t len = 0;
@@ -187,7 +192,8 @@ static void read_finished(struct lq_disk *disk, struct lq_disk_op *op)
     op->result.len = error == 0 ? len : 0;
 }
 
-/* The same for a file in the making, which is to be verified; the thread does that, too. */
+/* Reads a whole partial file, and verifies and decodes it on this thread. A failed read returns 0
+ * bytes. */
 static void load_part(struct lq_disk *disk, struct lq_disk_op *op)
 {
     const struct lq_disk_part *part = &disk->parts[op->effect.snapshot.is_incoming];

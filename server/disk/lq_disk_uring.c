@@ -1,12 +1,13 @@
-/* Journal writes without a thread: the loop hands them to io_uring, past the page cache, and finds
- * their end by its own poll (docs/decisions/0028).
+/* Journal writes through io_uring. The event loop submits direct writes, which bypass the page
+ * cache, and polls for their completion, so no thread is involved (docs/decisions/0028).
  *
- * The journal's thread keeps what is rare: a change of segments, the first write of a start, a batch
- * that is huge or reaches a segment's last block. After each of these it prepares the ring's next
- * write. The two never work at the same time, so what is in disk->journal belongs to whoever does.
+ * The journal worker still handles the rare cases: switching segments, the first write after
+ * startup, and a batch that is very large or reaches the segment's last block. After each of these,
+ * the worker prepares the next io_uring write. The worker and io_uring are never active at the same
+ * time, so disk->journal belongs to whichever is active.
  *
- * Whole blocks are written: ahead of the batch stands what its first block holds already, behind it
- * the zeros that are there. The page cache would send the disk the same. */
+ * Writes cover whole blocks. A batch is preceded by the existing contents of its first block and
+ * followed by the zeros that are already on disk. The page cache would write the same bytes. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_datadir_impl.h"
@@ -28,13 +29,13 @@
 struct lq_disk_uring {
     struct io_uring uring;
     uv_poll_t poll;
-    int fd;               /* of the open segment, direct; -1: none */
-    uint64_t number, end; /* of that segment, and of what was written to it */
-    uint8_t *blocks;      /* WRITE_MAX bytes; they begin with the block in which `end` lies */
-    const char *unusable; /* why the ring can't be used; NULL: it can */
+    int fd;               /* the open segment, with O_DIRECT; -1 if none */
+    uint64_t number, end; /* the segment's number and the end of its written data */
+    uint8_t *blocks;      /* WRITE_MAX bytes, starting with the block that contains `end` */
+    const char *unusable; /* why io_uring cannot be used; NULL if it can */
     int error;
     bool is_logged, is_given_up;
-    struct lq_disk_op *op; /* in flight; NULL: none */
+    struct lq_disk_op *op; /* the write in flight, or NULL */
     size_t len;
     uint64_t start_us;
 };
@@ -45,10 +46,11 @@ static void log_fallback(const char *unusable, int error)
            LQ_TEXT("reason", strerror(error)));
 }
 
-/* ---- In the journal's thread. */
+/* ---- Called on the journal worker's thread. */
 
-/* A write may outlive a process that is killed. It keeps this file open, and so its lock, for which
- * the next start waits before it reads. */
+/* Opens and locks the segment for direct writes. A write in flight can outlive a killed process.
+ * That write keeps the file open and therefore locked, and the next start waits for the lock before
+ * reading. */
 static int open_direct(struct lq_disk *disk, struct lq_disk_uring *ring)
 {
     char name[LQ_DATADIR_NAME];
@@ -84,11 +86,12 @@ void lq_disk_uring_prepare(struct lq_disk *disk, uint64_t end)
         lq_file_close(&ring->fd);
         return;
     }
-    /* A page in the way would send the write to a thread of the kernel. */
+    /* Drop cached pages, which would make the kernel hand the write to one of its worker threads.
+     */
     (void)posix_fadvise(ring->fd, 0, 0, POSIX_FADV_DONTNEED);
 }
 
-/* ---- In the loop. */
+/* ---- Called on the event loop. */
 
 static bool is_usable(struct lq_disk_uring *ring)
 {
@@ -118,7 +121,7 @@ bool lq_disk_uring_write(struct lq_disk *disk, struct lq_disk_op *op)
     io_uring_prep_write(entry, ring->fd, ring->blocks, (unsigned)len, write->offset - head);
     ring->start_us = lq_clock_us();
     n = io_uring_submit(&ring->uring);
-    if (n != 1) { /* for good, since the entry is still in the ring */
+    if (n != 1) { /* stop using io_uring permanently, because the entry is still queued */
         ring->unusable = "io_uring takes no write";
         ring->error = -n;
         return false;
@@ -144,13 +147,14 @@ static void finish_write(struct lq_disk *disk, struct lq_disk_op *op)
     }
 }
 
-/* No fault of the disk: the kernel is too old, wants another alignment, or can have no thread. */
+/* Returns whether io_uring rejected the write for a reason other than the disk: the kernel is too
+ * old, requires another alignment, or cannot create a worker thread. */
 static bool is_unsupported(int result)
 {
     return result == -EINVAL || result == -EOPNOTSUPP || result == -EAGAIN || result == -ECANCELED;
 }
 
-/* A direct write is short when space runs out in the middle. An I/O error fails all of it. */
+/* A direct write is short when space runs out in the middle. An I/O error fails the whole write. */
 static bool is_out_of_space(const struct lq_disk_uring *ring, int result)
 {
     return lq_file_is_no_space(-result) || (result > 0 && result < (int)ring->len);
@@ -201,7 +205,7 @@ void lq_disk_uring_wait(struct lq_disk *disk)
     }
 }
 
-/* ---- Beginning and end. */
+/* ---- Setup and teardown. */
 
 static void on_ready(uv_poll_t *poll, int status, int events)
 {

@@ -1,6 +1,7 @@
-/* Life of a lane: a thread that sleeps until its queue holds something, carries out one operation
- * after the other, and ends when the disk stops; then it finishes what it is at and leaves the rest
- * in the queue. After a failure of any lane the operations are passed on without being touched. */
+/* An I/O worker is a thread that executes the operations in its queue in order, and sleeps when the
+ * queue is empty. When the disk stops, the worker finishes its current operation and leaves the
+ * rest queued. After a failure in any worker, operations are passed to the finished list without
+ * being executed. */
 #include "lq_check.h"
 #include "lq_disk_impl.h"
 #include "lq_file.h"
@@ -30,7 +31,7 @@ static bool should_wake(const struct lq_disk_worker *worker)
     return worker->is_poked || !lq_list_is_empty(&worker->queue) || worker->disk->is_stopping;
 }
 
-/* Called with the mutex held. */
+/* Sleeps for `us` microseconds or until woken. The mutex must be held. */
 static void sleep_for(struct lq_disk_worker *worker, uint64_t us)
 {
     struct timespec at;
@@ -46,7 +47,8 @@ static void sleep_for(struct lq_disk_worker *worker, uint64_t us)
     }
 }
 
-/* The next operation; NULL: the lane ends. */
+/* Waits for the next operation, doing background work meanwhile. Returns NULL when the disk stops.
+ */
 static struct lq_disk_op *next(struct lq_disk_worker *worker)
 {
     struct lq_list *link = NULL;
@@ -105,7 +107,8 @@ void lq_disk_worker_add(struct lq_disk_worker *worker, struct lq_disk_op *op)
     LQ_CHECK(pthread_mutex_lock(&worker->mutex) == 0);
     lq_list_append(&worker->queue, &op->in_queue);
     LQ_CHECK(pthread_mutex_unlock(&worker->mutex) == 0);
-    LQ_CHECK(pthread_cond_signal(&worker->wake) == 0); /* it finds the mutex free when it wakes */
+    /* after unlocking, so the worker finds the mutex free */
+    LQ_CHECK(pthread_cond_signal(&worker->wake) == 0);
 }
 
 void lq_disk_worker_poke(struct lq_disk_worker *worker)
@@ -128,7 +131,7 @@ bool lq_disk_worker_retry(struct lq_disk_worker *worker, int error)
         return false;
     }
     at = after_us(LQ_STORE_RETRY_MS * UINT64_C(1000));
-    worker->heartbeat++; /* the watchdog must not take this wait for a stall */
+    worker->heartbeat++; /* the watchdog must not mistake this wait for a stall */
     LQ_CHECK(pthread_mutex_lock(&worker->mutex) == 0);
     while (!disk->is_stopping && pthread_cond_timedwait(&worker->wake, &worker->mutex, &at) == 0) {
     }

@@ -96,7 +96,7 @@ int lq_file_write_durable(int fd, const uint8_t *bytes, size_t len, uint64_t off
 {
     size_t done = 0;
     while (done < len && !*is_plain) {
-        /* iovec has no room for const; nothing is written through it */
+        /* iov_base is not const, but pwritev2 only reads from it. */
         struct iovec piece = {.iov_base = (void *)(uintptr_t)(bytes + done), .iov_len = len - done};
         ssize_t n = lq_file_calls.pwritev2(fd, &piece, 1, (off_t)(offset + done), RWF_DSYNC);
         if (n < 0 && (errno == EOPNOTSUPP || errno == ENOSYS)) {
@@ -118,7 +118,7 @@ int lq_file_reserve(int fd, uint64_t len)
     return result == 0 || errno == EOPNOTSUPP || errno == ENOSYS ? 0 : errno;
 }
 
-/* A sync that was interrupted has not failed: what it has not done, the next one does. */
+/* EINTR is not a sync failure, so retrying is safe: the next call writes whatever is left. */
 int lq_file_sync(int fd)
 {
     int result;

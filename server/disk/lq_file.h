@@ -1,7 +1,7 @@
-/* Files, done whole: short transfers and interruptions end here. Private to server/disk.
+/* File I/O helpers that retry short transfers and EINTR. Private to server/disk.
  *
- * Each function that can fail returns 0 or the errno value; what it means for the node is for the
- * caller to say. */
+ * Every function that can fail returns 0 or an errno. The caller decides what an error means for
+ * the node. */
 #ifndef LQ_FILE_H
 #define LQ_FILE_H
 
@@ -13,8 +13,7 @@
 #include <sys/types.h>
 #include <sys/uio.h>
 
-/* The system calls that a disk can fail. Tests put others in their place, before any thread
- * runs. */
+/* The system calls that can fail with a disk error. Tests replace them before any thread starts. */
 struct lq_file_calls {
     ssize_t (*pread)(int fd, void *bytes, size_t len, off_t offset);
     ssize_t (*pwrite)(int fd, const void *bytes, size_t len, off_t offset);
@@ -27,43 +26,46 @@ struct lq_file_calls {
 };
 extern struct lq_file_calls lq_file_calls;
 
-/* Whether the error says that there is no room left, which is the one that can pass. */
+/* Returns whether `error` means that the disk is full, the only error that is treated as temporary.
+ */
 bool lq_file_is_no_space(int error);
 
-/* Opens `name` in the directory `dir_fd`; `ret_fd` is the caller's. `flags` as for open(2); never
- * follows a link, never becomes a child's. Made with mode 0600. */
+/* Opens `name` in the directory `dir_fd`, with `flags` as for open(2). The caller owns `ret_fd`.
+ * Never follows a symlink, always sets close-on-exec, and creates files with mode 0600. */
 int lq_file_open(int dir_fd, const char *name, int flags, int *ret_fd);
 
-/* Reads up to `len` bytes; `ret_len` is less only where the file ends. */
+/* Reads up to `len` bytes. `ret_len` is smaller only at the end of the file. */
 int lq_file_read(int fd, uint8_t *bytes, size_t len, uint64_t offset, size_t *ret_len);
 
-/* Reads the whole of a regular file into `bytes`, which is emptied first and keeps its memory;
- * EFBIG above `max` bytes, EINVAL for what is no file. */
+/* Replaces the contents of `bytes` with a whole regular file, reusing the buffer's memory. Returns
+ * EFBIG if the file exceeds `max` bytes, and EINVAL if it is not a regular file. */
 int lq_file_read_all(int fd, uint64_t max, struct lq_buffer *bytes);
 
-/* Writes all of it. */
+/* Writes all `len` bytes. */
 int lq_file_write(int fd, const uint8_t *bytes, size_t len, uint64_t offset);
 
-/* The same, and it is durable, as is whatever is needed to read it back. `*is_plain`: the kernel or
- * file system can't do both in one call; found out by the first call, which begins with false. */
+/* Writes all `len` bytes and syncs them, along with the metadata needed to read them back.
+ * `*is_plain` starts as false. It is set once the kernel or file system turns out to need separate
+ * write and sync calls. */
 int lq_file_write_durable(int fd, const uint8_t *bytes, size_t len, uint64_t offset,
                           bool *is_plain);
 
-/* Reserves `len` bytes from the beginning, where the file system can do that. */
+/* Reserves the first `len` bytes of the file, if the file system supports that. */
 int lq_file_reserve(int fd, uint64_t len);
 
-/* Content and all else of a file or directory; content and size only. */
+/* lq_file_sync syncs the data and all metadata of a file or directory. lq_file_sync_data syncs only
+ * the data and size. */
 int lq_file_sync(int fd);
 int lq_file_sync_data(int fd);
 
-/* Within one directory, which is not made durable. */
+/* Renames a file within one directory. Does not sync the directory. */
 int lq_file_rename(int dir_fd, const char *from, const char *to);
 
-/* 0 also when it was not there. */
+/* Removes a file. A missing file is not an error. */
 int lq_file_remove(int dir_fd, const char *name);
 
-/* Closes a descriptor unless it is -1, and makes it -1. What had to be durable was synced before,
- * so the result does not matter. */
+/* Closes `*fd` unless it is -1, and sets it to -1. Errors are ignored, because anything that must
+ * be durable has already been synced. */
 void lq_file_close(int *fd);
 
 #endif

@@ -34,13 +34,14 @@ static void put(json_t *object, const char *key, json_t *value)
     LQ_CHECK(value != NULL && json_object_set_new(object, key, value) == 0);
 }
 
-/* JSON has no unsigned numbers; none of ours is that large unless the file is no node's. */
+/* Jansson integers are signed, so the value is clamped. Only a corrupt file has numbers that large.
+ */
 static void put_number(json_t *object, const char *key, uint64_t value)
 {
     put(object, key, json_integer(value > INT64_MAX ? INT64_MAX : (json_int_t)value));
 }
 
-/* A text that may hold bytes of a path which are no UTF-8. */
+/* `text` may contain a path that is not valid UTF-8. */
 static void put_text(json_t *object, const char *key, const char *text)
 {
     json_t *value = json_string(text);
@@ -58,7 +59,7 @@ static json_t *add(json_t *object, const char *key)
     return member;
 }
 
-/* ---- What there is. */
+/* ---- Recovered state. */
 
 static const char *const verdicts[] = {
     [LQ_RECOVERY_BLANK] = "blank",     [LQ_RECOVERY_GOOD] = "good",   [LQ_RECOVERY_TORN] = "torn",
@@ -114,7 +115,7 @@ static void put_members(struct inspection *inspection, const struct lq_members *
     }
 }
 
-/* What the log comes to. */
+/* Replays the log and adds the resulting members and table state. */
 static void put_state(struct inspection *inspection)
 {
     struct lq_members members;
@@ -188,7 +189,7 @@ static void put_files(struct inspection *inspection)
     lq_buffer_done(&bytes);
 }
 
-/* ---- All of it. */
+/* ---- Entry points. */
 
 static bool read_directory(struct inspection *inspection, const char *path)
 {
@@ -213,7 +214,8 @@ int lq_inspect(const char *path, json_t **ret_object)
         put_identity(&inspection);
         put_verdict(&inspection);
         put_files(&inspection);
-        if (!lq_recovery_is_refused(inspection.verdict)) { /* else nothing that was read counts */
+        /* a refused directory has no valid state */
+        if (!lq_recovery_is_refused(inspection.verdict)) {
             put_facts(&inspection);
             put_state(&inspection);
         }

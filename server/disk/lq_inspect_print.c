@@ -11,7 +11,7 @@ static void print_value(const json_t *value, FILE *out)
     }
 }
 
-/* `key value, key value`. */
+/* Prints an array element as `key value, key value`. */
 static void print_member(json_t *object, FILE *out)
 {
     const char *key, *comma = "";
@@ -25,7 +25,7 @@ static void print_member(json_t *object, FILE *out)
     (void)fputc('\n', out);
 }
 
-/* The array's key is a plural. */
+/* Prints one line per element, labeled with `key` minus its plural "s". */
 static void print_array(const char *key, json_t *array, FILE *out)
 {
     size_t i;

@@ -1,5 +1,6 @@
-/* Recover and restore: the old state is read, lq_disaster_recovery makes the bytes of the new one,
- * lq_offline_write stores them, and the operator is told what to do next. */
+/* Disaster recovery, from a surviving node's data directory (recover) or from a backup (restore).
+ * This file reads the old state, has lq_disaster_recovery build the new state and lq_offline_write
+ * store it, and prints the next steps for the operator. */
 #include "lq_offline.h"
 
 #include "lq_address.h"
@@ -58,7 +59,7 @@ recovery_options(const struct lq_offline_options *options)
     return ret;
 }
 
-/* ---- What is said. */
+/* ---- Output for the operator. */
 
 static uint64_t seconds_of(uint64_t ms)
 {
@@ -147,7 +148,7 @@ static void print_restored(const struct lq_offline_options *options,
 
 /* ---- Recover. */
 
-/* The old directory is held while it is read: no node runs on it now. */
+/* Reads the old directory under a shared lock, which ensures that no node is running on it. */
 static struct lq_recovery *read_survivor(const char *path, FILE *out)
 {
     struct lq_recovery *recovery = NULL;

@@ -1,5 +1,5 @@
-/* What can be done with a data directory while no node runs on it: look at it, and make a new
- * cluster out of it (docs/decisions/0013-rebirth.md). */
+/* Offline operations on a data directory: inspection, and disaster recovery into a new cluster
+ * (docs/decisions/0013-rebirth.md). */
 #ifndef LQ_OFFLINE_H
 #define LQ_OFFLINE_H
 
@@ -7,30 +7,35 @@
 #include <stdint.h>
 #include <stdio.h>
 
-/* Prints what the directory holds, as text for people, one `key: value` per line, or as one JSON
- * object: identity, verdict of the recovery and its text, term, vote, boot counter, first and last
- * index, snapshots (index, term, size, good or not), segments (number, size), members, level, held keys,
- * waiters, last token and table time as of the end of the log. Changes nothing; a node may be
- * running on it (then the end of the log may look torn, and it says so). Returns the exit status:
- * 0, 1 when the directory can't be read, 2 when what it holds is damaged. */
+/* Prints the contents of a data directory, as `key: value` lines or as one JSON object. The output
+ * has the identity, the recovery verdict and its explanation, the term, vote, boot counter, first
+ * and last index, the snapshots (index, term, size, validity) and the segments (number, size). It
+ * also has the members, feature level, held keys, waiters, last token and cluster time as of the
+ * end of the log.
+ *
+ * Changes nothing, so a node may be running on the directory. The log may then appear to end in a
+ * torn write, and the output mentions this. Returns the exit status: 0, 1 if the directory cannot
+ * be read, or 2 if its contents are damaged. */
 int lq_offline_inspect(const char *path, bool as_json, FILE *out);
 
 struct lq_offline_options {
-    const char *from;    /* recover: the survivor's data directory, which stays as it is; restore:
-                            a snapshot file */
-    const char *to;      /* the new data directory; must not exist, or be empty */
-    uint32_t node;       /* recover: the id of that directory's node; restore: any */
-    const char *address; /* of the node in the new cluster, its peer address HOST:PORT */
+    /* recover: the surviving node's data directory, which is not modified; restore: a snapshot file
+     */
+    const char *from;
+    const char *to;      /* the new data directory, which must be absent or empty */
+    uint32_t node;       /* recover: the surviving node's id; restore: any id */
+    const char *address; /* the node's peer address (HOST:PORT) in the new cluster */
     uint64_t segment_bytes;
-    uint64_t max_lease_s;  /* what the nodes of the old cluster allowed; 0: not given */
-    uint64_t quarantine_s; /* the least that is wanted */
+    uint64_t max_lease_s;  /* the old cluster's max_lease; 0 if not given */
+    uint64_t quarantine_s; /* minimum length of the quarantine */
     bool is_drill;
 };
 
-/* Makes the data directory of a new cluster of one node, and says on `out` what was done, what was
- * lost, the new cluster id, and what to do next (the text of lq_disaster_recovery and the steps of decision
- * 0013). Half an operation is none: no node starts on it. Returns the exit status: 0,
- * or 1 with a message on `out`, nothing changed. */
+/* These functions create the data directory of a new one-node cluster. They print to `out` what was
+ * done, what was lost, the new cluster id and the next steps (the text of lq_disaster_recovery and
+ * the steps of decision 0013). No node can start on the result of an interrupted run.
+ *
+ * They return the exit status: 0, or 1 with a message on `out` and nothing changed. */
 int lq_offline_recover(const struct lq_offline_options *options, FILE *out);
 int lq_offline_restore(const struct lq_offline_options *options, FILE *out);
 

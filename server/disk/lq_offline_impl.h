@@ -1,4 +1,4 @@
-/* Inside of the offline operations. Nobody else includes this. */
+/* Internal declarations for the offline operations, private to server/disk. */
 #ifndef LQ_OFFLINE_IMPL_H
 #define LQ_OFFLINE_IMPL_H
 
@@ -7,8 +7,9 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-/* Makes the data directory `to` with the files of `rebirth`: whole and durable, or not at all. It
- * must not exist, or be empty. False: `out` was told why. */
+/* Creates the data directory `to`, which must be absent or empty, with the files in `recovered`.
+ * The result is either complete and durable or absent. On failure, prints the reason to `out` and
+ * returns false. */
 bool lq_offline_write(const char *to, const struct lq_disaster_recovery_options *options,
                       const struct lq_disaster_recovery *recovered, FILE *out);
 

@@ -1,6 +1,7 @@
-/* A directory that does not exist is made beside the wanted one, as PATH.XXXXXX, and takes its name
- * when all of it is durable. One that exists may be a mount point, so it is filled in place. Either
- * way the identity is written last: no node starts on a directory with files but no identity. */
+/* Writes the data directory of a recovered cluster. If the target does not exist, the files are
+ * written to a sibling directory PATH.XXXXXX, which is renamed once everything is durable. An
+ * existing target may be a mount point, so it is filled in place. In both cases the identity is
+ * written last, because no node starts on a directory that has data but no identity. */
 #include "lq_datadir.h"
 #include "lq_datadir_impl.h"
 #include "lq_file.h"
@@ -51,7 +52,7 @@ static bool refuse_occupied(struct lq_datadir *dir, const char *to)
                            to);
 }
 
-/* The directory gets its name, and the one above it is durable. */
+/* Renames the directory to `to` and syncs its parent. */
 static bool rename_into_place(struct lq_datadir *dir, const char *to)
 {
     int fd = -1;
@@ -60,7 +61,8 @@ static bool rename_into_place(struct lq_datadir *dir, const char *to)
         return refuse_occupied(dir, to);
     }
     if (error == 0) {
-        (void)snprintf(dir->path, sizeof dir->path, "%s", to); /* shorter than the one before */
+        /* shorter than the old path, so it fits */
+        (void)snprintf(dir->path, sizeof dir->path, "%s", to);
         error = lq_file_open(dir->fd, "..", O_RDONLY | O_DIRECTORY, &fd);
     }
     if (error == 0) {
@@ -74,7 +76,7 @@ static bool rename_into_place(struct lq_datadir *dir, const char *to)
 static void remove_all(struct lq_datadir *dir)
 {
     struct lq_datadir_files files;
-    char text[LQ_DATADIR_TEXT]; /* what failed before is what counts */
+    char text[LQ_DATADIR_TEXT]; /* preserves the original error message */
     memcpy(text, dir->text, sizeof text);
     if (lq_datadir_list(dir, &files)) {
         for (size_t i = 0; i < files.n; i++) {
@@ -85,7 +87,8 @@ static void remove_all(struct lq_datadir *dir)
     memcpy(dir->text, text, sizeof text);
 }
 
-/* `to` without slashes at its end, and room for a suffix. */
+/* Builds a mkdtemp template from `to`, without trailing slashes. Returns false if the template does
+ * not fit in `room` bytes. */
 static bool sibling_template(const char *to, size_t room, char *ret_path)
 {
     size_t len = strlen(to);

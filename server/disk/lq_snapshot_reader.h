@@ -1,5 +1,5 @@
-/* A finished snapshot of a data directory, read from the loop of a node that serves. It stays readable
- * when the node removes the file. Functions return 0 or the errno value. */
+/* Reads a finished snapshot file from the event loop of a running node. The snapshot stays readable
+ * even if the node removes the file. Functions return 0 or an errno. */
 #ifndef LQ_SNAPSHOT_READER_H
 #define LQ_SNAPSHOT_READER_H
 
@@ -13,8 +13,8 @@ struct lq_snapshot_reader {
 int lq_snapshot_reader_open(struct lq_snapshot_reader *ret_reader, const struct lq_datadir *dir,
                             uint64_t index, uint64_t term);
 
-/* Reads 1 to `cap` bytes at an offset inside of the file. EAGAIN: they are being fetched from the disk.
- * Only where the file system can't tell that, it waits for them. */
+/* Reads 1 to `cap` bytes at an `offset` inside the file. Returns EAGAIN while the data is being
+ * fetched from disk. Blocks only if the file system does not support non-blocking reads. */
 int lq_snapshot_reader_read(const struct lq_snapshot_reader *reader, uint64_t offset,
                             void *ret_bytes, size_t cap, size_t *ret_len);
 

@@ -16,7 +16,7 @@ void lq_tokens_format(const struct lq_tokens *tokens, char ret_text[LQ_TOKENS_TE
                    XXH3_64bits(ret_text, (size_t)len));
 }
 
-/* The number behind `name`; above LQ_TOKENS_MAX if there is none. */
+/* Returns the number that follows `name`, or a value above LQ_TOKENS_MAX if `name` is missing. */
 static uint64_t number_of(const char *text, const char *name)
 {
     const char *at = strstr(text, name);
@@ -28,7 +28,7 @@ bool lq_tokens_parse(const char *text, struct lq_tokens *ret_tokens)
     struct lq_tokens tokens = {.last = number_of(text, "\nlast "),
                                .clock_us = number_of(text, "\nclock ")};
     char again[LQ_TOKENS_TEXT];
-    /* What was understood, written again, must be what stands there. */
+    /* Formatting the parsed values must reproduce the text, including the checksum. */
     lq_tokens_format(&tokens, again);
     if (strcmp(text, again) != 0 || tokens.last > LQ_TOKENS_MAX ||
         tokens.clock_us > LQ_TOKENS_MAX) {

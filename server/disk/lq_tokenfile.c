@@ -7,7 +7,7 @@
 #include <fcntl.h>
 #include <string.h>
 
-/* A file that can't be read must not be taken for none: tokens would be given again. */
+/* An unreadable file must not be treated as missing, or tokens could be issued twice. */
 static bool read_tokens(struct lq_datadir *dir, struct lq_tokens *ret_tokens)
 {
     char text[LQ_TOKENS_TEXT] = "";

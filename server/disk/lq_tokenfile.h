@@ -1,5 +1,6 @@
-/* The data directory of a single server: a file `lock`, held by the process that uses the directory,
- * and a file `tokens` (lq_token_state.h). A node's directory is refused, as a node refuses this one. */
+/* The data directory of a standalone server. It contains `lock`, which the running process holds,
+ * and `tokens` (lq_token_state.h). A standalone server refuses a cluster node's directory, and vice
+ * versa. */
 #ifndef LQ_TOKENFILE_H
 #define LQ_TOKENFILE_H
 
@@ -8,12 +9,13 @@
 
 #include <stdbool.h>
 
-/* Opens the directory, which is made if need be, takes its lock, and reads what the run before left:
- * zeros if there was none. False: see dir->text; nothing is left open. Close with lq_datadir_close. */
+/* Opens and locks the directory, creating it if needed, and reads the previous run's state (zeros
+ * if there is none). On failure, sets dir->text, leaves nothing open and returns false. Close the
+ * directory with lq_datadir_close. */
 bool lq_tokenfile_open(struct lq_datadir *dir, const char *path, struct lq_tokens *ret_tokens);
 
-/* Durable when it returns true. False: see dir->text; the file has the old or the new content. For
- * any one thread. */
+/* Durably writes the token state. On failure, sets dir->text and returns false; the file then has
+ * either the old or the new content. May be called from any thread, but only one at a time. */
 bool lq_tokenfile_write(struct lq_datadir *dir, const struct lq_tokens *tokens);
 
 #endif

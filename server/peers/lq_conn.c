@@ -1,11 +1,10 @@
-/* The life of a connection.
+/* The state machine of a peer connection.
  *
- *   CONNECTING -> GREETING -+-> UP -> LINGERING -> CLOSED
- *                           |
- *      WAITING -> HELD -----+          (each may end as CLOSED)
+ *   CONNECTING -> HELLO_SENT -+-> UP -> LINGERING -> CLOSED
+ *      WAITING -> HELD -------+          (any state can go to CLOSED)
  *
- * It is read as long as it is open, so its end is always seen. What was sent before an end is
- * delivered before the end is told, also when it is writing that fails first. */
+ * An open connection is always read, so its end is always noticed. Data that the peer sent before
+ * the end is delivered before the end is reported, even if a write fails first. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_heap.h"
@@ -51,7 +50,7 @@ static void on_closed(uv_handle_t *handle)
     lq_links_release(links);
 }
 
-/* No peer knows it any more. */
+/* Removes the peer's references to this connection. */
 static void detach(struct lq_conn *conn)
 {
     if (conn->peer == NULL) {
@@ -131,7 +130,7 @@ static bool may_log(struct lq_conn *conn)
     return lq_limiter_allows(&conn->links->bad_frames, host, lq_clock_ms(), LQ_BAD_FRAME_LOG_MS);
 }
 
-/* The link ended. */
+/* Handles the loss of an established link, and schedules the reconnect. */
 static void end_link(struct lq_conn *conn, enum lq_end end, const char *why)
 {
     struct lq_links_peer *peer = conn->peer;
@@ -152,7 +151,8 @@ static void end_link(struct lq_conn *conn, enum lq_end end, const char *why)
     lq_links_schedule(conn->links);
 }
 
-/* A connection that belongs to no peer ended. If it said nothing, it is not logged. */
+/* Ends an incoming connection that has no peer yet. A disconnect is not logged unless it interrupts
+ * the HELLO. */
 static void end_unidentified(struct lq_conn *conn, enum lq_end end, const char *why)
 {
     bool is_quiet = (end == LQ_END_CLOSED || end == LQ_END_RESET || end == LQ_END_BROKEN) &&
@@ -192,7 +192,7 @@ void lq_conn_end(struct lq_conn *conn, enum lq_end end, const char *why)
 
 /* ---- Writing. */
 
-/* Whether the kernel took something. */
+/* Writes once, and returns whether the kernel accepted any data. */
 static bool write_once(struct lq_conn *conn)
 {
     struct lq_view views[LQ_STREAM_VIEWS];
@@ -212,7 +212,7 @@ static bool write_once(struct lq_conn *conn)
     return len > 0;
 }
 
-/* Judged after writing, so that what leaves at once does not count. */
+/* Updates `is_full`. Call this after writing, so that data sent immediately does not count. */
 static void update_full(struct lq_conn *conn)
 {
     const struct lq_links_options *options = &conn->links->options;
@@ -235,7 +235,8 @@ void lq_conn_write(struct lq_conn *conn)
 
 void lq_conn_flush(struct lq_conn *conn)
 {
-    if ((conn->interest & UV_WRITABLE) == 0) { /* else the loop writes when it can */
+    /* otherwise on_event writes once the socket is writable */
+    if ((conn->interest & UV_WRITABLE) == 0) {
         (void)write_once(conn);
         update_poll(conn);
     }
@@ -254,8 +255,8 @@ void lq_conn_linger(struct lq_conn *conn)
 
 /* ---- Events. */
 
-/* What came while this process stood still is read only after its timers: so a link that seems to
- * be silent gets a second look. */
+/* Closes the link if it has been silent for too long. After this process was paused, timers run
+ * before pending input is read, so a link that seems silent is checked a second time first. */
 static void check_silence(struct lq_conn *conn)
 {
     uint32_t silence_ms = conn->links->options.silence_ms;
@@ -292,7 +293,7 @@ void lq_conn_expire(struct lq_conn *conn)
     case LQ_CONN_UP:
         check_silence(conn);
         break;
-    case LQ_CONN_HELD: /* lq_link_handshake_judge looks after them */
+    case LQ_CONN_HELD: /* lq_link_handshake_decide_held handles these deadlines */
     case LQ_CONN_CLOSED:
         break;
     }

@@ -1,18 +1,18 @@
-/* Reading a connection: frames are found where they were read to, and are taken one after the
- * other. Bytes are kept only as they arrive: a length that was announced takes no memory. */
+/* Reads a peer connection and parses its frames in place. The buffer grows only as bytes arrive, so
+ * a length prefix alone allocates no memory. */
 #include "lq_clock.h"
 #include "lq_links_impl.h"
 
 #include <errno.h>
 #include <string.h>
 
-/* Before the link stands, no more is read than a greeting. */
+/* Read size before the link is up: enough for one HELLO or REFUSAL. */
 #define FIRST_BYTES (LQ_MESSAGE_LEN_BYTES + LQ_GREETING_MAX)
 
-/* Reads of a connection that has ended: what the kernel's buffer holds at most. */
+/* Maximum reads on a broken connection, enough to drain the kernel's buffer. */
 #define LAST_READS 1024
 
-/* A message over the link. */
+/* Handles a message on an established link. */
 static void handle_message(struct lq_conn *conn, const uint8_t *body, size_t len)
 {
     struct lq_links_user *user = &conn->links->user;
@@ -50,7 +50,7 @@ static bool accepts_frames(const struct lq_conn *conn)
            conn->state == LQ_CONN_UP;
 }
 
-/* Takes all whole frames, straight from where they were read to. */
+/* Handles all complete frames in the input buffer, without copying them. */
 static void parse_frames(struct lq_conn *conn)
 {
     size_t used = 0, len, frame;
@@ -82,8 +82,8 @@ static void parse_frames(struct lq_conn *conn)
     }
 }
 
-/* Room for what is read next, at most `max` bytes: the buffer grows when it is full of what has
- * arrived. */
+/* Returns the size of the next read, at most `max`. The buffer grows only when received data has
+ * filled it. */
 static size_t make_room(struct lq_conn *conn, size_t max)
 {
     struct lq_buffer *in = &conn->in;
@@ -99,7 +99,7 @@ static size_t make_room(struct lq_conn *conn, size_t max)
 
 static void end_reading(struct lq_conn *conn, enum lq_stream_result result)
 {
-    int error = errno; /* left by the failed read */
+    int error = errno; /* set by the failed read */
     if (result == LQ_STREAM_EOF) {
         lq_conn_end(conn, LQ_END_CLOSED,
                     conn->state == LQ_CONN_WAITING ? "it ended in the middle of its hello"
@@ -110,8 +110,8 @@ static void end_reading(struct lq_conn *conn, enum lq_stream_result result)
     }
 }
 
-/* Reads once, at most `max` bytes. Returns how many came, 0 also when it has ended. `ret_is_dry`:
- * there is no more for now. */
+/* Reads at most `max` bytes once. Returns the number read, which is also 0 if the connection ended.
+ * Sets `ret_is_drained` if no more data is available now. */
 static size_t read_once(struct lq_conn *conn, size_t max, bool *ret_is_drained)
 {
     size_t room = make_room(conn, max), len = 0, kept = conn->in.len;
@@ -142,8 +142,8 @@ void lq_conn_read(struct lq_conn *conn)
     while (conn->state != LQ_CONN_CLOSED && !is_drained && sum < LQ_ITERATION_BYTES) {
         sum += read_once(conn, LQ_ITERATION_BYTES - sum, &is_drained);
     }
-    /* While this process was paused, many newcomers may have given up. Reading on shows that before
-     * they are judged. */
+    /* While this process was paused, many dialers may have sent a HELLO and then given up. One more
+     * read detects the close before the connection can become a link. */
     if (conn->state == LQ_CONN_HELD) {
         (void)read_once(conn, 1, &is_drained);
     }
@@ -157,7 +157,8 @@ void lq_conn_read_rest(struct lq_conn *conn)
     bool is_drained = false;
     for (int i = 0; i < LAST_READS && conn->state != LQ_CONN_CLOSED && !is_drained; i++) {
         if (read_once(conn, LQ_ITERATION_BYTES, &is_drained) > 0 && conn->stream.tls != NULL) {
-            is_drained = false; /* records yield less than was read */
+            /* with TLS, a short read does not mean that the socket is drained */
+            is_drained = false;
         }
     }
     lq_conn_end(conn, LQ_END_BROKEN, "the connection broke");

@@ -1,18 +1,21 @@
-/* Attempts to reach a peer.
+/* Outgoing connection attempts to a peer.
  *
- *   planned -> resolving -> connecting -> greeting -> the link stands
- *      ^           |            |  next address  |
- *      +-----------+------------+----------------+     each failure waits longer, with jitter
+ *   scheduled -> resolving -> connecting -> HELLO sent -> link up
+ *       ^            |            |  next address  |
+ *       +------------+------------+----------------+   exponential backoff with jitter
  *
- * A peer that closes the connection on the hello without a word is tried again at once with the first
- * form of it, which is all that nodes of release 0.1.0 know. Only a whole hello counts that was read
- * and then answered by an orderly end: a process that dies, or a port without one behind it, mostly
- * shows in another way. What was wrong all the same is found out later (lq_version_probe.c).
+ * If a peer closes the connection on the HELLO without replying, it is retried at once with the
+ * first form of the HELLO, the only one that release 0.1.0 supports. This fallback requires that
+ * the whole HELLO was delivered and the connection was closed cleanly, because a dying process or a
+ * port without a process usually fails in another way. A mistaken fallback is corrected later
+ * (lq_version_probe.c).
  *
- * The name is resolved at each attempt, so that a peer may move; numbers take no detour through
- * threads. When a link breaks, the first attempt follows at once: that its port is refused is how
- * the node learns, in a moment, that the peer's process is gone. It is told so only if not one of
- * the addresses led to anything else than a refusal. */
+ * The host name is resolved on every attempt, so a peer can change its IP address. Numeric
+ * addresses need no resolver thread.
+ *
+ * When a link breaks, the first attempt follows immediately, because a refused connection shows at
+ * once that the peer's process is gone. The node is notified of that only if none of the peer's
+ * addresses failed in any other way. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_heap.h"
@@ -32,7 +35,7 @@
 
 static void try_next(struct lq_links_peer *peer);
 
-/* ---- When. */
+/* ---- Scheduling. */
 
 void lq_dialer_schedule(struct lq_links_peer *peer, uint64_t delay_ms)
 {
@@ -51,7 +54,8 @@ static uint64_t next_delay(const struct lq_links_peer *peer)
     return lq_backoff_next(peer->dial.delay_ms, options->retry_min_ms, options->retry_max_ms);
 }
 
-/* A link that breaks as soon as it is made is not made again in a hurry. */
+/* Only one immediate reconnect is made per retry_max_ms, so a link that keeps breaking backs off.
+ */
 void lq_dialer_reconnect(struct lq_links_peer *peer)
 {
     uint64_t now_ms = lq_clock_ms(), stable_ms = peer->links->options.retry_max_ms;
@@ -90,11 +94,12 @@ void lq_dialer_stop(struct lq_links_peer *peer)
     }
 }
 
-/* Every address failed. What is new is logged, but not each turn of causes that take turns. */
+/* Ends an attempt in which every address failed. A changed reason is logged, with a rate limit in
+ * case reasons alternate. */
 static void give_up(struct lq_links_peer *peer, const char *why)
 {
     struct lq_links *links = peer->links;
-    bool is_probe = lq_links_are_probes(links); /* which expect that nobody answers */
+    bool is_probe = lq_links_are_probes(links); /* probes expect no response */
     char key[LQ_LIMITER_KEY];
     drop_infos(peer);
     peer->is_refused_due = peer->dial.saw_refused && !peer->dial.saw_other && !is_probe;
@@ -125,7 +130,7 @@ void lq_dialer_failed(struct lq_links_peer *peer, enum lq_end end, const char *w
     }
 }
 
-/* Whether the other side read all of a hello that it may not know, and closed. */
+/* Returns whether the peer received a whole second-form HELLO and then closed without replying. */
 static bool closed_on_second_form(const struct lq_conn *conn, enum lq_end end)
 {
     int unread = 0;
@@ -158,7 +163,7 @@ void lq_dialer_unanswered(struct lq_conn *conn, enum lq_end end, const char *why
 
 /* ---- Connecting. */
 
-/* Whether this host has no way there at all: such an address tells nothing of the peer. */
+/* Returns whether this host cannot use the address at all, which says nothing about the peer. */
 static bool is_unroutable(int error)
 {
     return error == ENETUNREACH || error == EAFNOSUPPORT || error == EADDRNOTAVAIL;
@@ -185,7 +190,7 @@ int lq_dialer_connect(const struct sockaddr *address, socklen_t len)
     return fd;
 }
 
-/* NULL with errno when that fails at once. */
+/* Returns NULL with errno set if the connect fails immediately. */
 static struct lq_conn *connect_to(struct lq_links *links, const struct addrinfo *info)
 {
     int fd = lq_dialer_connect(info->ai_addr, info->ai_addrlen);
@@ -218,8 +223,8 @@ static void try_next(struct lq_links_peer *peer)
     give_up(peer, strerror(error));
 }
 
-/* A port in the range that the kernel takes for outgoing connections may be answered by the dialler
- * itself, when nobody listens there. */
+/* Detects a TCP self-connect, which can happen when no process listens on a local port in the
+ * ephemeral range. */
 static bool is_self_connect(int fd)
 {
     struct sockaddr_storage here, there;

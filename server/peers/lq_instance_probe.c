@@ -1,8 +1,8 @@
-/* Probes: links that dial their members over and over, only to learn which cluster answers.
- *
- * A probe is a hello marked as a question, which a node of any cluster answers with its own hello.
- * Release 0.1.0 knows no questions; the dialler falls back to its hello, and the refusal names the
- * cluster. Name lookup, TLS and retries are those of ordinary links. */
+/* Instance probes are links that dial their members repeatedly, only to learn which cluster
+ * responds at each address. A probe is a HELLO with `is_question` set, to which a node of any
+ * cluster replies with its own HELLO. Release 0.1.0 does not support probes, so the dialer falls
+ * back to the first form of the HELLO, and the REFUSAL names the cluster. DNS, TLS and retries work
+ * as for ordinary links. */
 #include "lq_links_impl.h"
 
 void lq_instance_probe_finish(struct lq_conn *conn, const uint8_t *body, size_t len)
@@ -15,7 +15,7 @@ void lq_instance_probe_finish(struct lq_conn *conn, const uint8_t *body, size_t 
     if (lq_hello_decode(body, len, &hello)) {
         has_state = !hello.is_blank;
         refusal.cluster = hello.cluster;
-    } else { /* ANOTHER is what an empty node says while it waits */
+    } else { /* an empty node that is waiting to join replies with LQ_REFUSAL_ANOTHER */
         has_state = lq_refusal_decode(body, len, &refusal) && refusal.reason != LQ_REFUSAL_ANOTHER;
     }
     lq_dialer_stop(peer);

@@ -1,9 +1,11 @@
-/* Hello and refusal: who the other side is, and whether it becomes the link.
+/* The link handshake: HELLO and REFUSAL identify the peer and decide whether a connection becomes
+ * the link.
  *
- * Of a connection that came in, the hello is held until it can be answered: this node knows its own
- * boot counter, and no other connection with the same peer has to be waited for (lq_link_policy.h).
- * Then the node judges it. The answer is the own hello, and the link stands; or a refusal. Of a
- * connection that was dialled, the answer is judged at once, since the other side has decided. */
+ * On an incoming connection, the HELLO is held until this node knows its own boot counter and no
+ * competing connection to the same peer has to be waited for (lq_link_policy.h). The node then
+ * validates the HELLO. It either replies with its own HELLO, which establishes the link, or sends a
+ * REFUSAL. On an outgoing connection, the reply is validated at once, because the peer has already
+ * decided. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_heap.h"
@@ -15,7 +17,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* What this node says of itself to that one. */
+/* Returns this node's HELLO for node `to`. */
 static struct lq_hello own_hello(const struct lq_links *links, uint32_t to)
 {
     return links->user.hello(links->user.context, to);
@@ -45,7 +47,7 @@ static void id_text(uint64_t cluster, char ret_text[20])
     (void)snprintf(ret_text, 20, "%016" PRIx64, cluster);
 }
 
-/* What lines about a refusal by that node are counted under. */
+/* Builds the log rate limiter's key for refusals by `node`. */
 static void refused_by_key(uint32_t node, char ret_key[LQ_LIMITER_KEY])
 {
     (void)snprintf(ret_key, LQ_LIMITER_KEY, "by %" PRIu32, node);
@@ -64,7 +66,8 @@ static void send_refusal(struct lq_conn *conn, uint8_t reason)
     lq_conn_linger(conn);
 }
 
-/* Says why and ends; but not to a node that does not know the reason: its log would blame this one. */
+/* Sends a REFUSAL and closes. If the peer is too old to know `reason`, only closes, because the
+ * peer would log the unknown reason as this node's error. */
 static void refuse_or_close(struct lq_conn *conn, uint8_t reason)
 {
     if (reason > LQ_REFUSAL_ANOTHER && conn->hello.level <= 1) {
@@ -121,7 +124,7 @@ static void refuse_verdict(struct lq_conn *conn, enum lq_link_verdict verdict)
     struct lq_link_refusal_text text;
     lq_link_refusal_of_other(verdict, &mine, &conn->hello, &text);
     if (verdict == LQ_LINK_OLD_LEVEL && peer != NULL) {
-        lq_links_set_reason(peer, text.why); /* nobody else tells */
+        lq_links_set_reason(peer, text.why); /* no other code records this reason in the status */
     }
     refuse(conn, lq_link_refusal_reason(verdict), &text);
 }
@@ -143,7 +146,7 @@ void lq_link_handshake_log_up(struct lq_conn *conn, const char *replaces)
            LQ_TEXT("replaces", replaces));
 }
 
-/* Whether that node refused this one a moment ago. */
+/* Returns whether `node` has recently refused this node. */
 static bool has_refused(const struct lq_links *links, uint32_t node)
 {
     char key[LQ_LIMITER_KEY];
@@ -151,7 +154,7 @@ static bool has_refused(const struct lq_links *links, uint32_t node)
     return lq_limiter_knows(&links->refusals, key, lq_clock_ms());
 }
 
-/* What the peer knows, as its answer on that connection tells. */
+/* Records which form of the HELLO the peer supports, based on its reply on `conn`. */
 static void record_form(struct lq_links_peer *peer, const struct lq_conn *conn)
 {
     if (!conn->fell_back) {
@@ -163,7 +166,7 @@ static void record_form(struct lq_links_peer *peer, const struct lq_conn *conn)
     }
 }
 
-/* The node has accepted it: it is the link. */
+/* Makes `conn` the link to its peer, after the node has accepted the peer's HELLO. */
 static void establish(struct lq_conn *conn)
 {
     struct lq_links_peer *peer = lq_links_get(conn->links, conn->hello.from);
@@ -192,7 +195,8 @@ static void establish(struct lq_conn *conn)
     }
 }
 
-/* Asks the node. False: the connection was closed in the meantime. */
+/* Asks the node whether to accept the peer's HELLO. Returns false if the connection was closed
+ * during the callbacks. */
 static bool get_verdict(struct lq_conn *conn, enum lq_link_verdict *ret_verdict)
 {
     struct lq_links_user *user = &conn->links->user;
@@ -205,9 +209,9 @@ static bool get_verdict(struct lq_conn *conn, enum lq_link_verdict *ret_verdict)
     return conn->state == state;
 }
 
-/* ---- A connection that was dialled. */
+/* ---- Outgoing connections. */
 
-/* A peer that refused this node, in whatever way. */
+/* Records and logs a REFUSAL from the peer, regardless of which side dialed. */
 static void record_refusal(struct lq_links_peer *peer, const char *address,
                            const struct lq_refusal *refusal)
 {
@@ -217,7 +221,7 @@ static void record_refusal(struct lq_links_peer *peer, const char *address,
     struct lq_link_refusal_text text;
     char key[LQ_LIMITER_KEY], cluster[20];
     if (refusal->cluster != links->options.cluster && verdict != LQ_LINK_WRONG_CLUSTER) {
-        verdict = LQ_LINK_OK; /* a node of another cluster can have no other reason */
+        verdict = LQ_LINK_OK; /* ignore it: from another cluster, only WRONG_CLUSTER is valid */
     }
     if (verdict != LQ_LINK_OK) {
         peer->verdict_due = verdict;
@@ -234,8 +238,8 @@ static void record_refusal(struct lq_links_peer *peer, const char *address,
     lq_links_schedule(links);
 }
 
-/* Whether the refusal may be due to the first form of the hello alone. If so, the next attempt uses
- * the second form, and the answer to that one counts. */
+/* Returns whether the refusal may have been caused only by using the first form of the HELLO. If
+ * so, the next attempt uses the second form, and its reply is authoritative. */
 static bool is_inconclusive(const struct lq_conn *conn, const struct lq_refusal *refusal)
 {
     struct lq_hello mine = own_hello(conn->links, conn->peer->node);
@@ -297,9 +301,9 @@ static void handle_reply(struct lq_conn *conn, const struct lq_hello *hello)
     }
 }
 
-/* ---- Connections that came in. */
+/* ---- Incoming connections. */
 
-/* Tells the node of a hello that came in. False: the connection has ended. */
+/* Reports an incoming HELLO to the node. Returns false if the connection has ended. */
 static bool report_hello(struct lq_conn *conn, const struct lq_hello *hello)
 {
     struct lq_links_user *user = &conn->links->user;
@@ -381,17 +385,18 @@ static enum lq_link_policy break_tie(const struct lq_conn *conn, uint64_t now_ms
     });
 }
 
-/* It is this node's turn to decide. */
+/* Accepts or refuses an incoming connection that has won the tie-break. */
 static void decide(struct lq_conn *conn)
 {
     struct lq_links_peer *peer = lq_links_find(conn->links, conn->hello.from);
     enum lq_link_verdict verdict = LQ_LINK_OK;
-    if (!lq_links_tls_matches_peer(conn, peer)) { /* it became a member while its hello was held */
+    /* the peer became a member while its HELLO was held */
+    if (!lq_links_tls_matches_peer(conn, peer)) {
         refuse_or_close(conn, LQ_REFUSAL_WRONG_HOST);
         return;
     }
     if (peer != NULL) {
-        peer->dial.delay_ms = 0; /* it is there */
+        peer->dial.delay_ms = 0; /* the peer is up, so reset the backoff */
     }
     if (!get_verdict(conn, &verdict)) {
         return;
@@ -405,7 +410,8 @@ static void decide(struct lq_conn *conn)
 
 static void review_held(struct lq_conn *conn, uint64_t now_ms)
 {
-    /* A hello for another node is refused as such, whatever links there are. */
+    /* A HELLO addressed to another node skips the tie-break, so that it is refused for that reason.
+     */
     bool is_misdirected = conn->hello.to != conn->links->options.node;
     switch (is_misdirected ? LQ_LINK_POLICY_TAKE : break_tie(conn, now_ms)) {
     case LQ_LINK_POLICY_TAKE:
@@ -420,7 +426,7 @@ static void review_held(struct lq_conn *conn, uint64_t now_ms)
     }
 }
 
-/* One that was not judged in this round yet. */
+/* Returns a HELD connection that has not been reviewed in this pass, or NULL. */
 static struct lq_conn *next_held(const struct lq_links *links, uint64_t now_ms)
 {
     for (struct lq_list *at = links->conns.next; at != &links->conns; at = at->next) {
@@ -432,7 +438,8 @@ static struct lq_conn *next_held(const struct lq_links *links, uint64_t now_ms)
     return NULL;
 }
 
-/* Searched from the start each time, since judging one may close any other. */
+/* The list is searched from the start each time, because deciding on one connection may close any
+ * other. */
 void lq_link_handshake_decide_held(struct lq_links *links)
 {
     uint64_t now_ms = lq_clock_ms();

@@ -1,51 +1,59 @@
-/* Which of two connections with the same peer is kept, how long to wait before dialling again, and
- * what may be logged: the decisions of the links, without clock, socket or random number. */
+/* Policy for peer links: which of two connections to the same peer is kept, the backoff between
+ * connection attempts, and log rate limiting. These functions use no clock, socket or random number
+ * generator. */
 #ifndef LQ_LINK_POLICY_H
 #define LQ_LINK_POLICY_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* How long a newcomer waits for what it competes with to end. Longer than any round trip: a peer
- * that gave its own connection up for ours has closed it by then, and the end shows. */
+/* How long a new incoming connection waits for a competing connection to close. This exceeds any
+ * round-trip time, so if the peer abandoned the competing connection, its close has arrived by
+ * then. */
 #define LQ_LINK_POLICY_HOLD_MS 1000
 
-/* What comes over the standing link so long after the newcomer's hello shows that it lives: the
- * peer closed it before it dialled, so what is left of a dead one was read by then. */
+/* Data that arrives on the existing link this long after the new connection's HELLO proves that the
+ * link is alive. A peer closes its link before dialing again, so any data left on a dead link has
+ * been read by then. */
 #define LQ_LINK_POLICY_ALIVE_MS 100
 
 enum lq_link_policy {
-    LQ_LINK_POLICY_TAKE, /* the newcomer becomes the link, and what else there is is closed */
-    LQ_LINK_POLICY_WAIT, /* no answer yet: judge again later */
-    LQ_LINK_POLICY_DROP, /* what else there is is kept */
+    LQ_LINK_POLICY_TAKE, /* the new connection becomes the link; close any others */
+    LQ_LINK_POLICY_WAIT, /* do not respond yet; decide again later */
+    LQ_LINK_POLICY_DROP, /* refuse the new connection and keep the existing one */
 };
 
-/* A newcomer: a connection that the peer dialled, its hello has come. */
+/* The inputs for deciding on a new incoming connection whose HELLO has arrived. */
 struct lq_link_policy_state {
-    uint32_t node, peer; /* ids: own, the peer's */
-    uint64_t boot;       /* of the newcomer's hello */
-    uint64_t waited_ms;  /* since that hello */
-    bool is_linked;      /* a link with the peer stands */
-    uint64_t link_boot;  /* of its hello */
+    uint32_t node, peer; /* this node's id and the peer's */
+    uint64_t boot;       /* boot counter in the new connection's HELLO */
+    uint64_t waited_ms;  /* time since that HELLO arrived */
+    bool is_linked;      /* a link to the peer already exists */
+    uint64_t link_boot;  /* boot counter in the existing link's HELLO */
     bool is_link_alive;  /* see LQ_LINK_POLICY_ALIVE_MS */
-    bool is_greeting;    /* own hello said on a connection that this node dialled, no answer yet */
+    bool is_greeting;    /* this node has dialed the peer and awaits the reply to its HELLO */
 };
 
-/* When both dial at once, both hellos are under way: the connection that the lower id dialled is
- * kept; the higher one takes it and closes its own, the lower one leaves the other unanswered.
+/* Decides what to do with a new incoming connection.
  *
- * A peer dials only while it has no link. So if one stands here, the peer has lost it and it ends
- * or is silent; or the peer is a new process, which its boot counter tells; or the newcomer is not
- * from the peer, but somebody repeats what it once said: then the link lives on, and is kept. */
+ * If both nodes dial at once, the connection dialed by the lower id wins. The node with the higher
+ * id accepts that connection and closes its own, while the node with the lower id leaves the other
+ * connection unanswered.
+ *
+ * A peer dials only while it has no link. If this node still has one, there are three cases. The
+ * peer has lost the link, which will then close or stay silent. Or the peer has restarted, which
+ * its boot counter shows. Or the HELLO is a replay by a third party, in which case the link stays
+ * alive and is kept. */
 enum lq_link_policy lq_link_policy_decide(const struct lq_link_policy_state *state);
 
-/* Waiting between attempts grows from `min_ms` to `max_ms`: after `delay_ms`, 0 at the start. */
+/* Returns the delay that follows `delay_ms` (0 before the first attempt), doubling from `min_ms` up
+ * to `max_ms`. */
 uint64_t lq_backoff_next(uint64_t delay_ms, uint64_t min_ms, uint64_t max_ms);
 
-/* A part of `delay_ms`, from half of it to all, drawn by any number. */
+/* Returns a delay between half of `delay_ms` and all of it, chosen by `random`. */
 uint64_t lq_backoff_jitter(uint64_t delay_ms, uint64_t random);
 
-/* ---- The same trouble is told once in a while. */
+/* ---- Rate limiting of repeated log messages. */
 
 #define LQ_LIMITER_ITEMS 16
 #define LQ_LIMITER_KEY   64
@@ -57,12 +65,13 @@ struct lq_limiter {
     } items[LQ_LIMITER_ITEMS];
 };
 
-/* Whether a line about `key` (cut to LQ_LIMITER_KEY - 1) may be logged at `now_ms`: none was in the
- * last `period_ms`, and not about as many other keys as there is room for. If so, it counts. */
+/* Returns whether a message with `key` may be logged at `now_ms`, and if so records it. The result
+ * is false if the key was logged in the last `period_ms`, or if all slots hold other recent keys.
+ * Keys are truncated to LQ_LIMITER_KEY - 1 bytes. */
 bool lq_limiter_allows(struct lq_limiter *limiter, const char *key, uint64_t now_ms,
                        uint64_t period_ms);
 
-/* Whether a line about `key` was logged, and its period is not over. */
+/* Returns whether `key` was logged and its period has not expired. */
 bool lq_limiter_knows(const struct lq_limiter *limiter, const char *key, uint64_t now_ms);
 
 #endif

@@ -40,7 +40,7 @@ enum lq_link_verdict lq_link_refusal_of(uint8_t reason)
     return LQ_LINK_OK;
 }
 
-/* ---- Words. */
+/* ---- Log texts. */
 
 __attribute__((format(printf, 2, 3))) static void why(struct lq_link_refusal_text *text,
                                                       const char *format, ...)
@@ -65,7 +65,7 @@ static bool is_new(const struct lq_hello *hello)
     return hello->is_blank || hello->is_fresh;
 }
 
-/* How a node comes back whose id is used up. */
+/* Explains how a node whose id can no longer be used rejoins the cluster. */
 static void advise_new_id(struct lq_link_refusal_text *text, uint32_t node, uint64_t cluster)
 {
     advise(
@@ -76,7 +76,8 @@ static void advise_new_id(struct lq_link_refusal_text *text, uint32_t node, uint
         node, node, cluster);
 }
 
-/* The same, or the whole cluster was to be founded anew. `where` is the node that has old data. */
+/* Like advise_new_id, but also covers the case where the operator meant to recreate the whole
+ * cluster. `where` is the node that still has the old data. */
 static void advise_lost_disk(struct lq_link_refusal_text *text, uint32_t node, uint64_t cluster,
                              uint32_t where)
 {
@@ -89,7 +90,7 @@ static void advise_lost_disk(struct lq_link_refusal_text *text, uint32_t node, u
            node, node, cluster, where);
 }
 
-/* Both hellos are known, so it can be said which of the causes it is. */
+/* Explains a cluster id mismatch. Both HELLOs are known here, so the advice can name the cause. */
 static void advise_clusters(struct lq_link_refusal_text *text, const struct lq_hello *mine,
                             const struct lq_hello *theirs)
 {

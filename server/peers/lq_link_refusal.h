@@ -1,5 +1,5 @@
-/* Why a node is refused, as it stands on the wire, and in words for the operators of both sides:
- * what is the matter, and what to do. */
+/* Reasons for refusing a peer: their wire codes, and the explanation and advice that each side logs
+ * for its operator. */
 #ifndef LQ_LINK_REFUSAL_H
 #define LQ_LINK_REFUSAL_H
 
@@ -13,18 +13,18 @@ struct lq_link_refusal_text {
     char advice[512];
 };
 
-/* What a refusal says; the verdict is not OK. */
+/* Returns the wire code for `verdict`, which must not be LQ_LINK_OK. */
 uint8_t lq_link_refusal_reason(enum lq_link_verdict verdict);
 
-/* The verdict of a refusal that came; OK when its reason is none that this node knows. */
+/* Returns the verdict for a received wire code, or LQ_LINK_OK if the code is unknown. */
 enum lq_link_verdict lq_link_refusal_of(uint8_t reason);
 
-/* For the log of the node that refuses: `mine` is what it says of itself, `theirs` the hello that
- * it refuses. */
+/* Builds the log text for the refusing node. `mine` is its own HELLO, and `theirs` is the refused
+ * one. */
 void lq_link_refusal_of_other(enum lq_link_verdict verdict, const struct lq_hello *mine,
                               const struct lq_hello *theirs, struct lq_link_refusal_text *ret_text);
 
-/* For the log of the node that is refused by mine->to. */
+/* Builds the log text for a node that was refused by node mine->to. */
 void lq_link_refusal_of_self(enum lq_link_verdict verdict, const struct lq_hello *mine,
                              struct lq_link_refusal_text *ret_text);
 

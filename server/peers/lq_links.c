@@ -1,9 +1,11 @@
-/* The set of links: who is to be linked, what the node has to be told, and the one timer.
+/* The set of peer links: which nodes to connect to, event delivery to the node, and the single
+ * timer.
  *
- * What happens is noted at its peer and told by lq_links_settle: at the end of the callback in
- * which it happened, or from the timer when it happened inside of a call of the node. In this
- * order: links that broke, newcomers, attempts, what came of them. So a peer whose new connection
- * is there already is never dialled, and a refused attempt is told behind the break. */
+ * Events are recorded on their peer and delivered by lq_links_run_pending. That runs at the end of
+ * the libuv callback in which the event occurred, or from the timer if it occurred inside a call
+ * from the node. The order is: broken links, incoming connections, connection attempts, and their
+ * outcomes. As a result, a peer whose new connection has already arrived is never dialed, and a
+ * refused attempt is reported after the broken link. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_heap.h"
@@ -22,7 +24,7 @@ static struct lq_links_peer *peer_of(struct lq_list *member)
     return LQ_CONTAINER(member, struct lq_links_peer, in_peers);
 }
 
-/* ---- Life. */
+/* ---- Creating and closing. */
 
 void lq_links_defaults(struct lq_links_options *options)
 {
@@ -124,7 +126,7 @@ void lq_links_set_reason(struct lq_links_peer *peer, const char *why)
     (void)snprintf(peer->text, sizeof peer->text, "%s", why);
 }
 
-/* A member's address: what was made with another one ends. */
+/* Sets a member's address, and ends any link or attempt that used a different address. */
 static void set_address(struct lq_links_peer *peer, const char *address)
 {
     bool is_other = strcmp(peer->address, address) != 0, was_known = peer->address[0] != '\0';
@@ -188,7 +190,7 @@ bool lq_links_has_tried_all(const struct lq_links *links)
     return true;
 }
 
-/* Those that are neither members nor linked are forgotten. */
+/* Frees peers that are not members and have no link or pending events. */
 static void sweep(struct lq_links *links)
 {
     struct lq_list *at = links->peers.next;
@@ -246,7 +248,7 @@ void lq_links_flush(struct lq_links *links)
     }
 }
 
-/* ---- What the node has to be told. */
+/* ---- Reporting events to the node. */
 
 void lq_links_schedule(struct lq_links *links)
 {
@@ -329,7 +331,7 @@ void lq_links_wake_at(struct lq_links *links, uint64_t at_ms)
     LQ_CHECK(uv_timer_start(&links->timer, on_timer, at_ms > now_ms ? at_ms - now_ms : 0, 0) == 0);
 }
 
-/* Searched from the start each time, since expiring one may close others. */
+/* Searches from the start each time, because expiring one connection may close others. */
 static struct lq_conn *next_expired(const struct lq_links *links, uint64_t now_ms)
 {
     for (struct lq_list *at = links->conns.next; at != &links->conns; at = at->next) {
@@ -371,7 +373,7 @@ static void on_timer(uv_timer_t *timer)
     arm(links);
 }
 
-/* ---- Reading. */
+/* ---- Random numbers and status. */
 
 uint64_t lq_links_random(struct lq_links *links)
 {

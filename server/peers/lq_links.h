@@ -1,22 +1,24 @@
-/* Links with the other nodes: one TCP connection per pair, dialled by either, re-made as long as
- * the peer is a member. A link carries whole messages (lq_message.h) in both directions, each
- * direction headed by a HELLO.
+/* Links to the other nodes. Each pair of nodes shares one TCP connection, which either node may
+ * dial and which is reestablished as long as the peer is a member. A link carries whole messages
+ * (lq_message.h) in both directions, and each direction starts with a HELLO.
  *
- *   dialling -> greeting (hello sent) -> up -> down -> dialling again, with backoff and jitter
- *   accepted -> waits for hello -> up
+ *   dialing -> HELLO sent -> up -> down -> dialing again, with backoff and jitter
+ *   accepted -> waiting for HELLO -> up
  *
- * The dialler says hello first. The accepting side judges it; if it is right, it answers with its
- * own and the link is up; if not, it answers with a REFUSAL frame which says why, and closes. When
- * both dial at once, the connection that the node with the lower id dialled is kept. A connection
- * of a later life of the peer replaces the link; one of the same life does so when the link has
- * ended, or has been silent for a second: else somebody repeats what the peer once said.
+ * The dialer sends its HELLO first. If the accepting node finds it valid, that node replies with
+ * its own HELLO and the link is up. Otherwise it sends a REFUSAL with the reason and closes.
  *
- * A link over which nothing comes, although the other side speaks ten times a second, is closed and
- * made anew: after a cut network TCP would stay silent for as long again as the cut had lasted.
+ * If both nodes dial at once, the connection dialed by the lower id is kept. A connection from a
+ * later boot of the peer replaces the link. A connection from the same boot does so only once the
+ * link has closed or been silent for a second, because otherwise its HELLO is a replay.
  *
- * Nothing that arrives is trusted: frames are bounded before they are allocated, a connection that
- * says nothing right in time is closed, connections without a hello are few. A bad frame closes the
- * link and makes one line in the log, at most one per address and second. */
+ * Peers send ten times a second, so a link that stays silent is closed and reestablished. After a
+ * partition heals, TCP's retransmission backoff could otherwise keep the link silent for as long as
+ * the partition lasted.
+ *
+ * All input is untrusted. Frame sizes are checked before memory is allocated, a connection without
+ * a timely valid HELLO is closed, and the number of such connections is limited. A bad frame closes
+ * the link and is logged, at most once per address per second. */
 #ifndef LQ_LINKS_H
 #define LQ_LINKS_H
 
@@ -32,97 +34,101 @@
 
 struct lq_links;
 
-/* What the links need of the node. Called from the loop only, never inside of a call of lq_links_*;
- * the first call of a round of the loop is announced by `wake`. */
+/* Callbacks into the node. They are called only from the event loop, never from inside an
+ * lq_links_* call. `wake` precedes the first callback of each event loop iteration. */
 struct lq_links_user {
     void *context;
     void (*wake)(void *context);
-    /* What to say to that node; only asked once `can_greet` is true. */
+    /* `hello` returns the HELLO to send to node `to`. It is called only once the predicate below
+     * returns true. */
     bool (*can_greet)(void *context);
     struct lq_hello (*hello)(void *context, uint32_t to);
-    /* The level that a peer has to know at least. */
+    /* Returns the lowest feature level that a peer must support. */
     uint8_t (*level)(void *context);
-    /* A connection with the sender of this hello is about to be the link, in place of an earlier
-     * one if there is one. Anything but OK: it is refused, and an earlier one stays. */
+    /* Called when a connection to the sender of `hello` is about to become the link, replacing any
+     * existing link. Any verdict but LQ_LINK_OK refuses the connection and keeps the existing link.
+     */
     enum lq_link_verdict (*up)(void *context, const struct lq_hello *hello);
-    /* The link broke. `is_refused`: an attempt to make a new one was refused, so its process is
-     * gone; told after the break, and for each such attempt. Never told of a link that `up` was
-     * asked to replace, or that lq_links_unlink closed. */
+    /* Called when a link breaks. Called again with `is_refused` for each later attempt whose TCP
+     * connection is refused, which means that the peer's process is gone. Never called for a link
+     * that was replaced through `up` or closed by lq_links_unlink. */
     void (*down)(void *context, uint32_t node, bool is_refused);
-    /* The queue to that node became full, or has room again. */
+    /* Called when the send queue to `node` becomes full or has room again. */
     void (*full)(void *context, uint32_t node, bool is_full);
-    /* False: it is no message. */
+    /* Delivers a message. Returns false if the message is malformed. */
     bool (*message)(void *context, uint32_t node, const uint8_t *body, size_t len);
-    /* A node refused this one, whichever of the two dialled: its reason. */
+    /* Called when `node` refuses this node, regardless of which one dialed. */
     void (*refused)(void *context, uint32_t node, enum lq_link_verdict reason);
-    /* A hello came in, before anything is decided about it. False: the sender is to try again later.
-     * May be NULL. */
+    /* Called when a HELLO arrives on an incoming connection, before any decision about it. Returns
+     * false to make the sender retry later. May be NULL. */
     bool (*heard)(void *context, const struct lq_hello *hello);
-    /* Set for links that only probe their members (lq_instance_probe.c), which use no other callback behind
-     * `level`: a node with state answered at that address. `cluster` is 0 if it did not say which. */
+    /* Set only for links that merely probe their members (lq_instance_probe.c), which use no other
+     * callback declared after `level`. Called when a node with state responds at `address`.
+     * `cluster` is 0 if the node did not name its cluster. */
     void (*probed)(void *context, const char *address, uint64_t cluster);
 };
 
 struct lq_links_options {
-    uint32_t node; /* own id */
+    uint32_t node; /* this node's id */
     uint64_t cluster;
-    uint32_t retry_min_ms, retry_max_ms; /* of dialling, grows between them; jitter is added */
-    uint32_t silence_ms;                 /* a link that was silent this long is made anew */
-    uint64_t full_bytes;                 /* queued to a peer before it is called full */
-    uint64_t queue_max_bytes;            /* beyond it the link is closed */
-    struct lq_security *security;        /* NULL: without TLS */
+    uint32_t retry_min_ms, retry_max_ms; /* bounds of the dial backoff, before jitter */
+    uint32_t silence_ms;                 /* a link that is silent for this long is reestablished */
+    uint64_t full_bytes;                 /* queue size at which a peer is reported as full */
+    uint64_t queue_max_bytes;            /* queue size beyond which the link is closed */
+    struct lq_security *security;        /* NULL without TLS */
 };
 
-/* The defaults of everything but node and cluster. */
+/* Sets the defaults for all options except `node` and `cluster`. */
 void lq_links_defaults(struct lq_links_options *options);
 
-/* No link yet, and no port. Options and user are copied; the node's id must not be 0. Freed by
- * lq_links_close. */
+/* Creates an empty set of links that is not listening yet. Copies `options` and `user`. The node id
+ * must not be 0. Free the result with lq_links_close. */
 struct lq_links *lq_links_new(uv_loop_t *loop, const struct lq_links_options *options,
                               const struct lq_links_user *user);
 
-/* Listens for peers on HOST:PORT; false when that fails, which was logged. Port 0 takes a free one.
- * Logs "listening for peers" with the address. */
+/* Listens for peers on HOST:PORT and logs "listening for peers" with the address. Port 0 picks a
+ * free port. Logs the error and returns false on failure. */
 bool lq_links_listen(struct lq_links *links, const char *address);
 
-/* From now on these are dialled (but this node itself); links with others stay as they are, but are
- * not made again. An address that changed breaks the link. */
+/* Sets the nodes to dial; this node itself is skipped. Links to other nodes stay open but are not
+ * reestablished. Changing a member's address closes its link. */
 void lq_links_set_members(struct lq_links *links, const struct lq_members *members);
 
-/* The node had no cluster id, and has one now. */
+/* Sets the cluster id of a node that started without one. */
 void lq_links_set_cluster(struct lq_links *links, uint64_t cluster);
 
-/* Whether an attempt to reach each member has ended, in whatever way. */
+/* Returns whether a connection attempt to every member has finished, successfully or not. */
 bool lq_links_has_tried_all(const struct lq_links *links);
 
-/* Queues whole messages; dropped when there is no link. Nothing is written before
+/* Queues whole messages for `node`, or drops them if there is no link. Nothing is written until
  * lq_links_flush. */
 void lq_links_send(struct lq_links *links, uint32_t node, const uint8_t *bytes, size_t len);
 
-/* Closes a link after what is queued was given to the kernel, as far as it takes it at once. */
+/* Closes a link, after writing as much queued data as the kernel accepts without blocking. */
 void lq_links_unlink(struct lq_links *links, uint32_t node, const char *text);
 
-/* Ends connections whose certificate is no longer accepted. */
+/* Closes connections whose certificate is no longer accepted. */
 void lq_links_check_certificates(struct lq_links *links);
 
-/* The end of a turn: writes once to each link that has something queued. */
+/* Writes once to each link that has queued data. Call this at the end of an event loop iteration.
+ */
 void lq_links_flush(struct lq_links *links);
 
-/* Of one peer, for status. */
+/* The status of the link to one peer. */
 struct lq_link_status {
     bool is_up;
     bool is_full;
     uint64_t queued_bytes;
-    uint64_t sent_bytes, received_bytes; /* over this link */
-    uint64_t since_ms;                   /* lq_clock_ms when it came up, or went down */
-    char text[128];                      /* why it is not up, in words; "" if it is */
+    uint64_t sent_bytes, received_bytes; /* on the current connection */
+    uint64_t since_ms;                   /* lq_clock_ms when the link last came up or went down */
+    char text[128];                      /* why the link is down; "" if it is up */
 };
 
-/* Also of a node that is neither member nor linked: it is not up. */
+/* Returns the status of the link to `node`. An unknown node is reported as down. */
 struct lq_link_status lq_links_status(const struct lq_links *links, uint32_t node);
 
-/* Closes everything; the loop has to run once more, and the memory is freed from there. No more
- * calls of the user. */
+/* Closes all connections. No callbacks follow. The memory is freed in the next event loop
+ * iteration, so the loop must run once more. */
 void lq_links_close(struct lq_links *links);
 
 #endif

@@ -1,15 +1,17 @@
-/* What TLS adds to links: the handshake of who dials, and that a node's certificate is for the host
- * that the members have for it. Who comes in has passed the gate (lq_peer_listener.c).
+/* TLS for peer links: the dialer's handshake, and the check that a peer's certificate matches the
+ * host in its member address. Incoming connections have already passed the handshaker
+ * (lq_peer_listener.c).
  *
- * A node that takes plain connections dials plain, since others may have no certificate yet; any other
- * dials TLS. Both ends of a pair dial, so two nodes that are one step apart always meet. */
+ * A node that accepts plain connections also dials without TLS, because other nodes may not have a
+ * certificate yet. All other nodes dial with TLS. Both nodes of a pair dial, so two nodes that are
+ * one step apart in a TLS rollout can always connect. */
 #include "lq_clock.h"
 #include "lq_links_impl.h"
 
 #include <errno.h>
 #include <stdio.h>
 
-/* ---- Dialling. */
+/* ---- Dialing. */
 
 bool lq_links_tls_dial(struct lq_conn *conn)
 {
@@ -18,13 +20,13 @@ bool lq_links_tls_dial(struct lq_conn *conn)
     if (lq_security_takes_plain(security)) {
         return false;
     }
-    (void)lq_address_parse(conn->peer->address, &address); /* it was resolved */
+    (void)lq_address_parse(conn->peer->address, &address); /* already parsed when it was resolved */
     lq_tls_dial(&conn->stream, security->trust, address.host);
     lq_conn_move(conn, LQ_CONN_CONNECTING, lq_clock_ms() + LQ_GREETING_MS);
     return true;
 }
 
-/* The words are the stream's, which ends first. */
+/* The error is copied because it belongs to the stream, which lq_conn_end frees. */
 bool lq_links_tls_end(struct lq_conn *conn)
 {
     const struct lq_tls_fault *kept = lq_tls_fault(&conn->stream);
@@ -73,7 +75,7 @@ const char *lq_links_tls_refusal(uint8_t reason)
                : NULL;
 }
 
-/* ---- Who comes in. */
+/* ---- Incoming connections. */
 
 bool lq_links_tls_matches_peer(const struct lq_conn *conn, const struct lq_links_peer *peer)
 {
@@ -103,7 +105,7 @@ uint8_t lq_links_tls_authorize(const struct lq_conn *conn, uint32_t node)
     return 0;
 }
 
-/* ---- Another trust. */
+/* ---- After a trust store change. */
 
 void lq_links_check_certificates(struct lq_links *links)
 {
@@ -115,6 +117,6 @@ void lq_links_check_certificates(struct lq_links *links)
         if (why != NULL) {
             lq_conn_end(conn, LQ_END_BROKEN, why);
         }
-        at = why == NULL ? at->next : links->conns.next; /* an end may close others */
+        at = why == NULL ? at->next : links->conns.next; /* ending one may close others */
     }
 }

@@ -6,11 +6,11 @@
 
 #include <stdbool.h>
 
-/* Of a piece, unless what is appended at once is longer. */
+/* Size of a piece, unless a single append is larger. */
 #define PIECE_BYTES ((size_t)64 << 10)
 
-/* `bytes` has all of its room from the start. The last piece is never without bytes, except that an
- * empty queue keeps one, for the next message. */
+/* `bytes` is allocated at full capacity from the start. The last piece is never empty, except that
+ * an empty queue keeps one piece for the next message. */
 struct piece {
     struct lq_list in_pieces;
     struct lq_buffer bytes;
@@ -83,7 +83,7 @@ size_t lq_outqueue_views(const struct lq_outqueue *queue, struct lq_view *ret_vi
     return used;
 }
 
-/* The first piece was written to its end. */
+/* Frees or recycles the first piece once it is fully written. */
 static void finish_piece(struct lq_outqueue *queue, struct piece *piece)
 {
     bool is_last = piece->in_pieces.next == &queue->pieces;

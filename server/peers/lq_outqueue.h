@@ -1,5 +1,5 @@
-/* Bytes on their way to a peer, in pieces, so that a long queue is neither moved nor copied when it
- * grows. */
+/* The send queue of a peer connection. It is a list of pieces, so a long queue is never moved or
+ * copied when it grows. */
 #ifndef LQ_OUTQUEUE_H
 #define LQ_OUTQUEUE_H
 
@@ -11,23 +11,24 @@
 
 struct lq_outqueue {
     struct lq_list pieces;
-    size_t sent;  /* bytes of the first piece that were written */
+    size_t sent;  /* bytes of the first piece that have been written */
     uint64_t len; /* bytes not written yet */
 };
 
 void lq_outqueue_init(struct lq_outqueue *queue);
 
-/* Frees what is in it; it is empty afterwards. */
+/* Frees the queued data and leaves the queue empty. */
 void lq_outqueue_done(struct lq_outqueue *queue);
 
-/* Appends a copy. */
+/* Appends a copy of `bytes`. */
 void lq_outqueue_add(struct lq_outqueue *queue, const uint8_t *bytes, size_t len);
 
-/* Fills at most `n` views of what is to be written next and returns how many; 0 only when the queue
- * is empty. They are valid until the next call. */
+/* Fills up to `n` views with the data to write next, and returns their number, which is 0 only for
+ * an empty queue. The views are valid until the next call on the queue. */
 size_t lq_outqueue_views(const struct lq_outqueue *queue, struct lq_view *ret_views, size_t n);
 
-/* The next `len` bytes, no more than there are, were taken by the kernel. */
+/* Removes the first `len` bytes after they have been written. `len` must not exceed the queue's
+ * length. */
 void lq_outqueue_wrote(struct lq_outqueue *queue, size_t len);
 
 #endif

@@ -1,6 +1,7 @@
-/* The port on which peers come in. Whoever connects costs a descriptor and a few bytes until it has
- * said who it is; there are few of these, and the oldest makes room for the newest, so that a crowd
- * that says nothing does not keep a peer out, which speaks at once. */
+/* Accepts connections on the peer port. A connection costs a descriptor and a few bytes until it
+ * has identified itself. The number of unidentified connections is limited and the oldest is
+ * evicted first, so a flood of silent connections cannot lock out a real peer, which sends its
+ * HELLO at once. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_heap.h"
@@ -13,7 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Connections accepted in one round of the loop. */
+/* Maximum connections accepted per event loop iteration. */
 #define ACCEPTS 32
 
 /* Pause after running out of descriptors. */
@@ -24,7 +25,7 @@ static void on_ready(uv_poll_t *poll, int status, int events);
 static void on_accept_failed(struct lq_links *links, int error)
 {
     if (!lq_listen_has_run_out(error)) {
-        return; /* a connection that died while it waited */
+        return; /* the backlog is empty, or a connection died in it */
     }
     if (lq_limiter_allows(&links->refusals, "accept", lq_clock_ms(), LQ_REFUSED_LOG_MS)) {
         lq_log(LQ_LOG_WARN, "cannot accept connections of peers for now",
@@ -64,7 +65,7 @@ static void admit(struct lq_links *links, struct lq_stream stream)
     struct sockaddr_storage address;
     socklen_t len = sizeof address;
     if (getpeername(stream.fd, (struct sockaddr *)&address, &len) != 0) {
-        stream.ops->close(&stream); /* it was reset while it waited */
+        stream.ops->close(&stream); /* reset while in the backlog */
         return;
     }
     evict(links);
@@ -84,7 +85,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
 {
     struct lq_links *links = LQ_CONTAINER(poll, struct lq_links, port);
     (void)events;
-    if (status < 0) { /* the loop gave this descriptor up: try again in a moment */
+    if (status < 0) { /* libuv stopped polling the socket; retry shortly */
         on_accept_failed(links, ENOBUFS);
         return;
     }

@@ -1,4 +1,4 @@
-/* A lookup belongs to two: the thread, and the loop's handle. Whoever is done last frees it. */
+/* A lookup has two owners, the thread and the libuv handle. The last to finish frees it. */
 #include "lq_resolver.h"
 
 #include "lq_check.h"
@@ -13,7 +13,7 @@
 
 struct lq_resolver {
     uv_async_t found;
-    pthread_mutex_t mutex; /* of `is_closed`, which the loop sets and the thread reads */
+    pthread_mutex_t mutex; /* guards `is_closed`, which the loop sets and the thread reads */
     bool is_closed;
     atomic_int n_owners;
     lq_resolved_fn *on_done;

@@ -1,5 +1,5 @@
-/* Looks names of peers up in threads of their own. The system's resolver may take as long as it
- * likes; neither the loop nor the end of the process waits for it, as both would for a thread of
+/* Resolves peer host names, each on a detached thread. getaddrinfo can block indefinitely, and
+ * neither the event loop nor process exit waits for these threads. Both would wait for a thread of
  * libuv's pool. */
 #ifndef LQ_RESOLVER_H
 #define LQ_RESOLVER_H
@@ -7,18 +7,18 @@
 #include <netdb.h>
 #include <uv.h>
 
-/* One lookup. */
+/* One DNS lookup. */
 struct lq_resolver;
 
-/* `code` is 0 or one for gai_strerror; `infos` is the callee's to free (freeaddrinfo). */
+/* `code` is 0 or an error for gai_strerror. The callback must free `infos` with freeaddrinfo. */
 typedef void lq_resolved_fn(void *context, int code, struct addrinfo *infos);
 
-/* Begins one. `on_done` is called in the loop's thread, once, and ends it. NULL when no thread is
- * to be had. */
+/* Starts a lookup. `on_done` is called once on the loop's thread, and the lookup is then freed.
+ * Returns NULL if no thread can be created. */
 struct lq_resolver *lq_resolver_start(uv_loop_t *loop, const char *host, const char *port,
                                       lq_resolved_fn *on_done, void *context);
 
-/* Ends it before that: nobody is told. */
+/* Cancels a lookup that has not finished. `on_done` is not called. */
 void lq_resolver_close(struct lq_resolver *resolver);
 
 #endif

@@ -1,6 +1,7 @@
-/* Questions: who fell back to the first form of the hello may be wrong about the peer, which was just
- * dying, say, when it closed the connection without a word. So the peer is asked again now and then,
- * on a short connection beside the link. If it answers, the link is made anew. */
+/* Version probes correct a mistaken fallback to the first form of the HELLO. The peer may have
+ * closed the connection without a reply only because it was dying. The dialer therefore retries the
+ * second form periodically on a short-lived extra connection. If the peer replies, the link is
+ * reestablished. */
 #include "lq_clock.h"
 #include "lq_links_impl.h"
 #include "lq_log.h"
@@ -8,8 +9,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Between two questions: at first soon, since a mistake shows at once. A peer that does not know the
- * form logs each of them. */
+/* The interval between probes. It starts short, because the first probe usually reveals a mistake,
+ * and grows quickly, because a peer without the second form logs every probe. */
 #define FIRST_MS 2000
 #define LAST_MS  3600000
 #define GROWTH   8
@@ -35,7 +36,7 @@ uint64_t lq_version_probe_due(const struct lq_links_peer *peer)
     return peer->link != NULL && peer->link->fell_back ? peer->dial.probe_ms : LQ_NEVER;
 }
 
-/* Where the link leads, since the peer is there. */
+/* Probes the remote address of the current link, where the peer is known to be. */
 void lq_version_probe_start(struct lq_links_peer *peer)
 {
     struct sockaddr_storage address;

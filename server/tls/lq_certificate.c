@@ -9,7 +9,7 @@
 
 #define NAME_BYTES 512
 
-/* Names and purposes that are looked at. */
+/* Maximum numbers of names and key purposes examined in a certificate. */
 #define NAMES_MAX    256
 #define PURPOSES_MAX 16
 
@@ -60,7 +60,8 @@ static void add_name(char names[LQ_CERTIFICATE_NAMES], const uint8_t *name, size
     }
 }
 
-/* Whether it certainly has no URI or DNS name. */
+/* Adds the URI and DNS subject alternative names. Returns true only if the certificate definitely
+ * has none. */
 static bool add_other_names(gnutls_x509_crt_t cert, char names[LQ_CERTIFICATE_NAMES])
 {
     bool has_none = true;
@@ -89,7 +90,7 @@ void lq_certificate_names(gnutls_x509_crt_t cert, char ret_names[LQ_CERTIFICATE_
         gnutls_x509_crt_get_dn_by_oid(cert, GNUTLS_OID_X520_COMMON_NAME, 0, 0, name, &len) < 0) {
         return;
     }
-    for (size_t i = 0; i < len; i++) { /* it comes with the escapes of RFC 4514 */
+    for (size_t i = 0; i < len; i++) { /* remove the RFC 4514 escapes that GnuTLS adds */
         i += name[i] == '\\' && i + 1 < len;
         name[kept++] = name[i];
     }
@@ -116,7 +117,8 @@ bool lq_certificate_has_purpose(gnutls_x509_crt_t cert, const char *purpose)
     return false;
 }
 
-/* GnuTLS turns to the CN if there is neither a DNS name nor an address. */
+/* GnuTLS falls back to the CN if there is no DNS name or IP address, so check first that one
+ * exists. */
 bool lq_certificate_matches_host(gnutls_x509_crt_t cert, const char *host)
 {
     int kind = 0;

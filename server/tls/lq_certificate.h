@@ -1,4 +1,4 @@
-/* What is read off a certificate, whose bytes may be anybody's. */
+/* Extracts information from X.509 certificates, which are untrusted input. */
 #ifndef LQ_CERTIFICATE_H
 #define LQ_CERTIFICATE_H
 
@@ -6,33 +6,36 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Room for the names of one certificate; further ones do not count. */
+/* Buffer size for the names of one certificate. Names that do not fit are ignored. */
 #define LQ_CERTIFICATE_NAMES 2048
 
-/* Room for a time in words. */
+/* Buffer size for a formatted date. */
 #define LQ_CERTIFICATE_DATE 32
 
-/* By which a certificate is known again. No digest of all of it: anybody can turn an ECDSA signature
- * into another one that holds. */
+/* Identifies a certificate, for example for revocation. This is not a digest of the whole
+ * certificate, because anyone can turn an ECDSA signature into a different valid one. */
 struct lq_cert_id {
     uint8_t bytes[32];
 };
 
-/* Of its public key, and of its issuer and serial number. False: it can't be read. */
+/* Computes a certificate's two ids: one from its public key, and one from its issuer and serial
+ * number. Returns false if the certificate cannot be read. */
 bool lq_certificate_ids(gnutls_x509_crt_t cert, struct lq_cert_id ret_ids[2]);
 
-/* The second of those, as a CRL has it. */
+/* Computes the issuer-and-serial id from the fields of a CRL entry. */
 struct lq_cert_id lq_certificate_serial_id(const gnutls_datum_t *issuer, const uint8_t *serial,
                                            size_t len);
 
-/* Its URI and DNS names, or its CN if it has none, with a blank between them. Blanks and control
- * bytes inside of a name are written %XX. A name is never cut: that might make it another's. */
+/* Returns the certificate's URI and DNS names separated by spaces, or its CN if it has none. Spaces
+ * and control bytes within a name are escaped as %XX. A name is never truncated, because it could
+ * then equal another name. */
 void lq_certificate_names(gnutls_x509_crt_t cert, char ret_names[LQ_CERTIFICATE_NAMES]);
 
-/* Whether its extended key usage names that purpose, and its key may sign. */
+/* Returns whether the extended key usage includes `purpose` and the key may be used for signing. */
 bool lq_certificate_has_purpose(gnutls_x509_crt_t cert, const char *purpose);
 
-/* Whether it is for that host, by a DNS name or address. The CN does not count, as with clients. */
+/* Returns whether a DNS name or IP address in the certificate matches `host`. The CN is ignored, as
+ * it is by the clients. */
 bool lq_certificate_matches_host(gnutls_x509_crt_t cert, const char *host);
 
 void lq_certificate_date(int64_t time_s, char ret_text[LQ_CERTIFICATE_DATE]);

@@ -62,7 +62,8 @@ static void on_returned(uv_async_t *async)
     handshaker->on_progress(handshaker->context);
 }
 
-/* It is judged once more: the files may have been read again during its handshake. */
+/* The certificate is rechecked here, because the trust store may have been reloaded during the
+ * handshake. */
 bool lq_handshaker_take(struct lq_handshaker *handshaker, struct lq_stream *ret_stream)
 {
     struct lq_pending_conn *conn;
@@ -84,7 +85,7 @@ size_t lq_handshaker_count(const struct lq_handshaker *handshaker)
     return handshaker == NULL ? 0 : handshaker->n_owned;
 }
 
-/* ---- Beginning and end. */
+/* ---- Starting and stopping. */
 
 static void on_closed(uv_handle_t *handle)
 {
@@ -96,7 +97,7 @@ static void on_closed(uv_handle_t *handle)
     lq_free(handshaker);
 }
 
-/* 0, or an errno. */
+/* Returns 0 or an errno. */
 static int start_thread(struct lq_handshaker *handshaker)
 {
     handshaker->wakeup_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

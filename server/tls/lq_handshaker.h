@@ -1,7 +1,9 @@
-/* The gate of a port: a thread that takes connections from their first byte to the end of their
- * handshake. One handshake costs as much as a hundred requests, and anybody can ask for it; so the
- * loop meets only those that are through. Each port has its own, so that a crowd of clients keeps no
- * peer waiting. All of this is called by the loop. */
+/* A handshaker is a thread that handles a port's connections from their first byte to the end of
+ * the TLS handshake. A handshake costs as much as a hundred requests and anyone can start one, so
+ * the event loop sees only connections that have completed it. Each port has its own handshaker, so
+ * a flood of clients cannot delay peers.
+ *
+ * All functions must be called from the event loop. */
 #ifndef LQ_HANDSHAKER_H
 #define LQ_HANDSHAKER_H
 
@@ -9,24 +11,26 @@
 
 struct lq_handshaker;
 
-/* `on_news` is called from the loop when there is something to take, or fewer are inside. Beyond `max`
- * connections in their handshake the oldest makes room. NULL: no thread or descriptor can be had,
- * which was logged. */
+/* Starts the thread. `on_progress` is called from the loop when a connection is ready to take or
+ * the count has dropped. With `max` connections pending, the oldest is closed to make room. Logs
+ * the error and returns NULL if no thread or descriptor is available. */
 struct lq_handshaker *lq_handshaker_start(struct lq_security *security, enum lq_port_kind port,
                                           size_t max, void (*on_progress)(void *context),
                                           void *context);
 
-/* Takes over a socket that was just accepted. */
+/* Takes ownership of a newly accepted socket. */
 void lq_handshaker_add(struct lq_handshaker *handshaker, int fd);
 
-/* The next that is through; it is the caller's. It is plain if it did not begin with a handshake, or
- * said nothing in all the time that it had for one: that is for the port to judge. */
+/* Passes the next ready connection to the caller, or returns false if there is none. The stream is
+ * plain if the client did not start with a TLS handshake, or sent nothing before the timeout. The
+ * caller decides whether to allow that. */
 bool lq_handshaker_take(struct lq_handshaker *handshaker, struct lq_stream *ret_stream);
 
-/* Those that were added, and neither taken nor gone. NULL is fine. */
+/* Returns the number of connections that were added and not yet taken or closed. Accepts NULL. */
 size_t lq_handshaker_count(const struct lq_handshaker *handshaker);
 
-/* Closes all that are inside; the memory is freed from the loop. NULL is fine. */
+/* Stops the thread and closes all its connections. The memory is freed from the event loop. Accepts
+ * NULL. */
 void lq_handshaker_stop(struct lq_handshaker *handshaker);
 
 #endif

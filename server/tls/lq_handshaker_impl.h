@@ -1,4 +1,5 @@
-/* What the two sides of a gate share: lq_handshaker.c is the loop's, lq_handshaker_thread.c the thread's. */
+/* State shared between the two sides of a handshaker: lq_handshaker.c runs on the event loop, and
+ * lq_handshaker_thread.c on the thread. */
 #ifndef LQ_HANDSHAKER_IMPL_H
 #define LQ_HANDSHAKER_IMPL_H
 
@@ -7,23 +8,25 @@
 
 #include <pthread.h>
 
-/* In the order in which they make room. */
+/* The states of a pending connection, in eviction order. */
 enum lq_pending_state {
-    LQ_PENDING_ALERTED, /* has its alert, which a reset might overtake: is read until it leaves */
-    LQ_PENDING_REFUSED, /* waits for its alert */
+    /* alert sent; drained until the client closes, so that no TCP reset overtakes the alert */
+    LQ_PENDING_ALERTED,
+    LQ_PENDING_REFUSED, /* waiting for its rate-limited alert */
     LQ_PENDING_HANDSHAKING,
 };
 
 #define LQ_PENDING_STATES 3
 
-/* A connection at the gate. Back at the loop, it is through if its stream is open. */
+/* A connection that the handshaker owns. When it returns to the loop, its stream is open only if it
+ * succeeded. */
 struct lq_pending_conn {
     struct lq_list in_list;
     struct lq_stream stream;
     struct lq_trust_store *trust;
     enum lq_pending_state state;
     uint64_t deadline_ms;
-    int epoll_fd; /* the epoll descriptor that has it, or -1 */
+    int epoll_fd; /* the epoll descriptor that watches this connection, or -1 */
     char address[LQ_STREAM_ADDRESS];
     struct lq_tls_fault fault; /* `why` is empty if there is nothing to log */
 };
@@ -34,12 +37,12 @@ struct lq_handshaker {
     int wakeup_fd; /* an eventfd that wakes the thread */
     uv_async_t async;
 
-    /* Of both. */
+    /* Shared by both threads, and guarded by `mutex`. */
     pthread_mutex_t mutex;
     struct lq_list added, returned;
     bool is_stopping;
 
-    /* The loop's. */
+    /* Used only by the event loop. */
     struct lq_security *security;
     void (*on_progress)(void *context);
     void *context;
@@ -47,15 +50,14 @@ struct lq_handshaker {
     struct lq_list ready;
     size_t n_owned;
 
-    /* The thread's. */
-    int new_epoll,
-        active_epoll; /* epoll descriptors: guests before their first byte, and all others */
-    struct lq_list pending[LQ_PENDING_STATES]; /* each by `until_ms` */
+    /* Used only by the handshaker thread. */
+    int new_epoll, active_epoll; /* for connections before their first byte, and for all others */
+    struct lq_list pending[LQ_PENDING_STATES]; /* one list per state, sorted by deadline */
     size_t n_pending;
-    uint64_t alert_at_ms; /* when the latest refusal is told */
+    uint64_t alert_at_ms; /* when the alert for the latest refusal is due */
 };
 
-/* The thread; returns once `is_stopping` is set and the bell rung. */
+/* The thread's main function. Returns once `is_stopping` is set and `wakeup_fd` is signaled. */
 void *lq_handshaker_run(void *context);
 
 #endif

@@ -1,12 +1,12 @@
-/* The life of a guest.
+/* The handshaker thread. A pending connection moves through these states:
  *
- *   COMING --- no handshake, or a good one ---------------------> through, to the loop
- *      |------ a bad one ---> REFUSED --- its turn ---> TOLD --+
- *      +------ it left, its time is over, or room is needed ---+-> closed
+ *   HANDSHAKING --- not TLS, or handshake succeeded ----------------> returned to the loop
+ *      |----- handshake failed --> REFUSED --- alert due --> ALERTED --+
+ *      +----- disconnected, timed out or evicted ----------------------+--> closed
  *
- * Handshakes that have begun go first: of a crowd, the first is through after one handshake, not after
- * half of all. Alerts are paced: who tries again as soon as it is refused is slowed down by waiting for
- * the refusal, and nobody else is. */
+ * Handshakes in progress take priority over new connections. In a burst, the first client thus
+ * finishes after one handshake's work, not after half of everyone's. Alerts are rate-limited, which
+ * slows down a refused client that retries immediately without affecting other clients. */
 #include "lq_check.h"
 #include "lq_clock.h"
 #include "lq_handshaker_impl.h"
@@ -19,7 +19,7 @@
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 
-/* Guests that have begun and are served, for each fresh one. */
+/* Handshakes in progress to advance per new connection. */
 #define ACTIVE_PER_NEW 8
 
 static void move(struct lq_handshaker *handshaker, struct lq_pending_conn *conn,
@@ -39,7 +39,7 @@ static void unwatch(struct lq_pending_conn *conn)
     }
 }
 
-/* It is the loop's from here on. */
+/* Returns the connection to the event loop, which owns it from now on. */
 static void hand_back(struct lq_handshaker *handshaker, struct lq_pending_conn *conn)
 {
     unwatch(conn);
@@ -116,7 +116,7 @@ static void begin(struct lq_handshaker *handshaker, struct lq_pending_conn *conn
     if (n == 1 && first != LQ_TLS_FIRST_BYTE) {
         hand_back(handshaker, conn);
     } else if (n != 1 || (events & EPOLLRDHUP) != 0) {
-        drop(handshaker, conn); /* it has left: nothing is computed for it */
+        drop(handshaker, conn); /* the client has disconnected, so skip the cryptography */
     } else {
         lq_tls_accept(&conn->stream, conn->trust, handshaker->port);
         advance(handshaker, conn);
@@ -148,7 +148,7 @@ static void serve(struct lq_handshaker *handshaker, int epoll_fd, int max)
     }
 }
 
-/* ---- Time and room. */
+/* ---- Timeouts and eviction. */
 
 static struct lq_pending_conn *first_in(const struct lq_handshaker *handshaker, int state)
 {
@@ -187,7 +187,7 @@ static void expire(struct lq_handshaker *handshaker, struct lq_pending_conn *con
     }
 }
 
-/* Does what is due; returns for how long nothing more is, as poll takes it. */
+/* Handles connections whose deadline has passed. Returns the poll timeout in ms, or -1. */
 static int expire_due(struct lq_handshaker *handshaker)
 {
     uint64_t now_ms = lq_clock_ms(), next_ms = LQ_NEVER;
@@ -219,7 +219,7 @@ static void make_room(struct lq_handshaker *handshaker)
     }
 }
 
-/* False: the gate stops. */
+/* Picks up the connections that the loop has added. Returns false if the handshaker is stopping. */
 static bool accept_added(struct lq_handshaker *handshaker)
 {
     struct lq_list added, *member;

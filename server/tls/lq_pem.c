@@ -53,8 +53,8 @@ static bool has_only_comments(const gnutls_datum_t *text)
     return true;
 }
 
-/* Words may stand between blocks, as tools write them. But what looks like DER, UTF-16 or a block
- * without its beginning was meant to count. */
+/* Checks for stray data. Text between blocks is allowed, because tools write it there. DER, UTF-16
+ * or a block without a BEGIN line is an error, because the operator meant it to be used. */
 static const char *stray_in(const gnutls_datum_t *text)
 {
     unsigned char *end = text->data + text->size;

@@ -1,5 +1,5 @@
-/* Files of certificates and CRLs, read strictly: a file that is half copied must not pass for a
- * shorter one. */
+/* Parses PEM files of certificates and CRLs. Parsing is strict, so that a partially copied file is
+ * not mistaken for a shorter valid one. */
 #ifndef LQ_PEM_H
 #define LQ_PEM_H
 
@@ -12,8 +12,9 @@ struct lq_pem {
     unsigned n_certs, n_crls;
 };
 
-/* Adds what the text holds to `pem`, which begins as zeros; keys in it are passed over. Returns NULL,
- * or why it can't be used. Either way lq_pem_done frees it. */
+/* Adds the certificates and CRLs in `text` to `pem`, which must start zeroed. Private keys are
+ * skipped. Returns NULL, or the reason why the text is invalid. In both cases, free `pem` with
+ * lq_pem_done. */
 const char *lq_pem_read(struct lq_pem *pem, const gnutls_datum_t *text);
 
 void lq_pem_done(struct lq_pem *pem);

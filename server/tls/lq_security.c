@@ -78,7 +78,7 @@ const char *lq_security_objection(struct lq_security *security, enum lq_port_kin
     return why;
 }
 
-/* ---- Time. */
+/* ---- Certificate expiry. */
 
 static void warn_of_expiry(const char *which, int64_t ends_s)
 {
@@ -121,7 +121,7 @@ static void on_second(uv_timer_t *timer)
     }
 }
 
-/* ---- Reading the files. */
+/* ---- Loading and reloading. */
 
 static void log_loaded(struct lq_security *security, const char *msg)
 {

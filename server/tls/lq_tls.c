@@ -1,8 +1,9 @@
-/* The operations of an encrypted stream. GnuTLS never meets a full socket, and reads from memory, so
- * a request and its answer take one system call each, as without it.
+/* The operations of an encrypted stream. GnuTLS reads from memory and never sees a full socket, so
+ * a request and its response each take one system call, as they do without TLS.
  *
- * Bytes count as written when the kernel has the whole of their record: of less, the other side can
- * read nothing. So a grant that could not be told is known as exactly as on a plain stream. */
+ * Bytes count as written only when the kernel has accepted their whole record, because the peer
+ * cannot decrypt a partial record. The server therefore knows whether a grant was sent as precisely
+ * as on a plain stream. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_tls_impl.h"
@@ -14,11 +15,11 @@
 
 #define RECORD_BYTES ((size_t)16384)
 
-/* Of one read: at least a whole record with all that is around it. */
+/* Bounds on the size of one read. The minimum holds a whole record with its overhead. */
 #define CIPHERTEXT_MIN (RECORD_BYTES + 2048 + 5)
 #define CIPHERTEXT_MAX ((size_t)65536)
 
-/* Of one write. */
+/* Maximum plaintext bytes per write call. */
 #define WRITE_MAX (16 * RECORD_BYTES)
 
 static size_t least(size_t a, size_t b)
@@ -42,7 +43,8 @@ static void drop_front(struct lq_buffer *buffer, size_t len)
 
 /* ---- Reading. */
 
-/* The handshake reads from the socket, and no more than is its own. */
+/* The GnuTLS pull callback. During the handshake it reads directly from the socket, so that no
+ * application data is read ahead. Afterwards it reads from `ciphertext`. */
 static ssize_t pull(void *context, void *bytes, size_t cap)
 {
     struct lq_tls *tls = context;
@@ -63,7 +65,7 @@ static ssize_t pull(void *context, void *bytes, size_t cap)
     return (ssize_t)len;
 }
 
-/* Decrypts all that came; what does not fit is kept. */
+/* Decrypts all received bytes. Plaintext beyond `cap` is buffered in `in`. */
 static size_t decrypt(struct lq_tls *tls, uint8_t *ret_bytes, size_t cap)
 {
     size_t len = 0;
@@ -94,7 +96,8 @@ static size_t decrypt(struct lq_tls *tls, uint8_t *ret_bytes, size_t cap)
     return len;
 }
 
-/* An end without close_notify is an end like any other: frames tell themselves when they are whole. */
+/* Reads and decrypts once. EOF without close_notify counts as a normal EOF, because the framing
+ * already detects truncation. */
 static size_t receive(struct lq_tls *tls, uint8_t *ret_bytes, size_t cap)
 {
     static _Thread_local uint8_t ciphertext[CIPHERTEXT_MAX];
@@ -143,7 +146,8 @@ static size_t send_some(struct lq_tls *tls, const void *bytes, size_t len)
     return n < 0 ? 0 : (size_t)n;
 }
 
-/* The records of a handshake are gathered, and leave as one segment. */
+/* The GnuTLS push callback. Handshake records are batched, so that they are sent in one TCP
+ * segment. */
 static ssize_t push(void *context, const void *bytes, size_t len)
 {
     struct lq_tls *tls = context;
@@ -164,7 +168,8 @@ enum lq_stream_result lq_tls_flush(struct lq_tls *tls)
                                  : LQ_STREAM_OK;
 }
 
-/* Encrypts one record of what stands behind the first `skip` bytes; false if nothing does. */
+/* Encrypts one record from `views`, starting after the first `skip` bytes. Returns false if no
+ * bytes remain. */
 static bool encrypt_record(struct lq_tls *tls, const struct lq_view *views, size_t n, size_t skip)
 {
     static _Thread_local uint8_t plain[RECORD_BYTES];
@@ -207,9 +212,9 @@ static enum lq_stream_result tls_write(struct lq_stream *stream, const struct lq
     return len > 0 ? LQ_STREAM_OK : result;
 }
 
-/* ---- Beginning and end. */
+/* ---- Setup and teardown. */
 
-/* A record that is not counted as written is never finished. */
+/* A partially sent record was not counted as written, so it must never be completed. */
 static void tls_shutdown(struct lq_stream *stream)
 {
     if (stream->tls->is_established && stream->tls->out.len == 0) {

@@ -1,41 +1,42 @@
-/* TLS over a stream (lq_stream.h): the handshake, and then the stream's operations. A stream belongs
- * to one thread at a time. */
+/* TLS on top of a stream (lq_stream.h): the handshake and the encrypted stream operations. Only one
+ * thread may use a stream at a time. */
 #ifndef LQ_TLS_H
 #define LQ_TLS_H
 
 #include "lq_stream.h"
 #include "lq_trust_store.h"
 
-/* Begins every handshake, and no frame, hello or HTTP request. */
+/* The first byte of every TLS handshake. No client frame, peer HELLO or HTTP request starts with
+ * it. */
 #define LQ_TLS_FIRST_BYTE 0x16
 
 enum lq_shake {
     LQ_SHAKE_DONE,
-    LQ_SHAKE_READ,           /* go on when the descriptor can be read */
-    LQ_HANDSHAKE_WANT_WRITE, /* or written */
-    LQ_SHAKE_FAILED,         /* one side refuses the other: see lq_tls_fault */
-    LQ_HANDSHAKE_CLOSED,     /* the other side left without a word; errno is 0 unless it broke */
+    LQ_SHAKE_READ,           /* call again when the socket is readable */
+    LQ_HANDSHAKE_WANT_WRITE, /* call again when the socket is writable */
+    LQ_SHAKE_FAILED,         /* one side rejected the other; see lq_tls_fault */
+    LQ_HANDSHAKE_CLOSED, /* the peer closed without an alert; errno is 0 unless the socket failed */
 };
 
-/* Put TLS over a plain stream of which nothing was read; closing the stream frees all. Who dials
- * looks for a node at `host`. */
+/* These functions add TLS, as server or client, to a plain stream from which nothing has been read.
+ * Closing the stream frees the TLS state. lq_tls_dial expects a node certificate for `host`. */
 void lq_tls_accept(struct lq_stream *stream, struct lq_trust_store *trust, enum lq_port_kind port);
 void lq_tls_dial(struct lq_stream *stream, struct lq_trust_store *trust, const char *host);
 
-/* Goes on with the handshake. Nothing may be read or written before DONE, nor after another end. */
+/* Advances the handshake. The stream may be read or written only after this has returned DONE. */
 enum lq_shake lq_tls_shake(struct lq_stream *stream);
 
-/* Why the handshake or a read failed; NULL if not because of TLS. */
+/* Returns the TLS error that failed the handshake or a read, or NULL if there was none. */
 const struct lq_tls_fault *lq_tls_fault(const struct lq_stream *stream);
 
-/* After FAILED: sends the alert, and no more. */
+/* Sends the alert for a FAILED handshake, and shuts down the write side. */
 void lq_tls_refuse(struct lq_stream *stream);
 
-/* Lives as long as the stream. NULL: it is plain, no certificate was asked for, or on the admin port
- * none was shown. */
+/* Returns the peer's verified identity, which lives as long as the stream. Returns NULL if the
+ * stream is plain, no certificate was requested, or an admin client presented none. */
 const struct lq_identity *lq_tls_identity(const struct lq_stream *stream);
 
-/* Whether the other side's certificate is for that host. */
+/* Returns whether the peer's certificate matches `host`. */
 bool lq_tls_matches_host(const struct lq_stream *stream, const char *host);
 
 #endif

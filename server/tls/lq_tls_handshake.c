@@ -1,4 +1,4 @@
-/* The handshake of a stream, and why it failed, in words about the other side. */
+/* The TLS handshake, and the messages that explain its failures in terms of the remote side. */
 #include "lq_check.h"
 #include "lq_mem.h"
 #include "lq_tls_impl.h"
@@ -7,10 +7,10 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/* What somebody who is not known yet can make this side keep. */
+/* Maximum handshake data that an unauthenticated peer can make this side buffer. */
 #define HANDSHAKE_BYTES 32768
 
-/* ---- Faults. */
+/* ---- Errors. */
 
 static void keep(struct lq_tls *tls, const struct lq_tls_fault *fault)
 {
@@ -52,7 +52,7 @@ void lq_tls_explain(struct lq_tls *tls, int code)
     if (code == GNUTLS_E_FATAL_ALERT_RECEIVED || code == GNUTLS_E_WARNING_ALERT_RECEIVED) {
         explain_alert(gnutls_alert_get(tls->session), &fault);
     } else if (code == GNUTLS_E_DECRYPTION_FAILED &&
-               tls->plaintext_alert != 0) { /* as OpenSSL does */
+               tls->plaintext_alert != 0) { /* OpenSSL sends such alerts unencrypted */
         explain_alert((gnutls_alert_description_t)tls->plaintext_alert, &fault);
     } else if (code == GNUTLS_E_CERTIFICATE_REQUIRED || code == GNUTLS_E_NO_CERTIFICATE_FOUND) {
         (void)lq_tls_fail(&fault,
@@ -83,9 +83,9 @@ void lq_tls_refuse(struct lq_stream *stream)
     (void)shutdown(stream->fd, SHUT_WR);
 }
 
-/* ---- The other side's certificate. */
+/* ---- The peer's certificate. */
 
-/* `chain` begins as zeros, and is the caller's in any case. */
+/* Imports the peer's chain. `chain` must start zeroed, and the caller frees it even on failure. */
 static bool read_chain(gnutls_session_t session, struct lq_pem *chain)
 {
     unsigned n = 0;
@@ -110,7 +110,8 @@ static bool verify_peer(struct lq_tls *tls, const struct lq_pem *chain,
                         "its certificate does not name the host %s", tls->host));
 }
 
-/* That one is missing is found at the end of the handshake, whether this was called or not. */
+/* Verifies the peer's chain. A missing certificate is detected at the end of the handshake instead,
+ * because this callback may never run. */
 static int on_certificate(gnutls_session_t session)
 {
     struct lq_tls *tls = gnutls_transport_get_ptr(session);
@@ -153,7 +154,7 @@ static void prepare(struct lq_tls *tls, enum lq_port_kind port)
     tls->port = port;
     gnutls_session_set_verify_function(tls->session, on_certificate);
     gnutls_handshake_set_max_packet_length(tls->session, HANDSHAKE_BYTES);
-    gnutls_handshake_set_timeout(tls->session, 0); /* the caller's counts */
+    gnutls_handshake_set_timeout(tls->session, 0); /* the caller enforces the timeout */
 }
 
 void lq_tls_accept(struct lq_stream *stream, struct lq_trust_store *trust, enum lq_port_kind port)
@@ -199,7 +200,7 @@ enum lq_shake lq_tls_shake(struct lq_stream *stream)
         return tls->out.len > 0 ? LQ_HANDSHAKE_WANT_WRITE : LQ_SHAKE_READ;
     }
     gnutls_credentials_clear(
-        tls->session); /* so that an old connection keeps no old trust in memory */
+        tls->session); /* so that a long-lived connection does not pin an old trust store */
     lq_trust_store_drop(tls->trust);
     tls->trust = NULL;
     return LQ_SHAKE_DONE;

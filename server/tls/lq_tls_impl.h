@@ -1,4 +1,4 @@
-/* What lq_tls.c and lq_tls_handshake.c share. */
+/* Declarations shared by lq_tls.c and lq_tls_handshake.c. */
 #ifndef LQ_TLS_IMPL_H
 #define LQ_TLS_IMPL_H
 
@@ -10,27 +10,29 @@ struct lq_tls {
     int fd;
     bool is_established;
     uint8_t
-        plaintext_alert; /* the latest record of the handshake was this alert, not encrypted; else 0 */
-    enum lq_stream_result end; /* of the input, behind `in`; OK: it has none yet */
+        /* the alert code if the latest handshake record was an unencrypted alert, or 0 */
+        plaintext_alert;
+    /* how the input ends once `in` is consumed; OK if it has not ended */
+    enum lq_stream_result end;
     int read_error, write_error;
-    struct lq_view ciphertext;    /* during a read: what came, and is not decrypted yet */
-    struct lq_buffer in;          /* decrypted, and more than was asked for */
-    struct lq_buffer out;         /* encrypted, and not taken by the kernel */
-    size_t out_plain_len;         /* what that stands for */
-    struct lq_trust_store *trust; /* until the handshake is done */
+    struct lq_view ciphertext;    /* during a read: received bytes not decrypted yet */
+    struct lq_buffer in;          /* decrypted bytes that did not fit in the caller's buffer */
+    struct lq_buffer out;         /* encrypted bytes that the kernel has not accepted yet */
+    size_t out_plain_len;         /* plaintext length of the record in `out` */
+    struct lq_trust_store *trust; /* held until the handshake is done */
     enum lq_port_kind port;
-    char *host; /* NULL: it came in */
+    char *host; /* the dialed host; NULL for an incoming connection */
     struct lq_identity *identity;
     struct lq_tls_fault *fault;
 };
 
-/* Makes the session, as GNUTLS_SERVER or GNUTLS_CLIENT. */
+/* Creates the TLS session. `flags` includes GNUTLS_SERVER or GNUTLS_CLIENT. */
 struct lq_tls *lq_tls_wrap(struct lq_stream *stream, struct lq_trust_store *trust, unsigned flags);
 
-/* OK: the kernel has all that was encrypted. */
+/* Writes pending ciphertext. Returns LQ_STREAM_OK once the kernel has accepted all of it. */
 enum lq_stream_result lq_tls_flush(struct lq_tls *tls);
 
-/* Words an error of GnuTLS, unless there is a fault already. */
+/* Records a message for the GnuTLS error `code`, unless an error is already recorded. */
 void lq_tls_explain(struct lq_tls *tls, int code);
 
 #endif

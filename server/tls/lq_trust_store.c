@@ -1,4 +1,5 @@
-/* Judging certificates. Times are looked at before signatures, which cost most. */
+/* Certificate verification. Validity periods are checked before signatures, which are the most
+ * expensive part. */
 #include "lq_trust_store.h"
 
 #include "lq_clock.h"
@@ -74,7 +75,7 @@ static bool has_usage(gnutls_x509_crt_t cert, enum lq_port_kind port,
                        "serverAuth");
 }
 
-/* 0, or the bits of gnutls_certificate_status_t. */
+/* Verifies the chain against one CA. Returns 0, or gnutls_certificate_status_t flags. */
 static unsigned verify(const struct lq_anchor *anchor, enum lq_port_kind port,
                        const struct lq_pem *chain)
 {
@@ -89,7 +90,8 @@ static unsigned verify(const struct lq_anchor *anchor, enum lq_port_kind port,
                : status;
 }
 
-/* `status`: of the CAs that it names as its own; 0 if there is none. */
+/* Explains a failed verification. `status` combines the results of the CAs that the chain names as
+ * its issuer, and is 0 if there are none. */
 static void explain(unsigned status, gnutls_x509_crt_t cert, struct lq_tls_fault *ret_fault)
 {
     if (status == 0 || (status & GNUTLS_CERT_SIGNATURE_FAILURE) != 0) {
@@ -127,7 +129,7 @@ static const struct lq_anchor *find_anchor(const struct lq_trust_store *trust,
     return NULL;
 }
 
-/* NULL: it has no name, or can't be read. */
+/* Builds the identity. Returns NULL if the certificate has no name or cannot be read. */
 static struct lq_identity *identity_of(const struct lq_pem *chain, const struct lq_anchor *anchor,
                                        const char *names, int64_t ends_s)
 {
@@ -173,7 +175,7 @@ struct lq_identity *lq_trust_store_judge(const struct lq_trust_store *trust, enu
         return NULL;
     }
     anchor = find_anchor(trust, port, chain, ret_fault);
-    /* Of several faults a foreign CA is told first, then the usage. */
+    /* If there are several problems, report an unknown CA first, and wrong key usage second. */
     if ((anchor == NULL && ret_fault->alert == GNUTLS_A_UNKNOWN_CA) ||
         !has_usage(chain->certs[0], port, ret_fault) || anchor == NULL) {
         return NULL;

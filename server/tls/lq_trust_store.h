@@ -1,6 +1,6 @@
-/* All that the files cert, key, ca, peer_ca, revoked and rights said at one moment, and the judgement
- * of certificates by it. It never changes, so threads share it, and a reload is the exchange of one
- * pointer. */
+/* A trust store holds the contents of the cert, key, ca, peer_ca, revoked and rights files at one
+ * point in time, and verifies certificates against them. It is immutable, so threads can share it
+ * and a reload only swaps a pointer. */
 #ifndef LQ_TRUST_STORE_H
 #define LQ_TRUST_STORE_H
 
@@ -11,10 +11,10 @@
 
 #include <stdatomic.h>
 
-/* Certificates that the other side may show. */
+/* Maximum length of a peer's certificate chain. */
 #define LQ_CHAIN_MAX 8
 
-/* Room for why a connection is refused; the status of a link has as much. */
+/* Buffer size for a refusal reason, the same as in the status of a link. */
 #define LQ_TLS_WHY 128
 
 enum lq_port_kind {
@@ -25,7 +25,8 @@ enum lq_port_kind {
 
 #define LQ_PORTS 3
 
-/* Each CA has a list of its own, so that it is known which of them a connection depends on. */
+/* A trusted CA. Each CA has its own trust list, so that verification shows which CA a connection
+ * depends on. */
 struct lq_anchor {
     gnutls_x509_trust_list_t list;
     struct lq_cert_id ids[2];
@@ -35,69 +36,72 @@ struct lq_anchor {
 struct lq_anchors {
     struct lq_pem pem;
     struct lq_anchor *items;
-    size_t n; /* 0: no certificate is asked for */
+    size_t n; /* if 0, no certificate is requested */
 };
 
 struct lq_trust_store {
     atomic_uint n_refs;
     gnutls_certificate_credentials_t credentials;
     gnutls_priority_t priority;
-    struct lq_anchors clients, peers; /* without peer_ca, the first are for both */
+    struct lq_anchors clients, peers; /* without peer_ca, `clients` is used for both */
     struct lq_cert_id *revoked;       /* sorted */
     size_t n_revoked;
-    bool is_revoked_empty; /* that file has no byte, as while it is overwritten */
-    struct lq_acl *rights; /* NULL: all may do all */
-    int64_t ends_s;        /* of the own certificate */
-    int64_t ca_ends_s;     /* of the CA that ends first; INT64_MAX without any */
+    bool is_revoked_empty; /* the revoked file was empty, as it is while being overwritten */
+    struct lq_acl *rights; /* the ACL; NULL allows everything */
+    int64_t ends_s;        /* expiry of this server's certificate */
+    int64_t ca_ends_s;     /* earliest expiry of any CA; INT64_MAX if there are none */
 };
 
-/* Who the other side proved to be, and what that rests on: enough to judge it again without any
- * cryptography. One allocation. */
+/* A peer's verified identity, with enough about its chain to recheck it without cryptography. It is
+ * a single allocation. */
 struct lq_identity {
-    const char *names; /* see lq_certificate_names; not empty */
+    const char *names; /* see lq_certificate_names; never empty */
     int64_t ends_s;
     size_t n_ids;
-    struct lq_cert_id ids[]; /* those of its CA first */
+    struct lq_cert_id ids[]; /* two per certificate, starting with the CA */
 };
 
-/* Why a connection is refused. */
+/* Why a TLS connection was refused. */
 struct lq_tls_fault {
     gnutls_alert_description_t alert;
     char why[LQ_TLS_WHY];
-    char names[LQ_TLS_WHY]; /* what its certificate claims, cut; may be empty */
+    char names[LQ_TLS_WHY]; /* unverified names in the certificate, truncated; may be empty */
 };
 
-/* Reads the files, and checks that others could accept this server. One user. NULL: `ret_error` names
- * the file and the cause. For any thread. */
+/* Loads the files, and checks that others would accept this server's certificate. Returns a trust
+ * store with one reference, or NULL with the file and cause in `ret_error`. May be called from any
+ * thread. */
 struct lq_trust_store *lq_trust_store_load(const struct lq_config *config,
                                            struct lq_config_error *ret_error);
 
-/* One more user, or one less; NULL may be dropped. */
+/* These functions add and drop a reference. lq_trust_store_drop accepts NULL. */
 struct lq_trust_store *lq_trust_store_hold(struct lq_trust_store *trust);
 void lq_trust_store_drop(struct lq_trust_store *trust);
 
 const struct lq_anchors *lq_trust_store_anchors(const struct lq_trust_store *trust,
                                                 enum lq_port_kind port);
 
-/* Judges a chain, the owner's certificate first. The caller frees the result. NULL: see `ret_fault`. */
+/* Verifies a chain that starts with the leaf certificate. Returns the identity, which the caller
+ * frees, or NULL with the reason in `ret_fault`. */
 struct lq_identity *lq_trust_store_judge(const struct lq_trust_store *trust, enum lq_port_kind port,
                                          const struct lq_pem *chain,
                                          struct lq_tls_fault *ret_fault);
 
-/* The part of that which is about time; `ret_ends_s` is when the first of the chain ends. */
+/* Checks only the validity periods of a chain. Sets `ret_ends_s` to the earliest expiry. */
 bool lq_trust_store_check_validity(const struct lq_pem *chain, int64_t *ret_ends_s,
                                    struct lq_tls_fault *ret_fault);
 
-/* Why one who was accepted, perhaps by an earlier trust, is so no longer; NULL: it is. */
+/* Rechecks an identity that was accepted earlier, possibly by another trust store. Returns NULL if
+ * it is still accepted, or else the reason. */
 const char *lq_trust_store_recheck(const struct lq_trust_store *trust, enum lq_port_kind port,
                                    const struct lq_identity *identity);
 
-/* The wall clock, by which certificates count. */
+/* Returns the wall clock time used for certificate validity. */
 int64_t lq_trust_store_now_s(void);
 
 int lq_cert_id_compare(const void *one, const void *other);
 
-/* Fills a fault but for its names; returns false. */
+/* Sets the alert and reason of `ret_fault`, but not its names. Returns false. */
 __attribute__((format(printf, 3, 4))) bool lq_tls_fail(struct lq_tls_fault *ret_fault,
                                                        gnutls_alert_description_t alert,
                                                        const char *format, ...);

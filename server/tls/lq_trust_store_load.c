@@ -1,4 +1,4 @@
-/* From files to a trust: all of them, or none. */
+/* Loads a trust store from files. If any file is invalid, the whole load fails. */
 #include "lq_address.h"
 #include "lq_check.h"
 #include "lq_mem.h"
@@ -15,7 +15,7 @@
 
 #define FILE_MAX (16 << 20)
 
-/* Ephemeral elliptic keys and authenticated ciphers alone, also in TLS 1.2. */
+/* Allows only ECDHE key exchange and AEAD ciphers, even in TLS 1.2. */
 #define PRIORITY                                                                                   \
     "SECURE128:%SERVER_PRECEDENCE:-CIPHER-ALL:+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305:"       \
     "-KX-ALL:+ECDHE-ECDSA:+ECDHE-RSA:-GROUP-ALL:+GROUP-X25519:+GROUP-SECP256R1:+GROUP-SECP384R1:"  \
@@ -28,10 +28,10 @@ struct loading {
     char why[2 * LQ_TLS_WHY];
 };
 
-/* Takes the text of one file; returns NULL, or why it can't be used. */
+/* Parses the contents of one file. Returns NULL, or the reason why the file is invalid. */
 typedef const char *parse_fn(struct loading *loading, const gnutls_datum_t *text);
 
-/* ---- Each file. */
+/* ---- Parsing the files. */
 
 static const char *read_certificates(struct lq_pem *pem, const gnutls_datum_t *text)
 {
@@ -106,7 +106,8 @@ static const char *parse_peer_ca(struct loading *loading, const gnutls_datum_t *
     return parse_anchors(loading->trust, &loading->trust->peers, text);
 }
 
-/* Neither its signature nor its age counts: it only locks out, and the operator put it there. */
+/* Adds a CRL's entries. Its signature and age are not checked, because a CRL can only deny access
+ * and the operator installed it. */
 static bool add_crl(struct lq_buffer *ids, gnutls_x509_crl_t crl)
 {
     gnutls_x509_crl_iter_t at = NULL;
@@ -153,7 +154,7 @@ static const char *parse_revoked(struct loading *loading, const gnutls_datum_t *
 static const char *parse_acl(struct loading *loading, const gnutls_datum_t *text)
 {
     struct lq_acl_fault fault;
-    if (text->size == 0) { /* as a file is while it is overwritten */
+    if (text->size == 0) { /* probably caught while being overwritten */
         return "it is empty; to allow nothing, write a line that begins with #";
     }
     loading->trust->rights = lq_acl_new(text->data, text->size, &fault);
@@ -204,7 +205,7 @@ static bool load_file(struct loading *loading, const char *option, const char *p
     return why == NULL || lq_config_fail(ret_error, "--%s %s: %s", option, path, why);
 }
 
-/* ---- All together. */
+/* ---- Building the trust store. */
 
 static bool has_unsupported_key(gnutls_x509_crt_t cert)
 {
@@ -214,7 +215,8 @@ static bool has_unsupported_key(gnutls_x509_crt_t cert)
            bits < (kind == GNUTLS_PK_RSA || kind == GNUTLS_PK_RSA_PSS ? 2048 : 256);
 }
 
-/* As others will judge it: a wrong file is better found here than by the loss of all links. */
+/* Verifies this server's own certificate as others will. A bad file is better rejected here than
+ * discovered when all links fail. */
 static bool is_acceptable(const struct loading *loading, struct lq_tls_fault *ret_fault)
 {
     gnutls_x509_crt_t cert;

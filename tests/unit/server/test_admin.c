@@ -1,4 +1,4 @@
-/* What the admin interface tells, and which requests it takes. */
+/* Tests the admin API's read-only responses and its routing. */
 #include "support/admin_rig.h"
 
 /* ---- Probes. */
@@ -61,7 +61,7 @@ START_TEST(members_are_listed)
 }
 END_TEST
 
-/* A view in which each number is another one. */
+/* Fills the view with a distinct value in every numeric field. */
 static void fill(struct lq_node_view *view)
 {
     view->now_ms = 100000;
@@ -271,7 +271,7 @@ START_TEST(errors_are_json)
 }
 END_TEST
 
-/* ---- The address to listen on. */
+/* ---- The listen address. */
 
 START_TEST(listens_on_ipv6_and_by_name)
 {

@@ -1,14 +1,15 @@
-/* Clients of the admin interface that are slow, greedy, wrong or many. */
+/* Tests the admin API against slow, oversized and malformed requests, and against too many clients.
+ */
 #include "support/admin_rig.h"
 
 #include <sys/resource.h>
 
 #define GET_LIVEZ "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n"
 
-/* ---- Names of this server. */
+/* ---- The Host header. */
 
 static const struct {
-    const char *host; /* NULL: no header */
+    const char *host; /* NULL means no header */
     bool is_known;
 } host_rows[] = {
     {NULL, true},
@@ -18,8 +19,8 @@ static const struct {
     {"[fe80::1]:7313", true},
     {"localhost", true},
     {"LocalHost:7313", true},
-    {"admin.example:7313", true}, /* listened on */
-    {"Node1.Example", true},      /* of a member's address */
+    {"admin.example:7313", true}, /* the server's own host */
+    {"Node1.Example", true},      /* a member's host */
     {"evil.example", false},
     {"localhost.evil.example", false},
     {"127.0.0.1.evil.example:7313", false},
@@ -87,7 +88,8 @@ END_TEST
 
 /* ---- Long and malformed requests. */
 
-/* A POST with a body of `len` bytes, in one piece or in chunks of 1000. */
+/* POSTs a body of `len` bytes, whole or in chunks of 1000. Returns the HTTP status, or 0 if there
+ * was no response. */
 static int post_long(struct rig *rig, struct client *client, size_t len, bool is_chunked)
 {
     static char body[200000];
@@ -133,7 +135,8 @@ START_TEST(bodies_are_bounded)
     ck_assert_int_eq(post_long(&rig, &client, 5000, true), 413);
     ck_assert_int_eq(post_long(&rig, &client, 60000, true), 413);
     ck_assert_uint_eq(rig.n_changes, 0);
-    ck_assert_int_eq(post_long(&rig, &client, 1000, true), 400); /* spaces are no JSON */
+    /* the size is fine, but spaces are not JSON */
+    ck_assert_int_eq(post_long(&rig, &client, 1000, true), 400);
     ck_assert_int_eq(post_long(&rig, &client, LQ_ADMIN_BODY_MAX, false), 400);
     rig_close(&rig);
 }
@@ -155,7 +158,7 @@ START_TEST(endless_body_is_disconnected)
     }
     ck_assert_uint_eq(rig.n_changes, 0);
     client_close(&client);
-    /* A length far beyond is refused before it comes. */
+    /* A huge Content-Length is rejected before the body arrives. */
     client_open(&rig, &client);
     client_send_text(&rig, &client,
                      "POST /v1/members HTTP/1.1\r\nHost: [::1]\r\n"
@@ -186,7 +189,7 @@ START_TEST(malformed_requests_end_without_harm)
     struct rig rig;
     struct client client;
     rig_open(&rig);
-    rig.admin->timeout_ms = 100; /* of some it waits for more */
+    rig.admin->timeout_ms = 100; /* some requests look incomplete and must time out */
     for (size_t i = 0; i < sizeof requests / sizeof *requests; i++) {
         client_open(&rig, &client);
         client_send_text(&rig, &client, requests[i]);
@@ -223,7 +226,7 @@ START_TEST(random_bytes_do_no_harm)
 }
 END_TEST
 
-/* ---- Time and number. */
+/* ---- Timeouts and connection limits. */
 
 START_TEST(pipelined_responses_are_in_order)
 {
@@ -257,7 +260,7 @@ START_TEST(slow_client_times_out)
     rig.admin->timeout_ms = 300;
     client_open(&rig, &client);
     client_send_text(&rig, &client, "GET /livez HTTP/1.1\r\n");
-    while (!client.is_ended) { /* a byte each turn: it is never idle */
+    while (!client.is_ended) { /* send a byte per iteration, so the client is never idle */
         client_send_text(&rig, &client, "a");
         (void)usleep(1000);
         rig_turn(&rig);
@@ -267,7 +270,7 @@ START_TEST(slow_client_times_out)
     ck_assert_uint_ge(lq_clock_ms() - began_ms, 300);
     ck_assert_uint_eq(count_of(client.bytes, " 200 OK"), 0);
     client_close(&client);
-    /* So is who asks and then says nothing. */
+    /* A client that goes idle after a request also times out. */
     client_open(&rig, &client);
     client_send_text(&rig, &client, GET_LIVEZ);
     client_await_end(&rig, &client);
@@ -360,7 +363,7 @@ START_TEST(clients_beyond_the_limit_are_served)
 }
 END_TEST
 
-/* Under valgrind, which has limits of its own: an accept beyond them takes the connection away. */
+/* Valgrind emulates the descriptor limit, and an accept beyond that limit loses the connection. */
 static bool is_under_valgrind(void)
 {
     const char *preload = getenv("LD_PRELOAD");
@@ -393,11 +396,11 @@ START_TEST(without_descriptors_connections_wait)
     low.rlim_cur = 3;
     ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &low), 0);
     while (!is_over) {
-        (void)uv_run(&rig.loop, UV_RUN_ONCE); /* sleeps until something is due */
+        (void)uv_run(&rig.loop, UV_RUN_ONCE); /* blocks until the next event */
         turns++;
     }
     ck_assert_uint_eq(rig.admin->n_conns, 0);
-    ck_assert_uint_lt(turns, 50); /* and does not spin meanwhile */
+    ck_assert_uint_lt(turns, 50); /* the server must not busy-loop meanwhile */
     uv_close((uv_handle_t *)&alarm, NULL);
     ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &before), 0);
     client_send_text(&rig, &client, GET_LIVEZ);
@@ -425,7 +428,7 @@ START_TEST(clients_may_vanish_at_any_time)
     while (rig.admin->n_conns > 0) {
         rig_turn(&rig);
     }
-    /* One that asked and is gone before it is answered. */
+    /* A client that sends a whole request and disconnects before the response. */
     client_open(&rig, &client);
     ck_assert_int_eq(send(client.fd, request, sizeof request - 1, 0), (int)sizeof request - 1);
     client_close(&client);

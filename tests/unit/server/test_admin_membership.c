@@ -1,4 +1,5 @@
-/* Changes by way of the admin interface: bodies, what reaches the node, what comes back. */
+/* Tests cluster changes through the admin API: body parsing, the calls that reach the node, and the
+ * responses. */
 #include "support/admin_rig.h"
 
 #define MAX_ADDRESS_260                                                                            \
@@ -49,7 +50,7 @@ END_TEST
 
 static const struct {
     const char *line, *body;
-    const char *message; /* part of it */
+    const char *message; /* expected substring */
 } malformed_rows[] = {
     {ADD, "", "node: is missing"},
     {ADD, "{}", "node: is missing"},
@@ -189,7 +190,7 @@ START_TEST(follower_names_the_leader)
 }
 END_TEST
 
-/* ---- What cannot be done is explained. Members are 1 and 2, voters, and 3, a standby. */
+/* ---- Explanations of invalid changes. Nodes 1 and 2 are voters, and node 3 is a standby. */
 
 static const struct {
     const char *line, *body, *message;

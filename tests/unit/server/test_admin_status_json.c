@@ -1,4 +1,4 @@
-/* That the command line understands what the admin interface really says. */
+/* Tests that the CLI's parser understands the real responses of the admin API. */
 #include "lq_status_json.h"
 #include "support/admin_rig.h"
 

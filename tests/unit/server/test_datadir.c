@@ -1,4 +1,5 @@
-/* Opening a data directory: who may, what is refused, and what the operator is told. */
+/* Tests opening a data directory: locking, which directories are refused, and the error messages.
+ */
 #include "support/datadir_rig.h"
 
 #include <signal.h>
@@ -161,7 +162,7 @@ END_TEST
 
 /* ---- Two processes. */
 
-/* A child that holds the directory; `ret_fd` ends it when closed. */
+/* Forks a child that locks the directory. The child exits when `ret_fd` is closed. */
 static pid_t hold(int *ret_fd)
 {
     int up[2], down[2];
@@ -216,7 +217,7 @@ START_TEST(a_process_that_was_killed_holds_nothing)
 }
 END_TEST
 
-/* ---- A disk that fails. */
+/* ---- Disk errors. */
 
 static int failing_sync(int fd)
 {
@@ -237,8 +238,8 @@ START_TEST(failed_sync_leaves_no_identity)
 }
 END_TEST
 
-/* A start may have made the directory and ended before it was durable: the next one sees to that,
- * as long as there is no identity. */
+/* A start may crash after creating the directory but before syncing its parent. Every later start
+ * must therefore sync the parent until an identity exists. */
 START_TEST(a_directory_is_durable_before_it_has_an_identity)
 {
     open_datadir();

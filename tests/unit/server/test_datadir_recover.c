@@ -1,5 +1,5 @@
-/* Reading a data directory at a start: what is found, what is refused with which words, what is
- * made durable, and what is removed. */
+/* Tests reading a data directory at startup: what is recovered, what is refused and with which
+ * message, what is synced, and what is removed. */
 #include "support/datadir_rig.h"
 #include "support/disaster_recovery_rig.h"
 
@@ -73,7 +73,8 @@ START_TEST(segments_are_read_in_the_order_of_their_numbers)
     }
     write_segments(&rig.files);
     ck_assert(exists(segment_of(11)));
-    /* type 2 to 3 by turns: not all of it is a replica's, so only the journal counts here */
+    /* A real replica would not write all of these entries, so check only the journal's last index.
+     */
     lq_datadir_close(&dir);
     ck_assert(lq_datadir_open_read_only(&dir, data_path));
     {
@@ -103,7 +104,8 @@ START_TEST(torn_tail_is_reported_and_dropped)
 }
 END_TEST
 
-/* In the middle, and in the last batch: never left out silently. */
+/* A flipped bit is never silently dropped, whether it is in the middle of the log or in the last
+ * batch. */
 START_TEST(a_flipped_bit_is_refused)
 {
     struct lq_journal_write last;
@@ -117,7 +119,7 @@ START_TEST(a_flipped_bit_is_refused)
     assert_contains(dir.text, "/segment-00000000000000000001: journal segment 1, offset");
     assert_contains(dir.text, "new id");
     assert_contains(dir.text, data_path);
-    ck_assert(exists("spare-ready.tmp")); /* nothing was changed */
+    ck_assert(exists("spare-ready.tmp")); /* recovery removed nothing */
 }
 END_TEST
 
@@ -144,7 +146,7 @@ START_TEST(an_odd_size_is_refused)
 }
 END_TEST
 
-/* Sparse: nothing of that length is ever read. */
+/* The files are sparse, and must be rejected by size without being read. */
 START_TEST(a_giant_file_is_not_read)
 {
     write_segments(&rig.files);
@@ -194,7 +196,7 @@ START_TEST(other_files_are_left_alone)
 }
 END_TEST
 
-/* ---- Snapshots, and what is removed. */
+/* ---- Snapshots and cleanup. */
 
 START_TEST(temp_files_and_old_snapshots_are_removed)
 {
@@ -229,7 +231,7 @@ START_TEST(read_only_removes_and_syncs_nothing)
     }
     write_file("spare-ready.tmp", "x", 1);
     lq_datadir_close(&dir);
-    lq_file_calls.fsync = NULL; /* whoever calls it dies */
+    lq_file_calls.fsync = NULL; /* any call to fsync crashes the test */
     ck_assert(lq_datadir_open_read_only(&dir, data_path));
     ck_assert_uint_eq(facts_of(LQ_RECOVERY_GOOD).snapshot_index, 6);
     ck_assert(exists("spare-ready.tmp") && exists(snapshot_of(3, 1)));
@@ -258,7 +260,7 @@ START_TEST(segments_of_another_cluster_are_refused)
 }
 END_TEST
 
-/* ---- A disk that fails. */
+/* ---- Disk errors. */
 
 static int n_calls, fail_at, fail_with;
 
@@ -308,7 +310,7 @@ START_TEST(every_failure_is_reported)
         ck_assert_ptr_null(recovery);
         assert_contains(dir.text, expected[_i]);
     }
-    ck_assert_int_gt(fail_at, _i == 2 ? 1 : 3); /* directory and two files at least */
+    ck_assert_int_gt(fail_at, _i == 2 ? 1 : 3); /* covers at least the directory and two files */
 }
 END_TEST
 
@@ -334,7 +336,7 @@ START_TEST(eintr_is_retried)
     ck_assert_int_gt(n_calls, 2);
     n_calls = 0;
     fail_at = 3;
-    lq_file_calls.pread = read_or_fail; /* short, too */
+    lq_file_calls.pread = read_or_fail; /* also returns short reads */
     ck_assert_uint_eq(facts_of(LQ_RECOVERY_GOOD).last_index, LAST_INDEX);
     ck_assert_int_gt(n_calls, SEGMENT_BYTES / 1000);
 }

@@ -1,4 +1,4 @@
-/* What a replica asks of its disk, and what stands there when it is answered. */
+/* Tests the disk effects of a replica, and what is on disk when each result is reported. */
 #include "support/disk_rig.h"
 
 static void is_zero(const char *name, uint64_t from, uint64_t to)
@@ -74,7 +74,8 @@ START_TEST(an_old_segment_is_removed)
 }
 END_TEST
 
-/* Another size is asked for than was made ahead: after a change of the configuration. */
+/* ALLOCATE requests a different size than was preallocated, as it does after a configuration
+ * change. */
 START_TEST(spare_of_another_size_is_recreated)
 {
     struct stat status;
@@ -87,7 +88,7 @@ START_TEST(spare_of_another_size_is_recreated)
 }
 END_TEST
 
-/* A full round: what went through the disk is what the next start finds. */
+/* Round trip: the next start recovers everything that was written. */
 START_TEST(a_thousand_batches_are_found_again)
 {
     uint64_t term = 0;
@@ -110,7 +111,7 @@ START_TEST(journal_resumes_after_restart)
     write_term(1);
     stop_disk();
     start_disk();
-    write_term(2); /* the segment is opened anew */
+    write_term(2); /* reopens the segment */
     stop_disk();
     recovery = recover_datadir(LQ_RECOVERY_GOOD);
     ck_assert_uint_eq(lq_recovery_facts(recovery).term, 2);
@@ -118,7 +119,7 @@ START_TEST(journal_resumes_after_restart)
 }
 END_TEST
 
-/* The segment before is not the open one: nothing was written since the start. */
+/* Nothing has been written since the restart, so the segment to seal is not open. */
 START_TEST(segment_of_an_earlier_boot_is_sealed)
 {
     struct lq_recovery *recovery;
@@ -185,7 +186,7 @@ START_TEST(dropped_snapshot_is_removed)
     expect_result(LQ_DISK_SNAPSHOT_LOADED);
     ck_assert_uint_eq(answer.len, 0);
     ck_assert(!exists("snapshot-00000000000000000005-00000000000000000001.in.tmp"));
-    submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_DROP, 6, true)); /* never begun */
+    submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_DROP, 6, true)); /* this snapshot was never started */
     write_snapshot_at(7, true, 0, "next");
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_LOAD, 7, true));
     expect_result(LQ_DISK_SNAPSHOT_LOADED);
@@ -227,16 +228,16 @@ START_TEST(finished_snapshots_are_read_in_chunks)
     expect_read(5, 4, 100, "fifth");
     expect_read(5, 9, 100, "");
     expect_read(5, 1000, 100, "");
-    expect_read(7, 0, 100, ""); /* there is none */
+    expect_read(7, 0, 100, ""); /* no such snapshot */
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_DELETE, 5, false));
     expect_read(5, 0, 100, "");
     ck_assert(!exists(snapshot_of(5, 1)) && exists(snapshot_of(6, 1)));
-    submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_DELETE, 5, false)); /* twice does no harm */
+    submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_DELETE, 5, false)); /* deleting twice is harmless */
     expect_read(6, 0, 3, "the");
 }
 END_TEST
 
-/* A file that is replaced while it is read is not read on. */
+/* After a snapshot file is replaced, reads return the new contents. */
 START_TEST(replaced_snapshot_is_reopened)
 {
     write_snapshot_at(5, false, 0, "old");

@@ -1,16 +1,16 @@
-/* A disk that fails, is full, or hangs: what is answered, and what is not. System calls are
- * replaced by ones that fail, or wait, as a test wants. */
+/* Tests which results are reported when the disk fails, fills up or hangs. The system calls are
+ * replaced with versions that fail or block on demand. */
 #include "support/disk_rig.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
 
-/* ---- Calls that fail. The table is set before the threads start, these numbers at any time. */
+/* ---- Failing calls. lq_file_calls is set before the threads start; these may change later. */
 
-static atomic_int fail_with; /* an errno value; 0: nothing fails */
-static atomic_int n_left;    /* calls that succeed before that */
+static atomic_int fail_with; /* the errno to inject, or 0 */
+static atomic_int n_left;    /* number of calls that succeed before the first failure */
 static atomic_int n_writes, n_syncs;
-static atomic_ulong n_durable; /* journal writes that were made durable */
+static atomic_ulong n_durable; /* number of successful durable journal writes */
 
 static bool fails(void)
 {
@@ -24,7 +24,7 @@ static bool fails(void)
     return true;
 }
 
-/* ---- Calls that wait: a gate in the journal's write. */
+/* ---- Blocking calls: journal writes wait while the gate is shut. */
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t moved = PTHREAD_COND_INITIALIZER;
@@ -128,7 +128,7 @@ static void set_up(void)
     disk_set_up();
 }
 
-/* From the `n`th call on, `which` fails with `error`. */
+/* Makes the calls selected by `which` fail with `error`, starting with the `n`th. */
 static void break_disk(bool *which, int n, int error)
 {
     *which = true;
@@ -136,9 +136,9 @@ static void break_disk(bool *which, int n, int error)
     fail_with = error;
 }
 
-/* ---- The journal: any failure but a full disk is the end. */
+/* ---- The journal: every error except a full disk is fatal. */
 
-/* The disk with one segment in use and the next file ready, idle. */
+/* Leaves the disk idle, with one segment in use and the spare file ready. */
 static void write_one_and_wait(void)
 {
     write_term(1);
@@ -154,13 +154,13 @@ START_TEST(failed_journal_write_is_fatal)
     put_term(2);
     ck_assert(lq_journal_finish(&journal, &last_write));
     submit_write();
-    submit_write(); /* is not tried */
+    submit_write(); /* must not be attempted after the failure */
     expect_failure(strerror(errors[_i]));
-    ck_assert_uint_eq(n_durable, 2); /* a header and a batch, before */
+    ck_assert_uint_eq(n_durable, 2); /* only the earlier header and batch */
 }
 END_TEST
 
-/* Header, rename, directory, seal. */
+/* Fails each step in turn: the header, the rename, the directory sync and the seal. */
 START_TEST(failed_segment_switch_is_fatal)
 {
     static const struct {
@@ -197,7 +197,7 @@ START_TEST(missing_segment_is_fatal)
 }
 END_TEST
 
-/* A kernel or file system that can't write and sync in one call. */
+/* Simulates a kernel or file system that cannot write and sync in one call. */
 START_TEST(falls_back_to_write_and_sync)
 {
     int before;
@@ -225,7 +225,7 @@ START_TEST(eintr_is_retried)
 }
 END_TEST
 
-/* ---- No room. */
+/* ---- A full disk. */
 
 static void expect_wait_for_space(void)
 {
@@ -285,7 +285,7 @@ START_TEST(an_io_error_ends_a_wait_for_space)
 }
 END_TEST
 
-/* Header, rename, seal. */
+/* Runs out of space at each step in turn: the header, the rename and the seal. */
 START_TEST(a_new_segment_waits_for_space)
 {
     write_one_and_wait();
@@ -341,7 +341,7 @@ START_TEST(other_allocate_errors_are_fatal)
 }
 END_TEST
 
-/* Made ahead, nobody waits for it: want of room is not told, but a failed sync is. */
+/* During background preallocation, a full disk is not reported, but an I/O error is. */
 START_TEST(preallocation_tolerates_enospc)
 {
     allocate();
@@ -349,7 +349,7 @@ START_TEST(preallocation_tolerates_enospc)
     break_disk(&fail_reserving, 1, _i == 0 ? ENOSPC : EIO);
     submit_segment();
     await();
-    if (_i == 1) { /* the one lane or the other is first */
+    if (_i == 1) { /* either worker may report first */
         if (answer.kind == LQ_DISK_SEGMENT_READY) {
             await();
         }
@@ -357,7 +357,7 @@ START_TEST(preallocation_tolerates_enospc)
         return;
     }
     ck_assert_int_eq(answer.kind, LQ_DISK_SEGMENT_READY);
-    while (n_left >= 0) { /* until it was tried */
+    while (n_left >= 0) { /* wait until preallocation has been attempted */
         (void)usleep(1000);
     }
     allocate();
@@ -391,7 +391,7 @@ START_TEST(snapshot_enospc_is_reported_once)
 }
 END_TEST
 
-/* Some file systems tell of it only when they sync, or need room for the name. */
+/* Some file systems report a full disk only on sync, or need space for the rename. */
 START_TEST(enospc_when_finishing_a_snapshot)
 {
     write_snapshot_at(5, false, 0, "one");
@@ -434,7 +434,7 @@ START_TEST(unreadable_snapshot_reads_as_empty)
 }
 END_TEST
 
-/* ---- Lanes, and the end. */
+/* ---- Independent workers, and stopping. */
 
 START_TEST(workers_do_not_wait_for_each_other)
 {
@@ -461,12 +461,12 @@ static void *open_gate(void *argument)
 {
     (void)argument;
     await_waiting();
-    (void)usleep(20000); /* lets stop come first, mostly; right either way */
+    (void)usleep(20000); /* usually lets the stop begin first; either order is valid */
     set_gate(false);
     return NULL;
 }
 
-/* What is in progress is waited for, what is behind it is dropped. */
+/* Stopping waits for the operation in progress and drops the queued ones. */
 START_TEST(stopping_waits_for_what_is_in_progress)
 {
     pthread_t opener;
@@ -490,7 +490,7 @@ START_TEST(stopping_waits_for_what_is_in_progress)
 }
 END_TEST
 
-/* What was done before the failure is still told, in its order. */
+/* Operations that finished before the failure still report their results, in order. */
 START_TEST(results_before_a_failure_are_delivered)
 {
     write_one_and_wait();

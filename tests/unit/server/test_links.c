@@ -1,5 +1,5 @@
-/* Links between real nodes over the loopback: they come up from either side, carry messages of all
- * sizes in order, and what happens when a peer stops, comes back, moves or is unlinked. */
+/* Tests real links over loopback. Either side can establish a link, and messages of all sizes
+ * arrive in order. Also covers peers that stop, restart, move or are unlinked. */
 #include "support/links_rig.h"
 
 #include <signal.h>
@@ -18,7 +18,7 @@ static void teardown(void)
     rig_done(&rig);
 }
 
-/* The first `n` nodes, all linked with each other. */
+/* Starts the first `n` nodes and waits until every pair is linked. */
 static void start(uint32_t n)
 {
     for (uint32_t id = 1; id <= n; id++) {
@@ -32,7 +32,7 @@ static void start(uint32_t n)
     }
 }
 
-/* One node has the other in its list, the other does not: one dials, both are linked. */
+/* Only one node lists the other as a member. That node dials, and both end up linked. */
 START_TEST(a_link_comes_up_from_either_side)
 {
     struct node *dialer = &rig.nodes[_i], *other = &rig.nodes[3 - _i];
@@ -50,7 +50,7 @@ START_TEST(a_link_comes_up_from_either_side)
 }
 END_TEST
 
-/* Over IPv4, and over IPv6 where the machine has it. */
+/* Runs over IPv4, and over IPv6 if the machine supports it. */
 START_TEST(three_nodes_are_linked)
 {
     const struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT};
@@ -66,7 +66,7 @@ START_TEST(three_nodes_are_linked)
 }
 END_TEST
 
-/* A node that does not know its boot counter yet says nothing, and hears nothing. */
+/* A node that does not know its boot counter yet neither sends nor accepts a HELLO. */
 START_TEST(no_link_before_a_node_can_send_hello)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
@@ -137,7 +137,7 @@ START_TEST(many_small_messages_arrive_in_order)
 }
 END_TEST
 
-/* Nothing is written before the end of the turn, and what has no link is dropped. */
+/* Nothing is written before the flush, and a message to a node without a link is dropped. */
 START_TEST(messages_wait_for_flush)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
@@ -152,7 +152,7 @@ START_TEST(messages_wait_for_flush)
 }
 END_TEST
 
-/* ---- A peer stops and comes back. */
+/* ---- A peer stops and restarts. */
 
 START_TEST(stopped_peer_is_reported_at_once)
 {
@@ -160,7 +160,7 @@ START_TEST(stopped_peer_is_reported_at_once)
     struct events *events = &a->events[b->id];
     uint64_t stopped_ms;
     start(2);
-    node_send(b, a->id, 5000, 0); /* what it said last is heard */
+    node_send(b, a->id, 5000, 0); /* the peer's last message must still arrive */
     node_flush(b);
     node_stop(b);
     stopped_ms = lq_clock_ms();
@@ -168,7 +168,7 @@ START_TEST(stopped_peer_is_reported_at_once)
     ck_assert_uint_eq(events->messages, 1);
     ck_assert_uint_eq(events->downs, 1);
     ck_assert_uint_ge(events->refused_down_ms, events->down_ms);
-    /* Bounds for a busy machine; an idle one takes no millisecond. */
+    /* These bounds allow for a busy machine. An idle one needs less than a millisecond. */
     ck_assert_uint_le(events->down_ms - stopped_ms, 500);
     ck_assert_uint_le(events->refused_down_ms - stopped_ms, 500);
     ck_assert(!lq_links_status(a->links, b->id).is_up);
@@ -176,7 +176,7 @@ START_TEST(stopped_peer_is_reported_at_once)
 }
 END_TEST
 
-/* Node 2 as a process of its own, which runs until it is killed, or orphaned. */
+/* Runs node 2 in a child process until it is killed or orphaned. */
 static pid_t fork_peer(unsigned port)
 {
     static struct rig own;
@@ -193,7 +193,8 @@ static pid_t fork_peer(unsigned port)
     _exit(0);
 }
 
-/* Idle, and while it has much unread, when the kernel resets its connection. */
+/* Kills the peer once while it is idle, and once with much unread input, which makes its kernel
+ * reset the connection. */
 START_TEST(killed_peer_is_reported_at_once)
 {
     struct node *a = &rig.nodes[1];
@@ -207,7 +208,7 @@ START_TEST(killed_peer_is_reported_at_once)
         node_send(a, 2, 1 << 20, i);
     }
     node_flush(a);
-    events->refused_downs = 0; /* of before it listened */
+    events->refused_downs = 0; /* discard refusals from before the peer was listening */
     killed_ms = lq_clock_ms();
     ck_assert(kill(pid, SIGKILL) == 0);
     RUN_UNTIL(&rig, events->refused_downs > 0);
@@ -229,7 +230,7 @@ START_TEST(a_peer_that_comes_back_is_linked_again)
         }
         node_start(b);
         if (round > 3) {
-            node_join(b, 2); /* else only the other one dials */
+            node_join(b, 2); /* in earlier rounds, only `a` dials */
         }
         a->events[2].refused_downs = 0;
         RUN_UNTIL(&rig, a->events[2].boot > boot && are_linked(a, b));
@@ -240,7 +241,7 @@ START_TEST(a_peer_that_comes_back_is_linked_again)
 }
 END_TEST
 
-/* A new process may be there before the end of the old one's connection is seen. */
+/* A restarted peer may connect before the close of its old connection is noticed. */
 START_TEST(later_boot_replaces_the_old_link)
 {
     struct node *a = &rig.nodes[_i], *b = &rig.nodes[3 - _i];
@@ -253,7 +254,7 @@ START_TEST(later_boot_replaces_the_old_link)
     raw_hello(fd, &hello);
     RUN_UNTIL(&rig, a->events[b->id].boot == hello.boot);
     ck_assert_uint_eq(a->events[b->id].ups, 2);
-    ck_assert_uint_eq(a->events[b->id].downs, 0); /* a link stood all the time */
+    ck_assert_uint_eq(a->events[b->id].downs, 0); /* the link was never down */
     ck_assert_uint_eq(raw_waiting(fd), LQ_HELLO_BYTES);
     close(fd);
 }
@@ -267,20 +268,23 @@ START_TEST(a_peer_that_was_never_there_is_refused)
     RUN_UNTIL(&rig, a->events[2].refused_downs > 0 && a->events[3].refused_downs > 0);
     ck_assert_uint_eq(a->events[2].downs, 0);
     run_for(&rig, 200);
-    ck_assert_uint_eq(log_lines(&rig, "cannot reach a node"), 2); /* however often it tries */
+    /* once per peer, however many attempts fail */
+    ck_assert_uint_eq(log_lines(&rig, "cannot reach a node"), 2);
     node_start(&rig.nodes[2]);
     RUN_UNTIL(&rig, are_linked(a, &rig.nodes[2]));
 }
 END_TEST
 
-/* ---- Unlinking, members, names. */
+/* ---- Unlinking, membership and host names. */
 
-/* What was queued is given to the kernel first; no `down` comes; and then it is linked again. */
+/* Unlinking sends the queued data first and reports no `down` locally. The link is then
+ * reestablished. */
 START_TEST(unlink_delivers_queued_messages)
 {
     struct node *a = &rig.nodes[_i], *b = &rig.nodes[3 - _i];
     start(2);
-    node_send(b, a->id, 20000, 0); /* lies unread there: closing at once would reset */
+    /* unread input at `a`, so an immediate close would send a reset */
+    node_send(b, a->id, 20000, 0);
     node_flush(b);
     node_send(a, b->id, 1000, 0);
     rig.inside++;
@@ -297,7 +301,7 @@ START_TEST(unlink_delivers_queued_messages)
 }
 END_TEST
 
-/* A turn of the node may run while a message is being taken. */
+/* The node may close a link from inside the callback that delivers a message. */
 START_TEST(a_link_may_be_closed_while_it_is_read)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
@@ -324,7 +328,7 @@ START_TEST(a_member_that_is_dropped_keeps_its_link)
     node_stop(b);
     RUN_UNTIL(&rig, a->events[2].downs == 1);
     run_for(&rig, 50);
-    ck_assert_uint_eq(a->events[2].refused_downs, 0); /* nobody dials it */
+    ck_assert_uint_eq(a->events[2].refused_downs, 0); /* a former member is not dialed */
     RUN_UNTIL(&rig, lq_links_find(a->links, 2) == NULL);
 }
 END_TEST
@@ -355,17 +359,16 @@ START_TEST(names_are_resolved)
     add_member_at(&members, 3, "no-such-host.invalid", b->port);
     node_start(a);
     node_set_members(a, &members);
-    RUN_UNTIL(&rig, a->events[2].refused_downs > 0); /* whatever addresses the name has */
+    RUN_UNTIL(&rig, a->events[2].refused_downs > 0); /* however many addresses the name has */
     node_start(b);
     RUN_UNTIL(&rig, are_linked(a, b));
     RUN_UNTIL(&rig, log_lines(&rig, "cannot resolve") == 1);
-    ck_assert_uint_eq(a->events[3].refused_downs, 0); /* that is no sign of a dead process */
+    /* a DNS failure does not imply a dead process */
+    ck_assert_uint_eq(a->events[3].refused_downs, 0);
 }
 END_TEST
 
-/* ---- Closing. */
-
-/* ---- Silence. */
+/* ---- Silent links, and closing. */
 
 static void send_one(struct node *from, uint32_t to)
 {
@@ -401,7 +404,7 @@ START_TEST(active_link_does_not_time_out)
 }
 END_TEST
 
-/* What came meanwhile is read after the timers. */
+/* After a pause of this process, timers run before the input that arrived meanwhile is read. */
 START_TEST(own_pause_does_not_time_out_a_link)
 {
     struct node *a = &rig.nodes[1], *b = &rig.nodes[2];
@@ -417,7 +420,8 @@ START_TEST(own_pause_does_not_time_out_a_link)
 }
 END_TEST
 
-/* At any moment of setting up, with connections in all states; a sanitizer looks for what is left. */
+/* Closes the links at random points during setup, with connections in every state. A sanitizer
+ * detects any leaks. */
 START_TEST(closing_leaves_nothing)
 {
     for (int round = 0; round < 60; round++) {

@@ -1,4 +1,4 @@
-/* A resolver that does not answer: the loop goes on meanwhile, and its end waits for nobody. */
+/* Tests that a hanging DNS lookup blocks neither the event loop nor shutdown. */
 #include "resolver.h"
 #include "support/links_rig.h"
 
@@ -13,7 +13,7 @@ int look_up(const char *host, const char *port, const struct addrinfo *hints,
     if (strcmp(host, "slow.invalid") == 0 && (hints->ai_flags & AI_NUMERICHOST) == 0) {
         ck_assert(sem_post(&asked) == 0);
         while (sem_wait(&answered) != 0) {
-            /* a signal */
+            /* interrupted by a signal */
         }
         (void)sem_post(&heard);
         host = "127.0.0.1";
@@ -21,7 +21,7 @@ int look_up(const char *host, const char *port, const struct addrinfo *hints,
     return look_up_really(host, port, hints, ret_found);
 }
 
-/* Node 1, which asks for the name of node 2. */
+/* Starts node 1 and waits until it is resolving node 2's host name. */
 static void setup(void)
 {
     struct lq_members members = {.n = 0};
@@ -37,8 +37,8 @@ static void setup(void)
 START_TEST(a_node_stops_while_a_name_is_looked_up)
 {
     rig_done(&rig);
-    ck_assert(sem_post(&answered) == 0); /* what comes of it is of no interest to anybody */
-    ck_assert(sem_wait(&heard) == 0);    /* else it may take the answer of the next test */
+    ck_assert(sem_post(&answered) == 0); /* the lookup's result is discarded */
+    ck_assert(sem_wait(&heard) == 0);    /* or this lookup could consume the next test's signal */
 }
 END_TEST
 

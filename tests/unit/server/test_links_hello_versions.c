@@ -1,11 +1,12 @@
-/* Nodes of different releases greet each other: the old one is a plain socket that knows only the
- * first form of the hello, and closes on any other, as release 0.1.0 does. */
+/* Tests the handshake between different releases. The old node is a plain socket that behaves like
+ * release 0.1.0: it supports only the first form of the HELLO, and closes the connection on any
+ * other. */
 #include "support/links_rig.h"
 
 static uint64_t seed;
 static struct rig rig;
-static struct node *a; /* it knows both forms */
-static int port_fd;    /* of node 2, the old one */
+static struct node *a; /* supports both forms */
+static int port_fd;    /* listening socket of node 2, the old node */
 
 static void setup(void)
 {
@@ -29,7 +30,7 @@ static void teardown(void)
     rig_done(&rig);
 }
 
-/* The next connection that comes to the old node, with a whole hello; which form that has. */
+/* Accepts the next connection to the old node and decodes its HELLO. Returns the socket. */
 static int take_hello(struct lq_hello *ret_hello)
 {
     uint8_t bytes[LQ_HELLO_2_BYTES];
@@ -45,7 +46,8 @@ static int take_hello(struct lq_hello *ret_hello)
 
 static const struct lq_hello old_hello = {.cluster = CLUSTER, .from = 2, .to = 1, .boot = 7};
 
-/* Node 1 dials, is not understood, and says it again. Returns the link. */
+/* Rejects node 1's second-form HELLO and accepts the retry in the first form. Returns the link's
+ * socket. */
 static int link_with_old(void)
 {
     struct lq_hello hello;
@@ -64,7 +66,7 @@ START_TEST(dialer_falls_back_to_the_first_form)
 {
     uint64_t before_ms = lq_clock_ms();
     int fd = link_with_old();
-    ck_assert_uint_lt(lq_clock_ms() - before_ms, 1000); /* no wait between the two */
+    ck_assert_uint_lt(lq_clock_ms() - before_ms, 1000); /* the fallback is immediate */
     ck_assert_uint_eq(a->events[2].ups, 1);
     ck_assert_uint_eq(a->events[2].downs + a->events[2].refused_downs, 0);
     ck_assert_uint_eq(log_lines(&rig, "cannot reach a node"), 0);
@@ -72,7 +74,7 @@ START_TEST(dialer_falls_back_to_the_first_form)
 }
 END_TEST
 
-/* It is asked now and then, on a connection of its own; the link does not notice. */
+/* An old peer is probed periodically on a separate connection, without affecting the link. */
 START_TEST(old_peer_is_probed_again)
 {
     struct lq_hello hello;
@@ -88,7 +90,8 @@ START_TEST(old_peer_is_probed_again)
 }
 END_TEST
 
-/* A peer that closed for another reason answers the question, and is linked anew. */
+/* A peer that closed for another reason replies to the probe, and the link is reestablished in the
+ * second form. */
 START_TEST(mistaken_fallback_is_corrected)
 {
     struct lq_hello hello, mine = old_hello;
@@ -131,7 +134,7 @@ START_TEST(probe_gets_a_reply_but_no_link)
 }
 END_TEST
 
-/* Who says the first form is answered in it. */
+/* A HELLO in the first form gets a reply in the first form. */
 START_TEST(old_dialer_gets_the_first_form)
 {
     int fd = raw_connect(a->port);
@@ -153,7 +156,7 @@ static void refuse_as_copy(int fd)
     close(fd);
 }
 
-/* Release 0.2.0 refuses a healthy node in this way, whichever of the two has dialled. */
+/* Release 0.2.0 wrongly refuses a healthy node in this way, regardless of which side dialed. */
 START_TEST(a_refused_first_form_is_repeated_in_the_second)
 {
     struct lq_hello hello;
@@ -179,7 +182,7 @@ START_TEST(a_refused_first_form_is_repeated_in_the_second)
 }
 END_TEST
 
-/* Without earlier inactive lives, both forms say the same. */
+/* If the node has no earlier inactive boots, both forms carry the same information. */
 START_TEST(a_refused_first_form_counts_if_it_left_nothing_out)
 {
     struct lq_hello hello;
@@ -190,7 +193,7 @@ START_TEST(a_refused_first_form_counts_if_it_left_nothing_out)
 }
 END_TEST
 
-/* ---- Once the log holds what the old node can't read. */
+/* ---- After the log has moved to a feature level that the old node cannot read. */
 
 START_TEST(an_old_node_is_not_dialled_in_its_form)
 {
@@ -203,12 +206,12 @@ START_TEST(an_old_node_is_not_dialled_in_its_form)
     ck_assert_uint_eq(log_lines(&rig, "install the release of this node on node 2"), 1);
     ck_assert_ptr_nonnull(strstr(lq_links_status(a->links, 2).text, "can't read the log"));
     run_for(&rig, 1500);
-    ck_assert_int_lt(accept(port_fd, NULL, NULL), 0); /* its log is not filled */
+    ck_assert_int_lt(accept(port_fd, NULL, NULL), 0); /* no quick retry floods its log */
     ck_assert_uint_eq(a->events[2].refused_downs, 0);
 }
 END_TEST
 
-/* It does not know the reason, so it hears none. */
+/* The old node does not know this refusal reason, so it gets no REFUSAL. */
 START_TEST(an_old_node_that_dials_is_closed)
 {
     int fd = raw_connect(a->port);
@@ -223,7 +226,7 @@ START_TEST(an_old_node_that_dials_is_closed)
 }
 END_TEST
 
-/* A later release that knows reasons is told. */
+/* A newer release that knows the reason does get a REFUSAL. */
 START_TEST(newer_node_receives_the_reason)
 {
     struct node *b = &rig.nodes[2];

@@ -1,13 +1,13 @@
-/* What comes from outside is hostile until checked: whatever a stranger sends, its connection is
- * closed with one line in the log, and the links of the others stay as they are. A peer that is
- * refused hears why; one that does not read costs itself. */
+/* Tests links against bad input. Whatever an unknown client sends, its connection is closed with
+ * one log line and other links are unaffected. A refused peer receives the reason, and a peer that
+ * does not read harms only its own link. */
 #include "support/links_rig.h"
 
 static uint64_t seed;
 static struct rig rig;
 static struct node *a, *b;
 
-/* Nodes 1 and 2 are linked, and stay so whatever a test does. */
+/* Links nodes 1 and 2. Bad input must not disturb that link. */
 static void setup(void)
 {
     rig_init(&rig, seed, 2);
@@ -25,7 +25,7 @@ static void teardown(void)
     rig_done(&rig);
 }
 
-/* The link between the two carries messages, and it is still the first one. */
+/* Asserts that the original link between nodes 1 and 2 still carries messages. */
 static void check_unharmed(void)
 {
     unsigned number = a->events[2].messages;
@@ -37,11 +37,12 @@ static void check_unharmed(void)
     ck_assert_uint_eq(b->events[1].downs, 0);
 }
 
-/* ---- Strangers. */
+/* ---- Unknown clients. */
 
 #define HELLO "\0\0\0\x20LQND\1\0\0\0\0\0\0\0\0\0\0\xC1\0\0\0\3\0\0\0\1\0\0\0\0\0\0\0\1"
 
-/* `len` bytes, then the end of the sender's side if `ends`. */
+/* Each case sends `len` bytes, shuts down its write side if `ends` is set, and expects `lines` log
+ * lines. */
 static const struct {
     const char *bytes;
     size_t len;
@@ -52,13 +53,13 @@ static const struct {
     {BYTES("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), false, 1},
     {BYTES("\0\0\0\0"), false, 1},
     {BYTES("\xff\xff\xff\xff"), false, 1},
-    {BYTES("\0\x40\0\0"), false, 1}, /* a message may be that long, a hello not */
+    {BYTES("\0\x40\0\0"), false, 1}, /* a valid length for a message, but not a HELLO */
     {BYTES("\0\0\0\x41"), false, 1},
     {BYTES("\0\0\0\x20LQNE\1\0\0\0\0\0\0\0\0\0\0\xC1\0\0\0\3\0\0\0\1\0\0\0\0\0\0\0\1"), false, 1},
-    {BYTES("\0\0\0\x10LQNR\1\4\0\0\0\0\0\0\0\0\0\xC1"), false, 1}, /* refusing, not asked */
-    {BYTES("\0\0\0\x20LQND\1\0\0\0\0\0\0"), true, 1},              /* cut off */
+    {BYTES("\0\0\0\x10LQNR\1\4\0\0\0\0\0\0\0\0\0\xC1"), false, 1}, /* an unsolicited REFUSAL */
+    {BYTES("\0\0\0\x20LQND\1\0\0\0\0\0\0"), true, 1},              /* truncated */
     {BYTES("\0"), true, 1},
-    {BYTES(""), true, 0}, /* a look whether somebody listens */
+    {BYTES(""), true, 0}, /* a TCP health check */
     {BYTES(HELLO "more"), false, 1},
     {BYTES(HELLO HELLO), false, 1},
 #undef BYTES
@@ -81,7 +82,7 @@ START_TEST(a_stranger_is_closed_with_one_line)
 }
 END_TEST
 
-/* As those who dialled this node while it stood still, and gave up. */
+/* Simulates peers that dialed while this node was paused and then gave up. */
 START_TEST(closed_connection_never_becomes_a_link)
 {
     for (int i = 0; i < 10; i++) {
@@ -91,12 +92,12 @@ START_TEST(closed_connection_never_becomes_a_link)
     }
     run_for(&rig, 50);
     ck_assert_uint_eq(a->events[3].ups, 0);
-    ck_assert_uint_eq(log_lines(&rig, "link up"), 2); /* of the two nodes */
+    ck_assert_uint_eq(log_lines(&rig, "link up"), 2); /* only the link between nodes 1 and 2 */
     check_unharmed();
 }
 END_TEST
 
-/* However often it comes back. */
+/* The rate limit holds however often the client reconnects. */
 START_TEST(strangers_of_one_address_get_one_line_a_second)
 {
     uint64_t begin_ms = lq_clock_ms(), took_s;
@@ -104,7 +105,7 @@ START_TEST(strangers_of_one_address_get_one_line_a_second)
         int fd = raw_connect(a->port);
         uint8_t bytes[100];
         lq_rand_fill(&rig.rand, bytes, sizeof bytes);
-        bytes[0] |= 1; /* a length that nothing has */
+        bytes[0] |= 1; /* makes the frame length invalid */
         raw_send(fd, bytes, sizeof bytes);
         RUN_UNTIL(&rig, raw_is_closed(fd));
         close(fd);
@@ -116,7 +117,7 @@ START_TEST(strangers_of_one_address_get_one_line_a_second)
 }
 END_TEST
 
-/* More than there may be: the oldest make room, and a peer still gets in. */
+/* Beyond the limit, the oldest connections are evicted and a real peer can still connect. */
 START_TEST(idle_connections_do_not_block_peers)
 {
     enum { N_SILENT = 3 * LQ_UNIDENTIFIED_MAX };
@@ -141,7 +142,7 @@ START_TEST(idle_connections_do_not_block_peers)
 }
 END_TEST
 
-/* ---- Silence. All of it in one test: it takes as long as the silence lasts. */
+/* ---- Handshake timeouts. All cases share one test, so the timeout is waited out only once. */
 
 START_TEST(silence_is_closed_in_time)
 {
@@ -150,10 +151,10 @@ START_TEST(silence_is_closed_in_time)
     struct node *c = &rig.nodes[3];
     raw_send(half, HELLO, 20);
     node_start(c);
-    c->withholds_hello = true; /* its own boot counter does not become durable */
+    c->withholds_hello = true; /* as if its boot counter never became durable */
     held = raw_connect(c->port);
     raw_hello(held, &(struct lq_hello){.cluster = CLUSTER, .from = 1, .to = 3, .boot = 1});
-    node_stop(b); /* somebody else listens in its place, and never says a word */
+    node_stop(b); /* replaced below by a listener that never replies */
     RUN_UNTIL(&rig, a->events[2].refused_downs == 1);
     mute = raw_listen(b->port);
     a->events[2].refused_downs = 0;
@@ -162,7 +163,7 @@ START_TEST(silence_is_closed_in_time)
     ck_assert_uint_le(lq_clock_ms() - begin_ms, LQ_GREETING_MS + 2000);
     RUN_UNTIL(&rig, log_lines(&rig, "cannot reach a node\" node=2") == 2);
     ck_assert_str_eq(lq_links_status(a->links, 2).text, "it did not say hello in time");
-    ck_assert_uint_eq(a->events[2].refused_downs, 0); /* frozen is not dead */
+    ck_assert_uint_eq(a->events[2].refused_downs, 0); /* a hung peer is not reported as dead */
     close(mute);
     close(silent);
     close(half);
@@ -170,10 +171,9 @@ START_TEST(silence_is_closed_in_time)
 }
 END_TEST
 
-/* ---- Hellos that lie. */
+/* ---- Replayed and stale HELLOs. */
 
-/* Somebody repeats what node 2 once said. The link lives on: it is kept, also when it stands still
- * for a while. */
+/* A third party replays node 2's HELLO. The live link is kept, even if it is briefly idle. */
 START_TEST(a_replayed_hello_changes_nothing)
 {
     int fd = raw_connect(a->port);
@@ -192,7 +192,7 @@ START_TEST(a_replayed_hello_changes_nothing)
 }
 END_TEST
 
-/* A peer whose old connection is silent because its host was gone gets in after a while. */
+/* A peer whose old connection went silent because its host crashed can reconnect after a delay. */
 START_TEST(a_silent_link_is_replaced)
 {
     int old = raw_connect(a->port), new;
@@ -260,7 +260,7 @@ START_TEST(a_bad_message_ends_the_link)
 }
 END_TEST
 
-/* A length takes no memory: only bytes do. */
+/* The buffer grows with the bytes received, not with the announced length. */
 START_TEST(length_prefix_allocates_nothing)
 {
     int fd = raw_connect(a->port);
@@ -289,14 +289,14 @@ static const struct {
     {LQ_LINK_OLD_LIFE, "has met a later life"},
 };
 
-/* The dialler hears why, each time, and logs it once. */
+/* The dialer receives the reason on every attempt, but logs it only once. */
 START_TEST(refused_dialer_receives_the_reason)
 {
     struct node *c = &rig.nodes[3];
     a->verdicts[3] = refusals[_i].verdict;
     node_start(c);
     node_join(c, 1);
-    RUN_UNTIL(&rig, c->events[1].refusals >= (_i == 0 ? 3 : 1)); /* each takes a second */
+    RUN_UNTIL(&rig, c->events[1].refusals >= (_i == 0 ? 3 : 1)); /* each attempt takes a second */
     ck_assert_int_eq(c->events[1].refusal, refusals[_i].verdict);
     ck_assert_uint_eq(log_lines(&rig, "refused by a node"), 1);
     ck_assert_uint_eq(log_lines(&rig, refusals[_i].words), 1);
@@ -311,14 +311,14 @@ START_TEST(refused_dialer_receives_the_reason)
 }
 END_TEST
 
-/* A node that was dialled hears why too, over the link that it took for good. */
+/* The accepting node also receives the reason, over the link that it considered established. */
 START_TEST(dialer_may_refuse_the_reply)
 {
     struct node *c = &rig.nodes[3];
     c->verdicts[1] = refusals[_i].verdict;
     node_start(c);
     node_join(c, 1);
-    RUN_UNTIL(&rig, a->events[3].refusals >= (_i == 0 ? 3 : 1)); /* each takes a second */
+    RUN_UNTIL(&rig, a->events[3].refusals >= (_i == 0 ? 3 : 1)); /* each attempt takes a second */
     ck_assert_int_eq(a->events[3].refusal, refusals[_i].verdict);
     ck_assert_uint_eq(a->events[3].downs, a->events[3].ups);
     ck_assert_uint_eq(log_lines(&rig, "refused by a node"), 1);
@@ -359,7 +359,8 @@ START_TEST(a_peer_that_does_not_read_is_full_and_recovers)
     ck_assert(lq_links_status(a->links, 3).is_full);
     ck_assert_uint_ge(lq_links_status(a->links, 3).queued_bytes, 256 << 10);
     check_unharmed();
-    RUN_UNTIL(&rig, !raw_is_closed(fd) && !a->events[3].is_full); /* reads what is there */
+    /* raw_is_closed drains the socket */
+    RUN_UNTIL(&rig, !raw_is_closed(fd) && !a->events[3].is_full);
     RUN_UNTIL(&rig, !raw_is_closed(fd) && lq_links_status(a->links, 3).queued_bytes == 0);
     ck_assert_uint_eq(a->events[3].downs, 0);
     close(fd);
@@ -380,7 +381,7 @@ START_TEST(send_queue_is_bounded)
         ck_assert_uint_lt(number, 200);
     }
     ck_assert_uint_ge(number, 64);
-    ck_assert_uint_eq(a->events[3].downs, 0); /* not inside of a call */
+    ck_assert_uint_eq(a->events[3].downs, 0); /* not reported from inside lq_links_send */
     RUN_UNTIL(&rig, a->events[3].downs == 1);
     ck_assert_uint_eq(log_lines(&rig, "too much waits"), 1);
     check_unharmed();

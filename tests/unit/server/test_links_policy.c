@@ -1,5 +1,5 @@
-/* The decisions of the links, which need no socket: which of two connections is kept, in all states
- * that there are; how waits grow; what may be logged; and the queue to a peer. */
+/* Tests the parts of the links that need no socket: the tie-break between two connections in every
+ * state, the backoff, the log rate limiter and the send queue. */
 #include "lq_link_policy.h"
 #include "lq_mem.h"
 #include "lq_outqueue.h"
@@ -10,9 +10,9 @@
 
 static uint64_t seed;
 
-/* ---- The contest. */
+/* ---- The tie-break. */
 
-/* The rules once more, in the words of lq_link_policy.h. */
+/* An independent statement of the rules in lq_link_policy.h. */
 static enum lq_link_policy expected(const struct lq_link_policy_state *state)
 {
     bool is_same_boot = state->is_linked && state->boot == state->link_boot;
@@ -52,7 +52,7 @@ START_TEST(every_state_follows_the_rules)
 }
 END_TEST
 
-/* When both have said hello, one side takes what the other one leaves unanswered. */
+/* When both nodes have sent a HELLO, the higher id accepts while the lower id waits. */
 START_TEST(both_sides_keep_the_same_connection)
 {
     struct lq_link_policy_state low = {.node = 1, .peer = 2, .is_greeting = true};
@@ -62,7 +62,7 @@ START_TEST(both_sides_keep_the_same_connection)
 }
 END_TEST
 
-/* ---- Waits. */
+/* ---- Backoff. */
 
 START_TEST(backoff_doubles_up_to_the_maximum)
 {
@@ -93,7 +93,7 @@ START_TEST(jitter_is_between_half_and_all)
 }
 END_TEST
 
-/* ---- The limiter. */
+/* ---- The log rate limiter. */
 
 START_TEST(a_key_is_logged_once_per_period)
 {
@@ -108,14 +108,14 @@ START_TEST(a_key_is_logged_once_per_period)
 }
 END_TEST
 
-/* A crowd of addresses gets no more lines than there is room for. */
+/* Many distinct keys produce no more log lines than the limiter has slots. */
 START_TEST(distinct_keys_are_limited)
 {
     static struct lq_limiter limiter;
     unsigned n_logged = 0;
     for (unsigned i = 0; i < 1000; i++) {
         char key[100];
-        (void)snprintf(key, sizeof key, "%090u", i); /* longer than what is compared */
+        (void)snprintf(key, sizeof key, "%090u", i); /* only the last 40 digits form the key */
         n_logged += lq_limiter_allows(&limiter, key + 50, 1000, 100);
         ck_assert(!lq_limiter_allows(&limiter, key + 50, 1000, 100));
     }
@@ -123,9 +123,9 @@ START_TEST(distinct_keys_are_limited)
 }
 END_TEST
 
-/* ---- The queue. */
+/* ---- The send queue. */
 
-/* Whether what is next in the queue is what comes next in `bytes`. */
+/* Returns whether the front of the queue matches the start of `bytes`. */
 static bool is_next(const struct lq_outqueue *queue, const uint8_t *bytes, size_t n_views)
 {
     struct lq_view views[LQ_LIMITER_ITEMS];

@@ -1,5 +1,6 @@
-/* Both nodes dial at the same time, over a network with delays: whatever comes first, they keep the
- * same connection, without having had another one for a moment; and the same after it broke. */
+/* Both nodes dial at the same time over a network with delays. In every ordering, they must agree
+ * on one connection without ever establishing the other. The same must hold after the link breaks.
+ */
 #include "support/links_rig.h"
 
 #define DELAY_MAX_MS 8
@@ -9,25 +10,25 @@ static uint64_t seed;
 static struct rig rig;
 static struct node *a, *b;
 
-/* ---- A network: whatever comes in on one end goes out at the other, some time later. */
+/* ---- The simulated network: a TCP proxy that forwards data after a delay. */
 
 struct packet {
     struct packet *next;
     uint64_t due_ms;
-    size_t len; /* 0: the end */
+    size_t len; /* 0 means EOF */
     char bytes[256];
 };
 
 struct end {
     uv_tcp_t tcp;
     struct end *other;
-    struct packet *first, **last; /* on their way from here to the other end */
+    struct packet *first, **last; /* packets in flight to the other end */
     uint64_t delay_ms;
     bool is_closed;
 };
 
 static struct {
-    uv_tcp_t ports[3]; /* that stand for those of nodes 1 and 2 */
+    uv_tcp_t ports[3]; /* proxy ports for nodes 1 and 2 */
     unsigned numbers[3];
     uv_timer_t timer;
     struct end *ends[ENDS_MAX];
@@ -94,7 +95,8 @@ static void on_network(uv_timer_t *timer)
             end->first = packet->next;
             end->last = end->first == NULL ? &end->first : end->last;
             if (packet->len > 0 && other != NULL) {
-                (void)uv_try_write((uv_stream_t *)&other->tcp, &buf, 1); /* it may be gone */
+                /* the socket may be closed */
+                (void)uv_try_write((uv_stream_t *)&other->tcp, &buf, 1);
             } else if (packet->len == 0) {
                 close_end(end);
                 if (other != NULL) {
@@ -176,7 +178,7 @@ static void net_stop(void)
     uv_close((uv_handle_t *)&net.ports[2], NULL);
 }
 
-/* ---- The nodes on it. */
+/* ---- The nodes. */
 
 static void join(struct node *node)
 {
@@ -202,7 +204,7 @@ static void teardown(void)
     rig_done(&rig);
 }
 
-/* Both have one connection and no other, which carries messages both ways. */
+/* Asserts that each node has exactly one connection, which carries messages both ways. */
 static void check_linked(unsigned ups)
 {
     RUN_UNTIL(&rig, a->events[2].is_linked && b->events[1].is_linked && count_conns(a) == 1 &&
@@ -238,12 +240,12 @@ START_TEST(both_dial_at_once)
         node_stop(b);
         RUN_UNTIL(&rig, net.n == 0);
     }
-    ck_assert_uint_gt(by_a, rounds / 10); /* it is not one of them that always wins */
+    ck_assert_uint_gt(by_a, rounds / 10); /* each node's connection wins sometimes */
     ck_assert_uint_lt(by_a, rounds);
 }
 END_TEST
 
-/* The link breaks for both at about the same time, so both dial. */
+/* Both nodes see the link break at about the same time, so both dial. */
 START_TEST(both_dial_again_at_once)
 {
     unsigned rounds = (unsigned)lq_test_number("LQ_ROUNDS", 100);

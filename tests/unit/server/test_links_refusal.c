@@ -1,4 +1,4 @@
-/* What the operators of two nodes read when one of them refuses the other. */
+/* Tests the log texts that operators see when one node refuses another. */
 #include "lq_link_refusal.h"
 #include "lq_test.h"
 
@@ -64,7 +64,7 @@ START_TEST(disks)
 }
 END_TEST
 
-/* Whatever the numbers are, nothing is cut; and both sides have something to say. */
+/* Both sides have a text for each verdict, and even the largest ids do not truncate it. */
 START_TEST(no_text_is_truncated)
 {
     const struct lq_hello mine = {.from = MOST, .to = MOST - 1, .cluster = UINT64_MAX};

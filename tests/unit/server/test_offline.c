@@ -1,5 +1,4 @@
-/* What is done with a data directory while no node runs: looking at it, and a new cluster out of
- * it. */
+/* Tests the offline operations on a data directory: inspect, recover and restore. */
 #include "lq_offline.h"
 #include "support/datadir_rig.h"
 #include "support/disaster_recovery_rig.h"
@@ -9,11 +8,12 @@
 #include <sys/syscall.h>
 
 static struct rig rig;
-static char *output; /* what the last operation printed */
+static char *output; /* what the latest operation printed */
 static size_t output_len;
 static char new_path[PATH_LEN], backup_path[PATH_LEN];
 
-/* In place of the C library's: with the rule of NFS, where a lock is one of fcntl(2). */
+/* Overrides libc's flock to enforce the access mode rules of NFS, where flock is emulated with
+ * fcntl(2) locks. */
 int flock(int fd, int operation)
 {
     int access = fcntl(fd, F_GETFL) & O_ACCMODE;
@@ -31,7 +31,7 @@ static void write_snapshot(const char *name, uint64_t index)
     lq_buffer_done(&file);
 }
 
-/* The old node's directory, closed, with a snapshot inside the log. */
+/* Creates and closes the old node's directory, with a snapshot in the middle of its log. */
 static void set_up(void)
 {
     root_init();
@@ -87,7 +87,7 @@ static int run_operation(int (*operation)(const struct lq_offline_options *, FIL
     return status;
 }
 
-/* How many entries the directory above both has: nothing half-made is left in it. */
+/* Counts the entries in `root`, to check that no partial directory is left behind. */
 static int n_directories(void)
 {
     DIR *stream = opendir(root);
@@ -100,7 +100,7 @@ static int n_directories(void)
     return n;
 }
 
-/* ---- Looking. */
+/* ---- Inspecting. */
 
 START_TEST(inspect_prints_text)
 {
@@ -179,11 +179,12 @@ START_TEST(damage_exits_2)
         write_snapshot(snapshot_of(4, 1), 4);
         flip(snapshot_of(4, 1), 200);
     } else {
-        write_snapshot(snapshot_of(2, 1), 3); /* older: nobody has read it so far */
+        write_snapshot(snapshot_of(2, 1), 3); /* an older snapshot, which recovery does not read */
     }
     ck_assert_int_eq(inspect(false), 2);
     assert_contains(output, expected[_i]);
-    ck_assert_int_eq(strstr(output, "last_index") == NULL, _i == 0); /* void, once it is corrupt */
+    /* omitted if the log is corrupt */
+    ck_assert_int_eq(strstr(output, "last_index") == NULL, _i == 0);
 }
 END_TEST
 
@@ -202,7 +203,7 @@ START_TEST(a_torn_end_may_be_a_running_node)
 }
 END_TEST
 
-/* ---- A new cluster. */
+/* ---- Recovering and restoring. */
 
 static void check_new_datadir(uint32_t node)
 {
@@ -230,7 +231,7 @@ static void check_new_datadir(uint32_t node)
 START_TEST(a_survivor_is_recovered)
 {
     struct lq_buffer before = read_file(segment_of(1)), after;
-    if (_i == 1) { /* an empty directory, and a slash too many */
+    if (_i == 1) { /* an existing empty directory, with a trailing slash */
         ck_assert_int_eq(mkdir(new_path, 0700), 0);
         (void)snprintf(new_path, sizeof new_path, "%s/new/", root);
     }
@@ -333,7 +334,7 @@ START_TEST(a_running_node_is_not_recovered)
     ck_assert_int_eq(flock(fd, LOCK_EX), 0);
     refuses(run_operation(lq_offline_recover, options_of(data_path)), "is used by");
     (void)close(fd);
-    ck_assert_int_eq(unlink(path_of("lock")), 0); /* a copy may lack it */
+    ck_assert_int_eq(unlink(path_of("lock")), 0); /* a copied directory may have no lock file */
     ck_assert_int_eq(run_operation(lq_offline_recover, options_of(data_path)), 0);
     ck_assert(!exists("lock"));
 }
@@ -352,7 +353,7 @@ START_TEST(damage_is_not_recovered)
 }
 END_TEST
 
-/* ---- A disk that fails while the new directory is written. */
+/* ---- Disk errors while the new directory is written. */
 
 static int n_left;
 
@@ -376,7 +377,7 @@ START_TEST(failed_recovery_leaves_nothing)
         ck_assert_int_eq(n_directories(), 1);
     }
     ck_assert_int_eq(
-        n, 7); /* the one above; identity, directory; snapshot, segment, directory; the one above */
+        n, 7); /* syncs: parent, snapshot, segment, directory, identity, directory, parent */
     lq_file_calls.fsync = fsync;
     check_new_datadir(NODE);
 }

@@ -1,6 +1,6 @@
 #include "admin_rig.h"
 
-/* ---- The node. */
+/* ---- The fake node. */
 
 static const struct lq_node_view *rig_view(void *context)
 {
@@ -64,7 +64,7 @@ void rig_open_at(struct rig *rig, const char *address)
                                 address, &user);
     ck_assert_ptr_nonnull(rig->admin);
     ck_assert_int_eq(getsockname(rig->admin->fd, (struct sockaddr *)&bound, &len), 0);
-    rig->port = ntohs(bound.sin6_port); /* IPv4 has it in the same place */
+    rig->port = ntohs(bound.sin6_port); /* sockaddr_in has the port at the same offset */
 }
 
 void rig_open(struct rig *rig)

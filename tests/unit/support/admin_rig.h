@@ -1,6 +1,6 @@
-/* What the tests of the admin interface share: one on a free port of the loopback address, a
- * scripted node behind it, and clients on plain sockets. One loop, one thread: whoever waits for
- * something turns the loop until it is so. */
+/* Fixture for the admin API tests: the API on a free loopback port, a fake node behind it, and
+ * clients on plain sockets. Everything runs on one thread, so a test waits by running the event
+ * loop until its condition holds. */
 #ifndef ADMIN_RIG_H
 #define ADMIN_RIG_H
 
@@ -20,7 +20,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define WAIT_LIMIT_MS 20000 /* in which what must come has to come */
+#define WAIT_LIMIT_MS 20000 /* a test fails if an expected event takes longer */
 #define TEXT_MAX      65536
 
 struct rig {
@@ -29,15 +29,15 @@ struct rig {
     uint16_t port;
     struct lq_members members;
     struct lq_node_view view;
-    /* What changes come to, and the latest of them. */
+    /* The result that the fake node returns for changes, and the latest change it received. */
     enum lq_change_result result;
     unsigned n_changes;
-    int kind; /* enum lq_change_kind; -1: a replacement, -2: a raise of the level */
+    int kind; /* enum lq_change_kind, or -1 for a replacement, or -2 for a feature level raise */
     uint32_t node, new_node;
     char address[LQ_ADDRESS_MAX + 1];
 };
 
-/* ---- The node. */
+/* ---- The fake node. */
 
 void rig_open_at(struct rig *rig, const char *address);
 
@@ -53,27 +53,27 @@ struct client {
     char bytes[TEXT_MAX];
     size_t len;
     int fd;
-    bool is_ended; /* the server closed */
+    bool is_ended; /* the server closed the connection */
 };
 
 void client_open(struct rig *rig, struct client *client);
 
 void client_close(struct client *client);
 
-/* Takes in what is there. */
+/* Reads all available input without blocking. */
 void client_read(struct client *client);
 
-/* Sends all of it, or until the server closes. */
+/* Sends all bytes, stopping early if the server closes the connection. */
 void client_send(struct rig *rig, struct client *client, const char *bytes, size_t len);
 
 void client_send_text(struct rig *rig, struct client *client, const char *text);
 
 size_t count_of(const char *text, const char *word);
 
-/* Turns the loop until `n` answers have begun to come. */
+/* Runs the event loop until the status lines of `n` responses have arrived. */
 void client_await(struct rig *rig, struct client *client, size_t n);
 
-/* Turns the loop until the server closes. */
+/* Runs the event loop until the server closes the connection. */
 void client_await_end(struct rig *rig, struct client *client);
 
 int status_of(const char *response);
@@ -82,8 +82,8 @@ const char *body_of(const char *response);
 
 #define JSON_TYPE "Content-Type: application/json\r\n"
 
-/* One request on a connection of its own; `headers` are lines with CR LF. The answer is in
- * `client->bytes`; returns its status. */
+/* Sends one request on a new connection and returns the HTTP status. `headers` consists of lines
+ * that end in CRLF. The response is left in `client->bytes`. */
 int send_request(struct rig *rig, struct client *client, const char *line, const char *headers,
                  const char *body);
 
@@ -91,10 +91,10 @@ int get(struct rig *rig, struct client *client, const char *path);
 
 int post(struct rig *rig, struct client *client, const char *path, const char *body);
 
-/* The JSON of an answer; the caller frees it. */
+/* Parses the response body as JSON. The caller frees the result. */
 json_t *json_of(const struct client *client);
 
-/* Whether the JSON of an answer is that, written with ' for ". */
+/* Asserts that `json` equals `wanted`, in which single quotes stand for double quotes. */
 void assert_json(const json_t *json, const char *wanted);
 
 #endif

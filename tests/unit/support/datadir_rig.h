@@ -1,5 +1,5 @@
-/* What the tests of the data directory share: a directory of their own below TMPDIR, gone
- * afterwards, and its files as bytes. */
+/* Fixture for the data directory tests: a temporary directory under TMPDIR that is removed
+ * afterwards, and helpers that read and modify its files. */
 #ifndef DATADIR_RIG_H
 #define DATADIR_RIG_H
 
@@ -16,14 +16,14 @@
 
 #define PATH_LEN 200
 
-extern char root[PATH_LEN - 100]; /* of this test */
-extern char data_path[PATH_LEN];  /* the data directory in it, not made yet */
+extern char root[PATH_LEN - 100]; /* this test's temporary directory */
+extern char data_path[PATH_LEN];  /* the data directory under `root`; not created yet */
 extern struct lq_datadir dir;
 extern const uint8_t hash_secret[16];
 
 void root_init(void);
 
-/* Removes a directory with its files, and with those in directories of it. */
+/* Removes a directory recursively. */
 void remove_tree(const char *path);
 
 void root_done(void);
@@ -42,7 +42,7 @@ const char *segment_of(uint64_t number);
 
 const char *snapshot_of(uint64_t index, uint64_t term);
 
-/* Writes `len` bytes over those at `offset`. */
+/* Overwrites `len` bytes at `offset`. */
 void patch(const char *name, uint64_t offset, const void *bytes, size_t len);
 
 void flip(const char *name, uint64_t offset);
@@ -53,7 +53,7 @@ void open_datadir(void);
 
 void create_datadir(void);
 
-/* Writes the segments of a journal in memory. */
+/* Writes the segments of an in-memory journal to the data directory. */
 void write_segments(const struct files *files);
 
 struct lq_recovery *recover_datadir(enum lq_recovery_verdict verdict);

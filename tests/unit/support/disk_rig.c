@@ -6,7 +6,7 @@ struct lq_disk_answer answer;
 struct lq_journal journal;
 struct lq_journal_write last_write;
 
-/* ---- Life. */
+/* ---- Setup and teardown. */
 
 void start_disk(void)
 {
@@ -40,7 +40,7 @@ void disk_tear_down(void)
     root_done();
 }
 
-/* ---- Effects and answers. */
+/* ---- Effects and results. */
 
 void submit(struct lq_effect effect)
 {
@@ -141,7 +141,7 @@ struct lq_effect snapshot_effect(enum lq_effect_kind kind, uint64_t index, bool 
 void write_snapshot_at(uint64_t index, bool is_incoming, uint64_t offset, const char *text)
 {
     struct lq_effect effect = snapshot_effect(LQ_EFFECT_SNAPSHOT_WRITE, index, is_incoming);
-    char *copy = strdup(text); /* gone before the disk gets to it */
+    char *copy = strdup(text); /* overwritten below, so the disk must copy it */
     effect.offset = offset;
     effect.bytes = (const uint8_t *)copy;
     effect.len = strlen(text);

@@ -1,20 +1,20 @@
-/* What the tests of the running disk share: a data directory, a loop, a disk, and a writer that
- * drives a journal through it as a replica does. */
+/* Fixture for the disk I/O tests: a data directory, an event loop, an lq_disk, and helpers that
+ * write a journal through it as a replica does. */
 #ifndef DISK_RIG_H
 #define DISK_RIG_H
 
 #include "datadir_rig.h"
 #include "lq_disk.h"
 
-#define SIZE (UINT64_C(64) << 10) /* of segments */
+#define SIZE (UINT64_C(64) << 10) /* segment size */
 
 extern uv_loop_t loop;
 extern struct lq_disk *disk;
-extern struct lq_disk_answer answer; /* the last one */
+extern struct lq_disk_answer answer; /* the latest result */
 extern struct lq_journal journal;
 extern struct lq_journal_write last_write;
 
-/* ---- Life. */
+/* ---- Setup and teardown. */
 
 void start_disk(void);
 
@@ -24,16 +24,17 @@ void disk_set_up(void);
 
 void disk_tear_down(void);
 
-/* ---- Effects and answers. */
+/* ---- Effects and results. */
 
 void submit(struct lq_effect effect);
 
-/* Waits until the disk has an answer; Check's timeout ends a wait for nothing. */
+/* Waits for the disk's next result. If none comes, Check's timeout fails the test. */
 void await(void);
 
 void expect_result(enum lq_disk_result_kind kind);
 
-/* The answer is the end: what is said, and that nothing follows. */
+/* Asserts that the latest result is a fatal error whose message contains `expected`, and that no
+ * result follows it. Stops the disk. */
 void assert_failed(const char *expected);
 
 void expect_failure(const char *expected);
@@ -48,12 +49,12 @@ void next_segment(void);
 
 void submit_write(void);
 
-/* Finishes the batch, in a new segment if need be, and writes it. */
+/* Finishes the current batch and writes it, starting a new segment if needed. */
 void flush(void);
 
 void put_term(uint64_t term);
 
-/* Batch number `term` of a journal that holds nothing but terms. */
+/* Writes a batch that contains only a record for `term`. */
 void write_term(uint64_t term);
 
 /* ---- Snapshots. */

@@ -1,6 +1,6 @@
 #include "links_rig.h"
 
-/* ---- The user. */
+/* ---- The node's callbacks. */
 
 static struct events *events_of(struct node *node, uint32_t peer)
 {
@@ -14,7 +14,7 @@ static void user_wake(void *context)
     node->is_woken = true;
 }
 
-/* Every call is announced by one of wake. */
+/* Asserts that `wake` preceded this callback, and returns the node. */
 static struct node *announced(void *context)
 {
     struct node *node = context;
@@ -81,7 +81,7 @@ static void user_down(void *context, uint32_t peer, bool is_refused)
     struct node *node = announced(context);
     struct events *events = events_of(node, peer);
     if (is_refused) {
-        LQ_HOT_ASSERT(!events->is_linked); /* the break was told before */
+        LQ_HOT_ASSERT(!events->is_linked); /* the broken link must have been reported first */
         events->refused_downs++;
         events->refused_down_ms = lq_clock_ms();
     } else {
@@ -107,7 +107,8 @@ static void user_refused(void *context, uint32_t peer, enum lq_link_verdict reas
     events->refusal = reason;
 }
 
-/* A body of `len` bytes, at least 8, with a number; any other is no message. */
+/* Fills a numbered test message of `len` bytes, at least 8. user_message rejects any other content.
+ */
 static void fill_body(uint8_t *ret_body, size_t len, uint32_t number)
 {
     uint32_t parts[2] = {number, (uint32_t)len};
@@ -136,7 +137,8 @@ static bool user_message(void *context, uint32_t peer, const uint8_t *body, size
     events->next++;
     events->messages++;
     if (node->unlink_at != 0 && parts[0] == node->unlink_at) {
-        lq_links_unlink(node->links, peer, "the test wants it"); /* as a turn inside of wake does */
+        /* as a real node may do inside `wake` */
+        lq_links_unlink(node->links, peer, "the test wants it");
         events->is_linked = false;
     }
     return true;
@@ -334,7 +336,7 @@ bool are_linked(const struct node *a, const struct node *b)
            from_b->dial.conn == NULL && a->links->n_held == 0 && b->links->n_held == 0;
 }
 
-/* ---- Peers made of plain sockets. */
+/* ---- Fake peers on plain sockets. */
 
 int raw_connect(unsigned port)
 {

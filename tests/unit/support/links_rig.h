@@ -1,5 +1,5 @@
-/* What the tests of links share: nodes with real links in one loop, a user that follows a script
- * and notes what it is told, peers made of plain sockets, and the log. */
+/* Fixture for the peer link tests: nodes with real links on one event loop, scripted callbacks that
+ * record their events, fake peers on plain sockets, and a captured log. */
 #ifndef LINKS_RIG_H
 #define LINKS_RIG_H
 
@@ -18,24 +18,24 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define NODES   4 /* ids 1 to 3; place 0 is not used */
+#define NODES   4 /* node ids are 1 to 3; index 0 is unused */
 #define CLUSTER UINT64_C(0xC1)
 
-/* Free ports that a test takes, those of its nodes included. */
+/* Maximum number of ports that a test reserves, including those of its nodes. */
 #define RIG_PORTS 16
 
-/* Nothing here takes so long on its own. */
+/* A test fails if an expected event takes longer than this. */
 #define WAIT_LIMIT_MS 20000
 
 struct rig;
 
-/* What one node was told of another. */
+/* The events that one node has received about one peer. */
 struct events {
     unsigned ups, downs, refused_downs, refusals, messages;
     bool is_linked, is_full;
-    enum lq_link_verdict refusal; /* the last one */
-    uint64_t boot;                /* of the last hello */
-    uint32_t next;                /* number of the message that comes next */
+    enum lq_link_verdict refusal; /* the latest refusal */
+    uint64_t boot;                /* boot counter in the latest HELLO */
+    uint32_t next;                /* number of the next expected message */
     uint64_t down_ms, refused_down_ms;
 };
 
@@ -44,31 +44,32 @@ struct node {
     struct lq_links *links;
     uint32_t id;
     uint64_t boot, cluster;
-    uint64_t since;    /* of its hello; 0: the same as `boot` */
-    uint8_t level;     /* 0 is 1: the first form of the hello */
-    uint8_t log_level; /* that peers have to know */
+    uint64_t since;    /* `since` in this node's HELLO; 0 means the same as `boot` */
+    uint8_t level;     /* feature level in the HELLO; 0 or 1 selects the first form */
+    uint8_t log_level; /* feature level that peers must support */
     unsigned port;
-    uint32_t silence_ms; /* 0: nodes of most tests say nothing by themselves, and may be silent */
+    uint32_t silence_ms; /* 0 means WAIT_LIMIT_MS, because test nodes send no heartbeats */
     bool withholds_hello;
-    enum lq_link_verdict verdicts[NODES + 1]; /* of `up`, by peer */
-    struct events events[NODES + 1];          /* by peer; others at the end */
+    enum lq_link_verdict verdicts[NODES + 1]; /* what `up` returns, by peer id */
+    struct events events[NODES + 1];          /* by peer id; the last entry is for all other ids */
     bool is_woken;
-    uint32_t unlink_at; /* a message with this number makes it unlink its sender; 0: none */
+    /* if not 0, the message with this number makes the node unlink its sender */
+    uint32_t unlink_at;
 };
 
 struct rig {
     uv_loop_t loop;
-    uv_timer_t ticker; /* lets conditions be looked at */
+    uv_timer_t ticker; /* wakes the loop so that RUN_UNTIL rechecks its condition */
     struct node nodes[NODES];
-    unsigned inside; /* calls of lq_links_* that run: the user must not be called */
+    unsigned inside; /* number of lq_links_* calls in progress, during which no callback may run */
     int log_fd;
-    const char *host; /* that all nodes listen on */
+    const char *host; /* the host on which all nodes listen */
     struct lq_rand rand;
-    int port_claims[RIG_PORTS]; /* of the ports that free_port gave */
+    int port_claims[RIG_PORTS]; /* UDP sockets that reserve the ports from free_port */
     unsigned n_port_claims;
 };
 
-/* ---- The user. */
+/* ---- The node's callbacks. */
 
 struct lq_hello hello_of(const struct node *node, uint32_t to);
 
@@ -84,32 +85,33 @@ void add_member(struct lq_members *members, uint32_t node, unsigned port);
 
 void node_set_members(struct node *node, const struct lq_members *members);
 
-/* The first `n` nodes of the rig as members. */
+/* Sets the first `n` nodes of the fixture as the members. */
 void node_join(struct node *node, uint32_t n);
 
-/* Sends a message without flushing. */
+/* Queues a message without flushing. */
 void node_send(struct node *node, uint32_t to, size_t len, uint32_t number);
 
 void node_flush(struct node *node);
 
 /* ---- The loop. */
 
-/* A port that nobody uses, below those that the kernel gives to outgoing connections. A UDP socket
- * bound to it marks it as promised: whoever has a port's, in any process here, has the port. */
+/* Returns an unused port below the ephemeral range. A UDP socket bound to the same number reserves
+ * the port against other test processes. */
 unsigned free_port(struct rig *rig);
 
-/* `seed` alone would give the ports of another process of the same run. */
+/* Initializes the fixture. The pid is mixed into `seed`, so that processes of the same test run
+ * choose different ports. */
 void rig_init(struct rig *rig, uint64_t seed, uint64_t stream);
 
 void rig_done(struct rig *rig);
 
-/* How many log lines have this text. */
+/* Returns the number of log lines that contain `text`. */
 unsigned log_lines(const struct rig *rig, const char *text);
 
-/* All of the log goes to the standard output. */
+/* Prints the captured log to standard output. */
 void log_show(const struct rig *rig);
 
-/* Runs the loop until the condition, an expression, holds. */
+/* Runs the event loop until the expression `condition` is true. */
 #define RUN_UNTIL(rig, condition)                                                                  \
     do {                                                                                           \
         uint64_t end_ms_ = lq_clock_ms() + WAIT_LIMIT_MS;                                          \
@@ -126,10 +128,11 @@ void run_for(struct rig *rig, uint64_t ms);
 
 unsigned count_conns(const struct node *node);
 
-/* The link between the two stands at both ends, is the same, and there is nothing else. */
+/* Returns whether both nodes use the same connection as their link, with no other connection
+ * pending. */
 bool are_linked(const struct node *a, const struct node *b);
 
-/* ---- Peers made of plain sockets. */
+/* ---- Fake peers on plain sockets. */
 
 int raw_connect(unsigned port);
 
@@ -139,10 +142,10 @@ void raw_send(int fd, const void *bytes, size_t len);
 
 void raw_hello(int fd, const struct lq_hello *hello);
 
-/* Whether the other side has closed; reads and drops what came before. */
+/* Discards pending input and returns whether the other side has closed. */
 bool raw_is_closed(int fd);
 
-/* How many bytes lie there to be read. */
+/* Returns the number of bytes available to read. */
 size_t raw_waiting(int fd);
 
 #endif
