@@ -38,8 +38,8 @@ static void cannot_be_read(const char *expected)
 {
     enum lq_recovery_verdict verdict;
     ck_assert_ptr_null(lq_datadir_recover(&dir, hash_secret, &verdict));
-    assert_contains(dir.text, expected);
-    assert_contains(dir.text, data_path);
+    says(dir.text, expected);
+    says(dir.text, home);
 }
 
 START_TEST(an_empty_directory_is_blank)
@@ -76,7 +76,7 @@ START_TEST(segments_are_read_in_the_order_of_their_numbers)
     /* A real replica would not write all of these entries, so check only the journal's last index.
      */
     lq_datadir_close(&dir);
-    ck_assert(lq_datadir_open_read_only(&dir, data_path));
+    ck_assert(lq_datadir_open_read_only(&dir, home));
     {
         enum lq_recovery_verdict verdict;
         struct lq_recovery *recovery = lq_datadir_recover(&dir, hash_secret, &verdict);
@@ -99,8 +99,8 @@ START_TEST(torn_tail_is_reported_and_dropped)
     write_segments(&rig.files);
     patch(segment_of(1), last.offset + LQ_SECTOR, zeros, sizeof zeros);
     ck_assert_uint_eq(facts_of(LQ_RECOVERY_TORN).last_index, LAST_INDEX);
-    assert_contains(dir.text, "torn");
-    assert_contains(dir.text, data_path);
+    says(dir.text, "torn");
+    says(dir.text, home);
 }
 END_TEST
 
@@ -116,9 +116,9 @@ START_TEST(a_flipped_bit_is_refused)
     write_file("spare-ready.tmp", "x", 1);
     flip(segment_of(1), _i == 0 ? 2 * LQ_SECTOR + 9 : last.offset + 40);
     lq_recovery_free(recover_datadir(LQ_RECOVERY_CORRUPT));
-    assert_contains(dir.text, "/segment-00000000000000000001: journal segment 1, offset");
-    assert_contains(dir.text, "new id");
-    assert_contains(dir.text, data_path);
+    says(dir.text, "/segment-00000000000000000001: journal segment 1, offset");
+    says(dir.text, "new id");
+    says(dir.text, home);
     ck_assert(exists("spare-ready.tmp")); /* recovery removed nothing */
 }
 END_TEST
@@ -132,7 +132,7 @@ START_TEST(a_missing_segment_is_refused)
     write_segments(&rig.files);
     ck_assert_int_eq(unlink(path_of(segment_of(1 + (uint64_t)_i))), 0);
     lq_recovery_free(recover_datadir(LQ_RECOVERY_CORRUPT));
-    assert_contains(dir.text, _i == 1 ? "missing" : "segment");
+    says(dir.text, _i == 1 ? "missing" : "segment");
 }
 END_TEST
 
@@ -142,7 +142,7 @@ START_TEST(an_odd_size_is_refused)
     write_segments(&rig.files);
     ck_assert_int_eq(truncate(path_of(segment_of(1)), sizes[_i]), 0);
     lq_recovery_free(recover_datadir(LQ_RECOVERY_CORRUPT));
-    assert_contains(dir.text, "size");
+    says(dir.text, "size");
 }
 END_TEST
 
@@ -182,7 +182,7 @@ START_TEST(invalid_file_names_are_reported)
     write_segments(&rig.files);
     write_file(names[_i], "x", 1);
     cannot_be_read("no node gives a file this name");
-    assert_contains(dir.text, "/s");
+    says(dir.text, "/s");
 }
 END_TEST
 
@@ -211,8 +211,8 @@ START_TEST(temp_files_and_old_snapshots_are_removed)
     write_file("identity.tmp", "x", 1);
     flip(snapshot_of(6, LAST_TERM), 100);
     ck_assert_uint_eq(facts_of(LQ_RECOVERY_GOOD).snapshot_index, 5);
-    assert_contains(dir.text, snapshot_of(6, LAST_TERM));
-    assert_contains(dir.text, "passed over");
+    says(dir.text, snapshot_of(6, LAST_TERM));
+    says(dir.text, "passed over");
     ck_assert_str_eq(dir.passed_over, snapshot_of(6, LAST_TERM));
     ck_assert(exists(snapshot_of(6, LAST_TERM)) && exists(snapshot_of(5, 1)));
     ck_assert(exists(snapshot_of(4, 1)) && !exists(snapshot_of(3, 1)));
@@ -232,7 +232,7 @@ START_TEST(read_only_removes_and_syncs_nothing)
     write_file("spare-ready.tmp", "x", 1);
     lq_datadir_close(&dir);
     lq_file_calls.fsync = NULL; /* any call to fsync crashes the test */
-    ck_assert(lq_datadir_open_read_only(&dir, data_path));
+    ck_assert(lq_datadir_open_read_only(&dir, home));
     ck_assert_uint_eq(facts_of(LQ_RECOVERY_GOOD).snapshot_index, 6);
     ck_assert(exists("spare-ready.tmp") && exists(snapshot_of(3, 1)));
 }
@@ -256,7 +256,7 @@ START_TEST(segments_of_another_cluster_are_refused)
     write_file("identity", "loquet-data 1\ncluster 00000000000000c2\nnode 3\n", 46);
     open_datadir();
     lq_recovery_free(recover_datadir(LQ_RECOVERY_CORRUPT));
-    assert_contains(dir.text, "cluster");
+    says(dir.text, "cluster");
 }
 END_TEST
 
@@ -308,7 +308,7 @@ START_TEST(every_failure_is_reported)
             break;
         }
         ck_assert_ptr_null(recovery);
-        assert_contains(dir.text, expected[_i]);
+        says(dir.text, expected[_i]);
     }
     ck_assert_int_gt(fail_at, _i == 2 ? 1 : 3); /* covers at least the directory and two files */
 }
