@@ -32,15 +32,16 @@ static struct lq_admin_answer deny(const struct lq_admin_request *request,
     bool is_prefix = need->kind == LQ_NEED_PREFIX;
     lq_security_denied(request->user->security, request->address, names, need);
     if (need->kind == LQ_NEED_SOME) {
-        return lq_admin_error(MHD_HTTP_FORBIDDEN, "right",
-                              "%.*s lacks the right 'see' on any key: no rule names it", name_len,
-                              names);
+        return lq_admin_error(
+            MHD_HTTP_FORBIDDEN, "right",
+            "%.*s lacks the right 'see' on any key: no ACL rule matches this name", name_len,
+            names);
     }
     return lq_admin_error(
         MHD_HTTP_FORBIDDEN, "right", "%.*s lacks the right '%s' on '%.*s%s%s'%s", name_len, names,
         lq_right_word(need->right), key_len, (const char *)need->key,
         (size_t)key_len < need->key_len ? "..." : "", is_prefix ? "*" : "",
-        is_prefix && need->right == LQ_RIGHT_SEE ? ": ask with a prefix that it may see" : "");
+        is_prefix && need->right == LQ_RIGHT_SEE ? ": request a prefix that it may read" : "");
 }
 
 /* Checks the ACL. The key is parsed with the same code as in the handler, so both see the same key.
@@ -84,16 +85,17 @@ struct lq_admin_answer lq_admin_check_access(const struct lq_admin_request *requ
         return (struct lq_admin_answer){0};
     }
     if (!request->is_encrypted && !lq_security_takes_plain(security)) {
-        lq_security_refused(security, LQ_PORT_ADMIN, request->address, "", "it does not speak TLS");
+        lq_security_refused(security, LQ_PORT_ADMIN, request->address, "",
+                            "the client did not use TLS");
         return lq_admin_error(MHD_HTTP_FORBIDDEN, "tls",
-                              "this server speaks only TLS, but for /livez and /readyz: use https");
+                              "this server requires TLS, except for /livez and /readyz: use https");
     }
     if (request->is_encrypted && request->names == NULL && security->trust->clients.n > 0) {
         lq_security_refused(security, LQ_PORT_ADMIN, request->address, "",
-                            "it showed no certificate");
+                            "the client presented no certificate");
         return lq_admin_error(MHD_HTTP_FORBIDDEN, "certificate",
-                              "a client certificate is required, and none was shown; for browsers "
-                              "see docs/security.md");
+                              "a client certificate is required, but none was presented; for "
+                              "browsers see docs/security.md");
     }
     return check_permission(request, access);
 }

@@ -13,7 +13,7 @@ static const char *text_of(enum lq_level_lack lack)
     case LQ_LACKS_RELEASE:
         return "it runs an earlier release";
     case LQ_LACKS_CONTACT:
-        return "it was not linked since this node started";
+        return "it has not connected since this node started";
     case LQ_LACKS_LINK:
         return "it is down";
     }

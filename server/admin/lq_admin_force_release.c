@@ -16,7 +16,7 @@ struct lq_admin_answer lq_admin_ping(const struct lq_admin_request *request)
     uint64_t nonce = lq_admin_query_number(&query, "nonce", 1, UINT64_MAX);
     struct lq_admin_answer response = {.status = MHD_HTTP_OK};
     if (nonce == 0) {
-        lq_admin_query_fail(&query, LQ_ADMIN_INVALID("nonce: is missing"));
+        lq_admin_query_fail(&query, LQ_ADMIN_INVALID("nonce: required parameter is missing"));
     }
     if (!lq_admin_query_end(&query)) {
         return query.fault;
@@ -30,15 +30,15 @@ struct lq_admin_answer lq_admin_ping(const struct lq_admin_request *request)
 
 struct lq_admin_answer lq_admin_force_unknown(void)
 {
-    return lq_admin_error(MHD_HTTP_GATEWAY_TIMEOUT, "unknown",
-                          "this node did not learn whether the lock was released, and it may still "
-                          "be: look at it, or ask again");
+    return lq_admin_error(
+        MHD_HTTP_GATEWAY_TIMEOUT, "unknown",
+        "the outcome is unknown, and the release may still take effect: check the lock, or retry");
 }
 
 static struct lq_admin_answer unavailable(const char *why)
 {
     return lq_admin_error(MHD_HTTP_SERVICE_UNAVAILABLE, "unavailable",
-                          "nothing was released, since this server can't decide now: %s", why);
+                          "nothing was released because this server is unavailable: %s", why);
 }
 
 static bool is_still_shown(const struct lq_admin_job *job, const struct lq_node_view *view)
@@ -58,9 +58,9 @@ static struct lq_admin_answer await(struct lq_admin_job *job, const struct lq_no
         return lq_admin_success(MHD_HTTP_OK, "released");
     case LQ_FORCE_RELEASE_NOT_HELD:
         return lq_admin_error(MHD_HTTP_CONFLICT, "not_held",
-                              "nothing was released: that token does not hold the key (any more)");
+                              "nothing was released: that token does not currently hold the key");
     case LQ_FORCE_RELEASE_REFUSED:
-        return unavailable("it reached no leader");
+        return unavailable("the request did not reach a leader");
     case LQ_FORCE_RELEASE_UNKNOWN:
         return lq_admin_force_unknown();
     case LQ_FORCE_RELEASE_OPEN:
@@ -81,12 +81,13 @@ static void parse_field(struct lq_admin_query *query, const char *name, const js
         if (text == NULL || !lq_admin_decimal(text, strlen(text), &params->token) ||
             params->token == 0) {
             lq_admin_query_fail(
-                query, LQ_ADMIN_INVALID("token: the holder's is wanted, as a string of digits"));
+                query,
+                LQ_ADMIN_INVALID("token: expected the holder's token as a string of digits"));
         }
     } else if (strcmp(name, "by") != 0 && strcmp(name, "reason") != 0) {
-        lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: there is no such field here", name));
+        lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: unknown field", name));
     } else if (text == NULL) {
-        lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: a string is wanted", name));
+        lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: expected a string", name));
     } else if (strcmp(name, "by") == 0) {
         params->by = text;
     } else {
@@ -105,11 +106,11 @@ static struct lq_admin_answer begin(const struct lq_admin_request *request,
     }
     if (view->replica.level < 2) {
         return lq_admin_error(MHD_HTTP_CONFLICT, "level",
-                              "nothing was released: that needs level 2, and the cluster is at "
-                              "level 1. See: loquet cluster raise");
+                              "nothing was released: forced release needs feature level 2, but the "
+                              "cluster is at level 1. See: loquet cluster raise");
     }
     if (!request->has_room) {
-        return unavailable("too many requests about locks are under way");
+        return unavailable("too many admin requests are in progress");
     }
     memcpy(job.key, params->key, params->key_len);
     job.force = lq_force_release_begin(view->sessions, params);
@@ -137,7 +138,8 @@ struct lq_admin_answer lq_admin_force(const struct lq_admin_request *request)
         parse_field(&query, name, value, &params);
     }
     if (params.token == 0) {
-        lq_admin_query_fail(&query, LQ_ADMIN_INVALID("token: is missing; GET /v1/lock tells it"));
+        lq_admin_query_fail(
+            &query, LQ_ADMIN_INVALID("token: required field is missing; get it from GET /v1/lock"));
     }
     response = lq_admin_query_end(&query) ? begin(request, &params) : query.fault;
     json_decref(body);

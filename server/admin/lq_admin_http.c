@@ -100,7 +100,7 @@ static enum MHD_Result reply(struct MHD_Connection *connection, struct lq_admin_
 static struct lq_admin_answer too_long(void)
 {
     return lq_admin_error(MHD_HTTP_CONTENT_TOO_LARGE, "too_large",
-                          "the body has more than %d bytes", LQ_ADMIN_BODY_MAX);
+                          "the request body exceeds %d bytes", LQ_ADMIN_BODY_MAX);
 }
 
 static enum MHD_Result add_parameter(void *context, enum MHD_ValueKind kind, const char *name,
@@ -151,11 +151,10 @@ static struct lq_admin_answer handle_request(struct lq_admin *admin,
     if (!conn_of(connection)->is_encrypted &&
         !lq_admin_host_is_known(host, admin->address.host, request->view->members) &&
         !lq_admin_host_is_known(host, request->view->name, request->view->members)) {
-        return lq_admin_error(
-            MHD_HTTP_FORBIDDEN, "host",
-            "this server is not known as '%s': use its IP address or the host "
-            "that its admin or peer address has, or start it with that as its --name",
-            host);
+        return lq_admin_error(MHD_HTTP_FORBIDDEN, "host",
+                              "this server is not known as '%s': use its IP address or the host in "
+                              "its admin or peer address, or start it with this host as --name",
+                              host);
     }
     if (request->body_len > LQ_ADMIN_BODY_MAX) {
         return too_long();

@@ -93,7 +93,7 @@ static struct lq_admin_answer parse_init_field(const char *name, const json_t *v
         return no_error;
     }
     if (strcmp(name, "quarantine_ms") != 0) {
-        return LQ_ADMIN_INVALID("%s: there is no such field here", name);
+        return LQ_ADMIN_INVALID("%s: unknown field", name);
     }
     if (!json_is_integer(value) || number < 0 || number > (json_int_t)LQ_QUARANTINE_MAX_MS) {
         return LQ_ADMIN_INVALID("quarantine_ms: must be a whole number from 0 to %d",
@@ -107,7 +107,7 @@ static struct lq_admin_answer parse_end_field(const char *name, const json_t *va
                                               struct body *body)
 {
     if (strcmp(name, "force") != 0) {
-        return LQ_ADMIN_INVALID("%s: there is no such field here", name);
+        return LQ_ADMIN_INVALID("%s: unknown field", name);
     }
     body->is_forced = json_is_true(value);
     return json_is_boolean(value) ? no_error : LQ_ADMIN_INVALID("force: must be true or false");
@@ -134,16 +134,17 @@ static struct lq_admin_answer refuse_init(const struct lq_node_view *view)
 {
     if (view->cluster != 0) {
         return lq_admin_error(MHD_HTTP_CONFLICT, "exists",
-                              "node %" PRIu32 " belongs to cluster %016" PRIx64 " already",
-                              view->node, view->cluster);
+                              "node %" PRIu32 " already belongs to cluster %016" PRIx64, view->node,
+                              view->cluster);
     }
     if (view->creation.existing_cluster != 0) {
         return lq_admin_error(MHD_HTTP_CONFLICT, "exists",
-                              "a running node of cluster %016" PRIx64 " contacts node %" PRIu32,
+                              "a running node of cluster %016" PRIx64
+                              " is contacting node %" PRIu32,
                               view->creation.existing_cluster, view->node);
     }
     return lq_admin_error(MHD_HTTP_CONFLICT, "busy",
-                          "node %" PRIu32 " is still listening for an existing cluster: ask again",
+                          "node %" PRIu32 " is still listening for an existing cluster: try again",
                           view->node);
 }
 
@@ -193,9 +194,8 @@ struct lq_admin_answer lq_admin_end_quarantine(const struct lq_admin_request *re
     if (result != LQ_CHANGE_INVALID) {
         return lq_admin_result(request, result);
     }
-    return other != NULL
-               ? LQ_ADMIN_INVALID("another cluster answers at %s: " LQ_OTHER_INSTANCE_ADVICE, other)
-               : LQ_ADMIN_INVALID(
-                     "below level 3 the quarantine is the option of that name: restart "
-                     "the nodes without it");
+    return other != NULL ? LQ_ADMIN_INVALID(
+                               "another cluster responds at %s: " LQ_OTHER_INSTANCE_ADVICE, other)
+                         : LQ_ADMIN_INVALID("below feature level 3, the quarantine is set by the "
+                                            "quarantine option: restart the nodes without it");
 }

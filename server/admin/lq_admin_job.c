@@ -29,8 +29,9 @@ void lq_admin_job_free(struct lq_admin_job *job)
 
 static struct lq_admin_answer busy(void)
 {
-    return lq_admin_error(MHD_HTTP_SERVICE_UNAVAILABLE, "busy",
-                          "too much is asked about locks at once, or the server stops: ask again");
+    return lq_admin_error(
+        MHD_HTTP_SERVICE_UNAVAILABLE, "busy",
+        "too many admin requests are in progress, or the server is stopping: try again");
 }
 
 static struct lq_admin_answer give_up(const struct lq_admin_job *job)

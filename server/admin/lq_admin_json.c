@@ -66,9 +66,11 @@ json_t *lq_admin_body(const struct lq_admin_request *request, struct lq_admin_an
     if (json_is_object(body)) {
         return body;
     }
-    *ret_error = body == NULL ? LQ_ADMIN_INVALID("the body is no JSON: %s (line %d, column %d)",
-                                                 error.text, error.line, error.column)
-                              : LQ_ADMIN_INVALID("the body: a JSON object is wanted");
+    *ret_error =
+        body == NULL
+            ? LQ_ADMIN_INVALID("the request body is not valid JSON: %s (line %d, column %d)",
+                               error.text, error.line, error.column)
+            : LQ_ADMIN_INVALID("the request body must be a JSON object");
     json_decref(body);
     return NULL;
 }

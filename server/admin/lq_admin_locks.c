@@ -54,9 +54,8 @@ static void parse_cursor(struct lq_admin_query *query, struct lq_query *wanted)
     if ((dot != NULL) != (wanted->kind == LQ_LIST_QUEUES) ||
         (dot != NULL && !lq_admin_decimal(given->value, at - 1, &wanted->after.n_waiters)) ||
         !lq_admin_decimal(given->value + at, given->len - at, &wanted->after.token)) {
-        lq_admin_query_fail(
-            query,
-            LQ_ADMIN_INVALID("after: `next` of the page before is wanted, with the same sort"));
+        lq_admin_query_fail(query, LQ_ADMIN_INVALID("after: expected the `next` cursor of the "
+                                                    "previous page, with the same sort order"));
     }
 }
 

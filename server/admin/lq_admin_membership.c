@@ -25,7 +25,7 @@ static struct lq_admin_answer parse_node(const json_t *value, struct body *body)
 {
     json_int_t node = json_integer_value(value);
     if (!json_is_integer(value) || node < 1 || node > UINT32_MAX) {
-        return LQ_ADMIN_INVALID("node: a whole number from 1 to %" PRIu32 " is wanted", UINT32_MAX);
+        return LQ_ADMIN_INVALID("node: expected an integer from 1 to %" PRIu32, UINT32_MAX);
     }
     body->node = (uint32_t)node;
     return no_error;
@@ -49,9 +49,8 @@ static struct lq_admin_answer parse_address(const json_t *value, struct body *bo
 {
     const char *text = json_string_value(value);
     if (text == NULL || !is_address(text)) {
-        return LQ_ADMIN_INVALID(
-            "address: \"HOST:PORT\" of the node's peer port is wanted, an IPv6 address "
-            "in brackets");
+        return LQ_ADMIN_INVALID("address: expected the node's peer address as \"HOST:PORT\", with "
+                                "an IPv6 address in brackets");
     }
     memcpy(body->address, text, strlen(text) + 1);
     return no_error;
@@ -66,7 +65,7 @@ static struct lq_admin_answer parse_field(const char *name, const json_t *value,
     if (strcmp(name, "address") == 0 && (fields & FIELD_ADDRESS) != 0) {
         return parse_address(value, body);
     }
-    return LQ_ADMIN_INVALID("%s: there is no such field here", name);
+    return LQ_ADMIN_INVALID("%s: unknown field", name);
 }
 
 static struct lq_admin_answer parse_fields(json_t *object, unsigned fields, struct body *body)
@@ -96,10 +95,10 @@ static struct lq_admin_answer read_body(const struct lq_admin_request *request, 
     fault = parse_fields(object, fields, ret_body);
     json_decref(object);
     if (fault.status == 0 && (needed & FIELD_NODE) != 0 && ret_body->node == 0) {
-        fault = LQ_ADMIN_INVALID("node: is missing");
+        fault = LQ_ADMIN_INVALID("node: required field is missing");
     }
     if (fault.status == 0 && (needed & FIELD_ADDRESS) != 0 && ret_body->address[0] == '\0') {
-        fault = LQ_ADMIN_INVALID("address: is missing");
+        fault = LQ_ADMIN_INVALID("address: required field is missing");
     }
     return fault;
 }
@@ -116,12 +115,13 @@ static struct lq_admin_answer not_leader(const struct lq_node_view *view)
 {
     uint32_t leader = view->replica.leader == view->node ? 0 : view->replica.leader;
     struct lq_admin_answer response =
-        leader == 0
-            ? lq_admin_error(MHD_HTTP_CONFLICT, "not_leader",
-                             "node %" PRIu32 " does not lead, and knows of no leader", view->node)
-            : lq_admin_error(MHD_HTTP_CONFLICT, "not_leader",
-                             "node %" PRIu32 " does not lead: ask node %" PRIu32 "'s admin address",
-                             view->node, leader);
+        leader == 0 ? lq_admin_error(MHD_HTTP_CONFLICT, "not_leader",
+                                     "node %" PRIu32 " is not the leader, and no leader is known",
+                                     view->node)
+                    : lq_admin_error(MHD_HTTP_CONFLICT, "not_leader",
+                                     "node %" PRIu32 " is not the leader: use node %" PRIu32
+                                     "'s admin address",
+                                     view->node, leader);
     lq_admin_set_node(response.json, "node", view->node);
     lq_admin_set_node(response.json, "leader", leader);
     return response;
@@ -131,8 +131,8 @@ static struct lq_admin_answer busy(const struct lq_node_view *view)
 {
     struct lq_admin_answer response =
         lq_admin_error(MHD_HTTP_CONFLICT, "busy",
-                       "another change is under way, the node is not that far yet, or too few of "
-                       "the voters that would be left are up: ask again");
+                       "another change is in progress, the node has not caught up yet, or too few "
+                       "of the remaining voters are up: try again");
     lq_admin_set_node(response.json, "leader", view->replica.leader);
     return response;
 }
@@ -173,7 +173,7 @@ static struct lq_admin_answer explain_node(const struct lq_members *members, uin
 {
     const struct lq_member *member = lq_members_find(members, node);
     if (member == NULL) {
-        return LQ_ADMIN_INVALID("node %" PRIu32 " is no member", node);
+        return LQ_ADMIN_INVALID("node %" PRIu32 " is not a member", node);
     }
     return no_error;
 }
@@ -185,22 +185,23 @@ static struct lq_admin_answer explain_add(const struct lq_members *members, uint
 {
     const struct lq_member *present = lq_members_find(members, body->node);
     if (present != NULL) {
-        return LQ_ADMIN_INVALID("node %" PRIu32 " is a member already, with the address %s",
-                                body->node, present->address);
+        return LQ_ADMIN_INVALID("node %" PRIu32 " is already a member, with address %s", body->node,
+                                present->address);
     }
     for (size_t i = 0; i < members->n; i++) {
         if (members->items[i].node != old_node &&
             strcmp(members->items[i].address, body->address) == 0) {
-            return LQ_ADMIN_INVALID("%s is the address of node %" PRIu32 " already", body->address,
+            return LQ_ADMIN_INVALID("%s is already the address of node %" PRIu32, body->address,
                                     members->items[i].node);
         }
     }
     if (members->n == LQ_MEMBERS_MAX) {
-        return LQ_ADMIN_INVALID("there are %d members already, and there can be no more",
+        return LQ_ADMIN_INVALID("the cluster already has the maximum of %d members",
                                 LQ_MEMBERS_MAX);
     }
     return LQ_ADMIN_INVALID(
-        "node %" PRIu32 " was a member before: choose an id that was never used here", body->node);
+        "node %" PRIu32 " was a member before: choose an id that was never used in this cluster",
+        body->node);
 }
 
 /* Explains why `node` cannot be demoted or removed. */
@@ -214,8 +215,8 @@ static struct lq_admin_answer explain_removal(const struct lq_members *members, 
         return LQ_ADMIN_INVALID("node %" PRIu32 " is the last voter", node);
     }
     return LQ_ADMIN_INVALID("without node %" PRIu32
-                            " one voter would be left, which does not lead: transfer "
-                            "leadership to the one that is to stay first",
+                            ", the only remaining voter would not be the leader: transfer "
+                            "leadership to that voter first",
                             node);
 }
 
@@ -290,7 +291,8 @@ struct lq_admin_answer lq_admin_replace(const struct lq_admin_request *request)
         return fault;
     }
     if (body.node == request->node) {
-        return LQ_ADMIN_INVALID("node: a node is replaced by one with another id, never used here");
+        return LQ_ADMIN_INVALID(
+            "node: the replacement needs a different id that was never used in this cluster");
     }
     result = request->user->replace(request->user->context, request->node, body.node, body.address);
     if (result != LQ_CHANGE_INVALID) {
@@ -314,6 +316,6 @@ struct lq_admin_answer lq_admin_transfer(const struct lq_admin_request *request)
     if (result != LQ_CHANGE_INVALID) {
         return lq_admin_result(request, result);
     }
-    return body.node == 0 ? LQ_ADMIN_INVALID("there is no other voter that is linked")
-                          : LQ_ADMIN_INVALID("node %" PRIu32 " is no voter", body.node);
+    return body.node == 0 ? LQ_ADMIN_INVALID("no other voter is connected")
+                          : LQ_ADMIN_INVALID("node %" PRIu32 " is not a voter", body.node);
 }

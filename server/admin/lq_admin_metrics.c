@@ -22,42 +22,47 @@ static void expose_process(struct lq_prometheus_text *out, const struct lq_node_
     if (uv_resident_set_memory(&resident) == 0) {
         lq_expose_gauge(out, "process_resident_memory_bytes", resident, "Resident memory.");
     }
-    lq_expose(out, "gauge", "process_start_time_seconds", "When the process started, since 1970.");
+    lq_expose(out, "gauge", "process_start_time_seconds",
+              "Start time of the process, in seconds since the Unix epoch.");
     lq_expose_fraction(out, view->started_wall_us);
 }
 
 static void expose_server(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     static const char *const roles[] = {"single", "leader", "follower", "candidate", "waiting"};
-    lq_expose(out, "gauge", "loquet_build_info", "The release of this server.");
+    lq_expose(out, "gauge", "loquet_build_info", "Release version of this server.");
     lq_expose_sample(out, 1, "version=\"%s\"", LOQUET_VERSION);
-    lq_expose(out, "gauge", "loquet_role", "1 for the role that this server has.");
+    lq_expose(out, "gauge", "loquet_role",
+              "1 for this server's current role, 0 for the other roles.");
     for (size_t i = 0; i < sizeof roles / sizeof *roles; i++) {
         lq_expose_sample(out, strcmp(roles[i], lq_admin_role(view)) == 0, "role=\"%s\"", roles[i]);
     }
     lq_expose_gauge(out, "loquet_ready", view->is_ready,
-                    "1 if requests can be decided through this server.");
-    lq_expose_gauge(out, "loquet_level", view->replica.level, "The active level of the cluster.");
+                    "1 if this server is ready to serve lock requests.");
+    lq_expose_gauge(out, "loquet_level", view->replica.level,
+                    "Active feature level of the cluster.");
     lq_expose_gauge(out, "loquet_level_highest", LQ_LEVEL_MAX,
-                    "The highest level of this release.");
-    lq_expose_gauge(out, "loquet_connections", view->connections, "Connections of clients.");
+                    "Highest feature level that this release supports.");
+    lq_expose_gauge(out, "loquet_connections", view->connections, "Open client connections.");
     lq_expose_gauge(out, "loquet_connections_limit", view->max_connections,
-                    "Most connections of clients.");
+                    "Maximum number of client connections.");
     lq_expose_times(out, "loquet_turn_seconds", &view->turns.times,
-                    "CPU time of a sample of the loop's turns.");
-    lq_expose_counter(out, "loquet_turns_total", view->turns.count, "Turns of the loop.");
+                    "CPU time per event loop iteration (sampled).");
+    lq_expose_counter(out, "loquet_turns_total", view->turns.count, "Event loop iterations.");
 }
 
 static void expose_table(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
-    lq_expose_gauge(out, "loquet_locks", view->table.keys, "Keys that are held.");
-    lq_expose_gauge(out, "loquet_locks_limit", view->caps.keys, "The option max_keys.");
-    lq_expose_gauge(out, "loquet_waiters", view->table.waiters, "Requests in queues.");
-    lq_expose_gauge(out, "loquet_waiters_limit", view->caps.waiters, "The option max_waiters.");
+    lq_expose_gauge(out, "loquet_locks", view->table.keys, "Keys that are currently held.");
+    lq_expose_gauge(out, "loquet_locks_limit", view->caps.keys,
+                    "Maximum number of held keys (max_keys).");
+    lq_expose_gauge(out, "loquet_waiters", view->table.waiters, "Requests waiting for a lock.");
+    lq_expose_gauge(out, "loquet_waiters_limit", view->caps.waiters,
+                    "Maximum number of waiting requests (max_waiters).");
     lq_expose_gauge(out, "loquet_state_bytes", view->table.state_bytes,
-                    "Memory of the lock table.");
+                    "Memory used by the lock table.");
     lq_expose_gauge(out, "loquet_state_limit_bytes", view->caps.state_bytes,
-                    "The option max_state_bytes.");
+                    "Maximum memory of the lock table (max_state_bytes).");
 }
 
 static void expose_locks(struct lq_prometheus_text *out, const struct lq_monitor_counts *counts)
@@ -65,48 +70,48 @@ static void expose_locks(struct lq_prometheus_text *out, const struct lq_monitor
     static const uint64_t tenths[LQ_MONITOR_TENTHS] = {100000, 200000, 300000, 400000, 500000,
                                                        600000, 700000, 800000, 900000, 1000000};
     lq_expose_counter(out, "loquet_acquires_total", counts->acquires,
-                      "Acquires decided or queued, in the whole cluster.");
-    lq_expose_counter(out, "loquet_grants_total", counts->grants, "Grants, in the whole cluster.");
+                      "Acquire requests decided or queued, cluster-wide.");
+    lq_expose_counter(out, "loquet_grants_total", counts->grants, "Locks granted, cluster-wide.");
     lq_expose_counter(out, "loquet_handovers_total", counts->handovers,
-                      "Grants to a waiter, in the whole cluster.");
+                      "Locks granted to a queued waiter, cluster-wide.");
     lq_expose_counter(out, "loquet_releases_total", counts->releases,
-                      "Grants that were released, in the whole cluster.");
+                      "Grants released, cluster-wide.");
     lq_expose_counter(out, "loquet_expiries_total", counts->expiries,
-                      "Grants that expired, in the whole cluster.");
+                      "Grants whose lease expired, cluster-wide.");
     lq_expose_counter(out, "loquet_forced_releases_total", counts->forced,
-                      "Grants ended by an operator, in the whole cluster.");
+                      "Grants force-released by an operator, cluster-wide.");
     lq_expose_counter(out, "loquet_renewals_total", counts->renewals,
-                      "Renewals that took effect, in the whole cluster.");
+                      "Successful lease renewals, cluster-wide.");
     lq_expose_counter(out, "loquet_late_renewals_total", counts->late_renewals,
-                      "Renewals of a grant that was over, in the whole cluster.");
+                      "Renewals that arrived after the grant had ended, cluster-wide.");
     lq_expose(out, "histogram", "loquet_renewal_lease_used_ratio",
-              "How much of its lease had passed at a renewal.");
+              "Fraction of the lease that had elapsed when it was renewed.");
     lq_expose_buckets(out, "",
                       (struct lq_buckets){tenths, counts->renewed_in, LQ_MONITOR_TENTHS,
                                           counts->renewed_sum_ppm});
-    lq_expose_times(out, "loquet_hold_seconds", &counts->hold, "From a grant to its end.");
+    lq_expose_times(out, "loquet_hold_seconds", &counts->hold, "Time for which locks were held.");
     lq_expose_times(out, "loquet_expiry_delay_seconds", &counts->expiry_delay,
-                    "From the end of a lease to its expiry, where somebody waited.");
+                    "Delay between the end of a lease and its expiry, for locks with waiters.");
 }
 
 static void expose_clients(struct lq_prometheus_text *out, const struct lq_hub_counters *hub)
 {
     lq_expose_counter(out, "loquet_requests_total", hub->requests,
-                      "Frames from clients of this server.");
+                      "Request frames received from this server's clients.");
     lq_expose_counter(out, "loquet_timeouts_total", hub->timeouts,
-                      "Acquires at this server that found the key held.");
+                      "Acquire requests at this server that timed out because the key was held.");
     lq_expose_counter(out, "loquet_busy_total", hub->busy,
-                      "Acquires at this server that were refused.");
+                      "Acquire requests at this server that were refused as busy.");
     lq_expose_counter(out, "loquet_bad_frames_total", hub->errors,
-                      "Frames that ended their connection.");
+                      "Invalid frames that caused their connection to be closed.");
     lq_expose_counter(out, "loquet_taken_back_total", hub->taken_back,
-                      "Grants released since their client was gone.");
+                      "Grants released because their client had disconnected.");
     lq_expose(out, "histogram", "loquet_wait_seconds",
-              "From an acquire at this server to its answer.");
+              "Time from an acquire request at this server to its response.");
     lq_expose_buckets(out, "outcome=\"granted\"", lq_buckets_of(&hub->until_granted));
     lq_expose_buckets(out, "outcome=\"not_granted\"", lq_buckets_of(&hub->until_not_granted));
     lq_expose(out, "counter", "loquet_unknown_outcomes_total",
-              "Requests whose outcome this server could not tell.");
+              "Requests whose outcome this server could not determine.");
     lq_expose_sample(out, hub->overdue, "reason=\"overdue\"");
     lq_expose_sample(out, hub->lost, "reason=\"lost\"");
 }
@@ -115,23 +120,25 @@ static void expose_security(struct lq_prometheus_text *out, const struct lq_node
 {
     const struct lq_security *security = view->security;
     lq_expose(out, "gauge", "loquet_certificate_end_time_seconds",
-              "When the own certificate, and the first of the CAs, expire, since 1970.");
+              "Expiry of this server's certificate and of the earliest-expiring CA, in seconds "
+              "since the Unix epoch.");
     lq_expose_sample(out, (uint64_t)security->trust->ends_s, "which=\"cert\"");
     if (security->trust->ca_ends_s != INT64_MAX) {
         lq_expose_sample(out, (uint64_t)security->trust->ca_ends_s, "which=\"ca\"");
     }
     lq_expose_gauge(out, "loquet_reload_failed", security->reload_error.text[0] != '\0',
-                    "1 if the latest reload of certificates and rights failed.");
+                    "1 if the latest reload of the certificates and ACL failed.");
     lq_expose_gauge(out, "loquet_plain_allowed", lq_security_takes_plain(security),
-                    "1 if connections without TLS are taken too.");
+                    "1 if connections without TLS are also accepted.");
     lq_expose_gauge(out, "loquet_plain_connections", view->plain_connections,
-                    "Connections of clients without TLS.");
+                    "Open client connections without TLS.");
     lq_expose(out, "counter", "loquet_refused_connections_total",
-              "Connections refused or ended over TLS or their certificate.");
+              "Connections refused or closed because of a TLS or certificate error.");
     for (enum lq_port_kind port = LQ_PORT_CLIENT; port <= LQ_PORT_ADMIN; port++) {
         lq_expose_sample(out, security->n_refused[port], "port=\"%s\"", lq_port_name(port));
     }
-    lq_expose(out, "counter", "loquet_denied_requests_total", "Requests that lacked this right.");
+    lq_expose(out, "counter", "loquet_denied_requests_total",
+              "Requests denied by the ACL, by missing permission.");
     for (enum lq_right right = LQ_RIGHT_SEE; right <= LQ_RIGHT_ADMIN; right++) {
         lq_expose_sample(out, security->n_denied[right], "right=\"%s\"", lq_right_word(right));
     }
@@ -142,7 +149,7 @@ static void expose_security(struct lq_prometheus_text *out, const struct lq_node
 static void expose_cluster(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     static const uint8_t roles[] = {LQ_ROLE_VOTER, LQ_ROLE_STANDBY, LQ_ROLE_SPARE};
-    lq_expose(out, "gauge", "loquet_node_info", "Which node of which cluster this is.");
+    lq_expose(out, "gauge", "loquet_node_info", "Cluster id and node id of this server.");
     lq_expose_sample(out, 1, "cluster_id=\"%016" PRIx64 "\",node=\"%" PRIu32 "\"", view->cluster,
                      view->node);
     lq_expose(out, "gauge", "loquet_instance_info", "The cluster's instance id, once it is known.");
@@ -153,12 +160,12 @@ static void expose_cluster(struct lq_prometheus_text *out, const struct lq_node_
               "Time until the quarantine ends; 0 if there is none.");
     lq_expose_fraction(out, 1000 * view->quarantine.left_ms);
     lq_expose_gauge(out, "loquet_other_instance", view->quarantine.other_address != NULL,
-                    "1 if another cluster answers at the address of a former member.");
-    lq_expose_gauge(out, "loquet_term", view->replica.term, "The term of the latest election.");
+                    "1 if another cluster responds at the address of a former member.");
+    lq_expose_gauge(out, "loquet_term", view->replica.term, "Current Raft term.");
     lq_expose_gauge(out, "loquet_has_leader", view->replica.leader != 0, "1 if a leader is known.");
     lq_expose_counter(out, "loquet_leader_changes_total", view->record.leader_changes,
-                      "New leaders seen after the first.");
-    lq_expose(out, "gauge", "loquet_members", "Members of the cluster.");
+                      "Leader changes seen by this node, excluding the first leader.");
+    lq_expose(out, "gauge", "loquet_members", "Cluster members, by role.");
     for (size_t i = 0; i < sizeof roles; i++) {
         uint64_t n = 0;
         for (size_t k = 0; k < view->members->n; k++) {
@@ -170,20 +177,20 @@ static void expose_cluster(struct lq_prometheus_text *out, const struct lq_node_
 
 static void expose_log(struct lq_prometheus_text *out, const struct lq_replica_status *replica)
 {
-    lq_expose(out, "gauge", "loquet_log_index", "Places in the replicated log.");
+    lq_expose(out, "gauge", "loquet_log_index", "Indexes in the Raft log, by kind.");
     lq_expose_sample(out, replica->first_index, "kind=\"first\"");
     lq_expose_sample(out, replica->last_index, "kind=\"last\"");
     lq_expose_sample(out, replica->durable_index, "kind=\"durable\"");
     lq_expose_sample(out, replica->commit_index, "kind=\"commit\"");
     lq_expose_sample(out, replica->applied_index, "kind=\"applied\"");
     lq_expose_sample(out, replica->snapshot_index, "kind=\"snapshot\"");
-    lq_expose_gauge(out, "loquet_log_bytes", replica->log_bytes, "Memory of the log.");
+    lq_expose_gauge(out, "loquet_log_bytes", replica->log_bytes, "Memory used by the Raft log.");
 }
 
 static void expose_peers(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     uint64_t last = view->replica.last_index;
-    lq_expose(out, "gauge", "loquet_peer_up", "1 if the link to that node stands.");
+    lq_expose(out, "gauge", "loquet_peer_up", "1 if the connection to the peer is up.");
     for (size_t i = 0; i < view->n_peers; i++) {
         lq_expose_sample(out, view->peers[i].link.is_up, "peer=\"%" PRIu32 "\"",
                          view->peers[i].node);
@@ -192,7 +199,7 @@ static void expose_peers(struct lq_prometheus_text *out, const struct lq_node_vi
         return;
     }
     lq_expose(out, "gauge", "loquet_peer_lag_entries",
-              "Entries that this peer is not known to have.");
+              "Log entries that the peer has not acknowledged.");
     for (size_t i = 0; i < view->n_peers; i++) {
         lq_expose_sample(out, last - lq_earlier(view->peers[i].match_index, last),
                          "peer=\"%" PRIu32 "\"", view->peers[i].node);
@@ -202,14 +209,16 @@ static void expose_peers(struct lq_prometheus_text *out, const struct lq_node_vi
 static void expose_disk(struct lq_prometheus_text *out, const struct lq_node_view *view)
 {
     lq_expose_times(out, "loquet_commit_seconds", &view->record.commits,
-                    "From making an entry until a majority has it, while this node led.");
+                    "Time from creating a log entry until a quorum has stored it, while this node "
+                    "was the leader.");
     lq_expose_times(out, "loquet_journal_write_seconds", &view->disk.times,
-                    "From handing a write to the disk until it is durable.");
+                    "Time from submitting a journal write until it is durable.");
     lq_expose_counter(out, "loquet_journal_written_bytes_total", view->disk.bytes,
                       "Bytes written to the journal.");
     lq_expose_gauge(out, "loquet_disk_free_bytes", view->disk.free_bytes,
-                    "Room in the file system of the data directory.");
-    lq_expose_gauge(out, "loquet_disk_full", view->replica.is_full, "1 if the log has no room.");
+                    "Free space in the file system of the data directory.");
+    lq_expose_gauge(out, "loquet_disk_full", view->replica.is_full,
+                    "1 if the log cannot be written because the disk is full.");
 }
 
 struct lq_admin_answer lq_admin_metrics(const struct lq_admin_request *request)

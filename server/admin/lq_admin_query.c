@@ -25,7 +25,7 @@ const struct lq_admin_parameter *lq_admin_query_take(struct lq_admin_query *quer
             continue;
         }
         if (found != NULL) {
-            lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: is given twice", name));
+            lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: duplicate parameter", name));
         }
         found = &query->request->parameters[i];
         query->taken |= 1U << i;
@@ -53,9 +53,9 @@ uint64_t lq_admin_query_number(struct lq_admin_query *query, const char *name, u
     uint64_t number = 0;
     if (given != NULL &&
         (!lq_admin_decimal(given->value, given->len, &number) || number < min || number > max)) {
-        lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: a whole number from %" PRIu64
-                                                    " to %" PRIu64 " is wanted",
-                                                    name, min, max));
+        lq_admin_query_fail(query,
+                            LQ_ADMIN_INVALID("%s: expected an integer from %" PRIu64 " to %" PRIu64,
+                                             name, min, max));
         return 0;
     }
     return number;
@@ -77,7 +77,7 @@ bool lq_admin_query_is(struct lq_admin_query *query, const char *name, const cha
 {
     const struct lq_admin_parameter *given = lq_admin_query_take(query, name);
     if (given != NULL && !is_word(given, usual) && !is_word(given, other)) {
-        lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: %s or %s is wanted", name, usual, other));
+        lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: expected %s or %s", name, usual, other));
     }
     return given != NULL && is_word(given, other);
 }
@@ -91,7 +91,7 @@ size_t lq_admin_query_text(struct lq_admin_query *query, const char *name,
     }
     if (!lq_key_is_valid((const uint8_t *)given->value, given->len)) {
         lq_admin_query_fail(
-            query, LQ_ADMIN_INVALID("%s: at most %d bytes of UTF-8 without a line feed are wanted",
+            query, LQ_ADMIN_INVALID("%s: expected at most %d bytes of UTF-8 without a line feed",
                                     name, LQ_KEY_MAX));
         return 0;
     }
@@ -104,7 +104,8 @@ size_t lq_admin_query_key(struct lq_admin_query *query, uint8_t ret_key[LQ_KEY_M
     size_t len = lq_admin_query_text(query, "key", ret_key);
     if (len == 0) {
         lq_admin_query_fail(
-            query, LQ_ADMIN_INVALID("key: is missing; it stands behind the path, as ?key=KEY"));
+            query,
+            LQ_ADMIN_INVALID("key: required parameter is missing; append ?key=KEY to the path"));
     }
     return len;
 }
@@ -113,7 +114,7 @@ bool lq_admin_query_end(struct lq_admin_query *query)
 {
     for (size_t i = 0; i < query->request->n_parameters; i++) {
         if ((query->taken >> i & 1) == 0) {
-            lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: there is no such parameter here",
+            lq_admin_query_fail(query, LQ_ADMIN_INVALID("%s: unknown parameter",
                                                         query->request->parameters[i].name));
         }
     }

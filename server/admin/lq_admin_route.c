@@ -98,8 +98,9 @@ static void allow(struct lq_admin_answer *response, const char *method)
 
 static struct lq_admin_answer refuse_method(const struct lq_admin_request *request)
 {
-    struct lq_admin_answer response = lq_admin_error(MHD_HTTP_METHOD_NOT_ALLOWED, "method",
-                                                     "%s is not for this path", request->method);
+    struct lq_admin_answer response =
+        lq_admin_error(MHD_HTTP_METHOD_NOT_ALLOWED, "method",
+                       "method %s is not allowed for this path", request->method);
     uint32_t node;
     for (size_t i = 0; i < N_ROUTES; i++) {
         if (matches(&routes[i], request->path, &node)) {
@@ -112,8 +113,8 @@ static struct lq_admin_answer refuse_method(const struct lq_admin_request *reque
 static struct lq_admin_answer refuse_path(const struct lq_admin_request *request)
 {
     return lq_admin_error(MHD_HTTP_NOT_FOUND, "not_found",
-                          "there is no '%s'. There are the page at /, /livez, /readyz, /metrics, "
-                          "/v1/status, /v1/locks and what docs/operations.md lists",
+                          "there is no '%s' endpoint. Valid paths include / (the web UI), /livez, "
+                          "/readyz, /metrics, /v1/status and /v1/locks; see docs/operations.md",
                           request->path);
 }
 
@@ -130,11 +131,12 @@ static struct lq_admin_answer call(const struct route *route,
     }
     if (route->where == CLUSTER && lq_admin_is_standalone(request->view)) {
         return lq_admin_error(MHD_HTTP_BAD_REQUEST, "single",
-                              "this is a single server, not a node of a cluster");
+                              "this is a standalone server, not a cluster node");
     }
     if (has_node(route) && request->node == 0) {
         return lq_admin_error(MHD_HTTP_BAD_REQUEST, "invalid",
-                              "the node in the path is a number from 1 to %" PRIu32, UINT32_MAX);
+                              "the node id in the path must be a number from 1 to %" PRIu32,
+                              UINT32_MAX);
     }
     return route->response(request);
 }

@@ -33,14 +33,14 @@ struct lq_admin_download {
 static struct lq_admin_answer unavailable(const struct lq_node_view *view)
 {
     return lq_admin_error(MHD_HTTP_SERVICE_UNAVAILABLE, "unavailable",
-                          "this node is not ready, so its state may be old: %s", view->not_ready);
+                          "this node is not ready, so its state may be stale: %s", view->not_ready);
 }
 
 struct lq_admin_answer lq_admin_snapshot_timeout(void)
 {
     return lq_admin_error(MHD_HTTP_SERVICE_UNAVAILABLE, "busy",
-                          "there is no such snapshot yet: it is large, others are being sent, or "
-                          "the disk has no room for it. Ask again");
+                          "the snapshot is not ready yet: it is large, other downloads are in "
+                          "progress, or the disk is full. Try again");
 }
 
 static struct lq_admin_answer await(struct lq_admin_job *job, const struct lq_node_view *view)
@@ -57,7 +57,7 @@ static struct lq_admin_answer await(struct lq_admin_job *job, const struct lq_no
     }
     if (error != 0) {
         return lq_admin_error(MHD_HTTP_INTERNAL_SERVER_ERROR, "disk",
-                              "this node can't open its snapshot: %s", strerror(error));
+                              "this node cannot open its snapshot: %s", strerror(error));
     }
     download->is_open = true;
     job->admin->n_downloads++;

@@ -32,37 +32,33 @@ static const char *advice_for(const struct lq_datadir *dir, int error)
     switch (error) {
     case EACCES:
     case EPERM:
-        return "give the directory and its files to the user that loquetd runs as";
+        return "make the user that loquetd runs as the owner of the directory and its files";
     case EROFS:
-        return "the file system is mounted read-only: see why, and mount it writable";
+        return "the file system is mounted read-only: find out why, and remount it writable";
     case ENOSPC:
     case EDQUOT:
-        return "make room on the file system";
+        return "free up space on the file system";
     case EIO:
-        return dir->is_standalone
-                   ? "the disk has failed: see the kernel's log, and give the server a directory "
-                     "on "
-                     "another one"
-                   : "the disk has failed: see the kernel's log. If the other nodes still form a "
-                     "majority, remove this node, and add it again under a new id with an empty "
-                     "data "
-                     "directory on another disk";
+        return dir->is_standalone ? "the disk has failed: check the kernel log, and give the "
+                                    "server a directory on another disk"
+                                  : "the disk has failed: check the kernel log. If the other nodes "
+                                    "still form a quorum, remove this node, and add it again under "
+                                    "a new id with an empty data directory on another disk";
     case ENOENT:
-        return "see that the path is right, and that the directory above it is there";
+        return "check that the path is correct and that its parent directory exists";
     case EFBIG:
     case EINVAL:
     case ELOOP:
-        return "this is no file that loquetd made: if it is a copy or a link, move it out of the "
-               "data "
-               "directory";
+        return "loquetd did not create this file: if it is a copy or a link, move it out of the "
+               "data directory";
     default:
-        return "see that the path is right, and the kernel's log";
+        return "check the path and the kernel log";
     }
 }
 
 bool lq_datadir_fail_file(struct lq_datadir *dir, const char *name, const char *what, int error)
 {
-    return lq_datadir_fail(dir, "%s%s%s: can't %s: %s; %s", dir->path, *name == '\0' ? "" : "/",
+    return lq_datadir_fail(dir, "%s%s%s: cannot %s: %s; %s", dir->path, *name == '\0' ? "" : "/",
                            name, what, strerror(error), advice_for(dir, error));
 }
 
@@ -94,8 +90,8 @@ static bool lock(struct lq_datadir *dir, int fd, int kind)
     int error = flock(fd, kind | LOCK_NB) == 0 ? 0 : errno;
     if (error == EWOULDBLOCK) {
         return lq_datadir_fail(dir,
-                               "%s: is used by %s; a data directory belongs to one process: stop "
-                               "that one, or give this one a directory of its own",
+                               "%s: in use by %s; only one process can use a data directory: stop "
+                               "that process, or use another directory",
                                dir->path, holder(dir, text));
     }
     return error == 0 || lq_datadir_fail_file(dir, LQ_DATADIR_LOCK, "lock", error);
@@ -115,7 +111,7 @@ static bool create_lock(struct lq_datadir *dir)
 {
     int error = lq_file_open(dir->fd, LQ_DATADIR_LOCK, O_RDWR | O_CREAT, &dir->lock_fd);
     if (error != 0) {
-        return lq_datadir_fail_file(dir, LQ_DATADIR_LOCK, "make", error);
+        return lq_datadir_fail_file(dir, LQ_DATADIR_LOCK, "create", error);
     }
     if (!lock(dir, dir->lock_fd, LOCK_EX)) {
         return false;
@@ -163,7 +159,7 @@ static bool set_path(struct lq_datadir *dir, const char *path)
     size_t len = strlen(path);
     *dir = (struct lq_datadir){.fd = -1, .lock_fd = -1};
     if (len == 0 || len >= sizeof dir->path) {
-        return lq_datadir_fail(dir, "the path of the data directory must have 1 to %zu bytes",
+        return lq_datadir_fail(dir, "the path of the data directory must be 1 to %zu bytes long",
                                sizeof dir->path - 1);
     }
     memcpy(dir->path, path, len + 1);
@@ -186,21 +182,20 @@ static bool check_node_files(struct lq_datadir *dir)
     for (size_t i = 0; i < files.n && is_good && !dir->has_identity; i++) {
         const struct lq_datadir_file *file = &files.items[i];
         if (file->kind == LQ_DATADIR_IS_TOKENS) {
-            is_good =
-                lq_datadir_fail(dir,
-                                "%s: is the directory of a single server. Give the node one of "
-                                "its own; or, if that server has ended for good, remove its "
-                                "file %s",
-                                dir->path, file->name);
+            is_good = lq_datadir_fail(
+                dir,
+                "%s: this is the data directory of a standalone server. Give the node its own "
+                "directory, or, if that server is permanently retired, remove its file %s",
+                dir->path, file->name);
         } else if (file->kind == LQ_DATADIR_IS_FOREIGN) {
             is_good = lq_datadir_fail(dir,
-                                      "%s: holds files that are no node's (%s) and no identity: is "
-                                      "it the right path? Give the node a directory of its own",
+                                      "%s: contains unknown files (%s) and no identity file: is it "
+                                      "the right path? Give the node its own directory",
                                       dir->path, file->name);
         } else if (file->kind != LQ_DATADIR_IS_UNFINISHED && file->kind != LQ_DATADIR_IS_METADATA) {
             is_good = lq_datadir_fail(dir,
-                                      "%s: holds %s, but its file identity is missing: the "
-                                      "directory is not complete. Put the whole of it back; or "
+                                      "%s: contains %s, but the identity file is missing, so the "
+                                      "directory is incomplete. Restore the whole directory, or "
                                       "empty it and add the node again under a new id",
                                       dir->path, file->name);
         }
@@ -221,12 +216,12 @@ static bool fail_to_create(struct lq_datadir *dir, int error)
 {
     return error == EACCES
                ? lq_datadir_fail(dir,
-                                 "%s: can't make the data directory: %s; this process runs as user "
-                                 "%u, who may not write in the directory above. Make it as root, "
-                                 "for that user: install -d -m 700 -o %u %s",
+                                 "%s: cannot create the data directory: %s; this process runs as "
+                                 "user %u, who cannot write to the parent directory. Create it as "
+                                 "root for that user: install -d -m 700 -o %u %s",
                                  dir->path, strerror(error), (unsigned)geteuid(),
                                  (unsigned)geteuid(), dir->path)
-               : lq_datadir_fail_file(dir, "", "make the data directory", error);
+               : lq_datadir_fail_file(dir, "", "create the data directory", error);
 }
 
 bool lq_datadir_open(struct lq_datadir *dir, const char *path)
@@ -257,8 +252,8 @@ static bool check_standalone_files(struct lq_datadir *dir)
     for (size_t i = 0; i < files.n && is_good && !has_file; i++) {
         is_good = files.items[i].kind == LQ_DATADIR_IS_METADATA ||
                   lq_datadir_fail(dir,
-                                  "%s: holds files that are not a single server's (%s): is it the "
-                                  "right path? Give the server a directory of its own",
+                                  "%s: contains files that do not belong to a standalone server "
+                                  "(%s): is it the right path? Give the server its own directory",
                                   dir->path, files.items[i].name);
     }
     lq_datadir_files_done(&files);
@@ -268,11 +263,10 @@ static bool check_standalone_files(struct lq_datadir *dir)
 static bool has_no_node(struct lq_datadir *dir)
 {
     return !dir->has_identity ||
-           lq_datadir_fail(
-               dir,
-               "%s: is the data directory of node %u of a cluster: to run that node give "
-               "--node-id %u, too; a single server needs another --data-dir",
-               dir->path, (unsigned)dir->node, (unsigned)dir->node);
+           lq_datadir_fail(dir,
+                           "%s: this is the data directory of node %u of a cluster: add --node-id "
+                           "%u to run that node, or use another --data-dir for a standalone server",
+                           dir->path, (unsigned)dir->node, (unsigned)dir->node);
 }
 
 bool lq_datadir_open_standalone(struct lq_datadir *dir, const char *path)

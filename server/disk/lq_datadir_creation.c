@@ -60,10 +60,11 @@ bool lq_datadir_read_creation(struct lq_datadir *dir, struct lq_datadir_creation
         return lq_datadir_fail_file(dir, LQ_DATADIR_CREATION, "read", error);
     }
     return parse(text, ret_creation) ||
-           lq_datadir_fail(dir,
-                           "%s/" LQ_DATADIR_CREATION ": is damaged. Empty the directory and add "
-                           "the node again under a new id",
-                           dir->path);
+           lq_datadir_fail(
+               dir,
+               "%s/" LQ_DATADIR_CREATION
+               ": the file is damaged. Empty the directory and add the node again under a new id",
+               dir->path);
 }
 
 bool lq_datadir_write_creation(struct lq_datadir *dir, const struct lq_datadir_creation *creation)

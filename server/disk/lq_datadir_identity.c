@@ -46,8 +46,8 @@ static bool parse(struct lq_datadir *dir, const char *text)
     unsigned long version = version_of(text), long_node;
     if (version > LQ_DATADIR_VERSION) {
         return lq_datadir_fail(dir,
-                               "%s: is of layout version %lu, this program knows none above %d: "
-                               "start a newer version of Loquet on it",
+                               "%s: the directory has layout version %lu, but this program "
+                               "supports only up to %d: use a newer version of Loquet",
                                dir->path, version, LQ_DATADIR_VERSION);
     }
     dir->cluster = cluster == NULL ? 0 : strtoull(cluster + strlen("\ncluster "), NULL, 16);
@@ -58,9 +58,10 @@ static bool parse(struct lq_datadir *dir, const char *text)
     dir->has_identity = dir->cluster != 0 && dir->node != 0 && strcmp(text, again) == 0;
     return dir->has_identity ||
            lq_datadir_fail(dir,
-                           "%s/" LQ_DATADIR_IDENTITY ": is damaged. Put back the right one, three "
-                           "lines: " MAGIC "%d, cluster and 16 hexadecimal digits, node and its "
-                           "id; or empty the directory and add the node again under a new id",
+                           "%s/" LQ_DATADIR_IDENTITY
+                           ": the file is damaged. Restore its three lines ('" MAGIC
+                           "%d', 'cluster ID' with 16 hexadecimal digits, and 'node ID'), or empty "
+                           "the directory and add the node again under a new id",
                            dir->path, LQ_DATADIR_VERSION);
 }
 

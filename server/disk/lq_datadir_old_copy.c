@@ -22,11 +22,11 @@ bool lq_datadir_is_old_copy(struct lq_datadir *dir)
     if (fstatat(dir->fd, LQ_DATADIR_ROLLBACK_MARKER, &status, AT_SYMLINK_NOFOLLOW) != 0) {
         return false;
     }
-    (void)lq_datadir_fail(dir,
-                          "the data directory of this node is an old copy, as an earlier start "
-                          "recorded in %s/" LQ_DATADIR_ROLLBACK_MARKER
-                          "; to come back it must be added "
-                          "under a new id, with an empty data directory",
-                          dir->path);
+    (void)lq_datadir_fail(
+        dir,
+        "the data directory of this node is an old copy, as an earlier start "
+        "recorded in %s/" LQ_DATADIR_ROLLBACK_MARKER
+        "; to rejoin, the node must be added under a new id, with an empty data directory",
+        dir->path);
     return true;
 }

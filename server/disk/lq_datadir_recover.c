@@ -26,10 +26,11 @@ static bool check_names(struct reading *reading)
     const struct lq_datadir_file *odd =
         lq_datadir_files_find(&reading->files, LQ_DATADIR_IS_MISNAMED);
     return odd == NULL ||
-           lq_datadir_fail(reading->dir,
-                           "%s/%s: no node gives a file this name. If it is a copy, move it out "
-                           "of the data directory; if a file was renamed, give it its name back",
-                           reading->dir->path, odd->name);
+           lq_datadir_fail(
+               reading->dir,
+               "%s/%s: invalid segment or snapshot file name. If the file is a copy, move it out "
+               "of the data directory; if it was renamed, restore its original name",
+               reading->dir->path, odd->name);
 }
 
 static bool sync_directory(struct reading *reading)
@@ -52,8 +53,8 @@ static enum lq_datadir_read_mode read_mode(const struct reading *reading, bool i
 static void skip_snapshot(struct reading *reading, const struct lq_datadir_file *file)
 {
     (void)lq_datadir_fail(reading->dir,
-                          "%s/%s: this snapshot is damaged and was passed over; an older one and "
-                          "the log have to do. See to the disk, and remove the file",
+                          "%s/%s: this snapshot is damaged and was skipped; recovery depends on an "
+                          "older snapshot and the log. Check the disk, and remove the file",
                           reading->dir->path, file->name);
     if (reading->dir->passed_over[0] == '\0') {
         (void)snprintf(reading->dir->passed_over, LQ_DATADIR_NAME, "%s", file->name);
@@ -67,8 +68,8 @@ static bool check_snapshot_name(struct reading *reading, const struct lq_datadir
     struct lq_recovery_facts facts = lq_recovery_facts(reading->recovery);
     return (facts.snapshot_index == file->number && facts.snapshot_term == file->term) ||
            lq_datadir_fail(reading->dir,
-                           "%s/%s: holds the snapshot of index %" PRIu64 ", term %" PRIu64
-                           ": give the file its name back",
+                           "%s/%s: contains the snapshot of index %" PRIu64 ", term %" PRIu64
+                           ": restore the file's original name",
                            reading->dir->path, file->name, facts.snapshot_index,
                            facts.snapshot_term);
 }

@@ -81,9 +81,9 @@ void lq_disk_fail(struct lq_disk *disk, const char *name, const char *what, int 
     if (is_first) {
         disk->has_failed = true;
         (void)snprintf(disk->text, sizeof disk->text,
-                       "%s/%s: can't %s: %s; this node must stop, since nothing tells what of this "
-                       "reached the disk, and what is read back can't be trusted either. See to "
-                       "the disk and the kernel's log, then start the node again",
+                       "%s/%s: cannot %s: %s; this node must stop, because it is unknown what "
+                       "reached the disk, and reading the data back would not be reliable. Check "
+                       "the disk and the kernel log, then restart the node",
                        disk->dir->path, name, what, strerror(error));
         lq_disk_set_result(&disk->failure, LQ_DISK_FAILED);
         disk->failure.result.text = disk->text;

@@ -105,19 +105,19 @@ static bool begin_segment(struct lq_disk *disk, const struct lq_journal_write *h
     int error = lq_file_open(disk->dir->fd, LQ_DISK_SPARE_READY, O_RDWR, ret_fd);
     lq_datadir_segment_name(header->number, name);
     if (error == 0) {
-        what = "write the header of the next segment to";
+        what = "write the next segment's header";
         error = write_durable(disk, *ret_fd, header);
     }
     if (error != 0) {
         lq_disk_fail(disk, LQ_DISK_SPARE_READY, what, error);
         return false;
     }
-    what = "rename the new file to";
+    what = "rename the spare file to this name";
     do {
         error = lq_file_rename(disk->dir->fd, LQ_DISK_SPARE_READY, name);
     } while (lq_disk_worker_retry(&disk->journal_worker, error));
     if (error == 0) {
-        what = "sync the directory of";
+        what = "sync the directory";
         error = lq_file_sync(disk->dir->fd);
     }
     if (error != 0) {

@@ -82,7 +82,7 @@ static bool handle_error(struct lq_disk *disk, int error)
         return true;
     }
     if (error != 0) {
-        lq_disk_fail(disk, LQ_DISK_SPARE_FILLING, "make a file for the journal", error);
+        lq_disk_fail(disk, LQ_DISK_SPARE_FILLING, "preallocate a journal segment", error);
     }
     return false;
 }
@@ -131,7 +131,7 @@ static void remove_segment(struct lq_disk *disk, struct lq_disk_op *op)
     lq_datadir_segment_name(op->effect.number, name);
     error = lq_disk_worker_remove(&disk->files_worker, name);
     if (error == 0) {
-        what = "sync the directory of";
+        what = "sync the directory";
         error = lq_file_sync(disk->dir->fd);
     }
     if (error != 0) {

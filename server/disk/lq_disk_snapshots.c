@@ -127,7 +127,7 @@ static void finish_part(struct lq_disk *disk, struct lq_disk_op *op)
         error = lq_file_sync(disk->dir->fd);
     }
     if (error != 0) {
-        report_error(disk, op, "make durable, or rename,", error);
+        report_error(disk, op, "sync or rename", error);
         return;
     }
     lq_file_close(&part->fd);

@@ -82,7 +82,7 @@ void lq_disk_uring_prepare(struct lq_disk *disk, uint64_t end)
             lq_file_read(disk->journal.fd, ring->blocks, end % BLOCK, end - end % BLOCK, &len);
     }
     if (ring->error != 0 || len != end % BLOCK) {
-        ring->unusable = "its files can't be used with O_DIRECT";
+        ring->unusable = "the journal files cannot be used with O_DIRECT";
         lq_file_close(&ring->fd);
         return;
     }
@@ -122,7 +122,7 @@ bool lq_disk_uring_write(struct lq_disk *disk, struct lq_disk_op *op)
     ring->start_us = lq_clock_us();
     n = io_uring_submit(&ring->uring);
     if (n != 1) { /* stop using io_uring permanently, because the entry is still queued */
-        ring->unusable = "io_uring takes no write";
+        ring->unusable = "a write could not be submitted to io_uring";
         ring->error = -n;
         return false;
     }
@@ -170,7 +170,7 @@ static void end_write(struct lq_disk *disk, struct io_uring_cqe *end)
     ring->op = NULL;
     disk->journal_worker.heartbeat++;
     if (is_unsupported(result)) {
-        ring->unusable = "io_uring refuses a write";
+        ring->unusable = "io_uring rejected a write";
         ring->error = -result;
     }
     if (is_unsupported(result) || is_out_of_space(ring, result)) {
@@ -225,7 +225,7 @@ void lq_disk_use_ring(struct lq_disk *disk)
         }
     }
     if (code != 0) {
-        log_fallback("io_uring is not allowed, or not there", -code);
+        log_fallback("io_uring is not permitted or not available", -code);
         lq_free(ring);
         return;
     }

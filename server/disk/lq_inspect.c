@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define MAYBE_RUNNING                                                                              \
-    " (if a node runs on this directory, it changes while it is looked at: look again)"
+    " (if a node is running on this directory, files may change during inspection: try again)"
 
 enum status {
     STATUS_GOOD = 0,
@@ -45,7 +45,7 @@ static void put_number(json_t *object, const char *key, uint64_t value)
 static void put_text(json_t *object, const char *key, const char *text)
 {
     json_t *value = json_string(text);
-    put(object, key, value != NULL ? value : json_string("(text that is no UTF-8)"));
+    put(object, key, value != NULL ? value : json_string("(invalid UTF-8)"));
 }
 
 static json_t *add(json_t *object, const char *key)
@@ -144,7 +144,7 @@ static const char *snapshot_state(struct inspection *inspection, const struct lq
     uint64_t check;
     if (!lq_datadir_read(&inspection->dir, file->name, LQ_DATADIR_SNAPSHOT_MAX,
                          LQ_DATADIR_READ_ONLY, bytes)) {
-        return "the file can't be read";
+        return "the file cannot be read";
     }
     fault = lq_snapfile_read(bytes->bytes, bytes->len, UINT64_MAX, &head, &state, &check);
     lq_buffer_done(&state);
@@ -152,10 +152,10 @@ static const char *snapshot_state(struct inspection *inspection, const struct lq
         return lq_snapfile_fault_text(fault);
     }
     if (head.index != file->number || head.term != file->term) {
-        return "it is another snapshot than its name says";
+        return "the contents do not match the file name";
     }
     return inspection->dir.has_identity && head.cluster != inspection->dir.cluster
-               ? "it is another cluster's"
+               ? "the snapshot belongs to another cluster"
                : "good";
 }
 

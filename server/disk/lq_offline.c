@@ -24,7 +24,7 @@ static bool is_valid(const struct lq_offline_options *options, FILE *out)
 {
     struct lq_address address;
     if (options->node == 0) {
-        (void)fputs("the node needs an id that is not 0\n", out);
+        (void)fputs("the node id must not be 0\n", out);
         return false;
     }
     if (options->address == NULL || !lq_address_parse(options->address, &address)) {
@@ -69,11 +69,11 @@ static uint64_t seconds_of(uint64_t ms)
 static void print_quarantine(const struct lq_disaster_recovery *recovered, FILE *out)
 {
     (void)fprintf(out,
-                  "The new cluster is at level %d: releases before 0.3.0 cannot run it.\n"
-                  "It grants and renews nothing for %" PRIu64 " s after its start (quarantine), "
-                  "since clients may hold leases of up to %" PRIu64
+                  "The new cluster is at feature level %d: releases before 0.3.0 cannot run it.\n"
+                  "It grants and renews nothing for %" PRIu64
+                  " s after its start (quarantine), since clients may hold leases of up to %" PRIu64
                   " s that it does not know of. A higher max_lease in the node's configuration "
-                  "lengthens that.\n",
+                  "extends the quarantine.\n",
                   LQ_LEVEL_MAX, seconds_of(recovered->quarantine_ms),
                   seconds_of(recovered->lease_ms));
     if (recovered->is_lease_assumed) {
@@ -89,11 +89,12 @@ static void print_probes(const struct lq_offline_options *options,
                          const struct lq_disaster_recovery *recovered, FILE *out)
 {
     if (options->is_drill) {
-        (void)fputs("This is a drill: it will serve even while the old cluster runs. Keep real "
-                    "clients away from it, and give every loquet command its --admin address.\n",
+        (void)fputs("This is a drill: the new cluster will serve requests even while the old "
+                    "cluster is running. Keep real clients away from it, and give every loquet "
+                    "command its --admin address.\n",
                     out);
     } else if (recovered->former.n > 0) {
-        (void)fputs("The quarantine starts over whenever another cluster answers at", out);
+        (void)fputs("The quarantine starts over whenever another cluster responds at", out);
         for (size_t i = 0; i < recovered->former.n; i++) {
             (void)fprintf(out, "%s %s", i == 0 ? "" : ",", recovered->former.items[i].address);
         }
@@ -111,16 +112,16 @@ static void print_next_steps(const struct lq_offline_options *options,
         out,
         "What to do next:\n"
         "1. %s\n"
-        "2. Start node %" PRIu32 " with the data directory %s, which belongs to the user it runs "
-        "as, and the peer address %s. The id of the new cluster is %016" PRIx64 ".\n"
-        "3. Do not repeat this on the other machines: each would become a cluster of its own. "
-        "Add each with an empty data directory, that cluster id and no bootstrap: loquet member "
-        "add.\n"
-        "4. Wait; loquet status shows the time left. If no client can hold a lock any more, "
-        "end the quarantine early: loquet cluster end-quarantine.\n",
-        options->is_drill ? "Leave the old cluster as it is."
-                          : "Stop all nodes of the old cluster, and see that none of them starts "
-                            "again.",
+        "2. Start node %" PRIu32
+        " with the data directory %s, which must be owned by the user that loquetd runs as, and "
+        "the peer address %s. The id of the new cluster is %016" PRIx64 ".\n"
+        "3. Do not repeat this on the other machines: each would become a cluster of its own. Add "
+        "each with an empty data directory, that cluster id and no bootstrap: loquet member add.\n"
+        "4. Wait; loquet status shows the time left. If no client can hold a lock any more, end "
+        "the quarantine early: loquet cluster end-quarantine.\n",
+        options->is_drill
+            ? "Leave the old cluster as it is."
+            : "Stop all nodes of the old cluster, and make sure that none of them restarts.",
         options->node, options->to, options->address, cluster);
 }
 
@@ -128,12 +129,13 @@ static void print_recovered(const struct lq_offline_options *options,
                             const struct lq_disaster_recovery *recovered, uint64_t cluster,
                             FILE *out)
 {
-    (void)fprintf(out, "made %s out of %s: %s\n", options->to, options->from, recovered->text);
+    (void)fprintf(out, "created %s from %s: %s\n", options->to, options->from, recovered->text);
     (void)fprintf(out,
-                  "Is it the right survivor? Of all whose disks can be read, take the one whose "
-                  "last entry has the highest term, of equal ones the highest index: here term "
-                  "%" PRIu64 ", index %" PRIu64 "; loquetd --inspect tells it of the others. If "
-                  "another is ahead, remove %s and recover from that one. Never start two.\n",
+                  "Check that this is the right node to recover from. Among the nodes with a "
+                  "readable disk, use the one whose last log entry has the highest term and, on a "
+                  "tie, the highest index. This node has term %" PRIu64 ", index %" PRIu64
+                  "; run loquetd --inspect on the others to compare. If another node is ahead, "
+                  "remove %s and recover from that node. Never start two recovered nodes.\n",
                   recovered->last_term, recovered->last_index, options->to);
     print_next_steps(options, recovered, cluster, out);
 }
@@ -142,7 +144,7 @@ static void print_restored(const struct lq_offline_options *options,
                            const struct lq_disaster_recovery *recovered, uint64_t cluster,
                            FILE *out)
 {
-    (void)fprintf(out, "made %s out of %s: %s\n", options->to, options->from, recovered->text);
+    (void)fprintf(out, "created %s from %s: %s\n", options->to, options->from, recovered->text);
     print_next_steps(options, recovered, cluster, out);
 }
 
@@ -224,7 +226,7 @@ static bool read_backup(const char *path, struct lq_buffer *bytes, FILE *out)
 {
     int error = strcmp(path, "-") == 0 ? read_stdin(bytes) : read_file(path, bytes);
     if (error != 0) {
-        (void)fprintf(out, "%s: can't read the snapshot file: %s\n", path, strerror(error));
+        (void)fprintf(out, "%s: cannot read the snapshot file: %s\n", path, strerror(error));
     }
     return error == 0;
 }

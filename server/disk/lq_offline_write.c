@@ -47,8 +47,8 @@ static bool fill(struct lq_datadir *dir, const struct lq_disaster_recovery_optio
 static bool refuse_occupied(struct lq_datadir *dir, const char *to)
 {
     return lq_datadir_fail(dir,
-                           "%s: is there already, and not an empty directory; give a path that "
-                           "does not exist, or an empty directory",
+                           "%s: already exists and is not an empty directory; use a path that does "
+                           "not exist, or an empty directory",
                            to);
 }
 
@@ -69,8 +69,9 @@ static bool rename_into_place(struct lq_datadir *dir, const char *to)
         error = lq_file_sync(fd);
         lq_file_close(&fd);
     }
-    return error == 0 || lq_datadir_fail(dir, "%s: can't give the new directory its name: %s", to,
-                                         strerror(error));
+    return error == 0 ||
+           lq_datadir_fail(dir, "%s: cannot rename the new directory to this path: %s", to,
+                           strerror(error));
 }
 
 static void remove_all(struct lq_datadir *dir)
@@ -110,12 +111,13 @@ static bool write_via_sibling(const char *to, const struct lq_disaster_recovery_
     char path[sizeof dir.path];
     bool is_done;
     if (!sibling_template(to, sizeof path, path)) {
-        (void)fprintf(out, "the path of the new directory must have 1 to %zu bytes\n",
+        (void)fprintf(out, "the path of the new directory must be 1 to %zu bytes long\n",
                       sizeof path - sizeof ".XXXXXX");
         return false;
     }
     if (mkdtemp(path) == NULL) {
-        (void)fprintf(out, "%s: can't make a directory beside it: %s\n", to, strerror(errno));
+        (void)fprintf(out, "%s: cannot create a temporary directory next to this path: %s\n", to,
+                      strerror(errno));
         return false;
     }
     is_done = lq_datadir_open(&dir, path);

@@ -22,9 +22,10 @@ static bool read_tokens(struct lq_datadir *dir, struct lq_tokens *ret_tokens)
     }
     return (strlen(text) == len && lq_tokens_parse(text, ret_tokens)) ||
            lq_datadir_fail(dir,
-                           "%s/" LQ_DATADIR_TOKENS ": is damaged, or of a later version of Loquet, "
-                           "so the last tokens are not known. If the clock of this machine is "
-                           "right, remove the file: tokens then go on from the clock",
+                           "%s/" LQ_DATADIR_TOKENS
+                           ": the file is damaged or from a later version of Loquet, so the last "
+                           "issued token is unknown. If this machine's clock is correct, remove "
+                           "the file: tokens then continue from the clock",
                            dir->path);
 }
 

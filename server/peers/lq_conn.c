@@ -268,7 +268,7 @@ static void check_silence(struct lq_conn *conn)
         conn->suspected_ms = conn->heard_ms;
         conn->deadline_ms = now_ms + silence_ms / 10 + 1;
     } else {
-        (void)snprintf(why, sizeof why, "nothing came over it for %u ms", silence_ms);
+        (void)snprintf(why, sizeof why, "no data received for %u ms", silence_ms);
         lq_conn_end(conn, LQ_END_TIMEOUT, why);
     }
 }
@@ -281,11 +281,11 @@ void lq_conn_expire(struct lq_conn *conn)
     }
     switch (conn->state) {
     case LQ_CONN_CONNECTING:
-        lq_conn_end(conn, LQ_END_TIMEOUT, "nothing answers at its address");
+        lq_conn_end(conn, LQ_END_TIMEOUT, "the connection attempt timed out");
         break;
     case LQ_CONN_HELLO_SENT:
     case LQ_CONN_WAITING:
-        lq_conn_end(conn, LQ_END_TIMEOUT, "it did not say hello in time");
+        lq_conn_end(conn, LQ_END_TIMEOUT, "timed out waiting for the peer's HELLO");
         break;
     case LQ_CONN_LINGERING:
         lq_conn_close(conn);

@@ -31,7 +31,7 @@ static void handle_message(struct lq_conn *conn, const uint8_t *body, size_t len
     }
     is_message = user->message(user->context, node, body, len);
     if (!is_message && conn->state == LQ_CONN_UP) {
-        lq_conn_end(conn, LQ_END_BAD, "it sent what is no message");
+        lq_conn_end(conn, LQ_END_BAD, "the peer sent an invalid message");
     }
 }
 
@@ -69,10 +69,10 @@ static void parse_frames(struct lq_conn *conn)
         bool is_tls = conn->state == LQ_CONN_WAITING && conn->in.bytes[0] == LQ_TLS_FIRST_BYTE &&
                       conn->in.bytes[1] == 3;
         lq_conn_end(conn, LQ_END_BAD,
-                    is_tls ? "it speaks TLS, and this node has no certificate"
-                           : "it sent a length that no frame has");
+                    is_tls ? "the peer uses TLS, but this node has no certificate"
+                           : "the peer sent an invalid frame length");
     } else if (conn->state == LQ_CONN_HELD && conn->in.len > used) {
-        lq_conn_end(conn, LQ_END_BAD, "it went on before its hello was answered");
+        lq_conn_end(conn, LQ_END_BAD, "the peer sent more data before its HELLO was accepted");
     }
     conn->in.len -= used;
     if (conn->in.len > 0) {
@@ -102,8 +102,9 @@ static void end_reading(struct lq_conn *conn, enum lq_stream_result result)
     int error = errno; /* set by the failed read */
     if (result == LQ_STREAM_EOF) {
         lq_conn_end(conn, LQ_END_CLOSED,
-                    conn->state == LQ_CONN_WAITING ? "it ended in the middle of its hello"
-                                                   : "the other side closed it");
+                    conn->state == LQ_CONN_WAITING
+                        ? "the peer disconnected in the middle of its HELLO"
+                        : "the peer closed the connection");
     } else if (result == LQ_STREAM_BROKEN && !lq_links_tls_end(conn)) {
         lq_conn_end(conn, error == ECONNRESET || error == EPIPE ? LQ_END_RESET : LQ_END_BROKEN,
                     strerror(error));
@@ -127,7 +128,7 @@ static size_t read_once(struct lq_conn *conn, size_t max, bool *ret_is_drained)
     if (conn->state == LQ_CONN_LINGERING) {
         conn->in.len = 0;
     } else if (conn->state == LQ_CONN_HELD) {
-        lq_conn_end(conn, LQ_END_BAD, "it went on before its hello was answered");
+        lq_conn_end(conn, LQ_END_BAD, "the peer sent more data before its HELLO was accepted");
     } else {
         conn->heard_ms = lq_clock_ms();
         parse_frames(conn);

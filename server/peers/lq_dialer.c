@@ -296,7 +296,7 @@ static void on_resolved(void *context, int code, struct addrinfo *infos)
     if (code == 0) {
         try_addresses(peer, infos);
     } else {
-        (void)snprintf(why, sizeof why, "cannot resolve its name: %s", gai_strerror(code));
+        (void)snprintf(why, sizeof why, "cannot resolve the host name: %s", gai_strerror(code));
         give_up(peer, why);
     }
     lq_links_run_pending(links);
@@ -312,7 +312,7 @@ static void resolve(struct lq_links_peer *peer, const struct lq_address *address
     peer->dial.resolving =
         lq_resolver_start(peer->links->loop, address->host, address->port, on_resolved, peer);
     if (peer->dial.resolving == NULL) {
-        give_up(peer, "no thread is left to resolve its name");
+        give_up(peer, "cannot start a thread to resolve the host name");
     }
 }
 
@@ -336,6 +336,6 @@ void lq_dialer_start(struct lq_links_peer *peer)
     if (lq_address_parse(peer->address, &address)) {
         resolve(peer, &address);
     } else {
-        give_up(peer, "its address is not of the form HOST:PORT");
+        give_up(peer, "the peer's address is not of the form HOST:PORT");
     }
 }

@@ -20,7 +20,7 @@ void lq_instance_probe_finish(struct lq_conn *conn, const uint8_t *body, size_t 
     }
     lq_dialer_stop(peer);
     lq_dialer_schedule(peer, peer->links->options.retry_max_ms);
-    lq_links_set_reason(peer, "it answered");
+    lq_links_set_reason(peer, "the peer responded");
     if (has_state) {
         user->wake(user->context);
         user->probed(user->context, peer->address, refusal.cluster);

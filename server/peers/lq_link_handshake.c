@@ -103,7 +103,7 @@ void lq_link_handshake_dismiss(struct lq_conn *conn)
 
 const char *lq_link_handshake_log_too_old(struct lq_links_peer *peer, const char *address)
 {
-    static const char why[] = "its release can't read the log any more: that is of a higher level";
+    static const char why[] = "the peer's release is too old for the cluster's feature level";
     struct lq_hello mine = own_hello(peer->links, peer->node), theirs = {.from = peer->node};
     struct lq_link_refusal_text text;
     char key[LQ_LIMITER_KEY];
@@ -132,8 +132,8 @@ static void refuse_verdict(struct lq_conn *conn, enum lq_link_verdict verdict)
 static void refuse_another(struct lq_conn *conn)
 {
     static const struct lq_link_refusal_text text = {
-        .why = "the link with that node stands and lives",
-        .advice = "none needed; if this goes on, look for two processes with that node-id"};
+        .why = "a live link to that node already exists",
+        .advice = "no action needed; if this persists, look for two processes with that node-id"};
     refuse(conn, LQ_REFUSAL_ANOTHER, &text);
 }
 
@@ -250,7 +250,7 @@ static bool is_inconclusive(const struct lq_conn *conn, const struct lq_refusal 
 static void retry_second_form(struct lq_links_peer *peer)
 {
     lq_links_set_reason(peer,
-                        "the peer refused the first form of the hello; trying the second form");
+                        "the peer refused the first form of the HELLO; trying the second form");
     lq_version_probe_reset(peer);
     lq_dialer_schedule(peer, peer->links->options.retry_max_ms);
 }
@@ -274,7 +274,8 @@ static void handle_refusal(struct lq_conn *conn, const struct lq_refusal *refusa
             lq_backoff_next(peer->dial.delay_ms, options->retry_min_ms, options->retry_max_ms);
     }
     if (refusal->reason == LQ_REFUSAL_ANOTHER && refusal->cluster == 0) {
-        lq_links_set_reason(peer, "its data directory is empty, and it has not been initialized");
+        lq_links_set_reason(
+            peer, "the peer's data directory is empty, and the peer has not been initialized");
     }
     record_refusal(peer, conn->address, refusal);
     record_form(peer, conn);
@@ -288,13 +289,13 @@ static void handle_reply(struct lq_conn *conn, const struct lq_hello *hello)
     enum lq_link_verdict verdict = LQ_LINK_OK;
     conn->hello = *hello;
     if (hello->from != peer->node) {
-        lq_conn_end(conn, LQ_END_BAD, "another node answers at its address");
+        lq_conn_end(conn, LQ_END_BAD, "a different node responds at the peer's address");
     } else if (!get_verdict(conn, &verdict)) {
         return;
     } else if (verdict == LQ_LINK_OK) {
         establish(conn);
     } else {
-        lq_links_set_reason(peer, "this node does not accept it");
+        lq_links_set_reason(peer, "this node refused the peer");
         refuse_verdict(conn, verdict);
         lq_dialer_stop(peer);
         lq_dialer_schedule(peer, conn->links->options.retry_max_ms);
@@ -343,7 +344,7 @@ void lq_link_handshake_first_message(struct lq_conn *conn, const uint8_t *body, 
         conn->hello_ms = lq_clock_ms();
         lq_conn_move(conn, LQ_CONN_HELD, conn->hello_ms);
     } else {
-        lq_conn_end(conn, LQ_END_BAD, "it sent what is no hello");
+        lq_conn_end(conn, LQ_END_BAD, "the peer sent an invalid HELLO");
     }
 }
 
@@ -356,12 +357,12 @@ bool lq_link_handshake_is_refused(struct lq_conn *conn, const uint8_t *body, siz
         return false;
     }
     if (is_inconclusive(conn, &refusal)) {
-        lq_conn_end(conn, LQ_END_CLOSED, "the peer refused the first form of the hello");
+        lq_conn_end(conn, LQ_END_CLOSED, "the peer refused the first form of the HELLO");
         retry_second_form(peer);
         return true;
     }
     memcpy(address, conn->address, sizeof address);
-    lq_conn_end(conn, LQ_END_CLOSED, "it does not accept this node");
+    lq_conn_end(conn, LQ_END_CLOSED, "the peer refused this node");
     record_refusal(peer, address, &refusal);
     lq_dialer_schedule(peer, peer->links->options.retry_max_ms);
     return true;

@@ -68,12 +68,12 @@ static bool is_new(const struct lq_hello *hello)
 /* Explains how a node whose id can no longer be used rejoins the cluster. */
 static void advise_new_id(struct lq_link_refusal_text *text, uint32_t node, uint64_t cluster)
 {
-    advise(
-        text,
-        "an id is used for one disk only. On a node that is ready: loquet member replace %" PRIu32
-        " NEW HOST:PORT; then start node %" PRIu32 " with node-id NEW, cluster-id %016" PRIx64
-        ", an empty data directory, and without bootstrap",
-        node, node, cluster);
+    advise(text,
+           "a node id is tied to one disk. On a node that is ready, run: loquet member replace "
+           "%" PRIu32 " NEW HOST:PORT; then start node %" PRIu32
+           " with node-id NEW, cluster-id %016" PRIx64
+           ", an empty data directory, and without bootstrap",
+           node, node, cluster);
 }
 
 /* Like advise_new_id, but also covers the case where the operator meant to recreate the whole
@@ -82,11 +82,12 @@ static void advise_lost_disk(struct lq_link_refusal_text *text, uint32_t node, u
                              uint32_t where)
 {
     advise(text,
-           "if only node %" PRIu32 " lost its disk: on a node that is ready, loquet member replace "
-           "%" PRIu32 " NEW HOST:PORT; then start it with node-id NEW, cluster-id %016" PRIx64
-           ", an empty data directory, and without bootstrap. If no majority has its disks: "
-           "loquetd --recover. If all of this cluster is to begin anew: node %" PRIu32
-           " still has the old data, so start that one with an empty data directory, too",
+           "if only node %" PRIu32
+           " lost its disk: on a node that is ready, run loquet member replace %" PRIu32
+           " NEW HOST:PORT; then start it with node-id NEW, cluster-id %016" PRIx64
+           ", an empty data directory, and without bootstrap. If a quorum of nodes lost their "
+           "disks: use loquetd --recover. To recreate the whole cluster: node %" PRIu32
+           " still has the old data, so start that node with an empty data directory, too",
            node, node, cluster, where);
 }
 
@@ -96,18 +97,19 @@ static void advise_clusters(struct lq_link_refusal_text *text, const struct lq_h
 {
     const struct lq_hello *old = is_new(mine) ? theirs : mine, *new = is_new(mine) ? mine : theirs;
     if (is_new(mine) && is_new(theirs)) {
-        advise(text, "both found a cluster, but not the same: write cluster-name and "
-                     "initial-cluster alike, letter for letter, at all first members");
+        advise(text, "the two nodes are creating different clusters: make cluster-name and "
+                     "initial-cluster identical on all initial members");
     } else if (is_new(mine) || is_new(theirs)) {
         advise(text,
-               "node %" PRIu32 " is new, and node %" PRIu32 " has the data of another cluster. If "
-               "node %" PRIu32 " is to join that, it needs cluster-id %016" PRIx64
-               " and no bootstrap. If both are to found a new one, start node %" PRIu32
+               "node %" PRIu32 " is new, and node %" PRIu32
+               " has the data of another cluster. If node %" PRIu32
+               " should join that cluster, it needs cluster-id %016" PRIx64
+               " and no bootstrap. If both should create a new cluster, start node %" PRIu32
                " with an empty data directory, too",
                new->from, old->from, new->from, old->cluster, old->from);
     } else {
-        advise(text, "both have data, of different clusters: one of them has the address of the "
-                     "other among its members by mistake, or a data directory that is not its own");
+        advise(text, "both nodes have data, but from different clusters: one of them lists the "
+                     "other's address as a member by mistake, or uses the wrong data directory");
     }
 }
 
@@ -117,47 +119,49 @@ void lq_link_refusal_of_other(enum lq_link_verdict verdict, const struct lq_hell
     uint32_t node = theirs->from;
     switch (verdict) {
     case LQ_LINK_WRONG_CLUSTER:
-        why(ret_text, "it is of another cluster");
+        why(ret_text, "the peer belongs to another cluster");
         advise_clusters(ret_text, mine, theirs);
         break;
     case LQ_LINK_WRONG_NODE:
         if (node == mine->from) {
-            why(ret_text, "it has the id of this node");
-            advise(ret_text, "an address among the members leads back to this node, or two nodes "
-                             "have the same node-id");
+            why(ret_text, "the peer has the same id as this node");
+            advise(
+                ret_text,
+                "a member's address points back to this node, or two nodes have the same node-id");
         } else if (theirs->to != mine->from) {
-            why(ret_text, "it looks for node %" PRIu32 ", and this is node %" PRIu32, theirs->to,
-                mine->from);
+            why(ret_text, "the peer expects node %" PRIu32 ", but this is node %" PRIu32,
+                theirs->to, mine->from);
             advise(ret_text,
-                   "the members have this node's address for node %" PRIu32
-                   ", or this one has the wrong node-id",
+                   "the member list has this node's address for node %" PRIu32
+                   ", or this node has the wrong node-id",
                    theirs->to);
         } else {
-            why(ret_text, "it is no member");
-            advise(ret_text, "add it: loquet member add %" PRIu32 " HOST:PORT", node);
+            why(ret_text, "the peer is not a member");
+            advise(ret_text, "add the node: loquet member add %" PRIu32 " HOST:PORT", node);
         }
         break;
     case LQ_LINK_NOT_MEMBER:
-        why(ret_text, "it was removed from the cluster");
-        advise(ret_text, "stop it; its id can't be used again");
+        why(ret_text, "the peer was removed from the cluster");
+        advise(ret_text, "stop that node; its id cannot be reused");
         break;
     case LQ_LINK_LOST_DISK:
-        why(ret_text, "it was here before and came back blank");
+        why(ret_text, "the peer was a member before and came back with an empty data directory");
         advise_lost_disk(ret_text, node, mine->cluster, mine->from);
         break;
     case LQ_LINK_OLD_DISK:
-        why(ret_text, "its data directory is an old copy: it does not know a later life of it");
+        why(ret_text, "the peer's data directory is an old copy: it has no record of one of the "
+                      "peer's later boots");
         advise_new_id(ret_text, node, mine->cluster);
         break;
     case LQ_LINK_OLD_LIFE:
-        why(ret_text, "a later life of it was here");
+        why(ret_text, "this node has already seen a later boot of the peer");
         advise(ret_text, "look for two processes with node-id %" PRIu32, node);
         break;
     case LQ_LINK_OLD_LEVEL:
-        why(ret_text, "its release can't read the log any more: that is of a higher level");
+        why(ret_text, "the peer's release is too old for the cluster's feature level");
         advise(ret_text,
-               "install the release of this node on node %" PRIu32
-               " and start it again with the data directory that it has",
+               "install this node's release on node %" PRIu32
+               " and restart it with its existing data directory",
                node);
         break;
     case LQ_LINK_OK:
@@ -170,23 +174,23 @@ void lq_link_refusal_of_self(enum lq_link_verdict verdict, const struct lq_hello
 {
     switch (verdict) {
     case LQ_LINK_WRONG_CLUSTER:
-        why(ret_text, "the node there is of another cluster");
-        advise(ret_text, "write cluster-name and initial-cluster alike, letter for letter, at all "
-                         "first members. If they are: one of the two nodes has the data directory "
-                         "of an earlier cluster, which the log there tells");
+        why(ret_text, "the remote node belongs to another cluster");
+        advise(ret_text, "make cluster-name and initial-cluster identical on all initial members. "
+                         "If they already are, one of the two nodes has the data directory of an "
+                         "earlier cluster; the remote node's log says which");
         break;
     case LQ_LINK_WRONG_NODE:
-        why(ret_text, "the node there has another id than was expected, or does not know this "
-                      "one");
+        why(ret_text, "the remote node has an unexpected id, or does not know this node");
         advise(ret_text,
-               "compare the address that the members have for node %" PRIu32
-               " with node-id and peer there; its log tells which node it is",
+               "compare the member address of node %" PRIu32
+               " with the remote node's node-id and peer options; its log shows which node it is",
                mine->to);
         break;
     case LQ_LINK_NOT_MEMBER:
         why(ret_text, "this node was removed from the cluster");
-        advise(ret_text, "stop it; it can only come back under a new node id, with an empty data "
-                         "directory");
+        advise(
+            ret_text,
+            "stop this node; it can only rejoin under a new node id, with an empty data directory");
         break;
     case LQ_LINK_LOST_DISK:
         why(ret_text, "this node's disk was lost or emptied");
@@ -197,14 +201,14 @@ void lq_link_refusal_of_self(enum lq_link_verdict verdict, const struct lq_hello
         advise_new_id(ret_text, mine->from, mine->cluster);
         break;
     case LQ_LINK_OLD_LIFE:
-        why(ret_text, "the node there has met a later life of this node");
+        why(ret_text, "the remote node has already seen a later boot of this node");
         advise(ret_text, "look for another process with node-id %" PRIu32, mine->from);
         break;
     case LQ_LINK_OLD_LEVEL:
-        why(ret_text, "this node's release can't read the log any more: that is of a higher level");
+        why(ret_text, "this node's release is too old for the cluster's feature level");
         advise(ret_text,
                "install the release of node %" PRIu32
-               " here and start this node again with the data directory that it has",
+               " here and restart this node with its existing data directory",
                mine->to);
         break;
     case LQ_LINK_OK:

@@ -137,10 +137,11 @@ static void set_address(struct lq_links_peer *peer, const char *address)
     if (was_known) {
         lq_dialer_stop(peer);
         if (peer->link != NULL) {
-            lq_conn_end(peer->link, LQ_END_CLOSED, "its address has changed");
+            lq_conn_end(peer->link, LQ_END_CLOSED, "the peer's address has changed");
         }
     } else if (peer->link != NULL && !lq_links_tls_matches_peer(peer->link, peer)) {
-        lq_conn_end(peer->link, LQ_END_BAD, "its certificate does not name its host as a member");
+        lq_conn_end(peer->link, LQ_END_BAD,
+                    "the peer's certificate does not match the host in its member address");
     }
 }
 
@@ -214,7 +215,8 @@ void lq_links_send(struct lq_links *links, uint32_t node, const uint8_t *bytes, 
         return;
     }
     if (link->out.len + len > links->options.queue_max_bytes) {
-        lq_conn_end(link, LQ_END_BROKEN, "too much waits for it to read");
+        lq_conn_end(link, LQ_END_BROKEN,
+                    "the send queue overflowed because the peer is not reading");
         return;
     }
     lq_outqueue_add(&link->out, bytes, len);
@@ -387,7 +389,7 @@ struct lq_link_status lq_links_status(const struct lq_links *links, uint32_t nod
     const struct lq_conn *link = peer == NULL ? NULL : peer->link;
     struct lq_link_status status = {.is_up = link != NULL};
     if (peer == NULL) {
-        (void)snprintf(status.text, sizeof status.text, "it is no member");
+        (void)snprintf(status.text, sizeof status.text, "the node is not a member");
         return status;
     }
     status.since_ms = peer->since_ms;

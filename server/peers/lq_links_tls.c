@@ -53,7 +53,8 @@ void lq_links_tls_handshake(struct lq_conn *conn)
         break;
     case LQ_HANDSHAKE_CLOSED:
         lq_conn_end(conn, errno == ECONNRESET || errno == EPIPE ? LQ_END_RESET : LQ_END_CLOSED,
-                    "it ended the TLS handshake: it stops, or has no certificate");
+                    "the peer disconnected during the TLS handshake: it is stopping, or has no "
+                    "certificate");
         break;
     case LQ_SHAKE_DONE:
         why = lq_security_objection(conn->links->options.security, LQ_PORT_PEER, &conn->stream);
@@ -68,10 +69,11 @@ void lq_links_tls_handshake(struct lq_conn *conn)
 
 const char *lq_links_tls_refusal(uint8_t reason)
 {
-    return reason == LQ_REFUSAL_NEEDS_TLS
-               ? "it takes only TLS, and this node dials without: it has no cert, or plain is set"
+    return reason == LQ_REFUSAL_NEEDS_TLS ? "the peer requires TLS, but this node connects without "
+                                            "it because cert is unset or plain is set"
            : reason == LQ_REFUSAL_WRONG_HOST
-               ? "it refuses the certificate of this node: that does not name its host as a member"
+               ? "the peer rejected this node's certificate, which does not match the host in this "
+                 "node's member address"
                : NULL;
 }
 
@@ -93,11 +95,11 @@ uint8_t lq_links_tls_authorize(const struct lq_conn *conn, uint32_t node)
     char why[LQ_TLS_WHY + LQ_ADDRESS_MAX], host[LQ_ADDRESS_TEXT];
     lq_conn_host(conn, host);
     if (identity == NULL && !lq_security_takes_plain(security)) {
-        lq_security_refused(security, LQ_PORT_PEER, host, "", "it does not speak TLS");
+        lq_security_refused(security, LQ_PORT_PEER, host, "", "the peer did not use TLS");
         return LQ_REFUSAL_NEEDS_TLS;
     }
     if (identity != NULL && !lq_links_tls_matches_peer(conn, peer)) {
-        (void)snprintf(why, sizeof why, "its certificate does not name the host of node %u, at %s",
+        (void)snprintf(why, sizeof why, "the certificate does not name the host of node %u, at %s",
                        (unsigned)node, peer->address);
         lq_security_refused(security, LQ_PORT_PEER, host, identity->names, why);
         return LQ_REFUSAL_WRONG_HOST;

@@ -74,7 +74,8 @@ void lq_version_probe_finish(struct lq_conn *conn, const struct lq_hello *hello)
     lq_conn_close(conn);
     if (knows_second_form && peer != NULL && peer->link != NULL && peer->link->fell_back) {
         lq_version_probe_reset(peer);
-        lq_conn_end(peer->link, LQ_END_CLOSED, "it is made anew: the peer knows more than it said");
+        lq_conn_end(peer->link, LQ_END_CLOSED,
+                    "reconnecting, because the peer supports the second form of the HELLO");
     }
 }
 

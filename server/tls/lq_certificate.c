@@ -139,6 +139,6 @@ void lq_certificate_date(int64_t time_s, char ret_text[LQ_CERTIFICATE_DATE])
     struct tm parts;
     if (gmtime_r(&time, &parts) == NULL ||
         strftime(ret_text, LQ_CERTIFICATE_DATE, "%Y-%m-%dT%H:%M:%SZ", &parts) == 0) {
-        (void)snprintf(ret_text, LQ_CERTIFICATE_DATE, "an impossible time");
+        (void)snprintf(ret_text, LQ_CERTIFICATE_DATE, "an invalid time");
     }
 }

@@ -99,8 +99,8 @@ static void advance(struct lq_handshaker *handshaker, struct lq_pending_conn *co
         break;
     case LQ_HANDSHAKE_CLOSED:
         (void)lq_tls_fail(&conn->fault, 0,
-                          "it left during the handshake; perhaps it does not accept the "
-                          "certificate of this server");
+                          "the client disconnected during the handshake; it may not trust this "
+                          "server's certificate");
         drop(handshaker, conn);
         break;
     }
@@ -172,7 +172,7 @@ static void expire(struct lq_handshaker *handshaker, struct lq_pending_conn *con
             hand_back(handshaker, conn);
             break;
         }
-        (void)lq_tls_fail(&conn->fault, 0, "its handshake was not over after %d s",
+        (void)lq_tls_fail(&conn->fault, 0, "the handshake timed out after %d s",
                           LQ_HANDSHAKE_MS / 1000);
         drop(handshaker, conn);
         break;
@@ -212,7 +212,7 @@ static void make_room(struct lq_handshaker *handshaker)
         if (state == LQ_PENDING_REFUSED) {
             lq_tls_refuse(&conn->stream);
         } else if (state == LQ_PENDING_HANDSHAKING) {
-            (void)lq_tls_fail(&conn->fault, 0, "it was the oldest of %zu in their handshake",
+            (void)lq_tls_fail(&conn->fault, 0, "evicted as the oldest of %zu pending handshakes",
                               handshaker->max);
         }
         drop(handshaker, conn);

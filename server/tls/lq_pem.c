@@ -19,25 +19,25 @@ static bool has(const gnutls_datum_t *block, const char *word)
 static const char *add_block(struct lq_pem *pem, const gnutls_datum_t *block)
 {
     if (!has(block, "-----END ")) {
-        return "it is cut off: an END line is missing";
+        return "the file is truncated: an END line is missing";
     }
     if (has(block, "-----BEGIN CERTIFICATE-")) {
         pem->certs = lq_realloc(pem->certs, pem->n_certs + 1, sizeof(gnutls_x509_crt_t));
         LQ_CHECK(gnutls_x509_crt_init(&pem->certs[pem->n_certs]) == 0);
         return gnutls_x509_crt_import(pem->certs[pem->n_certs++], block, GNUTLS_X509_FMT_PEM) < 0
-                   ? "a certificate in it is damaged"
+                   ? "a certificate in the file is damaged"
                    : NULL;
     }
     if (has(block, "-----BEGIN X509 CRL-")) {
         pem->crls = lq_realloc(pem->crls, pem->n_crls + 1, sizeof(gnutls_x509_crl_t));
         LQ_CHECK(gnutls_x509_crl_init(&pem->crls[pem->n_crls]) == 0);
         return gnutls_x509_crl_import(pem->crls[pem->n_crls++], block, GNUTLS_X509_FMT_PEM) < 0
-                   ? "a CRL in it is damaged"
+                   ? "a CRL in the file is damaged"
                    : NULL;
     }
     return has(block, "PRIVATE KEY-----") || has(block, "PARAMETERS-----")
                ? NULL
-               : "a block in it is neither CERTIFICATE nor X509 CRL";
+               : "a PEM block is neither CERTIFICATE nor X509 CRL";
 }
 
 static bool has_only_comments(const gnutls_datum_t *text)
@@ -62,7 +62,7 @@ static const char *stray_in(const gnutls_datum_t *text)
     for (unsigned char *at = text->data; at < end; at++) {
         size_t left = (size_t)(end - at);
         if (*at < '\t') {
-            return "a part of it is not in PEM form, but DER or UTF-16";
+            return "part of the file is DER or UTF-16 instead of PEM";
         }
         n_open += left >= 11 && memcmp(at, "-----BEGIN ", 11) == 0;
         n_open -= left >= 9 && memcmp(at, "-----END ", 9) == 0;
@@ -91,7 +91,7 @@ const char *lq_pem_read(struct lq_pem *pem, const gnutls_datum_t *text)
     }
     return pem->n_certs + pem->n_crls > 0 || has_only_comments(text)
                ? NULL
-               : "it has no certificate in PEM form (-----BEGIN CERTIFICATE-----)";
+               : "the file contains no certificate in PEM form (-----BEGIN CERTIFICATE-----)";
 }
 
 void lq_pem_done(struct lq_pem *pem)

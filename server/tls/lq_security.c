@@ -100,7 +100,8 @@ static void warn(struct lq_security *security)
     warn_of_expiry("ca", security->trust->ca_ends_s);
     if (security->config->plain) {
         lq_log(LQ_LOG_WARN, "connections without TLS are taken too, and may do all",
-               LQ_TEXT("advice", "take the option plain away once all have certificates"));
+               LQ_TEXT("advice",
+                       "remove the plain option once all clients and nodes have certificates"));
     }
 }
 
@@ -132,7 +133,7 @@ static void log_loaded(struct lq_security *security, const char *msg)
            trust->clients.n == 0 ? LQ_TEXT("cas", "none: clients need no certificate")
                                  : LQ_NUMBER("cas", trust->clients.n),
            LQ_NUMBER("revoked", trust->n_revoked),
-           trust->rights == NULL ? LQ_TEXT("rules", "none: all may do all")
+           trust->rights == NULL ? LQ_TEXT("rules", "none: all requests are allowed")
                                  : LQ_NUMBER("rules", lq_acl_count(trust->rights)));
     warn(security);
 }
@@ -143,10 +144,10 @@ static void read_files(void *context)
     security->read = lq_trust_store_load(security->config, &security->read_error);
     if (security->read != NULL && security->read->is_revoked_empty &&
         security->trust->n_revoked > 0) {
-        (void)lq_config_fail(
-            &security->read_error,
-            "--revoked %s: it is empty; to lift all revocations, write a line that begins with #",
-            security->config->revoked);
+        (void)lq_config_fail(&security->read_error,
+                             "--revoked %s: the file is empty; to lift all revocations, write a "
+                             "line that begins with #",
+                             security->config->revoked);
         lq_trust_store_drop(security->read);
         security->read = NULL;
     }

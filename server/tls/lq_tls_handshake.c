@@ -33,12 +33,13 @@ static void explain_alert(gnutls_alert_description_t alert, struct lq_tls_fault 
         {GNUTLS_A_CERTIFICATE_UNKNOWN, "not trusted"},
     };
     const char *name = gnutls_alert_get_name(alert);
-    (void)lq_tls_fail(ret_fault, GNUTLS_A_CLOSE_NOTIFY, "it sent the alert: %s",
+    (void)lq_tls_fail(ret_fault, GNUTLS_A_CLOSE_NOTIFY, "received TLS alert: %s",
                       name == NULL ? "unknown" : name);
     for (size_t i = 0; i < sizeof known / sizeof *known; i++) {
         if (known[i].alert == alert) {
             (void)lq_tls_fail(ret_fault, GNUTLS_A_CLOSE_NOTIFY,
-                              "it refuses the certificate of this server as %s", known[i].words);
+                              "the remote side rejected this server's certificate as %s",
+                              known[i].words);
         }
     }
 }
@@ -57,11 +58,11 @@ void lq_tls_explain(struct lq_tls *tls, int code)
     } else if (code == GNUTLS_E_CERTIFICATE_REQUIRED || code == GNUTLS_E_NO_CERTIFICATE_FOUND) {
         (void)lq_tls_fail(&fault,
                           is_new ? GNUTLS_A_CERTIFICATE_REQUIRED : GNUTLS_A_HANDSHAKE_FAILURE,
-                          "it showed no certificate");
+                          "the remote side presented no certificate");
     } else if (code == GNUTLS_E_UNSUPPORTED_VERSION_PACKET ||
                (code == GNUTLS_E_NO_CIPHER_SUITES && !is_new)) {
         (void)lq_tls_fail(&fault, GNUTLS_A_PROTOCOL_VERSION,
-                          "its version of TLS, or its ciphers, are too old: see --tls-min");
+                          "the remote side's TLS version or ciphers are too old: see --tls-min");
     } else {
         (void)lq_tls_fail(&fault, alert, "TLS failed: %s", gnutls_strerror(code));
     }
@@ -107,7 +108,7 @@ static bool verify_peer(struct lq_tls *tls, const struct lq_pem *chain,
     return tls->identity != NULL &&
            (tls->host == NULL || lq_certificate_matches_host(chain->certs[0], tls->host) ||
             lq_tls_fail(ret_fault, GNUTLS_A_BAD_CERTIFICATE,
-                        "its certificate does not name the host %s", tls->host));
+                        "the certificate does not name the host %s", tls->host));
 }
 
 /* Verifies the peer's chain. A missing certificate is detected at the end of the handshake instead,
@@ -120,7 +121,7 @@ static int on_certificate(gnutls_session_t session)
     bool is_good = read_chain(session, &chain)
                        ? chain.n_certs == 0 || verify_peer(tls, &chain, &fault)
                        : lq_tls_fail(&fault, GNUTLS_A_BAD_CERTIFICATE,
-                                     "its certificate is malformed, or its chain longer than 8");
+                                     "the certificate is malformed, or its chain is longer than 8");
     lq_pem_done(&chain);
     if (!is_good) {
         keep(tls, &fault);

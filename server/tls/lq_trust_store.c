@@ -42,7 +42,7 @@ bool lq_trust_store_check_validity(const struct lq_pem *chain, int64_t *ret_ends
 {
     int64_t now_s = lq_trust_store_now_s(), first_s = INT64_MAX;
     for (unsigned i = 0; i < chain->n_certs; i++) {
-        const char *which = i == 0 ? "its certificate" : "a certificate of its chain";
+        const char *which = i == 0 ? "the certificate" : "a certificate in the chain";
         int64_t begins_s = gnutls_x509_crt_get_activation_time(chain->certs[i]);
         int64_t ends_s = gnutls_x509_crt_get_expiration_time(chain->certs[i]);
         char date[LQ_CERTIFICATE_DATE];
@@ -67,12 +67,12 @@ static bool has_usage(gnutls_x509_crt_t cert, enum lq_port_kind port,
 {
     if (!lq_certificate_has_purpose(cert, GNUTLS_KP_TLS_WWW_CLIENT)) {
         return lq_tls_fail(ret_fault, GNUTLS_A_UNSUPPORTED_CERTIFICATE,
-                           "its certificate lacks the key usage clientAuth, or digitalSignature");
+                           "the certificate lacks the key usage clientAuth, or digitalSignature");
     }
     return port != LQ_PORT_PEER || lq_certificate_has_purpose(cert, GNUTLS_KP_TLS_WWW_SERVER) ||
-           lq_tls_fail(ret_fault, GNUTLS_A_UNSUPPORTED_CERTIFICATE,
-                       "its certificate is a client's, not a node's: it lacks the key usage "
-                       "serverAuth");
+           lq_tls_fail(
+               ret_fault, GNUTLS_A_UNSUPPORTED_CERTIFICATE,
+               "the certificate is for a client, not a node: it lacks the key usage serverAuth");
 }
 
 /* Verifies the chain against one CA. Returns 0, or gnutls_certificate_status_t flags. */
@@ -95,20 +95,20 @@ static unsigned verify(const struct lq_anchor *anchor, enum lq_port_kind port,
 static void explain(unsigned status, gnutls_x509_crt_t cert, struct lq_tls_fault *ret_fault)
 {
     if (status == 0 || (status & GNUTLS_CERT_SIGNATURE_FAILURE) != 0) {
-        (void)lq_tls_fail(ret_fault, GNUTLS_A_UNKNOWN_CA, "its certificate is %s",
+        (void)lq_tls_fail(ret_fault, GNUTLS_A_UNKNOWN_CA, "the certificate is %s",
                           gnutls_x509_crt_check_issuer(cert, cert) != 0
                               ? "self-signed"
                               : "from a CA that is not trusted here");
     } else if ((status & GNUTLS_CERT_EXPIRED) != 0) {
         (void)lq_tls_fail(ret_fault, GNUTLS_A_CERTIFICATE_EXPIRED,
-                          "the CA of its certificate has expired");
+                          "the CA of the certificate has expired");
     } else {
-        (void)lq_tls_fail(ret_fault, GNUTLS_A_BAD_CERTIFICATE, "its certificate %s",
+        (void)lq_tls_fail(ret_fault, GNUTLS_A_BAD_CERTIFICATE, "the certificate %s",
                           (status & GNUTLS_CERT_INSECURE_ALGORITHM) != 0
                               ? "has a key or signature that is too weak"
                           : (status & GNUTLS_CERT_NOT_ACTIVATED) != 0
                               ? "is from a CA that is not valid yet: compare the clocks"
-                              : "is not one that its issuer may make, or is malformed");
+                              : "violates its issuer's constraints, or is malformed");
     }
 }
 
@@ -183,9 +183,9 @@ struct lq_identity *lq_trust_store_judge(const struct lq_trust_store *trust, enu
     identity = identity_of(chain, anchor, names, ends_s);
     if (identity == NULL) {
         (void)lq_tls_fail(ret_fault, GNUTLS_A_BAD_CERTIFICATE,
-                          "its certificate has no name (URI, DNS or CN), or is malformed");
+                          "the certificate has no name (URI, DNS or CN), or is malformed");
     } else if (is_revoked(trust, identity)) {
-        (void)lq_tls_fail(ret_fault, GNUTLS_A_CERTIFICATE_REVOKED, "its certificate is revoked");
+        (void)lq_tls_fail(ret_fault, GNUTLS_A_CERTIFICATE_REVOKED, "the certificate is revoked");
         lq_free(identity);
         return NULL;
     }
@@ -197,15 +197,15 @@ const char *lq_trust_store_recheck(const struct lq_trust_store *trust, enum lq_p
 {
     const struct lq_anchors *anchors = lq_trust_store_anchors(trust, port);
     if (lq_trust_store_now_s() > identity->ends_s) {
-        return "its certificate has expired";
+        return "the certificate has expired";
     }
     if (is_revoked(trust, identity)) {
-        return "its certificate is revoked";
+        return "the certificate is revoked";
     }
     for (size_t i = 0; i < anchors->n; i++) {
         if (lq_cert_id_compare(&anchors->items[i].ids[0], &identity->ids[0]) == 0) {
             return NULL;
         }
     }
-    return "its certificate is from a CA that is no longer trusted here";
+    return "the certificate is from a CA that is no longer trusted here";
 }

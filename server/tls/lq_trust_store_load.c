@@ -37,15 +37,17 @@ static const char *read_certificates(struct lq_pem *pem, const gnutls_datum_t *t
 {
     const char *why = lq_pem_read(pem, text);
     if (why == NULL && pem->n_crls > 0) {
-        return "it has a CRL, which belongs into the file of the option revoked";
+        return "the file contains a CRL, which belongs in the --revoked file";
     }
-    return why == NULL && pem->n_certs == 0 ? "it has no certificate" : why;
+    return why == NULL && pem->n_certs == 0 ? "the file contains no certificate" : why;
 }
 
 static const char *parse_cert(struct loading *loading, const gnutls_datum_t *text)
 {
     const char *why = read_certificates(&loading->own, text);
-    return why == NULL && loading->own.n_certs > LQ_CHAIN_MAX ? "its chain is longer than 8" : why;
+    return why == NULL && loading->own.n_certs > LQ_CHAIN_MAX
+               ? "the chain is longer than 8 certificates"
+               : why;
 }
 
 static const char *parse_key(struct loading *loading, const gnutls_datum_t *text)
@@ -54,15 +56,15 @@ static const char *parse_key(struct loading *loading, const gnutls_datum_t *text
     const char *why = NULL;
     int code;
     if (memmem(text->data, text->size, "ENCRYPTED", 9) != NULL) {
-        return "it needs a password; take that off with: openssl pkey -in FILE";
+        return "the key is protected by a password; remove it with: openssl pkey -in FILE";
     }
     LQ_CHECK(gnutls_x509_privkey_init(&key) == 0);
     if (gnutls_x509_privkey_import2(key, text, GNUTLS_X509_FMT_PEM, NULL, 0) < 0) {
-        why = "it has no whole private key in PEM form";
+        why = "the file contains no complete private key in PEM form";
     } else {
         code = gnutls_certificate_set_x509_key(loading->trust->credentials, loading->own.certs,
                                                (int)loading->own.n_certs, key);
-        why = code == GNUTLS_E_CERTIFICATE_KEY_MISMATCH ? "it is not the key of that certificate"
+        why = code == GNUTLS_E_CERTIFICATE_KEY_MISMATCH ? "the key does not match the certificate"
               : code < 0                                ? gnutls_strerror(code)
                                                         : NULL;
     }
@@ -84,11 +86,11 @@ static const char *parse_anchors(struct lq_trust_store *trust, struct lq_anchors
         LQ_CHECK(gnutls_x509_trust_list_init(&anchor->list, 1) == 0);
         if (gnutls_x509_crt_get_version(cert) > 1 &&
             gnutls_x509_crt_get_ca_status(cert, NULL) <= 0) {
-            return "a certificate in it is not that of a CA";
+            return "a certificate in the file is not a CA certificate";
         }
         if (gnutls_x509_trust_list_add_cas(anchor->list, &cert, 1, 0) != 1 ||
             !lq_certificate_ids(cert, anchor->ids)) {
-            return "a certificate in it is damaged";
+            return "a certificate in the file is damaged";
         }
         anchor->ends_s = gnutls_x509_crt_get_expiration_time(cert);
         trust->ca_ends_s = anchor->ends_s < trust->ca_ends_s ? anchor->ends_s : trust->ca_ends_s;
@@ -135,11 +137,12 @@ static const char *parse_revoked(struct loading *loading, const gnutls_datum_t *
     const char *why = lq_pem_read(&pem, text);
     for (unsigned i = 0; i < pem.n_certs && why == NULL; i++) {
         struct lq_cert_id both[2] = {0};
-        why = lq_certificate_ids(pem.certs[i], both) ? NULL : "a certificate in it is damaged";
+        why =
+            lq_certificate_ids(pem.certs[i], both) ? NULL : "a certificate in the file is damaged";
         lq_buffer_add(&ids, &both[0], sizeof both[0]);
     }
     for (unsigned i = 0; i < pem.n_crls && why == NULL; i++) {
-        why = add_crl(&ids, pem.crls[i]) ? NULL : "a CRL in it is damaged";
+        why = add_crl(&ids, pem.crls[i]) ? NULL : "a CRL in the file is damaged";
     }
     lq_pem_done(&pem);
     trust->revoked = (struct lq_cert_id *)ids.bytes;
@@ -155,7 +158,7 @@ static const char *parse_acl(struct loading *loading, const gnutls_datum_t *text
 {
     struct lq_acl_fault fault;
     if (text->size == 0) { /* probably caught while being overwritten */
-        return "it is empty; to allow nothing, write a line that begins with #";
+        return "the file is empty; to allow nothing, write a line that begins with #";
     }
     loading->trust->rights = lq_acl_new(text->data, text->size, &fault);
     if (loading->trust->rights != NULL) {
@@ -172,15 +175,15 @@ static const char *load_fd(struct loading *loading, int fd, parse_fn *parse)
     const char *why;
     ssize_t len;
     if (fstat(fd, &facts) != 0 || !S_ISREG(facts.st_mode)) {
-        return "it is no regular file";
+        return "not a regular file";
     }
     if (facts.st_size > FILE_MAX) {
-        return "it is larger than 16 MiB";
+        return "the file is larger than 16 MiB";
     }
     text = (gnutls_datum_t){lq_calloc(1, (size_t)facts.st_size + 1), (unsigned)facts.st_size};
     len = read(fd, text.data, (size_t)text.size + 1);
     why = len < 0                ? strerrordesc_np(errno)
-          : len != facts.st_size ? "it changed while it was read"
+          : len != facts.st_size ? "the file changed while it was being read"
                                  : parse(loading, &text);
     explicit_bzero(text.data, text.size);
     lq_free(text.data);
@@ -228,12 +231,13 @@ static bool is_acceptable(const struct loading *loading, struct lq_tls_fault *re
         return false;
     }
     if (has_unsupported_key(cert)) {
-        return lq_tls_fail(ret_fault, 0, "its key is too weak, or not RSA, ECDSA or Ed25519");
+        return lq_tls_fail(ret_fault, 0,
+                           "the certificate's key is too weak, or not RSA, ECDSA or Ed25519");
     }
     if (loading->config->node_id == 0) {
         return lq_certificate_has_purpose(cert, GNUTLS_KP_TLS_WWW_SERVER) ||
                lq_tls_fail(ret_fault, 0,
-                           "its certificate lacks the key usage serverAuth, or digitalSignature");
+                           "the certificate lacks the key usage serverAuth, or digitalSignature");
     }
     identity = lq_trust_store_judge(loading->trust, LQ_PORT_PEER, &loading->own, ret_fault);
     if (identity == NULL) {
@@ -242,7 +246,7 @@ static bool is_acceptable(const struct loading *loading, struct lq_tls_fault *re
     lq_free(identity);
     return !lq_address_parse(loading->config->peer, &peer) ||
            lq_certificate_matches_host(cert, peer.host) ||
-           lq_tls_fail(ret_fault, 0, "its certificate does not name the host of --peer, %s",
+           lq_tls_fail(ret_fault, 0, "the certificate does not name the host of --peer, %s",
                        peer.host);
 }
 
@@ -259,17 +263,18 @@ struct lq_trust_store *lq_trust_store_load(const struct lq_config *config,
     atomic_init(&trust->n_refs, 1);
     trust->ca_ends_s = INT64_MAX;
     LQ_CHECK(gnutls_certificate_allocate_credentials(&trust->credentials) == 0);
-    is_whole = (gnutls_priority_init(&trust->priority, priority, NULL) == 0 ||
-                lq_config_fail(ret_error, "the system's GnuTLS does not allow %s", priority)) &&
-               load_file(&loading, "cert", config->cert, parse_cert, ret_error) &&
-               load_file(&loading, "key", config->key, parse_key, ret_error) &&
-               load_file(&loading, "ca", config->ca, parse_ca, ret_error) &&
-               load_file(&loading, "peer-ca", config->peer_ca, parse_peer_ca, ret_error) &&
-               load_file(&loading, "revoked", config->revoked, parse_revoked, ret_error) &&
-               load_file(&loading, "rights", config->rights, parse_acl, ret_error) &&
-               (is_acceptable(&loading, &fault) ||
-                lq_config_fail(ret_error, "--cert %s: others would refuse this server: %s",
-                               config->cert, fault.why));
+    is_whole =
+        (gnutls_priority_init(&trust->priority, priority, NULL) == 0 ||
+         lq_config_fail(ret_error, "the system's GnuTLS does not allow %s", priority)) &&
+        load_file(&loading, "cert", config->cert, parse_cert, ret_error) &&
+        load_file(&loading, "key", config->key, parse_key, ret_error) &&
+        load_file(&loading, "ca", config->ca, parse_ca, ret_error) &&
+        load_file(&loading, "peer-ca", config->peer_ca, parse_peer_ca, ret_error) &&
+        load_file(&loading, "revoked", config->revoked, parse_revoked, ret_error) &&
+        load_file(&loading, "rights", config->rights, parse_acl, ret_error) &&
+        (is_acceptable(&loading, &fault) ||
+         lq_config_fail(ret_error, "--cert %s: clients or peers would reject this certificate: %s",
+                        config->cert, fault.why));
     lq_pem_done(&loading.own);
     if (!is_whole) {
         lq_trust_store_drop(trust);

@@ -47,7 +47,7 @@ class Forming(lqcase.LoquetCase):
         for node, other in ((cluster[1], "3"), (cluster[3], "1")):
             for msg in ("refused a node", "refused by a node"):
                 advice = self.wait_for_line(node, msg, node=other)["advice"]
-                self.assertIn("write cluster-name and initial-cluster alike", advice)
+                self.assertIn("make cluster-name and initial-cluster identical", advice)
             status = self.wait_for_status(node, lambda s: "refuses" in s["not_ready"])
             self.assertIn("cluster-name", status["not_ready"])
 
@@ -88,7 +88,7 @@ class Forming(lqcase.LoquetCase):
                 node.options.append("--peer-listen=" + swap[node.peer_text])
             node.start()
         line = self.wait_for_line(cluster[2], "refused a node", node="1")
-        self.assertEqual(line["why"], "it looks for node 3, and this is node 2")
+        self.assertEqual(line["why"], "the peer expects node 3, but this is node 2")
         self.assertIn("this node's address for node 3", line["advice"])
         self.assertIn("node 3", self.wait_for_line(cluster[1], "refused by a node", node="3")["advice"])
 

@@ -56,7 +56,7 @@ class Alone(OperatorCase):
         words = ("--restore", saved["file"], "--to", new.data_dir, "--node-id=2", "--peer=" + new.peer_text)
         os.makedirs(os.path.join(new.data_dir, "lost+found"))
         new.configure("--initial-cluster=2=" + new.peer_text).start()
-        self.assertIn("is used by process %d" % new.pid, self.run_offline(*words)[1])
+        self.assertIn("in use by process %d" % new.pid, self.run_offline(*words)[1])
         new.stop()
         self.assertEqual(self.run_offline(*words)[0], 0)
         self.assertIn("not an empty directory", self.run_offline(*words)[1])
@@ -85,7 +85,7 @@ class Others(OperatorCase):
         for node in nodes:
             self.assertUnavailable(node, self.key())
         self.assertIn("restored on one machine only", " ".join(self.loquet(nodes, "status", code=77)["notes"]))
-        self.assertIn("another cluster answers", self.loquet(nodes[:1], "cluster", "end-quarantine", code=78)["message"])
+        self.assertIn("another cluster responds", self.loquet(nodes[:1], "cluster", "end-quarantine", code=78)["message"])
 
     def test_a_restore_on_each_new_machine_grants_nothing(self):
         saved = self.save(*self.cluster.running())

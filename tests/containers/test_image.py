@@ -56,7 +56,7 @@ class Image(Case):
     def test_wrong_arguments_leave_nothing(self):
         script, before = "deploy/container/rootfs.sh", sorted(os.listdir())
         self.assertIn("usage:", run(script, "new", status=64))
-        self.assertIn("is there already", run(script, "bin", LOQUETD, LOQUET, status=1))
+        self.assertIn("already exists", run(script, "bin", LOQUETD, LOQUET, status=1))
         self.assertIn("nothing is no program", run(script, "new", LOQUETD, "nothing", status=1))
         self.assertIn("must be programs of this system", run(script, "new", LOQUETD, script, status=1))
         self.assertEqual(sorted(os.listdir()), before)

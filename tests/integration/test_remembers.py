@@ -97,7 +97,7 @@ class Directory(RemembersCase):
 
     def test_two_servers(self):
         server = self.begin()
-        self.assertIn("is used by process %d" % server.pid, self.refused("--data-dir", self.data))
+        self.assertIn("in use by process %d" % server.pid, self.refused("--data-dir", self.data))
         self.token(server)
         server.stop()
 
@@ -106,7 +106,7 @@ class Directory(RemembersCase):
         with open(os.path.join(self.data, "tokens"), "r+b") as file:
             file.seek(25)
             file.write(b"0")
-        self.assertIn("tokens: is damaged", self.refused("--data-dir", self.data))
+        self.assertIn("tokens: the file is damaged", self.refused("--data-dir", self.data))
         os.unlink(os.path.join(self.data, "tokens"))
         self.begin().stop()
 
@@ -114,7 +114,7 @@ class Directory(RemembersCase):
         with open(self.data, "wb"):
             pass
         self.assertIn(self.data, self.refused("--data-dir", self.data))
-        self.assertIn("directory above", self.refused("--data-dir", os.path.join(self.folder, "a", "b")))
+        self.assertIn("parent directory", self.refused("--data-dir", os.path.join(self.folder, "a", "b")))
 
     def test_of_a_node(self):
         """Whoever forgets --node-id is told, and changes nothing."""

@@ -18,7 +18,7 @@ REASONS = {
     "other CA": ("UNKNOWN_CA", "CA that is not trusted"),
     "no key usage": ("UNSUPPORTED_CERTIFICATE", "lacks the key usage clientAuth"),
     "self-signed": ("UNKNOWN_CA", "self-signed"),
-    "none": ("CERTIFICATE_REQUIRED", "showed no certificate"),
+    "none": ("CERTIFICATE_REQUIRED", "presented no certificate"),
     "revoked": ("CERTIFICATE_REVOKED", "is revoked"),
     "nameless": ("BAD_CERTIFICATE", "has no name"),
     "of a CA of the same name": ("UNKNOWN_CA", "CA that is not trusted"),
@@ -78,7 +78,7 @@ class Wrong(SecureCase):
         server = self.single()
         with self.assertRaises(ssl.SSLCertVerificationError):
             self.to(server, lqpki.Authority(self.folder, "other").client())
-        self.assertLogged(server, REFUSED, "the certificate of this server")
+        self.assertLogged(server, REFUSED, "this server's certificate")
 
 
 class Accepted(SecureCase):
@@ -119,7 +119,7 @@ class Stalled(SecureCase):
         self.grant(self.to(server, self.worker), b"k")
         self.assertEqual(server.see("status")["connections"], 1)
         self.assertEqual({sock.recv(1) for sock in stalled}, {b""})
-        self.assertLogged(server, REFUSED, "not over after 10 s")
+        self.assertLogged(server, REFUSED, "timed out after 10 s")
 
 
 class Peers(SecureCase):
@@ -137,16 +137,16 @@ class Peers(SecureCase):
     def test_who_may_speak_as_a_node(self):
         node = self.cluster()[1].start()
         self.assertEqual(self.refusal(node, None), NEEDS_TLS)
-        self.assertLogged(node, REFUSED, "does not speak TLS", port="peer")
+        self.assertLogged(node, REFUSED, "did not use TLS", port="peer")
         self.assertEqual(self.refusal(node, self.ca.node(hosts=("elsewhere.example",))), WRONG_HOST)
         self.assertLogged(node, REFUSED, "does not name the host of node 2", claims="elsewhere.example")
         self.assertAlert(node.peer, self.ca.client(names=lqpki.HOSTS).context(), "UNSUPPORTED_CERTIFICATE")
-        self.assertLogged(node, REFUSED, "a client's, not a node's")
+        self.assertLogged(node, REFUSED, "for a client, not a node")
 
     def test_who_dials_judges_who_answers(self):
         cases = [(self.ca.wrong(kind, names=lqpki.HOSTS, usage=lqpki.NODE), *REASONS[kind]) for kind in lqpki.WRONG if kind != "none"]
         cases += [(self.ca.node(hosts=("elsewhere.example",)), "BAD_CERTIFICATE", "does not name the host 127.0.0.1"),
-                  (self.ca.client(names=lqpki.HOSTS), "UNSUPPORTED_CERTIFICATE", "a client's, not a node's")]
+                  (self.ca.client(names=lqpki.HOSTS), "UNSUPPORTED_CERTIFICATE", "for a client, not a node")]
         cluster = self.cluster()
         with socket.create_server(cluster[2].peer) as ear:
             ear.settimeout(lqwire.PATIENCE)
@@ -164,10 +164,10 @@ class Peers(SecureCase):
         for node in cluster.nodes.values():
             node.start()
         self.assertLogged(cluster[1], "cannot reach a node", "CA that is not trusted", node="2")
-        self.assertLogged(cluster[2], REFUSED, "refuses the certificate of this server as from a CA")
+        self.assertLogged(cluster[2], REFUSED, "rejected this server's certificate as from a CA")
         self.assertLogged(cluster[1], "cannot reach a node", "has no certificate", node="3")
-        self.assertLogged(cluster[3], "cannot reach a node", "takes only TLS", node="1")
-        self.assertLogged(cluster[3], test_peer_port.BAD_FRAME, "it speaks TLS")
+        self.assertLogged(cluster[3], "cannot reach a node", "requires TLS", node="1")
+        self.assertLogged(cluster[3], test_peer_port.BAD_FRAME, "peer uses TLS")
 
     def test_nodes_with_a_ca_of_their_own(self):
         own = lqpki.Authority(self.folder, "nodes")
@@ -199,12 +199,12 @@ class Start(SecureCase):
             (self.flags[:1], "must be used together"), (self.flags[2:3], "require --cert"),
             (self.flags[:2] + self.flags[3:4], "--rights requires --ca"),
             (self.flags[:2] + node, "--cert requires --ca"), (["--tls-min=1.1"], "1.3 or 1.2"),
-            (self.flags + ["--key", good.key], "not the key of that certificate"),
-            (self.flags + ["--key", good.cert], "no whole private key"), (self.flags + ["--cert", good.key], "no certificate"),
-            (self.flags + ["--ca", good.cert], "not that of a CA"), (self.flags + ["--ca", self.folder], "no regular file"),
-            (self.flags + ["--ca", self.folder / "half"], "cut off"), (self.flags + ["--revoked", self.folder / "serials"], "PEM form"),
+            (self.flags + ["--key", good.key], "key does not match the certificate"),
+            (self.flags + ["--key", good.cert], "no complete private key"), (self.flags + ["--cert", good.key], "no certificate"),
+            (self.flags + ["--ca", good.cert], "not a CA certificate"), (self.flags + ["--ca", self.folder], "not a regular file"),
+            (self.flags + ["--ca", self.folder / "half"], "truncated"), (self.flags + ["--revoked", self.folder / "serials"], "PEM form"),
             (self.flags + ["--rights", self.folder / "none"], "No such file"), (self.flags + ["--rights", self.folder / "odd"], "line 1"),
-            (self.flags + ["--rights", self.folder / "empty"], "it is empty"),
+            (self.flags + ["--rights", self.folder / "empty"], "file is empty"),
             (self.flags[:2] + node + ["--peer-ca", good.ca], "--cert requires --ca"),
             (self.ca.node("localhost", hosts=()).flags() + node + ["--peer=localhost:1"], "does not name the host"),
             (self.ca.node(key=rsa.generate_private_key(65537, 1024)).flags(), "too weak"),

@@ -30,7 +30,7 @@ class Reload(SecureCase):
         c, before = self.to(server, self.worker), text_of(self.folder / "key")
         self.write(rights="admin ops *\n", revoked=text_of(self.worker.cert), key=text_of(self.ca.node().key))
         self.assertFalse(self.reload(server))
-        self.assertIn("not the key", server.see("status")["security"]["reload_error"])
+        self.assertIn("key does not match", server.see("status")["security"]["reload_error"])
         self.assertEqual(server.samples()["loquet_reload_failed"], 1)
         self.grant(c, b"a")
         self.grant(self.to(server, self.worker), b"b")

@@ -52,43 +52,44 @@ static const struct {
     const char *line, *body;
     const char *message; /* expected substring */
 } malformed_rows[] = {
-    {ADD, "", "node: is missing"},
-    {ADD, "{}", "node: is missing"},
-    {ADD, "{\"node\": 4}", "address: is missing"},
-    {ADD, "{\"address\": \"h:1\"}", "node: is missing"},
-    {ADD, "{\"node\": 0, \"address\": \"h:1\"}", "node: a whole number"},
-    {ADD, "{\"node\": -1, \"address\": \"h:1\"}", "node: a whole number"},
-    {ADD, "{\"node\": 4294967296, \"address\": \"h:1\"}", "node: a whole number"},
-    {ADD, "{\"node\": 18446744073709551617, \"address\": \"h:1\"}", "no JSON"},
-    {ADD, "{\"node\": 4.0, \"address\": \"h:1\"}", "node: a whole number"},
-    {ADD, "{\"node\": \"4\", \"address\": \"h:1\"}", "node: a whole number"},
-    {ADD, "{\"node\": null, \"address\": \"h:1\"}", "node: a whole number"},
-    {ADD, "{\"node\": 4, \"address\": 7}", "address: \"HOST:PORT\""},
-    {ADD, "{\"node\": 4, \"address\": \"\"}", "address: \"HOST:PORT\""},
-    {ADD, "{\"node\": 4, \"address\": \"h\"}", "address: \"HOST:PORT\""},
-    {ADD, "{\"node\": 4, \"address\": \"h:\"}", "address: \"HOST:PORT\""},
-    {ADD, "{\"node\": 4, \"address\": \"h:0\"}", "address: \"HOST:PORT\""},
-    {ADD, "{\"node\": 4, \"address\": \"h:65536\"}", "address: \"HOST:PORT\""},
-    {ADD, "{\"node\": 4, \"address\": \"::1:7312\"}", "address: \"HOST:PORT\""},
-    {ADD, "{\"node\": 4, \"address\": \"h h:1\"}", "address: \"HOST:PORT\""},
-    {ADD, "{\"node\": 4, \"address\": \"h\\n:1\"}", "address: \"HOST:PORT\""},
-    {ADD, "{\"node\": 4, \"address\": \"h\\u0000:1\"}", "no JSON"},
-    {ADD, "{\"node\": 4, \"address\": \"" MAX_ADDRESS_260 ":1\"}", "address: \"HOST:PORT\""},
-    {ADD, "{\"node\": 4, \"address\": \"h:1\", \"Role\": 1}", "Role: there is no such field"},
-    {ADD, "{\"node\": 4, \"node\": 5, \"address\": \"h:1\"}", "no JSON"},
-    {ADD, "{\"node\": 4, \"address\": \"h:1\"} x", "no JSON"},
-    {ADD, "{\"node\": 4, \"address\": \"h:1\"", "no JSON"},
-    {ADD, "{\"node\": 4, \"address\": \"h:1\xff\"}", "no JSON"},
-    {ADD, "[4, \"h:1\"]", "a JSON object is wanted"},
-    {ADD, "node=4&address=h:1", "no JSON"},
-    {"POST /v1/members/3/promote", "{\"node\": 3}", "node: there is no such field"},
-    {"POST /v1/members/3/demote", "[]", "a JSON object is wanted"},
-    {"DELETE /v1/members/3", "{\"address\": \"h:1\"}", "address: there is no such field"},
-    {"POST /v1/members/2/replace", "{\"address\": \"h:1\"}", "node: is missing"},
-    {"POST /v1/members/2/replace", "{\"node\": 2, \"address\": \"h:1\"}", "another id"},
-    {"POST /v1/leader/transfer", "{\"node\": 0}", "node: a whole number"},
-    {"POST /v1/cluster/raise", "{\"level\": 2}", "level: there is no"},
-    {"POST /v1/leader/transfer", "{\"node\": 2, \"address\": \"h:1\"}", "address: there is no"},
+    {ADD, "", "node: required field is missing"},
+    {ADD, "{}", "node: required field is missing"},
+    {ADD, "{\"node\": 4}", "address: required field is missing"},
+    {ADD, "{\"address\": \"h:1\"}", "node: required field is missing"},
+    {ADD, "{\"node\": 0, \"address\": \"h:1\"}", "node: expected an integer"},
+    {ADD, "{\"node\": -1, \"address\": \"h:1\"}", "node: expected an integer"},
+    {ADD, "{\"node\": 4294967296, \"address\": \"h:1\"}", "node: expected an integer"},
+    {ADD, "{\"node\": 18446744073709551617, \"address\": \"h:1\"}", "not valid JSON"},
+    {ADD, "{\"node\": 4.0, \"address\": \"h:1\"}", "node: expected an integer"},
+    {ADD, "{\"node\": \"4\", \"address\": \"h:1\"}", "node: expected an integer"},
+    {ADD, "{\"node\": null, \"address\": \"h:1\"}", "node: expected an integer"},
+    {ADD, "{\"node\": 4, \"address\": 7}", "address: expected the node's peer address"},
+    {ADD, "{\"node\": 4, \"address\": \"\"}", "address: expected the node's peer address"},
+    {ADD, "{\"node\": 4, \"address\": \"h\"}", "address: expected the node's peer address"},
+    {ADD, "{\"node\": 4, \"address\": \"h:\"}", "address: expected the node's peer address"},
+    {ADD, "{\"node\": 4, \"address\": \"h:0\"}", "address: expected the node's peer address"},
+    {ADD, "{\"node\": 4, \"address\": \"h:65536\"}", "address: expected the node's peer address"},
+    {ADD, "{\"node\": 4, \"address\": \"::1:7312\"}", "address: expected the node's peer address"},
+    {ADD, "{\"node\": 4, \"address\": \"h h:1\"}", "address: expected the node's peer address"},
+    {ADD, "{\"node\": 4, \"address\": \"h\\n:1\"}", "address: expected the node's peer address"},
+    {ADD, "{\"node\": 4, \"address\": \"h\\u0000:1\"}", "not valid JSON"},
+    {ADD, "{\"node\": 4, \"address\": \"" MAX_ADDRESS_260 ":1\"}",
+     "address: expected the node's peer address"},
+    {ADD, "{\"node\": 4, \"address\": \"h:1\", \"Role\": 1}", "Role: unknown field"},
+    {ADD, "{\"node\": 4, \"node\": 5, \"address\": \"h:1\"}", "not valid JSON"},
+    {ADD, "{\"node\": 4, \"address\": \"h:1\"} x", "not valid JSON"},
+    {ADD, "{\"node\": 4, \"address\": \"h:1\"", "not valid JSON"},
+    {ADD, "{\"node\": 4, \"address\": \"h:1\xff\"}", "not valid JSON"},
+    {ADD, "[4, \"h:1\"]", "must be a JSON object"},
+    {ADD, "node=4&address=h:1", "not valid JSON"},
+    {"POST /v1/members/3/promote", "{\"node\": 3}", "node: unknown field"},
+    {"POST /v1/members/3/demote", "[]", "must be a JSON object"},
+    {"DELETE /v1/members/3", "{\"address\": \"h:1\"}", "address: unknown field"},
+    {"POST /v1/members/2/replace", "{\"address\": \"h:1\"}", "node: required field is missing"},
+    {"POST /v1/members/2/replace", "{\"node\": 2, \"address\": \"h:1\"}", "a different id"},
+    {"POST /v1/leader/transfer", "{\"node\": 0}", "node: expected an integer"},
+    {"POST /v1/cluster/raise", "{\"level\": 2}", "level: unknown field"},
+    {"POST /v1/leader/transfer", "{\"node\": 2, \"address\": \"h:1\"}", "address: unknown field"},
 };
 
 static void assert_error(const struct client *client, const char *error, const char *message)
@@ -176,7 +177,7 @@ START_TEST(follower_names_the_leader)
     rig.result = LQ_CHANGE_NOT_LEADER;
     rig.view.replica.leader = 2;
     ck_assert_int_eq(post(&rig, &client, "/v1/members/3/promote", ""), 409);
-    assert_error(&client, "not_leader", "ask node 2");
+    assert_error(&client, "not_leader", "use node 2");
     json = json_of(&client);
     assert_json(json_object_get(json, "leader"), "2");
     json_decref(json);
@@ -195,15 +196,16 @@ END_TEST
 static const struct {
     const char *line, *body, *message;
 } invalid_rows[] = {
-    {ADD, "{\"node\": 2, \"address\": \"h:1\"}", "node 2 is a member already"},
+    {ADD, "{\"node\": 2, \"address\": \"h:1\"}", "node 2 is already a member"},
     {ADD, "{\"node\": 4, \"address\": \"127.0.0.1:7322\"}", "the address of node 2"},
     {ADD, "{\"node\": 4, \"address\": \"h:1\"}", "never used"},
-    {"POST /v1/members/4/promote", "", "node 4 is no member"},
-    {"POST /v1/members/4/demote", "", "node 4 is no member"},
+    {"POST /v1/members/4/promote", "", "node 4 is not a member"},
+    {"POST /v1/members/4/demote", "", "node 4 is not a member"},
     {"POST /v1/members/2/remove", "", "transfer leadership"},
-    {"POST /v1/members/9/replace", "{\"node\": 4, \"address\": \"h:1\"}", "node 9 is no member"},
-    {"POST /v1/members/2/replace", "{\"node\": 3, \"address\": \"h:1\"}", "node 3 is a member"},
-    {"POST /v1/leader/transfer", "{\"node\": 3}", "node 3 is no voter"},
+    {"POST /v1/members/9/replace", "{\"node\": 4, \"address\": \"h:1\"}", "node 9 is not a member"},
+    {"POST /v1/members/2/replace", "{\"node\": 3, \"address\": \"h:1\"}",
+     "node 3 is already a member"},
+    {"POST /v1/leader/transfer", "{\"node\": 3}", "node 3 is not a voter"},
     {"POST /v1/leader/transfer", "{}", "no other voter"},
     {"POST /v1/cluster/raise", "{}",
      "not all members are ready for level 3: node 2 (it runs an earlier release), node 3 (it is "
@@ -243,7 +245,7 @@ START_TEST(last_voter_and_member_limit_are_reported)
         ck_assert(lq_members_add(&rig.members, node, address, LQ_ROLE_STANDBY));
     }
     ck_assert_int_eq(post(&rig, &client, "/v1/members", "{\"node\":4,\"address\":\"x:1\"}"), 400);
-    assert_error(&client, "invalid", "there are 15 members already");
+    assert_error(&client, "invalid", "already has the maximum of 15 members");
     rig_close(&rig);
 }
 END_TEST

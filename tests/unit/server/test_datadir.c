@@ -78,9 +78,9 @@ START_TEST(a_damaged_identity_is_refused)
 {
     ck_assert_int_eq(mkdir(home, 0700), 0);
     write_file("identity", bad_identities[_i], strlen(bad_identities[_i]));
-    refuses("identity: is damaged");
+    refuses("identity: the file is damaged");
     write_file("identity", "loquet-data 1\ncluster 00000000000000c1\nnode 3\n\0", 47);
-    refuses("identity: is damaged");
+    refuses("identity: the file is damaged");
     ck_assert(!exists("lock"));
 }
 END_TEST
@@ -123,7 +123,7 @@ START_TEST(files_of_a_node_without_identity_are_refused)
 {
     ck_assert_int_eq(mkdir(home, 0700), 0);
     write_file(_i == 0 ? segment_of(1) : snapshot_of(5, 1), "x", 1);
-    refuses("identity is missing");
+    refuses("identity file is missing");
 }
 END_TEST
 
@@ -138,8 +138,8 @@ START_TEST(invalid_path_is_refused)
     says(dir.text, "1 to 255 bytes");
     (void)snprintf(path, sizeof path, "%s/no/such", root);
     ck_assert(!lq_datadir_open(&dir, path));
-    says(dir.text, "no/such: can't make the data directory");
-    says(dir.text, "directory above it");
+    says(dir.text, "no/such: cannot create the data directory");
+    says(dir.text, "parent directory exists");
     (void)snprintf(path, sizeof path, "%s/file", root);
     ck_assert_int_eq(close(open(path, O_CREAT | O_WRONLY, 0600)), 0);
     ck_assert(!lq_datadir_open(&dir, path));
@@ -150,7 +150,7 @@ END_TEST
 START_TEST(read_only_open_changes_nothing)
 {
     ck_assert(!lq_datadir_open_read_only(&dir, home));
-    says(dir.text, "can't open");
+    says(dir.text, "cannot open");
     ck_assert_int_ne(access(home, F_OK), 0);
     ck_assert_int_eq(mkdir(home, 0700), 0);
     ck_assert(lq_datadir_open_read_only(&dir, home));
@@ -191,12 +191,12 @@ START_TEST(a_directory_belongs_to_one_process)
     char expected[64];
     int fd;
     pid_t pid = hold(&fd);
-    (void)snprintf(expected, sizeof expected, "is used by process %ld;", (long)pid);
+    (void)snprintf(expected, sizeof expected, "in use by process %ld;", (long)pid);
     refuses(expected);
     ck_assert(lq_datadir_open_read_only(&dir, home));
     lq_datadir_close(&dir);
     write_file("lock", "nonsense", 8);
-    refuses("is used by another process;");
+    refuses("in use by another process;");
     (void)close(fd);
     ck_assert_int_eq(waitpid(pid, NULL, 0), pid);
     open_datadir();
@@ -208,7 +208,7 @@ START_TEST(a_process_that_was_killed_holds_nothing)
 {
     int fd;
     pid_t pid = hold(&fd);
-    refuses("is used by");
+    refuses("in use by");
     ck_assert_int_eq(kill(pid, SIGKILL), 0);
     ck_assert_int_eq(waitpid(pid, NULL, 0), pid);
     open_datadir();
@@ -231,7 +231,7 @@ START_TEST(failed_sync_leaves_no_identity)
     open_datadir();
     lq_file_calls.fsync = failing_sync;
     ck_assert(!lq_datadir_identify(&dir, CLUSTER, NODE));
-    says(dir.text, "identity: can't write: Input/output error");
+    says(dir.text, "identity: cannot write: Input/output error");
     ck_assert(!dir.has_identity);
     ck_assert(!exists("identity"));
     lq_datadir_close(&dir);
@@ -245,7 +245,7 @@ START_TEST(a_directory_is_durable_before_it_has_an_identity)
     open_datadir();
     lq_datadir_close(&dir);
     lq_file_calls.fsync = failing_sync;
-    refuses("..: can't sync: Input/output error");
+    refuses("..: cannot sync: Input/output error");
     lq_file_calls.fsync = fsync;
     open_datadir();
     ck_assert(lq_datadir_identify(&dir, CLUSTER, NODE));

@@ -181,7 +181,7 @@ START_TEST(invalid_file_names_are_reported)
     };
     write_segments(&rig.files);
     write_file(names[_i], "x", 1);
-    cannot_be_read("no node gives a file this name");
+    cannot_be_read("invalid segment or snapshot file name");
     says(dir.text, "/s");
 }
 END_TEST
@@ -212,7 +212,7 @@ START_TEST(temp_files_and_old_snapshots_are_removed)
     flip(snapshot_of(6, LAST_TERM), 100);
     ck_assert_uint_eq(facts_of(LQ_RECOVERY_GOOD).snapshot_index, 5);
     says(dir.text, snapshot_of(6, LAST_TERM));
-    says(dir.text, "passed over");
+    says(dir.text, "was skipped");
     ck_assert_str_eq(dir.passed_over, snapshot_of(6, LAST_TERM));
     ck_assert(exists(snapshot_of(6, LAST_TERM)) && exists(snapshot_of(5, 1)));
     ck_assert(exists(snapshot_of(4, 1)) && !exists(snapshot_of(3, 1)));
@@ -244,7 +244,7 @@ START_TEST(misnamed_snapshot_is_reported)
     write_segments(&rig.files);
     write_file(snapshot_of(5, 1), file.bytes, file.len);
     lq_buffer_done(&file);
-    cannot_be_read("holds the snapshot of index 4, term 1");
+    cannot_be_read("contains the snapshot of index 4, term 1");
 }
 END_TEST
 
@@ -287,9 +287,9 @@ static int remove_or_fail(int fd, const char *name, int flags)
 
 START_TEST(every_failure_is_reported)
 {
-    static const char *const expected[] = {"can't sync: Input/output error",
-                                           "can't read: Input/output error",
-                                           "can't remove: Input/output error"};
+    static const char *const expected[] = {"cannot sync: Input/output error",
+                                           "cannot read: Input/output error",
+                                           "cannot remove: Input/output error"};
     write_segments(&rig.files);
     write_snapshot(3);
     write_file("spare-ready.tmp", "x", 1);

@@ -167,10 +167,10 @@ START_TEST(failed_segment_switch_is_fatal)
         bool *which;
         int n;
         const char *expected;
-    } steps[] = {{&fail_durable, 1, "spare-ready.tmp: can't write the header"},
-                 {&fail_renames, 1, "segment-00000000000000000002: can't rename"},
-                 {&fail_dir_syncs, 1, "segment-00000000000000000002: can't sync the directory"},
-                 {&fail_durable, 2, "segment-00000000000000000001: can't seal"}};
+    } steps[] = {{&fail_durable, 1, "spare-ready.tmp: cannot write the next segment's header"},
+                 {&fail_renames, 1, "segment-00000000000000000002: cannot rename"},
+                 {&fail_dir_syncs, 1, "segment-00000000000000000002: cannot sync the directory"},
+                 {&fail_durable, 2, "segment-00000000000000000001: cannot seal"}};
     write_one_and_wait();
     break_disk(steps[_i].which, steps[_i].n, EIO);
     submit_segment();
@@ -183,7 +183,7 @@ START_TEST(failed_removal_is_fatal)
     write_one_and_wait();
     break_disk(_i == 0 ? &fail_removals : &fail_dir_syncs, 1, EIO);
     submit((struct lq_effect){.kind = LQ_EFFECT_DELETE, .number = 1});
-    expect_failure("segment-00000000000000000001: can't");
+    expect_failure("segment-00000000000000000001: cannot");
 }
 END_TEST
 
@@ -314,7 +314,7 @@ START_TEST(a_directory_sync_is_never_retried)
     write_one_and_wait();
     break_disk(&fail_dir_syncs, 1, ENOSPC);
     submit_segment();
-    expect_failure("can't sync the directory");
+    expect_failure("cannot sync the directory");
 }
 END_TEST
 
@@ -337,7 +337,7 @@ START_TEST(other_allocate_errors_are_fatal)
     static bool *const which[] = {&fail_reserving, &fail_writes, &fail_syncs, &fail_renames};
     break_disk(which[_i], 1, EIO);
     allocate();
-    expect_failure("spare-making.tmp: can't make a file for the journal");
+    expect_failure("spare-making.tmp: cannot preallocate a journal segment");
 }
 END_TEST
 
@@ -353,7 +353,7 @@ START_TEST(preallocation_tolerates_enospc)
         if (answer.kind == LQ_DISK_SEGMENT_READY) {
             await();
         }
-        assert_failed("can't make a file");
+        assert_failed("cannot preallocate");
         return;
     }
     ck_assert_int_eq(answer.kind, LQ_DISK_SEGMENT_READY);
@@ -503,7 +503,7 @@ START_TEST(results_before_a_failure_are_delivered)
     }
     submit(snapshot_effect(LQ_EFFECT_SNAPSHOT_DELETE, 9, false));
     expect_result(LQ_DISK_WRITTEN);
-    expect_failure("can't remove");
+    expect_failure("cannot remove");
 }
 END_TEST
 

@@ -384,7 +384,7 @@ START_TEST(silent_link_is_reconnected)
     start(2);
     RUN_UNTIL(&rig, a->events[2].downs == 1);
     ck_assert_uint_ge(lq_clock_ms() - begin_ms, 300);
-    ck_assert_uint_eq(log_lines(&rig, "nothing came over it for 300 ms"), 1);
+    ck_assert_uint_eq(log_lines(&rig, "no data received for 300 ms"), 1);
     RUN_UNTIL(&rig, a->events[2].ups == 2 && are_linked(a, b));
     ck_assert_uint_eq(a->events[2].refused_downs, 0);
 }

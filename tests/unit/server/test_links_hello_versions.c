@@ -203,8 +203,8 @@ START_TEST(an_old_node_is_not_dialled_in_its_form)
     fd = take_hello(&hello);
     close(fd);
     RUN_UNTIL(&rig, log_lines(&rig, "refused a node") == 1);
-    ck_assert_uint_eq(log_lines(&rig, "install the release of this node on node 2"), 1);
-    ck_assert_ptr_nonnull(strstr(lq_links_status(a->links, 2).text, "can't read the log"));
+    ck_assert_uint_eq(log_lines(&rig, "install this node's release on node 2"), 1);
+    ck_assert_ptr_nonnull(strstr(lq_links_status(a->links, 2).text, "release is too old"));
     run_for(&rig, 1500);
     ck_assert_int_lt(accept(port_fd, NULL, NULL), 0); /* no quick retry floods its log */
     ck_assert_uint_eq(a->events[2].refused_downs, 0);
@@ -221,7 +221,7 @@ START_TEST(an_old_node_that_dials_is_closed)
     RUN_UNTIL(&rig, log_lines(&rig, "refused a node") == 1);
     ck_assert_uint_eq(raw_waiting(fd), 0);
     ck_assert(raw_is_closed(fd));
-    ck_assert_ptr_nonnull(strstr(lq_links_status(a->links, 2).text, "can't read the log"));
+    ck_assert_ptr_nonnull(strstr(lq_links_status(a->links, 2).text, "release is too old"));
     close(fd);
 }
 END_TEST

@@ -162,7 +162,7 @@ START_TEST(silence_is_closed_in_time)
     ck_assert_uint_ge(lq_clock_ms() - begin_ms, LQ_GREETING_MS);
     ck_assert_uint_le(lq_clock_ms() - begin_ms, LQ_GREETING_MS + 2000);
     RUN_UNTIL(&rig, log_lines(&rig, "cannot reach a node\" node=2") == 2);
-    ck_assert_str_eq(lq_links_status(a->links, 2).text, "it did not say hello in time");
+    ck_assert_str_eq(lq_links_status(a->links, 2).text, "timed out waiting for the peer's HELLO");
     ck_assert_uint_eq(a->events[2].refused_downs, 0); /* a hung peer is not reported as dead */
     close(mute);
     close(silent);
@@ -281,12 +281,12 @@ static const struct {
     enum lq_link_verdict verdict;
     const char *words;
 } refusals[] = {
-    {LQ_LINK_WRONG_CLUSTER, "node there is of another cluster"},
-    {LQ_LINK_WRONG_NODE, "another id"},
+    {LQ_LINK_WRONG_CLUSTER, "remote node belongs to another cluster"},
+    {LQ_LINK_WRONG_NODE, "an unexpected id"},
     {LQ_LINK_NOT_MEMBER, "this node was removed"},
     {LQ_LINK_LOST_DISK, "this node's disk was lost"},
     {LQ_LINK_OLD_DISK, "a copy"},
-    {LQ_LINK_OLD_LIFE, "has met a later life"},
+    {LQ_LINK_OLD_LIFE, "remote node has already seen a later boot"},
 };
 
 /* The dialer receives the reason on every attempt, but logs it only once. */
@@ -383,7 +383,7 @@ START_TEST(send_queue_is_bounded)
     ck_assert_uint_ge(number, 64);
     ck_assert_uint_eq(a->events[3].downs, 0); /* not reported from inside lq_links_send */
     RUN_UNTIL(&rig, a->events[3].downs == 1);
-    ck_assert_uint_eq(log_lines(&rig, "too much waits"), 1);
+    ck_assert_uint_eq(log_lines(&rig, "send queue overflowed"), 1);
     check_unharmed();
     close(fd);
 }

@@ -27,7 +27,7 @@ static void refuse(enum lq_link_verdict verdict, bool is_new, bool is_other_new)
 START_TEST(different_clusters)
 {
     refuse(LQ_LINK_WRONG_CLUSTER, true, true);
-    says("another cluster", "cluster-name and initial-cluster alike");
+    says("another cluster", "cluster-name and initial-cluster identical");
     refuse(LQ_LINK_WRONG_CLUSTER, true, false);
     says("another cluster", "node 1 is new, and node 2 has the data of another cluster");
     says("", "it needs cluster-id 00000000000000a2");
@@ -36,7 +36,7 @@ START_TEST(different_clusters)
     says("another cluster", "node 2 is new, and node 1 has the data of another cluster");
     says("", "it needs cluster-id 00000000000000a1");
     refuse(LQ_LINK_WRONG_CLUSTER, false, false);
-    says("another cluster", "both have data");
+    says("another cluster", "both nodes have data");
 }
 END_TEST
 
@@ -44,20 +44,20 @@ START_TEST(wrong_addresses)
 {
     struct lq_hello mine = {.from = 1, .to = 2}, theirs = {.from = 1, .to = 3};
     lq_link_refusal_of_other(LQ_LINK_WRONG_NODE, &mine, &theirs, &words);
-    says("the id of this node", "leads back to this node");
+    says("the same id as this node", "points back to this node");
     theirs.from = 2;
     lq_link_refusal_of_other(LQ_LINK_WRONG_NODE, &mine, &theirs, &words);
-    says("looks for node 3, and this is node 1", "this node's address for node 3");
+    says("expects node 3, but this is node 1", "this node's address for node 3");
     theirs.to = 1;
     lq_link_refusal_of_other(LQ_LINK_WRONG_NODE, &mine, &theirs, &words);
-    says("no member", "loquet member add 2");
+    says("not a member", "loquet member add 2");
 }
 END_TEST
 
 START_TEST(disks)
 {
     refuse(LQ_LINK_LOST_DISK, false, true);
-    says("came back blank", "loquet member replace 2 NEW");
+    says("came back with an empty data directory", "loquet member replace 2 NEW");
     says("", "node 1 still has the old data");
     refuse(LQ_LINK_OLD_DISK, false, false);
     says("old copy", "loquet member replace 2 NEW");

@@ -172,7 +172,7 @@ END_TEST
 START_TEST(damage_exits_2)
 {
     static const char *const expected[] = {"verdict: corrupt\n", "state a checksum is wrong",
-                                           "it is another snapshot than its name says"};
+                                           "the contents do not match the file name"};
     if (_i == 0) {
         flip(segment_of(1), 2 * LQ_SECTOR + 9);
     } else if (_i == 1) {
@@ -199,7 +199,7 @@ START_TEST(a_torn_end_may_be_a_running_node)
     patch(segment_of(1), last.offset + LQ_SECTOR, zeros, sizeof zeros);
     ck_assert_int_eq(inspect(false), 0);
     says(output, "verdict: torn\n");
-    says(output, "if a node runs on this directory");
+    says(output, "if a node is running on this directory");
 }
 END_TEST
 
@@ -241,7 +241,7 @@ START_TEST(a_survivor_is_recovered)
     says(output, "up to log index 6 of term 2");
     says(output, "nothing for 3636 s after its start");
     says(output, "WARNING: this state does not record max_lease");
-    says(output, "here term 2, index 6");
+    says(output, "This node has term 2, index 6");
     says(output, "Do not repeat this on the other machines");
     check_new_datadir(NODE);
     after = read_file(segment_of(1));
@@ -290,7 +290,7 @@ static void refuses(int status, const char *expected)
 START_TEST(bad_options_are_refused)
 {
     struct lq_offline_options options = options_of(home);
-    static const char *const expected[] = {"id that is not 0", "HOST:PORT", "HOST:PORT",
+    static const char *const expected[] = {"id must not be 0", "HOST:PORT", "HOST:PORT",
                                            "multiple of 512", "not of node 2"};
     options.node = _i == 0 ? 0 : _i == 4 ? 2 : NODE;
     options.address = _i == 1 ? "nowhere" : _i == 2 ? NULL : options.address;
@@ -313,7 +313,7 @@ START_TEST(a_target_that_is_in_use_is_refused)
         (void)snprintf(path, sizeof path, "%s/x", new_path);
     }
     ck_assert_int_eq(close(open(path, O_CREAT | O_WRONLY, 0600)), 0);
-    refuses(run_operation(lq_offline_recover, options_of(home)), "is there already");
+    refuses(run_operation(lq_offline_recover, options_of(home)), "already exists");
     ck_assert_int_eq(access(path, F_OK), 0);
 }
 END_TEST
@@ -332,7 +332,7 @@ START_TEST(a_running_node_is_not_recovered)
 {
     int fd = open(path_of("lock"), O_RDWR);
     ck_assert_int_eq(flock(fd, LOCK_EX), 0);
-    refuses(run_operation(lq_offline_recover, options_of(home)), "is used by");
+    refuses(run_operation(lq_offline_recover, options_of(home)), "in use by");
     (void)close(fd);
     ck_assert_int_eq(unlink(path_of("lock")), 0); /* a copied directory may have no lock file */
     ck_assert_int_eq(run_operation(lq_offline_recover, options_of(home)), 0);

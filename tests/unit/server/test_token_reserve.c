@@ -213,7 +213,7 @@ static void refuses(const char *about)
 START_TEST(one_server_at_a_time)
 {
     (void)start();
-    refuses("is used by process");
+    refuses("in use by process");
     stop();
     ck_assert(lq_tokenfile_open(&dir, home, &before));
     lq_datadir_close(&dir);
@@ -225,13 +225,13 @@ START_TEST(a_damaged_file)
     (void)start();
     stop();
     flip("tokens", 20);
-    refuses("tokens: is damaged");
+    refuses("tokens: the file is damaged");
     ck_assert_ptr_null(lq_token_reserve_new(&loop, home, STEP));
     ck_assert_int_eq(truncate(path_of("tokens"), 0), 0);
-    refuses("tokens: is damaged");
+    refuses("tokens: the file is damaged");
     ck_assert_int_eq(unlink(path_of("tokens")), 0);
     ck_assert_int_eq(mkdir(path_of("tokens"), 0700), 0);
-    refuses("tokens: can't read");
+    refuses("tokens: cannot read");
 }
 END_TEST
 
@@ -264,7 +264,7 @@ START_TEST(cluster_node_rejects_a_standalone_directory)
     (void)start();
     stop();
     ck_assert(!lq_datadir_open(&dir, home));
-    ck_assert_ptr_nonnull(strstr(dir.text, "a single server"));
+    ck_assert_ptr_nonnull(strstr(dir.text, "a standalone server"));
     ck_assert(!lq_datadir_open_read_only(&dir, home));
 }
 END_TEST
