@@ -154,8 +154,8 @@ void lq_admin_conn_notify(void *admin, struct MHD_Connection *connection, void *
 
 /* ---- lq_admin_http.c */
 
-/* Adds the common headers to `response`, queues it and releases it. Returns MHD_NO, which closes the
- * connection, if that fails or `response` is NULL. */
+/* Adds the common headers to `response`, queues it and releases it. Returns MHD_NO, which closes
+ * the connection, if that fails or `response` is NULL. */
 enum MHD_Result lq_admin_http_respond(struct MHD_Connection *connection, unsigned status,
                                       struct MHD_Response *response, const char *type);
 

@@ -1,4 +1,5 @@
-/* The cluster instance: its id, its creation (lq_cluster_creation.h) and its quarantine (lq_quarantine.h). */
+/* The cluster instance: its id, its creation (lq_cluster_creation.h) and its quarantine
+ * (lq_quarantine.h). */
 #include "lq_admin_impl.h"
 #include "lq_limits.h"
 
