@@ -33,7 +33,7 @@
  *
  * `time_ms` is the sender's cluster time. `ping_ms` is the sender's local clock, which the receiver
  * echoes. `echo_ms` is the latest `ping_ms` that the sender got from the receiver, or 0. Together
- * they bound the age of a message (docs/decisions/0011-table-time.md).
+ * they bound the age of a message (docs/decisions/0011-cluster-time.md).
  *
  * In the handshake, the dialer sends HELLO and waits. The acceptor does one of the following:
  * - It responds with its own HELLO, which establishes the link. Messages then flow in both

@@ -9,7 +9,8 @@
  * Boot numbers grow by random steps, and the HELLO summarizes the earlier boots. A boot is "active"
  * once it may have requested to open its origin, which is the only way for its number to enter a
  * log. Restarts and votes do not make a boot active, so a rolled-back disk reports the same last
- * active boot no matter how often it restarts. See docs/decisions/0025-lives-and-hellos.md. */
+ * active boot no matter how often it restarts.
+ * See docs/decisions/0025-disk-rollback-detection.md. */
 #ifndef LQ_BOOT_H
 #define LQ_BOOT_H
 

@@ -1,4 +1,4 @@
-"""The clock of leases and deadlines (docs/decisions/0021-the-clock-of-leases.md)."""
+"""The clock of leases and deadlines (docs/decisions/0021-lease-clock.md)."""
 
 import sys
 import time
