@@ -1,78 +1,77 @@
-/* Lives of a disk: a node whose disk remembers all that it did is never refused, and one whose disk
- * was put back to a copy is, however often the copy is started. */
+/* Tests boot histories. A node with an intact disk is never refused. A node whose disk was rolled
+ * back to a copy is refused, no matter how often it restarts. */
 #include "lq_boot_history.h"
 #include "lq_test.h"
 
 #define ROUNDS 1000
 #define ALL    ROUNDS
 
-/* Enough small steps to pass any large one. */
+/* Enough restarts for the small boot number steps to add up to more than any large step. */
 #define MANY_STARTS 700
 
 static uint64_t seed;
 
-/* What happens, one letter each:
- *
- *   s  the node starts                    c  its disk is copied
- *   S  it starts many times               b  the copy is put back
- *   p  release 0.2.0 starts on it         v  it votes in a new term
- *   r  release 0.1.0 starts on it         o  it asks to open its origin, and nobody logs that
- *   ?  it greets a node of this release   m  it asks, and the others log its life
- *   !  it greets a node of 0.2.0          l  the others link with it, and remember that */
+/* Each scenario is a script with one letter per event:
+ *   s  the node starts                c  its disk is copied
+ *   S  it starts many times           b  its disk is rolled back to the copy
+ *   p  release 0.2.0 starts           v  it votes in a new term
+ *   r  release 0.1.0 starts           o  it requests to open its origin, but no log records that
+ *   ?  HELLO to a current peer        m  it opens its origin, and the peers log its boot
+ *   !  HELLO to a 0.2.0 peer          l  the peers link with it and remember its boot */
 static const struct {
     const char *script;
-    unsigned refused; /* hellos, in a thousand rounds, at least; 0: not one */
+    unsigned refused; /* minimum number of HELLOs refused in 1000 rounds; 0: none at all */
 } scenarios[] = {
-    /* Honest nodes. */
+    /* Intact disks. */
     {"s?!", 0},
     {"sm?!", 0},
     {"smv?!s?!", 0},
     {"smvsmvs?!", 0},
-    {"smss?!", 0},     /* it was killed before anybody heard of it */
+    {"smss?!", 0},     /* one boot was killed before any peer saw it */
     {"sms?ssss?!", 0}, /* quick restarts */
     {"smS?!", 0},
     {"smslS?!", 0},
     {"smSlSvSoS?!m?!", 0},
     {"smsmsmsmssssssssssssssssss?!", 0},
-    {"smvcb?!", 0}, /* a copy that is as good as the disk */
+    {"smvcb?!", 0}, /* the copy is identical to the disk */
     {"smvcbs?!", 0},
-    {"smvrmvrmvs?!", 0}, /* taken back to an earlier release, and up again */
+    {"smvrmvrmvs?!", 0}, /* downgraded and upgraded again */
     {"smvrmrmrms?!", 0},
     {"rmvrmvs?vsmv?!", 0},
     {"rrrrms?!", 0},
     {"smsmrsrsrs?!", 0},
-    {"pmS?!", 0}, /* those releases may be logged although they wrote nothing but their number */
+    {"pmS?!", 0}, /* a boot of an earlier release may be logged without being marked active */
     {"pvppmppS?!", 0},
     {"smp?!Slp?!mppp?!r?!s?!", 0},
-    /* Copies. */
+    /* Rolled-back disks. */
     {"smcsmbs?", ALL},
     {"smcsmsmbs?", ALL},
-    {"smcsmbss?", ALL}, /* the copy was started before, and reached nobody */
+    {"smcsmbss?", ALL}, /* the copy was started before, but reached no peer */
     {"smcsmbS?", ALL},
-    {"smcsmbsvsvSvS?", ALL}, /* or nodes that asked for its vote */
-    {"smcsmbsososos?", 990}, /* or a leader that does not know the later life */
-    {"smscsmbs?", ALL},      /* copied after a life that reached nobody */
+    {"smcsmbsvsvSvS?", ALL}, /* the copy only reached candidates that requested its vote */
+    {"smcsmbsososos?", 990}, /* the copy reached a leader that lacks the later boot */
+    {"smscsmbs?", ALL},      /* copied after a boot that reached no peer */
     {"smscsmbS?", ALL},
     {"pmvcpmvbS?", ALL},
     {"pmvcpmvbpvpvpvs?", 990},
     {"smcrmrmbS?", ALL},
     {"rmcrmrmbS?", ALL},
     {"rmcsmbs?", ALL},
-    {"smcslbs?", 990}, /* only the memory of the others has the later life */
-    /* Earlier releases detect less. */
+    {"smcslbs?", 990}, /* the later boot is only in the peers' memory */
+    /* Earlier releases detect fewer rollbacks. */
     {"smcsmbs!", 990},
     {"smcsmbssssssssssssssssssss!", 920},
     {"smscsmbs!", 900},
     {"smcsmbp?", 990},
-    {"smcsmbr?", 990}, /* release 0.1.0 says no more than its number, which is low */
+    {"smcsmbr?", 990}, /* release 0.1.0 sends only its boot number, which is too low */
 };
 
 struct disk {
-    struct lq_boot_history boots; /* as this release reads the journal */
-    struct lq_boot released;      /* as 0.2.0 does: any record but BOOT makes a life active */
+    struct lq_boot_history boots; /* the journal as this release reads it */
+    struct lq_boot released;      /* as 0.2.0 reads it: any record but BOOT marks a boot active */
     struct lq_journal_scan scan;  /* counts the batches */
     uint64_t term;
-    uint8_t level; /* of the program that runs */
+    uint8_t level; /* feature level of the running release */
 };
 
 struct peers {
@@ -154,7 +153,7 @@ static void act(struct disk *disk, struct peers *peers, char event, struct lq_ra
     }
 }
 
-/* Returns how many of its hellos were refused. */
+/* Runs a scenario and returns the number of refused HELLOs. */
 static unsigned run_scenario(const char *script, struct lq_rand *rand)
 {
     struct disk disk = {0}, copy = {0};
@@ -186,7 +185,7 @@ START_TEST(only_rolled_back_disks_are_refused)
 }
 END_TEST
 
-/* Numbers have to last: they must fit into 32 bits, and grow for ever. */
+/* Boot numbers must keep growing, and must still fit into 32 bits. */
 START_TEST(numbers_do_not_run_out)
 {
     struct lq_rand rand = lq_rand_of(seed, 100);
@@ -204,7 +203,8 @@ START_TEST(numbers_do_not_run_out)
 }
 END_TEST
 
-/* A restored journal has other records before its first BOOT: any earlier number may have been a life. */
+/* A restored journal has other records before its first BOOT record, so any lower number may have
+ * been a boot. */
 START_TEST(unknown_boots_of_a_restored_journal_are_accepted)
 {
     struct disk disk = {0};
@@ -218,7 +218,8 @@ START_TEST(unknown_boots_of_a_restored_journal_are_accepted)
 }
 END_TEST
 
-/* The oldest segment's header replaces the deleted records, also for a TERM that repeats. */
+/* The header of the oldest segment stands in for the deleted records. That includes detecting a
+ * repeated TERM record. */
 START_TEST(boots_in_deleted_segments_are_accepted)
 {
     struct disk disk = {.scan.header.tail = {.term = 5, .boot = 70}};

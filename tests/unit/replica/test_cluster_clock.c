@@ -1,6 +1,6 @@
-/* Table time: three nodes with clocks that differ in rate, logs that follow Raft's rules, messages
- * that are late, leaders that die, come back, or do not know that they are deposed. Real time is in
- * microseconds, so that roundings show. */
+/* Tests cluster time with a model of three nodes whose clocks drift. Logs follow Raft's rules,
+ * messages are delayed, and leaders die, restart or do not notice that they were deposed. Real time
+ * is in microseconds, to expose rounding errors. */
 #include "lq_cluster_clock.h"
 #include "lq_test.h"
 #include "support/hot_assert.h"
@@ -14,7 +14,7 @@
 
 struct entry {
     uint64_t term, stamp_ms, at_us;
-    int64_t least_lead; /* smallest lead_of up to this one */
+    int64_t least_lead; /* minimum of lead_of over all entries up to this one */
 };
 
 struct log {
@@ -25,18 +25,18 @@ struct log {
 struct node {
     struct lq_cluster_clock clock;
     struct log log;
-    uint64_t term; /* the highest seen */
+    uint64_t term; /* the highest term seen */
     uint64_t rate_ppm, offset_us;
     bool is_leading;
-    uint64_t heard_term, ping_us;  /* of the leader whose proofs the clock has: the last ping */
-    uint64_t good_ms, good_own_ms; /* the last table time of the log's last term, and when */
+    uint64_t heard_term, ping_us;  /* the sampled leader's term, and the last ping it echoed */
+    uint64_t good_ms, good_own_ms; /* last cluster time from the log's last term, and when */
 };
 
 struct message {
     bool is_used;
     size_t to;
     uint64_t arrival_us, term, cluster_ms, ping_us;
-    struct log log; /* as far as it is sent */
+    struct log log; /* the prefix of the sender's log that is sent */
 };
 
 struct world {
@@ -62,7 +62,7 @@ static uint64_t own(const struct world *world, const struct node *node)
     return own_at(node, world->now_us);
 }
 
-/* How far a stamp is ahead of a clock that is 1 % fast, in units of 10 ns. */
+/* Returns how far a timestamp is ahead of a clock that runs 1% fast, in units of 10 ns. */
 static int64_t lead_of(uint64_t stamp_ms, uint64_t at_us)
 {
     return (int64_t)(stamp_ms * 100000) - (int64_t)(at_us * 101);
@@ -73,10 +73,10 @@ static struct entry *last_of(struct log *log)
     return &log->entries[log->n - 1];
 }
 
-/* ---- What must hold. */
+/* ---- Invariants. */
 
-/* Along the log stamps do not decrease, and from no entry to any later one does table time advance
- * faster than real time, but for 1 % and 2 ms. */
+/* Appends an entry. Checks that timestamps never decrease along the log, and that cluster time
+ * never advances faster than real time between any two entries, within 1% and 2 ms. */
 static void stamp(struct world *world, struct node *node)
 {
     struct entry *last = last_of(&node->log);
@@ -95,8 +95,9 @@ static void stamp(struct world *world, struct node *node)
     world->n_stamps++;
 }
 
-/* The base is at most the delay of the last message and 3 % of the silence behind what a leader
- * said, as long as its entry is the last in the log. */
+/* Checks that a new leader loses little time. Its base trails the old leader's last reported time
+ * by at most the message delay plus 3% of the silence since. This holds as long as the log ends
+ * with an entry of the old leader. */
 static void check_loss(const struct world *world, const struct node *node)
 {
     uint64_t silence_ms = own(world, node) - node->good_own_ms;
@@ -104,9 +105,9 @@ static void check_loss(const struct world *world, const struct node *node)
     LQ_HOT_ASSERT(node->good_ms == 0 || base_ms + 2 >= node->good_ms + silence_ms * 97 / 100);
 }
 
-/* Of what the present leader stamped and this node has, no age is said to be less than it is, nor
- * much more than what messages allow. But for 3 ms: both clocks are read in whole ones, and that of a
- * new leader stands still for one. */
+/* Checks the reported ages of the current leader's entries. An age must not be below the true age,
+ * nor far above what message delays explain. The tolerance is 3 ms, because both clocks are read in
+ * whole milliseconds and a new leader's clock pauses for one. */
 static void check_ages(struct world *world, struct node *node)
 {
     uint64_t own_ms = own(world, node);
@@ -128,7 +129,7 @@ static void check_ages(struct world *world, struct node *node)
     }
 }
 
-/* ---- What happens. */
+/* ---- Events. */
 
 static uint64_t draw_delay(struct world *world)
 {
@@ -159,7 +160,7 @@ static void send(struct world *world, struct node *from, size_t to)
     }
 }
 
-/* As Raft does it: a conflict drops the rest, what is there already stays. */
+/* Appends entries as Raft does: matching entries stay, and a conflict truncates the log. */
 static void take_entries(struct log *log, const struct log *sent)
 {
     for (size_t i = 0; i < sent->n; i++) {
@@ -176,7 +177,7 @@ static void raise_term(struct world *world, struct node *node, uint64_t term)
         return;
     }
     node->term = term;
-    if (node->is_leading && below(world, 4) != 0) { /* else the clock is to find out by itself */
+    if (node->is_leading && below(world, 4) != 0) { /* otherwise the clock must notice by itself */
         lq_cluster_clock_follow(&node->clock, own(world, node));
     }
     node->is_leading = false;
@@ -206,7 +207,7 @@ static void receive(struct world *world, struct message *message)
     raise_term(world, node, message->term);
     take_entries(&node->log, &message->log);
     take_time(world, node, message);
-    node->good_ms = 0; /* then the next election checks nothing */
+    node->good_ms = 0; /* disables check_loss for the next election */
     if (last_of(&node->log)->term == message->term) {
         node->good_ms = message->cluster_ms;
         node->good_own_ms = own(world, node);
@@ -218,7 +219,7 @@ static bool is_behind(struct log *a, struct log *b)
     return last_of(a)->term != last_of(b)->term ? last_of(a)->term < last_of(b)->term : a->n < b->n;
 }
 
-/* One other node's vote is enough. The old leader may learn of it much later. */
+/* Elects a node with the vote of one other node. The old leader may find out much later. */
 static void elect(struct world *world, size_t who)
 {
     struct node *node = &world->nodes[who];
@@ -268,7 +269,7 @@ static void step(struct world *world)
     static const uint64_t spans_us[] = {50, 300, 2000, 20000};
     world->now_us += below(world, spans_us[below(world, 4)]);
     if (below(world, 2000) == 0) {
-        world->now_us += below(world, 60000000); /* nothing happens for long */
+        world->now_us += below(world, 60000000); /* a long idle period */
     }
     for (size_t i = 0; i < MESSAGES_MAX; i++) {
         if (world->messages[i].is_used && world->messages[i].arrival_us <= world->now_us) {
@@ -288,7 +289,7 @@ static void begin(struct world *world, uint64_t seed, uint64_t stream)
             below(world, 2) == 0 ? extremes[below(world, 2)] : 990000 + below(world, 20001);
         node->offset_us = below(world, 1000000000);
         node->term = 1;
-        node->log.n = 1; /* the same first entry everywhere */
+        node->log.n = 1; /* all logs start with the same entry */
         node->log.entries[0] =
             (struct entry){.term = 1, .at_us = 1000000, .least_lead = lead_of(0, 1000000)};
         lq_cluster_clock_init(&node->clock, 1, 0, own(world, node));
@@ -322,7 +323,7 @@ START_TEST(an_estimate_advances_at_98_percent)
     ck_assert_uint_eq(lq_cluster_clock_now(&clock, 2300), 7198);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 7000, 2300), 198);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 8000, 2300), 0);
-    lq_cluster_clock_observe(&clock, 2, 9999, 2300); /* a base is never raised */
+    lq_cluster_clock_observe(&clock, 2, 9999, 2300); /* a leader's base never changes */
     ck_assert_uint_eq(lq_cluster_clock_now(&clock, 2300), 7198);
     lq_cluster_clock_init(&clock, 1, 5000, 100);
     lq_cluster_clock_lead(&clock, 2, 200);
@@ -333,7 +334,8 @@ START_TEST(an_estimate_advances_at_98_percent)
 }
 END_TEST
 
-/* What a lease began by goes on, even if another leader's time was ahead. */
+/* The clock follows the leader whose time the leases were started by, even if another leader's time
+ * was further ahead. */
 START_TEST(the_time_of_the_last_entrys_leader_counts)
 {
     struct lq_cluster_clock clock;
@@ -342,7 +344,7 @@ START_TEST(the_time_of_the_last_entrys_leader_counts)
     ck_assert_uint_eq(lq_cluster_clock_now(&clock, 10), 99000);
     lq_cluster_clock_lead(&clock, 7, 1010);
     ck_assert_uint_eq(lq_cluster_clock_now(&clock, 1010), 99980);
-    lq_cluster_clock_observe(&clock, 8, 50, 1020); /* deposed, and not told */
+    lq_cluster_clock_observe(&clock, 8, 50, 1020); /* deposed without noticing */
     lq_cluster_clock_follow(&clock, 1020);
     ck_assert_uint_eq(lq_cluster_clock_now(&clock, 1020), 50);
 }
@@ -355,13 +357,13 @@ START_TEST(an_age_needs_an_echoed_ping)
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, 1000), LQ_AGE_UNKNOWN);
     lq_cluster_clock_sample_leader(&clock, 500, 0);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, 1000), LQ_AGE_UNKNOWN);
-    lq_cluster_clock_sample_leader(&clock, 500, 9000); /* from the future */
+    lq_cluster_clock_sample_leader(&clock, 500, 9000); /* an echo from the future */
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 0, 1000), LQ_AGE_UNKNOWN);
-    lq_cluster_clock_sample_leader(&clock, 500, 1000); /* and what ends that */
+    lq_cluster_clock_sample_leader(&clock, 500, 1000); /* a valid echo replaces it */
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1000), 100);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1100), 203);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 4000, 1100), 0);
-    lq_cluster_clock_sample_leader(&clock, 700, 1050); /* was long under way: proves less */
+    lq_cluster_clock_sample_leader(&clock, 700, 1050); /* delayed, so its bound is looser */
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1100), 203);
     lq_cluster_clock_sample_leader(&clock, 550, 1050);
     ck_assert_uint_eq(lq_cluster_clock_age(&clock, 400, 1100), 202);
@@ -370,7 +372,7 @@ START_TEST(an_age_needs_an_echoed_ping)
 }
 END_TEST
 
-/* Leadership goes to and fro, each time right before the own clock of the new leader advances. */
+/* Leadership alternates between two nodes, each time just before the new leader's clock ticks. */
 START_TEST(roundings_do_not_add_up)
 {
     struct lq_cluster_clock clocks[2];
@@ -391,7 +393,7 @@ START_TEST(roundings_do_not_add_up)
 }
 END_TEST
 
-/* Peers may say anything: nothing runs over. */
+/* Peers may send any value, and the arithmetic must not overflow. */
 START_TEST(extreme_values_do_not_overflow)
 {
     struct lq_cluster_clock clock;

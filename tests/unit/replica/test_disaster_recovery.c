@@ -1,19 +1,20 @@
-/* A new cluster out of one disk of an old one, or out of a backup: what comes out goes through
- * lq_recovery into a replica, which must serve, and have nothing to do with the old cluster. */
+/* Tests creating a new cluster from a survivor's disk or from a backup. The resulting files are
+ * loaded through lq_recovery into a replica, which must serve clients and stay isolated from the
+ * old cluster. */
 #include "lq_frame.h"
 #include "lq_message.h"
 #include "lq_quarantine.h"
 #include "lq_replica.h"
 #include "support/disaster_recovery_rig.h"
 
-/* ---- A node that lives on what came out, its disk answering at once. */
+/* ---- A node that runs on the new files, with a disk that completes writes immediately. */
 
 struct node {
     struct lq_replica *replica;
     struct files files;
     uint64_t now_ms;
-    struct lq_request *request; /* the one under way */
-    struct lq_answer answer;    /* its last word */
+    struct lq_request *request; /* the pending request */
+    struct lq_answer answer;    /* its latest response */
 };
 
 static void node_start(struct node *node, const struct lq_buffer *snapshot, uint32_t id)
@@ -48,7 +49,7 @@ static void node_done(struct node *node)
     free(node->request);
 }
 
-/* Carries out the effects; returns the one that the disk has to answer, or 0 behind all kinds. */
+/* Executes the effects. Returns the type of the disk effect that needs a completion, or -1. */
 static int act(struct node *node)
 {
     struct lq_effect effect;
@@ -104,7 +105,7 @@ static void run_for(struct node *node, uint64_t ms)
     }
 }
 
-/* Sends a request, of a lease of 2 s, and returns how it was answered by `ms` later. */
+/* Sends a request with a 2 s lease, and returns the response as of 50 ms later. */
 static enum lq_answer_kind send_request(struct node *node, enum lq_op op, const char *key,
                                         uint64_t token)
 {
@@ -131,9 +132,9 @@ static void end_quarantine(struct node *node)
                      LQ_CHANGE_STARTED);
 }
 
-/* ---- What must hold after either operation. */
+/* ---- Checks shared by recover and restore. */
 
-/* The table knows no node but the new one, and nobody waits. */
+/* Checks that the table has only the new node's origin, and no waiters. */
 static void check_origins(const struct node *node)
 {
     const struct lq_table *table = lq_replica_table(node->replica);
@@ -144,7 +145,8 @@ static void check_origins(const struct node *node)
     ck_assert_uint_eq(lq_table_counts(table).waiters, 0);
 }
 
-/* A node that reuses the id of `origin` must not take the lock for the result of its own command. */
+/* Checks that the lock is still held. A node that reuses the id of `origin` must not mistake it for
+ * the result of its own command. */
 static void check_held(const struct lq_table *table, struct lq_origin_id origin, uint64_t seq,
                        const char *key, uint64_t token, uint64_t stamp_ms)
 {
@@ -156,7 +158,8 @@ static void check_held(const struct lq_table *table, struct lq_origin_id origin,
                      LQ_FATE_HOLDING);
 }
 
-/* The new node leads, serves, has the old locks, and gives each to another only after its lease. */
+/* Checks that the new node leads and serves, keeps the old locks, and grants one again only after
+ * its lease has ended. */
 static void check_new_cluster(struct node *node, uint64_t last_token)
 {
     const struct lq_table *table = lq_replica_table(node->replica);
@@ -175,14 +178,14 @@ static void check_new_cluster(struct node *node, uint64_t last_token)
     ck_assert_int_eq(send_request(node, LQ_OP_RELEASE, "b", 2), LQ_ANSWER_RELEASED);
     run_for(node, 9000);
     ck_assert_int_eq(send_request(node, LQ_OP_ACQUIRE, "a", 0), LQ_ANSWER_TIMEOUT);
-    run_for(node, 500); /* 10,001 ms after the start its lease is over */
+    run_for(node, 500); /* the lease ends 10,001 ms after the start */
     ck_assert_int_eq(send_request(node, LQ_OP_ACQUIRE, "a", 0), LQ_ANSWER_GRANTED);
     ck_assert_uint_eq(node->answer.token, last_token + LQ_DISASTER_RECOVERY_TOKENS + 2);
 }
 
 /* ---- Recovery. */
 
-/* From the log alone, and from a snapshot and what is behind it. */
+/* Recovers from the log alone, and from a snapshot plus the entries after it. */
 START_TEST(a_survivor_creates_a_cluster)
 {
     struct lq_disaster_recovery result;
@@ -207,7 +210,7 @@ START_TEST(a_survivor_creates_a_cluster)
 }
 END_TEST
 
-/* Both ways lead to the same state, which is that of the old log. */
+/* Recovery with and without a snapshot gives the same state, which matches the old log. */
 START_TEST(the_state_is_that_of_the_log)
 {
     struct lq_disaster_recovery from_log, from_both;
@@ -239,7 +242,7 @@ START_TEST(the_state_is_that_of_the_log)
 }
 END_TEST
 
-/* The new node stops, starts again from what it wrote, and its cluster can be lost in turn. */
+/* The new node restarts from its own files, and its cluster can be recovered in turn. */
 START_TEST(a_recovered_cluster_restarts_and_can_be_recovered_again)
 {
     struct lq_disaster_recovery first, second;
@@ -273,7 +276,7 @@ START_TEST(a_recovered_cluster_restarts_and_can_be_recovered_again)
 }
 END_TEST
 
-/* A last batch that was in flight is no obstacle. */
+/* A batch that was in flight during a crash does not prevent recovery. */
 START_TEST(a_torn_batch_is_left_out)
 {
     struct lq_disaster_recovery_options options = usual_options();
@@ -296,7 +299,7 @@ START_TEST(a_torn_batch_is_left_out)
 }
 END_TEST
 
-/* A snapshot that came from a leader, ahead of this node's journal: that is the state. */
+/* If a snapshot from the leader is ahead of this node's journal, recovery uses the snapshot. */
 START_TEST(a_snapshot_ahead_of_the_journal)
 {
     struct lq_disaster_recovery result;
@@ -330,7 +333,7 @@ START_TEST(old_and_new_do_not_mix)
     node_init(&node, &result, NODE);
     run_for(&node, 500);
     ck_assert_int_eq(lq_replica_link_up(node.replica, &hello), LQ_LINK_WRONG_CLUSTER);
-    hello.cluster = NEW_CLUSTER; /* emptied and configured for the new one, under the old id */
+    hello.cluster = NEW_CLUSTER; /* the old node, wiped and reconfigured, with its old id */
     hello.is_blank = true;
     ck_assert_int_eq(lq_replica_link_up(node.replica, &hello), LQ_LINK_OLD_LEVEL);
     hello.level = LQ_LEVEL_MAX;
@@ -343,7 +346,7 @@ START_TEST(old_and_new_do_not_mix)
     recovery = lq_recovery_new(NEW_CLUSTER, NODE, secret);
     ck_assert(!lq_recovery_snapshot(recovery, backup.bytes, backup.len));
     lq_recovery_free(recovery);
-    /* segments of both in one folder */
+    /* Segments of both clusters in one directory. */
     memcpy(files_add(&both, 1, SEGMENT_BYTES), result.segment.bytes, SEGMENT_BYTES);
     memcpy(files_add(&both, 2, SEGMENT_BYTES), old.files.bytes[0], SEGMENT_BYTES);
     recovery = read_disk(0, &both, &result.snapshot, LQ_RECOVERY_CORRUPT);
@@ -356,8 +359,8 @@ END_TEST
 
 /* ---- Restoring. */
 
-/* Under the id of the node that made the backup, of another one, and of none: id, and the boot
- * counter that its first start has. */
+/* Restores as the node that took the backup, as another member, and as an unknown node. Each row
+ * has the node id and the minimum boot counter after the first start. */
 static const struct {
     uint32_t node;
     uint64_t boot;
@@ -386,7 +389,7 @@ START_TEST(a_backup_creates_a_cluster)
 }
 END_TEST
 
-/* A backup has no more than was in the table then. */
+/* A backup contains only the state at the time it was taken. */
 START_TEST(a_restore_has_only_the_state_of_the_backup)
 {
     struct lq_disaster_recovery_options options = usual_options();
@@ -399,8 +402,8 @@ START_TEST(a_restore_has_only_the_state_of_the_backup)
 }
 END_TEST
 
-/* Each new life goes on above all that were made of the same state before, by the wall clock. One
- * that stands before the last token can't see to that, which is told. */
+/* The wall clock puts each restore's tokens above those of earlier restores from the same state. A
+ * clock that is behind the last token cannot guarantee that, so the operator gets a warning. */
 START_TEST(repeated_restores_do_not_reuse_tokens)
 {
     struct lq_disaster_recovery_options options = usual_options();

@@ -1,4 +1,4 @@
-/* How long a restored cluster is in quarantine, and which addresses it probes. */
+/* Tests the quarantine length of a restored cluster, and the addresses that it probes. */
 #include "lq_limits.h"
 #include "support/disaster_recovery_rig.h"
 
@@ -30,7 +30,8 @@ static void restore_file(const struct lq_buffer *file)
     result = next;
 }
 
-/* The old cluster at that level, with one more holder, or waiter for "a", if `lease_ms` is not 0. */
+/* Restores the old cluster at feature level `level`. If `lease_ms` is not 0, first adds an acquire
+ * of `key`, which becomes a holder, or a waiter if the key is "a". */
 static void restore(uint8_t level, uint64_t max_lease_ms, const char *key, uint32_t lease_ms)
 {
     struct lq_table *table = table_at(LAST_INDEX);
@@ -56,7 +57,8 @@ static void restore(uint8_t level, uint64_t max_lease_ms, const char *key, uint3
     lq_table_free(table);
 }
 
-/* The old table's own leases are 10 and 20 s. 2^26 ms is about 18.6 hours, and is not rounded. */
+/* The old table's leases are 10 s and 20 s long. 2^26 ms is about 18.6 hours, and is stored without
+ * rounding. */
 static const struct {
     uint64_t recorded_ms, given_ms, wanted_ms;
     const char *key;

@@ -1,4 +1,5 @@
-/* What can't begin a new cluster is refused with a text that says why, and without any bytes. */
+/* Tests that input unsuitable for disaster recovery is refused with an explanation, and produces no
+ * files. */
 #include "lq_mem.h"
 #include "support/disaster_recovery_rig.h"
 
@@ -40,7 +41,7 @@ START_TEST(blank_disks)
 {
     struct lq_disaster_recovery_options options = usual_options();
     struct files none = {0};
-    struct rig fresh; /* started, but never part of a cluster */
+    struct rig fresh; /* a node that started but never joined a cluster */
     check_not_recovered(&none, NULL, LQ_RECOVERY_BLANK, &options, "blank");
     rig_init(&fresh, SEGMENT_BYTES, 1);
     rig_put_boot(&fresh, 1);
@@ -74,13 +75,13 @@ START_TEST(other_disks)
 }
 END_TEST
 
-/* Checksums are right, yet no leader makes such an entry. */
+/* The checksums are correct, but no leader would create these entries. */
 START_TEST(invalid_entries)
 {
     struct lq_disaster_recovery_options options = usual_options();
     struct lq_buffer bytes;
     if (_i == 0) {
-        begin_entry(&bytes, 4999); /* time goes back */
+        begin_entry(&bytes, 4999); /* the timestamp goes backward */
         add_opening(&bytes, (struct lq_origin_id){2, 1});
     } else {
         (void)make_entry(5, &bytes);
@@ -107,7 +108,7 @@ START_TEST(exhausted_counters)
 }
 END_TEST
 
-/* A node that does not vote may be behind all others: it is taken, and said. */
+/* A non-voter may be behind all other nodes. Its disk is accepted with a warning. */
 START_TEST(recovery_from_a_standby_warns)
 {
     struct lq_disaster_recovery_options options = usual_options();
@@ -123,7 +124,8 @@ START_TEST(recovery_from_a_standby_warns)
     recovery = read_disk(CLUSTER, &old.files, NULL, LQ_RECOVERY_GOOD);
     ck_assert(lq_disaster_recovery_recover(recovery, &options, &result));
     ck_assert_ptr_nonnull(strstr(result.text, "no voter"));
-    ck_assert_uint_eq(result.dropped, _i == 0 ? 1 : 2); /* those of a removed node were gone */
+    /* a removed node's waiter is already gone */
+    ck_assert_uint_eq(result.dropped, _i == 0 ? 1 : 2);
     lq_recovery_free(recovery);
     lq_disaster_recovery_done(&result);
     lq_buffer_done(&bytes);
@@ -159,7 +161,7 @@ START_TEST(damaged_backups)
 }
 END_TEST
 
-/* A sound file around a state that is none, or whose version nobody knows yet. */
+/* A valid file whose state is malformed or has an unknown version. */
 START_TEST(invalid_state)
 {
     struct lq_snapfile_head head = {.cluster = CLUSTER, .index = 4, .term = 1};
@@ -177,7 +179,7 @@ START_TEST(invalid_state)
 }
 END_TEST
 
-/* Sound files that no cluster writes: where they stand in the log, how far tokens may have come. */
+/* Well-formed files with log positions or tokens that no real cluster reaches. */
 static const struct {
     uint64_t index, term, token_raise;
     const char *why;
@@ -205,7 +207,7 @@ START_TEST(impossible_backups)
 }
 END_TEST
 
-/* ---- Replaying by itself. */
+/* ---- lq_replay in isolation. */
 
 static size_t n_reported;
 

@@ -1,4 +1,4 @@
-/* Effects wait in their order until the shell takes them. */
+/* Tests the queue that keeps effects in order until the I/O layer takes them. */
 #include "lq_effects.h"
 #include "lq_mem.h"
 #include "lq_test.h"
@@ -30,7 +30,7 @@ START_TEST(effects_are_taken_in_order)
     }
     effect.number = 7;
     ck_assert(!lq_effects_take(&effects, &effect));
-    ck_assert_uint_eq(effect.number, 7); /* untouched */
+    ck_assert_uint_eq(effect.number, 7); /* the output is unchanged */
 }
 END_TEST
 
@@ -44,7 +44,7 @@ START_TEST(bytes_are_copied_and_stay_until_the_next_is_taken)
     ck_assert_uint_eq(effects.bytes, 5);
     ck_assert(lq_effects_take(&effects, &effect));
     ck_assert_uint_eq(effects.bytes, 0);
-    lq_effects_note(&effects, LQ_NOTE_FULL, 1, 2); /* while the bytes are being looked at */
+    lq_effects_note(&effects, LQ_NOTE_FULL, 1, 2); /* must not invalidate `effect.bytes` */
     ck_assert_uint_eq(effect.len, 5);
     ck_assert_mem_eq(effect.bytes, "hello", 5);
     ck_assert(lq_effects_take(&effects, &effect));
@@ -61,7 +61,7 @@ START_TEST(bytes_that_are_moved_leave_an_empty_buffer)
     lq_buffer_add(&bytes, "abc", 3);
     lq_effects_move(&effects, &(struct lq_effect){.kind = LQ_EFFECT_SEND, .node = 4}, &bytes);
     ck_assert_uint_eq(bytes.len, 0);
-    lq_buffer_add(&bytes, "other", 5); /* good for use again */
+    lq_buffer_add(&bytes, "other", 5); /* the buffer can be reused */
     lq_buffer_done(&bytes);
     ck_assert(lq_effects_take(&effects, &effect));
     ck_assert_uint_eq(effect.node, 4);
@@ -70,7 +70,7 @@ START_TEST(bytes_that_are_moved_leave_an_empty_buffer)
 }
 END_TEST
 
-/* A length that is no length of bytes, such as what is to be read, stays. */
+/* `len` is preserved for an effect without a payload, such as a read. */
 START_TEST(a_length_without_bytes_stays)
 {
     struct lq_effect effect;

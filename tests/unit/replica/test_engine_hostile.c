@@ -1,5 +1,4 @@
-/* Messages that no honest peer sends, or that came too late: they neither end the process nor
- * change anything. */
+/* Tests that invalid or stale Raft messages neither crash the engine nor change its state. */
 #include "lq_test.h"
 #include "support/replica_engines.h"
 
@@ -18,7 +17,8 @@ static void tear_down(void)
     lq_engines_done(&engines);
 }
 
-/* Node 1 follows node 2 in term 4: entries 2 to 5 of term 3, 6 to 8 of term 4; 6 are committed. */
+/* Makes node 1 follow node 2 in term 4. Entries 2 to 5 are from term 3, entries 6 to 8 are from
+ * term 4, and the commit index is 6. */
 static void follow(void)
 {
     struct lq_message_entry entries[7];
@@ -70,7 +70,7 @@ static struct state state_of(void)
                           .members = lq_engine_members(one->engine)->n};
 }
 
-/* The message arrives and nothing is different. */
+/* Delivers the message to node 1, and checks that its state does not change. */
 static void check_ignored(uint32_t from, const struct lq_message *message,
                           const struct lq_message_entry *entries)
 {
@@ -110,16 +110,16 @@ START_TEST(entries_with_invalid_terms)
     for (uint64_t i = 0; i < 3; i++) {
         entries[i] = lq_engines_entry(9 + i, 4, "entry");
     }
-    entries[1].term = 3; /* falls */
+    entries[1].term = 3; /* the term decreases */
     check_ignored(2, &message, entries);
     entries[1].term = 0;
     check_ignored(2, &message, entries);
-    entries[1].term = 5; /* above the message's */
+    entries[1].term = 5; /* above the message's term */
     check_ignored(2, &message, entries);
     entries[1].term = UINT64_MAX;
     check_ignored(2, &message, entries);
     entries[1].term = 4;
-    entries[0].term = 3; /* below that of the entry before */
+    entries[0].term = 3; /* below the term of the preceding entry */
     check_ignored(2, &message, entries);
 }
 END_TEST
@@ -148,12 +148,12 @@ START_TEST(malformed_configurations)
     follow();
     entries[0] = lq_engines_entry(9, 4, "good");
     entries[1] = lq_engines_members_entry(10, 4, &members, &bytes);
-    for (size_t len = 0; len < bytes.len; len++) { /* cut short */
+    for (size_t len = 0; len < bytes.len; len++) { /* truncated */
         entries[1].len = (uint32_t)len;
         check_ignored(2, &message, entries);
     }
     entries[1].len = (uint32_t)bytes.len;
-    for (size_t i = 0; i < 9; i++) { /* another version; a number of members that is not there */
+    for (size_t i = 0; i < 9; i++) { /* corrupt the format byte or the member count */
         bytes.bytes[i] ^= 0x80;
         check_ignored(2, &message, entries);
         bytes.bytes[i] ^= 0x80;
@@ -175,13 +175,13 @@ START_TEST(impossible_log_positions)
         message.commit = UINT64_MAX;
         check_ignored(2, &message, NULL);
     }
-    message = append(4, 0, 4, 1); /* an index without its term, and the other way round */
+    message = append(4, 0, 4, 1); /* index 0 with a term, then an index with term 0 */
     check_ignored(2, &message, &entry);
     message = append(4, 3, 0, 1);
     check_ignored(2, &message, &entry);
-    message = append(4, 7, 9, 1); /* a term above the message's */
+    message = append(4, 7, 9, 1); /* prevLogTerm above the message's term */
     check_ignored(2, &message, &entry);
-    message = append(4, 7, 3, 1); /* 7 has term 4 here: rejected */
+    message = append(4, 7, 3, 1); /* rejected, because entry 7 has term 4 */
     check_ignored(2, &message, &entry);
 }
 END_TEST
@@ -224,9 +224,9 @@ START_TEST(invalid_timeout_now_messages)
     struct lq_message message = {
         .kind = LQ_MESSAGE_TIMEOUT_NOW, .term = 4, .last_index = 8, .last_term = 4};
     follow();
-    check_ignored(3, &message, NULL); /* not our leader */
+    check_ignored(3, &message, NULL); /* node 3 is not the leader */
     message.last_index = 7;
-    check_ignored(2, &message, NULL); /* we do not have what it has */
+    check_ignored(2, &message, NULL); /* the last index differs from node 1's */
     message.last_index = 0;
     message.last_term = 0;
     check_ignored(2, &message, NULL);
@@ -236,7 +236,7 @@ START_TEST(invalid_timeout_now_messages)
 }
 END_TEST
 
-/* A node that knows no cluster yet. */
+/* The node has no configuration yet. */
 START_TEST(a_blank_node_survives_any_message)
 {
     static const uint8_t kinds[] = {LQ_MESSAGE_VOTE, LQ_MESSAGE_VOTE_RESULT,
@@ -262,7 +262,7 @@ START_TEST(a_blank_node_survives_any_message)
 }
 END_TEST
 
-/* ---- To a leader. */
+/* ---- Messages to a leader. */
 
 START_TEST(a_leader_ignores_entries_of_its_own_term)
 {
@@ -294,7 +294,7 @@ START_TEST(a_leader_ignores_acknowledgements_that_are_older_than_what_it_knows)
     for (uint64_t rejected = 0; rejected <= last + 2; rejected++) {
         for (uint64_t index = 0; index <= last + 2; index++) {
             if (rejected == 0 && index > match) {
-                continue; /* more than the log has: raft cuts it */
+                continue; /* beyond the end of the log, which libraft clamps */
             }
             message.rejected = rejected;
             message.last_index = index;
@@ -317,7 +317,7 @@ START_TEST(a_leader_ignores_acknowledgements_that_are_older_than_what_it_knows)
 }
 END_TEST
 
-/* ---- Anything. */
+/* ---- Random messages. */
 
 static uint64_t odd_number(struct lq_rand *rand)
 {
@@ -355,7 +355,7 @@ static void feed_random_message(struct lq_rand *rand)
     message.rejected = odd_number(rand);
     if (message.kind == LQ_MESSAGE_APPEND) {
         uint64_t base = message.prev_index;
-        /* Nothing that was committed is contradicted: a node rightly stops at that. */
+        /* Never contradict a committed entry, because a node correctly stops when that happens. */
         if (base < lq_engine_commit(one->engine) ||
             message.prev_term != lq_raftlog_term_of(&one->log, base)) {
             return;

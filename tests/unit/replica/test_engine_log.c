@@ -1,8 +1,8 @@
-/* The engine and the log: what is durable, what is replaced, what is committed. */
+/* Tests how the engine persists, truncates and commits log entries. */
 #include "lq_test.h"
 #include "support/replica_engines.h"
 
-/* Node 1 of three, fed by hand by 2 and 3. */
+/* Node 1 of three runs. The tests inject the messages of nodes 2 and 3. */
 static struct lq_engines engines;
 static struct lq_engines_node *const one = &engines.nodes[1];
 
@@ -18,7 +18,8 @@ static void tear_down(void)
     lq_engines_done(&engines);
 }
 
-/* Commands of `term` at `first` and on, behind an entry of `prev_term`. */
+/* Sends node 1 `count` entries of `term`, starting at index `first`, after an entry of `prev_term`.
+ */
 static void append(uint32_t from, uint64_t term, uint64_t first, uint64_t prev_term, uint32_t count,
                    uint64_t commit)
 {
@@ -50,7 +51,7 @@ START_TEST(nothing_is_acknowledged_before_it_is_durable)
     append(2, 2, 2, 1, 3, 1);
     ck_assert_uint_eq(lq_raftlog_last(&one->log).index, 4);
     ck_assert_ptr_null(lq_engines_last(&engines, 1, 2, LQ_MESSAGE_APPEND_RESULT));
-    append(2, 2, 5, 2, 0, 1); /* a heartbeat is answered at once */
+    append(2, 2, 5, 2, 0, 1); /* a heartbeat gets an immediate response */
     ck_assert_uint_eq(acknowledged_to(2), 1);
     lq_engine_stored(one->engine, 3);
     ck_assert_uint_eq(acknowledged_to(2), 3);
@@ -59,8 +60,8 @@ START_TEST(nothing_is_acknowledged_before_it_is_durable)
 }
 END_TEST
 
-/* The engine's part: what was durable of entries that were replaced counts no more, and a
- * completion at or below what is known says nothing. */
+/* Replaced entries no longer count as durable, and the engine ignores a completion at or below the
+ * last durable index. */
 START_TEST(a_stale_write_completion_is_ignored_after_a_truncation)
 {
     one->holds_writes = true;
@@ -69,7 +70,7 @@ START_TEST(a_stale_write_completion_is_ignored_after_a_truncation)
     ck_assert_uint_eq(acknowledged_to(2), 5);
     append(3, 3, 3, 2, 3, 1); /* replaces 3, 4 and 5 */
     ck_assert_uint_eq(lq_engine_last_stored(one->engine), 2);
-    lq_engine_stored(one->engine, 2); /* of the old 2 to 5, as the journal cuts it */
+    lq_engine_stored(one->engine, 2); /* the old write of 2 to 5, as clamped by the log store */
     lq_engine_stored(one->engine, 1);
     ck_assert_uint_eq(lq_engine_last_stored(one->engine), 2);
     append(3, 3, 6, 3, 0, 1);
@@ -79,13 +80,14 @@ START_TEST(a_stale_write_completion_is_ignored_after_a_truncation)
 }
 END_TEST
 
-/* A short old message with a newer commit index: raft takes the smaller of both. */
+/* A short, delayed AppendEntries with a newer commit index lowers libraft's commit index to the
+ * message's last entry. The engine must hide that. */
 START_TEST(the_commit_index_never_falls)
 {
     append(2, 2, 2, 1, 6, 5);
     lq_engines_settle(&engines);
     ck_assert_uint_eq(lq_engine_commit(one->engine), 5);
-    append(2, 2, 2, 1, 1, 7); /* came late: it ends at 2 */
+    append(2, 2, 2, 1, 1, 7); /* a delayed message that ends at index 2 */
     ck_assert_uint_eq(lq_engine_commit(one->engine), 5);
     ck_assert_uint_eq(one->applied, 5);
     append(2, 2, 8, 2, 0, 7);
@@ -107,11 +109,11 @@ START_TEST(entries_that_fail_the_consistency_check_are_rejected)
 {
     const struct lq_engines_sent *sent;
     append(2, 2, 2, 1, 2, 1);
-    append(2, 2, 6, 2, 1, 5); /* 4 and 5 are missing */
+    append(2, 2, 6, 2, 1, 5); /* entries 4 and 5 are missing */
     sent = lq_engines_last(&engines, 1, 2, LQ_MESSAGE_APPEND_RESULT);
     ck_assert_uint_eq(sent->message.rejected, 5);
     ck_assert_uint_eq(sent->message.last_index, 3);
-    append(3, 4, 4, 3, 1, 3); /* 3 has term 2 here */
+    append(3, 4, 4, 3, 1, 3); /* entry 3 has term 2 on this node */
     sent = lq_engines_last(&engines, 1, 3, LQ_MESSAGE_APPEND_RESULT);
     ck_assert_uint_eq(sent->message.rejected, 3);
     ck_assert_uint_eq(sent->message.last_index, 2);
@@ -121,7 +123,7 @@ START_TEST(entries_that_fail_the_consistency_check_are_rejected)
 }
 END_TEST
 
-/* Entries of an earlier term are not committed by counting copies (Raft, figure 8). */
+/* Entries from an earlier term are not committed by counting replicas (Raft paper, figure 8). */
 START_TEST(entries_of_older_terms_are_not_committed_by_counting)
 {
     struct lq_message result = {
@@ -139,7 +141,7 @@ START_TEST(entries_of_older_terms_are_not_committed_by_counting)
         &(struct lq_message){.kind = LQ_MESSAGE_VOTE_RESULT, .term = 3, .is_granted = true}, NULL);
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_LEADER);
     lq_engines_settle(&engines);
-    ck_assert_uint_eq(lq_raftlog_last(&one->log).index, 4); /* raft's barrier */
+    ck_assert_uint_eq(lq_raftlog_last(&one->log).index, 4); /* libraft's no-op entry */
     lq_engines_feed(&engines, 1, 3, &result, NULL);
     ck_assert_uint_eq(lq_engine_commit(one->engine), 1);
     result.last_index = 4;
@@ -164,8 +166,8 @@ START_TEST(entries_loaded_at_startup_count_as_durable)
 }
 END_TEST
 
-/* Whatever order writes, terms and truncations come in: what is acknowledged is durable and what is
- * committed stays. */
+/* For any interleaving of writes, new terms and truncations, the durable index stays within the log
+ * and committed entries are never lost. */
 START_TEST(writes_and_truncations_at_random)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -174,7 +176,7 @@ START_TEST(writes_and_truncations_at_random)
     for (int i = 0; i < 300; i++) {
         uint64_t at = safe + 1 + lq_rand_below(&rand, last - safe + 1);
         uint32_t count = (uint32_t)lq_rand_below(&rand, 4);
-        if (lq_rand_below(&rand, 4) == 0) { /* another leader: agrees up to at - 1 */
+        if (lq_rand_below(&rand, 4) == 0) { /* a new leader whose log matches up to `at` - 1 */
             term++;
         } else {
             at = last + 1;

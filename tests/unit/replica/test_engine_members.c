@@ -1,4 +1,4 @@
-/* The engine and changes of the members. */
+/* Tests membership changes in the engine. */
 #include "lq_mem.h"
 #include "lq_test.h"
 #include "support/replica_engines.h"
@@ -42,7 +42,7 @@ static void lead_as_one(void)
     lq_engines_advance(&engines, 50);
 }
 
-/* ---- Every applied change is answered. */
+/* ---- Every applied change must be reported to libraft. */
 
 START_TEST(changes_are_refused_until_the_last_one_is_reported_applied)
 {
@@ -127,9 +127,10 @@ START_TEST(a_demoted_leader_steps_down)
 }
 END_TEST
 
-/* ---- A change that is not the first new entry of its message. */
+/* ---- A change that is not the first new entry in its message. */
 
-/* Node 1, fed by hand: commands 2 and 3, a change at 4, a command 5, all of term 2. */
+/* Sends node 1 commands at indexes 2 and 3, a configuration at 4 and a command at 5, all in term 2.
+ */
 static void feed_change_in_the_middle(uint64_t commit)
 {
     struct lq_members members = with(4, "node4:1", LQ_ROLE_STANDBY);
@@ -154,7 +155,7 @@ static void feed_change_in_the_middle(uint64_t commit)
     ck_assert_uint_eq(lq_engine_members(one->engine)->n, 4);
 }
 
-/* A command of node 3's term 3 comes to stand at `index`. */
+/* Overwrites the log from `index` on with a command from node 3, the leader of term 3. */
 static void replace_from(uint64_t index)
 {
     struct lq_message_entry entry = lq_engines_entry(index, 3, "other");
@@ -171,7 +172,7 @@ static void replace_from(uint64_t index)
     ck_assert_uint_eq(lq_raftlog_last(&one->log).term, 3);
 }
 
-/* Raft would have it at 2, where the first new entry stands, and take it back. */
+/* libraft would record the change at index 2, the first new entry, and wrongly roll it back. */
 START_TEST(a_change_after_other_new_entries_has_its_own_index)
 {
     feed_change_in_the_middle(1);
@@ -206,8 +207,8 @@ START_TEST(a_change_that_arrives_committed_is_permanent)
 }
 END_TEST
 
-/* Two changes in one message, of which the first is committed, whether the commit index says so or
- * not: rolling back the second must find the first. */
+/* One message has two changes. The first is committed, whether or not the commit index shows it.
+ * Rolling back the second must restore the first. */
 START_TEST(a_roll_back_finds_the_members_of_the_change_before)
 {
     struct lq_members members = with(4, "node4:1", LQ_ROLE_STANDBY);
@@ -237,10 +238,10 @@ START_TEST(a_roll_back_finds_the_members_of_the_change_before)
 }
 END_TEST
 
-/* A leader that was started anew does not know how far its log is committed, so a voter that lagged
- * gets three changes in one message under a commit index from before them. When the third is
- * replaced, the members are those of the second, who then are asked for their votes: one vote of
- * the first three must not make a leader of a cluster of five. */
+/* A restarted leader does not know its commit index, so a lagging voter gets three changes in one
+ * message with an older commit index. When the third change is replaced, the second configuration
+ * must apply to elections. Otherwise a single vote from the original three members could elect a
+ * leader in a cluster of five. */
 START_TEST(a_roll_back_under_an_old_commit_index_does_not_split_the_cluster)
 {
     struct lq_members members = with(4, "node4:1", LQ_ROLE_VOTER);
@@ -277,7 +278,7 @@ START_TEST(a_roll_back_under_an_old_commit_index_does_not_split_the_cluster)
     vote.term = lq_engine_term(engine) + 1;
     vote.is_pre_vote = true;
     lq_engines_feed(&engines, 1, 2, &vote, NULL);
-    ck_assert_uint_lt(lq_engine_term(engine), vote.term); /* the pre-vote is not won */
+    ck_assert_uint_lt(lq_engine_term(engine), vote.term); /* the pre-vote has no quorum yet */
     lq_engines_feed(&engines, 1, 3, &vote, NULL);
     ck_assert_uint_eq(lq_engine_term(engine), vote.term);
     vote.is_pre_vote = false;
@@ -288,7 +289,7 @@ START_TEST(a_roll_back_under_an_old_commit_index_does_not_split_the_cluster)
 }
 END_TEST
 
-/* Leaves the allocator with nothing better than the memory that was freed last. */
+/* Fills the allocator's free lists, so that recently freed memory is likely to be reused. */
 static void stir_memory(void)
 {
     void *blocks[16][8];
@@ -304,7 +305,8 @@ static void stir_memory(void)
     }
 }
 
-/* The same index, the same number of members, perhaps even the same memory: but other members. */
+/* The new configuration has the same index and size, and may even reuse the same memory, but has
+ * different members. */
 START_TEST(a_change_that_replaces_a_change_is_noticed)
 {
     for (int i = 0; i < 50; i++) {
@@ -358,7 +360,7 @@ START_TEST(an_up_to_date_node_is_promoted_at_once_on_an_idle_cluster)
     ck_assert_int_eq(lq_engine_catch_up_state(one->engine, 4), LQ_CATCH_UP_NONE);
     lq_engine_catch_up(one->engine, 4);
     ck_assert_int_eq(lq_engine_catch_up_state(one->engine, 4), LQ_CATCH_UP_RUNNING);
-    lq_engine_catch_up(one->engine, 4); /* asking again does nothing */
+    lq_engine_catch_up(one->engine, 4); /* a repeated call does nothing */
     ck_assert(!lq_engine_can_change(one->engine));
     ck_assert(lq_engines_submit(&engines, 1, "empty"));
     lq_engines_advance(&engines, 5);
@@ -367,8 +369,8 @@ START_TEST(an_up_to_date_node_is_promoted_at_once_on_an_idle_cluster)
     ck_assert(lq_engines_submit_members(&engines, 1, &members));
     lq_engines_advance(&engines, 50);
     ck_assert(lq_members_is_voter(&engines.nodes[4].applied_members, 4));
-    lq_engine_catch_up(one->engine, 4); /* a voter needs none */
-    lq_engine_catch_up(one->engine, 9); /* nobody */
+    lq_engine_catch_up(one->engine, 4); /* ignored for a voter */
+    lq_engine_catch_up(one->engine, 9); /* ignored for an unknown node */
     ck_assert(lq_engine_can_change(one->engine));
 }
 END_TEST

@@ -1,6 +1,7 @@
-/* Whose memory is whose: what libraft 0.22.1 frees by itself, and what it leaves to its caller, is
- * nowhere declared but in its source, and its next version has it otherwise without another number.
- * So its blocks are counted: however much the engines do, there are no more of them. */
+/* Tests the engine's assumptions about memory ownership. Only the source of libraft 0.22.1 shows
+ * what it frees itself and what it leaves to the caller, and its next revision changes that without
+ * a new version number. These tests count libraft's allocations and check that repeated operations
+ * do not leak. */
 #include "lq_test.h"
 #include "support/replica_engines.h"
 
@@ -10,7 +11,7 @@
 #define ROUNDS      4
 #define ROUND_TIMES 100
 
-/* Blocks that may come and go, such as those of a message under way. */
+/* Allowance for short-lived allocations, such as those of a message in flight. */
 #define SLACK 20
 
 #define ADVICE                                                                                     \
@@ -23,7 +24,7 @@
 static struct lq_engines engines;
 static long n_blocks;
 
-/* ---- The heap of raft. */
+/* ---- A counting allocator for libraft. */
 
 static void *counted(void *block)
 {
@@ -90,7 +91,7 @@ static void tear_down(void)
     raft_heap_set_default();
 }
 
-/* ---- What is done again and again. */
+/* ---- The repeated operations. */
 
 static struct lq_members initial_members(void)
 {

@@ -1,4 +1,4 @@
-/* What the engine sends: filled from the log, cut by bytes, neither late nor in floods. */
+/* Tests the engine's outgoing messages: their contents, size limit, latency and rate. */
 #include "lq_test.h"
 #include "support/replica_engines.h"
 
@@ -21,7 +21,7 @@ static void tear_down(void)
     lq_engines_done(&engines);
 }
 
-/* ---- Filling. */
+/* ---- Message contents. */
 
 struct piece {
     uint64_t prev_index, prev_term;
@@ -29,7 +29,7 @@ struct piece {
     size_t bytes;
 };
 
-/* The APPENDs with entries to node 3 among the messages from `since` on. */
+/* Collects the non-empty APPEND messages to node 3, from message number `since` on. */
 static size_t pieces_since(uint64_t since, struct piece *ret, size_t max)
 {
     size_t n = 0;
@@ -53,12 +53,12 @@ START_TEST(entries_are_filled_from_the_log_and_cut_by_bytes)
     engines.is_cut[1][3] = true;
     for (int i = 0; i < 40; i++) {
         memset(text, 'a' + i % 26, 5000);
-        text[i == 20 ? 5000 : 700] = '\0'; /* one is larger than any message */
+        text[i == 20 ? 5000 : 700] = '\0'; /* one entry exceeds the message size limit */
         ck_assert(lq_engines_submit(&engines, 1, text));
         lq_engines_settle(&engines);
         text[700] = 'x';
     }
-    lq_engines_advance(&engines, 100); /* falls back to probing */
+    lq_engines_advance(&engines, 100); /* the leader falls back to probing */
     engines.is_cut[1][3] = false;
     since = engines.n_sent;
     lq_engines_advance(&engines, 100);
@@ -86,8 +86,8 @@ END_TEST
 
 /* ---- Pacing. */
 
-/* For one second, submissions at random times; each must be committed after one round trip and be
- * known everywhere soon, never only after a heartbeat. */
+/* Submits entries at random times for one second. Each must commit after one round trip, without
+ * waiting for a heartbeat. */
 START_TEST(healthy_peers_stay_pipelining)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), (uint64_t)_i);
@@ -109,7 +109,7 @@ START_TEST(healthy_peers_stay_pipelining)
         }
         ck_assert(n == 0 || engines.now_ms - times[0] <= 2 * engines.latency_ms + 1);
     }
-    /* The entry, the news that it is committed, and their answers, for each of two peers; and 25
+    /* For each of two peers: the entry, the commit notification and a response to each, plus 25
      * heartbeats. */
     ck_assert_uint_le(engines.n_sent - before, 8 * submissions + 4 * 30);
 }
@@ -136,8 +136,8 @@ static size_t bytes_to(uint32_t node, uint64_t since)
     return bytes;
 }
 
-/* Node 3 is frozen: its link stands, it answers nothing. It is probed at the pace of heartbeats,
- * however much is submitted. */
+/* Node 3 is frozen: its link is up, but it never responds. The leader probes it once per heartbeat
+ * interval, however many entries are submitted. */
 START_TEST(a_frozen_peer_is_not_flooded)
 {
     size_t bytes = 0, submitted = 0, since_frozen = 0;
@@ -159,7 +159,7 @@ START_TEST(a_frozen_peer_is_not_flooded)
         }
         since_frozen = bytes;
     }
-    /* The pipeline's first flight of 512 entries, then 25 windows of as many at most. */
+    /* Allow an initial pipeline of 512 entries, then 25 probes of at most that size. */
     ck_assert_uint_le(since_frozen, 512 * 200 + 26 * (512 * (size_t)(83 + 40) + 200));
     ck_assert_uint_gt(submitted, 300000);
     ck_assert_uint_eq(lq_engine_commit(one->engine), lq_raftlog_last(&one->log).index);
@@ -189,7 +189,7 @@ START_TEST(a_full_queue_gets_heartbeats_only)
 }
 END_TEST
 
-/* What was lost on the way is sent again within two heartbeats or so. */
+/* A lost entry is resent within about two heartbeat intervals. */
 START_TEST(lost_entries_are_resent)
 {
     engines.is_cut[1][3] = true;
@@ -219,7 +219,8 @@ START_TEST(many_entries_behind_are_caught_up_quickly)
 }
 END_TEST
 
-/* Answers take 200 ms, and many entries are made meanwhile: the peers get them as they are made. */
+/* Responses take 200 ms, and many entries are created in the meantime. The peers must still receive
+ * each entry as it is created. */
 START_TEST(a_far_peer_keeps_up)
 {
     engines.latency_ms = 100;
@@ -235,7 +236,7 @@ START_TEST(a_far_peer_keeps_up)
 }
 END_TEST
 
-/* A link that was made anew has lost what was on its way: that comes at once. */
+/* Entries that were in flight when a link broke are resent as soon as it is reestablished. */
 START_TEST(a_new_link_resumes_after_the_match_index)
 {
     uint64_t since;
@@ -255,7 +256,7 @@ START_TEST(a_new_link_resumes_after_the_match_index)
 }
 END_TEST
 
-/* ---- Transfer. */
+/* ---- Leadership transfer. */
 
 START_TEST(a_transfer_waits_for_the_whole_log)
 {
@@ -280,7 +281,7 @@ END_TEST
 START_TEST(a_transfer_that_fails_is_over_after_a_while_and_can_be_tried_again)
 {
     uint64_t term = lq_engine_term(one->engine);
-    engines.is_cut[1][2] = true; /* what tells it to begin is lost */
+    engines.is_cut[1][2] = true; /* TimeoutNow is lost */
     ck_assert(lq_engine_transfer(one->engine, 2));
     ck_assert(lq_engine_is_transferring(one->engine));
     ck_assert(!lq_engines_submit(&engines, 1, "not now"));

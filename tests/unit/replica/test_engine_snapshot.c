@@ -1,5 +1,5 @@
-/* The engine and snapshots: the log is cut behind those of our own, and begins anew behind those of
- * a leader. */
+/* Tests snapshots in the engine. A local snapshot compacts the log, and a snapshot from the leader
+ * replaces it. */
 #include "lq_test.h"
 #include "support/replica_engines.h"
 
@@ -17,7 +17,7 @@ static void tear_down(void)
     lq_engines_done(&engines);
 }
 
-/* Those at the beginning: node 2's log is never cut. */
+/* Returns the initial configuration, from node 2's log, which is never compacted. */
 static struct lq_members members_of(void)
 {
     const struct lq_raftlog_entry *entry = lq_raftlog_at(&engines.nodes[2].log, 1);
@@ -26,7 +26,7 @@ static struct lq_members members_of(void)
     return members;
 }
 
-/* Node 1 leads, the log goes to `last` at least, node 3 is down since `last` / 2. */
+/* Elects node 1 and grows the log to at least index `last`. Stops node 3 at index `last` / 2. */
 static void lead_far(uint64_t last)
 {
     lq_engines_start_all(&engines, 3);
@@ -59,7 +59,7 @@ START_TEST(compaction_keeps_the_trailing_entries)
     ck_assert(lq_engines_submit(&engines, 1, "and on"));
     lq_engines_advance(&engines, 100);
     ck_assert_uint_eq(lq_engine_commit(one->engine), 41);
-    take_snapshot(20, 10); /* an older one says nothing */
+    take_snapshot(20, 10); /* an older snapshot is ignored */
     ck_assert_uint_eq(one->log.base.index, 25);
     ck_assert_ptr_null(lq_engine_fault(one->engine));
 }
@@ -68,7 +68,7 @@ END_TEST
 START_TEST(a_node_restarts_from_a_snapshot)
 {
     lead_far(40);
-    take_snapshot(30, 15); /* whoever leads has what node 3 lacks */
+    take_snapshot(30, 15); /* any leader still has the entries that node 3 lacks */
     lq_engines_stop(&engines, 1);
     one->start.snapshot.index = 30;
     lq_engines_start(&engines, 1);
@@ -94,7 +94,8 @@ START_TEST(a_follower_within_the_kept_log_needs_no_snapshot)
 }
 END_TEST
 
-/* Asked for again and again, always as the same; nothing of it reaches the follower by itself. */
+/* The leader requests the same snapshot repeatedly. The engine itself sends none of it to the
+ * follower. */
 START_TEST(a_follower_behind_the_kept_log_needs_the_snapshot)
 {
     lead_far(40);
@@ -111,7 +112,7 @@ START_TEST(a_follower_behind_the_kept_log_needs_the_snapshot)
 }
 END_TEST
 
-/* Node 3 gets the snapshot at 35, of node `from`. */
+/* Offers node 3 the snapshot at index 35, from node `from`. */
 static bool install(uint32_t from)
 {
     struct lq_members members = members_of();
@@ -131,15 +132,15 @@ START_TEST(a_snapshot_replaces_everything_once_it_is_whole)
     ck_assert_uint_eq(three->install.index, 35);
     ck_assert(lq_engine_is_installing(three->engine));
     ck_assert_uint_eq(lq_raftlog_last(&three->log).index, 35);
-    ck_assert(!install(1)); /* once is enough */
+    ck_assert(!install(1)); /* already being installed */
     lq_engines_advance(&engines, 100);
-    ck_assert_uint_eq(lq_raftlog_last(&three->log).index, 35); /* entries wait for it */
+    ck_assert_uint_eq(lq_raftlog_last(&three->log).index, 35); /* entries wait for the install */
     lq_engine_installed(three->engine);
     ck_assert(!lq_engine_is_installing(three->engine));
     lq_engines_advance(&engines, 200);
     ck_assert_uint_eq(three->applied, lq_raftlog_last(&one->log).index);
     ck_assert_uint_eq(lq_engine_members(three->engine)->n, 3);
-    ck_assert(!install(1)); /* too old now */
+    ck_assert(!install(1)); /* the snapshot is now too old */
     ck_assert(lq_engines_submit(&engines, 1, "and on"));
     lq_engines_advance(&engines, 5);
     ck_assert_uint_eq(lq_raftlog_last(&three->log).index, lq_raftlog_last(&one->log).index);
@@ -160,7 +161,7 @@ START_TEST(a_write_that_completes_during_an_installation_is_dropped)
     ck_assert_ptr_null(lq_engine_fault(three->engine));
     lq_engine_installed(three->engine);
     ck_assert_uint_eq(lq_engine_last_stored(three->engine), 35);
-    lq_engine_stored(three->engine, 20); /* of the log before */
+    lq_engine_stored(three->engine, 20); /* a write from before the snapshot */
     ck_assert_uint_eq(lq_engine_last_stored(three->engine), 35);
     lq_engines_settle(&engines);
     ck_assert_uint_le(lq_engine_match(one->engine, 3), 35);
@@ -172,7 +173,7 @@ START_TEST(a_snapshot_from_a_non_leader_is_refused)
     lead_far(40);
     take_snapshot(35, 30);
     lq_engines_start(&engines, 3);
-    ck_assert(!install(1)); /* it knows of no leader yet */
+    ck_assert(!install(1)); /* node 3 does not know the leader yet */
     lq_engines_advance(&engines, 100);
     ck_assert(!install(2));
     ck_assert_uint_eq(three->n_installs, 0);
@@ -192,7 +193,8 @@ START_TEST(a_snapshot_that_the_log_has_anyway_is_refused)
 }
 END_TEST
 
-/* The entry at its end is in the log, only not committed: raft would take that for an answer. */
+/* The snapshot's last entry is in the log, but uncommitted. libraft then responds without
+ * installing the snapshot. */
 START_TEST(a_snapshot_whose_last_entry_is_in_the_log_is_refused)
 {
     struct lq_message_entry entries[3] = {lq_engines_entry(2, 2, "a"), lq_engines_entry(3, 2, "b"),
@@ -216,7 +218,7 @@ START_TEST(a_snapshot_whose_last_entry_is_in_the_log_is_refused)
 }
 END_TEST
 
-/* A new leader while the old one's snapshot is being installed. */
+/* The leader changes while the old leader's snapshot is being installed. */
 START_TEST(an_installation_survives_a_change_of_leaders)
 {
     lead_far(40);

@@ -1,5 +1,6 @@
-/* What the replica adds to raft: each term's own entry, changes one at a time, transfers that wait,
- * messages that wait for the disk. Whole nodes, since the rules are theirs. */
+/* Tests the rules that the replica adds to libraft: an entry at the start of each term, one
+ * membership change at a time, transfers that wait for their target, and messages that wait for the
+ * disk. The rules are implemented outside the engine, so these tests use complete nodes. */
 #include "lq_replica_impl.h"
 #include "lq_test.h"
 #include "support/replica_rig.h"
@@ -29,7 +30,8 @@ static enum lq_change_result change(uint32_t at, enum lq_change_kind kind, uint3
                              kind == LQ_CHANGE_ADD ? address : NULL);
 }
 
-/* Advances until node 1's members in force are as said, within `ms`. */
+/* Advances time until node 1's applied configuration has `node` in the given state. Fails after
+ * `ms`. */
 static void advance_until(uint32_t node, bool is_member, bool is_voter, uint64_t ms)
 {
     uint64_t until = nodes.now_ms + ms;
@@ -76,7 +78,7 @@ static enum lq_nodes_fate drop_results(uint32_t from, uint32_t to, const struct 
                                                                       : LQ_NODES_PASS;
 }
 
-/* Else the known bug of changing one server at a time. */
+/* This rule prevents the known safety bug in Raft's single-server membership changes. */
 START_TEST(changes_wait_for_the_commit_of_the_terms_own_entry)
 {
     nodes.filter = drop_results;
@@ -116,14 +118,14 @@ START_TEST(the_sole_voter_gets_a_new_term_at_each_start)
 }
 END_TEST
 
-/* ---- Changes. */
+/* ---- Membership changes. */
 
 START_TEST(one_server_per_change_one_change_at_a_time)
 {
     ck_assert_int_eq(change(1, LQ_CHANGE_ADD, 4), LQ_CHANGE_STARTED);
     ck_assert_int_eq(change(1, LQ_CHANGE_ADD, 5), LQ_CHANGE_BUSY);
     ck_assert_int_eq(change(1, LQ_CHANGE_REMOVE, 3), LQ_CHANGE_BUSY);
-    ck_assert_int_eq(change(1, LQ_CHANGE_ADD, 4), LQ_CHANGE_STARTED); /* safe to repeat */
+    ck_assert_int_eq(change(1, LQ_CHANGE_ADD, 4), LQ_CHANGE_STARTED); /* idempotent */
     ck_assert_int_eq(change(2, LQ_CHANGE_ADD, 5), LQ_CHANGE_NOT_LEADER);
     advance_until(4, true, false, 100);
     ck_assert_int_eq(change(1, LQ_CHANGE_ADD, 5), LQ_CHANGE_STARTED);
@@ -144,7 +146,7 @@ START_TEST(invalid_changes_are_refused)
     ck_assert_int_eq(lq_replica_change(nodes.nodes[1].replica, LQ_CHANGE_ADD, 4, NULL),
                      LQ_CHANGE_INVALID);
     ck_assert_int_eq(lq_replica_change(nodes.nodes[1].replica, LQ_CHANGE_ADD, 4, "node2:1"),
-                     LQ_CHANGE_INVALID); /* that address is node 2's */
+                     LQ_CHANGE_INVALID); /* node 2 has that address */
     ck_assert_int_eq(lq_replica_change(nodes.nodes[1].replica, LQ_CHANGE_ADD, 2, "other:1"),
                      LQ_CHANGE_INVALID);
     ck_assert_int_eq(lq_replica_change(nodes.nodes[1].replica, LQ_CHANGE_ADD, 0, "other:1"),
@@ -161,7 +163,7 @@ START_TEST(an_up_to_date_standby_is_promoted_quickly_on_an_idle_cluster)
     lq_nodes_advance(&nodes, 2000);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 4).applied_index,
                       lq_nodes_status(&nodes, 1).applied_index);
-    ck_assert(lq_nodes_status(&nodes, 4).is_serving); /* a standby serves, too */
+    ck_assert(lq_nodes_status(&nodes, 4).is_serving); /* a standby also serves clients */
     ck_assert_int_eq(change(1, LQ_CHANGE_PROMOTE, 4), LQ_CHANGE_STARTED);
     ck_assert_int_eq(change(1, LQ_CHANGE_PROMOTE, 4), LQ_CHANGE_STARTED);
     advance_until(4, true, true, 150);
@@ -204,11 +206,12 @@ START_TEST(the_origin_of_a_removed_node_is_closed)
     lq_nodes_advance(&nodes, 2000);
     ck_assert_ptr_nonnull(strstr(nodes.nodes[3].stop_text, "removed"));
     ck_assert_int_ne(waiter->end, LQ_RIG_CONNECTED);
-    ck_assert_int_eq(change(1, LQ_CHANGE_ADD, 3), LQ_CHANGE_INVALID); /* its id was used */
+    ck_assert_int_eq(change(1, LQ_CHANGE_ADD, 3), LQ_CHANGE_INVALID); /* ids cannot be reused */
 }
 END_TEST
 
-/* Two in one process would lead in the same term: the last two voters never become one other. */
+/* The last two voters may shrink only to the leader itself. Any other sole voter would become a
+ * second leader in the same term. */
 START_TEST(the_last_voters_are_not_removed)
 {
     nodes.nodes[3].may_stop = nodes.nodes[2].may_stop = true;
@@ -223,9 +226,9 @@ START_TEST(the_last_voters_are_not_removed)
 }
 END_TEST
 
-/* ---- Transfers. */
+/* ---- Leadership transfers. */
 
-static uint32_t starved; /* this node gets no entries */
+static uint32_t starved; /* this node receives no entries */
 
 static enum lq_nodes_fate starve(uint32_t from, uint32_t to, const struct lq_message *message)
 {
@@ -263,7 +266,7 @@ START_TEST(after_a_transfer_that_failed_proposals_go_on)
     ck_assert_int_eq(change(1, LQ_CHANGE_TRANSFER, 2), LQ_CHANGE_STARTED);
     lq_rig_say(client, "R 1 key");
     lq_nodes_advance(&nodes, 500);
-    LQ_HEARS(client, ""); /* what would make it lag again waits */
+    LQ_HEARS(client, ""); /* proposals pause so that the target can catch up */
     lq_nodes_advance(&nodes, 700);
     LQ_HEARS(client, "R 1 key");
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 1);
@@ -313,7 +316,7 @@ START_TEST(no_message_leaves_before_term_and_vote_are_durable)
     nodes.filter = count_votes;
     lq_nodes_advance(&nodes, 100);
     nodes.nodes[2].holds_disk = true;
-    nodes.nodes[2].is_paused = true; /* so that it does not stand for election itself */
+    nodes.nodes[2].is_paused = true; /* so that node 2 does not become a candidate */
     lq_nodes_kill(&nodes, 1);
     lq_nodes_advance(&nodes, 5);
     nodes.nodes[2].is_paused = false;

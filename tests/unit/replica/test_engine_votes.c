@@ -1,4 +1,4 @@
-/* The engine in elections: votes, sole voters, leaders whose process is gone. */
+/* Tests elections in the engine: voting, sole voters and fast elections. */
 #include "lq_test.h"
 #include "support/replica_engines.h"
 
@@ -62,7 +62,7 @@ START_TEST(a_leader_without_a_quorum_steps_down)
 }
 END_TEST
 
-/* Terms do not grow while a node is cut off: votes are asked for in advance. */
+/* Pre-vote keeps a partitioned node from increasing its term. */
 START_TEST(a_partitioned_node_does_not_disrupt_the_leader)
 {
     uint64_t term;
@@ -83,9 +83,9 @@ START_TEST(a_partitioned_node_does_not_disrupt_the_leader)
 }
 END_TEST
 
-/* ---- Results of votes. */
+/* ---- RequestVote responses. */
 
-/* Raft looks at a candidate's fields in whatever state it is in. */
+/* libraft would read its candidate state in any role. */
 START_TEST(a_non_candidate_ignores_vote_results)
 {
     lq_engines_start_all(&engines, 1);
@@ -122,15 +122,15 @@ START_TEST(pre_votes_do_not_elect_a_leader)
     ck_assert(lq_engine_skip_timeout(one->engine));
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_CANDIDATE);
     ck_assert_uint_eq(lq_engine_term(one->engine), 1);
-    give_vote(2, 2, false); /* a real one, asked for in an earlier life */
-    give_vote(4, 2, true);  /* of nobody */
-    give_vote(3, 3, true);  /* for a term that is far ahead: not granted to us */
+    give_vote(2, 2, false); /* a real vote, requested before a restart */
+    give_vote(4, 2, true);  /* from a non-member */
+    give_vote(3, 3, true);  /* for a term other than the next one */
     ck_assert_uint_eq(lq_engine_term(one->engine), 1);
     give_vote(3, 2, true);
     ck_assert_uint_eq(lq_engine_term(one->engine), 2);
     ck_assert_uint_eq(one->start.vote, 1);
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_CANDIDATE);
-    give_vote(3, 2, true); /* again: does not count as a real one */
+    give_vote(3, 2, true); /* a duplicate pre-vote is not a real vote */
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_CANDIDATE);
     give_vote(3, 1, false);
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_CANDIDATE);
@@ -139,8 +139,8 @@ START_TEST(pre_votes_do_not_elect_a_leader)
 }
 END_TEST
 
-/* Raft alone would begin one real vote after the other, and depose the leader of the others when it
- * hears of them again. */
+/* By default, libraft would start one real election after another, and depose the leader when the
+ * partition heals. */
 START_TEST(a_failed_election_returns_to_pre_vote)
 {
     const struct lq_message *request;
@@ -154,7 +154,7 @@ START_TEST(a_failed_election_returns_to_pre_vote)
     request = &lq_engines_last(&engines, 1, 2, LQ_MESSAGE_VOTE)->message;
     ck_assert(request->is_pre_vote);
     ck_assert_uint_eq(request->term, 3);
-    give_vote(3, 2, true); /* in advance, for the vote that failed */
+    give_vote(3, 2, true); /* a pre-vote for the election that failed */
     ck_assert_uint_eq(lq_engine_term(one->engine), 2);
     give_vote(3, 3, true);
     ck_assert_uint_eq(lq_engine_term(one->engine), 3);
@@ -163,7 +163,7 @@ START_TEST(a_failed_election_returns_to_pre_vote)
 }
 END_TEST
 
-/* The leave to disturb a leader, which comes with a transfer, is for one vote. */
+/* A transfer permits its target to disrupt the leader for one election only. */
 START_TEST(a_failed_transfer_does_not_disrupt_later)
 {
     const struct lq_message *request;
@@ -204,7 +204,7 @@ END_TEST
 
 /* ---- Sole voters. */
 
-/* Raft lets it lead in the term that it was in, in which another may have led. */
+/* libraft would let a sole voter lead in its current term, which may have had another leader. */
 START_TEST(the_sole_voter_elects_itself_in_a_new_term)
 {
     struct lq_message append = {
@@ -212,7 +212,7 @@ START_TEST(the_sole_voter_elects_itself_in_a_new_term)
     uint64_t before = LQ_ENGINES_START_MS;
     lq_engines_done(&engines);
     lq_engines_init(&engines, 1, 2);
-    lq_engines_start(&engines, 1); /* what a restart raises is the replica's part */
+    lq_engines_start(&engines, 1); /* the replica, not the engine, raises the term at startup */
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_LEADER);
     lq_engines_feed(&engines, 1, 2, &append, NULL);
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_FOLLOWER);
@@ -253,9 +253,9 @@ START_TEST(the_sole_voter_gets_a_new_term_after_timeout_now)
 }
 END_TEST
 
-/* ---- A leader whose process is gone. */
+/* ---- Fast elections. */
 
-/* Both that are left try again and again; returns the one that succeeds, in time. */
+/* Lets both survivors retry fast elections. Returns the winner, which must emerge within 100 ms. */
 static uint32_t succeed(uint32_t dead)
 {
     uint64_t since = engines.now_ms;
@@ -304,14 +304,14 @@ START_TEST(no_fast_election_during_a_real_election)
     heartbeat(3, 2);
     ck_assert(lq_engine_may_skip(one->engine, 3));
     ck_assert(lq_engine_skip_timeout(one->engine));
-    ck_assert(lq_engine_may_skip(one->engine, 3)); /* votes in advance: again is fine */
+    ck_assert(lq_engine_may_skip(one->engine, 3)); /* a pre-vote may be repeated */
     engines.now_ms += 20;
     lq_engine_set_time(one->engine, engines.now_ms);
     ck_assert(lq_engine_skip_timeout(one->engine));
     ck_assert_uint_eq(lq_engine_term(one->engine), 2);
     give_vote(2, 3, true);
     ck_assert_uint_eq(lq_engine_term(one->engine), 3);
-    ck_assert(!lq_engine_may_skip(one->engine, 3)); /* the real vote is under way */
+    ck_assert(!lq_engine_may_skip(one->engine, 3)); /* the real election is in progress */
 }
 END_TEST
 
@@ -348,7 +348,7 @@ START_TEST(no_fast_election_before_the_log_is_durable)
                     &entry);
     ck_assert(!lq_engine_skip_timeout(one->engine));
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_FOLLOWER);
-    lq_engines_advance(&engines, 4 * LQ_ENGINES_ELECTION_MS); /* nor by itself */
+    lq_engines_advance(&engines, 4 * LQ_ENGINES_ELECTION_MS); /* nor after a normal timeout */
     ck_assert_int_eq(lq_engine_role(one->engine), LQ_ENGINE_FOLLOWER);
     lq_engine_stored(one->engine, 2);
     ck_assert(lq_engine_skip_timeout(one->engine));
@@ -356,7 +356,8 @@ START_TEST(no_fast_election_before_the_log_is_durable)
 }
 END_TEST
 
-/* The time that was skipped is gone for raft's clock alone, and for good. */
+/* Skipping a timeout advances only libraft's clock, permanently, and does not affect later
+ * timeouts. */
 START_TEST(skipped_time_changes_no_timing_later)
 {
     uint32_t leader, next;

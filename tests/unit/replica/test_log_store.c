@@ -1,4 +1,5 @@
-/* The journal at work, driven by hand: what is asked of the disk, and what is called durable. */
+/* Tests the log store with a manually driven disk: which effects it emits, and what it reports as
+ * durable. */
 #include "lq_heap.h"
 #include "lq_log_store.h"
 #include "lq_mem.h"
@@ -12,8 +13,8 @@
 
 static struct lq_effects effects;
 static struct lq_store store;
-static uint8_t *files[SEGMENTS_MAX + 1]; /* by number; NULL: not there */
-static struct lq_effect effect;          /* the last one that was taken */
+static uint8_t *files[SEGMENTS_MAX + 1]; /* indexed by segment number; NULL: no file */
+static struct lq_effect effect;          /* the last effect taken */
 static uint64_t now_ms, salt;
 
 static void set_up(void)
@@ -73,7 +74,7 @@ static void begin_segment(void)
     lq_store_segment_ready(&store);
 }
 
-/* Does what was asked for, as far as the batch that is in flight by now, if any. */
+/* Runs the store, and executes its effects until a batch is in flight or nothing is left to do. */
 static void run(void)
 {
     lq_store_run(&store, now_ms);
@@ -113,7 +114,7 @@ static uint64_t put(uint64_t index, uint64_t term, uint32_t len)
                                     .bytes = bytes});
 }
 
-/* ---- */
+/* ---- Tests. */
 
 START_TEST(one_batch_is_in_flight)
 {
@@ -122,7 +123,7 @@ START_TEST(one_batch_is_in_flight)
     lq_store_run(&store, now_ms);
     takes(LQ_EFFECT_ALLOCATE);
     ck_assert_uint_eq(effect.len, SEGMENT_BYTES);
-    lq_store_run(&store, now_ms); /* asks once */
+    lq_store_run(&store, now_ms); /* does not repeat the effect */
     takes_nothing();
     begin_segment();
     takes(LQ_EFFECT_WRITE);
@@ -175,7 +176,7 @@ START_TEST(records_that_wait_keep_their_order)
         index = reported;
         ck_assert_uint_lt(turn, 100);
     }
-    ck_assert_uint_lt(lq_store_backlog(&store), 100); /* heads of batches */
+    ck_assert_uint_lt(lq_store_backlog(&store), 100); /* only batch headers remain */
     lq_journal_scan_init(&scan, 7, 1, on_record, NULL);
     for (uint64_t number = 1; files[number] != NULL; number++) {
         ck_assert(lq_journal_scan_segment(&scan, number, files[number], SEGMENT_BYTES));
@@ -194,7 +195,7 @@ START_TEST(a_write_of_replaced_entries_is_not_reported)
     }
     run();
     (void)put_term(2);
-    (void)put(4, 2, 10); /* while 1 to 6 are in flight */
+    (void)put(4, 2, 10); /* while entries 1 to 6 are in flight */
     ck_assert_uint_eq(finish(), 3);
     run();
     (void)put(5, 2, 10);
@@ -224,7 +225,7 @@ START_TEST(the_lowest_of_several_replacements_counts)
 }
 END_TEST
 
-/* The replacement itself waits for room in a batch. */
+/* The replacing entry is itself still waiting for space in a batch. */
 START_TEST(a_replacement_that_waits_counts)
 {
     (void)put_term(1);
@@ -258,7 +259,7 @@ START_TEST(a_log_restart_invalidates_earlier_writes)
     position = lq_store_put(
         &store, &(struct lq_journal_record){.kind = LQ_JOURNAL_RESTART, .index = 4, .term = 5});
     (void)put(5, 5, 10);
-    ck_assert_uint_le(finish(), 4); /* no more than what the snapshot has */
+    ck_assert_uint_le(finish(), 4); /* at most the snapshot's index */
     ck_assert_uint_lt(lq_store_durable(&store), position);
     run();
     ck_assert_uint_eq(finish(), 5);
@@ -292,7 +293,7 @@ START_TEST(a_full_disk_is_retried_and_loses_nothing)
 }
 END_TEST
 
-/* Fills segments until number `n` was begun. */
+/* Appends entries after `index` until segment `n` has been started. Returns the last index. */
 static uint64_t fill_to(uint64_t n, uint64_t index)
 {
     while (store.journal.segment.number < n) {
@@ -309,7 +310,7 @@ START_TEST(obsolete_segments_are_deleted_one_at_a_time)
     (void)put_term(1);
     last = fill_to(5, 0);
     lq_store_trim(&store, last + 1);
-    takes_nothing(); /* no snapshot covers it */
+    takes_nothing(); /* no snapshot covers the segment */
     (void)lq_store_put(
         &store, &(struct lq_journal_record){.kind = LQ_JOURNAL_MARK, .index = last, .term = 1});
     run();
@@ -319,21 +320,21 @@ START_TEST(obsolete_segments_are_deleted_one_at_a_time)
     effect.write = (struct lq_journal_write){0};
     (void)lq_store_written(&store);
     lq_store_trim(&store, 1);
-    takes_nothing(); /* the log is kept from 1 on */
+    takes_nothing(); /* the log is kept from index 1 on */
     for (uint64_t number = 1; number <= 4; number++) {
         lq_store_trim(&store, last + 1);
         takes(LQ_EFFECT_DELETE);
         ck_assert_uint_eq(effect.number, number);
         lq_store_trim(&store, last + 1);
-        takes_nothing(); /* one at a time */
+        takes_nothing(); /* one deletion at a time */
         lq_store_deleted(&store);
     }
     lq_store_trim(&store, last + 1);
-    takes_nothing(); /* the newest stays */
+    takes_nothing(); /* the newest segment is kept */
 }
 END_TEST
 
-/* Its seal is still to be written to it. */
+/* The old segment's seal has yet to be written. */
 START_TEST(a_segment_is_not_deleted_while_its_successor_is_begun)
 {
     uint64_t last;
@@ -374,10 +375,10 @@ START_TEST(a_segment_is_not_deleted_while_its_successor_is_begun)
 }
 END_TEST
 
-/* ---- At random, against what was put where. */
+/* ---- Random operations, checked against a model. */
 
 struct model {
-    uint64_t positions[2000]; /* of the record that made the present entry at an index */
+    uint64_t positions[2000]; /* by index: journal position of the current entry */
     uint64_t terms[2000];
     uint64_t base, last, term;
 };
@@ -390,7 +391,7 @@ static void put_one(struct model *model, struct lq_rand *rand)
         (void)put_term(++model->term);
     } else if (lq_rand_below(rand, 60) == 0) {
         uint64_t above = model->last > model->base ? model->last - model->base : 1;
-        model->base += 1 + lq_rand_below(rand, above + 4); /* within the log, or behind it */
+        model->base += 1 + lq_rand_below(rand, above + 4); /* within the log or past its end */
         model->last = model->base;
         (void)put_term(++model->term);
         (void)lq_store_put(&store, &(struct lq_journal_record){.kind = LQ_JOURNAL_RESTART,

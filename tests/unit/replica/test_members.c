@@ -1,4 +1,4 @@
-/* Members, and that their bytes are raft's. */
+/* Tests member lists, and that their encoding matches libraft's. */
 #include "lq_mem.h"
 #include "lq_members.h"
 #include "lq_test.h"
@@ -39,7 +39,7 @@ static struct lq_buffer encoded(const struct lq_members *members)
     return out;
 }
 
-/* Decodes from memory of exactly that size. */
+/* Decodes from a buffer of exactly `len` bytes, so that ASan detects any overread. */
 static bool decodes(const uint8_t *bytes, size_t len, struct lq_members *ret_members)
 {
     uint8_t *copy = lq_malloc(len);
@@ -147,7 +147,7 @@ START_TEST(decode_nothing_shorter_or_longer)
 }
 END_TEST
 
-/* Any bytes at all are refused, or are exactly what encoding what was read gives. */
+/* A mutated encoding is either refused, or decodes to a list that encodes to the same bytes. */
 START_TEST(decode_only_what_encode_makes)
 {
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 1000 + (uint64_t)_i);
@@ -169,7 +169,8 @@ START_TEST(decode_only_what_encode_makes)
 }
 END_TEST
 
-/* Offsets within the bytes of a member 1 "a" and a member 2 "b": ids at 9 and 20. */
+/* The offsets are into the encoding of members 1 "a" and 2 "b", whose ids are at offsets 9 and 20.
+ */
 START_TEST(decode_refuses_each_fault)
 {
     static const struct {

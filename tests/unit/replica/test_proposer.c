@@ -1,4 +1,5 @@
-/* The origin in a healthy cluster and without a leader: what is numbered, held, answered. */
+/* Tests how the proposer numbers, holds back and responds to requests, with and without a leader.
+ */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -24,7 +25,7 @@ static void set_up_one(void)
     (void)lq_nodes_form(&nodes, 1);
 }
 
-/* Nodes 1 and 3 are gone: nobody leads any more. */
+/* Kills nodes 1 and 3, which leaves node 2 without a leader. */
 static void lose_quorum(void)
 {
     lq_nodes_kill(&nodes, 1);
@@ -34,7 +35,7 @@ static void lose_quorum(void)
     ck_assert(!lq_nodes_status(&nodes, 2).is_serving);
 }
 
-/* ---- Healthy. */
+/* ---- A healthy cluster. */
 
 START_TEST(one_node_serves)
 {
@@ -59,7 +60,7 @@ START_TEST(every_node_serves_the_same_locks)
     lq_nodes_advance(&nodes, 20);
     LQ_HEARS(clients[3], "");
     LQ_HEARS(clients[1], "T 9 key");
-    lq_rig_say(clients[1], "R 1 key"); /* on another connection, at another node */
+    lq_rig_say(clients[1], "R 1 key"); /* released on another connection, at another node */
     lq_nodes_advance(&nodes, 20);
     LQ_HEARS(clients[1], "R 1 key");
     LQ_HEARS(clients[3], "A 2 8 key");
@@ -105,7 +106,7 @@ START_TEST(a_lease_ends_through_the_log)
 }
 END_TEST
 
-/* An undeliverable grant: not one byte of it was taken, and the connection is gone. */
+/* The connection breaks before the client has received any byte of its grant. */
 START_TEST(a_grant_that_can_not_be_delivered_is_released)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);
@@ -142,7 +143,7 @@ START_TEST(waits_of_a_connection_that_is_gone_leave_the_queue)
 }
 END_TEST
 
-/* ---- Without a leader nothing is numbered, and what is held ends by itself. */
+/* ---- Without a leader, requests are held back and time out locally. */
 
 START_TEST(nothing_is_numbered_without_a_leader)
 {
@@ -181,7 +182,7 @@ START_TEST(held_acquires_can_be_cancelled)
 }
 END_TEST
 
-/* The first one's answer is still on its way when the second cancel comes. */
+/* The response to the first cancel is still pending when the second cancel arrives. */
 START_TEST(two_cancels_end_two_acquires_of_one_name)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
@@ -222,7 +223,7 @@ START_TEST(held_releases_and_renewals_close_their_session_after_ten_seconds)
     lq_nodes_advance(&nodes, 200);
     ck_assert_int_eq(release->end, LQ_RIG_CLOSED);
     ck_assert_int_eq(renewal->end, LQ_RIG_CLOSED);
-    LQ_HEARS(release, "E 7"); /* it certainly was not done */
+    LQ_HEARS(release, "E 7"); /* the request was definitely not executed */
     LQ_HEARS(renewal, "E 7");
     ck_assert_int_eq(other->end, LQ_RIG_CONNECTED);
 }
@@ -241,7 +242,7 @@ START_TEST(held_requests_go_on_in_their_order_when_there_is_a_leader)
     ck_assert_uint_ne(lq_nodes_leader(&nodes), 0);
     {
         const char *heard = lq_rig_hear(client);
-        /* Whether the one that does not wait was in time depends on the election. */
+        /* The timing of the election decides whether the acquire without a wait is in time. */
         ck_assert_msg(strcmp(heard, "A 1 7 key; T 8 key; R 1 key; A 2 9 key") == 0 ||
                           strcmp(heard, "B 8 key; A 1 7 key; R 1 key; A 2 9 key") == 0,
                       "%s", heard);
@@ -249,7 +250,7 @@ START_TEST(held_requests_go_on_in_their_order_when_there_is_a_leader)
 }
 END_TEST
 
-/* ---- What has a number is not answered by guesses. */
+/* ---- The outcome of a numbered request is never guessed. */
 
 START_TEST(numbered_acquires_stay_open_and_are_closed_five_seconds_after_their_wait)
 {
@@ -280,7 +281,7 @@ START_TEST(numbered_acquires_that_do_not_wait_are_closed_after_five_seconds)
 }
 END_TEST
 
-/* What is granted after all when nobody listens is released. */
+/* A lock that is granted after its client has disconnected is released. */
 START_TEST(a_grant_after_its_session_was_closed_is_released)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);

@@ -1,5 +1,5 @@
-/* Exactly once: whatever happens to leaders, links and messages, each command of an origin takes
- * effect once, and its client hears of it once. */
+/* Tests exactly-once semantics. Despite leader changes, broken links and lost messages, each
+ * command takes effect once and its client gets one response. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -9,7 +9,7 @@
 static struct lq_nodes nodes;
 static struct lq_rand random_of_filter;
 
-/* How often each command was applied at node 2, by kind of its effect. */
+/* Number of commands that node 2 applied, by outcome. */
 static uint64_t n_acquired, n_released, n_skipped;
 
 static void on_applied(void *context, uint64_t index, const struct lq_stamp *stamp,
@@ -42,7 +42,7 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
-/* ---- Messages that are lost, doubled, late. */
+/* ---- Lost, duplicated and delayed messages. */
 
 static enum lq_nodes_fate drop_outcomes(uint32_t from, uint32_t to,
                                         const struct lq_message *message)
@@ -63,7 +63,8 @@ START_TEST(the_local_table_responds_if_outcomes_are_lost)
 }
 END_TEST
 
-/* However soon it is ready, it gets again what it dropped before: nobody waits for the next attempt. */
+/* A new leader drops commands until it is ready, and then requests them again. Origins resend at
+ * once, instead of waiting for their retry timer. */
 START_TEST(commands_are_resent_when_a_new_leader_requests_them)
 {
     struct lq_rig_client *two = lq_nodes_connect(&nodes, 2), *three = lq_nodes_connect(&nodes, 3);
@@ -84,7 +85,8 @@ static enum lq_nodes_fate no_entries_to_two(uint32_t from, uint32_t to,
                                                                                : LQ_NODES_PASS;
 }
 
-/* The first one wins: here that of the leader, long before the own table has it. */
+/* The first outcome to arrive is used. Here it comes from the leader, long before the local table
+ * applies the command. */
 START_TEST(the_leaders_outcome_can_precede_the_local_table)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
@@ -139,7 +141,7 @@ static enum lq_nodes_fate drop_one_submit(uint32_t from, uint32_t to,
     return LQ_NODES_PASS;
 }
 
-/* The leader sees the gap and says from where to send again. */
+/* The leader detects the gap and requests a resend from there. */
 START_TEST(a_lost_command_is_requested_again_at_once)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
@@ -155,7 +157,7 @@ START_TEST(a_lost_command_is_requested_again_at_once)
 }
 END_TEST
 
-/* Nothing follows that would show the gap. */
+/* No later command reveals the gap, so the retry timer must resend the command. */
 START_TEST(a_lost_last_command_comes_again_after_a_while)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
@@ -194,7 +196,7 @@ START_TEST(lost_doubled_and_reordered_commands_are_done_once_each_in_order)
     lq_nodes_advance(&nodes, 1000);
     while (lq_rig_next(client, &answer)) {
         ck_assert_int_eq(answer.op, LQ_OP_ACQUIRE);
-        ck_assert_uint_eq(answer.owner + 1, answer.token); /* in the order of the requests */
+        ck_assert_uint_eq(answer.owner + 1, answer.token); /* tokens follow the request order */
         ck_assert_uint_ne(answer.token, token);
         token = answer.token;
         n++;
@@ -205,7 +207,7 @@ START_TEST(lost_doubled_and_reordered_commands_are_done_once_each_in_order)
 }
 END_TEST
 
-/* ---- Leaders that die. */
+/* ---- Leader failures. */
 
 START_TEST(clients_of_other_nodes_do_not_notice_that_the_leader_died)
 {
@@ -213,7 +215,7 @@ START_TEST(clients_of_other_nodes_do_not_notice_that_the_leader_died)
     uint64_t since;
     lq_rig_say(two, "A 20 60 7 key");
     lq_nodes_advance(&nodes, 20);
-    lq_rig_say(three, "A 60 60 8 key"); /* queued */
+    lq_rig_say(three, "A 60 60 8 key"); /* joins the wait queue */
     lq_nodes_advance(&nodes, 20);
     LQ_HEARS(two, "A 1 7 key");
     lq_rig_say(two, "A 0 60 9 in-flight; R 1 key; A 60 60 10 key");
@@ -222,11 +224,11 @@ START_TEST(clients_of_other_nodes_do_not_notice_that_the_leader_died)
     since = nodes.now_ms;
     while (lq_nodes_leader(&nodes) == 0) {
         lq_nodes_advance(&nodes, 1);
-        ck_assert_uint_lt(nodes.now_ms, since + 1500); /* a split vote now and then */
+        ck_assert_uint_lt(nodes.now_ms, since + 1500); /* allow for a split vote */
     }
     lq_nodes_advance(&nodes, 300);
     LQ_HEARS(two, "A 2 9 in-flight; R 1 key");
-    LQ_HEARS(three, "A 3 8 key"); /* kept its place */
+    LQ_HEARS(three, "A 3 8 key"); /* the waiter kept its place in the queue */
     lq_rig_say(three, "R 3 key");
     lq_nodes_advance(&nodes, 50);
     LQ_HEARS(two, "A 4 10 key");
@@ -235,7 +237,7 @@ START_TEST(clients_of_other_nodes_do_not_notice_that_the_leader_died)
 }
 END_TEST
 
-/* Leaders come and go while commands are on their way. */
+/* Leadership changes repeatedly while commands are in flight. */
 START_TEST(once_across_many_leaders)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
@@ -272,7 +274,7 @@ START_TEST(once_across_many_leaders)
 }
 END_TEST
 
-/* The node that the client is at becomes the leader, and ceases to be. */
+/* The client's own node repeatedly gains and loses leadership. */
 START_TEST(the_origin_itself_becomes_the_leader)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);

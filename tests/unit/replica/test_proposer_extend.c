@@ -1,4 +1,5 @@
-/* The extend-only renewal X, and max_lease for a renewal by the current lease, through a follower. */
+/* Tests the extend-only renewal (X) through a follower, and how max_lease limits a renewal that
+ * reuses the current lease length. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -54,7 +55,8 @@ START_TEST(extend_only_needs_level_3)
 }
 END_TEST
 
-/* 9,999 ms is within the cap, though it is rounded up to more. Level 2 must replay as it always did. */
+/* A lease of 9,999 ms is within the limit, even though it is rounded up past it. Feature level 2
+ * must keep its old behavior, so that its logs replay identically. */
 START_TEST(a_lowered_max_lease_bounds_a_renewal_by_0)
 {
     nodes.options.level_max = (uint8_t)(2 + _i);

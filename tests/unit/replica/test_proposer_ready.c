@@ -1,4 +1,5 @@
-/* What a node says of itself to its clients, and what it gives back while it can't decide. */
+/* Tests how a node reports its readiness to clients, and which requests it rejects while it is not
+ * ready. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -6,11 +7,11 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Longer than a node takes to tell that it has no leader. */
+/* Longer than a node takes to report that it has no leader. */
 #define LONG_MS 2500
 
 static struct lq_nodes nodes;
-static struct lq_rig_client *prober, *other; /* at node 2; only the first has probed */
+static struct lq_rig_client *prober, *other; /* both on node 2; only `prober` sent a probe */
 
 static void tear_down(void)
 {
@@ -39,10 +40,10 @@ static void lose_quorum(void)
     lq_nodes_kill(&nodes, 1);
     lq_nodes_kill(&nodes, 3);
     lq_nodes_advance(&nodes, 500);
-    LQ_HEARS(prober, ""); /* it may be an election */
+    LQ_HEARS(prober, ""); /* no report yet, because this may be a normal election */
 }
 
-/* ---- I. */
+/* ---- INFO frames. */
 
 START_TEST(a_node_without_a_leader_since_its_start)
 {
@@ -62,7 +63,8 @@ START_TEST(a_node_without_a_leader_since_its_start)
 }
 END_TEST
 
-/* Clients of 0.2.0 are told neither D nor a level that they do not know. */
+/* Clients of 0.2.0 receive neither the instance id (D) nor a feature level that they do not know.
+ */
 START_TEST(only_the_second_probe_learns_the_instance)
 {
     char expected[80];
@@ -74,7 +76,8 @@ START_TEST(only_the_second_probe_learns_the_instance)
 }
 END_TEST
 
-/* T would tell a script that the job runs elsewhere. Clients that do not know F can only get T. */
+/* A timeout (T) would tell a script that the job is running elsewhere. Clients that do not
+ * understand FAILED (F) still get a timeout. */
 START_TEST(a_wait_that_no_leader_saw_is_not_reported_as_held)
 {
     lq_nodes_kill(&nodes, 1);
@@ -90,7 +93,7 @@ START_TEST(a_wait_that_no_leader_saw_is_not_reported_as_held)
 }
 END_TEST
 
-/* Clients of a node that lives do not notice that another one died. */
+/* Clients of a surviving node do not notice that another node died. */
 START_TEST(an_election_does_not_change_readiness)
 {
     for (int i = 0; i < 5; i++) {
@@ -102,7 +105,7 @@ START_TEST(an_election_does_not_change_readiness)
         if (i % 2 == 0) {
             lq_nodes_kill(&nodes, leader);
         } else {
-            lq_nodes_cut(&nodes, leader, true); /* it falls silent */
+            lq_nodes_cut(&nodes, leader, true); /* the leader goes silent */
         }
         lq_rig_say(prober, "A 0 5 1 key; R %d key", i + 1);
         lq_nodes_advance(&nodes, 2000);
@@ -129,7 +132,7 @@ START_TEST(a_partitioned_node_is_not_ready)
 }
 END_TEST
 
-/* A process that was stopped for long has its messages still to read. */
+/* After a long pause, the node still has its peers' messages to read, so it stays ready. */
 START_TEST(a_pause_does_not_change_readiness)
 {
     nodes.nodes[2].is_paused = true;
@@ -140,7 +143,7 @@ START_TEST(a_pause_does_not_change_readiness)
 }
 END_TEST
 
-/* ---- F. */
+/* ---- FAILED frames. */
 
 START_TEST(requests_that_no_leader_saw_are_rejected)
 {
@@ -151,7 +154,7 @@ START_TEST(requests_that_no_leader_saw_are_rejected)
     LQ_HEARS(prober, "");
     lq_nodes_advance(&nodes, LONG_MS);
     LQ_HEARS(prober, "I 2 0 ; F A 4 1 key; F R 4 3 key; F K 4 4 key");
-    LQ_HEARS(other, "B 2 key"); /* as ever */
+    LQ_HEARS(other, "B 2 key"); /* an older client gets BUSY */
     lq_rig_say(prober, "A 60 5 5 key; A 0 5 6 key; K 5 4 key");
     lq_nodes_advance(&nodes, 5);
     LQ_HEARS(prober, "F A 4 5 key; F A 4 6 key; F K 4 4 key");
@@ -159,7 +162,7 @@ START_TEST(requests_that_no_leader_saw_are_rejected)
     lq_nodes_start(&nodes, 1);
     lq_nodes_advance(&nodes, 2000);
     LQ_HEARS(prober, "I 2 1 ");
-    LQ_HEARS(other, "A 1 1 key"); /* who waited has kept the place */
+    LQ_HEARS(other, "A 1 1 key"); /* the waiter kept its place */
 }
 END_TEST
 
@@ -173,8 +176,8 @@ START_TEST(an_acquire_that_does_not_wait_has_its_answer_within_a_second)
 }
 END_TEST
 
-/* A leader may have seen the first one of each token, so nothing is said of it; nor of those behind
- * it, since answers about a token come in their order. */
+/* A leader may have seen the first request for each token, so it gets no response yet. Later
+ * requests for the same token must wait too, because responses for a token stay in order. */
 START_TEST(requests_that_a_leader_may_have_seen_stay_pending)
 {
     lq_nodes_cut(&nodes, 2, true);
@@ -192,7 +195,7 @@ START_TEST(requests_that_a_leader_may_have_seen_stay_pending)
 }
 END_TEST
 
-/* ---- A planned stop, as the log decides it. */
+/* ---- A graceful shutdown, where the log decides the outcome of each wait. */
 
 START_TEST(waiters_of_a_node_that_stops_leave_the_queue_and_know_it)
 {
@@ -212,7 +215,7 @@ START_TEST(waiters_of_a_node_that_stops_leave_the_queue_and_know_it)
 }
 END_TEST
 
-/* The release is in the log before the cancel: the grant is told, and stands. */
+/* The release precedes the cancel in the log, so the grant is valid and is delivered. */
 START_TEST(a_grant_that_precedes_the_cancel_is_delivered)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 1);
@@ -230,7 +233,8 @@ START_TEST(a_grant_that_precedes_the_cancel_is_delivered)
 }
 END_TEST
 
-/* Nobody can tell whether it was granted: no F, and no E 6 that would say the same. */
+/* The acquire may have been granted. The client therefore gets neither FAILED nor the shutdown
+ * error (E 6), which would both claim that it was not. */
 START_TEST(an_unknown_outcome_gets_no_response)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3);

@@ -1,5 +1,5 @@
-/* The origin when it was away: grants that are old news, a life that was closed, and a snapshot
- * that has outcomes behind it. */
+/* Tests a proposer that was out of contact: stale grants, a closed origin, and a snapshot that
+ * skips outcomes. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -33,7 +33,7 @@ static void set_up(void)
     form();
 }
 
-/* Snapshots every few entries, nothing kept behind them, and patience with silent origins. */
+/* Uses frequent snapshots, no trailing entries, and a long origin timeout. */
 static void set_up_small(void)
 {
     lq_nodes_init(&nodes, 3);
@@ -48,13 +48,13 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
-/* Node 2 hears nothing any more; what it says is heard. */
+/* Drops, or stops dropping, all messages to node 2. Its outgoing messages are still delivered. */
 static void cut_inbound(bool is_cut)
 {
     nodes.is_cut[1][2] = nodes.is_cut[3][2] = is_cut;
 }
 
-/* ---- Grants that are old news. */
+/* ---- Stale grants. */
 
 START_TEST(a_fresh_grant_is_delivered_as_it_is)
 {
@@ -79,7 +79,7 @@ START_TEST(a_stale_grant_is_delivered_once_a_renewal_has_proved_it)
     lq_nodes_advance(&nodes, 500);
     LQ_HEARS(client, "A 1 7 key");
     ck_assert_uint_eq(n_renewed, 1);
-    lq_nodes_advance(&nodes, 29200); /* counts from the renewal */
+    lq_nodes_advance(&nodes, 29200); /* the lease runs from the renewal */
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 1);
 }
 END_TEST
@@ -102,8 +102,8 @@ START_TEST(a_stale_grant_whose_lease_ended_closes_the_session)
 }
 END_TEST
 
-/* Node 2 stands still while the outcome that it waits for is on its way, then goes on until a
- * renewal of what is too old by then is committed; false when it asks for none. */
+/* Pauses node 2 while an outcome is in flight, so that the outcome becomes stale. Then resumes node
+ * 2 until its confirming renewal commits. Returns false if it sends no renewal. */
 static bool misses_a_renewal(void)
 {
     uint64_t before = n_renewed;
@@ -116,7 +116,7 @@ static bool misses_a_renewal(void)
     return n_renewed > before;
 }
 
-/* One leader after the other may be lost meanwhile. */
+/* Several leaders in a row may fail while a grant is being confirmed. */
 START_TEST(a_renewal_that_came_late_itself_is_proved_again_and_again)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
@@ -146,7 +146,7 @@ START_TEST(a_grant_that_is_not_confirmed_in_time_is_released)
 }
 END_TEST
 
-/* One-way: entries do not reach the origin, and the answers neither. */
+/* A one-way partition keeps both entries and outcomes from reaching node 2. */
 START_TEST(a_grant_delayed_by_a_partition_is_stale)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
@@ -161,9 +161,10 @@ START_TEST(a_grant_delayed_by_a_partition_is_stale)
 }
 END_TEST
 
-/* ---- Renewals that are old news. */
+/* ---- Stale renewals. */
 
-/* Node 2 hears of the renewal only when a bit more than half of its lease is over. */
+/* Makes node 2 learn the outcome of a renewal only after slightly more than half of the lease has
+ * passed. */
 static struct lq_rig_client *renews_late(const char *more)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
@@ -186,7 +187,7 @@ START_TEST(a_stale_renewal_is_reported_once_another_confirms_it)
     lq_nodes_advance(&nodes, 300);
     LQ_HEARS(client, "K 1 key");
     ck_assert_uint_eq(n_renewed, 2);
-    lq_nodes_advance(&nodes, 1600); /* counts from the second */
+    lq_nodes_advance(&nodes, 1600); /* the lease runs from the second renewal */
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 1);
 }
 END_TEST
@@ -203,7 +204,8 @@ START_TEST(a_stale_renewal_of_a_lost_lock_reports_not_held)
 }
 END_TEST
 
-/* To repeat it would be to renew after the release, and to answer N before R. */
+/* Repeating the renewal would put it after the release, and would send "not held" (N) before the
+ * release's response. */
 START_TEST(a_stale_renewal_with_a_successor_closes_the_session)
 {
     struct lq_rig_client *client = renews_late("R 1 key");
@@ -215,7 +217,7 @@ START_TEST(a_stale_renewal_with_a_successor_closes_the_session)
 }
 END_TEST
 
-/* What others of the session do meanwhile goes on. */
+/* The session's requests for other tokens proceed in the meantime. */
 START_TEST(a_stale_renewal_holds_up_no_other_token)
 {
     struct lq_rig_client *client = renews_late("A 0 60 8 other");
@@ -226,7 +228,7 @@ START_TEST(a_stale_renewal_holds_up_no_other_token)
 }
 END_TEST
 
-/* ---- A life that was closed. */
+/* ---- A closed origin. */
 
 START_TEST(a_closed_origin_loses_only_numbered_requests)
 {
@@ -242,7 +244,7 @@ START_TEST(a_closed_origin_loses_only_numbered_requests)
     nodes.nodes[2].is_paused = true;
     lq_nodes_advance(&nodes, 4500);
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 1);
-    lq_nodes_advance(&nodes, 1000); /* silent for too long: its waiters leave the queue */
+    lq_nodes_advance(&nodes, 1000); /* the origin times out, so its waiters are dequeued */
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 0);
     ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_ORIGIN_DEAD], 1);
     lq_rig_say(held, "A 60 60 9 other");
@@ -291,7 +293,7 @@ START_TEST(a_node_that_leaves_closes_its_own_origin)
     lq_nodes_advance(&nodes, 100);
     ck_assert(lq_replica_has_left(nodes.nodes[2].replica));
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 0);
-    lq_nodes_advance(&nodes, 1000); /* and does not open another one */
+    lq_nodes_advance(&nodes, 1000); /* the node must not open a new origin */
     ck_assert(!lq_nodes_status(&nodes, 2).is_serving);
 }
 END_TEST
@@ -309,9 +311,9 @@ START_TEST(a_leader_that_shuts_down_transfers_leadership)
 }
 END_TEST
 
-/* ---- A snapshot on a live origin. */
+/* ---- Installing a snapshot while the origin is open. */
 
-/* So much that node 2's next entries are no longer kept. */
+/* Logs so many entries that the leader compacts the ones that node 2 needs next. */
 static void log_much(struct lq_rig_client *client)
 {
     uint64_t index = lq_nodes_status(&nodes, 2).last_index;
@@ -365,7 +367,7 @@ START_TEST(an_installed_snapshot_resolves_pending_requests)
     ck_assert_int_eq(ended->end, LQ_RIG_ABORTED);
     ck_assert_int_eq(refused->end, LQ_RIG_ABORTED);
     ck_assert_int_eq(release->end, LQ_RIG_ABORTED);
-    LQ_HEARS(querier, "F W 4 0 first"); /* what changes nothing certainly was not done */
+    LQ_HEARS(querier, "F W 4 0 first"); /* a query changes nothing, so it fails definitely */
     ck_assert_int_eq(querier->end, LQ_RIG_CONNECTED);
     ck_assert_int_eq(idle->end, LQ_RIG_CONNECTED);
     lq_rig_say(holder, "R 1 first");
@@ -377,7 +379,7 @@ START_TEST(an_installed_snapshot_resolves_pending_requests)
 }
 END_TEST
 
-/* What had a number but did not reach the leader before is sent again, and done. */
+/* A numbered command that never reached the leader is resent and applied. */
 START_TEST(commands_missing_from_a_snapshot_are_resent)
 {
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);
@@ -407,7 +409,8 @@ static enum lq_nodes_fate lose_chunks(uint32_t from, uint32_t to, const struct l
     return LQ_NODES_PASS;
 }
 
-/* Raft wants the snapshot with every heartbeat; the transfer is one, and what is lost comes again. */
+/* libraft requests the snapshot with every heartbeat, but there is only one transfer, which resends
+ * lost chunks. */
 START_TEST(a_transfer_survives_losses_and_is_not_begun_again_and_again)
 {
     struct lq_rig_client *other = lq_nodes_connect(&nodes, 1);

@@ -1,5 +1,6 @@
-/* S, L and W through the log: what they are at any node, and what they get where A, R and K get
- * something. */
+/* Tests shared acquires (S), millisecond renewals (L) and holder queries (W) through the log. They
+ * must work on any node, and handle failures as the basic acquire, release and renewal (A, R, K)
+ * do. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -60,7 +61,7 @@ START_TEST(holders_of_all_nodes)
 }
 END_TEST
 
-/* The leader may say that a question was applied, but not what there was to see. */
+/* The leader can report that a query was applied, but the result must come from the local table. */
 START_TEST(queries_are_served_from_the_local_table)
 {
     struct lq_rig_client *holder = lq_nodes_connect(&nodes, 3),
@@ -87,7 +88,7 @@ START_TEST(queries_are_served_from_the_local_table)
 }
 END_TEST
 
-/* Nobody is told of a holder whose lease is over, at whatever moment he asks. */
+/* A query never reports a holder whose lease has ended, regardless of when it is sent. */
 START_TEST(a_query_omits_expired_holders)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);
@@ -109,7 +110,7 @@ START_TEST(a_query_omits_expired_holders)
 }
 END_TEST
 
-/* It changes nothing, so nobody has to doubt, and the connection stays. */
+/* A query changes nothing, so its failure is definite and the connection stays open. */
 START_TEST(a_query_that_times_out_fails_definitely)
 {
     struct lq_rig_client *querier = lq_nodes_connect(&nodes, 2);
@@ -133,7 +134,7 @@ START_TEST(refusals_keep_the_order_of_their_token)
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);
     lq_rig_say(client, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 20);
-    nodes.filter = no_entries_to_two; /* the leader tells of the others before */
+    nodes.filter = no_entries_to_two; /* the leader reports the other outcomes first */
     lq_rig_say(client, "L 5000 1 key; L 1 1 key; L 0 1 key; R 1 key; L 1 1 key; W 1000 key");
     lq_nodes_advance(&nodes, 20);
     nodes.filter = NULL;
@@ -167,7 +168,7 @@ START_TEST(the_leaders_lease_limit_applies)
 }
 END_TEST
 
-/* Everything goes on there but these three; a name has no place in the log. */
+/* At feature level 1, only S, L and W are refused. Client names are not stored in the log. */
 START_TEST(a_cluster_of_level_1)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 2);

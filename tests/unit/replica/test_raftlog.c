@@ -1,4 +1,4 @@
-/* The log in memory against a plain array that is never compacted. */
+/* Tests the in-memory log against a plain array that is never compacted. */
 #include "lq_raftlog.h"
 #include "lq_test.h"
 #include "support/hot_assert.h"
@@ -10,9 +10,9 @@
 
 struct both {
     struct lq_raftlog log;
-    uint64_t base, last; /* indexes; what is known of them stands in the arrays */
+    uint64_t base, last; /* log indexes, also used to index the arrays */
     uint64_t terms[ENTRIES_MAX + 1];
-    uint64_t seeds[ENTRIES_MAX + 1]; /* what the entry's other fields are made of */
+    uint64_t seeds[ENTRIES_MAX + 1]; /* seed for each entry's other fields */
 };
 
 static struct lq_raftlog_entry made_of(uint64_t seed, uint8_t bytes[LEN_MAX])
@@ -69,7 +69,8 @@ static void check_all(const struct both *both)
     LQ_HOT_ASSERT(both->log.count == both->last - both->base && both->log.bytes == bytes);
 }
 
-/* Mostly appends; a truncation or a compaction now and then; seldom a restart. */
+/* Performs a random operation: usually an append, sometimes a truncation or compaction, rarely a
+ * restart. */
 static void step(struct both *both, struct lq_rand *rand)
 {
     uint64_t kept = both->last - both->base, index;
@@ -136,7 +137,7 @@ START_TEST(an_empty_log_is_its_base)
 }
 END_TEST
 
-/* The bytes of an entry stay where they are while the ring grows around them. */
+/* An entry's payload must not move when the ring buffer grows. */
 START_TEST(an_entry_of_the_log_can_be_appended_again)
 {
     static const uint8_t bytes[3] = "abc";

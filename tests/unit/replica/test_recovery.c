@@ -1,4 +1,4 @@
-/* What a disk holds, put together at a start: good, torn, refused. */
+/* Tests recovery at startup from intact, torn and corrupt disks. */
 #include "lq_engine.h"
 #include "lq_mem.h"
 #include "lq_recovery.h"
@@ -13,7 +13,7 @@
 
 static const uint8_t secret[16] = "hashed like this";
 static struct lq_journal journal;
-static uint8_t *files[FILES_MAX]; /* segments, by number */
+static uint8_t *files[FILES_MAX]; /* segments, indexed by number */
 static struct lq_journal_write last_write;
 static struct lq_recovery *recovery;
 
@@ -107,7 +107,8 @@ static void put_mark(uint64_t index, uint64_t term)
     put(&(struct lq_journal_record){.kind = LQ_JOURNAL_MARK, .index = index, .term = term});
 }
 
-/* Boot 3, term 4 with a vote for 2, entries 1 to `last`: the members, then commands of term 4. */
+/* Writes boot 3, term 4 with a vote for node 2, and entries 1 to `last`: a configuration, then
+ * commands of term 4. */
 static void write_log(uint64_t last)
 {
     put(&(struct lq_journal_record){.kind = LQ_JOURNAL_BOOT, .boot = 3});
@@ -167,7 +168,7 @@ static void refuses_with(const char *expected)
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_CORRUPT);
     ck_assert_msg(strstr(lq_recovery_text(recovery), expected) != NULL, "%s",
                   lq_recovery_text(recovery));
-    ck_assert_ptr_nonnull(strstr(lq_recovery_text(recovery), "new id")); /* how to rejoin */
+    ck_assert_ptr_nonnull(strstr(lq_recovery_text(recovery), "new id")); /* the rejoin advice */
 }
 
 START_TEST(an_empty_disk_is_blank)
@@ -233,7 +234,8 @@ START_TEST(a_corrupt_batch_is_refused)
     write_log(4);
     put_entry(5, 4);
     flush();
-    files[last_write.number][last_write.offset + 100] ^= 1; /* all sectors are written */
+    /* corrupt, not torn: every sector was written */
+    files[last_write.number][last_write.offset + 100] ^= 1;
     refuses_with("segment");
 }
 END_TEST
@@ -308,7 +310,7 @@ START_TEST(a_snapshot_within_the_log_keeps_the_log)
 }
 END_TEST
 
-/* It was renamed, but its mark is not there yet. */
+/* The snapshot file was renamed, but its mark is not in the journal yet. */
 START_TEST(a_snapshot_without_its_mark_keeps_the_log)
 {
     write_log(40);
@@ -332,7 +334,7 @@ START_TEST(a_snapshot_ahead_of_the_journal_replaces_the_log)
 }
 END_TEST
 
-/* Its last entry was another one: what this node had was never committed. */
+/* The log has a different term at the snapshot's index, so those entries were never committed. */
 START_TEST(a_snapshot_that_contradicts_the_log_replaces_it)
 {
     write_log(40);
@@ -383,7 +385,7 @@ START_TEST(an_older_snapshot_is_enough_if_the_log_continues_from_it)
     put_mark(10, 4);
     put_mark(20, 4);
     flush();
-    ck_assert(offer_snapshot(10, 4)); /* the newer one was no good */
+    ck_assert(offer_snapshot(10, 4)); /* as if the newer snapshot were corrupt */
     ck_assert_int_eq(offer_journal(), LQ_RECOVERY_GOOD);
     ck_assert_uint_eq(lq_recovery_facts(recovery).snapshot_index, 10);
     ck_assert_uint_eq(lq_recovery_facts(recovery).last_index, 40);
@@ -422,7 +424,7 @@ START_TEST(old_segments_that_were_deleted_are_not_missed)
     ck_assert_uint_eq(lq_recovery_facts(recovery).term, 4);
     ck_assert_uint_eq(lq_recovery_facts(recovery).vote, 2);
     ck_assert_uint_eq(lq_recovery_facts(recovery).boot, 3);
-    ck_assert_uint_ne(recovery->log.base.term, 0); /* else the clock begins at no term */
+    ck_assert_uint_ne(recovery->log.base.term, 0); /* the cluster clock needs this term */
 }
 END_TEST
 
@@ -442,7 +444,7 @@ START_TEST(invalid_entries_are_refused)
     put(&(struct lq_journal_record){.kind = LQ_JOURNAL_TERM, .term = 1});
     switch (_i) {
     case 0:
-        put_entry(1, 1); /* the first one makes the members */
+        put_entry(1, 1); /* the first entry must be a configuration */
         break;
     case 1:
         put_members(1, 1, 3);
@@ -462,7 +464,8 @@ START_TEST(invalid_entries_are_refused)
 }
 END_TEST
 
-/* A type that nobody knows, a level that nobody knows, and one that only this program knows. */
+/* Cases: an unknown entry type, an unknown feature level, and the current level as read by an
+ * earlier release and by this one. */
 START_TEST(data_from_a_later_release_is_refused)
 {
     static const uint8_t something[] = "something";

@@ -1,4 +1,4 @@
-/* Table time on a node whose turns take long. */
+/* Tests cluster time on a node with slow event loop iterations. */
 #include "lq_test.h"
 #include "replica_rig.h"
 
@@ -14,8 +14,8 @@ static void teardown(void)
     lq_nodes_done(&nodes);
 }
 
-/* A follower began its turn, and stood still for a second before it read what the leader said
- * meanwhile. What it makes of the leader's time must not be ahead of that time. */
+/* A follower starts an iteration, stalls for a second, and then reads a message that the leader
+ * sent in the meantime. Its estimate must not be ahead of the leader's time. */
 START_TEST(a_message_read_late_is_timed_when_it_is_read)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3), id = leader % 3 + 1;
@@ -44,7 +44,7 @@ START_TEST(a_message_read_late_is_timed_when_it_is_read)
     lq_replica_wake(replica, read_ms + 1000);
     ck_assert_uint_gt(lq_replica_status(replica).table_ms, ping.time_ms + 900);
     ck_assert_uint_lt(lq_replica_status(replica).table_ms, ping.time_ms + 1000);
-    nodes.now_ms += 2000; /* as that node has it by now */
+    nodes.now_ms += 2000; /* catch up with that node's clock */
 }
 END_TEST
 

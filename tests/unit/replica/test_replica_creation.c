@@ -1,4 +1,4 @@
-/* When empty nodes may create a cluster. */
+/* Tests when empty nodes may create a cluster. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -42,7 +42,7 @@ static bool allows_init(uint32_t id)
     return lq_creation_allows_init(&status);
 }
 
-/* What node 4 of that cluster says to node `to`. */
+/* Returns the HELLO that node 4 of `cluster` sends to node `to`. */
 static struct lq_hello survivor(uint64_t cluster, uint32_t to)
 {
     return (struct lq_hello){
@@ -67,9 +67,9 @@ START_TEST(empty_nodes_wait_for_init_and_write_nothing)
         ck_assert_ptr_null(nodes.nodes[id].segments[1]);
         lq_replica_wake(replica_of(id), lq_nodes_own_ms(&nodes, id));
         lq_replica_init(replica_of(id), CREATED, 5000);
-        lq_rig_say(lq_nodes_connect(&nodes, id), "P 1"); /* so that it has a turn */
+        lq_rig_say(lq_nodes_connect(&nodes, id), "P 1"); /* triggers an iteration */
     }
-    lq_nodes_advance(&nodes, 4900); /* the time spent waiting is no part of the quarantine */
+    lq_nodes_advance(&nodes, 4900); /* the wait for init does not count toward the quarantine */
     ck_assert(lq_replica_quarantine(replica_of(1)).is_active);
     lq_nodes_advance(&nodes, 2000);
     for (uint32_t id = 1; id <= 3; id++) {
@@ -82,7 +82,7 @@ END_TEST
 START_TEST(init_is_refused_while_an_existing_cluster_is_heard)
 {
     struct lq_hello blank = survivor(CREATED, 1);
-    blank.is_blank = true; /* a first member that got its init earlier */
+    blank.is_blank = true; /* an initial member that was initialized earlier */
     nodes.options.cluster = 0;
     nodes.options.create_delay_ms = DELAY_MS;
     lq_nodes_start(&nodes, 1);
@@ -109,7 +109,7 @@ START_TEST(each_creation_is_another_instance)
     ck_assert_uint_eq(lq_nodes_status(&nodes, 3).instance, first);
     tear_down();
     set_up();
-    lq_nodes_advance(&nodes, 7); /* seeds of nodes depend on the time */
+    lq_nodes_advance(&nodes, 7); /* the nodes' seeds depend on the time */
     (void)lq_nodes_form(&nodes, 3);
     ck_assert_uint_ne(lq_nodes_status(&nodes, 1).instance, first);
 }
@@ -140,12 +140,13 @@ START_TEST(nodes_listen_before_they_create)
     ck_assert(!observe_hello(1, survivor(nodes.options.cluster + 1, 1)));
     lq_nodes_advance(&nodes, 2000);
     ck_assert_uint_eq(lq_nodes_leader(&nodes), 0);
-    lq_nodes_advance(&nodes, 3000); /* that other cluster has gone */
+    lq_nodes_advance(&nodes, 3000); /* the other cluster is now considered gone */
     ck_assert_ptr_null(lq_replica_not_ready(replica_of(1)));
 }
 END_TEST
 
-/* By a hello or by a refusal; and the node must not help the two others to a majority either. */
+/* The node learns of its cluster from a HELLO or from a refusal. It must also not give the other
+ * two nodes a quorum. */
 START_TEST(a_node_that_learns_of_its_cluster_never_creates_it)
 {
     struct lq_hello hello;
@@ -163,10 +164,10 @@ START_TEST(a_node_that_learns_of_its_cluster_never_creates_it)
 }
 END_TEST
 
-/* Node 3 may know of the existing cluster: it would send the same hello, and refuse the answer. */
+/* If node 3 knew of an existing cluster, it would send the same HELLO and then refuse the reply. */
 START_TEST(hellos_alone_create_no_cluster)
 {
-    lq_nodes_cut(&nodes, 3, true); /* links stand, messages are lost */
+    lq_nodes_cut(&nodes, 3, true); /* links come up, but messages are dropped */
     start_all();
     lq_nodes_advance(&nodes, 1000);
     ck_assert_int_eq(state_of(1), LQ_CREATION_FORMING);

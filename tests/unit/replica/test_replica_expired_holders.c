@@ -1,6 +1,6 @@
-/* A holder whose lease is over at an entry's stamp never blocks an acquire, appears in W or releases,
- * whatever is still uncommitted when the leader makes that entry. Each test runs at every feature
- * level that has shared locks. */
+/* A holder whose lease has ended by an entry's timestamp never blocks an acquire, appears in a
+ * holder query (W) or releases its lock. This must hold whatever is uncommitted when the leader
+ * builds that entry. Each test runs at every feature level that has shared locks. */
 #include "lq_feature_level.h"
 #include "lq_force_release.h"
 #include "lq_test.h"
@@ -24,7 +24,7 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
-/* Node 1 keeps leading, but commits nothing while the followers' disks stall. */
+/* Stalls the followers' disks, so that node 1 stays the leader but commits nothing. */
 static void stall_commits(void)
 {
     nodes.nodes[2].holds_disk = nodes.nodes[3].holds_disk = true;
@@ -40,12 +40,13 @@ static void resume_commits(void)
 
 enum request { ACQUIRE, WHO, RELEASE, FORCE_RELEASE, N_REQUESTS };
 
-/* The loop index of a test selects a feature level and the request that meets the expired holder. */
+/* The loop index selects a feature level and the request that hits the expired holder. */
 #define LEVEL_OF(i)   (2 + (i) / N_REQUESTS)
 #define REQUEST_OF(i) ((enum request)((i) % N_REQUESTS))
 #define N_VARIANTS    ((LQ_LEVEL_MAX - 1) * N_REQUESTS)
 
-/* Sends the request while commits stall. The lease of `token` is over, and `n_live` holders remain. */
+/* Sends `request` while commits are stalled. Checks that the lease of `token` has ended and that
+ * `n_live` holders remain. */
 static void assert_gone(enum request request, unsigned token, unsigned n_live)
 {
     struct lq_force_release *force = NULL;
@@ -72,8 +73,8 @@ static void assert_gone(enum request request, unsigned token, unsigned n_live)
     ck_assert(request != WHO || answer.holders == n_live);
 }
 
-/* `n` holders share the key, with tokens 1 to n and leases of 2 s. The first lease ends 40 ms before
- * the others. Returns 20 ms before that, with commits stalled. */
+/* Gives the key `n` shared holders, with tokens 1 to `n` and 2 s leases. The first lease ends 40 ms
+ * before the others. Returns 20 ms before it ends, with commits stalled. */
 static void share(unsigned n)
 {
     for (unsigned i = 1; i <= n; i++) {
@@ -114,7 +115,8 @@ START_TEST(the_first_holder_is_being_expired)
 }
 END_TEST
 
-/* More leases look expired than the leader names one by one, and only the last one really is. */
+/* More leases look expired than the leader can list individually, but only the last one has really
+ * ended. */
 START_TEST(all_but_one_of_many_holders_are_being_renewed)
 {
     enum { N = 100 };

@@ -1,12 +1,12 @@
-/* Waiters whose turn it is: the end of a lease at a leader that stood still, where what came meanwhile
- * counts first; and a release that lets many in. */
+/* Tests granting locks to waiters. When a lease ends while the leader is paused, the input that
+ * arrived during the pause is processed first. A single release can admit many waiters. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
 static struct lq_nodes nodes;
 static struct lq_rig_client *holder, *waiter, *next;
 
-/* Node 1 leads. */
+/* Forms a cluster with node 1 as the leader. */
 static void set_up(void)
 {
     lq_nodes_init(&nodes, 3);
@@ -21,7 +21,7 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
-/* The holder's lease of 3 s is about to end; somebody waits at `node`. */
+/* Sets up a 3 s lease that is about to end, and a waiter that is connected to `node`. */
 static void hold_and_wait(int node)
 {
     waiter = lq_nodes_connect(&nodes, (uint32_t)node);
@@ -34,7 +34,7 @@ static void hold_and_wait(int node)
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, 1), 1);
 }
 
-/* The leader stands still while the lease ends; its clock goes on. */
+/* Pauses the leader until after the lease has ended. Its clock keeps running. */
 static void pause_leader(void)
 {
     nodes.nodes[1].is_paused = true;
@@ -52,7 +52,7 @@ START_TEST(a_disconnected_waiter_gets_no_grant)
     ck_assert_uint_eq(lq_nodes_holder(&nodes, 1, "key"), 0);
     lq_rig_say(next, "A 0 5 9 key");
     lq_nodes_advance(&nodes, 20);
-    LQ_HEARS(next, "A 2 9 key"); /* nobody had a token in between */
+    LQ_HEARS(next, "A 2 9 key"); /* no token was issued in between */
 }
 END_TEST
 
@@ -65,8 +65,8 @@ START_TEST(a_connected_waiter_gets_the_grant)
 }
 END_TEST
 
-/* An acquire in the same turn meets neither the holder whose lease is over nor the waiter that is
- * gone. */
+/* An acquire in the same iteration is blocked by neither the expired holder nor the disconnected
+ * waiter. */
 START_TEST(an_acquire_skips_expired_holders_and_cancelled_waiters)
 {
     hold_and_wait(2);
@@ -92,8 +92,8 @@ START_TEST(a_release_after_the_end_is_too_late)
 }
 END_TEST
 
-/* One command lets in a few hundred waiters: the leader goes on at once until all are in, and nobody has
- * to ask for anything. */
+/* One command admits a few hundred waiters. The leader continues on its own until all are admitted,
+ * without further client requests. */
 START_TEST(a_release_admits_many_waiters)
 {
     enum { READERS = 3000 };

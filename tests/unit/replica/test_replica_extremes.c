@@ -1,5 +1,6 @@
-/* No valid request stops a node under any valid configuration. A property test draws the options of
- * each node and the requests from the ends of their ranges. LQ_SEEDS is the number of cases. */
+/* A property test: no valid request stops a node under any valid configuration. It draws each
+ * node's options and the requests from the extremes of their ranges. LQ_SEEDS sets the number of
+ * cases. */
 #include "lq_engine.h"
 #include "lq_feature_level.h"
 #include "lq_force_release.h"
@@ -17,9 +18,9 @@
 #define N_ROUNDS   3
 #define GRANTS_MAX 20000
 #define N_FORCED   4
-#define LARGE      (UINT64_C(1) << 40) /* the largest cap that loquetd accepts */
+#define LARGE      (UINT64_C(1) << 40) /* the largest limit that loquetd accepts */
 
-/* One of the listed numbers, at random. */
+/* Picks one of the listed numbers at random. */
 #define PICK(...)                                                                                  \
     pick((const uint64_t[]){__VA_ARGS__},                                                          \
          sizeof((const uint64_t[]){__VA_ARGS__}) / sizeof(uint64_t))
@@ -41,7 +42,8 @@ static uint64_t pick(const uint64_t *numbers, size_t n)
     return numbers[lq_rand_below(&generator, n)];
 }
 
-/* Released followers stop at an entry that exceeds a segment, so a leader must not make one. */
+/* Checks that a leader's entries fit into its journal segments. Followers that run earlier releases
+ * stop at a larger entry. */
 static enum lq_nodes_fate check_entries(uint32_t from, uint32_t to,
                                         const struct lq_message *message)
 {
@@ -125,7 +127,7 @@ static void use_longest_addresses(void)
 
 /* ---- Requests. */
 
-/* Valid until the next call. */
+/* Returns the name of key number `key`. The result is valid until the next call. */
 static const char *key_text(unsigned key)
 {
     static char text[LQ_KEY_MAX + 1];
@@ -143,14 +145,15 @@ static struct lq_rig_client *connect_named(uint32_t node, int name_len)
     return client;
 }
 
-/* The client that sends the next request. */
+/* Picks the client for the next request, and counts that request as pending. */
 static struct lq_rig_client *sender(void)
 {
     n_open++;
     return clients[lq_rand_below(&generator, N_CLIENTS)];
 }
 
-/* The owner of an acquire is its key plus 1. */
+/* Reads all responses and records the grants. The owner id of an acquire is its key number plus 1.
+ */
 static void read_answers(void)
 {
     struct lq_frame answer;
@@ -165,7 +168,8 @@ static void read_answers(void)
     }
 }
 
-/* The answers to a connection that the node closes are unknown, which is allowed under overload. */
+/* Returns whether a node closed a connection. That is allowed under overload, and leaves the
+ * connection's outcomes unknown. */
 static bool was_any_closed(void)
 {
     for (size_t i = 0; i < N_CLIENTS; i++) {
@@ -191,7 +195,7 @@ static void acquire_many(unsigned n)
     unsigned limit = (unsigned)PICK(1, 2, UINT16_MAX), wait_ms = (unsigned)PICK(0, 1500);
     for (unsigned i = 0; i < n; i++) {
         unsigned key = i % n_keys;
-        bool is_writer = i < n_keys && wait_ms > 0; /* the readers behind it need ADMIT commands */
+        bool is_writer = i < n_keys && wait_ms > 0; /* the readers queued after it need ADMITs */
         lq_rig_say(sender(), "S %u 1000 %u %u %s", wait_ms, is_writer ? 1 : limit, key + 1,
                    key_text(key));
     }
@@ -211,7 +215,7 @@ static void force_release(const struct grant *grant)
     lq_force_release_drop(lq_force_release_begin(nodes.nodes[PICK(1, 2, 3)].hub, &order));
 }
 
-/* One request about each grant, the latest grant first. */
+/* Sends one request for each grant, starting with the latest. */
 static void use_grants(void)
 {
     for (size_t i = 0; n_grants > 0; i++) {
@@ -232,8 +236,8 @@ static void use_grants(void)
     }
 }
 
-/* The leases end while the leader is paused, for less than an election timeout. Requests about them
- * arrive meanwhile, so that each one needs an EXPIRE ahead of it. */
+/* Lets leases end while the leader is paused for less than an election timeout. Requests for those
+ * keys arrive during the pause, so each one needs an EXPIRE before it. */
 static void meet_expired_leases(unsigned n)
 {
     struct lq_nodes_node *leader = &nodes.nodes[lq_nodes_leader(&nodes)];
@@ -259,7 +263,7 @@ static void assert_equal_states(void)
     }
 }
 
-/* All leases expire, and all nodes recover from their disks with the same state. */
+/* Checks that all leases expire, and that all nodes recover the same state from their disks. */
 static void assert_recovery(void)
 {
     lq_nodes_advance(&nodes, 3000);
@@ -303,8 +307,8 @@ START_TEST(extreme_requests_under_extreme_options)
 }
 END_TEST
 
-/* A follower with larger segments sends parcels that fill each entry of the leader, faster than the
- * leader commits them. */
+/* A follower with larger segments sends submissions that fill every entry, faster than the leader
+ * can commit them. */
 START_TEST(full_entries_do_not_starve_expiry)
 {
     struct lq_rig_client *client;

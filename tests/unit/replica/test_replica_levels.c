@@ -1,5 +1,5 @@
-/* Levels in a cluster: how a new one begins, who may raise it, and nodes of an earlier release, which
- * are nodes that are limited to level 1. */
+/* Tests feature levels in a cluster: the level of a new cluster, when it may be raised, and mixed
+ * releases. A node with a lower level_max emulates an earlier release. */
 #include "lq_test.h"
 #include "support/replica_disk.h"
 #include "support/replica_rig.h"
@@ -27,7 +27,7 @@ static struct lq_replica *leader(void)
     return nodes.nodes[lq_nodes_leader(&nodes)].replica;
 }
 
-/* Whether all that are up have that level active. */
+/* Returns whether `level` is active on all running nodes. */
 static bool all_at(uint8_t level)
 {
     for (uint32_t id = 1; id <= 3; id++) {
@@ -49,7 +49,7 @@ static uint64_t first_token(uint32_t id)
     return answer.token;
 }
 
-/* Restarts a node with a program of that level. */
+/* Restarts a node with a release that supports feature level `level_max`. */
 static void install(uint32_t id, uint8_t level_max)
 {
     lq_nodes_kill(&nodes, id);
@@ -76,19 +76,19 @@ START_TEST(an_initial_member_of_an_earlier_release_keeps_level_1)
     lq_nodes_form(&nodes, 3);
     ck_assert(all_at(1));
     ck_assert_uint_eq(first_token(1), 1);
-    for (uint32_t id = 1; id <= 2; id++) { /* a leader of the earlier release says nothing */
+    for (uint32_t id = 1; id <= 2; id++) { /* a leader of the earlier release logs nothing */
         ck_assert_uint_eq(nodes.nodes[id].notes[LQ_NOTE_LEVEL_KEPT], lq_nodes_leader(&nodes) == id);
     }
 }
 END_TEST
 
-/* Right after the cluster was formed one member dies, and a leader starts again: it never saw that
- * member, and must not wait for ever. */
+/* One member dies right after the cluster is formed, and the others restart. The new leader has
+ * never seen that member, and must not wait for it forever. */
 START_TEST(an_unseen_member_does_not_block_a_new_cluster)
 {
-    nodes.options.quarantine_ms = 100000; /* so that nothing else happens meanwhile */
+    nodes.options.quarantine_ms = 100000; /* keeps the cluster from serving in the meantime */
     for (uint32_t id = 1; id <= 3; id++) {
-        nodes.nodes[id].level_max = 1; /* and nobody raises yet */
+        nodes.nodes[id].level_max = 1; /* so that no node raises the level yet */
         lq_nodes_start(&nodes, id);
     }
     nodes.options.quarantine_ms = 0;
@@ -111,7 +111,8 @@ START_TEST(an_unseen_member_does_not_block_a_new_cluster)
 }
 END_TEST
 
-/* 1970, and the year 2500: tokens do not begin there, and nobody waits for ever. */
+/* A wall clock in 1970 or 2500 is not used for tokens, and the leader does not wait forever for a
+ * correct one. */
 START_TEST(a_wrong_clock_does_not_advance_tokens)
 {
     nodes.wall_us = _i == 0 ? 5000000 : UINT64_C(16725225600000000);
@@ -120,7 +121,7 @@ START_TEST(a_wrong_clock_does_not_advance_tokens)
     }
     lq_nodes_advance(&nodes, 2000);
     ck_assert(!lq_nodes_status(&nodes, 1).is_serving);
-    if (_i == 2) { /* the clock is set in time */
+    if (_i == 2) { /* the clock is corrected in time */
         nodes.wall_us = LQ_NODES_WALL_US;
     }
     lq_nodes_advance(&nodes, 3000);
@@ -145,7 +146,7 @@ START_TEST(a_new_cluster_grants_nothing_in_its_quarantine)
     LQ_HEARS(client, "");
     lq_nodes_advance(&nodes, 1500);
     LQ_HEARS(client, "A 1 7 key");
-    for (uint32_t id = 1; id <= 3; id++) { /* it is for new clusters only */
+    for (uint32_t id = 1; id <= 3; id++) { /* the option applies only to new clusters */
         lq_nodes_kill(&nodes, id);
     }
     nodes.options.quarantine_ms = 1000000;
@@ -169,7 +170,7 @@ START_TEST(an_operator_raises_the_level_once_all_are_ready)
     uint32_t id;
     form_at_1();
     ck_assert_uint_eq(first_token(1), 1);
-    ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_DONE); /* there is nothing above it */
+    ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_DONE); /* level 1 is its highest level */
     install(1, 0);
     install(2, 0);
     lq_nodes_lead(&nodes, 1);
@@ -178,7 +179,7 @@ START_TEST(an_operator_raises_the_level_once_all_are_ready)
     ck_assert_int_eq(lq_replica_lacks(leader(), 2, 2), LQ_LACKS_NOTHING);
     ck_assert_int_eq(lq_replica_lacks(leader(), 3, 2), LQ_LACKS_RELEASE);
     ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_INVALID);
-    install(3, 2); /* no step to a level in between: that could not be undone */
+    install(3, 2); /* no raise to an intermediate level, which would be irreversible */
     lq_nodes_lead(&nodes, 1);
     ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_INVALID);
     install(3, 0);
@@ -186,7 +187,7 @@ START_TEST(an_operator_raises_the_level_once_all_are_ready)
     lq_nodes_advance(&nodes, 10);
     ck_assert_int_eq(lq_replica_lacks(leader(), 3, 2), LQ_LACKS_LINK);
     ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_INVALID);
-    install(1, 0); /* the leader that comes now has seen node 3, or has not */
+    install(1, 0); /* the new leader may or may not have seen node 3 */
     id = lq_nodes_leader(&nodes);
     ck_assert_int_eq(lq_replica_lacks(leader(), 3, 2), id == 1 ? LQ_LACKS_CONTACT : LQ_LACKS_LINK);
     lq_nodes_start(&nodes, 3);
@@ -197,13 +198,13 @@ START_TEST(an_operator_raises_the_level_once_all_are_ready)
     lq_nodes_advance(&nodes, 100);
     ck_assert(all_at(LQ_LEVEL_MAX));
     ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_DONE);
-    lq_nodes_advance(&nodes, 12000); /* the lease of the first lock is over */
+    lq_nodes_advance(&nodes, 12000); /* let the first lock's lease end */
     ck_assert_uint_gt(first_token(2), LQ_NODES_WALL_US);
 }
 END_TEST
 
-/* Until the raise a node can go back to the earlier release; the lock that was taken meanwhile is
- * held throughout. Afterwards the earlier release refuses the disk. */
+/* Until the level is raised, nodes can be downgraded without losing a held lock. Afterwards, the
+ * earlier release refuses the disk. */
 START_TEST(a_downgrade_is_possible_until_the_raise)
 {
     struct lq_rig_client *client;
@@ -239,9 +240,9 @@ START_TEST(a_downgrade_is_possible_until_the_raise)
 }
 END_TEST
 
-/* ---- What the log holds. */
+/* ---- Levels in the log. */
 
-/* A leader that is cut off has appended the entry, and the others go on without it: it is gone. */
+/* A partitioned leader appends the level entry, and the new leader overwrites it. */
 START_TEST(an_uncommitted_level_is_rolled_back)
 {
     uint32_t old;
@@ -258,14 +259,14 @@ START_TEST(an_uncommitted_level_is_rolled_back)
     lq_nodes_advance(&nodes, 3000);
     ck_assert(all_at(1));
     lq_nodes_lead(&nodes, old);
-    ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_STARTED); /* not: under way already */
+    ck_assert_int_eq(lq_replica_raise(leader()), LQ_CHANGE_STARTED); /* must append a new entry */
     lq_nodes_advance(&nodes, 100);
     ck_assert(all_at(LQ_LEVEL_MAX));
 }
 END_TEST
 
-/* What only level 2 has, in a cluster of level 1: a leader takes no such commands, and no node applies
- * them. */
+/* Builds a segment that needs feature level 2. In a level 1 cluster, the leader must not accept it
+ * and no node may apply it. */
 static void put_long_segment(struct lq_buffer *out, uint64_t incarnation)
 {
     struct lq_origin_id id = {.node = 3, .incarnation = incarnation};
@@ -330,7 +331,7 @@ START_TEST(no_entry_is_applied_ahead_of_its_level)
 }
 END_TEST
 
-/* The newest snapshot says by itself that it is too new. */
+/* Checks that the newest snapshot alone is enough for an earlier release to refuse the disk. */
 static void an_earlier_release_refuses(uint32_t id)
 {
     const struct lq_nodes_file *newest = NULL;
@@ -348,7 +349,7 @@ static void an_earlier_release_refuses(uint32_t id)
     lq_recovery_free(recovery);
 }
 
-/* A restart reads the level in the log, or in a snapshot. */
+/* After a restart, the level is recovered from the log or from a snapshot. */
 START_TEST(the_level_outlives_a_restart)
 {
     nodes.options.snapshot_entries = _i == 0 ? 100000 : 8;

@@ -1,4 +1,4 @@
-/* What is wrong with a node's options is said in words, one fault at a time. */
+/* Tests that each invalid option produces an error message that names it. */
 #include "lq_journal.h"
 #include "lq_message.h"
 #include "lq_replica.h"
@@ -94,7 +94,7 @@ static void no_outbox(struct lq_replica_options *options)
 
 static const struct {
     void (*spoil)(struct lq_replica_options *options);
-    const char *expected; /* which the text must hold */
+    const char *expected; /* a substring of the error message */
 } faults[] = {
     {no_cluster, "id"},
     {no_node, "id"},
@@ -127,7 +127,7 @@ END_TEST
 START_TEST(the_defaults_are_valid)
 {
     struct lq_replica_options options = valid_options();
-    ck_assert_ptr_null(lq_replica_options_fault(&options)); /* of a node that is added later */
+    ck_assert_ptr_null(lq_replica_options_fault(&options)); /* a node that is added later */
     ck_assert(lq_members_add(&options.bootstrap, 1, "node1:1", LQ_ROLE_VOTER));
     ck_assert(lq_members_add(&options.bootstrap, 2, "node2:1", LQ_ROLE_VOTER));
     ck_assert_ptr_null(lq_replica_options_fault(&options));

@@ -1,4 +1,5 @@
-/* Nodes that are far apart: whom a leader waits for, and which leases can be had. */
+/* Tests clusters with high latency: which voters the leader slows down for, and whether short
+ * leases still work. */
 #include "lq_replica_impl.h"
 #include "lq_test.h"
 #include "support/replica_rig.h"
@@ -10,12 +11,12 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
-/* ---- How long something takes. */
+/* ---- RTT estimates. */
 
 START_TEST(an_rtt_falls_at_once_and_rises_in_steps)
 {
     struct lq_rtt rtt = {0};
-    for (int i = 0; i < 100; i++) { /* all of what was held back comes at once */
+    for (int i = 0; i < 100; i++) { /* a burst of delayed messages */
         lq_rtt_record(&rtt, 900, 5000);
     }
     ck_assert_uint_le(rtt.ms, 100);
@@ -28,9 +29,9 @@ START_TEST(an_rtt_falls_at_once_and_rises_in_steps)
 }
 END_TEST
 
-/* ---- Whom the leader waits for. */
+/* ---- Pacing for slow voters. */
 
-/* Node 1 leads, and node 3 lacks what comes from now on. */
+/* Forms a cluster of `n` nodes with node 1 as the leader, and drops its messages to node 3. */
 static struct lq_replica *partition_node_3(unsigned n)
 {
     struct lq_rig_client *client;
@@ -46,8 +47,8 @@ static struct lq_replica *partition_node_3(unsigned n)
     return nodes.nodes[1].replica;
 }
 
-/* What the leader makes of it when that node, which kept up so far, has lacked entries for that long,
- * and took the last ones some time ago. */
+/* Returns the leader's pause between entries if `node`, which kept up until now, has lagged for
+ * `behind_ms` and last made progress `still_ms` ago. */
 static uint64_t pause_for(struct lq_replica *leader, uint32_t node, uint64_t behind_ms,
                           uint64_t still_ms)
 {
@@ -77,7 +78,7 @@ START_TEST(a_leader_does_not_wait_for_a_stalled_or_distant_voter)
     ck_assert_uint_eq(pause_for(leader, 3, 600, 350), 0);
     ck_assert(!lq_peer_find(leader, 3)->lag.is_keeping_up);
     ck_assert_uint_eq(pause_for(leader, 3, 5000, 10), 0);
-    lq_peer_find(leader, 3)->sending.is_active = true; /* a snapshot */
+    lq_peer_find(leader, 3)->sending.is_active = true; /* node 3 is receiving a snapshot */
     ck_assert_uint_eq(pause_for(leader, 3, 600, 10), 0);
     lq_peer_find(leader, 3)->sending.is_active = false;
     lq_nodes_kill(&nodes, 3);
@@ -93,7 +94,7 @@ START_TEST(of_five_one_may_be_slow)
 }
 END_TEST
 
-/* A frozen follower costs the others nothing, from the first moment on. */
+/* A frozen follower never delays the other nodes, not even at first. */
 START_TEST(a_frozen_voter_does_not_slow_the_others)
 {
     struct lq_rig_client *client;
@@ -113,7 +114,8 @@ END_TEST
 
 /* ---- Leases. */
 
-/* 150 ms each way between all nodes: a commit takes 300 ms, and so would a renewal to confirm it. */
+/* With 150 ms of one-way latency, a commit takes 300 ms. A renewal to confirm it would take just as
+ * long. */
 START_TEST(short_leases_work_with_high_latency)
 {
     struct lq_rig_client *clients[4];

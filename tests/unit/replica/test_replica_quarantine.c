@@ -1,4 +1,5 @@
-/* The replicated quarantine in a cluster of three, and its restart when another instance answers. */
+/* Tests the replicated quarantine in a three-node cluster, and its restart when another instance
+ * responds to a probe. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -41,8 +42,8 @@ static struct lq_quarantine_status status(void)
     return lq_replica_quarantine(leader());
 }
 
-/* A cluster that serves, with the state of a restore whose quarantine is over. Node 2's address is
- * among those of the former members. */
+/* Forms a serving cluster that looks like a restore whose quarantine has ended. The former members
+ * include node 2's address. */
 static void form_as_restored(void)
 {
     struct lq_members former = {0};
@@ -75,7 +76,7 @@ static void other_answers(uint64_t for_ms)
 
 /* ---- New clusters. */
 
-/* The option is gone after the restart, as that of `loquet cluster init` is. */
+/* The quarantine option is unset after the restart, as it is after `loquet cluster init`. */
 START_TEST(quarantine_survives_restarts_and_leader_changes)
 {
     uint64_t left_ms;
@@ -87,14 +88,14 @@ START_TEST(quarantine_survives_restarts_and_leader_changes)
     for (uint32_t id = 1; id <= 3; id++) {
         lq_nodes_kill(&nodes, id);
     }
-    lq_nodes_advance(&nodes, 60000); /* nothing tells a node how long it was down */
+    lq_nodes_advance(&nodes, 60000); /* downtime does not count, because nodes cannot measure it */
     nodes.options.quarantine_ms = 0;
     start_all();
     lq_nodes_advance(&nodes, 2000);
     lq_nodes_kill(&nodes, lq_nodes_leader(&nodes));
     lq_nodes_advance(&nodes, left_ms - 2100);
     ck_assert(status().is_active);
-    lq_nodes_advance(&nodes, 1800); /* up to a second was lost in the restart */
+    lq_nodes_advance(&nodes, 1800); /* the restart lost up to a second of cluster time */
     ck_assert(!status().is_active);
     lq_nodes_advance(&nodes, 1000);
     ck_assert_ptr_null(lq_replica_not_ready(leader()));
@@ -110,7 +111,7 @@ START_TEST(an_operator_ends_the_quarantine)
     client = lq_nodes_connect(&nodes, 2);
     lq_rig_say(client, "S 9000 5000 1 7 key");
     lq_nodes_advance(&nodes, 100);
-    LQ_HEARS(client, "F S 4 7 key"); /* it has not probed for level 3 */
+    LQ_HEARS(client, "F S 4 7 key"); /* this client has not probed for feature level 3 */
     ck_assert_int_eq(
         lq_replica_end_quarantine(replica_of(lq_nodes_leader(&nodes) % 3 + 1), LQ_QUARANTINE_END),
         LQ_CHANGE_NOT_LEADER);
@@ -146,7 +147,8 @@ START_TEST(only_releases_succeed_while_another_instance_answers)
 }
 END_TEST
 
-/* Until it stopped, the other instance may have granted leases as long as the quarantine. */
+/* Until it stopped, the other instance may have granted leases that last as long as the quarantine.
+ */
 START_TEST(quarantine_counts_from_the_last_probe_response)
 {
     form_as_restored();
@@ -168,7 +170,7 @@ START_TEST(a_forced_end_stops_the_probes)
     other_answers(1000);
     ck_assert_int_eq(lq_replica_end_quarantine(leader(), LQ_QUARANTINE_FORCE_END),
                      LQ_CHANGE_STARTED);
-    other_answers(2000); /* answers that were under way */
+    other_answers(2000); /* probe responses that were already in flight */
     ck_assert(!status().is_active);
     for (uint32_t id = 1; id <= 3; id++) {
         lq_replica_to_probe(replica_of(id), &former);

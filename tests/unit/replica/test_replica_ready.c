@@ -1,4 +1,4 @@
-/* When a node says that it is of use, and when not and why. */
+/* Tests when a node reports that it is ready, and the reason it gives when it is not. */
 #include "lq_test.h"
 #include "replica_rig.h"
 #include "session_text.h"
@@ -64,7 +64,8 @@ START_TEST(not_ready_until_added)
 }
 END_TEST
 
-/* Within an election timeout and a ping, before anybody was elected or stepped down. */
+/* A node notices a partition within an election timeout plus a ping interval, before any leader
+ * change. */
 START_TEST(not_ready_when_partitioned)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3);
@@ -96,14 +97,14 @@ START_TEST(not_ready_when_links_are_silent)
     lq_nodes_advance(&nodes, 1000);
     nodes.nodes[leader].is_paused = true;
     lq_nodes_advance(&nodes, 200);
-    is_ready(follower); /* it can't know yet */
+    is_ready(follower); /* too early for the follower to notice */
     lq_nodes_kill(&nodes, other_than(leader, follower));
     lq_nodes_advance(&nodes, 1500);
     is_not_ready(follower, "");
 }
 END_TEST
 
-/* All links are well, and the leader's own disk too; but no other one takes what it proposes. */
+/* All links and the leader's disk are healthy, but the followers' disks are stalled. */
 START_TEST(not_ready_when_commits_stall)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3);
@@ -114,7 +115,7 @@ START_TEST(not_ready_when_commits_stall)
     is_ready(leader);
     lq_rig_say(client, "A 0 60 1 key");
     lq_nodes_advance(&nodes, 200);
-    is_ready(leader); /* it may be slow */
+    is_ready(leader); /* the commit may just be slow */
     lq_nodes_advance(&nodes, UINT64_C(4) * nodes.options.election_ms);
     is_not_ready(leader, "not committed");
     nodes.nodes[follower].holds_disk = nodes.nodes[third].holds_disk = false;
@@ -133,13 +134,14 @@ START_TEST(not_ready_during_shutdown)
 }
 END_TEST
 
-/* Told in the middle of a turn that begins later: the sessions' turn still comes, and is no harm. */
+/* The node learns of its removal, and time then advances. lq_hub_turn still runs, and must do no
+ * harm. */
 START_TEST(not_ready_after_removal)
 {
     const struct lq_message removed = {.kind = LQ_MESSAGE_REMOVED, .index = 1000};
     uint32_t leader = lq_nodes_form(&nodes, 3), id = leader % 3 + 1;
     struct lq_nodes_node *node = &nodes.nodes[id];
-    uint64_t later_ms = nodes.now_ms + 1000000; /* whatever its own clock is ahead */
+    uint64_t later_ms = nodes.now_ms + 1000000; /* later than any node's clock */
     struct lq_buffer bytes;
     lq_buffer_init(&bytes);
     lq_message_put(&bytes, &removed, NULL, NULL);
@@ -154,7 +156,7 @@ START_TEST(not_ready_after_removal)
 }
 END_TEST
 
-/* Refusals say why a node is not ready; only one of them is for ever. */
+/* Of these refusals, only NOT_MEMBER is permanent and stops the node. */
 START_TEST(only_a_not_member_refusal_stops_the_node)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3), id = leader % 3 + 1;
@@ -180,7 +182,7 @@ START_TEST(how_a_leader_sees_its_peers)
 }
 END_TEST
 
-static uint64_t sent_ms[LQ_NODES_MAX + 1]; /* when node 2 last said something to each */
+static uint64_t sent_ms[LQ_NODES_MAX + 1]; /* when node 2 last sent to each node */
 
 static enum lq_nodes_fate record_sends_of_node_2(uint32_t from, uint32_t to,
                                                  const struct lq_message *message)
@@ -192,14 +194,15 @@ static enum lq_nodes_fate record_sends_of_node_2(uint32_t from, uint32_t to,
     return LQ_NODES_PASS;
 }
 
-/* What must wait for its disk does; but others hear that it is there. */
+/* Raft messages wait for the stalled disk, but pings still show the peers that the node is alive.
+ */
 START_TEST(a_node_with_a_stalled_disk_keeps_pinging)
 {
     (void)lq_nodes_form(&nodes, 3);
     lq_nodes_lead(&nodes, 1);
     lq_nodes_advance(&nodes, 1000);
     nodes.nodes[2].holds_disk = true;
-    lq_nodes_lead(&nodes, 3); /* a term that its disk does not have */
+    lq_nodes_lead(&nodes, 3); /* starts a term that node 2 cannot persist */
     nodes.filter = record_sends_of_node_2;
     lq_nodes_advance(&nodes, 200);
     for (int i = 0; i < 3000; i++) {

@@ -1,4 +1,4 @@
-/* One member takes the place of another; and changes that do not get there in time. */
+/* Tests replacing a member, and membership changes that time out. */
 #include "lq_test.h"
 #include "support/replica_rig.h"
 
@@ -31,7 +31,7 @@ static enum lq_change_result replace(uint32_t old_node, uint32_t new_node, const
                            : lq_replica_replace(replica, old_node, new_node, address);
 }
 
-/* Asks whoever leads until it is so, as an operator would. */
+/* Repeats the request on the current leader until it is done, as an operator would. */
 static void replace_and_wait(uint32_t old_node, uint32_t new_node, const char *address)
 {
     enum lq_change_result result = replace(old_node, new_node, address);
@@ -67,7 +67,8 @@ static void add_four(void)
     ck_assert(lq_nodes_status(&nodes, 4).is_serving);
 }
 
-/* All members agree that node 4 is in the place of `gone`, and a lock goes through node 4. */
+/* Checks that all members agree that node 4 has replaced `gone`, and that a lock can be acquired
+ * through node 4. */
 static void check_node_4_at(uint32_t gone, const char *address)
 {
     struct lq_rig_client *client;
@@ -102,9 +103,9 @@ static bool is_origin_open(uint32_t at, uint32_t node)
            origin.is_open;
 }
 
-/* ---- It works. */
+/* ---- Successful replacements. */
 
-/* Also when the old one is the leader. */
+/* Includes the case in which the old node is the leader. */
 START_TEST(a_voter_is_replaced)
 {
     uint32_t old_node = (uint32_t)_i, other = old_node == 2 ? 3 : 2;
@@ -113,7 +114,7 @@ START_TEST(a_voter_is_replaced)
     lq_rig_say(holder, "A 0 60 7 key");
     lq_nodes_advance(&nodes, 20);
     lq_rig_say(waiter, "A 60 60 8 key");
-    lq_nodes_advance(&nodes, 100); /* until a heartbeat told all of it */
+    lq_nodes_advance(&nodes, 100); /* until a heartbeat spreads the commit index */
     ck_assert_uint_eq(lq_nodes_waiters(&nodes, other), 1);
     ck_assert(is_origin_open(other, old_node));
     lq_nodes_start(&nodes, 4);
@@ -132,7 +133,7 @@ START_TEST(a_voter_is_replaced)
 }
 END_TEST
 
-/* What it is for: the old one is dead, and the new one comes only after the request. */
+/* The typical case: the old node is dead, and the new node starts only after the request. */
 START_TEST(a_dead_voter_is_replaced)
 {
     lq_nodes_kill(&nodes, 3);
@@ -143,7 +144,7 @@ START_TEST(a_dead_voter_is_replaced)
     ck_assert_uint_eq(lq_members_n_voters(lq_replica_members(leader())), 3);
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_STARTED);
     lq_nodes_start(&nodes, 4);
-    lq_nodes_advance(&nodes, 3000); /* one request is enough while the leader lives */
+    lq_nodes_advance(&nodes, 3000); /* one request suffices if the leader does not change */
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_DONE);
     check_node_4_replaced(3);
     ck_assert(!is_origin_open(1, 3));
@@ -166,7 +167,7 @@ START_TEST(a_standby_is_replaced_by_a_standby)
 }
 END_TEST
 
-/* The new one may be a member already: only what is missing is done. */
+/* If the new node is already a member, only the remaining steps are performed. */
 START_TEST(a_member_takes_the_place_of_another)
 {
     add_four();
@@ -180,7 +181,7 @@ START_TEST(a_new_leader_resumes_a_repeated_replacement)
     lq_nodes_start(&nodes, 4);
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_STARTED);
     nodes.nodes[3].may_stop = true;
-    lq_nodes_advance(&nodes, (uint64_t)_i); /* until then it got this or that far */
+    lq_nodes_advance(&nodes, (uint64_t)_i); /* varies how far the replacement gets */
     lq_nodes_kill(&nodes, 1);
     for (int i = 0; i < 3000 && leader() == NULL; i++) {
         lq_nodes_advance(&nodes, 1);
@@ -191,7 +192,8 @@ START_TEST(a_new_leader_resumes_a_repeated_replacement)
 }
 END_TEST
 
-/* Nobody asks again: the new leader does not know of it, and does nothing. */
+/* Unless the request is repeated, a new leader does not know about the replacement and does
+ * nothing. */
 START_TEST(a_new_leader_does_not_resume_unprompted)
 {
     ck_assert_int_eq(replace(3, 4, "node4:1"), LQ_CHANGE_STARTED);
@@ -206,14 +208,14 @@ START_TEST(a_new_leader_does_not_resume_unprompted)
 }
 END_TEST
 
-/* ---- The new one where the old one was: a disk was lost, say, and the machine is the same. */
+/* ---- The new node has the old node's address, for example after a disk was lost. */
 
 START_TEST(at_the_same_address)
 {
     lq_nodes_kill(&nodes, 3);
     lq_nodes_start(&nodes, 4);
     ck_assert_int_eq(replace(3, 4, "node3:1"), LQ_CHANGE_STARTED);
-    lq_nodes_advance(&nodes, 3000); /* one request is enough while the leader lives */
+    lq_nodes_advance(&nodes, 3000); /* one request suffices if the leader does not change */
     ck_assert_int_eq(replace(3, 4, "node3:1"), LQ_CHANGE_DONE);
     check_node_4_at(3, "node3:1");
     ck_assert_uint_eq(nodes.nodes[1].notes[LQ_NOTE_CHANGE_FAILED], 0);
@@ -256,9 +258,9 @@ START_TEST(a_standby_at_the_same_address)
 }
 END_TEST
 
-/* ---- Old lives. */
+/* ---- Earlier boots. */
 
-/* The origin of another life of node 4 is opened. */
+/* Makes the leader open an origin for a later boot of node 4. */
 static void open_later_boot_of_node_4(void)
 {
     uint64_t boot = lq_nodes_status(&nodes, 4).boot;
@@ -276,8 +278,8 @@ static void open_later_boot_of_node_4(void)
     lq_buffer_done(&buffer);
 }
 
-/* Node 2 stood still, and reads of node 4's next life before what the one before had sent: that is
- * ignored, but they are messages. */
+/* Node 2 was paused, and reads about node 4's next boot before it reads the messages of the
+ * previous boot. It must ignore those messages without treating them as invalid. */
 START_TEST(late_messages_from_an_earlier_boot_are_ignored)
 {
     struct lq_origin_state origin;
@@ -298,7 +300,7 @@ START_TEST(late_messages_from_an_earlier_boot_are_ignored)
 }
 END_TEST
 
-/* ---- It is refused. */
+/* ---- Refused requests. */
 
 START_TEST(invalid_requests_are_refused)
 {
@@ -356,7 +358,7 @@ START_TEST(an_id_that_was_here_before_is_refused)
 }
 END_TEST
 
-/* ---- What did not get there is told. */
+/* ---- Changes that time out are logged. */
 
 START_TEST(a_failed_promotion_is_logged)
 {
@@ -398,7 +400,7 @@ START_TEST(a_failed_transfer_is_logged)
 }
 END_TEST
 
-/* ---- Nothing is done before it is committed. */
+/* ---- A change is not done until it is committed. */
 
 static enum lq_change_result change(enum lq_change_kind kind, uint32_t node, const char *address)
 {
@@ -419,7 +421,7 @@ START_TEST(an_uncommitted_change_is_not_reported_done)
         ck_assert_int_eq(change(rows[_i].kind, rows[_i].node, rows[_i].address), LQ_CHANGE_STARTED);
         lq_nodes_advance(&nodes, 1);
     }
-    lq_nodes_advance(&nodes, 2000); /* the others have a leader now, who knows nothing of it */
+    lq_nodes_advance(&nodes, 2000); /* the others elect a leader that lacks the change */
     lq_nodes_cut(&nodes, 1, false);
     lq_nodes_advance(&nodes, 1000);
     ck_assert_uint_eq(lq_replica_members(leader())->n, 3);
@@ -427,7 +429,8 @@ START_TEST(an_uncommitted_change_is_not_reported_done)
 }
 END_TEST
 
-/* Two of three are up: without one of these nothing could be decided until the third is back. */
+/* Only two of three voters are up. Removing either would block all commits until the third is back.
+ */
 START_TEST(a_voter_needed_for_quorum_is_not_removed)
 {
     struct lq_rig_client *client = lq_nodes_connect(&nodes, 1);

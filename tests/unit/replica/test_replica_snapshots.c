@@ -1,4 +1,5 @@
-/* Snapshots that fail, travel in pieces or arrive damaged, and the files that are left. */
+/* Tests failed snapshots, chunked transfers, corrupt incoming snapshots, and which files are kept.
+ */
 #include "lq_replica_limits.h"
 #include "lq_test.h"
 #include "support/replica_disk.h"
@@ -7,10 +8,10 @@
 #include <stdio.h>
 #include <string.h>
 
-/* How long a disk without room for a snapshot is left alone (lq_snapshotter.c). */
+/* The retry delay after a snapshot fails on a full disk, as in lq_snapshotter.c. */
 #define RETRY_MS 5000
 
-/* A follower asks anew for what did not come: raft's patience. */
+/* How long a follower may take to catch up, including libraft's retries of a failed transfer. */
 #define CATCH_UP_MS 60000
 
 #define SNAPSHOT_ENTRIES 64
@@ -20,9 +21,9 @@ static struct lq_rig_client *client;
 static struct lq_rand rand_of_keys;
 static unsigned n_locks;
 
-/* What went over the wire. */
+/* Counters for the snapshot messages that were sent. */
 static uint64_t n_chunks, n_results, n_refused, offset_max;
-static uint64_t pass_below; /* chunks from here on are lost */
+static uint64_t pass_below; /* chunks at or above this offset are dropped */
 
 static enum lq_nodes_fate count_chunks(uint32_t from, uint32_t to, const struct lq_message *message)
 {
@@ -65,9 +66,9 @@ static void tear_down(void)
     lq_nodes_done(&nodes);
 }
 
-/* ---- Locks, an entry each or many in one. */
+/* ---- Acquiring locks, with one or many per entry. */
 
-/* One more lock; its key is of that many letters that nothing packs. */
+/* Acquires one more lock, with a random, incompressible key of `key_len` characters. */
 static void take_lock(size_t key_len)
 {
     static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
@@ -112,10 +113,10 @@ static void start_again(uint32_t id)
     lq_nodes_advance(&nodes, 1000);
 }
 
-/* ---- An own snapshot. */
+/* ---- Local snapshots. */
 
-/* Until node 2 has stored what makes a snapshot due, and does not know yet that it is committed.
- * Then its disk does nothing more, and it goes on until it has asked for the snapshot. */
+/* Runs until node 2 has stored the entry that makes a snapshot due, but has not applied it. Then
+ * stalls its disk, and runs until it is waiting for the snapshot to be finished. */
 static void hold_an_own_snapshot(void)
 {
     struct lq_replica_status status = {0};
@@ -165,11 +166,12 @@ START_TEST(an_own_snapshot_without_room_is_tried_again_later)
     lq_replica_snapshot_failed(nodes.nodes[2].replica, false);
     nodes.nodes[2].holds_disk = false;
     lq_nodes_advance(&nodes, 20);
-    ck_assert_ptr_null(lq_nodes_temporary_file(&nodes, 2)); /* it was dropped */
+    ck_assert_ptr_null(lq_nodes_temporary_file(&nodes, 2)); /* the file was deleted */
     take_locks(SNAPSHOT_ENTRIES);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).snapshot_index, 0);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).first_index, first);
-    ck_assert_uint_gt(lq_nodes_status(&nodes, 1).snapshot_index, 0); /* others are not affected */
+    /* other nodes are unaffected */
+    ck_assert_uint_gt(lq_nodes_status(&nodes, 1).snapshot_index, 0);
     ck_assert_uint_eq(lq_nodes_finished_files(&nodes, 2, &newest, &oldest), 0);
     lq_nodes_advance(&nodes, RETRY_MS);
     ck_assert_uint_ge(lq_nodes_status(&nodes, 2).snapshot_index, SNAPSHOT_ENTRIES);
@@ -183,7 +185,7 @@ START_TEST(an_own_snapshot_without_room_is_tried_again_later)
 }
 END_TEST
 
-/* The shell may tell it late, or twice. */
+/* The I/O layer may report a failure late, or twice. */
 START_TEST(a_spurious_failure_report_is_ignored)
 {
     lq_replica_snapshot_failed(nodes.nodes[2].replica, false);
@@ -215,7 +217,8 @@ START_TEST(the_two_newest_files_stay)
         take_locks(1);
     }
     ck_assert_uint_ge(before, 3 * SNAPSHOT_ENTRIES);
-    start_again(3); /* it knows of the newest only: the other one stays until the next start */
+    /* it now tracks only the newest file; the older one stays until the next start */
+    start_again(3);
     take_locks(3 * SNAPSHOT_ENTRIES);
     lq_nodes_advance(&nodes, 1000);
     ck_assert_uint_le(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 3);
@@ -225,9 +228,10 @@ START_TEST(the_two_newest_files_stay)
 }
 END_TEST
 
-/* ---- A snapshot of the leader. */
+/* ---- Snapshots from the leader. */
 
-/* Who is down lags so far behind then that only a snapshot helps, of some hundred kilobytes. */
+/* Grows the log until a node that is down can catch up only from a snapshot of several hundred
+ * kilobytes. */
 static void outgrow_the_log(void)
 {
     take_large_locks(800);
@@ -243,7 +247,7 @@ static void make_node_3_lag(void)
     lq_nodes_start(&nodes, 3);
 }
 
-/* Until node 3 serves. */
+/* Waits until node 3 serves and has caught up. */
 static void wait_for_node_3(void)
 {
     uint64_t until = nodes.now_ms + CATCH_UP_MS;
@@ -252,11 +256,11 @@ static void wait_for_node_3(void)
     }
     ck_assert(lq_nodes_status(&nodes, 3).is_serving);
     lq_nodes_advance(&nodes, 200);
-    ck_assert_uint_eq(n_locks_at(3), n_locks_at(1)); /* the leases may have ended */
+    ck_assert_uint_eq(n_locks_at(3), n_locks_at(1)); /* some leases may have ended */
     ck_assert_ptr_null(lq_nodes_temporary_file(&nodes, 3));
 }
 
-/* Node 3 works from what it got, also after a start. */
+/* Checks that node 3 works from the snapshot that it received, also after a restart. */
 static void check_node_3(void)
 {
     struct lq_rig_client *third;
@@ -285,7 +289,7 @@ START_TEST(a_large_snapshot_is_sent_in_chunks)
 }
 END_TEST
 
-/* Chunks are asked for again from where the follower is. */
+/* The transfer resumes from the follower's current offset. */
 START_TEST(lost_chunks_are_resent)
 {
     pass_below = 2 * LQ_CHUNK_BYTES;
@@ -330,7 +334,7 @@ START_TEST(a_transfer_restarts_after_a_full_disk)
 }
 END_TEST
 
-/* A disk that stays full: the leader tries again and again, and the node goes on. */
+/* While the disk stays full, the leader keeps retrying and the follower keeps running. */
 START_TEST(a_disk_that_stays_full_only_delays_the_transfer)
 {
     uint64_t newest, oldest;
@@ -350,7 +354,8 @@ START_TEST(a_disk_that_stays_full_only_delays_the_transfer)
 }
 END_TEST
 
-/* Node 3 is about to read back what is complete: nothing has the name of a snapshot yet. */
+/* Stalls node 3's disk just before it reads back the complete file, while no snapshot has its final
+ * name yet. */
 static void hold_before_verification(void)
 {
     uint64_t newest, oldest;
@@ -384,7 +389,7 @@ START_TEST(a_corrupt_incoming_file_is_discarded)
         (uint8_t)(1 << lq_rand_below(&rand_of_keys, 8));
     nodes.nodes[3].holds_disk = false;
     lq_nodes_advance(&nodes, 1);
-    ck_assert_ptr_null(lq_nodes_temporary_file(&nodes, 3)); /* it was dropped */
+    ck_assert_ptr_null(lq_nodes_temporary_file(&nodes, 3)); /* the file was deleted */
     ck_assert_uint_eq(lq_nodes_finished_files(&nodes, 3, &newest, &oldest), 0);
     ck_assert_uint_eq(nodes.nodes[3].notes[LQ_NOTE_INSTALLED], 0);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 3).snapshot_index, 0);
@@ -394,7 +399,7 @@ START_TEST(a_corrupt_incoming_file_is_discarded)
 }
 END_TEST
 
-/* It was good, and there was no room for its name. */
+/* The file is valid, but finishing it fails because the disk is full. */
 START_TEST(a_good_file_that_can_not_be_finished_comes_again)
 {
     uint64_t newest, oldest;
@@ -417,8 +422,8 @@ START_TEST(a_good_file_that_can_not_be_finished_comes_again)
 }
 END_TEST
 
-/* To read a large file takes long, and meanwhile the leader has taken further snapshots: it keeps
- * the log all the same, so that one snapshot is enough. */
+/* Loading a large file is slow, and the leader takes more snapshots in the meantime. It still keeps
+ * the log, so that one transfer is enough. */
 START_TEST(entries_after_a_snapshot_are_kept_until_it_is_installed)
 {
     struct lq_nodes_file *file;
@@ -434,8 +439,8 @@ START_TEST(entries_after_a_snapshot_are_kept_until_it_is_installed)
 }
 END_TEST
 
-/* A leader that was itself brought up by a snapshot has nothing of the log before it. Once it has
- * taken the next one, raft can't go on behind the first: the follower gets that one, too. */
+/* A leader that itself caught up from a snapshot has none of the log before it. Once it has taken
+ * its next snapshot, libraft cannot continue from the first, so the follower receives both. */
 START_TEST(a_second_snapshot_is_sent_if_the_log_cannot_continue)
 {
     lq_nodes_done(&nodes);

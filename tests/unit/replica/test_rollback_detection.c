@@ -1,4 +1,5 @@
-/* Nodes whose disk is put back to an older copy, among others that know better or do not. */
+/* Tests nodes whose disk is rolled back to an older copy, with peers that do or do not know about
+ * the later boots. */
 #include "lq_feature_level.h"
 #include "lq_mem.h"
 #include "lq_test.h"
@@ -23,10 +24,10 @@ static void done(void)
 static void stop(uint32_t id)
 {
     lq_nodes_kill(&nodes, id);
-    lq_nodes_advance(&nodes, 2); /* the others see it */
+    lq_nodes_advance(&nodes, 2); /* let the peers notice */
 }
 
-/* What the disk of a stopped node holds, and back. */
+/* A copy of a stopped node's disk. */
 struct copy {
     uint8_t *segments[LQ_NODES_SEGMENTS];
 };
@@ -51,7 +52,8 @@ static void roll_back(uint32_t id, struct copy *copy)
     *copy = (struct copy){0};
 }
 
-/* Node 2 is started again, acknowledges a lock with node 3 alone, and then all stop. */
+/* Restarts node 2 `starts` times. Then commits a lock on nodes 2 and 3 only, and stops all nodes.
+ */
 static void run_after_copy(unsigned starts)
 {
     struct lq_rig_client *client;
@@ -74,10 +76,11 @@ static void run_after_copy(unsigned starts)
 }
 
 static const struct {
-    unsigned starts, lone_starts; /* of the disk after the copy was made; of the copy, alone */
+    /* Boots of the real disk after the copy was made; boots of the copy without any peer. */
+    unsigned starts, lone_starts;
 } copies[] = {{1, 0}, {2, 0}, {5, 0}, {1, 1}, {2, 12}, {1, 700}};
 
-/* Node 1 knows of the later life from its log alone: its process is another one. */
+/* Node 1 has restarted, so it knows about the later boot only from its log. */
 START_TEST(a_rolled_back_disk_does_not_count_toward_a_quorum)
 {
     struct copy copy;
@@ -107,7 +110,8 @@ START_TEST(a_rolled_back_disk_does_not_count_toward_a_quorum)
 }
 END_TEST
 
-/* Nobody who is up knows better at first: the copy finds out itself, when it gets the log. */
+/* The rolled-back node joins a running cluster, and must detect the rollback from what the log
+ * records. */
 START_TEST(a_rolled_back_node_detects_it_from_the_log)
 {
     struct copy copy;
@@ -126,7 +130,7 @@ START_TEST(a_rolled_back_node_detects_it_from_the_log)
 }
 END_TEST
 
-/* A hello of an earlier life reaches node 1 when its log has the next life already. */
+/* A HELLO from an earlier boot reaches node 1 when its log already has the next boot. */
 START_TEST(a_late_hello_does_not_block_the_next_boot)
 {
     struct lq_hello late = lq_replica_hello(nodes.nodes[2].replica, 1), hello;
@@ -152,7 +156,8 @@ static enum lq_nodes_fate count_opens(uint32_t from, uint32_t to, const struct l
     return LQ_NODES_PASS;
 }
 
-/* Else a log could record a life that a power failure leaves inactive on its own disk. */
+/* Otherwise, after a power failure, a log could record a boot that the node's own disk shows as
+ * inactive. */
 START_TEST(a_boot_is_durably_active_before_it_opens_its_origin)
 {
     lq_nodes_lead(&nodes, 1);
@@ -194,7 +199,8 @@ START_TEST(last_boot_is_the_first_message_of_a_link)
 }
 END_TEST
 
-/* The hello can't show a copy that drew the very boot number that it lacks. */
+/* A HELLO cannot reveal a rollback if the copy happens to pick the same boot number as the lost
+ * boot. */
 START_TEST(a_copy_with_the_logged_boot_number_stops)
 {
     struct lq_message message = {.kind = LQ_MESSAGE_LAST_BOOT};
@@ -202,7 +208,7 @@ START_TEST(a_copy_with_the_logged_boot_number_stops)
     struct lq_buffer bytes;
     stop(2);
     lq_nodes_start(&nodes, 2);
-    lq_nodes_advance(&nodes, 0); /* linked, and not active yet */
+    lq_nodes_advance(&nodes, 0); /* linked, but not active yet */
     message.boot = lq_nodes_status(&nodes, 2).boot;
     lq_buffer_init(&bytes);
     lq_message_put(&bytes, &message, NULL, NULL);
@@ -214,7 +220,8 @@ START_TEST(a_copy_with_the_logged_boot_number_stops)
 }
 END_TEST
 
-/* It reaches nobody, and is killed at any time; then it is among the others again. */
+/* The node is repeatedly killed at arbitrary times, also while no peer is up. It must still be
+ * accepted afterwards. */
 START_TEST(many_restarts_do_no_harm)
 {
     for (uint64_t i = 0; i < 90; i++) {
@@ -238,7 +245,8 @@ START_TEST(many_restarts_do_no_harm)
 }
 END_TEST
 
-/* Its program is taken back to one of level 1 and up again, as long as the cluster is at that level. */
+/* A node can be downgraded to a level 1 release and upgraded again while the cluster is at level 1.
+ */
 START_TEST(a_node_may_be_downgraded)
 {
     for (int i = 0; i < 6; i++) {
@@ -252,7 +260,8 @@ START_TEST(a_node_may_be_downgraded)
 }
 END_TEST
 
-/* Node 2's hello names an earlier life that reached nobody; the first form can't. */
+/* Node 2's HELLO lists an earlier boot that reached no peer, which the first HELLO format cannot
+ * express. */
 START_TEST(a_fallback_to_the_first_form_is_accepted)
 {
     struct lq_hello hello, first;

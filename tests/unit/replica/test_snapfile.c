@@ -1,4 +1,4 @@
-/* Snapshot files: written in pieces, read whole, and whatever is done to them is noticed. */
+/* Tests that snapshot files round-trip, and that any corruption is detected. */
 #include "lq_cursor.h"
 #include "lq_mem.h"
 #include "lq_snapfile.h"
@@ -25,7 +25,7 @@ static struct lq_snapfile_head sample_head(void)
     return head;
 }
 
-/* Half noise, half repetition, so that packing does something but not all. */
+/* Returns a state that is half random and half repetitive, so that it compresses only partly. */
 static struct lq_buffer draw_state(struct lq_rand *rand, size_t len)
 {
     struct lq_buffer state = {0};
@@ -41,8 +41,8 @@ static struct lq_buffer draw_state(struct lq_rand *rand, size_t len)
     return state;
 }
 
-/* Pieces of up to `piece_max` bytes, each in memory of its own. With a seed of its own, so that two
- * files can be made of the same pieces. */
+/* Writes a file in pieces of up to `piece_max` bytes, each in its own allocation. `seed` determines
+ * the piece sizes, so that two files can be written identically. */
 static struct file write_file(const struct lq_buffer *state, size_t piece_max, uint64_t seed)
 {
     struct lq_snapfile_head head = sample_head();
@@ -59,7 +59,7 @@ static struct file write_file(const struct lq_buffer *state, size_t piece_max, u
         lq_snapfile_add(writer, piece, len, &out);
         lq_free(piece);
         lq_buffer_add(&file.bytes, out.bytes, out.len);
-        out.len = 0; /* as a caller does that takes the bytes away */
+        out.len = 0; /* as a caller that drains the output would */
         at += len;
     }
     lq_snapfile_end(writer, &file.bytes, &file.total, &file.check);
@@ -68,7 +68,7 @@ static struct file write_file(const struct lq_buffer *state, size_t piece_max, u
     return file;
 }
 
-/* Reads from memory of exactly that size. */
+/* Reads from a buffer of exactly `len` bytes, so that ASan detects any overread. */
 static enum lq_snapfile_fault read_bytes(const uint8_t *bytes, size_t len, uint64_t state_max,
                                          struct lq_buffer *state)
 {
@@ -92,7 +92,7 @@ static enum lq_snapfile_fault fault_of(const uint8_t *bytes, size_t len, uint64_
     return fault;
 }
 
-/* Makes the check in the last 8 bytes fit what stands before. */
+/* Recomputes the checksum in the last 8 bytes. */
 static void seal(struct lq_buffer *bytes)
 {
     struct lq_writer cursor = lq_writer_of(bytes->bytes + bytes->len - 8, 8);
@@ -139,7 +139,7 @@ START_TEST(equal_pieces_give_equal_bytes)
     struct lq_buffer state = draw_state(&rand, 700000 + lq_rand_below(&rand, 1000));
     uint64_t seed = lq_rand_next(&rand);
     struct file one = write_file(&state, 50000, seed);
-    void *shift = lq_malloc(123457); /* other addresses */
+    void *shift = lq_malloc(123457); /* shifts later allocations to other addresses */
     struct file two = write_file(&state, 50000, seed);
     ck_assert_uint_eq(one.check, two.check);
     ck_assert_uint_eq(one.bytes.len, two.bytes.len);
@@ -196,7 +196,8 @@ START_TEST(every_flipped_bit_is_noticed)
 }
 END_TEST
 
-/* Changes a byte of the header and makes both checks fit. */
+/* Changes one header byte, recomputes both checksums, and returns the result of reading the file.
+ */
 static enum lq_snapfile_fault forged_head(const struct file *file, size_t at, uint8_t value)
 {
     struct lq_buffer bytes = {0};
@@ -221,17 +222,17 @@ START_TEST(forged_headers_are_refused)
     ck_assert_int_eq(forged_head(&file, 4, 2), LQ_SNAPFILE_VERSION);
     ck_assert_int_eq(forged_head(&file, 5, 1), LQ_SNAPFILE_HEADER);
     ck_assert_int_eq(forged_head(&file, 7, 1), LQ_SNAPFILE_HEADER);
-    ck_assert_int_eq(forged_head(&file, 15, 9), LQ_SNAPFILE_OK); /* another cluster */
+    ck_assert_int_eq(forged_head(&file, 15, 9), LQ_SNAPFILE_OK); /* another cluster id */
     ck_assert_int_eq(forged_head(&file, 40, 1), LQ_SNAPFILE_HEADER);
     ck_assert_int_eq(forged_head(&file, 42, 0x0F), LQ_SNAPFILE_SHORT);
     ck_assert_int_eq(forged_head(&file, 44, 2), LQ_SNAPFILE_HEADER);   /* members: format */
-    ck_assert_int_eq(forged_head(&file, 45, 3), LQ_SNAPFILE_HEADER);   /* members: number */
+    ck_assert_int_eq(forged_head(&file, 45, 3), LQ_SNAPFILE_HEADER);   /* members: count */
     ck_assert_int_eq(forged_head(&file, 61, ' '), LQ_SNAPFILE_HEADER); /* members: address */
     lq_buffer_done(&file.bytes);
 }
 END_TEST
 
-/* A file around any bytes in the place of the frame. */
+/* Reads a file that has arbitrary bytes in place of the LZ4 frame, and returns the result. */
 static enum lq_snapfile_fault fault_of_frame(const void *frame, size_t len, uint64_t state_len,
                                              uint64_t state_max)
 {
@@ -281,7 +282,7 @@ START_TEST(frames_that_are_not_ours_are_refused)
     ck_assert_int_eq(fault_of_frame(frame, len, NO_LIMIT, NO_LIMIT), LQ_SNAPFILE_STATE);
     ck_assert_int_eq(fault_of_frame(frame, len, 1000, 999), LQ_SNAPFILE_STATE);
     ck_assert_int_eq(fault_of_frame(skippable, sizeof skippable, 0, NO_LIMIT), LQ_SNAPFILE_STATE);
-    frame[len - 1] ^= 1; /* the content's checksum */
+    frame[len - 1] ^= 1; /* corrupt the content checksum */
     ck_assert_int_eq(fault_of_frame(frame, len, 1000, NO_LIMIT), LQ_SNAPFILE_STATE);
     preferences.frameInfo.contentChecksumFlag = LZ4F_noContentChecksum;
     len = compress(&preferences, zeros, 1000, frame, sizeof frame);
@@ -289,8 +290,8 @@ START_TEST(frames_that_are_not_ours_are_refused)
 }
 END_TEST
 
-/* A small file that would unpack to much: memory grows only to the limit, and not at all when the
- * trailer owns up. */
+/* A decompression bomb allocates memory only up to the limit, and none at all if its trailer states
+ * the real size. */
 START_TEST(a_bomb_stops_at_the_limit)
 {
     size_t len = 64 << 20;
@@ -305,7 +306,7 @@ START_TEST(a_bomb_stops_at_the_limit)
     lq_snapfile_free(writer);
     ck_assert(total < len / 200);
     ck_assert_int_eq(fault_of(state.bytes, state.len, 1 << 20), LQ_SNAPFILE_STATE);
-    memset(state.bytes + state.len - 16, 0, 8); /* says that it unpacks to nothing */
+    memset(state.bytes + state.len - 16, 0, 8); /* claim an uncompressed size of 0 */
     seal(&state);
     ck_assert_int_eq(fault_of(state.bytes, state.len, 1 << 20), LQ_SNAPFILE_STATE);
     lq_buffer_done(&state);

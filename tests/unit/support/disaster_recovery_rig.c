@@ -5,8 +5,7 @@ const struct lq_caps caps = {100, 100, 100, 1 << 20, 0};
 const struct lq_origin_id one = {1, UINT64_C(1) << 32 | 1};
 const struct lq_origin_id three = {NODE, BOOT << 32 | 2};
 
-/* ---- The old cluster. Origins 1 and 3 hold "a" (token 1, 5,000 to 15,001 ms) and "b" (token 2, to
- * 23,001 ms), each waits for the other's, and the log ends at 5,000 ms. */
+/* ---- The old cluster, as described in disaster_recovery_rig.h. */
 
 struct lq_command acquire(const char *key, uint8_t wait_s, uint8_t lease_s)
 {
@@ -227,7 +226,7 @@ void check_not_recovered(const struct files *files, const struct lq_buffer *snap
     lq_recovery_free(recovery);
 }
 
-/* ---- For every test. */
+/* ---- The per-test fixture. */
 
 struct rig old;
 struct lq_buffer backup;

@@ -1,5 +1,5 @@
-/* What the tests of rebirth share: the disk of a node of an old cluster, written by hand, a backup
- * of it, and the operations on both. */
+/* Fixture for the disaster recovery tests: a handcrafted disk of a node from an old cluster, a
+ * backup of that cluster, and helpers to recover from both. */
 #ifndef DISASTER_RECOVERY_RIG_H
 #define DISASTER_RECOVERY_RIG_H
 
@@ -12,18 +12,18 @@
 
 #define NEW_CLUSTER   UINT64_C(0xC2)
 #define SEGMENT_BYTES 65536
-#define BOOT          UINT64_C(5) /* of the old disk */
+#define BOOT          UINT64_C(5) /* the boot counter on the old disk */
 #define LAST_INDEX    6
 #define LAST_TERM     2
-#define SEEN_TERM     4 /* voted in, without an entry */
+#define SEEN_TERM     4 /* a term with a vote but no entry */
 
 extern const uint8_t secret[16];
 extern const struct lq_caps caps;
 extern const struct lq_origin_id one;
 extern const struct lq_origin_id three;
 
-/* ---- The old cluster. Origins 1 and 3 hold "a" (token 1, 5,000 to 15,001 ms) and "b" (token 2, to
- * 23,001 ms), each waits for the other's, and the log ends at 5,000 ms. */
+/* ---- The old cluster. Origin 1 holds "a" (token 1, from 5,000 to 15,001 ms) and origin 3 holds
+ * "b" (token 2, until 23,001 ms). Each waits for the other's lock. The log ends at 5,000 ms. */
 
 struct lq_command acquire(const char *key, uint8_t wait_s, uint8_t lease_s);
 
@@ -31,7 +31,7 @@ void begin_entry(struct lq_buffer *out, uint64_t time_ms);
 
 void add_opening(struct lq_buffer *out, struct lq_origin_id origin);
 
-/* The bytes of the entry at `index`, and its type. */
+/* Writes the payload of the entry at `index` to `out`, and returns its type. */
 uint8_t make_entry(uint64_t index, struct lq_buffer *out);
 
 uint64_t term_of(uint64_t index);
@@ -42,7 +42,7 @@ void old_disk_init(struct rig *rig);
 
 struct lq_buffer file_of(struct lq_snapfile_head head, struct lq_table *table);
 
-/* The old cluster's state after the entry at `last`. */
+/* Returns the old cluster's table after the entry at index `last`. */
 struct lq_table *table_at(uint64_t last);
 
 struct lq_buffer snapshot_at(uint64_t index, uint64_t cluster);
@@ -51,7 +51,7 @@ struct lq_buffer snapshot_at(uint64_t index, uint64_t cluster);
 
 struct lq_disaster_recovery_options usual_options(void);
 
-/* `snapshot` may be NULL. */
+/* Reads a disk and checks the verdict. `snapshot` may be NULL. */
 struct lq_recovery *read_disk(uint64_t cluster, const struct files *files,
                               const struct lq_buffer *snapshot, enum lq_recovery_verdict verdict);
 
@@ -64,7 +64,7 @@ void check_not_recovered(const struct files *files, const struct lq_buffer *snap
                          enum lq_recovery_verdict verdict,
                          const struct lq_disaster_recovery_options *options, const char *why);
 
-/* ---- For every test. */
+/* ---- The per-test fixture. */
 
 extern struct rig old;
 extern struct lq_buffer backup;

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-/* Of a node. */
+/* Number of snapshot file slots per node. */
 #define N_FILES (sizeof((struct lq_nodes_node *)NULL)->files / sizeof(struct lq_nodes_file))
 
 static struct lq_nodes_file *find_file(struct lq_nodes_node *node,
@@ -183,7 +183,7 @@ void lq_nodes_wipe(struct lq_nodes_node *node)
     }
 }
 
-/* ---- For tests to look at. */
+/* ---- Inspection by tests. */
 
 struct lq_nodes_file *lq_nodes_temporary_file(struct lq_nodes *nodes, uint32_t id)
 {

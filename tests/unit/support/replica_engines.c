@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A message on its way. */
+/* A message in flight. */
 struct flight {
     struct lq_list in_queue;
     uint32_t from, to;
@@ -17,7 +17,7 @@ struct flight {
     uint8_t bytes[];
 };
 
-/* ---- What an engine asks for. */
+/* ---- Engine callbacks. */
 
 static void on_term(void *context, uint64_t term, uint64_t vote)
 {
@@ -98,7 +98,7 @@ static void apply(struct lq_engines_node *node)
     }
 }
 
-/* ---- Beginning and end. */
+/* ---- Setup and teardown. */
 
 static struct lq_members initial_members(unsigned n_voters, unsigned n_members)
 {
@@ -227,7 +227,7 @@ static bool deliver(struct lq_engines *engines)
     return was_any;
 }
 
-/* Writes and applies; checks what is always so. */
+/* Persists and applies the node's entries, and checks that its commit index never decreases. */
 static void work(struct lq_engines_node *node)
 {
     if (node->engine == NULL) {
@@ -318,7 +318,7 @@ bool lq_engines_submit_members(struct lq_engines *engines, uint32_t id,
     return is_taken;
 }
 
-/* ---- By hand. */
+/* ---- Handcrafted messages. */
 
 void lq_engines_feed(struct lq_engines *engines, uint32_t to, uint32_t from,
                      const struct lq_message *message, const struct lq_message_entry *entries)

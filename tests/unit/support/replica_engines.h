@@ -1,6 +1,6 @@
-/* Engines in memory: raft behind its boundary, with a log each, no disk and no sockets. Messages
- * travel through the real codec, in order, and take a while if they are told to. Writes are durable
- * and entries are applied at once, unless a test holds them back. */
+/* A test fixture of in-memory Raft engines. Each has a log, but no disk or sockets. Messages go
+ * through the real codec and arrive in order, with optional latency. Writes become durable and
+ * entries are applied immediately, unless a test holds them back. */
 #ifndef LQ_REPLICA_ENGINES_H
 #define LQ_REPLICA_ENGINES_H
 
@@ -12,79 +12,81 @@
 #define LQ_ENGINES_HEARTBEAT_MS 40
 #define LQ_ENGINES_ELECTION_MS  250
 
-/* The messages that are remembered. */
+/* Number of sent messages that the fixture remembers. */
 #define LQ_ENGINES_SENT 256
 
 struct lq_engines_sent {
     uint32_t from, to;
     uint64_t ms;
-    struct lq_message message; /* without its items */
+    struct lq_message message; /* without its entries */
     size_t bytes;
 };
 
 struct lq_engines_node {
     struct lq_engines *all;
     uint32_t id;
-    struct lq_engine *engine; /* NULL: down */
+    struct lq_engine *engine; /* NULL while the node is down */
     struct lq_raftlog log;
-    struct lq_engine_start start; /* a start of it: what would be on its disk */
-    struct lq_members members;    /* of the snapshot that `start` names */
-    bool holds_writes;            /* the test says what is durable */
-    bool holds_changes;           /* applied members are not told to raft */
+    struct lq_engine_start start; /* the persistent state for the next start */
+    struct lq_members members;    /* configuration of the snapshot in `start` */
+    bool holds_writes;            /* the test calls lq_engine_stored itself */
+    bool holds_changes;           /* do not call lq_engine_configured */
     uint64_t applied, commit_seen;
     struct lq_members applied_members;
     uint64_t applied_members_index;
-    uint64_t n_terms; /* how often term or vote had to be made durable */
+    uint64_t n_terms; /* how often the term or vote was persisted */
     uint64_t n_wanted, n_installs;
     uint32_t wanted_by;
     struct lq_raftlog_point wanted, install;
 };
 
 struct lq_engines {
-    struct lq_engines_node nodes[LQ_ENGINES_MAX + 1]; /* by id */
+    struct lq_engines_node nodes[LQ_ENGINES_MAX + 1]; /* indexed by node id */
     uint64_t now_ms, latency_ms;
-    bool is_cut[LQ_ENGINES_MAX + 1][LQ_ENGINES_MAX + 1]; /* from, to: what is sent is lost */
-    bool is_mute;                                        /* nothing is delivered: a test feeds */
+    bool is_cut[LQ_ENGINES_MAX + 1][LQ_ENGINES_MAX + 1]; /* [from][to]: messages are dropped */
+    bool is_mute; /* drop all messages; the test injects its own */
     struct lq_list in_flight;
-    struct lq_engines_sent sent[LQ_ENGINES_SENT]; /* a ring */
+    struct lq_engines_sent sent[LQ_ENGINES_SENT]; /* ring buffer */
     uint64_t n_sent;
 };
 
-/* Voters 1 to `n_voters`, then standbys up to `n_members`, none of them started. Every log holds
- * the entry that makes them members. */
+/* Sets up voters 1 to `n_voters` and standbys up to `n_members`, without starting them. Each
+ * member's log starts with this configuration. */
 void lq_engines_init(struct lq_engines *engines, unsigned n_voters, unsigned n_members);
 void lq_engines_done(struct lq_engines *engines);
 
-/* Starts a node from its log; also again, after a stop. */
+/* Starts or restarts a node from its log. */
 void lq_engines_start(struct lq_engines *engines, uint32_t id);
 void lq_engines_start_all(struct lq_engines *engines, unsigned n);
 void lq_engines_stop(struct lq_engines *engines, uint32_t id);
 
-/* Whatever can happen at this instant: deliveries, writes, applying. */
+/* Delivers messages, persists and applies entries until nothing is left to do at the current time.
+ */
 void lq_engines_settle(struct lq_engines *engines);
 void lq_engines_advance(struct lq_engines *engines, uint64_t ms);
 
-/* Advances until one leads and all others that are up follow it; returns its id. */
+/* Advances time until all running nodes follow one leader, and returns its id. */
 uint32_t lq_engines_elect(struct lq_engines *engines);
 
-/* Makes that node the leader: elections of the others are held back. */
+/* Makes node `id` the leader by starting its election before any other node times out. */
 void lq_engines_elect_node(struct lq_engines *engines, uint32_t id);
 
 bool lq_engines_submit(struct lq_engines *engines, uint32_t id, const char *text);
 bool lq_engines_submit_members(struct lq_engines *engines, uint32_t id,
                                const struct lq_members *members);
 
-/* A message of `from`, made by the test, arrives at `to` at once. */
+/* Delivers a handcrafted message from `from` to `to` immediately. */
 void lq_engines_feed(struct lq_engines *engines, uint32_t to, uint32_t from,
                      const struct lq_message *message, const struct lq_message_entry *entries);
 
-/* Entries for such a message: of one or two letters' text; of members. */
+/* Build a command entry with `text` as its payload, or a configuration entry, for lq_engines_feed.
+ */
 struct lq_message_entry lq_engines_entry(uint64_t index, uint64_t term, const char *text);
 struct lq_message_entry lq_engines_members_entry(uint64_t index, uint64_t term,
                                                  const struct lq_members *members,
                                                  struct lq_buffer *bytes);
 
-/* The latest message of that kind from one to the other, or NULL. */
+/* Returns the latest message of type `kind` from `from` to `to`, or NULL. */
 const struct lq_engines_sent *lq_engines_last(const struct lq_engines *engines, uint32_t from,
                                               uint32_t to, enum lq_message_kind kind);
 

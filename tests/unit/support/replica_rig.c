@@ -31,13 +31,13 @@ struct input {
 
 static const uint8_t secret[16] = "hashed like this";
 
-/* Each node's clock shows something else. */
+/* Each node's clock has a different offset. */
 uint64_t lq_nodes_own_ms(const struct lq_nodes *nodes, uint32_t id)
 {
     return nodes->now_ms + UINT64_C(100000) * id;
 }
 
-/* ---- Beginning and end. */
+/* ---- Setup and teardown. */
 
 void lq_nodes_init(struct lq_nodes *nodes, unsigned n)
 {
@@ -194,7 +194,8 @@ static void send_all(struct lq_nodes *nodes, uint32_t from, const struct lq_effe
     }
 }
 
-/* One whose disk is an old copy is told so, which stops it. Nobody else is refused here. */
+/* Delivers a HELLO. The only expected refusal is for a rolled-back disk; it is reported to that
+ * peer, which then stops. */
 static void handshake(struct lq_nodes *nodes, struct lq_nodes_node *node, const struct input *input)
 {
     enum lq_link_verdict verdict = lq_replica_link_up(node->replica, &input->hello);
@@ -324,7 +325,7 @@ static void serve(struct lq_rig_client *client)
     }
 }
 
-/* ---- Turns. */
+/* ---- Event loop iterations. */
 
 static void take_effects(struct lq_nodes *nodes, struct lq_nodes_node *node)
 {
@@ -359,7 +360,7 @@ void lq_nodes_start(struct lq_nodes *nodes, uint32_t id)
     options.node = id;
     options.seed = (uint32_t)lq_test_seed() + 1000 * id + (uint32_t)nodes->now_ms;
     if (lq_members_find(&options.bootstrap, id) == NULL) {
-        options.bootstrap.n = 0; /* one that is added later */
+        options.bootstrap.n = 0; /* this node is added later */
     }
     node->replica = lq_replica_new(&options, recovery, lq_nodes_own_ms(nodes, id));
     lq_recovery_free(recovery);
@@ -393,7 +394,7 @@ static bool is_due(const struct lq_nodes *nodes, const struct lq_nodes_node *nod
             lq_hub_deadline(node->hub) <= lq_nodes_own_ms(nodes, node->id));
 }
 
-/* Whatever is to be done at this instant. */
+/* Runs iterations until nothing is left to do at the current time. */
 static void settle(struct lq_nodes *nodes)
 {
     int rounds = 0;
@@ -407,7 +408,7 @@ static void settle(struct lq_nodes *nodes)
                 was_any = true;
             }
         }
-        LQ_HOT_ASSERT(++rounds < 1000); /* else a deadline is always due */
+        LQ_HOT_ASSERT(++rounds < 1000); /* catches a deadline that is always due */
     } while (was_any);
 }
 
@@ -420,7 +421,7 @@ void lq_nodes_advance(struct lq_nodes *nodes, uint64_t ms)
     }
 }
 
-/* ---- Reading. */
+/* ---- Helpers for tests. */
 
 struct lq_replica_status lq_nodes_status(const struct lq_nodes *nodes, uint32_t id)
 {
