@@ -77,20 +77,21 @@ static bool check_old_state(struct lq_disaster_recovery *result, const struct ol
 {
     if (options->cluster == old->cluster) {
         return refuse(result,
-                      "the new cluster needs an id of its own: %016" PRIx64 " is the old one's",
+                      "the new cluster needs a different id: %016" PRIx64
+                      " is the id of the old cluster",
                       old->cluster);
     }
     if (old->last.index == 0 || old->last.term == 0) {
         return refuse(result, "there is no state: this node was never part of a cluster");
     }
     if (old->last.index > POINT_MAX || old->last.term > POINT_MAX || old->term > POINT_MAX) {
-        return refuse(result, "the index or term of the log is beyond what a cluster can reach");
+        return refuse(result, "the index or term of the log is implausibly high");
     }
     if (lq_table_counts(old->table).last_token > TOKEN_MAX) {
-        return refuse(result, "the last token is so high that it can't be raised");
+        return refuse(result, "the last token is too high to be advanced");
     }
     return boot_of(old, options->node) <= BOOT_MAX ||
-           refuse(result, "the boot counter of node %" PRIu32 " is beyond what a node can reach",
+           refuse(result, "the boot counter of node %" PRIu32 " is implausibly high",
                   options->node);
 }
 
@@ -248,19 +249,20 @@ static bool build_cluster(struct lq_disaster_recovery *result, const struct old_
     result->last_token = lq_table_counts(old->table).last_token;
     write_snapshot(result, old->table, options);
     write_segment(result, boot, options);
-    (void)snprintf(result->text, sizeof result->text,
-                   "node %" PRIu32 " is the new cluster %016" PRIx64 ": the state of cluster "
-                   "%016" PRIx64 " up to log index %" PRIu64 " of term %" PRIu64 ", %" PRIu64
-                   " locks held, %" PRIu64 " waiters dropped, tokens go on above %" PRIu64
-                   "; what the old cluster did after that is lost%s%s",
-                   options->node, options->cluster, old->cluster, old->last.index, old->last.term,
-                   result->keys, result->dropped, result->last_token,
-                   old->was_standby ? " (this node was no voter there: is there no better one?)"
-                                    : "",
-                   is_clock_behind ? ". The wall clock of this machine stands before the tokens of "
-                                     "the old cluster: set it, or a cluster that is made from the "
-                                     "same state again repeats tokens of this one"
-                                   : "");
+    (void)snprintf(
+        result->text, sizeof result->text,
+        "node %" PRIu32 " now forms the new cluster %016" PRIx64
+        ", with the state of cluster %016" PRIx64 " up to log index %" PRIu64 " of term %" PRIu64
+        ", %" PRIu64 " locks held, %" PRIu64 " waiters dropped, new tokens start above %" PRIu64
+        "; any later changes in the old cluster are lost%s%s",
+        options->node, options->cluster, old->cluster, old->last.index, old->last.term,
+        result->keys, result->dropped, result->last_token,
+        old->was_standby ? " (this node was not a voter, so another survivor may have newer data)"
+                         : "",
+        is_clock_behind
+            ? ". The wall clock is behind the old cluster's tokens. Set the clock, or another "
+              "cluster built from the same state will reuse this cluster's tokens"
+            : "");
     return true;
 }
 
@@ -275,8 +277,8 @@ static bool may_recover(struct lq_disaster_recovery *result, const struct lq_rec
         return refuse(result, "there is no state: the disk is blank");
     case LQ_RECOVERY_CORRUPT:
         return refuse(result,
-                      "the disk is damaged (%.300s). Take another survivor; if there is none, "
-                      "restore from a snapshot file",
+                      "the disk is damaged (%.300s). Use another surviving node, or restore from a "
+                      "snapshot file if there is none",
                       recovery->text);
     case LQ_RECOVERY_LATER:
         return refuse(result, "%.300s", recovery->text);
@@ -289,7 +291,7 @@ static bool may_recover(struct lq_disaster_recovery *result, const struct lq_rec
                       header->node, options->node);
     }
     return !recovery->has_snapshot || recovery->snapshot.cluster == header->cluster ||
-           refuse(result, "the snapshot is of another cluster than the journal");
+           refuse(result, "the snapshot belongs to another cluster than the journal");
 }
 
 bool lq_disaster_recovery_recover(struct lq_recovery *recovery,
@@ -334,15 +336,15 @@ bool lq_disaster_recovery_restore(const uint8_t *bytes, size_t len,
     lq_buffer_init(&state);
     fault = lq_snapfile_read(bytes, len, UINT64_MAX, &head, &state, &check);
     if (fault != LQ_SNAPFILE_OK) {
-        return refuse(ret, "the snapshot is not good: %s", lq_snapfile_fault_text(fault));
+        return refuse(ret, "invalid snapshot: %s", lq_snapfile_fault_text(fault));
     }
     is_too_new = lq_snapshot_level(state.bytes, state.len) > LQ_LEVEL_MAX;
     old.table = is_too_new ? NULL : lq_snapshot_restore(state.bytes, state.len, options->secret);
     lq_buffer_done(&state);
     if (old.table == NULL) {
-        return refuse(ret, is_too_new
-                               ? "the snapshot is of a later release of loquetd: use that one"
-                               : "the snapshot is not good: its state makes no sense");
+        return refuse(ret, is_too_new ? "the snapshot was written by a later release of loquetd: "
+                                        "restore it with that release"
+                                      : "invalid snapshot: its state is malformed");
     }
     old.cluster = head.cluster;
     old.last = (struct lq_raftlog_point){head.index, head.term};

@@ -296,6 +296,6 @@ void lq_engine_receive(struct lq_engine *engine, uint32_t node, const struct lq_
     case LQ_MESSAGE_CHUNK:
     case LQ_MESSAGE_CHUNK_RESULT:
     case LQ_MESSAGE_LAST_BOOT:
-        LQ_BUG("not a message of raft");
+        LQ_BUG("not a Raft message");
     }
 }

@@ -44,10 +44,11 @@ static bool belongs(const struct lq_replica *replica, uint32_t node)
 static void evict(struct lq_replica *replica, struct lq_peer *peer)
 {
     if (peer->is_linked) {
-        lq_effects_put(&replica->effects,
-                       &(struct lq_effect){.kind = LQ_EFFECT_UNLINK,
-                                           .node = peer->node,
-                                           .text = "it is no member, and others are waiting"});
+        lq_effects_put(
+            &replica->effects,
+            &(struct lq_effect){.kind = LQ_EFFECT_UNLINK,
+                                .node = peer->node,
+                                .text = "the peer is not a member, and its slot is needed"});
     }
     clear_peer(peer);
 }
@@ -293,16 +294,18 @@ static void watch_origins(struct lq_replica *replica)
 static const char *fault_of(const struct lq_replica *replica, const struct lq_peer *peer)
 {
     if (lq_creation_refuses(replica, peer->is_new)) {
-        return "it would create a cluster that exists already";
+        return "the peer would create a cluster that already exists";
     }
     if (lq_rollback_lost_disk(replica, peer)) {
-        return "it began blank, and is known by another life";
+        return "the peer has an empty disk, but was a member before";
     }
     if (peer->needs_boot_check && lq_rollback_is_stale(replica, peer)) {
-        return "the log tells of another life of it: this one is over, or its disk is an old copy";
+        return "the peer's boot does not match the log: its process is stale, or its disk is an "
+               "old copy";
     }
-    return peer->level < lq_replica_peer_level(replica) ? "it does not know the level of the log"
-                                                        : NULL;
+    return peer->level < lq_replica_peer_level(replica)
+               ? "the peer does not support the feature level of the log"
+               : NULL;
 }
 
 static void recheck_peer(struct lq_replica *replica, struct lq_peer *peer)

@@ -17,7 +17,7 @@
 
 /* Advice for the operator when the data on a disk cannot be trusted. */
 #define REJOIN                                                                                     \
-    "; nothing was changed. If the other nodes still form a majority, remove this node from the "  \
+    "; nothing was changed. If the other nodes still have a quorum, remove this node from the "    \
     "cluster, empty its data directory and add it again under a new id"
 
 static void on_record(void *context, const struct lq_journal_record *record,
@@ -147,7 +147,7 @@ static enum lq_recovery_verdict check_journal(struct lq_recovery *recovery)
         recovery->fault_segment = finding.number;
         set_text(recovery,
                  "the last batch of journal segment %" PRIu64 " at offset %" PRIu64
-                 " is torn: it was in flight and was never acknowledged; going on without it",
+                 " is torn: it was in flight and was never acknowledged; continuing without it",
                  finding.number, finding.offset);
         return LQ_RECOVERY_TORN;
     case LQ_JOURNAL_CORRUPT:
@@ -167,11 +167,10 @@ static enum lq_recovery_verdict refuse(struct lq_recovery *recovery, const char 
 
 static enum lq_recovery_verdict refuse_too_new(struct lq_recovery *recovery, const char *what)
 {
-    set_text(
-        recovery,
-        "%s was written by a later release of loquetd: this data belongs to that one, and this "
-        "program can't read it; nothing was changed",
-        what);
+    set_text(recovery,
+             "%s was written by a later release of loquetd: this release cannot read it; nothing "
+             "was changed",
+             what);
     return LQ_RECOVERY_LATER;
 }
 
@@ -184,13 +183,13 @@ static enum lq_recovery_verdict check_snapshot(struct lq_recovery *recovery,
     struct lq_raftlog_point at = {recovery->snapshot.index, recovery->snapshot.term};
     if (!recovery->has_snapshot) {
         bool is_needed = state->tail.mark.index > 0 || log->base.index > 0;
-        return is_needed ? refuse(recovery, "no good snapshot is left, and the log alone begins "
-                                            "behind it")
+        return is_needed ? refuse(recovery, "no valid snapshot was found, and the log requires one")
                          : verdict;
     }
     if (at.index < state->tail.mark.index && log->base.index > at.index) {
-        return refuse(recovery, "the newest snapshot is not good, and the log begins behind an "
-                                "older one");
+        return refuse(
+            recovery,
+            "the newest snapshot is invalid, and the log does not reach back to an older one");
     }
     if (lq_raftlog_term_of(log, at.index) != at.term &&
         !(lq_journal_state_has(state, at.index, at.term) && log->base.index <= at.index)) {
@@ -220,7 +219,7 @@ static enum lq_recovery_verdict check_entries(struct lq_recovery *recovery,
             return refuse_too_new(recovery, what);
         }
         if (entry_verdict == LQ_ENTRY_INVALID || (index == 1 && entry->type != LQ_ENTRY_MEMBERS)) {
-            return refuse(recovery, "the log holds an entry that no node writes");
+            return refuse(recovery, "the log contains an invalid entry");
         }
     }
     return verdict;

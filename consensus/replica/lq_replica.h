@@ -378,7 +378,7 @@ struct lq_replica_status lq_replica_status(const struct lq_replica *replica);
  * quorum. */
 const char *lq_replica_not_ready(struct lq_replica *replica);
 
-#define LQ_NOT_READY_QUARANTINE "the cluster is in quarantine: nothing is granted"
+#define LQ_NOT_READY_QUARANTINE "the cluster is in quarantine: no locks are granted"
 
 /* This node's view of a peer. */
 struct lq_replica_peer {

@@ -88,23 +88,23 @@ static const char *not_formed(const struct lq_replica *replica)
     switch (replica->creation.state) {
     case LQ_CREATION_AWAITS_INIT:
         return "its data directory is empty: to create a new cluster, run loquet cluster init; "
-               "after a loss of disks, restore a backup or add --quarantine";
+               "if disks were lost, restore a backup or add --quarantine";
     case LQ_CREATION_LISTENING:
         return "it is listening for an existing cluster before it creates one";
     case LQ_CREATION_FORMING:
-        return "the first members have not all met yet";
+        return "not all initial members have connected yet";
     case LQ_CREATION_FORBIDDEN:
-        return "its disk was lost or emptied, and its cluster exists already: replace this node";
+        return "its disk was lost or emptied, and its cluster already exists: replace this node";
     case LQ_CREATION_NONE:
         break;
     }
-    return "it waits to be added to the cluster";
+    return "it is waiting to be added to the cluster";
 }
 
 const char *lq_replica_not_ready(struct lq_replica *replica)
 {
     if (replica->stop != NULL || replica->is_leaving) {
-        return "it stops";
+        return "the server is shutting down";
     }
     if (!is_in_cluster(replica)) {
         return not_formed(replica);
@@ -119,10 +119,10 @@ const char *lq_replica_not_ready(struct lq_replica *replica)
         return LQ_NOT_READY_QUARANTINE;
     }
     if (!lq_proposer_is_serving(replica)) {
-        return "its origin is not open yet";
+        return "it has not registered with the leader yet";
     }
     if (is_stalled(replica)) {
-        return "what its clients asked for is not committed";
+        return "its clients' requests are not being committed";
     }
     if (lags(replica)) {
         return "it is far behind the leader";
@@ -135,7 +135,7 @@ const char *lq_replica_not_ready(struct lq_replica *replica)
     if (!replica->lead.is_ready) {
         return "it has just been elected";
     }
-    return has_quorum(replica) ? NULL : "it leads, but has no contact with a majority";
+    return has_quorum(replica) ? NULL : "it is the leader, but has no contact with a quorum";
 }
 
 bool lq_replica_peer(struct lq_replica *replica, uint32_t node, struct lq_replica_peer *ret_peer)

@@ -130,17 +130,17 @@ const char *lq_snapfile_fault_text(enum lq_snapfile_fault fault)
     case LQ_SNAPFILE_OK:
         return "no fault";
     case LQ_SNAPFILE_SHORT:
-        return "the file is cut short";
+        return "the file is truncated";
     case LQ_SNAPFILE_MAGIC:
-        return "this is no snapshot file";
+        return "not a snapshot file";
     case LQ_SNAPFILE_VERSION:
-        return "the file is of a version that this program does not know";
+        return "unsupported snapshot file version";
     case LQ_SNAPFILE_HEADER:
-        return "the header says what no snapshot can say";
+        return "the header is invalid";
     case LQ_SNAPFILE_CHECKSUM:
-        return "a checksum is wrong: the file was damaged";
+        return "a checksum is wrong: the file is damaged";
     case LQ_SNAPFILE_STATE:
-        return "the packed state is broken, or larger than it may be";
+        return "the compressed state is corrupt or too large";
     }
     return "unknown fault";
 }

@@ -200,7 +200,7 @@ START_TEST(a_survivor_creates_a_cluster)
     ck_assert_uint_eq(result.dropped, 2);
     ck_assert_uint_eq(result.last_token, 2 + LQ_DISASTER_RECOVERY_TOKENS);
     ck_assert_ptr_nonnull(strstr(result.text, "2 locks held, 2 waiters dropped"));
-    ck_assert_ptr_null(strstr(result.text, "no voter"));
+    ck_assert_ptr_null(strstr(result.text, "not a voter"));
     ck_assert_uint_eq(result.segment.len, SEGMENT_BYTES);
     node_init(&node, &result, NODE);
     check_new_cluster(&node, 2);
@@ -261,7 +261,7 @@ START_TEST(a_recovered_cluster_restarts_and_can_be_recovered_again)
     ck_assert_uint_ge(lq_replica_status(node.replica).boot, BOOT + 2);
     recovery = read_disk(NEW_CLUSTER, &node.files, &first.snapshot, LQ_RECOVERY_GOOD);
     check_refused(lq_disaster_recovery_recover(recovery, &options, &second), &second,
-                  "id of its own");
+                  "a different id");
     lq_recovery_free(recovery);
     recovery = read_disk(NEW_CLUSTER, &node.files, &first.snapshot, LQ_RECOVERY_GOOD);
     options.cluster = 0xC3;

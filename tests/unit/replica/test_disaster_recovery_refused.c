@@ -14,7 +14,7 @@ START_TEST(bad_options)
         const char *address, *why;
     } bad[] = {
         {0, NODE, "three:9", "an id that is not 0"},
-        {CLUSTER, NODE, "three:9", "an id of its own: 00000000000000c1"},
+        {CLUSTER, NODE, "three:9", "a different id: 00000000000000c1"},
         {NEW_CLUSTER, 0, "three:9", "an id that is not 0"},
         {NEW_CLUSTER, NODE, "", "an address"},
         {NEW_CLUSTER, NODE, "three 9", "an address"},
@@ -123,7 +123,7 @@ START_TEST(recovery_from_a_standby_warns)
     rig_flush(&old);
     recovery = read_disk(CLUSTER, &old.files, NULL, LQ_RECOVERY_GOOD);
     ck_assert(lq_disaster_recovery_recover(recovery, &options, &result));
-    ck_assert_ptr_nonnull(strstr(result.text, "no voter"));
+    ck_assert_ptr_nonnull(strstr(result.text, "not a voter"));
     /* a removed node's waiter is already gone */
     ck_assert_uint_eq(result.dropped, _i == 0 ? 1 : 2);
     lq_recovery_free(recovery);
@@ -148,16 +148,16 @@ static void check_not_restored(const uint8_t *bytes, size_t len, const char *why
 
 START_TEST(damaged_backups)
 {
-    check_not_restored(backup.bytes, 0, "the snapshot is not good");
+    check_not_restored(backup.bytes, 0, "invalid snapshot");
     for (size_t len = 1; len < backup.len; len += 13) {
-        check_not_restored(backup.bytes, len, "the snapshot is not good");
+        check_not_restored(backup.bytes, len, "invalid snapshot");
     }
     for (size_t at = 0; at < backup.len; at++) {
         backup.bytes[at] ^= 0x10;
-        check_not_restored(backup.bytes, backup.len, "the snapshot is not good");
+        check_not_restored(backup.bytes, backup.len, "invalid snapshot");
         backup.bytes[at] ^= 0x10;
     }
-    check_not_restored(old.files.bytes[0], SEGMENT_BYTES, "no snapshot file");
+    check_not_restored(old.files.bytes[0], SEGMENT_BYTES, "not a snapshot file");
 }
 END_TEST
 
@@ -174,7 +174,7 @@ START_TEST(invalid_state)
     lq_snapfile_end(writer, &file, &total, &check);
     lq_snapfile_free(writer);
     check_not_restored(file.bytes, file.len,
-                       _i == 0 ? "its state makes no sense" : "of a later release");
+                       _i == 0 ? "its state is malformed" : "by a later release");
     lq_buffer_done(&file);
 }
 END_TEST

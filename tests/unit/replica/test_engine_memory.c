@@ -87,7 +87,7 @@ static void set_up(void)
 static void tear_down(void)
 {
     lq_engines_done(&engines);
-    ck_assert_msg(n_blocks == 0, "%ld blocks of raft are left at the end: " ADVICE, n_blocks);
+    ck_assert_msg(n_blocks == 0, "%ld libraft blocks were leaked: " ADVICE, n_blocks);
     raft_heap_set_default();
 }
 
@@ -153,7 +153,7 @@ START_TEST(nothing_is_left_to_the_caller)
         lq_engines_advance(&engines, 1);
     }
     lq_engines_advance(&engines, 1000);
-    ck_assert_msg(n_blocks <= before + SLACK, "%.1f blocks stay behind for %s: " ADVICE,
+    ck_assert_msg(n_blocks <= before + SLACK, "%.1f blocks were leaked for %s: " ADVICE,
                   (double)(n_blocks - before) / ((ROUNDS - 1) * ROUND_TIMES), acts[_i].name);
 }
 END_TEST

@@ -41,8 +41,8 @@ static void advance_until(uint32_t node, bool is_member, bool is_voter, uint64_t
             lq_members_is_voter(members, node) == is_voter) {
             return;
         }
-        ck_assert_msg(nodes.now_ms < until, "node %u is not so after %lu ms", node,
-                      (unsigned long)ms);
+        ck_assert_msg(nodes.now_ms < until, "node %u is not in the expected state after %lu ms",
+                      node, (unsigned long)ms);
         lq_nodes_advance(&nodes, 1);
     }
 }

@@ -460,7 +460,7 @@ START_TEST(invalid_entries_are_refused)
         break;
     }
     flush();
-    refuses_with("no node writes");
+    refuses_with("contains an invalid entry");
 }
 END_TEST
 

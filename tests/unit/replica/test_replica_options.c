@@ -119,7 +119,7 @@ START_TEST(each_fault_is_named)
     const char *text;
     faults[_i].spoil(&options);
     text = lq_replica_options_fault(&options);
-    ck_assert_msg(text != NULL, "fault %d is not seen", _i);
+    ck_assert_msg(text != NULL, "fault %d was not detected", _i);
     ck_assert_msg(strstr(text, faults[_i].expected) != NULL, "fault %d: %s", _i, text);
 }
 END_TEST

@@ -50,8 +50,8 @@ START_TEST(not_ready_until_all_initial_members_connect)
     lq_nodes_start(&nodes, 1);
     lq_nodes_start(&nodes, 2);
     lq_nodes_advance(&nodes, 1000);
-    is_not_ready(1, "first members");
-    is_not_ready(2, "first members");
+    is_not_ready(1, "initial members");
+    is_not_ready(2, "initial members");
 }
 END_TEST
 
@@ -117,7 +117,7 @@ START_TEST(not_ready_when_commits_stall)
     lq_nodes_advance(&nodes, 200);
     is_ready(leader); /* the commit may just be slow */
     lq_nodes_advance(&nodes, UINT64_C(4) * nodes.options.election_ms);
-    is_not_ready(leader, "not committed");
+    is_not_ready(leader, "not being committed");
     nodes.nodes[follower].holds_disk = nodes.nodes[third].holds_disk = false;
     lq_nodes_advance(&nodes, 2000);
     for (uint32_t id = 1; id <= 3; id++) {
@@ -130,7 +130,7 @@ START_TEST(not_ready_during_shutdown)
 {
     uint32_t leader = lq_nodes_form(&nodes, 3);
     lq_replica_leave(nodes.nodes[leader].replica);
-    is_not_ready(leader, "stops");
+    is_not_ready(leader, "shutting down");
 }
 END_TEST
 
@@ -152,7 +152,7 @@ START_TEST(not_ready_after_removal)
     lq_replica_turn(node->replica);
     lq_hub_turn(node->hub, later_ms);
     lq_replica_flush(node->replica);
-    is_not_ready(id, "stops");
+    is_not_ready(id, "shutting down");
 }
 END_TEST
 
@@ -165,7 +165,7 @@ START_TEST(only_a_not_member_refusal_stops_the_node)
     lq_replica_link_refused(replica, leader, LQ_LINK_WRONG_NODE);
     is_ready(id);
     lq_replica_link_refused(replica, leader, LQ_LINK_NOT_MEMBER);
-    is_not_ready(id, "stops");
+    is_not_ready(id, "shutting down");
 }
 END_TEST
 

@@ -343,10 +343,10 @@ END_TEST
 START_TEST(damage_is_not_recovered)
 {
     flip(segment_of(1), 2 * LQ_SECTOR + 9);
-    refuses(run_operation(lq_offline_recover, options_of(home)), "Take another survivor");
+    refuses(run_operation(lq_offline_recover, options_of(home)), "Use another surviving node");
     write_snapshot("backup", 5);
     flip("backup", 100);
-    refuses(run_operation(lq_offline_restore, options_of(backup_path)), "the snapshot is not good");
+    refuses(run_operation(lq_offline_restore, options_of(backup_path)), "invalid snapshot");
     ck_assert_int_eq(unlink(path_of("backup")), 0);
     refuses(run_operation(lq_offline_restore, options_of(backup_path)), "No such file");
     refuses(run_operation(lq_offline_restore, options_of(home)), "Invalid argument");
