@@ -111,8 +111,8 @@ bool lq_store_is_full(const struct lq_store *store)
 
 uint64_t lq_store_backlog(const struct lq_store *store)
 {
-    uint64_t flying = store->journal.is_in_flight ? store->journal.in_flight.used : 0;
-    return store->journal.pending.used + flying + store->waiting_bytes;
+    uint64_t in_flight = store->journal.is_in_flight ? store->journal.in_flight.used : 0;
+    return store->journal.pending.used + in_flight + store->waiting_bytes;
 }
 
 /* ---- Writing. */
