@@ -71,9 +71,8 @@ struct lq_disaster_recovery {
     uint64_t last_token;            /* all new tokens are greater */
     uint8_t old_level;              /* see lq_feature_level.h */
     uint64_t lease_ms; /* the longest lease that a client of the old cluster may hold */
-    bool
-        /* Neither the state nor the operator gave max_lease, so the default was used. */
-        is_lease_assumed;
+    /* Neither the state nor the operator gave max_lease, so the default was used. */
+    bool is_lease_assumed;
     uint64_t quarantine_ms;
     struct lq_members former; /* the addresses that the new cluster probes */
     char text[512];           /* summary or error message for the operator */

@@ -1,6 +1,6 @@
 /* Builds the leader's log entries. An entry holds control commands (such as origin opens and
  * closes), then the queued segments of client commands in arrival order, then lease expiries. A
- * client that cancelled or disconnected therefore leaves the wait queue before the key is granted
+ * client that canceled or disconnected therefore leaves the wait queue before the key is granted
  * to the next waiter. The exception is a command, such as an acquire or release, that touches an
  * expired lease: the EXPIRE for that lease goes directly before the command (lq_expiry.h).
  *

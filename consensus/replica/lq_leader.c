@@ -195,7 +195,8 @@ bool lq_lead_submit(struct lq_replica *replica, uint32_t node, const uint8_t *by
     }
     cursor = lead->is_ready ? cursor_of(replica, commands.segment.origin) : NULL;
     if (cursor == NULL) {
-        /* if not ready, a resend follows; if closed, the node will see that in the log */
+        /* Either this leader is not ready and will request a resend, or the origin is closed
+         * and its node will see that in the log. */
         return true;
     }
     last_seq = commands.segment.first_seq + commands.segment.n_commands - 1;

@@ -200,7 +200,7 @@ static enum lq_link_verdict accept_link(struct lq_replica *replica, const struct
         lq_engine_peer_linked(replica->engine, peer->node, true);
     }
     if (peer->node == replica->leader) {
-        /* resend the submissions that were lost while the link was down */
+        /* Resend the submissions that were lost while the link was down. */
         replica->proposer.sent_to = 0;
     }
     lq_peer_send(replica, peer, &(struct lq_message){.kind = LQ_MESSAGE_PING}, NULL, NULL, false);
@@ -252,8 +252,8 @@ void lq_replica_link_refused(struct lq_replica *replica, uint32_t node, enum lq_
         lq_replica_stop(replica,
                         "this node was removed from the cluster, says node %u" LQ_REJOIN_ADVICE,
                         (unsigned)node);
-        /* other peers may not know, and would count its votes */
     } else if (reason == LQ_LINK_OLD_DISK) {
+        /* Stop, because other peers may not know and would count this node's votes. */
         lq_rollback_stop_reported(replica, node);
     } else if (reason == LQ_LINK_LOST_DISK) {
         lq_creation_forbid(replica, node);

@@ -2,7 +2,7 @@
  *
  *   HELD ---- numbered ----> SENT -- outcome QUEUED --> SENT -- outcome --> response
  *    |                         |                                  |
- *    cancelled or timed out    timed out: OVERDUE,                stale: CONFIRMING, then the
+ *    canceled or timed out     timed out: OVERDUE,                stale: CONFIRMING, then the
  *    -> response               but stays pending                  response after a renewal
  *
  * Responses are never guessed. No other node has seen a held request, so it can be rejected
@@ -227,7 +227,7 @@ static void renewed(struct lq_replica *replica, struct lq_request *request,
         finish(replica, request, LQ_ANSWER_LOST, 0);
     } else {
         lq_list_remove(&request->in_held);
-        /* it now has the highest sequence number */
+        /* The repeated renewal gets the highest sequence number, so it moves to the tail. */
         lq_list_append(&replica->proposer.changes, &request->in_held);
         confirm(replica, request, request->token);
     }

@@ -54,10 +54,8 @@ struct lq_replica_options {
     struct lq_members
         configured; /* Initial members listed in the configuration; a restored node probes them. */
     enum lq_creation_record creation_record;
-    uint32_t
-        /* How long to listen for an existing cluster before creating one (lq_cluster_creation.h).
-         */
-        create_delay_ms;
+    /* How long to listen for an existing cluster before creating one (lq_cluster_creation.h). */
+    uint32_t create_delay_ms;
     struct lq_caps caps; /* limits that apply while this node is the leader */
     uint8_t secret[16];  /* random key for the hash maps */
     uint32_t seed;       /* random seed for delays and for a new disk's boot counter */
@@ -155,7 +153,7 @@ void lq_replica_segment_ready(struct lq_replica *replica);
 void lq_replica_written(struct lq_replica *replica);
 void lq_replica_deleted(struct lq_replica *replica);
 void lq_replica_snapshot_finished(struct lq_replica *replica, bool is_incoming);
-/* the disk is full */
+/* Reports that writing or finishing a snapshot failed because the disk is full. */
 void lq_replica_snapshot_failed(struct lq_replica *replica, bool is_incoming);
 void lq_replica_snapshot_loaded(struct lq_replica *replica, const uint8_t *bytes, size_t len);
 /* Like lq_replica_snapshot_loaded, but takes the result of lq_snapshot_load_new. Takes ownership of
@@ -250,10 +248,9 @@ enum lq_note {
     /* The feature level was raised without advancing the last token, because the wall clock is
      * wrong. a: the wall clock. */
     LQ_NOTE_CLOCK = 16,
-    LQ_NOTE_CREATION_FORBIDDEN =
-        /* Node a revealed that the cluster already exists. The I/O layer records this and stops
-         * dialing peers. */
-    17,
+    /* Node a revealed that the cluster already exists. The I/O layer records this and stops
+     * dialing peers. */
+    LQ_NOTE_CREATION_FORBIDDEN = 17,
     LQ_NOTE_QUARANTINE = 18, /* a: 1 if the quarantine started, 0 if it ended; b: ms left */
     /* The new cluster's quarantine is shorter than this node's option. a: its length in ms. */
     LQ_NOTE_QUARANTINE_SHORT = 19,

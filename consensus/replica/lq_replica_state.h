@@ -167,7 +167,7 @@ struct lq_proposer {
     uint64_t resent_ms;      /* when the leader last requested a resend */
     uint64_t resent_seq;     /* first sequence number of that request; 0: none yet */
     struct lq_list outbox;   /* list of struct lq_submission */
-    /* the last submission, while it is unsent and may still grow */
+    /* The last submission, while it is unsent and may still grow. */
     struct lq_submission *submission;
     bool has_more;        /* more submissions must be sent in the next iteration */
     bool has_unsent_gaps; /* some unsent submissions precede sent ones */
@@ -182,9 +182,8 @@ struct lq_proposer {
     bool is_healthy;             /* result of the last readiness check */
     uint64_t checked_ms;         /* time of that check */
     uint64_t healthy_loop;       /* loop time of the last successful check */
-    struct lq_list
-        /* Requests ordered by deadline, with one list per enum lq_proposer_timer. */
-        timers[LQ_PROPOSER_TIMERS];
+    /* Requests ordered by deadline, with one list per enum lq_proposer_timer. */
+    struct lq_list timers[LQ_PROPOSER_TIMERS];
     struct lq_answer *answers;
     size_t n_answers, answers_cap, n_taken;
     uint64_t sent_term; /* term of the leader that submissions are sent to */

@@ -251,7 +251,7 @@ void lq_rollback_linked(struct lq_replica *replica, struct lq_peer *peer,
 {
     const struct lq_message message = {.kind = LQ_MESSAGE_LAST_BOOT,
                                        .boot = latest(replica, peer->node)};
-    /* otherwise keep the known history */
+    /* A level 1 HELLO for the same boot has no history, so keep the one already known. */
     if (hello->level > 1 || hello->boot != peer->boot_info.boot) {
         peer->boot_info = lq_boot_of(hello);
     }

@@ -238,7 +238,7 @@ void lq_transfer_chunk(struct lq_replica *replica, uint32_t node, const struct l
         return;
     }
     if (chunk->index <= replica->applied) {
-        /* this node is already past the snapshot */
+        /* This node is already past the snapshot. */
         answer_chunk(replica, node, chunk, chunk->total);
         return;
     }

@@ -234,7 +234,7 @@ START_TEST(a_corrupt_batch_is_refused)
     write_log(4);
     put_entry(5, 4);
     flush();
-    /* corrupt, not torn: every sector was written */
+    /* Corrupt, not torn: every sector was written. */
     files[last_write.number][last_write.offset + 100] ^= 1;
     refuses_with("segment");
 }

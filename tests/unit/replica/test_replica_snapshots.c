@@ -170,7 +170,7 @@ START_TEST(an_own_snapshot_without_room_is_tried_again_later)
     take_locks(SNAPSHOT_ENTRIES);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).snapshot_index, 0);
     ck_assert_uint_eq(lq_nodes_status(&nodes, 2).first_index, first);
-    /* other nodes are unaffected */
+    /* Other nodes are unaffected. */
     ck_assert_uint_gt(lq_nodes_status(&nodes, 1).snapshot_index, 0);
     ck_assert_uint_eq(lq_nodes_finished_files(&nodes, 2, &newest, &oldest), 0);
     lq_nodes_advance(&nodes, RETRY_MS);
@@ -217,7 +217,7 @@ START_TEST(the_two_newest_files_stay)
         take_locks(1);
     }
     ck_assert_uint_ge(before, 3 * SNAPSHOT_ENTRIES);
-    /* it now tracks only the newest file; the older one stays until the next start */
+    /* A restarted node tracks only its newest file. The older one stays until the next start. */
     start_again(3);
     take_locks(3 * SNAPSHOT_ENTRIES);
     lq_nodes_advance(&nodes, 1000);
