@@ -13,18 +13,24 @@
 
 #define DAY_MS 86400000 /* the longest wait, and the longest lease (lq_limits.h) */
 
-/* Reads a length of time of at most a day. */
-static const char *take_time(const char *value, uint32_t *ret_ms)
+/* Parses a duration of at most `max_ms`. Returns NULL, a syntax hint, or `too_long`. */
+static const char *take_time_up_to(const char *value, uint32_t max_ms, const char *too_long,
+                                   uint32_t *ret_ms)
 {
     uint64_t time_ms;
     if (!lq_duration_read(value, LQ_DURATION_MAX_MS, &time_ms)) {
         return "give seconds, or a time with its unit, such as 90, 0.5, 30s, 10m or 2h";
     }
-    if (time_ms > DAY_MS) {
-        return "that is more than a day, which is the most";
+    if (time_ms > max_ms) {
+        return too_long;
     }
     *ret_ms = (uint32_t)time_ms;
     return NULL;
+}
+
+static const char *take_time(const char *value, uint32_t *ret_ms)
+{
+    return take_time_up_to(value, DAY_MS, "that is more than a day, which is the most", ret_ms);
 }
 
 static const char *take_wait(struct lq_cli *cli, const char *value)
@@ -210,15 +216,8 @@ static const char *take_all(struct lq_cli *cli, const char *value)
 /* It has to outlast a lease of a day. */
 static const char *take_quarantine(struct lq_cli *cli, const char *value)
 {
-    uint64_t time_ms;
-    if (!lq_duration_read(value, LQ_DURATION_MAX_MS, &time_ms)) {
-        return take_time(value, &cli->quarantine_ms);
-    }
-    if (time_ms > 2 * (uint64_t)DAY_MS) {
-        return "that is more than two days, which is the most";
-    }
-    cli->quarantine_ms = (uint32_t)time_ms;
-    return NULL;
+    return take_time_up_to(value, 2 * DAY_MS, "that is more than two days, which is the most",
+                           &cli->quarantine_ms);
 }
 
 static const char *take_force(struct lq_cli *cli, const char *value)
