@@ -44,7 +44,7 @@ static void find_json(struct lq_cli *cli, int argc, char **argv)
         } else if (option == NULL || strchr(argv[at], '=') != NULL) {
             continue;
         } else if (strcmp(option->name, "json") == 0 || strcmp(option->name, "no-json") == 0) {
-            (void)option->take(cli, NULL);
+            (void)option->parse(cli, NULL);
         } else if (option->value != NULL) {
             at++;
         }
@@ -54,7 +54,7 @@ static void find_json(struct lq_cli *cli, int argc, char **argv)
 /* ---- What is wrong. */
 
 /* Reports a mistake, and says where to find help. */
-static bool complain(struct lq_cli *cli, const char *message)
+static bool usage_error(struct lq_cli *cli, const char *message)
 {
     const char *command = cli->command == NULL ? "" : cli->command->name;
     lq_settings_choose_json(cli);
@@ -63,50 +63,50 @@ static bool complain(struct lq_cli *cli, const char *message)
     return false;
 }
 
-static bool refuse(struct lq_cli *cli, const char *what, const char *which, const char *fix)
+static bool reject(struct lq_cli *cli, const char *what, const char *which, const char *fix)
 {
-    char message[1000], odd[LQ_TEXT_ODD_MAX];
-    lq_text_odd(odd, sizeof odd, which);
-    (void)snprintf(message, sizeof message, "%s '%.200s': %s%s", what, which, fix, odd);
-    return complain(cli, message);
+    char message[1000], hint[LQ_TEXT_ODD_MAX];
+    lq_text_odd(hint, sizeof hint, which);
+    (void)snprintf(message, sizeof message, "%s '%.200s': %s%s", what, which, fix, hint);
+    return usage_error(cli, message);
 }
 
-static bool refuse_value(struct lq_cli *cli, const struct lq_cli_option *option, const char *value,
+static bool reject_value(struct lq_cli *cli, const struct lq_cli_option *option, const char *value,
                          const char *fix)
 {
     char what[40];
     (void)snprintf(what, sizeof what, "option --%s", option->name);
-    return refuse(cli, what, value, fix);
+    return reject(cli, what, value, fix);
 }
 
 /* There are too many or too few arguments; perhaps one of them was meant to be an option. */
-static bool refuse_count(struct lq_cli *cli, bool is_over)
+static bool reject_count(struct lq_cli *cli, bool is_too_many)
 {
     const char *usage = cli->command->usage;
-    char message[1000], odd[LQ_TEXT_ODD_MAX] = "";
-    for (int i = 0; i < cli->n_arguments && odd[0] == '\0'; i++) {
-        if (lq_text_is_dashed(cli->arguments[i])) {
-            lq_text_odd(odd, sizeof odd, cli->arguments[i]);
+    char message[1000], hint[LQ_TEXT_ODD_MAX] = "";
+    for (int i = 0; i < cli->n_arguments && hint[0] == '\0'; i++) {
+        if (lq_text_has_unicode_dash(cli->arguments[i])) {
+            lq_text_odd(hint, sizeof hint, cli->arguments[i]);
         }
     }
     (void)snprintf(message, sizeof message, "too %s arguments for '%s', which takes %s%s",
-                   is_over ? "many" : "few", cli->command->name, *usage == '\0' ? "none" : usage,
-                   odd);
-    return complain(cli, message);
+                   is_too_many ? "many" : "few", cli->command->name,
+                   *usage == '\0' ? "none" : usage, hint);
+    return usage_error(cli, message);
 }
 
-static bool refuse_key(struct lq_cli *cli, const char *key)
+static bool reject_key(struct lq_cli *cli, const char *key)
 {
     size_t len = strlen(key);
-    const char *fault = len == 0                    ? "it is empty"
-                        : len > LOQUET_KEY_MAX      ? "it is too long"
-                        : strchr(key, '\n') != NULL ? "it has a line feed"
-                                                    : "it is no UTF-8";
+    const char *problem = len == 0                    ? "it is empty"
+                          : len > LOQUET_KEY_MAX      ? "it is too long"
+                          : strchr(key, '\n') != NULL ? "it has a line feed"
+                                                      : "it is no UTF-8";
     char message[1000];
     (void)snprintf(message, sizeof message,
                    "key '%.100s': %s; a key is 1 to 1024 bytes of UTF-8 without line feed", key,
-                   fault);
-    return complain(cli, message);
+                   problem);
+    return usage_error(cli, message);
 }
 
 /* ---- Arguments. */
@@ -121,52 +121,52 @@ static const char *long_form(const char *given)
 static bool parse_option(struct lq_cli *cli, char **argv, int *at)
 {
     const char *given = argv[*at], *text = long_form(given);
-    const char *equals = strchr(text, '='), *value = equals == NULL ? NULL : equals + 1, *fault;
+    const char *equals = strchr(text, '='), *value = equals == NULL ? NULL : equals + 1, *problem;
     const struct lq_cli_option *option = option_of(text);
 
     if (option == NULL) {
-        return refuse(cli, "unknown option", given, "a key that begins with - goes behind --");
+        return reject(cli, "unknown option", given, "a key that begins with - goes behind --");
     }
     cli->used |= option->set;
     if (cli->command != NULL && (cli->command->options & option->set) == 0) {
-        return refuse(cli, "option", given, "this command does not take it");
+        return reject(cli, "option", given, "this command does not take it");
     }
     if (option->value == NULL && value != NULL) {
-        return refuse(cli, "option", given, "it takes no value");
+        return reject(cli, "option", given, "it takes no value");
     }
     if (option->value != NULL && value == NULL) {
         value = argv[*at + 1];
         if (value == NULL) {
-            return refuse(cli, "option", given, "its value is missing");
+            return reject(cli, "option", given, "its value is missing");
         }
         ++*at;
     }
-    fault = option->take(cli, value);
-    return fault == NULL || refuse_value(cli, option, value, fault);
+    problem = option->parse(cli, value);
+    return problem == NULL || reject_value(cli, option, value, problem);
 }
 
 static bool choose_command(struct lq_cli *cli, const char *name)
 {
     cli->command = command_of(name);
     if (cli->command == NULL) {
-        return refuse(cli, "unknown command", name, "see the list of commands");
+        return reject(cli, "unknown command", name, "see the list of commands");
     }
     return (cli->used & ~cli->command->options) == 0 ||
-           refuse(cli, "command", name, "it does not take an option given before it");
+           reject(cli, "command", name, "it does not take an option given before it");
 }
 
 /* Checks the arguments that are no options. */
 static bool check_arguments(struct lq_cli *cli)
 {
     int n = cli->n_arguments, wanted = cli->command->n_arguments;
-    bool is_over = n > wanted + cli->command->n_optional && !cli->command->runs_command;
+    bool is_too_many = n > wanted + cli->command->n_optional && !cli->command->runs_command;
     const char *key = n > 0 ? cli->arguments[0] : "";
 
-    if (n < wanted || is_over) {
-        return refuse_count(cli, is_over);
+    if (n < wanted || is_too_many) {
+        return reject_count(cli, is_too_many);
     }
     if (cli->command->has_key && !lq_key_is_valid((const uint8_t *)key, strlen(key))) {
-        return refuse_key(cli, key);
+        return reject_key(cli, key);
     }
     return true;
 }
@@ -216,11 +216,12 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
         return true;
     }
     if (cli->command == NULL) {
-        return complain(cli, "no command");
+        return usage_error(cli, "no command");
     }
     if (cli->is_shared && cli->limit != 0) {
-        return complain(cli, "--shared and --limit exclude each other: --shared sets no limit to "
-                             "those who hold the lock together");
+        return usage_error(cli,
+                           "--shared and --limit exclude each other: --shared sets no limit to "
+                           "those who hold the lock together");
     }
     return check_arguments(cli);
 }

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum lq_exit lq_wait_set_endpoints(const struct lq_cli *cli, struct lq_driver *driver)
+enum lq_exit lq_blocking_set_endpoints(const struct lq_cli *cli, struct lq_driver *driver)
 {
     struct loquet_why why;
     enum loquet_result result =
@@ -28,7 +28,7 @@ enum lq_exit lq_wait_set_endpoints(const struct lq_cli *cli, struct lq_driver *d
     }
     lq_cluster_set_tls(&driver->cluster, tls);
     if ((cli->command->options & LQ_CLI_NAME) != 0) {
-        lq_client_name_name(cli, name, sizeof name);
+        lq_client_name_get(cli, name, sizeof name);
         lq_core_set_name(driver->cluster.core, name);
     }
     return LQ_EXIT_OK;
@@ -38,8 +38,8 @@ enum lq_exit lq_wait_set_endpoints(const struct lq_cli *cli, struct lq_driver *d
 
 /* Notes once, for people who watch, that connecting fails, when it will be tried again for a
  * while. */
-static void note_trouble(const struct lq_cli *cli, const struct lq_driver *driver,
-                         const struct lq_operation *request, bool *noted)
+static void note_connect_failure(const struct lq_cli *cli, const struct lq_driver *driver,
+                                 const struct lq_operation *request, bool *noted)
 {
     struct lq_operation_outcome trouble = {.result = LOQUET_CLOSED};
     struct loquet_why why;
@@ -64,7 +64,7 @@ static void await_events(struct lq_driver *driver, int signal_fd, int alarm_fd)
 }
 
 /* An acquire from the first attempt to the last, and the signals that may end it. */
-struct quest {
+struct acquisition {
     const struct lq_cli *cli;
     struct lq_driver *driver;
     const struct lq_signals *signals;
@@ -77,73 +77,74 @@ struct quest {
 
 /* The first signal gives up the wait. Further signals change nothing: a lock granted in that moment
  * must still be given back, which ends soon even if no server answers. */
-static void heed_signals(struct quest *quest, struct lq_operation *request)
+static void handle_signals(struct acquisition *acquisition, struct lq_operation *request)
 {
     int number;
 
-    while ((number = lq_signals_read(quest->signals)) != 0) {
+    while ((number = lq_signals_read(acquisition->signals)) != 0) {
         uint64_t now_ms = lq_time_now_ms();
-        if (quest->signal != 0) {
+        if (acquisition->signal != 0) {
             continue;
         }
-        quest->signal = number;
-        quest->end_ms = now_ms + LQ_CLOSE_MS;
+        acquisition->signal = number;
+        acquisition->end_ms = now_ms + LQ_CLOSE_MS;
         if (request != NULL) {
-            lq_core_give_up_by(quest->driver->cluster.core, request, now_ms,
+            lq_core_give_up_by(acquisition->driver->cluster.core, request, now_ms,
                                now_ms + LQ_ANSWER_MARGIN_MS);
         }
     }
 }
 
 /* One attempt, until its outcome. */
-static struct lq_operation_outcome attempt(struct quest *quest, struct lq_order *order)
+static struct lq_operation_outcome attempt(struct acquisition *acquisition, struct lq_order *params)
 {
-    struct lq_driver *driver = quest->driver;
+    struct lq_driver *driver = acquisition->driver;
     struct lq_operation_outcome outcome;
     struct loquet_why unused;
-    struct lq_operation *request = lq_driver_submit(driver, order, &unused);
+    struct lq_operation *request = lq_driver_submit(driver, params, &unused);
 
     LQ_CHECK(request != NULL); /* the arguments were checked */
     while (lq_driver_step(driver), !lq_driver_take(driver, &outcome)) {
-        heed_signals(quest, request);
-        note_trouble(quest->cli, driver, request, &quest->noted);
-        await_events(driver, quest->signals->fd, quest->alarm_fd);
+        handle_signals(acquisition, request);
+        note_connect_failure(acquisition->cli, driver, request, &acquisition->noted);
+        await_events(driver, acquisition->signals->fd, acquisition->alarm_fd);
     }
-    heed_signals(quest, NULL);
+    handle_signals(acquisition, NULL);
     return outcome;
 }
 
 /* A grant that came too late is given back before anything else is done. */
-static void finish_chores(struct quest *quest)
+static void release_late_grants(struct acquisition *acquisition)
 {
-    struct lq_driver *driver = quest->driver;
-    uint64_t by_ms = lq_earlier(lq_time_now_ms() + LQ_UNDO_MS, quest->end_ms);
-    struct pollfd alarm = {.fd = quest->alarm_fd, .events = POLLIN};
+    struct lq_driver *driver = acquisition->driver;
+    uint64_t by_ms = lq_earlier(lq_time_now_ms() + LQ_UNDO_MS, acquisition->end_ms);
+    struct pollfd alarm = {.fd = acquisition->alarm_fd, .events = POLLIN};
 
     while (lq_driver_step(driver),
            !lq_core_is_idle(driver->cluster.core) && lq_time_now_ms() < by_ms) {
-        lq_alarm_set(quest->alarm_fd, lq_earlier(by_ms, lq_driver_due_ms(driver)));
+        lq_alarm_set(acquisition->alarm_fd, lq_earlier(by_ms, lq_driver_due_ms(driver)));
         lq_driver_poll(driver, &alarm, 1);
     }
 }
 
 /* ---- Others. */
 
-struct lq_order lq_wait_order(enum lq_goal goal, const struct lq_held_lock *held, uint64_t by_ms)
+struct lq_order lq_blocking_params(enum lq_goal goal, const struct lq_held_lock *held,
+                                   uint64_t by_ms)
 {
-    struct lq_order order = {.goal = goal, .deadline_ms = by_ms};
+    struct lq_order params = {.goal = goal, .deadline_ms = by_ms};
 
     if (held != NULL) {
-        order.key = held->key;
-        order.key_len = held->key_len;
-        order.token = held->token;
-        order.lease_ms = held->lease_ms;
+        params.key = held->key;
+        params.key_len = held->key_len;
+        params.token = held->token;
+        params.lease_ms = held->lease_ms;
     }
-    return order;
+    return params;
 }
 
-bool lq_wait_run(struct lq_driver *driver, struct lq_order *order,
-                 struct lq_operation_outcome *ret_outcome)
+bool lq_blocking_run(struct lq_driver *driver, struct lq_order *params,
+                     struct lq_operation_outcome *ret_outcome)
 {
     int alarm_fd = lq_alarm_open();
     struct loquet_why unused;
@@ -151,7 +152,7 @@ bool lq_wait_run(struct lq_driver *driver, struct lq_order *order,
     if (alarm_fd < 0) {
         return false;
     }
-    LQ_CHECK(lq_driver_submit(driver, order, &unused) != NULL); /* the arguments were checked */
+    LQ_CHECK(lq_driver_submit(driver, params, &unused) != NULL); /* the arguments were checked */
     while (lq_driver_step(driver), !lq_driver_take(driver, ret_outcome)) {
         await_events(driver, -1, alarm_fd);
     }
@@ -159,32 +160,32 @@ bool lq_wait_run(struct lq_driver *driver, struct lq_order *order,
     return true;
 }
 
-struct lq_operation_outcome lq_wait_release(struct lq_driver *driver,
-                                            const struct lq_held_lock *held, uint64_t limit_ms)
+struct lq_operation_outcome lq_blocking_release(struct lq_driver *driver,
+                                                const struct lq_held_lock *held, uint64_t limit_ms)
 {
-    struct lq_order order = lq_wait_order(LQ_GOAL_RELEASE, held, lq_time_now_ms() + limit_ms);
+    struct lq_order params = lq_blocking_params(LQ_GOAL_RELEASE, held, lq_time_now_ms() + limit_ms);
     struct lq_operation_outcome outcome = {.result = LOQUET_INDETERMINATE, .address = SIZE_MAX};
 
-    order.redial_until_ms = order.deadline_ms;
-    (void)lq_wait_run(driver, &order, &outcome);
+    params.redial_until_ms = params.deadline_ms;
+    (void)lq_blocking_run(driver, &params, &outcome);
     return outcome;
 }
 
-static void take_grant(struct lq_held_lock *ret_held, const struct lq_order *order,
-                       const struct lq_operation_outcome *outcome)
+static void store_grant(struct lq_held_lock *ret_held, const struct lq_order *params,
+                        const struct lq_operation_outcome *outcome)
 {
     *ret_held = (struct lq_held_lock){.token = outcome->token,
                                       .sent_ms = outcome->sent_ms,
                                       .ends_ms = outcome->ends_ms,
-                                      .lease_ms = order->lease_ms,
+                                      .lease_ms = params->lease_ms,
                                       .has_stray = outcome->n_stray > 0,
-                                      .key_len = (uint32_t)order->key_len};
-    memcpy(ret_held->key, order->key, order->key_len);
+                                      .key_len = (uint32_t)params->key_len};
+    memcpy(ret_held->key, params->key, params->key_len);
 }
 
 /* Whether an outcome is unknown only because a server went away, or because we were too late to use
  * a grant. Then another attempt makes sense, unlike with a server that speaks another protocol. */
-static bool is_lost(const struct lq_operation_outcome *outcome)
+static bool is_retryable_unknown(const struct lq_operation_outcome *outcome)
 {
     enum lq_why why = outcome->why;
 
@@ -195,29 +196,30 @@ static bool is_lost(const struct lq_operation_outcome *outcome)
 
 /* Whether nothing was done because the server is being stopped or, after the outcome of an earlier
  * attempt was lost, has no leader yet. */
-static bool is_early(const struct lq_operation_outcome *outcome, bool in_doubt)
+static bool is_temporarily_unavailable(const struct lq_operation_outcome *outcome,
+                                       bool after_unknown)
 {
     bool has_leader = outcome->why != LQ_WHY_NO_LEADER && !outcome->is_vague;
 
     return outcome->result == LOQUET_BUSY &&
-           (outcome->why == LQ_WHY_STOPPING || (in_doubt && !has_leader));
+           (outcome->why == LQ_WHY_STOPPING || (after_unknown && !has_leader));
 }
 
 /* Whether the connection ended before the request was written: an attempt that follows another at once
  * may find that of a server which stops still open. */
-static bool is_cut_off(const struct lq_operation_outcome *outcome)
+static bool is_closed_before_send(const struct lq_operation_outcome *outcome)
 {
     return outcome->result == LOQUET_CLOSED &&
            (outcome->why == LQ_WHY_EOF || outcome->why == LQ_WHY_BROKEN);
 }
 
 /* Pauses before the next attempt; a signal ends the pause. Returns the length of the next pause. */
-static uint64_t rest(struct quest *quest, uint64_t pause_ms)
+static uint64_t back_off(struct acquisition *acquisition, uint64_t pause_ms)
 {
-    struct pollfd signals = {.fd = quest->signals->fd, .events = POLLIN};
+    struct pollfd signals = {.fd = acquisition->signals->fd, .events = POLLIN};
 
     (void)poll(&signals, 1, (int)pause_ms);
-    heed_signals(quest, NULL);
+    handle_signals(acquisition, NULL);
     return pause_ms == 0 ? LQ_BACKOFF_MIN_MS : lq_earlier(2 * pause_ms, LQ_BACKOFF_MAX_MS);
 }
 
@@ -226,90 +228,93 @@ static uint64_t rest(struct quest *quest, uint64_t pause_ms)
  * the rest of the wait. If the lost attempt holds the lock, the next one waits for the end of that
  * lease. When no attempt acquires the lock, the outcome stays unknown, whatever the last one was
  * told. */
-static struct lq_operation_outcome pursue(struct quest *quest, struct lq_order *order)
+static struct lq_operation_outcome acquire_with_retries(struct acquisition *acquisition,
+                                                        struct lq_order *params)
 {
-    const struct lq_cli *cli = quest->cli;
+    const struct lq_cli *cli = acquisition->cli;
     uint64_t now_ms = lq_time_now_ms();
     uint64_t by_ms = now_ms + (cli->wait_ms == 0 ? LQ_TRANSPORT_MS : cli->wait_ms);
-    struct lq_operation_outcome outcome, doubt = {.result = LOQUET_TIMEOUT};
+    struct lq_operation_outcome outcome, unknown = {.result = LOQUET_TIMEOUT};
     uint64_t pause_ms = 0;
     bool again = true;
 
     while (again) {
-        order->wait_ms = cli->wait_ms == 0 ? 0 : (uint32_t)(by_ms - now_ms);
-        order->redial_until_ms = cli->wait_ms == 0 ? 0 : by_ms;
-        outcome = attempt(quest, order);
+        params->wait_ms = cli->wait_ms == 0 ? 0 : (uint32_t)(by_ms - now_ms);
+        params->redial_until_ms = cli->wait_ms == 0 ? 0 : by_ms;
+        outcome = attempt(acquisition, params);
         if (outcome.result == LOQUET_ACQUIRED) {
             return outcome;
         }
-        finish_chores(quest);
+        release_late_grants(acquisition);
         if (outcome.result == LOQUET_INDETERMINATE) {
-            doubt = outcome;
+            unknown = outcome;
         }
-        again = cli->command->runs_command &&
-                (is_lost(&outcome) || (pause_ms > 0 && is_cut_off(&outcome)) ||
-                 is_early(&outcome, doubt.result == LOQUET_INDETERMINATE));
+        again =
+            cli->command->runs_command &&
+            (is_retryable_unknown(&outcome) || (pause_ms > 0 && is_closed_before_send(&outcome)) ||
+             is_temporarily_unavailable(&outcome, unknown.result == LOQUET_INDETERMINATE));
         if (again) {
-            pause_ms = rest(quest, pause_ms);
+            pause_ms = back_off(acquisition, pause_ms);
             now_ms = lq_time_now_ms();
-            again = quest->signal == 0 && now_ms < by_ms;
+            again = acquisition->signal == 0 && now_ms < by_ms;
         }
     }
-    return doubt.result == LOQUET_INDETERMINATE ? doubt : outcome;
+    return unknown.result == LOQUET_INDETERMINATE ? unknown : outcome;
 }
 
 /* Says why there is no lock. After a signal we don't wait for a reader that does not take the
  * message. */
-static enum lq_exit tell_end(const struct quest *quest, const struct lq_operation_outcome *outcome)
+static enum lq_exit report_failure(const struct acquisition *acquisition,
+                                   const struct lq_operation_outcome *outcome)
 {
-    const struct lq_cli *cli = quest->cli;
+    const struct lq_cli *cli = acquisition->cli;
     bool is_output = cli->json && !cli->command->runs_command;
     struct pollfd pollfd = {.fd = is_output ? STDOUT_FILENO : STDERR_FILENO, .events = POLLOUT};
-    enum lq_exit code = LQ_EXIT_SIGNAL + (enum lq_exit)quest->signal;
+    enum lq_exit code = LQ_EXIT_SIGNAL + (enum lq_exit)acquisition->signal;
 
-    if (quest->signal == 0) {
-        return lq_refusal_tell(cli, quest->driver, outcome, &quest->holder);
+    if (acquisition->signal == 0) {
+        return lq_failure_report_acquire(cli, acquisition->driver, outcome, &acquisition->holder);
     }
     if (poll(&pollfd, 1, 0) == 0) {
         return code;
     }
     return lq_out_fail(cli, "interrupted", code, "gave up waiting for '%s': signal %s",
-                       cli->arguments[0], lq_signals_name(quest->signal));
+                       cli->arguments[0], lq_signals_name(acquisition->signal));
 }
 
-enum lq_exit lq_wait_acquire(const struct lq_cli *cli, struct lq_driver *driver,
-                             const struct lq_signals *signals, struct lq_held_lock *ret_held)
+enum lq_exit lq_blocking_acquire(const struct lq_cli *cli, struct lq_driver *driver,
+                                 const struct lq_signals *signals, struct lq_held_lock *ret_held)
 {
     const char *key = cli->arguments[0];
-    struct quest quest = {.cli = cli,
-                          .driver = driver,
-                          .signals = signals,
-                          .alarm_fd = lq_alarm_open(),
-                          .end_ms = LQ_NEVER};
-    struct lq_order order = {.goal = LQ_GOAL_ACQUIRE,
-                             .key = key,
-                             .key_len = strlen(key),
-                             .lease_ms =
-                                 cli->keep_ms > cli->lease_ms ? cli->keep_ms : cli->lease_ms,
-                             .limit = cli->is_shared ? UINT16_MAX : cli->limit,
-                             .holder = &quest.holder};
+    struct acquisition acquisition = {.cli = cli,
+                                      .driver = driver,
+                                      .signals = signals,
+                                      .alarm_fd = lq_alarm_open(),
+                                      .end_ms = LQ_NEVER};
+    struct lq_order params = {.goal = LQ_GOAL_ACQUIRE,
+                              .key = key,
+                              .key_len = strlen(key),
+                              .lease_ms =
+                                  cli->keep_ms > cli->lease_ms ? cli->keep_ms : cli->lease_ms,
+                              .limit = cli->is_shared ? UINT16_MAX : cli->limit,
+                              .holder = &acquisition.holder};
     struct lq_operation_outcome outcome;
 
-    if (quest.alarm_fd < 0) {
+    if (acquisition.alarm_fd < 0) {
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "no file descriptor left");
     }
-    outcome = pursue(&quest, &order);
-    (void)close(quest.alarm_fd);
+    outcome = acquire_with_retries(&acquisition, &params);
+    (void)close(acquisition.alarm_fd);
     if (outcome.result == LOQUET_ACQUIRED) {
-        take_grant(ret_held, &order, &outcome);
+        store_grant(ret_held, &params, &outcome);
         if (ret_held->has_stray && !cli->command->runs_command) {
             /* Whoever gets the token could not allow for the stray. */
             outcome.result = LOQUET_INDETERMINATE;
             outcome.why = LQ_WHY_STRAY;
-        } else if (quest.signal == 0) {
+        } else if (acquisition.signal == 0) {
             return LQ_EXIT_OK;
         }
-        (void)lq_wait_release(driver, ret_held, LQ_UNDO_MS);
+        (void)lq_blocking_release(driver, ret_held, LQ_UNDO_MS);
     }
-    return tell_end(&quest, &outcome);
+    return report_failure(&acquisition, &outcome);
 }

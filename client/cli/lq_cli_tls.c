@@ -10,7 +10,7 @@
 #include <openssl/ssl.h>
 #include <string.h>
 
-static struct lq_client_tls *ours; /* NULL: all is plain */
+static struct lq_client_tls *process_tls; /* NULL: all is plain */
 
 /* ---- The files. */
 
@@ -38,16 +38,16 @@ bool lq_cli_tls_open(const struct lq_cli *cli, struct lq_client_tls **ret_tls)
     return false;
 }
 
-bool lq_cli_tls_begin(const struct lq_cli *cli)
+bool lq_cli_tls_init(const struct lq_cli *cli)
 {
     const char *library;
 
-    LQ_CHECK(ours == NULL);
-    if (!lq_cli_tls_open(cli, &ours)) {
+    LQ_CHECK(process_tls == NULL);
+    if (!lq_cli_tls_open(cli, &process_tls)) {
         return false;
     }
     library = curl_version_info(CURLVERSION_NOW)->ssl_version;
-    if (ours != NULL && (library == NULL || strstr(library, "OpenSSL/") != library)) {
+    if (process_tls != NULL && (library == NULL || strstr(library, "OpenSSL/") != library)) {
         (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
                           "TLS to admin ports needs a libcurl that is built with OpenSSL");
         return false;
@@ -57,12 +57,13 @@ bool lq_cli_tls_begin(const struct lq_cli *cli)
 
 bool lq_cli_tls_is_on(void)
 {
-    return ours != NULL;
+    return process_tls != NULL;
 }
 
-bool lq_cli_tls_days(int *ret_days)
+bool lq_cli_tls_days_left(int *ret_days)
 {
-    const X509 *own = ours == NULL ? NULL : SSL_CTX_get0_certificate(lq_client_tls_context(ours));
+    const X509 *own =
+        process_tls == NULL ? NULL : SSL_CTX_get0_certificate(lq_client_tls_context(process_tls));
     int seconds;
 
     if (own == NULL || ASN1_TIME_diff(ret_days, &seconds, NULL, X509_get0_notAfter(own)) != 1) {
@@ -83,7 +84,7 @@ static bool is_refusal(int alert)
 }
 
 /* libcurl has one error for most of these, so we watch the handshake ourselves. */
-static void on_step(const SSL *ssl, int where, int value)
+static void on_handshake_event(const SSL *ssl, int where, int value)
 {
     struct lq_handshake *handshake = SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl));
     long verdict = SSL_get_verify_result(ssl);
@@ -130,10 +131,10 @@ static bool copy_certificate(SSL_CTX *context, SSL_CTX *model)
 
 bool lq_cli_tls_apply(SSL_CTX *context, struct lq_handshake *handshake)
 {
-    SSL_CTX *model = lq_client_tls_context(ours);
+    SSL_CTX *model = lq_client_tls_context(process_tls);
 
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, SSL_CTX_get_verify_callback(model));
-    SSL_CTX_set_info_callback(context, on_step);
+    SSL_CTX_set_info_callback(context, on_handshake_event);
     /* Not the context's usual store, to which libcurl may add the CAs of the system. */
     return SSL_CTX_set1_verify_cert_store(context, SSL_CTX_get_cert_store(model)) == 1 &&
            SSL_CTX_set_app_data(context, handshake) == 1 &&
@@ -151,7 +152,7 @@ void lq_cli_tls_explain(const struct lq_handshake *handshake, char *ret_text, si
         .result = LOQUET_CLOSED, .why = handshake->why, .code = handshake->code};
 
     if (outcome.why == LQ_WHY_UNTRUSTED || outcome.why == LQ_WHY_ALERT) {
-        ours->calls->explain(ours, &outcome, "the server", ret_text, cap);
+        process_tls->calls->explain(process_tls, &outcome, "the server", ret_text, cap);
     } else {
         lq_error_text(&outcome, "the server", ret_text, cap);
     }

@@ -16,11 +16,11 @@ struct loquet_options lq_cli_tls_options(const struct lq_cli *cli);
 bool lq_cli_tls_open(const struct lq_cli *cli, struct lq_client_tls **ret_tls);
 
 /* The same for all that follows here, until the process ends. Once. */
-bool lq_cli_tls_begin(const struct lq_cli *cli);
+bool lq_cli_tls_init(const struct lq_cli *cli);
 bool lq_cli_tls_is_on(void);
 
 /* Whole days until our own certificate ends. False: there is none. */
-bool lq_cli_tls_days(int *ret_days);
+bool lq_cli_tls_days_left(int *ret_days);
 
 /* What became of one handshake. */
 struct lq_handshake {

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 /* Arguments of a process that we look at; its script is among the first of them. */
-#define WORDS_MAX 16
+#define ARGS_MAX 16
 
 /* Flag of a process that was forked and has not run another program since (linux/sched.h). */
 #define PF_FORKNOEXEC 0x40
@@ -30,12 +30,12 @@ static const char *base_name(const char *path)
     return name[0] == '-' && name[1] != '\0' ? name + 1 : name;
 }
 
-static bool is_among(const char *name, const char *const *words)
+static bool is_among(const char *name, const char *const *args)
 {
-    for (; *words != NULL; words++) {
-        size_t len = strlen(*words);
+    for (; *args != NULL; args++) {
+        size_t len = strlen(*args);
         /* Versions are a part of the name: python3.11 */
-        if (strncmp(name, *words, len) == 0 &&
+        if (strncmp(name, *args, len) == 0 &&
             name[len + strspn(name + len, "0123456789.")] == '\0') {
             return true;
         }
@@ -51,12 +51,12 @@ static bool is_shell(const char *name)
 }
 
 /* Whether a program only runs another one, which its arguments name. */
-static bool is_carrier(const char *name)
+static bool is_wrapper(const char *name)
 {
-    static const char *const carriers[] = {
+    static const char *const wrappers[] = {
         "python", "perl",    "ruby",   "node",  "php",  "java",   "env",     "nice",
         "ionice", "timeout", "stdbuf", "nohup", "sudo", "setsid", "chronic", NULL};
-    return is_shell(name) || is_among(name, carriers);
+    return is_shell(name) || is_among(name, wrappers);
 }
 
 static bool is_file(const char *path)
@@ -68,28 +68,28 @@ static bool is_file(const char *path)
 /* What a person would call a command: for "bash -e /opt/nightly.sh --all" nightly.sh. A script is
  * known by being a file, and stands behind options and numbers ("nice -n 5"): so no other argument
  * is taken for it. */
-static const char *program_of(char *const *words)
+static const char *program_of(char *const *args)
 {
-    const char *name = base_name(words[0]);
+    const char *name = base_name(args[0]);
     int i = 1;
 
-    if (!is_carrier(name)) {
+    if (!is_wrapper(name)) {
         return name;
     }
-    while (i < WORDS_MAX && words[i] != NULL && strchr("-0123456789", words[i][0]) != NULL &&
-           !is_file(words[i])) {
+    while (i < ARGS_MAX && args[i] != NULL && strchr("-0123456789", args[i][0]) != NULL &&
+           !is_file(args[i])) {
         i++;
     }
-    return i < WORDS_MAX && words[i] != NULL && is_file(words[i]) ? base_name(words[i]) : name;
+    return i < ARGS_MAX && args[i] != NULL && is_file(args[i]) ? base_name(args[i]) : name;
 }
 
 /* ---- Other processes. */
 
 struct process {
     pid_t pid, parent;
-    bool is_fork;               /* runs the same program as its parent */
-    char text[4096];            /* its arguments, one behind the other */
-    char *words[WORDS_MAX + 1]; /* they end with NULL; none: it is unknown */
+    bool is_fork;             /* runs the same program as its parent */
+    char text[4096];          /* its arguments, one behind the other */
+    char *args[ARGS_MAX + 1]; /* they end with NULL; none: it is unknown */
 };
 
 /* Reads a file of /proc; returns how many bytes it has, at most cap - 1, and ends them with 0. */
@@ -128,7 +128,7 @@ static void read_stat(struct process *process)
     process->is_fork = (fields[FLAGS] & PF_FORKNOEXEC) != 0;
 }
 
-static void look_at(pid_t pid, struct process *ret_process)
+static void read_process(pid_t pid, struct process *ret_process)
 {
     struct process *process = ret_process;
     size_t len;
@@ -137,8 +137,8 @@ static void look_at(pid_t pid, struct process *ret_process)
     *process = (struct process){.pid = pid};
     read_stat(process);
     len = read_file(pid, "cmdline", process->text, sizeof process->text);
-    for (size_t at = 0; at < len && n < WORDS_MAX; at += strlen(process->text + at) + 1) {
-        process->words[n++] = process->text + at;
+    for (size_t at = 0; at < len && n < ARGS_MAX; at += strlen(process->text + at) + 1) {
+        process->args[n++] = process->text + at;
     }
 }
 
@@ -146,11 +146,11 @@ static void look_at(pid_t pid, struct process *ret_process)
  * do, so it stands for the shell that made it. */
 static void find_caller(struct process *ret_process)
 {
-    look_at(getppid(), ret_process);
-    for (int i = 0; i < SUBSHELLS_MAX && ret_process->is_fork && ret_process->words[0] != NULL &&
-                    is_shell(base_name(ret_process->words[0]));
+    read_process(getppid(), ret_process);
+    for (int i = 0; i < SUBSHELLS_MAX && ret_process->is_fork && ret_process->args[0] != NULL &&
+                    is_shell(base_name(ret_process->args[0]));
          i++) {
-        look_at(ret_process->parent, ret_process);
+        read_process(ret_process->parent, ret_process);
     }
 }
 
@@ -169,8 +169,8 @@ static void describe(const struct lq_cli *cli, char *ret_name, size_t cap)
         program = program_of(cli->arguments + 1);
     } else {
         find_caller(&caller);
-        if (caller.words[0] != NULL && caller.pid > 0) {
-            program = program_of(caller.words);
+        if (caller.args[0] != NULL && caller.pid > 0) {
+            program = program_of(caller.args);
             pid = caller.pid;
         }
     }
@@ -178,7 +178,7 @@ static void describe(const struct lq_cli *cli, char *ret_name, size_t cap)
     lq_text_show(ret_name, cap, name);
 }
 
-void lq_client_name_name(const struct lq_cli *cli, char *ret_name, size_t cap)
+void lq_client_name_get(const struct lq_cli *cli, char *ret_name, size_t cap)
 {
     if (cli->name != NULL) {
         lq_text_show(ret_name, cap, cli->name);

@@ -10,7 +10,7 @@
  * command, and the process number of loquet, which passes signals on to it; for other commands,
  * which end at once, the script or shell that called loquet. Arguments are never in it, as they may
  * be secret. */
-void lq_client_name_name(const struct lq_cli *cli, char *ret_name, size_t cap);
+void lq_client_name_get(const struct lq_cli *cli, char *ret_name, size_t cap);
 
 /* "USER@HOST", for the servers' logs of who changed something: one line of UTF-8 of at most
  * LQ_NAME_MAX bytes, in static memory. Under sudo it is the user who called that. */

@@ -16,7 +16,7 @@ static bool fail(char *ret_why, size_t cap, const char *path, const char *what, 
     return false;
 }
 
-bool lq_conf_file_read(const char *path, bool is_asked_for, char *ret_text, char *ret_why,
+bool lq_conf_file_read(const char *path, bool is_required, char *ret_text, char *ret_why,
                        size_t cap)
 {
     FILE *stream = fopen(path, "re");
@@ -24,7 +24,7 @@ bool lq_conf_file_read(const char *path, bool is_asked_for, char *ret_text, char
     int error = errno;
     ret_text[0] = '\0';
     if (stream == NULL) {
-        return (!is_asked_for && (error == ENOENT || error == ENOTDIR)) ||
+        return (!is_required && (error == ENOENT || error == ENOTDIR)) ||
                fail(ret_why, cap, path, "opened", error);
     }
     errno = 0;

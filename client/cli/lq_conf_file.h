@@ -11,7 +11,7 @@
 /* Reads one into `ret_text`, which has LQ_CONF_FILE_MAX + 2 bytes, and ends it with a 0. A missing
  * file counts as empty, unless the user asked for it. False after writing to `ret_why` what is
  * wrong. */
-bool lq_conf_file_read(const char *path, bool is_asked_for, char *ret_text, char *ret_why,
+bool lq_conf_file_read(const char *path, bool is_required, char *ret_text, char *ret_why,
                        size_t cap);
 
 /* Writes the path of the user's file; false when there can be none. */

@@ -31,7 +31,7 @@ static void format(uint64_t token, char ret_line[LINE_LEN + 1])
 
 int lq_fence_read(int fd, uint64_t *ret_token)
 {
-    char line[LINE_LEN + 2] = "", right[LINE_LEN + 1];
+    char line[LINE_LEN + 2] = "", expected[LINE_LEN + 1];
     ssize_t len = pread(fd, line, LINE_LEN + 1, 0);
     uint64_t token;
 
@@ -39,8 +39,8 @@ int lq_fence_read(int fd, uint64_t *ret_token)
         return errno == ESPIPE ? EBADMSG : errno;
     }
     token = strtoull(line + strlen(HEAD), NULL, 10);
-    format(token, right);
-    if (len != LINE_LEN || memcmp(line, right, LINE_LEN) != 0) {
+    format(token, expected);
+    if (len != LINE_LEN || memcmp(line, expected, LINE_LEN) != 0) {
         return EBADMSG;
     }
     *ret_token = token;
@@ -65,21 +65,21 @@ int lq_fence_write(int fd, const char *path, uint64_t token)
 /* It is no failure if another process was faster. */
 static int create(const char *path)
 {
-    struct lq_temp_file draft;
+    struct lq_temp_file temp;
     char line[LINE_LEN + 1];
     mode_t mask = umask(0);
     int error;
 
     (void)umask(mask);
-    error = lq_temp_file_init(&draft, path);
+    error = lq_temp_file_init(&temp, path);
     if (error != 0) {
         return error;
     }
-    (void)fchmod(draft.fd, 0666 & ~mask); /* as the files that it guards: users may share them */
+    (void)fchmod(temp.fd, 0666 & ~mask); /* as the files that it guards: users may share them */
     format(0, line);
-    error = lq_temp_file_add(&draft, line, LINE_LEN);
-    error = error == 0 ? lq_temp_file_create(&draft) : error;
-    lq_temp_file_done(&draft);
+    error = lq_temp_file_add(&temp, line, LINE_LEN);
+    error = error == 0 ? lq_temp_file_create(&temp) : error;
+    lq_temp_file_done(&temp);
     return error == EEXIST ? 0 : error;
 }
 
@@ -96,7 +96,7 @@ static int lock(int fd, int how, uint64_t until_ms)
 }
 
 /* The lock of a file that was removed or replaced while we waited keeps nobody out. */
-static bool has_lost_name(int fd, const char *path)
+static bool was_replaced(int fd, const char *path)
 {
     struct stat ours, named;
     return fstat(fd, &ours) != 0 || stat(path, &named) != 0 || ours.st_dev != named.st_dev ||
@@ -118,7 +118,7 @@ int lq_fence_open(const char *path, int how, uint64_t until_ms, int *ret_fd)
             return errno;
         }
         error = lock(fd, how, until_ms);
-        if (error == 0 && !has_lost_name(fd, path)) {
+        if (error == 0 && !was_replaced(fd, path)) {
             *ret_fd = fd;
             break;
         }

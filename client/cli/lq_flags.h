@@ -11,7 +11,7 @@ struct lq_cli_option {
     const char *help;
     unsigned set; /* enum lq_cli_option_set */
     /* Takes the value (NULL for a flag). Returns NULL, or what is wrong with it. */
-    const char *(*take)(struct lq_cli *cli, const char *value);
+    const char *(*parse)(struct lq_cli *cli, const char *value);
 };
 
 /* All options; ends with one without name. */

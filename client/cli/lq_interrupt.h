@@ -9,7 +9,7 @@
 struct lq_interrupt {
     int fds[LQ_INTERRUPT_FDS]; /* a wait wakes up when one can be read; -1: unused */
     /* Called before each wait; must not block. False: the command ends, so wait no more. */
-    bool (*attend)(void *context);
+    bool (*handle_events)(void *context);
     void *context;
 };
 

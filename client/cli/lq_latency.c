@@ -3,7 +3,7 @@
 /* Classes for each power of two from 32 on; below, a class is one microsecond. */
 #define PER_POWER 32U
 
-static unsigned class_of(uint32_t took_us)
+static unsigned bucket_of(uint32_t took_us)
 {
     unsigned power;
     if (took_us < PER_POWER) {
@@ -14,25 +14,25 @@ static unsigned class_of(uint32_t took_us)
 }
 
 /* The longest time of a class. */
-static uint64_t end_of(unsigned class)
+static uint64_t upper_bound_of(unsigned bucket)
 {
     unsigned shift;
-    if (class < PER_POWER) {
-        return class;
+    if (bucket < PER_POWER) {
+        return bucket;
     }
-    shift = class / PER_POWER - 1;
-    return ((uint64_t)(PER_POWER + class % PER_POWER + 1) << shift) - 1;
+    shift = bucket / PER_POWER - 1;
+    return ((uint64_t)(PER_POWER + bucket % PER_POWER + 1) << shift) - 1;
 }
 
 void lq_latency_add(struct lq_latency *latency, uint64_t took_us)
 {
-    latency->counts[class_of(took_us < UINT32_MAX ? (uint32_t)took_us : UINT32_MAX)]++;
+    latency->counts[bucket_of(took_us < UINT32_MAX ? (uint32_t)took_us : UINT32_MAX)]++;
     latency->n++;
 }
 
-void lq_latency_join(struct lq_latency *latency, const struct lq_latency *other)
+void lq_latency_merge(struct lq_latency *latency, const struct lq_latency *other)
 {
-    for (unsigned i = 0; i < LQ_LATENCY_CLASSES; i++) {
+    for (unsigned i = 0; i < LQ_LATENCY_BUCKETS; i++) {
         latency->counts[i] += other->counts[i];
     }
     latency->n += other->n;
@@ -41,10 +41,10 @@ void lq_latency_join(struct lq_latency *latency, const struct lq_latency *other)
 uint64_t lq_latency_percentile(const struct lq_latency *latency, unsigned percent)
 {
     uint64_t wanted = (latency->n * percent + 99) / 100, seen = 0;
-    for (unsigned i = 0; i < LQ_LATENCY_CLASSES && wanted > 0; i++) {
+    for (unsigned i = 0; i < LQ_LATENCY_BUCKETS && wanted > 0; i++) {
         seen += latency->counts[i];
         if (seen >= wanted) {
-            return end_of(i);
+            return upper_bound_of(i);
         }
     }
     return 0;

@@ -4,10 +4,10 @@
 
 #include <stdint.h>
 
-#define LQ_LATENCY_CLASSES 896
+#define LQ_LATENCY_BUCKETS 896
 
 struct lq_latency {
-    uint64_t counts[LQ_LATENCY_CLASSES]; /* zero at first */
+    uint64_t counts[LQ_LATENCY_BUCKETS]; /* zero at first */
     uint64_t n;
 };
 
@@ -15,7 +15,7 @@ struct lq_latency {
 void lq_latency_add(struct lq_latency *latency, uint64_t took_us);
 
 /* Adds all of another one. */
-void lq_latency_join(struct lq_latency *latency, const struct lq_latency *other);
+void lq_latency_merge(struct lq_latency *latency, const struct lq_latency *other);
 
 /* The time that `percent` (1 to 100) percent of them did not exceed, in microseconds, rounded up to
  * the end of its class; 0 when there are none. */

@@ -29,12 +29,12 @@ static bool is_plain(const char *host)
 static bool check_hosts(const struct lq_cli *cli, const char *origin,
                         const struct lq_endpoints *admins)
 {
-    char odd[LQ_TEXT_ODD_MAX];
+    char hint[LQ_TEXT_ODD_MAX];
     for (size_t i = 0; i < admins->n; i++) {
         if (!is_plain(admins->items[i].host)) {
-            lq_text_odd(odd, sizeof odd, admins->items[i].host);
+            lq_text_odd(hint, sizeof hint, admins->items[i].host);
             (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: '%.80s' is no name of a host%s",
-                              origin, admins->items[i].host, odd);
+                              origin, admins->items[i].host, hint);
             return false;
         }
     }
@@ -64,14 +64,14 @@ bool lq_server_addresses_admins(const struct lq_cli *cli, struct lq_endpoints *r
 {
     const char *origin = cli->admin != NULL ? cli->admin_origin : "LOQUET_ADMIN";
     const char *text = cli->admin != NULL ? cli->admin : getenv("LOQUET_ADMIN");
-    char why[ERROR_MAX], odd[LQ_TEXT_ODD_MAX];
+    char why[ERROR_MAX], hint[LQ_TEXT_ODD_MAX];
     text = text == NULL || *text == '\0' ? DEFAULT_ADMIN : text;
-    if (!lq_cli_tls_begin(cli)) {
+    if (!lq_cli_tls_init(cli)) {
         return false;
     }
     if (!parse_admins(text, ret_admins, why)) {
-        lq_text_odd(odd, sizeof odd, text);
-        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: %s%s", origin, why, odd);
+        lq_text_odd(hint, sizeof hint, text);
+        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: %s%s", origin, why, hint);
         return false;
     }
     return check_hosts(cli, origin, ret_admins);
@@ -98,7 +98,7 @@ static enum place place_of_admins(const struct lq_cli *cli)
     return place_of(cli, LQ_CLI_ADMIN, "LOQUET_ADMIN", cli->admin);
 }
 
-bool lq_server_addresses_endpoints_decide(const struct lq_cli *cli)
+bool lq_server_addresses_endpoints_override(const struct lq_cli *cli)
 {
     enum place place = place_of(cli, LQ_CLI_SERVER, "LOQUET_ENDPOINTS", cli->endpoints);
     return place == IN_OPTION || place > place_of_admins(cli);
@@ -132,18 +132,18 @@ bool lq_server_addresses_both(const struct lq_cli *cli, struct lq_endpoints *ret
     for (size_t i = 0; i < ret_endpoints->n; i++) {
         add_host(ret_admins, &ret_endpoints->items[i]);
     }
-    return check_hosts(cli, "the endpoints", ret_admins) && lq_cli_tls_begin(cli);
+    return check_hosts(cli, "the endpoints", ret_admins) && lq_cli_tls_init(cli);
 }
 
 enum lq_exit lq_server_addresses_fail(const struct lq_cli *cli, enum loquet_result result,
                                       const char *why)
 {
     const char *origin = cli->endpoints != NULL ? cli->endpoints_origin : "LOQUET_ENDPOINTS";
-    char odd[LQ_TEXT_ODD_MAX];
-    lq_text_odd(odd, sizeof odd, lq_server_addresses_endpoints(cli));
+    char hint[LQ_TEXT_ODD_MAX];
+    lq_text_odd(hint, sizeof hint, lq_server_addresses_endpoints(cli));
     if (result == LOQUET_INVALID) {
-        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: %s%s", origin, why, odd);
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: %s%s", origin, why, hint);
     }
     return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE,
-                       "%s%s. Check the name in %s, or give an address", why, odd, origin);
+                       "%s%s. Check the name in %s, or give an address", why, hint, origin);
 }

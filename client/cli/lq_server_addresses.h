@@ -21,7 +21,7 @@ bool lq_server_addresses_both(const struct lq_cli *cli, struct lq_endpoints *ret
 
 /* Whether the endpoints say which servers are meant, and the admin addresses may be those of others:
  * the endpoints are an option, or from a place that wins over that of the admin addresses. */
-bool lq_server_addresses_endpoints_decide(const struct lq_cli *cli);
+bool lq_server_addresses_endpoints_override(const struct lq_cli *cli);
 
 /* Says why setting the list of endpoints failed; `why` is the library's reason. Returns the exit
  * code. */

@@ -43,8 +43,8 @@ struct settings {
     struct list endpoints, admin;
     char name[LQ_KEY_MAX + 1];                                          /* "": none */
     char cert[PATH_MAX_BYTES], key[PATH_MAX_BYTES], ca[PATH_MAX_BYTES]; /* the same */
-    bool is_key_near;      /* it is from the present file */
-    struct lq_cli numbers; /* --lease and --wait, as their options would leave them */
+    bool is_key_from_this_file; /* it is from the present file */
+    struct lq_cli numbers;      /* --lease and --wait, as their options would leave them */
     bool json, has_lease, has_wait;
     unsigned seen; /* keys found in the present file: bit i stands for keys[i] */
 };
@@ -79,7 +79,7 @@ __attribute__((format(printf, 2, 3))) static bool fail(struct file *file, const 
 
 /* ---- Keys. Each takes a value; returns NULL, or what is wrong with it. */
 
-static const char *take_list(struct list *list, const struct value *value, const char *port)
+static const char *parse_list(struct list *list, const struct value *value, const char *port)
 {
     static struct lq_endpoints endpoints;
     static char why[256];
@@ -94,39 +94,39 @@ static const char *take_list(struct list *list, const struct value *value, const
     return NULL;
 }
 
-static const char *take_endpoints(struct settings *settings, const struct value *value)
+static const char *parse_endpoints(struct settings *settings, const struct value *value)
 {
-    return take_list(&settings->endpoints, value, LQ_ENDPOINTS_PORT);
+    return parse_list(&settings->endpoints, value, LQ_ENDPOINTS_PORT);
 }
 
-static const char *take_admin(struct settings *settings, const struct value *value)
+static const char *parse_admin(struct settings *settings, const struct value *value)
 {
-    return take_list(&settings->admin, value, LQ_CLI_ADMIN_PORT);
+    return parse_list(&settings->admin, value, LQ_CLI_ADMIN_PORT);
 }
 
-static const char *take_lease(struct settings *settings, const struct value *value)
+static const char *parse_lease(struct settings *settings, const struct value *value)
 {
     settings->has_lease = true;
     return lq_flags_set(&settings->numbers, "lease", value->text);
 }
 
-static const char *take_wait(struct settings *settings, const struct value *value)
+static const char *parse_wait(struct settings *settings, const struct value *value)
 {
     settings->has_wait = true;
     return lq_flags_set(&settings->numbers, "wait", value->text);
 }
 
-static const char *take_name(struct settings *settings, const struct value *value)
+static const char *parse_name(struct settings *settings, const struct value *value)
 {
-    const char *fault = lq_flags_set(&settings->numbers, "name", value->text);
-    if (fault == NULL) {
+    const char *problem = lq_flags_set(&settings->numbers, "name", value->text);
+    if (problem == NULL) {
         memcpy(settings->name, value->text, strlen(value->text) + 1);
     }
-    return fault;
+    return problem;
 }
 
 /* A path is relative to the file that names it; an empty one takes back that of the system's file. */
-static const char *take_path(char ret_path[PATH_MAX_BYTES], const struct value *value)
+static const char *parse_path(char ret_path[PATH_MAX_BYTES], const struct value *value)
 {
     const char *text = value->text, *slash = strrchr(value->path, '/');
     bool is_relative = text[0] != '/' && text[0] != '\0' && slash != NULL;
@@ -135,26 +135,26 @@ static const char *take_path(char ret_path[PATH_MAX_BYTES], const struct value *
     return value->is_text && len < PATH_MAX_BYTES ? NULL : "give the path of a file, in quotes";
 }
 
-static const char *take_cert(struct settings *settings, const struct value *value)
+static const char *parse_cert(struct settings *settings, const struct value *value)
 {
-    if (!settings->is_key_near) {
+    if (!settings->is_key_from_this_file) {
         settings->key[0] = '\0'; /* it belongs to another certificate */
     }
-    return take_path(settings->cert, value);
+    return parse_path(settings->cert, value);
 }
 
-static const char *take_key(struct settings *settings, const struct value *value)
+static const char *parse_key(struct settings *settings, const struct value *value)
 {
-    settings->is_key_near = true;
-    return take_path(settings->key, value);
+    settings->is_key_from_this_file = true;
+    return parse_path(settings->key, value);
 }
 
-static const char *take_ca(struct settings *settings, const struct value *value)
+static const char *parse_ca(struct settings *settings, const struct value *value)
 {
-    return take_path(settings->ca, value);
+    return parse_path(settings->ca, value);
 }
 
-static const char *take_json(struct settings *settings, const struct value *value)
+static const char *parse_json(struct settings *settings, const struct value *value)
 {
     settings->json = strcmp(value->text, "true") == 0;
     return settings->json || strcmp(value->text, "false") == 0 ? NULL : "give true or false";
@@ -162,17 +162,17 @@ static const char *take_json(struct settings *settings, const struct value *valu
 
 static const struct key {
     const char *name;
-    const char *(*take)(struct settings *settings, const struct value *value);
+    const char *(*parse)(struct settings *settings, const struct value *value);
 } keys[] = {
-    {"endpoints", take_endpoints},
-    {"admin", take_admin},
-    {"lease", take_lease},
-    {"wait", take_wait},
-    {"name", take_name},
-    {"json", take_json},
-    {"ca", take_ca},
-    {"cert", take_cert},
-    {"key", take_key},
+    {"endpoints", parse_endpoints},
+    {"admin", parse_admin},
+    {"lease", parse_lease},
+    {"wait", parse_wait},
+    {"name", parse_name},
+    {"json", parse_json},
+    {"ca", parse_ca},
+    {"cert", parse_cert},
+    {"key", parse_key},
 };
 
 static const struct key *find_key(const char *name)
@@ -215,10 +215,10 @@ static bool read_value(const config_setting_t *setting, struct value *ret_value)
 }
 
 /* Checks and stores a value under its key. */
-static bool take_value(struct settings *settings, struct file *file, const struct value *value)
+static bool parse_value(struct settings *settings, struct file *file, const struct value *value)
 {
     const struct key *key = find_key(value->name);
-    const char *fault;
+    const char *problem;
     if (key == NULL) {
         return fail(file,
                     "%s: no such key. These are known: endpoints, admin, lease, wait, name, json, "
@@ -229,8 +229,8 @@ static bool take_value(struct settings *settings, struct file *file, const struc
         return fail(file, "%s: is set in another of these files, too", value->origin);
     }
     settings->seen |= 1U << (key - keys);
-    fault = key->take(settings, value);
-    return fault == NULL || fail(file, "%s: %s", value->origin, fault);
+    problem = key->parse(settings, value);
+    return problem == NULL || fail(file, "%s: %s", value->origin, problem);
 }
 
 static void set_origin(struct value *value, const struct file *file, unsigned line)
@@ -250,7 +250,7 @@ static bool read_setting(struct settings *settings, struct file *file,
         value.text[0] = '\0'; /* no key takes an empty value without quotes */
         value.is_text = false;
     }
-    return take_value(settings, file, &value);
+    return parse_value(settings, file, &value);
 }
 
 static bool read_settings(struct settings *settings, struct file *file)
@@ -264,7 +264,7 @@ static bool read_settings(struct settings *settings, struct file *file)
     return true;
 }
 
-static bool read_file(struct settings *settings, struct file *file, bool is_asked_for);
+static bool read_file(struct settings *settings, struct file *file, bool is_required);
 
 /* A path is relative to the file that names it; if there is no such file, to the current folder. */
 static bool read_included(struct settings *settings, struct file *file, const char *path)
@@ -303,7 +303,7 @@ static bool prepare(struct settings *settings, struct file *file)
     if (found == LQ_CONF_LARGE) { /* no key takes an empty value */
         value.name = conf.name;
         set_origin(&value, file, conf.line);
-        return take_value(settings, file, &value);
+        return parse_value(settings, file, &value);
     }
     return found == LQ_CONF_END ||
            fail(file, "%s:%u: %s", file->path, conf.line, lq_conf_fault_text(found));
@@ -311,24 +311,24 @@ static bool prepare(struct settings *settings, struct file *file)
 
 static bool parse(struct settings *settings, struct file *file)
 {
-    char odd[LQ_TEXT_ODD_MAX];
+    char hint[LQ_TEXT_ODD_MAX];
     bool is_read;
     config_init(&file->config);
     if (config_read_string(&file->config, file->text) == CONFIG_TRUE) {
         is_read = read_settings(settings, file);
     } else {
         int line = config_error_line(&file->config);
-        lq_text_odd_line(odd, sizeof odd, file->text, line);
+        lq_text_odd_line(hint, sizeof hint, file->text, line);
         is_read = fail(file, "%s:%d: %s%s. Write: key = value;", file->path, line,
-                       config_error_text(&file->config), odd);
+                       config_error_text(&file->config), hint);
     }
     config_destroy(&file->config);
     return is_read;
 }
 
-static bool read_file(struct settings *settings, struct file *file, bool is_asked_for)
+static bool read_file(struct settings *settings, struct file *file, bool is_required)
 {
-    return lq_conf_file_read(file->path, is_asked_for, file->text, file->why, sizeof file->why) &&
+    return lq_conf_file_read(file->path, is_required, file->text, file->why, sizeof file->why) &&
            prepare(settings, file) && parse(settings, file);
 }
 
@@ -345,7 +345,7 @@ static bool read_all(const struct lq_cli *cli, struct settings *settings, struct
     }
     file->path = file->own_path;
     settings->seen = 0;
-    settings->is_key_near = false;
+    settings->is_key_from_this_file = false;
     return !lq_conf_file_of_user(file->own_path, sizeof file->own_path) ||
            read_file(settings, file, false);
 }
@@ -369,15 +369,15 @@ static void fill_list(const struct list *list, const char *variable, const char 
 
 static enum lq_exit fill_name(struct lq_cli *cli, const char *name)
 {
-    const char *fault = NULL;
+    const char *problem = NULL;
     if (cli->name == NULL && is_set("LOQUET_NAME")) {
-        fault = lq_flags_set(cli, "name", getenv("LOQUET_NAME"));
+        problem = lq_flags_set(cli, "name", getenv("LOQUET_NAME"));
     } else if (cli->name == NULL && name[0] != '\0') {
         cli->name = name;
     }
-    return fault == NULL ? LQ_EXIT_OK
-                         : lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "LOQUET_NAME '%.200s': %s",
-                                       cli->name, fault);
+    return problem == NULL ? LQ_EXIT_OK
+                           : lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "LOQUET_NAME '%.200s': %s",
+                                         cli->name, problem);
 }
 
 static const char *or_else(const char *path, const char *other)

@@ -10,17 +10,17 @@
 #include <stdio.h>
 #include <string.h>
 
-bool lq_single_request_held(const struct lq_cli *cli, struct lq_held_lock *ret_held)
+bool lq_single_request_parse_lock(const struct lq_cli *cli, struct lq_held_lock *ret_held)
 {
     const char *key = cli->arguments[0], *text = cli->arguments[1];
-    char odd[LQ_TEXT_ODD_MAX];
+    char hint[LQ_TEXT_ODD_MAX];
     uint64_t token;
-    const char *fault = lq_number_token(text, &token);
+    const char *problem = lq_number_token(text, &token);
 
-    if (fault != NULL) {
-        lq_text_odd(odd, sizeof odd, text);
-        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "'%.100s' is no token: %s%s", text, fault,
-                          odd);
+    if (problem != NULL) {
+        lq_text_odd(hint, sizeof hint, text);
+        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "'%.100s' is no token: %s%s", text,
+                          problem, hint);
         return false;
     }
     *ret_held = (struct lq_held_lock){
@@ -29,11 +29,11 @@ bool lq_single_request_held(const struct lq_cli *cli, struct lq_held_lock *ret_h
     return true;
 }
 
-bool lq_single_request_token(const struct lq_cli *cli, uint64_t *ret_token)
+bool lq_single_request_parse_token(const struct lq_cli *cli, uint64_t *ret_token)
 {
     struct lq_held_lock held = {0};
 
-    if (cli->n_arguments > 1 && !lq_single_request_held(cli, &held)) {
+    if (cli->n_arguments > 1 && !lq_single_request_parse_lock(cli, &held)) {
         return false;
     }
     if (cli->n_arguments > 1 && held.token == 0) {
@@ -44,15 +44,15 @@ bool lq_single_request_token(const struct lq_cli *cli, uint64_t *ret_token)
     return true;
 }
 
-static enum lq_exit tell_not_held(const struct lq_cli *cli)
+static enum lq_exit report_not_held(const struct lq_cli *cli)
 {
-    const char *doubt = lq_out_doubt(cli);
+    const char *warning = lq_out_key_warning(cli);
     uint64_t token;
 
     (void)lq_out_fail(cli, "not_held", LQ_EXIT_NOT_HELD,
                       "this token does not hold '%s': it was released, or its lease ended%s%s",
-                      cli->arguments[0], doubt == NULL ? "" : ". The key ",
-                      doubt == NULL ? "" : doubt);
+                      cli->arguments[0], warning == NULL ? "" : ". The key ",
+                      warning == NULL ? "" : warning);
     if (cli->n_arguments > 1 && lq_number_token(cli->arguments[1], &token) == NULL) {
         lq_out_note_why(cli, cli->arguments[0], token);
     }
@@ -61,16 +61,16 @@ static enum lq_exit tell_not_held(const struct lq_cli *cli)
 
 /* Says why the request was not done. */
 static enum lq_exit explain(const struct lq_cli *cli, const struct lq_driver *driver,
-                            const struct lq_single_request_answer *answer)
+                            const struct lq_single_request_response *response)
 {
-    enum loquet_result result = answer->outcome.result;
+    enum loquet_result result = response->outcome.result;
     const char *name = cli->command->name;
     char what[40];
 
     if (result == LOQUET_NOT_HELD) {
-        return tell_not_held(cli);
+        return report_not_held(cli);
     }
-    if (answer->outcome.why == LQ_WHY_STRAY) {
+    if (response->outcome.why == LQ_WHY_STRAY) {
         return lq_out_fail(cli, "indeterminate", LQ_EXIT_UNKNOWN,
                            "'%s' was renewed, but the end of its lease is unknown: an unanswered "
                            "copy of this renewal may still arrive and override a later, longer one",
@@ -79,17 +79,17 @@ static enum lq_exit explain(const struct lq_cli *cli, const struct lq_driver *dr
     if (result == LOQUET_INDETERMINATE) {
         return lq_out_fail(cli, "indeterminate", LQ_EXIT_UNKNOWN,
                            "it is unknown whether the %s took effect: %s. It can be repeated", name,
-                           answer->why.text);
+                           response->why.text);
     }
-    if (result == LOQUET_INVALID && answer->outcome.why == LQ_WHY_ERROR_FRAME) {
+    if (result == LOQUET_INVALID && response->outcome.why == LQ_WHY_ERROR_FRAME) {
         return lq_out_fail(cli, "invalid", LQ_EXIT_UNAVAILABLE, "%s was refused: %s", name,
-                           answer->why.text);
+                           response->why.text);
     }
     (void)snprintf(what, sizeof what, "%s was not done", name);
     if (result == LOQUET_INVALID) {
-        return lq_refusal_tell_unable(cli, driver, &answer->outcome, what);
+        return lq_failure_report_unsupported(cli, driver, &response->outcome, what);
     }
-    return lq_refusal_tell_outage(cli, driver, &answer->outcome, what);
+    return lq_failure_report_outage(cli, driver, &response->outcome, what);
 }
 
 /* ---- In steps. */
@@ -97,31 +97,31 @@ static enum lq_exit explain(const struct lq_cli *cli, const struct lq_driver *dr
 enum lq_exit lq_single_request_open(const struct lq_cli *cli, struct lq_driver *driver)
 {
     lq_driver_init(driver);
-    return lq_wait_set_endpoints(cli, driver);
+    return lq_blocking_set_endpoints(cli, driver);
 }
 
-bool lq_single_request_ask(struct lq_driver *driver, struct lq_order *order,
-                           struct lq_single_request_answer *ret_answer)
+bool lq_single_request_send(struct lq_driver *driver, struct lq_order *params,
+                            struct lq_single_request_response *ret_response)
 {
     uint64_t began_us = lq_time_now_us();
 
-    if (!lq_wait_run(driver, order, &ret_answer->outcome)) {
+    if (!lq_blocking_run(driver, params, &ret_response->outcome)) {
         return false;
     }
-    ret_answer->round_trip_us = lq_time_now_us() - began_us;
-    lq_cluster_explain(&driver->cluster, &ret_answer->outcome, &ret_answer->why);
+    ret_response->round_trip_us = lq_time_now_us() - began_us;
+    lq_cluster_explain(&driver->cluster, &ret_response->outcome, &ret_response->why);
     return true;
 }
 
-enum lq_exit lq_single_request_end(const struct lq_cli *cli, struct lq_driver *driver,
-                                   bool is_asked, const struct lq_single_request_answer *answer)
+enum lq_exit lq_single_request_end(const struct lq_cli *cli, struct lq_driver *driver, bool is_sent,
+                                   const struct lq_single_request_response *response)
 {
     enum lq_exit code = LQ_EXIT_OK;
 
-    if (!is_asked) {
+    if (!is_sent) {
         code = lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "no file descriptor left");
-    } else if (lq_exit_of(answer->outcome.result) != LQ_EXIT_OK) {
-        code = explain(cli, driver, answer);
+    } else if (lq_exit_of(response->outcome.result) != LQ_EXIT_OK) {
+        code = explain(cli, driver, response);
     }
     lq_driver_done(driver);
     return code;
@@ -131,28 +131,29 @@ enum lq_exit lq_single_request_end(const struct lq_cli *cli, struct lq_driver *d
 
 /* Runs the request. A ping is run twice: the first one connects, the second one is measured. */
 static bool run(struct lq_driver *driver, enum lq_goal goal, const struct lq_held_lock *held,
-                struct lq_single_request_answer *ret_answer)
+                struct lq_single_request_response *ret_response)
 {
     int n = goal == LQ_GOAL_PING ? 2 : 1;
-    struct lq_order order = lq_wait_order(goal, held, lq_time_now_ms() + LQ_TRANSPORT_MS);
-    bool is_asked = true;
+    struct lq_order params = lq_blocking_params(goal, held, lq_time_now_ms() + LQ_TRANSPORT_MS);
+    bool is_sent = true;
 
-    ret_answer->outcome.result = LOQUET_ALIVE;
-    for (int i = 0; i < n && is_asked && lq_exit_of(ret_answer->outcome.result) == LQ_EXIT_OK;
+    ret_response->outcome.result = LOQUET_ALIVE;
+    for (int i = 0; i < n && is_sent && lq_exit_of(ret_response->outcome.result) == LQ_EXIT_OK;
          i++) {
-        is_asked = lq_single_request_ask(driver, &order, ret_answer);
+        is_sent = lq_single_request_send(driver, &params, ret_response);
     }
-    return is_asked;
+    return is_sent;
 }
 
 enum lq_exit lq_single_request(const struct lq_cli *cli, enum lq_goal goal,
                                const struct lq_held_lock *held,
-                               struct lq_single_request_answer *ret_answer)
+                               struct lq_single_request_response *ret_response)
 {
     static struct lq_driver driver;
     enum lq_exit code = lq_single_request_open(cli, &driver);
 
-    return code == LQ_EXIT_OK ? lq_single_request_end(
-                                    cli, &driver, run(&driver, goal, held, ret_answer), ret_answer)
-                              : code;
+    return code == LQ_EXIT_OK
+               ? lq_single_request_end(cli, &driver, run(&driver, goal, held, ret_response),
+                                       ret_response)
+               : code;
 }

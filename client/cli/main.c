@@ -9,11 +9,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SERVER (LQ_CLI_COMMON | LQ_CLI_CONFIG | LQ_CLI_SERVER)
-#define ADMIN  (LQ_CLI_COMMON | LQ_CLI_CONFIG | LQ_CLI_ADMIN)
-#define LOOKER (SERVER | LQ_CLI_ADMIN)
-#define HOLDER (SERVER | LQ_CLI_NAME)
-#define TAKER  (HOLDER | LQ_CLI_WAIT | LQ_CLI_LEASE | LQ_CLI_SHARE | LQ_CLI_SHARED)
+#define SERVER    (LQ_CLI_COMMON | LQ_CLI_CONFIG | LQ_CLI_SERVER)
+#define ADMIN     (LQ_CLI_COMMON | LQ_CLI_CONFIG | LQ_CLI_ADMIN)
+#define INSPECTOR (SERVER | LQ_CLI_ADMIN)
+#define HOLDER    (SERVER | LQ_CLI_NAME)
+#define ACQUIRER  (HOLDER | LQ_CLI_WAIT | LQ_CLI_LEASE | LQ_CLI_SHARE | LQ_CLI_SHARED)
 
 #define MEMBER_DETAILS                                                                             \
     "Actions:\n"                                                                                   \
@@ -37,7 +37,7 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "token or its lease ends. Hand the token to what the lock protects, and let that\n"
                 "refuse lower tokens. If somebody else holds the lock, loquet says who, and exits\n"
                 "with 75.\n",
-     .options = TAKER,
+     .options = ACQUIRER,
      .n_arguments = 1,
      .has_key = true,
      .run = lq_cmd_acquire},
@@ -81,7 +81,7 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "after 1 s and KILL after 5 s more. While the command is stopped (Ctrl-Z) the\n"
                 "lock stays held. If loquet is killed, its helper process, lq-keeper, ends the\n"
                 "group and releases the lock.\n",
-     .options = TAKER | LQ_CLI_RUN,
+     .options = ACQUIRER | LQ_CLI_RUN,
      .n_arguments = 2,
      .has_key = true,
      .runs_command = true,
@@ -115,14 +115,14 @@ const struct lq_cli_command lq_cli_commands[] = {
      .details = "With PREFIX, only those whose keys begin with it. A page has 50 locks, and says\n"
                 "how to go on. It is a picture of one moment, from the leader if that answers,\n"
                 "else from another node; there is a warning if it may be outdated.\n",
-     .options = LOOKER | LQ_CLI_LOCKS | LQ_CLI_ROWS,
+     .options = INSPECTOR | LQ_CLI_LOCKS | LQ_CLI_ROWS,
      .n_optional = 1,
      .run = lq_cmd_locks},
     {.name = "show",
      .usage = "KEY",
      .summary = "Show the holders, the queue and the latest events of a lock",
      .details = "10 of each are shown. Exits with 0 also when the lock is free.\n",
-     .options = LOOKER | LQ_CLI_ROWS | LQ_CLI_OFFSET,
+     .options = INSPECTOR | LQ_CLI_ROWS | LQ_CLI_OFFSET,
      .n_arguments = 1,
      .has_key = true,
      .run = lq_cmd_show},
@@ -132,7 +132,7 @@ const struct lq_cli_command lq_cli_commands[] = {
      .details = "Tells what became of the grant with this token; without one, of the latest grant\n"
                 "that was lost. Each node keeps a history of its own, so give the admin addresses\n"
                 "of all. Exits with 70 when none of them knows.\n",
-     .options = LOOKER,
+     .options = INSPECTOR,
      .n_arguments = 1,
      .n_optional = 1,
      .has_key = true,
@@ -142,7 +142,7 @@ const struct lq_cli_command lq_cli_commands[] = {
      .summary = "Watch throughput, hottest keys, longest queues, oldest locks",
      .details = "Fills the terminal until q is pressed, and goes on when nodes fail. Without a\n"
                 "terminal, or with --json, it measures for one interval and prints one picture.\n",
-     .options = LOOKER | LQ_CLI_ROWS | LQ_CLI_TOP,
+     .options = INSPECTOR | LQ_CLI_ROWS | LQ_CLI_TOP,
      .run = lq_cmd_top},
     {.name = "force-release",
      .usage = "KEY [TOKEN]",
@@ -155,7 +155,7 @@ const struct lq_cli_command lq_cli_commands[] = {
                 "that checks fencing tokens is safe from it meanwhile.\n"
                 "\n"
                 "It refuses when the server at the admin address is not among the endpoints.\n",
-     .options = LOOKER | LQ_CLI_FORCE,
+     .options = INSPECTOR | LQ_CLI_FORCE,
      .n_arguments = 1,
      .n_optional = 1,
      .has_key = true,
@@ -289,15 +289,15 @@ static void open_output(void)
 static enum lq_exit run(struct lq_cli *cli)
 {
     enum lq_exit code = LQ_EXIT_OK;
-    const char *doubt = lq_out_doubt(cli);
+    const char *warning = lq_out_key_warning(cli);
     if ((cli->command->options & LQ_CLI_CONFIG) != 0) {
         code = lq_settings_fill(cli);
     }
     if (code != LQ_EXIT_OK) {
         return code;
     }
-    if (doubt != NULL) {
-        lq_out_note(cli, "loquet: the key '%s' %s", cli->arguments[0], doubt);
+    if (warning != NULL) {
+        lq_out_note(cli, "loquet: the key '%s' %s", cli->arguments[0], warning);
     }
     return cli->command->run(cli);
 }

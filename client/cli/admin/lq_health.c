@@ -29,7 +29,7 @@ static void find_leader(struct lq_health *health, const struct lq_reply_status *
     }
 }
 
-static void tell_silent(json_t *problems, const struct lq_health_node *nodes, size_t n)
+static void report_unresponsive(json_t *problems, const struct lq_health_node *nodes, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
         if (nodes[i].json == NULL) {
@@ -38,7 +38,7 @@ static void tell_silent(json_t *problems, const struct lq_health_node *nodes, si
     }
 }
 
-static void tell_not_ready(json_t *problems, const struct lq_health_node *nodes, size_t n)
+static void report_not_ready(json_t *problems, const struct lq_health_node *nodes, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
         const struct lq_reply_status *status = &nodes[i].status;
@@ -81,8 +81,8 @@ static const char *common_id(const struct lq_health_node *nodes, size_t n, id_of
     return common;
 }
 
-static void tell_different(json_t *problems, const struct lq_health_node *nodes, size_t n,
-                           id_of_status *id_of)
+static void report_different(json_t *problems, const struct lq_health_node *nodes, size_t n,
+                             id_of_status *id_of)
 {
     const char *kind = id_of == cluster_of ? "cluster" : "cluster instance";
     add(problems, "these are nodes of different %ss", kind);
@@ -95,7 +95,7 @@ static void tell_different(json_t *problems, const struct lq_health_node *nodes,
 }
 
 /* Once the cluster exists, `bootstrap` can only do harm. */
-static void look_at_bootstrap(json_t *notes, const struct lq_health_node *nodes, size_t n)
+static void check_bootstrap(json_t *notes, const struct lq_health_node *nodes, size_t n)
 {
     char ids[LQ_REPLY_MEMBERS_MAX * 12] = "";
     size_t len = 0, n_ids = 0;
@@ -114,7 +114,7 @@ static void look_at_bootstrap(json_t *notes, const struct lq_health_node *nodes,
     }
 }
 
-static void look_at_quarantine(json_t *notes, const struct lq_health_node *nodes, size_t n)
+static void check_quarantine(json_t *notes, const struct lq_health_node *nodes, size_t n)
 {
     bool is_active = false, sees_other = false;
     for (size_t i = 0; i < n; i++) {
@@ -133,7 +133,7 @@ static void look_at_quarantine(json_t *notes, const struct lq_health_node *nodes
     }
 }
 
-static void look_at_restores(struct lq_health *health, const struct lq_health_node *nodes, size_t n)
+static void check_restores(struct lq_health *health, const struct lq_health_node *nodes, size_t n)
 {
     bool is_drill = false;
     for (size_t i = 0; i < n; i++) {
@@ -151,7 +151,8 @@ static void look_at_restores(struct lq_health *health, const struct lq_health_no
     }
 }
 
-static void tell_singles(json_t *problems, const struct lq_health_node *nodes, size_t n)
+static void report_standalone_servers(json_t *problems, const struct lq_health_node *nodes,
+                                      size_t n)
 {
     for (size_t i = 0; i < n; i++) {
         if (nodes[i].json != NULL && nodes[i].status.is_single) {
@@ -194,8 +195,8 @@ static bool has_answered(const struct lq_health_node *nodes, size_t n, uint32_t 
 
 /* A member that did not answer is a problem. But if every node that was asked has answered, the
  * member was simply not asked, maybe on purpose: that is only a note. */
-static void look_for_members(const struct lq_health *health, const struct lq_health_node *nodes,
-                             size_t n)
+static void check_members(const struct lq_health *health, const struct lq_health_node *nodes,
+                          size_t n)
 {
     bool was_asked = health->n_answered < n;
     const struct lq_health_node *best = best_of(health, nodes, n);
@@ -223,7 +224,7 @@ static json_int_t level_field(const struct lq_health_node *node, const char *nam
 
 /* The level of the cluster, and what is missing for the highest one, which is no problem. Only a node
  * of the latest release knows that, and the leader may run an earlier one. */
-static void look_at_level(struct lq_health *health, const struct lq_health_node *nodes, size_t n)
+static void check_level(struct lq_health *health, const struct lq_health_node *nodes, size_t n)
 {
     const struct lq_health_node *best = best_of(health, nodes, n);
     const json_t *unready;
@@ -270,30 +271,30 @@ struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n)
     for (size_t i = 0; i < n; i++) {
         if (nodes[i].json != NULL) {
             health.n_answered++;
-            health.n_single += nodes[i].status.is_single;
+            health.n_standalone += nodes[i].status.is_single;
             find_leader(&health, &nodes[i].status);
         }
     }
-    tell_silent(health.problems, nodes, n);
-    tell_not_ready(health.problems, nodes, n);
-    if (health.n_single > 0) {
+    report_unresponsive(health.problems, nodes, n);
+    report_not_ready(health.problems, nodes, n);
+    if (health.n_standalone > 0) {
         if (health.n_answered > 1) {
-            tell_singles(health.problems, nodes, n);
+            report_standalone_servers(health.problems, nodes, n);
         }
     } else if (cluster_id == NULL || instance_id == NULL) {
-        tell_different(health.problems, nodes, n, cluster_id == NULL ? cluster_of : instance_of);
+        report_different(health.problems, nodes, n, cluster_id == NULL ? cluster_of : instance_of);
     } else if (cluster_id[0] != '\0') {
         health.cluster_id = cluster_id;
         health.instance_id = instance_id[0] == '\0' ? NULL : instance_id;
-        look_for_members(&health, nodes, n);
-        look_at_level(&health, nodes, n);
+        check_members(&health, nodes, n);
+        check_level(&health, nodes, n);
     }
-    look_at_quarantine(health.notes, nodes, n);
-    look_at_restores(&health, nodes, n);
-    look_at_bootstrap(health.notes, nodes, n);
-    if (health.leader == 0 && health.n_answered > health.n_single) {
+    check_quarantine(health.notes, nodes, n);
+    check_restores(&health, nodes, n);
+    check_bootstrap(health.notes, nodes, n);
+    if (health.leader == 0 && health.n_answered > health.n_standalone) {
         add(health.problems, "nobody leads the cluster");
     }
-    lq_security_report_look(&health, nodes, n);
+    lq_security_report_add(&health, nodes, n);
     return health;
 }

@@ -17,7 +17,7 @@ struct lq_health_node {
 
 struct lq_health {
     size_t n_answered;
-    size_t n_single; /* of these: servers that are of no cluster */
+    size_t n_standalone; /* of these: servers that are of no cluster */
     uint64_t term;
     uint32_t leader;         /* in the highest term that anybody knows; 0: unknown */
     const char *cluster_id;  /* of all that have one; NULL: they are of several, or none has */

@@ -29,7 +29,7 @@
 struct lq_http {
     CURLM *multi;
     struct curl_slist *headers; /* of a POST; NULL until there is one */
-    const struct lq_interrupt *heed;
+    const struct lq_interrupt *interrupt;
     uint64_t began_ms;
     size_t n;
     struct lq_http_call *calls[LQ_ENDPOINTS_MAX];
@@ -44,8 +44,8 @@ static size_t on_bytes(char *bytes, size_t size, size_t count, void *context)
     size_t len = size * count;
     long status = 0;
     (void)curl_easy_getinfo(call->curl, CURLINFO_RESPONSE_CODE, &status);
-    if (call->pour != NULL && status == 200) {
-        return call->pour(call->user, bytes, len) ? len : 0;
+    if (call->on_body != NULL && status == 200) {
+        return call->on_body(call->user, bytes, len) ? len : 0;
     }
     if (len > ANSWER_MAX - call->len) {
         return 0; /* makes libcurl fail the transfer */
@@ -109,7 +109,7 @@ static CURL *open_call(const char *url, struct lq_http_call *call, struct curl_s
     SET(call, NOSIGNAL, 1L);
     SET(call, QUICK_EXIT, 1L); /* don't wait at exit for a lookup that never ends */
     SET(call, CONNECTTIMEOUT_MS, (long)CONNECT_MS);
-    if (call->pour == NULL) {
+    if (call->on_body == NULL) {
         SET(call, TIMEOUT_MS, (long)(call->timeout_ms != 0 ? call->timeout_ms : LQ_HTTP_MS));
     } else {
         SET(call, LOW_SPEED_LIMIT, 1L);
@@ -132,7 +132,7 @@ static CURLcode on_context(CURL *curl, void *context, void *handshake)
     return lq_cli_tls_apply(context, handshake) ? CURLE_OK : CURLE_SSL_CONNECT_ERROR;
 }
 
-static void secure(struct lq_http_call *call, const char *address)
+static void enable_tls(struct lq_http_call *call, const char *address)
 {
     const char *host = address + (address[0] == '[');
 
@@ -149,7 +149,7 @@ static void secure(struct lq_http_call *call, const char *address)
 
 /* ---- Results. */
 
-static const char *words_for(CURLcode code, CURL *curl)
+static const char *error_text(CURLcode code, CURL *curl)
 {
     long number = 0;
     (void)curl_easy_getinfo(curl, CURLINFO_OS_ERRNO, &number);
@@ -185,14 +185,14 @@ static bool is_unsent(CURLcode code)
 }
 
 /* A 403 for another reason, such as the name of the host, is none. */
-static void take_denial(struct lq_http_call *call)
+static void detect_denial(struct lq_http_call *call)
 {
-    if (lq_locks_json_says(call->json, "error", "tls")) {
+    if (lq_locks_json_field_is(call->json, "error", "tls")) {
         call->handshake.why = LQ_WHY_NEEDS_TLS;
         lq_cli_tls_explain(&call->handshake, call->reason, sizeof call->reason);
         call->is_denied = true;
-    } else if (lq_locks_json_says(call->json, "error", "right") ||
-               lq_locks_json_says(call->json, "error", "certificate")) {
+    } else if (lq_locks_json_field_is(call->json, "error", "right") ||
+               lq_locks_json_field_is(call->json, "error", "certificate")) {
         lq_text_show(call->reason, sizeof call->reason, lq_http_why(call));
         call->is_denied = true;
     }
@@ -210,9 +210,9 @@ static struct lq_http_call *finish(CURL *curl, CURLcode code)
         return call;
     }
     if (code != CURLE_OK) {
-        const char *words = words_for(code, curl);
+        const char *text = error_text(code, curl);
         call->maybe = !is_unsent(code) && (call->handshake.is_over || !lq_cli_tls_is_on());
-        (void)snprintf(call->reason, sizeof call->reason, "%s", words == NULL ? "?" : words);
+        (void)snprintf(call->reason, sizeof call->reason, "%s", text == NULL ? "?" : text);
         return call;
     }
     call->maybe = false;
@@ -223,18 +223,18 @@ static struct lq_http_call *finish(CURL *curl, CURLcode code)
         (void)snprintf(call->reason, sizeof call->reason,
                        "answered %ld, but no JSON: is that a loquetd's admin port?", call->status);
     } else if (call->status == 403) {
-        take_denial(call);
+        detect_denial(call);
     }
     return call;
 }
 
 /* ---- Several at once. */
 
-struct lq_http *lq_http_new(const struct lq_interrupt *heed)
+struct lq_http *lq_http_new(const struct lq_interrupt *interrupt)
 {
     struct lq_http *http = lq_calloc(1, sizeof *http);
     http->multi = curl_multi_init();
-    http->heed = heed;
+    http->interrupt = interrupt;
     http->began_ms = lq_time_now_ms();
     return http;
 }
@@ -253,12 +253,12 @@ void lq_http_begin(struct lq_http *http, const char *address, const char *path,
     *call = (struct lq_http_call){.body = call->body,
                                   .timeout_ms = call->timeout_ms,
                                   .user = call->user,
-                                  .pour = call->pour,
+                                  .on_body = call->on_body,
                                   .reason = TOO_LATE};
     http->curls[http->n] = open_call(url, call, http->headers);
     http->calls[http->n++] = call;
     if (lq_cli_tls_is_on() && !call->has_failed) {
-        secure(call, address);
+        enable_tls(call, address);
     }
     start(http, call);
 }
@@ -272,7 +272,7 @@ static void check_multi(const struct lq_http *http, CURLMcode code)
     }
 }
 
-static struct lq_http_call *take_failed(const struct lq_http *http)
+static struct lq_http_call *next_failed(const struct lq_http *http)
 {
     for (size_t i = 0; i < http->n; i++) {
         if (http->calls[i]->has_failed && !http->calls[i]->is_returned) {
@@ -288,9 +288,10 @@ static void await(const struct lq_http *http, uint64_t wait_ms)
     struct curl_waitfd fds[LQ_INTERRUPT_FDS];
     unsigned n = 0;
 
-    for (size_t i = 0; http->heed != NULL && i < LQ_INTERRUPT_FDS; i++) {
-        if (http->heed->fds[i] >= 0) {
-            fds[n++] = (struct curl_waitfd){.fd = http->heed->fds[i], .events = CURL_WAIT_POLLIN};
+    for (size_t i = 0; http->interrupt != NULL && i < LQ_INTERRUPT_FDS; i++) {
+        if (http->interrupt->fds[i] >= 0) {
+            fds[n++] =
+                (struct curl_waitfd){.fd = http->interrupt->fds[i], .events = CURL_WAIT_POLLIN};
         }
     }
     check_multi(http, curl_multi_poll(http->multi, fds, n,
@@ -323,7 +324,7 @@ struct lq_http_call *lq_http_next(struct lq_http *http, uint64_t until_ms)
         int running = 0, left;
 
         check_multi(http, curl_multi_perform(http->multi, &running));
-        failed = take_failed(http);
+        failed = next_failed(http);
         if (failed != NULL) {
             return failed;
         }
@@ -335,7 +336,8 @@ struct lq_http_call *lq_http_next(struct lq_http *http, uint64_t until_ms)
             return finish(message->easy_handle, message->data.result);
         }
         if (running == 0 || now_ms >= until_ms ||
-            (http->heed != NULL && !http->heed->attend(http->heed->context))) {
+            (http->interrupt != NULL &&
+             !http->interrupt->handle_events(http->interrupt->context))) {
             return NULL;
         }
         await(http, until_ms - now_ms);

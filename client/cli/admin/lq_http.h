@@ -25,7 +25,7 @@ struct lq_http_call {
     void *user;       /* the caller's */
     /* If set, it gets the body of an answer 200 in pieces, with `user`; false ends the call. That may
      * take any time, as long as bytes come. */
-    bool (*pour)(void *user, const char *bytes, size_t len);
+    bool (*on_body)(void *user, const char *bytes, size_t len);
     uint32_t timeout_ms; /* 0: LQ_HTTP_MS */
     bool maybe;          /* no answer, but the request may have arrived */
     bool is_denied;      /* for a right or a certificate, as `reason` says; nothing was done */
@@ -48,7 +48,7 @@ void lq_http_perform(const struct lq_endpoints *endpoints, size_t first, const c
                      struct lq_http_call *calls, size_t n);
 
 /* The same in steps, for those who need not wait for all. `heed` may be NULL. */
-struct lq_http *lq_http_new(const struct lq_interrupt *heed);
+struct lq_http *lq_http_new(const struct lq_interrupt *interrupt);
 
 /* Begins one of at most LQ_ENDPOINTS_MAX calls, to "HOST:PORT". `call` must outlive `http`. */
 void lq_http_begin(struct lq_http *http, const char *address, const char *path,

@@ -10,7 +10,7 @@
 #define START_OVER "stop all nodes and empty their data directories"
 
 __attribute__((format(printf, 3, 4))) static bool
-halt(struct lq_init_plan *plan, enum lq_init_verdict verdict, const char *format, ...)
+set_verdict(struct lq_init_plan *plan, enum lq_init_verdict verdict, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -34,7 +34,7 @@ static uint64_t number_of(const json_t *object, const char *name)
 /* An earlier init reached this node, and was interrupted before the cluster formed. */
 static bool is_initialized(const struct lq_health_node *node)
 {
-    return lq_locks_json_says(creation_of(node), "state", "forming") &&
+    return lq_locks_json_field_is(creation_of(node), "state", "forming") &&
            json_is_true(json_object_get(creation_of(node), "initialized"));
 }
 
@@ -46,27 +46,29 @@ static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *
     const char *existing =
         json_string_value(json_object_get(creation_of(node), "existing_cluster"));
     if (status->is_single) {
-        return halt(plan, LQ_INIT_REFUSE,
-                    "%s is a single server: give it node_id, peer, data_dir "
-                    "and initial_cluster",
-                    node->admin);
+        return set_verdict(plan, LQ_INIT_REFUSE,
+                           "%s is a single server: give it node_id, peer, data_dir "
+                           "and initial_cluster",
+                           node->admin);
     }
     if (strcmp(status->role, "waiting") != 0) {
-        return halt(plan, LQ_INIT_REFUSE,
-                    "node %" PRIu32
-                    " at %s belongs to cluster %s already. Replace a node that lost "
-                    "its disk with loquet member replace; after a loss of the quorum, see loquetd "
-                    "--recover",
-                    status->node, node->admin, status->cluster_id);
+        return set_verdict(
+            plan, LQ_INIT_REFUSE,
+            "node %" PRIu32 " at %s belongs to cluster %s already. Replace a node that lost "
+            "its disk with loquet member replace; after a loss of the quorum, see loquetd "
+            "--recover",
+            status->node, node->admin, status->cluster_id);
     }
     if (existing != NULL) {
-        return halt(plan, LQ_INIT_REFUSE,
-                    "a running node of cluster %s contacts node %" PRIu32 ", so that cluster still "
-                    "has state. Recover it with loquetd --recover, or stop all its nodes",
-                    existing, status->node);
+        return set_verdict(plan, LQ_INIT_REFUSE,
+                           "a running node of cluster %s contacts node %" PRIu32
+                           ", so that cluster still "
+                           "has state. Recover it with loquetd --recover, or stop all its nodes",
+                           existing, status->node);
     }
-    if (!is_initialized(node) && !lq_locks_json_says(creation_of(node), "state", "awaits_init")) {
-        return halt(
+    if (!is_initialized(node) &&
+        !lq_locks_json_field_is(creation_of(node), "state", "awaits_init")) {
+        return set_verdict(
             plan, LQ_INIT_REFUSE,
             "node %" PRIu32 " at %s was started with bootstrap or cluster_id, and is bound "
             "to cluster %s. Remove that option, empty its data directory and start it again",
@@ -80,10 +82,11 @@ static bool check_same_members(const struct lq_health_node *first,
 {
     return json_equal(json_object_get(creation_of(first), "members_hash"),
                       json_object_get(creation_of(node), "members_hash")) ||
-           halt(plan, LQ_INIT_REFUSE,
-                "initial_cluster or cluster_name differs between node %" PRIu32 " at %s and node "
-                "%" PRIu32 " at %s",
-                first->status.node, first->admin, node->status.node, node->admin);
+           set_verdict(plan, LQ_INIT_REFUSE,
+                       "initial_cluster or cluster_name differs between node %" PRIu32
+                       " at %s and node "
+                       "%" PRIu32 " at %s",
+                       first->status.node, first->admin, node->status.node, node->admin);
 }
 
 /* ---- All first members must answer. */
@@ -100,13 +103,13 @@ static bool find_member(const struct lq_health_node *nodes, size_t n,
         silent = silent == NULL && nodes[i].json == NULL ? &nodes[i] : silent;
     }
     if (silent != NULL) {
-        return halt(plan, LQ_INIT_WAIT, "node %" PRIu32 " has not answered (%s: %s)", member->node,
-                    silent->admin, silent->reason);
+        return set_verdict(plan, LQ_INIT_WAIT, "node %" PRIu32 " has not answered (%s: %s)",
+                           member->node, silent->admin, silent->reason);
     }
-    return halt(plan, LQ_INIT_REFUSE,
-                "node %" PRIu32 " (peer address %s) is a first member, too: give the admin "
-                "addresses of all with --admin or LOQUET_ADMIN",
-                member->node, member->address);
+    return set_verdict(plan, LQ_INIT_REFUSE,
+                       "node %" PRIu32 " (peer address %s) is a first member, too: give the admin "
+                       "addresses of all with --admin or LOQUET_ADMIN",
+                       member->node, member->address);
 }
 
 /* Servers list the first members by ascending id. */
@@ -115,7 +118,7 @@ static bool find_members(const struct lq_health_node *nodes, size_t n,
 {
     static struct lq_reply_members members;
     if (!lq_reply_members(first->json, &members) || members.n == 0) {
-        return halt(plan, LQ_INIT_REFUSE, "%s lists no first members", first->admin);
+        return set_verdict(plan, LQ_INIT_REFUSE, "%s lists no first members", first->admin);
     }
     for (size_t i = 0; i < members.n; i++) {
         if (!find_member(nodes, n, &members.items[i], plan)) {
@@ -130,20 +133,20 @@ static bool find_members(const struct lq_health_node *nodes, size_t n,
 static bool check_resumable(const struct lq_health_node *node, struct lq_init_plan *plan)
 {
     if (plan->cluster_id[0] != '\0' && strcmp(plan->cluster_id, node->status.cluster_id) != 0) {
-        return halt(plan, LQ_INIT_REFUSE,
-                    "the nodes were initialized for different clusters: " START_OVER);
+        return set_verdict(plan, LQ_INIT_REFUSE,
+                           "the nodes were initialized for different clusters: " START_OVER);
     }
     if (number_of(creation_of(node), "quarantine_ms") < plan->quarantine_ms) {
-        return halt(plan, LQ_INIT_REFUSE,
-                    "node %" PRIu32 " was initialized with a shorter quarantine. To change "
-                    "it, " START_OVER,
-                    node->status.node);
+        return set_verdict(plan, LQ_INIT_REFUSE,
+                           "node %" PRIu32 " was initialized with a shorter quarantine. To change "
+                           "it, " START_OVER,
+                           node->status.node);
     }
     (void)snprintf(plan->cluster_id, sizeof plan->cluster_id, "%s", node->status.cluster_id);
     return true;
 }
 
-static void settle(const struct lq_health_node *nodes, struct lq_init_plan *plan)
+static void finish_plan(const struct lq_health_node *nodes, struct lq_init_plan *plan)
 {
     for (size_t i = 0; i < plan->n_members; i++) {
         uint64_t wanted_ms = number_of(creation_of(&nodes[plan->members[i]]), "quarantine_ms");
@@ -154,9 +157,9 @@ static void settle(const struct lq_health_node *nodes, struct lq_init_plan *plan
         if (is_initialized(node)) {
             (void)check_resumable(node, plan);
         } else if (number_of(creation_of(node), "listen_left_ms") > 0) {
-            (void)halt(plan, LQ_INIT_WAIT,
-                       "node %" PRIu32 " is still listening for an existing cluster",
-                       node->status.node);
+            (void)set_verdict(plan, LQ_INIT_WAIT,
+                              "node %" PRIu32 " is still listening for an existing cluster",
+                              node->status.node);
         }
     }
 }
@@ -178,11 +181,11 @@ void lq_init_plan(const struct lq_health_node *nodes, size_t n, uint64_t quarant
         }
     }
     if (first == NULL) {
-        (void)halt(ret_plan, LQ_INIT_WAIT,
-                   "no node answered (%s: %s). --admin or LOQUET_ADMIN says where to look",
-                   nodes[0].admin, nodes[0].reason);
+        (void)set_verdict(ret_plan, LQ_INIT_WAIT,
+                          "no node answered (%s: %s). --admin or LOQUET_ADMIN says where to look",
+                          nodes[0].admin, nodes[0].reason);
     } else if (find_members(nodes, n, first, ret_plan)) {
-        settle(nodes, ret_plan);
+        finish_plan(nodes, ret_plan);
     }
 }
 

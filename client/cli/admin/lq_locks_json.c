@@ -58,7 +58,8 @@ static uint64_t token_of(bool *ok, const json_t *object)
 {
     const char *text = text_or_none(ok, object, "token");
     uint64_t token = 0;
-    need(ok, lq_locks_json_says(object, "token", text) && lq_number_token(text, &token) == NULL);
+    need(ok,
+         lq_locks_json_field_is(object, "token", text) && lq_number_token(text, &token) == NULL);
     return token;
 }
 
@@ -78,11 +79,11 @@ static size_t length(bool *ok, const json_t *list, size_t max)
     return n <= max ? n : 0;
 }
 
-bool lq_locks_json_says(const json_t *object, const char *name, const char *text)
+bool lq_locks_json_field_is(const json_t *object, const char *name, const char *text)
 {
     const json_t *value = json_object_get(object, name);
-    const char *said = json_string_value(value);
-    return said != NULL && json_string_length(value) == strlen(text) && strcmp(said, text) == 0;
+    const char *actual = json_string_value(value);
+    return actual != NULL && json_string_length(value) == strlen(text) && strcmp(actual, text) == 0;
 }
 
 static struct lq_locks_json_as_of as_of(bool *ok, const json_t *json)
@@ -181,7 +182,7 @@ const struct lq_locks_json_holder *lq_locks_json_holder_of(const struct lq_locks
 
 static enum lq_locks_json_kind kind_of(const json_t *object)
 {
-    static const char *const words[LQ_LOCKS_JSON_OTHER] = {[LQ_LOCKS_JSON_GRANTED] = "granted",
+    static const char *const names[LQ_LOCKS_JSON_OTHER] = {[LQ_LOCKS_JSON_GRANTED] = "granted",
                                                            [LQ_LOCKS_JSON_HANDED_ON] = "handed_on",
                                                            [LQ_LOCKS_JSON_RELEASED] = "released",
                                                            [LQ_LOCKS_JSON_EXPIRED] = "expired",
@@ -193,7 +194,7 @@ static enum lq_locks_json_kind kind_of(const json_t *object)
                                                            [LQ_LOCKS_JSON_DROPPED] = "dropped"};
     enum lq_locks_json_kind kind = LQ_LOCKS_JSON_GRANTED;
 
-    while (kind < LQ_LOCKS_JSON_OTHER && !lq_locks_json_says(object, "event", words[kind])) {
+    while (kind < LQ_LOCKS_JSON_OTHER && !lq_locks_json_field_is(object, "event", names[kind])) {
         kind++;
     }
     return kind;
@@ -232,7 +233,7 @@ bool lq_locks_json_history(const json_t *json, struct lq_locks_json_history *ret
     ret_history->reach_ms = is_enabled ? number(&ok, json, "reach_ms") : 0;
     ret_history->loss_reach_ms = is_enabled ? number(&ok, json, "loss_reach_ms") : 0;
     ret_history->gap_ago_ms = gap == NULL ? LQ_LOCKS_JSON_NONE : number(&ok, gap, "ago_ms");
-    ret_history->is_gap_start = lq_locks_json_says(gap, "reason", "start");
+    ret_history->is_gap_start = lq_locks_json_field_is(gap, "reason", "start");
     ret_history->n = length(&ok, events, LQ_LOCKS_JSON_ROWS_MAX);
     for (size_t i = 0; i < ret_history->n; i++) {
         ret_history->events[i] = event_of(&ok, json_array_get(events, i));

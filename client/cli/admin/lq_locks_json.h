@@ -170,6 +170,6 @@ bool lq_locks_json_check(enum lq_locks_json_route route, const json_t *json,
                          struct lq_locks_json_as_of *ret_as_of);
 
 /* Whether a field of an object is exactly this text. */
-bool lq_locks_json_says(const json_t *object, const char *name, const char *text);
+bool lq_locks_json_field_is(const json_t *object, const char *name, const char *text);
 
 #endif

@@ -39,10 +39,10 @@ struct run {
     const struct lq_member_change *change;
     struct lq_member_outcome *outcome;
     size_t at; /* whom to ask first */
-    bool is_begun, is_maybe, is_told;
+    bool is_begun, may_have_begun, is_notified;
     uint64_t began_ms;
-    uint64_t term, pledge; /* see above; 0: none */
-    uint64_t lost_ms;      /* since when the leader is a node that does not answer; 0: it is not */
+    uint64_t term, target_index; /* see above; 0: none */
+    uint64_t lost_ms; /* since when the leader is a node that does not answer; 0: it is not */
 };
 
 /* The result of one round. */
@@ -55,7 +55,8 @@ struct round {
     uint32_t asked[LQ_ENDPOINTS_MAX];
 };
 
-__attribute__((format(printf, 2, 3))) static void say(struct run *run, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void set_message(struct run *run, const char *format,
+                                                              ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -65,7 +66,7 @@ __attribute__((format(printf, 2, 3))) static void say(struct run *run, const cha
 
 /* ---- A round. */
 
-static void take_reply(struct run *run, struct round *round, size_t at, struct lq_http_call *call)
+static void handle_reply(struct run *run, struct round *round, size_t at, struct lq_http_call *call)
 {
     struct lq_reply_change reply = lq_reply_change(call->status, call->json);
     char address[LQ_ENDPOINT_TEXT_MAX];
@@ -76,10 +77,11 @@ static void take_reply(struct run *run, struct round *round, size_t at, struct l
     }
     if (call->status == 0 || reply.kind == LQ_REPLY_STRANGE) {
         /* A strange answer may come from a proxy that passed the request on. */
-        run->is_maybe = run->is_maybe || call->maybe || call->status != 0;
-        say(run, "%s: %s", address,
-            call->reason[0] == '\0' ? "answered something else: is that a loquetd's admin port?"
-                                    : call->reason);
+        run->may_have_begun = run->may_have_begun || call->maybe || call->status != 0;
+        set_message(run, "%s: %s", address,
+                    call->reason[0] == '\0'
+                        ? "answered something else: is that a loquetd's admin port?"
+                        : call->reason);
         return;
     }
     round->asked[round->n_answered++] = reply.node;
@@ -90,12 +92,12 @@ static void take_reply(struct run *run, struct round *round, size_t at, struct l
     }
     run->at = at;
     if (reply.message != NULL) {
-        say(run, "%s", reply.message);
+        set_message(run, "%s", reply.message);
     }
 }
 
 /* Asks one node after the other until one accepts the change or refuses it. */
-static struct round ask_round(struct run *run)
+static struct round run_round(struct run *run)
 {
     struct round round = {.kind = LQ_REPLY_STRANGE};
     size_t n = run->change->admins->n, first = run->at;
@@ -103,7 +105,7 @@ static struct round ask_round(struct run *run)
         struct lq_http_call call = {.body = run->change->body};
         size_t at = (first + i) % n;
         lq_http_perform(run->change->admins, at, run->change->path, &call, 1);
-        take_reply(run, &round, at, &call);
+        handle_reply(run, &round, at, &call);
         lq_http_done(&call);
         if (round.kind != LQ_REPLY_STRANGE && round.kind != LQ_REPLY_NOT_LEADER) {
             break;
@@ -118,30 +120,30 @@ static struct round ask_round(struct run *run)
 /* ---- Is it in effect? */
 
 /* Looks at the status of the node that answered last. Returns whether the change is in effect. */
-static bool take_status(struct run *run, const struct lq_reply_status *status)
+static bool handle_status(struct run *run, const struct lq_reply_status *status)
 {
     bool leads = lq_reply_leads(status);
     lq_text_show(run->outcome->cluster_id, sizeof run->outcome->cluster_id, status->cluster_id);
     run->outcome->leader = leads ? status->node : status->leader;
     if (!leads || status->term != run->term) {
         run->term = leads ? status->term : 0;
-        run->pledge = 0;
+        run->target_index = 0;
         return false;
     }
-    if (run->pledge == 0) {
-        run->pledge = status->last_index;
+    if (run->target_index == 0) {
+        run->target_index = status->last_index;
     }
-    return status->commit_index >= run->pledge;
+    return status->commit_index >= run->target_index;
 }
 
-static bool ask_status(struct run *run)
+static bool poll_status(struct run *run)
 {
     struct lq_http_call call = {0};
     struct lq_reply_status status;
     bool is_in_effect = false;
     lq_http_perform(run->change->admins, run->at, "/v1/status", &call, 1);
     if (call.status == 200 && lq_reply_status(call.json, &status)) {
-        is_in_effect = take_status(run, &status);
+        is_in_effect = handle_status(run, &status);
     }
     lq_http_done(&call);
     return is_in_effect;
@@ -155,16 +157,16 @@ static bool end(struct run *run, enum lq_member_end end)
     return true;
 }
 
-static void tell_begun(struct run *run)
+static void notify_begun(struct run *run)
 {
-    if (!run->is_told && run->change->on_begun != NULL) {
+    if (!run->is_notified && run->change->on_begun != NULL) {
         run->change->on_begun(run->change->context, run->outcome->cluster_id);
     }
-    run->is_told = true;
+    run->is_notified = true;
 }
 
 /* The leader has begun the change, or says that it is done. */
-static bool follow(struct run *run, const struct round *round)
+static bool handle_accepted(struct run *run, const struct round *round)
 {
     bool is_in_effect;
     run->is_begun = true;
@@ -173,23 +175,24 @@ static bool follow(struct run *run, const struct round *round)
         run->outcome->leader = run->change->transfer_to;
         return end(run, LQ_MEMBER_IN_EFFECT);
     }
-    is_in_effect = ask_status(run) && round->kind == LQ_REPLY_DONE;
+    is_in_effect = poll_status(run) && round->kind == LQ_REPLY_DONE;
     if (round->kind != LQ_REPLY_DONE) {
-        run->pledge = 0;
+        run->target_index = 0;
     }
-    tell_begun(run);
+    notify_begun(run);
     if (is_in_effect) {
         return end(run, LQ_MEMBER_IN_EFFECT);
     }
     return run->change->wait_ms == 0 && end(run, LQ_MEMBER_BEGUN);
 }
 
-static void say_where(struct run *run, uint32_t leader)
+static void set_leader_hint(struct run *run, uint32_t leader)
 {
-    say(run,
-        "node %" PRIu32 " leads, and did not answer or is not among those asked: give its admin "
-        "address with --admin or LOQUET_ADMIN",
-        leader);
+    set_message(run,
+                "node %" PRIu32
+                " leads, and did not answer or is not among those asked: give its admin "
+                "address with --admin or LOQUET_ADMIN",
+                leader);
 }
 
 /* The change was begun, but for a while the leader has not been among the nodes that answer, so
@@ -201,7 +204,7 @@ static bool is_lost(struct run *run, const struct round *round)
         run->lost_ms = 0;
         return false;
     }
-    say_where(run, round->leader);
+    set_leader_hint(run, round->leader);
     if (run->lost_ms == 0) {
         run->lost_ms = now_ms;
     }
@@ -209,33 +212,34 @@ static bool is_lost(struct run *run, const struct round *round)
 }
 
 /* No node accepted the change. */
-static bool miss(struct run *run, const struct round *round)
+static bool handle_no_leader(struct run *run, const struct round *round)
 {
     bool all_answered = round->n_answered == run->change->admins->n;
     uint64_t waited_ms = lq_time_now_ms() - run->began_ms;
     bool is_over = run->change->wait_ms == 0 || waited_ms >= GRACE_MS;
-    run->pledge = run->term = 0;
+    run->target_index = run->term = 0;
     run->outcome->leader = round->leader;
     if (round->leader != 0 && round->leader == run->change->transfer_to) {
         return end(run, LQ_MEMBER_IN_EFFECT);
     }
     if (round->denial[0] != '\0' && (round->n_answered == 0 || (is_over && !run->is_begun))) {
-        say(run, "%s", round->denial);
-        return end(run, run->is_begun || run->is_maybe ? LQ_MEMBER_UNKNOWN : LQ_MEMBER_DENIED);
+        set_message(run, "%s", round->denial);
+        return end(run,
+                   run->is_begun || run->may_have_begun ? LQ_MEMBER_UNKNOWN : LQ_MEMBER_DENIED);
     }
     if (run->is_begun) { /* so we are waiting: with --no-wait the run would be over already */
         return is_lost(run, round) && end(run, LQ_MEMBER_UNKNOWN);
     }
-    if (run->is_maybe) {
+    if (run->may_have_begun) {
         return is_over && end(run, LQ_MEMBER_UNKNOWN);
     }
     if (round->n_answered == 0) {
         return end(run, LQ_MEMBER_UNREACHABLE);
     }
     if (round->leader == 0) {
-        say(run, "no leader is known (is more than half of the voters up?)");
+        set_message(run, "no leader is known (is more than half of the voters up?)");
     } else {
-        say_where(run, round->leader);
+        set_leader_hint(run, round->leader);
     }
     if (is_over || (all_answered && round->leader != 0 && !round->is_leader_asked)) {
         return end(run, LQ_MEMBER_NO_LEADER);
@@ -249,9 +253,9 @@ static bool conclude(struct run *run, const struct round *round)
     switch (round->kind) {
     case LQ_REPLY_DONE:
     case LQ_REPLY_STARTED:
-        return follow(run, round);
+        return handle_accepted(run, round);
     case LQ_REPLY_BUSY:
-        run->pledge = run->term = 0;
+        run->target_index = run->term = 0;
         return run->change->wait_ms == 0 && end(run, LQ_MEMBER_BUSY);
     case LQ_REPLY_REFUSED:
         return end(run, LQ_MEMBER_REFUSED);
@@ -259,13 +263,13 @@ static bool conclude(struct run *run, const struct round *round)
     case LQ_REPLY_STRANGE:
         break;
     }
-    return miss(run, round);
+    return handle_no_leader(run, round);
 }
 
 /* The time is over. */
 static void give_up(struct run *run, const struct round *round)
 {
-    if (run->is_begun || run->is_maybe) {
+    if (run->is_begun || run->may_have_begun) {
         (void)end(run, LQ_MEMBER_UNKNOWN);
     } else {
         (void)end(run, round->kind == LQ_REPLY_BUSY ? LQ_MEMBER_BUSY : LQ_MEMBER_NO_LEADER);
@@ -287,13 +291,14 @@ uint32_t lq_member_wait_ms(const struct lq_cli *cli)
     return (cli->used & LQ_CLI_WAIT) != 0 ? cli->wait_ms : LQ_CLI_CHANGE_WAIT_MS;
 }
 
-void lq_member_make(const struct lq_member_change *change, struct lq_member_outcome *ret_outcome)
+void lq_member_change_run(const struct lq_member_change *change,
+                          struct lq_member_outcome *ret_outcome)
 {
     struct run run = {.change = change, .outcome = ret_outcome, .began_ms = lq_time_now_ms()};
     uint64_t pause_ms = PAUSE_MIN_MS;
     *ret_outcome = (struct lq_member_outcome){.end = LQ_MEMBER_UNKNOWN};
     for (;;) {
-        struct round round = ask_round(&run);
+        struct round round = run_round(&run);
         uint64_t waited_ms;
         if (conclude(&run, &round)) {
             return;

@@ -45,6 +45,7 @@ void lq_member_pause(uint64_t pause_ms);
 
 /* Asks the nodes until one accepts the change, then waits until it is in effect or the time is
  * over. */
-void lq_member_make(const struct lq_member_change *change, struct lq_member_outcome *ret_outcome);
+void lq_member_change_run(const struct lq_member_change *change,
+                          struct lq_member_outcome *ret_outcome);
 
 #endif

@@ -19,26 +19,27 @@
 #define GRACE_UNREADY_MS 1000 /* after one that may be outdated */
 #define CHECK_AGAIN_MS   3000
 
-bool lq_node_selector_init(struct lq_node_selector *sources, const struct lq_cli *cli)
+bool lq_node_selector_init(struct lq_node_selector *selector, const struct lq_cli *cli)
 {
     struct lq_endpoints admins;
 
-    *sources = (struct lq_node_selector){.cli = cli,
-                                         .must_be_ours = lq_server_addresses_endpoints_decide(cli)};
-    if (!lq_server_addresses_both(cli, &sources->endpoints, &admins)) {
+    *selector = (struct lq_node_selector){
+        .cli = cli, .must_match_endpoints = lq_server_addresses_endpoints_override(cli)};
+    if (!lq_server_addresses_both(cli, &selector->endpoints, &admins)) {
         return false;
     }
-    sources->n = admins.n;
+    selector->n = admins.n;
     for (size_t i = 0; i < admins.n; i++) {
-        lq_endpoints_text(&admins, i, sources->items[i].address, sizeof sources->items[i].address);
+        lq_endpoints_text(&admins, i, selector->items[i].address,
+                          sizeof selector->items[i].address);
     }
     return true;
 }
 
-void lq_node_selector_done(struct lq_node_selector *sources)
+void lq_node_selector_done(struct lq_node_selector *selector)
 {
-    for (size_t i = 0; i < sources->n; i++) {
-        lq_http_done(&sources->items[i].call);
+    for (size_t i = 0; i < selector->n; i++) {
+        lq_http_done(&selector->items[i].call);
     }
 }
 
@@ -59,7 +60,7 @@ static void begin(struct lq_http *http, struct lq_source *source, const char *pa
     source->state = LQ_SOURCE_LATE;
 }
 
-void lq_node_selector_blame(struct lq_source *source)
+void lq_node_selector_record_failure(struct lq_source *source)
 {
     const struct lq_http_call *call = &source->call;
     const char *message = json_string_value(json_object_get(call->json, "message"));
@@ -68,8 +69,8 @@ void lq_node_selector_blame(struct lq_source *source)
         source->state = LQ_SOURCE_DENIED;
     } else if (call->json == NULL) {
         source->state = LQ_SOURCE_FAILED;
-        source->is_ours = false;
-    } else if (call->status == 404 && lq_locks_json_says(call->json, "error", "not_found")) {
+        source->matches_endpoints = false;
+    } else if (call->status == 404 && lq_locks_json_field_is(call->json, "error", "not_found")) {
         set_state(source, LQ_SOURCE_OLD, "runs release 0.1.0, which tells nothing of locks");
     } else if (call->status == 200 || message == NULL) {
         set_state(source, LQ_SOURCE_FAILED,
@@ -79,12 +80,12 @@ void lq_node_selector_blame(struct lq_source *source)
     }
 }
 
-static bool take_answer(struct lq_source *source, const struct lq_query *query)
+static bool accept_response(struct lq_source *source, const struct lq_query *query)
 {
     const struct lq_http_call *call = &source->call;
     if (call->status != 200 || !lq_locks_json_check(query->route, call->json, &source->as_of) ||
-        (query->key != NULL && !lq_locks_json_says(call->json, "key", query->key))) {
-        lq_node_selector_blame(source);
+        (query->key != NULL && !lq_locks_json_field_is(call->json, "key", query->key))) {
+        lq_node_selector_record_failure(source);
         return false;
     }
     source->state = LQ_SOURCE_ANSWERED;
@@ -92,96 +93,99 @@ static bool take_answer(struct lq_source *source, const struct lq_query *query)
 }
 
 /* Brings the end of a wait forward, to `grace_ms` from now. */
-static uint64_t sooner(const struct lq_node_selector *sources, uint64_t until_ms, uint64_t grace_ms)
+static uint64_t sooner(const struct lq_node_selector *selector, uint64_t until_ms,
+                       uint64_t grace_ms)
 {
     uint64_t soon_ms = lq_time_now_ms() + grace_ms;
-    return soon_ms < until_ms && !sources->is_patient ? soon_ms : until_ms;
+    return soon_ms < until_ms && !selector->waits_for_all ? soon_ms : until_ms;
 }
 
 /* ---- Which of them are ours? */
 
-static size_t count_ours(const struct lq_node_selector *sources)
+static size_t count_matching(const struct lq_node_selector *selector)
 {
     size_t n = 0;
-    for (size_t i = 0; i < sources->n; i++) {
-        n += sources->items[i].is_ours;
+    for (size_t i = 0; i < selector->n; i++) {
+        n += selector->items[i].matches_endpoints;
     }
     return n;
 }
 
-static void take_seen(struct lq_source *source, const struct lq_server_nonce *mark)
+static void handle_nonce_response(struct lq_source *source, const struct lq_server_nonce *probe)
 {
     const json_t *seen = json_object_get(source->call.json, "seen");
     if (source->call.status != 200 || !json_is_boolean(seen)) {
-        lq_node_selector_blame(source);
+        lq_node_selector_record_failure(source);
     } else if (json_is_true(seen)) {
-        source->is_ours = true;
+        source->matches_endpoints = true;
     } else {
-        set_state(source, mark->n_pending > 0 ? LQ_SOURCE_LATE : LQ_SOURCE_FOREIGN,
+        set_state(source, probe->n_pending > 0 ? LQ_SOURCE_LATE : LQ_SOURCE_FOREIGN,
                   "is not among the endpoints that answered");
     }
 }
 
-static void look_for_mark(struct lq_node_selector *sources, const struct lq_server_nonce *mark)
+static void query_nonce(struct lq_node_selector *selector, const struct lq_server_nonce *probe)
 {
-    struct lq_http *http = lq_http_new(sources->heed);
+    struct lq_http *http = lq_http_new(selector->interrupt);
     uint64_t until_ms = LQ_NEVER;
     char path[64];
 
-    (void)snprintf(path, sizeof path, "/v1/ping?nonce=%" PRIu64, mark->nonce);
-    for (size_t i = 0; i < sources->n; i++) {
-        if (!sources->items[i].is_ours) {
-            begin(http, &sources->items[i], path, LQ_HTTP_MS);
+    (void)snprintf(path, sizeof path, "/v1/ping?nonce=%" PRIu64, probe->nonce);
+    for (size_t i = 0; i < selector->n; i++) {
+        if (!selector->items[i].matches_endpoints) {
+            begin(http, &selector->items[i], path, LQ_HTTP_MS);
         }
     }
     for (;;) {
         struct lq_http_call *call;
-        until_ms = count_ours(sources) > 0 ? sooner(sources, until_ms, GRACE_MS) : until_ms;
+        until_ms = count_matching(selector) > 0 ? sooner(selector, until_ms, GRACE_MS) : until_ms;
         call = lq_http_next(http, until_ms);
         if (call == NULL) {
             break;
         }
-        take_seen(call->user, mark);
+        handle_nonce_response(call->user, probe);
     }
     lq_http_free(http);
 }
 
-static void check(struct lq_node_selector *sources)
+static void check(struct lq_node_selector *selector)
 {
     uint64_t until_ms;
-    struct lq_server_nonce mark;
+    struct lq_server_nonce probe;
 
-    if (count_ours(sources) == 0 &&
-        !lq_endpoints_resolve(&sources->endpoints, sources->unmarked, sizeof sources->unmarked)) {
+    if (count_matching(selector) == 0 &&
+        !lq_endpoints_resolve(&selector->endpoints, selector->probe_error,
+                              sizeof selector->probe_error)) {
         return;
     }
     until_ms = lq_time_now_ms() + LQ_HTTP_MS;
-    lq_server_nonce_init(&mark, &sources->endpoints);
+    lq_server_nonce_init(&probe, &selector->endpoints);
     /* The server that we look for may be the slowest, so go on while none is found. */
-    while (lq_server_nonce_next(&mark, until_ms, sources->heed)) {
-        uint64_t grace_ms = sooner(sources, until_ms, GRACE_MS);
-        while (lq_server_nonce_next(&mark, grace_ms, sources->heed)) {
+    while (lq_server_nonce_next(&probe, until_ms, selector->interrupt)) {
+        uint64_t grace_ms = sooner(selector, until_ms, GRACE_MS);
+        while (lq_server_nonce_next(&probe, grace_ms, selector->interrupt)) {
         }
-        look_for_mark(sources, &mark);
-        if (count_ours(sources) > 0) {
+        query_nonce(selector, &probe);
+        if (count_matching(selector) > 0) {
             break;
         }
     }
-    lq_text_show(sources->unmarked, sizeof sources->unmarked, mark.n_marked > 0 ? "" : mark.reason);
-    sources->is_mark_denied = mark.n_marked == 0 && mark.denial != NULL;
-    if (sources->is_mark_denied) {
-        lq_cli_tls_explain(mark.denial, sources->unmarked, sizeof sources->unmarked);
+    lq_text_show(selector->probe_error, sizeof selector->probe_error,
+                 probe.n_confirmed > 0 ? "" : probe.reason);
+    selector->is_probe_denied = probe.n_confirmed == 0 && probe.denial != NULL;
+    if (selector->is_probe_denied) {
+        lq_cli_tls_explain(probe.denial, selector->probe_error, sizeof selector->probe_error);
     }
-    lq_server_nonce_done(&mark);
-    sources->checked_ms = lq_time_now_ms();
+    lq_server_nonce_done(&probe);
+    selector->checked_ms = lq_time_now_ms();
 }
 
-static bool is_check_due(const struct lq_node_selector *sources)
+static bool is_check_due(const struct lq_node_selector *selector)
 {
-    size_t n_ours = count_ours(sources);
-    return sources->must_be_ours && n_ours < sources->n &&
-           (n_ours == 0 || sources->is_patient ||
-            lq_time_now_ms() - sources->checked_ms >= CHECK_AGAIN_MS);
+    size_t n_matching = count_matching(selector);
+    return selector->must_match_endpoints && n_matching < selector->n &&
+           (n_matching == 0 || selector->waits_for_all ||
+            lq_time_now_ms() - selector->checked_ms >= CHECK_AGAIN_MS);
 }
 
 /* ---- Questions. */
@@ -205,57 +209,57 @@ static bool is_better(const struct lq_source *source, const struct lq_source *be
     return source->as_of.index > best->as_of.index;
 }
 
-static uint64_t grace_after(const struct lq_source *source, enum lq_node_selector_whom whom)
+static uint64_t grace_after(const struct lq_source *source, enum lq_node_selector_mode mode)
 {
-    if (whom == LQ_NODE_SELECTOR_BEST && leads(source)) {
+    if (mode == LQ_NODE_SELECTOR_BEST && leads(source)) {
         return 0;
     }
     return source->as_of.is_ready ? GRACE_MS : GRACE_UNREADY_MS;
 }
 
-struct lq_source *lq_node_selector_ask(struct lq_node_selector *sources,
-                                       const struct lq_query *query,
-                                       enum lq_node_selector_whom whom)
+struct lq_source *lq_node_selector_query(struct lq_node_selector *selector,
+                                         const struct lq_query *query,
+                                         enum lq_node_selector_mode mode)
 {
-    struct lq_http *http = lq_http_new(sources->heed);
+    struct lq_http *http = lq_http_new(selector->interrupt);
     struct lq_source *best = NULL;
     struct lq_http_call *call;
     uint64_t until_ms = LQ_NEVER;
 
-    if (whom != LQ_NODE_SELECTOR_AGAIN && is_check_due(sources)) {
-        check(sources);
+    if (mode != LQ_NODE_SELECTOR_AGAIN && is_check_due(selector)) {
+        check(selector);
     }
-    for (size_t i = 0; i < sources->n; i++) {
-        struct lq_source *source = &sources->items[i];
-        if ((source->is_ours || !sources->must_be_ours) &&
-            (whom != LQ_NODE_SELECTOR_AGAIN || source->state == LQ_SOURCE_ANSWERED)) {
+    for (size_t i = 0; i < selector->n; i++) {
+        struct lq_source *source = &selector->items[i];
+        if ((source->matches_endpoints || !selector->must_match_endpoints) &&
+            (mode != LQ_NODE_SELECTOR_AGAIN || source->state == LQ_SOURCE_ANSWERED)) {
             begin(http, source, query->path, LQ_HTTP_MS);
         }
     }
     while ((call = lq_http_next(http, until_ms)) != NULL) {
         struct lq_source *source = call->user;
-        if (take_answer(source, query)) {
+        if (accept_response(source, query)) {
             best = best == NULL || is_better(source, best) ? source : best;
-            until_ms = sooner(sources, until_ms, grace_after(source, whom));
+            until_ms = sooner(selector, until_ms, grace_after(source, mode));
         }
     }
     lq_http_free(http);
     return best;
 }
 
-bool lq_node_selector_ask_one(const struct lq_node_selector *sources, struct lq_source *source,
-                              const struct lq_query *query, uint32_t timeout_ms)
+bool lq_node_selector_query_one(const struct lq_node_selector *selector, struct lq_source *source,
+                                const struct lq_query *query, uint32_t timeout_ms)
 {
-    struct lq_http *http = lq_http_new(sources->heed);
+    struct lq_http *http = lq_http_new(selector->interrupt);
     bool is_answered;
 
     begin(http, source, query->path, timeout_ms);
-    is_answered = lq_http_next(http, LQ_NEVER) != NULL && take_answer(source, query);
+    is_answered = lq_http_next(http, LQ_NEVER) != NULL && accept_response(source, query);
     lq_http_free(http);
     return is_answered;
 }
 
-bool lq_node_selector_are_apart(const struct lq_source *one, const struct lq_source *other)
+bool lq_node_selector_are_unrelated(const struct lq_source *one, const struct lq_source *other)
 {
     return one != other && one->state == LQ_SOURCE_ANSWERED && other->state == LQ_SOURCE_ANSWERED &&
            (one->as_of.node == LQ_LOCKS_JSON_NONE || other->as_of.node == LQ_LOCKS_JSON_NONE);

@@ -13,29 +13,29 @@
 #define ADD(list, ...) (void)json_array_append_new(list, json_sprintf(__VA_ARGS__))
 
 /* Of the nodes that have a certificate. */
-struct sum {
+struct summary {
     size_t n, n_authenticating, n_with_rights;
     json_int_t certificate_days, ca_days; /* the least */
 };
 
-static struct lq_format end_text(json_int_t days)
+static struct lq_format expiry_text(json_int_t days)
 {
-    struct lq_format words = {""};
+    struct lq_format formatted = {""};
     if (days <= 0) {
         return days < 0 ? (struct lq_format){"has expired"}
                         : (struct lq_format){"ends within a day"};
     }
-    lq_format_add(words.text, sizeof words.text, "ends in %s",
-                  lq_format_count((uint64_t)days, "day").text);
-    return words;
+    lq_format_append(formatted.text, sizeof formatted.text, "ends in %s",
+                     lq_format_count((uint64_t)days, "day").text);
+    return formatted;
 }
 
-void lq_security_report_look_at_end(const struct lq_health *health, const char *what,
-                                    const char *who, json_int_t days)
+void lq_security_report_add_expiry(const struct lq_health *health, const char *what,
+                                   const char *who, json_int_t days)
 {
     if (days <= SOON_DAYS) {
         ADD(days < 0 ? health->problems : health->notes, "%s%s %s %s",
-            days < 0 ? "" : "warning: ", what, who, end_text(days).text);
+            days < 0 ? "" : "warning: ", what, who, expiry_text(days).text);
     }
 }
 
@@ -45,7 +45,7 @@ static const json_t *security_of(const struct lq_health_node *node)
     return json_is_object(security) ? security : NULL;
 }
 
-static bool says(const json_t *security, const char *name)
+static bool is_true(const json_t *security, const char *name)
 {
     return json_is_true(json_object_get(security, name));
 }
@@ -58,8 +58,8 @@ static json_int_t days_of(const json_t *security, const char *name, json_int_t m
                                                                     : most;
 }
 
-static void look_at(const struct lq_health *health, const json_t *security, const char *who,
-                    const struct sum *sum)
+static void check_node(const struct lq_health *health, const json_t *security, const char *who,
+                       const struct summary *summary)
 {
     const char *error = json_string_value(json_object_get(security, "reload_error"));
 
@@ -67,73 +67,73 @@ static void look_at(const struct lq_health *health, const json_t *security, cons
         ADD(health->notes, "warning: %s has no TLS", who);
         return;
     }
-    if (says(security, "plain")) {
+    if (is_true(security, "plain")) {
         ADD(health->notes,
             "warning: %s also takes plain connections, and has %" JSON_INTEGER_FORMAT " now", who,
             json_integer_value(json_object_get(security, "plain_connections")));
     }
-    if (!says(security, "authenticates") && sum->n_authenticating > 0) {
+    if (!is_true(security, "authenticates") && summary->n_authenticating > 0) {
         ADD(health->notes, "warning: %s asks for no certificate, unlike others", who);
-    } else if (!says(security, "rights") && sum->n_with_rights > 0) {
+    } else if (!is_true(security, "rights") && summary->n_with_rights > 0) {
         ADD(health->notes, "warning: %s checks no rights, unlike others", who);
     }
-    lq_security_report_look_at_end(health, "the certificate of", who,
-                                   days_of(security, "certificate_days", NO_END));
-    lq_security_report_look_at_end(health, "a CA of", who, days_of(security, "ca_days", NO_END));
+    lq_security_report_add_expiry(health, "the certificate of", who,
+                                  days_of(security, "certificate_days", NO_END));
+    lq_security_report_add_expiry(health, "a CA of", who, days_of(security, "ca_days", NO_END));
     if (error != NULL) {
         ADD(health->problems, "%s could not read its files again, and uses the old ones: %s", who,
             error);
     }
 }
 
-static void tell_sum(const struct lq_health *health, const struct sum *sum)
+static void add_summary(const struct lq_health *health, const struct summary *summary)
 {
     char text[200] = "security: TLS";
 
-    if (sum->n < health->n_answered) {
-        lq_format_add(text, sizeof text, " at %zu of %zu", sum->n, health->n_answered);
+    if (summary->n < health->n_answered) {
+        lq_format_append(text, sizeof text, " at %zu of %zu", summary->n, health->n_answered);
     }
-    lq_format_add(text, sizeof text, "%s",
-                  sum->n_authenticating < sum->n ? ", no client certificates"
-                  : sum->n_with_rights < sum->n  ? ", client certificates, no rights"
-                                                 : ", client certificates, rights");
-    if (sum->certificate_days != NO_END) {
-        lq_format_add(text, sizeof text, "; the first certificate %s",
-                      end_text(sum->certificate_days).text);
+    lq_format_append(text, sizeof text, "%s",
+                     summary->n_authenticating < summary->n ? ", no client certificates"
+                     : summary->n_with_rights < summary->n  ? ", client certificates, no rights"
+                                                            : ", client certificates, rights");
+    if (summary->certificate_days != NO_END) {
+        lq_format_append(text, sizeof text, "; the first certificate %s",
+                         expiry_text(summary->certificate_days).text);
     }
-    if (sum->ca_days != NO_END) {
-        lq_format_add(text, sizeof text, "; the CA %s", end_text(sum->ca_days).text);
+    if (summary->ca_days != NO_END) {
+        lq_format_append(text, sizeof text, "; the CA %s", expiry_text(summary->ca_days).text);
     }
     ADD(health->notes, "%s", text);
 }
 
-void lq_security_report_look(const struct lq_health *health, const struct lq_health_node *nodes,
-                             size_t n)
+void lq_security_report_add(const struct lq_health *health, const struct lq_health_node *nodes,
+                            size_t n)
 {
-    struct sum sum = {.certificate_days = NO_END, .ca_days = NO_END};
+    struct summary summary = {.certificate_days = NO_END, .ca_days = NO_END};
 
     for (size_t i = 0; i < n; i++) {
         const json_t *security = security_of(&nodes[i]);
-        sum.n += security != NULL;
-        sum.n_authenticating += says(security, "authenticates");
-        sum.n_with_rights += says(security, "rights");
-        sum.certificate_days = days_of(security, "certificate_days", sum.certificate_days);
-        sum.ca_days = days_of(security, "ca_days", sum.ca_days);
+        summary.n += security != NULL;
+        summary.n_authenticating += is_true(security, "authenticates");
+        summary.n_with_rights += is_true(security, "rights");
+        summary.certificate_days = days_of(security, "certificate_days", summary.certificate_days);
+        summary.ca_days = days_of(security, "ca_days", summary.ca_days);
     }
-    if (sum.n == 0) {
+    if (summary.n == 0) {
         return;
     }
-    tell_sum(health, &sum);
+    add_summary(health, &summary);
     for (size_t i = 0; i < n; i++) {
         struct lq_format who = {""};
         if (nodes[i].json == NULL) {
             continue;
         }
         if (nodes[i].status.is_single) {
-            lq_format_add(who.text, sizeof who.text, "the server at %s", nodes[i].admin);
+            lq_format_append(who.text, sizeof who.text, "the server at %s", nodes[i].admin);
         } else {
-            lq_format_add(who.text, sizeof who.text, "node %" PRIu32, nodes[i].status.node);
+            lq_format_append(who.text, sizeof who.text, "node %" PRIu32, nodes[i].status.node);
         }
-        look_at(health, security_of(&nodes[i]), who.text, &sum);
+        check_node(health, security_of(&nodes[i]), who.text, &summary);
     }
 }

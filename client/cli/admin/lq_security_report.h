@@ -5,11 +5,11 @@
 #include "lq_health.h"
 
 /* Adds to the problems and notes of `health`; nothing if no node has a certificate. */
-void lq_security_report_look(const struct lq_health *health, const struct lq_health_node *nodes,
-                             size_t n);
+void lq_security_report_add(const struct lq_health *health, const struct lq_health_node *nodes,
+                            size_t n);
 
 /* The same for one certificate, "the certificate of" and "node 1", if it ends soon or has ended. */
-void lq_security_report_look_at_end(const struct lq_health *health, const char *what,
-                                    const char *who, json_int_t days);
+void lq_security_report_add_expiry(const struct lq_health *health, const char *what,
+                                   const char *who, json_int_t days);
 
 #endif

@@ -26,21 +26,21 @@ static uint64_t make_nonce(void)
     return nonce | 1; /* neither 0 nor LQ_PROBE_NONCE */
 }
 
-static void fail(struct lq_server_nonce *mark, struct lq_server_nonce_link *link,
+static void fail(struct lq_server_nonce *probe, struct lq_server_nonce_link *link,
                  const char *reason)
 {
     if (link->fd >= 0) {
         (void)close(link->fd);
     }
     link->fd = -1;
-    mark->n_pending--;
-    mark->reason = reason;
+    probe->n_pending--;
+    probe->reason = reason;
     if (link->handshake.why != LQ_WHY_NOTHING) {
-        mark->denial = &link->handshake;
+        probe->denial = &link->handshake;
     }
 }
 
-static bool secure(struct lq_server_nonce_link *link, const char *host)
+static bool start_tls(struct lq_server_nonce_link *link, const char *host)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     struct in_addr number;
@@ -61,31 +61,31 @@ static bool secure(struct lq_server_nonce_link *link, const char *host)
            (!is_name || SSL_set_tlsext_host_name(link->ssl, link->handshake.host) == 1);
 }
 
-static void dial(struct lq_server_nonce *mark, const struct lq_endpoint_address *address,
+static void dial(struct lq_server_nonce *probe, const struct lq_endpoint_address *address,
                  const char *host)
 {
     const struct sockaddr *to = (const struct sockaddr *)&address->socket_address;
-    struct lq_server_nonce_link *link = &mark->links[mark->n++];
+    struct lq_server_nonce_link *link = &probe->links[probe->n++];
 
-    mark->n_pending++;
+    probe->n_pending++;
     link->events = POLLOUT;
     link->fd = socket(to->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (link->fd < 0 || (connect(link->fd, to, address->len) != 0 && errno != EINPROGRESS)) {
-        fail(mark, link, strerrordesc_np(errno));
-    } else if (lq_cli_tls_is_on() && !secure(link, host)) {
-        fail(mark, link, "TLS cannot be set up for this host");
+        fail(probe, link, strerrordesc_np(errno));
+    } else if (lq_cli_tls_is_on() && !start_tls(link, host)) {
+        fail(probe, link, "TLS cannot be set up for this host");
     }
 }
 
-void lq_server_nonce_init(struct lq_server_nonce *mark, const struct lq_endpoints *endpoints)
+void lq_server_nonce_init(struct lq_server_nonce *probe, const struct lq_endpoints *endpoints)
 {
     struct lq_frame ping = {.op = LQ_OP_PING, .owner = make_nonce()};
 
-    *mark = (struct lq_server_nonce){.nonce = ping.owner, .reason = "no answer in time"};
-    LQ_CHECK(lq_request_encode(&ping, mark->ping, sizeof mark->ping) == sizeof mark->ping);
+    *probe = (struct lq_server_nonce){.nonce = ping.owner, .reason = "no answer in time"};
+    LQ_CHECK(lq_request_encode(&ping, probe->ping, sizeof probe->ping) == sizeof probe->ping);
     for (size_t i = 0; i < endpoints->n_addresses; i++) {
         const struct lq_endpoint_address *address = &endpoints->addresses[i];
-        dial(mark, address, endpoints->items[address->endpoint].host);
+        dial(probe, address, endpoints->items[address->endpoint].host);
     }
 }
 
@@ -102,21 +102,21 @@ static ssize_t as_socket(struct lq_server_nonce_link *link, int result)
 
 /* A new connection has room for the whole ping; one that was not made fails here. A server that has
  * closed it after the handshake may have said why, so that is read. */
-static void send_ping(struct lq_server_nonce *mark, struct lq_server_nonce_link *link)
+static void send_ping(struct lq_server_nonce *probe, struct lq_server_nonce_link *link)
 {
     ssize_t len = link->ssl == NULL
-                      ? send(link->fd, mark->ping, sizeof mark->ping, MSG_NOSIGNAL)
-                      : as_socket(link, SSL_write(link->ssl, mark->ping, sizeof mark->ping));
+                      ? send(link->fd, probe->ping, sizeof probe->ping, MSG_NOSIGNAL)
+                      : as_socket(link, SSL_write(link->ssl, probe->ping, sizeof probe->ping));
 
     if (len >= 0 || (errno != EAGAIN && link->handshake.is_over)) {
         link->is_sent = true;
         link->events = POLLIN;
     } else if (errno != EAGAIN) {
-        fail(mark, link, strerrordesc_np(errno));
+        fail(probe, link, strerrordesc_np(errno));
     }
 }
 
-static void receive_pong(struct lq_server_nonce *mark, struct lq_server_nonce_link *link)
+static void receive_pong(struct lq_server_nonce *probe, struct lq_server_nonce_link *link)
 {
     uint8_t bytes[LQ_SERVER_NONCE_BYTES] = {0};
     size_t cap = sizeof bytes - link->n_echoed;
@@ -129,64 +129,65 @@ static void receive_pong(struct lq_server_nonce *mark, struct lq_server_nonce_li
     if (link->n_echoed == 0 && bytes[0] == LQ_OP_ERROR && bytes[1] == LQ_WIRE_NEEDS_TLS) {
         link->handshake.why = LQ_WHY_NEEDS_TLS;
     }
-    if (len <= 0 || memcmp(bytes, mark->ping + link->n_echoed, (size_t)len) != 0) {
-        fail(mark, link,
+    if (len <= 0 || memcmp(bytes, probe->ping + link->n_echoed, (size_t)len) != 0) {
+        fail(probe, link,
              len <= 0 ? "closed the connection" : "answered a ping with something else");
         return;
     }
     link->n_echoed += (size_t)len;
     if (link->n_echoed == LQ_SERVER_NONCE_BYTES) {
-        mark->n_pending--;
-        mark->n_marked++;
+        probe->n_pending--;
+        probe->n_confirmed++;
     }
 }
 
-static void turn(struct lq_server_nonce *mark, uint64_t wait_ms, const struct lq_interrupt *heed)
+static void poll_once(struct lq_server_nonce *probe, uint64_t wait_ms,
+                      const struct lq_interrupt *interrupt)
 {
     struct pollfd fds[LQ_ADDRESSES_MAX + LQ_INTERRUPT_FDS] = {0};
     size_t n = 0;
 
-    for (; n < mark->n; n++) {
-        const struct lq_server_nonce_link *link = &mark->links[n];
+    for (; n < probe->n; n++) {
+        const struct lq_server_nonce_link *link = &probe->links[n];
         fds[n] = (struct pollfd){.fd = link->n_echoed < LQ_SERVER_NONCE_BYTES ? link->fd : -1,
                                  .events = link->events};
     }
-    for (size_t i = 0; heed != NULL && i < LQ_INTERRUPT_FDS; i++) {
-        fds[n++] = (struct pollfd){.fd = heed->fds[i], .events = POLLIN};
+    for (size_t i = 0; interrupt != NULL && i < LQ_INTERRUPT_FDS; i++) {
+        fds[n++] = (struct pollfd){.fd = interrupt->fds[i], .events = POLLIN};
     }
     (void)poll(fds, n, (int)wait_ms);
-    for (size_t i = 0; i < mark->n; i++) {
+    for (size_t i = 0; i < probe->n; i++) {
         ERR_clear_error();
         errno = 0;
-        if (fds[i].revents != 0 && mark->links[i].is_sent) {
-            receive_pong(mark, &mark->links[i]);
+        if (fds[i].revents != 0 && probe->links[i].is_sent) {
+            receive_pong(probe, &probe->links[i]);
         } else if (fds[i].revents != 0) {
-            send_ping(mark, &mark->links[i]);
+            send_ping(probe, &probe->links[i]);
         }
     }
 }
 
-bool lq_server_nonce_next(struct lq_server_nonce *mark, uint64_t until_ms,
-                          const struct lq_interrupt *heed)
+bool lq_server_nonce_next(struct lq_server_nonce *probe, uint64_t until_ms,
+                          const struct lq_interrupt *interrupt)
 {
-    size_t n_marked = mark->n_marked;
-    while (mark->n_marked == n_marked) {
+    size_t n_confirmed = probe->n_confirmed;
+    while (probe->n_confirmed == n_confirmed) {
         uint64_t now_ms = lq_time_now_ms();
-        if (mark->n_pending == 0 || now_ms >= until_ms ||
-            (heed != NULL && !heed->attend(heed->context))) {
+        if (probe->n_pending == 0 || now_ms >= until_ms ||
+            (interrupt != NULL && !interrupt->handle_events(interrupt->context))) {
             return false;
         }
-        turn(mark, until_ms - now_ms, heed);
+        poll_once(probe, until_ms - now_ms, interrupt);
     }
     return true;
 }
 
-void lq_server_nonce_done(struct lq_server_nonce *mark)
+void lq_server_nonce_done(struct lq_server_nonce *probe)
 {
-    for (size_t i = 0; i < mark->n; i++) {
-        SSL_free(mark->links[i].ssl);
-        if (mark->links[i].fd >= 0) {
-            (void)close(mark->links[i].fd);
+    for (size_t i = 0; i < probe->n; i++) {
+        SSL_free(probe->links[i].ssl);
+        if (probe->links[i].fd >= 0) {
+            (void)close(probe->links[i].fd);
         }
     }
 }

@@ -14,7 +14,7 @@
 
 struct lq_server_nonce {
     uint64_t nonce;
-    size_t n_marked, n_pending;
+    size_t n_confirmed, n_pending;
     const char *reason;                /* why the latest of the others is not marked; static */
     const struct lq_handshake *denial; /* of a server with which TLS was refused; or NULL */
     /* Private. */
@@ -31,14 +31,14 @@ struct lq_server_nonce {
 };
 
 /* Begins to connect to all addresses of `endpoints`, which were looked up. */
-void lq_server_nonce_init(struct lq_server_nonce *mark, const struct lq_endpoints *endpoints);
+void lq_server_nonce_init(struct lq_server_nonce *probe, const struct lq_endpoints *endpoints);
 
 /* Waits until one more server is marked. False when none is pending any more, when `until_ms` has
  * come, or when `heed` (may be NULL) says so. */
-bool lq_server_nonce_next(struct lq_server_nonce *mark, uint64_t until_ms,
-                          const struct lq_interrupt *heed);
+bool lq_server_nonce_next(struct lq_server_nonce *probe, uint64_t until_ms,
+                          const struct lq_interrupt *interrupt);
 
 /* Closes the connections, which ends the marks. */
-void lq_server_nonce_done(struct lq_server_nonce *mark);
+void lq_server_nonce_done(struct lq_server_nonce *probe);
 
 #endif

@@ -16,7 +16,7 @@ json_t *lq_reply_parse(const char *text, size_t len)
 
 /* ---- Fields. */
 
-static bool take_number(const json_t *object, const char *name, uint64_t *ret_number)
+static bool parse_number(const json_t *object, const char *name, uint64_t *ret_number)
 {
     const json_t *value = json_object_get(object, name);
     if (!json_is_integer(value) || json_integer_value(value) < 0) {
@@ -27,10 +27,10 @@ static bool take_number(const json_t *object, const char *name, uint64_t *ret_nu
 }
 
 /* The id of a node. */
-static bool take_node(const json_t *object, const char *name, uint32_t *ret_node)
+static bool parse_node(const json_t *object, const char *name, uint32_t *ret_node)
 {
     uint64_t number;
-    if (!take_number(object, name, &number) || number < 1 || number > UINT32_MAX) {
+    if (!parse_number(object, name, &number) || number < 1 || number > UINT32_MAX) {
         return false;
     }
     *ret_node = (uint32_t)number;
@@ -38,16 +38,16 @@ static bool take_node(const json_t *object, const char *name, uint32_t *ret_node
 }
 
 /* The same, or null for "unknown". */
-static bool take_leader(const json_t *object, uint32_t *ret_node)
+static bool parse_leader(const json_t *object, uint32_t *ret_node)
 {
     if (json_is_null(json_object_get(object, "leader"))) {
         *ret_node = 0;
         return true;
     }
-    return take_node(object, "leader", ret_node);
+    return parse_node(object, "leader", ret_node);
 }
 
-static bool take_text(const json_t *object, const char *name, const char **ret_text)
+static bool parse_text(const json_t *object, const char *name, const char **ret_text)
 {
     const json_t *value = json_object_get(object, name);
     *ret_text = json_string_value(value);
@@ -55,13 +55,13 @@ static bool take_text(const json_t *object, const char *name, const char **ret_t
 }
 
 /* A text, or "" for null. */
-static bool take_id(const json_t *object, const char *name, const char **ret_text)
+static bool parse_id(const json_t *object, const char *name, const char **ret_text)
 {
     *ret_text = "";
-    return json_is_null(json_object_get(object, name)) || take_text(object, name, ret_text);
+    return json_is_null(json_object_get(object, name)) || parse_text(object, name, ret_text);
 }
 
-static bool take_bool(const json_t *object, const char *name, bool *ret_value)
+static bool parse_bool(const json_t *object, const char *name, bool *ret_value)
 {
     const json_t *value = json_object_get(object, name);
     *ret_value = json_is_true(value);
@@ -71,38 +71,40 @@ static bool take_bool(const json_t *object, const char *name, bool *ret_value)
 /* ---- Status. */
 
 /* What every server tells. */
-static bool take_server(const json_t *json, struct lq_reply_status *status)
+static bool parse_server(const json_t *json, struct lq_reply_status *status)
 {
     const json_t *table = json_object_get(json, "table");
-    return take_text(json, "name", &status->name) && take_text(json, "role", &status->role) &&
-           take_text(json, "not_ready", &status->not_ready) &&
-           take_bool(json, "ready", &status->is_ready) &&
-           take_number(json, "connections", &status->connections) &&
-           take_number(table, "keys", &status->keys) &&
-           take_number(table, "waiters", &status->waiters);
+    return parse_text(json, "name", &status->name) && parse_text(json, "role", &status->role) &&
+           parse_text(json, "not_ready", &status->not_ready) &&
+           parse_bool(json, "ready", &status->is_ready) &&
+           parse_number(json, "connections", &status->connections) &&
+           parse_number(table, "keys", &status->keys) &&
+           parse_number(table, "waiters", &status->waiters);
 }
 
-static bool take_cluster(const json_t *json, struct lq_reply_status *status)
+static bool parse_cluster(const json_t *json, struct lq_reply_status *status)
 {
     const json_t *log = json_object_get(json, "log"), *members = json_object_get(json, "members");
     status->n_members = json_array_size(members);
-    return json_is_array(members) && take_node(json, "node", &status->node) &&
-           take_leader(json, &status->leader) && take_id(json, "cluster_id", &status->cluster_id) &&
+    return json_is_array(members) && parse_node(json, "node", &status->node) &&
+           parse_leader(json, &status->leader) &&
+           parse_id(json, "cluster_id", &status->cluster_id) &&
            (json_object_get(json, "instance_id") == NULL ||
-            take_id(json, "instance_id", &status->instance_id)) &&
-           take_number(json, "term", &status->term) &&
-           take_number(log, "last_index", &status->last_index) &&
-           take_number(log, "commit_index", &status->commit_index) &&
-           take_number(log, "applied_index", &status->applied_index);
+            parse_id(json, "instance_id", &status->instance_id)) &&
+           parse_number(json, "term", &status->term) &&
+           parse_number(log, "last_index", &status->last_index) &&
+           parse_number(log, "commit_index", &status->commit_index) &&
+           parse_number(log, "applied_index", &status->applied_index);
 }
 
 bool lq_reply_status(const json_t *json, struct lq_reply_status *ret_status)
 {
-    *ret_status = (struct lq_reply_status){.cluster_id = "",
-                                           .instance_id = "",
-                                           .is_single = lq_locks_json_says(json, "role", "single")};
-    return take_server(json, ret_status) &&
-           (ret_status->is_single || take_cluster(json, ret_status));
+    *ret_status =
+        (struct lq_reply_status){.cluster_id = "",
+                                 .instance_id = "",
+                                 .is_single = lq_locks_json_field_is(json, "role", "single")};
+    return parse_server(json, ret_status) &&
+           (ret_status->is_single || parse_cluster(json, ret_status));
 }
 
 bool lq_reply_leads(const struct lq_reply_status *status)
@@ -112,11 +114,11 @@ bool lq_reply_leads(const struct lq_reply_status *status)
 
 /* ---- Members. */
 
-static bool take_member(const json_t *object, struct lq_reply_member *ret_member)
+static bool parse_member(const json_t *object, struct lq_reply_member *ret_member)
 {
-    return take_node(object, "node", &ret_member->node) &&
-           take_text(object, "address", &ret_member->address) &&
-           take_text(object, "role", &ret_member->role);
+    return parse_node(object, "node", &ret_member->node) &&
+           parse_text(object, "address", &ret_member->address) &&
+           parse_text(object, "role", &ret_member->role);
 }
 
 static bool is_voter(const json_t *json, uint32_t node)
@@ -124,7 +126,7 @@ static bool is_voter(const json_t *json, uint32_t node)
     const json_t *members = json_object_get(json, "members");
     struct lq_reply_member member;
     for (size_t i = 0; i < json_array_size(members); i++) {
-        if (take_member(json_array_get(members, i), &member) && member.node == node) {
+        if (parse_member(json_array_get(members, i), &member) && member.node == node) {
             return strcmp(member.role, "voter") == 0;
         }
     }
@@ -141,8 +143,8 @@ uint32_t lq_reply_furthest(const json_t *json)
         uint64_t match;
         uint32_t node;
         bool is_up;
-        if (take_node(peer, "node", &node) && take_bool(peer, "up", &is_up) && is_up &&
-            take_number(peer, "match_index", &match) && match > best && is_voter(json, node)) {
+        if (parse_node(peer, "node", &node) && parse_bool(peer, "up", &is_up) && is_up &&
+            parse_number(peer, "match_index", &match) && match > best && is_voter(json, node)) {
             best = match;
             found = node;
         }
@@ -155,12 +157,13 @@ bool lq_reply_members(const json_t *json, struct lq_reply_members *ret_members)
     const json_t *list = json_object_get(json, "members");
     ret_members->n = json_array_size(list);
     if (!json_is_array(list) || ret_members->n > LQ_REPLY_MEMBERS_MAX ||
-        !take_node(json, "node", &ret_members->node) || !take_leader(json, &ret_members->leader) ||
-        !take_number(json, "term", &ret_members->term)) {
+        !parse_node(json, "node", &ret_members->node) ||
+        !parse_leader(json, &ret_members->leader) ||
+        !parse_number(json, "term", &ret_members->term)) {
         return false;
     }
     for (size_t i = 0; i < ret_members->n; i++) {
-        if (!take_member(json_array_get(list, i), &ret_members->items[i])) {
+        if (!parse_member(json_array_get(list, i), &ret_members->items[i])) {
             return false;
         }
     }
@@ -189,17 +192,17 @@ struct lq_reply_change lq_reply_change(long status, const json_t *json)
 {
     struct lq_reply_change change = of_kind(LQ_REPLY_STRANGE);
     const char *result, *error;
-    if (take_text(json, "result", &result)) {
+    if (parse_text(json, "result", &result)) {
         return read_result(status, result);
     }
-    if (status < 400 || status > 499 || !take_text(json, "error", &error) ||
-        !take_text(json, "message", &change.message)) {
+    if (status < 400 || status > 499 || !parse_text(json, "error", &error) ||
+        !parse_text(json, "message", &change.message)) {
         return of_kind(LQ_REPLY_STRANGE);
     }
     if (status == 409 && strcmp(error, "not_leader") == 0) {
         change = of_kind(LQ_REPLY_NOT_LEADER);
-        (void)take_node(json, "node", &change.node);
-        (void)take_leader(json, &change.leader);
+        (void)parse_node(json, "node", &change.node);
+        (void)parse_leader(json, &change.leader);
         return change;
     }
     if (status == 409 && strcmp(error, "busy") != 0) {
@@ -212,10 +215,10 @@ struct lq_reply_change lq_reply_change(long status, const json_t *json)
 enum lq_reply_force lq_reply_force(long status, const json_t *json)
 {
     const char *error;
-    if (status == 200 && lq_locks_json_says(json, "result", "released")) {
+    if (status == 200 && lq_locks_json_field_is(json, "result", "released")) {
         return LQ_REPLY_FORCE_RELEASED;
     }
-    if (!take_text(json, "error", &error)) {
+    if (!parse_text(json, "error", &error)) {
         return LQ_REPLY_FORCE_UNKNOWN;
     }
     if (status == 409 && strcmp(error, "not_held") == 0) {

@@ -15,7 +15,7 @@ struct lq_status_poll {
 };
 
 /* Asks all at once. Free with lq_status_poll_done. */
-void lq_status_poll_take(struct lq_status_poll *survey, const struct lq_endpoints *admins);
-void lq_status_poll_done(struct lq_status_poll *survey);
+void lq_status_poll_run(struct lq_status_poll *statuses, const struct lq_endpoints *admins);
+void lq_status_poll_done(struct lq_status_poll *statuses);
 
 #endif

@@ -11,14 +11,14 @@
 
 #define STATE_HEAD_LEN                                                                             \
     (LQ_SNAPSHOT_HEADER + 16U) /* from level 3: with the instance id and max_lease */
-#define UNPACK_LEN ((size_t)256 * 1024)
+#define CHUNK_LEN ((size_t)256 * 1024)
 
-#define LATER     "is damaged, or of a later release than this program"
-#define SENSELESS "is damaged: its checksum is right, but its content makes no sense"
+#define TOO_NEW   "is damaged, or of a later release than this program"
+#define MALFORMED "is damaged: its checksum is right, but its content makes no sense"
 
 /* ---- The header. */
 
-static uint64_t read_little(struct lq_reader *reader)
+static uint64_t read_u64_le(struct lq_reader *reader)
 {
     return __builtin_bswap64(lq_read_u64(reader));
 }
@@ -26,7 +26,7 @@ static uint64_t read_little(struct lq_reader *reader)
 static bool read_member(struct lq_reader *reader, struct lq_backup_member *ret_member)
 {
     static const char *const roles[] = {"standby", "voter", "spare"};
-    uint64_t node = read_little(reader);
+    uint64_t node = read_u64_le(reader);
     size_t len = strnlen((const char *)reader->at, reader->left);
     const uint8_t *address = lq_read_bytes(reader, len + 1);
     uint8_t role = lq_read_u8(reader);
@@ -43,7 +43,7 @@ static bool read_member(struct lq_reader *reader, struct lq_backup_member *ret_m
 static bool read_members(struct lq_reader reader, struct lq_backup *backup)
 {
     uint8_t format = lq_read_u8(&reader);
-    uint64_t n = read_little(&reader);
+    uint64_t n = read_u64_le(&reader);
     bool is_good = format == LQ_MEMBERS_FORMAT && n >= 1 && n <= LQ_MEMBERS_MAX;
 
     while (is_good && backup->n_members < n) {
@@ -71,27 +71,27 @@ static bool read_head(struct lq_reader *reader, struct lq_backup *backup)
 
 /* Unpacks until the frame ends or more than `limit` bytes have come, and keeps the first of them.
  * Returns how many there were; `ret_is_whole`: the frame ended exactly with its input. */
-static uint64_t unpack(struct lq_reader frame, uint64_t limit, uint8_t ret_head[STATE_HEAD_LEN],
-                       bool *ret_is_whole)
+static uint64_t decompress(struct lq_reader frame, uint64_t limit, uint8_t ret_head[STATE_HEAD_LEN],
+                           bool *ret_is_whole)
 {
-    uint8_t *scratch = lq_malloc(UNPACK_LEN);
-    LZ4F_dctx *unpacker;
+    uint8_t *scratch = lq_malloc(CHUNK_LEN);
+    LZ4F_dctx *context;
     uint64_t len = 0;
     size_t hint = 1;
 
-    LQ_CHECK(!LZ4F_isError(LZ4F_createDecompressionContext(&unpacker, LZ4F_VERSION)));
+    LQ_CHECK(!LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION)));
     while (hint != 0 && len <= limit) {
         bool is_head = len < STATE_HEAD_LEN;
-        size_t used = frame.left, made = is_head ? STATE_HEAD_LEN - (size_t)len : UNPACK_LEN;
-        hint = LZ4F_decompress(unpacker, is_head ? ret_head + len : scratch, &made, frame.at, &used,
-                               NULL);
-        if (LZ4F_isError(hint) || (made == 0 && used == 0)) {
+        size_t used = frame.left, produced = is_head ? STATE_HEAD_LEN - (size_t)len : CHUNK_LEN;
+        hint = LZ4F_decompress(context, is_head ? ret_head + len : scratch, &produced, frame.at,
+                               &used, NULL);
+        if (LZ4F_isError(hint) || (produced == 0 && used == 0)) {
             break;
         }
-        len += made;
+        len += produced;
         (void)lq_read_bytes(&frame, used);
     }
-    (void)LZ4F_freeDecompressionContext(unpacker);
+    (void)LZ4F_freeDecompressionContext(context);
     lq_free(scratch);
     *ret_is_whole = hint == 0 && frame.left == 0;
     return len;
@@ -109,7 +109,7 @@ static const char *read_state_head(const uint8_t head[STATE_HEAD_LEN], uint64_t 
     backup->last_token = header.last_token;
     backup->locks = header.n_locks;
     if (!reader.failed && header.version > LQ_SNAPSHOT_VERSION_MAX) {
-        return LATER;
+        return TOO_NEW;
     }
     memcpy(backup->instance_id, backup->cluster_id, sizeof backup->instance_id);
     if (backup->level >= LQ_SNAPSHOT_INSTANCE_LEVEL) {
@@ -119,21 +119,21 @@ static const char *read_state_head(const uint8_t head[STATE_HEAD_LEN], uint64_t 
     }
     return reader.failed || header.version == 0 || backup->level < header.version ||
                    backup->max_lease_ms > INT64_MAX
-               ? SENSELESS
+               ? MALFORMED
                : NULL;
 }
 
 static const char *read_state(struct lq_reader frame, uint64_t state_len, struct lq_backup *backup)
 {
     uint8_t head[STATE_HEAD_LEN] = {0};
-    const char *fault;
+    const char *problem;
     bool is_whole;
 
-    if (unpack(frame, state_len, head, &is_whole) != state_len || !is_whole) {
-        return SENSELESS;
+    if (decompress(frame, state_len, head, &is_whole) != state_len || !is_whole) {
+        return MALFORMED;
     }
-    fault = read_state_head(head, state_len, backup);
-    return fault == NULL && backup->locks > state_len ? SENSELESS : fault;
+    problem = read_state_head(head, state_len, backup);
+    return problem == NULL && backup->locks > state_len ? MALFORMED : problem;
 }
 
 bool lq_backup_instance(const uint8_t *bytes, size_t len, char ret_instance_id[17])
@@ -144,7 +144,7 @@ bool lq_backup_instance(const uint8_t *bytes, size_t len, char ret_instance_id[1
     bool is_whole;
 
     if (!read_head(&reader, &backup) ||
-        read_state_head(head, unpack(reader, STATE_HEAD_LEN - 1, head, &is_whole), &backup) !=
+        read_state_head(head, decompress(reader, STATE_HEAD_LEN - 1, head, &is_whole), &backup) !=
             NULL) {
         return false;
     }
@@ -162,7 +162,7 @@ const char *lq_backup_read(const uint8_t *bytes, size_t len, struct lq_backup *r
         return len == 0 ? "is empty" : "is no snapshot of Loquet";
     }
     if (bytes[LQ_SNAPFILE_MAGIC_LEN] != LQ_SNAPFILE_FORMAT_VERSION) {
-        return LATER;
+        return TOO_NEW;
     }
     reader = lq_reader_of(bytes, len - LQ_SNAPFILE_TRAILER_LEN);
     trailer = lq_snapfile_decode_trailer(bytes, len);
@@ -171,5 +171,5 @@ const char *lq_backup_read(const uint8_t *bytes, size_t len, struct lq_backup *r
         return "is damaged or cut short: its checksum is wrong";
     }
     return read_head(&reader, ret_backup) ? read_state(reader, trailer.state_len, ret_backup)
-                                          : SENSELESS;
+                                          : MALFORMED;
 }

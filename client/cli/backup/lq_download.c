@@ -43,7 +43,7 @@ static const struct {
 
 struct run {
     const struct lq_endpoints *admins;
-    const struct lq_temp_file *draft;
+    const struct lq_temp_file *temp;
     struct lq_fetched *fetched;
     uint64_t index; /* 0: no node was ready yet */
     /* Of the present round. */
@@ -56,8 +56,8 @@ struct run {
     int error;
 };
 
-static void note(struct run *run, enum end end, const char *where, const char *what,
-                 const char *why)
+static void record_failure(struct run *run, enum end end, const char *where, const char *what,
+                           const char *why)
 {
     if (end >= run->end) {
         run->end = end;
@@ -65,36 +65,37 @@ static void note(struct run *run, enum end end, const char *where, const char *w
     }
 }
 
-static void blame(struct run *run, enum end end, const char *admin, const struct lq_http_call *call)
+static void record_call_failure(struct run *run, enum end end, const char *admin,
+                                const struct lq_http_call *call)
 {
-    note(run, call->is_denied ? DENIED : end, admin, "", lq_http_why(call));
+    record_failure(run, call->is_denied ? DENIED : end, admin, "", lq_http_why(call));
 }
 
 /* ---- One node. */
 
-static bool pour(void *context, const char *bytes, size_t len)
+static bool on_body(void *context, const char *bytes, size_t len)
 {
     struct run *run = context;
     run->len += len;
-    run->error = run->len > FILE_MAX ? EFBIG : lq_temp_file_add(run->draft, bytes, len);
+    run->error = run->len > FILE_MAX ? EFBIG : lq_temp_file_add(run->temp, bytes, len);
     return run->error == 0;
 }
 
 static void check(struct run *run, const char *admin, const char *cluster_id)
 {
     struct lq_backup *backup = &run->fetched->backup;
-    const char *fault = NULL;
+    const char *problem = NULL;
 
-    run->error = lq_retention_check(run->draft->fd, backup, &fault);
+    run->error = lq_retention_check(run->temp->fd, backup, &problem);
     if (run->error != 0) {
         return;
     }
-    if (fault == NULL &&
+    if (problem == NULL &&
         (backup->index < run->index || strcmp(backup->cluster_id, cluster_id) != 0)) {
-        fault = "is an old snapshot, or one of another cluster";
+        problem = "is an old snapshot, or one of another cluster";
     }
-    if (fault != NULL) {
-        note(run, DAMAGED, admin, "what it sent ", fault);
+    if (problem != NULL) {
+        record_failure(run, DAMAGED, admin, "what it sent ", problem);
         return;
     }
     if (run->end == DAMAGED) {
@@ -105,32 +106,33 @@ static void check(struct run *run, const char *admin, const char *cluster_id)
 
 static void download(struct run *run, size_t at)
 {
-    struct lq_http_call call = {.pour = pour, .user = run};
+    struct lq_http_call call = {.on_body = on_body, .user = run};
     char *admin = run->fetched->admin, path[64];
 
     lq_endpoints_text(run->admins, at, admin, sizeof run->fetched->admin);
     (void)snprintf(path, sizeof path, "/v1/snapshot?index=%" PRIu64, run->index);
     run->len = 0;
-    run->error = lq_temp_file_clear(run->draft);
+    run->error = lq_temp_file_clear(run->temp);
     if (run->error == 0) {
         lq_http_perform(run->admins, at, path, &call, 1);
     }
     if (call.status == 200) {
         check(run, admin, run->statuses[at].cluster_id);
     } else if (call.status == 404) {
-        note(run, OLD, admin, "runs an earlier release, which hands out no snapshot", "");
+        record_failure(run, OLD, admin, "runs an earlier release, which hands out no snapshot", "");
     } else {
-        blame(run, lq_locks_json_says(call.json, "error", "busy") ? BUSY : UNREADY, admin, &call);
+        record_call_failure(
+            run, lq_locks_json_field_is(call.json, "error", "busy") ? BUSY : UNREADY, admin, &call);
     }
     if (run->error != 0) {
-        note(run, UNWRITTEN, run->draft->path, "", strerrordesc_np(run->error));
+        record_failure(run, UNWRITTEN, run->temp->path, "", strerrordesc_np(run->error));
     }
     lq_http_done(&call);
 }
 
 /* ---- All of them. */
 
-static void survey(struct run *run)
+static void poll_statuses(struct run *run)
 {
     const char *cluster_id = ""; /* a node that waits for init has none */
     uint64_t index = 0;
@@ -142,18 +144,21 @@ static void survey(struct run *run)
         lq_endpoints_text(run->admins, i, admin, sizeof admin);
         if (run->calls[i].status != 200 || !lq_reply_status(run->calls[i].json, status)) {
             status->is_ready = false;
-            blame(run, SILENT, admin, &run->calls[i]);
+            record_call_failure(run, SILENT, admin, &run->calls[i]);
             continue;
         }
         cluster_id = cluster_id[0] == '\0' ? status->cluster_id : cluster_id;
         if (status->is_single) {
-            note(run, REFUSED, admin, "is a single server; only a cluster has snapshots", "");
+            record_failure(run, REFUSED, admin, "is a single server; only a cluster has snapshots",
+                           "");
             return;
         }
         if (status->cluster_id[0] != '\0' && strcmp(cluster_id, status->cluster_id) != 0) {
-            note(run, REFUSED, admin, "is of another cluster than the nodes before it", "");
+            record_failure(run, REFUSED, admin, "is of another cluster than the nodes before it",
+                           "");
         } else if (!status->is_ready) {
-            note(run, UNREADY, admin, "is not ready, so its state may be old: ", status->not_ready);
+            record_failure(run, UNREADY, admin,
+                           "is not ready, so its state may be old: ", status->not_ready);
         } else if (status->commit_index > index) {
             index = status->commit_index;
         }
@@ -161,10 +166,10 @@ static void survey(struct run *run)
     run->index = run->index == 0 ? index : run->index;
 }
 
-static void ask_round(struct run *run)
+static void run_round(struct run *run)
 {
     run->end = SILENT;
-    survey(run);
+    poll_statuses(run);
     for (size_t i = 0; i < run->admins->n && run->end < REFUSED; i++) {
         if (run->statuses[i].is_ready) {
             download(run, i);
@@ -175,22 +180,22 @@ static void ask_round(struct run *run)
     }
 }
 
-static uint64_t patience_ms(const struct lq_cli *cli, enum end end)
+static uint64_t timeout_ms(const struct lq_cli *cli, enum end end)
 {
     uint64_t usual_ms = end == BUSY ? BUSY_MS : end == UNREADY ? GRACE_MS : 0;
-    bool may_pass = usual_ms > 0 || end == SILENT;
-    return may_pass && (cli->used & LQ_CLI_WAIT) != 0 ? cli->wait_ms : usual_ms;
+    bool is_transient = usual_ms > 0 || end == SILENT;
+    return is_transient && (cli->used & LQ_CLI_WAIT) != 0 ? cli->wait_ms : usual_ms;
 }
 
 enum lq_exit lq_download(const struct lq_cli *cli, const struct lq_endpoints *admins,
-                         const struct lq_temp_file *draft, struct lq_fetched *ret_fetched)
+                         const struct lq_temp_file *temp, struct lq_fetched *ret_fetched)
 {
-    struct run run = {.admins = admins, .draft = draft, .fetched = ret_fetched};
+    struct run run = {.admins = admins, .temp = temp, .fetched = ret_fetched};
 
-    ask_round(&run);
-    while (lq_time_now_ms() - cli->began_ms < patience_ms(cli, run.end)) {
+    run_round(&run);
+    while (lq_time_now_ms() - cli->began_ms < timeout_ms(cli, run.end)) {
         (void)poll(NULL, 0, PAUSE_MS);
-        ask_round(&run);
+        run_round(&run);
     }
     if (run.end == SAVED) {
         return LQ_EXIT_OK;

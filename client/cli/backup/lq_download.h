@@ -14,6 +14,6 @@ struct lq_fetched {
 
 /* Fills the draft. Returns LQ_EXIT_OK, or the code after saying why nothing was saved. */
 enum lq_exit lq_download(const struct lq_cli *cli, const struct lq_endpoints *admins,
-                         const struct lq_temp_file *draft, struct lq_fetched *ret_fetched);
+                         const struct lq_temp_file *temp, struct lq_fetched *ret_fetched);
 
 #endif

@@ -17,31 +17,31 @@
 #include <time.h>
 #include <unistd.h>
 
-#define TWO   "[0-9][0-9]"
-#define SAVED "loquet-" TWO TWO TWO TWO "T" TWO TWO TWO "." TWO "[0-9]Z.snapshot"
-#define DRAFT LQ_TEMP_FILE_PREFIX "??????"
+#define TWO          "[0-9][0-9]"
+#define SAVED        "loquet-" TWO TWO TWO TWO "T" TWO TWO TWO "." TWO "[0-9]Z.snapshot"
+#define TEMP_PATTERN LQ_TEMP_FILE_PREFIX "??????"
 
 /* Nobody is at work on a draft that was not written for longer than the longest --wait. */
 #define ABANDONED_S ((time_t)25 * 3600)
 
-int lq_retention_check(int fd, struct lq_backup *ret_backup, const char **ret_fault)
+int lq_retention_check(int fd, struct lq_backup *ret_backup, const char **ret_problem)
 {
-    struct stat facts;
+    struct stat info;
     void *bytes;
 
-    if (fstat(fd, &facts) != 0) {
+    if (fstat(fd, &info) != 0) {
         return errno;
     }
-    if (facts.st_size == 0) {
-        *ret_fault = lq_backup_read(NULL, 0, ret_backup);
+    if (info.st_size == 0) {
+        *ret_problem = lq_backup_read(NULL, 0, ret_backup);
         return 0;
     }
-    bytes = mmap(NULL, (size_t)facts.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+    bytes = mmap(NULL, (size_t)info.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
     if (bytes == MAP_FAILED) {
         return errno;
     }
-    *ret_fault = lq_backup_read(bytes, (size_t)facts.st_size, ret_backup);
-    (void)munmap(bytes, (size_t)facts.st_size);
+    *ret_problem = lq_backup_read(bytes, (size_t)info.st_size, ret_backup);
+    (void)munmap(bytes, (size_t)info.st_size);
     return 0;
 }
 
@@ -77,19 +77,19 @@ struct pruning {
 static int read_instance(int folder_fd, const char *name, char ret_id[17])
 {
     int fd = openat(folder_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK), error = 0;
-    struct stat facts;
+    struct stat info;
     void *bytes;
 
     ret_id[0] = '\0';
     if (fd < 0) {
         return errno;
     }
-    if (fstat(fd, &facts) == 0 && facts.st_size > 0) {
-        bytes = mmap(NULL, (size_t)facts.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+    if (fstat(fd, &info) == 0 && info.st_size > 0) {
+        bytes = mmap(NULL, (size_t)info.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
         error = bytes == MAP_FAILED ? errno : 0;
         if (error == 0) {
-            (void)lq_backup_instance(bytes, (size_t)facts.st_size, ret_id);
-            (void)munmap(bytes, (size_t)facts.st_size);
+            (void)lq_backup_instance(bytes, (size_t)info.st_size, ret_id);
+            (void)munmap(bytes, (size_t)info.st_size);
         }
     }
     (void)close(fd);
@@ -104,22 +104,22 @@ static bool is_foreign(const struct pruning *pruning, const char *name)
            (id[0] != '\0' && strcmp(id, pruning->instance_id) != 0);
 }
 
-static void judge(struct pruning *pruning, const char *name)
+static void prune_entry(struct pruning *pruning, const char *name)
 {
-    bool is_draft = fnmatch(DRAFT, name, 0) == 0;
-    struct stat facts;
+    bool is_temp = fnmatch(TEMP_PATTERN, name, 0) == 0;
+    struct stat info;
 
-    if ((!is_draft && fnmatch(SAVED, name, 0) != 0) || strcmp(name, pruning->saved) == 0 ||
-        fstatat(pruning->fd, name, &facts, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(facts.st_mode) ||
-        (is_draft && facts.st_mtime > time(NULL) - ABANDONED_S)) {
+    if ((!is_temp && fnmatch(SAVED, name, 0) != 0) || strcmp(name, pruning->saved) == 0 ||
+        fstatat(pruning->fd, name, &info, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(info.st_mode) ||
+        (is_temp && info.st_mtime > time(NULL) - ABANDONED_S)) {
         return;
     }
-    if (!is_draft && is_foreign(pruning, name)) {
+    if (!is_temp && is_foreign(pruning, name)) {
         pruning->counts.n_foreign++;
-    } else if (!is_draft && pruning->room > 0) {
+    } else if (!is_temp && pruning->room > 0) {
         pruning->room--;
     } else if (unlinkat(pruning->fd, name, 0) == 0) {
-        pruning->counts.n_removed += !is_draft;
+        pruning->counts.n_removed += !is_temp;
     } else if (errno != ENOENT) {
         pruning->error = errno;
     }
@@ -144,7 +144,7 @@ int lq_retention_prune(const char *folder, const char *saved, uint32_t keep,
         pruning.error = n < 0 ? errno : 0;
     }
     while (n-- > 0) { /* the newest first */
-        judge(&pruning, entries[n]->d_name);
+        prune_entry(&pruning, entries[n]->d_name);
         free(entries[n]);
     }
     free(entries);

@@ -8,7 +8,7 @@
 #include <limits.h>
 
 /* Checks an open, regular file: `ret_fault` is what lq_backup_read returns. */
-int lq_retention_check(int fd, struct lq_backup *ret_backup, const char **ret_fault);
+int lq_retention_check(int fd, struct lq_backup *ret_backup, const char **ret_problem);
 
 /* Makes the folder if it is missing, and names a file in it by the present time. */
 int lq_retention_name(const char *folder, char ret_path[PATH_MAX]);

@@ -17,13 +17,13 @@ static const int signals[] = {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGXFSZ};
 
 #define N_SIGNALS (sizeof signals / sizeof *signals)
 
-static char draft_path[PATH_MAX];
+static char temp_path[PATH_MAX];
 static struct sigaction before[N_SIGNALS];
 
 static void on_signal(int number)
 {
     if (number != SIGXFSZ) { /* with that one the write fails, and tells more */
-        (void)unlink(draft_path);
+        (void)unlink(temp_path);
         _exit(LQ_EXIT_SIGNAL + number);
     }
 }
@@ -43,28 +43,28 @@ static void restore_signals(void)
     }
 }
 
-int lq_temp_file_init(struct lq_temp_file *draft, const char *path)
+int lq_temp_file_init(struct lq_temp_file *temp, const char *path)
 {
     const char *slash = strrchr(path, '/');
     int folder_len = slash == NULL ? 0 : (int)(slash + 1 - path), error = 0;
 
-    if (snprintf(draft_path, PATH_MAX, "%.*s" LQ_TEMP_FILE_PREFIX "XXXXXX", folder_len, path) >=
+    if (snprintf(temp_path, PATH_MAX, "%.*s" LQ_TEMP_FILE_PREFIX "XXXXXX", folder_len, path) >=
         PATH_MAX) {
         return ENAMETOOLONG;
     }
     catch_signals();
-    *draft = (struct lq_temp_file){.path = path, .fd = mkostemp(draft_path, O_CLOEXEC | O_APPEND)};
-    if (draft->fd < 0) {
+    *temp = (struct lq_temp_file){.path = path, .fd = mkostemp(temp_path, O_CLOEXEC | O_APPEND)};
+    if (temp->fd < 0) {
         error = errno;
         restore_signals();
     }
     return error;
 }
 
-int lq_temp_file_add(const struct lq_temp_file *draft, const void *bytes, size_t len)
+int lq_temp_file_add(const struct lq_temp_file *temp, const void *bytes, size_t len)
 {
     for (size_t at = 0; at < len;) {
-        ssize_t n = write(draft->fd, (const char *)bytes + at, len - at);
+        ssize_t n = write(temp->fd, (const char *)bytes + at, len - at);
         if (n <= 0) {
             return n < 0 ? errno : EIO;
         }
@@ -73,9 +73,9 @@ int lq_temp_file_add(const struct lq_temp_file *draft, const void *bytes, size_t
     return 0;
 }
 
-int lq_temp_file_clear(const struct lq_temp_file *draft)
+int lq_temp_file_clear(const struct lq_temp_file *temp)
 {
-    return ftruncate(draft->fd, 0) == 0 ? 0 : errno;
+    return ftruncate(temp->fd, 0) == 0 ? 0 : errno;
 }
 
 int lq_temp_file_sync_name(const char *path)
@@ -95,29 +95,29 @@ int lq_temp_file_sync_name(const char *path)
     return error;
 }
 
-int lq_temp_file_replace(const struct lq_temp_file *draft)
+int lq_temp_file_replace(const struct lq_temp_file *temp)
 {
-    if (fsync(draft->fd) != 0 || rename(draft_path, draft->path) != 0) {
+    if (fsync(temp->fd) != 0 || rename(temp_path, temp->path) != 0) {
         return errno;
     }
-    return lq_temp_file_sync_name(draft->path);
+    return lq_temp_file_sync_name(temp->path);
 }
 
 /* Some file systems lack the one way, some the other. */
-int lq_temp_file_create(const struct lq_temp_file *draft)
+int lq_temp_file_create(const struct lq_temp_file *temp)
 {
-    if (fsync(draft->fd) != 0 ||
-        (renameat2(AT_FDCWD, draft_path, AT_FDCWD, draft->path, RENAME_NOREPLACE) != 0 &&
-         (errno == EEXIST || link(draft_path, draft->path) != 0))) {
+    if (fsync(temp->fd) != 0 ||
+        (renameat2(AT_FDCWD, temp_path, AT_FDCWD, temp->path, RENAME_NOREPLACE) != 0 &&
+         (errno == EEXIST || link(temp_path, temp->path) != 0))) {
         return errno;
     }
-    return lq_temp_file_sync_name(draft->path);
+    return lq_temp_file_sync_name(temp->path);
 }
 
-void lq_temp_file_done(struct lq_temp_file *draft)
+void lq_temp_file_done(struct lq_temp_file *temp)
 {
-    (void)close(draft->fd);
-    draft->fd = -1;
-    (void)unlink(draft_path);
+    (void)close(temp->fd);
+    temp->fd = -1;
+    (void)unlink(temp_path);
     restore_signals();
 }

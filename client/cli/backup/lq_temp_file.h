@@ -14,18 +14,18 @@ struct lq_temp_file {
 };
 
 /* Makes an empty one, with mode 0600. If that succeeds, end with lq_temp_file_done. */
-int lq_temp_file_init(struct lq_temp_file *draft, const char *path);
+int lq_temp_file_init(struct lq_temp_file *temp, const char *path);
 
-int lq_temp_file_add(const struct lq_temp_file *draft, const void *bytes, size_t len);
-int lq_temp_file_clear(const struct lq_temp_file *draft);
+int lq_temp_file_add(const struct lq_temp_file *temp, const void *bytes, size_t len);
+int lq_temp_file_clear(const struct lq_temp_file *temp);
 
 /* Give it its name, durably. The first takes the place of a file that is there; the second fails with
  * EEXIST. */
-int lq_temp_file_replace(const struct lq_temp_file *draft);
-int lq_temp_file_create(const struct lq_temp_file *draft);
+int lq_temp_file_replace(const struct lq_temp_file *temp);
+int lq_temp_file_create(const struct lq_temp_file *temp);
 
 /* Closes it. If it has no name yet, it is gone. */
-void lq_temp_file_done(struct lq_temp_file *draft);
+void lq_temp_file_done(struct lq_temp_file *temp);
 
 /* Makes the name of any file or folder durable. */
 int lq_temp_file_sync_name(const char *path);

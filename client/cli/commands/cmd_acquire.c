@@ -29,12 +29,12 @@ static bool print(const struct lq_cli *cli, const struct lq_held_lock *held)
 
 /* Nobody will ever know the token, so the lock would only block others. Standard output can't be
  * used to say so, not even with --json. */
-static enum lq_exit give_back(struct lq_driver *driver, const struct lq_held_lock *held)
+static enum lq_exit release_unprinted(struct lq_driver *driver, const struct lq_held_lock *held)
 {
     char lease[LQ_DURATION_TEXT_MAX];
 
     lq_duration_text(lease, sizeof lease, held->lease_ms);
-    if (lq_wait_release(driver, held, LQ_UNDO_MS).result == LOQUET_RELEASED) {
+    if (lq_blocking_release(driver, held, LQ_UNDO_MS).result == LOQUET_RELEASED) {
         lq_out_warn("the token could not be written, so '%s' was released again", held->key);
     } else {
         lq_out_warn(
@@ -46,26 +46,26 @@ static enum lq_exit give_back(struct lq_driver *driver, const struct lq_held_loc
 }
 
 /* A signal came before we ended: its sender does not expect a lock to remain. */
-static enum lq_exit drop(const struct lq_cli *cli, struct lq_driver *driver,
-                         const struct lq_held_lock *held, int signal)
+static enum lq_exit release_on_signal(const struct lq_cli *cli, struct lq_driver *driver,
+                                      const struct lq_held_lock *held, int signal)
 {
-    (void)lq_wait_release(driver, held, LQ_UNDO_MS);
+    (void)lq_blocking_release(driver, held, LQ_UNDO_MS);
     lq_out_note(cli, "loquet: '%s' was released again: signal %s", held->key,
                 lq_signals_name(signal));
     return LQ_EXIT_SIGNAL + (enum lq_exit)signal;
 }
 
 /* Hands the lock to whoever reads the token. */
-static enum lq_exit hand_over(const struct lq_cli *cli, struct lq_driver *driver,
-                              const struct lq_signals *signals, const struct lq_held_lock *held)
+static enum lq_exit deliver_token(const struct lq_cli *cli, struct lq_driver *driver,
+                                  const struct lq_signals *signals, const struct lq_held_lock *held)
 {
     int signal = lq_signals_await_output(signals, STDOUT_FILENO);
 
     if (signal == 0 && !print(cli, held)) {
-        return give_back(driver, held);
+        return release_unprinted(driver, held);
     }
     signal = signal != 0 ? signal : lq_signals_read(signals);
-    return signal == 0 ? LQ_EXIT_OK : drop(cli, driver, held, signal);
+    return signal == 0 ? LQ_EXIT_OK : release_on_signal(cli, driver, held, signal);
 }
 
 enum lq_exit lq_cmd_acquire(const struct lq_cli *cli)
@@ -76,16 +76,16 @@ enum lq_exit lq_cmd_acquire(const struct lq_cli *cli)
     enum lq_exit code;
 
     lq_driver_init(&driver);
-    code = lq_wait_set_endpoints(cli, &driver);
+    code = lq_blocking_set_endpoints(cli, &driver);
     if (code != LQ_EXIT_OK) {
         return code;
     }
     if (!lq_signals_init(&signals)) {
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "no file descriptor left");
     }
-    code = lq_wait_acquire(cli, &driver, &signals, &held);
+    code = lq_blocking_acquire(cli, &driver, &signals, &held);
     if (code == LQ_EXIT_OK) {
-        code = hand_over(cli, &driver, &signals, &held);
+        code = deliver_token(cli, &driver, &signals, &held);
     }
     lq_driver_done(&driver);
     (void)close(signals.fd);

@@ -31,8 +31,8 @@
 
 /* How often we look at the clock. If more than COUNT_MS went by, we were stopped, or the machine
  * slept, and it counts as if we had looked in time. */
-#define LOOK_MS  100
-#define COUNT_MS 500
+#define TICK_MS  100
+#define STALL_MS 500
 
 /* How long requests under way may take after a signal: a live server answers much sooner. */
 #define END_US 1500000
@@ -47,7 +47,7 @@ struct worker {
     char key[LOQUET_KEY_MAX + 1];
     struct lq_latency acquire, release; /* what became of the pairs */
     uint64_t n_errors;
-    bool lacks_right;
+    bool is_denied;
     char error[400]; /* the last one */
 };
 
@@ -59,18 +59,18 @@ struct bench {
     int ended_fd;       /* counts those that ended */
     atomic_bool is_over;
     uint64_t took_us;
-    uint64_t looked_us; /* when we last looked at the clock */
+    uint64_t ticked_us; /* when we last looked at the clock */
 };
 
 /* ---- A worker. */
 
-static void note_error(struct worker *worker, const char *what, enum loquet_result result,
-                       const struct loquet_why *why)
+static void record_error(struct worker *worker, const char *what, enum loquet_result result,
+                         const struct loquet_why *why)
 {
     const struct timespec pause = {.tv_nsec = PAUSE_NS};
     worker->n_errors++;
     if (result == LOQUET_DENIED) {
-        worker->lacks_right = true;
+        worker->is_denied = true;
         atomic_store(&worker->bench->is_over, true);
     }
     (void)snprintf(worker->error, sizeof worker->error, "%s: %s%s%s", what,
@@ -78,7 +78,7 @@ static void note_error(struct worker *worker, const char *what, enum loquet_resu
     (void)nanosleep(&pause, NULL);
 }
 
-static void make_pair(struct worker *worker)
+static void run_pair(struct worker *worker)
 {
     struct loquet_lock_request request = {
         .size = sizeof request, .key = worker->key, .lease_ms = worker->lease_ms};
@@ -88,7 +88,7 @@ static void make_pair(struct worker *worker)
     enum loquet_result result = loquet_lock(worker->client, &request, &ticket, &why);
 
     if (result != LOQUET_ACQUIRED) {
-        note_error(worker, "acquire", result, &why);
+        record_error(worker, "acquire", result, &why);
         return;
     }
     held_us = lq_time_now_us();
@@ -97,7 +97,7 @@ static void make_pair(struct worker *worker)
         lq_latency_add(&worker->acquire, held_us - began_us);
         lq_latency_add(&worker->release, lq_time_now_us() - held_us);
     } else {
-        note_error(worker, "release", result, &why);
+        record_error(worker, "release", result, &why);
     }
     loquet_ticket_free(ticket);
 }
@@ -107,7 +107,7 @@ static void *work(void *context)
     struct worker *worker = context;
     int ended_fd = worker->bench->ended_fd;
     while (!atomic_load(&worker->bench->is_over)) {
-        make_pair(worker);
+        run_pair(worker);
     }
     (void)!write(ended_fd, &(uint64_t){1}, sizeof(uint64_t));
     return NULL;
@@ -116,21 +116,22 @@ static void *work(void *context)
 /* ---- All of them. */
 
 /* The public library tells only in words that a connection failed because of TLS, so we try one more. */
-static enum lq_exit tell_unconnected(const struct bench *bench, const char *why)
+static enum lq_exit report_unconnected(const struct bench *bench, const char *why)
 {
     static struct lq_driver driver;
-    struct lq_order order = lq_wait_order(LQ_GOAL_PING, NULL, lq_time_now_ms() + END_US / 1000);
-    struct lq_single_request_answer answer;
+    struct lq_order params =
+        lq_blocking_params(LQ_GOAL_PING, NULL, lq_time_now_ms() + END_US / 1000);
+    struct lq_single_request_response response;
     enum lq_exit code = lq_single_request_open(bench->cli, &driver);
-    bool is_denied = code == LQ_EXIT_OK && lq_single_request_ask(&driver, &order, &answer) &&
-                     lq_error_text_is_tls(&answer.outcome);
+    bool is_denied = code == LQ_EXIT_OK && lq_single_request_send(&driver, &params, &response) &&
+                     lq_error_text_is_tls(&response.outcome);
 
     lq_driver_done(&driver);
     if (code != LQ_EXIT_OK) {
         return code;
     }
     if (is_denied) {
-        return lq_cli_tls_deny(bench->cli, "nothing was measured", answer.why.text);
+        return lq_cli_tls_deny(bench->cli, "nothing was measured", response.why.text);
     }
     return lq_out_fail(bench->cli, "closed", LQ_EXIT_UNAVAILABLE,
                        "connection %" PRIu32 " was not made: %s. Does loquetd run there? "
@@ -164,7 +165,7 @@ static enum lq_exit open_all(struct bench *bench)
         result = loquet_ping(worker->client, &(uint64_t){0}, &why);
         if (result != LOQUET_ALIVE) {
             loquet_close(worker->client);
-            return tell_unconnected(bench, why.text);
+            return report_unconnected(bench, why.text);
         }
         worker->bench = bench;
         worker->lease_ms = cli->lease_ms;
@@ -177,19 +178,19 @@ static enum lq_exit open_all(struct bench *bench)
 /* Adds the time since the last look, but only LOOK_MS if we were stopped since. */
 static void count_time(struct bench *bench)
 {
-    uint64_t now_us = lq_time_now_us(), passed_us = now_us - bench->looked_us;
-    bench->took_us += passed_us <= COUNT_MS * 1000 ? passed_us : LOOK_MS * 1000;
-    bench->looked_us = now_us;
+    uint64_t now_us = lq_time_now_us(), passed_us = now_us - bench->ticked_us;
+    bench->took_us += passed_us <= STALL_MS * 1000 ? passed_us : TICK_MS * 1000;
+    bench->ticked_us = now_us;
 }
 
 /* Waits until a signal comes, which is returned, or a worker ends, or it is time to look again. */
-static int look(struct bench *bench, const struct lq_signals *signals, uint64_t limit_us)
+static int wait_tick(struct bench *bench, const struct lq_signals *signals, uint64_t limit_us)
 {
     uint64_t left_us = bench->took_us < limit_us ? limit_us - bench->took_us : LQ_NEVER;
     struct pollfd pollfds[2] = {{.fd = signals->fd, .events = POLLIN},
                                 {.fd = bench->ended_fd, .events = POLLIN}};
     uint64_t n_ended;
-    (void)poll(pollfds, 2, (int)lq_earlier(left_us / 1000 + 1, LOOK_MS));
+    (void)poll(pollfds, 2, (int)lq_earlier(left_us / 1000 + 1, TICK_MS));
     count_time(bench);
     if (read(bench->ended_fd, &n_ended, sizeof n_ended) == sizeof n_ended) {
         bench->n_working -= (uint32_t)n_ended;
@@ -200,16 +201,16 @@ static int look(struct bench *bench, const struct lq_signals *signals, uint64_t 
 /* Lets the workers run until the time is over or a signal comes, and waits until they have ended.
  * Returns the signal, or 0. After a signal, workers whose server does not answer may still be
  * running. */
-static int let_work(struct bench *bench, const struct lq_signals *signals)
+static int supervise_workers(struct bench *bench, const struct lq_signals *signals)
 {
     uint64_t limit_us = (uint64_t)bench->cli->seconds * 1000000, end_us = LQ_NEVER;
     int signal = 0;
-    bench->looked_us = lq_time_now_us();
-    while (bench->n_working > 0 && bench->looked_us < end_us) {
-        int number = look(bench, signals, limit_us);
+    bench->ticked_us = lq_time_now_us();
+    while (bench->n_working > 0 && bench->ticked_us < end_us) {
+        int number = wait_tick(bench, signals, limit_us);
         if (signal == 0 && number != 0) {
             signal = number;
-            end_us = bench->looked_us + END_US;
+            end_us = bench->ticked_us + END_US;
         }
         if (signal != 0 || bench->took_us >= limit_us) {
             atomic_store(&bench->is_over, true);
@@ -242,7 +243,7 @@ static enum lq_exit run_all(struct bench *bench)
     }
     start_all(bench);
     n = bench->n_working;
-    signal = let_work(bench, &signals);
+    signal = supervise_workers(bench, &signals);
     if (bench->n_working > 0) {
         return lq_out_fail(cli, "interrupted", LQ_EXIT_SIGNAL + (enum lq_exit)signal,
                            "ended by signal %s; %" PRIu32 " of %" PRIu32
@@ -301,20 +302,20 @@ static enum lq_exit print_text(const struct bench *bench, const struct worker *s
     return lq_out_end();
 }
 
-static enum lq_exit tell(const struct bench *bench)
+static enum lq_exit report_results(const struct bench *bench)
 {
     static struct worker sum;
     for (uint32_t i = 0; i < bench->n; i++) {
         const struct worker *worker = &bench->workers[i];
-        lq_latency_join(&sum.acquire, &worker->acquire);
-        lq_latency_join(&sum.release, &worker->release);
+        lq_latency_merge(&sum.acquire, &worker->acquire);
+        lq_latency_merge(&sum.release, &worker->release);
         sum.n_errors += worker->n_errors;
-        sum.lacks_right = sum.lacks_right || worker->lacks_right;
+        sum.is_denied = sum.is_denied || worker->is_denied;
         if (worker->n_errors > 0) {
             memcpy(sum.error, worker->error, sizeof sum.error);
         }
     }
-    if (sum.acquire.n == 0 && sum.lacks_right) {
+    if (sum.acquire.n == 0 && sum.is_denied) {
         return lq_cli_tls_deny(bench->cli, "not one pair was made (see --key-prefix)", sum.error);
     }
     if (sum.acquire.n == 0 && sum.n_errors > 0) {
@@ -342,7 +343,7 @@ enum lq_exit lq_cmd_bench(const struct lq_cli *cli)
         return code; /* the workers use all of this until the process ends */
     }
     if (code == LQ_EXIT_OK) {
-        code = tell(&bench);
+        code = report_results(&bench);
     }
     for (uint32_t i = 0; i < bench.n; i++) {
         loquet_close(bench.workers[i].client);

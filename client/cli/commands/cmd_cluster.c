@@ -90,15 +90,15 @@ static enum lq_exit print_outcome(const struct lq_cli *cli, const struct action 
 /* Such a leader would answer "done" for a lower level than the operator means. */
 static bool has_older_leader(const struct lq_endpoints *admins)
 {
-    struct lq_status_poll survey;
+    struct lq_status_poll statuses;
     bool is_older;
-    lq_status_poll_take(&survey, admins);
-    is_older = survey.health.has_older_leader;
-    lq_status_poll_done(&survey);
+    lq_status_poll_run(&statuses, admins);
+    is_older = statuses.health.has_older_leader;
+    lq_status_poll_done(&statuses);
     return is_older;
 }
 
-static enum lq_exit ask_leader(const struct lq_cli *cli, const struct action *action)
+static enum lq_exit send_to_leader(const struct lq_cli *cli, const struct action *action)
 {
     struct lq_endpoints admins;
     struct lq_member_outcome outcome;
@@ -112,7 +112,7 @@ static enum lq_exit ask_leader(const struct lq_cli *cli, const struct action *ac
     if (action == &raise_level && has_older_leader(&admins)) {
         return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "%s: " OLDER_LEADER, action->not_done);
     }
-    lq_member_make(&change, &outcome);
+    lq_member_change_run(&change, &outcome);
     return print_outcome(cli, action, &outcome);
 }
 
@@ -137,5 +137,5 @@ enum lq_exit lq_cmd_cluster(const struct lq_cli *cli)
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--force goes with end-quarantine only");
     }
     return is_init ? lq_cmd_cluster_init(cli)
-                   : ask_leader(cli, is_end ? &end_quarantine : &raise_level);
+                   : send_to_leader(cli, is_end ? &end_quarantine : &raise_level);
 }

@@ -26,13 +26,13 @@
 struct init {
     const struct lq_cli *cli;
     struct lq_endpoints admins;
-    struct lq_status_poll survey;
+    struct lq_status_poll statuses;
     struct lq_init_plan plan;
     uint64_t until_ms;
 };
 
 /* Pauses before another round; false when the time is over. */
-static bool may_go_on(const struct init *init)
+static bool pause_for_retry(const struct init *init)
 {
     if (lq_time_now_ms() >= init->until_ms) {
         return false;
@@ -43,22 +43,22 @@ static bool may_go_on(const struct init *init)
 
 /* ---- Check. */
 
-static enum lq_exit tell_denied(const struct init *init)
+static enum lq_exit report_denied(const struct init *init)
 {
     size_t at = 0;
-    while (!init->survey.calls[at].is_denied) {
+    while (!init->statuses.calls[at].is_denied) {
         at++;
     }
-    return lq_cli_tls_deny(init->cli, NOT_CREATED, init->survey.calls[at].reason);
+    return lq_cli_tls_deny(init->cli, NOT_CREATED, init->statuses.calls[at].reason);
 }
 
-static void warn_of_silent(const struct lq_status_poll *survey)
+static void warn_of_unresponsive(const struct lq_status_poll *statuses)
 {
-    for (size_t i = 0; i < survey->n; i++) {
-        if (survey->nodes[i].json == NULL) {
+    for (size_t i = 0; i < statuses->n; i++) {
+        if (statuses->nodes[i].json == NULL) {
             lq_out_warn("%s gave no status (%s). If it is a node of an earlier cluster, keep it "
                         "stopped",
-                        survey->nodes[i].admin, survey->nodes[i].reason);
+                        statuses->nodes[i].admin, statuses->nodes[i].reason);
         }
     }
 }
@@ -68,30 +68,30 @@ static enum lq_exit check(struct init *init)
     struct lq_init_plan *plan = &init->plan;
     enum lq_exit code = LQ_EXIT_OK;
     for (;;) {
-        lq_status_poll_take(&init->survey, &init->admins);
-        lq_init_plan(init->survey.nodes, init->survey.n, init->cli->quarantine_ms, plan);
-        if (plan->verdict != LQ_INIT_WAIT || init->survey.is_denied || !may_go_on(init)) {
+        lq_status_poll_run(&init->statuses, &init->admins);
+        lq_init_plan(init->statuses.nodes, init->statuses.n, init->cli->quarantine_ms, plan);
+        if (plan->verdict != LQ_INIT_WAIT || init->statuses.is_denied || !pause_for_retry(init)) {
             break;
         }
-        lq_status_poll_done(&init->survey);
+        lq_status_poll_done(&init->statuses);
     }
     if (plan->verdict == LQ_INIT_REFUSE) {
         code = lq_out_fail(init->cli, "refused", LQ_EXIT_REFUSED, NOT_CREATED ": %s", plan->why);
-    } else if (init->survey.is_denied) {
-        code = tell_denied(init);
+    } else if (init->statuses.is_denied) {
+        code = report_denied(init);
     } else if (plan->verdict == LQ_INIT_WAIT) {
         code = lq_out_fail(init->cli, "unreachable", LQ_EXIT_UNAVAILABLE, NOT_CREATED ": %s",
                            plan->why);
     } else {
-        warn_of_silent(&init->survey);
+        warn_of_unresponsive(&init->statuses);
     }
-    lq_status_poll_done(&init->survey);
+    lq_status_poll_done(&init->statuses);
     return code;
 }
 
 /* ---- Assign. */
 
-static void draw_id(char ret_id[17])
+static void generate_id(char ret_id[17])
 {
     uint64_t id = 0;
     while (id == 0) {
@@ -100,7 +100,7 @@ static void draw_id(char ret_id[17])
     (void)snprintf(ret_id, 17, "%016" PRIx64, id);
 }
 
-static enum lq_exit tell_incomplete(const struct init *init, const char *admin, const char *why)
+static enum lq_exit report_incomplete(const struct init *init, const char *admin, const char *why)
 {
     return lq_out_fail(init->cli, "unknown", LQ_EXIT_UNKNOWN,
                        "cluster %s was not seen to form: %s: %s. Once that is mended, see loquet "
@@ -123,7 +123,7 @@ static enum lq_exit assign_one(const struct init *init, size_t at, bool is_untou
         code = lq_out_fail(init->cli, "refused", LQ_EXIT_REFUSED, NOT_CREATED ": %s",
                            lq_http_why(&call));
     } else if (lq_reply_change(call.status, call.json).kind != LQ_REPLY_DONE) {
-        code = tell_incomplete(init, init->survey.admins[at], lq_http_why(&call));
+        code = report_incomplete(init, init->statuses.admins[at], lq_http_why(&call));
     }
     lq_http_done(&call);
     return code;
@@ -134,7 +134,7 @@ static enum lq_exit assign(struct init *init)
     bool is_new = init->plan.cluster_id[0] == '\0';
     enum lq_exit code = LQ_EXIT_OK;
     if (is_new) {
-        draw_id(init->plan.cluster_id);
+        generate_id(init->plan.cluster_id);
     }
     for (size_t i = 0; i < init->plan.n_members && code == LQ_EXIT_OK; i++) {
         code = assign_one(init, init->plan.members[i], is_new && i == 0);
@@ -147,7 +147,7 @@ static enum lq_exit assign(struct init *init)
 static const struct lq_health_node *first_not_running(const struct init *init)
 {
     for (size_t i = 0; i < init->plan.n_members; i++) {
-        const struct lq_health_node *node = &init->survey.nodes[init->plan.members[i]];
+        const struct lq_health_node *node = &init->statuses.nodes[init->plan.members[i]];
         if (!lq_init_is_running(node, init->plan.cluster_id)) {
             return node;
         }
@@ -160,22 +160,22 @@ static enum lq_exit await(struct init *init)
     const struct lq_health_node *late;
     enum lq_exit code = LQ_EXIT_OK;
     for (;;) {
-        lq_status_poll_take(&init->survey, &init->admins);
+        lq_status_poll_run(&init->statuses, &init->admins);
         late = first_not_running(init);
-        if (late == NULL || !may_go_on(init)) {
+        if (late == NULL || !pause_for_retry(init)) {
             break;
         }
-        lq_status_poll_done(&init->survey);
+        lq_status_poll_done(&init->statuses);
     }
     if (late != NULL) {
-        code = tell_incomplete(init, late->admin,
-                               late->json == NULL ? late->reason : late->status.not_ready);
+        code = report_incomplete(init, late->admin,
+                                 late->json == NULL ? late->reason : late->status.not_ready);
     }
-    lq_status_poll_done(&init->survey);
+    lq_status_poll_done(&init->statuses);
     return code;
 }
 
-static enum lq_exit tell_created(const struct init *init)
+static enum lq_exit report_created(const struct init *init)
 {
     const struct lq_init_plan *plan = &init->plan;
     json_t *object;
@@ -209,5 +209,5 @@ enum lq_exit lq_cmd_cluster_init(const struct lq_cli *cli)
     code = check(&init);
     code = code == LQ_EXIT_OK ? assign(&init) : code;
     code = code == LQ_EXIT_OK && !cli->no_wait ? await(&init) : code;
-    return code == LQ_EXIT_OK ? tell_created(&init) : code;
+    return code == LQ_EXIT_OK ? report_created(&init) : code;
 }

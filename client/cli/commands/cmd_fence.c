@@ -86,7 +86,7 @@ static enum lq_exit fail_state(const struct lq_cli *cli, int error)
                        strerrordesc_np(error));
 }
 
-static int enter(const struct lq_cli *cli, int *ret_fd)
+static int lock_state(const struct lq_cli *cli, int *ret_fd)
 {
     uint64_t until_ms = (cli->used & LQ_CLI_WAIT) != 0 ? cli->began_ms + cli->wait_ms : LQ_NEVER;
     int how = cli->is_shared ? LOCK_SH : LOCK_EX;
@@ -99,7 +99,7 @@ static int enter(const struct lq_cli *cli, int *ret_fd)
     return error;
 }
 
-static enum lq_exit pass(const struct lq_cli *cli, int fd, uint64_t token)
+static enum lq_exit check_and_run(const struct lq_cli *cli, int fd, uint64_t token)
 {
     uint64_t greatest = 0;
     int error = lq_fence_read(fd, &greatest);
@@ -120,8 +120,8 @@ static enum lq_exit pass(const struct lq_cli *cli, int fd, uint64_t token)
 enum lq_exit lq_cmd_fence(const struct lq_cli *cli)
 {
     uint64_t token = 0;
-    const char *text = cli->arguments[0], *fault = lq_number_token(text, &token);
-    char odd[LQ_TEXT_ODD_MAX];
+    const char *text = cli->arguments[0], *problem = lq_number_token(text, &token);
+    char hint[LQ_TEXT_ODD_MAX];
     enum lq_exit code;
     int fd = -1, error;
 
@@ -129,16 +129,16 @@ enum lq_exit lq_cmd_fence(const struct lq_cli *cli)
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
                            "--state FILE is missing: it keeps the greatest token");
     }
-    if (fault != NULL || token == 0) {
-        lq_text_odd(odd, sizeof odd, text);
+    if (problem != NULL || token == 0) {
+        lq_text_odd(hint, sizeof hint, text);
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "'%.100s' is no token: %s%s", text,
-                           fault == NULL ? "no grant ever has it" : fault, odd);
+                           problem == NULL ? "no grant ever has it" : problem, hint);
     }
-    error = enter(cli, &fd);
+    error = lock_state(cli, &fd);
     if (error != 0) {
         return fail_state(cli, error);
     }
-    code = pass(cli, fd, token);
+    code = check_and_run(cli, fd, token);
     (void)close(fd);
     return code;
 }

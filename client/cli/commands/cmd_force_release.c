@@ -30,11 +30,11 @@ struct job {
     const struct lq_cli *cli;
     const char *key;
     uint64_t token; /* 0: not known yet */
-    struct lq_node_selector sources;
+    struct lq_node_selector selector;
     struct lq_source *source;
     struct lq_locks_json_lock lock; /* until the next request */
     struct lq_format who;           /* holds the grant */
-    json_t *facts;                  /* of the grant, for the result */
+    json_t *grant_fields;           /* of the grant, for the result */
 };
 
 /* ---- Looking. */
@@ -50,16 +50,16 @@ static bool may_try_again(uint64_t until_ms)
 }
 
 /* Reads the lock from a node that is ready. */
-static enum lq_exit look(struct job *job, uint64_t until_ms)
+static enum lq_exit fetch_lock(struct job *job, uint64_t until_ms)
 {
     struct lq_query query = lq_query_of(LQ_LOCKS_JSON_LOCK, job->key);
 
     lq_query_number(&query, "token", job->token);
     lq_query_number(&query, "limit", HOLDERS_SHOWN);
     do {
-        job->source = lq_node_selector_ask(&job->sources, &query, LQ_NODE_SELECTOR_BEST);
+        job->source = lq_node_selector_query(&job->selector, &query, LQ_NODE_SELECTOR_BEST);
         if (job->source == NULL) {
-            struct lq_report_failure failure = lq_report_explain(&job->sources);
+            struct lq_report_failure failure = lq_report_explain(&job->selector);
             return lq_out_fail(job->cli, failure.result, failure.code, "nothing was released: %s",
                                failure.message);
         }
@@ -74,7 +74,7 @@ static enum lq_exit look(struct job *job, uint64_t until_ms)
                        lq_format_text(job->source->as_of.not_ready).text);
 }
 
-static enum lq_exit tell_not_held(const struct job *job)
+static enum lq_exit report_not_held(const struct job *job)
 {
     enum lq_exit code =
         lq_out_fail(job->cli, "not_held", LQ_EXIT_NOT_HELD,
@@ -84,13 +84,13 @@ static enum lq_exit tell_not_held(const struct job *job)
     return code;
 }
 
-static enum lq_exit tell_several(const struct job *job)
+static enum lq_exit report_multiple_holders(const struct job *job)
 {
     static const char *const fields[] = {"holders", "holding", NULL};
     json_t *more = json_object();
     enum lq_exit code;
 
-    lq_report_take(more, job->source->call.json, fields);
+    lq_report_copy_fields(more, job->source->call.json, fields);
     code = lq_out_fail_more(job->cli, "several_holders", LQ_EXIT_USAGE, more,
                             "nothing was released: %s has %" PRIu64
                             " holders. Give the token of one behind the key%s",
@@ -119,7 +119,7 @@ static void print_plan(const struct job *job, const struct lq_locks_json_holder 
     if (lock->n_queue > 0) {
         (void)fprintf(stderr, "It has %s; next is %s.\n",
                       lq_format_count(lock->waiters, "waiter").text,
-                      lq_format_who(lock->queue[0].name, "a client without a name").text);
+                      lq_format_client(lock->queue[0].name, "a client without a name").text);
     } else {
         (void)fprintf(stderr, "Nobody waits for it.\n");
     }
@@ -140,10 +140,11 @@ static bool is_confirmed(void)
            (strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0);
 }
 
-static enum lq_exit ask_back(const struct job *job, const struct lq_locks_json_holder *holder)
+static enum lq_exit confirm(const struct job *job, const struct lq_locks_json_holder *holder)
 {
     if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1) {
-        return lq_out_fail_more(job->cli, "unconfirmed", LQ_EXIT_USAGE, json_incref(job->facts),
+        return lq_out_fail_more(job->cli, "unconfirmed", LQ_EXIT_USAGE,
+                                json_incref(job->grant_fields),
                                 "nothing was released: there is no terminal to ask back at. Give "
                                 "--yes to take %s from %s, token %" PRIu64,
                                 lq_format_key(job->key).text, job->who.text, job->token);
@@ -161,9 +162,9 @@ static enum lq_exit choose(struct job *job)
     const json_t *holding = json_object_get(job->source->call.json, "holding");
     const struct lq_locks_json_holder *holder;
 
-    lq_report_doubts(&job->sources, job->source);
+    lq_report_warnings(&job->selector, job->source);
     if (job->token == 0 && lock->holders > 1) {
-        return tell_several(job);
+        return report_multiple_holders(job);
     }
     if (job->token == 0 && lock->n_holding == 0) {
         return lq_out_fail(job->cli, "free", LQ_EXIT_NOT_HELD,
@@ -171,14 +172,15 @@ static enum lq_exit choose(struct job *job)
     }
     holder = job->token == 0 ? &lock->holding[0] : lq_locks_json_holder_of(lock, job->token);
     if (holder == NULL) {
-        return tell_not_held(job);
+        return report_not_held(job);
     }
     job->token = holder->token;
-    job->who = lq_format_who(holder->name, "its holder");
-    lq_out_set_text(job->facts, "key", job->key);
-    lq_out_set_token(job->facts, job->token);
-    lq_report_set(job->facts, "holder", json_array_get(holding, (size_t)(holder - lock->holding)));
-    return job->cli->yes ? LQ_EXIT_OK : ask_back(job, holder);
+    job->who = lq_format_client(holder->name, "its holder");
+    lq_out_set_text(job->grant_fields, "key", job->key);
+    lq_out_set_token(job->grant_fields, job->token);
+    lq_report_set(job->grant_fields, "holder",
+                  json_array_get(holding, (size_t)(holder - lock->holding)));
+    return job->cli->yes ? LQ_EXIT_OK : confirm(job, holder);
 }
 
 /* ---- Releasing. */
@@ -210,12 +212,12 @@ static enum lq_reply_force post(struct job *job)
     reply = call->status == 0 && !call->maybe ? LQ_REPLY_FORCE_UNAVAILABLE
                                               : lq_reply_force(call->status, call->json);
     if (reply != LQ_REPLY_FORCE_RELEASED) {
-        lq_node_selector_blame(job->source);
+        lq_node_selector_record_failure(job->source);
     }
     return reply;
 }
 
-static enum lq_exit tell_released(const struct job *job)
+static enum lq_exit report_released(const struct job *job)
 {
     json_t *object;
     if (!job->cli->json) {
@@ -224,11 +226,11 @@ static enum lq_exit tell_released(const struct job *job)
         return lq_out_end();
     }
     object = lq_out_object(job->cli, "released");
-    LQ_CHECK(json_object_update(object, job->facts) == 0);
+    LQ_CHECK(json_object_update(object, job->grant_fields) == 0);
     return lq_report_end_json(object);
 }
 
-static enum lq_exit tell(const struct job *job, enum lq_reply_force reply)
+static enum lq_exit report_outcome(const struct job *job, enum lq_reply_force reply)
 {
     const char *address = job->source->address, *reason = job->source->call.reason;
     if (job->source->call.is_denied) {
@@ -236,9 +238,9 @@ static enum lq_exit tell(const struct job *job, enum lq_reply_force reply)
     }
     switch (reply) {
     case LQ_REPLY_FORCE_RELEASED:
-        return tell_released(job);
+        return report_released(job);
     case LQ_REPLY_FORCE_NOT_HELD:
-        return tell_not_held(job);
+        return report_not_held(job);
     case LQ_REPLY_FORCE_LEVEL:
         return lq_out_fail(job->cli, "unsupported", LQ_EXIT_UNAVAILABLE,
                            "nothing was released: a cluster at level 1 can't do that by force "
@@ -254,7 +256,7 @@ static enum lq_exit tell(const struct job *job, enum lq_reply_force reply)
     case LQ_REPLY_FORCE_UNKNOWN:
         break;
     }
-    return lq_out_fail_more(job->cli, "unknown", LQ_EXIT_UNKNOWN, json_incref(job->facts),
+    return lq_out_fail_more(job->cli, "unknown", LQ_EXIT_UNKNOWN, json_incref(job->grant_fields),
                             "it is unknown whether %s was released, or still will be (%s: %s). It "
                             "is safe to repeat this with the token %" PRIu64 " behind the key",
                             lq_format_key(job->key).text, address, reason, job->token);
@@ -267,13 +269,13 @@ static enum lq_exit release(struct job *job)
 
     do {
         /* The node that was ready before the user thought about it may be gone. */
-        enum lq_exit code = look(job, until_ms);
+        enum lq_exit code = fetch_lock(job, until_ms);
         if (code != LQ_EXIT_OK) {
             return code;
         }
         reply = post(job);
     } while (reply == LQ_REPLY_FORCE_UNAVAILABLE && may_try_again(until_ms));
-    return tell(job, reply);
+    return report_outcome(job, reply);
 }
 
 enum lq_exit lq_cmd_force_release(const struct lq_cli *cli)
@@ -281,21 +283,22 @@ enum lq_exit lq_cmd_force_release(const struct lq_cli *cli)
     static struct job job;
     enum lq_exit code;
 
-    if (!lq_single_request_token(cli, &job.token) || !lq_node_selector_init(&job.sources, cli)) {
+    if (!lq_single_request_parse_token(cli, &job.token) ||
+        !lq_node_selector_init(&job.selector, cli)) {
         return LQ_EXIT_USAGE;
     }
     job.cli = cli;
     job.key = cli->arguments[0];
-    job.facts = json_object();
-    job.sources.must_be_ours = true;
-    code = look(&job, lq_time_now_ms() + ELECTION_MS);
+    job.grant_fields = json_object();
+    job.selector.must_match_endpoints = true;
+    code = fetch_lock(&job, lq_time_now_ms() + ELECTION_MS);
     if (code == LQ_EXIT_OK) {
         code = choose(&job);
     }
     if (code == LQ_EXIT_OK) {
         code = release(&job);
     }
-    json_decref(job.facts);
-    lq_node_selector_done(&job.sources);
+    json_decref(job.grant_fields);
+    lq_node_selector_done(&job.selector);
     return code;
 }

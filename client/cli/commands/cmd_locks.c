@@ -16,7 +16,7 @@
 struct listing {
     const struct lq_cli *cli;
     const char *prefix;
-    struct lq_node_selector sources;
+    struct lq_node_selector selector;
     struct lq_source *source;
     struct lq_locks_json_page page;
     char after[LQ_LOCKS_JSON_NEXT_MAX + 1];
@@ -47,12 +47,13 @@ static bool fetch(struct listing *listing)
     for (int tries = 0; tries < 2; tries++) {
         if (listing->source == NULL) {
             listing->source =
-                lq_node_selector_ask(&listing->sources, &cheap, LQ_NODE_SELECTOR_BEST);
+                lq_node_selector_query(&listing->selector, &cheap, LQ_NODE_SELECTOR_BEST);
         }
         if (listing->source == NULL) {
             return false;
         }
-        if (lq_node_selector_ask_one(&listing->sources, listing->source, &query, LQ_HTTP_SLOW_MS)) {
+        if (lq_node_selector_query_one(&listing->selector, listing->source, &query,
+                                       LQ_HTTP_SLOW_MS)) {
             LQ_CHECK(lq_locks_json_page(listing->source->call.json, &listing->page));
             return true;
         }
@@ -104,7 +105,7 @@ static void print_json_page(const struct listing *listing)
 }
 
 /* Prints the page, and returns whether another one is to follow. */
-static bool take_page(struct listing *listing)
+static bool print_page(struct listing *listing)
 {
     const struct lq_locks_json_page *page = &listing->page;
     bool has_next = page->next[0] != '\0' && strcmp(page->next, listing->after) != 0;
@@ -173,7 +174,7 @@ static enum lq_exit end_text(const struct listing *listing)
                                       : "there are more: give --all, or",
                     after);
     }
-    lq_report_doubts(&listing->sources, listing->source);
+    lq_report_warnings(&listing->selector, listing->source);
     if (page->as_of.is_ready && listing->outdated.text[0] != '\0') {
         lq_out_warn("of an earlier page: %s", listing->outdated.text);
     }
@@ -181,9 +182,9 @@ static enum lq_exit end_text(const struct listing *listing)
 }
 
 /* No node answers any more, and a part is printed already. */
-static enum lq_exit break_off(const struct listing *listing)
+static enum lq_exit report_incomplete(const struct listing *listing)
 {
-    struct lq_report_failure failure = lq_report_explain(&listing->sources);
+    struct lq_report_failure failure = lq_report_explain(&listing->selector);
     char after[LQ_TEXT_QUOTED_MAX];
 
     if (listing->cli->json) {
@@ -208,9 +209,10 @@ static enum lq_exit list(struct listing *listing)
 
     for (bool has_next = true; has_next;) {
         if (!fetch(listing)) {
-            return listing->n_pages == 0 ? lq_report_fail(&listing->sources) : break_off(listing);
+            return listing->n_pages == 0 ? lq_report_fail(&listing->selector)
+                                         : report_incomplete(listing);
         }
-        has_next = take_page(listing);
+        has_next = print_page(listing);
         if (lq_out_end() != LQ_EXIT_OK) {
             return LQ_EXIT_OUTPUT;
         }
@@ -219,7 +221,7 @@ static enum lq_exit list(struct listing *listing)
         return end_text(listing);
     }
     object = lq_report_object(listing->cli, "ok", listing->source);
-    lq_report_take(object, listing->source->call.json, fields);
+    lq_report_copy_fields(object, listing->source->call.json, fields);
     return end_json(listing, object);
 }
 
@@ -227,7 +229,7 @@ enum lq_exit lq_cmd_locks(const struct lq_cli *cli)
 {
     static struct listing listing;
     const char *prefix = cli->n_arguments > 0 ? cli->arguments[0] : "";
-    const char *doubt = lq_text_doubt(prefix);
+    const char *warning = lq_text_doubt(prefix);
     enum lq_exit code;
 
     if (prefix[0] != '\0' && !lq_key_is_valid((const uint8_t *)prefix, strlen(prefix))) {
@@ -236,16 +238,16 @@ enum lq_exit lq_cmd_locks(const struct lq_cli *cli)
                            "feed",
                            lq_format_key(prefix).text);
     }
-    if (doubt != NULL) {
-        lq_out_note(cli, "loquet: the prefix '%s' %s", prefix, doubt);
+    if (warning != NULL) {
+        lq_out_note(cli, "loquet: the prefix '%s' %s", prefix, warning);
     }
-    if (!lq_node_selector_init(&listing.sources, cli)) {
+    if (!lq_node_selector_init(&listing.selector, cli)) {
         return LQ_EXIT_USAGE;
     }
     listing.cli = cli;
     listing.prefix = prefix;
     (void)snprintf(listing.after, sizeof listing.after, "%s", cli->after == NULL ? "" : cli->after);
     code = list(&listing);
-    lq_node_selector_done(&listing.sources);
+    lq_node_selector_done(&listing.selector);
     return code;
 }

@@ -222,14 +222,14 @@ static enum lq_exit run_change(struct job *job)
     if (job->address == NULL && job->action->verb == NULL) {
         change.transfer_to = job->node;
     }
-    lq_member_make(&change, &outcome);
+    lq_member_change_run(&change, &outcome);
     free(body);
     return print_outcome(job, &outcome);
 }
 
 /* Sends the same request to all nodes. The caller releases the calls. */
-static void ask_all(const struct job *job, const char *path,
-                    struct lq_http_call ret_calls[LQ_ENDPOINTS_MAX])
+static void query_all(const struct job *job, const char *path,
+                      struct lq_http_call ret_calls[LQ_ENDPOINTS_MAX])
 {
     memset(ret_calls, 0, LQ_ENDPOINTS_MAX * sizeof *ret_calls);
     lq_http_perform(&job->admins, 0, path, ret_calls, job->admins.n);
@@ -243,7 +243,7 @@ static void finish_all(const struct job *job, struct lq_http_call *calls)
 }
 
 /* If a call was denied, says so and returns true. */
-static bool tell_denial(const struct job *job, const struct lq_http_call *calls)
+static bool report_denial(const struct job *job, const struct lq_http_call *calls)
 {
     char address[LQ_ENDPOINT_TEXT_MAX];
     for (size_t i = 0; i < job->admins.n; i++) {
@@ -256,7 +256,7 @@ static bool tell_denial(const struct job *job, const struct lq_http_call *calls)
     return false;
 }
 
-static enum lq_exit refuse_single(const struct job *job)
+static enum lq_exit refuse_standalone(const struct job *job)
 {
     return lq_out_fail(job->cli, "refused", LQ_EXIT_REFUSED,
                        "%s was refused: this is a single server, which has no members",
@@ -269,27 +269,27 @@ static enum lq_exit run_transfer(struct job *job)
 {
     struct lq_http_call calls[LQ_ENDPOINTS_MAX];
     struct lq_reply_status status;
-    bool is_led = false, is_single;
+    bool has_leader = false, is_standalone;
     if (job->node != 0) {
         return run_change(job);
     }
-    ask_all(job, "/v1/status", calls);
+    query_all(job, "/v1/status", calls);
     for (size_t i = 0; i < job->admins.n; i++) {
         if (calls[i].status == 200 && lq_reply_status(calls[i].json, &status) &&
             lq_reply_leads(&status)) {
-            is_led = true;
+            has_leader = true;
             job->node = lq_reply_furthest(calls[i].json);
         }
     }
-    is_single = lq_locks_json_says(calls[0].json, "role", "single");
+    is_standalone = lq_locks_json_field_is(calls[0].json, "role", "single");
     finish_all(job, calls);
-    if (!is_led && tell_denial(job, calls)) {
+    if (!has_leader && report_denial(job, calls)) {
         return LQ_EXIT_DENIED;
     }
-    if (!is_led && is_single) {
-        return refuse_single(job);
+    if (!has_leader && is_standalone) {
+        return refuse_standalone(job);
     }
-    if (!is_led) {
+    if (!has_leader) {
         return lq_out_fail(job->cli, "no_leader", LQ_EXIT_UNAVAILABLE,
                            "transfer was not begun: none of the nodes that answered leads. --admin "
                            "or LOQUET_ADMIN says where to look");
@@ -322,7 +322,7 @@ static void print_members(const struct lq_reply_members *members)
 }
 
 static enum lq_exit print_list(const struct job *job, const struct lq_reply_members *members,
-                               json_t *answer)
+                               json_t *response)
 {
     json_t *object;
     if (!job->cli->json) {
@@ -331,7 +331,7 @@ static enum lq_exit print_list(const struct job *job, const struct lq_reply_memb
     }
     object = lq_out_object(job->cli, "ok");
     lq_out_set_text(object, "action", job->action->name);
-    (void)json_object_update_missing(object, answer);
+    (void)json_object_update_missing(object, response);
     return lq_out_end_json(object);
 }
 
@@ -349,7 +349,7 @@ static enum lq_exit run_list(struct job *job)
     char first[LQ_ENDPOINT_TEXT_MAX];
     size_t best = LQ_ENDPOINTS_MAX;
     enum lq_exit code;
-    ask_all(job, "/v1/members", calls);
+    query_all(job, "/v1/members", calls);
     for (size_t i = 0; i < job->admins.n; i++) {
         if (calls[i].status == 200 && lq_reply_members(calls[i].json, &members[i]) &&
             (best == LQ_ENDPOINTS_MAX || is_better(&members[i], &members[best]))) {
@@ -358,10 +358,10 @@ static enum lq_exit run_list(struct job *job)
     }
     if (best < LQ_ENDPOINTS_MAX) {
         code = print_list(job, &members[best], calls[best].json);
-    } else if (tell_denial(job, calls)) {
+    } else if (report_denial(job, calls)) {
         code = LQ_EXIT_DENIED;
-    } else if (lq_locks_json_says(calls[0].json, "error", "single")) {
-        code = refuse_single(job);
+    } else if (lq_locks_json_field_is(calls[0].json, "error", "single")) {
+        code = refuse_standalone(job);
     } else {
         lq_endpoints_text(&job->admins, 0, first, sizeof first);
         code = lq_out_fail(

@@ -15,8 +15,8 @@ static enum lq_exit print(const struct lq_cli *cli, const char *endpoint, uint64
 
 enum lq_exit lq_cmd_ping(const struct lq_cli *cli)
 {
-    struct lq_single_request_answer answer;
-    enum lq_exit code = lq_single_request(cli, LQ_GOAL_PING, NULL, &answer);
+    struct lq_single_request_response response;
+    enum lq_exit code = lq_single_request(cli, LQ_GOAL_PING, NULL, &response);
 
-    return code == LQ_EXIT_OK ? print(cli, answer.why.endpoint, answer.round_trip_us) : code;
+    return code == LQ_EXIT_OK ? print(cli, response.why.endpoint, response.round_trip_us) : code;
 }

@@ -16,12 +16,12 @@ static enum lq_exit print(const struct lq_cli *cli, const struct lq_held_lock *h
 enum lq_exit lq_cmd_release(const struct lq_cli *cli)
 {
     struct lq_held_lock held;
-    struct lq_single_request_answer answer;
+    struct lq_single_request_response response;
     enum lq_exit code;
 
-    if (!lq_single_request_held(cli, &held)) {
+    if (!lq_single_request_parse_lock(cli, &held)) {
         return LQ_EXIT_USAGE;
     }
-    code = lq_single_request(cli, LQ_GOAL_RELEASE, &held, &answer);
+    code = lq_single_request(cli, LQ_GOAL_RELEASE, &held, &response);
     return code == LQ_EXIT_OK ? print(cli, &held) : code;
 }

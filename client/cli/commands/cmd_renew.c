@@ -33,17 +33,17 @@ static enum lq_exit print(const struct lq_cli *cli, const struct lq_held_lock *h
 /* The lease that somebody asked for, when it is `is_ms` long: servers may make longer ones than this up
  * to 1/64 longer still. So the roundest length is taken from which it may have come. */
 #define EXACT_MS (LOQUET_LEASE_MAX * 1000)
-static uint32_t asked_ms(uint64_t is_ms)
+static uint32_t requested_lease_ms(uint64_t actual_ms)
 {
     static const uint32_t steps[] = {3600000, 600000, 60000, 10000, 1000};
 
-    for (size_t i = 0; i < sizeof steps / sizeof *steps && is_ms > EXACT_MS; i++) {
-        uint64_t round_ms = is_ms - is_ms % steps[i];
-        if (is_ms - round_ms <= round_ms / 64) {
+    for (size_t i = 0; i < sizeof steps / sizeof *steps && actual_ms > EXACT_MS; i++) {
+        uint64_t round_ms = actual_ms - actual_ms % steps[i];
+        if (actual_ms - round_ms <= round_ms / 64) {
             return (uint32_t)round_ms;
         }
     }
-    return (uint32_t)((is_ms + 50) / 100 * 100);
+    return (uint32_t)((actual_ms + 50) / 100 * 100);
 }
 
 /* Finds out how long a lease is that was renewed for as long as it had: the answer does not tell. A
@@ -51,57 +51,60 @@ static uint32_t asked_ms(uint64_t is_ms)
  * lock. */
 static void learn_lease(struct lq_driver *driver, struct lq_held_lock *held, uint64_t sent_ms)
 {
-    struct lq_order order = lq_wait_order(LQ_GOAL_WHO, held, lq_time_now_ms() + LQ_WHO_MS);
-    struct lq_single_request_answer answer;
+    struct lq_order params = lq_blocking_params(LQ_GOAL_WHO, held, lq_time_now_ms() + LQ_WHO_MS);
+    struct lq_single_request_response response;
     struct lq_holder holder;
 
-    order.holder = &holder;
-    if (!lq_single_request_ask(driver, &order, &answer) || !holder.is_known ||
+    params.holder = &holder;
+    if (!lq_single_request_send(driver, &params, &response) || !holder.is_known ||
         holder.holders != 1) {
         return;
     }
     /* What was left one round trip ago. */
-    held->lease_ms = asked_ms(holder.left_ms + answer.round_trip_us / 1000);
+    held->lease_ms = requested_lease_ms(holder.left_ms + response.round_trip_us / 1000);
     /* That is a guess, which may be too long: the end is no later than the server says. */
     held->ends_ms = sent_ms + lq_earlier(lq_renewal_plan_span_ms(held->lease_ms),
                                          lq_renewal_plan_span_ms(holder.left_ms));
 }
 
 static bool renew(struct lq_driver *driver, struct lq_held_lock *held,
-                  struct lq_single_request_answer *ret_answer)
+                  struct lq_single_request_response *ret_response)
 {
-    struct lq_order order = lq_wait_order(LQ_GOAL_RENEW, held, lq_time_now_ms() + LQ_TRANSPORT_MS);
+    struct lq_order params =
+        lq_blocking_params(LQ_GOAL_RENEW, held, lq_time_now_ms() + LQ_TRANSPORT_MS);
 
-    if (!lq_single_request_ask(driver, &order, ret_answer)) {
+    if (!lq_single_request_send(driver, &params, ret_response)) {
         return false;
     }
-    held->ends_ms = ret_answer->outcome.ends_ms;
-    if (ret_answer->outcome.result == LOQUET_RENEWED && ret_answer->outcome.n_stray > 0) {
+    held->ends_ms = ret_response->outcome.ends_ms;
+    if (ret_response->outcome.result == LOQUET_RENEWED && ret_response->outcome.n_stray > 0) {
         /* The next command with this token could not allow for the stray. */
-        ret_answer->outcome.result = LOQUET_INDETERMINATE;
-        ret_answer->outcome.why = LQ_WHY_STRAY;
+        ret_response->outcome.result = LOQUET_INDETERMINATE;
+        ret_response->outcome.why = LQ_WHY_STRAY;
     }
     return true;
 }
 
 /* Renews for as long as the lock had. Release 0.1.0 can't, nor can a cluster with such nodes. */
-static bool renew_as_it_was(const struct lq_cli *cli, struct lq_driver *driver,
-                            struct lq_held_lock *held, struct lq_single_request_answer *ret_answer)
+static bool renew_same_length(const struct lq_cli *cli, struct lq_driver *driver,
+                              struct lq_held_lock *held,
+                              struct lq_single_request_response *ret_response)
 {
     char lease[LQ_DURATION_TEXT_MAX];
 
     held->lease_ms = 0;
-    if (!renew(driver, held, ret_answer)) {
+    if (!renew(driver, held, ret_response)) {
         return false;
     }
-    if (ret_answer->outcome.result == LOQUET_RENEWED) {
-        learn_lease(driver, held, ret_answer->outcome.sent_ms);
-    } else if (ret_answer->outcome.why == LQ_WHY_LEVEL || ret_answer->outcome.why == LQ_WHY_OLD) {
+    if (ret_response->outcome.result == LOQUET_RENEWED) {
+        learn_lease(driver, held, ret_response->outcome.sent_ms);
+    } else if (ret_response->outcome.why == LQ_WHY_LEVEL ||
+               ret_response->outcome.why == LQ_WHY_OLD) {
         held->lease_ms = cli->lease_ms;
         lq_duration_text(lease, sizeof lease, held->lease_ms);
         lq_out_note(cli, "loquet: %s. Until then the lease is %s unless --lease is given",
-                    ret_answer->why.text, lease);
-        return renew(driver, held, ret_answer);
+                    ret_response->why.text, lease);
+        return renew(driver, held, ret_response);
     }
     return true;
 }
@@ -109,20 +112,20 @@ static bool renew_as_it_was(const struct lq_cli *cli, struct lq_driver *driver,
 enum lq_exit lq_cmd_renew(const struct lq_cli *cli)
 {
     static struct lq_driver driver;
-    bool is_given = (cli->used & LQ_CLI_LEASE) != 0, is_asked;
-    struct lq_single_request_answer answer;
+    bool is_given = (cli->used & LQ_CLI_LEASE) != 0, is_sent;
+    struct lq_single_request_response response;
     struct lq_held_lock held;
     enum lq_exit code;
 
-    if (!lq_single_request_held(cli, &held)) {
+    if (!lq_single_request_parse_lock(cli, &held)) {
         return LQ_EXIT_USAGE;
     }
     code = lq_single_request_open(cli, &driver);
     if (code != LQ_EXIT_OK) {
         return code;
     }
-    is_asked =
-        is_given ? renew(&driver, &held, &answer) : renew_as_it_was(cli, &driver, &held, &answer);
-    code = lq_single_request_end(cli, &driver, is_asked, &answer);
+    is_sent = is_given ? renew(&driver, &held, &response)
+                       : renew_same_length(cli, &driver, &held, &response);
+    code = lq_single_request_end(cli, &driver, is_sent, &response);
     return code == LQ_EXIT_OK ? print(cli, &held) : code;
 }

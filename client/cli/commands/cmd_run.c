@@ -14,7 +14,7 @@
 /* ---- What is said at the end. */
 
 /* One word for how the run ended. */
-static const char *result_word(const struct lq_run_report *report)
+static const char *result_code(const struct lq_run_report *report)
 {
     if (report->lost) {
         return "lost";
@@ -48,8 +48,9 @@ static void describe_end(const struct lq_run *run, const struct lq_run_report *r
     if (report->lost) {
         const char *then = report->end == LQ_RUN_NOT_STARTED ? "The command was not started"
                            : report->killed                  ? "The command was ended"
-                           : report->spared                  ? "The command went on without it"
-                                            : "The command had ended by then, or did by itself";
+                           : report->continued_unlocked
+                               ? "The command went on without it"
+                               : "The command had ended by then, or did by itself";
         (void)snprintf(ret_text, cap, "the lock '%s' was lost: %s. %s", key, report->why, then);
         return;
     }
@@ -78,21 +79,21 @@ static void describe_end(const struct lq_run *run, const struct lq_run_report *r
 
 /* Whether the lock stays held, but an unanswered renewal may override what others do with its token.
  * The leases that `run` asks for never end before --keep-at-least does, so that time is safe. */
-static bool stays_in_doubt(const struct lq_run_report *report)
+static bool is_kept_with_unknown_expiry(const struct lq_run_report *report)
 {
-    return report->stays_until_ms > 0 && report->release == LOQUET_RENEWED && report->has_stray;
+    return report->held_until_ms > 0 && report->release == LOQUET_RENEWED && report->has_stray;
 }
 
 /* Writes what became of the lock; nothing when it went as it should, or was pointless by then. */
 static void describe_release(const struct lq_run *run, const struct lq_run_report *report,
                              char *ret_text, size_t cap)
 {
-    bool stays = report->stays_until_ms > 0;
-    enum loquet_result wanted = stays ? LOQUET_RENEWED : LOQUET_RELEASED;
+    bool is_kept = report->held_until_ms > 0;
+    enum loquet_result wanted = is_kept ? LOQUET_RENEWED : LOQUET_RELEASED;
     char lease[LQ_DURATION_TEXT_MAX];
 
     ret_text[0] = '\0';
-    if (stays_in_doubt(report)) {
+    if (is_kept_with_unknown_expiry(report)) {
         (void)snprintf(ret_text, cap,
                        "'%s' stays held for --keep-at-least, but the end of its lease is unknown: "
                        "an unanswered renewal may still arrive and override a later, longer one",
@@ -102,7 +103,7 @@ static void describe_release(const struct lq_run *run, const struct lq_run_repor
         (void)snprintf(
             ret_text, cap,
             "the %s of '%s' is not confirmed: %s. The lock is free again in %s at the latest",
-            stays ? "shorter lease" : "release", run->held.key, report->why, lease);
+            is_kept ? "shorter lease" : "release", run->held.key, report->why, lease);
     }
 }
 
@@ -118,13 +119,13 @@ static void quote(const char *key, char ret_text[QUOTED_MAX])
 }
 
 /* Tells people that the lock stays held, and how to free it sooner. */
-static void note_stay(const struct lq_run *run, const struct lq_run_report *report)
+static void note_min_hold(const struct lq_run *run, const struct lq_run_report *report)
 {
     uint64_t now_ms = lq_time_now_ms();
     char left[LQ_DURATION_TEXT_MAX], key[QUOTED_MAX];
 
-    if (report->stays_until_ms > now_ms && !report->lost) {
-        lq_duration_about(left, sizeof left, report->stays_until_ms - now_ms);
+    if (report->held_until_ms > now_ms && !report->lost) {
+        lq_duration_about(left, sizeof left, report->held_until_ms - now_ms);
         quote(run->held.key, key);
         lq_out_note(run->cli,
                     "loquet: '%s' stays held for another %s (--keep-at-least). To free it sooner: "
@@ -136,7 +137,7 @@ static void note_stay(const struct lq_run *run, const struct lq_run_report *repo
 static void print_json(const struct lq_run *run, const struct lq_run_report *report,
                        const char *end, const char *release)
 {
-    json_t *object = lq_out_object(run->cli, result_word(report));
+    json_t *object = lq_out_object(run->cli, result_code(report));
 
     lq_out_set_text(object, "key", run->held.key);
     lq_out_set_token(object, run->held.token);
@@ -146,12 +147,12 @@ static void print_json(const struct lq_run *run, const struct lq_run_report *rep
         lq_out_set_text(object, "signal", lq_signals_name(report->number));
     }
     lq_out_set_text(object, "release",
-                    stays_in_doubt(report) ? loquet_result_text(LOQUET_INDETERMINATE)
-                    : report->stays_until_ms > 0 && report->release == LOQUET_RENEWED
+                    is_kept_with_unknown_expiry(report) ? loquet_result_text(LOQUET_INDETERMINATE)
+                    : report->held_until_ms > 0 && report->release == LOQUET_RENEWED
                         ? "kept"
                         : loquet_result_text(report->release));
-    if (report->stays_until_ms > 0) {
-        lq_out_set_end(object, report->stays_until_ms);
+    if (report->held_until_ms > 0) {
+        lq_out_set_end(object, report->held_until_ms);
     }
     if (end[0] != '\0' || release[0] != '\0') {
         lq_out_set_text(object, "message", end[0] != '\0' ? end : release);
@@ -160,7 +161,7 @@ static void print_json(const struct lq_run *run, const struct lq_run_report *rep
     (void)lq_out_print(stderr, object);
 }
 
-static enum lq_exit say(const struct lq_run *run, const struct lq_run_report *report)
+static enum lq_exit report_end(const struct lq_run *run, const struct lq_run_report *report)
 {
     char end[1600], release[1600];
 
@@ -173,7 +174,7 @@ static enum lq_exit say(const struct lq_run *run, const struct lq_run_report *re
     if (run->cli->json) {
         print_json(run, report, end, release);
     } else {
-        if (end[0] != '\0' && !report->spared) {
+        if (end[0] != '\0' && !report->continued_unlocked) {
             lq_out_warn("%s", end);
         }
         if (release[0] != '\0') {
@@ -182,7 +183,7 @@ static enum lq_exit say(const struct lq_run *run, const struct lq_run_report *re
         if (report->lost) {
             lq_out_note_why(run->cli, run->held.key, run->held.token);
         }
-        note_stay(run, report);
+        note_min_hold(run, report);
     }
     return lq_run_exit_code(report);
 }
@@ -205,7 +206,7 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
     enum lq_exit code;
 
     lq_driver_init(&driver);
-    code = lq_wait_set_endpoints(cli, &driver);
+    code = lq_blocking_set_endpoints(cli, &driver);
     if (code != LQ_EXIT_OK) {
         return code;
     }
@@ -213,18 +214,18 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "no file descriptor left");
     }
     run.had_children = lq_descendants_exist(); /* done before acquiring, as it takes a while */
-    code = lq_wait_acquire(cli, &driver, &signals, &run.held);
+    code = lq_blocking_acquire(cli, &driver, &signals, &run.held);
     if (code != LQ_EXIT_OK) {
         return code;
     }
-    lq_min_hold_begin(&run.stay, cli->keep_ms, lq_time_now_ms(), run.held.lease_ms);
+    lq_min_hold_begin(&run.min_hold, cli->keep_ms, lq_time_now_ms(), run.held.lease_ms);
     run.held.lease_ms = cli->lease_ms;
     run.argv = cli->arguments + 1;
     if (!export_lock(&run.held) || !lq_frontend_run(&run, &report)) {
         int error = errno;
-        (void)lq_wait_release(&driver, &run.held, LQ_UNDO_MS);
+        (void)lq_blocking_release(&driver, &run.held, LQ_UNDO_MS);
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "'%s' was not started: %s", run.argv[0],
                            strerrordesc_np(error));
     }
-    return say(&run, &report);
+    return report_end(&run, &report);
 }

@@ -11,8 +11,8 @@
 
 struct view {
     const struct lq_cli *cli;
-    struct lq_source *source; /* with the answer about the lock */
-    struct lq_source past;    /* the same node, with the answer about its history */
+    struct lq_source *source;        /* with the answer about the lock */
+    struct lq_source history_source; /* the same node, with the answer about its history */
     struct lq_locks_json_lock lock;
     struct lq_locks_json_history history;
 };
@@ -52,8 +52,8 @@ static void print_history(const struct view *view)
 {
     const struct lq_locks_json_history *history = &view->history;
 
-    if (view->past.state != LQ_SOURCE_ANSWERED) {
-        lq_out_line("the history could not be read: %s", view->past.call.reason);
+    if (view->history_source.state != LQ_SOURCE_ANSWERED) {
+        lq_out_line("the history could not be read: %s", view->history_source.call.reason);
         return;
     }
     lq_lock_tables_events(stdout, history);
@@ -64,7 +64,7 @@ static void print_history(const struct view *view)
                     history->n < LQ_LOCKS_JSON_ROWS_MAX ? ": give more --rows" : "");
     } else {
         lq_out_line("nothing %shappened to it in the %s that the history reaches back",
-                    history->n > 0 ? "else " : "", lq_format_span(history->reach_ms).text);
+                    history->n > 0 ? "else " : "", lq_format_duration(history->reach_ms).text);
     }
 }
 
@@ -95,16 +95,16 @@ static enum lq_exit print_json(const struct view *view)
         lq_report_object(view->cli, view->lock.holders > 0 ? "held" : "free", view->source);
     json_t *history = json_null();
 
-    lq_report_take(object, view->source->call.json, of_lock);
-    if (view->past.state == LQ_SOURCE_ANSWERED) {
+    lq_report_copy_fields(object, view->source->call.json, of_lock);
+    if (view->history_source.state == LQ_SOURCE_ANSWERED) {
         history = json_object();
-        lq_report_take(history, view->past.call.json, of_history);
+        lq_report_copy_fields(history, view->history_source.call.json, of_history);
     }
     (void)json_object_set_new(object, "history", history);
     return lq_report_end_json(object);
 }
 
-static enum lq_exit show(struct lq_node_selector *sources, struct view *view)
+static enum lq_exit show(struct lq_node_selector *selector, struct view *view)
 {
     const struct lq_cli *cli = view->cli;
     struct lq_query lock = lq_query_of(LQ_LOCKS_JSON_LOCK, cli->arguments[0]);
@@ -114,35 +114,36 @@ static enum lq_exit show(struct lq_node_selector *sources, struct view *view)
     lq_query_number(&lock, "limit", rows);
     lq_query_number(&lock, "offset", cli->offset);
     lq_query_number(&history, "limit", rows);
-    view->source = lq_node_selector_ask(sources, &lock, LQ_NODE_SELECTOR_BEST);
+    view->source = lq_node_selector_query(selector, &lock, LQ_NODE_SELECTOR_BEST);
     if (view->source == NULL) {
-        return lq_report_fail(sources);
+        return lq_report_fail(selector);
     }
     LQ_CHECK(lq_locks_json_lock(view->source->call.json, &view->lock));
-    (void)snprintf(view->past.address, sizeof view->past.address, "%s", view->source->address);
-    if (lq_node_selector_ask_one(sources, &view->past, &history, LQ_HTTP_MS)) {
-        LQ_CHECK(lq_locks_json_history(view->past.call.json, &view->history));
+    (void)snprintf(view->history_source.address, sizeof view->history_source.address, "%s",
+                   view->source->address);
+    if (lq_node_selector_query_one(selector, &view->history_source, &history, LQ_HTTP_MS)) {
+        LQ_CHECK(lq_locks_json_history(view->history_source.call.json, &view->history));
     }
     if (cli->json) {
         return print_json(view);
     }
     print_text(view);
-    lq_report_doubts(sources, view->source);
+    lq_report_warnings(selector, view->source);
     return lq_out_end();
 }
 
 enum lq_exit lq_cmd_show(const struct lq_cli *cli)
 {
-    static struct lq_node_selector sources;
+    static struct lq_node_selector selector;
     static struct view view;
     enum lq_exit code;
 
-    if (!lq_node_selector_init(&sources, cli)) {
+    if (!lq_node_selector_init(&selector, cli)) {
         return LQ_EXIT_USAGE;
     }
     view.cli = cli;
-    code = show(&sources, &view);
-    lq_http_done(&view.past.call);
-    lq_node_selector_done(&sources);
+    code = show(&selector, &view);
+    lq_http_done(&view.history_source.call);
+    lq_node_selector_done(&selector);
     return code;
 }

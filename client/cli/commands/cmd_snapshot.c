@@ -56,7 +56,7 @@ static json_t *object_of(const struct lq_cli *cli, const char *result, const cha
 
 /* ---- inspect */
 
-static enum lq_exit print_facts(const char *path, const struct lq_backup *backup)
+static enum lq_exit print_summary(const char *path, const struct lq_backup *backup)
 {
     lq_out_line("file: %s", path);
     lq_out_line("bytes: %" PRIu64, backup->len);
@@ -82,29 +82,29 @@ static enum lq_exit print_facts(const char *path, const struct lq_backup *backup
 static enum lq_exit inspect(const struct lq_cli *cli, const char *path)
 {
     struct lq_backup backup;
-    struct stat facts;
-    const char *fault = NULL;
+    struct stat info;
+    const char *problem = NULL;
     int fd, error;
 
-    if (stat(path, &facts) == 0 && !S_ISREG(facts.st_mode)) {
+    if (stat(path, &info) == 0 && !S_ISREG(info.st_mode)) {
         return lq_out_fail(cli, "file", LQ_EXIT_FILE, "'%.1000s' is no regular file%s", path,
-                           S_ISDIR(facts.st_mode) ? "; loquetd --inspect reads a data directory"
-                                                  : "");
+                           S_ISDIR(info.st_mode) ? "; loquetd --inspect reads a data directory"
+                                                 : "");
     }
     fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
         return fail_file(cli, "cannot read", path, errno);
     }
-    error = lq_retention_check(fd, &backup, &fault);
+    error = lq_retention_check(fd, &backup, &problem);
     (void)close(fd);
     if (error != 0) {
         return fail_file(cli, "cannot read", path, error);
     }
-    if (fault != NULL) {
-        return lq_out_fail(cli, "damaged", LQ_EXIT_DAMAGED, "'%.1000s' %s", path, fault);
+    if (problem != NULL) {
+        return lq_out_fail(cli, "damaged", LQ_EXIT_DAMAGED, "'%.1000s' %s", path, problem);
     }
     return cli->json ? lq_out_end_json(object_of(cli, "good", path, &backup))
-                     : print_facts(path, &backup);
+                     : print_summary(path, &backup);
 }
 
 /* ---- save */
@@ -112,29 +112,30 @@ static enum lq_exit inspect(const struct lq_cli *cli, const char *path)
 static enum lq_exit write_file(const struct lq_cli *cli, const struct lq_endpoints *admins,
                                const char *path, struct lq_fetched *ret_fetched)
 {
-    struct lq_temp_file draft;
-    struct stat facts;
+    struct lq_temp_file temp;
+    struct stat info;
     enum lq_exit code = LQ_EXIT_OK;
     int error;
 
     /* A device, or a link such as /dev/stdout, would be replaced and not written to. */
-    if (lstat(path, &facts) == 0 && !S_ISREG(facts.st_mode)) {
+    if (lstat(path, &info) == 0 && !S_ISREG(info.st_mode)) {
         return lq_out_fail(cli, "file", LQ_EXIT_FILE, "'%.1000s' is %s", path,
-                           S_ISDIR(facts.st_mode)
+                           S_ISDIR(info.st_mode)
                                ? "a folder: give a file, or --keep N to have one named by the time"
                                : "a link, a device or a pipe: give a regular file");
     }
-    error = lq_temp_file_init(&draft, path);
+    error = lq_temp_file_init(&temp, path);
     if (error == 0) {
-        code = lq_download(cli, admins, &draft, ret_fetched);
-        error = code == LQ_EXIT_OK ? lq_temp_file_replace(&draft) : 0;
-        lq_temp_file_done(&draft);
+        code = lq_download(cli, admins, &temp, ret_fetched);
+        error = code == LQ_EXIT_OK ? lq_temp_file_replace(&temp) : 0;
+        lq_temp_file_done(&temp);
     }
     return error == 0 ? code : fail_file(cli, "cannot write", path, error);
 }
 
-static enum lq_exit tell_saved(const struct lq_cli *cli, const char *path,
-                               const struct lq_fetched *fetched, struct lq_retention_pruned pruned)
+static enum lq_exit report_saved(const struct lq_cli *cli, const char *path,
+                                 const struct lq_fetched *fetched,
+                                 struct lq_retention_pruned pruned)
 {
     const struct lq_backup *backup = &fetched->backup;
 
@@ -181,7 +182,7 @@ static enum lq_exit save(const struct lq_cli *cli, const char *given)
         return code;
     }
     error = cli->keep == 0 ? 0 : lq_retention_prune(given, path, cli->keep, &pruned);
-    return error == 0 ? tell_saved(cli, path, &fetched, pruned)
+    return error == 0 ? report_saved(cli, path, &fetched, pruned)
                       : fail_file(cli, "saved, but cannot remove those before", path, error);
 }
 

@@ -91,9 +91,9 @@ static enum lq_exit print_text(const struct lq_status_poll *view)
     if (health->leader != 0) {
         lq_out_line("node %" PRIu32 " leads in term %" PRIu64 "; %zu of %zu answered",
                     health->leader, health->term, health->n_answered, view->n);
-    } else if (health->n_single > 0 && health->n_single == health->n_answered) {
+    } else if (health->n_standalone > 0 && health->n_standalone == health->n_answered) {
         lq_out_line("%s, no cluster; %zu of %zu answered",
-                    health->n_single == 1 ? "a single server" : "single servers",
+                    health->n_standalone == 1 ? "a single server" : "single servers",
                     health->n_answered, view->n);
     } else {
         lq_out_line("no leader is known; %zu of %zu answered", health->n_answered, view->n);
@@ -152,7 +152,7 @@ enum lq_exit lq_cmd_status(const struct lq_cli *cli)
     if (!lq_server_addresses_admins(cli, &admins)) {
         return LQ_EXIT_USAGE;
     }
-    lq_status_poll_take(&view, &admins);
+    lq_status_poll_run(&view, &admins);
     code = code_of(&view);
     written = cli->json ? print_json(cli, &view) : print_text(&view);
     lq_status_poll_done(&view);

@@ -80,8 +80,9 @@ static enum lq_exit print(const struct lq_cli *cli, const struct holders *holder
 
 /* Asks for the holders one after the other, until there are no more. False when no file descriptor
  * is left. */
-static bool ask_all(const struct lq_cli *cli, struct lq_driver *driver, struct holders *ret_holders,
-                    struct lq_single_request_answer *ret_answer)
+static bool query_holders(const struct lq_cli *cli, struct lq_driver *driver,
+                          struct holders *ret_holders,
+                          struct lq_single_request_response *ret_response)
 {
     struct lq_held_lock key = {.key_len = (uint32_t)strlen(cli->arguments[0])};
     uint16_t holders = 1; /* at least */
@@ -89,14 +90,14 @@ static bool ask_all(const struct lq_cli *cli, struct lq_driver *driver, struct h
     memcpy(key.key, cli->arguments[0], key.key_len);
     for (uint16_t i = 0; i < HOLDERS_MAX && i < holders; i++) {
         struct lq_holder *holder = &ret_holders->items[i];
-        struct lq_order order =
-            lq_wait_order(LQ_GOAL_WHO, &key, lq_time_now_ms() + LQ_TRANSPORT_MS);
-        order.index = i;
-        order.holder = holder;
-        if (!lq_single_request_ask(driver, &order, ret_answer)) {
+        struct lq_order params =
+            lq_blocking_params(LQ_GOAL_WHO, &key, lq_time_now_ms() + LQ_TRANSPORT_MS);
+        params.index = i;
+        params.holder = holder;
+        if (!lq_single_request_send(driver, &params, ret_response)) {
             return false;
         }
-        holders = ret_answer->outcome.result == LOQUET_ALIVE ? holder->holders : 0;
+        holders = ret_response->outcome.result == LOQUET_ALIVE ? holder->holders : 0;
         ret_holders->n += i < holders;
     }
     return true;
@@ -106,13 +107,14 @@ enum lq_exit lq_cmd_who(const struct lq_cli *cli)
 {
     static struct lq_driver driver;
     static struct holders holders;
-    struct lq_single_request_answer answer;
+    struct lq_single_request_response response;
     enum lq_exit code = lq_single_request_open(cli, &driver);
 
     if (code != LQ_EXIT_OK) {
         return code;
     }
-    code = lq_single_request_end(cli, &driver, ask_all(cli, &driver, &holders, &answer), &answer);
+    code = lq_single_request_end(cli, &driver, query_holders(cli, &driver, &holders, &response),
+                                 &response);
     if (code != LQ_EXIT_OK) {
         return code;
     }

@@ -13,34 +13,34 @@
 #define HISTORIES_MAX (3 * LQ_ENDPOINTS_MAX)
 
 struct inquiry {
-    struct lq_node_selector sources;
+    struct lq_node_selector selector;
     struct lq_source best; /* a copy, as it was when it told of the lock */
-    json_t *answers;       /* keeps alive all that the others point into */
+    json_t *responses;     /* keeps alive all that the others point into */
     struct lq_locks_json_lock lock;
     struct lq_locks_json_history histories[HISTORIES_MAX];
     struct lq_loss_reason_facts facts;
-    struct lq_loss_reason story;
+    struct lq_loss_reason loss;
 };
 
 /* ---- Asking. */
 
-static bool ask_lock(struct inquiry *inquiry)
+static bool fetch_lock(struct inquiry *inquiry)
 {
-    struct lq_node_selector *sources = &inquiry->sources;
+    struct lq_node_selector *selector = &inquiry->selector;
     struct lq_query query = lq_query_of(LQ_LOCKS_JSON_LOCK, inquiry->facts.key);
     const struct lq_source *best;
 
     lq_query_number(&query, "token", inquiry->facts.token);
-    best = lq_node_selector_ask(sources, &query, LQ_NODE_SELECTOR_ALL);
+    best = lq_node_selector_query(selector, &query, LQ_NODE_SELECTOR_ALL);
     if (best == NULL) {
         return false;
     }
     inquiry->best = *best;
-    LQ_CHECK(json_array_append(inquiry->answers, best->call.json) == 0);
+    LQ_CHECK(json_array_append(inquiry->responses, best->call.json) == 0);
     LQ_CHECK(lq_locks_json_lock(best->call.json, &inquiry->lock));
-    for (size_t i = 0; i < sources->n; i++) {
-        struct lq_source *source = &sources->items[i];
-        if (lq_node_selector_are_apart(best, source)) {
+    for (size_t i = 0; i < selector->n; i++) {
+        struct lq_source *source = &selector->items[i];
+        if (lq_node_selector_are_unrelated(best, source)) {
             source->state = LQ_SOURCE_FOREIGN;
             (void)snprintf(source->call.reason, sizeof source->call.reason,
                            "is not of one cluster with %.100s", best->address);
@@ -50,7 +50,7 @@ static bool ask_lock(struct inquiry *inquiry)
 }
 
 /* Adds a history of each node to the facts, and tells the story anew. */
-static void ask_histories(struct inquiry *inquiry, uint64_t token, const char *lost)
+static void fetch_histories(struct inquiry *inquiry, uint64_t token, const char *lost)
 {
     struct lq_loss_reason_facts *facts = &inquiry->facts;
     struct lq_query query = lq_query_of(LQ_LOCKS_JSON_HISTORY, facts->key);
@@ -58,23 +58,23 @@ static void ask_histories(struct inquiry *inquiry, uint64_t token, const char *l
     lq_query_number(&query, "limit", LQ_LOCKS_JSON_ROWS_MAX);
     lq_query_number(&query, "token", token);
     lq_query_text(&query, "lost", lost);
-    (void)lq_node_selector_ask(&inquiry->sources, &query, LQ_NODE_SELECTOR_AGAIN);
+    (void)lq_node_selector_query(&inquiry->selector, &query, LQ_NODE_SELECTOR_AGAIN);
     facts->n_unreached = 0;
-    for (size_t i = 0; i < inquiry->sources.n; i++) {
-        const struct lq_source *source = &inquiry->sources.items[i];
+    for (size_t i = 0; i < inquiry->selector.n; i++) {
+        const struct lq_source *source = &inquiry->selector.items[i];
         if (source->state != LQ_SOURCE_ANSWERED) {
             facts->n_unreached += source->state != LQ_SOURCE_FOREIGN;
             continue;
         }
         LQ_CHECK(facts->n_histories < HISTORIES_MAX);
-        LQ_CHECK(json_array_append(inquiry->answers, source->call.json) == 0);
+        LQ_CHECK(json_array_append(inquiry->responses, source->call.json) == 0);
         LQ_CHECK(
             lq_locks_json_history(source->call.json, &inquiry->histories[facts->n_histories++]));
     }
-    lq_loss_reason_tell(facts, &inquiry->story);
+    lq_loss_reason_tell(facts, &inquiry->loss);
 }
 
-static bool is_cut(const struct lq_loss_reason_facts *facts)
+static bool is_truncated(const struct lq_loss_reason_facts *facts)
 {
     for (size_t i = 0; i < facts->n_histories; i++) {
         if (facts->histories[i].has_more) {
@@ -88,24 +88,24 @@ static bool inquire(struct inquiry *inquiry)
 {
     struct lq_loss_reason_facts *facts = &inquiry->facts;
 
-    if (!ask_lock(inquiry)) {
+    if (!fetch_lock(inquiry)) {
         return false;
     }
     facts->n_histories = 0;
-    ask_histories(inquiry, 0, NULL);
-    if (is_cut(facts) && facts->token == 0) {
-        ask_histories(inquiry, 0, "true");
+    fetch_histories(inquiry, 0, NULL);
+    if (is_truncated(facts) && facts->token == 0) {
+        fetch_histories(inquiry, 0, "true");
     }
-    if (is_cut(facts) && inquiry->story.token != 0) {
-        ask_histories(inquiry, inquiry->story.token, NULL);
+    if (is_truncated(facts) && inquiry->loss.token != 0) {
+        fetch_histories(inquiry, inquiry->loss.token, NULL);
     }
     return true;
 }
 
-static bool is_anybody_late(const struct lq_node_selector *sources)
+static bool has_late_node(const struct lq_node_selector *selector)
 {
-    for (size_t i = 0; i < sources->n; i++) {
-        if (sources->items[i].state == LQ_SOURCE_LATE) {
+    for (size_t i = 0; i < selector->n; i++) {
+        if (selector->items[i].state == LQ_SOURCE_LATE) {
             return true;
         }
     }
@@ -116,31 +116,31 @@ static bool is_anybody_late(const struct lq_node_selector *sources)
 
 static enum lq_exit print_text(const struct inquiry *inquiry)
 {
-    const struct lq_node_selector *sources = &inquiry->sources;
+    const struct lq_node_selector *selector = &inquiry->selector;
     enum lq_exit written;
 
-    (void)puts(inquiry->story.sentence);
+    (void)puts(inquiry->loss.sentence);
     written = lq_out_end();
     if (!inquiry->best.as_of.is_ready) {
         lq_out_warn("%s", lq_format_outdated(&inquiry->best.as_of).text);
     }
-    for (size_t i = 0; i < sources->n; i++) {
-        if (sources->items[i].state != LQ_SOURCE_ANSWERED) {
-            lq_out_note(sources->cli, "loquet: %s is left out: %s", sources->items[i].address,
-                        sources->items[i].call.reason);
+    for (size_t i = 0; i < selector->n; i++) {
+        if (selector->items[i].state != LQ_SOURCE_ANSWERED) {
+            lq_out_note(selector->cli, "loquet: %s is left out: %s", selector->items[i].address,
+                        selector->items[i].call.reason);
         }
     }
     return written;
 }
 
-static json_t *left_out(const struct lq_node_selector *sources)
+static json_t *left_out(const struct lq_node_selector *selector)
 {
     json_t *list = json_array();
-    for (size_t i = 0; i < sources->n; i++) {
-        if (sources->items[i].state != LQ_SOURCE_ANSWERED) {
+    for (size_t i = 0; i < selector->n; i++) {
+        if (selector->items[i].state != LQ_SOURCE_ANSWERED) {
             json_t *node = json_object();
-            lq_out_set_text(node, "admin", sources->items[i].address);
-            lq_out_set_text(node, "reason", sources->items[i].call.reason);
+            lq_out_set_text(node, "admin", selector->items[i].address);
+            lq_out_set_text(node, "reason", selector->items[i].call.reason);
             (void)json_array_append_new(list, node);
         }
     }
@@ -156,25 +156,25 @@ static void set_event(json_t *object, const char *name, const struct lq_locks_js
 
 static enum lq_exit print_json(const struct inquiry *inquiry)
 {
-    const struct lq_loss_reason *story = &inquiry->story;
+    const struct lq_loss_reason *loss = &inquiry->loss;
     const json_t *holding = json_object_get(inquiry->best.call.json, "holding");
     json_t *object =
-        lq_report_object(inquiry->sources.cli, lq_loss_reason_word(story->end), &inquiry->best);
+        lq_report_object(inquiry->selector.cli, lq_loss_reason_code(loss->end), &inquiry->best);
 
     lq_out_set_text(object, "key", inquiry->facts.key);
-    if (story->token != 0) {
-        lq_out_set_token(object, story->token);
+    if (loss->token != 0) {
+        lq_out_set_token(object, loss->token);
     }
-    lq_out_set_text(object, "message", story->sentence);
-    if (story->holder != NULL) {
+    lq_out_set_text(object, "message", loss->sentence);
+    if (loss->holder != NULL) {
         lq_report_set(object, "holder",
-                      json_array_get(holding, (size_t)(story->holder - inquiry->lock.holding)));
+                      json_array_get(holding, (size_t)(loss->holder - inquiry->lock.holding)));
     }
-    set_event(object, "event", story->event);
-    set_event(object, "late_renewal", story->late);
-    set_event(object, "next", story->next);
-    (void)json_object_set_new(object, "left_out", left_out(&inquiry->sources));
-    if (story->end == LQ_LOSS_REASON_UNKNOWN) {
+    set_event(object, "event", loss->event);
+    set_event(object, "late_renewal", loss->late);
+    set_event(object, "next", loss->next);
+    (void)json_object_set_new(object, "left_out", left_out(&inquiry->selector));
+    if (loss->end == LQ_LOSS_REASON_UNKNOWN) {
         lq_out_set_number(object, "exit", LQ_EXIT_UNKNOWN);
     }
     return lq_report_end_json(object);
@@ -184,19 +184,19 @@ static enum lq_exit print_json(const struct inquiry *inquiry)
 
 static enum lq_exit explain(struct inquiry *inquiry)
 {
-    bool is_told = inquire(inquiry);
+    bool has_response = inquire(inquiry);
     enum lq_exit written;
 
-    if (is_told && inquiry->story.end == LQ_LOSS_REASON_UNKNOWN &&
-        is_anybody_late(&inquiry->sources)) {
-        inquiry->sources.is_patient = true;
-        is_told = inquire(inquiry);
+    if (has_response && inquiry->loss.end == LQ_LOSS_REASON_UNKNOWN &&
+        has_late_node(&inquiry->selector)) {
+        inquiry->selector.waits_for_all = true;
+        has_response = inquire(inquiry);
     }
-    if (!is_told) {
-        return lq_report_fail(&inquiry->sources);
+    if (!has_response) {
+        return lq_report_fail(&inquiry->selector);
     }
-    written = inquiry->sources.cli->json ? print_json(inquiry) : print_text(inquiry);
-    return inquiry->story.end == LQ_LOSS_REASON_UNKNOWN ? LQ_EXIT_UNKNOWN : written;
+    written = inquiry->selector.cli->json ? print_json(inquiry) : print_text(inquiry);
+    return inquiry->loss.end == LQ_LOSS_REASON_UNKNOWN ? LQ_EXIT_UNKNOWN : written;
 }
 
 enum lq_exit lq_cmd_why(const struct lq_cli *cli)
@@ -206,13 +206,13 @@ enum lq_exit lq_cmd_why(const struct lq_cli *cli)
 
     inquiry.facts = (struct lq_loss_reason_facts){
         .key = cli->arguments[0], .lock = &inquiry.lock, .histories = inquiry.histories};
-    if (!lq_single_request_token(cli, &inquiry.facts.token) ||
-        !lq_node_selector_init(&inquiry.sources, cli)) {
+    if (!lq_single_request_parse_token(cli, &inquiry.facts.token) ||
+        !lq_node_selector_init(&inquiry.selector, cli)) {
         return LQ_EXIT_USAGE;
     }
-    inquiry.answers = json_array();
+    inquiry.responses = json_array();
     code = explain(&inquiry);
-    json_decref(inquiry.answers);
-    lq_node_selector_done(&inquiry.sources);
+    json_decref(inquiry.responses);
+    lq_node_selector_done(&inquiry.selector);
     return code;
 }

@@ -15,27 +15,27 @@
 
 /* A server without a leader answers an acquire with wait 0 after this long, others after their
  * whole wait. A leader that refuses answers sooner. */
-#define HOPE_MS 1000
+#define LEADERLESS_WAIT_MS 1000
 
 /* A server that can decide does so within this time. An election takes less. */
 #define DECISION_MS 1500
 
 /* Whether a server can decide about a key. Only a leader can say which token holds it. So we
  * release token 0, which nobody can hold: the answer "not held" proves that there is a leader. */
-static bool can_decide(const struct lq_driver *driver, const char *key, size_t address)
+static bool can_commit(const struct lq_driver *driver, const char *key, size_t address)
 {
     static struct lq_driver other; /* knows only that server */
     struct lq_endpoints endpoints = driver->cluster.endpoints;
-    struct lq_held_lock nobodys = {.key_len = (uint32_t)strlen(key)};
+    struct lq_held_lock probe_lock = {.key_len = (uint32_t)strlen(key)};
     struct lq_operation_outcome outcome;
 
-    memcpy(nobodys.key, key, nobodys.key_len);
+    memcpy(probe_lock.key, key, probe_lock.key_len);
     endpoints.addresses[0] = endpoints.addresses[address];
     endpoints.n_addresses = 1;
     lq_driver_init(&other);
     lq_driver_resolved(&other, &endpoints);
     lq_cluster_set_tls(&other.cluster, driver->cluster.tls);
-    outcome = lq_wait_release(&other, &nobodys, DECISION_MS);
+    outcome = lq_blocking_release(&other, &probe_lock, DECISION_MS);
     lq_driver_drop(&other);
     other.cluster.tls = NULL; /* it was only lent */
     lq_driver_done(&other);
@@ -52,18 +52,18 @@ static bool lacks_leader(const struct lq_cli *cli, const struct lq_driver *drive
 
     if (!is_refused || !outcome->is_vague ||
         outcome->address >= driver->cluster.endpoints.n_addresses ||
-        took_ms < (cli->wait_ms == 0 ? HOPE_MS : cli->wait_ms)) {
+        took_ms < (cli->wait_ms == 0 ? LEADERLESS_WAIT_MS : cli->wait_ms)) {
         return false;
     }
     return outcome->result == LOQUET_BUSY ||
-           !can_decide(driver, cli->arguments[0], outcome->address);
+           !can_commit(driver, cli->arguments[0], outcome->address);
 }
 
-enum lq_exit lq_refusal_tell_outage(const struct lq_cli *cli, const struct lq_driver *driver,
-                                    const struct lq_operation_outcome *outcome, const char *what)
+enum lq_exit lq_failure_report_outage(const struct lq_cli *cli, const struct lq_driver *driver,
+                                      const struct lq_operation_outcome *outcome, const char *what)
 {
-    bool is_there = outcome->why == LQ_WHY_STOPPING || outcome->why == LQ_WHY_REFUSED ||
-                    outcome->why == LQ_WHY_QUARANTINE || outcome->why == LQ_WHY_TWO_INSTANCES;
+    bool is_reachable = outcome->why == LQ_WHY_STOPPING || outcome->why == LQ_WHY_REFUSED ||
+                        outcome->why == LQ_WHY_QUARANTINE || outcome->why == LQ_WHY_TWO_INSTANCES;
     struct loquet_why why;
 
     lq_cluster_explain(&driver->cluster, outcome, &why);
@@ -74,7 +74,7 @@ enum lq_exit lq_refusal_tell_outage(const struct lq_cli *cli, const struct lq_dr
         return lq_out_fail(cli, "no_leader", LQ_EXIT_UNAVAILABLE, "%s: %s. See: loquet status",
                            what, why.text);
     }
-    if (is_there) {
+    if (is_reachable) {
         return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE, "%s: %s", what, why.text);
     }
     return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE,
@@ -83,18 +83,20 @@ enum lq_exit lq_refusal_tell_outage(const struct lq_cli *cli, const struct lq_dr
                        what, why.text);
 }
 
-enum lq_exit lq_refusal_tell_unable(const struct lq_cli *cli, const struct lq_driver *driver,
-                                    const struct lq_operation_outcome *outcome, const char *what)
+enum lq_exit lq_failure_report_unsupported(const struct lq_cli *cli, const struct lq_driver *driver,
+                                           const struct lq_operation_outcome *outcome,
+                                           const char *what)
 {
-    bool is_yet = outcome->why == LQ_WHY_LEVEL || outcome->why == LQ_WHY_OLD;
+    bool needs_upgrade = outcome->why == LQ_WHY_LEVEL || outcome->why == LQ_WHY_OLD;
     struct loquet_why why;
 
     lq_cluster_explain(&driver->cluster, outcome, &why);
     if (outcome->why == LQ_WHY_NO_RIGHT) {
         return lq_cli_tls_deny(cli, what, why.text);
     }
-    return lq_out_fail(cli, is_yet ? "unsupported" : "invalid",
-                       is_yet ? LQ_EXIT_UNAVAILABLE : LQ_EXIT_USAGE, "%s: %s", what, why.text);
+    return lq_out_fail(cli, needs_upgrade ? "unsupported" : "invalid",
+                       needs_upgrade ? LQ_EXIT_UNAVAILABLE : LQ_EXIT_USAGE, "%s: %s", what,
+                       why.text);
 }
 
 /* ---- Held by others. */
@@ -105,15 +107,15 @@ static void describe_held(const struct lq_cli *cli, const struct lq_holder *hold
 {
     const char *key = cli->arguments[0];
     bool is_known = holder->is_known && holder->holders > 0;
-    char whom[LQ_HOLDER_FORMAT_MAX], wait[LQ_DURATION_TEXT_MAX];
+    char holder_text[LQ_HOLDER_FORMAT_MAX], wait[LQ_DURATION_TEXT_MAX];
 
-    lq_holder_describe(whom, sizeof whom, holder);
+    lq_holder_describe(holder_text, sizeof holder_text, holder);
     lq_duration_text(wait, sizeof wait, cli->wait_ms);
     if (cli->wait_ms > 0) {
         (void)snprintf(ret_text, cap, "'%s' did not become free within %s%s%s", key, wait,
-                       is_known ? ": it is held by " : "", is_known ? whom : "");
+                       is_known ? ": it is held by " : "", is_known ? holder_text : "");
     } else if (is_known) {
-        (void)snprintf(ret_text, cap, "'%s' is held by %s", key, whom);
+        (void)snprintf(ret_text, cap, "'%s' is held by %s", key, holder_text);
     } else {
         (void)snprintf(ret_text, cap, "'%s' is held by another. --wait S waits for it", key);
     }
@@ -132,7 +134,7 @@ static json_t *holder_fields(const struct lq_holder *holder)
     return fields;
 }
 
-static enum lq_exit tell_held(const struct lq_cli *cli, const struct lq_holder *holder)
+static enum lq_exit report_held(const struct lq_cli *cli, const struct lq_holder *holder)
 {
     char text[LOQUET_KEY_MAX + LQ_HOLDER_FORMAT_MAX + 80], detail[LQ_HOLDER_FORMAT_MAX];
 
@@ -150,8 +152,8 @@ static enum lq_exit tell_held(const struct lq_cli *cli, const struct lq_holder *
 }
 
 /* Reports that a server decided against the acquire. */
-static enum lq_exit tell_decision(const struct lq_cli *cli, enum loquet_result result,
-                                  const struct lq_holder *holder)
+static enum lq_exit report_decision(const struct lq_cli *cli, enum loquet_result result,
+                                    const struct lq_holder *holder)
 {
     if (result == LOQUET_BUSY) {
         return lq_out_fail(cli, "busy", LQ_EXIT_NOT_ACQUIRED,
@@ -159,13 +161,13 @@ static enum lq_exit tell_decision(const struct lq_cli *cli, enum loquet_result r
                            "or memory. Try again later",
                            cli->arguments[0]);
     }
-    return tell_held(cli, holder);
+    return report_held(cli, holder);
 }
 
 /* ---- */
 
-static enum lq_exit tell_doubt(const struct lq_cli *cli, const struct lq_driver *driver,
-                               const struct lq_operation_outcome *outcome)
+static enum lq_exit report_unknown(const struct lq_cli *cli, const struct lq_driver *driver,
+                                   const struct lq_operation_outcome *outcome)
 {
     uint32_t lease_ms = cli->keep_ms > cli->lease_ms ? cli->keep_ms : cli->lease_ms;
     char lease[LQ_DURATION_TEXT_MAX];
@@ -180,7 +182,7 @@ static enum lq_exit tell_doubt(const struct lq_cli *cli, const struct lq_driver 
 }
 
 /* Whether every server knows such a time: whole seconds in one byte. */
-static bool is_plain(uint32_t time_ms)
+static bool fits_original_protocol(uint32_t time_ms)
 {
     return time_ms % 1000 == 0 && time_ms <= LOQUET_LEASE_MAX * 1000;
 }
@@ -195,17 +197,17 @@ static const char *cause_of(const struct lq_cli *cli, enum lq_why why)
         return cli->keep_ms > cli->lease_ms ? " with such a --keep-at-least"
                                             : " with such a --lease";
     }
-    return cli->is_shared                   ? " with --shared"
-           : cli->limit > 1                 ? " with --limit"
-           : !is_plain(cli->keep_ms)        ? " with such a --keep-at-least"
-           : !is_plain(cli->lease_ms)       ? " with such a --lease"
-           : cli->wait_ms > LOQUET_WAIT_MAX ? " with such a --wait"
-                                            : "";
+    return cli->is_shared                           ? " with --shared"
+           : cli->limit > 1                         ? " with --limit"
+           : !fits_original_protocol(cli->keep_ms)  ? " with such a --keep-at-least"
+           : !fits_original_protocol(cli->lease_ms) ? " with such a --lease"
+           : cli->wait_ms > LOQUET_WAIT_MAX         ? " with such a --wait"
+                                                    : "";
 }
 
-enum lq_exit lq_refusal_tell(const struct lq_cli *cli, const struct lq_driver *driver,
-                             const struct lq_operation_outcome *outcome,
-                             const struct lq_holder *holder)
+enum lq_exit lq_failure_report_acquire(const struct lq_cli *cli, const struct lq_driver *driver,
+                                       const struct lq_operation_outcome *outcome,
+                                       const struct lq_holder *holder)
 {
     struct lq_operation_outcome clear = *outcome;
     char what[LOQUET_KEY_MAX + 80];
@@ -215,14 +217,14 @@ enum lq_exit lq_refusal_tell(const struct lq_cli *cli, const struct lq_driver *d
     if (clear.result == LOQUET_INVALID) {
         (void)snprintf(what, sizeof what, "'%s' was not acquired%s", cli->arguments[0],
                        cause_of(cli, clear.why));
-        return lq_refusal_tell_unable(cli, driver, &clear, what);
+        return lq_failure_report_unsupported(cli, driver, &clear, what);
     }
     if (clear.result != LOQUET_TIMEOUT && clear.result != LOQUET_BUSY &&
         clear.result != LOQUET_CLOSED) {
-        return tell_doubt(cli, driver, &clear);
+        return report_unknown(cli, driver, &clear);
     }
     if (!lq_error_text_is_outage(&clear)) {
-        return tell_decision(cli, clear.result, holder);
+        return report_decision(cli, clear.result, holder);
     }
-    return lq_refusal_tell_outage(cli, driver, &clear, what);
+    return lq_failure_report_outage(cli, driver, &clear, what);
 }

@@ -11,17 +11,18 @@
 /* Reports the outcome of an acquire that was not granted, and who holds the lock, if that is known.
  * Asks the server once more when its answer can have two meanings. Nothing else may be under
  * way. */
-enum lq_exit lq_refusal_tell(const struct lq_cli *cli, const struct lq_driver *driver,
-                             const struct lq_operation_outcome *outcome,
-                             const struct lq_holder *holder);
+enum lq_exit lq_failure_report_acquire(const struct lq_cli *cli, const struct lq_driver *driver,
+                                       const struct lq_operation_outcome *outcome,
+                                       const struct lq_holder *holder);
 
 /* Reports that the servers do not do such a thing, or not yet. `what` as below. */
-enum lq_exit lq_refusal_tell_unable(const struct lq_cli *cli, const struct lq_driver *driver,
-                                    const struct lq_operation_outcome *outcome, const char *what);
+enum lq_exit lq_failure_report_unsupported(const struct lq_cli *cli, const struct lq_driver *driver,
+                                           const struct lq_operation_outcome *outcome,
+                                           const char *what);
 
 /* Reports that no server decided. `what` is the beginning of the message, such as "release was not
  * done". */
-enum lq_exit lq_refusal_tell_outage(const struct lq_cli *cli, const struct lq_driver *driver,
-                                    const struct lq_operation_outcome *outcome, const char *what);
+enum lq_exit lq_failure_report_outage(const struct lq_cli *cli, const struct lq_driver *driver,
+                                      const struct lq_operation_outcome *outcome, const char *what);
 
 #endif

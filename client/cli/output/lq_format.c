@@ -19,7 +19,7 @@ __attribute__((format(printf, 3, 0))) static void write_part(char *ret_text, siz
     lq_text_show(ret_text, cap, part);
 }
 
-void lq_format_add(char *text, size_t cap, const char *format, ...)
+void lq_format_append(char *text, size_t cap, const char *format, ...)
 {
     size_t len = strlen(text);
     va_list arguments;
@@ -28,19 +28,19 @@ void lq_format_add(char *text, size_t cap, const char *format, ...)
     va_end(arguments);
 }
 
-__attribute__((format(printf, 1, 2))) static struct lq_format make(const char *format, ...)
+__attribute__((format(printf, 1, 2))) static struct lq_format formatf(const char *format, ...)
 {
-    struct lq_format words;
+    struct lq_format formatted;
     va_list arguments;
     va_start(arguments, format);
-    write_part(words.text, sizeof words.text, format, arguments);
+    write_part(formatted.text, sizeof formatted.text, format, arguments);
     va_end(arguments);
-    return words;
+    return formatted;
 }
 
 struct lq_format lq_format_text(const char *text)
 {
-    return make("%s", text);
+    return formatf("%s", text);
 }
 
 struct lq_format lq_format_key(const char *key)
@@ -48,67 +48,67 @@ struct lq_format lq_format_key(const char *key)
     char shown[LQ_TEXT_QUOTED_MAX];
     lq_text_show(shown, sizeof shown, key);
     lq_text_shorten(shown, KEY_COLUMNS);
-    return make("'%s'", shown);
+    return formatf("'%s'", shown);
 }
 
 struct lq_format lq_format_number(uint64_t number)
 {
-    return number == LQ_LOCKS_JSON_NONE ? make("-") : make("%" PRIu64, number);
+    return number == LQ_LOCKS_JSON_NONE ? formatf("-") : formatf("%" PRIu64, number);
 }
 
 struct lq_format lq_format_count(uint64_t n, const char *noun)
 {
-    return make("%" PRIu64 " %s%s", n, noun, n == 1 ? "" : "s");
+    return formatf("%" PRIu64 " %s%s", n, noun, n == 1 ? "" : "s");
 }
 
-struct lq_format lq_format_span(uint64_t ms)
+struct lq_format lq_format_duration(uint64_t ms)
 {
-    struct lq_format words = {"?"};
+    struct lq_format formatted = {"?"};
     if (ms < 100) {
-        return make("%" PRIu64 " ms", ms);
+        return formatf("%" PRIu64 " ms", ms);
     }
     if (ms != LQ_LOCKS_JSON_NONE) {
-        lq_duration_about(words.text, sizeof words.text, ms);
+        lq_duration_about(formatted.text, sizeof formatted.text, ms);
     }
-    return words;
+    return formatted;
 }
 
 struct lq_format lq_format_lease(uint64_t ms)
 {
-    struct lq_format words = {"?"};
+    struct lq_format formatted = {"?"};
     if (ms != LQ_LOCKS_JSON_NONE) {
-        lq_duration_text(words.text, sizeof words.text, ms);
+        lq_duration_text(formatted.text, sizeof formatted.text, ms);
     }
-    return words;
+    return formatted;
 }
 
 struct lq_format lq_format_left(uint64_t ms)
 {
-    return ms == 0 ? make("over") : lq_format_span(ms);
+    return ms == 0 ? formatf("over") : lq_format_duration(ms);
 }
 
-struct lq_format lq_format_who(const char *name, const char *unknown)
+struct lq_format lq_format_client(const char *name, const char *unknown)
 {
     const char *blank = strchr(name, ' ');
     if (blank == NULL) {
-        return make("%s", name[0] == '\0' ? unknown : name);
+        return formatf("%s", name[0] == '\0' ? unknown : name);
     }
-    return make("%s (%.*s)", blank + 1, (int)(blank - name), name);
+    return formatf("%s (%.*s)", blank + 1, (int)(blank - name), name);
 }
 
 struct lq_format lq_format_node(const struct lq_locks_json_as_of *as_of)
 {
-    return as_of->node == LQ_LOCKS_JSON_NONE ? make("the server")
-                                             : make("node %" PRIu64, as_of->node);
+    return as_of->node == LQ_LOCKS_JSON_NONE ? formatf("the server")
+                                             : formatf("node %" PRIu64, as_of->node);
 }
 
 struct lq_format lq_format_as_of(const struct lq_locks_json_as_of *as_of, const char *address)
 {
     if (as_of->node == LQ_LOCKS_JSON_NONE) {
-        return make("as of index %" PRIu64 " on the single server at %s", as_of->index, address);
+        return formatf("as of index %" PRIu64 " on the single server at %s", as_of->index, address);
     }
-    return make("as of index %" PRIu64 " on node %" PRIu64 " (%.20s) at %s", as_of->index,
-                as_of->node, as_of->role, address);
+    return formatf("as of index %" PRIu64 " on node %" PRIu64 " (%.20s) at %s", as_of->index,
+                   as_of->node, as_of->role, address);
 }
 
 struct lq_format lq_format_outdated(const struct lq_locks_json_as_of *as_of)
@@ -116,6 +116,6 @@ struct lq_format lq_format_outdated(const struct lq_locks_json_as_of *as_of)
     if (as_of->is_ready) {
         return (struct lq_format){""};
     }
-    return make("this may be outdated, as %s is not ready%s%s", lq_format_node(as_of).text,
-                as_of->not_ready[0] == '\0' ? "" : ": ", as_of->not_ready);
+    return formatf("this may be outdated, as %s is not ready%s%s", lq_format_node(as_of).text,
+                   as_of->not_ready[0] == '\0' ? "" : ": ", as_of->not_ready);
 }

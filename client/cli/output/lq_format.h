@@ -22,7 +22,7 @@ struct lq_format lq_format_number(uint64_t number);
 struct lq_format lq_format_count(uint64_t n, const char *noun);
 
 /* About how long: "40 ms", "12 min"; "?" for LQ_LOCKS_JSON_NONE. */
-struct lq_format lq_format_span(uint64_t ms);
+struct lq_format lq_format_duration(uint64_t ms);
 
 /* The length of a lease, exactly as it was asked for; "?" for LQ_LOCKS_JSON_NONE. */
 struct lq_format lq_format_lease(uint64_t ms);
@@ -31,7 +31,7 @@ struct lq_format lq_format_lease(uint64_t ms);
 struct lq_format lq_format_left(uint64_t ms);
 
 /* A name as servers keep it, "10.0.0.3 deploy", as "deploy (10.0.0.3)"; `unknown` for "". */
-struct lq_format lq_format_who(const char *name, const char *unknown);
+struct lq_format lq_format_client(const char *name, const char *unknown);
 
 /* Who answers: "node 2", "the server". */
 struct lq_format lq_format_node(const struct lq_locks_json_as_of *as_of);
@@ -43,7 +43,7 @@ struct lq_format lq_format_as_of(const struct lq_locks_json_as_of *as_of, const 
 struct lq_format lq_format_outdated(const struct lq_locks_json_as_of *as_of);
 
 /* Appends to a text, as lq_text_show writes it, as far as there is room. */
-__attribute__((format(printf, 3, 4))) void lq_format_add(char *text, size_t cap, const char *format,
-                                                         ...);
+__attribute__((format(printf, 3, 4))) void lq_format_append(char *text, size_t cap,
+                                                            const char *format, ...);
 
 #endif

@@ -13,19 +13,19 @@
 
 static struct lq_row rows[LQ_LOCKS_JSON_ROWS_MAX];
 
-static void set(char ret_cell[LQ_CELL_MAX], struct lq_format words)
+static void set(char ret_cell[LQ_CELL_MAX], struct lq_format formatted)
 {
-    _Static_assert(sizeof words.text <= LQ_CELL_MAX, "words fit a cell");
-    memcpy(ret_cell, words.text, strlen(words.text) + 1);
+    _Static_assert(sizeof formatted.text <= LQ_CELL_MAX, "words fit a cell");
+    memcpy(ret_cell, formatted.text, strlen(formatted.text) + 1);
 }
 
 /* ---- Locks. */
 
 void lq_lock_tables_set_holder(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_row *lock)
 {
-    set(ret_cell, lq_format_who(lock->holder.name, "?"));
+    set(ret_cell, lq_format_client(lock->holder.name, "?"));
     if (lock->holders > 1) {
-        lq_format_add(ret_cell, LQ_CELL_MAX, " and %" PRIu64 " more", lock->holders - 1);
+        lq_format_append(ret_cell, LQ_CELL_MAX, " and %" PRIu64 " more", lock->holders - 1);
     }
 }
 
@@ -48,7 +48,7 @@ void lq_lock_tables_page(FILE *stream, const struct lq_locks_json_page *page,
         lq_text_quote(keys[i], lock->key.bytes, lock->key.len);
         lq_columns_set(rows[i].cells[0], "%s",
                        lq_text_width(keys[i]) <= KEY_COLUMNS ? keys[i] : "");
-        set(rows[i].cells[1], lq_format_span(lock->holder.held_ms));
+        set(rows[i].cells[1], lq_format_duration(lock->holder.held_ms));
         set(rows[i].cells[2], lq_format_left(lock->holder.left_ms));
         set(rows[i].cells[3], lq_format_number(lock->waiters));
         lq_lock_tables_set_holder(rows[i].cells[4], lock);
@@ -69,7 +69,7 @@ void lq_lock_tables_page(FILE *stream, const struct lq_locks_json_page *page,
 static void set_renewal(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_holder *holder)
 {
     if (holder->renewed_ago_ms != LQ_LOCKS_JSON_NONE) {
-        lq_columns_set(ret_cell, "%s ago", lq_format_span(holder->renewed_ago_ms).text);
+        lq_columns_set(ret_cell, "%s ago", lq_format_duration(holder->renewed_ago_ms).text);
     } else {
         lq_columns_set(ret_cell, "%s", holder->held_ms == LQ_LOCKS_JSON_NONE ? "?" : "never");
     }
@@ -83,9 +83,9 @@ void lq_lock_tables_holders(FILE *stream, const struct lq_locks_json_holder *hol
     bool has_nodes = false;
 
     for (size_t i = 0; i < n; i++) {
-        set(rows[i].cells[0], lq_format_who(holders[i].name, "?"));
+        set(rows[i].cells[0], lq_format_client(holders[i].name, "?"));
         lq_columns_set(rows[i].cells[1], "%" PRIu64, holders[i].token);
-        set(rows[i].cells[2], lq_format_span(holders[i].held_ms));
+        set(rows[i].cells[2], lq_format_duration(holders[i].held_ms));
         set(rows[i].cells[3], lq_format_lease(holders[i].lease_ms));
         set(rows[i].cells[4], lq_format_left(holders[i].left_ms));
         set_renewal(rows[i].cells[5], &holders[i]);
@@ -116,9 +116,9 @@ void lq_lock_tables_queue(FILE *stream, const struct lq_locks_json_lock *lock)
     for (size_t i = 0; i < lock->n_queue; i++) {
         const struct lq_locks_json_waiter *waiter = &lock->queue[i];
         set(rows[i].cells[0], lq_format_number(waiter->position));
-        set(rows[i].cells[1], lq_format_who(waiter->name, "?"));
-        set(rows[i].cells[2], lq_format_span(waiter->waited_ms));
-        set(rows[i].cells[3], lq_format_span(waiter->wait_left_ms));
+        set(rows[i].cells[1], lq_format_client(waiter->name, "?"));
+        set(rows[i].cells[2], lq_format_duration(waiter->waited_ms));
+        set(rows[i].cells[3], lq_format_duration(waiter->wait_left_ms));
         set(rows[i].cells[4], lq_format_lease(waiter->lease_ms));
         set_limit(rows[i].cells[5], waiter->limit);
         set(rows[i].cells[6], lq_format_number(waiter->node));
@@ -130,23 +130,24 @@ void lq_lock_tables_queue(FILE *stream, const struct lq_locks_json_lock *lock)
 
 /* ---- Events. */
 
-static void add_detail(char cell[LQ_CELL_MAX], const char *what, struct lq_format words)
+static void add_detail(char cell[LQ_CELL_MAX], const char *what, struct lq_format formatted)
 {
-    lq_format_add(cell, LQ_CELL_MAX, "%s%s %s", cell[0] == '\0' ? "" : ", ", what, words.text);
+    lq_format_append(cell, LQ_CELL_MAX, "%s%s %s", cell[0] == '\0' ? "" : ", ", what,
+                     formatted.text);
 }
 
 static void set_details(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_event *event)
 {
     ret_cell[0] = '\0';
     if (event->waited_ms != LQ_LOCKS_JSON_NONE) {
-        add_detail(ret_cell, "waited", lq_format_span(event->waited_ms));
+        add_detail(ret_cell, "waited", lq_format_duration(event->waited_ms));
     }
     if (event->held_ms != LQ_LOCKS_JSON_NONE) {
-        add_detail(ret_cell, "held for", lq_format_span(event->held_ms));
+        add_detail(ret_cell, "held for", lq_format_duration(event->held_ms));
     }
     if (event->kind == LQ_LOCKS_JSON_FORCED ||
         (event->by[0] != '\0' && strcmp(event->by, event->name) != 0)) {
-        add_detail(ret_cell, "by", lq_format_who(event->by, "?"));
+        add_detail(ret_cell, "by", lq_format_client(event->by, "?"));
     }
     if (event->reason[0] != '\0') {
         add_detail(ret_cell, "reason:", lq_format_text(event->reason));
@@ -160,11 +161,11 @@ void lq_lock_tables_events(FILE *stream, const struct lq_locks_json_history *his
 
     for (size_t i = 0; i < history->n; i++) {
         const struct lq_locks_json_event *event = &history->events[i];
-        set(rows[i].cells[0], lq_format_span(event->ago_ms));
+        set(rows[i].cells[0], lq_format_duration(event->ago_ms));
         set(rows[i].cells[1], lq_format_text(event->word));
         set(rows[i].cells[2],
             lq_format_number(event->token == 0 ? LQ_LOCKS_JSON_NONE : event->token));
-        set(rows[i].cells[3], lq_format_who(event->name, "-"));
+        set(rows[i].cells[3], lq_format_client(event->name, "-"));
         set_details(rows[i].cells[4], event);
     }
     if (history->n > 0) {

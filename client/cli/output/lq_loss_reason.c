@@ -7,7 +7,7 @@
 
 #include <inttypes.h>
 
-#define SAY(story, ...) lq_format_add((story)->sentence, sizeof(story)->sentence, __VA_ARGS__)
+#define APPEND(loss, ...) lq_format_append((loss)->sentence, sizeof(loss)->sentence, __VA_ARGS__)
 
 /* A grant that follows a loss within this time is told without the time between. */
 #define AT_ONCE_MS 100
@@ -138,224 +138,227 @@ static struct lq_format age(const struct lq_loss_reason_facts *facts,
                             const struct lq_locks_json_event *event)
 {
     uint64_t ago_ms = between(event->time_ms, facts->lock->as_of.time_ms);
-    return lq_format_span((ago_ms > event->ago_ms ? ago_ms : event->ago_ms) + lag_ms(event));
+    return lq_format_duration((ago_ms > event->ago_ms ? ago_ms : event->ago_ms) + lag_ms(event));
 }
 
 /* "deploy (10.0.0.3) VERB 'nightly' (token 42)". */
-static void say_grant(struct lq_loss_reason *story, const char *name, const char *verb,
-                      const char *key)
+static void append_grant(struct lq_loss_reason *loss, const char *name, const char *verb,
+                         const char *key)
 {
-    SAY(story, "%s %s %s (token %" PRIu64 ")", lq_format_who(name, "a client").text, verb,
-        lq_format_key(key).text, story->token);
+    APPEND(loss, "%s %s %s (token %" PRIu64 ")", lq_format_client(name, "a client").text, verb,
+           lq_format_key(key).text, loss->token);
 }
 
-static void say_lease(struct lq_loss_reason *story, uint64_t lease_ms)
+static void append_lease(struct lq_loss_reason *loss, uint64_t lease_ms)
 {
-    SAY(story, " because its lease");
+    APPEND(loss, " because its lease");
     if (lease_ms != LQ_LOCKS_JSON_NONE) {
-        SAY(story, " of %s", lq_format_lease(lease_ms).text);
+        APPEND(loss, " of %s", lq_format_lease(lease_ms).text);
     }
-    SAY(story, " ran out");
+    APPEND(loss, " ran out");
 }
 
-static void say_gap(struct lq_loss_reason *story, const struct lq_locks_json_history *history)
+static void append_gap(struct lq_loss_reason *loss, const struct lq_locks_json_history *history)
 {
-    struct lq_format ago = lq_format_span(history->gap_ago_ms),
+    struct lq_format ago = lq_format_duration(history->gap_ago_ms),
                      node = lq_format_node(&history->as_of);
     if (history->gap_ago_ms > history->loss_reach_ms) {
         return;
     }
     if (!history->is_gap_start) {
-        SAY(story, "; %s skipped a part of the log %s ago", node.text, ago.text);
+        APPEND(loss, "; %s skipped a part of the log %s ago", node.text, ago.text);
     } else if (history->as_of.node == LQ_LOCKS_JSON_NONE) {
-        SAY(story, "; the server started %s ago, and a restart ends all locks", ago.text);
+        APPEND(loss, "; the server started %s ago, and a restart ends all locks", ago.text);
     } else {
-        SAY(story, "; %s started %s ago", node.text, ago.text);
+        APPEND(loss, "; %s started %s ago", node.text, ago.text);
     }
 }
 
 /* Says that no `what` was found, and how much that means. */
-static void say_limits(struct lq_loss_reason *story, const struct lq_loss_reason_facts *facts,
-                       const char *what)
+static void append_limits(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts,
+                          const char *what)
 {
     const struct lq_locks_json_history *history = longest(facts);
     if (history == NULL) {
-        SAY(story, "%s",
-            facts->n_histories == 0 ? "no history could be read"
-                                    : "the history is turned off (history_bytes = 0)");
+        APPEND(loss, "%s",
+               facts->n_histories == 0 ? "no history could be read"
+                                       : "the history is turned off (history_bytes = 0)");
     } else {
-        SAY(story, "no %s is in the history, which reaches back %s", what,
-            lq_format_span(history->reach_ms).text);
+        APPEND(loss, "no %s is in the history, which reaches back %s", what,
+               lq_format_duration(history->reach_ms).text);
         if (history->loss_reach_ms > history->reach_ms) {
-            SAY(story, " (%s for expiries and forced releases)",
-                lq_format_span(history->loss_reach_ms).text);
+            APPEND(loss, " (%s for expiries and forced releases)",
+                   lq_format_duration(history->loss_reach_ms).text);
         }
-        say_gap(story, history);
+        append_gap(loss, history);
     }
     if (facts->n_unreached > 0) {
-        SAY(story, "; %s that may know more did not answer",
-            lq_format_count(facts->n_unreached, "node").text);
+        APPEND(loss, "; %s that may know more did not answer",
+               lq_format_count(facts->n_unreached, "node").text);
     }
 }
 
 /* ---- A grant that is in the table. */
 
-static void tell_holder(struct lq_loss_reason *story, const struct lq_loss_reason_facts *facts)
+static void append_holder(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts)
 {
-    const struct lq_locks_json_holder *holder = story->holder;
+    const struct lq_locks_json_holder *holder = loss->holder;
     if (holder->left_ms > 0) {
-        story->end = LQ_LOSS_REASON_HELD;
-        say_grant(story, holder->name, "still holds", facts->key);
-        SAY(story, ", with %s of its lease left", lq_format_span(holder->left_ms).text);
+        loss->end = LQ_LOSS_REASON_HELD;
+        append_grant(loss, holder->name, "still holds", facts->key);
+        APPEND(loss, ", with %s of its lease left", lq_format_duration(holder->left_ms).text);
         return;
     }
-    story->end = LQ_LOSS_REASON_LEASE_OVER;
-    say_grant(story, holder->name, "has lost", facts->key);
-    say_lease(story, holder->lease_ms);
+    loss->end = LQ_LOSS_REASON_LEASE_OVER;
+    append_grant(loss, holder->name, "has lost", facts->key);
+    append_lease(loss, holder->lease_ms);
     if (holder->renewed_ago_ms != LQ_LOCKS_JSON_NONE) {
-        SAY(story, ": it was last renewed %s ago", lq_format_span(holder->renewed_ago_ms).text);
+        APPEND(loss, ": it was last renewed %s ago",
+               lq_format_duration(holder->renewed_ago_ms).text);
     } else if (holder->held_ms != LQ_LOCKS_JSON_NONE) {
-        SAY(story, ": it was never renewed");
+        APPEND(loss, ": it was never renewed");
     }
-    SAY(story, "; the lock is listed until it is swept or somebody asks for it");
+    APPEND(loss, "; the lock is listed until it is swept or somebody asks for it");
 }
 
 /* ---- A grant that has ended. */
 
-static void tell_expiry(struct lq_loss_reason *story, const struct lq_loss_reason_facts *facts)
+static void append_expiry(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts)
 {
-    const struct lq_locks_json_event *event = story->event;
-    const struct lq_locks_json_event *renewal = find(facts, story->token, is_renewal).last;
+    const struct lq_locks_json_event *event = loss->event;
+    const struct lq_locks_json_event *renewal = find(facts, loss->token, is_renewal).last;
 
-    story->end = LQ_LOSS_REASON_EXPIRED;
-    say_lease(story, event->lease_ms);
+    loss->end = LQ_LOSS_REASON_EXPIRED;
+    append_lease(loss, event->lease_ms);
     if (event->renewed_before_ms != LQ_LOCKS_JSON_NONE) {
-        SAY(story, ": it was last renewed %s before",
-            lq_format_span(between(lag_ms(event), event->renewed_before_ms)).text);
+        APPEND(loss, ": it was last renewed %s before",
+               lq_format_duration(between(lag_ms(event), event->renewed_before_ms)).text);
         if (renewal != NULL && renewal->time_ms + event->renewed_before_ms == event->time_ms) {
-            SAY(story, ", by %s", lq_format_who(renewal->by, "another client").text);
+            APPEND(loss, ", by %s", lq_format_client(renewal->by, "another client").text);
         }
     } else if (event->held_ms != LQ_LOCKS_JSON_NONE) { /* level 1 keeps neither time */
-        SAY(story, ": it was never renewed");
+        APPEND(loss, ": it was never renewed");
     }
 }
 
-static void tell_force(struct lq_loss_reason *story)
+static void append_forced_release(struct lq_loss_reason *loss)
 {
-    const struct lq_locks_json_event *event = story->event;
-    story->end = LQ_LOSS_REASON_FORCED;
-    SAY(story, " because %s released it by force, ", lq_format_who(event->by, "somebody").text);
+    const struct lq_locks_json_event *event = loss->event;
+    loss->end = LQ_LOSS_REASON_FORCED;
+    APPEND(loss, " because %s released it by force, ",
+           lq_format_client(event->by, "somebody").text);
     if (event->reason[0] == '\0') {
-        SAY(story, "giving no reason");
+        APPEND(loss, "giving no reason");
     } else {
-        SAY(story, "saying \"%s\"", lq_format_text(event->reason).text);
+        APPEND(loss, "saying \"%s\"", lq_format_text(event->reason).text);
     }
 }
 
-static void tell_release(struct lq_loss_reason *story)
+static void append_release(struct lq_loss_reason *loss)
 {
-    const struct lq_locks_json_event *event = story->event;
-    story->end = LQ_LOSS_REASON_RELEASED;
+    const struct lq_locks_json_event *event = loss->event;
+    loss->end = LQ_LOSS_REASON_RELEASED;
     if (lq_locks_json_is_by_another(event)) {
-        SAY(story, " because another client, %s, released it with that token",
-            lq_format_who(event->by, "").text);
+        APPEND(loss, " because another client, %s, released it with that token",
+               lq_format_client(event->by, "").text);
     } else if (event->held_ms != LQ_LOCKS_JSON_NONE) {
-        SAY(story, ", after holding it for %s", lq_format_span(event->held_ms).text);
+        APPEND(loss, ", after holding it for %s", lq_format_duration(event->held_ms).text);
     }
 }
 
 /* What happened afterwards. */
-static void tell_sequel(struct lq_loss_reason *story, const struct lq_loss_reason_facts *facts)
+static void append_aftermath(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts)
 {
-    const struct lq_locks_json_event *event = story->event;
+    const struct lq_locks_json_event *event = loss->event;
     uint64_t overdue_ms = event->overdue_ms == LQ_LOCKS_JSON_NONE ? 0 : event->overdue_ms;
 
-    if (story->late != NULL) {
-        SAY(story, "; a renewal came %s too late",
-            lq_format_span(between(event->time_ms, story->late->time_ms + overdue_ms)).text);
+    if (loss->late != NULL) {
+        APPEND(loss, "; a renewal came %s too late",
+               lq_format_duration(between(event->time_ms, loss->late->time_ms + overdue_ms)).text);
     }
-    for (size_t i = 0; i < facts->n_histories && story->next == NULL; i++) {
-        story->next = next_in(&facts->histories[i], story->token);
+    for (size_t i = 0; i < facts->n_histories && loss->next == NULL; i++) {
+        loss->next = next_in(&facts->histories[i], loss->token);
     }
-    if (story->next != NULL) {
-        uint64_t later_ms = between(event->time_ms, story->next->time_ms) + lag_ms(event);
-        SAY(story, "; %s got it next", lq_format_who(story->next->name, "another client").text);
+    if (loss->next != NULL) {
+        uint64_t later_ms = between(event->time_ms, loss->next->time_ms) + lag_ms(event);
+        APPEND(loss, "; %s got it next", lq_format_client(loss->next->name, "another client").text);
         if (later_ms >= AT_ONCE_MS) {
-            SAY(story, ", %s later", lq_format_span(later_ms).text);
+            APPEND(loss, ", %s later", lq_format_duration(later_ms).text);
         }
     }
 }
 
-static void tell_end(struct lq_loss_reason *story, const struct lq_loss_reason_facts *facts)
+static void append_end(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts)
 {
-    const struct lq_locks_json_event *event = story->event;
+    const struct lq_locks_json_event *event = loss->event;
     if (is_loss(event)) {
-        say_grant(story, event->name, "lost", facts->key);
+        append_grant(loss, event->name, "lost", facts->key);
     } else {
-        say_grant(story, event->by, "released", facts->key);
+        append_grant(loss, event->by, "released", facts->key);
     }
-    SAY(story, " %s ago", age(facts, event).text);
+    APPEND(loss, " %s ago", age(facts, event).text);
     if (event->kind == LQ_LOCKS_JSON_EXPIRED) {
-        tell_expiry(story, facts);
+        append_expiry(loss, facts);
     } else if (event->kind == LQ_LOCKS_JSON_FORCED) {
-        tell_force(story);
+        append_forced_release(loss);
     } else {
-        tell_release(story);
+        append_release(loss);
     }
     if (event->kind != LQ_LOCKS_JSON_EXPIRED && event->overdue_ms != LQ_LOCKS_JSON_NONE) {
-        SAY(story, ", %s after its lease had run out", lq_format_span(event->overdue_ms).text);
+        APPEND(loss, ", %s after its lease had run out",
+               lq_format_duration(event->overdue_ms).text);
     }
-    tell_sequel(story, facts);
+    append_aftermath(loss, facts);
 }
 
 /* ---- */
 
-static void tell_unknown(struct lq_loss_reason *story, const struct lq_loss_reason_facts *facts)
+static void append_unknown(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts)
 {
-    if (story->token == 0) {
-        SAY(story, "nobody holds %s, and it is unknown whether anybody lost it: ",
-            lq_format_key(facts->key).text);
-        say_limits(story, facts, "loss");
+    if (loss->token == 0) {
+        APPEND(loss, "nobody holds %s, and it is unknown whether anybody lost it: ",
+               lq_format_key(facts->key).text);
+        append_limits(loss, facts, "loss");
     } else {
-        SAY(story, "token %" PRIu64 " does not hold %s, and it is unknown why, if it ever did: ",
-            story->token, lq_format_key(facts->key).text);
-        say_limits(story, facts, "end of it");
+        APPEND(loss, "token %" PRIu64 " does not hold %s, and it is unknown why, if it ever did: ",
+               loss->token, lq_format_key(facts->key).text);
+        append_limits(loss, facts, "end of it");
     }
 }
 
-void lq_loss_reason_tell(const struct lq_loss_reason_facts *facts, struct lq_loss_reason *ret_story)
+void lq_loss_reason_tell(const struct lq_loss_reason_facts *facts, struct lq_loss_reason *ret_loss)
 {
-    struct lq_loss_reason *story = ret_story;
+    struct lq_loss_reason *loss = ret_loss;
     uint64_t token = facts->token != 0 ? facts->token : choose_token(facts);
 
-    *story = (struct lq_loss_reason){.end = LQ_LOSS_REASON_UNKNOWN, .token = token};
+    *loss = (struct lq_loss_reason){.end = LQ_LOSS_REASON_UNKNOWN, .token = token};
     if (token != 0) {
-        story->event = find(facts, token, is_end).last;
-        story->late = find(facts, token, is_late).first;
-        story->holder = story->event == NULL ? lq_locks_json_holder_of(facts->lock, token) : NULL;
+        loss->event = find(facts, token, is_end).last;
+        loss->late = find(facts, token, is_late).first;
+        loss->holder = loss->event == NULL ? lq_locks_json_holder_of(facts->lock, token) : NULL;
     }
-    if (story->event != NULL) {
-        tell_end(story, facts);
-    } else if (story->holder != NULL) {
-        tell_holder(story, facts);
+    if (loss->event != NULL) {
+        append_end(loss, facts);
+    } else if (loss->holder != NULL) {
+        append_holder(loss, facts);
     } else {
-        tell_unknown(story, facts);
+        append_unknown(loss, facts);
     }
-    if (story->event == NULL && story->late != NULL) {
-        SAY(story, "; a renewal was refused %s ago", age(facts, story->late).text);
+    if (loss->event == NULL && loss->late != NULL) {
+        APPEND(loss, "; a renewal was refused %s ago", age(facts, loss->late).text);
     }
     if (facts->token == 0 &&
-        (story->end == LQ_LOSS_REASON_HELD || (story->event != NULL && !is_loss(story->event)))) {
-        SAY(story, "; ");
-        say_limits(story, facts, "expiry or forced release");
+        (loss->end == LQ_LOSS_REASON_HELD || (loss->event != NULL && !is_loss(loss->event)))) {
+        APPEND(loss, "; ");
+        append_limits(loss, facts, "expiry or forced release");
     }
 }
 
-const char *lq_loss_reason_word(enum lq_loss_reason_end end)
+const char *lq_loss_reason_code(enum lq_loss_reason_end end)
 {
-    static const char *const words[] = {
+    static const char *const codes[] = {
         [LQ_LOSS_REASON_HELD] = "held",         [LQ_LOSS_REASON_LEASE_OVER] = "lease_over",
         [LQ_LOSS_REASON_RELEASED] = "released", [LQ_LOSS_REASON_EXPIRED] = "expired",
         [LQ_LOSS_REASON_FORCED] = "forced",     [LQ_LOSS_REASON_UNKNOWN] = "unknown"};
-    return words[end];
+    return codes[end];
 }

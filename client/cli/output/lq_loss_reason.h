@@ -38,10 +38,9 @@ struct lq_loss_reason {
 
 /* Without a token the story is of the latest grant that was lost: its lease is over, or it was
  * forced, or released by another. If none was, it is of the holder, else of the latest release. */
-void lq_loss_reason_tell(const struct lq_loss_reason_facts *facts,
-                         struct lq_loss_reason *ret_story);
+void lq_loss_reason_tell(const struct lq_loss_reason_facts *facts, struct lq_loss_reason *ret_loss);
 
 /* The end in one word, for machines. */
-const char *lq_loss_reason_word(enum lq_loss_reason_end end);
+const char *lq_loss_reason_code(enum lq_loss_reason_end end);
 
 #endif

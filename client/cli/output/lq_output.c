@@ -25,12 +25,12 @@ static void set(json_t *object, const char *name, json_t *value)
 json_t *lq_out_object(const struct lq_cli *cli, const char *result)
 {
     json_t *object = json_object();
-    const char *doubt = lq_out_doubt(cli);
+    const char *warning = lq_out_key_warning(cli);
     LQ_CHECK(object != NULL);
     set(object, "command", cli->command == NULL ? json_null() : json_string(cli->command->name));
     set(object, "result", json_string(result));
-    if (doubt != NULL) {
-        set(object, "warning", json_sprintf("the key %s", doubt));
+    if (warning != NULL) {
+        set(object, "warning", json_sprintf("the key %s", warning));
     }
     return object;
 }
@@ -161,7 +161,7 @@ void lq_out_note_why(const struct lq_cli *cli, const char *key, uint64_t token)
                 key[0] == '-' ? "-- " : "", quoted, token);
 }
 
-const char *lq_out_doubt(const struct lq_cli *cli)
+const char *lq_out_key_warning(const struct lq_cli *cli)
 {
     bool has_key = cli->command != NULL && cli->command->has_key && cli->n_arguments > 0;
     return has_key ? lq_text_doubt(cli->arguments[0]) : NULL;

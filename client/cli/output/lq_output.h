@@ -47,7 +47,7 @@ void lq_out_note_why(const struct lq_cli *cli, const char *key, uint64_t token);
 
 /* What is doubtful about the command's key, see lq_text_doubt. NULL: nothing is, or the command has
  * no key. */
-const char *lq_out_doubt(const struct lq_cli *cli);
+const char *lq_out_key_warning(const struct lq_cli *cli);
 
 /* Flushes standard output; lq_out_end_json prints and frees a last object before. Returns
  * LQ_EXIT_OK, or LQ_EXIT_OUTPUT when the output could not be written, after saying why, unless the

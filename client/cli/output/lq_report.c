@@ -6,87 +6,90 @@
 #include "lq_output.h"
 #include "lq_server_addresses.h"
 
-#define SAY(failure, ...) lq_format_add((failure)->message, sizeof(failure)->message, __VA_ARGS__)
+#define APPEND(failure, ...)                                                                       \
+    lq_format_append((failure)->message, sizeof(failure)->message, __VA_ARGS__)
 
 #define NAMED_MAX 5 /* addresses in a message */
 
 /* ---- No answer. */
 
-static void explain_silence(const struct lq_node_selector *sources,
-                            struct lq_report_failure *failure)
+static void explain_no_response(const struct lq_node_selector *selector,
+                                struct lq_report_failure *failure)
 {
     size_t n_named = 0;
 
-    SAY(failure, "no server told of its locks (");
-    for (size_t i = 0; i < sources->n && n_named < NAMED_MAX; i++) {
-        const struct lq_source *source = &sources->items[i];
+    APPEND(failure, "no server told of its locks (");
+    for (size_t i = 0; i < selector->n && n_named < NAMED_MAX; i++) {
+        const struct lq_source *source = &selector->items[i];
         if (source->state > LQ_SOURCE_ANSWERED) {
-            SAY(failure, "%s%s: %s", n_named++ == 0 ? "" : "; ", source->address,
-                source->call.reason);
+            APPEND(failure, "%s%s: %s", n_named++ == 0 ? "" : "; ", source->address,
+                   source->call.reason);
         }
     }
-    SAY(failure, "). --admin or LOQUET_ADMIN says where the admin ports are; a single server of "
-                 "release 0.1.0 has none");
+    APPEND(failure, "). --admin or LOQUET_ADMIN says where the admin ports are; a single server of "
+                    "release 0.1.0 has none");
 }
 
-struct lq_report_failure lq_report_explain(const struct lq_node_selector *sources)
+struct lq_report_failure lq_report_explain(const struct lq_node_selector *selector)
 {
     struct lq_report_failure failure = {"unreachable", LQ_EXIT_UNAVAILABLE, ""};
-    const struct lq_source *worst = &sources->items[0];
-    const char *endpoints = lq_server_addresses_endpoints(sources->cli);
+    const struct lq_source *worst = &selector->items[0];
+    const char *endpoints = lq_server_addresses_endpoints(selector->cli);
 
-    for (size_t i = 1; i < sources->n; i++) {
-        worst = sources->items[i].state > worst->state ? &sources->items[i] : worst;
+    for (size_t i = 1; i < selector->n; i++) {
+        worst = selector->items[i].state > worst->state ? &selector->items[i] : worst;
     }
-    if (sources->is_mark_denied || worst->state == LQ_SOURCE_DENIED) {
+    if (selector->is_probe_denied || worst->state == LQ_SOURCE_DENIED) {
         failure = (struct lq_report_failure){"denied", LQ_EXIT_DENIED, ""};
-        SAY(&failure, "%.300s: %s%s", sources->is_mark_denied ? endpoints : worst->address,
-            sources->is_mark_denied ? sources->unmarked : worst->call.reason,
-            lq_cli_tls_advice(sources->cli));
-    } else if (sources->unmarked[0] != '\0') {
-        SAY(&failure,
+        APPEND(&failure, "%.300s: %s%s", selector->is_probe_denied ? endpoints : worst->address,
+               selector->is_probe_denied ? selector->probe_error : worst->call.reason,
+               lq_cli_tls_advice(selector->cli));
+    } else if (selector->probe_error[0] != '\0') {
+        APPEND(
+            &failure,
             "no server answers at the endpoints %.300s (%s), so it is unknown whether the admin "
             "address %s is theirs. --endpoints or LOQUET_ENDPOINTS says where the client ports are",
-            endpoints, sources->unmarked, worst->address);
+            endpoints, selector->probe_error, worst->address);
     } else if (worst->state == LQ_SOURCE_FOREIGN) {
         failure = (struct lq_report_failure){"other_server", LQ_EXIT_REFUSED, ""};
-        SAY(&failure,
+        APPEND(
+            &failure,
             "the server with the admin address %s is not among those that answer at the endpoints "
             "%.300s. Give --admin and --endpoints of the same server; its log has both",
             worst->address, endpoints);
     } else if (worst->state == LQ_SOURCE_OLD) {
         failure.result = "unsupported";
-        SAY(&failure, "the server at %s %s. Upgrade it", worst->address, worst->call.reason);
+        APPEND(&failure, "the server at %s %s. Upgrade it", worst->address, worst->call.reason);
     } else if (worst->state == LQ_SOURCE_INVALID) {
         failure = (struct lq_report_failure){"invalid", LQ_EXIT_USAGE, ""};
-        SAY(&failure, "%s refused the question: %s", worst->address, worst->call.reason);
+        APPEND(&failure, "%s refused the question: %s", worst->address, worst->call.reason);
     } else {
-        explain_silence(sources, &failure);
+        explain_no_response(selector, &failure);
     }
     return failure;
 }
 
-enum lq_exit lq_report_fail(const struct lq_node_selector *sources)
+enum lq_exit lq_report_fail(const struct lq_node_selector *selector)
 {
-    struct lq_report_failure failure = lq_report_explain(sources);
-    return lq_out_fail(sources->cli, failure.result, failure.code, "%s", failure.message);
+    struct lq_report_failure failure = lq_report_explain(selector);
+    return lq_out_fail(selector->cli, failure.result, failure.code, "%s", failure.message);
 }
 
 /* ---- An answer. */
 
-void lq_report_doubts(const struct lq_node_selector *sources, const struct lq_source *source)
+void lq_report_warnings(const struct lq_node_selector *selector, const struct lq_source *source)
 {
-    if (sources->cli->json) {
+    if (selector->cli->json) {
         return;
     }
     (void)fflush(stdout);
     if (!source->as_of.is_ready) {
         lq_out_warn("%s", lq_format_outdated(&source->as_of).text);
     }
-    for (size_t i = 0; i < sources->n; i++) {
-        if (lq_node_selector_are_apart(source, &sources->items[i])) {
+    for (size_t i = 0; i < selector->n; i++) {
+        if (lq_node_selector_are_unrelated(source, &selector->items[i])) {
             lq_out_warn("%s is left out: it is not of one cluster with %s",
-                        sources->items[i].address, source->address);
+                        selector->items[i].address, source->address);
         }
     }
 }
@@ -126,10 +129,10 @@ void lq_report_set(json_t *object, const char *name, const json_t *value)
     LQ_CHECK(json_object_set_new(object, name, copy) == 0); /* out of memory */
 }
 
-void lq_report_take(json_t *object, const json_t *answer, const char *const *names)
+void lq_report_copy_fields(json_t *object, const json_t *response, const char *const *names)
 {
     for (; *names != NULL; names++) {
-        lq_report_set(object, *names, json_object_get(answer, *names));
+        lq_report_set(object, *names, json_object_get(response, *names));
     }
 }
 

@@ -15,7 +15,7 @@
 #include <uniwidth.h>
 
 /* Whether a terminal would obey the character, or it would mislead the reader. */
-static bool is_unseen(ucs4_t character)
+static bool needs_escape(ucs4_t character)
 {
     return uc_is_cntrl(character) || uc_is_property_bidi_control(character) ||
            character == 0x2028 || character == 0x2029; /* separators of lines and paragraphs */
@@ -37,7 +37,7 @@ void lq_text_show(char *ret_text, size_t cap, const char *text)
         char shown[LQ_TEXT_SHOWN_MAX + 1];
         if (len < 0) {
             (void)snprintf(shown, sizeof shown, "\\x%02x", (uint8_t)*text);
-        } else if (is_unseen(character)) {
+        } else if (needs_escape(character)) {
             (void)snprintf(shown, sizeof shown,
                            character < 0x100 ? "\\x%02" PRIx32 : "\\u%04" PRIx32, character);
         } else {
@@ -101,7 +101,7 @@ static enum quoting quoting_of(const char *bytes, size_t len, size_t *ret_len)
     int used = u8_mbtoucr(&character, (const uint8_t *)bytes, len);
 
     *ret_len = used < 0 ? 1 : (size_t)used;
-    if (used < 0 || is_unseen(character) || character == '\'') {
+    if (used < 0 || needs_escape(character) || character == '\'') {
         return ESCAPED;
     }
     if (character < 0x80) {
@@ -176,7 +176,7 @@ void lq_text_odd_line(char *ret_text, size_t cap, const char *text, int line)
     lq_free(copy);
 }
 
-bool lq_text_is_dashed(const char *text)
+bool lq_text_has_unicode_dash(const char *text)
 {
     ucs4_t character;
     return next(text, &character) > 1 && uc_is_property_dash(character);
@@ -223,7 +223,7 @@ const char *lq_text_doubt(const char *key)
     if (len > 0 && (is_blank(key[0]) || is_blank(key[len - 1]))) {
         return "begins or ends with a blank";
     }
-    if (lq_text_is_dashed(key)) {
+    if (lq_text_has_unicode_dash(key)) {
         return "begins with a dash that is not the one of options";
     }
     if (!is_composed(key)) {

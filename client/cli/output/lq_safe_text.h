@@ -46,7 +46,7 @@ void lq_text_odd_line(char *ret_text, size_t cap, const char *text, int line);
 
 /* Whether a text begins with another dash than the "-" of options: text processors replace "-" by
  * such dashes. */
-bool lq_text_is_dashed(const char *text);
+bool lq_text_has_unicode_dash(const char *text);
 
 /* Whether a text has a character that looks like a blank, or is invisible. */
 bool lq_text_has_blank(const char *text);

@@ -11,12 +11,12 @@
 #include <unistd.h>
 
 /* The second screen, no cursor, no wrapping: a terminal may find a character wider than we do. */
-#define TAKE      "\x1b[?1049h\x1b[?25l\x1b[?7l"
-#define GIVE_BACK "\x1b[?7h\x1b[?25h\x1b[?1049l"
-#define NEW_LINE  "\x1b[%zu;1H\x1b[K"
-#define BOLD      "\x1b[1m"
-#define INVERSE   "\x1b[7m"
-#define PLAIN     "\x1b[m"
+#define ENTER    "\x1b[?1049h\x1b[?25l\x1b[?7l"
+#define LEAVE    "\x1b[?7h\x1b[?25h\x1b[?1049l"
+#define NEW_LINE "\x1b[%zu;1H\x1b[K"
+#define BOLD     "\x1b[1m"
+#define INVERSE  "\x1b[7m"
+#define PLAIN    "\x1b[m"
 
 #define CTRL_D 4
 
@@ -43,7 +43,7 @@ static bool is_in_background(void)
     return group > 0 && group != getpgrp();
 }
 
-static void take(struct lq_screen *screen)
+static void enter(struct lq_screen *screen)
 {
     screen->keys_fd = -1;
     if (!is_in_background() && tcgetattr(STDIN_FILENO, &screen->before) == 0) {
@@ -54,7 +54,7 @@ static void take(struct lq_screen *screen)
         screen->keys_fd = STDIN_FILENO;
         (void)tcsetattr(screen->keys_fd, TCSANOW, &modes);
     }
-    (void)fputs(TAKE, stdout);
+    (void)fputs(ENTER, stdout);
     measure(screen);
 }
 
@@ -68,13 +68,13 @@ bool lq_screen_init(struct lq_screen *screen)
     }
     lq_signals_add_screen(&screen->signals);
     (void)setvbuf(stdout, buffer, _IOFBF, sizeof buffer);
-    take(screen);
+    enter(screen);
     return true;
 }
 
 void lq_screen_done(struct lq_screen *screen)
 {
-    (void)fputs(GIVE_BACK, stdout);
+    (void)fputs(LEAVE, stdout);
     (void)fflush(stdout);
     if (screen->keys_fd >= 0 && !is_in_background()) {
         (void)tcsetattr(screen->keys_fd, TCSANOW, &screen->before);
@@ -84,7 +84,7 @@ void lq_screen_done(struct lq_screen *screen)
 
 /* ---- Keys and signals. */
 
-static void take_signal(struct lq_screen *screen, int number)
+static void handle_signal(struct lq_screen *screen, int number)
 {
     if (number == SIGWINCH) {
         measure(screen);
@@ -93,7 +93,7 @@ static void take_signal(struct lq_screen *screen, int number)
         if (number == SIGTSTP) {
             lq_signals_suspend();
         }
-        take(screen);
+        enter(screen);
     } else {
         screen->is_over = true;
         screen->signal = number;
@@ -123,7 +123,7 @@ bool lq_screen_read(struct lq_screen *screen)
     int number;
 
     while (!screen->is_over && (number = lq_signals_read(&screen->signals)) != 0) {
-        take_signal(screen, number);
+        handle_signal(screen, number);
         is_stale = true;
     }
     while (!screen->is_over && read_key(screen)) {
@@ -141,7 +141,7 @@ static void draw_line(const struct lq_screen *screen, size_t row, const char *st
     (void)printf(NEW_LINE "%s%.*s" PLAIN, row, style, (int)(fits < len ? fits : len), text);
 }
 
-void lq_screen_draw(const struct lq_screen *screen, const char *lines, const char *foot)
+void lq_screen_draw(const struct lq_screen *screen, const char *lines, const char *footer)
 {
     bool is_heading = false;
 
@@ -151,6 +151,6 @@ void lq_screen_draw(const struct lq_screen *screen, const char *lines, const cha
         is_heading = len == 0;
         lines += len + (lines[len] == '\n');
     }
-    draw_line(screen, screen->height, INVERSE, foot);
+    draw_line(screen, screen->height, INVERSE, footer);
     (void)fflush(stdout);
 }

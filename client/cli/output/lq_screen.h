@@ -31,6 +31,6 @@ bool lq_screen_read(struct lq_screen *screen);
 
 /* Shows as much of `lines` as fits, and `foot` in the last line. Both are safe to print. A line that
  * follows an empty one is a heading. */
-void lq_screen_draw(const struct lq_screen *screen, const char *lines, const char *foot);
+void lq_screen_draw(const struct lq_screen *screen, const char *lines, const char *footer);
 
 #endif

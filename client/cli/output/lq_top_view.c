@@ -42,26 +42,26 @@ struct lq_locks_json_totals lq_top_view_growth(const struct lq_locks_json_totals
     return is_known ? growth : (struct lq_locks_json_totals){0};
 }
 
-double lq_top_view_rate(uint64_t count, uint64_t span_ms)
+double lq_top_view_rate(uint64_t count, uint64_t elapsed_ms)
 {
-    return span_ms == 0 ? 0 : (double)count * 1000 / (double)span_ms;
+    return elapsed_ms == 0 ? 0 : (double)count * 1000 / (double)elapsed_ms;
 }
 
-static struct lq_format rate_words(uint64_t count, uint64_t span_ms)
+static struct lq_format format_rate(uint64_t count, uint64_t elapsed_ms)
 {
-    struct lq_format words = {"-"};
-    double rate = lq_top_view_rate(count, span_ms);
-    if (span_ms > 0) {
-        (void)snprintf(words.text, sizeof words.text, "%.*f", count > 0 && rate < 10, rate);
+    struct lq_format formatted = {"-"};
+    double rate = lq_top_view_rate(count, elapsed_ms);
+    if (elapsed_ms > 0) {
+        (void)snprintf(formatted.text, sizeof formatted.text, "%.*f", count > 0 && rate < 10, rate);
     }
-    return words;
+    return formatted;
 }
 
 /* The bound that `share` of all values keep to: "<= 2.5 ms"; "-" when there are none. */
 static struct lq_format quantile(const struct lq_locks_json_totals *growth, const uint64_t *counts,
                                  double share)
 {
-    struct lq_format words = {"-"};
+    struct lq_format formatted = {"-"};
     size_t n = growth->n_bounds, at = 0;
     double total = 0, below = (double)counts[0], bound_ms;
 
@@ -69,7 +69,7 @@ static struct lq_format quantile(const struct lq_locks_json_totals *growth, cons
         total += (double)counts[i];
     }
     if (n == 0 || total < 1) {
-        return words;
+        return formatted;
     }
     while (at < n && below < total * share) {
         below += (double)counts[++at];
@@ -78,30 +78,30 @@ static struct lq_format quantile(const struct lq_locks_json_totals *growth, cons
     if (counts == growth->wait && bound_ms < 1) {
         bound_ms = 1; /* waits are measured in whole milliseconds */
     }
-    (void)snprintf(words.text, sizeof words.text, "%s %g %s", at < n ? "<=" : ">",
+    (void)snprintf(formatted.text, sizeof formatted.text, "%s %g %s", at < n ? "<=" : ">",
                    bound_ms < 1000 ? bound_ms : bound_ms / 1000, bound_ms < 1000 ? "ms" : "s");
-    return words;
+    return formatted;
 }
 
-static void print_head(FILE *stream, const struct lq_top_view *board)
+static void print_head(FILE *stream, const struct lq_top_view *view)
 {
     static const char *const names[LQ_LOCKS_JSON_COUNTERS] = {
         "acquires", "grants", "handed on", "releases", "renewals", "late", "expiries", "forced"};
-    const struct lq_locks_json_activity *activity = &board->activity;
-    const struct lq_locks_json_totals *growth = &board->growth;
+    const struct lq_locks_json_activity *activity = &view->activity;
+    const struct lq_locks_json_totals *growth = &view->growth;
 
     (void)fprintf(stream, "%s\n%s held, %s, %s here, up %s",
-                  lq_format_as_of(&activity->as_of, board->address).text,
+                  lq_format_as_of(&activity->as_of, view->address).text,
                   lq_format_count(activity->keys, "lock").text,
                   lq_format_count(activity->waiters, "waiter").text,
                   lq_format_count(activity->connections, "connection").text,
-                  lq_format_span(activity->totals.uptime_ms).text);
+                  lq_format_duration(activity->totals.uptime_ms).text);
     for (size_t i = 0; i < LQ_LOCKS_JSON_COUNTERS; i++) {
         bool is_last = i % 4 == 3;
         if (i % 4 == 0) {
             (void)fprintf(stream, "\n%-10s", i == 0 ? "per second" : "");
         }
-        (void)fprintf(stream, " %6s %-*s", rate_words(growth->counters[i], growth->uptime_ms).text,
+        (void)fprintf(stream, " %6s %-*s", format_rate(growth->counters[i], growth->uptime_ms).text,
                       is_last ? 0 : 9, names[i]);
     }
     (void)fprintf(stream, "\nwait here: p50 %s, p99 %s", quantile(growth, growth->wait, 0.5).text,
@@ -137,16 +137,16 @@ static void print_hot(FILE *stream, const struct lq_locks_json_activity *activit
     for (size_t i = 0; i < n; i++) {
         set_key(rows[i].cells[0], activity->hot[i].key, width);
         lq_columns_set(rows[i].cells[1], "%s%s", activity->is_exact ? "" : "~",
-                       rate_words(activity->hot[i].acquires, activity->window_ms).text);
+                       format_rate(activity->hot[i].acquires, activity->window_ms).text);
     }
     (void)fputc('\n', stream);
     lq_columns_print(stream, columns, sizeof columns / sizeof *columns, rows, n);
 }
 
-static void print_locks(FILE *stream, const struct lq_top_view *board, enum list list, size_t n,
+static void print_locks(FILE *stream, const struct lq_top_view *view, enum list list, size_t n,
                         size_t width)
 {
-    const struct lq_locks_json_page *page = list == QUEUES ? &board->queues : &board->oldest;
+    const struct lq_locks_json_page *page = list == QUEUES ? &view->queues : &view->oldest;
     const char *title = list == QUEUES ? "LONGEST QUEUES" : "LONGEST HELD";
     const char *empty = list == QUEUES ? "nobody waits" : "nothing is held";
     const struct lq_column columns[] = {{title, false},
@@ -157,16 +157,16 @@ static void print_locks(FILE *stream, const struct lq_top_view *board, enum list
 
     if (n == 0) {
         (void)fprintf(stream, "\n%s\n%s\n", title,
-                      board->has_lists          ? empty
-                      : board->are_lists_denied ? "needs the right 'see' on '*'"
-                                                : "no answer");
+                      view->has_lists          ? empty
+                      : view->are_lists_denied ? "needs the right 'see' on '*'"
+                                               : "no answer");
         return;
     }
     for (size_t i = 0; i < n; i++) {
         const struct lq_locks_json_row *lock = &page->rows[i];
         set_key(rows[i].cells[0], lock->key, width);
         lq_columns_set(rows[i].cells[1], "%s", lq_format_number(lock->waiters).text);
-        lq_columns_set(rows[i].cells[2], "%s", lq_format_span(lock->holder.held_ms).text);
+        lq_columns_set(rows[i].cells[2], "%s", lq_format_duration(lock->holder.held_ms).text);
         lq_columns_set(rows[i].cells[3], "%s", lq_format_left(lock->holder.left_ms).text);
         lq_lock_tables_set_holder(rows[i].cells[4], lock);
     }
@@ -175,7 +175,7 @@ static void print_locks(FILE *stream, const struct lq_top_view *board, enum list
 }
 
 /* Takes rows from the longest list until all fit. Each keeps one line. */
-static void share_lines(size_t n[LISTS], size_t height)
+static void fit_rows(size_t n[LISTS], size_t height)
 {
     for (;;) {
         size_t used = HEAD_LINES, longest = 0;
@@ -190,18 +190,18 @@ static void share_lines(size_t n[LISTS], size_t height)
     }
 }
 
-void lq_top_view_print(FILE *stream, const struct lq_top_view *board, size_t width, size_t height)
+void lq_top_view_print(FILE *stream, const struct lq_top_view *view, size_t width, size_t height)
 {
-    size_t n[LISTS] = {[HOT] = board->activity.n_hot,
-                       [QUEUES] = board->has_lists ? board->queues.n : 0,
-                       [OLDEST] = board->has_lists ? board->oldest.n : 0};
+    size_t n[LISTS] = {[HOT] = view->activity.n_hot,
+                       [QUEUES] = view->has_lists ? view->queues.n : 0,
+                       [OLDEST] = view->has_lists ? view->oldest.n : 0};
     size_t key_width = width > NUMBER_COLUMNS ? (width - NUMBER_COLUMNS) / 2 : 0;
 
     key_width = key_width < KEY_COLUMNS_MIN ? KEY_COLUMNS_MIN : key_width;
     key_width = key_width > KEY_COLUMNS_MAX ? KEY_COLUMNS_MAX : key_width;
-    share_lines(n, height);
-    print_head(stream, board);
-    print_hot(stream, &board->activity, n[HOT], key_width);
-    print_locks(stream, board, QUEUES, n[QUEUES], key_width);
-    print_locks(stream, board, OLDEST, n[OLDEST], key_width);
+    fit_rows(n, height);
+    print_head(stream, view);
+    print_hot(stream, &view->activity, n[HOT], key_width);
+    print_locks(stream, view, QUEUES, n[QUEUES], key_width);
+    print_locks(stream, view, OLDEST, n[OLDEST], key_width);
 }

@@ -22,10 +22,10 @@ struct lq_locks_json_totals lq_top_view_growth(const struct lq_locks_json_totals
                                                const struct lq_locks_json_totals *now);
 
 /* How often something happened in a second. */
-double lq_top_view_rate(uint64_t count, uint64_t span_ms);
+double lq_top_view_rate(uint64_t count, uint64_t elapsed_ms);
 
 /* Prints it, with keys and lists shortened so that it fits, as far as that is possible: the caller
  * still has to cut lines that are too wide, or too many. */
-void lq_top_view_print(FILE *stream, const struct lq_top_view *board, size_t width, size_t height);
+void lq_top_view_print(FILE *stream, const struct lq_top_view *view, size_t width, size_t height);
 
 #endif

@@ -20,10 +20,10 @@
 struct process {
     pid_t pid, parent, group;
     uint64_t started; /* clock ticks since boot */
-    bool is_kin;
+    bool is_descendant;
 };
 
-struct look {
+struct table {
     struct process *items;
     size_t n, cap;
 };
@@ -32,7 +32,7 @@ struct look {
 enum { PARENT = 1, GROUP = 2, STARTED = 19, FIELDS };
 
 /* Reads the fields behind the name: a letter, then numbers. */
-static bool take_fields(const char *at, struct process *process)
+static bool parse_fields(const char *at, struct process *process)
 {
     unsigned long long fields[FIELDS] = {0};
     char state = at[0] == ' ' ? at[1] : 'X';
@@ -72,21 +72,21 @@ static bool read_process(pid_t pid, struct process *ret_process)
     text[n > 0 ? n : 0] = '\0';
     name_end = strrchr(text, ')'); /* the name before it may hold anything */
     *ret_process = (struct process){.pid = pid};
-    return name_end != NULL && take_fields(name_end + 1, ret_process);
+    return name_end != NULL && parse_fields(name_end + 1, ret_process);
 }
 
-static void add(struct look *look, const struct process *process)
+static void add(struct table *table, const struct process *process)
 {
-    if (look->n == look->cap) {
-        look->cap = look->cap == 0 ? 256 : 2 * look->cap;
-        look->items = lq_realloc(look->items, look->cap, sizeof *look->items);
+    if (table->n == table->cap) {
+        table->cap = table->cap == 0 ? 256 : 2 * table->cap;
+        table->items = lq_realloc(table->items, table->cap, sizeof *table->items);
     }
-    look->items[look->n++] = *process;
+    table->items[table->n++] = *process;
 }
 
-static struct look look_at_all(void)
+static struct table scan_processes(void)
 {
-    struct look look = {0};
+    struct table table = {0};
     struct dirent *entry;
     DIR *folder = opendir("/proc");
 
@@ -95,13 +95,13 @@ static struct look look_at_all(void)
         long pid = strtol(entry->d_name, &end, 10);
         struct process process;
         if (pid > 0 && *end == '\0' && read_process((pid_t)pid, &process)) {
-            add(&look, &process);
+            add(&table, &process);
         }
     }
     if (folder != NULL) {
         (void)closedir(folder);
     }
-    return look;
+    return table;
 }
 
 static int by_pid(const void *a, const void *b)
@@ -110,28 +110,31 @@ static int by_pid(const void *a, const void *b)
     return (left->pid > right->pid) - (left->pid < right->pid);
 }
 
-static bool is_parent_kin(const struct look *look, const struct process *process, pid_t self)
+static bool has_descendant_parent(const struct table *table, const struct process *process,
+                                  pid_t self)
 {
     struct process key = {.pid = process->parent};
-    const struct process *parent = bsearch(&key, look->items, look->n, sizeof *look->items, by_pid);
+    const struct process *parent =
+        bsearch(&key, table->items, table->n, sizeof *table->items, by_pid);
 
-    return process->parent == self || (parent != NULL && parent->is_kin);
+    return process->parent == self || (parent != NULL && parent->is_descendant);
 }
 
 /* Marks children of kin as kin. Each pass finds one more generation. */
-static void mark_kin(struct look *look)
+static void mark_descendants(struct table *table)
 {
     pid_t self = getpid();
-    bool is_new = look->n > 0;
+    bool is_new = table->n > 0;
 
     if (is_new) {
-        qsort(look->items, look->n, sizeof *look->items, by_pid);
+        qsort(table->items, table->n, sizeof *table->items, by_pid);
     }
     while (is_new) {
         is_new = false;
-        for (size_t i = 0; i < look->n; i++) {
-            if (!look->items[i].is_kin && is_parent_kin(look, &look->items[i], self)) {
-                look->items[i].is_kin = true;
+        for (size_t i = 0; i < table->n; i++) {
+            if (!table->items[i].is_descendant &&
+                has_descendant_parent(table, &table->items[i], self)) {
+                table->items[i].is_descendant = true;
                 is_new = true;
             }
         }
@@ -154,26 +157,26 @@ static void send_signal(const struct process *process, int number)
 
 bool lq_descendants_exist(void)
 {
-    struct look look = look_at_all();
+    struct table table = scan_processes();
     bool exist = false;
 
-    mark_kin(&look);
-    for (size_t i = 0; i < look.n; i++) {
-        exist |= look.items[i].is_kin;
+    mark_descendants(&table);
+    for (size_t i = 0; i < table.n; i++) {
+        exist |= table.items[i].is_descendant;
     }
-    lq_free(look.items);
+    lq_free(table.items);
     return exist;
 }
 
 void lq_descendants_signal(int number, pid_t but_group)
 {
-    struct look look = look_at_all();
+    struct table table = scan_processes();
 
-    mark_kin(&look);
-    for (size_t i = 0; i < look.n; i++) {
-        if (look.items[i].is_kin && (but_group == 0 || look.items[i].group != but_group)) {
-            send_signal(&look.items[i], number);
+    mark_descendants(&table);
+    for (size_t i = 0; i < table.n; i++) {
+        if (table.items[i].is_descendant && (but_group == 0 || table.items[i].group != but_group)) {
+            send_signal(&table.items[i], number);
         }
     }
-    lq_free(look.items);
+    lq_free(table.items);
 }

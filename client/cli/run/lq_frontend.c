@@ -34,26 +34,26 @@ struct lq_frontend {
     struct lq_run *run;
     struct lq_tty tty;
     int link_fd;
-    pid_t keeper;
+    pid_t supervisor;
     pid_t group; /* 0: the keeper has not reported a start */
     bool over;
     struct lq_run_report report;
 };
 
-static void pass_on(struct lq_frontend *front, int number)
+static void forward_signal(struct lq_frontend *frontend, int number)
 {
     struct lq_run_message message = {.kind = LQ_RUN_SIGNAL, .number = number};
     if (number == SIGCONT) {
-        (void)kill(front->keeper, SIGCONT); /* it may have been stopped while in our group */
+        (void)kill(frontend->supervisor, SIGCONT); /* it may have been stopped while in our group */
     }
-    (void)send(front->link_fd, &message, sizeof message, MSG_NOSIGNAL | MSG_DONTWAIT);
+    (void)send(frontend->link_fd, &message, sizeof message, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
 /* ---- Job control. */
 
 /* Stops our process group, which is the shell's job. Returns true when it was continued, or false
  * at once when nobody could continue it (an orphaned group). */
-static bool stop_ourselves(struct lq_frontend *front, int number)
+static bool stop_ourselves(struct lq_frontend *frontend, int number)
 {
     bool continued = false;
     sigset_t set, before;
@@ -63,42 +63,44 @@ static bool stop_ourselves(struct lq_frontend *front, int number)
     (void)kill(0, number);
     LQ_CHECK(sigprocmask(SIG_UNBLOCK, &set, &before) == 0); /* here we stop */
     LQ_CHECK(sigprocmask(SIG_SETMASK, &before, NULL) == 0);
-    while ((seen = lq_signals_read(front->run->signals)) != 0) {
+    while ((seen = lq_signals_read(frontend->run->signals)) != 0) {
         if (seen == SIGCONT) {
             continued = true;
         } else {
-            pass_on(front, seen);
+            forward_signal(frontend, seen);
         }
     }
     return continued;
 }
 
-static bool is_terminal_wish(int number)
+static bool is_tty_access_signal(int number)
 {
     return number == SIGTTIN || number == SIGTTOU;
 }
 
 /* The command was stopped by signal `number`. */
-static void follow_stop(struct lq_frontend *front, int number)
+static void follow_stop(struct lq_frontend *frontend, int number)
 {
-    bool had_terminal = front->tty.lent;
+    bool had_terminal = frontend->tty.lent;
 
-    if (is_terminal_wish(number) && !had_terminal && lq_tty_is_ours(&front->tty)) {
-        lq_tty_lend(&front->tty, front->group);
-        pass_on(front, SIGCONT);
+    if (is_tty_access_signal(number) && !had_terminal && lq_tty_is_ours(&frontend->tty)) {
+        lq_tty_lend(&frontend->tty, frontend->group);
+        forward_signal(frontend, SIGCONT);
         return;
     }
-    if (front->tty.fd < 0 || (number == SIGSTOP && !had_terminal)) {
+    if (frontend->tty.fd < 0 || (number == SIGSTOP && !had_terminal)) {
         return; /* no shell stopped it: it stays stopped, and the lock stays held */
     }
-    lq_tty_take_back(&front->tty);
-    if (!stop_ourselves(front, number == SIGSTOP ? SIGTSTP : number) && is_terminal_wish(number)) {
-        pass_on(front, SIGHUP); /* else it asks for ever; the kernel does so to orphaned groups */
+    lq_tty_take_back(&frontend->tty);
+    if (!stop_ourselves(frontend, number == SIGSTOP ? SIGTSTP : number) &&
+        is_tty_access_signal(number)) {
+        forward_signal(frontend,
+                       SIGHUP); /* else it asks for ever; the kernel does so to orphaned groups */
     }
-    if (had_terminal || is_terminal_wish(number)) {
-        lq_tty_lend(&front->tty, front->group);
+    if (had_terminal || is_tty_access_signal(number)) {
+        lq_tty_lend(&frontend->tty, frontend->group);
     }
-    pass_on(front, SIGCONT);
+    forward_signal(frontend, SIGCONT);
 }
 
 /* ---- The keeper. */
@@ -107,91 +109,91 @@ static void follow_stop(struct lq_frontend *front, int number)
  * it could report the command's group. So knowing of no group proves nothing; only having no child
  * does. If we have other children, we can't tell, and must assume that the command may be
  * running. */
-static bool kill_rest(const struct lq_frontend *front)
+static bool kill_rest(const struct lq_frontend *frontend)
 {
-    bool no_group = front->group != 0 && kill(-front->group, SIGKILL) != 0 && errno == ESRCH;
+    bool no_group = frontend->group != 0 && kill(-frontend->group, SIGKILL) != 0 && errno == ESRCH;
     pid_t reaped;
 
-    if (!front->run->had_children) {
-        lq_descendants_signal(SIGKILL, front->group);
+    if (!frontend->run->had_children) {
+        lq_descendants_signal(SIGKILL, frontend->group);
     }
     do { /* the keeper's children are ours now, as are all their descendants */
         reaped = waitpid(-1, NULL, WNOHANG);
     } while (reaped > 0);
-    return front->run->had_children ? no_group : reaped < 0 && errno == ECHILD;
+    return frontend->run->had_children ? no_group : reaped < 0 && errno == ECHILD;
 }
 
 /* Releases the lock, or lets it stay for the rest of --keep-at-least. */
-static void give_up_lock(struct lq_frontend *front)
+static void give_up_lock(struct lq_frontend *frontend)
 {
-    struct lq_run *run = front->run;
+    struct lq_run *run = frontend->run;
     uint64_t now_ms = lq_time_now_ms();
-    uint32_t stays_ms = front->group == 0 ? 0 : lq_min_hold_left_ms(&run->stay, now_ms);
-    struct lq_order order = lq_wait_order(LQ_GOAL_RENEW, &run->held, now_ms + LQ_UNDO_MS);
+    uint32_t hold_ms = frontend->group == 0 ? 0 : lq_min_hold_left_ms(&run->min_hold, now_ms);
+    struct lq_order params = lq_blocking_params(LQ_GOAL_RENEW, &run->held, now_ms + LQ_UNDO_MS);
     struct lq_operation_outcome outcome = {.result = LOQUET_INDETERMINATE};
 
-    if (stays_ms == 0) {
-        front->report.release = lq_wait_release(run->driver, &run->held, LQ_UNDO_MS).result;
+    if (hold_ms == 0) {
+        frontend->report.release = lq_blocking_release(run->driver, &run->held, LQ_UNDO_MS).result;
         return;
     }
-    order.lease_ms = stays_ms;
-    (void)lq_wait_run(run->driver, &order, &outcome);
-    front->report.stays_until_ms = run->stay.until_ms;
-    front->report.release = outcome.result;
-    front->report.has_stray = outcome.n_stray > 0;
+    params.lease_ms = hold_ms;
+    (void)lq_blocking_run(run->driver, &params, &outcome);
+    frontend->report.held_until_ms = run->min_hold.until_ms;
+    frontend->report.release = outcome.result;
+    frontend->report.has_stray = outcome.n_stray > 0;
 }
 
 /* The keeper is gone without a report (somebody killed it). The kernel kills the command's leader;
  * the rest is ours. */
-static void replace_keeper(struct lq_frontend *front)
+static void recover_from_supervisor_death(struct lq_frontend *frontend)
 {
     uint64_t limit_ms = lq_time_now_ms() + GONE_LIMIT_MS;
-    bool gone = kill_rest(front);
+    bool gone = kill_rest(frontend);
 
     while (!gone && lq_time_now_ms() < limit_ms) {
         (void)poll(NULL, 0, GONE_POLL_MS);
-        gone = kill_rest(front);
+        gone = kill_rest(frontend);
     }
-    front->report = (struct lq_run_report){.end = LQ_RUN_KILLED,
-                                           .number = SIGKILL,
-                                           .lost = true,
-                                           .killed = true,
-                                           .release = LOQUET_CLOSED,
-                                           .why = "loquet's helper process was killed"};
+    frontend->report = (struct lq_run_report){.end = LQ_RUN_KILLED,
+                                              .number = SIGKILL,
+                                              .lost = true,
+                                              .killed = true,
+                                              .release = LOQUET_CLOSED,
+                                              .why = "loquet's helper process was killed"};
     if (gone) {
-        give_up_lock(front);
+        give_up_lock(frontend);
     }
 }
 
 /* Reads the keeper's messages. */
-static void listen_to_keeper(struct lq_frontend *front)
+static void read_supervisor_messages(struct lq_frontend *frontend)
 {
     struct lq_run_message message;
 
-    while (!front->over) {
-        ssize_t n = recv(front->link_fd, &message, sizeof message, MSG_DONTWAIT);
+    while (!frontend->over) {
+        ssize_t n = recv(frontend->link_fd, &message, sizeof message, MSG_DONTWAIT);
         if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
             return;
         }
         if (n != (ssize_t)sizeof message) {
-            replace_keeper(front);
-            front->over = true;
+            recover_from_supervisor_death(frontend);
+            frontend->over = true;
             return;
         }
         switch (message.kind) {
         case LQ_RUN_STARTED:
-            front->group = message.number;
-            front->tty.lent = front->run->foreground;
+            frontend->group = message.number;
+            frontend->tty.lent = frontend->run->foreground;
             break;
         case LQ_RUN_STOPPED:
-            follow_stop(front, message.number);
+            follow_stop(frontend, message.number);
             break;
         case LQ_RUN_LOST:
-            lq_run_warn(front->run, &message.report);
+            lq_run_warn(frontend->run, &message.report);
             break;
         case LQ_RUN_REPORT:
-            front->report = message.report;
-            front->over = true;
+            frontend->report = message.report;
+            frontend->over = true;
             break;
         case LQ_RUN_SIGNAL:
             break; /* sent only to the keeper */
@@ -199,25 +201,25 @@ static void listen_to_keeper(struct lq_frontend *front)
     }
 }
 
-static void attend(struct lq_frontend *front)
+static void handle_events(struct lq_frontend *frontend)
 {
-    const struct lq_signals *signals = front->run->signals;
+    const struct lq_signals *signals = frontend->run->signals;
 
-    while (!front->over) {
-        struct pollfd pollfds[2] = {{.fd = front->link_fd, .events = POLLIN},
+    while (!frontend->over) {
+        struct pollfd pollfds[2] = {{.fd = frontend->link_fd, .events = POLLIN},
                                     {.fd = signals->fd, .events = POLLIN}};
         int number;
         (void)poll(pollfds, 2, -1);
         while ((number = lq_signals_read(signals)) != 0) {
-            pass_on(front, number);
+            forward_signal(frontend, number);
         }
-        listen_to_keeper(front);
+        read_supervisor_messages(frontend);
     }
 }
 
 bool lq_frontend_run(struct lq_run *run, struct lq_run_report *ret_report)
 {
-    struct lq_frontend front = {.run = run};
+    struct lq_frontend frontend = {.run = run};
     int fds[2];
 
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0) {
@@ -225,30 +227,30 @@ bool lq_frontend_run(struct lq_run *run, struct lq_run_report *ret_report)
     }
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* inherits the keeper's children: see replace_keeper */
     lq_signals_add_job_control(run->signals);
-    lq_tty_init(&front.tty);
-    run->tty_fd = front.tty.fd;
-    run->foreground = lq_tty_is_wanted(&front.tty);
-    front.keeper = fork();
-    if (front.keeper == 0) {
+    lq_tty_init(&frontend.tty);
+    run->tty_fd = frontend.tty.fd;
+    run->foreground = lq_tty_is_wanted(&frontend.tty);
+    frontend.supervisor = fork();
+    if (frontend.supervisor == 0) {
         (void)setpgid(0, 0); /* a signal that kills our group must not kill the keeper */
         (void)close(fds[0]);
         lq_supervisor_main(run, fds[1]);
     }
     (void)close(fds[1]);
-    if (front.keeper < 0) {
+    if (frontend.supervisor < 0) {
         int code = errno;
         (void)close(fds[0]);
         errno = code;
         return false;
     }
-    (void)setpgid(front.keeper, front.keeper);
+    (void)setpgid(frontend.supervisor, frontend.supervisor);
     lq_driver_drop(run->driver);    /* the keeper's now */
     (void)signal(SIGPIPE, SIG_IGN); /* the exit code does not depend on who reads our messages */
-    front.link_fd = fds[0];
-    lq_run_let_go();
-    attend(&front);
-    lq_tty_take_back(&front.tty);
-    (void)waitpid(front.keeper, NULL, 0);
-    *ret_report = front.report;
+    frontend.link_fd = fds[0];
+    lq_run_detach_stdio();
+    handle_events(&frontend);
+    lq_tty_take_back(&frontend.tty);
+    (void)waitpid(frontend.supervisor, NULL, 0);
+    *ret_report = frontend.report;
     return true;
 }

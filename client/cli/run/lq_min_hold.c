@@ -3,35 +3,38 @@
 /* All servers know leases of whole seconds, and none below one. */
 #define STEP_MS 1000
 
-void lq_min_hold_begin(struct lq_min_hold *stay, uint32_t keep_ms, uint64_t now_ms,
+void lq_min_hold_begin(struct lq_min_hold *min_hold, uint32_t keep_ms, uint64_t now_ms,
                        uint32_t lease_ms)
 {
-    *stay = (struct lq_min_hold){.until_ms = keep_ms == 0 ? 0 : now_ms + keep_ms,
-                                 .lease_until_ms = now_ms + lease_ms};
+    *min_hold = (struct lq_min_hold){.until_ms = keep_ms == 0 ? 0 : now_ms + keep_ms,
+                                     .lease_until_ms = now_ms + lease_ms};
 }
 
-uint32_t lq_min_hold_left_ms(const struct lq_min_hold *stay, uint64_t now_ms)
+uint32_t lq_min_hold_left_ms(const struct lq_min_hold *min_hold, uint64_t now_ms)
 {
-    uint64_t left_ms = stay->until_ms > now_ms ? stay->until_ms - now_ms : 0;
+    uint64_t left_ms = min_hold->until_ms > now_ms ? min_hold->until_ms - now_ms : 0;
     return (uint32_t)((left_ms + STEP_MS - 1) / STEP_MS * STEP_MS);
 }
 
-uint32_t lq_min_hold_lease_ms(struct lq_min_hold *stay, uint32_t lease_ms, uint64_t now_ms)
+uint32_t lq_min_hold_lease_ms(struct lq_min_hold *min_hold, uint32_t lease_ms, uint64_t now_ms)
 {
-    uint32_t left = lq_min_hold_left_ms(stay, now_ms), asked_ms = left > lease_ms ? left : lease_ms;
+    uint32_t left = lq_min_hold_left_ms(min_hold, now_ms),
+             asked_ms = left > lease_ms ? left : lease_ms;
 
-    if (now_ms + asked_ms > stay->lease_until_ms) {
-        stay->lease_until_ms = now_ms + asked_ms;
+    if (now_ms + asked_ms > min_hold->lease_until_ms) {
+        min_hold->lease_until_ms = now_ms + asked_ms;
     }
     return asked_ms;
 }
 
-uint32_t lq_min_hold_certain_ms(const struct lq_min_hold *stay, uint32_t lease_ms, uint64_t sent_ms)
+uint32_t lq_min_hold_certain_ms(const struct lq_min_hold *min_hold, uint32_t lease_ms,
+                                uint64_t sent_ms)
 {
-    return stay->until_ms > sent_ms + lease_ms ? (uint32_t)(stay->until_ms - sent_ms) : lease_ms;
+    return min_hold->until_ms > sent_ms + lease_ms ? (uint32_t)(min_hold->until_ms - sent_ms)
+                                                   : lease_ms;
 }
 
-bool lq_min_hold_ends_alone(const struct lq_min_hold *stay)
+bool lq_min_hold_expires_on_time(const struct lq_min_hold *min_hold)
 {
-    return stay->lease_until_ms <= stay->until_ms + STEP_MS;
+    return min_hold->lease_until_ms <= min_hold->until_ms + STEP_MS;
 }

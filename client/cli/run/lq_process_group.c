@@ -73,7 +73,7 @@ int lq_process_group_exec_error(struct lq_process_group *group)
     return n == (ssize_t)sizeof code ? code : 0;
 }
 
-static void take_status(struct lq_process_group *group, int wait_status)
+static void record_status(struct lq_process_group *group, int wait_status)
 {
     if (WIFSTOPPED(wait_status)) {
         group->stopped_by = WSTOPSIG(wait_status);
@@ -90,7 +90,7 @@ void lq_process_group_reap(struct lq_process_group *group)
 
     while ((pid = waitpid(-1, &wait_status, WNOHANG | WUNTRACED)) > 0) {
         if (pid == group->id && !group->leader_ended) {
-            take_status(group, wait_status);
+            record_status(group, wait_status);
         }
     }
     if (group->leader_ended && pid < 0 && errno == ECHILD) {

@@ -8,7 +8,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-void lq_run_let_go(void)
+void lq_run_detach_stdio(void)
 {
     int fd = open("/dev/null", O_RDWR | O_CLOEXEC);
     if (fd >= 0) {
@@ -18,7 +18,7 @@ void lq_run_let_go(void)
     }
 }
 
-void lq_run_rename(const struct lq_run *run)
+void lq_run_set_title(const struct lq_run *run)
 {
     char *title = run->cli->title;
     size_t cap = run->cli->title_cap;

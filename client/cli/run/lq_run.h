@@ -31,11 +31,11 @@ struct lq_run {
     const struct lq_cli *cli;
     struct lq_driver *driver; /* idle; its connections belong to the keeper from the fork on */
     struct lq_signals *signals;
-    struct lq_held_lock held; /* its lease is that of --lease */
-    struct lq_min_hold stay;  /* --keep-at-least */
-    char **argv;              /* the command, ends with NULL */
-    int tty_fd;               /* controlling terminal, -1: none */
-    bool foreground;          /* the command gets the terminal from the start */
+    struct lq_held_lock held;    /* its lease is that of --lease */
+    struct lq_min_hold min_hold; /* --keep-at-least */
+    char **argv;                 /* the command, ends with NULL */
+    int tty_fd;                  /* controlling terminal, -1: none */
+    bool foreground;             /* the command gets the terminal from the start */
     /* This process had children before the command. So processes outside of the command's group may
      * be theirs, and are left alone. */
     bool had_children;
@@ -57,9 +57,9 @@ struct lq_run_report {
     int number;
     bool lost;                  /* the lock was lost, or nearly, while it ran */
     bool killed;                /* ... and the command had to be ended */
-    bool spared;                /* ... and it went on, as --on-lost asks; reported at once */
+    bool continued_unlocked;    /* ... and it went on, as --on-lost asks; reported at once */
     bool has_stray;             /* a renewal that can shorten the lease went unanswered */
-    uint64_t stays_until_ms;    /* the lock stays held until then; 0: it was released */
+    uint64_t held_until_ms;     /* the lock stays held until then; 0: it was released */
     enum loquet_result release; /* RELEASED, or what became of it instead; RENEWED when it stays */
     char why[256];              /* why it was lost, or not released */
 };
@@ -80,11 +80,11 @@ struct lq_run_message {
 
 /* Gives up standard input and output of the calling process. They belong to the command: programs
  * at the other ends must notice when the command closes them. */
-void lq_run_let_go(void);
+void lq_run_detach_stdio(void);
 
 /* Names the calling process "lq-keeper KEY" in all lists of processes, so that killing loquet by
  * its name does not kill its keeper as well. This overwrites the arguments of the command line. */
-void lq_run_rename(const struct lq_run *run);
+void lq_run_set_title(const struct lq_run *run);
 
 /* Says on standard error that the lock was lost and the command goes on. */
 void lq_run_warn(const struct lq_run *run, const struct lq_run_report *report);

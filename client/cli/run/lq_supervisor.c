@@ -29,8 +29,8 @@
 
 /* How long processes that the command leaves behind may go on: they may still be finishing, like
  * the last process of a pipeline. */
-#define LEFTOVER_PATIENCE_MS 1000
-#define LEFTOVER_GRACE_MS    5000
+#define LEFTOVER_WAIT_MS  1000
+#define LEFTOVER_GRACE_MS 5000
 
 /* A process may fork in the moment in which it is killed, so KILL is sent again at this
  * interval. */
@@ -38,196 +38,199 @@
 
 /* ---- The front. */
 
-void lq_supervisor_tell(struct lq_supervisor *keeper, enum lq_run_kind kind, int number)
+void lq_supervisor_notify(struct lq_supervisor *supervisor, enum lq_run_kind kind, int number)
 {
     struct lq_run_message message = {.kind = kind, .number = number};
     int flags = MSG_NOSIGNAL;
     if (kind == LQ_RUN_REPORT || kind == LQ_RUN_LOST) {
-        message.report = keeper->report;
+        message.report = supervisor->report;
     }
     if (kind != LQ_RUN_REPORT) {
         flags |= MSG_DONTWAIT; /* a stopped front must not hold up the renewals */
     }
-    (void)send(keeper->link_fd, &message, sizeof message, flags); /* fails if the front is gone */
+    (void)send(supervisor->link_fd, &message, sizeof message,
+               flags); /* fails if the front is gone */
 }
 
-static void lose_front(struct lq_supervisor *keeper)
+static void on_frontend_gone(struct lq_supervisor *supervisor)
 {
-    keeper->front_gone = true;
+    supervisor->frontend_gone = true;
     /* We may run inside of another `loquet run` that lost its lock. It sent TERM to us as well, and
      * then KILL to the front. There is no time left to ask the command again. */
-    lq_renewal_plan_end(&keeper->plan, lq_time_now_ms(), 0,
-                        keeper->term_passed_on ? 0 : LQ_SUPERVISOR_URGENT_MS);
+    lq_renewal_plan_end(&supervisor->plan, lq_time_now_ms(), 0,
+                        supervisor->term_passed_on ? 0 : LQ_SUPERVISOR_URGENT_MS);
 }
 
 /* The front got a signal. Before the command was started, it means: don't start it. When only the
  * release is left, it means: don't wait for the release. */
-static void take_signal(struct lq_supervisor *keeper, int number)
+static void handle_signal(struct lq_supervisor *supervisor, int number)
 {
     bool is_ending = number != SIGTSTP && number != SIGCONT;
 
-    if (keeper->group.id == 0 && is_ending) {
-        keeper->report.end = LQ_RUN_INTERRUPTED;
-        keeper->report.number = number;
-    } else if (keeper->state == LQ_SUPERVISOR_RELEASING && is_ending) {
-        lq_core_shut(keeper->run->driver->cluster.core, lq_time_now_ms());
+    if (supervisor->group.id == 0 && is_ending) {
+        supervisor->report.end = LQ_RUN_INTERRUPTED;
+        supervisor->report.number = number;
+    } else if (supervisor->state == LQ_SUPERVISOR_RELEASING && is_ending) {
+        lq_core_shut(supervisor->run->driver->cluster.core, lq_time_now_ms());
     } else {
-        keeper->term_passed_on |= number == SIGTERM;
-        lq_process_group_signal(&keeper->group, number);
+        supervisor->term_passed_on |= number == SIGTERM;
+        lq_process_group_signal(&supervisor->group, number);
     }
 }
 
 /* Reads messages of the front, which are signals to pass on, and notices when the front is gone. */
-static void listen_to_front(struct lq_supervisor *keeper)
+static void read_frontend_messages(struct lq_supervisor *supervisor)
 {
     struct lq_run_message message;
 
-    while (!keeper->front_gone) {
-        ssize_t n = recv(keeper->link_fd, &message, sizeof message, MSG_DONTWAIT);
+    while (!supervisor->frontend_gone) {
+        ssize_t n = recv(supervisor->link_fd, &message, sizeof message, MSG_DONTWAIT);
         if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
             return;
         }
         if (n != (ssize_t)sizeof message) {
-            lose_front(keeper);
+            on_frontend_gone(supervisor);
         } else if (message.kind == LQ_RUN_SIGNAL) {
-            take_signal(keeper, message.number);
+            handle_signal(supervisor, message.number);
         }
     }
 }
 
 /* ---- The command. */
 
-static void start(struct lq_supervisor *keeper)
+static void start(struct lq_supervisor *supervisor)
 {
-    listen_to_front(keeper);
-    if (keeper->front_gone || keeper->report.end == LQ_RUN_INTERRUPTED) {
+    read_frontend_messages(supervisor);
+    if (supervisor->frontend_gone || supervisor->report.end == LQ_RUN_INTERRUPTED) {
         return;
     }
-    if (lq_renewal_plan_is_lease_over(&keeper->plan, lq_time_now_ms())) {
-        keeper->report.end = LQ_RUN_NOT_STARTED;
-        lq_supervisor_lose(keeper, "its lease was over before the command could be started");
-    } else if (!lq_process_group_start(&keeper->group, keeper->run)) {
-        keeper->report.end = LQ_RUN_NO_PROCESS;
-        keeper->report.number = errno;
+    if (lq_renewal_plan_is_lease_over(&supervisor->plan, lq_time_now_ms())) {
+        supervisor->report.end = LQ_RUN_NOT_STARTED;
+        lq_supervisor_mark_lost(supervisor,
+                                "its lease was over before the command could be started");
+    } else if (!lq_process_group_start(&supervisor->group, supervisor->run)) {
+        supervisor->report.end = LQ_RUN_NO_PROCESS;
+        supervisor->report.number = errno;
     } else {
-        lq_supervisor_tell(keeper, LQ_RUN_STARTED, keeper->group.id);
+        lq_supervisor_notify(supervisor, LQ_RUN_STARTED, supervisor->group.id);
     }
 }
 
-static void take_leader_end(struct lq_supervisor *keeper)
+static void handle_leader_exit(struct lq_supervisor *supervisor)
 {
-    int wait_status = keeper->group.wait_status;
-    bool was_told = keeper->report.end == LQ_RUN_NOT_FOUND || keeper->report.end == LQ_RUN_NO_EXEC;
+    int wait_status = supervisor->group.wait_status;
+    bool exec_failed =
+        supervisor->report.end == LQ_RUN_NOT_FOUND || supervisor->report.end == LQ_RUN_NO_EXEC;
 
-    keeper->ending_leftover = true;
-    lq_renewal_plan_end(&keeper->plan, lq_time_now_ms(), LEFTOVER_PATIENCE_MS, LEFTOVER_GRACE_MS);
-    if (was_told) {
+    supervisor->ending_leftover = true;
+    lq_renewal_plan_end(&supervisor->plan, lq_time_now_ms(), LEFTOVER_WAIT_MS, LEFTOVER_GRACE_MS);
+    if (exec_failed) {
         return;
     }
-    keeper->report.end = WIFSIGNALED(wait_status) ? LQ_RUN_KILLED : LQ_RUN_EXITED;
-    keeper->report.number =
+    supervisor->report.end = WIFSIGNALED(wait_status) ? LQ_RUN_KILLED : LQ_RUN_EXITED;
+    supervisor->report.number =
         WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : WEXITSTATUS(wait_status);
 }
 
 /* Looks at what the children did. */
-static void attend_children(struct lq_supervisor *keeper)
+static void check_children(struct lq_supervisor *supervisor)
 {
-    struct lq_process_group *group = &keeper->group;
+    struct lq_process_group *group = &supervisor->group;
     struct signalfd_siginfo info;
     int code;
 
-    while (read(keeper->signal_fd, &info, sizeof info) > 0) {
+    while (read(supervisor->signal_fd, &info, sizeof info) > 0) {
         /* SIGCHLD only means that children are to be looked at, which the loop does. */
     }
     lq_process_group_reap(group);
     code = lq_process_group_exec_error(group);
     if (code > 0) {
-        keeper->report.end = code == ENOENT ? LQ_RUN_NOT_FOUND : LQ_RUN_NO_EXEC;
-        keeper->report.number = code;
+        supervisor->report.end = code == ENOENT ? LQ_RUN_NOT_FOUND : LQ_RUN_NO_EXEC;
+        supervisor->report.number = code;
     }
     if (group->stopped_by != 0) {
-        lq_supervisor_tell(keeper, LQ_RUN_STOPPED, group->stopped_by);
+        lq_supervisor_notify(supervisor, LQ_RUN_STOPPED, group->stopped_by);
         group->stopped_by = 0;
     }
-    if (group->leader_ended && !keeper->ending_leftover) {
-        take_leader_end(keeper);
+    if (group->leader_ended && !supervisor->ending_leftover) {
+        handle_leader_exit(supervisor);
     }
 }
 
 /* Sends TERM or KILL to the group when the plan says so. */
-static void act_by_plan(struct lq_supervisor *keeper)
+static void enforce_deadlines(struct lq_supervisor *supervisor)
 {
     uint64_t now_ms = lq_time_now_ms();
     enum lq_renewal_plan_act act;
 
-    if (lq_renewal_plan_is_lease_over(&keeper->plan, now_ms)) {
-        lq_supervisor_lose(keeper, lq_supervisor_trouble(keeper));
-        if (keeper->run->cli->on_lost != LQ_CLI_KILL) {
-            lq_supervisor_spare(keeper);
+    if (lq_renewal_plan_is_lease_over(&supervisor->plan, now_ms)) {
+        lq_supervisor_mark_lost(supervisor, lq_supervisor_renewal_error(supervisor));
+        if (supervisor->run->cli->on_lost != LQ_CLI_KILL) {
+            lq_supervisor_continue_unlocked(supervisor);
         }
     }
-    act = lq_renewal_plan_next(&keeper->plan, now_ms);
+    act = lq_renewal_plan_next(&supervisor->plan, now_ms);
     if (act == LQ_RENEWAL_PLAN_GO_ON) {
         return;
     }
-    keeper->report.killed = true;
-    lq_process_group_end(&keeper->group, act == LQ_RENEWAL_PLAN_KILL ? SIGKILL : SIGTERM);
+    supervisor->report.killed = true;
+    lq_process_group_end(&supervisor->group, act == LQ_RENEWAL_PLAN_KILL ? SIGKILL : SIGTERM);
 }
 
 /* ---- The loop. */
 
-static uint64_t due_ms(const struct lq_supervisor *keeper)
+static uint64_t due_ms(const struct lq_supervisor *supervisor)
 {
-    uint64_t due = lq_driver_due_ms(keeper->run->driver), now_ms = lq_time_now_ms();
+    uint64_t due = lq_driver_due_ms(supervisor->run->driver), now_ms = lq_time_now_ms();
 
-    if (keeper->state != LQ_SUPERVISOR_KEEPING) {
+    if (supervisor->state != LQ_SUPERVISOR_RUNNING) {
         return due;
     }
-    if (lq_renewal_plan_due_ms(&keeper->plan) <= now_ms || keeper->group.leader_ended) {
+    if (lq_renewal_plan_due_ms(&supervisor->plan) <= now_ms || supervisor->group.leader_ended) {
         due = lq_earlier(due, now_ms + GONE_POLL_MS);
     } else {
-        due = lq_earlier(due, lq_renewal_plan_due_ms(&keeper->plan));
+        due = lq_earlier(due, lq_renewal_plan_due_ms(&supervisor->plan));
     }
-    return lq_earlier(due, keeper->plan.renew_ms);
+    return lq_earlier(due, supervisor->plan.renew_ms);
 }
 
-static void await_events(const struct lq_supervisor *keeper)
+static void await_events(const struct lq_supervisor *supervisor)
 {
     struct pollfd own[4] = {
-        {.fd = keeper->front_gone ? -1 : keeper->link_fd, .events = POLLIN},
-        {.fd = keeper->signal_fd, .events = POLLIN},
-        {.fd = keeper->group.id == 0 ? -1 : keeper->group.exec_fd, .events = POLLIN},
-        {.fd = keeper->alarm_fd, .events = POLLIN},
+        {.fd = supervisor->frontend_gone ? -1 : supervisor->link_fd, .events = POLLIN},
+        {.fd = supervisor->signal_fd, .events = POLLIN},
+        {.fd = supervisor->group.id == 0 ? -1 : supervisor->group.exec_fd, .events = POLLIN},
+        {.fd = supervisor->alarm_fd, .events = POLLIN},
     };
-    lq_alarm_set(keeper->alarm_fd, due_ms(keeper));
-    lq_driver_poll(keeper->run->driver, own, 4);
+    lq_alarm_set(supervisor->alarm_fd, due_ms(supervisor));
+    lq_driver_poll(supervisor->run->driver, own, 4);
 }
 
-static void look_around(struct lq_supervisor *keeper)
+static void run_iteration(struct lq_supervisor *supervisor)
 {
-    listen_to_front(keeper);
-    attend_children(keeper);
-    lq_supervisor_step(keeper);
-    if (keeper->state != LQ_SUPERVISOR_KEEPING) {
+    read_frontend_messages(supervisor);
+    check_children(supervisor);
+    lq_supervisor_step(supervisor);
+    if (supervisor->state != LQ_SUPERVISOR_RUNNING) {
         return;
     }
-    if (keeper->group.gone) {
-        lq_supervisor_release(keeper);
+    if (supervisor->group.gone) {
+        lq_supervisor_release(supervisor);
         return;
     }
-    act_by_plan(keeper);
-    if (keeper->renewal == NULL && !keeper->report.lost &&
-        lq_time_now_ms() >= keeper->plan.renew_ms) {
-        lq_supervisor_renew(keeper);
+    enforce_deadlines(supervisor);
+    if (supervisor->renewal == NULL && !supervisor->report.lost &&
+        lq_time_now_ms() >= supervisor->plan.renew_ms) {
+        lq_supervisor_renew(supervisor);
     }
 }
 
 void lq_supervisor_main(struct lq_run *run, int link_fd)
 {
-    static struct lq_supervisor keeper;
+    static struct lq_supervisor supervisor;
     sigset_t all, child;
 
-    keeper = (struct lq_supervisor){
+    supervisor = (struct lq_supervisor){
         .run = run,
         .link_fd = link_fd,
         .group.exec_fd = -1,
@@ -235,26 +238,27 @@ void lq_supervisor_main(struct lq_run *run, int link_fd)
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* else init would reap orphans of the group */
     LQ_CHECK(sigfillset(&all) == 0 && sigprocmask(SIG_SETMASK, &all, NULL) == 0);
     LQ_CHECK(sigemptyset(&child) == 0 && sigaddset(&child, SIGCHLD) == 0);
-    keeper.signal_fd = signalfd(-1, &child, SFD_NONBLOCK | SFD_CLOEXEC);
-    keeper.alarm_fd = lq_alarm_open();
-    lq_renewal_plan_init(&keeper.plan, run->held.lease_ms, run->held.sent_ms, run->held.ends_ms);
+    supervisor.signal_fd = signalfd(-1, &child, SFD_NONBLOCK | SFD_CLOEXEC);
+    supervisor.alarm_fd = lq_alarm_open();
+    lq_renewal_plan_init(&supervisor.plan, run->held.lease_ms, run->held.sent_ms,
+                         run->held.ends_ms);
     if (run->cli->no_renew) {
-        keeper.plan.renew_ms = LQ_NEVER;
+        supervisor.plan.renew_ms = LQ_NEVER;
     }
-    if (keeper.signal_fd < 0 || keeper.alarm_fd < 0) {
+    if (supervisor.signal_fd < 0 || supervisor.alarm_fd < 0) {
         _exit(LQ_EXIT_SYSTEM); /* the front sees us gone */
     }
-    start(&keeper);
-    lq_run_let_go();
-    lq_run_rename(run);
-    if (keeper.group.id == 0) {
-        lq_supervisor_release(&keeper);
+    start(&supervisor);
+    lq_run_detach_stdio();
+    lq_run_set_title(run);
+    if (supervisor.group.id == 0) {
+        lq_supervisor_release(&supervisor);
     }
-    look_around(&keeper);
-    while (keeper.state != LQ_SUPERVISOR_OVER) {
-        await_events(&keeper);
-        look_around(&keeper);
+    run_iteration(&supervisor);
+    while (supervisor.state != LQ_SUPERVISOR_DONE) {
+        await_events(&supervisor);
+        run_iteration(&supervisor);
     }
-    lq_supervisor_tell(&keeper, LQ_RUN_REPORT, 0);
+    lq_supervisor_notify(&supervisor, LQ_RUN_REPORT, 0);
     _exit(LQ_EXIT_OK);
 }

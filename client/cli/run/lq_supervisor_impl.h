@@ -14,9 +14,9 @@
 #define LQ_SUPERVISOR_URGENT_MS 500
 
 enum lq_supervisor_state {
-    LQ_SUPERVISOR_KEEPING,   /* the group exists, or will in a moment */
+    LQ_SUPERVISOR_RUNNING,   /* the group exists, or will in a moment */
     LQ_SUPERVISOR_RELEASING, /* the group is gone, or was never started */
-    LQ_SUPERVISOR_OVER,
+    LQ_SUPERVISOR_DONE,
 };
 
 struct lq_supervisor {
@@ -26,7 +26,7 @@ struct lq_supervisor {
     struct lq_renewal_plan plan;
     struct lq_run_report report;
     int link_fd, signal_fd, alarm_fd;
-    bool front_gone;
+    bool frontend_gone;
     bool term_passed_on;          /* by the front: the command was asked to end */
     struct lq_operation *renewal; /* under way; NULL: none */
     struct loquet_why trouble;    /* of the last renewal that failed */
@@ -34,24 +34,24 @@ struct lq_supervisor {
 };
 
 /* Tells the front something. */
-void lq_supervisor_tell(struct lq_supervisor *keeper, enum lq_run_kind kind, int number);
+void lq_supervisor_notify(struct lq_supervisor *supervisor, enum lq_run_kind kind, int number);
 
 /* Begins a renewal. */
-void lq_supervisor_renew(struct lq_supervisor *keeper);
+void lq_supervisor_renew(struct lq_supervisor *supervisor);
 
 /* Takes the answers of the servers. */
-void lq_supervisor_step(struct lq_supervisor *keeper);
+void lq_supervisor_step(struct lq_supervisor *supervisor);
 
 /* The reason why no renewal was confirmed so far. */
-const char *lq_supervisor_trouble(struct lq_supervisor *keeper);
+const char *lq_supervisor_renewal_error(struct lq_supervisor *supervisor);
 
 /* The lock is lost; the first reason that is given counts. */
-void lq_supervisor_lose(struct lq_supervisor *keeper, const char *why);
+void lq_supervisor_mark_lost(struct lq_supervisor *supervisor, const char *why);
 
 /* The lock is lost, but --on-lost says not to end the command for that. */
-void lq_supervisor_spare(struct lq_supervisor *keeper);
+void lq_supervisor_continue_unlocked(struct lq_supervisor *supervisor);
 
 /* The command is gone: releases the lock, or lets it stay for the rest of --keep-at-least. */
-void lq_supervisor_release(struct lq_supervisor *keeper);
+void lq_supervisor_release(struct lq_supervisor *supervisor);
 
 #endif

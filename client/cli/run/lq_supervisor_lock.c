@@ -11,104 +11,105 @@
 #define LOST_RELEASE_MS 200
 
 /* Copies the reason, once: the first one is the cause of the others. */
-static void set_why(struct lq_supervisor *keeper, const char *why)
+static void set_why(struct lq_supervisor *supervisor, const char *why)
 {
-    if (keeper->report.why[0] == '\0') {
-        (void)snprintf(keeper->report.why, sizeof keeper->report.why, "%s", why);
+    if (supervisor->report.why[0] == '\0') {
+        (void)snprintf(supervisor->report.why, sizeof supervisor->report.why, "%s", why);
     }
 }
 
 /* ---- Renewing. */
 
 /* Begins a request under the lock, given up at `by_ms`. */
-static struct lq_operation *begin(struct lq_supervisor *keeper, struct lq_order *order,
+static struct lq_operation *begin(struct lq_supervisor *supervisor, struct lq_order *params,
                                   uint64_t by_ms)
 {
     struct lq_operation *request;
 
-    order->deadline_ms = order->redial_until_ms = by_ms;
-    request = lq_driver_submit(keeper->run->driver, order, &keeper->trouble);
+    params->deadline_ms = params->redial_until_ms = by_ms;
+    request = lq_driver_submit(supervisor->run->driver, params, &supervisor->trouble);
     LQ_CHECK(request != NULL);
     return request;
 }
 
-void lq_supervisor_renew(struct lq_supervisor *keeper)
+void lq_supervisor_renew(struct lq_supervisor *supervisor)
 {
-    struct lq_run *run = keeper->run;
-    struct lq_order order = lq_wait_order(LQ_GOAL_RENEW, &run->held, 0);
+    struct lq_run *run = supervisor->run;
+    struct lq_order params = lq_blocking_params(LQ_GOAL_RENEW, &run->held, 0);
 
-    order.lease_ms = lq_min_hold_lease_ms(&run->stay, run->held.lease_ms, lq_time_now_ms());
-    order.extends_only = true;
-    keeper->plan.renew_ms = LQ_NEVER;
-    keeper->trouble.text[0] = '\0';
-    keeper->renewal = begin(keeper, &order, keeper->plan.lease_kill_ms);
+    params.lease_ms = lq_min_hold_lease_ms(&run->min_hold, run->held.lease_ms, lq_time_now_ms());
+    params.extends_only = true;
+    supervisor->plan.renew_ms = LQ_NEVER;
+    supervisor->trouble.text[0] = '\0';
+    supervisor->renewal = begin(supervisor, &params, supervisor->plan.lease_kill_ms);
 }
 
-const char *lq_supervisor_trouble(struct lq_supervisor *keeper)
+const char *lq_supervisor_renewal_error(struct lq_supervisor *supervisor)
 {
     struct lq_operation_outcome outcome = {.result = LOQUET_CLOSED};
 
-    if (keeper->run->cli->no_renew) {
+    if (supervisor->run->cli->no_renew) {
         return "its lease is over, and was not renewed (--no-renew)";
     }
-    if (keeper->renewal != NULL) {
-        lq_core_trouble(keeper->renewal, &outcome);
-        lq_cluster_explain(&keeper->run->driver->cluster, &outcome, &keeper->trouble);
+    if (supervisor->renewal != NULL) {
+        lq_core_trouble(supervisor->renewal, &outcome);
+        lq_cluster_explain(&supervisor->run->driver->cluster, &outcome, &supervisor->trouble);
     }
-    return keeper->trouble.text[0] != '\0' ? keeper->trouble.text
-                                           : "no renewal was answered in time";
+    return supervisor->trouble.text[0] != '\0' ? supervisor->trouble.text
+                                               : "no renewal was answered in time";
 }
 
-void lq_supervisor_lose(struct lq_supervisor *keeper, const char *why)
+void lq_supervisor_mark_lost(struct lq_supervisor *supervisor, const char *why)
 {
-    keeper->report.lost = true;
-    set_why(keeper, why);
+    supervisor->report.lost = true;
+    set_why(supervisor, why);
 }
 
-void lq_supervisor_spare(struct lq_supervisor *keeper)
+void lq_supervisor_continue_unlocked(struct lq_supervisor *supervisor)
 {
-    lq_renewal_plan_forget_lease(&keeper->plan);
-    keeper->report.spared = true;
-    if (keeper->run->cli->on_lost == LQ_CLI_SIGNAL) {
-        lq_process_group_end(&keeper->group, SIGTERM);
+    lq_renewal_plan_forget_lease(&supervisor->plan);
+    supervisor->report.continued_unlocked = true;
+    if (supervisor->run->cli->on_lost == LQ_CLI_SIGNAL) {
+        lq_process_group_end(&supervisor->group, SIGTERM);
     }
-    lq_supervisor_tell(keeper, LQ_RUN_LOST, 0);
+    lq_supervisor_notify(supervisor, LQ_RUN_LOST, 0);
 }
 
-static void take_renewal(struct lq_supervisor *keeper, const struct lq_operation_outcome *outcome)
+static void handle_renewal(struct lq_supervisor *supervisor,
+                           const struct lq_operation_outcome *outcome)
 {
-    uint32_t lease_ms = keeper->run->held.lease_ms;
+    uint32_t lease_ms = supervisor->run->held.lease_ms;
     uint64_t now_ms = lq_time_now_ms();
 
-    lq_cluster_explain(&keeper->run->driver->cluster, outcome, &keeper->trouble);
+    lq_cluster_explain(&supervisor->run->driver->cluster, outcome, &supervisor->trouble);
     if (outcome->result == LOQUET_RENEWED) {
         uint32_t certain_ms =
-            lq_min_hold_certain_ms(&keeper->run->stay, lease_ms, outcome->sent_ms);
-        lq_renewal_plan_renewed(&keeper->plan, lease_ms, outcome->sent_ms,
+            lq_min_hold_certain_ms(&supervisor->run->min_hold, lease_ms, outcome->sent_ms);
+        lq_renewal_plan_renewed(&supervisor->plan, lease_ms, outcome->sent_ms,
                                 outcome->sent_ms + lq_renewal_plan_span_ms(certain_ms));
     } else if (outcome->result == LOQUET_NOT_HELD) {
-        lq_supervisor_lose(keeper, "the server does not know it as held by us any more");
-        if (keeper->run->cli->on_lost != LQ_CLI_KILL) {
-            lq_supervisor_spare(keeper);
+        lq_supervisor_mark_lost(supervisor, "the server does not know it as held by us any more");
+        if (supervisor->run->cli->on_lost != LQ_CLI_KILL) {
+            lq_supervisor_continue_unlocked(supervisor);
             return;
         }
-        lq_renewal_plan_end(&keeper->plan, now_ms, 0, LQ_SUPERVISOR_URGENT_MS);
+        lq_renewal_plan_end(&supervisor->plan, now_ms, 0, LQ_SUPERVISOR_URGENT_MS);
     } else {
-        lq_renewal_plan_retry(&keeper->plan, lease_ms, now_ms);
+        lq_renewal_plan_retry(&supervisor->plan, lease_ms, now_ms);
     }
 }
 
 /* ---- The end. */
 
 /* How long the last request under the lock may take. */
-static uint64_t last_by_ms(const struct lq_supervisor *keeper, uint64_t now_ms)
+static uint64_t last_by_ms(const struct lq_supervisor *supervisor, uint64_t now_ms)
 {
-    uint64_t by_ms = now_ms + LQ_TRANSPORT_MS, ends_ms = keeper->plan.ends_ms;
+    uint64_t by_ms = now_ms + LQ_TRANSPORT_MS, ends_ms = supervisor->plan.ends_ms;
 
-    if (keeper->report.lost) {
+    if (supervisor->report.lost) {
         return now_ms + LOST_RELEASE_MS;
     }
-    if (keeper->report.end == LQ_RUN_INTERRUPTED) { /* the signal's sender waits */
+    if (supervisor->report.end == LQ_RUN_INTERRUPTED) { /* the signal's sender waits */
         return now_ms + LQ_UNDO_MS;
     }
     if (ends_ms < by_ms) { /* after the end of the lease a release is of little use */
@@ -118,81 +119,83 @@ static uint64_t last_by_ms(const struct lq_supervisor *keeper, uint64_t now_ms)
 }
 
 /* Whether the command did anything. If not, the job can still be done by another host. */
-static bool has_run(const struct lq_supervisor *keeper)
+static bool has_run(const struct lq_supervisor *supervisor)
 {
-    enum lq_run_end end = keeper->report.end;
-    return keeper->group.id != 0 && (end == LQ_RUN_EXITED || end == LQ_RUN_KILLED);
+    enum lq_run_end end = supervisor->report.end;
+    return supervisor->group.id != 0 && (end == LQ_RUN_EXITED || end == LQ_RUN_KILLED);
 }
 
 /* A renewal that is still under way stays unanswered for good. */
-static void end(struct lq_supervisor *keeper)
+static void end(struct lq_supervisor *supervisor)
 {
     struct lq_operation_outcome open = {.n_stray = 0};
 
-    if (keeper->renewal != NULL) {
-        lq_core_trouble(keeper->renewal, &open);
+    if (supervisor->renewal != NULL) {
+        lq_core_trouble(supervisor->renewal, &open);
     }
-    keeper->report.has_stray |= open.n_stray > 0;
-    keeper->state = LQ_SUPERVISOR_OVER;
+    supervisor->report.has_stray |= open.n_stray > 0;
+    supervisor->state = LQ_SUPERVISOR_DONE;
 }
 
-void lq_supervisor_release(struct lq_supervisor *keeper)
+void lq_supervisor_release(struct lq_supervisor *supervisor)
 {
-    struct lq_run *run = keeper->run;
+    struct lq_run *run = supervisor->run;
     uint64_t now_ms = lq_time_now_ms();
-    uint32_t stays_ms =
-        has_run(keeper) && !keeper->report.lost ? lq_min_hold_left_ms(&run->stay, now_ms) : 0;
-    struct lq_order order =
-        lq_wait_order(stays_ms > 0 ? LQ_GOAL_RENEW : LQ_GOAL_RELEASE, &run->held, 0);
+    uint32_t hold_ms = has_run(supervisor) && !supervisor->report.lost
+                           ? lq_min_hold_left_ms(&run->min_hold, now_ms)
+                           : 0;
+    struct lq_order params =
+        lq_blocking_params(hold_ms > 0 ? LQ_GOAL_RENEW : LQ_GOAL_RELEASE, &run->held, 0);
 
-    keeper->state = LQ_SUPERVISOR_RELEASING;
-    if (stays_ms > 0) {
-        keeper->report.stays_until_ms = run->stay.until_ms;
-        keeper->report.release = LOQUET_RENEWED;
-        if (lq_min_hold_ends_alone(&run->stay)) {
-            end(keeper);
+    supervisor->state = LQ_SUPERVISOR_RELEASING;
+    if (hold_ms > 0) {
+        supervisor->report.held_until_ms = run->min_hold.until_ms;
+        supervisor->report.release = LOQUET_RENEWED;
+        if (lq_min_hold_expires_on_time(&run->min_hold)) {
+            end(supervisor);
             return;
         }
-        order.lease_ms = stays_ms;
+        params.lease_ms = hold_ms;
     }
-    order.user = keeper; /* see lq_supervisor_step */
-    (void)begin(keeper, &order, last_by_ms(keeper, now_ms));
+    params.user = supervisor; /* see lq_supervisor_step */
+    (void)begin(supervisor, &params, last_by_ms(supervisor, now_ms));
 }
 
-static void take_release(struct lq_supervisor *keeper, const struct lq_operation_outcome *outcome)
+static void handle_release(struct lq_supervisor *supervisor,
+                           const struct lq_operation_outcome *outcome)
 {
     bool not_held = outcome->result == LOQUET_NOT_HELD;
 
-    keeper->report.release = outcome->result;
-    end(keeper);
-    if (not_held && outcome->repeated && keeper->report.stays_until_ms == 0) {
-        keeper->report.release = LOQUET_RELEASED; /* by the first try, whose answer was lost */
+    supervisor->report.release = outcome->result;
+    end(supervisor);
+    if (not_held && outcome->repeated && supervisor->report.held_until_ms == 0) {
+        supervisor->report.release = LOQUET_RELEASED; /* by the first try, whose answer was lost */
     } else if (not_held) {
-        lq_supervisor_lose(keeper,
-                           "when it was to be released, the server did not know it as held by us");
+        lq_supervisor_mark_lost(
+            supervisor, "when it was to be released, the server did not know it as held by us");
     } else if (outcome->why != LQ_WHY_NOTHING) {
         struct loquet_why why;
-        lq_cluster_explain(&keeper->run->driver->cluster, outcome, &why);
-        set_why(keeper, why.text);
+        lq_cluster_explain(&supervisor->run->driver->cluster, outcome, &why);
+        set_why(supervisor, why.text);
     }
 }
 
 /* ---- */
 
-void lq_supervisor_step(struct lq_supervisor *keeper)
+void lq_supervisor_step(struct lq_supervisor *supervisor)
 {
     struct lq_operation_outcome outcome;
 
-    lq_driver_step(keeper->run->driver);
-    while (lq_driver_take(keeper->run->driver, &outcome)) {
-        keeper->report.has_stray |= outcome.n_stray > 0;
-        if (outcome.user == keeper) {
-            take_release(keeper, &outcome);
+    lq_driver_step(supervisor->run->driver);
+    while (lq_driver_take(supervisor->run->driver, &outcome)) {
+        supervisor->report.has_stray |= outcome.n_stray > 0;
+        if (outcome.user == supervisor) {
+            handle_release(supervisor, &outcome);
             continue;
         }
-        keeper->renewal = NULL;
-        if (keeper->state == LQ_SUPERVISOR_KEEPING && !keeper->report.spared) {
-            take_renewal(keeper, &outcome);
+        supervisor->renewal = NULL;
+        if (supervisor->state == LQ_SUPERVISOR_RUNNING && !supervisor->report.continued_unlocked) {
+            handle_renewal(supervisor, &outcome);
         } /* else the answer came too late: a lock that was lost stays lost */
     }
 }

@@ -31,15 +31,15 @@ START_TEST(short_times_are_exact)
 END_TEST
 
 /* A class ends at most 1/32 behind any of its times, and never before one. */
-START_TEST(every_time_is_near_the_end_of_its_class)
+START_TEST(bucket_error_is_bounded)
 {
     for (uint64_t us = 1; us <= UINT32_MAX; us += us / 77 + 1) {
-        uint64_t told;
+        uint64_t reported;
         set_up();
         lq_latency_add(&latency, us);
-        told = lq_latency_percentile(&latency, 50);
-        ck_assert_uint_ge(told, us);
-        ck_assert_uint_le(told, us + us / 32);
+        reported = lq_latency_percentile(&latency, 50);
+        ck_assert_uint_ge(reported, us);
+        ck_assert_uint_le(reported, us + us / 32);
     }
     set_up();
     lq_latency_add(&latency, UINT64_MAX);
@@ -54,7 +54,7 @@ START_TEST(one_in_a_hundred_is_slow)
         lq_latency_add(&latency, 10);
         lq_latency_add(&other, i == 0 ? 20000 : 11);
     }
-    lq_latency_join(&latency, &other);
+    lq_latency_merge(&latency, &other);
     ck_assert_uint_eq(latency.n, 100);
     ck_assert_uint_eq(lq_latency_percentile(&latency, 50), 10);
     ck_assert_uint_eq(lq_latency_percentile(&latency, 51), 11);
@@ -70,7 +70,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, set_up, NULL);
     tcase_add_test(tcase, nothing_was_measured);
     tcase_add_test(tcase, short_times_are_exact);
-    tcase_add_test(tcase, every_time_is_near_the_end_of_its_class);
+    tcase_add_test(tcase, bucket_error_is_bounded);
     tcase_add_test(tcase, one_in_a_hundred_is_slow);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

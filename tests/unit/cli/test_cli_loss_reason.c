@@ -12,7 +12,7 @@
 static struct lq_locks_json_lock lock;
 static struct lq_locks_json_history histories[2];
 static struct lq_loss_reason_facts facts;
-static struct lq_loss_reason story;
+static struct lq_loss_reason loss;
 
 static void set_up(void)
 {
@@ -59,30 +59,31 @@ static struct lq_locks_json_holder *hold(uint64_t token, uint64_t left_ms)
     return &lock.holding[lock.n_holding++];
 }
 
-static const char *tell(enum lq_loss_reason_end end)
+static const char *explain(enum lq_loss_reason_end end)
 {
-    lq_loss_reason_tell(&facts, &story);
-    ck_assert_str_eq(lq_loss_reason_word(story.end), lq_loss_reason_word(end));
-    return story.sentence;
+    lq_loss_reason_tell(&facts, &loss);
+    ck_assert_str_eq(lq_loss_reason_code(loss.end), lq_loss_reason_code(end));
+    return loss.sentence;
 }
 
-static void says(enum lq_loss_reason_end end, const char *words)
+static void assert_contains(enum lq_loss_reason_end end, const char *fragment)
 {
-    ck_assert_msg(strstr(tell(end), words) != NULL, "'%s' is not in: %s", words, story.sentence);
+    ck_assert_msg(strstr(explain(end), fragment) != NULL, "'%s' is not in: %s", fragment,
+                  loss.sentence);
 }
 
-START_TEST(in_the_table)
+START_TEST(grant_still_in_the_table)
 {
     struct lq_locks_json_holder *holder = hold(7, 21000);
-    ck_assert_str_eq(tell(LQ_LOSS_REASON_HELD),
+    ck_assert_str_eq(explain(LQ_LOSS_REASON_HELD),
                      "ann (::1) still holds 'k' (token 7), with 21 s of its lease left");
     holder->left_ms = 0;
-    says(LQ_LOSS_REASON_LEASE_OVER,
-         "its lease of 30 s ran out: it was last renewed 31 s ago; the lock");
+    assert_contains(LQ_LOSS_REASON_LEASE_OVER,
+                    "its lease of 30 s ran out: it was last renewed 31 s ago; the lock");
     add(LQ_LOCKS_JSON_LATE_RENEWAL, 7, 500);
-    says(LQ_LOSS_REASON_LEASE_OVER, "; a renewal was refused 0.5 s ago");
+    assert_contains(LQ_LOSS_REASON_LEASE_OVER, "; a renewal was refused 0.5 s ago");
     add(LQ_LOCKS_JSON_EXPIRED, 7, 0); /* another node is further */
-    tell(LQ_LOSS_REASON_EXPIRED);
+    explain(LQ_LOSS_REASON_EXPIRED);
 }
 END_TEST
 
@@ -97,7 +98,7 @@ START_TEST(expired)
     add(LQ_LOCKS_JSON_GRANTED, 8, 55000);
     add(LQ_LOCKS_JSON_LATE_RENEWAL, 7, 50000);
     add(LQ_LOCKS_JSON_GRANTED, 9, 40000);
-    ck_assert_str_eq(tell(LQ_LOSS_REASON_EXPIRED),
+    ck_assert_str_eq(explain(LQ_LOSS_REASON_EXPIRED),
                      "ann (::1) lost 'k' (token 7) 61 s ago because "
                      "its lease of 30 s ran out: it was last renewed 30 s before, by bob (::2); a "
                      "renewal came 3 s too late; bob (::2) got it next, 6 s later");
@@ -107,10 +108,10 @@ END_TEST
 START_TEST(level_1_knows_no_renewals)
 {
     struct lq_locks_json_event *expiry = add(LQ_LOCKS_JSON_EXPIRED, 7, 60000);
-    says(LQ_LOSS_REASON_EXPIRED, "never renewed");
+    assert_contains(LQ_LOSS_REASON_EXPIRED, "never renewed");
     expiry->name = "";
     expiry->held_ms = expiry->lease_ms = LQ_LOCKS_JSON_NONE;
-    ck_assert_str_eq(tell(LQ_LOSS_REASON_EXPIRED),
+    ck_assert_str_eq(explain(LQ_LOSS_REASON_EXPIRED),
                      "a client lost 'k' (token 7) 60 s ago because its lease ran out");
 }
 END_TEST
@@ -120,8 +121,8 @@ START_TEST(the_next_holder_is_not_guessed)
     add(LQ_LOCKS_JSON_EXPIRED, 7, 60000);
     add(LQ_LOCKS_JSON_GRANTED, 99, 1000);
     *(_i == 0 ? &histories[1].reach_ms : &histories[1].gap_ago_ms) = 5000;
-    tell(LQ_LOSS_REASON_EXPIRED);
-    ck_assert_ptr_null(story.next);
+    explain(LQ_LOSS_REASON_EXPIRED);
+    ck_assert_ptr_null(loss.next);
 }
 END_TEST
 
@@ -130,12 +131,13 @@ START_TEST(forced)
     struct lq_locks_json_event *event = add(LQ_LOCKS_JSON_FORCED, 7, 60000);
     event->by = BOB;
     event->ago_ms = 1; /* its node is cut off */
-    says(LQ_LOSS_REASON_FORCED, LOST "bob (::2) released it by force, giving no reason");
+    assert_contains(LQ_LOSS_REASON_FORCED, LOST "bob (::2) released it by force, giving no reason");
     event->reason = "hangs\x1b";
     add(LQ_LOCKS_JSON_HANDED_ON, 8, 60000);
-    says(LQ_LOSS_REASON_FORCED, "by force, saying \"hangs\\x1b\"; bob (::2) got it next");
+    assert_contains(LQ_LOSS_REASON_FORCED,
+                    "by force, saying \"hangs\\x1b\"; bob (::2) got it next");
     histories[1].events[1].overdue_ms = 2000;
-    says(LQ_LOSS_REASON_FORCED, ", 2 s after its lease had run out; bob");
+    assert_contains(LQ_LOSS_REASON_FORCED, ", 2 s after its lease had run out; bob");
 }
 END_TEST
 
@@ -143,53 +145,56 @@ START_TEST(released)
 {
     struct lq_locks_json_event *event = add(LQ_LOCKS_JSON_RELEASED, 7, 60000);
     event->by = ANN;
-    ck_assert_str_eq(tell(LQ_LOSS_REASON_RELEASED),
+    ck_assert_str_eq(explain(LQ_LOSS_REASON_RELEASED),
                      "ann (::1) released 'k' (token 7) 60 s ago, after holding it for 45 s");
     event->by = BOB;
-    says(LQ_LOSS_REASON_RELEASED, LOST "another client, bob (::2), released it with that token");
+    assert_contains(LQ_LOSS_REASON_RELEASED,
+                    LOST "another client, bob (::2), released it with that token");
     event->overdue_ms = 40;
-    says(LQ_LOSS_REASON_RELEASED, ", 40 ms after its lease had run out");
+    assert_contains(LQ_LOSS_REASON_RELEASED, ", 40 ms after its lease had run out");
 }
 END_TEST
 
 START_TEST(unknown)
 {
     add(LQ_LOCKS_JSON_EXPIRED, 8, 1000);
-    says(LQ_LOSS_REASON_UNKNOWN, "token 7 does not hold 'k', and it is unknown why");
+    assert_contains(LQ_LOSS_REASON_UNKNOWN, "token 7 does not hold 'k', and it is unknown why");
     histories[1].loss_reach_ms = 3600000;
-    says(LQ_LOSS_REASON_UNKNOWN, "reaches back 10 min (1 h for expiries and forced releases)");
+    assert_contains(LQ_LOSS_REASON_UNKNOWN,
+                    "reaches back 10 min (1 h for expiries and forced releases)");
     histories[1].gap_ago_ms = 5000;
-    says(LQ_LOSS_REASON_UNKNOWN, "; node 2 skipped a part of the log 5 s ago");
+    assert_contains(LQ_LOSS_REASON_UNKNOWN, "; node 2 skipped a part of the log 5 s ago");
     histories[1].is_gap_start = true;
-    says(LQ_LOSS_REASON_UNKNOWN, "; node 2 started 5 s ago");
+    assert_contains(LQ_LOSS_REASON_UNKNOWN, "; node 2 started 5 s ago");
     histories[1].as_of.node = LQ_LOCKS_JSON_NONE;
-    says(LQ_LOSS_REASON_UNKNOWN, "a restart ends all locks");
+    assert_contains(LQ_LOSS_REASON_UNKNOWN, "a restart ends all locks");
     histories[1].as_of.is_ready = false;
     facts.n_unreached = 2;
-    says(LQ_LOSS_REASON_UNKNOWN, "reaches back 10 min; 2 nodes that may know more did not answer");
+    assert_contains(LQ_LOSS_REASON_UNKNOWN,
+                    "reaches back 10 min; 2 nodes that may know more did not answer");
     histories[0].is_enabled = histories[1].is_enabled = false;
-    says(LQ_LOSS_REASON_UNKNOWN, "turned off");
+    assert_contains(LQ_LOSS_REASON_UNKNOWN, "turned off");
     facts.n_histories = 0;
-    says(LQ_LOSS_REASON_UNKNOWN, "no history could be read");
+    assert_contains(LQ_LOSS_REASON_UNKNOWN, "no history could be read");
 }
 END_TEST
 
 START_TEST(without_a_token)
 {
     facts.token = 0;
-    says(LQ_LOSS_REASON_UNKNOWN, "nobody holds 'k'");
+    assert_contains(LQ_LOSS_REASON_UNKNOWN, "nobody holds 'k'");
     add(LQ_LOCKS_JSON_RELEASED, 1, 9000);
-    says(LQ_LOSS_REASON_RELEASED, "; no expiry or forced release is in the history");
+    assert_contains(LQ_LOSS_REASON_RELEASED, "; no expiry or forced release is in the history");
     hold(2, 1000);
-    says(LQ_LOSS_REASON_HELD, "; no expiry or forced release is in the history");
+    assert_contains(LQ_LOSS_REASON_HELD, "; no expiry or forced release is in the history");
     add(LQ_LOCKS_JSON_FORCED, 3, 8000);
     add(LQ_LOCKS_JSON_EXPIRED, 4, 7000);
     add(LQ_LOCKS_JSON_RELEASED, 5, 6000);
-    says(LQ_LOSS_REASON_EXPIRED, "(token 4)");
+    assert_contains(LQ_LOSS_REASON_EXPIRED, "(token 4)");
     add(LQ_LOCKS_JSON_RELEASED, 6, 5000)->by = ANN;
-    says(LQ_LOSS_REASON_RELEASED, "(token 6)");
+    assert_contains(LQ_LOSS_REASON_RELEASED, "(token 6)");
     hold(7, 0);
-    says(LQ_LOSS_REASON_LEASE_OVER, "(token 7)");
+    assert_contains(LQ_LOSS_REASON_LEASE_OVER, "(token 7)");
 }
 END_TEST
 
@@ -200,7 +205,7 @@ START_TEST(long_texts_leave_room_for_the_end)
     memset(text, 1, sizeof text - 1);
     facts.key = event->name = event->by = event->reason = text;
     add(LQ_LOCKS_JSON_GRANTED, 8, 59000)->name = text;
-    says(LQ_LOSS_REASON_FORCED, "got it next, 1 s later");
+    assert_contains(LQ_LOSS_REASON_FORCED, "got it next, 1 s later");
 }
 END_TEST
 
@@ -210,7 +215,7 @@ int main(void)
     TCase *tcase = tcase_create("cli story");
 
     tcase_add_checked_fixture(tcase, set_up, NULL);
-    tcase_add_test(tcase, in_the_table);
+    tcase_add_test(tcase, grant_still_in_the_table);
     tcase_add_test(tcase, expired);
     tcase_add_test(tcase, level_1_knows_no_renewals);
     tcase_add_loop_test(tcase, the_next_holder_is_not_guessed, 0, 2);

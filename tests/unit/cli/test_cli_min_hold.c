@@ -5,39 +5,39 @@
 #define BEGAN 1000000
 #define KEEP  600000
 
-static struct lq_min_hold stay;
+static struct lq_min_hold min_hold;
 
-START_TEST(without_it_nothing_changes)
+START_TEST(no_minimum_leaves_the_lease_unchanged)
 {
-    lq_min_hold_begin(&stay, 0, BEGAN, 30000);
-    ck_assert_uint_eq(lq_min_hold_left_ms(&stay, BEGAN), 0);
-    ck_assert_uint_eq(lq_min_hold_lease_ms(&stay, 30000, BEGAN + 10000), 30000);
+    lq_min_hold_begin(&min_hold, 0, BEGAN, 30000);
+    ck_assert_uint_eq(lq_min_hold_left_ms(&min_hold, BEGAN), 0);
+    ck_assert_uint_eq(lq_min_hold_lease_ms(&min_hold, 30000, BEGAN + 10000), 30000);
 }
 END_TEST
 
 /* A renewal does not cut it short: until 30 s before its end, the lease is what is left of it. */
-START_TEST(renewals_last_until_its_end)
+START_TEST(renewals_cover_the_minimum)
 {
-    lq_min_hold_begin(&stay, KEEP, BEGAN, KEEP);
-    ck_assert_uint_eq(lq_min_hold_lease_ms(&stay, 30000, BEGAN + 10000), KEEP - 10000);
-    ck_assert_uint_eq(lq_min_hold_lease_ms(&stay, 30000, BEGAN + 569001), 31000);
-    ck_assert(lq_min_hold_ends_alone(&stay));
-    ck_assert_uint_eq(lq_min_hold_lease_ms(&stay, 30000, BEGAN + 580000), 30000);
-    ck_assert(!lq_min_hold_ends_alone(&stay));
-    ck_assert_uint_eq(lq_min_hold_left_ms(&stay, BEGAN + 590000), 10000);
-    ck_assert_uint_eq(lq_min_hold_left_ms(&stay, BEGAN + KEEP), 0);
+    lq_min_hold_begin(&min_hold, KEEP, BEGAN, KEEP);
+    ck_assert_uint_eq(lq_min_hold_lease_ms(&min_hold, 30000, BEGAN + 10000), KEEP - 10000);
+    ck_assert_uint_eq(lq_min_hold_lease_ms(&min_hold, 30000, BEGAN + 569001), 31000);
+    ck_assert(lq_min_hold_expires_on_time(&min_hold));
+    ck_assert_uint_eq(lq_min_hold_lease_ms(&min_hold, 30000, BEGAN + 580000), 30000);
+    ck_assert(!lq_min_hold_expires_on_time(&min_hold));
+    ck_assert_uint_eq(lq_min_hold_left_ms(&min_hold, BEGAN + 590000), 10000);
+    ck_assert_uint_eq(lq_min_hold_left_ms(&min_hold, BEGAN + KEEP), 0);
 }
 END_TEST
 
 /* After a short command the lease is left alone, unless --lease made it longer than it is to stay. */
-START_TEST(what_is_left_of_it)
+START_TEST(remaining_time_is_rounded_up)
 {
-    lq_min_hold_begin(&stay, KEEP, BEGAN, KEEP);
-    ck_assert_uint_eq(lq_min_hold_left_ms(&stay, BEGAN + 1), KEEP);
-    ck_assert_uint_eq(lq_min_hold_left_ms(&stay, BEGAN + KEEP - 1), 1000);
-    ck_assert(lq_min_hold_ends_alone(&stay));
-    lq_min_hold_begin(&stay, KEEP, BEGAN, 3600000);
-    ck_assert(!lq_min_hold_ends_alone(&stay));
+    lq_min_hold_begin(&min_hold, KEEP, BEGAN, KEEP);
+    ck_assert_uint_eq(lq_min_hold_left_ms(&min_hold, BEGAN + 1), KEEP);
+    ck_assert_uint_eq(lq_min_hold_left_ms(&min_hold, BEGAN + KEEP - 1), 1000);
+    ck_assert(lq_min_hold_expires_on_time(&min_hold));
+    lq_min_hold_begin(&min_hold, KEEP, BEGAN, 3600000);
+    ck_assert(!lq_min_hold_expires_on_time(&min_hold));
 }
 END_TEST
 
@@ -45,9 +45,9 @@ int main(void)
 {
     Suite *suite = suite_create("cli stay");
     TCase *tcase = tcase_create("cli stay");
-    tcase_add_test(tcase, without_it_nothing_changes);
-    tcase_add_test(tcase, renewals_last_until_its_end);
-    tcase_add_test(tcase, what_is_left_of_it);
+    tcase_add_test(tcase, no_minimum_leaves_the_lease_unchanged);
+    tcase_add_test(tcase, renewals_cover_the_minimum);
+    tcase_add_test(tcase, remaining_time_is_rounded_up);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

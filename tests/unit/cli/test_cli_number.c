@@ -45,7 +45,7 @@ START_TEST(numbers_are_read)
 END_TEST
 
 static const struct {
-    const char *text, *fault; /* NULL: it is 4711 */
+    const char *text, *problem; /* NULL: it is 4711 */
 } tokens[] = {
     {"4711", NULL},
     {"04711", NULL},
@@ -66,13 +66,14 @@ static const struct {
 START_TEST(tokens_are_read)
 {
     uint64_t token = 0;
-    const char *fault = lq_number_token(tokens[_i].text, &token);
-    if (tokens[_i].fault == NULL) {
-        ck_assert_ptr_null(fault);
+    const char *problem = lq_number_token(tokens[_i].text, &token);
+    if (tokens[_i].problem == NULL) {
+        ck_assert_ptr_null(problem);
         ck_assert_uint_eq(token, 4711);
     } else {
-        ck_assert_ptr_nonnull(fault);
-        ck_assert_msg(strstr(fault, tokens[_i].fault) != NULL, "'%s': %s", tokens[_i].text, fault);
+        ck_assert_ptr_nonnull(problem);
+        ck_assert_msg(strstr(problem, tokens[_i].problem) != NULL, "'%s': %s", tokens[_i].text,
+                      problem);
         ck_assert_uint_eq(token, 0);
     }
 }

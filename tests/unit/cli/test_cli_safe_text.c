@@ -21,7 +21,7 @@ static const struct {
     {"\U0001F469\u200d\U0001F680", "\U0001F469\u200d\U0001F680"}, /* one picture of two */
 };
 
-START_TEST(stays_text)
+START_TEST(unsafe_characters_are_escaped)
 {
     char shown[100];
     lq_text_show(shown, sizeof shown, texts[_i].text);
@@ -52,32 +52,32 @@ START_TEST(widths)
 }
 END_TEST
 
-START_TEST(odd_characters_are_named)
+START_TEST(non_ascii_characters_are_named)
 {
-    char odd[LQ_TEXT_ODD_MAX];
-    lq_text_odd(odd, sizeof odd, "127.0.0.1:7311 ~");
-    ck_assert_str_eq(odd, "");
-    lq_text_odd(odd, sizeof odd, "1\uff15");
-    ck_assert_str_eq(odd, " (it has a FULLWIDTH DIGIT FIVE in it, U+FF15)");
-    lq_text_odd(odd, sizeof odd, "5\u00a0");
-    ck_assert_str_eq(odd, " (it has a NO-BREAK SPACE in it, U+00A0)");
-    lq_text_odd(odd, sizeof odd, "5\x1b");
-    ck_assert_str_eq(odd, " (it has a control character in it, U+001B)");
-    lq_text_odd(odd, sizeof odd, "\xff");
-    ck_assert_str_eq(odd, " (it is no UTF-8)");
-    lq_text_odd_line(odd, sizeof odd, "\u00e9\n1\uff15\r\n\u00e9", 2);
-    ck_assert_str_eq(odd, " (it has a FULLWIDTH DIGIT FIVE in it, U+FF15)");
-    lq_text_odd_line(odd, sizeof odd, "\u00e9\n15", 2);
-    ck_assert_str_eq(odd, "");
+    char hint[LQ_TEXT_ODD_MAX];
+    lq_text_odd(hint, sizeof hint, "127.0.0.1:7311 ~");
+    ck_assert_str_eq(hint, "");
+    lq_text_odd(hint, sizeof hint, "1\uff15");
+    ck_assert_str_eq(hint, " (it has a FULLWIDTH DIGIT FIVE in it, U+FF15)");
+    lq_text_odd(hint, sizeof hint, "5\u00a0");
+    ck_assert_str_eq(hint, " (it has a NO-BREAK SPACE in it, U+00A0)");
+    lq_text_odd(hint, sizeof hint, "5\x1b");
+    ck_assert_str_eq(hint, " (it has a control character in it, U+001B)");
+    lq_text_odd(hint, sizeof hint, "\xff");
+    ck_assert_str_eq(hint, " (it is no UTF-8)");
+    lq_text_odd_line(hint, sizeof hint, "\u00e9\n1\uff15\r\n\u00e9", 2);
+    ck_assert_str_eq(hint, " (it has a FULLWIDTH DIGIT FIVE in it, U+FF15)");
+    lq_text_odd_line(hint, sizeof hint, "\u00e9\n15", 2);
+    ck_assert_str_eq(hint, "");
 }
 END_TEST
 
 START_TEST(dashes_and_blanks)
 {
-    ck_assert(lq_text_is_dashed("\u2013\u2013wait"));
-    ck_assert(!lq_text_is_dashed("--wait"));
-    ck_assert(!lq_text_is_dashed("\u00e9"));
-    ck_assert(!lq_text_is_dashed(""));
+    ck_assert(lq_text_has_unicode_dash("\u2013\u2013wait"));
+    ck_assert(!lq_text_has_unicode_dash("--wait"));
+    ck_assert(!lq_text_has_unicode_dash("\u00e9"));
+    ck_assert(!lq_text_has_unicode_dash(""));
     ck_assert(lq_text_has_blank("a\u00a0"));
     ck_assert(lq_text_has_blank("a b"));
     ck_assert(lq_text_has_blank("\u200ba"));
@@ -86,7 +86,7 @@ START_TEST(dashes_and_blanks)
 END_TEST
 
 static const struct {
-    const char *key, *said;
+    const char *key, *expected;
 } keys[] = {
     {"nightly report", NULL}, {"caf\u00e9", NULL},    {"cafe\u0301", "NFC"},
     {"k\r", "Windows"},       {" k", "blank"},        {"k ", "blank"},
@@ -96,17 +96,17 @@ static const struct {
 
 START_TEST(keys_that_mislead)
 {
-    const char *doubt = lq_text_doubt(keys[_i].key);
-    if (keys[_i].said == NULL) {
-        ck_assert_ptr_null(doubt);
+    const char *warning = lq_text_doubt(keys[_i].key);
+    if (keys[_i].expected == NULL) {
+        ck_assert_ptr_null(warning);
     } else {
-        ck_assert_ptr_nonnull(doubt);
-        ck_assert_ptr_nonnull(strstr(doubt, keys[_i].said));
+        ck_assert_ptr_nonnull(warning);
+        ck_assert_ptr_nonnull(strstr(warning, keys[_i].expected));
     }
 }
 END_TEST
 
-START_TEST(keys_as_words_of_a_shell)
+START_TEST(keys_are_shell_quoted)
 {
     static const char *const pairs[][2] = {{"jobs/caf\u00e9-1", "jobs/caf\u00e9-1"},
                                            {"a b\\", "'a b\\'"},
@@ -145,13 +145,14 @@ int main(void)
     Suite *suite = suite_create("cli text");
     TCase *tcase = tcase_create("cli text");
 
-    tcase_add_loop_test(tcase, stays_text, 0, (int)(sizeof texts / sizeof *texts));
+    tcase_add_loop_test(tcase, unsafe_characters_are_escaped, 0,
+                        (int)(sizeof texts / sizeof *texts));
     tcase_add_test(tcase, is_cut_between_characters);
     tcase_add_test(tcase, widths);
-    tcase_add_test(tcase, odd_characters_are_named);
+    tcase_add_test(tcase, non_ascii_characters_are_named);
     tcase_add_test(tcase, dashes_and_blanks);
     tcase_add_loop_test(tcase, keys_that_mislead, 0, (int)(sizeof keys / sizeof *keys));
-    tcase_add_test(tcase, keys_as_words_of_a_shell);
+    tcase_add_test(tcase, keys_are_shell_quoted);
     tcase_add_test(tcase, the_middle_is_left_out);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
