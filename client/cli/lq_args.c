@@ -100,12 +100,12 @@ static bool reject_key(struct lq_cli *cli, const char *key)
     size_t len = strlen(key);
     const char *problem = len == 0                    ? "it is empty"
                           : len > LOQUET_KEY_MAX      ? "it is too long"
-                          : strchr(key, '\n') != NULL ? "it has a line feed"
-                                                      : "it is no UTF-8";
+                          : strchr(key, '\n') != NULL ? "it contains a line feed"
+                                                      : "it is not valid UTF-8";
     char message[1000];
     (void)snprintf(message, sizeof message,
-                   "key '%.100s': %s; a key is 1 to 1024 bytes of UTF-8 without line feed", key,
-                   problem);
+                   "invalid key '%.100s': %s; a key is 1 to 1024 bytes of UTF-8 without line feeds",
+                   key, problem);
     return usage_error(cli, message);
 }
 
@@ -125,19 +125,19 @@ static bool parse_option(struct lq_cli *cli, char **argv, int *at)
     const struct lq_cli_option *option = option_of(text);
 
     if (option == NULL) {
-        return reject(cli, "unknown option", given, "a key that begins with - goes behind --");
+        return reject(cli, "unknown option", given, "put -- before a key that starts with -");
     }
     cli->used |= option->set;
     if (cli->command != NULL && (cli->command->options & option->set) == 0) {
-        return reject(cli, "option", given, "this command does not take it");
+        return reject(cli, "option", given, "not supported by this command");
     }
     if (option->value == NULL && value != NULL) {
-        return reject(cli, "option", given, "it takes no value");
+        return reject(cli, "option", given, "takes no value");
     }
     if (option->value != NULL && value == NULL) {
         value = argv[*at + 1];
         if (value == NULL) {
-            return reject(cli, "option", given, "its value is missing");
+            return reject(cli, "option", given, "requires a value");
         }
         ++*at;
     }
@@ -152,7 +152,7 @@ static bool choose_command(struct lq_cli *cli, const char *name)
         return reject(cli, "unknown command", name, "see the list of commands");
     }
     return (cli->used & ~cli->command->options) == 0 ||
-           reject(cli, "command", name, "it does not take an option given before it");
+           reject(cli, "command", name, "does not support an option given before it");
 }
 
 /* Checks the arguments that are no options. */
@@ -216,12 +216,12 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
         return true;
     }
     if (cli->command == NULL) {
-        return usage_error(cli, "no command");
+        return usage_error(cli, "no command given");
     }
     if (cli->is_shared && cli->limit != 0) {
-        return usage_error(cli,
-                           "--shared and --limit exclude each other: --shared sets no limit to "
-                           "those who hold the lock together");
+        return usage_error(
+            cli,
+            "--shared and --limit are mutually exclusive: --shared allows any number of holders");
     }
     return check_arguments(cli);
 }

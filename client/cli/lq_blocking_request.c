@@ -50,7 +50,7 @@ static void note_connect_failure(const struct lq_cli *cli, const struct lq_drive
     lq_core_trouble(request, &trouble);
     if (trouble.why == LQ_WHY_DIAL) {
         lq_cluster_explain(&driver->cluster, &trouble, &why);
-        lq_out_note(cli, "loquet: %s; trying again until the wait is over", why.text);
+        lq_out_note(cli, "loquet: %s; retrying until the wait times out", why.text);
         *noted = true;
     }
 }
@@ -278,8 +278,9 @@ static enum lq_exit report_failure(const struct acquisition *acquisition,
     if (poll(&pollfd, 1, 0) == 0) {
         return code;
     }
-    return lq_out_fail(cli, "interrupted", code, "gave up waiting for '%s': signal %s",
-                       cli->arguments[0], lq_signals_name(acquisition->signal));
+    return lq_out_fail(cli, "interrupted", code,
+                       "stopped waiting for '%s': interrupted by signal %s", cli->arguments[0],
+                       lq_signals_name(acquisition->signal));
 }
 
 enum lq_exit lq_blocking_acquire(const struct lq_cli *cli, struct lq_driver *driver,
@@ -301,7 +302,7 @@ enum lq_exit lq_blocking_acquire(const struct lq_cli *cli, struct lq_driver *dri
     struct lq_operation_outcome outcome;
 
     if (acquisition.alarm_fd < 0) {
-        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "no file descriptor left");
+        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
     }
     outcome = acquire_with_retries(&acquisition, &params);
     (void)close(acquisition.alarm_fd);

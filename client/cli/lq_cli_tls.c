@@ -32,8 +32,8 @@ bool lq_cli_tls_open(const struct lq_cli *cli, struct lq_client_tls **ret_tls)
         return true;
     }
     (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
-                      "%s. The files for TLS are named by --cert, --key and --ca, by "
-                      "LOQUET_TLS_CERT and the like, or in a configuration file",
+                      "%s. TLS files are set with --cert, --key and --ca, with LOQUET_TLS_CERT and "
+                      "related variables, or in a configuration file",
                       why.text);
     return false;
 }
@@ -49,7 +49,7 @@ bool lq_cli_tls_init(const struct lq_cli *cli)
     library = curl_version_info(CURLVERSION_NOW)->ssl_version;
     if (process_tls != NULL && (library == NULL || strstr(library, "OpenSSL/") != library)) {
         (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
-                          "TLS to admin ports needs a libcurl that is built with OpenSSL");
+                          "TLS to admin ports requires libcurl built with OpenSSL");
         return false;
     }
     return true;
@@ -163,8 +163,8 @@ const char *lq_cli_tls_advice(const struct lq_cli *cli)
     if (cli->cert != NULL) {
         return "";
     }
-    return cli->ca == NULL ? " (--ca, --cert and --key are not given)"
-                           : " (--cert and --key are not given)";
+    return cli->ca == NULL ? " (--ca, --cert and --key are not set)"
+                           : " (--cert and --key are not set)";
 }
 
 enum lq_exit lq_cli_tls_deny(const struct lq_cli *cli, const char *what, const char *why)

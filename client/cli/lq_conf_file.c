@@ -11,8 +11,8 @@
 static bool fail(char *ret_why, size_t cap, const char *path, const char *what, int error)
 {
     (void)snprintf(ret_why, cap,
-                   "%s can't be %s: %s. Mend that, or name another file with --config", path, what,
-                   strerrordesc_np(error));
+                   "%s cannot be %s: %s. Fix this, or choose another file with --config", path,
+                   what, strerrordesc_np(error));
     return false;
 }
 
@@ -36,12 +36,13 @@ bool lq_conf_file_read(const char *path, bool is_required, char *ret_text, char 
     }
     if (len >= 2 &&
         (memcmp(ret_text, "\xff\xfe", 2) == 0 || memcmp(ret_text, "\xfe\xff", 2) == 0)) {
-        (void)snprintf(ret_why, cap, "%s is written in UTF-16: save it as UTF-8", path);
+        (void)snprintf(ret_why, cap, "%s is encoded in UTF-16: save it as UTF-8", path);
         return false;
     }
     if (len > LQ_CONF_FILE_MAX || memchr(ret_text, '\0', len) != NULL) {
-        (void)snprintf(ret_why, cap, "%s is no configuration: that is a text of at most %d bytes",
-                       path, LQ_CONF_FILE_MAX);
+        (void)snprintf(ret_why, cap,
+                       "%s is not a configuration file: expected text of at most %d bytes", path,
+                       LQ_CONF_FILE_MAX);
         return false;
     }
     ret_text[len] = '\0';

@@ -54,8 +54,11 @@ static void print_exit_codes(void)
 
 static void print_loquet(void)
 {
-    (void)printf("usage: loquet COMMAND [OPTION]... [ARGUMENT]...\n\n"
-                 "Locks with queues, leases and fencing tokens, from a loquetd.\n\nCommands:\n");
+    (void)printf("usage: loquet COMMAND [OPTION]... [ARGUMENT]...\n"
+                 "\n"
+                 "Distributed locks with queues, leases and fencing tokens, served by loquetd.\n"
+                 "\n"
+                 "Commands:\n");
     for (const struct lq_cli_command *command = lq_cli_commands; command->name != NULL; command++) {
         if (!command->is_hidden) {
             (void)printf("  %-14s %s\n", command->name, command->summary);
@@ -63,16 +66,18 @@ static void print_loquet(void)
     }
     print_options(~0U);
     (void)printf(
-        "\nA key is 1 to 1024 bytes of UTF-8. A TIME is in seconds, or has a unit: 30s, 10m,\n"
-        "2h. IPv6 addresses stand in brackets: [::1]:7311.\n"
-        "loquet COMMAND --help tells more about one.\n"
-        "\nConfiguration files:\n"
-        "  endpoints, admin, lease, wait, name, json, ca, cert and key may stand in\n"
+        "\n"
+        "A key is 1 to 1024 bytes of UTF-8. A TIME is in seconds, or has a unit: 30s, 10m,\n"
+        "2h. IPv6 addresses go in brackets: [::1]:7311.\n"
+        "Run loquet COMMAND --help for details on a command.\n"
+        "\n"
+        "Configuration files:\n"
+        "  endpoints, admin, lease, wait, name, json, ca, cert and key can be set in\n"
         "  ~/.config/loquet/loquet.conf ($XDG_CONFIG_HOME) and in /etc/loquet/loquet.conf,\n"
-        "  as key = value; like endpoints = \"10.0.0.1,10.0.0.2\"; lease = 60; json = true;\n"
-        "  Options come first, then variables (LOQUET_ENDPOINTS and the others above),\n"
-        "  then the user's file, then the system's. --config or LOQUET_CONFIG names one file\n"
-        "  instead of both.\n");
+        "  as key = value; e.g. endpoints = \"10.0.0.1,10.0.0.2\"; lease = 60; json = true;\n"
+        "  Options take precedence, then environment variables (LOQUET_ENDPOINTS etc.),\n"
+        "  then the user file, then the system file. --config or LOQUET_CONFIG selects\n"
+        "  one file instead of both.\n");
     print_exit_codes();
 }
 

@@ -40,10 +40,10 @@ static const char *explain_token(const char *at)
 {
     const char *digits = strncasecmp(at, "0x", 2) == 0 ? at + 2 : at;
     if (*at != '\0' && is_end(digits + strspn(digits, DIGITS "abcdefABCDEF"))) {
-        return "it is written in hexadecimal; a token is the decimal number that acquire printed";
+        return "it looks hexadecimal; a token is the decimal number that acquire printed";
     }
     if (strpbrk(at, DIGITS) == at && is_end(at + strspn(at, DIGITS "+-.eE"))) {
-        return "a program took it for a fraction, which rounds it; keep a token as text";
+        return "it looks like a floating-point number, which may be rounded; store tokens as text";
     }
     return "a token is the decimal number that acquire printed";
 }
@@ -60,7 +60,7 @@ const char *lq_number_token(const char *text, uint64_t *ret_token)
     errno = 0;
     token = strtoull(at, NULL, 10);
     if (errno != 0) {
-        return "a token has 64 bits, this is more";
+        return "it does not fit in 64 bits";
     }
     *ret_token = token;
     return NULL;

@@ -33,7 +33,7 @@ static bool check_hosts(const struct lq_cli *cli, const char *origin,
     for (size_t i = 0; i < admins->n; i++) {
         if (!is_plain(admins->items[i].host)) {
             lq_text_odd(hint, sizeof hint, admins->items[i].host);
-            (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: '%.80s' is no name of a host%s",
+            (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: invalid host name '%.80s'%s",
                               origin, admins->items[i].host, hint);
             return false;
         }
@@ -52,7 +52,7 @@ static bool parse_admins(const char *text, struct lq_endpoints *ret_admins, char
         memset(scheme, ' ', strlen(HTTPS));
     }
     if (scheme != NULL) {
-        (void)snprintf(ret_why, ERROR_MAX, HTTPS " does not turn TLS on: give --ca or --cert");
+        (void)snprintf(ret_why, ERROR_MAX, HTTPS " does not enable TLS: use --ca or --cert");
     } else {
         is_read = lq_endpoints_parse(ret_admins, copy, LQ_CLI_ADMIN_PORT, ret_why, ERROR_MAX);
     }
@@ -145,5 +145,5 @@ enum lq_exit lq_server_addresses_fail(const struct lq_cli *cli, enum loquet_resu
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "%s: %s%s", origin, why, hint);
     }
     return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE,
-                       "%s%s. Check the name in %s, or give an address", why, hint, origin);
+                       "%s%s. Check the name in %s, or use an IP address", why, hint, origin);
 }

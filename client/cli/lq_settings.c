@@ -84,7 +84,7 @@ static const char *parse_list(struct list *list, const struct value *value, cons
     static struct lq_endpoints endpoints;
     static char why[256];
     if (!value->is_text) {
-        return "give \"HOST:PORT[,HOST:PORT...]\"";
+        return "expected \"HOST:PORT[,HOST:PORT...]\"";
     }
     if (!lq_endpoints_parse(&endpoints, value->text, port, why, sizeof why)) {
         return why;
@@ -132,7 +132,7 @@ static const char *parse_path(char ret_path[PATH_MAX_BYTES], const struct value 
     bool is_relative = text[0] != '/' && text[0] != '\0' && slash != NULL;
     int len = snprintf(ret_path, PATH_MAX_BYTES, "%.*s%s",
                        is_relative ? (int)(slash + 1 - value->path) : 0, value->path, text);
-    return value->is_text && len < PATH_MAX_BYTES ? NULL : "give the path of a file, in quotes";
+    return value->is_text && len < PATH_MAX_BYTES ? NULL : "expected a file path in quotes";
 }
 
 static const char *parse_cert(struct settings *settings, const struct value *value)
@@ -157,7 +157,7 @@ static const char *parse_ca(struct settings *settings, const struct value *value
 static const char *parse_json(struct settings *settings, const struct value *value)
 {
     settings->json = strcmp(value->text, "true") == 0;
-    return settings->json || strcmp(value->text, "false") == 0 ? NULL : "give true or false";
+    return settings->json || strcmp(value->text, "false") == 0 ? NULL : "expected true or false";
 }
 
 static const struct key {
@@ -220,13 +220,14 @@ static bool parse_value(struct settings *settings, struct file *file, const stru
     const struct key *key = find_key(value->name);
     const char *problem;
     if (key == NULL) {
-        return fail(file,
-                    "%s: no such key. These are known: endpoints, admin, lease, wait, name, json, "
-                    "ca, cert, key",
-                    value->origin);
+        return fail(
+            file,
+            "%s: unknown key. Valid keys: endpoints, admin, lease, wait, name, json, ca, cert, key",
+            value->origin);
     }
     if ((settings->seen >> (key - keys) & 1) != 0) {
-        return fail(file, "%s: is set in another of these files, too", value->origin);
+        return fail(file, "%s: already set in this file or in a file included with it",
+                    value->origin);
     }
     settings->seen |= 1U << (key - keys);
     problem = key->parse(settings, value);
@@ -277,12 +278,10 @@ static bool read_included(struct settings *settings, struct file *file, const ch
     other->path =
         len < PATH_MAX_BYTES && access(other->own_path, F_OK) == 0 ? other->own_path : path;
     other->depth = file->depth + 1;
-    is_read = file->depth == LQ_CONF_DEPTH
-                  ? fail(other,
-                         "%s: includes itself, or the row of files that include one another "
-                         "is too long",
-                         file->path)
-                  : read_file(settings, other, true);
+    is_read =
+        file->depth == LQ_CONF_DEPTH
+            ? fail(other, "%s: includes itself, or includes are nested too deeply", file->path)
+            : read_file(settings, other, true);
     memcpy(file->why, other->why, sizeof file->why);
     lq_free(other);
     return is_read;
@@ -319,7 +318,7 @@ static bool parse(struct settings *settings, struct file *file)
     } else {
         int line = config_error_line(&file->config);
         lq_text_odd_line(hint, sizeof hint, file->text, line);
-        is_read = fail(file, "%s:%d: %s%s. Write: key = value;", file->path, line,
+        is_read = fail(file, "%s:%d: %s%s. Expected: key = value;", file->path, line,
                        config_error_text(&file->config), hint);
     }
     config_destroy(&file->config);

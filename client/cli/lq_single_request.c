@@ -19,7 +19,7 @@ bool lq_single_request_parse_lock(const struct lq_cli *cli, struct lq_held_lock 
 
     if (problem != NULL) {
         lq_text_odd(hint, sizeof hint, text);
-        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "'%.100s' is no token: %s%s", text,
+        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "invalid token '%.100s': %s%s", text,
                           problem, hint);
         return false;
     }
@@ -37,7 +37,7 @@ bool lq_single_request_parse_token(const struct lq_cli *cli, uint64_t *ret_token
         return false;
     }
     if (cli->n_arguments > 1 && held.token == 0) {
-        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "0 is no token: no grant ever has it");
+        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "invalid token '0': tokens are never 0");
         return false;
     }
     *ret_token = held.token;
@@ -50,7 +50,7 @@ static enum lq_exit report_not_held(const struct lq_cli *cli)
     uint64_t token;
 
     (void)lq_out_fail(cli, "not_held", LQ_EXIT_NOT_HELD,
-                      "this token does not hold '%s': it was released, or its lease ended%s%s",
+                      "this token does not hold '%s': it was released, or its lease expired%s%s",
                       cli->arguments[0], warning == NULL ? "" : ". The key ",
                       warning == NULL ? "" : warning);
     if (cli->n_arguments > 1 && lq_number_token(cli->arguments[1], &token) == NULL) {
@@ -72,20 +72,20 @@ static enum lq_exit explain(const struct lq_cli *cli, const struct lq_driver *dr
     }
     if (response->outcome.why == LQ_WHY_STRAY) {
         return lq_out_fail(cli, "indeterminate", LQ_EXIT_UNKNOWN,
-                           "'%s' was renewed, but the end of its lease is unknown: an unanswered "
+                           "'%s' was renewed, but its expiry time is unknown: an unacknowledged "
                            "copy of this renewal may still arrive and override a later, longer one",
                            cli->arguments[0]);
     }
     if (result == LOQUET_INDETERMINATE) {
         return lq_out_fail(cli, "indeterminate", LQ_EXIT_UNKNOWN,
-                           "it is unknown whether the %s took effect: %s. It can be repeated", name,
-                           response->why.text);
+                           "it is unknown whether the %s took effect: %s. It is safe to retry",
+                           name, response->why.text);
     }
     if (result == LOQUET_INVALID && response->outcome.why == LQ_WHY_ERROR_FRAME) {
         return lq_out_fail(cli, "invalid", LQ_EXIT_UNAVAILABLE, "%s was refused: %s", name,
                            response->why.text);
     }
-    (void)snprintf(what, sizeof what, "%s was not done", name);
+    (void)snprintf(what, sizeof what, "%s was not performed", name);
     if (result == LOQUET_INVALID) {
         return lq_failure_report_unsupported(cli, driver, &response->outcome, what);
     }
@@ -119,7 +119,7 @@ enum lq_exit lq_single_request_end(const struct lq_cli *cli, struct lq_driver *d
     enum lq_exit code = LQ_EXIT_OK;
 
     if (!is_sent) {
-        code = lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "no file descriptor left");
+        code = lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
     } else if (lq_exit_of(response->outcome.result) != LQ_EXIT_OK) {
         code = explain(cli, driver, response);
     }

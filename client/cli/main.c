@@ -17,26 +17,26 @@
 
 #define MEMBER_DETAILS                                                                             \
     "Actions:\n"                                                                                   \
-    "  list                     the members, their addresses and roles\n"                          \
-    "  add NODE ADDRESS         a new node, HOST:PORT of its peer port; standby at first\n"        \
-    "  promote NODE             a standby becomes a voter, once it has caught up\n"                \
-    "  demote NODE              a voter becomes a standby\n"                                       \
-    "  remove NODE              a member leaves, and never comes back under this id\n"             \
-    "  replace OLD NEW ADDRESS  a new node takes the place of another, step by step\n"             \
-    "  transfer [NODE]          that voter leads, or the one whose log is furthest\n"              \
+    "  list                     list the members, their addresses and roles\n"                     \
+    "  add NODE ADDRESS         add a node as a standby; ADDRESS is its peer HOST:PORT\n"          \
+    "  promote NODE             make a standby a voter once it has caught up\n"                    \
+    "  demote NODE              make a voter a standby\n"                                          \
+    "  remove NODE              remove a member; its ID can never be used again\n"                 \
+    "  replace OLD NEW ADDRESS  replace a member with a new node, step by step\n"                  \
+    "  transfer [NODE]          make NODE, or the most up-to-date voter, the leader\n"             \
     "\n"                                                                                           \
-    "Changes are made by the leader, so give the admin addresses of all nodes. They\n"             \
-    "are safe to repeat. Unless --no-wait is given, loquet waits until the change is\n"            \
-    "in effect.\n"
+    "The Raft leader makes all changes, so pass the admin addresses of all nodes.\n"               \
+    "Every action is idempotent. Unless --no-wait is given, loquet waits for the\n"                \
+    "change to take effect.\n"
 
 const struct lq_cli_command lq_cli_commands[] = {
     {.name = "acquire",
      .usage = "KEY",
-     .summary = "Acquire a lock and print its token",
-     .details = "It stays held, whatever becomes of this process, until it is released with its\n"
-                "token or its lease ends. Hand the token to what the lock protects, and let that\n"
-                "refuse lower tokens. If somebody else holds the lock, loquet says who, and exits\n"
-                "with 75.\n",
+     .summary = "Acquire a lock and print its fencing token",
+     .details = "The lock outlives this process: it is held until it is released with its token\n"
+                "or its lease (TTL) expires. Pass the token to the protected resource, which\n"
+                "should reject lower tokens. If the lock is already held, loquet names the holder\n"
+                "and exits with 75.\n",
      .options = ACQUIRER,
      .n_arguments = 1,
      .has_key = true,
@@ -44,16 +44,16 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "release",
      .usage = "KEY TOKEN",
      .summary = "Release a lock",
-     .details = "Exits with 76 when the token does not hold the key (any more).\n",
+     .details = "Exits with 76 if the token does not hold the lock, or no longer does.\n",
      .options = HOLDER,
      .n_arguments = 2,
      .has_key = true,
      .run = lq_cmd_release},
     {.name = "renew",
      .usage = "KEY TOKEN",
-     .summary = "Let the lease of a lock count anew from now",
-     .details = "Without --lease it is as long as it was before. Exits with 76 when the token\n"
-                "does not hold the key (any more).\n",
+     .summary = "Renew the lease of a lock, starting from now",
+     .details = "Without --lease, the lease keeps its previous length. Exits with 76 if the token\n"
+                "does not hold the lock, or no longer does.\n",
      .options = HOLDER | LQ_CLI_LEASE,
      .n_arguments = 2,
      .has_key = true,
@@ -61,26 +61,27 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "run",
      .usage = "KEY [--] COMMAND [ARGUMENT]...",
      .summary = "Run a command while holding a lock",
-     .details = "The command finds the key in LOQUET_KEY and the fencing token in LOQUET_TOKEN.\n"
-                "The lock is released when the command has ended, and loquet exits with its\n"
-                "status. If somebody else holds the lock, loquet says who, and exits with 75.\n"
-                "\n"
-                "The lease is renewed at a third of its length, and at least once a minute. If\n"
-                "that fails, the command is ended, by TERM and then KILL, before the lease can\n"
-                "end, and the exit code is 76. --on-lost says otherwise; with --no-renew the\n"
-                "command has to be done within one lease.\n"
-                "\n"
-                "--keep-at-least is for a job that several hosts start at the same time: the lock\n"
-                "stays held for so long from its beginning, also when the job has ended before,\n"
-                "so a host whose clock is late does not do it again.\n"
-                "\n"
-                "The command runs in a process group of its own, which gets the terminal when\n"
-                "loquet has it. TERM, INT, HUP, QUIT, USR1, USR2, TSTP and CONT are passed on to\n"
-                "the group. The lock is released when no process is left of the group, nor of\n"
-                "what left it for a session of its own: what the command leaves behind gets TERM\n"
-                "after 1 s and KILL after 5 s more. While the command is stopped (Ctrl-Z) the\n"
-                "lock stays held. If loquet is killed, its helper process, lq-keeper, ends the\n"
-                "group and releases the lock.\n",
+     .details =
+         "The command receives the key in LOQUET_KEY and the fencing token in LOQUET_TOKEN.\n"
+         "When it exits, loquet releases the lock and exits with the same status. If the\n"
+         "lock is already held, loquet names the holder and exits with 75.\n"
+         "\n"
+         "The lease is renewed after a third of its length, and at least once a minute. If\n"
+         "renewal fails, the command gets TERM and then KILL before the lease can expire,\n"
+         "and the exit code is 76. --on-lost changes this. With --no-renew, the command\n"
+         "must finish within one lease.\n"
+         "\n"
+         "--keep-at-least is for a job that several hosts start at the same time. The lock\n"
+         "is held for at least that long after the grant, even if the job finishes sooner,\n"
+         "so a host with a slow clock does not run the job again.\n"
+         "\n"
+         "The command runs in its own process group, which gets the terminal if loquet has\n"
+         "it. TERM, INT, HUP, QUIT, USR1, USR2, TSTP and CONT are forwarded to the group.\n"
+         "The lock is released only after all descendants have exited, including those\n"
+         "that started their own session. Processes that the command leaves behind get\n"
+         "TERM after 1 s and KILL 5 s later. The lock stays held while the command is\n"
+         "stopped (Ctrl-Z). If loquet is killed, its supervisor process, lq-keeper,\n"
+         "terminates the group and releases the lock.\n",
      .options = ACQUIRER | LQ_CLI_RUN,
      .n_arguments = 2,
      .has_key = true,
@@ -88,50 +89,50 @@ const struct lq_cli_command lq_cli_commands[] = {
      .run = lq_cmd_run},
     {.name = "fence",
      .usage = "TOKEN [--] COMMAND [ARGUMENT]...",
-     .summary = "Run a command unless a greater token was seen",
-     .details = "Guards a resource against a holder whose lease has ended. Run it where the\n"
-                "resource is; it asks no server. The file of --state, which must be given, keeps\n"
-                "the greatest token. With a smaller one loquet exits with 76. Else the token is\n"
-                "made durable, and loquet exits with the status of the command.\n"
+     .summary = "Run a command unless a higher fencing token has been seen",
+     .details = "Protects a resource from a holder whose lease has expired. Run it on the host of\n"
+                "the resource; it contacts no server. The --state file (required) stores the\n"
+                "highest token seen. If TOKEN is lower, loquet exits with 76. Otherwise it syncs\n"
+                "the token to disk, runs the command and exits with its status.\n"
                 "\n"
-                "The file is locked for as long as the command runs, so the next one waits.\n"
-                "Readers say --shared: they run together, and their tokens are not kept.\n",
+                "The file is locked while the command runs, so the next command waits. Readers\n"
+                "pass --shared: they run concurrently, and their tokens are not stored.\n",
      .options = LQ_CLI_COMMON | LQ_CLI_STATE | LQ_CLI_WAIT | LQ_CLI_SHARED,
      .n_arguments = 2,
      .runs_command = true,
      .run = lq_cmd_fence},
     {.name = "who",
      .usage = "KEY",
-     .summary = "Show who holds a lock, without trying to take it",
-     .details = "The longest-standing holders come first; 20 are shown. Exits with 76 when nobody\n"
-                "holds it.\n",
+     .summary = "Show who holds a lock, without trying to acquire it",
+     .details = "Shows up to 20 holders, oldest first. Exits with 76 if the lock is free.\n",
      .options = SERVER,
      .n_arguments = 1,
      .has_key = true,
      .run = lq_cmd_who},
     {.name = "locks",
      .usage = "[PREFIX]",
-     .summary = "List the locks that are held, by whom, and how many wait",
-     .details = "With PREFIX, only those whose keys begin with it. A page has 50 locks, and says\n"
-                "how to go on. It is a picture of one moment, from the leader if that answers,\n"
-                "else from another node; there is a warning if it may be outdated.\n",
+     .summary = "List held locks with their holders and number of waiters",
+     .details = "With PREFIX, lists only keys that start with it. A page has 50 locks and ends\n"
+                "with a cursor for the next page. Each page is a point-in-time view from the\n"
+                "leader, or from another node if the leader does not respond. loquet warns if the\n"
+                "data may be stale.\n",
      .options = INSPECTOR | LQ_CLI_LOCKS | LQ_CLI_ROWS,
      .n_optional = 1,
      .run = lq_cmd_locks},
     {.name = "show",
      .usage = "KEY",
-     .summary = "Show the holders, the queue and the latest events of a lock",
-     .details = "10 of each are shown. Exits with 0 also when the lock is free.\n",
+     .summary = "Show the holders, wait queue and recent events of a lock",
+     .details = "Shows up to 10 of each. Exits with 0 even if the lock is free.\n",
      .options = INSPECTOR | LQ_CLI_ROWS | LQ_CLI_OFFSET,
      .n_arguments = 1,
      .has_key = true,
      .run = lq_cmd_show},
     {.name = "why",
      .usage = "KEY [TOKEN]",
-     .summary = "Say why a lock was lost",
-     .details = "Tells what became of the grant with this token; without one, of the latest grant\n"
-                "that was lost. Each node keeps a history of its own, so give the admin addresses\n"
-                "of all. Exits with 70 when none of them knows.\n",
+     .summary = "Explain why a lock was lost",
+     .details = "Explains what happened to the grant with TOKEN or, without TOKEN, to the most\n"
+                "recently lost grant. Each node keeps its own history, so pass the admin\n"
+                "addresses of all nodes. Exits with 70 if no node has a record of the grant.\n",
      .options = INSPECTOR,
      .n_arguments = 1,
      .n_optional = 1,
@@ -140,21 +141,22 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "top",
      .usage = "",
      .summary = "Watch throughput, hottest keys, longest queues, oldest locks",
-     .details = "Fills the terminal until q is pressed, and goes on when nodes fail. Without a\n"
-                "terminal, or with --json, it measures for one interval and prints one picture.\n",
+     .details = "Runs full screen until you press q, and keeps running if nodes fail. Without a\n"
+                "terminal, or with --json, it measures for one interval and prints one report.\n",
      .options = INSPECTOR | LQ_CLI_ROWS | LQ_CLI_TOP,
      .run = lq_cmd_top},
     {.name = "force-release",
      .usage = "KEY [TOKEN]",
-     .summary = "Take a lock away from its holder",
-     .details = "Shows the grant and asks back; without a terminal it needs --yes. It ends that\n"
-                "grant and no newer one. If there are several holders, TOKEN says which one.\n"
-                "The servers log user, host and reason.\n"
+     .summary = "Forcibly release a lock that another client holds",
+     .details = "Shows the grant and prompts for confirmation; without a terminal, --yes is\n"
+                "required. Only that grant is released, never a newer one. If there are several\n"
+                "holders, TOKEN selects one. The servers log the user, host and reason.\n"
                 "\n"
-                "The holder is not stopped, and may work on until it next renews. Only a resource\n"
-                "that checks fencing tokens is safe from it meanwhile.\n"
+                "The holder is not stopped and may keep working until its next renewal. Until\n"
+                "then, only a resource that checks fencing tokens is protected from it.\n"
                 "\n"
-                "It refuses when the server at the admin address is not among the endpoints.\n",
+                "The command refuses if the server at the admin address is not one of the\n"
+                "endpoints.\n",
      .options = INSPECTOR | LQ_CLI_FORCE,
      .n_arguments = 1,
      .n_optional = 1,
@@ -162,22 +164,23 @@ const struct lq_cli_command lq_cli_commands[] = {
      .run = lq_cmd_force_release},
     {.name = "ping",
      .usage = "",
-     .summary = "Ask a server for a sign of life and print the round trip time",
+     .summary = "Ping a server and print the round-trip time",
      .details = "",
      .options = SERVER,
      .run = lq_cmd_ping},
     {.name = "status",
      .usage = "",
-     .summary = "Show the nodes of a cluster, one per line, or a single server",
-     .details = "Asks the admin address of each node that is given. Exits with 0 if all members\n"
-                "answered, are of one cluster, ready, and led; with 77 after saying what is not\n"
-                "so, and with 69 if none answered. With TLS it also tells when certificates end,\n"
-                "who still takes plain connections, and who could not read its files again.\n",
+     .summary = "Show the status of each cluster node, or of a standalone server",
+     .details =
+         "Queries each admin address. Exits with 0 if all members responded, belong to one\n"
+         "cluster, are ready and have a leader. Otherwise it lists the problems and exits\n"
+         "with 77, or with 69 if no node responded. With TLS it also reports certificate\n"
+         "expiry, nodes that still accept plaintext, and failed certificate or ACL reloads.\n",
      .options = ADMIN,
      .run = lq_cmd_status},
     {.name = "member",
      .usage = "ACTION [ARGUMENT]...",
-     .summary = "Show or change the members of a cluster, or who leads it",
+     .summary = "List or change cluster members, or transfer leadership",
      .details = MEMBER_DETAILS,
      .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_NO_WAIT,
      .n_arguments = 1,
@@ -186,8 +189,8 @@ const struct lq_cli_command lq_cli_commands[] = {
      .run = lq_cmd_member},
     {.name = "transfer",
      .usage = "[NODE]",
-     .summary = "Hand leadership to another voter: short for member transfer",
-     .details = "Without NODE, the one that is furthest leads next.\n",
+     .summary = "Transfer Raft leadership (short for member transfer)",
+     .details = "Without NODE, the voter with the most up-to-date log becomes the leader.\n",
      .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_NO_WAIT,
      .n_optional = 1,
      .run = lq_cmd_transfer},
@@ -195,30 +198,32 @@ const struct lq_cli_command lq_cli_commands[] = {
      .usage = "ACTION",
      .summary = "Create a cluster, end its quarantine, or raise its feature level",
      .details = "Actions:\n"
-                "  init            creates a cluster of the empty nodes of initial_cluster. It\n"
-                "                  refuses if a node belongs to a cluster. Run it once, by hand:\n"
-                "                  never from a unit or job, which would run it again after the\n"
-                "                  loss of all disks, while clients still hold locks\n"
-                "  end-quarantine  lets a new or restored cluster grant locks now. Safe only when\n"
-                "                  no client can hold a lock of the earlier cluster any more\n"
-                "  raise           after all nodes were upgraded, lets the cluster store what\n"
-                "                  only the new release understands. There is no way back\n"
+                "  init            create a cluster from the empty nodes in initial_cluster. It\n"
+                "                  fails if a node already belongs to a cluster. Run it once, by\n"
+                "                  hand. A unit or job would run it again after the loss of all\n"
+                "                  disks, while clients still hold locks\n"
+                "  end-quarantine  let a new or restored cluster grant locks now. Safe only if no\n"
+                "                  client can still hold a lock from the earlier cluster\n"
+                "  raise           raise the feature level after all nodes have been upgraded, so\n"
+                "                  the cluster can store data that only the new release\n"
+                "                  understands. This cannot be undone\n"
                 "\n"
-                "Give the admin addresses of all nodes. Each action is safe to repeat.\n",
+                "Pass the admin addresses of all nodes. Every action is idempotent.\n",
      .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_NO_WAIT | LQ_CLI_QUARANTINE | LQ_CLI_END,
      .n_arguments = 1,
      .action = lq_cmd_cluster_action,
      .run = lq_cmd_cluster},
     {.name = "snapshot",
      .usage = "ACTION FILE",
-     .summary = "Save the state of a cluster as a backup, or check one",
+     .summary = "Back up the state of a cluster, or verify a backup",
      .details = "Actions:\n"
-                "  save FILE             asks a node that is ready, while the cluster serves\n"
-                "  save --keep N FOLDER  names the file by the time, and keeps the latest N\n"
-                "  inspect FILE          checks every byte, and tells what it is of\n"
+                "  save FILE             download a snapshot from a ready node, without downtime\n"
+                "  save --keep N DIR     save under a timestamped name and keep the newest N\n"
+                "  inspect FILE          verify every byte and print a summary\n"
                 "\n"
-                "The file gets its name when it is checked and durable. Only its owner can read\n"
-                "it, as it has all keys and tokens. loquetd --restore makes a new cluster of it.\n",
+                "The file appears under its name only after it has been verified and synced. Only\n"
+                "its owner can read it, because it contains all keys and tokens. Use\n"
+                "loquetd --restore to create a new cluster from it.\n",
      .options = ADMIN | LQ_CLI_WAIT | LQ_CLI_KEEP,
      .n_arguments = 2,
      .has_file = true,
@@ -226,11 +231,10 @@ const struct lq_cli_command lq_cli_commands[] = {
      .run = lq_cmd_snapshot},
     {.name = "bench",
      .usage = "",
-     .summary = "Measure how many locks are acquired and released in a second",
-     .details =
-         "Every connection acquires and releases a key of its own as fast as it can. Prints\n"
-         "the pairs of acquire and release in a second, and how long each of them took:\n"
-         "half of them at most p50, 99 of 100 at most p99. Ends early on TERM or INT.\n",
+     .summary = "Measure acquire and release throughput and latency",
+     .details = "Each connection acquires and releases its own key as fast as it can. Prints the\n"
+                "acquire/release pairs per second, and the median (p50) and 99th percentile (p99)\n"
+                "latency of each operation. TERM or INT ends the run early.\n",
      .options = SERVER | LQ_CLI_LEASE | LQ_CLI_BENCH,
      .run = lq_cmd_bench},
     {.name = "version",
@@ -242,7 +246,7 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = "completion",
      .usage = "bash|zsh",
      .summary = "Print a completion script for a shell",
-     .details = "Normally it is installed already.\n",
+     .details = "The script is normally installed with loquet.\n",
      .options = LQ_CLI_COMMON,
      .n_arguments = 1,
      .is_hidden = true,

@@ -51,7 +51,7 @@ class Bench(CliCase):
 
         with FakeServer(script) as server:
             outcome = self.loquet("bench", "--seconds", 1, "--endpoints", server.endpoint)
-        self.assertSays(outcome, 69, "not one pair", "acquire: busy")
+        self.assertSays(outcome, 69, "no acquire/release pair completed", "acquire: busy")
 
     def test_nobody_there(self):
         dead = "127.0.0.1:%d" % self.free_port()

@@ -49,8 +49,8 @@ class Levels(CliCase):
 
     def test_status(self):
         for active, unready, said in (
-            (1, [OLD], "node 3 is not ready for level 2: it runs an earlier release"),
-            (1, [], "all members are ready for level 2: see loquet cluster --help"),
+            (1, [OLD], "node 3 is not ready for feature level 2: it runs an earlier release"),
+            (1, [], "all members are ready for feature level 2: see loquet cluster --help"),
             (2, [], None),
         ):
             with self.subTest(active=active, unready=unready):
@@ -58,6 +58,6 @@ class Levels(CliCase):
                 status, out, err = self.loquet("status", "--admin", cluster.admins)
                 self.assertEqual((status, err), (0, ""))
                 self.assertIn("cluster 00000000deadbeef, level %d\n" % active, out)
-                self.assertEqual("for level" in out, said is not None)
+                self.assertEqual("for feature level" in out, said is not None)
                 if said:
                     self.assertIn(said + "\n", out)

@@ -35,7 +35,7 @@ class Fence(CliCase):
 
     def queued(self, token):
         run = self.begin("--verbose", token, "echo", "ran")
-        self.assertIn("waits for another command", run.stderr.readline())
+        self.assertIn("waiting for another command", run.stderr.readline())
         self.until(lambda: state_of(run.pid) == "S", "it waits")
         return run
 
@@ -48,8 +48,8 @@ class Fence(CliCase):
 
     def test_usage(self):
         for token in ("", "0", "abc", "1.5", 2**64):
-            self.assertSays(self.begin(token, "true").end(), 64, "is no token")
-        self.assertSays(self.loquet("fence", 1, "true"), 64, "--state FILE is missing")
+            self.assertSays(self.begin(token, "true").end(), 64, "invalid token")
+        self.assertSays(self.loquet("fence", 1, "true"), 64, "--state FILE is required")
         self.assertSays(self.begin(1).end(), 64, "COMMAND")
         self.assertFalse(self.state.exists())
 

@@ -45,7 +45,7 @@ class Force(TellerCase):
 
     def test_what_is_not_even_tried(self):
         self.assertSays(self.loquet("force-release", "k"), 64, "--yes", "deploy", "token 7")
-        self.assertSays(self.loquet("force-release", "-y", "free"), 76, "nobody holds")
+        self.assertSays(self.loquet("force-release", "-y", "free"), 76, "is not held")
         self.assertSays(self.loquet("force-release", "-y", "k", 6), 76, "token 6 does not hold")
         self.node.locks["k"][0].append(holder(8888))
         self.assertSays(self.loquet("force-release", "-y", "k"), 64, "2 holders", "8888")
@@ -58,7 +58,7 @@ class Force(TellerCase):
         self.assertEqual(console.end(), 78)
         console.until_said(other.endpoint)
         other.ports[1].RequestHandlerClass = lambda *unused: None
-        self.assertSays(self.loquet("force-release", "-y", "k", "--admin", self.node.admin), 69, "no server answers")
+        self.assertSays(self.loquet("force-release", "-y", "k", "--admin", self.node.admin), 69, "no server responds")
         self.assertEqual({path for path, _ in self.node.requests}, {"/v1/ping"})
 
     def test_our_server_may_be_the_slowest_endpoint(self):

@@ -105,7 +105,7 @@ class Named(CliCase):
         for words in (("--lease", "11m"), ("--keep-at-least", "11m")):
             self.assertSays(self.loquet("run", *words, "k", "true"), 64, "max_lease")
         for words in (("--shared",), ("--limit", 3), ("--keep-at-least", "5m")):  # they are not to blame
-            self.assertSays(self.loquet("run", *words, "--lease", "11m", "k", "true"), 64, "with such a --lease: ")
+            self.assertSays(self.loquet("run", *words, "--lease", "11m", "k", "true"), 64, "with this --lease: ")
         self.assertFalse(self.is_held("k"))
         self.assertEqual(self.loquet("run", "--keep-at-least", "10m", "k", "true")[0], 0)
         self.assertTrue(self.is_held("k"))

@@ -24,7 +24,7 @@ class Locks(TellerCase):
             "KEY      HELD FOR  LEASE LEFT  WAITERS  HOLDER",
             "nightly    12 min        21 s        2  deploy (10.0.0.3)",
             "'\u9375 b'          ?        over        0  ? and 1 more",
-            "2 shown; in all 2 locks and 2 waiters, as of index 4711 on node 1 (leader) at " + self.node.admin,
+            "2 shown; in total 2 locks and 2 waiters, as of index 4711 on node 1 (leader) at " + self.node.admin,
         ])  # fmt: skip
         answer = self.ask("locks")
         self.assertEqual([lock["holder"]["token"] for lock in answer["locks"]], [7, str(2**64 - 1)])
@@ -33,14 +33,14 @@ class Locks(TellerCase):
     def test_what_is_asked(self):
         prefix = "a b+&=%#\u00e9*"
         out = self.output("locks", prefix, "--waiting", "--sort=Waiters", "--rows", " 7", "--after", "3")
-        self.assertIn("is waited for (a prefix is no pattern)", out)
+        self.assertIn("is waited for (the prefix is not a glob pattern)", out)
         wanted = {"prefix": prefix, "waiting": "true", "sort": "waiters", "limit": "7", "after": "3"}
         self.assertEqual(self.node.asked("/v1/locks"), [wanted])
         self.assertEqual(self.ask("locks", "\u00e9" * 512, "--after", " " * 199 + "0")["locks"], [])
 
     def test_pages(self):
         self.fill(600)
-        self.assertIn("give --all, or go on with --after 50\n", self.output("locks"))
+        self.assertIn("use --all, or continue with --after 50\n", self.output("locks"))
         lines = self.output("locks", "--all").splitlines()
         self.assertEqual([line.split()[0] for line in lines], ["KEY", *self.node.locks, "600"])
         self.assertEqual([lock["key"] for lock in self.ask("locks", "--all")["locks"]], list(self.node.locks))
@@ -62,7 +62,7 @@ class Locks(TellerCase):
         self.node.routes["/v1/locks"] = endless
         for held_ms, pages in ((0, 2), (None, 8)):
             self.node.locks["k"] = ([holder(1, held_ms=held_ms)], [])
-            self.assertIn("meanwhile: go on with --after %d\n" % pages, self.output("locks", "--all"))
+            self.assertIn("in the meantime: continue with --after %d\n" % pages, self.output("locks", "--all"))
 
     def test_pages_go_on_behind_a_new_holder_of_an_old_shared_lock(self):
         def later(query):
@@ -94,7 +94,7 @@ class Locks(TellerCase):
         self.node.as_of.update(role=EVIL, ready=False, not_ready=EVIL)
         for words in READERS:
             status, out, err = self.loquet(*words)
-            self.assertSays((status, out, err), 0, "may be outdated")
+            self.assertSays((status, out, err), 0, "may be stale")
             self.assertIn("\\x1b[2J", out)
             self.assertText(out + err + self.output("--json", *words))
 
@@ -111,11 +111,11 @@ class Locks(TellerCase):
             "POSITION  WAITER             WAITED  GIVES UP IN  LEASE  WANTS IT  NODE",
             "       1  backup (10.0.0.4)     5 s         55 s   60 s  alone        3",
             "       2  backup (10.0.0.4)     5 s         55 s   60 s  shared       3",
-            "and 1 more: go on with --offset 2, or give more --rows",
+            "and 1 more: continue with --offset 2, or increase --rows",
             "",
             " AGO  EVENT   TOKEN  CLIENT",
             "60 s  forced  7      deploy (10.0.0.3)  held for 3 s, by ann@ops (::1), reason: hangs",
-            "nothing else happened to it in the 10 min that the history reaches back",
+            "nothing else happened to this lock in the 10 min that the history covers",
         ])  # fmt: skip
         answer = self.ask("show", "k", "--offset", 2)
         self.assertEqual((answer["queue"], answer["history"]["events"][0]["token"]), ([waiter(3)], 7))
@@ -128,16 +128,16 @@ class Locks(TellerCase):
 
     def test_wrong_input(self):
         for words, said in (
-            (("locks", "--sort", "name"), "give age or waiters"),
+            (("locks", "--sort", "name"), "expected age or waiters"),
             (("locks", "--rows", "251"), "1 to 250"),
-            (("locks", "--after", "9" * 201), "the page before"),
-            (("locks", b"\xff"), "no key begins with"),
+            (("locks", "--after", "9" * 201), "the previous page"),
+            (("locks", b"\xff"), "invalid prefix"),
             (("locks", "--endpoints", "a:b"), "--endpoints"),
             (("show", "k", "--offset", "20001"), "0 to 20000"),
             (("why", "k", "\uff17"), "FULLWIDTH DIGIT SEVEN"),
-            (("top", "--interval", "0"), "at least 0.1"),
-            (("force-release", "--yes", "k", ""), "is no token"),
-            (("force-release", "--yes", "k", "0"), "is no token"),
+            (("top", "--interval", "0"), "minimum is 0.1"),
+            (("force-release", "--yes", "k", ""), "invalid token"),
+            (("force-release", "--yes", "k", "0"), "invalid token"),
             (("force-release", "k", "--reason", "x" * 201), "200 bytes"),
             (("force-release", "k", "--reason", b"\xff"), "UTF-8"),
         ):
@@ -197,10 +197,10 @@ class Whom(TellerCase):
         good = node.lock({"key": "k"})[1]
         for answer, code, said in (
             (None, 69, "closed the connection"),
-            ((404, b"<html>"), 69, "no JSON"),
-            ((200, {**good, "key": "k\0other"}), 69, "something else"),
-            ((200, {**good, "holders": 251, "holding": [holder(1)] * 251}), 69, "something else"),
-            ((200, {**good, "holders": 1, "holding": [holder(1, left_ms=-1)]}), 69, "something else"),
+            ((404, b"<html>"), 69, "without JSON"),
+            ((200, {**good, "key": "k\0other"}), 69, "unexpected response"),
+            ((200, {**good, "holders": 251, "holding": [holder(1)] * 251}), 69, "unexpected response"),
+            ((200, {**good, "holders": 1, "holding": [holder(1, left_ms=-1)]}), 69, "unexpected response"),
             ((503, {"error": "busy", "message": EVIL * 500}), 69, "\\x1b"),
             ((400, {"error": "invalid", "message": "offset is wrong"}), 64, "offset is wrong"),
         ):
@@ -214,14 +214,14 @@ class Whom(TellerCase):
             file.write('admin = "%s";' % other.admin)
         self.environment.update(LOQUET_CONFIG=file.name, LOQUET_ADMIN="", LOQUET_ENDPOINTS=ours.endpoint)
         for words in READERS:
-            self.assertSays(self.loquet(*words), 78, other.admin, "is not among", ours.endpoint)
+            self.assertSays(self.loquet(*words), 78, other.admin, "is not one of", ours.endpoint)
         self.assertEqual({path for path, _ in other.requests}, {"/v1/ping"})
         self.assertEqual(self.ask("locks", "--admin", other.admin)["admin"], other.admin)
 
     def test_single_servers_are_not_mixed(self):
         _, other = self.tellers("single", "single")
         other.events = [event("expired", 7, 1000)]
-        self.until(lambda: other.admin + " is left out" in self.loquet("locks")[2], "it warns")
+        self.until(lambda: "ignoring " + other.admin in self.loquet("locks")[2], "it warns")
         self.until(lambda: self.loquet("why", "k")[0] == 70, "the other's history does not count")
 
 
@@ -235,7 +235,7 @@ class Why(TellerCase):
         run = self.start("why", "k", " 7\n")
         self.until(lambda: len(leader.asked("/v1/lock")) == 2, "it asks anew")
         follower.thawed.set()
-        sentence = "deploy (10.0.0.3) lost 'k' (token 7) 60 s ago because its lease of 30 s ran out\n"
+        sentence = "deploy (10.0.0.3) lost 'k' (token 7) 60 s ago because its lease of 30 s expired\n"
         self.assertEqual(run.end(), (0, sentence, ""))
 
     def test_an_old_loss_of_a_hot_key(self):
@@ -251,5 +251,5 @@ class Why(TellerCase):
         _, gone = self.tellers("leader", "follower")
         gone.routes["/v1/lock"] = lambda query: None
         answer = self.ask("why", "k", 7, code=70)
-        self.assertIn("1 node that may know more did not answer", answer["message"])
+        self.assertIn("1 node that may know more did not respond", answer["message"])
         self.assertEqual([node["admin"] for node in answer["left_out"]], [gone.admin])

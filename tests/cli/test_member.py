@@ -42,7 +42,7 @@ class Arguments(CliCase):
             (("add", 4, "h"), "port is missing"),
             (("add", 4, "h:0"), "1 to 65535"),
             (("add", 4, "::1:7"), "brackets"),
-            (("add", 4, "h:1,h:2"), "give one"),
+            (("add", 4, "h:1,h:2"), "expected exactly one"),
             (("promote",), "NODE"),
             (("promote", 1, 2), "too many"),
             (("replace", 1, 2), "OLD NEW ADDRESS"),
@@ -51,7 +51,7 @@ class Arguments(CliCase):
             (("list", "--admin", "h:x"), "--admin"),
             (("list", "--admin", "a/b"), "--admin"),
             (("list", "--endpoints", "h:1"), "--endpoints"),
-            (("promote", 1, "--wait", "25h"), "more than a day"),
+            (("promote", 1, "--wait", "25h"), "maximum is one day"),
         ):
             with self.subTest(words):
                 self.assertSays(self.loquet("member", *words), 64, said)
@@ -77,7 +77,7 @@ class List(CliCase):
         cluster = Cluster().start(self)
         status, out, _ = self.loquet("member", "list", "--admin", cluster.admin(3))
         self.assertEqual(status, 0)
-        self.assertIn("as node 3 knows them", out)
+        self.assertIn("as reported by node 3, which is not the leader", out)
 
     def test_json(self):
         cluster = Cluster().start(self)
@@ -108,9 +108,9 @@ class Changes(CliCase):
             (("add", 4, ADDRESS), "/v1/members", {"node": 4, "address": ADDRESS}, "node 4 is a member, as a standby"),
             (("promote", 3), "/v1/members/3/promote", {}, "node 3 is a voter"),
             (("demote", 2), "/v1/members/2/demote", {}, "node 2 is a standby"),
-            (("remove", 2), "/v1/members/2/remove", {}, "node 2 is no member"),
+            (("remove", 2), "/v1/members/2/remove", {}, "node 2 is not a member"),
             (("replace", 2, 5, ADDRESS), "/v1/members/2/replace", {"node": 5, "address": ADDRESS},
-             "node 5 is a member in the place of node 2"),
+             "node 5 is a member in place of node 2"),
             (("transfer", 2), "/v1/leader/transfer", {"node": 2}, "node 2 leads"),
         ):  # fmt: skip
             with self.subTest(words):
@@ -159,7 +159,7 @@ class Changes(CliCase):
     def test_what_is_not_committed_is_not_done(self):
         cluster = Cluster(commits=10**9).start(self)
         outcome = self.member(cluster, "demote", 3, "--wait", 0.5)
-        self.assertSays(outcome, 70, "not seen in effect", "safe to repeat")
+        self.assertSays(outcome, 70, "is not confirmed", "safe to retry")
         self.assertNotIn("done", outcome[1])
 
     def test_a_change_of_leader_begins_the_proof_anew(self):
@@ -185,7 +185,7 @@ class Changes(CliCase):
         cluster = Cluster(rounds=10**9).start(self)
         status, out, _ = self.member(cluster, "demote", 3, "--no-wait")
         self.assertEqual(status, 0)
-        self.assertTrue(out.startswith("begun: node 3 is a standby soon"), out)
+        self.assertTrue(out.startswith("begun: node 3 is a standby once the change completes"), out)
         self.assertEqual(len(cluster.posts), 1)
         answer = self.ask("member", "demote", 3, "--no-wait", "--admin", cluster.admins)
         self.assertEqual((answer["result"], answer["action"], answer["node"], answer["leader"]), ("begun", "demote", 3, 1))
@@ -200,8 +200,8 @@ class Changes(CliCase):
     def test_busy_to_the_end(self):
         cluster = Cluster().start(self)
         cluster.script = lambda *unused: BUSY
-        self.assertSays(self.member(cluster, "promote", 3, "--wait", 0.3), 75, "not begun", "another change")
-        self.assertSays(self.member(cluster, "promote", 3, "--no-wait"), 75, "not begun", "another change")
+        self.assertSays(self.member(cluster, "promote", 3, "--wait", 0.3), 75, "not started", "another change")
+        self.assertSays(self.member(cluster, "promote", 3, "--no-wait"), 75, "not started", "another change")
 
     def test_refusals_are_the_nodes_own_words(self):
         cluster = Cluster().start(self)
@@ -241,7 +241,7 @@ class Changes(CliCase):
         cluster.script = script
         began = time.monotonic()
         outcome = self.loquet("member", "remove", 1, "--admin", admins)
-        self.assertSays(outcome, 70, "may be under way", "node 3 leads", "--admin")
+        self.assertSays(outcome, 70, "may be in progress", "node 3 is the leader", "--admin")
         self.assertLess(time.monotonic() - began, 30)  # of 60
 
 
@@ -265,7 +265,7 @@ class Transfer(CliCase):
                 self.assertEqual({body["node"] for _, _, body in cluster.posts}, {node})
         answer = self.ask("transfer", "x", code=64)
         self.assertNotIn("action", answer)
-        self.assertIn("'x' is no node", answer["message"])
+        self.assertIn("invalid node ID 'x'", answer["message"])
         self.assertSays(self.loquet("transfer", 1, 2), 64, "too many", "[NODE]")
 
     def test_no_other_voter(self):
@@ -275,7 +275,7 @@ class Transfer(CliCase):
     def test_nobody_leads(self):
         cluster = Cluster().start(self)
         cluster.leader = 0
-        self.assertSays(self.loquet("member", "transfer", "--admin", cluster.admins), 69, "leads")
+        self.assertSays(self.loquet("member", "transfer", "--admin", cluster.admins), 69, "is the leader")
 
     def test_the_old_leader_tells_that_the_new_one_leads(self):
         cluster = Cluster(2).start(self, 1)
@@ -299,7 +299,7 @@ class Trouble(CliCase):
         began = time.monotonic()
         admins = "%s,%s" % (cluster.admin(2), cluster.admin(3))
         outcome = self.loquet("member", "promote", 2, "--admin", admins)
-        self.assertSays(outcome, 69, "not begun", "node 1 leads", "--admin")
+        self.assertSays(outcome, 69, "not started", "node 1 is the leader", "--admin")
         self.assertLess(time.monotonic() - began, 3)  # it is certain at once
         self.assertEqual(self.ask("member", "promote", 2, "--admin", admins, code=69)["result"], "no_leader")
 
@@ -326,7 +326,7 @@ class Trouble(CliCase):
         for script in (saying(b""), silent()):
             with script as server:
                 outcome = self.loquet("member", "remove", 2, "--no-wait", "--admin", server.endpoint)
-                self.assertSays(outcome, 70, "may be under way", "safe to repeat")
+                self.assertSays(outcome, 70, "may be in progress", "safe to retry")
 
     def test_garbage(self):
         for data in (
@@ -339,7 +339,7 @@ class Trouble(CliCase):
         ):
             with self.subTest(data), saying(data) as server:
                 outcome = self.loquet("member", "promote", 2, "--no-wait", "--admin", server.endpoint)
-                self.assertSays(outcome, 70, "may be under way", server.endpoint, "admin port?")
+                self.assertSays(outcome, 70, "may be in progress", server.endpoint, "admin port?")
 
     def test_garbage_is_not_waited_for(self):
         with saying(http(b"{}")) as server:
@@ -352,7 +352,7 @@ class Trouble(CliCase):
         run = self.start("member", "demote", "3", "--wait", "3", "--admin", cluster.admin(1))
         self.until(lambda: cluster.posts, "it was asked")
         cluster.end(1)
-        self.assertSays(run.end(), 70, "not seen in effect")
+        self.assertSays(run.end(), 70, "is not confirmed")
 
 
 class Hang(CliCase):

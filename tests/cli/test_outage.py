@@ -60,7 +60,7 @@ class Outage(CliCase):
         sent."""
         with FakeServer(frozen) as one, FakeServer(frozen) as two:
             both = one.endpoint + "," + two.endpoint
-            self.check(COMMANDS, both, 69, "closed", "was not", "Does loquetd run there?")
+            self.check(COMMANDS, both, 69, "closed", "was not", "Check that loquetd is running there")
 
     def test_released_server_without_leader(self):
         with FakeServer(without_leader) as server:

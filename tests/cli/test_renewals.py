@@ -37,7 +37,7 @@ class Renew(CliCase):
         """Nobody tells which of the leases is ours."""
         token = self.ask("acquire", "k", "--shared", "--lease", 20)["token"]
         self.ask("acquire", "k", "--shared", "--lease", 40)
-        self.assertEqual(self.loquet("renew", "k", token), (0, "renewed k\nthe lease is as long as it was\n", ""))
+        self.assertEqual(self.loquet("renew", "k", token), (0, "renewed k\nthe lease length is unchanged\n", ""))
         answer = self.ask("renew", "k", token)
         self.assertEqual(set(answer), {"command", "result", "key", "token"})
 

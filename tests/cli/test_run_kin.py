@@ -59,7 +59,7 @@ class Away(CliCase):
         run, pids = self.start_away()
         self.server.freeze()
         frozen = boottime()
-        self.assertSays(run.end(timeout=20), 76, "'k' was lost", "The command was ended")
+        self.assertSays(run.end(timeout=20), 76, "'k' was lost", "The command was terminated")
         self.assertGone(pids, frozen + 1.0)
         self.server.thaw()
 
@@ -72,7 +72,7 @@ class Away(CliCase):
     def test_the_keeper_is_killed(self):
         run, pids = self.start_away(lease=5)
         os.kill(run.keeper(), KILL)
-        self.assertSays(run.end(), 76, "helper process was killed")
+        self.assertSays(run.end(), 76, "supervisor process (lq-keeper) was killed")
         self.assertGone(pids, boottime())
         self.assertFalse(self.is_held("k"))
 
@@ -83,7 +83,7 @@ class Away(CliCase):
         )
         pids = self.held_by(3)
         os.kill(run.keeper(), KILL)
-        self.assertSays(run.end(), 76, "helper process was killed")
+        self.assertSays(run.end(), 76, "supervisor process (lq-keeper) was killed")
         self.assertGone(pids, boottime())
         self.assertFalse(self.is_held("k"))
 
@@ -104,7 +104,7 @@ class Away(CliCase):
         self.addCleanup(os.kill, before, KILL)
         self.until(lambda: run.keeper() is not None and children(run.keeper()), "the command runs")
         os.kill(run.keeper(), KILL)
-        self.assertSays(run.end(), 76, "helper process was killed")
+        self.assertSays(run.end(), 76, "supervisor process (lq-keeper) was killed")
         self.assertNotEqual(state_of(before), "Z")
 
     def test_they_may_end_by_themselves(self):
@@ -134,7 +134,7 @@ class NotRenewed(CliCase):
         run = self.start("run", "--no-renew", "--lease", 3, "k", "--", *self.holder("stubborn"))
         self.held_by()
         granted = boottime()  # or a little before
-        self.assertSays(run.end(), 76, "'k' was lost", "--no-renew", "The command was ended")
+        self.assertSays(run.end(), 76, "'k' was lost", "--no-renew", "The command was terminated")
         self.assertLess(max(self.beats().values()), granted + 3)
 
 
@@ -155,7 +155,7 @@ class Spared(CliCase):
     def test_warn(self):
         run, pid = self.lose("warn", "notes")
         outcome = self.ends_late(run, pid)
-        self.assertSays(outcome, 76, "'k' was lost", "goes on")
+        self.assertSays(outcome, 76, "'k' was lost", "keeps running")
         self.assertEqual(outcome[2].count("\n"), 1, outcome[2])
         self.assertEqual(self.noted(), [])
 
@@ -193,7 +193,7 @@ class Spared(CliCase):
         """The server says so, long before the end of the lease."""
         run = self.start("run", "--on-lost", "warn", "--lease", 3, "k", "--", "sh", "-c", "echo $LOQUET_TOKEN; sleep 2")
         self.connect().release(b"k", int(run.stdout.readline()))
-        self.assertSays(run.end(), 76, "'k' was lost", "goes on")
+        self.assertSays(run.end(), 76, "'k' was lost", "keeps running")
 
     def test_json(self):
         run = self.start("--json", "run", "--on-lost", "warn", "--lease", 1, "k", "--", *self.holder())
@@ -202,7 +202,7 @@ class Spared(CliCase):
         status, _, err = self.ends_late(run, pid)
         answer = json.loads(err)
         self.assertEqual((status, answer["result"]), (76, "lost"))
-        self.assertIn("went on", answer["message"])
+        self.assertIn("kept running", answer["message"])
 
     def test_wrong_word(self):
         self.assertSays(self.loquet("run", "--on-lost", "ignore", "k", "true"), 64, "kill, signal or warn")

@@ -21,7 +21,7 @@ class Lost(CliCase):
         pids = self.held_by(len(self.beats()))
         group = os.getpgid(pids[0])
         outcome = run.end(timeout)
-        self.assertSays(outcome, 76, "'k' was lost", "The command was ended")
+        self.assertSays(outcome, 76, "'k' was lost", "The command was terminated")
         self.assertEqual(members(group), [])
         late = {pid: when - moment for pid, when in self.beats().items() if when >= moment}
         self.assertEqual(late, {}, "lived on after the end of the lease")
@@ -96,7 +96,7 @@ class Lost(CliCase):
         connection.release(b"k", token)
         released = boottime()
         outcome = self.assertGoneBy(run, released + 6 / 3 + 1.0)
-        self.assertIn("does not know it as held", outcome[2])
+        self.assertIn("this client no longer holds it", outcome[2])
 
     def test_restarted_server_that_forgot(self):
         """The command ended by itself, but when its lock was to be released, the server did not know it any more."""
@@ -108,7 +108,7 @@ class Lost(CliCase):
         again.start()
         self.addCleanup(again.kill)
         os.kill(pid, KILL)
-        self.assertSays(run.end(), 76, "'k' was lost", "released")
+        self.assertSays(run.end(), 76, "'k' was lost", "on release")
 
     def test_json(self):
         run = self.start("--json", "run", "--lease", 1, "k", "--", *self.holder())

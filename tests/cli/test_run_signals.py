@@ -130,7 +130,7 @@ class Waiting(CliCase):
     def test_no_server_to_wait_for(self):
         endpoint = "127.0.0.1:%d" % self.free_port()
         run = self.start("run", "k", "--verbose", "--wait", 60, "--endpoints", endpoint, "true")
-        self.assertIn("trying again", run.stderr.readline())
+        self.assertIn("retrying", run.stderr.readline())
         run.send_signal(signal.SIGINT)
         self.assertEqual(run.end()[0], 130)
 
@@ -301,7 +301,7 @@ class Killed(CliCase):
         run, group = self.run_group("stubborn")
         os.kill(run.keeper(), KILL)
         self.assertLess(self.until(lambda: not members(group), "the group is gone"), SLACK)
-        self.assertSays(run.end(), 76, "helper process")
+        self.assertSays(run.end(), 76, "supervisor process")
         self.assertFalse(self.is_held("k"))
 
     def test_both_at_once(self):

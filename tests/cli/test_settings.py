@@ -98,16 +98,16 @@ class Settings(CliCase):
     def test_what_is_wrong_is_said_whatever_is_needed(self):
         for text, line, *said in (
             ("lease = 0;", 1, "lease", "at least 1 second"),
-            ("\n\nlease = 86401;", 3, "lease", "more than a day"),
+            ("\n\nlease = 86401;", 3, "lease", "maximum is one day"),
             ("lease = 0.5;", 1, "lease", "at least 1 second"),
-            ("lease = true;", 1, "lease", "give seconds"),
-            ("lease = 4294967326;", 1, "lease", "give seconds"),
-            ("# lease = 3\nlease =\n 4294967326;", 2, "lease", "give seconds"),
-            ("lease = 90000L;", 1, "lease", "more than a day"),
+            ("lease = true;", 1, "lease", "expected seconds"),
+            ("lease = 4294967326;", 1, "lease", "expected seconds"),
+            ("# lease = 3\nlease =\n 4294967326;", 2, "lease", "expected seconds"),
+            ("lease = 90000L;", 1, "lease", "maximum is one day"),
             ("lease = 030;", 1, "begins with 0"),
             ("lease = 30;\n/* wait = 5;", 2, "never closed"),
-            ("wait = -1;", 1, "wait", "give seconds"),
-            ("wait = [1];", 1, "wait", "give seconds"),
+            ("wait = -1;", 1, "wait", "expected seconds"),
+            ("wait = [1];", 1, "wait", "expected seconds"),
             ('wait = "soon";', 1, "wait", "30s, 10m or 2h"),
             ('name = "";', 1, "name", "1 to 1024 bytes"),
             ('name = "a\\nb";', 1, "name", "line feed"),
@@ -117,7 +117,7 @@ class Settings(CliCase):
             ('endpoints = "h:0";', 1, "endpoints"),
             ("endpoints = 7311;", 1, "endpoints"),
             ('admin = "h:x";', 1, "admin"),
-            ('endpoint = "h";', 1, "endpoint:", "no such key", "endpoints"),
+            ('endpoint = "h";', 1, "endpoint:", "unknown key", "endpoints"),
             ("lease = 3;\nlease = 4;", 2, "duplicate"),
             ("lease 3;", 1, "key = value;"),
         ):
@@ -137,7 +137,7 @@ class Settings(CliCase):
             with self.subTest(text):
                 self.assertIn("127.0.0.1:1:", self.where("--config", self.write(text)))
         path = self.write('@include "part.conf"\nendpoints = "127.0.0.1:2";')
-        self.assertSays(self.loquet("ping", "--config", path), 64, path + ":2: endpoints", "another")
+        self.assertSays(self.loquet("ping", "--config", path), 64, path + ":2: endpoints", "already set")
 
     def test_what_needs_no_configuration_does_not_read_it(self):
         self.write_user("wrong")

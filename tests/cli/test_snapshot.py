@@ -86,7 +86,7 @@ class Snapshot(CliCase):
     def test_inspect_what_is_wrong(self):
         flipped = self.good[:120] + bytes([self.good[120] ^ 1]) + self.good[121:]
         for data, said in (
-            (b"", "is empty"), (b"text\n" * 30, "no snapshot"), (self.good[:-1], "cut short"), (self.good + b"\n", "damaged"),
+            (b"", "is empty"), (b"text\n" * 30, "not a Loquet snapshot"), (self.good[:-1], "truncated"), (self.good + b"\n", "damaged"),
             (flipped, "damaged"), (b"LQSN\x02" + self.good[5:], "later release"),
         ):  # fmt: skip
             self.file.write_bytes(data)
@@ -102,7 +102,7 @@ class Snapshot(CliCase):
             (("save", "."), 73, "--keep"), (("save", "link"), 73, "a link"), (("save", "no/file"), 73, "No such file"),
             (("save", "--keep", 1, "backup"), 73, "Not a directory"), (("save", "--keep", 0, "."), 64, "at least 1"),
             (("save", "-"), 64, "stream"), (("restore", "backup"), 64, "loquetd --restore"),
-            (("inspect", "--keep", 1, "backup"), 64, "save only"),
+            (("inspect", "--keep", 1, "backup"), 64, "only to save"),
         ):  # fmt: skip
             self.assertSays(self.loquet("snapshot", *words, cwd=self.folder), code, said)
 
@@ -132,7 +132,7 @@ class Snapshot(CliCase):
         self.assertSays(self.save(), 65, "nothing was saved", "checksum")
         self.assertAsBefore()
         self.senders((200, self.good), (200, self.good)).index += 1
-        self.assertSays(self.save(), 65, "old snapshot")
+        self.assertSays(self.save(), 65, "is stale")
         self.senders(bad, (200, self.good))
         self.assertSays(self.save(), 0, "checksum", "another node")
         self.assertAsBefore()
@@ -147,9 +147,9 @@ class Snapshot(CliCase):
         old, single = admins.Cluster(1).start(self), Single()
         self.addCleanup(single.kill)
         single.start()
-        self.assertSays(self.save("--admin", single.admin_text()), 78, "single server")
+        self.assertSays(self.save("--admin", single.admin_text()), 78, "standalone server")
         self.assertSays(self.save("--admin", old.admins), 69, "earlier release")
-        self.assertSays(self.save("--admin", "%s:%d," % self.node.admin + old.admins), 78, "another cluster")
+        self.assertSays(self.save("--admin", "%s:%d," % self.node.admin + old.admins), 78, "a different cluster")
         old.not_ready = {1: "no leader is known"}
         self.assertSays(self.save("--admin", old.admins, "--wait", 0.3), 69, "no leader is known")
         self.assertAsBefore()

@@ -108,7 +108,7 @@ class Status(CliCase):
             status, out, _ = self.loquet("status", "--admin", slow + "," + cluster.admins)
             self.assertLess(time.monotonic() - began, 6)
         self.assertEqual(status, 77)
-        self.assertEqual(out.count("no answer in time"), 3)
+        self.assertEqual(out.count("no response in time"), 3)
         self.assertIn("node 1 leads", out)
 
     def test_nobody_answers(self):
@@ -116,7 +116,7 @@ class Status(CliCase):
         status, out, _ = self.loquet("status", "--admin", "127.0.0.1:%d" % self.free_port())
         self.assertEqual(status, 69)
         self.assertIn("0 of 1 answered", out)
-        self.assertIn("a single server of release 0.1.0 has none", out)
+        self.assertIn("a standalone server of release 0.1.0 has no admin port", out)
 
     def test_no_leader(self):
         cluster = Cluster(2).start(self)
@@ -148,20 +148,20 @@ class Status(CliCase):
         status, out, _ = self.loquet("status", "--admin", one.admins + "," + two.admins)
         self.assertEqual(status, 77)
         self.assertIn("different clusters", out)
-        self.assertIn("node 1 at %s is of cluster 0000000000000001" % two.admin(1), out)
+        self.assertIn("node 1 at %s belongs to cluster 0000000000000001" % two.admin(1), out)
 
     def test_members_that_were_not_asked(self):
         """The removed nodes are named, but the exit status of a check of a single node is not affected."""
         cluster = Cluster().start(self, 1, 2)
         status, out, _ = self.loquet("status", "--admin", cluster.admins)
         self.assertEqual(status, 0)
-        self.assertIn("node 3, a voter with the peer address 127.0.0.1:7003, was not asked", out)
+        self.assertIn("node 3, a voter with the peer address 127.0.0.1:7003, was not queried", out)
         dead = "127.0.0.1:%d" % self.free_port()
         problems = self.ask("status", "--admin", cluster.admins + "," + dead, code=77)["problems"]
         self.assertEqual(len(problems), 2, problems)
-        self.assertIn(dead + " gave no status: Connection refused", problems[0])
+        self.assertIn(dead + " returned no status: Connection refused", problems[0])
         self.assertIn("node 3", problems[1])
-        self.assertIn("not among those that answered", problems[1])
+        self.assertIn("did not respond", problems[1])
 
     def test_the_leader_knows_the_members(self):
         """A follower that was away still has one that was removed."""
@@ -211,23 +211,23 @@ class Garbage(CliCase):
         cluster = Cluster(1).start(self)
         good = cluster.status(1)
         for data, said in (
-            (b"", "without an answer"),
+            (b"", "without a response"),
             (b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{", "in the middle"),
             (b"E\x01shut up\n", "does not speak HTTP"),
             (b"\x00" * 100, "does not speak HTTP"),
-            (http(b""), "no JSON"),
-            (http(b"hello"), "no JSON"),
-            (http(b"[1]"), "no JSON"),
-            (http(b"{}"), "something else"),
-            (http(json.dumps({**good, "term": "5"}).encode()), "something else"),
-            (http(json.dumps({**good, "term": -5}).encode()), "something else"),
-            (http(json.dumps({**good, "node": 2**32}).encode()), "something else"),
-            (http(json.dumps({**good, "leader": "me"}).encode()), "something else"),
-            (http(json.dumps({**good, "log": 7}).encode()), "something else"),
-            (http(json.dumps({**good, "members": {}}).encode()), "something else"),
-            (http(json.dumps(good).encode(), "404 Not Found"), "something else"),
+            (http(b""), "without JSON"),
+            (http(b"hello"), "without JSON"),
+            (http(b"[1]"), "without JSON"),
+            (http(b"{}"), "unexpected response"),
+            (http(json.dumps({**good, "term": "5"}).encode()), "unexpected response"),
+            (http(json.dumps({**good, "term": -5}).encode()), "unexpected response"),
+            (http(json.dumps({**good, "node": 2**32}).encode()), "unexpected response"),
+            (http(json.dumps({**good, "leader": "me"}).encode()), "unexpected response"),
+            (http(json.dumps({**good, "log": 7}).encode()), "unexpected response"),
+            (http(json.dumps({**good, "members": {}}).encode()), "unexpected response"),
+            (http(json.dumps(good).encode(), "404 Not Found"), "unexpected response"),
             (http(b'{"error": "host", "message": "not known as this"}', "403 Forbidden"), "not known as this"),
-            (http(b"[" * 100000), "no JSON"),
+            (http(b"[" * 100000), "without JSON"),
         ):
             with self.subTest(said=said, data=data[:60]), saying(data) as server:
                 status, out, err = self.loquet("status", "--admin", server.endpoint)
@@ -246,7 +246,7 @@ class Garbage(CliCase):
         with FakeServer(script) as server:
             status, out, _ = self.loquet("status", "--admin", server.endpoint)
         self.assertEqual(status, 69)
-        self.assertIn("without end", out)
+        self.assertIn("too large", out)
 
     def test_nothing_but_text_reaches_the_terminal(self):
         cluster = Cluster(1)

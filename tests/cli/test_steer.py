@@ -41,7 +41,7 @@ class SteerCase(CliCase):
         self.assertSays(self.loquet("renew", "--verbose", key, token), 76, "loquet why '%s' %d" % (key, token))
         self.assertRegex(
             self.output("why", key),
-            r'^deploy .* lost .*@.* by force, saying "it hangs"; a renewal came .* too late; backup .* got it next',
+            r'^deploy .* lost .*@.* by force, with the reason "it hangs"; a renewal arrived .* too late; backup .* acquired it next',
         )
         return key, token
 
@@ -58,9 +58,9 @@ class OneServer(SteerCase):
             token = self.acquire("k")
             self.output("release", "k", token, "--name", name)
             self.assertIn(said, self.output("why", "k", token))
-        self.assertIn("a restart ends all locks", self.ask("why", "k", 5, code=70)["message"])
+        self.assertIn("a restart drops all locks", self.ask("why", "k", 5, code=70)["message"])
         self.acquire("e", "--name", "heir")
-        self.assertRegex(self.output("why", "e", expiring), "lease of 1 s ran out: it was never renewed; heir .* next")
+        self.assertRegex(self.output("why", "e", expiring), "lease of 1 s expired: it was never renewed; heir .* next")
 
     def test_run_points_to_why(self):
         self.single()
@@ -72,8 +72,8 @@ class OneServer(SteerCase):
 
     def test_without_history(self):
         self.single("--history-bytes", 0)
-        self.assertIn("turned off", self.ask("why", "k", 5, code=70)["message"])
-        self.assertIn("turned off", self.output("show", "k"))
+        self.assertIn("disabled", self.ask("why", "k", 5, code=70)["message"])
+        self.assertIn("disabled", self.output("show", "k"))
 
     def test_two_on_one_machine(self):
         first = self.single().admin_text()
@@ -86,10 +86,10 @@ class OneServer(SteerCase):
     def test_status_and_members(self):
         self.single()
         self.acquire("k")
-        self.assertRegex(self.output("status"), r"single +- +- +yes +- +- +- +1 +0 +\d\na single server, no cluster")
+        self.assertRegex(self.output("status"), r"single +- +- +yes +- +- +- +1 +0 +\d\na standalone server, no cluster")
         self.assertEqual(self.ask("status")["nodes"][0]["status"]["role"], "single")
         for words in (("member", "list"), ("member", "remove", 2), ("transfer",), ("cluster", "raise")):
-            self.assertSays(self.loquet(*words), 78, "single server")
+            self.assertSays(self.loquet(*words), 78, "standalone server")
 
 
 class ThreeNodes(SteerCase):

@@ -64,7 +64,7 @@ class Unwritable(CliCase):
                 with self.subTest(words, target=target):
                     status, _, err = self.shell('"$0" %s %s' % (words, target))
                     self.assertEqual(status, 74, err)
-                    self.assertTrue(err.startswith("loquet: the output could not be written: "), err)
+                    self.assertTrue(err.startswith("loquet: cannot write the output: "), err)
                 if "release" in words:
                     self.assertFalse(self.is_held("k"))
                     break
@@ -109,7 +109,7 @@ class Quiet(CliCase):
         self.assertIn("acquired k\n", self.loquet("--verbose", "acquire", "k")[2])
         self.assertEqual(self.loquet("--verbose", "--json", "acquire", "k2")[2], "")
         outcome = self.loquet("acquire", "k", "--verbose", "--wait", "0.3", "--endpoints", "127.0.0.1:1")
-        self.assertSays(outcome, 69, "trying again")
+        self.assertSays(outcome, 69, "retrying")
 
     def test_terminal(self):
         ours, theirs = pty.openpty()

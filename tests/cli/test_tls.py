@@ -89,7 +89,7 @@ class Commands(TlsCase):
         self.assertIn("jobs/a", self.output("locks", "jobs/", *worker))
         self.assertIn("jobs/a", self.output("show", "jobs/a", *worker))
         self.assertDenied(worker, "worker lacks the right 'see'", (("who", "k"), ("show", "k"), ("why", "k"), ("locks",)))
-        self.assertIn("HELD\nneeds the right 'see' on '*'", self.output("top", "--interval", 0.1, *worker))
+        self.assertIn("HELD\nrequires the 'see' permission on '*'", self.output("top", "--interval", 0.1, *worker))
         self.assertDenied(viewer, "viewer lacks the right 'lock'", (*OTHERS[:4], ("release", "jobs/a", token), ("bench",)))
         self.assertDenied(worker, "worker lacks the right 'admin'", (("force-release", "-y", "jobs/a"), ("transfer", 1), *OTHERS[-2:]))
         self.ask("release", "jobs/a", token, *worker)
@@ -191,13 +191,14 @@ class Status(TlsCase):
         self.environment.update(self.ca.client("boss", valid=(-60, 3600)).environment())
         self.connect().ping()
         out = self.output("status")
-        for said in ("security: TLS, client certificates, rights; the first certificate ends in 9 days; the CA ends in 3649 days\n",
-                     "also takes plain connections, and has 1 now", "warning: the certificate of this client ends within a day"):
+        for said in ("security: TLS, client certificates (mTLS), ACL; the first certificate expires in 9 days; "
+                     "the CA expires in 3649 days\n",
+                     "also accepts plaintext connections and has 1 open", "warning: the certificate of this client expires within a day"):
             self.assertIn(said, out)
         self.rights.write_text("fly boss *\n")
         self.server.process.send_signal(signal.SIGHUP)
         self.until(lambda: self.loquet("status")[0] == 77, "the failure shows")
-        self.assertRegex(self.ask("status", code=77)["problems"][0], "could not read its files again.*rights")
+        self.assertRegex(self.ask("status", code=77)["problems"][0], "failed to reload its TLS or ACL files.*rights")
 
     def test_nodes_that_differ(self):
         cluster = admins.Cluster(4).start(self)
@@ -206,6 +207,6 @@ class Status(TlsCase):
         cluster.status = lambda node: {**admins.Cluster.status(cluster, node), "security": told[node]}
         answer = self.ask("status", "--admin", cluster.admins, code=77)
         self.assertEqual(answer["problems"], ["the certificate of node 3 has expired"])
-        self.assertIn("TLS at 3 of 4, client certificates, no rights", answer["notes"][0])
-        warnings = ("node 2 checks no rights, unlike others", "a CA of node 2 ends in 14 days", "node 4 has no TLS")
+        self.assertIn("TLS on 3 of 4 nodes, client certificates (mTLS), no ACL", answer["notes"][0])
+        warnings = ("node 2 does not enforce an ACL, unlike other nodes", "a CA of node 2 expires in 14 days", "node 4 has no TLS")
         self.assertEqual(answer["notes"][1:], ["warning: " + text for text in warnings])

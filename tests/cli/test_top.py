@@ -75,9 +75,9 @@ class Top(TellerCase):
         leader.routes["/v1/activity"] = lambda query: None
         console.until_shown("node 2 (follower)")
         follower.cut_off()
-        console.until_shown("may be outdated")
+        console.until_shown("may be stale")
         follower.routes["/v1/activity"] = lambda query: None
-        console.until_shown("NO SERVER ANSWERS")
+        console.until_shown("NO SERVER RESPONDS")
         leader.routes["/v1/activity"] = leader.activity
         console.until_shown("node 1 (leader)")
         leader.thawed.clear()

@@ -31,18 +31,18 @@ class Typed(CliCase):
                            ("\uff15", "FULLWIDTH DIGIT FIVE"), ("5\u00a0min", "NO-BREAK SPACE"), ("", "''")):  # fmt: skip
             for option in ("--wait", "--lease"):
                 with self.subTest(text):
-                    self.assertSays(self.loquet("acquire", "k", option, text), 64, option, "give seconds", said)
+                    self.assertSays(self.loquet("acquire", "k", option, text), 64, option, "expected seconds", said)
 
     def test_tokens(self):
         with FakeServer(well_behaved) as server:
             for text in ("4711", " 4711", "4711 ", "4711\r", "4711\n"):
                 with self.subTest(text):
                     self.assertEqual(self.ask("renew", "k", text, "--endpoints", server.endpoint)["token"], 4711)
-        for text, said in (("0x1267", "hexadecimal"), ("1267ab", "hexadecimal"), ("4.7e3", "rounds"),
+        for text, said in (("0x1267", "hexadecimal"), ("1267ab", "hexadecimal"), ("4.7e3", "rounded"),
                            ("\uff14711", "FULLWIDTH DIGIT FOUR"), ("4711\u00a0", "NO-BREAK SPACE")):  # fmt: skip
             for command in ("renew", "release"):
                 with self.subTest(text):
-                    self.assertSays(self.loquet(command, "k", text), 64, "is no token", said)
+                    self.assertSays(self.loquet(command, "k", text), 64, "invalid token", said)
 
     def test_endpoints(self):
         cluster = Cluster(1).start(self)
@@ -124,7 +124,7 @@ class Keys(CliCase):
     """A key is taken as it is: nobody but its user knows whether it was meant so."""
 
     def test_keys_that_mislead(self):
-        for key, said in (("cafe\u0301", "NFC"), ("k ", "blank"), ("k\r", "Windows")):
+        for key, said in (("cafe\u0301", "NFC"), ("k ", "whitespace"), ("k\r", "Windows")):
             with self.subTest(key):
                 answer = self.ask("acquire", key)
                 self.assertEqual(answer["key"], key)

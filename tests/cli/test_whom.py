@@ -107,7 +107,7 @@ class Refused(CliCase):
             peer.answer("T", peer.request())
             peer.request()
 
-        today = "loquet: 'nightly' is held by another. --wait S waits for it\n"
+        today = "loquet: 'nightly' is held by another client. Use --wait TIME to wait for it\n"
         for script, level in ((held(), None), (refuses, 1), (silent, 2), (leaves, 2), (held(holders=0), 2)):
             with self.subTest(script.__name__, level=level):
                 began = time.monotonic()
@@ -164,7 +164,7 @@ class Who(CliCase):
         self.assertTrue(said.endswith("and 65515 more\n"), said)
 
     def test_nobody(self):
-        self.assertEqual(self.who(held(holders=0), 76), "loquet: nobody holds 'k'\n")
+        self.assertEqual(self.who(held(holders=0), 76), "loquet: 'k' is not held\n")
         self.assertEqual(self.who(held(holders=0), 76, ask=True)["result"], "free")
 
     def test_servers_that_can_not_tell(self):

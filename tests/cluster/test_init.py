@@ -78,8 +78,8 @@ class Init(Case):
     def test_all_first_members_must_answer_and_agree(self):
         one, two, three = self.first
         self.start([one, two])
-        self.assertIn("node 3 has not answered", self.init(self.first, "--wait=0.2", code=69)["message"])
-        self.assertIn("give the admin addresses of all", self.init([one, two], code=78)["message"])
+        self.assertIn("node 3 has not responded", self.init(self.first, "--wait=0.2", code=69)["message"])
+        self.assertIn("pass the admin addresses of all", self.init([one, two], code=78)["message"])
         three.options.append("--cluster-name=other")
         three.start()
         self.assertIn("differs between node 1", self.init(self.first, code=78)["message"])

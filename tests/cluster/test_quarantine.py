@@ -84,7 +84,7 @@ class Others(OperatorCase):
         time.sleep(2)  # twice the quarantine
         for node in nodes:
             self.assertUnavailable(node, self.key())
-        self.assertIn("restored on one machine only", " ".join(self.loquet(nodes, "status", code=77)["notes"]))
+        self.assertIn("Restore a backup on one machine only", " ".join(self.loquet(nodes, "status", code=77)["notes"]))
         self.assertIn("another cluster responds", self.loquet(nodes[:1], "cluster", "end-quarantine", code=78)["message"])
 
     def test_a_restore_on_each_new_machine_grants_nothing(self):
@@ -134,7 +134,7 @@ class Others(OperatorCase):
         old[1].start()
         self.assertEqual(self.wait_for_other(new), {"address": old[1].peer_text, "cluster_id": saved["cluster_id"]})
         self.assertUnavailable(new, self.key())
-        self.assertIn("has taken the place of", " ".join(self.loquet([old[1]], "status", code=77)["problems"]))
+        self.assertIn("has replaced", " ".join(self.loquet([old[1]], "status", code=77)["problems"]))
         self.assertIn("loquet_other_instance 1", new.ask("GET", "/metrics")[1])
         self.end_quarantine(new, "--force")
         new.stop()

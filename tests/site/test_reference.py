@@ -93,7 +93,7 @@ class CommandLine(Case):
         self.example("$ loquet acquire", shell.type(who))
         for name in ("locks", "show", "status"):
             self.example(f"$ loquet {name}")
-        self.assertIn("ran out", self.example("$ loquet why"))
+        self.assertIn("expired", self.example("$ loquet why"))
         self.example("$ loquet force-release", shell.agree(*lqpages.commands_under(PAGE, "loquet force-release")))
         shell.type("wait $!")
 

@@ -53,7 +53,7 @@ class Status(MixedCluster):
     def test_status_tells_the_level_while_an_old_node_leads(self):
         self.mix(2)
         self.cluster.transfer(self.cluster[1])
-        self.assertIn("node 1 is not ready for level %d" % TODAY.level, self.command(TODAY, "status").stdout)
+        self.assertIn("node 1 is not ready for feature level %d" % TODAY.level, self.command(TODAY, "status").stdout)
 
 
 @for_releases([V0_1_0])

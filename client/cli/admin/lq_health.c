@@ -33,7 +33,7 @@ static void report_unresponsive(json_t *problems, const struct lq_health_node *n
 {
     for (size_t i = 0; i < n; i++) {
         if (nodes[i].json == NULL) {
-            add(problems, "%s gave no status: %s", nodes[i].admin, nodes[i].reason);
+            add(problems, "%s returned no status: %s", nodes[i].admin, nodes[i].reason);
         }
     }
 }
@@ -85,10 +85,10 @@ static void report_different(json_t *problems, const struct lq_health_node *node
                              id_of_status *id_of)
 {
     const char *kind = id_of == cluster_of ? "cluster" : "cluster instance";
-    add(problems, "these are nodes of different %ss", kind);
+    add(problems, "the nodes belong to different %ss", kind);
     for (size_t i = 0; i < n; i++) {
         if (nodes[i].json != NULL && id_of(&nodes[i].status)[0] != '\0') {
-            add(problems, "node %" PRIu32 " at %s is of %s %s", nodes[i].status.node,
+            add(problems, "node %" PRIu32 " at %s belongs to %s %s", nodes[i].status.node,
                 nodes[i].admin, kind, id_of(&nodes[i].status));
         }
     }
@@ -109,7 +109,7 @@ static void check_bootstrap(json_t *notes, const struct lq_health_node *nodes, s
     if (n_ids > 0) {
         add(notes,
             "remove bootstrap from the configuration of node%s %s: after a loss of all disks it "
-            "would create an empty cluster that grants held locks",
+            "would create an empty cluster that grants locks that are still held",
             n_ids == 1 ? "" : "s", ids);
     }
 }
@@ -124,12 +124,11 @@ static void check_quarantine(json_t *notes, const struct lq_health_node *nodes, 
     }
     if (sees_other) {
         add(notes,
-            "another cluster answers at the address of a former member: stop it. A backup is "
-            "restored on one machine only; empty the others and add them with loquet member "
-            "add");
+            "another cluster responds at the address of a former member: stop it. Restore a backup "
+            "on one machine only; empty the others and add them with loquet member add");
     } else if (is_active) {
-        add(notes, "if no client can still hold a lock of the earlier cluster, end the quarantine "
-                   "now: loquet cluster end-quarantine");
+        add(notes, "if no client can still hold a lock from the earlier cluster, end the "
+                   "quarantine now: loquet cluster end-quarantine");
     }
 }
 
@@ -141,7 +140,7 @@ static void check_restores(struct lq_health *health, const struct lq_health_node
         is_drill = is_drill || json_is_true(json_object_get(nodes[i].json, "drill"));
         if (other != NULL) {
             add(health->problems,
-                "the restored cluster %.16s has taken the place of the cluster of node %" PRIu32
+                "the restored cluster %.16s has replaced the cluster of node %" PRIu32
                 ": stop one of the two",
                 other, nodes[i].status.node);
         }
@@ -156,7 +155,7 @@ static void report_standalone_servers(json_t *problems, const struct lq_health_n
 {
     for (size_t i = 0; i < n; i++) {
         if (nodes[i].json != NULL && nodes[i].status.is_single) {
-            add(problems, "%s is a single server: it shares no locks with the others",
+            add(problems, "%s is a standalone server: it shares no locks with the others",
                 nodes[i].admin);
         }
     }
@@ -210,8 +209,7 @@ static void check_members(const struct lq_health *health, const struct lq_health
             add(was_asked ? health->problems : health->notes,
                 "node %" PRIu32 ", a %s with the peer address %s, %s", member->node, member->role,
                 member->address,
-                was_asked ? "is not among those that answered"
-                          : "was not asked: give its admin address, too");
+                was_asked ? "did not respond" : "was not queried: pass its admin address too");
         }
     }
 }
@@ -248,7 +246,7 @@ static void check_level(struct lq_health *health, const struct lq_health_node *n
     for (size_t i = 0; i < json_array_size(unready); i++) {
         const json_t *member = json_array_get(unready, i);
         const char *reason = json_string_value(json_object_get(member, "reason"));
-        add(health->notes, "node %" JSON_INTEGER_FORMAT " is not ready for level %u: %s",
+        add(health->notes, "node %" JSON_INTEGER_FORMAT " is not ready for feature level %u: %s",
             json_integer_value(json_object_get(member, "node")), health->highest_level,
             reason == NULL ? "" : reason);
     }
@@ -258,7 +256,7 @@ static void check_level(struct lq_health *health, const struct lq_health_node *n
                                     level_field(&nodes[i], "highest") < highest;
     }
     if (json_array_size(unready) == 0 && best->status.node == health->leader) {
-        add(health->notes, "all members are ready for level %u: see loquet cluster --help",
+        add(health->notes, "all members are ready for feature level %u: see loquet cluster --help",
             health->highest_level);
     }
 }
@@ -293,7 +291,7 @@ struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n)
     check_restores(&health, nodes, n);
     check_bootstrap(health.notes, nodes, n);
     if (health.leader == 0 && health.n_answered > health.n_standalone) {
-        add(health.problems, "nobody leads the cluster");
+        add(health.problems, "the cluster has no leader");
     }
     lq_security_report_add(&health, nodes, n);
     return health;

@@ -24,7 +24,7 @@
 #define REPEATS_MAX 7
 #define REPEAT_MS   1500
 
-#define TOO_LATE "no answer in time"
+#define TOO_LATE "no response in time"
 
 struct lq_http {
     CURLM *multi;
@@ -155,7 +155,7 @@ static const char *error_text(CURLcode code, CURL *curl)
     (void)curl_easy_getinfo(curl, CURLINFO_OS_ERRNO, &number);
     switch ((int)code) {
     case CURLE_COULDNT_RESOLVE_HOST:
-        return "no address for this host";
+        return "cannot resolve the host name";
     case CURLE_COULDNT_CONNECT:
         return number == 0 ? "cannot connect" : strerrordesc_np((int)number);
     case CURLE_OPERATION_TIMEDOUT:
@@ -163,13 +163,13 @@ static const char *error_text(CURLcode code, CURL *curl)
     case CURLE_GOT_NOTHING:
     case CURLE_RECV_ERROR:
     case CURLE_SEND_ERROR:
-        return "closed the connection without an answer";
+        return "closed the connection without a response";
     case CURLE_SSL_CONNECT_ERROR:
-        return "broke off the TLS handshake";
+        return "aborted the TLS handshake";
     case CURLE_PARTIAL_FILE:
-        return "closed the connection in the middle of its answer";
+        return "closed the connection in the middle of the response";
     case CURLE_WRITE_ERROR:
-        return "answered without end";
+        return "response is too large";
     case CURLE_UNSUPPORTED_PROTOCOL:
     case CURLE_WEIRD_SERVER_REPLY:
         return "does not speak HTTP";
@@ -221,7 +221,8 @@ static struct lq_http_call *finish(CURL *curl, CURLcode code)
     call->json = call->text == NULL ? NULL : lq_reply_parse(call->text, call->len);
     if (call->json == NULL) {
         (void)snprintf(call->reason, sizeof call->reason,
-                       "answered %ld, but no JSON: is that a loquetd's admin port?", call->status);
+                       "returned HTTP %ld without JSON: is this a loquetd admin port?",
+                       call->status);
     } else if (call->status == 403) {
         detect_denial(call);
     }
@@ -379,7 +380,7 @@ const char *lq_http_why(const struct lq_http_call *call)
     if (call->reason[0] != '\0') {
         return call->reason;
     }
-    return message != NULL ? message : "answered something else: is that a loquetd's admin port?";
+    return message != NULL ? message : "unexpected response: is this a loquetd admin port?";
 }
 
 void lq_http_done(struct lq_http_call *call)

@@ -46,22 +46,22 @@ static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *
     const char *existing =
         json_string_value(json_object_get(creation_of(node), "existing_cluster"));
     if (status->is_single) {
-        return set_verdict(plan, LQ_INIT_REFUSE,
-                           "%s is a single server: give it node_id, peer, data_dir "
-                           "and initial_cluster",
-                           node->admin);
+        return set_verdict(
+            plan, LQ_INIT_REFUSE,
+            "%s is a standalone server: configure node_id, peer, data_dir and initial_cluster",
+            node->admin);
     }
     if (strcmp(status->role, "waiting") != 0) {
         return set_verdict(
             plan, LQ_INIT_REFUSE,
-            "node %" PRIu32 " at %s belongs to cluster %s already. Replace a node that lost "
-            "its disk with loquet member replace; after a loss of the quorum, see loquetd "
-            "--recover",
+            "node %" PRIu32
+            " at %s already belongs to cluster %s. Replace a node that lost its disk with loquet "
+            "member replace; after losing quorum, see loquetd --recover",
             status->node, node->admin, status->cluster_id);
     }
     if (existing != NULL) {
         return set_verdict(plan, LQ_INIT_REFUSE,
-                           "a running node of cluster %s contacts node %" PRIu32
+                           "a running node of cluster %s is contacting node %" PRIu32
                            ", so that cluster still "
                            "has state. Recover it with loquetd --recover, or stop all its nodes",
                            existing, status->node);
@@ -103,12 +103,12 @@ static bool find_member(const struct lq_health_node *nodes, size_t n,
         silent = silent == NULL && nodes[i].json == NULL ? &nodes[i] : silent;
     }
     if (silent != NULL) {
-        return set_verdict(plan, LQ_INIT_WAIT, "node %" PRIu32 " has not answered (%s: %s)",
+        return set_verdict(plan, LQ_INIT_WAIT, "node %" PRIu32 " has not responded (%s: %s)",
                            member->node, silent->admin, silent->reason);
     }
     return set_verdict(plan, LQ_INIT_REFUSE,
-                       "node %" PRIu32 " (peer address %s) is a first member, too: give the admin "
-                       "addresses of all with --admin or LOQUET_ADMIN",
+                       "node %" PRIu32 " (peer address %s) is also an initial member: pass the "
+                       "admin addresses of all nodes with --admin or LOQUET_ADMIN",
                        member->node, member->address);
 }
 
@@ -118,7 +118,7 @@ static bool find_members(const struct lq_health_node *nodes, size_t n,
 {
     static struct lq_reply_members members;
     if (!lq_reply_members(first->json, &members) || members.n == 0) {
-        return set_verdict(plan, LQ_INIT_REFUSE, "%s lists no first members", first->admin);
+        return set_verdict(plan, LQ_INIT_REFUSE, "%s lists no initial members", first->admin);
     }
     for (size_t i = 0; i < members.n; i++) {
         if (!find_member(nodes, n, &members.items[i], plan)) {
@@ -182,7 +182,7 @@ void lq_init_plan(const struct lq_health_node *nodes, size_t n, uint64_t quarant
     }
     if (first == NULL) {
         (void)set_verdict(ret_plan, LQ_INIT_WAIT,
-                          "no node answered (%s: %s). --admin or LOQUET_ADMIN says where to look",
+                          "no node responded (%s: %s). Check --admin or LOQUET_ADMIN",
                           nodes[0].admin, nodes[0].reason);
     } else if (find_members(nodes, n, first, ret_plan)) {
         finish_plan(nodes, ret_plan);

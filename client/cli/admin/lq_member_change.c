@@ -79,9 +79,8 @@ static void handle_reply(struct run *run, struct round *round, size_t at, struct
         /* A strange answer may come from a proxy that passed the request on. */
         run->may_have_begun = run->may_have_begun || call->maybe || call->status != 0;
         set_message(run, "%s: %s", address,
-                    call->reason[0] == '\0'
-                        ? "answered something else: is that a loquetd's admin port?"
-                        : call->reason);
+                    call->reason[0] == '\0' ? "unexpected response: is this a loquetd admin port?"
+                                            : call->reason);
         return;
     }
     round->asked[round->n_answered++] = reply.node;
@@ -189,9 +188,8 @@ static bool handle_accepted(struct run *run, const struct round *round)
 static void set_leader_hint(struct run *run, uint32_t leader)
 {
     set_message(run,
-                "node %" PRIu32
-                " leads, and did not answer or is not among those asked: give its admin "
-                "address with --admin or LOQUET_ADMIN",
+                "node %" PRIu32 " is the leader, but did not respond or was not queried: pass its "
+                "admin address with --admin or LOQUET_ADMIN",
                 leader);
 }
 
@@ -237,7 +235,7 @@ static bool handle_no_leader(struct run *run, const struct round *round)
         return end(run, LQ_MEMBER_UNREACHABLE);
     }
     if (round->leader == 0) {
-        set_message(run, "no leader is known (is more than half of the voters up?)");
+        set_message(run, "no leader is known (is a quorum of the voters up?)");
     } else {
         set_leader_hint(run, round->leader);
     }

@@ -71,10 +71,9 @@ void lq_node_selector_record_failure(struct lq_source *source)
         source->state = LQ_SOURCE_FAILED;
         source->matches_endpoints = false;
     } else if (call->status == 404 && lq_locks_json_field_is(call->json, "error", "not_found")) {
-        set_state(source, LQ_SOURCE_OLD, "runs release 0.1.0, which tells nothing of locks");
+        set_state(source, LQ_SOURCE_OLD, "runs release 0.1.0, which cannot report on locks");
     } else if (call->status == 200 || message == NULL) {
-        set_state(source, LQ_SOURCE_FAILED,
-                  "answered something else: is that a loquetd's admin port?");
+        set_state(source, LQ_SOURCE_FAILED, "unexpected response: is this a loquetd admin port?");
     } else {
         set_state(source, call->status == 400 ? LQ_SOURCE_INVALID : LQ_SOURCE_FAILED, message);
     }
@@ -120,7 +119,7 @@ static void handle_nonce_response(struct lq_source *source, const struct lq_serv
         source->matches_endpoints = true;
     } else {
         set_state(source, probe->n_pending > 0 ? LQ_SOURCE_LATE : LQ_SOURCE_FOREIGN,
-                  "is not among the endpoints that answered");
+                  "is not one of the endpoints that responded");
     }
 }
 

@@ -23,9 +23,9 @@ static struct lq_format expiry_text(json_int_t days)
     struct lq_format formatted = {""};
     if (days <= 0) {
         return days < 0 ? (struct lq_format){"has expired"}
-                        : (struct lq_format){"ends within a day"};
+                        : (struct lq_format){"expires within a day"};
     }
-    lq_format_append(formatted.text, sizeof formatted.text, "ends in %s",
+    lq_format_append(formatted.text, sizeof formatted.text, "expires in %s",
                      lq_format_count((uint64_t)days, "day").text);
     return formatted;
 }
@@ -69,20 +69,21 @@ static void check_node(const struct lq_health *health, const json_t *security, c
     }
     if (is_true(security, "plain")) {
         ADD(health->notes,
-            "warning: %s also takes plain connections, and has %" JSON_INTEGER_FORMAT " now", who,
-            json_integer_value(json_object_get(security, "plain_connections")));
+            "warning: %s also accepts plaintext connections and has %" JSON_INTEGER_FORMAT " open",
+            who, json_integer_value(json_object_get(security, "plain_connections")));
     }
     if (!is_true(security, "authenticates") && summary->n_authenticating > 0) {
-        ADD(health->notes, "warning: %s asks for no certificate, unlike others", who);
+        ADD(health->notes, "warning: %s does not require client certificates, unlike other nodes",
+            who);
     } else if (!is_true(security, "rights") && summary->n_with_rights > 0) {
-        ADD(health->notes, "warning: %s checks no rights, unlike others", who);
+        ADD(health->notes, "warning: %s does not enforce an ACL, unlike other nodes", who);
     }
     lq_security_report_add_expiry(health, "the certificate of", who,
                                   days_of(security, "certificate_days", NO_END));
     lq_security_report_add_expiry(health, "a CA of", who, days_of(security, "ca_days", NO_END));
     if (error != NULL) {
-        ADD(health->problems, "%s could not read its files again, and uses the old ones: %s", who,
-            error);
+        ADD(health->problems,
+            "%s failed to reload its TLS or ACL files and still uses the old ones: %s", who, error);
     }
 }
 
@@ -91,12 +92,12 @@ static void add_summary(const struct lq_health *health, const struct summary *su
     char text[200] = "security: TLS";
 
     if (summary->n < health->n_answered) {
-        lq_format_append(text, sizeof text, " at %zu of %zu", summary->n, health->n_answered);
+        lq_format_append(text, sizeof text, " on %zu of %zu nodes", summary->n, health->n_answered);
     }
     lq_format_append(text, sizeof text, "%s",
                      summary->n_authenticating < summary->n ? ", no client certificates"
-                     : summary->n_with_rights < summary->n  ? ", client certificates, no rights"
-                                                            : ", client certificates, rights");
+                     : summary->n_with_rights < summary->n  ? ", client certificates (mTLS), no ACL"
+                                                            : ", client certificates (mTLS), ACL");
     if (summary->certificate_days != NO_END) {
         lq_format_append(text, sizeof text, "; the first certificate %s",
                          expiry_text(summary->certificate_days).text);

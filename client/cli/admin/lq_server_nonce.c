@@ -81,7 +81,7 @@ void lq_server_nonce_init(struct lq_server_nonce *probe, const struct lq_endpoin
 {
     struct lq_frame ping = {.op = LQ_OP_PING, .owner = make_nonce()};
 
-    *probe = (struct lq_server_nonce){.nonce = ping.owner, .reason = "no answer in time"};
+    *probe = (struct lq_server_nonce){.nonce = ping.owner, .reason = "no response in time"};
     LQ_CHECK(lq_request_encode(&ping, probe->ping, sizeof probe->ping) == sizeof probe->ping);
     for (size_t i = 0; i < endpoints->n_addresses; i++) {
         const struct lq_endpoint_address *address = &endpoints->addresses[i];
@@ -131,7 +131,7 @@ static void receive_pong(struct lq_server_nonce *probe, struct lq_server_nonce_l
     }
     if (len <= 0 || memcmp(bytes, probe->ping + link->n_echoed, (size_t)len) != 0) {
         fail(probe, link,
-             len <= 0 ? "closed the connection" : "answered a ping with something else");
+             len <= 0 ? "closed the connection" : "sent an unexpected response to a ping");
         return;
     }
     link->n_echoed += (size_t)len;

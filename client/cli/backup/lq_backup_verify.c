@@ -13,8 +13,8 @@
     (LQ_SNAPSHOT_HEADER + 16U) /* from level 3: with the instance id and max_lease */
 #define CHUNK_LEN ((size_t)256 * 1024)
 
-#define TOO_NEW   "is damaged, or of a later release than this program"
-#define MALFORMED "is damaged: its checksum is right, but its content makes no sense"
+#define TOO_NEW   "is damaged, or was written by a later release than this program"
+#define MALFORMED "is damaged: its checksum matches, but its content is invalid"
 
 /* ---- The header. */
 
@@ -159,7 +159,7 @@ const char *lq_backup_read(const uint8_t *bytes, size_t len, struct lq_backup *r
 
     if (len < LQ_SNAPFILE_TRAILER_LEN ||
         memcmp(bytes, LQ_SNAPFILE_MAGIC_BYTES, LQ_SNAPFILE_MAGIC_LEN) != 0) {
-        return len == 0 ? "is empty" : "is no snapshot of Loquet";
+        return len == 0 ? "is empty" : "is not a Loquet snapshot";
     }
     if (bytes[LQ_SNAPFILE_MAGIC_LEN] != LQ_SNAPFILE_FORMAT_VERSION) {
         return TOO_NEW;
@@ -168,7 +168,7 @@ const char *lq_backup_read(const uint8_t *bytes, size_t len, struct lq_backup *r
     trailer = lq_snapfile_decode_trailer(bytes, len);
     *ret_backup = (struct lq_backup){.len = len, .check = trailer.checksum};
     if (XXH3_64bits(bytes, len - LQ_SNAPFILE_CHECKSUM_LEN) != ret_backup->check) {
-        return "is damaged or cut short: its checksum is wrong";
+        return "is damaged or truncated: checksum mismatch";
     }
     return read_head(&reader, ret_backup) ? read_state(reader, trailer.state_len, ret_backup)
                                           : MALFORMED;

@@ -92,14 +92,14 @@ static void check(struct run *run, const char *admin, const char *cluster_id)
     }
     if (problem == NULL &&
         (backup->index < run->index || strcmp(backup->cluster_id, cluster_id) != 0)) {
-        problem = "is an old snapshot, or one of another cluster";
+        problem = "is stale or belongs to another cluster";
     }
     if (problem != NULL) {
-        record_failure(run, DAMAGED, admin, "what it sent ", problem);
+        record_failure(run, DAMAGED, admin, "the downloaded file ", problem);
         return;
     }
     if (run->end == DAMAGED) {
-        lq_out_warn("%s; another node had a good one", run->message);
+        lq_out_warn("%s; another node provided a valid snapshot", run->message);
     }
     run->end = SAVED;
 }
@@ -119,7 +119,8 @@ static void download(struct run *run, size_t at)
     if (call.status == 200) {
         check(run, admin, run->statuses[at].cluster_id);
     } else if (call.status == 404) {
-        record_failure(run, OLD, admin, "runs an earlier release, which hands out no snapshot", "");
+        record_failure(run, OLD, admin, "runs an earlier release, which cannot serve snapshots",
+                       "");
     } else {
         record_call_failure(
             run, lq_locks_json_field_is(call.json, "error", "busy") ? BUSY : UNREADY, admin, &call);
@@ -149,16 +150,16 @@ static void poll_statuses(struct run *run)
         }
         cluster_id = cluster_id[0] == '\0' ? status->cluster_id : cluster_id;
         if (status->is_single) {
-            record_failure(run, REFUSED, admin, "is a single server; only a cluster has snapshots",
-                           "");
+            record_failure(run, REFUSED, admin,
+                           "is a standalone server; only a cluster has snapshots", "");
             return;
         }
         if (status->cluster_id[0] != '\0' && strcmp(cluster_id, status->cluster_id) != 0) {
-            record_failure(run, REFUSED, admin, "is of another cluster than the nodes before it",
-                           "");
+            record_failure(run, REFUSED, admin,
+                           "belongs to a different cluster than the nodes listed before it", "");
         } else if (!status->is_ready) {
             record_failure(run, UNREADY, admin,
-                           "is not ready, so its state may be old: ", status->not_ready);
+                           "is not ready, so its state may be stale: ", status->not_ready);
         } else if (status->commit_index > index) {
             index = status->commit_index;
         }
@@ -203,7 +204,7 @@ enum lq_exit lq_download(const struct lq_cli *cli, const struct lq_endpoints *ad
     if (run.end == DENIED) {
         return lq_cli_tls_deny(cli, "nothing was saved", run.message);
     }
-    return lq_out_fail(
-        cli, failures[run.end].result, failures[run.end].code, "nothing was saved: %s%s",
-        run.message, run.end == SILENT ? ". --admin or LOQUET_ADMIN says where the nodes are" : "");
+    return lq_out_fail(cli, failures[run.end].result, failures[run.end].code,
+                       "nothing was saved: %s%s", run.message,
+                       run.end == SILENT ? ". Check --admin or LOQUET_ADMIN" : "");
 }

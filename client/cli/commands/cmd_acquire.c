@@ -37,10 +37,9 @@ static enum lq_exit release_unprinted(struct lq_driver *driver, const struct lq_
     if (lq_blocking_release(driver, held, LQ_UNDO_MS).result == LOQUET_RELEASED) {
         lq_out_warn("the token could not be written, so '%s' was released again", held->key);
     } else {
-        lq_out_warn(
-            "the token could not be written, and the release of '%s' is not confirmed: it is "
-            "free again in %s at the latest",
-            held->key, lease);
+        lq_out_warn("the token could not be written, and the release of '%s' is not confirmed: it "
+                    "will be free again within %s",
+                    held->key, lease);
     }
     return LQ_EXIT_OUTPUT;
 }
@@ -50,7 +49,7 @@ static enum lq_exit release_on_signal(const struct lq_cli *cli, struct lq_driver
                                       const struct lq_held_lock *held, int signal)
 {
     (void)lq_blocking_release(driver, held, LQ_UNDO_MS);
-    lq_out_note(cli, "loquet: '%s' was released again: signal %s", held->key,
+    lq_out_note(cli, "loquet: '%s' was released again: interrupted by signal %s", held->key,
                 lq_signals_name(signal));
     return LQ_EXIT_SIGNAL + (enum lq_exit)signal;
 }
@@ -81,7 +80,7 @@ enum lq_exit lq_cmd_acquire(const struct lq_cli *cli)
         return code;
     }
     if (!lq_signals_init(&signals)) {
-        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "no file descriptor left");
+        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
     }
     code = lq_blocking_acquire(cli, &driver, &signals, &held);
     if (code == LQ_EXIT_OK) {

@@ -133,10 +133,11 @@ static enum lq_exit report_unconnected(const struct bench *bench, const char *wh
     if (is_denied) {
         return lq_cli_tls_deny(bench->cli, "nothing was measured", response.why.text);
     }
-    return lq_out_fail(bench->cli, "closed", LQ_EXIT_UNAVAILABLE,
-                       "connection %" PRIu32 " was not made: %s. Does loquetd run there? "
-                       "--endpoints or LOQUET_ENDPOINTS says where to look",
-                       bench->n + 1, why);
+    return lq_out_fail(
+        bench->cli, "closed", LQ_EXIT_UNAVAILABLE,
+        "connection %" PRIu32
+        " failed: %s. Check that loquetd is running there, or set --endpoints or LOQUET_ENDPOINTS",
+        bench->n + 1, why);
 }
 
 /* Opens the clients, and lets each of them connect. */
@@ -239,22 +240,22 @@ static enum lq_exit run_all(struct bench *bench)
     uint32_t n;
     int signal;
     if (!lq_signals_init(&signals)) {
-        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "no file descriptor left");
+        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
     }
     start_all(bench);
     n = bench->n_working;
     signal = supervise_workers(bench, &signals);
     if (bench->n_working > 0) {
         return lq_out_fail(cli, "interrupted", LQ_EXIT_SIGNAL + (enum lq_exit)signal,
-                           "ended by signal %s; %" PRIu32 " of %" PRIu32
-                           " connections had no answer yet",
+                           "interrupted by signal %s; %" PRIu32 " of %" PRIu32
+                           " connections were still waiting for a response",
                            lq_signals_name(signal), bench->n_working, n);
     }
     for (uint32_t i = 0; i < n; i++) {
         (void)pthread_join(bench->workers[i].thread, NULL);
     }
     return n == bench->n ? LQ_EXIT_OK
-                         : lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "no thread left");
+                         : lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "cannot create more threads");
 }
 
 /* ---- What came of it. */
@@ -316,12 +317,13 @@ static enum lq_exit report_results(const struct bench *bench)
         }
     }
     if (sum.acquire.n == 0 && sum.is_denied) {
-        return lq_cli_tls_deny(bench->cli, "not one pair was made (see --key-prefix)", sum.error);
+        return lq_cli_tls_deny(bench->cli, "no acquire/release pair completed (see --key-prefix)",
+                               sum.error);
     }
     if (sum.acquire.n == 0 && sum.n_errors > 0) {
         return lq_out_fail(bench->cli, "failed", LQ_EXIT_UNAVAILABLE,
-                           "not one pair was made. The last error of %" PRIu64 ": %s", sum.n_errors,
-                           sum.error);
+                           "no acquire/release pair completed. Last error of %" PRIu64 ": %s",
+                           sum.n_errors, sum.error);
     }
     return bench->cli->json ? print_json(bench, &sum) : print_text(bench, &sum);
 }
@@ -332,7 +334,7 @@ enum lq_exit lq_cmd_bench(const struct lq_cli *cli)
     enum lq_exit code;
 
     if (bench.ended_fd < 0) {
-        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "no file descriptor left");
+        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
     }
     bench.workers = lq_calloc(cli->connections, sizeof *bench.workers);
     code = open_all(&bench);

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define OLDER_LEADER "the node that leads runs an earlier release"
+#define OLDER_LEADER "the leader runs an earlier release"
 
 /* A change that the leader makes. */
 struct action {
@@ -19,16 +19,16 @@ struct action {
 static const struct action raise_level = {
     .name = "raise",
     .path = "/v1/cluster/raise",
-    .done = "the cluster has the highest level that its leader knows",
-    .not_done = "the level was not raised",
-    .maybe = "the level may have been raised, but was not seen to be"};
+    .done = "the cluster is at the highest feature level that its leader supports",
+    .not_done = "the feature level was not raised",
+    .maybe = "the feature level may have been raised, but this is not confirmed"};
 
 static const struct action end_quarantine = {
     .name = "end-quarantine",
     .path = "/v1/cluster/end-quarantine",
     .done = "the cluster is not in quarantine",
     .not_done = "the quarantine was not ended",
-    .maybe = "the quarantine may have ended, but was not seen to"};
+    .maybe = "the quarantine may have ended, but this is not confirmed"};
 
 static enum lq_exit print_success(const struct lq_cli *cli, const struct action *action,
                                   const struct lq_member_outcome *outcome)
@@ -37,7 +37,8 @@ static enum lq_exit print_success(const struct lq_cli *cli, const struct action 
     json_t *object;
     if (!cli->json) {
         (void)printf("%s: %s\n", is_in_effect ? "done" : "begun",
-                     is_in_effect ? action->done : "repeat the command to see whether it is done");
+                     is_in_effect ? action->done
+                                  : "run the command again to check whether it has finished");
         return lq_out_end();
     }
     object = lq_out_object(cli, is_in_effect ? "done" : "begun");
@@ -76,15 +77,14 @@ static enum lq_exit print_outcome(const struct lq_cli *cli, const struct action 
                            outcome->message);
     case LQ_MEMBER_UNREACHABLE:
         return lq_out_fail(cli, "unreachable", LQ_EXIT_UNAVAILABLE,
-                           "%s: no node answered. --admin or LOQUET_ADMIN says where to look. The "
-                           "last one: %s",
+                           "%s: no node responded. Check --admin or LOQUET_ADMIN. Last error: %s",
                            action->not_done, outcome->message);
     case LQ_MEMBER_UNKNOWN:
         break;
     }
     return lq_out_fail(cli, "unknown", LQ_EXIT_UNKNOWN,
-                       "%s: see loquet status. It is safe to repeat this%s%s", action->maybe,
-                       outcome->message[0] == '\0' ? "" : ". Last: ", outcome->message);
+                       "%s: see loquet status. It is safe to retry%s%s", action->maybe,
+                       outcome->message[0] == '\0' ? "" : ". Last error: ", outcome->message);
 }
 
 /* Such a leader would answer "done" for a lower level than the operator means. */
@@ -131,10 +131,10 @@ enum lq_exit lq_cmd_cluster(const struct lq_cli *cli)
                            "unknown action '%.100s'. Try: loquet cluster --help", name);
     }
     if (!is_init && (cli->used & LQ_CLI_QUARANTINE) != 0) {
-        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--quarantine goes with init only");
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--quarantine applies only to init");
     }
     if (!is_end && cli->is_forced) {
-        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--force goes with end-quarantine only");
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--force applies only to end-quarantine");
     }
     return is_init ? lq_cmd_cluster_init(cli)
                    : send_to_leader(cli, is_end ? &end_quarantine : &raise_level);

@@ -56,8 +56,8 @@ static void warn_of_unresponsive(const struct lq_status_poll *statuses)
 {
     for (size_t i = 0; i < statuses->n; i++) {
         if (statuses->nodes[i].json == NULL) {
-            lq_out_warn("%s gave no status (%s). If it is a node of an earlier cluster, keep it "
-                        "stopped",
+            lq_out_warn("%s returned no status (%s). If it is a node of an earlier cluster, keep "
+                        "it stopped",
                         statuses->nodes[i].admin, statuses->nodes[i].reason);
         }
     }
@@ -103,8 +103,8 @@ static void generate_id(char ret_id[17])
 static enum lq_exit report_incomplete(const struct init *init, const char *admin, const char *why)
 {
     return lq_out_fail(init->cli, "unknown", LQ_EXIT_UNKNOWN,
-                       "cluster %s was not seen to form: %s: %s. Once that is mended, see loquet "
-                       "status; if a node still waits for init, repeat this command",
+                       "cluster %s is not confirmed to have formed: %s: %s. Fix this, then check "
+                       "loquet status; if a node is still waiting for init, run this command again",
                        init->plan.cluster_id, admin, why);
 }
 
@@ -191,7 +191,7 @@ static enum lq_exit report_created(const struct init *init)
                 init->cli->no_wait ? "begun: creating" : "done: created", plan->cluster_id,
                 plan->n_members, plan->n_members == 1 ? "" : "s");
     if (plan->quarantine_ms > 0) {
-        lq_out_line("it grants nothing for %" PRIu64 " s (quarantine)",
+        lq_out_line("the cluster grants no locks for %" PRIu64 " s (quarantine)",
                     (plan->quarantine_ms + 999) / 1000);
     }
     return lq_out_end();

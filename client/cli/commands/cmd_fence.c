@@ -71,15 +71,16 @@ static enum lq_exit run(const struct lq_cli *cli)
 static enum lq_exit fail_state(const struct lq_cli *cli, int error)
 {
     if (error == EBADMSG) {
-        return lq_out_fail(cli, "damaged", LQ_EXIT_DAMAGED,
-                           "not run: '%.1000s' is damaged, or no state of loquet fence. If it was "
-                           "one, stop all earlier holders of the lock, then remove it",
-                           cli->state);
+        return lq_out_fail(
+            cli, "damaged", LQ_EXIT_DAMAGED,
+            "not run: '%.1000s' is damaged or is not a loquet fence state file. If it is a state "
+            "file, stop all earlier holders of the lock, then remove it",
+            cli->state);
     }
     if (error == EWOULDBLOCK) {
         return lq_out_fail(cli, "timeout", LQ_EXIT_NOT_ACQUIRED,
-                           "not run: another command, or a process that one left behind, still "
-                           "has '%.1000s'",
+                           "not run: another command, or a process that it left behind, still has "
+                           "'%.1000s' locked",
                            cli->state);
     }
     return lq_out_fail(cli, "file", LQ_EXIT_FILE, "not run: cannot use '%.1000s': %s", cli->state,
@@ -93,7 +94,7 @@ static int lock_state(const struct lq_cli *cli, int *ret_fd)
     int error = lq_fence_open(cli->state, how, 0, ret_fd);
 
     if (error == EWOULDBLOCK && until_ms > cli->began_ms) {
-        lq_out_note(cli, "loquet: waits for another command that has '%s'", cli->state);
+        lq_out_note(cli, "loquet: waiting for another command to unlock '%s'", cli->state);
         error = lq_fence_open(cli->state, how, until_ms, ret_fd);
     }
     return error;
@@ -107,7 +108,7 @@ static enum lq_exit check_and_run(const struct lq_cli *cli, int fd, uint64_t tok
     if (error == 0 && token < greatest) {
         return lq_out_fail(cli, "stale", LQ_EXIT_NOT_HELD,
                            "not run: token %" PRIu64 " is older than %" PRIu64
-                           ", which '%.1000s' has seen: the lock has had a later holder",
+                           ", which is recorded in '%.1000s': the lock has had a later holder",
                            token, greatest, cli->state);
     }
     /* An equal token, too: who wrote it may have died before it was durable. */
@@ -127,12 +128,12 @@ enum lq_exit lq_cmd_fence(const struct lq_cli *cli)
 
     if (cli->state == NULL) {
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
-                           "--state FILE is missing: it keeps the greatest token");
+                           "--state FILE is required: it stores the highest token seen");
     }
     if (problem != NULL || token == 0) {
         lq_text_odd(hint, sizeof hint, text);
-        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "'%.100s' is no token: %s%s", text,
-                           problem == NULL ? "no grant ever has it" : problem, hint);
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "invalid token '%.100s': %s%s", text,
+                           problem == NULL ? "tokens are never 0" : problem, hint);
     }
     error = lock_state(cli, &fd);
     if (error != 0) {

@@ -78,7 +78,7 @@ static enum lq_exit report_not_held(const struct job *job)
 {
     enum lq_exit code =
         lq_out_fail(job->cli, "not_held", LQ_EXIT_NOT_HELD,
-                    "nothing was released: token %" PRIu64 " does not hold %s (any more)",
+                    "nothing was released: token %" PRIu64 " does not hold %s, or no longer does",
                     job->token, lq_format_key(job->key).text);
     lq_out_note_why(job->cli, job->key, job->token);
     return code;
@@ -93,9 +93,10 @@ static enum lq_exit report_multiple_holders(const struct job *job)
     lq_report_copy_fields(more, job->source->call.json, fields);
     code = lq_out_fail_more(job->cli, "several_holders", LQ_EXIT_USAGE, more,
                             "nothing was released: %s has %" PRIu64
-                            " holders. Give the token of one behind the key%s",
+                            " holders. Pass the token of one of them after the key%s",
                             lq_format_key(job->key).text, job->lock.holders,
-                            job->lock.holders > job->lock.n_holding ? "; loquet show has all" : "");
+                            job->lock.holders > job->lock.n_holding ? "; loquet show lists them all"
+                                                                    : "");
     if (!job->cli->json) {
         lq_lock_tables_holders(stderr, job->lock.holding, job->lock.n_holding);
     }
@@ -108,22 +109,26 @@ static void print_plan(const struct job *job, const struct lq_locks_json_holder 
 {
     const struct lq_locks_json_lock *lock = &job->lock;
 
-    (void)fprintf(stderr, "This ends a grant of %s, %s:\n\n", lq_format_key(job->key).text,
+    (void)fprintf(stderr,
+                  "This releases a grant of %s, %s:\n"
+                  "\n",
+                  lq_format_key(job->key).text,
                   lq_format_as_of(&lock->as_of, job->source->address).text);
     lq_lock_tables_holders(stderr, holder, 1);
     (void)fputc('\n', stderr);
     if (lock->holders > 1) {
-        (void)fprintf(stderr, "The lock stays with %s.\n",
+        (void)fprintf(stderr, "The lock stays held by %s.\n",
                       lq_format_count(lock->holders - 1, "other holder").text);
     }
     if (lock->n_queue > 0) {
         (void)fprintf(stderr, "It has %s; next is %s.\n",
                       lq_format_count(lock->waiters, "waiter").text,
-                      lq_format_client(lock->queue[0].name, "a client without a name").text);
+                      lq_format_client(lock->queue[0].name, "an unnamed client").text);
     } else {
-        (void)fprintf(stderr, "Nobody waits for it.\n");
+        (void)fprintf(stderr, "It has no waiters.\n");
     }
-    (void)fprintf(stderr, "The holder is not stopped, and may work on until it next renews.\n");
+    (void)fprintf(stderr,
+                  "The holder is not stopped and may keep working until its next renewal.\n");
 }
 
 static bool is_confirmed(void)
@@ -145,8 +150,8 @@ static enum lq_exit confirm(const struct job *job, const struct lq_locks_json_ho
     if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1) {
         return lq_out_fail_more(job->cli, "unconfirmed", LQ_EXIT_USAGE,
                                 json_incref(job->grant_fields),
-                                "nothing was released: there is no terminal to ask back at. Give "
-                                "--yes to take %s from %s, token %" PRIu64,
+                                "nothing was released: cannot prompt for confirmation without a "
+                                "terminal. Pass --yes to take %s from %s, token %" PRIu64,
                                 lq_format_key(job->key).text, job->who.text, job->token);
     }
     print_plan(job, holder);
@@ -168,7 +173,7 @@ static enum lq_exit choose(struct job *job)
     }
     if (job->token == 0 && lock->n_holding == 0) {
         return lq_out_fail(job->cli, "free", LQ_EXIT_NOT_HELD,
-                           "nothing was released: nobody holds %s", lq_format_key(job->key).text);
+                           "nothing was released: %s is not held", lq_format_key(job->key).text);
     }
     holder = job->token == 0 ? &lock->holding[0] : lq_locks_json_holder_of(lock, job->token);
     if (holder == NULL) {
@@ -242,11 +247,12 @@ static enum lq_exit report_outcome(const struct job *job, enum lq_reply_force re
     case LQ_REPLY_FORCE_NOT_HELD:
         return report_not_held(job);
     case LQ_REPLY_FORCE_LEVEL:
-        return lq_out_fail(job->cli, "unsupported", LQ_EXIT_UNAVAILABLE,
-                           "nothing was released: a cluster at level 1 can't do that by force "
-                           "(see: loquet cluster --help). loquet release with the token %" PRIu64
-                           " frees it, too, but leaves no record of who and why",
-                           job->token);
+        return lq_out_fail(
+            job->cli, "unsupported", LQ_EXIT_UNAVAILABLE,
+            "nothing was released: a cluster at feature level 1 does not support forced release "
+            "(see: loquet cluster --help). loquet release with the token %" PRIu64
+            " also frees the lock, but records no user or reason",
+            job->token);
     case LQ_REPLY_FORCE_UNAVAILABLE:
         return lq_out_fail(job->cli, "no_leader", LQ_EXIT_UNAVAILABLE,
                            "nothing was released: %s: %s", address, reason);
@@ -258,7 +264,7 @@ static enum lq_exit report_outcome(const struct job *job, enum lq_reply_force re
     }
     return lq_out_fail_more(job->cli, "unknown", LQ_EXIT_UNKNOWN, json_incref(job->grant_fields),
                             "it is unknown whether %s was released, or still will be (%s: %s). It "
-                            "is safe to repeat this with the token %" PRIu64 " behind the key",
+                            "is safe to retry with the token %" PRIu64 " after the key",
                             lq_format_key(job->key).text, address, reason, job->token);
 }
 

@@ -145,10 +145,11 @@ static void print_nothing(const struct listing *listing)
 
     (void)printf("no %slock", cli->after != NULL ? "further " : "");
     if (listing->prefix[0] != '\0') {
-        (void)printf(" whose key begins with %s", lq_format_key(listing->prefix).text);
+        (void)printf(" whose key starts with %s", lq_format_key(listing->prefix).text);
     }
     (void)printf(" is %s%s\n", cli->is_waiting || cli->is_by_waiters ? "waited for" : "held",
-                 strpbrk(listing->prefix, "*?") != NULL ? " (a prefix is no pattern)" : "");
+                 strpbrk(listing->prefix, "*?") != NULL ? " (the prefix is not a glob pattern)"
+                                                        : "");
 }
 
 static enum lq_exit end_text(const struct listing *listing)
@@ -159,24 +160,25 @@ static enum lq_exit end_text(const struct listing *listing)
     if (listing->n_locks == 0 && page->next[0] == '\0') {
         print_nothing(listing);
     }
-    lq_out_line("%" PRIu64 " shown; in all %s and %s, %s", listing->n_locks,
+    lq_out_line("%" PRIu64 " shown; in total %s and %s, %s", listing->n_locks,
                 lq_format_count(page->keys, "lock").text,
                 lq_format_count(page->waiters, "waiter").text,
                 lq_format_as_of(&page->as_of, listing->source->address).text);
     if (listing->first_index != page->as_of.index) {
-        lq_out_line("that is of the last of %" PRIu64 " pages; the first was as of index %" PRIu64,
+        lq_out_line("these totals are from the last of %" PRIu64
+                    " pages; the first was as of index %" PRIu64,
                     listing->n_pages, listing->first_index);
     }
     if (page->next[0] != '\0') {
         lq_text_quote(after, page->next, strlen(page->next));
-        lq_out_line("%s go on with --after %s",
-                    listing->cli->all ? "more have come meanwhile:"
-                                      : "there are more: give --all, or",
+        lq_out_line("%s continue with --after %s",
+                    listing->cli->all ? "more locks were granted in the meantime:"
+                                      : "there are more: use --all, or",
                     after);
     }
     lq_report_warnings(&listing->selector, listing->source);
     if (page->as_of.is_ready && listing->outdated.text[0] != '\0') {
-        lq_out_warn("of an earlier page: %s", listing->outdated.text);
+        lq_out_warn("on an earlier page: %s", listing->outdated.text);
     }
     return lq_out_end();
 }
@@ -195,7 +197,7 @@ static enum lq_exit report_incomplete(const struct listing *listing)
         (void)end_json(listing, object);
     } else {
         lq_text_quote(after, listing->after, strlen(listing->after));
-        lq_out_warn("the list is incomplete, go on with --after %s: %s", after, failure.message);
+        lq_out_warn("the list is incomplete, continue with --after %s: %s", after, failure.message);
     }
     return LQ_EXIT_UNAVAILABLE;
 }
@@ -233,10 +235,10 @@ enum lq_exit lq_cmd_locks(const struct lq_cli *cli)
     enum lq_exit code;
 
     if (prefix[0] != '\0' && !lq_key_is_valid((const uint8_t *)prefix, strlen(prefix))) {
-        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
-                           "no key begins with %s: a key is 1 to 1024 bytes of UTF-8 without line "
-                           "feed",
-                           lq_format_key(prefix).text);
+        return lq_out_fail(
+            cli, "invalid", LQ_EXIT_USAGE,
+            "invalid prefix %s: a key is 1 to 1024 bytes of UTF-8 without line feeds",
+            lq_format_key(prefix).text);
     }
     if (warning != NULL) {
         lq_out_note(cli, "loquet: the prefix '%s' %s", prefix, warning);

@@ -44,7 +44,8 @@ static bool read_node(const struct lq_cli *cli, const char *text, uint32_t *ret_
     uint64_t number;
     if (lq_number_token(text, &number) != NULL || number < 1 || number > UINT32_MAX) {
         (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
-                          "'%.100s' is no node: give its number, 1 to %" PRIu32, text, UINT32_MAX);
+                          "invalid node ID '%.100s': expected a number from 1 to %" PRIu32, text,
+                          UINT32_MAX);
         return false;
     }
     *ret_node = (uint32_t)number;
@@ -59,8 +60,8 @@ static bool read_address(const struct lq_cli *cli, const char *text, const char 
     char why[200];
     bool is_good = lq_endpoints_parse(&endpoints, text, NULL, why, sizeof why);
     if (!is_good || endpoints.n != 1) {
-        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "the address of the node's peer port: %s",
-                          is_good ? "give one" : why);
+        (void)lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "invalid peer address: %s",
+                          is_good ? "expected exactly one address" : why);
         return false;
     }
     lq_endpoints_text(&endpoints, 0, address, sizeof address);
@@ -145,7 +146,8 @@ static void print_effect(const struct job *job, bool is_in_effect)
     if (job->new_node != 0) {
         (void)printf(" %" PRIu32, job->node);
     }
-    (void)printf("%s\n", is_in_effect ? "" : " soon; repeat the command to see whether it is so");
+    (void)printf("%s\n",
+                 is_in_effect ? "" : " once the change completes; run the command again to check");
 }
 
 static enum lq_exit print_success(const struct job *job, const struct lq_member_outcome *outcome)
@@ -176,7 +178,7 @@ static enum lq_exit print_outcome(const struct job *job, const struct lq_member_
     case LQ_MEMBER_BEGUN:
         return print_success(job, outcome);
     case LQ_MEMBER_BUSY:
-        return lq_out_fail(cli, "busy", LQ_EXIT_NOT_ACQUIRED, "%s was not begun: %s",
+        return lq_out_fail(cli, "busy", LQ_EXIT_NOT_ACQUIRED, "%s was not started: %s",
                            job->action->name, outcome->message);
     case LQ_MEMBER_REFUSED:
         return lq_out_fail(cli, "refused", LQ_EXIT_REFUSED, "%s was refused: %s", job->action->name,
@@ -184,21 +186,21 @@ static enum lq_exit print_outcome(const struct job *job, const struct lq_member_
     case LQ_MEMBER_DENIED:
         return lq_cli_tls_deny(cli, "nothing was changed", outcome->message);
     case LQ_MEMBER_NO_LEADER:
-        return lq_out_fail(cli, "no_leader", LQ_EXIT_UNAVAILABLE, "%s was not begun: %s",
+        return lq_out_fail(cli, "no_leader", LQ_EXIT_UNAVAILABLE, "%s was not started: %s",
                            job->action->name, outcome->message);
     case LQ_MEMBER_UNREACHABLE:
-        return lq_out_fail(cli, "unreachable", LQ_EXIT_UNAVAILABLE,
-                           "%s was not begun: no node answered. --admin or LOQUET_ADMIN says where "
-                           "to look. The last one: %s",
-                           job->action->name, outcome->message);
+        return lq_out_fail(
+            cli, "unreachable", LQ_EXIT_UNAVAILABLE,
+            "%s was not started: no node responded. Check --admin or LOQUET_ADMIN. Last error: %s",
+            job->action->name, outcome->message);
     case LQ_MEMBER_UNKNOWN:
         break;
     }
     return lq_out_fail(cli, "unknown", LQ_EXIT_UNKNOWN,
-                       "%s may be under way, but was not seen in effect. See: loquet member list. "
-                       "It is safe to repeat it%s%s",
+                       "%s may be in progress, but is not confirmed. See: loquet member list. It "
+                       "is safe to retry%s%s",
                        job->action->name,
-                       outcome->message[0] == '\0' ? "" : ". Last: ", outcome->message);
+                       outcome->message[0] == '\0' ? "" : ". Last error: ", outcome->message);
 }
 
 /* ---- Actions. */
@@ -259,7 +261,7 @@ static bool report_denial(const struct job *job, const struct lq_http_call *call
 static enum lq_exit refuse_standalone(const struct job *job)
 {
     return lq_out_fail(job->cli, "refused", LQ_EXIT_REFUSED,
-                       "%s was refused: this is a single server, which has no members",
+                       "%s was refused: this is a standalone server, which has no members",
                        job->action->name);
 }
 
@@ -291,12 +293,12 @@ static enum lq_exit run_transfer(struct job *job)
     }
     if (!has_leader) {
         return lq_out_fail(job->cli, "no_leader", LQ_EXIT_UNAVAILABLE,
-                           "transfer was not begun: none of the nodes that answered leads. --admin "
-                           "or LOQUET_ADMIN says where to look");
+                           "transfer was not started: none of the responding nodes is the leader. "
+                           "Check --admin or LOQUET_ADMIN");
     }
     if (job->node == 0) {
         return lq_out_fail(job->cli, "refused", LQ_EXIT_REFUSED,
-                           "transfer was not begun: no other voter is linked with the leader");
+                           "transfer was not started: no other voter is connected to the leader");
     }
     return run_change(job);
 }
@@ -317,7 +319,7 @@ static void print_members(const struct lq_reply_members *members)
     }
     lq_columns_print(stdout, columns, sizeof columns / sizeof *columns, rows, members->n);
     if (members->leader != members->node) {
-        (void)printf("as node %" PRIu32 " knows them, which does not lead\n", members->node);
+        (void)printf("as reported by node %" PRIu32 ", which is not the leader\n", members->node);
     }
 }
 
@@ -364,11 +366,10 @@ static enum lq_exit run_list(struct job *job)
         code = refuse_standalone(job);
     } else {
         lq_endpoints_text(&job->admins, 0, first, sizeof first);
-        code = lq_out_fail(
-            job->cli, "unreachable", LQ_EXIT_UNAVAILABLE,
-            "no node answered. --admin or LOQUET_ADMIN says where to look. The "
-            "first one: %s: %s",
-            first, calls[0].reason[0] == '\0' ? "answered something else" : calls[0].reason);
+        code = lq_out_fail(job->cli, "unreachable", LQ_EXIT_UNAVAILABLE,
+                           "no node responded. Check --admin or LOQUET_ADMIN. First error: %s: %s",
+                           first,
+                           calls[0].reason[0] == '\0' ? "unexpected response" : calls[0].reason);
     }
     finish_all(job, calls);
     return code;
@@ -383,8 +384,8 @@ static const struct action actions[] = {
     {"add", "NODE ADDRESS", 2, 2, MEMBERS, NULL, "is a member, as a standby", run_change},
     {"promote", "NODE", 1, 1, MEMBERS, "promote", "is a voter", run_change},
     {"demote", "NODE", 1, 1, MEMBERS, "demote", "is a standby", run_change},
-    {"remove", "NODE", 1, 1, MEMBERS, "remove", "is no member", run_change},
-    {"replace", "OLD NEW ADDRESS", 3, 3, MEMBERS, "replace", "is a member in the place of node",
+    {"remove", "NODE", 1, 1, MEMBERS, "remove", "is not a member", run_change},
+    {"replace", "OLD NEW ADDRESS", 3, 3, MEMBERS, "replace", "is a member in place of node",
      run_change},
     {"transfer", "[NODE]", 0, 1, "/v1/leader/transfer", NULL, "leads", run_transfer},
 };

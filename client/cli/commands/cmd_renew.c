@@ -10,7 +10,7 @@
 static enum lq_exit print(const struct lq_cli *cli, const struct lq_held_lock *held)
 {
     bool is_known = held->lease_ms > 0;
-    char lease[LQ_OUT_LEASE_MAX] = "the lease is as long as it was";
+    char lease[LQ_OUT_LEASE_MAX] = "the lease length is unchanged";
 
     if (cli->json) {
         json_t *object = lq_out_object(cli, "renewed");

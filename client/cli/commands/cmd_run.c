@@ -47,10 +47,9 @@ static void describe_end(const struct lq_run *run, const struct lq_run_report *r
     ret_text[0] = '\0';
     if (report->lost) {
         const char *then = report->end == LQ_RUN_NOT_STARTED ? "The command was not started"
-                           : report->killed                  ? "The command was ended"
-                           : report->continued_unlocked
-                               ? "The command went on without it"
-                               : "The command had ended by then, or did by itself";
+                           : report->killed                  ? "The command was terminated"
+                           : report->continued_unlocked      ? "The command kept running without it"
+                                                             : "The command exited on its own";
         (void)snprintf(ret_text, cap, "the lock '%s' was lost: %s. %s", key, report->why, then);
         return;
     }
@@ -63,11 +62,11 @@ static void describe_end(const struct lq_run *run, const struct lq_run_report *r
                        strerrordesc_np(report->number));
         break;
     case LQ_RUN_NO_PROCESS:
-        (void)snprintf(ret_text, cap, "'%s' was not started, no process can be had: %s", command,
+        (void)snprintf(ret_text, cap, "'%s' was not started: cannot create a process: %s", command,
                        strerrordesc_np(report->number));
         break;
     case LQ_RUN_INTERRUPTED:
-        (void)snprintf(ret_text, cap, "'%s' was not started: signal %s", command,
+        (void)snprintf(ret_text, cap, "'%s' was not started: interrupted by signal %s", command,
                        lq_signals_name(report->number));
         break;
     case LQ_RUN_EXITED:
@@ -95,15 +94,14 @@ static void describe_release(const struct lq_run *run, const struct lq_run_repor
     ret_text[0] = '\0';
     if (is_kept_with_unknown_expiry(report)) {
         (void)snprintf(ret_text, cap,
-                       "'%s' stays held for --keep-at-least, but the end of its lease is unknown: "
-                       "an unanswered renewal may still arrive and override a later, longer one",
+                       "'%s' stays held for --keep-at-least, but its expiry time is unknown: an "
+                       "unacknowledged renewal may still arrive and override a later, longer one",
                        run->held.key);
     } else if (report->release != wanted && report->release != LOQUET_NOT_HELD && !report->lost) {
         lq_duration_text(lease, sizeof lease, run->held.lease_ms);
-        (void)snprintf(
-            ret_text, cap,
-            "the %s of '%s' is not confirmed: %s. The lock is free again in %s at the latest",
-            is_kept ? "shorter lease" : "release", run->held.key, report->why, lease);
+        (void)snprintf(ret_text, cap,
+                       "the %s of '%s' is not confirmed: %s. The lock will be free again within %s",
+                       is_kept ? "shorter lease" : "release", run->held.key, report->why, lease);
     }
 }
 
@@ -128,8 +126,8 @@ static void note_min_hold(const struct lq_run *run, const struct lq_run_report *
         lq_duration_about(left, sizeof left, report->held_until_ms - now_ms);
         quote(run->held.key, key);
         lq_out_note(run->cli,
-                    "loquet: '%s' stays held for another %s (--keep-at-least). To free it sooner: "
-                    "loquet release %s'%s' %" PRIu64,
+                    "loquet: '%s' stays held for another %s (--keep-at-least). To release it "
+                    "sooner: loquet release %s'%s' %" PRIu64,
                     run->held.key, left, key[0] == '-' ? "-- " : "", key, run->held.token);
     }
 }
@@ -211,7 +209,7 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
         return code;
     }
     if (!lq_signals_init(&signals)) {
-        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "no file descriptor left");
+        return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
     }
     run.had_children = lq_descendants_exist(); /* done before acquiring, as it takes a while */
     code = lq_blocking_acquire(cli, &driver, &signals, &run.held);

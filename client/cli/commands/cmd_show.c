@@ -40,7 +40,7 @@ static void end_list(const struct view *view, size_t n, uint64_t total)
 {
     uint64_t end = (uint64_t)view->cli->offset + n;
     if (total > end) {
-        lq_out_line("and %" PRIu64 " more: go on with --offset %" PRIu64 ", or give more --rows",
+        lq_out_line("and %" PRIu64 " more: continue with --offset %" PRIu64 ", or increase --rows",
                     total - end, end);
     }
     if (n > 0) {
@@ -58,12 +58,12 @@ static void print_history(const struct view *view)
     }
     lq_lock_tables_events(stdout, history);
     if (!history->is_enabled) {
-        lq_out_line("the history is turned off (history_bytes = 0)");
+        lq_out_line("the history is disabled (history_bytes = 0)");
     } else if (history->has_more) {
         lq_out_line("there are older events%s",
-                    history->n < LQ_LOCKS_JSON_ROWS_MAX ? ": give more --rows" : "");
+                    history->n < LQ_LOCKS_JSON_ROWS_MAX ? ": increase --rows" : "");
     } else {
-        lq_out_line("nothing %shappened to it in the %s that the history reaches back",
+        lq_out_line("nothing %shappened to this lock in the %s that the history covers",
                     history->n > 0 ? "else " : "", lq_format_duration(history->reach_ms).text);
     }
 }

@@ -87,7 +87,7 @@ static enum lq_exit inspect(const struct lq_cli *cli, const char *path)
     int fd, error;
 
     if (stat(path, &info) == 0 && !S_ISREG(info.st_mode)) {
-        return lq_out_fail(cli, "file", LQ_EXIT_FILE, "'%.1000s' is no regular file%s", path,
+        return lq_out_fail(cli, "file", LQ_EXIT_FILE, "'%.1000s' is not a regular file%s", path,
                            S_ISDIR(info.st_mode) ? "; loquetd --inspect reads a data directory"
                                                  : "");
     }
@@ -119,10 +119,11 @@ static enum lq_exit write_file(const struct lq_cli *cli, const struct lq_endpoin
 
     /* A device, or a link such as /dev/stdout, would be replaced and not written to. */
     if (lstat(path, &info) == 0 && !S_ISREG(info.st_mode)) {
-        return lq_out_fail(cli, "file", LQ_EXIT_FILE, "'%.1000s' is %s", path,
-                           S_ISDIR(info.st_mode)
-                               ? "a folder: give a file, or --keep N to have one named by the time"
-                               : "a link, a device or a pipe: give a regular file");
+        return lq_out_fail(
+            cli, "file", LQ_EXIT_FILE, "'%.1000s' is %s", path,
+            S_ISDIR(info.st_mode)
+                ? "a directory: specify a file, or use --keep N to save under a timestamped name"
+                : "a link, a device or a pipe: specify a regular file");
     }
     error = lq_temp_file_init(&temp, path);
     if (error == 0) {
@@ -175,15 +176,16 @@ static enum lq_exit save(const struct lq_cli *cli, const char *given)
     }
     error = cli->keep == 0 ? 0 : lq_retention_name(given, named);
     if (error != 0) {
-        return fail_file(cli, "cannot make the folder", given, error);
+        return fail_file(cli, "cannot create the directory", given, error);
     }
     code = write_file(cli, &admins, path, &fetched);
     if (code != LQ_EXIT_OK) {
         return code;
     }
     error = cli->keep == 0 ? 0 : lq_retention_prune(given, path, cli->keep, &pruned);
-    return error == 0 ? report_saved(cli, path, &fetched, pruned)
-                      : fail_file(cli, "saved, but cannot remove those before", path, error);
+    return error == 0
+               ? report_saved(cli, path, &fetched, pruned)
+               : fail_file(cli, "saved, but cannot remove the snapshots older than", path, error);
 }
 
 enum lq_exit lq_cmd_snapshot(const struct lq_cli *cli)
@@ -193,17 +195,17 @@ enum lq_exit lq_cmd_snapshot(const struct lq_cli *cli)
 
     if (!is_save && strcmp(action, "inspect") != 0) {
         return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
-                           "unknown action '%.100s': give save or inspect. To restore: loquetd "
+                           "unknown action '%.100s': expected save or inspect. To restore: loquetd "
                            "--restore FILE --to DIR --node-id N --peer HOST:PORT",
                            action);
     }
     if (path[0] == '\0' || strcmp(path, "-") == 0) {
-        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE,
-                           "'%s' is no path: a snapshot is checked as a file, not as a stream",
-                           path);
+        return lq_out_fail(
+            cli, "invalid", LQ_EXIT_USAGE,
+            "invalid path '%s': a snapshot is verified as a file and cannot be streamed", path);
     }
     if (!is_save && cli->keep != 0) {
-        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--keep goes with save only");
+        return lq_out_fail(cli, "invalid", LQ_EXIT_USAGE, "--keep applies only to save");
     }
     return is_save ? save(cli, path) : inspect(cli, path);
 }

@@ -93,17 +93,17 @@ static enum lq_exit print_text(const struct lq_status_poll *view)
                     health->leader, health->term, health->n_answered, view->n);
     } else if (health->n_standalone > 0 && health->n_standalone == health->n_answered) {
         lq_out_line("%s, no cluster; %zu of %zu answered",
-                    health->n_standalone == 1 ? "a single server" : "single servers",
+                    health->n_standalone == 1 ? "a standalone server" : "standalone servers",
                     health->n_answered, view->n);
     } else {
         lq_out_line("no leader is known; %zu of %zu answered", health->n_answered, view->n);
     }
     if (code_of(view) == LQ_EXIT_DENIED) {
-        lq_out_line(
-            "--ca, --cert and --key say whom to trust and who asks; see loquet status --help");
+        lq_out_line("set the trusted CAs with --ca, and the client certificate with --cert and "
+                    "--key; see loquet status --help");
     } else if (health->n_answered == 0) {
-        lq_out_line("--admin or LOQUET_ADMIN says where the admin ports of the nodes are; a single "
-                    "server of release 0.1.0 has none");
+        lq_out_line("check --admin or LOQUET_ADMIN; a standalone server of release 0.1.0 has no "
+                    "admin port");
     }
     return lq_out_end();
 }

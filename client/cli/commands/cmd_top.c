@@ -110,7 +110,7 @@ static struct lq_format footer_of(const struct top *top)
 
     if (top->is_lost) {
         lq_format_append(footer.text, sizeof footer.text,
-                         "| NO SERVER ANSWERS: this is %s old. Still trying ",
+                         "| NO SERVER RESPONDS: this data is %s old. Retrying ",
                          lq_format_duration(lq_time_now_ms() - top->answered_ms).text);
     } else if (!as_of->is_ready) {
         lq_format_append(footer.text, sizeof footer.text, "| %s ", lq_format_outdated(as_of).text);
@@ -145,7 +145,7 @@ static bool handle_events(void *context)
 static enum lq_exit run_on_screen(struct top *top)
 {
     if (!lq_screen_init(&top->screen)) {
-        return lq_out_fail(top->cli, "system", LQ_EXIT_SYSTEM, "no file descriptor left");
+        return lq_out_fail(top->cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
     }
     top->interrupt = (struct lq_interrupt){.handle_events = handle_events, .context = top};
     top->selector.interrupt = &top->interrupt;

@@ -120,5 +120,5 @@ enum lq_exit lq_cmd_who(const struct lq_cli *cli)
     }
     return holders.n > 0
                ? print(cli, &holders)
-               : lq_out_fail(cli, "free", LQ_EXIT_NOT_HELD, "nobody holds '%s'", cli->arguments[0]);
+               : lq_out_fail(cli, "free", LQ_EXIT_NOT_HELD, "'%s' is not held", cli->arguments[0]);
 }

@@ -43,7 +43,7 @@ static bool fetch_lock(struct inquiry *inquiry)
         if (lq_node_selector_are_unrelated(best, source)) {
             source->state = LQ_SOURCE_FOREIGN;
             (void)snprintf(source->call.reason, sizeof source->call.reason,
-                           "is not of one cluster with %.100s", best->address);
+                           "is not in the same cluster as %.100s", best->address);
         }
     }
     return true;
@@ -126,7 +126,7 @@ static enum lq_exit print_text(const struct inquiry *inquiry)
     }
     for (size_t i = 0; i < selector->n; i++) {
         if (selector->items[i].state != LQ_SOURCE_ANSWERED) {
-            lq_out_note(selector->cli, "loquet: %s is left out: %s", selector->items[i].address,
+            lq_out_note(selector->cli, "loquet: ignoring %s: %s", selector->items[i].address,
                         selector->items[i].call.reason);
         }
     }

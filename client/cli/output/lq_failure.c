@@ -77,10 +77,10 @@ enum lq_exit lq_failure_report_outage(const struct lq_cli *cli, const struct lq_
     if (is_reachable) {
         return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE, "%s: %s", what, why.text);
     }
-    return lq_out_fail(cli, "closed", LQ_EXIT_UNAVAILABLE,
-                       "%s: %s. Does loquetd run there? --endpoints or LOQUET_ENDPOINTS says where "
-                       "to look",
-                       what, why.text);
+    return lq_out_fail(
+        cli, "closed", LQ_EXIT_UNAVAILABLE,
+        "%s: %s. Check that loquetd is running there, or set --endpoints or LOQUET_ENDPOINTS", what,
+        why.text);
 }
 
 enum lq_exit lq_failure_report_unsupported(const struct lq_cli *cli, const struct lq_driver *driver,
@@ -117,7 +117,8 @@ static void describe_held(const struct lq_cli *cli, const struct lq_holder *hold
     } else if (is_known) {
         (void)snprintf(ret_text, cap, "'%s' is held by %s", key, holder_text);
     } else {
-        (void)snprintf(ret_text, cap, "'%s' is held by another. --wait S waits for it", key);
+        (void)snprintf(ret_text, cap,
+                       "'%s' is held by another client. Use --wait TIME to wait for it", key);
     }
 }
 
@@ -157,8 +158,8 @@ static enum lq_exit report_decision(const struct lq_cli *cli, enum loquet_result
 {
     if (result == LOQUET_BUSY) {
         return lq_out_fail(cli, "busy", LQ_EXIT_NOT_ACQUIRED,
-                           "'%s' was not acquired: the server is at a limit of its keys, waiters "
-                           "or memory. Try again later",
+                           "'%s' was not acquired: the server has reached its limit on keys, "
+                           "waiters or memory. Try again later",
                            cli->arguments[0]);
     }
     return report_held(cli, holder);
@@ -175,10 +176,10 @@ static enum lq_exit report_unknown(const struct lq_cli *cli, const struct lq_dri
 
     lq_duration_text(lease, sizeof lease, lease_ms);
     lq_cluster_explain(&driver->cluster, outcome, &why);
-    return lq_out_fail(cli, "indeterminate", LQ_EXIT_UNKNOWN,
-                       "it is unknown whether '%s' was acquired: %s. If it was, it is free again "
-                       "in %s at the latest",
-                       cli->arguments[0], why.text, lease);
+    return lq_out_fail(
+        cli, "indeterminate", LQ_EXIT_UNKNOWN,
+        "it is unknown whether '%s' was acquired: %s. If it was, it will be free again within %s",
+        cli->arguments[0], why.text, lease);
 }
 
 /* Whether every server knows such a time: whole seconds in one byte. */
@@ -194,14 +195,13 @@ static const char *cause_of(const struct lq_cli *cli, enum lq_why why)
         return "";
     }
     if (why == LQ_WHY_RANGE) {
-        return cli->keep_ms > cli->lease_ms ? " with such a --keep-at-least"
-                                            : " with such a --lease";
+        return cli->keep_ms > cli->lease_ms ? " with this --keep-at-least" : " with this --lease";
     }
     return cli->is_shared                           ? " with --shared"
            : cli->limit > 1                         ? " with --limit"
-           : !fits_original_protocol(cli->keep_ms)  ? " with such a --keep-at-least"
-           : !fits_original_protocol(cli->lease_ms) ? " with such a --lease"
-           : cli->wait_ms > LOQUET_WAIT_MAX         ? " with such a --wait"
+           : !fits_original_protocol(cli->keep_ms)  ? " with this --keep-at-least"
+           : !fits_original_protocol(cli->lease_ms) ? " with this --lease"
+           : cli->wait_ms > LOQUET_WAIT_MAX         ? " with this --wait"
                                                     : "";
 }
 

@@ -105,7 +105,8 @@ struct lq_format lq_format_node(const struct lq_locks_json_as_of *as_of)
 struct lq_format lq_format_as_of(const struct lq_locks_json_as_of *as_of, const char *address)
 {
     if (as_of->node == LQ_LOCKS_JSON_NONE) {
-        return formatf("as of index %" PRIu64 " on the single server at %s", as_of->index, address);
+        return formatf("as of index %" PRIu64 " on the standalone server at %s", as_of->index,
+                       address);
     }
     return formatf("as of index %" PRIu64 " on node %" PRIu64 " (%.20s) at %s", as_of->index,
                    as_of->node, as_of->role, address);
@@ -116,6 +117,6 @@ struct lq_format lq_format_outdated(const struct lq_locks_json_as_of *as_of)
     if (as_of->is_ready) {
         return (struct lq_format){""};
     }
-    return formatf("this may be outdated, as %s is not ready%s%s", lq_format_node(as_of).text,
+    return formatf("this data may be stale because %s is not ready%s%s", lq_format_node(as_of).text,
                    as_of->not_ready[0] == '\0' ? "" : ": ", as_of->not_ready);
 }

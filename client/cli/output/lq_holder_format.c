@@ -37,9 +37,9 @@ void lq_holder_format_detail(char *ret_text, size_t cap, const struct lq_holder 
         append(ret_text, cap, "; address: %s", address);
     }
     if (name[0] != '\0') {
-        append(ret_text, cap, "; calls itself: %s", name);
+        append(ret_text, cap, "; name: %s", name);
     }
-    append(ret_text, cap, "; its lease ends in %s if it is not renewed", left);
+    append(ret_text, cap, "; lease expires in %s unless renewed", left);
 }
 
 /* ---- JSON. */

@@ -155,7 +155,7 @@ static void append_lease(struct lq_loss_reason *loss, uint64_t lease_ms)
     if (lease_ms != LQ_LOCKS_JSON_NONE) {
         APPEND(loss, " of %s", lq_format_lease(lease_ms).text);
     }
-    APPEND(loss, " ran out");
+    APPEND(loss, " expired");
 }
 
 static void append_gap(struct lq_loss_reason *loss, const struct lq_locks_json_history *history)
@@ -166,9 +166,9 @@ static void append_gap(struct lq_loss_reason *loss, const struct lq_locks_json_h
         return;
     }
     if (!history->is_gap_start) {
-        APPEND(loss, "; %s skipped a part of the log %s ago", node.text, ago.text);
+        APPEND(loss, "; %s skipped part of the log %s ago", node.text, ago.text);
     } else if (history->as_of.node == LQ_LOCKS_JSON_NONE) {
-        APPEND(loss, "; the server started %s ago, and a restart ends all locks", ago.text);
+        APPEND(loss, "; the server started %s ago, and a restart drops all locks", ago.text);
     } else {
         APPEND(loss, "; %s started %s ago", node.text, ago.text);
     }
@@ -182,9 +182,9 @@ static void append_limits(struct lq_loss_reason *loss, const struct lq_loss_reas
     if (history == NULL) {
         APPEND(loss, "%s",
                facts->n_histories == 0 ? "no history could be read"
-                                       : "the history is turned off (history_bytes = 0)");
+                                       : "the history is disabled (history_bytes = 0)");
     } else {
-        APPEND(loss, "no %s is in the history, which reaches back %s", what,
+        APPEND(loss, "no %s is in the history, which covers the last %s", what,
                lq_format_duration(history->reach_ms).text);
         if (history->loss_reach_ms > history->reach_ms) {
             APPEND(loss, " (%s for expiries and forced releases)",
@@ -193,7 +193,7 @@ static void append_limits(struct lq_loss_reason *loss, const struct lq_loss_reas
         append_gap(loss, history);
     }
     if (facts->n_unreached > 0) {
-        APPEND(loss, "; %s that may know more did not answer",
+        APPEND(loss, "; %s that may know more did not respond",
                lq_format_count(facts->n_unreached, "node").text);
     }
 }
@@ -218,7 +218,7 @@ static void append_holder(struct lq_loss_reason *loss, const struct lq_loss_reas
     } else if (holder->held_ms != LQ_LOCKS_JSON_NONE) {
         APPEND(loss, ": it was never renewed");
     }
-    APPEND(loss, "; the lock is listed until it is swept or somebody asks for it");
+    APPEND(loss, "; the lock is listed until it is swept or another client requests it");
 }
 
 /* ---- A grant that has ended. */
@@ -246,11 +246,11 @@ static void append_forced_release(struct lq_loss_reason *loss)
     const struct lq_locks_json_event *event = loss->event;
     loss->end = LQ_LOSS_REASON_FORCED;
     APPEND(loss, " because %s released it by force, ",
-           lq_format_client(event->by, "somebody").text);
+           lq_format_client(event->by, "an unknown user").text);
     if (event->reason[0] == '\0') {
-        APPEND(loss, "giving no reason");
+        APPEND(loss, "without giving a reason");
     } else {
-        APPEND(loss, "saying \"%s\"", lq_format_text(event->reason).text);
+        APPEND(loss, "with the reason \"%s\"", lq_format_text(event->reason).text);
     }
 }
 
@@ -273,7 +273,7 @@ static void append_aftermath(struct lq_loss_reason *loss, const struct lq_loss_r
     uint64_t overdue_ms = event->overdue_ms == LQ_LOCKS_JSON_NONE ? 0 : event->overdue_ms;
 
     if (loss->late != NULL) {
-        APPEND(loss, "; a renewal came %s too late",
+        APPEND(loss, "; a renewal arrived %s too late",
                lq_format_duration(between(event->time_ms, loss->late->time_ms + overdue_ms)).text);
     }
     for (size_t i = 0; i < facts->n_histories && loss->next == NULL; i++) {
@@ -281,7 +281,8 @@ static void append_aftermath(struct lq_loss_reason *loss, const struct lq_loss_r
     }
     if (loss->next != NULL) {
         uint64_t later_ms = between(event->time_ms, loss->next->time_ms) + lag_ms(event);
-        APPEND(loss, "; %s got it next", lq_format_client(loss->next->name, "another client").text);
+        APPEND(loss, "; %s acquired it next",
+               lq_format_client(loss->next->name, "another client").text);
         if (later_ms >= AT_ONCE_MS) {
             APPEND(loss, ", %s later", lq_format_duration(later_ms).text);
         }
@@ -305,7 +306,7 @@ static void append_end(struct lq_loss_reason *loss, const struct lq_loss_reason_
         append_release(loss);
     }
     if (event->kind != LQ_LOCKS_JSON_EXPIRED && event->overdue_ms != LQ_LOCKS_JSON_NONE) {
-        APPEND(loss, ", %s after its lease had run out",
+        APPEND(loss, ", %s after its lease had expired",
                lq_format_duration(event->overdue_ms).text);
     }
     append_aftermath(loss, facts);
@@ -316,13 +317,15 @@ static void append_end(struct lq_loss_reason *loss, const struct lq_loss_reason_
 static void append_unknown(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts)
 {
     if (loss->token == 0) {
-        APPEND(loss, "nobody holds %s, and it is unknown whether anybody lost it: ",
+        APPEND(loss, "%s is not held, and it is unknown whether a holder lost it: ",
                lq_format_key(facts->key).text);
         append_limits(loss, facts, "loss");
     } else {
-        APPEND(loss, "token %" PRIu64 " does not hold %s, and it is unknown why, if it ever did: ",
+        APPEND(loss,
+               "token %" PRIu64
+               " does not hold %s, and it is unknown why, or whether it ever did: ",
                loss->token, lq_format_key(facts->key).text);
-        append_limits(loss, facts, "end of it");
+        append_limits(loss, facts, "release or expiry of this grant");
     }
 }
 

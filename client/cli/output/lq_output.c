@@ -157,7 +157,7 @@ void lq_out_note_why(const struct lq_cli *cli, const char *key, uint64_t token)
 {
     char quoted[LQ_TEXT_QUOTED_MAX];
     lq_text_quote(quoted, key, strlen(key));
-    lq_out_note(cli, "loquet: to see what became of it: loquet why %s%s %" PRIu64,
+    lq_out_note(cli, "loquet: to see what happened to the lock, run: loquet why %s%s %" PRIu64,
                 key[0] == '-' ? "-- " : "", quoted, token);
 }
 
@@ -186,7 +186,7 @@ enum lq_exit lq_out_end(void)
         return LQ_EXIT_OK;
     }
     if (error != EPIPE) { /* a reader that has left needs no message */
-        lq_out_warn("the output could not be written: %s", strerrordesc_np(error));
+        lq_out_warn("cannot write the output: %s", strerrordesc_np(error));
     }
     return LQ_EXIT_OUTPUT;
 }

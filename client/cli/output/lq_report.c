@@ -18,7 +18,7 @@ static void explain_no_response(const struct lq_node_selector *selector,
 {
     size_t n_named = 0;
 
-    APPEND(failure, "no server told of its locks (");
+    APPEND(failure, "no server returned lock information (");
     for (size_t i = 0; i < selector->n && n_named < NAMED_MAX; i++) {
         const struct lq_source *source = &selector->items[i];
         if (source->state > LQ_SOURCE_ANSWERED) {
@@ -26,8 +26,9 @@ static void explain_no_response(const struct lq_node_selector *selector,
                    source->call.reason);
         }
     }
-    APPEND(failure, "). --admin or LOQUET_ADMIN says where the admin ports are; a single server of "
-                    "release 0.1.0 has none");
+    APPEND(
+        failure,
+        "). Check --admin or LOQUET_ADMIN; a standalone server of release 0.1.0 has no admin port");
 }
 
 struct lq_report_failure lq_report_explain(const struct lq_node_selector *selector)
@@ -45,24 +46,23 @@ struct lq_report_failure lq_report_explain(const struct lq_node_selector *select
                selector->is_probe_denied ? selector->probe_error : worst->call.reason,
                lq_cli_tls_advice(selector->cli));
     } else if (selector->probe_error[0] != '\0') {
-        APPEND(
-            &failure,
-            "no server answers at the endpoints %.300s (%s), so it is unknown whether the admin "
-            "address %s is theirs. --endpoints or LOQUET_ENDPOINTS says where the client ports are",
-            endpoints, selector->probe_error, worst->address);
+        APPEND(&failure,
+               "no server responds at the endpoints %.300s (%s), so it is unknown whether the "
+               "admin address %s belongs to them. Check --endpoints or LOQUET_ENDPOINTS",
+               endpoints, selector->probe_error, worst->address);
     } else if (worst->state == LQ_SOURCE_FOREIGN) {
         failure = (struct lq_report_failure){"other_server", LQ_EXIT_REFUSED, ""};
-        APPEND(
-            &failure,
-            "the server with the admin address %s is not among those that answer at the endpoints "
-            "%.300s. Give --admin and --endpoints of the same server; its log has both",
-            worst->address, endpoints);
+        APPEND(&failure,
+               "the server with the admin address %s is not one of the servers responding at the "
+               "endpoints %.300s. Point --admin and --endpoints at the same server; its log shows "
+               "both addresses",
+               worst->address, endpoints);
     } else if (worst->state == LQ_SOURCE_OLD) {
         failure.result = "unsupported";
         APPEND(&failure, "the server at %s %s. Upgrade it", worst->address, worst->call.reason);
     } else if (worst->state == LQ_SOURCE_INVALID) {
         failure = (struct lq_report_failure){"invalid", LQ_EXIT_USAGE, ""};
-        APPEND(&failure, "%s refused the question: %s", worst->address, worst->call.reason);
+        APPEND(&failure, "%s rejected the query: %s", worst->address, worst->call.reason);
     } else {
         explain_no_response(selector, &failure);
     }
@@ -88,7 +88,7 @@ void lq_report_warnings(const struct lq_node_selector *selector, const struct lq
     }
     for (size_t i = 0; i < selector->n; i++) {
         if (lq_node_selector_are_unrelated(source, &selector->items[i])) {
-            lq_out_warn("%s is left out: it is not of one cluster with %s",
+            lq_out_warn("ignoring %s: it is not in the same cluster as %s",
                         selector->items[i].address, source->address);
         }
     }

@@ -151,7 +151,7 @@ void lq_text_odd(char *ret_text, size_t cap, const char *text)
     while ((len = next(text, &character)) > 0) {
         char name[UNINAME_MAX];
         if (character < ' ' || character > '~') {
-            (void)snprintf(ret_text, cap, " (it has a %s in it, U+%04" PRIX32 ")",
+            (void)snprintf(ret_text, cap, " (contains a %s, U+%04" PRIX32 ")",
                            unicode_character_name(character, name) == NULL ? "control character"
                                                                            : name,
                            character);
@@ -160,7 +160,7 @@ void lq_text_odd(char *ret_text, size_t cap, const char *text)
         text += len;
     }
     if (len < 0) {
-        (void)snprintf(ret_text, cap, " (it is no UTF-8)");
+        (void)snprintf(ret_text, cap, " (not valid UTF-8)");
     }
 }
 
@@ -218,16 +218,16 @@ const char *lq_text_doubt(const char *key)
 {
     size_t len = strlen(key);
     if (len > 0 && key[len - 1] == '\r') {
-        return "ends with a carriage return, as lines of Windows do";
+        return "ends with a carriage return, as in Windows line endings";
     }
     if (len > 0 && (is_blank(key[0]) || is_blank(key[len - 1]))) {
-        return "begins or ends with a blank";
+        return "starts or ends with whitespace";
     }
     if (lq_text_has_unicode_dash(key)) {
-        return "begins with a dash that is not the one of options";
+        return "starts with a Unicode dash, not the ASCII hyphen that options use";
     }
     if (!is_composed(key)) {
-        return "is not in NFC, the usual form of Unicode: typed elsewhere it may be another key";
+        return "is not in Unicode NFC form: the same text typed elsewhere may be a different key";
     }
     return NULL;
 }

@@ -131,7 +131,7 @@ static void print_hot(FILE *stream, const struct lq_locks_json_activity *activit
 
     if (n == 0) {
         (void)fprintf(stream, "\n%s\n%s\n", columns[0].head,
-                      activity->is_exact ? "none was asked for lately" : "none stands out");
+                      activity->is_exact ? "no recent acquires" : "no key stands out");
         return;
     }
     for (size_t i = 0; i < n; i++) {
@@ -148,7 +148,7 @@ static void print_locks(FILE *stream, const struct lq_top_view *view, enum list 
 {
     const struct lq_locks_json_page *page = list == QUEUES ? &view->queues : &view->oldest;
     const char *title = list == QUEUES ? "LONGEST QUEUES" : "LONGEST HELD";
-    const char *empty = list == QUEUES ? "nobody waits" : "nothing is held";
+    const char *empty = list == QUEUES ? "no waiters" : "no locks held";
     const struct lq_column columns[] = {{title, false},
                                         {"WAITERS", true},
                                         {"HELD FOR", true},
@@ -158,8 +158,8 @@ static void print_locks(FILE *stream, const struct lq_top_view *view, enum list 
     if (n == 0) {
         (void)fprintf(stream, "\n%s\n%s\n", title,
                       view->has_lists          ? empty
-                      : view->are_lists_denied ? "needs the right 'see' on '*'"
-                                               : "no answer");
+                      : view->are_lists_denied ? "requires the 'see' permission on '*'"
+                                               : "no response");
         return;
     }
     for (size_t i = 0; i < n; i++) {

@@ -154,12 +154,13 @@ static void recover_from_supervisor_death(struct lq_frontend *frontend)
         (void)poll(NULL, 0, GONE_POLL_MS);
         gone = kill_rest(frontend);
     }
-    frontend->report = (struct lq_run_report){.end = LQ_RUN_KILLED,
-                                              .number = SIGKILL,
-                                              .lost = true,
-                                              .killed = true,
-                                              .release = LOQUET_CLOSED,
-                                              .why = "loquet's helper process was killed"};
+    frontend->report =
+        (struct lq_run_report){.end = LQ_RUN_KILLED,
+                               .number = SIGKILL,
+                               .lost = true,
+                               .killed = true,
+                               .release = LOQUET_CLOSED,
+                               .why = "loquet's supervisor process (lq-keeper) was killed"};
     if (gone) {
         give_up_lock(frontend);
     }

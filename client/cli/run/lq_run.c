@@ -32,7 +32,7 @@ void lq_run_warn(const struct lq_run *run, const struct lq_run_report *report)
 {
     if (!run->cli->json) {
         lq_out_warn("the lock '%s' was lost: %s. The command %s", run->held.key, report->why,
-                    run->cli->on_lost == LQ_CLI_SIGNAL ? "was sent TERM" : "goes on");
+                    run->cli->on_lost == LQ_CLI_SIGNAL ? "was sent TERM" : "keeps running");
     }
 }
 

@@ -107,7 +107,7 @@ static void start(struct lq_supervisor *supervisor)
     if (lq_renewal_plan_is_lease_over(&supervisor->plan, lq_time_now_ms())) {
         supervisor->report.end = LQ_RUN_NOT_STARTED;
         lq_supervisor_mark_lost(supervisor,
-                                "its lease was over before the command could be started");
+                                "its lease expired before the command could be started");
     } else if (!lq_process_group_start(&supervisor->group, supervisor->run)) {
         supervisor->report.end = LQ_RUN_NO_PROCESS;
         supervisor->report.number = errno;

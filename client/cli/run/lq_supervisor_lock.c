@@ -49,14 +49,14 @@ const char *lq_supervisor_renewal_error(struct lq_supervisor *supervisor)
     struct lq_operation_outcome outcome = {.result = LOQUET_CLOSED};
 
     if (supervisor->run->cli->no_renew) {
-        return "its lease is over, and was not renewed (--no-renew)";
+        return "its lease expired and was not renewed (--no-renew)";
     }
     if (supervisor->renewal != NULL) {
         lq_core_trouble(supervisor->renewal, &outcome);
         lq_cluster_explain(&supervisor->run->driver->cluster, &outcome, &supervisor->trouble);
     }
     return supervisor->trouble.text[0] != '\0' ? supervisor->trouble.text
-                                               : "no renewal was answered in time";
+                                               : "no renewal was confirmed in time";
 }
 
 void lq_supervisor_mark_lost(struct lq_supervisor *supervisor, const char *why)
@@ -88,7 +88,8 @@ static void handle_renewal(struct lq_supervisor *supervisor,
         lq_renewal_plan_renewed(&supervisor->plan, lease_ms, outcome->sent_ms,
                                 outcome->sent_ms + lq_renewal_plan_span_ms(certain_ms));
     } else if (outcome->result == LOQUET_NOT_HELD) {
-        lq_supervisor_mark_lost(supervisor, "the server does not know it as held by us any more");
+        lq_supervisor_mark_lost(supervisor,
+                                "the server reports that this client no longer holds it");
         if (supervisor->run->cli->on_lost != LQ_CLI_KILL) {
             lq_supervisor_continue_unlocked(supervisor);
             return;
@@ -172,7 +173,7 @@ static void handle_release(struct lq_supervisor *supervisor,
         supervisor->report.release = LOQUET_RELEASED; /* by the first try, whose answer was lost */
     } else if (not_held) {
         lq_supervisor_mark_lost(
-            supervisor, "when it was to be released, the server did not know it as held by us");
+            supervisor, "on release, the server reported that this client no longer held it");
     } else if (outcome->why != LQ_WHY_NOTHING) {
         struct loquet_why why;
         lq_cluster_explain(&supervisor->run->driver->cluster, outcome, &why);

@@ -79,7 +79,7 @@ START_TEST(grant_still_in_the_table)
                      "ann (::1) still holds 'k' (token 7), with 21 s of its lease left");
     holder->left_ms = 0;
     assert_contains(LQ_LOSS_REASON_LEASE_OVER,
-                    "its lease of 30 s ran out: it was last renewed 31 s ago; the lock");
+                    "its lease of 30 s expired: it was last renewed 31 s ago; the lock");
     add(LQ_LOCKS_JSON_LATE_RENEWAL, 7, 500);
     assert_contains(LQ_LOSS_REASON_LEASE_OVER, "; a renewal was refused 0.5 s ago");
     add(LQ_LOCKS_JSON_EXPIRED, 7, 0); /* another node is further */
@@ -100,8 +100,8 @@ START_TEST(expired)
     add(LQ_LOCKS_JSON_GRANTED, 9, 40000);
     ck_assert_str_eq(explain(LQ_LOSS_REASON_EXPIRED),
                      "ann (::1) lost 'k' (token 7) 61 s ago because "
-                     "its lease of 30 s ran out: it was last renewed 30 s before, by bob (::2); a "
-                     "renewal came 3 s too late; bob (::2) got it next, 6 s later");
+                     "its lease of 30 s expired: it was last renewed 30 s before, by bob (::2); a "
+                     "renewal arrived 3 s too late; bob (::2) acquired it next, 6 s later");
 }
 END_TEST
 
@@ -112,7 +112,7 @@ START_TEST(level_1_knows_no_renewals)
     expiry->name = "";
     expiry->held_ms = expiry->lease_ms = LQ_LOCKS_JSON_NONE;
     ck_assert_str_eq(explain(LQ_LOSS_REASON_EXPIRED),
-                     "a client lost 'k' (token 7) 60 s ago because its lease ran out");
+                     "a client lost 'k' (token 7) 60 s ago because its lease expired");
 }
 END_TEST
 
@@ -131,13 +131,14 @@ START_TEST(forced)
     struct lq_locks_json_event *event = add(LQ_LOCKS_JSON_FORCED, 7, 60000);
     event->by = BOB;
     event->ago_ms = 1; /* its node is cut off */
-    assert_contains(LQ_LOSS_REASON_FORCED, LOST "bob (::2) released it by force, giving no reason");
+    assert_contains(LQ_LOSS_REASON_FORCED,
+                    LOST "bob (::2) released it by force, without giving a reason");
     event->reason = "hangs\x1b";
     add(LQ_LOCKS_JSON_HANDED_ON, 8, 60000);
     assert_contains(LQ_LOSS_REASON_FORCED,
-                    "by force, saying \"hangs\\x1b\"; bob (::2) got it next");
+                    "by force, with the reason \"hangs\\x1b\"; bob (::2) acquired it next");
     histories[1].events[1].overdue_ms = 2000;
-    assert_contains(LQ_LOSS_REASON_FORCED, ", 2 s after its lease had run out; bob");
+    assert_contains(LQ_LOSS_REASON_FORCED, ", 2 s after its lease had expired; bob");
 }
 END_TEST
 
@@ -151,7 +152,7 @@ START_TEST(released)
     assert_contains(LQ_LOSS_REASON_RELEASED,
                     LOST "another client, bob (::2), released it with that token");
     event->overdue_ms = 40;
-    assert_contains(LQ_LOSS_REASON_RELEASED, ", 40 ms after its lease had run out");
+    assert_contains(LQ_LOSS_REASON_RELEASED, ", 40 ms after its lease had expired");
 }
 END_TEST
 
@@ -161,19 +162,19 @@ START_TEST(unknown)
     assert_contains(LQ_LOSS_REASON_UNKNOWN, "token 7 does not hold 'k', and it is unknown why");
     histories[1].loss_reach_ms = 3600000;
     assert_contains(LQ_LOSS_REASON_UNKNOWN,
-                    "reaches back 10 min (1 h for expiries and forced releases)");
+                    "covers the last 10 min (1 h for expiries and forced releases)");
     histories[1].gap_ago_ms = 5000;
-    assert_contains(LQ_LOSS_REASON_UNKNOWN, "; node 2 skipped a part of the log 5 s ago");
+    assert_contains(LQ_LOSS_REASON_UNKNOWN, "; node 2 skipped part of the log 5 s ago");
     histories[1].is_gap_start = true;
     assert_contains(LQ_LOSS_REASON_UNKNOWN, "; node 2 started 5 s ago");
     histories[1].as_of.node = LQ_LOCKS_JSON_NONE;
-    assert_contains(LQ_LOSS_REASON_UNKNOWN, "a restart ends all locks");
+    assert_contains(LQ_LOSS_REASON_UNKNOWN, "a restart drops all locks");
     histories[1].as_of.is_ready = false;
     facts.n_unreached = 2;
     assert_contains(LQ_LOSS_REASON_UNKNOWN,
-                    "reaches back 10 min; 2 nodes that may know more did not answer");
+                    "covers the last 10 min; 2 nodes that may know more did not respond");
     histories[0].is_enabled = histories[1].is_enabled = false;
-    assert_contains(LQ_LOSS_REASON_UNKNOWN, "turned off");
+    assert_contains(LQ_LOSS_REASON_UNKNOWN, "disabled");
     facts.n_histories = 0;
     assert_contains(LQ_LOSS_REASON_UNKNOWN, "no history could be read");
 }
@@ -182,7 +183,7 @@ END_TEST
 START_TEST(without_a_token)
 {
     facts.token = 0;
-    assert_contains(LQ_LOSS_REASON_UNKNOWN, "nobody holds 'k'");
+    assert_contains(LQ_LOSS_REASON_UNKNOWN, "'k' is not held");
     add(LQ_LOCKS_JSON_RELEASED, 1, 9000);
     assert_contains(LQ_LOSS_REASON_RELEASED, "; no expiry or forced release is in the history");
     hold(2, 1000);
@@ -205,14 +206,14 @@ START_TEST(long_texts_leave_room_for_the_end)
     memset(text, 1, sizeof text - 1);
     facts.key = event->name = event->by = event->reason = text;
     add(LQ_LOCKS_JSON_GRANTED, 8, 59000)->name = text;
-    assert_contains(LQ_LOSS_REASON_FORCED, "got it next, 1 s later");
+    assert_contains(LQ_LOSS_REASON_FORCED, "acquired it next, 1 s later");
 }
 END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("cli story");
-    TCase *tcase = tcase_create("cli story");
+    Suite *suite = suite_create("cli loss reason");
+    TCase *tcase = tcase_create("cli loss reason");
 
     tcase_add_checked_fixture(tcase, set_up, NULL);
     tcase_add_test(tcase, grant_still_in_the_table);

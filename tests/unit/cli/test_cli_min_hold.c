@@ -43,8 +43,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("cli stay");
-    TCase *tcase = tcase_create("cli stay");
+    Suite *suite = suite_create("cli min hold");
+    TCase *tcase = tcase_create("cli min hold");
     tcase_add_test(tcase, no_minimum_leaves_the_lease_unchanged);
     tcase_add_test(tcase, renewals_cover_the_minimum);
     tcase_add_test(tcase, remaining_time_is_rounded_up);

@@ -58,8 +58,8 @@ static const struct {
     {"47 11", "acquire printed"},
     {"0x1267", "hexadecimal"},
     {"1267ab", "hexadecimal"},
-    {"4711.0", "fraction"},
-    {"4.711e+03", "fraction"},
+    {"4711.0", "floating-point"},
+    {"4.711e+03", "floating-point"},
     {"18446744073709551616", "64 bits"},
 };
 

@@ -58,15 +58,15 @@ START_TEST(non_ascii_characters_are_named)
     lq_text_odd(hint, sizeof hint, "127.0.0.1:7311 ~");
     ck_assert_str_eq(hint, "");
     lq_text_odd(hint, sizeof hint, "1\uff15");
-    ck_assert_str_eq(hint, " (it has a FULLWIDTH DIGIT FIVE in it, U+FF15)");
+    ck_assert_str_eq(hint, " (contains a FULLWIDTH DIGIT FIVE, U+FF15)");
     lq_text_odd(hint, sizeof hint, "5\u00a0");
-    ck_assert_str_eq(hint, " (it has a NO-BREAK SPACE in it, U+00A0)");
+    ck_assert_str_eq(hint, " (contains a NO-BREAK SPACE, U+00A0)");
     lq_text_odd(hint, sizeof hint, "5\x1b");
-    ck_assert_str_eq(hint, " (it has a control character in it, U+001B)");
+    ck_assert_str_eq(hint, " (contains a control character, U+001B)");
     lq_text_odd(hint, sizeof hint, "\xff");
-    ck_assert_str_eq(hint, " (it is no UTF-8)");
+    ck_assert_str_eq(hint, " (not valid UTF-8)");
     lq_text_odd_line(hint, sizeof hint, "\u00e9\n1\uff15\r\n\u00e9", 2);
-    ck_assert_str_eq(hint, " (it has a FULLWIDTH DIGIT FIVE in it, U+FF15)");
+    ck_assert_str_eq(hint, " (contains a FULLWIDTH DIGIT FIVE, U+FF15)");
     lq_text_odd_line(hint, sizeof hint, "\u00e9\n15", 2);
     ck_assert_str_eq(hint, "");
 }
@@ -89,8 +89,8 @@ static const struct {
     const char *key, *expected;
 } keys[] = {
     {"nightly report", NULL}, {"caf\u00e9", NULL},    {"cafe\u0301", "NFC"},
-    {"k\r", "Windows"},       {" k", "blank"},        {"k ", "blank"},
-    {"k\t", "blank"},         {"\u2014json", "dash"}, {"-k", NULL},
+    {"k\r", "Windows"},       {" k", "whitespace"},   {"k ", "whitespace"},
+    {"k\t", "whitespace"},    {"\u2014json", "dash"}, {"-k", NULL},
     {"\u212bngstr", "NFC"},   {"\xff", NULL},
 };
 
