@@ -1,5 +1,5 @@
-# The command line: one file per command (cmd_*.c) behind the table in main.c. What needs no process, socket or terminal
-# is a library of its own, so that tests can link it.
+# The command line. main.c has the command table, and commands/ has one file per command. Code that needs no process,
+# socket or terminal is built as a separate library, so that unit tests can link it.
 add_library(lq_cli_core STATIC
     lq_latency.c lq_number.c
     admin/lq_health.c admin/lq_init_plan.c admin/lq_locks_json.c admin/lq_query.c admin/lq_security_report.c
@@ -27,7 +27,7 @@ add_executable(loquet
 target_link_libraries(loquet PRIVATE lq_cli_core PkgConfig::CONFIG PkgConfig::CURL OpenSSL::SSL PkgConfig::XXHASH)
 install(TARGETS loquet RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
-# Completion, printed by the program itself, to where the shells look.
+# Generate the completion scripts by running the program, and install them where the shells look for them.
 if(NOT can_run_programs)
     return()
 endif()

@@ -10,9 +10,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- Looking for options. */
+/* ---- Option and command lookup. */
 
-/* The option of an argument "--NAME" or "--NAME=VALUE"; NULL: none. */
+/* Returns the option named by "--NAME" or "--NAME=VALUE", or NULL if there is none. */
 static const struct lq_cli_option *option_of(const char *text)
 {
     size_t len = strcspn(text, "=");
@@ -29,7 +29,8 @@ static const struct lq_cli_command *command_of(const char *name)
     return NULL;
 }
 
-/* Looks for --json first, so that mistakes in front of it are reported in JSON, too. */
+/* Scans for --json ahead of parsing, so that errors in earlier arguments are also reported as JSON.
+ */
 static void find_json(struct lq_cli *cli, int argc, char **argv)
 {
     int n_words = 0;
@@ -39,7 +40,7 @@ static void find_json(struct lq_cli *cli, int argc, char **argv)
         if (argv[at][0] != '-') {
             command = n_words == 0 ? command_of(argv[at]) : command;
             if (++n_words == 3 && command != NULL && command->runs_command) {
-                return; /* what follows are its options */
+                return; /* the remaining arguments belong to the child command */
             }
         } else if (option == NULL || strchr(argv[at], '=') != NULL) {
             continue;
@@ -51,9 +52,9 @@ static void find_json(struct lq_cli *cli, int argc, char **argv)
     }
 }
 
-/* ---- What is wrong. */
+/* ---- Usage errors. */
 
-/* Reports a mistake, and says where to find help. */
+/* Reports a usage error with a pointer to --help. Always returns false. */
 static bool usage_error(struct lq_cli *cli, const char *message)
 {
     const char *command = cli->command == NULL ? "" : cli->command->name;
@@ -79,7 +80,8 @@ static bool reject_value(struct lq_cli *cli, const struct lq_cli_option *option,
     return reject(cli, what, value, fix);
 }
 
-/* There are too many or too few arguments; perhaps one of them was meant to be an option. */
+/* Reports too many or too few arguments, with a hint if an argument looks like a mistyped option.
+ */
 static bool reject_count(struct lq_cli *cli, bool is_too_many)
 {
     const char *usage = cli->command->usage;
@@ -109,15 +111,15 @@ static bool reject_key(struct lq_cli *cli, const char *key)
     return usage_error(cli, message);
 }
 
-/* ---- Arguments. */
+/* ---- Parsing. */
 
-/* The two short options that people try without reading the help. */
+/* Expands -h and -y, the two short options that users try without reading the help. */
 static const char *long_form(const char *given)
 {
     return strcmp(given, "-h") == 0 ? "--help" : strcmp(given, "-y") == 0 ? "--yes" : given;
 }
 
-/* Reads the option argv[*at], and moves *at on when its value is an argument of its own. */
+/* Parses the option argv[*at], and advances `*at` if the option's value is the next argument. */
 static bool parse_option(struct lq_cli *cli, char **argv, int *at)
 {
     const char *given = argv[*at], *text = long_form(given);
@@ -155,7 +157,7 @@ static bool choose_command(struct lq_cli *cli, const char *name)
            reject(cli, "command", name, "does not support an option given before it");
 }
 
-/* Checks the arguments that are no options. */
+/* Validates the positional arguments. */
 static bool check_arguments(struct lq_cli *cli)
 {
     int n = cli->n_arguments, wanted = cli->command->n_arguments;
@@ -171,7 +173,7 @@ static bool check_arguments(struct lq_cli *cli)
     return true;
 }
 
-/* How many bytes the arguments take: the kernel lays them out one after the other. */
+/* Returns the total size of the argument strings, which the kernel stores contiguously. */
 static size_t title_cap(int argc, char **argv)
 {
     return (size_t)(argv[argc - 1] + strlen(argv[argc - 1]) - argv[0]);
@@ -206,7 +208,7 @@ bool lq_args_parse(struct lq_cli *ret_cli, int argc, char **argv)
                 return false;
             }
         } else {
-            /* Moves arguments to the front of `argv`, which has room for all of them. */
+            /* Collect the positional arguments at the front of `argv`. */
             argv[cli->n_arguments++] = argv[at];
             options = options && !(cli->command->runs_command && cli->n_arguments > 1);
         }

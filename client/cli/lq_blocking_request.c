@@ -34,10 +34,9 @@ enum lq_exit lq_blocking_set_endpoints(const struct lq_cli *cli, struct lq_drive
     return LQ_EXIT_OK;
 }
 
-/* ---- Acquiring. */
+/* ---- Acquiring a lock. */
 
-/* Notes once, for people who watch, that connecting fails, when it will be tried again for a
- * while. */
+/* Prints a one-time note for interactive users that connecting fails and is being retried. */
 static void note_connect_failure(const struct lq_cli *cli, const struct lq_driver *driver,
                                  const struct lq_operation *request, bool *noted)
 {
@@ -63,20 +62,20 @@ static void await_events(struct lq_driver *driver, int signal_fd, int alarm_fd)
     lq_driver_poll(driver, own, 2);
 }
 
-/* An acquire from the first attempt to the last, and the signals that may end it. */
+/* The state of an acquire across all of its attempts, and the signals that can interrupt it. */
 struct acquisition {
     const struct lq_cli *cli;
     struct lq_driver *driver;
     const struct lq_signals *signals;
     int alarm_fd;
-    int signal;              /* the first one that came; 0: none */
-    uint64_t end_ms;         /* when we must end; LQ_NEVER until a signal came */
-    bool noted;              /* note_trouble has written its note */
-    struct lq_holder holder; /* who has the lock that we did not get */
+    int signal;              /* the first signal received, or 0 */
+    uint64_t end_ms;         /* exit deadline; LQ_NEVER until a signal arrives */
+    bool noted;              /* note_connect_failure has printed its note */
+    struct lq_holder holder; /* the current holder, if the lock was not granted */
 };
 
-/* The first signal gives up the wait. Further signals change nothing: a lock granted in that moment
- * must still be given back, which ends soon even if no server answers. */
+/* Abandons the wait on the first signal. Later signals are ignored, because a lock granted at that
+ * moment must still be released. That release times out quickly if no server responds. */
 static void handle_signals(struct acquisition *acquisition, struct lq_operation *request)
 {
     int number;
@@ -95,7 +94,7 @@ static void handle_signals(struct acquisition *acquisition, struct lq_operation 
     }
 }
 
-/* One attempt, until its outcome. */
+/* Runs one acquire attempt and returns its outcome. */
 static struct lq_operation_outcome attempt(struct acquisition *acquisition, struct lq_order *params)
 {
     struct lq_driver *driver = acquisition->driver;
@@ -103,7 +102,7 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, stru
     struct loquet_why unused;
     struct lq_operation *request = lq_driver_submit(driver, params, &unused);
 
-    LQ_CHECK(request != NULL); /* the arguments were checked */
+    LQ_CHECK(request != NULL); /* the arguments were validated */
     while (lq_driver_step(driver), !lq_driver_take(driver, &outcome)) {
         handle_signals(acquisition, request);
         note_connect_failure(acquisition->cli, driver, request, &acquisition->noted);
@@ -113,7 +112,7 @@ static struct lq_operation_outcome attempt(struct acquisition *acquisition, stru
     return outcome;
 }
 
-/* A grant that came too late is given back before anything else is done. */
+/* Waits until any grant that arrived too late has been released. */
 static void release_late_grants(struct acquisition *acquisition)
 {
     struct lq_driver *driver = acquisition->driver;
@@ -127,7 +126,7 @@ static void release_late_grants(struct acquisition *acquisition)
     }
 }
 
-/* ---- Others. */
+/* ---- Other requests. */
 
 struct lq_order lq_blocking_params(enum lq_goal goal, const struct lq_held_lock *held,
                                    uint64_t by_ms)
@@ -152,7 +151,7 @@ bool lq_blocking_run(struct lq_driver *driver, struct lq_order *params,
     if (alarm_fd < 0) {
         return false;
     }
-    LQ_CHECK(lq_driver_submit(driver, params, &unused) != NULL); /* the arguments were checked */
+    LQ_CHECK(lq_driver_submit(driver, params, &unused) != NULL); /* the arguments were validated */
     while (lq_driver_step(driver), !lq_driver_take(driver, ret_outcome)) {
         await_events(driver, -1, alarm_fd);
     }
@@ -183,8 +182,8 @@ static void store_grant(struct lq_held_lock *ret_held, const struct lq_order *pa
     memcpy(ret_held->key, params->key, params->key_len);
 }
 
-/* Whether an outcome is unknown only because a server went away, or because we were too late to use
- * a grant. Then another attempt makes sense, unlike with a server that speaks another protocol. */
+/* Returns true if the outcome is unknown only because a server went away or the grant arrived too
+ * late to use. A retry can succeed in these cases, unlike after a protocol error. */
 static bool is_retryable_unknown(const struct lq_operation_outcome *outcome)
 {
     enum lq_why why = outcome->why;
@@ -194,8 +193,8 @@ static bool is_retryable_unknown(const struct lq_operation_outcome *outcome)
             why == LQ_WHY_STOPPING || why == LQ_WHY_LATE || why == LQ_WHY_LEASE_OVER);
 }
 
-/* Whether nothing was done because the server is being stopped or, after the outcome of an earlier
- * attempt was lost, has no leader yet. */
+/* Returns true if the request had no effect because the server is shutting down, or because it has
+ * no leader yet after an earlier attempt ended with an unknown outcome. */
 static bool is_temporarily_unavailable(const struct lq_operation_outcome *outcome,
                                        bool after_unknown)
 {
@@ -205,15 +204,15 @@ static bool is_temporarily_unavailable(const struct lq_operation_outcome *outcom
            (outcome->why == LQ_WHY_STOPPING || (after_unknown && !has_leader));
 }
 
-/* Whether the connection ended before the request was written: an attempt that follows another at once
- * may find that of a server which stops still open. */
+/* Returns true if the connection closed before the request was written. This happens when an
+ * immediate retry reuses the connection to a server that is shutting down. */
 static bool is_closed_before_send(const struct lq_operation_outcome *outcome)
 {
     return outcome->result == LOQUET_CLOSED &&
            (outcome->why == LQ_WHY_EOF || outcome->why == LQ_WHY_BROKEN);
 }
 
-/* Pauses before the next attempt; a signal ends the pause. Returns the length of the next pause. */
+/* Sleeps before the next attempt, or until a signal arrives. Returns the next backoff delay. */
 static uint64_t back_off(struct acquisition *acquisition, uint64_t pause_ms)
 {
     struct pollfd signals = {.fd = acquisition->signals->fd, .events = POLLIN};
@@ -223,11 +222,12 @@ static uint64_t back_off(struct acquisition *acquisition, uint64_t pause_ms)
     return pause_ms == 0 ? LQ_BACKOFF_MIN_MS : lq_earlier(2 * pause_ms, LQ_BACKOFF_MAX_MS);
 }
 
-/* Repeats attempts until there is an answer or the time is over. After an attempt with unknown
- * outcome `loquet run` has not started anything yet, so it may begin anew, with another owner and
- * the rest of the wait. If the lost attempt holds the lock, the next one waits for the end of that
- * lease. When no attempt acquires the lock, the outcome stays unknown, whatever the last one was
- * told. */
+/* Retries the acquire until it has a definite outcome or the wait times out.
+ *
+ * Only `loquet run` retries. It has not started its command yet, so after an unknown outcome it can
+ * safely try again with a new owner ID and the remaining wait. If the earlier attempt did get the
+ * lock, the new attempt waits for that lease to expire. If no later attempt succeeds, the overall
+ * outcome stays unknown, whatever the last response was. */
 static struct lq_operation_outcome acquire_with_retries(struct acquisition *acquisition,
                                                         struct lq_order *params)
 {
@@ -262,8 +262,8 @@ static struct lq_operation_outcome acquire_with_retries(struct acquisition *acqu
     return unknown.result == LOQUET_INDETERMINATE ? unknown : outcome;
 }
 
-/* Says why there is no lock. After a signal we don't wait for a reader that does not take the
- * message. */
+/* Reports why the lock was not acquired. After a signal, the message is dropped if writing it would
+ * block. */
 static enum lq_exit report_failure(const struct acquisition *acquisition,
                                    const struct lq_operation_outcome *outcome)
 {
@@ -309,7 +309,8 @@ enum lq_exit lq_blocking_acquire(const struct lq_cli *cli, struct lq_driver *dri
     if (outcome.result == LOQUET_ACQUIRED) {
         store_grant(ret_held, &params, &outcome);
         if (ret_held->has_stray && !cli->command->runs_command) {
-            /* Whoever gets the token could not allow for the stray. */
+            /* A stray renewal may still shorten the lease, and the user of the token could not know
+             * that. */
             outcome.result = LOQUET_INDETERMINATE;
             outcome.why = LQ_WHY_STRAY;
         } else if (acquisition.signal == 0) {

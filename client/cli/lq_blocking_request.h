@@ -1,5 +1,5 @@
-/* Runs requests and waits for their outcome: acquiring a lock, which signals can end, and requests
- * with one answer. */
+/* Blocking wrappers around the client driver: an acquire that signals can interrupt, and simple
+ * request/response calls. */
 #ifndef LQ_BLOCKING_REQUEST_H
 #define LQ_BLOCKING_REQUEST_H
 
@@ -8,26 +8,27 @@
 #include "lq_held_lock.h"
 #include "lq_signals.h"
 
-/* Sets the driver's endpoints from the options and the environment; names are looked up, which may
- * block. Returns LQ_EXIT_OK, or the code after saying what is wrong. */
+/* Sets the driver's endpoints from the options and the environment. May block on DNS. Returns
+ * LQ_EXIT_OK, or prints the error and returns its exit code. */
 enum lq_exit lq_blocking_set_endpoints(const struct lq_cli *cli, struct lq_driver *driver);
 
-/* Acquires the key of the first argument as the options say. Returns LQ_EXIT_OK with the lock, or
- * the code after saying why not; a signal is LQ_EXIT_SIGNAL plus its number, and leaves neither
- * lock nor place in the queue behind. */
+/* Acquires the key in the first argument according to the options. Returns LQ_EXIT_OK and fills
+ * `ret_held`, or prints the error and returns its exit code. A signal yields LQ_EXIT_SIGNAL plus
+ * the signal number, and leaves no lock or queue entry behind. */
 enum lq_exit lq_blocking_acquire(const struct lq_cli *cli, struct lq_driver *driver,
                                  const struct lq_signals *signals, struct lq_held_lock *ret_held);
 
-/* The order to release or renew a lock, or to ping (`held` is NULL); given up at `by_ms`. */
+/* Builds the parameters for a release, a renewal or a ping (`held` is NULL), with deadline `by_ms`.
+ */
 struct lq_order lq_blocking_params(enum lq_goal goal, const struct lq_held_lock *held,
                                    uint64_t by_ms);
 
-/* Submits the order and waits for its outcome; nothing else may be under way. False when no file
- * descriptor is left. */
+/* Submits a request and waits for its outcome. No other request may be in flight. Returns false if
+ * the process is out of file descriptors. */
 bool lq_blocking_run(struct lq_driver *driver, struct lq_order *params,
                      struct lq_operation_outcome *ret_outcome);
 
-/* Releases a lock, within `limit_ms`. */
+/* Releases a lock, waiting at most `limit_ms` for the response. */
 struct lq_operation_outcome lq_blocking_release(struct lq_driver *driver,
                                                 const struct lq_held_lock *held, uint64_t limit_ms);
 

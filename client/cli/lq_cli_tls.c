@@ -10,9 +10,9 @@
 #include <openssl/ssl.h>
 #include <string.h>
 
-static struct lq_client_tls *process_tls; /* NULL: all is plain */
+static struct lq_client_tls *process_tls; /* NULL if TLS is disabled */
 
-/* ---- The files. */
+/* ---- Loading certificates. */
 
 struct loquet_options lq_cli_tls_options(const struct lq_cli *cli)
 {
@@ -73,9 +73,10 @@ bool lq_cli_tls_days_left(int *ret_days)
     return true;
 }
 
-/* ---- A connection. */
+/* ---- Per-connection setup. */
 
-/* Alerts that say that the server will not have us, unlike those of a connection that breaks. */
+/* Returns true for TLS alerts that mean the server rejected this client, as opposed to a broken
+ * connection. */
 static bool is_refusal(int alert)
 {
     return (alert >= SSL_AD_HANDSHAKE_FAILURE && alert <= SSL_AD_ACCESS_DENIED) ||
@@ -83,7 +84,8 @@ static bool is_refusal(int alert)
            alert == SSL_AD_CERTIFICATE_REQUIRED;
 }
 
-/* libcurl has one error for most of these, so we watch the handshake ourselves. */
+/* Records why a handshake failed. libcurl reports most of these failures with the same error code.
+ */
 static void on_handshake_event(const SSL *ssl, int where, int value)
 {
     struct lq_handshake *handshake = SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl));
@@ -103,7 +105,8 @@ static void on_handshake_event(const SSL *ssl, int where, int value)
     }
 }
 
-/* "fe80::1%eth0" and "example.org." stand in certificates without their ends. */
+/* Sets the host that the server certificate must match. An IPv6 zone ("%eth0") or a trailing dot is
+ * stripped first, because certificates contain neither. */
 static bool expect_host(X509_VERIFY_PARAM *checks, char *host)
 {
     size_t len = strcspn(host, "%");
@@ -111,7 +114,7 @@ static bool expect_host(X509_VERIFY_PARAM *checks, char *host)
 
     host[len - (len > 0 && host[len - 1] == '.')] = '\0';
     if (host[0] == '\0' || host[0] == '.') {
-        return false; /* OpenSSL would take any host, or any in a domain */
+        return false; /* OpenSSL would accept any host, or any host in a domain */
     }
     is_address = X509_VERIFY_PARAM_set1_ip_asc(checks, host) == 1;
     ERR_clear_error();
@@ -135,7 +138,7 @@ bool lq_cli_tls_apply(SSL_CTX *context, struct lq_handshake *handshake)
 
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, SSL_CTX_get_verify_callback(model));
     SSL_CTX_set_info_callback(context, on_handshake_event);
-    /* Not the context's usual store, to which libcurl may add the CAs of the system. */
+    /* Use a separate verify store, because libcurl may add the system CAs to the default store. */
     return SSL_CTX_set1_verify_cert_store(context, SSL_CTX_get_cert_store(model)) == 1 &&
            SSL_CTX_set_app_data(context, handshake) == 1 &&
            SSL_CTX_set_min_proto_version(context, SSL_CTX_get_min_proto_version(model)) == 1 &&
@@ -144,7 +147,7 @@ bool lq_cli_tls_apply(SSL_CTX *context, struct lq_handshake *handshake)
            copy_certificate(context, model);
 }
 
-/* ---- Words. */
+/* ---- Error messages. */
 
 void lq_cli_tls_explain(const struct lq_handshake *handshake, char *ret_text, size_t cap)
 {

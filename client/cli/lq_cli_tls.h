@@ -1,5 +1,6 @@
-/* The certificates of this process. The client library reads them, and its rules for a server's
- * certificate also hold for the connections that it does not make: those of libcurl and of lq_server_nonce.h. */
+/* TLS configuration of the command line. The client library loads the certificates. This module
+ * applies the library's verification rules to the connections made outside the library, by libcurl
+ * and by lq_server_nonce.h. */
 #ifndef LQ_CLI_TLS_H
 #define LQ_CLI_TLS_H
 
@@ -8,38 +9,39 @@
 
 #include <openssl/types.h>
 
-/* The endpoints and files that were given, for the library. */
+/* Returns the configured endpoints and TLS files as client library options. */
 struct loquet_options lq_cli_tls_options(const struct lq_cli *cli);
 
-/* Reads the files for a driver: `ret_tls` is the caller's, NULL without TLS. False after saying what is
- * wrong; exit with LQ_EXIT_USAGE then. */
+/* Loads the TLS files for a driver. The caller owns `*ret_tls`, which is NULL if TLS is disabled.
+ * On failure, prints the error and returns false; the caller should exit with LQ_EXIT_USAGE. */
 bool lq_cli_tls_open(const struct lq_cli *cli, struct lq_client_tls **ret_tls);
 
-/* The same for all that follows here, until the process ends. Once. */
+/* Loads the process-wide TLS configuration that the functions below use. Call it only once. Fails
+ * like lq_cli_tls_open. */
 bool lq_cli_tls_init(const struct lq_cli *cli);
 bool lq_cli_tls_is_on(void);
 
-/* Whole days until our own certificate ends. False: there is none. */
+/* Gets the whole days until the client certificate expires. Returns false without a certificate. */
 bool lq_cli_tls_days_left(int *ret_days);
 
-/* What became of one handshake. */
+/* The state and result of one TLS handshake. */
 struct lq_handshake {
-    char host[LQ_HOST_MAX + 1]; /* the caller's to set: what the server's certificate must name */
-    bool is_over;               /* on our side; the server may still refuse */
-    enum lq_why why;            /* one side does not accept the other; or LQ_WHY_NOTHING */
+    char host[LQ_HOST_MAX + 1]; /* set by the caller: the name to verify */
+    bool is_over;               /* complete on our side; the server may still reject us */
+    enum lq_why why;            /* why one side rejected the other, or LQ_WHY_NOTHING */
     int code;
 };
 
-/* Sets up a new context for one connection, which `handshake` must outlive. */
+/* Configures a new SSL context for a single connection. `handshake` must outlive the connection. */
 bool lq_cli_tls_apply(SSL_CTX *context, struct lq_handshake *handshake);
 
-/* Puts `why` into words. */
+/* Formats `handshake->why` as an error message. */
 void lq_cli_tls_explain(const struct lq_handshake *handshake, char *ret_text, size_t cap);
 
-/* Says that `what` is so because of a right or a certificate. Returns LQ_EXIT_DENIED. */
+/* Reports that `what` failed because of an ACL or certificate error. Returns LQ_EXIT_DENIED. */
 enum lq_exit lq_cli_tls_deny(const struct lq_cli *cli, const char *what, const char *why);
 
-/* To follow such a message: the options that were not given, or "". */
+/* Returns a suffix for such an error that names the TLS options that are not set, or "". */
 const char *lq_cli_tls_advice(const struct lq_cli *cli);
 
 #endif

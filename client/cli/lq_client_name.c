@@ -11,18 +11,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Arguments of a process that we look at; its script is among the first of them. */
+/* Number of process arguments to examine. A script name is always among the first few. */
 #define ARGS_MAX 16
 
-/* Flag of a process that was forked and has not run another program since (linux/sched.h). */
+/* Process flag from linux/sched.h: the process was forked and has not called exec since. */
 #define PF_FORKNOEXEC 0x40
 
-/* Subshells within subshells that we look through. */
+/* Maximum depth of nested subshells to skip. */
 #define SUBSHELLS_MAX 16
 
-/* ---- Programs. */
+/* ---- Program names. */
 
-/* The name of a program without its folder, and without the dash of a login shell. */
+/* Returns the program name without its directory or the leading dash of a login shell. */
 static const char *base_name(const char *path)
 {
     const char *slash = strrchr(path, '/');
@@ -34,7 +34,7 @@ static bool is_among(const char *name, const char *const *args)
 {
     for (; *args != NULL; args++) {
         size_t len = strlen(*args);
-        /* Versions are a part of the name: python3.11 */
+        /* Allow a version suffix, as in python3.11. */
         if (strncmp(name, *args, len) == 0 &&
             name[len + strspn(name + len, "0123456789.")] == '\0') {
             return true;
@@ -50,7 +50,8 @@ static bool is_shell(const char *name)
     return is_among(name, shells);
 }
 
-/* Whether a program only runs another one, which its arguments name. */
+/* Returns true for interpreters and wrappers, which run another program named in their arguments.
+ */
 static bool is_wrapper(const char *name)
 {
     static const char *const wrappers[] = {
@@ -65,9 +66,9 @@ static bool is_file(const char *path)
     return stat(path, &status) == 0 && S_ISREG(status.st_mode);
 }
 
-/* What a person would call a command: for "bash -e /opt/nightly.sh --all" nightly.sh. A script is
- * known by being a file, and stands behind options and numbers ("nice -n 5"): so no other argument
- * is taken for it. */
+/* Returns the name that a user would give a command, such as "nightly.sh" for "bash -e
+ * /opt/nightly.sh --all". The script must be an existing file preceded only by options and numbers
+ * ("nice -n 5"), so that no other argument is mistaken for it. */
 static const char *program_of(char *const *args)
 {
     const char *name = base_name(args[0]);
@@ -83,16 +84,16 @@ static const char *program_of(char *const *args)
     return i < ARGS_MAX && args[i] != NULL && is_file(args[i]) ? base_name(args[i]) : name;
 }
 
-/* ---- Other processes. */
+/* ---- Inspecting parent processes. */
 
 struct process {
     pid_t pid, parent;
-    bool is_fork;             /* runs the same program as its parent */
-    char text[4096];          /* its arguments, one behind the other */
-    char *args[ARGS_MAX + 1]; /* they end with NULL; none: it is unknown */
+    bool is_fork;             /* forked without exec */
+    char text[4096];          /* the NUL-separated arguments */
+    char *args[ARGS_MAX + 1]; /* NULL-terminated; empty if unknown */
 };
 
-/* Reads a file of /proc; returns how many bytes it has, at most cap - 1, and ends them with 0. */
+/* Reads /proc/PID/`name` as a NUL-terminated string. Returns its length, at most `cap` - 1. */
 static size_t read_file(pid_t pid, const char *name, char *ret_text, size_t cap)
 {
     char path[48];
@@ -109,7 +110,8 @@ static size_t read_file(pid_t pid, const char *name, char *ret_text, size_t cap)
     return len > 0 ? (size_t)len : 0;
 }
 
-/* Reads parent and flags out of /proc/PID/stat, whose fields are numbers behind name and state. */
+/* Reads the parent PID and the flags from /proc/PID/stat. The fields after the name and the state
+ * are all numbers. */
 static void read_stat(struct process *process)
 {
     enum { PARENT = 1, FLAGS = 6, FIELDS };
@@ -117,7 +119,7 @@ static void read_stat(struct process *process)
     char *at;
 
     (void)read_file(process->pid, "stat", process->text, sizeof process->text);
-    at = strrchr(process->text, ')'); /* the name before it may hold anything */
+    at = strrchr(process->text, ')'); /* the process name may itself contain ')' */
     if (at != NULL && strlen(at) > 3) {
         at += 3;
         for (int i = PARENT; i < FIELDS; i++) {
@@ -142,8 +144,8 @@ static void read_process(pid_t pid, struct process *ret_process)
     }
 }
 
-/* The process that called us. A subshell, such as that of $(loquet acquire KEY), ends as soon as we
- * do, so it stands for the shell that made it. */
+/* Finds the process that invoked loquet. A subshell, as in $(loquet acquire KEY), exits together
+ * with loquet, so the shell that forked the subshell is used instead. */
 static void find_caller(struct process *ret_process)
 {
     read_process(getppid(), ret_process);
@@ -154,9 +156,9 @@ static void find_caller(struct process *ret_process)
     }
 }
 
-/* ---- */
+/* ---- Building the name. */
 
-/* Writes the name that is made of host, process and program. */
+/* Writes the default name, "HOST/PID PROGRAM". */
 static void describe(const struct lq_cli *cli, char *ret_name, size_t cap)
 {
     static struct process caller;
@@ -198,7 +200,7 @@ const char *lq_client_name_user(void)
         user = entry == NULL ? NULL : entry->pw_name;
     }
     (void)gethostname(host, sizeof host - 1);
-    if (user == NULL) { /* as in many containers */
+    if (user == NULL) { /* the UID has no passwd entry, as in many containers */
         (void)snprintf(text, sizeof text, "%u@%s", getuid(), host);
     } else {
         (void)snprintf(text, sizeof text, "%.100s@%s", user, host);

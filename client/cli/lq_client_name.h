@@ -1,19 +1,20 @@
-/* Who we are, for those who find our lock held: "HOST/PID PROGRAM", unless the user says something
- * else. */
+/* The holder name that other clients see when they find a lock held. */
 #ifndef LQ_CLIENT_NAME_H
 #define LQ_CLIENT_NAME_H
 
 #include "lq_cli.h"
 
-/* Writes our name, as UTF-8 without line feed, cut to `cap`: that of --name, else LOQUET_NAME, else
- * of a configuration file. Else it is made of what helps somebody to find the cause: for `run` the
- * command, and the process number of loquet, which passes signals on to it; for other commands,
- * which end at once, the script or shell that called loquet. Arguments are never in it, as they may
- * be secret. */
+/* Writes the client name as single-line UTF-8, truncated to `cap`. The name comes from --name,
+ * LOQUET_NAME or a configuration file, in that order.
+ *
+ * The default is "HOST/PID PROGRAM", chosen to help an operator find the holder. For `run`, it
+ * names the child command and the PID of loquet, which forwards signals to the child. Other
+ * commands exit immediately, so it names the calling script or shell. Arguments are never included,
+ * because they may contain secrets. */
 void lq_client_name_get(const struct lq_cli *cli, char *ret_name, size_t cap);
 
-/* "USER@HOST", for the servers' logs of who changed something: one line of UTF-8 of at most
- * LQ_NAME_MAX bytes, in static memory. Under sudo it is the user who called that. */
+/* Returns "USER@HOST" for the servers' audit logs, as single-line UTF-8 of at most LQ_NAME_MAX
+ * bytes in static memory. Under sudo, USER is the invoking user. */
 const char *lq_client_name_user(void);
 
 #endif

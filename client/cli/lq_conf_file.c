@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define USER_FILE "loquet/loquet.conf" /* below the user's configuration folder */
+#define USER_FILE "loquet/loquet.conf" /* relative to the user's configuration directory */
 
-/* Says that a file can't be used, and what to do. */
+/* Formats the error for a file that cannot be opened or read. Always returns false. */
 static bool fail(char *ret_why, size_t cap, const char *path, const char *what, int error)
 {
     (void)snprintf(ret_why, cap,

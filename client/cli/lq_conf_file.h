@@ -1,20 +1,20 @@
-/* The files in which the settings stand: where they are, and their bytes. */
+/* Locates and reads configuration files. */
 #ifndef LQ_CONF_FILE_H
 #define LQ_CONF_FILE_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The most bytes of one. */
+/* Maximum file size in bytes. */
 #define LQ_CONF_FILE_MAX 65536
 
-/* Reads one into `ret_text`, which has LQ_CONF_FILE_MAX + 2 bytes, and ends it with a 0. A missing
- * file counts as empty, unless the user asked for it. False after writing to `ret_why` what is
- * wrong. */
+/* Reads a file into `ret_text`, which must hold LQ_CONF_FILE_MAX + 2 bytes, and NUL-terminates it.
+ * A missing file counts as empty unless `is_required` is set. On failure, writes the error to
+ * `ret_why` and returns false. */
 bool lq_conf_file_read(const char *path, bool is_required, char *ret_text, char *ret_why,
                        size_t cap);
 
-/* Writes the path of the user's file; false when there can be none. */
+/* Writes the path of the user's configuration file. Returns false if it cannot be determined. */
 bool lq_conf_file_of_user(char *ret_path, size_t cap);
 
 #endif

@@ -1,4 +1,4 @@
-/* What loquet exits with: the one table, printed by `loquet --help`. */
+/* The exit codes of loquet, and their descriptions for `loquet --help`. */
 #ifndef LQ_EXIT_H
 #define LQ_EXIT_H
 
@@ -22,19 +22,19 @@ enum lq_exit {
     LQ_EXIT_DENIED = 79,
     LQ_EXIT_NOT_EXECUTABLE = 126,
     LQ_EXIT_NOT_FOUND = 127,
-    LQ_EXIT_SIGNAL = 128, /* plus its number */
+    LQ_EXIT_SIGNAL = 128, /* plus the signal number */
 };
 
 struct lq_exit_row {
-    const char *code; /* "0", "128+n" */
+    const char *code; /* as printed, such as "0" or "128+n" */
     const char *text;
 };
 
-/* All codes, in the order of the enum; ends with a row without code. */
+/* All exit codes in enum order, terminated by a row whose code is NULL. */
 extern const struct lq_exit_row lq_exit_table[];
 
-/* The code for the result of a request. TIMEOUT is NOT_ACQUIRED here; the caller has to tell apart
- * a timeout that never reached a server. */
+/* Maps the result of a request to an exit code. LOQUET_TIMEOUT maps to LQ_EXIT_NOT_ACQUIRED, so the
+ * caller must handle separately a timeout that never reached a server. */
 enum lq_exit lq_exit_of(enum loquet_result result);
 
 #endif

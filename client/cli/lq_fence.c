@@ -20,7 +20,7 @@
 #define CHECKED_LEN (sizeof HEAD - 1 + 21)
 #define LINE_LEN    (CHECKED_LEN + 17)
 
-#define RETRY_MS 10 /* flock(2) has no time limit */
+#define RETRY_MS 10 /* polling interval, because flock(2) has no timeout */
 
 static void format(uint64_t token, char ret_line[LINE_LEN + 1])
 {
@@ -60,9 +60,9 @@ int lq_fence_write(int fd, const char *path, uint64_t token)
     return fdatasync(fd) == 0 ? lq_temp_file_sync_name(path) : errno;
 }
 
-/* ---- Opening. */
+/* ---- Opening and locking. */
 
-/* It is no failure if another process was faster. */
+/* Creates the state file with token 0. It is not an error if another process created it first. */
 static int create(const char *path)
 {
     struct lq_temp_file temp;
@@ -75,7 +75,8 @@ static int create(const char *path)
     if (error != 0) {
         return error;
     }
-    (void)fchmod(temp.fd, 0666 & ~mask); /* as the files that it guards: users may share them */
+    /* honor the umask, since several users may share the file */
+    (void)fchmod(temp.fd, 0666 & ~mask);
     format(0, line);
     error = lq_temp_file_add(&temp, line, LINE_LEN);
     error = error == 0 ? lq_temp_file_create(&temp) : error;
@@ -95,7 +96,8 @@ static int lock(int fd, int how, uint64_t until_ms)
     return 0;
 }
 
-/* The lock of a file that was removed or replaced while we waited keeps nobody out. */
+/* Returns true if the file was removed or replaced while we waited. Its lock then excludes no other
+ * process. */
 static bool was_replaced(int fd, const char *path)
 {
     struct stat ours, named;

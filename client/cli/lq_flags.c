@@ -9,9 +9,9 @@
 
 #include <string.h>
 
-/* ---- Values. */
+/* ---- Option value parsers. */
 
-#define DAY_MS 86400000 /* the longest wait, and the longest lease (lq_limits.h) */
+#define DAY_MS 86400000 /* the longest wait and lease (lq_limits.h) */
 
 /* Parses a duration of at most `max_ms`. Returns NULL, a syntax hint, or `too_long`. */
 static const char *parse_time_up_to(const char *value, uint32_t max_ms, const char *too_long,
@@ -218,7 +218,7 @@ static const char *parse_all(struct lq_cli *cli, const char *value)
     return NULL;
 }
 
-/* It has to outlast a lease of a day. */
+/* The limit is two days, because a quarantine must outlast the longest lease of one day. */
 static const char *parse_quarantine(struct lq_cli *cli, const char *value)
 {
     return parse_time_up_to(value, 2 * DAY_MS, "the maximum is two days", &cli->quarantine_ms);

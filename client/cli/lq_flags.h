@@ -1,4 +1,4 @@
-/* The options of loquet: one table, for the parser, the help, the completion and the configuration
+/* The option table, shared by the argument parser, the help, shell completion and configuration
  * files. */
 #ifndef LQ_FLAGS_H
 #define LQ_FLAGS_H
@@ -6,21 +6,21 @@
 #include "lq_cli.h"
 
 struct lq_cli_option {
-    const char *name;  /* without dashes */
-    const char *value; /* what it takes, for the help; NULL: nothing */
+    const char *name;  /* without the leading dashes */
+    const char *value; /* placeholder shown in the help; NULL for a flag without a value */
     const char *help;
-    unsigned set; /* enum lq_cli_option_set */
-    /* Takes the value (NULL for a flag). Returns NULL, or what is wrong with it. */
+    unsigned set; /* the option's group (enum lq_cli_option_set) */
+    /* Parses and stores `value`, which is NULL for a flag. Returns NULL or an error message. */
     const char *(*parse)(struct lq_cli *cli, const char *value);
 };
 
-/* All options; ends with one without name. */
+/* The option table, terminated by an entry whose name is NULL. */
 extern const struct lq_cli_option lq_cli_options[];
 
-/* The option whose name, without dashes, is these `len` bytes; NULL: there is none. */
+/* Returns the option whose name is the first `len` bytes of `name`, or NULL if there is none. */
 const struct lq_cli_option *lq_flags_find(const char *name, size_t len);
 
-/* Gives an option its value, from wherever that was read. Returns NULL, or what is wrong with it. */
+/* Sets an option from a source other than argv. Returns NULL or an error message. */
 const char *lq_flags_set(struct lq_cli *cli, const char *name, const char *value);
 
 #endif

@@ -1,4 +1,4 @@
-/* A lock, as the command line knows it: acquired here, or named by arguments. */
+/* A lock that this process acquired, or that its arguments identify by key and token. */
 #ifndef LQ_HELD_LOCK_H
 #define LQ_HELD_LOCK_H
 
@@ -6,12 +6,12 @@
 
 struct lq_held_lock {
     uint64_t token;
-    uint64_t sent_ms;  /* when the lease began, at the earliest; 0: unknown */
-    uint64_t ends_ms;  /* its conservative end; 0: unknown */
-    uint32_t lease_ms; /* 0: unknown */
-    bool has_stray;    /* a renewal that can shorten the lease went unanswered */
+    uint64_t sent_ms;  /* earliest possible start of the lease, or 0 if unknown */
+    uint64_t ends_ms;  /* conservative expiry time, or 0 if unknown */
+    uint32_t lease_ms; /* 0 if unknown */
+    bool has_stray;    /* an unacknowledged (stray) renewal may still shorten the lease */
     uint32_t key_len;
-    char key[LOQUET_KEY_MAX + 1]; /* zero-terminated */
+    char key[LOQUET_KEY_MAX + 1]; /* NUL-terminated */
 };
 
 #endif

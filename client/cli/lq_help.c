@@ -6,12 +6,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#define COLUMNS     80 /* of a terminal */
-#define OPTION_TEXT 26 /* where the text of an option begins */
+#define COLUMNS     80 /* terminal width */
+#define OPTION_TEXT 26 /* column where option descriptions start */
 #define EXIT_TEXT   9
 
-/* Prints a text in lines that fit, each from column `begin` on; `used` columns of the first line are
- * taken. */
+/* Prints `text` word-wrapped and indented to column `begin`. The first line already has `used`
+ * columns of output. */
 static void print_text(const char *text, int begin, int used)
 {
     if (used >= begin) {
@@ -22,7 +22,7 @@ static void print_text(const char *text, int begin, int used)
         int len = (int)strlen(text), room = COLUMNS - begin;
         if (len > room) {
             len = room;
-            while (text[len] != ' ') { /* no word is as long as a line */
+            while (text[len] != ' ') { /* every word is shorter than a line */
                 len--;
             }
         }

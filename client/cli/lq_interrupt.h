@@ -1,4 +1,4 @@
-/* What else a command has to attend to while it waits for servers: keys and signals. */
+/* Lets a command handle key presses and signals while it waits for servers. */
 #ifndef LQ_INTERRUPT_H
 #define LQ_INTERRUPT_H
 
@@ -7,8 +7,8 @@
 #define LQ_INTERRUPT_FDS 2
 
 struct lq_interrupt {
-    int fds[LQ_INTERRUPT_FDS]; /* a wait wakes up when one can be read; -1: unused */
-    /* Called before each wait; must not block. False: the command ends, so wait no more. */
+    int fds[LQ_INTERRUPT_FDS]; /* wake up when one is readable; -1 if unused */
+    /* Called before each wait, and must not block. Returns false to abort the wait. */
     bool (*handle_events)(void *context);
     void *context;
 };

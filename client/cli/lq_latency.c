@@ -1,6 +1,6 @@
 #include "lq_latency.h"
 
-/* Classes for each power of two from 32 on; below, a class is one microsecond. */
+/* Buckets per power of two, from 32 microseconds up. Below that, each bucket is one microsecond. */
 #define PER_POWER 32U
 
 static unsigned bucket_of(uint32_t took_us)
@@ -13,7 +13,7 @@ static unsigned bucket_of(uint32_t took_us)
     return (power - 4) * PER_POWER + ((took_us >> (power - 5)) & (PER_POWER - 1));
 }
 
-/* The longest time of a class. */
+/* Returns the largest duration that falls into a bucket. */
 static uint64_t upper_bound_of(unsigned bucket)
 {
     unsigned shift;

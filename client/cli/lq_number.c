@@ -7,7 +7,7 @@
 #define BLANKS " \t\r\n"
 #define DIGITS "0123456789"
 
-/* Whether nothing but blanks follows. */
+/* Returns true if only whitespace remains. */
 static bool is_end(const char *at)
 {
     return at[strspn(at, BLANKS)] == '\0';
@@ -35,7 +35,7 @@ bool lq_number_read(const char *text, uint64_t max, uint64_t *ret_value)
 
 /* ---- Tokens. */
 
-/* Guesses how a token was changed on its way here. */
+/* Returns an error message that guesses how an invalid token was mangled. */
 static const char *explain_token(const char *at)
 {
     const char *digits = strncasecmp(at, "0x", 2) == 0 ? at + 2 : at;

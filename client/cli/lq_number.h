@@ -1,16 +1,16 @@
-/* Numbers as people type them. Pure. */
+/* Lenient parsing of numbers typed by users. No I/O. */
 #ifndef LQ_NUMBER_H
 #define LQ_NUMBER_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Reads a whole number of at most `max`, which is far below 2^60. Ignores blanks around it, a plus
- * before it, and decimals that are 0. */
+/* Parses an integer of at most `max`, which must be far below 2^60. Accepts surrounding whitespace,
+ * a leading plus sign and a zero fraction such as ".00". */
 bool lq_number_read(const char *text, uint64_t max, uint64_t *ret_value);
 
-/* Reads a token, a decimal number of 64 bits; blanks around it are ignored. Returns NULL, or what
- * is wrong with it, as a sentence. */
+/* Parses a token, which is a 64-bit decimal number, ignoring surrounding whitespace. Returns NULL
+ * or an error message. */
 const char *lq_number_token(const char *text, uint64_t *ret_token);
 
 #endif

@@ -20,7 +20,8 @@ const char *lq_server_addresses_endpoints(const struct lq_cli *cli)
     return text == NULL || *text == '\0' ? DEFAULT_ENDPOINTS : text;
 }
 
-/* The host becomes part of a URL, so characters with a meaning there are refused. */
+/* Returns false if `host` contains characters that are special in a URL, since it becomes part of
+ * one. */
 static bool is_plain(const char *host)
 {
     return host[strcspn(host, "/?#@%\\\"<>")] == '\0' && !lq_text_has_blank(host);
@@ -41,7 +42,7 @@ static bool check_hosts(const struct lq_cli *cli, const char *origin,
     return true;
 }
 
-/* With TLS, "https://" may stand before an address. */
+/* Parses the admin address list. An "https://" prefix is accepted only if TLS is enabled. */
 static bool parse_admins(const char *text, struct lq_endpoints *ret_admins, char ret_why[ERROR_MAX])
 {
     char *copy = lq_malloc(strlen(text) + 1), *scheme;
@@ -77,7 +78,7 @@ bool lq_server_addresses_admins(const struct lq_cli *cli, struct lq_endpoints *r
     return check_hosts(cli, origin, ret_admins);
 }
 
-/* Where a list was given; a later place wins. */
+/* Where an address list was set, in order of increasing precedence. */
 enum place { NOWHERE, IN_FILE, IN_VARIABLE, IN_OPTION };
 
 static enum place place_of(const struct lq_cli *cli, unsigned option, const char *variable,

@@ -1,12 +1,12 @@
-/* Configuration files, read with libconfig: `key = value;`.
+/* Reads configuration files of `key = value;` lines with libconfig.
  *
- * The files are read one after the other, the system's first, into one set of values, so that the
- * user's file overrides it. Then each value is used where no option was given. A file is always
- * checked as a whole: otherwise a mistake in it would only show on the day the value is needed.
+ * The system file is read first and the user's file second, into one set of values, so the user's
+ * file takes precedence. Each value then applies unless the corresponding option was given. A file
+ * is always validated in full, so that a mistake does not stay hidden until the value is needed.
  *
- * lq_conf.h corrects what libconfig gets wrong. Included files are read separately: `@include
- * "path"` means that the values in that file count, too. A key may stand only once in a file and
- * all that it includes, so their order does not matter. */
+ * lq_conf.h works around libconfig's parsing bugs. Files named by `@include "path"` are read
+ * separately and their values merged. A key may appear only once in a file and its includes, so
+ * their order does not matter. */
 #include "lq_settings.h"
 
 #include "lq_conf.h"
@@ -33,7 +33,7 @@
 #define LIST_MAX       (LQ_ENDPOINTS_MAX * LQ_ENDPOINT_TEXT_MAX)
 #define WHY_MAX        (ORIGIN_MAX + 512)
 
-/* A list of servers, and where it was found. */
+/* A server address list, and the file and line that set it. */
 struct list {
     char text[LIST_MAX];
     char origin[ORIGIN_MAX];
@@ -41,31 +41,31 @@ struct list {
 
 struct settings {
     struct list endpoints, admin;
-    char name[LQ_KEY_MAX + 1];                                          /* "": none */
-    char cert[PATH_MAX_BYTES], key[PATH_MAX_BYTES], ca[PATH_MAX_BYTES]; /* the same */
-    bool is_key_from_this_file; /* it is from the present file */
-    struct lq_cli numbers;      /* --lease and --wait, as their options would leave them */
+    char name[LQ_KEY_MAX + 1];                                          /* empty if not set */
+    char cert[PATH_MAX_BYTES], key[PATH_MAX_BYTES], ca[PATH_MAX_BYTES]; /* empty if not set */
+    bool is_key_from_this_file; /* `key` was set by the file being read */
+    struct lq_cli numbers;      /* holds the parsed `lease` and `wait` */
     bool json, has_lease, has_wait;
-    unsigned seen; /* keys found in the present file: bit i stands for keys[i] */
+    unsigned seen; /* bit i is set if the current file contains keys[i] */
 };
 
-/* A file being read. */
+/* A configuration file that is being read. */
 struct file {
     const char *path;
-    char own_path[PATH_MAX_BYTES];   /* where `path` points for the user's and included files */
-    unsigned depth;                  /* of those that are included */
-    char text[LQ_CONF_FILE_MAX + 2]; /* as lq_conf_begin needs it */
+    char own_path[PATH_MAX_BYTES];   /* storage for `path` of user and included files */
+    unsigned depth;                  /* include nesting depth */
+    char text[LQ_CONF_FILE_MAX + 2]; /* sized as lq_conf_begin requires */
     config_t config;
-    char why[WHY_MAX]; /* what is wrong */
+    char why[WHY_MAX]; /* error message */
 };
 
-/* A value in a file, as it would be written behind an option, and where it was found. */
+/* A value from a file, converted to the text form of an option, with its location. */
 struct value {
     const char *name;
-    const char *path; /* of its file */
+    const char *path; /* the file that contains the value */
     char text[LIST_MAX];
     char origin[ORIGIN_MAX];
-    bool is_text; /* in quotes */
+    bool is_text; /* the value was a quoted string */
 };
 
 __attribute__((format(printf, 2, 3))) static bool fail(struct file *file, const char *format, ...)
@@ -77,7 +77,7 @@ __attribute__((format(printf, 2, 3))) static bool fail(struct file *file, const 
     return false;
 }
 
-/* ---- Keys. Each takes a value; returns NULL, or what is wrong with it. */
+/* ---- Value parsers. Each returns NULL or an error message. */
 
 static const char *parse_list(struct list *list, const struct value *value, const char *port)
 {
@@ -125,7 +125,8 @@ static const char *parse_name(struct settings *settings, const struct value *val
     return problem;
 }
 
-/* A path is relative to the file that names it; an empty one takes back that of the system's file. */
+/* Resolves a path relative to the configuration file. An empty path clears the value from the
+ * system file. */
 static const char *parse_path(char ret_path[PATH_MAX_BYTES], const struct value *value)
 {
     const char *text = value->text, *slash = strrchr(value->path, '/');
@@ -138,7 +139,7 @@ static const char *parse_path(char ret_path[PATH_MAX_BYTES], const struct value 
 static const char *parse_cert(struct settings *settings, const struct value *value)
 {
     if (!settings->is_key_from_this_file) {
-        settings->key[0] = '\0'; /* it belongs to another certificate */
+        settings->key[0] = '\0'; /* the earlier key belongs to a different certificate */
     }
     return parse_path(settings->cert, value);
 }
@@ -185,9 +186,9 @@ static const struct key *find_key(const char *name)
     return NULL;
 }
 
-/* ---- Files. */
+/* ---- Reading files. */
 
-/* Reads the value of any type that a key may have. */
+/* Converts a scalar setting to text. Returns false for other types, or if the text is too long. */
 static bool read_value(const config_setting_t *setting, struct value *ret_value)
 {
     size_t cap = sizeof ret_value->text;
@@ -214,7 +215,7 @@ static bool read_value(const config_setting_t *setting, struct value *ret_value)
     return len >= 0 && (size_t)len < cap;
 }
 
-/* Checks and stores a value under its key. */
+/* Validates a value and stores it under its key. */
 static bool parse_value(struct settings *settings, struct file *file, const struct value *value)
 {
     const struct key *key = find_key(value->name);
@@ -248,7 +249,7 @@ static bool read_setting(struct settings *settings, struct file *file,
     value.name = config_setting_name(setting);
     set_origin(&value, file, config_setting_source_line(setting));
     if (!read_value(setting, &value)) {
-        value.text[0] = '\0'; /* no key takes an empty value without quotes */
+        value.text[0] = '\0'; /* every key rejects an empty unquoted value */
         value.is_text = false;
     }
     return parse_value(settings, file, &value);
@@ -267,7 +268,8 @@ static bool read_settings(struct settings *settings, struct file *file)
 
 static bool read_file(struct settings *settings, struct file *file, bool is_required);
 
-/* A path is relative to the file that names it; if there is no such file, to the current folder. */
+/* Reads an included file. `path` is relative to the including file or, if nothing exists there, to
+ * the current directory. */
 static bool read_included(struct settings *settings, struct file *file, const char *path)
 {
     const char *slash = strrchr(file->path, '/');
@@ -287,7 +289,8 @@ static bool read_included(struct settings *settings, struct file *file, const ch
     return is_read;
 }
 
-/* Does what libconfig does not do, or does wrong. */
+/* Handles includes and oversized numbers before libconfig parses the text, because libconfig gets
+ * them wrong. */
 static bool prepare(struct settings *settings, struct file *file)
 {
     static struct value value;
@@ -299,7 +302,7 @@ static bool prepare(struct settings *settings, struct file *file)
             return false;
         }
     }
-    if (found == LQ_CONF_LARGE) { /* no key takes an empty value */
+    if (found == LQ_CONF_LARGE) { /* report it as an empty value, which every key rejects */
         value.name = conf.name;
         set_origin(&value, file, conf.line);
         return parse_value(settings, file, &value);
@@ -349,7 +352,7 @@ static bool read_all(const struct lq_cli *cli, struct settings *settings, struct
            read_file(settings, file, false);
 }
 
-/* ---- Where they go. */
+/* ---- Applying the settings. */
 
 static bool is_set(const char *variable)
 {
@@ -384,7 +387,8 @@ static const char *or_else(const char *path, const char *other)
     return path != NULL || other == NULL || other[0] == '\0' ? path : other;
 }
 
-/* Takes what the next place says. If its certificate is overridden, so is its key. */
+/* Fills unset TLS paths from the next source in precedence order. If that source's certificate is
+ * overridden, its key is ignored too. */
 static void fill_tls(struct lq_cli *cli, const char *cert, const char *key, const char *ca)
 {
     if (cli->cert == NULL || or_else(NULL, cert) == NULL) {
@@ -394,8 +398,8 @@ static void fill_tls(struct lq_cli *cli, const char *cert, const char *key, cons
     cli->ca = or_else(cli->ca, ca);
 }
 
-/* Reads the files. If one has a mistake, a `json` in front of it still counts, so that the mistake
- * is reported in JSON, too. */
+/* Reads the configuration files. A `json` setting that precedes an error still applies, so that the
+ * error is reported as JSON. */
 static bool read_for(struct lq_cli *cli, struct settings *settings, struct file *file)
 {
     bool is_read = read_all(cli, settings, file);

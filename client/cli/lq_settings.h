@@ -1,16 +1,17 @@
-/* What the configuration files say, for options that were not given. */
+/* Supplies defaults for options from the configuration files. */
 #ifndef LQ_SETTINGS_H
 #define LQ_SETTINGS_H
 
 #include "lq_cli.h"
 
-/* Fills in what neither an option nor a variable set: from the file of --config, else of
- * LOQUET_CONFIG, else from the user's file and then the system's. Returns LQ_EXIT_USAGE after
- * saying what is wrong in a file, even when none of its values is needed. Call it once per process:
- * the texts stay valid until the process ends. */
+/* Fills in the settings that no option or environment variable has set. Reads the file named by
+ * --config or LOQUET_CONFIG, or otherwise the user and system files. If a file has an error, prints
+ * it and returns LQ_EXIT_USAGE, even if none of the file's values is needed. Call this once per
+ * process. The strings stay valid until exit. */
 enum lq_exit lq_settings_fill(struct lq_cli *cli);
 
-/* For reporting wrong arguments: sets `json` if the files ask for it, and nothing else. */
+/* Applies only the `json` setting from the files, so that usage errors are reported in the right
+ * format. */
 void lq_settings_choose_json(struct lq_cli *cli);
 
 #endif

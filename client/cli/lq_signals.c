@@ -32,8 +32,7 @@ void lq_signals_begin(void)
     }
 }
 
-/* Adds a signal to those that are read, unless it was ignored at the start: then it stays
- * ignored. */
+/* Adds a signal to the signalfd set. A signal that was ignored at startup stays ignored. */
 static void add(struct lq_signals *signals, int number)
 {
     if (!is_ignored(number)) {
@@ -41,7 +40,8 @@ static void add(struct lq_signals *signals, int number)
     }
 }
 
-/* Blocks the signals that our own writing causes: the write fails as well, which is enough. */
+/* Blocks SIGPIPE and SIGXFSZ. The write that raises them also fails, which is enough to handle the
+ * error. */
 static void block_faults_of_writing(void)
 {
     sigset_t set;
@@ -57,7 +57,7 @@ bool lq_signals_init(struct lq_signals *signals)
     LQ_CHECK(sigprocmask(SIG_BLOCK, NULL, &signals->before) == 0);
     LQ_CHECK(sigemptyset(&signals->ours) == 0);
     signals->chld_ignored = is_ignored(SIGCHLD);
-    LQ_CHECK(signal(SIGCHLD, SIG_DFL) != SIG_ERR); /* else waitpid would get no status */
+    LQ_CHECK(signal(SIGCHLD, SIG_DFL) != SIG_ERR); /* if ignored, waitpid returns no status */
     for (const int *number = ending; *number != 0; number++) {
         add(signals, *number);
     }

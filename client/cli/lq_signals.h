@@ -1,5 +1,5 @@
-/* Signals as something to read. They are blocked and read from a signalfd, so none is lost between
- * two looks, and no handler interrupts the loop. */
+/* Synchronous signal handling. Signals are blocked and read from a signalfd, so none is lost
+ * between polls and no handler interrupts the event loop. */
 #ifndef LQ_SIGNALS_H
 #define LQ_SIGNALS_H
 
@@ -7,41 +7,43 @@
 #include <stdbool.h>
 
 struct lq_signals {
-    sigset_t before; /* the mask that loquet was started with, for the command */
+    sigset_t before; /* signal mask at startup, restored for the child command */
     sigset_t ours;
     int fd;
-    bool chld_ignored; /* loquet was started with SIGCHLD ignored, so the command will be, too */
+    bool chld_ignored; /* SIGCHLD was ignored at startup; restored for the child command */
 };
 
-/* To be called at the start of the program. The kernel has no default action for signals to the
- * first process of a container: a signal that is not handled would not end it. */
+/* Installs handlers for the terminating signals if the process is PID 1, as in a container, where
+ * the kernel applies no default actions. Call this at startup. */
 void lq_signals_begin(void);
 
-/* Blocks the signals that end a process by default, such as TERM, INT and HUP, except for faults of
- * the program itself. One that was ignored when loquet was started (nohup, a background job) stays
- * ignored. False with errno set when there is no file descriptor. */
+/* Blocks the signals that terminate a process by default, such as TERM, INT and HUP, except those
+ * raised by program faults. A signal that was ignored at startup (nohup, a background job) stays
+ * ignored. Returns false and sets errno if the signalfd cannot be created. */
 bool lq_signals_init(struct lq_signals *signals);
 
-/* From now on also TSTP and CONT, which a running command is to see. */
+/* Adds TSTP and CONT to the set, so that they can be forwarded to a running command. */
 void lq_signals_add_job_control(struct lq_signals *signals);
 
-/* The same, and WINCH: for a program that fills the terminal. */
+/* Adds TSTP, CONT and WINCH to the set, for a full-screen program. */
 void lq_signals_add_screen(struct lq_signals *signals);
 
-/* Does what a TSTP that was read would have done: stops this process, if a shell can continue it. */
+/* Performs the default action of a TSTP that was read: stops this process, if a shell can continue
+ * it. */
 void lq_signals_suspend(void);
 
-/* The next signal that came, 0 when there is none. Does not block. */
+/* Returns the next pending signal, or 0 if there is none. Does not block. */
 int lq_signals_read(const struct lq_signals *signals);
 
-/* Waits until a descriptor has room for a line or two; a full pipe or a stopped terminal has none.
- * Returns 0, or the signal that came first. */
+/* Waits until a short write to `fd` would not block, as it would on a full pipe or a stopped
+ * terminal. Returns 0, or the number of a signal that arrived first. */
 int lq_signals_await_output(const struct lq_signals *signals, int fd);
 
-/* In a child that is about to execute a command: restores the signals as loquet found them. */
+/* Restores the signal state that loquet started with. Call this in a child before exec. */
 void lq_signals_restore(const struct lq_signals *signals);
 
-/* "TERM" for SIGTERM; the number of one without a name. Good until the next call. */
+/* Returns the short name of a signal ("TERM"), or its number if it has no name. The result is valid
+ * until the next call. */
 const char *lq_signals_name(int number);
 
 #endif

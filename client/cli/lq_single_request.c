@@ -59,7 +59,7 @@ static enum lq_exit report_not_held(const struct lq_cli *cli)
     return LQ_EXIT_NOT_HELD;
 }
 
-/* Says why the request was not done. */
+/* Reports why the request failed, and returns the exit code. */
 static enum lq_exit explain(const struct lq_cli *cli, const struct lq_driver *driver,
                             const struct lq_single_request_response *response)
 {
@@ -92,7 +92,7 @@ static enum lq_exit explain(const struct lq_cli *cli, const struct lq_driver *dr
     return lq_failure_report_outage(cli, driver, &response->outcome, what);
 }
 
-/* ---- In steps. */
+/* ---- Step-by-step interface. */
 
 enum lq_exit lq_single_request_open(const struct lq_cli *cli, struct lq_driver *driver)
 {
@@ -127,9 +127,10 @@ enum lq_exit lq_single_request_end(const struct lq_cli *cli, struct lq_driver *d
     return code;
 }
 
-/* ---- As a whole. */
+/* ---- One-shot interface. */
 
-/* Runs the request. A ping is run twice: the first one connects, the second one is measured. */
+/* Runs the request. A ping is sent twice: the first opens the connection, and the second is timed.
+ */
 static bool run(struct lq_driver *driver, enum lq_goal goal, const struct lq_held_lock *held,
                 struct lq_single_request_response *ret_response)
 {

@@ -1,4 +1,4 @@
-/* What the commands with one request and one answer share. */
+/* Shared code for commands that send one request and wait for one response. */
 #ifndef LQ_SINGLE_REQUEST_H
 #define LQ_SINGLE_REQUEST_H
 
@@ -8,26 +8,28 @@
 
 struct lq_single_request_response {
     struct lq_operation_outcome outcome;
-    struct loquet_why why; /* with the endpoint that answered */
+    struct loquet_why why; /* error text, and the endpoint that responded */
     uint64_t round_trip_us;
 };
 
-/* Reads the lock that the arguments KEY TOKEN name. Returns false after saying what is wrong. */
+/* Parses the arguments KEY TOKEN. On failure, prints the error and returns false. */
 bool lq_single_request_parse_lock(const struct lq_cli *cli, struct lq_held_lock *ret_held);
 
-/* Reads the token of the arguments KEY [TOKEN]; 0 when there is none. Fails in the same way. */
+/* Parses the token of the arguments KEY [TOKEN], or stores 0 if it is absent. On failure, prints
+ * the error and returns false. */
 bool lq_single_request_parse_token(const struct lq_cli *cli, uint64_t *ret_token);
 
-/* One request from beginning to end, to the endpoints of the options and the environment. `held` is
- * NULL for a ping. Returns LQ_EXIT_OK with the answer when it was done, else the code after saying
- * why not. */
+/* Connects to the configured endpoints and runs one request. `held` is NULL for a ping. Returns
+ * LQ_EXIT_OK and fills `ret_response`, or prints the error and returns its exit code. */
 enum lq_exit lq_single_request(const struct lq_cli *cli, enum lq_goal goal,
                                const struct lq_held_lock *held,
                                struct lq_single_request_response *ret_response);
 
-/* The same in steps, for several requests. Open returns LQ_EXIT_OK, or the code after saying what is
- * wrong. Ask makes a request, and says nothing; false when no file descriptor is left. End closes
- * the connections, and returns the code for the last answer, after saying why it was not done. */
+/* The separate steps of lq_single_request, for sending several requests.
+ * - open returns LQ_EXIT_OK, or prints the error and returns its exit code.
+ * - send runs one request and prints nothing. It returns false if out of file descriptors.
+ * - end closes the connections, reports the last request if it failed, and returns the exit code.
+ */
 enum lq_exit lq_single_request_open(const struct lq_cli *cli, struct lq_driver *driver);
 bool lq_single_request_send(struct lq_driver *driver, struct lq_order *params,
                             struct lq_single_request_response *ret_response);

@@ -254,18 +254,18 @@ const struct lq_cli_command lq_cli_commands[] = {
     {.name = NULL},
 };
 
-/* ---- Standard descriptors. If one is closed when we start, the next socket gets its number, and
- * our messages would go into that socket. */
+/* ---- Standard descriptors. If one is closed at startup, the next socket would get its number and
+ * receive our messages. */
 
-/* Opens something harmless on the lowest free descriptor: a folder where there is no /dev. */
+/* Opens /dev/null on the lowest free descriptor, or the root directory if there is no /dev. */
 static int open_null(int flags)
 {
     int fd = open("/dev/null", flags);
     return fd >= 0 ? fd : open("/", O_RDONLY);
 }
 
-/* Standard output that was closed gets a descriptor that can't be written, so that a lost result is
- * noticed. Returns whether it was closed. */
+/* Fills any closed standard descriptors. A closed standard output gets a read-only descriptor, so
+ * that writing a result fails visibly. Returns true if standard output was closed. */
 static bool fill_standard_descriptors(void)
 {
     bool is_output_closed = false;
@@ -278,7 +278,7 @@ static bool fill_standard_descriptors(void)
     return is_output_closed;
 }
 
-/* Gives the command of `run` a standard output that it can write to. */
+/* Replaces standard output with a writable /dev/null, for the child command. */
 static void open_output(void)
 {
     int fd = open_null(O_RDWR | O_CLOEXEC);
@@ -288,7 +288,7 @@ static void open_output(void)
     }
 }
 
-/* ---- */
+/* ---- Entry point. */
 
 static enum lq_exit run(struct lq_cli *cli)
 {
@@ -310,7 +310,7 @@ int main(int argc, char **argv)
 {
     struct lq_cli cli = {0};
     bool is_output_closed = fill_standard_descriptors();
-    void (*on_pipe)(int) = signal(SIGPIPE, SIG_IGN); /* writing fails anyway */
+    void (*on_pipe)(int) = signal(SIGPIPE, SIG_IGN); /* write errors are handled instead */
 
     lq_signals_begin();
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {
@@ -323,7 +323,7 @@ int main(int argc, char **argv)
         return (int)lq_help_print(cli.command);
     }
     if (cli.command->runs_command) {
-        (void)signal(SIGPIPE, on_pipe); /* the command inherits it */
+        (void)signal(SIGPIPE, on_pipe); /* the child command inherits the disposition */
         if (is_output_closed) {
             open_output();
         }

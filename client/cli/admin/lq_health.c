@@ -16,8 +16,8 @@ __attribute__((format(printf, 2, 3))) static void add(json_t *problems, const ch
     va_end(arguments);
 }
 
-/* Finds the leader. A leader that was replaced in a later term may not know it yet, so the highest
- * term counts. */
+/* Updates the leader from one status. The highest term wins, because a deposed leader may not know
+ * yet that it was replaced. */
 static void find_leader(struct lq_health *health, const struct lq_reply_status *status)
 {
     if (status->term > health->term) {
@@ -67,7 +67,8 @@ static const char *instance_of(const struct lq_reply_status *status)
     return status->instance_id;
 }
 
-/* The id of all nodes that have one; "" if none has, NULL if they differ. */
+/* Returns the ID shared by all nodes that have one, "" if none has an ID, or NULL if the IDs
+ * differ. */
 static const char *common_id(const struct lq_health_node *nodes, size_t n, id_of_status *id_of)
 {
     const char *common = "";
@@ -94,7 +95,8 @@ static void report_different(json_t *problems, const struct lq_health_node *node
     }
 }
 
-/* Once the cluster exists, `bootstrap` can only do harm. */
+/* Notes the nodes that still have `bootstrap` set, which can only do harm once the cluster exists.
+ */
 static void check_bootstrap(json_t *notes, const struct lq_health_node *nodes, size_t n)
 {
     char ids[LQ_REPLY_MEMBERS_MAX * 12] = "";
@@ -161,8 +163,8 @@ static void report_standalone_servers(json_t *problems, const struct lq_health_n
     }
 }
 
-/* The node that knows the members best: the leader, else the one that has applied most of the
- * log. */
+/* Returns the node with the most reliable member list: the leader, or else the node with the
+ * highest applied index. */
 static const struct lq_health_node *best_of(const struct lq_health *health,
                                             const struct lq_health_node *nodes, size_t n)
 {
@@ -192,8 +194,8 @@ static bool has_answered(const struct lq_health_node *nodes, size_t n, uint32_t 
     return false;
 }
 
-/* A member that did not answer is a problem. But if every node that was asked has answered, the
- * member was simply not asked, maybe on purpose: that is only a note. */
+/* Reports members without a status. That is a problem if some query failed. If every queried node
+ * responded, the member was not queried, perhaps on purpose, so it is only a note. */
 static void check_members(const struct lq_health *health, const struct lq_health_node *nodes,
                           size_t n)
 {
@@ -214,14 +216,15 @@ static void check_members(const struct lq_health *health, const struct lq_health
     }
 }
 
-/* Servers of release 0.1.0 say nothing of levels. */
+/* Returns a field of the "level" object, or 0 for release 0.1.0, which has no feature levels. */
 static json_int_t level_field(const struct lq_health_node *node, const char *name)
 {
     return json_integer_value(json_object_get(json_object_get(node->json, "level"), name));
 }
 
-/* The level of the cluster, and what is missing for the highest one, which is no problem. Only a node
- * of the latest release knows that, and the leader may run an earlier one. */
+/* Determines the feature level, and adds notes on what prevents raising it. The data comes from the
+ * node with the newest release, because the leader may run an older release that does not know the
+ * highest level. */
 static void check_level(struct lq_health *health, const struct lq_health_node *nodes, size_t n)
 {
     const struct lq_health_node *best = best_of(health, nodes, n);

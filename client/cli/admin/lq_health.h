@@ -1,5 +1,5 @@
-/* What the answers of several nodes mean together: who leads, and what is not as it should be.
- * Pure. */
+/* Combines the statuses of several nodes into the health of the cluster: its leader and its
+ * problems. No I/O. */
 #ifndef LQ_HEALTH_H
 #define LQ_HEALTH_H
 
@@ -7,28 +7,28 @@
 
 #include <jansson.h>
 
-/* What one node said of itself. */
+/* The status reported by one node. */
 struct lq_health_node {
-    const char *admin;  /* where it was asked */
-    const json_t *json; /* its status; NULL: none came */
-    const char *reason; /* why none came */
+    const char *admin;  /* the admin address that was queried */
+    const json_t *json; /* the raw status, or NULL if the node returned none */
+    const char *reason; /* why the node returned no status */
     struct lq_reply_status status;
 };
 
 struct lq_health {
     size_t n_answered;
-    size_t n_standalone; /* of these: servers that are of no cluster */
+    size_t n_standalone; /* how many of the responders are standalone servers */
     uint64_t term;
-    uint32_t leader;         /* in the highest term that anybody knows; 0: unknown */
-    const char *cluster_id;  /* of all that have one; NULL: they are of several, or none has */
-    const char *instance_id; /* the same */
-    unsigned level;          /* of that cluster; 0: unknown */
-    unsigned highest_level;  /* that a node knows; 0: none knows a higher one than `level` */
-    bool has_older_leader;   /* which does not know `highest_level` */
-    /* What is wrong: sentences for people that name the node, beginning with the nodes that gave no
-     * status. Empty when nothing is wrong. The caller owns it. */
+    uint32_t leader;         /* leader in the highest reported term, or 0 if unknown */
+    const char *cluster_id;  /* NULL if the nodes disagree or none has an ID */
+    const char *instance_id; /* NULL in the same cases */
+    unsigned level;          /* active feature level, or 0 if unknown */
+    unsigned highest_level;  /* highest level any node supports; 0 if not above `level` */
+    bool has_older_leader;   /* the leader does not support `highest_level` */
+    /* An array of problem descriptions, starting with the nodes that returned no status. It is
+     * empty if the cluster is healthy. The caller owns it. */
     json_t *problems;
-    json_t *notes; /* what else is worth knowing, in the same form */
+    json_t *notes; /* informational messages, in the same form */
 };
 
 struct lq_health lq_health_of(const struct lq_health_node *nodes, size_t n);

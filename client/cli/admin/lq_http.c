@@ -15,12 +15,13 @@
 #include <string.h>
 
 #define CONNECT_MS    2000
-#define STALL_S       15L /* of a download; a node begins or refuses it within 8 s */
+#define STALL_S       15L /* download stall timeout; a node starts or refuses within 8 s */
 #define POLL_MS       1000
-#define ANSWER_MAX    ((size_t)1 << 20) /* of bytes; the longest history has less than half */
+#define ANSWER_MAX    ((size_t)1 << 20) /* bytes; over twice the largest history response */
 #define URL_MAX_BYTES (sizeof "https://" + LQ_ENDPOINT_TEXT_MAX + LQ_QUERY_MAX)
 
-/* How often, and up to what age of a set of calls, a handshake that was broken off is repeated. */
+/* An aborted TLS handshake is retried this many times, and only this long after the set of calls
+ * was created. */
 #define REPEATS_MAX 7
 #define REPEAT_MS   1500
 
@@ -28,7 +29,7 @@
 
 struct lq_http {
     CURLM *multi;
-    struct curl_slist *headers; /* of a POST; NULL until there is one */
+    struct curl_slist *headers; /* headers for POST requests, created on first use */
     const struct lq_interrupt *interrupt;
     uint64_t began_ms;
     size_t n;
@@ -36,7 +37,7 @@ struct lq_http {
     CURL *curls[LQ_ENDPOINTS_MAX];
 };
 
-/* ---- Setting up. */
+/* ---- Request setup. */
 
 static size_t on_bytes(char *bytes, size_t size, size_t count, void *context)
 {
@@ -64,7 +65,8 @@ static void fail(struct lq_http_call *call, const char *what, const char *why)
     }
 }
 
-/* Which options exist depends on libcurl's version, features and TLS backend. */
+/* Fails the call if an option was rejected. The available options depend on libcurl's version,
+ * features and TLS backend. */
 static void check_option(struct lq_http_call *call, const char *what, CURLcode code)
 {
     if (code != CURLE_OK) {
@@ -107,7 +109,7 @@ static CURL *open_call(const char *url, struct lq_http_call *call, struct curl_s
     /* Ignore the environment's proxy. A libcurl without proxy support lacks the option. */
     (void)curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
     SET(call, NOSIGNAL, 1L);
-    SET(call, QUICK_EXIT, 1L); /* don't wait at exit for a lookup that never ends */
+    SET(call, QUICK_EXIT, 1L); /* do not wait for a hung DNS lookup at exit */
     SET(call, CONNECTTIMEOUT_MS, (long)CONNECT_MS);
     if (call->on_body == NULL) {
         SET(call, TIMEOUT_MS, (long)(call->timeout_ms != 0 ? call->timeout_ms : LQ_HTTP_MS));
@@ -140,11 +142,11 @@ static void enable_tls(struct lq_http_call *call, const char *address)
                    (int)strcspn(host, host == address ? ":" : "]"), host);
     SET(call, SSL_CTX_FUNCTION, on_context);
     SET(call, SSL_CTX_DATA, &call->handshake);
-    SET(call, CAINFO, NULL); /* lq_cli_tls_apply brings the CAs */
+    SET(call, CAINFO, NULL); /* lq_cli_tls_apply supplies the CAs */
     SET(call, CAPATH, NULL);
     SET(call, SSL_ENABLE_ALPN, 0L);
     SET(call, SSL_SESSIONID_CACHE, 0L);
-    SET(call, FORBID_REUSE, 1L); /* the connection points to this call */
+    SET(call, FORBID_REUSE, 1L); /* the connection holds a pointer to this call */
 }
 
 /* ---- Results. */
@@ -184,7 +186,8 @@ static bool is_unsent(CURLcode code)
            code == CURLE_URL_MALFORMAT;
 }
 
-/* A 403 for another reason, such as the name of the host, is none. */
+/* Marks a 403 response as a denial if it concerns TLS, the ACL or a certificate. Other causes, such
+ * as a rejected Host header, do not count. */
 static void detect_denial(struct lq_http_call *call)
 {
     if (lq_locks_json_field_is(call->json, "error", "tls")) {
@@ -229,7 +232,7 @@ static struct lq_http_call *finish(CURL *curl, CURLcode code)
     return call;
 }
 
-/* ---- Several at once. */
+/* ---- Concurrent calls. */
 
 struct lq_http *lq_http_new(const struct lq_interrupt *interrupt)
 {
@@ -264,7 +267,8 @@ void lq_http_begin(struct lq_http *http, const char *address, const char *path,
     start(http, call);
 }
 
-/* An error of the multi handle ends all calls in progress. Their requests may have been sent. */
+/* Fails all calls in progress if the multi handle reports an error. Their requests may have been
+ * sent. */
 static void check_multi(const struct lq_http *http, CURLMcode code)
 {
     for (size_t i = 0; code != CURLM_OK && i < http->n; i++) {
@@ -299,8 +303,12 @@ static void await(const struct lq_http *http, uint64_t wait_ms)
                                       wait_ms < POLL_MS ? (int)wait_ms : POLL_MS, NULL));
 }
 
-/* An admin port without TLS answers a handshake in plain, which tells us so. But it may also close
- * without a response (up to release 0.2.0, one time in eight). No request was sent yet. */
+/* Retries an aborted handshake, which is safe because no request has been sent yet. Returns true if
+ * it did.
+ *
+ * An admin port without TLS normally replies to a handshake in plaintext, which reveals the
+ * mismatch. But it may also close the connection silently (up to release 0.2.0, one time in eight).
+ */
 static bool repeat(const struct lq_http *http, CURL *curl, CURLcode code)
 {
     struct lq_http_call *call;
@@ -311,7 +319,7 @@ static bool repeat(const struct lq_http *http, CURL *curl, CURLcode code)
         return false;
     }
     call->n_repeats++;
-    (void)curl_multi_remove_handle(http->multi, curl); /* if this fails, so does start */
+    (void)curl_multi_remove_handle(http->multi, curl); /* if this fails, start() reports it */
     start(http, call);
     return true;
 }

@@ -1,4 +1,5 @@
-/* HTTP requests to admin interfaces, by libcurl. They are HTTPS if lq_cli_tls_is_on. */
+/* HTTP client for the admin API, built on libcurl. It uses HTTPS if lq_cli_tls_is_on returns true.
+ */
 #ifndef LQ_HTTP_H
 #define LQ_HTTP_H
 
@@ -11,61 +12,63 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* A request has to be answered within this time; an admin interface answers at once. */
+/* Default request timeout. The admin API normally responds immediately. */
 #define LQ_HTTP_MS 3000
 
-/* Except for a search or a forced release, which it gives up after 8 s. */
+/* Timeout for searches and forced releases, which the server abandons after 8 s. */
 #define LQ_HTTP_SLOW_MS 10000
 
 #define LQ_HTTP_REASON_MAX 320
 
-/* A request, and what came of it. */
+/* An HTTP request and its result. */
 struct lq_http_call {
-    const char *body; /* NULL: GET; else POST, JSON. The caller's */
-    void *user;       /* the caller's */
-    /* If set, it gets the body of an answer 200 in pieces, with `user`; false ends the call. That may
-     * take any time, as long as bytes come. */
+    const char *body; /* JSON body to POST, or NULL for GET; not owned */
+    void *user;       /* opaque caller context */
+    /* If set, receives the body of a 200 response in chunks, and returns false to abort. Such a
+     * transfer has no overall timeout as long as data keeps arriving. */
     bool (*on_body)(void *user, const char *bytes, size_t len);
-    uint32_t timeout_ms; /* 0: LQ_HTTP_MS */
-    bool maybe;          /* no answer, but the request may have arrived */
-    bool is_denied;      /* for a right or a certificate, as `reason` says; nothing was done */
-    bool has_failed;     /* libcurl cannot carry it out */
-    bool is_returned;    /* by lq_http_next */
-    long status;         /* of HTTP; 0: no answer */
-    json_t *json;        /* the answer, if it is a JSON object; else NULL */
-    char reason[LQ_HTTP_REASON_MAX]; /* why there is no answer, or no JSON */
-    char *text;                      /* as it comes in; private */
+    uint32_t timeout_ms;             /* 0 means LQ_HTTP_MS */
+    bool maybe;                      /* no response, but the request may have arrived */
+    bool is_denied;                  /* ACL or certificate error (see `reason`); no effect */
+    bool has_failed;                 /* libcurl could not perform the request */
+    bool is_returned;                /* already returned by lq_http_next */
+    long status;                     /* HTTP status, or 0 if there was no response */
+    json_t *json;                    /* the response body if it is a JSON object, or NULL */
+    char reason[LQ_HTTP_REASON_MAX]; /* why there is no response, or no JSON */
+    char *text;                      /* private: the body received so far */
     size_t len;
     void *curl;
     unsigned n_repeats;
     struct lq_handshake handshake;
 };
 
-/* Carries out `n` calls at the same time, call i to endpoint `first` + i: `path` of each. Returns
- * when all are over. Of each call only the first four fields are to be set; release it with
- * lq_http_done. A POST says who asks, in the header Loquet-By. */
+/* Requests `path` from `n` endpoints concurrently, sending call i to endpoint `first` + i, and
+ * returns when all calls have finished. Set only the first four fields of each call, and free it
+ * with lq_http_done. A POST identifies the user in the Loquet-By header. */
 void lq_http_perform(const struct lq_endpoints *endpoints, size_t first, const char *path,
                      struct lq_http_call *calls, size_t n);
 
-/* The same in steps, for those who need not wait for all. `heed` may be NULL. */
+/* Creates a set of concurrent calls, for callers that need not wait for all of them. `interrupt`
+ * may be NULL. */
 struct lq_http *lq_http_new(const struct lq_interrupt *interrupt);
 
-/* Begins one of at most LQ_ENDPOINTS_MAX calls, to "HOST:PORT". `call` must outlive `http`. */
+/* Starts a call to `address` ("HOST:PORT"). A set holds at most LQ_ENDPOINTS_MAX calls, and `call`
+ * must outlive `http`. */
 void lq_http_begin(struct lq_http *http, const char *address, const char *path,
                    struct lq_http_call *call);
 
-/* Waits for the next call that is over. NULL when none is left, when `until_ms` (lq_time_now_ms) has
- * come, or when `heed` says so. */
+/* Waits for the next call to finish and returns it. Returns NULL if no call is left, `until_ms` (an
+ * lq_time_now_ms value) is reached, or the interrupt aborts the wait. */
 struct lq_http_call *lq_http_next(struct lq_http *http, uint64_t until_ms);
 
-/* Calls that are not over end without an answer. */
+/* Frees the set. Unfinished calls end without a response. */
 void lq_http_free(struct lq_http *http);
 
-/* Why a call did not bring what was wanted: in the node's own words, if it has some. Lives as long as
- * the call's answer. */
+/* Returns the error message for a failed call, using the server's message if it sent one. The
+ * string is valid until lq_http_done. */
 const char *lq_http_why(const struct lq_http_call *call);
 
-/* Frees what a call holds. */
+/* Frees the response data of a call. */
 void lq_http_done(struct lq_http_call *call);
 
 #endif

@@ -31,14 +31,15 @@ static uint64_t number_of(const json_t *object, const char *name)
     return number < 0 ? 0 : (uint64_t)number;
 }
 
-/* An earlier init reached this node, and was interrupted before the cluster formed. */
+/* Returns true if an earlier init reached this node but was interrupted before the cluster formed.
+ */
 static bool is_initialized(const struct lq_health_node *node)
 {
     return lq_locks_json_field_is(creation_of(node), "state", "forming") &&
            json_is_true(json_object_get(creation_of(node), "initialized"));
 }
 
-/* ---- No node may belong to a cluster. */
+/* ---- No node may already belong to a cluster. */
 
 static bool check_empty(const struct lq_health_node *node, struct lq_init_plan *plan)
 {
@@ -89,7 +90,7 @@ static bool check_same_members(const struct lq_health_node *first,
                        first->status.node, first->admin, node->status.node, node->admin);
 }
 
-/* ---- All first members must answer. */
+/* ---- All initial members must respond. */
 
 static bool find_member(const struct lq_health_node *nodes, size_t n,
                         const struct lq_reply_member *member, struct lq_init_plan *plan)
@@ -112,7 +113,7 @@ static bool find_member(const struct lq_health_node *nodes, size_t n,
                        member->node, member->address);
 }
 
-/* Servers list the first members by ascending id. */
+/* Locates every initial member among `nodes`. Servers list them by ascending node ID. */
 static bool find_members(const struct lq_health_node *nodes, size_t n,
                          const struct lq_health_node *first, struct lq_init_plan *plan)
 {
@@ -128,7 +129,7 @@ static bool find_members(const struct lq_health_node *nodes, size_t n,
     return true;
 }
 
-/* ---- What the first members get. */
+/* ---- Choosing the cluster ID and the quarantine. */
 
 static bool check_resumable(const struct lq_health_node *node, struct lq_init_plan *plan)
 {

@@ -1,5 +1,5 @@
-/* Fields are read with a sticky error: each reader returns something harmless for a field that is
- * wrong, and clears `*ok`. Fields that we don't know are ignored, as later releases may add some. */
+/* Errors are sticky: on an invalid field, each helper clears `*ok` and returns a harmless value.
+ * Unknown fields are ignored, because later releases may add fields. */
 #include "lq_locks_json.h"
 
 #include "lq_key.h"
@@ -71,7 +71,7 @@ static struct lq_locks_json_key key_of(bool *ok, const json_t *object)
     return key;
 }
 
-/* The length of a list, never more than `max`. */
+/* Returns the length of an array, or 0 with an error if it exceeds `max`. */
 static size_t length(bool *ok, const json_t *list, size_t max)
 {
     size_t n = json_array_size(list);
@@ -298,7 +298,7 @@ bool lq_locks_json_activity(const json_t *json, struct lq_locks_json_activity *r
     return ok;
 }
 
-/* ---- */
+/* ---- Any route. */
 
 bool lq_locks_json_check(enum lq_locks_json_route route, const json_t *json,
                          struct lq_locks_json_as_of *ret_as_of)

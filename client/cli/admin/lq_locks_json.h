@@ -1,7 +1,7 @@
-/* Reads and checks what an admin interface tells of locks (docs/locks-api.md). Pure.
+/* Parses and validates the admin API's responses about locks (docs/locks-api.md). No I/O.
  *
- * Each function returns false, with its output undefined, when `json` is NULL or not such an
- * answer. Texts live as long as the JSON that they are from, and are not yet safe to print. */
+ * Each parser returns false, leaving its output undefined, if `json` is NULL or invalid. Returned
+ * strings point into the JSON, share its lifetime, and are not escaped for the terminal. */
 #ifndef LQ_LOCKS_JSON_H
 #define LQ_LOCKS_JSON_H
 
@@ -10,33 +10,34 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* A number that is unknown, or does not apply. All others but tokens are below 2^63. */
+/* Marks a number that is unknown or not applicable. All other numbers except tokens are below 2^63.
+ */
 #define LQ_LOCKS_JSON_NONE UINT64_MAX
 
-/* The longest lists that servers send. */
+/* Maximum lengths of the lists that servers send. */
 #define LQ_LOCKS_JSON_ROWS_MAX   250
 #define LQ_LOCKS_JSON_HOT_MAX    10
 #define LQ_LOCKS_JSON_BOUNDS_MAX 64
 
-/* The longest `next` of a page, in bytes. Those of servers are a number or two. */
+/* Maximum length of a pagination cursor in bytes. Real cursors consist of one or two numbers. */
 #define LQ_LOCKS_JSON_NEXT_MAX 200
 
-/* How many holders a reader allows. */
+/* The holder limit that denotes a shared (read) lock. */
 #define LQ_LOCKS_JSON_SHARED 65535
 
 struct lq_locks_json_key {
-    const char *bytes; /* a valid key, which may have zeros in it */
+    const char *bytes; /* a valid key, which may contain NUL bytes */
     size_t len;
 };
 
 struct lq_locks_json_as_of {
     uint64_t index, time_ms;
-    uint64_t node; /* NONE: a single server */
+    uint64_t node; /* NONE for a standalone server */
     const char *role, *not_ready;
     bool is_ready;
 };
 
-/* Here and below, a text that is unknown is "". */
+/* In this struct and the following ones, an unknown string is "". */
 struct lq_locks_json_holder {
     const char *name;
     uint64_t token, left_ms;
@@ -61,7 +62,7 @@ struct lq_locks_json_row {
 struct lq_locks_json_page {
     struct lq_locks_json_as_of as_of;
     uint64_t keys, waiters;
-    const char *next; /* "": this is the last page */
+    const char *next; /* cursor for the next page, or "" on the last page */
     size_t n;
     struct lq_locks_json_row rows[LQ_LOCKS_JSON_ROWS_MAX];
 };
@@ -82,7 +83,7 @@ struct lq_locks_json_lock {
 
 bool lq_locks_json_lock(const json_t *json, struct lq_locks_json_lock *ret_lock);
 
-/* The holder with this token, or NULL. */
+/* Returns the holder with the given token, or NULL. */
 const struct lq_locks_json_holder *lq_locks_json_holder_of(const struct lq_locks_json_lock *lock,
                                                            uint64_t token);
 
@@ -98,7 +99,7 @@ enum lq_locks_json_kind {
     LQ_LOCKS_JSON_LATE_RENEWAL,
     LQ_LOCKS_JSON_CANCELLED,
     LQ_LOCKS_JSON_DROPPED,
-    LQ_LOCKS_JSON_OTHER, /* of a later release */
+    LQ_LOCKS_JSON_OTHER, /* an event type from a later release */
 };
 
 struct lq_locks_json_event {
@@ -106,7 +107,7 @@ struct lq_locks_json_event {
     enum lq_locks_json_kind kind;
     const char *word, *name, *by, *reason;
     uint64_t index, time_ms, ago_ms;
-    uint64_t token;                                                       /* 0: it has none */
+    uint64_t token; /* 0 if the event has no token */
     uint64_t lease_ms, held_ms, renewed_before_ms, overdue_ms, waited_ms; /* may be NONE */
 };
 
@@ -114,25 +115,26 @@ struct lq_locks_json_history {
     struct lq_locks_json_as_of as_of;
     bool is_enabled, has_more;
     uint64_t reach_ms, loss_reach_ms;
-    uint64_t gap_ago_ms; /* of the latest gap; NONE: there is none */
-    bool is_gap_start;   /* the process began there; else it skipped entries */
+    uint64_t gap_ago_ms; /* age of the most recent gap, or NONE */
+    bool is_gap_start;   /* the gap is a process start, not skipped log entries */
     size_t n;
-    struct lq_locks_json_event events[LQ_LOCKS_JSON_ROWS_MAX]; /* the newest first */
+    struct lq_locks_json_event events[LQ_LOCKS_JSON_ROWS_MAX]; /* newest first */
 };
 
 bool lq_locks_json_history(const json_t *json, struct lq_locks_json_history *ret_history);
 
-/* Whether somebody else than the holder did it, as far as names tell. */
+/* Returns true if the client names show that a client other than the holder caused the event. */
 bool lq_locks_json_is_by_another(const struct lq_locks_json_event *event);
 
 /* ---- GET /v1/activity */
 
 #define LQ_LOCKS_JSON_COUNTERS 8
 
-/* The names of the counters, in their order here. */
+/* The JSON names of the counters, in the order of `counters` below. */
 extern const char *const lq_locks_json_counters[LQ_LOCKS_JSON_COUNTERS];
 
-/* All that only grows while a server runs. It has no pointers, so it may outlive the JSON. */
+/* The values that only increase while a server runs. The struct has no pointers, so it may outlive
+ * the JSON. */
 struct lq_locks_json_totals {
     uint64_t uptime_ms;
     uint64_t counters[LQ_LOCKS_JSON_COUNTERS];
@@ -156,7 +158,7 @@ struct lq_locks_json_activity {
 
 bool lq_locks_json_activity(const json_t *json, struct lq_locks_json_activity *ret_activity);
 
-/* ---- Any of them */
+/* ---- Any route */
 
 enum lq_locks_json_route {
     LQ_LOCKS_JSON_PAGE,
@@ -165,11 +167,11 @@ enum lq_locks_json_route {
     LQ_LOCKS_JSON_ACTIVITY,
 };
 
-/* Checks a whole answer, and keeps only as of when it is. */
+/* Validates a whole response for `route`, and returns only its "as_of" field. */
 bool lq_locks_json_check(enum lq_locks_json_route route, const json_t *json,
                          struct lq_locks_json_as_of *ret_as_of);
 
-/* Whether a field of an object is exactly this text. */
+/* Returns true if the field `name` is exactly the string `text`. */
 bool lq_locks_json_field_is(const json_t *object, const char *name, const char *text);
 
 #endif

@@ -1,18 +1,19 @@
-/* How a change is made. Only the leader makes changes, and each is safe to repeat. So, in rounds:
+/* Only the leader makes changes, and every change is idempotent, so the client works in rounds.
+ * Each round POSTs to the nodes in turn, starting with the last known leader, until the leader
+ * responds:
  *
- *   POST to one node after the other, the one that led last first, until one is the leader
- *     done      -> is it in effect? see below
- *     started   -> next round
- *     busy      -> next round
- *     refused   -> over
- *     nobody    -> perhaps there is an election: next round, but not for long
+ *     done       -> check whether the change is committed (see below)
+ *     started    -> next round
+ *     busy       -> next round
+ *     refused    -> fail
+ *     no leader  -> an election may be in progress: retry for a short time
  *
- * "done" tells what the leader's log says, which a change of leader could still undo. The change is
- * in effect once a leader of the same term has committed its log up to where that log ended at
- * "done": a leader never removes anything from its own log. So the leader's status is read after
- * each "done". If two statuses in a row have the same `term`, the "done" between them was of that
- * term, too. `pledge` is then the end of the log. When a later commit index reaches it, the change
- * is in effect. */
+ * "done" reflects only the leader's log, which a change of leader could still roll back. A leader
+ * never truncates its own log, so the change is in effect once a leader of the same term has
+ * committed up to where its log ended at "done". The client therefore reads the leader's status
+ * after each "done". If two consecutive statuses have the same `term`, the "done" between them was
+ * in that term too, and the last log index becomes `target_index`. The change is in effect when the
+ * commit index reaches `target_index`. */
 #include "lq_member_change.h"
 
 #include "lq_http.h"
@@ -26,32 +27,32 @@
 #include <string.h>
 #include <time.h>
 
-/* Pause between rounds. A change takes a few ms in an idle cluster, but long if a table is
- * copied. */
+/* Backoff between rounds. A change takes a few milliseconds in an idle cluster, but much longer if
+ * the lock table must be copied. */
 #define PAUSE_MIN_MS 20
 #define PAUSE_MAX_MS 500
 
-/* An election takes less than this. If for this long nobody leads or gives a clear answer,
- * something else is wrong. */
+/* Longer than an election. If there is no leader or no clear response for this long, something else
+ * is wrong. */
 #define GRACE_MS 4000
 
 struct run {
     const struct lq_member_change *change;
     struct lq_member_outcome *outcome;
-    size_t at; /* whom to ask first */
+    size_t at; /* index of the admin address to try first */
     bool is_begun, may_have_begun, is_notified;
     uint64_t began_ms;
-    uint64_t term, target_index; /* see above; 0: none */
-    uint64_t lost_ms; /* since when the leader is a node that does not answer; 0: it is not */
+    uint64_t term, target_index; /* see the comment at the top of this file; 0 if unset */
+    uint64_t lost_ms;            /* when the leader became unreachable, or 0 if it is reachable */
 };
 
 /* The result of one round. */
 struct round {
-    enum lq_reply_kind kind; /* STRANGE: no answer that counts */
+    enum lq_reply_kind kind; /* LQ_REPLY_STRANGE if there was no usable response */
     size_t n_answered;
-    char denial[400];     /* of a node, for a right or a certificate; or "" */
-    uint32_t leader;      /* somebody says that this node leads; 0: nobody does */
-    bool is_leader_asked; /* but it answered, too, so an election is likely under way */
+    char denial[400];     /* a node's ACL or certificate error, or "" */
+    uint32_t leader;      /* the leader according to some node, or 0 */
+    bool is_leader_asked; /* that node denied being the leader, so an election is likely */
     uint32_t asked[LQ_ENDPOINTS_MAX];
 };
 
@@ -64,19 +65,19 @@ __attribute__((format(printf, 2, 3))) static void set_message(struct run *run, c
     va_end(arguments);
 }
 
-/* ---- A round. */
+/* ---- Running one round. */
 
 static void handle_reply(struct run *run, struct round *round, size_t at, struct lq_http_call *call)
 {
     struct lq_reply_change reply = lq_reply_change(call->status, call->json);
     char address[LQ_ENDPOINT_TEXT_MAX];
     lq_endpoints_text(run->change->admins, at, address, sizeof address);
-    if (call->is_denied) { /* another node may have other files */
+    if (call->is_denied) { /* another node may have different certificates or ACLs */
         (void)snprintf(round->denial, sizeof round->denial, "%.77s: %s", address, call->reason);
         return;
     }
     if (call->status == 0 || reply.kind == LQ_REPLY_STRANGE) {
-        /* A strange answer may come from a proxy that passed the request on. */
+        /* An unexpected response may come from a proxy that did forward the request. */
         run->may_have_begun = run->may_have_begun || call->maybe || call->status != 0;
         set_message(run, "%s: %s", address,
                     call->reason[0] == '\0' ? "unexpected response: is this a loquetd admin port?"
@@ -95,7 +96,7 @@ static void handle_reply(struct run *run, struct round *round, size_t at, struct
     }
 }
 
-/* Asks one node after the other until one accepts the change or refuses it. */
+/* Sends the change to each node in turn, until one accepts or refuses it. */
 static struct round run_round(struct run *run)
 {
     struct round round = {.kind = LQ_REPLY_STRANGE};
@@ -116,9 +117,10 @@ static struct round run_round(struct run *run)
     return round;
 }
 
-/* ---- Is it in effect? */
+/* ---- Checking that the change is committed. */
 
-/* Looks at the status of the node that answered last. Returns whether the change is in effect. */
+/* Processes the status of the node that accepted the change. Returns true if the change is in
+ * effect. */
 static bool handle_status(struct run *run, const struct lq_reply_status *status)
 {
     bool leads = lq_reply_leads(status);
@@ -148,7 +150,7 @@ static bool poll_status(struct run *run)
     return is_in_effect;
 }
 
-/* ---- What comes of it. */
+/* ---- Determining the outcome. */
 
 static bool end(struct run *run, enum lq_member_end end)
 {
@@ -164,7 +166,8 @@ static void notify_begun(struct run *run)
     run->is_notified = true;
 }
 
-/* The leader has begun the change, or says that it is done. */
+/* Handles a round in which the leader started or completed the change. Returns true when finished.
+ */
 static bool handle_accepted(struct run *run, const struct round *round)
 {
     bool is_in_effect;
@@ -193,8 +196,8 @@ static void set_leader_hint(struct run *run, uint32_t leader)
                 leader);
 }
 
-/* The change was begun, but for a while the leader has not been among the nodes that answer, so
- * waiting is useless. */
+/* Returns true if the leader has been unreachable for GRACE_MS after the change started, so that
+ * further waiting is pointless. */
 static bool is_lost(struct run *run, const struct round *round)
 {
     uint64_t now_ms = lq_time_now_ms();
@@ -209,7 +212,7 @@ static bool is_lost(struct run *run, const struct round *round)
     return now_ms - run->lost_ms >= GRACE_MS;
 }
 
-/* No node accepted the change. */
+/* Handles a round in which no node accepted the change. Returns true when finished. */
 static bool handle_no_leader(struct run *run, const struct round *round)
 {
     bool all_answered = round->n_answered == run->change->admins->n;
@@ -225,7 +228,7 @@ static bool handle_no_leader(struct run *run, const struct round *round)
         return end(run,
                    run->is_begun || run->may_have_begun ? LQ_MEMBER_UNKNOWN : LQ_MEMBER_DENIED);
     }
-    if (run->is_begun) { /* so we are waiting: with --no-wait the run would be over already */
+    if (run->is_begun) { /* implies waiting: with --no-wait the run has already finished */
         return is_lost(run, round) && end(run, LQ_MEMBER_UNKNOWN);
     }
     if (run->may_have_begun) {
@@ -245,7 +248,7 @@ static bool handle_no_leader(struct run *run, const struct round *round)
     return false;
 }
 
-/* Acts upon the result of a round. Returns whether the run is over. */
+/* Acts on the result of a round. Returns true when finished. */
 static bool conclude(struct run *run, const struct round *round)
 {
     switch (round->kind) {
@@ -264,7 +267,7 @@ static bool conclude(struct run *run, const struct round *round)
     return handle_no_leader(run, round);
 }
 
-/* The time is over. */
+/* Sets the outcome after the wait has timed out. */
 static void give_up(struct run *run, const struct round *round)
 {
     if (run->is_begun || run->may_have_begun) {

@@ -1,9 +1,10 @@
-/* The kernel of a frozen node accepts connections, so only time tells it from a slow one. Hence all
- * nodes are asked at once, and the better the answer that is there, the shorter we wait for others.
+/* The kernel of a frozen node still accepts connections, so only a timeout distinguishes it from a
+ * slow node. All nodes are therefore queried concurrently, and the better the response already
+ * received, the shorter the wait for the rest.
  *
- * Where it matters that an admin address belongs to the endpoints, that is checked before the first
- * question (lq_server_nonce.h), and again now and then for those that failed: a node may have come back, and
- * another server may have taken its port. */
+ * If the admin addresses must belong to the endpoints, that is verified before the first query
+ * (lq_server_nonce.h). Nodes that failed are verified again periodically, because a node may have
+ * restarted or a different server may have taken its port. */
 #include "lq_node_selector.h"
 
 #include "lq_safe_text.h"
@@ -15,8 +16,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define GRACE_MS         300  /* for the others, after a good answer */
-#define GRACE_UNREADY_MS 1000 /* after one that may be outdated */
+#define GRACE_MS         300  /* wait for other nodes after a response from a ready node */
+#define GRACE_UNREADY_MS 1000 /* the same after a response that may be stale */
 #define CHECK_AGAIN_MS   3000
 
 bool lq_node_selector_init(struct lq_node_selector *selector, const struct lq_cli *cli)
@@ -43,7 +44,7 @@ void lq_node_selector_done(struct lq_node_selector *selector)
     }
 }
 
-/* ---- One call. */
+/* ---- A single call. */
 
 static void set_state(struct lq_source *source, enum lq_source_state state, const char *reason)
 {
@@ -91,7 +92,8 @@ static bool accept_response(struct lq_source *source, const struct lq_query *que
     return true;
 }
 
-/* Brings the end of a wait forward, to `grace_ms` from now. */
+/* Shortens the deadline `until_ms` to `grace_ms` from now, unless the selector waits for all nodes.
+ */
 static uint64_t sooner(const struct lq_node_selector *selector, uint64_t until_ms,
                        uint64_t grace_ms)
 {
@@ -99,7 +101,7 @@ static uint64_t sooner(const struct lq_node_selector *selector, uint64_t until_m
     return soon_ms < until_ms && !selector->waits_for_all ? soon_ms : until_ms;
 }
 
-/* ---- Which of them are ours? */
+/* ---- Matching admin addresses to endpoints. */
 
 static size_t count_matching(const struct lq_node_selector *selector)
 {
@@ -159,7 +161,7 @@ static void check(struct lq_node_selector *selector)
     }
     until_ms = lq_time_now_ms() + LQ_HTTP_MS;
     lq_server_nonce_init(&probe, &selector->endpoints);
-    /* The server that we look for may be the slowest, so go on while none is found. */
+    /* The matching server may be the slowest one, so keep waiting until there is a match. */
     while (lq_server_nonce_next(&probe, until_ms, selector->interrupt)) {
         uint64_t grace_ms = sooner(selector, until_ms, GRACE_MS);
         while (lq_server_nonce_next(&probe, grace_ms, selector->interrupt)) {
@@ -187,7 +189,7 @@ static bool is_check_due(const struct lq_node_selector *selector)
             lq_time_now_ms() - selector->checked_ms >= CHECK_AGAIN_MS);
 }
 
-/* ---- Questions. */
+/* ---- Queries. */
 
 static bool leads(const struct lq_source *source)
 {
@@ -203,7 +205,7 @@ static bool is_better(const struct lq_source *source, const struct lq_source *be
         return leads(source);
     }
     if (source->as_of.is_ready && !leads(source)) {
-        return source < best; /* the same one each time, so that rates can be taken */
+        return source < best; /* a stable choice lets `top` compute rates */
     }
     return source->as_of.index > best->as_of.index;
 }

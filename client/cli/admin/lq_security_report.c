@@ -1,5 +1,6 @@
-/* A problem is what fails now, or with the next start. What an operator may have chosen is a note: a
- * change to TLS and certificates that live for a day must not make `loquet status` fail. */
+/* Something that fails now or at the next restart is a problem. Anything that an operator may have
+ * chosen deliberately is only a note, so that a TLS rollout or one-day certificates do not make
+ * `loquet status` fail. */
 #include "lq_security_report.h"
 
 #include "lq_format.h"
@@ -12,10 +13,10 @@
 
 #define ADD(list, ...) (void)json_array_append_new(list, json_sprintf(__VA_ARGS__))
 
-/* Of the nodes that have a certificate. */
+/* Totals over the nodes that have a certificate. */
 struct summary {
     size_t n, n_authenticating, n_with_rights;
-    json_int_t certificate_days, ca_days; /* the least */
+    json_int_t certificate_days, ca_days; /* fewest days until expiry */
 };
 
 static struct lq_format expiry_text(json_int_t days)
@@ -50,7 +51,7 @@ static bool is_true(const json_t *security, const char *name)
     return json_is_true(json_object_get(security, name));
 }
 
-/* The days in that field, if they are fewer than `most`. */
+/* Returns the smaller of the field `name` and `most`, or `most` if the field is missing. */
 static json_int_t days_of(const json_t *security, const char *name, json_int_t most)
 {
     const json_t *days = json_object_get(security, name);

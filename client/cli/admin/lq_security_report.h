@@ -1,14 +1,16 @@
-/* What the field "security" of the nodes' statuses means for an operator. Pure. */
+/* Turns the "security" field of the node statuses into messages for the operator. No I/O. */
 #ifndef LQ_SECURITY_REPORT_H
 #define LQ_SECURITY_REPORT_H
 
 #include "lq_health.h"
 
-/* Adds to the problems and notes of `health`; nothing if no node has a certificate. */
+/* Adds TLS and ACL findings to the problems and notes of `health`. Adds nothing if no node has a
+ * certificate. */
 void lq_security_report_add(const struct lq_health *health, const struct lq_health_node *nodes,
                             size_t n);
 
-/* The same for one certificate, "the certificate of" and "node 1", if it ends soon or has ended. */
+/* Adds a finding if a certificate has expired or expires soon. `what` and `who` name it, as in "the
+ * certificate of" and "node 1". */
 void lq_security_report_add_expiry(const struct lq_health *health, const char *what,
                                    const char *who, json_int_t days);
 

@@ -1,5 +1,5 @@
-/* The client library is of no use here: it talks to one server at a time, and chooses its nonces
- * itself. */
+/* This module does not use the client library, which talks to one server at a time and chooses its
+ * own nonces. */
 #include "lq_server_nonce.h"
 
 #include "lq_check.h"
@@ -16,7 +16,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-/* It has to differ from the nonces of other clients, and need not be secret. */
+/* Generates the nonce. It must differ from other clients' nonces, but need not be secret. */
 static uint64_t make_nonce(void)
 {
     uint64_t nonce;
@@ -54,7 +54,7 @@ static bool start_tls(struct lq_server_nonce_link *link, const char *host)
     if (link->ssl == NULL) {
         return false;
     }
-    /* The ping follows the handshake without an answer in between. */
+    /* Disable Nagle's algorithm: the ping directly follows the last handshake write. */
     (void)setsockopt(link->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     SSL_set_connect_state(link->ssl);
     return SSL_set_fd(link->ssl, link->fd) == 1 &&
@@ -89,7 +89,7 @@ void lq_server_nonce_init(struct lq_server_nonce *probe, const struct lq_endpoin
     }
 }
 
-/* The result of SSL_read or SSL_write, as that of recv or send. */
+/* Converts the result of SSL_read or SSL_write to the conventions of recv and send. */
 static ssize_t as_socket(struct lq_server_nonce_link *link, int result)
 {
     int number = errno, error = SSL_get_error(link->ssl, result);
@@ -100,8 +100,9 @@ static ssize_t as_socket(struct lq_server_nonce_link *link, int result)
     return result > 0 ? result : -1;
 }
 
-/* A new connection has room for the whole ping; one that was not made fails here. A server that has
- * closed it after the handshake may have said why, so that is read. */
+/* Sends the ping, which always fits in the buffer of a new connection. A failed connect is detected
+ * here. If the server closed the connection after the handshake, it may have sent the reason, so
+ * the connection proceeds to reading. */
 static void send_ping(struct lq_server_nonce *probe, struct lq_server_nonce_link *link)
 {
     ssize_t len = link->ssl == NULL

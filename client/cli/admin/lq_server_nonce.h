@@ -1,6 +1,6 @@
-/* Marks the servers at the endpoints, so that their admin interfaces can be told from those of other
- * servers: each gets a ping with one random nonce, over a connection that stays open
- * (docs/locks-api.md, "Is it the same server?"). */
+/* Identifies the admin ports that belong to the configured endpoints. Each endpoint receives a ping
+ * with the same random nonce, over a connection that stays open. An admin port that reports having
+ * seen the nonce belongs to one of those servers. See docs/locks-api.md. */
 #ifndef LQ_SERVER_NONCE_H
 #define LQ_SERVER_NONCE_H
 
@@ -10,35 +10,35 @@
 
 #include <stdint.h>
 
-#define LQ_SERVER_NONCE_BYTES 10 /* of a ping, and of its answer, which is the same */
+#define LQ_SERVER_NONCE_BYTES 10 /* size of a ping, and of its identical response */
 
 struct lq_server_nonce {
     uint64_t nonce;
     size_t n_confirmed, n_pending;
-    const char *reason;                /* why the latest of the others is not marked; static */
-    const struct lq_handshake *denial; /* of a server with which TLS was refused; or NULL */
+    const char *reason; /* static text: why the most recent failed connection failed */
+    const struct lq_handshake *denial; /* a rejected TLS handshake, or NULL */
     /* Private. */
     uint8_t ping[LQ_SERVER_NONCE_BYTES];
     size_t n;
     struct lq_server_nonce_link {
-        int fd;   /* -1: it has failed */
-        SSL *ssl; /* NULL: plain */
+        int fd;   /* -1 after a failure */
+        SSL *ssl; /* NULL without TLS */
         struct lq_handshake handshake;
-        short events; /* that it waits for */
+        short events; /* the poll events to wait for */
         bool is_sent;
         size_t n_echoed;
     } links[LQ_ADDRESSES_MAX];
 };
 
-/* Begins to connect to all addresses of `endpoints`, which were looked up. */
+/* Starts connecting to every address of `endpoints`, which must already be resolved. */
 void lq_server_nonce_init(struct lq_server_nonce *probe, const struct lq_endpoints *endpoints);
 
-/* Waits until one more server is marked. False when none is pending any more, when `until_ms` has
- * come, or when `heed` (may be NULL) says so. */
+/* Waits until one more server has echoed the nonce. Returns false if no connection is pending,
+ * `until_ms` is reached, or `interrupt` (may be NULL) aborts the wait. */
 bool lq_server_nonce_next(struct lq_server_nonce *probe, uint64_t until_ms,
                           const struct lq_interrupt *interrupt);
 
-/* Closes the connections, which ends the marks. */
+/* Closes the connections, after which the servers no longer report the nonce. */
 void lq_server_nonce_done(struct lq_server_nonce *probe);
 
 #endif

@@ -26,7 +26,7 @@ static bool parse_number(const json_t *object, const char *name, uint64_t *ret_n
     return true;
 }
 
-/* The id of a node. */
+/* Parses a node ID, which must be nonzero. */
 static bool parse_node(const json_t *object, const char *name, uint32_t *ret_node)
 {
     uint64_t number;
@@ -37,7 +37,7 @@ static bool parse_node(const json_t *object, const char *name, uint32_t *ret_nod
     return true;
 }
 
-/* The same, or null for "unknown". */
+/* Parses the "leader" field. Null means unknown and is stored as 0. */
 static bool parse_leader(const json_t *object, uint32_t *ret_node)
 {
     if (json_is_null(json_object_get(object, "leader"))) {
@@ -54,7 +54,7 @@ static bool parse_text(const json_t *object, const char *name, const char **ret_
     return *ret_text != NULL && strlen(*ret_text) == json_string_length(value);
 }
 
-/* A text, or "" for null. */
+/* Parses a string field. Null is stored as "". */
 static bool parse_id(const json_t *object, const char *name, const char **ret_text)
 {
     *ret_text = "";
@@ -70,7 +70,7 @@ static bool parse_bool(const json_t *object, const char *name, bool *ret_value)
 
 /* ---- Status. */
 
-/* What every server tells. */
+/* Parses the fields that both standalone servers and cluster nodes report. */
 static bool parse_server(const json_t *json, struct lq_reply_status *status)
 {
     const json_t *table = json_object_get(json, "table");

@@ -1,6 +1,6 @@
-/* Reads and checks answers of an admin interface: some other program may listen at that address,
- * and may answer anything. Pure. docs/operations.md lists the fields. Texts live as long as the
- * JSON that they are from. */
+/* Parses and validates admin API responses. The input is untrusted, because a different program may
+ * be listening at the address. docs/operations.md lists the fields. Returned strings point into the
+ * JSON and share its lifetime. No I/O. */
 #ifndef LQ_STATUS_JSON_H
 #define LQ_STATUS_JSON_H
 
@@ -9,33 +9,33 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The most members that a cluster can have; a longer list is refused. */
+/* Longest member list that is accepted. */
 #define LQ_REPLY_MEMBERS_MAX 64
 
-/* The JSON object in a text, or NULL. The caller owns it. Its strings may have zeros in them, as
- * keys may. */
+/* Parses a JSON object, or returns NULL. The caller owns the result. Its strings may contain NUL
+ * bytes, because keys may. */
 json_t *lq_reply_parse(const char *text, size_t len);
 
-/* Of GET /v1/status. */
+/* The response to GET /v1/status. */
 struct lq_reply_status {
-    uint32_t node, leader; /* leader 0: unknown */
+    uint32_t node, leader; /* `leader` is 0 if unknown */
     const char *name, *cluster_id, *role, *not_ready;
-    const char *instance_id; /* "": not known; so is cluster_id before loquet cluster init */
+    const char *instance_id; /* "" if unknown, like cluster_id before `loquet cluster init` */
     bool is_ready;
-    bool is_single; /* no node of a cluster: what only those have is 0 or "" */
+    bool is_single; /* a standalone server; the cluster fields are 0 or "" */
     uint64_t term, last_index, commit_index, applied_index;
     uint64_t keys, waiters, connections;
     size_t n_members;
 };
 
-/* Returns false, with `ret_status` undefined, when it is not such an answer. */
+/* Parses a status response. Returns false if it is invalid, leaving `*ret_status` undefined. */
 bool lq_reply_status(const json_t *json, struct lq_reply_status *ret_status);
 
-/* Whether the node says that it leads. */
+/* Returns true if the node reports that it is the leader. */
 bool lq_reply_leads(const struct lq_reply_status *status);
 
-/* From the leader's status: the voter, other than itself, that is linked and has the most of the
- * log; 0 if there is none. */
+/* Given the leader's status, returns the connected voter with the highest match index, excluding
+ * the leader. Returns 0 if there is none. */
 uint32_t lq_reply_furthest(const json_t *json);
 
 struct lq_reply_member {
@@ -43,9 +43,9 @@ struct lq_reply_member {
     const char *address, *role;
 };
 
-/* Of GET /v1/members. */
+/* The response to GET /v1/members. */
 struct lq_reply_members {
-    uint32_t node, leader; /* leader 0: unknown */
+    uint32_t node, leader; /* `leader` is 0 if unknown */
     uint64_t term;
     size_t n;
     struct lq_reply_member items[LQ_REPLY_MEMBERS_MAX];
@@ -54,33 +54,35 @@ struct lq_reply_members {
 bool lq_reply_members(const json_t *json, struct lq_reply_members *ret_members);
 
 enum lq_reply_kind {
-    LQ_REPLY_DONE,       /* the change is made, according to this node's log */
-    LQ_REPLY_STARTED,    /* ask again */
-    LQ_REPLY_BUSY,       /* not begun: ask again */
-    LQ_REPLY_NOT_LEADER, /* ask the leader */
-    LQ_REPLY_REFUSED,    /* it cannot be done */
-    LQ_REPLY_STRANGE,    /* not an answer of an admin interface */
+    LQ_REPLY_DONE,       /* the change is complete according to this node's log */
+    LQ_REPLY_STARTED,    /* in progress; poll again */
+    LQ_REPLY_BUSY,       /* not started; retry */
+    LQ_REPLY_NOT_LEADER, /* retry on the leader */
+    LQ_REPLY_REFUSED,    /* the change is not possible */
+    LQ_REPLY_STRANGE,    /* not a valid admin API response */
 };
 
-/* Of a change. */
+/* The response to a change request. */
 struct lq_reply_change {
     enum lq_reply_kind kind;
-    uint32_t node;       /* NOT_LEADER: the node that says so, 0: unknown */
-    uint32_t leader;     /* NOT_LEADER: the leader, 0: unknown */
-    const char *message; /* BUSY, REFUSED; else NULL */
+    uint32_t node;       /* for NOT_LEADER: the responding node, or 0 if unknown */
+    uint32_t leader;     /* for NOT_LEADER: the leader, or 0 if unknown */
+    const char *message; /* for BUSY and REFUSED; otherwise NULL */
 };
 
-/* Reads the answer to a change. `status` is the HTTP status; `json` is NULL when there was none. */
+/* Parses the response to a change request. `status` is the HTTP status, and `json` is NULL if there
+ * was no JSON body. */
 struct lq_reply_change lq_reply_change(long status, const json_t *json);
 
-/* Of a forced release. Nothing was done unless it is the first or the last one. */
+/* The result of a forced release. The request had no effect unless it is RELEASED or UNKNOWN. */
 enum lq_reply_force {
     LQ_REPLY_FORCE_RELEASED,
     LQ_REPLY_FORCE_NOT_HELD,
     LQ_REPLY_FORCE_LEVEL,
-    LQ_REPLY_FORCE_UNAVAILABLE, /* ask another node */
+    LQ_REPLY_FORCE_UNAVAILABLE, /* try another node */
     LQ_REPLY_FORCE_REFUSED,
-    LQ_REPLY_FORCE_UNKNOWN, /* also what is strange: a proxy may have passed the request on */
+    /* includes unexpected responses, since a proxy may have forwarded the request */
+    LQ_REPLY_FORCE_UNKNOWN,
 };
 
 enum lq_reply_force lq_reply_force(long status, const json_t *json);

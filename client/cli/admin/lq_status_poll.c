@@ -5,7 +5,8 @@
 
 #include <string.h>
 
-/* Why an answer is no status: in the node's own words, if it has some. */
+/* Sets `call->reason` for a response that is not a status, using the node's error message if it
+ * sent one. */
 static void explain(struct lq_http_call *call)
 {
     if (call->reason[0] == '\0') {

@@ -1,4 +1,4 @@
-/* The status of every node that was named, asked at one moment. */
+/* Fetches the status of all given nodes concurrently. */
 #ifndef LQ_STATUS_POLL_H
 #define LQ_STATUS_POLL_H
 
@@ -11,10 +11,10 @@ struct lq_status_poll {
     struct lq_http_call calls[LQ_ENDPOINTS_MAX];
     char admins[LQ_ENDPOINTS_MAX][LQ_ENDPOINT_TEXT_MAX];
     struct lq_health health;
-    bool is_denied; /* by one of them */
+    bool is_denied; /* at least one node denied access */
 };
 
-/* Asks all at once. Free with lq_status_poll_done. */
+/* Queries all nodes and evaluates their health. Free the result with lq_status_poll_done. */
 void lq_status_poll_run(struct lq_status_poll *statuses, const struct lq_endpoints *admins);
 void lq_status_poll_done(struct lq_status_poll *statuses);
 

@@ -10,13 +10,13 @@
 #include <xxhash.h>
 
 #define STATE_HEAD_LEN                                                                             \
-    (LQ_SNAPSHOT_HEADER + 16U) /* from level 3: with the instance id and max_lease */
+    (LQ_SNAPSHOT_HEADER + 16U) /* plus instance ID and max_lease (feature level 3) */
 #define CHUNK_LEN ((size_t)256 * 1024)
 
 #define TOO_NEW   "is damaged, or was written by a later release than this program"
 #define MALFORMED "is damaged: its checksum matches, but its content is invalid"
 
-/* ---- The header. */
+/* ---- File header. */
 
 static uint64_t read_u64_le(struct lq_reader *reader)
 {
@@ -67,10 +67,11 @@ static bool read_head(struct lq_reader *reader, struct lq_backup *backup)
            read_members(lq_reader_of(header.members, header.members_len), backup);
 }
 
-/* ---- The state. */
+/* ---- Table state. */
 
-/* Unpacks until the frame ends or more than `limit` bytes have come, and keeps the first of them.
- * Returns how many there were; `ret_is_whole`: the frame ended exactly with its input. */
+/* Decompresses until the frame ends or the output exceeds `limit`, keeping the first bytes in
+ * `ret_head`. Returns the output size. `*ret_is_whole` is set if the frame ended exactly at the end
+ * of the input. */
 static uint64_t decompress(struct lq_reader frame, uint64_t limit, uint8_t ret_head[STATE_HEAD_LEN],
                            bool *ret_is_whole)
 {
@@ -97,7 +98,8 @@ static uint64_t decompress(struct lq_reader frame, uint64_t limit, uint8_t ret_h
     return len;
 }
 
-/* `len` bytes of state begin with `head`. */
+/* Parses the state header in `head`. `len` is the size of the whole state. Returns NULL or an
+ * error. */
 static const char *read_state_head(const uint8_t head[STATE_HEAD_LEN], uint64_t len,
                                    struct lq_backup *backup)
 {

@@ -1,6 +1,6 @@
-/* Checks a snapshot file of a cluster, and tells what it is of. The server's lq_snapfile.h,
- * lq_members.h and lq_snapshot.h define the format. This is a reader of its own, which builds no table:
- * every byte is checked against its checksums and unpacked, in memory that does not grow. Pure. */
+/* Verifies a snapshot file and extracts its metadata. The format is defined in
+ * lq_snapshot_format.h. Unlike the server's reader, this one builds no lock table: it verifies all
+ * checksums and decompresses every byte in constant memory. No I/O. */
 #ifndef LQ_BACKUP_VERIFY_H
 #define LQ_BACKUP_VERIFY_H
 
@@ -12,25 +12,25 @@
 
 struct lq_backup {
     char cluster_id[17];
-    char instance_id[17];  /* below level 3 the cluster id */
-    uint64_t max_lease_ms; /* 0: not recorded */
-    uint64_t index, term;  /* of the last entry of the log that it includes */
+    char instance_id[17];  /* equals the cluster ID below feature level 3 */
+    uint64_t max_lease_ms; /* 0 if not recorded */
+    uint64_t index, term;  /* the last Raft log entry included */
     uint8_t level;
     uint64_t locks, last_token;
-    uint64_t len, check; /* of the file */
+    uint64_t len, check; /* file size and checksum */
     size_t n_members;
     struct lq_backup_member {
         uint32_t node;
-        const char *role; /* static */
+        const char *role; /* static string */
         char address[LQ_ADDRESS_MAX + 1];
     } members[LQ_MEMBERS_MAX];
 };
 
-/* Returns NULL, or what is wrong with the file, to follow its name; `ret_backup` is undefined then. */
+/* Verifies a whole file. Returns NULL on success, or an error phrase to print after the file name.
+ * On error, `*ret_backup` is undefined. */
 const char *lq_backup_read(const uint8_t *bytes, size_t len, struct lq_backup *ret_backup);
 
-/* Reads only as much as tells the instance id, and checks no more than the header. False: the file does
- * not tell. */
+/* Extracts the instance ID, verifying only the header. Returns false if the ID cannot be read. */
 bool lq_backup_instance(const uint8_t *bytes, size_t len, char ret_instance_id[17]);
 
 #endif

@@ -1,6 +1,7 @@
-/* In rounds: all nodes are asked for their status, then those that are ready, one after the other, for
- * a snapshot. It has to include the highest commit index of the first round, so that of a follower is
- * as good as the leader's; and a node that needed longer than one request has it ready for the next. */
+/* The download runs in rounds. Each round polls the status of all nodes, then requests a snapshot
+ * from each ready node in turn. The snapshot must include the highest commit index seen in the
+ * first round, so a follower's snapshot is as good as the leader's. Because that index stays fixed,
+ * a node that needs longer than one request has the snapshot ready for a later one. */
 #include "lq_download.h"
 
 #include "lq_http.h"
@@ -15,16 +16,17 @@
 #include <poll.h>
 #include <string.h>
 
-/* Without --wait: how long to go on during an election, and while a node works on it. */
+/* Default timeouts without --wait: while no node is ready (as in an election), and while a node
+ * builds the snapshot. */
 #define GRACE_MS 4000
 #define BUSY_MS  60000
 
 #define PAUSE_MS 200
 
-/* The largest file that loquetd restores. */
+/* The largest file that loquetd can restore. */
 #define FILE_MAX (UINT64_C(64) << 30)
 
-/* How asking a node ended. Of all nodes, the one that is latest here counts. */
+/* The result of querying a node. Across nodes, the highest value determines the overall result. */
 enum end { SILENT, OLD, DENIED, UNREADY, DAMAGED, BUSY, REFUSED, UNWRITTEN, SAVED };
 
 static const struct {
@@ -45,13 +47,13 @@ struct run {
     const struct lq_endpoints *admins;
     const struct lq_temp_file *temp;
     struct lq_fetched *fetched;
-    uint64_t index; /* 0: no node was ready yet */
-    /* Of the present round. */
+    uint64_t index; /* required commit index; 0 until a node is ready */
+    /* State of the current round. */
     struct lq_http_call calls[LQ_ENDPOINTS_MAX];
     struct lq_reply_status statuses[LQ_ENDPOINTS_MAX];
     enum end end;
     char message[1200];
-    /* Of the present download. */
+    /* State of the current download. */
     uint64_t len;
     int error;
 };
@@ -71,7 +73,7 @@ static void record_call_failure(struct run *run, enum end end, const char *admin
     record_failure(run, call->is_denied ? DENIED : end, admin, "", lq_http_why(call));
 }
 
-/* ---- One node. */
+/* ---- Downloading from one node. */
 
 static bool on_body(void *context, const char *bytes, size_t len)
 {
@@ -131,11 +133,11 @@ static void download(struct run *run, size_t at)
     lq_http_done(&call);
 }
 
-/* ---- All of them. */
+/* ---- Rounds over all nodes. */
 
 static void poll_statuses(struct run *run)
 {
-    const char *cluster_id = ""; /* a node that waits for init has none */
+    const char *cluster_id = ""; /* a node that is waiting for init has no cluster ID */
     uint64_t index = 0;
 
     lq_http_perform(run->admins, 0, "/v1/status", run->calls, run->admins->n);

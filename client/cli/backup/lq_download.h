@@ -1,4 +1,4 @@
-/* Gets a snapshot from one of the nodes of a cluster, and checks it. */
+/* Downloads a snapshot from a cluster node and verifies it. */
 #ifndef LQ_DOWNLOAD_H
 #define LQ_DOWNLOAD_H
 
@@ -8,11 +8,12 @@
 #include "lq_temp_file.h"
 
 struct lq_fetched {
-    char admin[LQ_ENDPOINT_TEXT_MAX]; /* whom it is from */
+    char admin[LQ_ENDPOINT_TEXT_MAX]; /* admin address of the source node */
     struct lq_backup backup;
 };
 
-/* Fills the draft. Returns LQ_EXIT_OK, or the code after saying why nothing was saved. */
+/* Downloads a snapshot into `temp`. Returns LQ_EXIT_OK, or prints the error and returns its exit
+ * code. */
 enum lq_exit lq_download(const struct lq_cli *cli, const struct lq_endpoints *admins,
                          const struct lq_temp_file *temp, struct lq_fetched *ret_fetched);
 

@@ -21,7 +21,7 @@
 #define SAVED        "loquet-" TWO TWO TWO TWO "T" TWO TWO TWO "." TWO "[0-9]Z.snapshot"
 #define TEMP_PATTERN LQ_TEMP_FILE_PREFIX "??????"
 
-/* Nobody is at work on a draft that was not written for longer than the longest --wait. */
+/* A temporary file is abandoned if it has not been modified for longer than the maximum --wait. */
 #define ABANDONED_S ((time_t)25 * 3600)
 
 int lq_retention_check(int fd, struct lq_backup *ret_backup, const char **ret_problem)
@@ -65,15 +65,16 @@ int lq_retention_name(const char *folder, char ret_path[PATH_MAX])
 }
 
 struct pruning {
-    int fd;               /* of the folder */
-    const char *saved;    /* its name there */
-    uint32_t room;        /* for others */
-    char instance_id[17]; /* of the saved one */
+    int fd;               /* the directory */
+    const char *saved;    /* file name of the new snapshot */
+    uint32_t room;        /* how many more old snapshots to keep */
+    char instance_id[17]; /* cluster instance of the new snapshot */
     struct lq_retention_pruned counts;
-    int error; /* the latest */
+    int error; /* the last errno value, or 0 */
 };
 
-/* Returns 0 or the errno value; `ret_id` is "" for a file that does not tell. */
+/* Reads the instance ID of a snapshot, or stores "" if the file has none. Returns 0 or an errno
+ * value. */
 static int read_instance(int folder_fd, const char *name, char ret_id[17])
 {
     int fd = openat(folder_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK), error = 0;
@@ -96,7 +97,8 @@ static int read_instance(int folder_fd, const char *name, char ret_id[17])
     return error;
 }
 
-/* A file that can't be read may be another instance's, too. */
+/* Returns true if the file belongs to another cluster instance, or is unreadable and therefore
+ * might. */
 static bool is_foreign(const struct pruning *pruning, const char *name)
 {
     char id[17];
@@ -137,13 +139,13 @@ int lq_retention_prune(const char *folder, const char *saved, uint32_t keep,
     if (pruning.fd < 0) {
         return errno;
     }
-    /* Two that save at the same moment must not remove the files of each other. */
+    /* The lock keeps two concurrent saves from removing each other's files. */
     (void)flock(pruning.fd, LOCK_EX);
     if (read_instance(pruning.fd, pruning.saved, pruning.instance_id) == 0) {
         n = scandirat(pruning.fd, ".", &entries, NULL, alphasort);
         pruning.error = n < 0 ? errno : 0;
     }
-    while (n-- > 0) { /* the newest first */
+    while (n-- > 0) { /* newest first */
         prune_entry(&pruning, entries[n]->d_name);
         free(entries[n]);
     }

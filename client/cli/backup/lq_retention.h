@@ -1,5 +1,5 @@
-/* Snapshot files on a disk, and a folder that keeps the latest few. Functions return 0 or the errno
- * value. */
+/* Verifies snapshot files on disk, and maintains a directory of the newest snapshots. Functions
+ * return 0 or an errno value. */
 #ifndef LQ_RETENTION_H
 #define LQ_RETENTION_H
 
@@ -7,21 +7,23 @@
 
 #include <limits.h>
 
-/* Checks an open, regular file: `ret_fault` is what lq_backup_read returns. */
+/* Verifies an open regular file. `*ret_problem` receives the result of lq_backup_read. */
 int lq_retention_check(int fd, struct lq_backup *ret_backup, const char **ret_problem);
 
-/* Makes the folder if it is missing, and names a file in it by the present time. */
+/* Creates `folder` if it is missing, and writes a timestamped path inside it to `ret_path`. */
 int lq_retention_name(const char *folder, char ret_path[PATH_MAX]);
 
 struct lq_retention_pruned {
     size_t n_removed;
-    size_t n_foreign; /* snapshots of other cluster instances, which stay */
+    size_t n_foreign; /* snapshots of other cluster instances, which were kept */
 };
 
-/* Removes the oldest files with such names until `keep` are left; never the one at `saved`, whatever
- * the clock said of the others. Only snapshots of the same instance count: those of a cluster that was
- * created after a disaster must not push out the ones that could restore it. Also removes drafts that
- * were left behind long ago, which are not counted. */
+/* Removes the oldest timestamped snapshots until `keep` remain. The file `saved` is never removed,
+ * even if other files have later timestamps.
+ *
+ * Only snapshots of the same cluster instance count, so that the backups of a cluster created after
+ * a disaster cannot evict the backups needed for recovery. Abandoned temporary files are also
+ * removed, but are not counted. */
 int lq_retention_prune(const char *folder, const char *saved, uint32_t keep,
                        struct lq_retention_pruned *ret_pruned);
 

@@ -22,7 +22,7 @@ static struct sigaction before[N_SIGNALS];
 
 static void on_signal(int number)
 {
-    if (number != SIGXFSZ) { /* with that one the write fails, and tells more */
+    if (number != SIGXFSZ) { /* on SIGXFSZ the write fails, which gives a better error */
         (void)unlink(temp_path);
         _exit(LQ_EXIT_SIGNAL + number);
     }
@@ -90,7 +90,8 @@ int lq_temp_file_sync_name(const char *path)
     if (fd < 0) {
         return errno;
     }
-    error = fsync(fd) == 0 || errno == EINVAL ? 0 : errno; /* not all file systems sync folders */
+    /* EINVAL: directory sync is unsupported */
+    error = fsync(fd) == 0 || errno == EINVAL ? 0 : errno;
     (void)close(fd);
     return error;
 }
@@ -103,7 +104,8 @@ int lq_temp_file_replace(const struct lq_temp_file *temp)
     return lq_temp_file_sync_name(temp->path);
 }
 
-/* Some file systems lack the one way, some the other. */
+/* Falls back to link(2), because some file systems lack RENAME_NOREPLACE and others lack hard
+ * links. */
 int lq_temp_file_create(const struct lq_temp_file *temp)
 {
     if (fsync(temp->fd) != 0 ||

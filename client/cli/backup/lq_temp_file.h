@@ -1,33 +1,35 @@
-/* A file in the making. It lies beside its place, and gets its name when it is whole and durable. TERM,
- * INT, HUP and QUIT remove it; so a process has one at a time. Functions return 0 or the errno value. */
+/* Atomic file creation. The data is written to a temporary file in the target directory, which is
+ * synced and then renamed. TERM, INT, HUP and QUIT remove the temporary file, so a process can have
+ * only one at a time. Functions return 0 or an errno value. */
 #ifndef LQ_TEMP_FILE_H
 #define LQ_TEMP_FILE_H
 
 #include <stddef.h>
 
-/* Its name meanwhile: this, and six characters. */
+/* Prefix of the temporary name, which ends in six random characters. */
 #define LQ_TEMP_FILE_PREFIX ".loquet-draft-"
 
 struct lq_temp_file {
-    const char *path; /* the caller's */
+    const char *path; /* the final path; owned by the caller */
     int fd;
 };
 
-/* Makes an empty one, with mode 0600. If that succeeds, end with lq_temp_file_done. */
+/* Creates an empty temporary file with mode 0600. On success, the caller must call
+ * lq_temp_file_done. */
 int lq_temp_file_init(struct lq_temp_file *temp, const char *path);
 
 int lq_temp_file_add(const struct lq_temp_file *temp, const void *bytes, size_t len);
 int lq_temp_file_clear(const struct lq_temp_file *temp);
 
-/* Give it its name, durably. The first takes the place of a file that is there; the second fails with
- * EEXIST. */
+/* Sync the file and move it to its final path. If that path exists, lq_temp_file_replace overwrites
+ * it and lq_temp_file_create fails with EEXIST. */
 int lq_temp_file_replace(const struct lq_temp_file *temp);
 int lq_temp_file_create(const struct lq_temp_file *temp);
 
-/* Closes it. If it has no name yet, it is gone. */
+/* Closes the file, and removes it unless it was moved to its final path. */
 void lq_temp_file_done(struct lq_temp_file *temp);
 
-/* Makes the name of any file or folder durable. */
+/* Syncs the directory that contains `path`, making its directory entry durable. */
 int lq_temp_file_sync_name(const char *path);
 
 #endif

@@ -17,7 +17,7 @@ static bool print(const struct lq_cli *cli, const struct lq_held_lock *held)
         return lq_out_print(stdout, object);
     }
     lq_out_lease_text(held->lease_ms, held->ends_ms, lease, sizeof lease);
-    /* Prints the token alone, so that token=$(loquet acquire KEY) works; the rest is for people. */
+    /* Standard output gets only the token, so that token=$(loquet acquire KEY) works. */
     (void)printf("%llu\n", (unsigned long long)held->token);
     if (fflush(stdout) != 0) {
         return false;
@@ -27,8 +27,8 @@ static bool print(const struct lq_cli *cli, const struct lq_held_lock *held)
     return true;
 }
 
-/* Nobody will ever know the token, so the lock would only block others. Standard output can't be
- * used to say so, not even with --json. */
+/* Releases a lock whose token could not be printed, since it would only block other clients. The
+ * error goes to standard error even with --json, because standard output is broken. */
 static enum lq_exit release_unprinted(struct lq_driver *driver, const struct lq_held_lock *held)
 {
     char lease[LQ_DURATION_TEXT_MAX];
@@ -44,7 +44,7 @@ static enum lq_exit release_unprinted(struct lq_driver *driver, const struct lq_
     return LQ_EXIT_OUTPUT;
 }
 
-/* A signal came before we ended: its sender does not expect a lock to remain. */
+/* Releases the lock after a signal, because the sender does not expect a lock to be left behind. */
 static enum lq_exit release_on_signal(const struct lq_cli *cli, struct lq_driver *driver,
                                       const struct lq_held_lock *held, int signal)
 {
@@ -54,7 +54,8 @@ static enum lq_exit release_on_signal(const struct lq_cli *cli, struct lq_driver
     return LQ_EXIT_SIGNAL + (enum lq_exit)signal;
 }
 
-/* Hands the lock to whoever reads the token. */
+/* Prints the token, which passes ownership of the lock to the reader. Releases the lock if printing
+ * fails or a signal arrives. */
 static enum lq_exit deliver_token(const struct lq_cli *cli, struct lq_driver *driver,
                                   const struct lq_signals *signals, const struct lq_held_lock *held)
 {

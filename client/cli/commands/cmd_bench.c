@@ -1,11 +1,10 @@
-/* `loquet bench`: measures how many pairs of acquire and release a server or cluster completes for
- * this machine.
+/* `loquet bench` measures how many acquire/release pairs per second this machine achieves against a
+ * server or cluster.
  *
- * Each connection is a client of the public library with a thread of its own, which acquires and
- * releases a key of its own as fast as it can, so that nobody waits for anybody. All are connected
- * before the time begins. When the time is over, or after a signal, pairs under way are still
- * completed before the result is printed; we don't wait long for a server that does not answer.
- * Time in which the process was stopped, as after Ctrl-Z, does not count. */
+ * Each connection is a client of the public library with its own thread and its own key, so there
+ * is no lock contention. All clients connect before timing starts. When the time is up or a signal
+ * arrives, pairs in progress are completed before the result is printed, with a short timeout after
+ * a signal. Time during which the process was stopped (Ctrl-Z) is not counted. */
 #include "lq_blocking_request.h"
 #include "lq_cli_tls.h"
 #include "lq_error_text.h"
@@ -26,15 +25,15 @@
 #include <time.h>
 #include <unistd.h>
 
-/* Pause after a failure, so that a server that is gone is not dialled in a tight loop. */
+/* Pause after a failure, to avoid reconnecting to a dead server in a tight loop. */
 #define PAUSE_NS 10000000
 
-/* How often we look at the clock. If more than COUNT_MS went by, we were stopped, or the machine
- * slept, and it counts as if we had looked in time. */
+/* The clock is sampled every TICK_MS. A gap longer than STALL_MS means that the process was stopped
+ * or the machine was suspended, and counts as one tick. */
 #define TICK_MS  100
 #define STALL_MS 500
 
-/* How long requests under way may take after a signal: a live server answers much sooner. */
+/* Timeout for requests in flight after a signal. A live server responds much sooner. */
 #define END_US 1500000
 
 struct bench;
@@ -45,24 +44,24 @@ struct worker {
     struct bench *bench;
     uint32_t lease_ms;
     char key[LOQUET_KEY_MAX + 1];
-    struct lq_latency acquire, release; /* what became of the pairs */
+    struct lq_latency acquire, release; /* latencies of the completed pairs */
     uint64_t n_errors;
     bool is_denied;
-    char error[400]; /* the last one */
+    char error[400]; /* the most recent error */
 };
 
 struct bench {
     const struct lq_cli *cli;
     struct worker *workers;
-    uint32_t n;         /* workers that have a client */
-    uint32_t n_working; /* and a thread that works */
-    int ended_fd;       /* counts those that ended */
+    uint32_t n;         /* number of workers with a connected client */
+    uint32_t n_working; /* number of worker threads still running */
+    int ended_fd;       /* eventfd that counts finished workers */
     atomic_bool is_over;
     uint64_t took_us;
-    uint64_t ticked_us; /* when we last looked at the clock */
+    uint64_t ticked_us; /* when the clock was last sampled */
 };
 
-/* ---- A worker. */
+/* ---- Worker threads. */
 
 static void record_error(struct worker *worker, const char *what, enum loquet_result result,
                          const struct loquet_why *why)
@@ -113,9 +112,10 @@ static void *work(void *context)
     return NULL;
 }
 
-/* ---- All of them. */
+/* ---- Running the benchmark. */
 
-/* The public library tells only in words that a connection failed because of TLS, so we try one more. */
+/* Reports a failed connection. The public library reports a TLS rejection only as text, so this
+ * connects once more with the driver to classify the failure. */
 static enum lq_exit report_unconnected(const struct bench *bench, const char *why)
 {
     static struct lq_driver driver;
@@ -140,7 +140,7 @@ static enum lq_exit report_unconnected(const struct bench *bench, const char *wh
         bench->n + 1, why);
 }
 
-/* Opens the clients, and lets each of them connect. */
+/* Opens and connects all clients. */
 static enum lq_exit open_all(struct bench *bench)
 {
     const struct lq_cli *cli = bench->cli;
@@ -155,7 +155,7 @@ static enum lq_exit open_all(struct bench *bench)
     if (!lq_cli_tls_open(cli, &tls)) {
         return LQ_EXIT_USAGE;
     }
-    lq_client_tls_close(tls); /* each client reads the files itself */
+    lq_client_tls_close(tls); /* only a validity check; each client loads the files itself */
     for (; bench->n < cli->connections; bench->n++) {
         struct worker *worker = &bench->workers[bench->n];
         enum loquet_result result;
@@ -176,7 +176,7 @@ static enum lq_exit open_all(struct bench *bench)
     return LQ_EXIT_OK;
 }
 
-/* Adds the time since the last look, but only LOOK_MS if we were stopped since. */
+/* Adds the time since the last sample, or only TICK_MS if the process was stopped in between. */
 static void count_time(struct bench *bench)
 {
     uint64_t now_us = lq_time_now_us(), passed_us = now_us - bench->ticked_us;
@@ -184,7 +184,7 @@ static void count_time(struct bench *bench)
     bench->ticked_us = now_us;
 }
 
-/* Waits until a signal comes, which is returned, or a worker ends, or it is time to look again. */
+/* Waits for a signal, the exit of a worker, or the next tick. Returns the signal number, or 0. */
 static int wait_tick(struct bench *bench, const struct lq_signals *signals, uint64_t limit_us)
 {
     uint64_t left_us = bench->took_us < limit_us ? limit_us - bench->took_us : LQ_NEVER;
@@ -199,9 +199,9 @@ static int wait_tick(struct bench *bench, const struct lq_signals *signals, uint
     return lq_signals_read(signals);
 }
 
-/* Lets the workers run until the time is over or a signal comes, and waits until they have ended.
- * Returns the signal, or 0. After a signal, workers whose server does not answer may still be
- * running. */
+/* Lets the workers run until the time is up or a signal arrives, then waits for them to finish.
+ * Returns the signal number, or 0. After a signal, workers whose server does not respond may still
+ * be running. */
 static int supervise_workers(struct bench *bench, const struct lq_signals *signals)
 {
     uint64_t limit_us = (uint64_t)bench->cli->seconds * 1000000, end_us = LQ_NEVER;
@@ -220,7 +220,7 @@ static int supervise_workers(struct bench *bench, const struct lq_signals *signa
     return signal;
 }
 
-/* Starts the workers, or as many of them as the system has threads for. */
+/* Starts the worker threads. If one cannot be created, tells those already started to stop. */
 static void start_all(struct bench *bench)
 {
     for (struct worker *worker = bench->workers; bench->n_working < bench->n; worker++) {
@@ -232,7 +232,7 @@ static void start_all(struct bench *bench)
     }
 }
 
-/* Runs the workers from beginning to end. Some may be left working when it fails. */
+/* Runs the workers to completion. On failure, some workers may still be running. */
 static enum lq_exit run_all(struct bench *bench)
 {
     const struct lq_cli *cli = bench->cli;
@@ -258,7 +258,7 @@ static enum lq_exit run_all(struct bench *bench)
                          : lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "cannot create more threads");
 }
 
-/* ---- What came of it. */
+/* ---- Results. */
 
 static void set_latency(json_t *object, const char *name, const struct lq_latency *latency)
 {
@@ -342,7 +342,7 @@ enum lq_exit lq_cmd_bench(const struct lq_cli *cli)
         code = run_all(&bench);
     }
     if (bench.n_working > 0) {
-        return code; /* the workers use all of this until the process ends */
+        return code; /* running workers still use this memory, so do not free it */
     }
     if (code == LQ_EXIT_OK) {
         code = report_results(&bench);

@@ -1,4 +1,4 @@
-/* `loquet cluster ACTION`: what concerns the cluster as a whole. */
+/* `loquet cluster ACTION`: operations on the cluster as a whole. */
 #include "lq_cli_tls.h"
 #include "lq_member_change.h"
 #include "lq_output.h"
@@ -10,10 +10,10 @@
 
 #define OLDER_LEADER "the leader runs an earlier release"
 
-/* A change that the leader makes. */
+/* A cluster-wide change that the leader performs. */
 struct action {
     const char *name, *path;
-    const char *done, *not_done, *maybe; /* the beginnings of what is said */
+    const char *done, *not_done, *maybe; /* message prefix for each outcome */
 };
 
 static const struct action raise_level = {
@@ -49,7 +49,8 @@ static enum lq_exit print_success(const struct lq_cli *cli, const struct action 
     return lq_out_end_json(object);
 }
 
-/* A release that knows no such request answers that there is no such path. */
+/* Returns the reason for a refusal. A release that lacks the route responds that the path does not
+ * exist, which is reworded here. */
 static const char *why_refused(const struct lq_member_outcome *outcome)
 {
     return strncmp(outcome->message, "there is no '", strlen("there is no '")) == 0
@@ -87,7 +88,8 @@ static enum lq_exit print_outcome(const struct lq_cli *cli, const struct action 
                        outcome->message[0] == '\0' ? "" : ". Last error: ", outcome->message);
 }
 
-/* Such a leader would answer "done" for a lower level than the operator means. */
+/* Returns true if the leader runs an older release than some node. Such a leader would report
+ * "done" for a lower feature level than the operator intends. */
 static bool has_older_leader(const struct lq_endpoints *admins)
 {
     struct lq_status_poll statuses;

@@ -1,12 +1,13 @@
-/* `loquet cluster init`: creates a cluster of empty nodes, once.
+/* `loquet cluster init` creates a cluster from empty nodes, in three steps:
  *
- *   check   every node's status: none may belong to a cluster, and all first members must answer
- *   assign  give each first member the same random cluster id, the lowest node first, so that of two
- *           concurrent commands only one gets past that node
- *   await   the members meet and elect a leader
+ *   check   fetch all statuses: no node may belong to a cluster, and all initial members must
+ *           respond
+ *   assign  give each initial member the same random cluster ID, lowest node ID first, so that
+ *           only one of two concurrent commands gets past that node
+ *   await   wait for the members to connect and elect a leader
  *
- * A command that is interrupted leaves some nodes with the id and the cluster unformed. Running it
- * again completes it with that id. */
+ * An interrupted command leaves some nodes with the ID but no cluster. Running it again resumes
+ * with that ID. */
 #include "lq_check.h"
 #include "lq_init_plan.h"
 #include "lq_member_change.h"
@@ -31,7 +32,7 @@ struct init {
     uint64_t until_ms;
 };
 
-/* Pauses before another round; false when the time is over. */
+/* Sleeps before the next round. Returns false if the deadline has passed. */
 static bool pause_for_retry(const struct init *init)
 {
     if (lq_time_now_ms() >= init->until_ms) {
@@ -108,7 +109,7 @@ static enum lq_exit report_incomplete(const struct init *init, const char *admin
                        init->plan.cluster_id, admin, why);
 }
 
-/* `is_untouched`: no node has the id yet. */
+/* Sends the cluster ID to one node. `is_untouched` means that no node has the ID yet. */
 static enum lq_exit assign_one(const struct init *init, size_t at, bool is_untouched)
 {
     char body[96];

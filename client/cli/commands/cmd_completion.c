@@ -1,15 +1,16 @@
-/* `loquet completion bash|zsh`: prints a completion script, made from the tables of commands and
- * options, so that it always fits this program. The build runs it, and installs what it prints.
- * Keys and tokens are not completed: only a server knows them.
+/* `loquet completion bash|zsh` prints a completion script. The script is generated from the command
+ * and option tables, so it always matches the program. The build runs this command and installs its
+ * output.
  *
- * An option's values are completed when the table has them as "a|b|c", or as a FILE. */
+ * Keys and tokens are not completed, because only a server knows them. An option's value is
+ * completed if its placeholder is FILE or has the form "a|b|c". */
 #include "lq_flags.h"
 #include "lq_output.h"
 
 #include <stdio.h>
 #include <string.h>
 
-/* ---- What the tables say. */
+/* ---- Table helpers. */
 
 static bool has_words(const struct lq_cli_option *option)
 {
@@ -21,7 +22,7 @@ static bool is_file(const struct lq_cli_option *option)
     return option->value != NULL && strcmp(option->value, "FILE") == 0;
 }
 
-/* "a|b|c" as "a b c". */
+/* Prints "a|b|c" as "a b c". */
 static void print_words(const char *value)
 {
     for (; *value != '\0'; value++) {
@@ -67,8 +68,8 @@ static const char bash_actions[] =
     "{\n"
     "    case $1 in\n";
 
-/* The script splits words itself instead of using COMP_WORDS, since readline also splits at : and
- * =. */
+/* The script splits the line itself instead of using COMP_WORDS, because readline also splits at
+ * ':' and '='. */
 static const char bash_tail[] =
     "    esac\n"
     "}\n"
@@ -211,7 +212,7 @@ static const char zsh_tail[] = "        esac\n"
                                "\n"
                                "_loquet \"$@\"\n";
 
-/* Prints text that stands in quotes, inside a description for _arguments. */
+/* Prints text escaped for a single-quoted description in an _arguments spec. */
 static void print_zsh_text(const char *text)
 {
     for (; *text != '\0'; text++) {
@@ -252,8 +253,9 @@ static void print_zsh_options(unsigned set, const char *indent)
     }
 }
 
-/* Arguments that are not completed have an empty list of words. An action of one space would show a
- * message instead, and zsh would then not complete options either. */
+/* Prints the _arguments spec of one command. Arguments without completion get an empty word list.
+ * An action of a single space would display a message instead, and zsh would then stop completing
+ * options. */
 static void print_zsh_command(const struct lq_cli_command *command)
 {
     (void)printf("        %s)\n            _arguments -S \\\n", command->name);

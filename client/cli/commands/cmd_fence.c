@@ -1,9 +1,10 @@
-/* `loquet fence`: runs a command unless a greater token was seen (docs/fencing.md).
+/* `loquet fence` runs a command unless a higher token has been seen (docs/fencing.md):
  *
- *   lock the state -> compare -> make the token durable -> run the command -> end
+ *   lock the state file -> compare tokens -> sync the token -> run the command -> exit
  *
- * Both this process and the command have the locked descriptor. So the lock lasts if this one is
- * killed, and if the command closes what it inherits, as ssh and sudo do. */
+ * Both this process and the command hold the locked descriptor. The file therefore stays locked if
+ * this process is killed, and also if the command closes inherited descriptors, as ssh and sudo do.
+ */
 #include "lq_check.h"
 #include "lq_fence.h"
 #include "lq_number.h"
@@ -33,7 +34,8 @@ _Noreturn static void become_command(const struct lq_cli *cli, const struct lq_s
                            "cannot run '%.1000s': %s", cli->arguments[1], strerrordesc_np(error)));
 }
 
-/* Passes signals on, but not those of the keyboard, which the command has got itself. */
+/* Waits for the command and forwards signals to it, except keyboard signals, which it receives
+ * directly. Returns its exit code. */
 static enum lq_exit await(pid_t child, sigset_t set)
 {
     int status = 0;
@@ -66,7 +68,7 @@ static enum lq_exit run(const struct lq_cli *cli)
     return await(child, signals.ours);
 }
 
-/* ---- The state. */
+/* ---- The state file. */
 
 static enum lq_exit fail_state(const struct lq_cli *cli, int error)
 {
@@ -111,7 +113,7 @@ static enum lq_exit check_and_run(const struct lq_cli *cli, int fd, uint64_t tok
                            ", which is recorded in '%.1000s': the lock has had a later holder",
                            token, greatest, cli->state);
     }
-    /* An equal token, too: who wrote it may have died before it was durable. */
+    /* Write an equal token too, because the process that stored it may have died before syncing. */
     if (error == 0 && !cli->is_shared) {
         error = lq_fence_write(fd, cli->state, token);
     }

@@ -1,8 +1,9 @@
-/* `loquet force-release`: look, ask back, release.
+/* `loquet force-release` fetches the lock, prompts for confirmation, and releases the grant.
  *
- * The request names the token that was shown, so however long the user thinks, no newer grant ends.
- * It is sent again only while it is certain that nothing was done. After a lost answer, "not held"
- * could be our own doing or not, so then we stop, and say that the outcome is unknown. */
+ * The request carries the token that was displayed, so a newer grant is never released, however
+ * long the user takes. The request is retried only while it certainly had no effect. After a lost
+ * response, "not held" might or might not be the result of our own request, so the command stops
+ * and reports an unknown outcome. */
 #include "lq_check.h"
 #include "lq_client_name.h"
 #include "lq_format.h"
@@ -20,7 +21,7 @@
 #include <termios.h>
 #include <unistd.h>
 
-/* While no node is ready we look again, for longer than an election takes. */
+/* If no node is ready, keep retrying for longer than an election takes. */
 #define ELECTION_MS 4000
 #define PAUSE_MS    200
 
@@ -29,17 +30,17 @@
 struct job {
     const struct lq_cli *cli;
     const char *key;
-    uint64_t token; /* 0: not known yet */
+    uint64_t token; /* 0 until a grant is chosen */
     struct lq_node_selector selector;
     struct lq_source *source;
-    struct lq_locks_json_lock lock; /* until the next request */
-    struct lq_format who;           /* holds the grant */
-    json_t *grant_fields;           /* of the grant, for the result */
+    struct lq_locks_json_lock lock; /* valid until the next request */
+    struct lq_format who;           /* the holder of the grant */
+    json_t *grant_fields;           /* key, token and holder for the JSON result */
 };
 
-/* ---- Looking. */
+/* ---- Fetching the lock. */
 
-/* Pauses, unless the time is over. */
+/* Sleeps before a retry. Returns false if the deadline has passed. */
 static bool may_try_again(uint64_t until_ms)
 {
     if (lq_time_now_ms() >= until_ms) {
@@ -49,7 +50,7 @@ static bool may_try_again(uint64_t until_ms)
     return true;
 }
 
-/* Reads the lock from a node that is ready. */
+/* Fetches the lock from a ready node, retrying until `until_ms`. */
 static enum lq_exit fetch_lock(struct job *job, uint64_t until_ms)
 {
     struct lq_query query = lq_query_of(LQ_LOCKS_JSON_LOCK, job->key);
@@ -103,7 +104,7 @@ static enum lq_exit report_multiple_holders(const struct job *job)
     return code;
 }
 
-/* ---- Asking back. */
+/* ---- Confirmation. */
 
 static void print_plan(const struct job *job, const struct lq_locks_json_holder *holder)
 {
@@ -135,7 +136,7 @@ static bool is_confirmed(void)
 {
     char line[200], word[8], more;
 
-    (void)tcflush(STDIN_FILENO, TCIFLUSH); /* what was typed ahead is no answer to this */
+    (void)tcflush(STDIN_FILENO, TCIFLUSH); /* discard input typed before the prompt */
     (void)fprintf(stderr, "Release it by force? [y/N] ");
     if (fgets(line, sizeof line, stdin) == NULL) {
         (void)fputc('\n', stderr);
@@ -160,7 +161,7 @@ static enum lq_exit confirm(const struct job *job, const struct lq_locks_json_ho
                                         "nothing was released: the answer was not y or yes");
 }
 
-/* Settles which grant is to end. */
+/* Chooses the grant to release, and gets confirmation unless --yes was given. */
 static enum lq_exit choose(struct job *job)
 {
     const struct lq_locks_json_lock *lock = &job->lock;
@@ -190,7 +191,7 @@ static enum lq_exit choose(struct job *job)
 
 /* ---- Releasing. */
 
-/* The caller frees it with free(3). */
+/* Returns the request body. The caller frees it with free(3). */
 static char *body_of(const struct job *job)
 {
     json_t *object = json_pack("{so ss ss*}", "token", json_sprintf("%" PRIu64, job->token), "by",
@@ -274,7 +275,7 @@ static enum lq_exit release(struct job *job)
     enum lq_reply_force reply;
 
     do {
-        /* The node that was ready before the user thought about it may be gone. */
+        /* Select a node again, since the earlier one may have failed while the prompt was open. */
         enum lq_exit code = fetch_lock(job, until_ms);
         if (code != LQ_EXIT_OK) {
             return code;

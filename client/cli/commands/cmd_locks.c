@@ -1,5 +1,5 @@
-/* `loquet locks`: the locks that are held. Each page is printed as it comes, also as JSON, so a
- * million locks take no more memory than one page. */
+/* `loquet locks` lists the held locks. Each page is printed as it arrives, even as JSON, so listing
+ * a million locks takes no more memory than one page. */
 #include "lq_check.h"
 #include "lq_format.h"
 #include "lq_key.h"
@@ -22,14 +22,14 @@ struct listing {
     char after[LQ_LOCKS_JSON_NEXT_MAX + 1];
     size_t widths[LQ_COLUMNS_MAX];
     uint64_t n_pages, n_locks;
-    uint64_t first_index, first_time_ms, first_keys; /* of the first page */
-    struct lq_format outdated;                       /* why one of the pages may be */
+    uint64_t first_index, first_time_ms, first_keys; /* values from the first page */
+    struct lq_format outdated;                       /* warning if any page may be stale */
 };
 
-/* ---- Asking. */
+/* ---- Fetching pages. */
 
-/* A search may go through the whole table, so the node is chosen by a cheaper question. It is chosen
- * anew when it fails. */
+/* Fetches the next page. A search may scan the whole table, so the node is selected with a cheaper
+ * query. If that node fails, a node is selected once more. */
 static bool fetch(struct listing *listing)
 {
     const struct lq_cli *cli = listing->cli;
@@ -62,8 +62,8 @@ static bool fetch(struct listing *listing)
     return false;
 }
 
-/* The age of the last exclusive lock, or NONE. A shared one keeps its place while its holders come
- * and go, so their age tells nothing of the locks behind it. */
+/* Returns the age of the last exclusive lock on the page, or NONE. A shared lock keeps its position
+ * while its holders change, so their age says nothing about the locks after it. */
 static uint64_t last_age_ms(const struct lq_locks_json_page *page)
 {
     for (size_t i = page->n; i > 0; i--) {
@@ -74,8 +74,9 @@ static uint64_t last_age_ms(const struct lq_locks_json_page *page)
     return LQ_LOCKS_JSON_NONE;
 }
 
-/* A key that changes hands moves to the end, so under load there may always be another page. We stop
- * at grants that are newer than the first page, or, where ages don't tell, after twice the table. */
+/* Returns true if --all should stop. A key moves to the end of the listing when it gets a new
+ * holder, so under load the pages may never run out. The listing stops at grants newer than the
+ * first page or, if ages are unavailable, after twice the table size. */
 static bool has_caught_up(const struct listing *listing)
 {
     const struct lq_locks_json_page *page = &listing->page;
@@ -104,7 +105,7 @@ static void print_json_page(const struct listing *listing)
     json_decref(part);
 }
 
-/* Prints the page, and returns whether another one is to follow. */
+/* Prints the current page. Returns true if another page should be fetched. */
 static bool print_page(struct listing *listing)
 {
     const struct lq_locks_json_page *page = &listing->page;
@@ -183,7 +184,7 @@ static enum lq_exit end_text(const struct listing *listing)
     return lq_out_end();
 }
 
-/* No node answers any more, and a part is printed already. */
+/* Finishes a partly printed listing after all nodes have stopped responding. */
 static enum lq_exit report_incomplete(const struct listing *listing)
 {
     struct lq_report_failure failure = lq_report_explain(&listing->selector);
@@ -202,7 +203,7 @@ static enum lq_exit report_incomplete(const struct listing *listing)
     return LQ_EXIT_UNAVAILABLE;
 }
 
-/* ---- */
+/* ---- Entry point. */
 
 static enum lq_exit list(struct listing *listing)
 {

@@ -1,5 +1,6 @@
-/* `loquet member ACTION`, and `loquet transfer`, short for the action that is needed most. Each
- * action in the table makes the path and body of a request; lq_member_change.c makes the change. */
+/* `loquet member ACTION`, and `loquet transfer` as a shortcut for the most common action. Each
+ * action in the table builds the path and body of a request, and lq_member_change.c carries out the
+ * change. */
 #include "lq_check.h"
 #include "lq_columns.h"
 #include "lq_http.h"
@@ -15,25 +16,25 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* What is asked for. */
+/* The parsed action and its arguments. */
 struct job {
     const struct lq_cli *cli;
     const struct action *action;
-    char **arguments; /* behind the action */
+    char **arguments; /* the arguments after the action */
     int n_arguments;
     struct lq_endpoints admins;
-    uint32_t node;     /* the node concerned; transfer: 0 means the voter whose log is furthest */
-    uint32_t new_node; /* of replace */
+    uint32_t node;     /* the target node; for transfer, 0 means the most up-to-date voter */
+    uint32_t new_node; /* the new node, for replace */
     const char *address;
     char path[64];
 };
 
 struct action {
     const char *name, *usage;
-    int n_min, n_max;   /* arguments behind the name */
-    const char *path;   /* of the request */
-    const char *verb;   /* added to the path behind the node; NULL: neither is added */
-    const char *effect; /* what the node is or does afterwards */
+    int n_min, n_max;   /* allowed number of arguments */
+    const char *path;   /* request path */
+    const char *verb;   /* if set, "/NODE/VERB" is appended to the path */
+    const char *effect; /* describes the node's state after the change */
     enum lq_exit (*run)(struct job *job);
 };
 
@@ -52,7 +53,7 @@ static bool read_node(const struct lq_cli *cli, const char *text, uint32_t *ret_
     return true;
 }
 
-/* Reads the one address; `ret_address` is in the normal form, and stays valid. */
+/* Parses a single peer address. `*ret_address` is normalized and points to static memory. */
 static bool read_address(const struct lq_cli *cli, const char *text, const char **ret_address)
 {
     static char address[LQ_ENDPOINT_TEXT_MAX];
@@ -69,7 +70,7 @@ static bool read_address(const struct lq_cli *cli, const char *text, const char 
     return true;
 }
 
-/* Reads what stands behind the name of the action: NODE, NODE ADDRESS, or OLD NEW ADDRESS. */
+/* Parses the arguments of the action: NODE, NODE ADDRESS, or OLD NEW ADDRESS. */
 static bool read_arguments(struct job *job)
 {
     const struct lq_cli *cli = job->cli;
@@ -86,7 +87,8 @@ static bool read_arguments(struct job *job)
            (n < 2 || read_address(cli, arguments[n - 1], &job->address));
 }
 
-/* The body of the request: what is not in its path. The caller frees it with free(3). */
+/* Returns the request body, with the arguments that are not in the path. The caller frees it with
+ * free(3). */
 static char *body_of(const struct job *job)
 {
     json_t *object = json_object();
@@ -104,16 +106,16 @@ static char *body_of(const struct job *job)
     return body;
 }
 
-/* ---- What to say. */
+/* ---- Output. */
 
-/* The node that joins, or 0. */
+/* Returns the ID of the joining node, or 0 if no node joins. */
 static uint32_t joining(const struct job *job)
 {
     return job->address == NULL ? 0 : job->new_node != 0 ? job->new_node : job->node;
 }
 
-/* Prints the configuration of the new node as soon as it is certain that the node is to join, since
- * replace waits until that node has started. */
+/* Prints the configuration for the new node. This happens as soon as the leader accepts the change,
+ * because replace cannot finish until that node has been started. */
 static void print_configuration(void *context, const char *cluster_id)
 {
     const struct job *job = context;
@@ -229,7 +231,7 @@ static enum lq_exit run_change(struct job *job)
     return print_outcome(job, &outcome);
 }
 
-/* Sends the same request to all nodes. The caller releases the calls. */
+/* Sends the same request to all nodes. The caller frees the calls with finish_all. */
 static void query_all(const struct job *job, const char *path,
                       struct lq_http_call ret_calls[LQ_ENDPOINTS_MAX])
 {
@@ -244,7 +246,7 @@ static void finish_all(const struct job *job, struct lq_http_call *calls)
     }
 }
 
-/* If a call was denied, says so and returns true. */
+/* Reports the first denied call and returns true, or returns false if none was denied. */
 static bool report_denial(const struct job *job, const struct lq_http_call *calls)
 {
     char address[LQ_ENDPOINT_TEXT_MAX];
@@ -265,8 +267,8 @@ static enum lq_exit refuse_standalone(const struct job *job)
                        job->action->name);
 }
 
-/* The node that is to lead is chosen here, not by the leader, so that the request can be repeated:
- * the next leader would choose again. */
+/* Transfers leadership. Without NODE, the client chooses the target itself, so that the request is
+ * idempotent. If the leader chose, a retry would make the new leader transfer again. */
 static enum lq_exit run_transfer(struct job *job)
 {
     struct lq_http_call calls[LQ_ENDPOINTS_MAX];
@@ -303,7 +305,7 @@ static enum lq_exit run_transfer(struct job *job)
     return run_change(job);
 }
 
-/* ---- The list. */
+/* ---- Listing members. */
 
 static void print_members(const struct lq_reply_members *members)
 {
@@ -337,7 +339,8 @@ static enum lq_exit print_list(const struct job *job, const struct lq_reply_memb
     return lq_out_end_json(object);
 }
 
-/* The leader's list is the best; without a leader, that of the node in the highest term. */
+/* Returns true if `members` is more authoritative than `best`: it has a higher term, or comes from
+ * the leader of the same term. */
 static bool is_better(const struct lq_reply_members *members, const struct lq_reply_members *best)
 {
     bool leads = members->leader == members->node, led = best->leader == best->node;
@@ -375,7 +378,7 @@ static enum lq_exit run_list(struct job *job)
     return code;
 }
 
-/* ---- The table. */
+/* ---- The action table. */
 
 #define MEMBERS "/v1/members"
 
@@ -395,7 +398,7 @@ const char *lq_cmd_member_action(size_t i)
     return i < sizeof actions / sizeof *actions ? actions[i].name : NULL;
 }
 
-/* `arguments` are those behind the action. */
+/* Runs the action `name` with the `arguments` that follow it. */
 static enum lq_exit run(const struct lq_cli *cli, const char *name, char **arguments)
 {
     for (size_t i = 0; i < sizeof actions / sizeof *actions; i++) {

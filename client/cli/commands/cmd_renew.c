@@ -1,5 +1,5 @@
-/* `loquet renew`: the lease counts anew from now, and is as long as it was unless --lease says
- * otherwise. Servers that can't do that yet get the default lease instead. */
+/* `loquet renew` restarts the lease from now, keeping its length unless --lease is given. If the
+ * servers cannot renew with the previous length, the default lease is used. */
 #include "lq_blocking_request.h"
 #include "lq_duration.h"
 #include "lq_output.h"
@@ -30,8 +30,8 @@ static enum lq_exit print(const struct lq_cli *cli, const struct lq_held_lock *h
     return lq_out_end();
 }
 
-/* The lease that somebody asked for, when it is `is_ms` long: servers may make longer ones than this up
- * to 1/64 longer still. So the roundest length is taken from which it may have come. */
+/* Servers may extend leases longer than this by up to 1/64. requested_lease_ms undoes that by
+ * returning the roundest length that could have produced `actual_ms`. */
 #define EXACT_MS (LOQUET_LEASE_MAX * 1000)
 static uint32_t requested_lease_ms(uint64_t actual_ms)
 {
@@ -46,9 +46,9 @@ static uint32_t requested_lease_ms(uint64_t actual_ms)
     return (uint32_t)((actual_ms + 50) / 100 * 100);
 }
 
-/* Finds out how long a lease is that was renewed for as long as it had: the answer does not tell. A
- * server tells what is left of it, but not whose it is. So it stays unknown where several hold the
- * lock. */
+/* Estimates the lease length after a same-length renewal, whose response does not include it. A
+ * holder query returns the remaining time but not the token, so the length stays unknown if the
+ * lock has several holders. */
 static void learn_lease(struct lq_driver *driver, struct lq_held_lock *held, uint64_t sent_ms)
 {
     struct lq_order params = lq_blocking_params(LQ_GOAL_WHO, held, lq_time_now_ms() + LQ_WHO_MS);
@@ -60,9 +60,9 @@ static void learn_lease(struct lq_driver *driver, struct lq_held_lock *held, uin
         holder.holders != 1) {
         return;
     }
-    /* What was left one round trip ago. */
+    /* The length is about the time that remained one round trip ago. */
     held->lease_ms = requested_lease_ms(holder.left_ms + response.round_trip_us / 1000);
-    /* That is a guess, which may be too long: the end is no later than the server says. */
+    /* The estimate may be too long, so cap the expiry at what the server reported. */
     held->ends_ms = sent_ms + lq_earlier(lq_renewal_plan_span_ms(held->lease_ms),
                                          lq_renewal_plan_span_ms(holder.left_ms));
 }
@@ -78,14 +78,16 @@ static bool renew(struct lq_driver *driver, struct lq_held_lock *held,
     }
     held->ends_ms = ret_response->outcome.ends_ms;
     if (ret_response->outcome.result == LOQUET_RENEWED && ret_response->outcome.n_stray > 0) {
-        /* The next command with this token could not allow for the stray. */
+        /* A stray renewal may still shorten the lease, and the next user of the token could not
+         * know that. */
         ret_response->outcome.result = LOQUET_INDETERMINATE;
         ret_response->outcome.why = LQ_WHY_STRAY;
     }
     return true;
 }
 
-/* Renews for as long as the lock had. Release 0.1.0 can't, nor can a cluster with such nodes. */
+/* Renews with the previous lease length. Falls back to the default lease for release 0.1.0, or a
+ * cluster with such nodes. */
 static bool renew_same_length(const struct lq_cli *cli, struct lq_driver *driver,
                               struct lq_held_lock *held,
                               struct lq_single_request_response *ret_response)

@@ -11,9 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
-/* ---- What is said at the end. */
+/* ---- The final report. */
 
-/* One word for how the run ended. */
+/* Returns the JSON result code for the run. */
 static const char *result_code(const struct lq_run_report *report)
 {
     if (report->lost) {
@@ -38,7 +38,7 @@ static const char *result_code(const struct lq_run_report *report)
     return "system";
 }
 
-/* Writes what a person should know about the command and the lock; nothing when all went well. */
+/* Formats the message for an abnormal end of the run, or "" if the command ran normally. */
 static void describe_end(const struct lq_run *run, const struct lq_run_report *report,
                          char *ret_text, size_t cap)
 {
@@ -76,14 +76,16 @@ static void describe_end(const struct lq_run *run, const struct lq_run_report *r
     }
 }
 
-/* Whether the lock stays held, but an unanswered renewal may override what others do with its token.
- * The leases that `run` asks for never end before --keep-at-least does, so that time is safe. */
+/* Returns true if the lock was kept, but an unacknowledged renewal may override a later renewal
+ * with its token. The minimum hold itself is safe, because `run` never requests a lease that
+ * expires before it. */
 static bool is_kept_with_unknown_expiry(const struct lq_run_report *report)
 {
     return report->held_until_ms > 0 && report->release == LOQUET_RENEWED && report->has_stray;
 }
 
-/* Writes what became of the lock; nothing when it went as it should, or was pointless by then. */
+/* Formats the message for an unconfirmed release. Writes "" if the release succeeded or the lock
+ * was already lost. */
 static void describe_release(const struct lq_run *run, const struct lq_run_report *report,
                              char *ret_text, size_t cap)
 {
@@ -107,7 +109,7 @@ static void describe_release(const struct lq_run *run, const struct lq_run_repor
 
 #define QUOTED_MAX (4 * LOQUET_KEY_MAX + 1)
 
-/* A key as a shell wants it between single quotes. */
+/* Escapes a key for use between single quotes in a shell. */
 static void quote(const char *key, char ret_text[QUOTED_MAX])
 {
     for (; *key != '\0'; key++) {
@@ -116,7 +118,7 @@ static void quote(const char *key, char ret_text[QUOTED_MAX])
     *ret_text = '\0';
 }
 
-/* Tells people that the lock stays held, and how to free it sooner. */
+/* Prints a note that the lock stays held, with the command that releases it early. */
 static void note_min_hold(const struct lq_run *run, const struct lq_run_report *report)
 {
     uint64_t now_ms = lq_time_now_ms();
@@ -186,7 +188,7 @@ static enum lq_exit report_end(const struct lq_run *run, const struct lq_run_rep
     return lq_run_exit_code(report);
 }
 
-/* ---- The run. */
+/* ---- Running the command. */
 
 static bool export_lock(const struct lq_held_lock *held)
 {
@@ -211,7 +213,7 @@ enum lq_exit lq_cmd_run(const struct lq_cli *cli)
     if (!lq_signals_init(&signals)) {
         return lq_out_fail(cli, "system", LQ_EXIT_SYSTEM, "out of file descriptors");
     }
-    run.had_children = lq_descendants_exist(); /* done before acquiring, as it takes a while */
+    run.had_children = lq_descendants_exist(); /* slow, so do it before acquiring */
     code = lq_blocking_acquire(cli, &driver, &signals, &run.held);
     if (code != LQ_EXIT_OK) {
         return code;

@@ -1,4 +1,5 @@
-/* `loquet show`: holders, queue and latest events of one key, all from one node. */
+/* `loquet show` prints the holders, wait queue and recent events of one key, all from the same
+ * node. */
 #include "lq_check.h"
 #include "lq_format.h"
 #include "lq_lock_tables.h"
@@ -11,8 +12,8 @@
 
 struct view {
     const struct lq_cli *cli;
-    struct lq_source *source;        /* with the answer about the lock */
-    struct lq_source history_source; /* the same node, with the answer about its history */
+    struct lq_source *source;        /* holds the response about the lock */
+    struct lq_source history_source; /* the same node, with the history response */
     struct lq_locks_json_lock lock;
     struct lq_locks_json_history history;
 };
@@ -35,7 +36,7 @@ static void print_title(const struct view *view)
     (void)printf(" and %s\n", lq_format_count(lock->waiters, "waiter").text);
 }
 
-/* Ends a list of which `n` of `total` were printed. */
+/* Finishes a list of which `n` out of `total` rows were printed. */
 static void end_list(const struct view *view, size_t n, uint64_t total)
 {
     uint64_t end = (uint64_t)view->cli->offset + n;

@@ -1,4 +1,4 @@
-/* `loquet snapshot save|inspect`: backups of a cluster (docs/backup.md). */
+/* `loquet snapshot save|inspect` creates and verifies cluster backups (docs/backup.md). */
 #include "lq_download.h"
 #include "lq_format.h"
 #include "lq_output.h"
@@ -117,7 +117,7 @@ static enum lq_exit write_file(const struct lq_cli *cli, const struct lq_endpoin
     enum lq_exit code = LQ_EXIT_OK;
     int error;
 
-    /* A device, or a link such as /dev/stdout, would be replaced and not written to. */
+    /* The final rename would replace a device or a symlink such as /dev/stdout, not write to it. */
     if (lstat(path, &info) == 0 && !S_ISREG(info.st_mode)) {
         return lq_out_fail(
             cli, "file", LQ_EXIT_FILE, "'%.1000s' is %s", path,

@@ -14,7 +14,7 @@ static const struct lq_column columns[] = {
 
 #define N_COLUMNS (sizeof columns / sizeof *columns)
 
-/* The columns that a single server has nothing for. */
+/* Indexes of the columns that do not apply to a standalone server. */
 static const size_t of_nodes[] = {1, 4, 5, 7, 8, 9};
 
 static enum lq_exit code_of(const struct lq_status_poll *view)
@@ -26,7 +26,7 @@ static enum lq_exit code_of(const struct lq_status_poll *view)
     return json_array_size(health->problems) == 0 ? LQ_EXIT_OK : LQ_EXIT_DEGRADED;
 }
 
-/* ---- For people. */
+/* ---- Text output. */
 
 static void fill_row(const struct lq_health_node *node, struct lq_row *row)
 {
@@ -82,7 +82,7 @@ static enum lq_exit print_text(const struct lq_status_poll *view)
         fill_row(&view->nodes[i], &rows[i]);
     }
     lq_columns_print(stdout, columns, N_COLUMNS, rows, view->n);
-    /* The table has those without a status already. */
+    /* Skip the problems about nodes without a status, which the table already shows. */
     print_lines(health->problems, view->n - health->n_answered);
     print_lines(health->notes, 0);
     if (health->cluster_id != NULL) {
@@ -108,7 +108,7 @@ static enum lq_exit print_text(const struct lq_status_poll *view)
     return lq_out_end();
 }
 
-/* ---- For machines. */
+/* ---- JSON output. */
 
 static json_t *nodes_of(const struct lq_status_poll *view)
 {

@@ -1,7 +1,9 @@
-/* `loquet top`: what goes on, anew each second. lq_top_view.c makes the picture.
+/* `loquet top` shows live activity, refreshed every second by default. lq_top_view.c renders the
+ * frames.
  *
- * The node is chosen for each picture, so one that dies costs a picture at most. If none answers at
- * the start, that is an error. Later the last picture stays, and the foot says how old it is. */
+ * A node is selected for each frame, so a node failure costs at most one frame. It is an error if
+ * no node responds at startup. If that happens later, the last frame stays on screen and the footer
+ * shows its age. */
 #include "lq_check.h"
 #include "lq_format.h"
 #include "lq_output.h"
@@ -13,28 +15,29 @@
 #include <poll.h>
 #include <stdlib.h>
 
-/* Without a screen. */
+/* List length and line width when not running full screen. */
 #define ROWS  10
 #define WIDTH 120
 
-/* Lists may stand behind a long search of somebody else. The picture then comes without them. */
+/* Timeout for the lists, which may be queued behind another client's long search. The frame is then
+ * drawn without them. */
 #define LIST_MS 2000
 
 struct top {
     const struct lq_cli *cli;
     struct lq_node_selector selector;
-    const struct lq_source *source; /* of the board */
+    const struct lq_source *source; /* the node that `view` came from */
     struct lq_top_view view;
-    json_t *activity, *queues, *oldest; /* what the board points into */
+    json_t *activity, *queues, *oldest; /* the responses that `view` points into */
     uint64_t queried_ms, answered_ms;
-    bool is_lost; /* the latest look got no answer */
+    bool is_lost; /* the last refresh got no response */
     struct lq_screen screen;
     struct lq_interrupt interrupt;
 };
 
-/* ---- Asking. */
+/* ---- Fetching data. */
 
-/* The caller owns the answer; NULL: none came. */
+/* Fetches one sorted list. Returns the response, which the caller owns, or NULL on failure. */
 static json_t *fetch_list(const struct top *top, struct lq_source *source, const char *sort,
                           size_t rows)
 {
@@ -73,7 +76,8 @@ static void fill_view(struct top *top, const struct lq_source *source)
     top->answered_ms = lq_time_now_ms();
 }
 
-/* The old board may be drawn while this waits, so it is replaced at the end, as a whole. */
+/* Fetches a new frame. The old view may be redrawn during the wait, so it is replaced only once all
+ * responses have arrived. */
 static void refresh(struct top *top, size_t rows)
 {
     struct lq_query query = lq_query_of(LQ_LOCKS_JSON_ACTIVITY, NULL);
@@ -94,14 +98,14 @@ static void refresh(struct top *top, size_t rows)
     top->is_lost = source == NULL;
 }
 
-/* Until the next look. */
+/* Returns the time until the next refresh. */
 static int left_ms(const struct top *top)
 {
     uint64_t passed_ms = lq_time_now_ms() - top->queried_ms;
     return passed_ms < top->cli->interval_ms ? (int)(top->cli->interval_ms - passed_ms) : 0;
 }
 
-/* ---- On a screen. */
+/* ---- Full-screen mode. */
 
 static struct lq_format footer_of(const struct top *top)
 {
@@ -165,7 +169,7 @@ static enum lq_exit run_on_screen(struct top *top)
                                    : lq_out_end();
 }
 
-/* ---- One picture after the other. */
+/* ---- Batch mode. */
 
 static json_t *rates_of(const struct lq_locks_json_totals *growth)
 {
@@ -215,7 +219,7 @@ static enum lq_exit print(const struct top *top)
     return lq_out_end();
 }
 
-/* Returns the code of the last picture. */
+/* Prints --count frames, or one by default. Returns the exit code of the last frame. */
 static enum lq_exit run_in_lines(struct top *top)
 {
     uint32_t n = 0;

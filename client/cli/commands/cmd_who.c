@@ -1,4 +1,4 @@
-/* `loquet who`: who holds a lock, without trying to take it. */
+/* `loquet who` shows the holders of a lock without trying to acquire it. */
 #include "lq_blocking_request.h"
 #include "lq_columns.h"
 #include "lq_duration.h"
@@ -12,15 +12,15 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* Holders that are told of: each is a question of its own. */
+/* Maximum number of holders shown. Each one takes a separate request. */
 #define HOLDERS_MAX 20
 
 struct holders {
-    struct lq_holder items[HOLDERS_MAX]; /* the longest-standing first */
+    struct lq_holder items[HOLDERS_MAX]; /* oldest first */
     size_t n;
 };
 
-/* ---- What is printed. */
+/* ---- Output. */
 
 static void fill_row(struct lq_row *row, const struct lq_holder *holder)
 {
@@ -76,16 +76,15 @@ static enum lq_exit print(const struct lq_cli *cli, const struct holders *holder
     return lq_out_end_json(object);
 }
 
-/* ---- */
+/* ---- Querying. */
 
-/* Asks for the holders one after the other, until there are no more. False when no file descriptor
- * is left. */
+/* Fetches the holders one at a time. Returns false if out of file descriptors. */
 static bool query_holders(const struct lq_cli *cli, struct lq_driver *driver,
                           struct holders *ret_holders,
                           struct lq_single_request_response *ret_response)
 {
     struct lq_held_lock key = {.key_len = (uint32_t)strlen(cli->arguments[0])};
-    uint16_t holders = 1; /* at least */
+    uint16_t holders = 1; /* updated from each response */
 
     memcpy(key.key, cli->arguments[0], key.key_len);
     for (uint16_t i = 0; i < HOLDERS_MAX && i < holders; i++) {

@@ -1,7 +1,9 @@
-/* `loquet why`: gathers what all nodes know of a key; lq_loss_reason.c makes the sentence.
+/* `loquet why` collects what all nodes know about a key, and lq_loss_reason.c turns that into a
+ * sentence.
  *
- * The lock is read before the histories, so a grant that ends in between is in both, and never in
- * neither. Slow nodes are left behind at first, and waited for only if the others don't know. */
+ * The lock is fetched before the histories, so a grant that ends in between appears in both instead
+ * of neither. Slow nodes are skipped at first, and are waited for only if the other nodes have no
+ * explanation. */
 #include "lq_check.h"
 #include "lq_format.h"
 #include "lq_loss_reason.h"
@@ -9,20 +11,21 @@
 #include "lq_report.h"
 #include "lq_single_request.h"
 
-/* Each node is asked for the latest events, for losses, and for the events of one grant. */
+/* Each node gets up to three history queries: recent events, losses, and the events of one grant.
+ */
 #define HISTORIES_MAX (3 * LQ_ENDPOINTS_MAX)
 
 struct inquiry {
     struct lq_node_selector selector;
-    struct lq_source best; /* a copy, as it was when it told of the lock */
-    json_t *responses;     /* keeps alive all that the others point into */
+    struct lq_source best; /* copy of the node that supplied `lock`, as of that query */
+    json_t *responses;     /* keeps alive the JSON that the other fields point into */
     struct lq_locks_json_lock lock;
     struct lq_locks_json_history histories[HISTORIES_MAX];
     struct lq_loss_reason_facts facts;
     struct lq_loss_reason loss;
 };
 
-/* ---- Asking. */
+/* ---- Querying. */
 
 static bool fetch_lock(struct inquiry *inquiry)
 {
@@ -49,7 +52,7 @@ static bool fetch_lock(struct inquiry *inquiry)
     return true;
 }
 
-/* Adds a history of each node to the facts, and tells the story anew. */
+/* Adds one history from each node to the facts, and recomputes the explanation. */
 static void fetch_histories(struct inquiry *inquiry, uint64_t token, const char *lost)
 {
     struct lq_loss_reason_facts *facts = &inquiry->facts;
@@ -180,7 +183,7 @@ static enum lq_exit print_json(const struct inquiry *inquiry)
     return lq_report_end_json(object);
 }
 
-/* ---- */
+/* ---- Entry point. */
 
 static enum lq_exit explain(struct inquiry *inquiry)
 {

@@ -5,7 +5,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-#define GAP 2 /* blanks between two columns */
+#define GAP 2 /* spaces between columns */
 
 void lq_columns_set(char ret_cell[LQ_CELL_MAX], const char *format, ...)
 {
@@ -42,7 +42,7 @@ void lq_columns_widen(const struct lq_column *columns, size_t n_columns, const s
     }
 }
 
-/* A line has no blanks at its end. */
+/* Padding is deferred, so that a line has no trailing spaces. */
 void lq_columns_print_line(FILE *stream, const struct lq_column *columns, size_t n_columns,
                            const size_t *widths, const char *const *texts)
 {

@@ -1,4 +1,4 @@
-/* Tables for people: columns as wide as what is in them. */
+/* Prints text tables whose columns are sized to fit their contents. */
 #ifndef LQ_COLUMNS_H
 #define LQ_COLUMNS_H
 
@@ -7,11 +7,11 @@
 #include <stdio.h>
 
 #define LQ_COLUMNS_MAX 16
-#define LQ_CELL_MAX    512 /* any "HOST:PORT" fits, or a name with a reason */
+#define LQ_CELL_MAX    512 /* fits any "HOST:PORT", or a client name with a reason */
 
 struct lq_column {
     const char *head;
-    bool is_number; /* aligned to the right */
+    bool is_number; /* right-aligned */
 };
 
 struct lq_row {
@@ -19,16 +19,17 @@ struct lq_row {
     char note[LQ_CELL_MAX]; /* if not empty, replaces all cells but the first */
 };
 
-/* Writes a text into a cell or note, as lq_text_show does, cut to its size. */
+/* Formats text into a cell or note, escaped with lq_text_show and truncated to fit. */
 __attribute__((format(printf, 2, 3))) void lq_columns_set(char ret_cell[LQ_CELL_MAX],
                                                           const char *format, ...);
 
-/* Prints a line of heads and a line for each row; `n_columns` is at most LQ_COLUMNS_MAX. */
+/* Prints a header line and one line per row. `n_columns` is at most LQ_COLUMNS_MAX. */
 void lq_columns_print(FILE *stream, const struct lq_column *columns, size_t n_columns,
                       const struct lq_row *rows, size_t n_rows);
 
-/* The same in steps, for a table that comes in parts. Widen makes `widths`, all 0 at first, enough
- * for the heads and these rows. A text that is wider pushes the rest of its line aside. */
+/* The separate steps of lq_columns_print, for a table that arrives in pages. lq_columns_widen grows
+ * `widths`, initially zero, to fit the headers and the given rows. A cell that is wider than its
+ * column shifts the rest of its line. */
 void lq_columns_widen(const struct lq_column *columns, size_t n_columns, const struct lq_row *rows,
                       size_t n_rows, size_t *widths);
 void lq_columns_print_heads(FILE *stream, const struct lq_column *columns, size_t n_columns,

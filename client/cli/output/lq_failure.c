@@ -13,18 +13,19 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A server without a leader answers an acquire with wait 0 after this long, others after their
- * whole wait. A leader that refuses answers sooner. */
+/* A server without a leader responds to a non-waiting acquire after this long, and to other
+ * acquires after their full wait. A rejection by a leader arrives sooner. */
 #define LEADERLESS_WAIT_MS 1000
 
-/* A server that can decide does so within this time. An election takes less. */
+/* A server that can commit responds within this time, which is longer than an election. */
 #define DECISION_MS 1500
 
-/* Whether a server can decide about a key. Only a leader can say which token holds it. So we
- * release token 0, which nobody can hold: the answer "not held" proves that there is a leader. */
+/* Returns true if the server at `address` can commit. The check releases token 0, which no client
+ * can hold. Only a leader can determine that, so a "not held" response proves that there is a
+ * leader. */
 static bool can_commit(const struct lq_driver *driver, const char *key, size_t address)
 {
-    static struct lq_driver other; /* knows only that server */
+    static struct lq_driver other; /* connects to that server only */
     struct lq_endpoints endpoints = driver->cluster.endpoints;
     struct lq_held_lock probe_lock = {.key_len = (uint32_t)strlen(key)};
     struct lq_operation_outcome outcome;
@@ -37,13 +38,13 @@ static bool can_commit(const struct lq_driver *driver, const char *key, size_t a
     lq_cluster_set_tls(&other.cluster, driver->cluster.tls);
     outcome = lq_blocking_release(&other, &probe_lock, DECISION_MS);
     lq_driver_drop(&other);
-    other.cluster.tls = NULL; /* it was only lent */
+    other.cluster.tls = NULL; /* borrowed from `driver` */
     lq_driver_done(&other);
     return outcome.result == LOQUET_NOT_HELD;
 }
 
-/* Release 0.1.0 gives the same answer for "I have no leader" as for "held by another" or "no room".
- * Returns whether such a server meant that it has no leader. */
+/* Returns true if an ambiguous rejection means that the server has no leader. Release 0.1.0 sends
+ * the same response for "no leader" as for "held by another client" or "table full". */
 static bool lacks_leader(const struct lq_cli *cli, const struct lq_driver *driver,
                          const struct lq_operation_outcome *outcome)
 {
@@ -99,9 +100,9 @@ enum lq_exit lq_failure_report_unsupported(const struct lq_cli *cli, const struc
                        why.text);
 }
 
-/* ---- Held by others. */
+/* ---- The lock is held by another client. */
 
-/* Writes why the lock was not acquired, as far as the servers told. */
+/* Formats why the lock was not acquired, including the holder if the server named it. */
 static void describe_held(const struct lq_cli *cli, const struct lq_holder *holder, char *ret_text,
                           size_t cap)
 {
@@ -122,7 +123,7 @@ static void describe_held(const struct lq_cli *cli, const struct lq_holder *hold
     }
 }
 
-/* The holder as it is told with --json. */
+/* Returns the holder fields for the --json output. */
 static json_t *holder_fields(const struct lq_holder *holder)
 {
     json_t *fields = json_object();
@@ -152,7 +153,7 @@ static enum lq_exit report_held(const struct lq_cli *cli, const struct lq_holder
     return LQ_EXIT_NOT_ACQUIRED;
 }
 
-/* Reports that a server decided against the acquire. */
+/* Reports that a server rejected the acquire. */
 static enum lq_exit report_decision(const struct lq_cli *cli, enum loquet_result result,
                                     const struct lq_holder *holder)
 {
@@ -165,7 +166,7 @@ static enum lq_exit report_decision(const struct lq_cli *cli, enum loquet_result
     return report_held(cli, holder);
 }
 
-/* ---- */
+/* ---- Other failures. */
 
 static enum lq_exit report_unknown(const struct lq_cli *cli, const struct lq_driver *driver,
                                    const struct lq_operation_outcome *outcome)
@@ -182,13 +183,14 @@ static enum lq_exit report_unknown(const struct lq_cli *cli, const struct lq_dri
         cli->arguments[0], why.text, lease);
 }
 
-/* Whether every server knows such a time: whole seconds in one byte. */
+/* Returns true if every release supports this duration, that is, whole seconds that fit in one
+ * byte. */
 static bool fits_original_protocol(uint32_t time_ms)
 {
     return time_ms % 1000 == 0 && time_ms <= LOQUET_LEASE_MAX * 1000;
 }
 
-/* The option that asks for more than the servers can do, to follow "was not acquired". */
+/* Names the option that the servers cannot honor, as a suffix for "was not acquired". */
 static const char *cause_of(const struct lq_cli *cli, enum lq_why why)
 {
     if (why == LQ_WHY_NO_RIGHT) {

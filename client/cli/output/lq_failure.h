@@ -1,27 +1,27 @@
-/* Why a lock was not acquired, or a request not done: the exit code and the words for it.
+/* Maps a failed request to an error message and an exit code.
  *
- * In a cron job, LQ_EXIT_NOT_ACQUIRED means "somebody else does it". So we return that only when a
- * server decided so, and LQ_EXIT_UNAVAILABLE whenever no server could decide. */
+ * A cron job treats LQ_EXIT_NOT_ACQUIRED as "another host is doing the work". That code is
+ * therefore returned only if a server made the decision. If no server could decide, the code is
+ * LQ_EXIT_UNAVAILABLE. */
 #ifndef LQ_FAILURE_H
 #define LQ_FAILURE_H
 
 #include "lq_cli.h"
 #include "lq_driver.h"
 
-/* Reports the outcome of an acquire that was not granted, and who holds the lock, if that is known.
- * Asks the server once more when its answer can have two meanings. Nothing else may be under
- * way. */
+/* Reports a failed acquire, naming the holder if known. If the server's response is ambiguous,
+ * sends one more request to resolve it, so no other request may be in flight. */
 enum lq_exit lq_failure_report_acquire(const struct lq_cli *cli, const struct lq_driver *driver,
                                        const struct lq_operation_outcome *outcome,
                                        const struct lq_holder *holder);
 
-/* Reports that the servers do not do such a thing, or not yet. `what` as below. */
+/* Reports that the servers do not support or allow the request. `what` starts the message. */
 enum lq_exit lq_failure_report_unsupported(const struct lq_cli *cli, const struct lq_driver *driver,
                                            const struct lq_operation_outcome *outcome,
                                            const char *what);
 
-/* Reports that no server decided. `what` is the beginning of the message, such as "release was not
- * done". */
+/* Reports that no server could decide the request. `what` starts the message, as in "release was
+ * not performed". */
 enum lq_exit lq_failure_report_outage(const struct lq_cli *cli, const struct lq_driver *driver,
                                       const struct lq_operation_outcome *outcome, const char *what);
 

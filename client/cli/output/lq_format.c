@@ -9,7 +9,7 @@
 #include <string.h>
 
 #define KEY_COLUMNS 80
-#define PART_MAX    2048 /* of bytes that are added at once */
+#define PART_MAX    2048 /* maximum bytes formatted per call */
 
 __attribute__((format(printf, 3, 0))) static void write_part(char *ret_text, size_t cap,
                                                              const char *format, va_list arguments)

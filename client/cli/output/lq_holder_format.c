@@ -9,9 +9,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- Words. */
+/* ---- Text. */
 
-/* Appends a text, as far as there is room. */
+/* Appends formatted text, truncating it at `cap`. */
 __attribute__((format(printf, 3, 4))) static void append(char *text, size_t cap, const char *format,
                                                          ...)
 {
@@ -46,10 +46,10 @@ void lq_holder_format_detail(char *ret_text, size_t cap, const struct lq_holder 
 
 static void set(json_t *object, const char *name, json_t *value)
 {
-    LQ_CHECK(json_object_set_new(object, name, value) == 0); /* out of memory */
+    LQ_CHECK(json_object_set_new(object, name, value) == 0); /* fails only if out of memory */
 }
 
-/* Adds a text unless it is empty. */
+/* Adds a string field unless `text` is empty. */
 static void set_text(json_t *object, const char *name, const char *text)
 {
     if (text[0] != '\0') {

@@ -1,4 +1,4 @@
-/* Those who hold a lock, as the command line tells of them beyond lq_holder.h. Pure. */
+/* Formats lock holders for the command line, in addition to lq_holder.h. No I/O. */
 #ifndef LQ_HOLDER_FORMAT_H
 #define LQ_HOLDER_FORMAT_H
 
@@ -6,19 +6,18 @@
 
 #include <jansson.h>
 
-/* Room for a text about a holder. */
+/* Buffer size for the description of a holder. */
 #define LQ_HOLDER_FORMAT_MAX 400
 
-/* Writes the rest of what is known, to be a line of its own: the address, what is left of the lease,
- * and how many hold the lock. */
+/* Formats the --verbose detail line: the number of holders, the holder's address and name, and the
+ * remaining lease time. */
 void lq_holder_format_detail(char *ret_text, size_t cap, const struct lq_holder *holder);
 
-/* One holder as an object: "name" and "address", "held_ms" and "held_for", "left_ms". What is
- * unknown is left out. */
+/* Returns a JSON object with "name", "address", "held_ms", "held_for" and "left_ms". Unknown fields
+ * are omitted. */
 json_t *lq_holder_format_object(const struct lq_holder *holder);
 
-/* Adds to an object how many hold the lock, how many may, and how many wait for it: "holders",
- * "limit", "waiters". */
+/* Adds the lock's "holders", "limit" and "waiters" counts to `object`. */
 void lq_holder_format_count(json_t *object, const struct lq_holder *holder);
 
 #endif

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* A key that is wider pushes the rest of its own line aside, and not the whole table. */
+/* A key wider than this shifts the rest of its own line instead of widening the whole column. */
 #define KEY_COLUMNS 60
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
@@ -19,7 +19,7 @@ static void set(char ret_cell[LQ_CELL_MAX], struct lq_format formatted)
     memcpy(ret_cell, formatted.text, strlen(formatted.text) + 1);
 }
 
-/* ---- Locks. */
+/* ---- Lock listings. */
 
 void lq_lock_tables_set_holder(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_row *lock)
 {
@@ -64,7 +64,7 @@ void lq_lock_tables_page(FILE *stream, const struct lq_locks_json_page *page,
     }
 }
 
-/* ---- One lock. The last column is the node, which a single server does not have. */
+/* ---- A single lock. The last column, NODE, is omitted for a standalone server. */
 
 static void set_renewal(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_holder *holder)
 {

@@ -1,12 +1,12 @@
-/* Locks, holders, waiters and events as tables for people. An empty list prints nothing. */
+/* Prints locks, holders, waiters and events as text tables. An empty list prints nothing. */
 #ifndef LQ_LOCK_TABLES_H
 #define LQ_LOCK_TABLES_H
 
 #include "lq_columns.h"
 #include "lq_locks_json.h"
 
-/* One page of a listing, a line for each lock, with the whole key. `widths` is all 0 for the first
- * page, which gets the heads, and keeps the columns in place for those that follow. */
+/* Prints one page of a listing, one line per lock, without truncating keys. Pass zeroed `widths`
+ * for the first page, which also prints the headers. Reuse `widths` to keep later pages aligned. */
 void lq_lock_tables_page(FILE *stream, const struct lq_locks_json_page *page,
                          size_t widths[LQ_COLUMNS_MAX]);
 
@@ -14,7 +14,7 @@ void lq_lock_tables_holders(FILE *stream, const struct lq_locks_json_holder *hol
 void lq_lock_tables_queue(FILE *stream, const struct lq_locks_json_lock *lock);
 void lq_lock_tables_events(FILE *stream, const struct lq_locks_json_history *history);
 
-/* Writes who holds a lock of a listing into a cell: "deploy (10.0.0.3) and 2 more". */
+/* Formats the holders of a listed lock into a cell, such as "deploy (10.0.0.3) and 2 more". */
 void lq_lock_tables_set_holder(char ret_cell[LQ_CELL_MAX], const struct lq_locks_json_row *lock);
 
 #endif

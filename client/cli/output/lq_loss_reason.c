@@ -1,6 +1,6 @@
-/* Every node makes its history from the same log, so an event that one of them has is true, however
- * far behind that node is. That no node has an event proves little, and the sentence then says how
- * far their knowledge goes. */
+/* Every node derives its history from the same Raft log, so an event found on any node did happen,
+ * however far that node lags. The absence of an event proves little, so in that case the sentence
+ * states how far back the histories go. */
 #include "lq_loss_reason.h"
 
 #include "lq_format.h"
@@ -9,7 +9,7 @@
 
 #define APPEND(loss, ...) lq_format_append((loss)->sentence, sizeof(loss)->sentence, __VA_ARGS__)
 
-/* A grant that follows a loss within this time is told without the time between. */
+/* If the next grant follows a loss within this time, the delay is not mentioned. */
 #define AT_ONCE_MS 100
 
 /* ---- Finding events. */
@@ -40,7 +40,8 @@ struct found {
     const struct lq_locks_json_event *first, *last;
 };
 
-/* The oldest and the newest event that fits, of one grant or, with token 0, of any. */
+/* Finds the oldest and newest events accepted by `fits`, for one grant or, if `token` is 0, for
+ * any. */
 static struct found find(const struct lq_loss_reason_facts *facts, uint64_t token,
                          bool (*fits)(const struct lq_locks_json_event *event))
 {
@@ -62,8 +63,8 @@ static struct found find(const struct lq_loss_reason_facts *facts, uint64_t toke
     return found;
 }
 
-/* The first grant behind the end of `token`. Losses are kept for longer than grants, so only a
- * history that has every event since then can tell. */
+/* Returns the first grant after `token` ended, or NULL if unknown. Losses are retained longer than
+ * grants, so only a history that is complete since that point is reliable. */
 static const struct lq_locks_json_event *next_in(const struct lq_locks_json_history *history,
                                                  uint64_t token)
 {
@@ -101,13 +102,13 @@ static uint64_t choose_token(const struct lq_loss_reason_facts *facts)
     return end != NULL ? end->token : 0;
 }
 
-/* The history that reaches back furthest; NULL: no node keeps one. */
+/* Returns the history that reaches back furthest, or NULL if no node keeps one. */
 static const struct lq_locks_json_history *longest(const struct lq_loss_reason_facts *facts)
 {
     const struct lq_locks_json_history *best = NULL;
     for (size_t i = 0; i < facts->n_histories; i++) {
         const struct lq_locks_json_history *history = &facts->histories[i];
-        /* A node that is cut off lacks the latest events. */
+        /* Prefer ready nodes, because a partitioned node lacks the latest events. */
         if (history->is_enabled &&
             (best == NULL || (history->as_of.is_ready == best->as_of.is_ready
                                   ? history->loss_reach_ms > best->loss_reach_ms
@@ -118,14 +119,15 @@ static const struct lq_locks_json_history *longest(const struct lq_loss_reason_f
     return best;
 }
 
-/* ---- Parts of the sentence. */
+/* ---- Sentence fragments. */
 
 static uint64_t between(uint64_t from_ms, uint64_t to_ms)
 {
     return to_ms > from_ms ? to_ms - from_ms : 0;
 }
 
-/* From the loss to its event: a lock is lost when its lease ends, and may be swept seconds later. */
+/* Returns the delay between a loss and its event. A lock is lost when its lease expires, but may be
+ * swept seconds later. */
 static uint64_t lag_ms(const struct lq_locks_json_event *event)
 {
     return event->kind == LQ_LOCKS_JSON_EXPIRED && event->overdue_ms != LQ_LOCKS_JSON_NONE
@@ -133,7 +135,8 @@ static uint64_t lag_ms(const struct lq_locks_json_event *event)
                : 0;
 }
 
-/* The time of a node that is cut off may stand still. */
+/* Formats how long ago an event happened. Uses the larger of two estimates, because cluster time
+ * may stand still on a partitioned node. */
 static struct lq_format age(const struct lq_loss_reason_facts *facts,
                             const struct lq_locks_json_event *event)
 {
@@ -141,7 +144,7 @@ static struct lq_format age(const struct lq_loss_reason_facts *facts,
     return lq_format_duration((ago_ms > event->ago_ms ? ago_ms : event->ago_ms) + lag_ms(event));
 }
 
-/* "deploy (10.0.0.3) VERB 'nightly' (token 42)". */
+/* Appends "deploy (10.0.0.3) VERB 'nightly' (token 42)". */
 static void append_grant(struct lq_loss_reason *loss, const char *name, const char *verb,
                          const char *key)
 {
@@ -174,7 +177,7 @@ static void append_gap(struct lq_loss_reason *loss, const struct lq_locks_json_h
     }
 }
 
-/* Says that no `what` was found, and how much that means. */
+/* Appends that no `what` was found, and how much of the past the histories cover. */
 static void append_limits(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts,
                           const char *what)
 {
@@ -198,7 +201,7 @@ static void append_limits(struct lq_loss_reason *loss, const struct lq_loss_reas
     }
 }
 
-/* ---- A grant that is in the table. */
+/* ---- Grants that are still in the table. */
 
 static void append_holder(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts)
 {
@@ -221,7 +224,7 @@ static void append_holder(struct lq_loss_reason *loss, const struct lq_loss_reas
     APPEND(loss, "; the lock is listed until it is swept or another client requests it");
 }
 
-/* ---- A grant that has ended. */
+/* ---- Grants that have ended. */
 
 static void append_expiry(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts)
 {
@@ -236,7 +239,7 @@ static void append_expiry(struct lq_loss_reason *loss, const struct lq_loss_reas
         if (renewal != NULL && renewal->time_ms + event->renewed_before_ms == event->time_ms) {
             APPEND(loss, ", by %s", lq_format_client(renewal->by, "another client").text);
         }
-    } else if (event->held_ms != LQ_LOCKS_JSON_NONE) { /* level 1 keeps neither time */
+    } else if (event->held_ms != LQ_LOCKS_JSON_NONE) { /* feature level 1 records neither time */
         APPEND(loss, ": it was never renewed");
     }
 }
@@ -266,7 +269,7 @@ static void append_release(struct lq_loss_reason *loss)
     }
 }
 
-/* What happened afterwards. */
+/* Appends what happened after the grant ended: a late renewal, and the next holder. */
 static void append_aftermath(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts)
 {
     const struct lq_locks_json_event *event = loss->event;
@@ -312,7 +315,7 @@ static void append_end(struct lq_loss_reason *loss, const struct lq_loss_reason_
     append_aftermath(loss, facts);
 }
 
-/* ---- */
+/* ---- Unknown grants, and the entry point. */
 
 static void append_unknown(struct lq_loss_reason *loss, const struct lq_loss_reason_facts *facts)
 {

@@ -14,12 +14,13 @@
 #include <time.h>
 #include <unistd.h>
 
-/* A line for people: a key of full length and what is said of it. */
+/* Maximum length of an output line: enough for the longest key plus a message. */
 #define LINE_MAX_BYTES 1600
 
 static void set(json_t *object, const char *name, json_t *value)
 {
-    LQ_CHECK(json_object_set_new(object, name, value) == 0); /* out of memory, or no UTF-8 */
+    /* fails on out of memory or invalid UTF-8 */
+    LQ_CHECK(json_object_set_new(object, name, value) == 0);
 }
 
 json_t *lq_out_object(const struct lq_cli *cli, const char *result)
@@ -61,7 +62,7 @@ void lq_out_set_lease(json_t *object, uint32_t lease_ms)
         lease_ms % 1000 == 0 ? json_integer(lease_ms / 1000) : json_real(lease_ms / 1000.0));
 }
 
-/* The wall clock's time of `ends_ms`. For people only: no decision depends on it. */
+/* Converts `ends_ms` to wall-clock time. The result is for display only. */
 static time_t wall_time(uint64_t ends_ms)
 {
     int64_t left_ms = (int64_t)(ends_ms - lq_time_now_ms());
@@ -167,7 +168,7 @@ const char *lq_out_key_warning(const struct lq_cli *cli)
     return has_key ? lq_text_doubt(cli->arguments[0]) : NULL;
 }
 
-/* ---- Ends. */
+/* ---- Finishing the output. */
 
 static bool has_reader_left(void)
 {
@@ -177,7 +178,7 @@ static bool has_reader_left(void)
 
 enum lq_exit lq_out_end(void)
 {
-    /* If an earlier write has failed, its errno is gone. */
+    /* If an earlier write failed, its errno is no longer available. */
     int error = fflush(stdout) != 0   ? errno
                 : ferror(stdout) == 0 ? 0
                 : has_reader_left()   ? EPIPE
@@ -185,7 +186,7 @@ enum lq_exit lq_out_end(void)
     if (error == 0) {
         return LQ_EXIT_OK;
     }
-    if (error != EPIPE) { /* a reader that has left needs no message */
+    if (error != EPIPE) { /* a broken pipe needs no message */
         lq_out_warn("cannot write the output: %s", strerrordesc_np(error));
     }
     return LQ_EXIT_OUTPUT;

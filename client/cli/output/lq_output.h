@@ -1,4 +1,4 @@
-/* What the commands say: text for people, or one JSON object for machines. */
+/* Command output: human-readable text, or a single JSON object with --json. */
 #ifndef LQ_OUTPUT_H
 #define LQ_OUTPUT_H
 
@@ -7,63 +7,63 @@
 #include <jansson.h>
 #include <stdio.h>
 
-/* A JSON object that begins with the command's name and `result` (one word). The caller owns it. */
+/* Creates a JSON object with the fields "command" and "result". The caller owns it. */
 json_t *lq_out_object(const struct lq_cli *cli, const char *result);
 
 void lq_out_set_text(json_t *object, const char *name, const char *text);
 void lq_out_set_number(json_t *object, const char *name, uint64_t number);
 
-/* Adds "token", a number; a string when it has more than the 63 bits that JSON readers can
- * handle. */
+/* Adds "token" as a number, or as a string if it exceeds the 63 bits that JSON parsers can handle.
+ */
 void lq_out_set_token(json_t *object, uint64_t token);
 
 /* Adds "lease_s", the length of a lease in seconds. */
 void lq_out_set_lease(json_t *object, uint32_t lease_ms);
 
-/* Adds how long a lease still lasts, as "ends_in_ms", and when it ends, as "ends_at" (UTC). */
+/* Adds the remaining lease time as "ends_in_ms", and the expiry time in UTC as "ends_at". */
 void lq_out_set_end(json_t *object, uint64_t ends_ms);
 
-/* Room for the text of a lease. */
+/* Buffer size for lq_out_lease_text. */
 #define LQ_OUT_LEASE_MAX 160
 
-/* Writes how long a lease is, and when it ends, for people: "lease 30 s, ends 2031-01-31 12:00:00 (in
- * 29.4 s)", local time. */
+/* Formats the length and local expiry time of a lease: "lease 30 s, ends 2031-01-31 12:00:00 (in
+ * 29.4 s)". */
 void lq_out_lease_text(uint32_t lease_ms, uint64_t ends_ms, char *ret_text, size_t cap);
 
-/* Prints and frees the object, in one line. False when the stream does not take it. */
+/* Prints `object` on one line and frees it. Returns false on a write error. */
 bool lq_out_print(FILE *stream, json_t *object);
 
-/* A line for people. Text of users and servers in it can't control the terminal: see lq_text_show.
- *
- * lq_out_line: on standard output. lq_out_warn: "loquet: MESSAGE" on standard error. lq_out_note:
- * the same, but only at a terminal or with --verbose, since cron mails whatever is printed. */
+/* Print one line of text, escaped with lq_text_show so that it cannot control the terminal.
+ * - lq_out_line writes to standard output.
+ * - lq_out_warn writes "loquet: MESSAGE" to standard error.
+ * - lq_out_note writes to standard error only if that is a terminal or --verbose is set, because
+ *   cron mails all output. */
 __attribute__((format(printf, 1, 2))) void lq_out_line(const char *format, ...);
 __attribute__((format(printf, 1, 2))) void lq_out_warn(const char *format, ...);
 __attribute__((format(printf, 2, 3))) void lq_out_note(const struct lq_cli *cli, const char *format,
                                                        ...);
 
-/* A note with the command that tells why this grant is over. */
+/* Prints a note that suggests the `loquet why` command for this grant. */
 void lq_out_note_why(const struct lq_cli *cli, const char *key, uint64_t token);
 
-/* What is doubtful about the command's key, see lq_text_doubt. NULL: nothing is, or the command has
- * no key. */
+/* Returns the lq_text_doubt warning for the command's key, or NULL if there is no warning or no
+ * key. */
 const char *lq_out_key_warning(const struct lq_cli *cli);
 
-/* Flushes standard output; lq_out_end_json prints and frees a last object before. Returns
- * LQ_EXIT_OK, or LQ_EXIT_OUTPUT when the output could not be written, after saying why, unless the
- * reader has left. */
+/* Flushes standard output. lq_out_end_json first prints and frees `object`. Both return LQ_EXIT_OK,
+ * or LQ_EXIT_OUTPUT after a write error. The error is reported unless it is a broken pipe. */
 enum lq_exit lq_out_end(void);
 enum lq_exit lq_out_end_json(json_t *object);
 
-/* Says that something failed and returns `code`: "loquet: MESSAGE" on standard error, or an object
- * with "result", "message" and "exit" on standard output (for run: on standard error, as its
- * command owns the output). */
+/* Reports a failure and returns `code`. Prints "loquet: MESSAGE" to standard error or, with --json,
+ * an object with "result", "message" and "exit" to standard output. For `run` and `fence` the
+ * object goes to standard error, because standard output belongs to the child command. */
 __attribute__((format(printf, 4, 5))) enum lq_exit lq_out_fail(const struct lq_cli *cli,
                                                                const char *result,
                                                                enum lq_exit code,
                                                                const char *format, ...);
 
-/* The same; the object also gets the fields of `more`, which is freed. */
+/* Like lq_out_fail, but adds the fields of `more` to the JSON object. Frees `more`. */
 __attribute__((format(printf, 5, 6))) enum lq_exit lq_out_fail_more(const struct lq_cli *cli,
                                                                     const char *result,
                                                                     enum lq_exit code, json_t *more,

@@ -9,9 +9,9 @@
 #define APPEND(failure, ...)                                                                       \
     lq_format_append((failure)->message, sizeof(failure)->message, __VA_ARGS__)
 
-#define NAMED_MAX 5 /* addresses in a message */
+#define NAMED_MAX 5 /* maximum number of addresses listed in a message */
 
-/* ---- No answer. */
+/* ---- Failed queries. */
 
 static void explain_no_response(const struct lq_node_selector *selector,
                                 struct lq_report_failure *failure)
@@ -75,7 +75,7 @@ enum lq_exit lq_report_fail(const struct lq_node_selector *selector)
     return lq_out_fail(selector->cli, failure.result, failure.code, "%s", failure.message);
 }
 
-/* ---- An answer. */
+/* ---- Successful queries. */
 
 void lq_report_warnings(const struct lq_node_selector *selector, const struct lq_source *source)
 {
@@ -104,7 +104,7 @@ json_t *lq_report_object(const struct lq_cli *cli, const char *result,
     return object;
 }
 
-/* Tokens are in holders and events, which stand alone, in lists, or in locks. */
+/* Converts the tokens in holders and events, including those nested in arrays and locks. */
 static void convert_tokens(json_t *value)
 {
     const char *text = json_string_value(json_object_get(value, "token"));
@@ -126,7 +126,7 @@ void lq_report_set(json_t *object, const char *name, const json_t *value)
 {
     json_t *copy = value == NULL ? json_null() : json_deep_copy(value);
     convert_tokens(copy);
-    LQ_CHECK(json_object_set_new(object, name, copy) == 0); /* out of memory */
+    LQ_CHECK(json_object_set_new(object, name, copy) == 0); /* fails only if out of memory */
 }
 
 void lq_report_copy_fields(json_t *object, const json_t *response, const char *const *names)

@@ -1,4 +1,4 @@
-/* What the commands that ask admin interfaces about locks say in the same way. */
+/* Output shared by the commands that query the admin API about locks. */
 #ifndef LQ_REPORT_H
 #define LQ_REPORT_H
 
@@ -10,31 +10,33 @@ struct lq_report_failure {
     char message[1400];
 };
 
-/* Why the latest question got no answer, and what to do about it. */
+/* Describes why the last query got no response, and what the user can do about it. */
 struct lq_report_failure lq_report_explain(const struct lq_node_selector *selector);
 
-/* Says that, and returns the exit code. */
+/* Prints the failure from lq_report_explain and returns its exit code. */
 enum lq_exit lq_report_fail(const struct lq_node_selector *selector);
 
-/* Warns, except with JSON, if the answer of `source` may be outdated, or not the only one. */
+/* Warns if the response from `source` may be stale, or if unrelated servers also responded. Prints
+ * nothing in JSON mode. */
 void lq_report_warnings(const struct lq_node_selector *selector, const struct lq_source *source);
 
-/* The object of a result (lq_out_object), with "admin", "as_of" and "outdated" for the answer of
- * `source`. The caller owns it. */
+/* Creates a result object (lq_out_object) with the fields "admin", "as_of" and "outdated" for the
+ * response from `source`. The caller owns the object. */
 json_t *lq_report_object(const struct lq_cli *cli, const char *result,
                          const struct lq_source *source);
 
-/* Adds a copy of a part of an answer, with tokens as all commands print them; null for NULL. */
+/* Adds a deep copy of `value`, with tokens converted to the command line's format. NULL becomes
+ * JSON null. */
 void lq_report_set(json_t *object, const char *name, const json_t *value);
 
-/* The same with those fields of `answer` that are named in a list, which ends with NULL. */
+/* Calls lq_report_set for each field of `response` named in the NULL-terminated list `names`. */
 void lq_report_copy_fields(json_t *object, const json_t *response, const char *const *names);
 
-/* Prints the members of an object or a list, without the brackets. It is ASCII, so that no key of
- * somebody else can control a terminal. */
+/* Prints the members of an object or array without the enclosing brackets. The output is ASCII, so
+ * another client's key cannot inject terminal escapes. */
 void lq_report_print_members(const json_t *json);
 
-/* Prints an object in that way, and frees it. Returns as lq_out_end does. */
+/* Prints `object` as ASCII and frees it. Returns the result of lq_out_end. */
 enum lq_exit lq_report_end_json(json_t *object);
 
 #endif

@@ -14,14 +14,15 @@
 #include <unistr.h>
 #include <uniwidth.h>
 
-/* Whether a terminal would obey the character, or it would mislead the reader. */
+/* Returns true if a terminal would interpret the character, or if it could mislead the reader. */
 static bool needs_escape(ucs4_t character)
 {
     return uc_is_cntrl(character) || uc_is_property_bidi_control(character) ||
-           character == 0x2028 || character == 0x2029; /* separators of lines and paragraphs */
+           character == 0x2028 || character == 0x2029; /* line and paragraph separators */
 }
 
-/* The character at `at`; returns how many bytes it has, 0 at the end, -1 when it is not UTF-8. */
+/* Decodes the character at `at`. Returns its length in bytes, 0 at the end, or -1 for invalid
+ * UTF-8. */
 static int next(const char *at, ucs4_t *ret_character)
 {
     const uint8_t *bytes = (const uint8_t *)at;
@@ -85,14 +86,14 @@ void lq_text_shorten(char *text, size_t width)
     }
     dots = text + lq_text_fit(text, width - 3 - end_width);
     end = text + lq_text_fit(text, whole - end_width);
-    if (lq_text_width(end) > end_width) { /* the cut is inside of a wide character */
+    if (lq_text_width(end) > end_width) { /* the cut falls inside a wide character */
         end += lq_text_fit(end, 2);
     }
-    memmove(dots + 3, end, strlen(end) + 1); /* what goes has more than 3 columns, and so bytes */
+    memmove(dots + 3, end, strlen(end) + 1); /* more than 3 bytes are removed, so the dots fit */
     memset(dots, '.', 3);
 }
 
-/* What it takes to write a character in a word of a shell. */
+/* The quoting that a character needs in a shell word. */
 enum quoting { PLAIN, QUOTED, ESCAPED };
 
 static enum quoting quoting_of(const char *bytes, size_t len, size_t *ret_len)
@@ -195,8 +196,7 @@ bool lq_text_has_blank(const char *text)
     return false;
 }
 
-/* Whether a text is in NFC, as keyboards of most systems type it. True for what is not UTF-8.
- */
+/* Returns true if `text` is in NFC, the form that most keyboards produce, or is not valid UTF-8. */
 static bool is_composed(const char *text)
 {
     const uint8_t *bytes = (const uint8_t *)text;

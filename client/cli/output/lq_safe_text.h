@@ -1,5 +1,5 @@
-/* Texts of users and servers: makes them safe to print, and finds characters in them that people do
- * not see. Pure. */
+/* Escapes untrusted text for terminal output, and detects invisible or misleading characters. No
+ * I/O. */
 #ifndef LQ_SAFE_TEXT_H
 #define LQ_SAFE_TEXT_H
 
@@ -8,51 +8,50 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Room for what lq_text_odd says. */
+/* Buffer size for lq_text_odd. */
 #define LQ_TEXT_ODD_MAX 320
 
-/* The most bytes that one character becomes: "\U0010ffff". */
+/* Maximum length of one escaped character, "\U0010ffff". */
 #define LQ_TEXT_SHOWN_MAX 10
 
-/* Copies a text for a terminal: control characters and those that change the direction of writing
- * become "\x1b" or "\u202e", bytes that are no UTF-8 "\xff". All else stays as it is. Cuts between
- * characters when `cap` is too small. */
+/* Copies `text`, escaping control and bidirectional characters ("\x1b", "\u202e") and invalid UTF-8
+ * bytes ("\xff"). Truncates at a character boundary if `cap` is too small. */
 void lq_text_show(char *ret_text, size_t cap, const char *text);
 
-/* The columns that a text of lq_text_show takes on a terminal. */
+/* Returns the display width of escaped text, in terminal columns. */
 size_t lq_text_width(const char *text);
 
-/* How many bytes at the beginning of such a text fit into `width` columns. */
+/* Returns how many leading bytes of escaped text fit into `width` columns. */
 size_t lq_text_fit(const char *text, size_t width);
 
-/* Replaces the middle of such a text by "..." if it is wider than `width`, which is at least 3.
- * Keys tend to differ at their ends. */
+/* Replaces the middle of escaped text with "..." if it is wider than `width`, which must be at
+ * least 3. Both ends are kept, because keys tend to differ at the end. */
 void lq_text_shorten(char *text, size_t width);
 
-/* Room for a key in which every byte is escaped. */
+/* Buffer size for a key in which every byte is escaped. */
 #define LQ_TEXT_QUOTED_MAX (4 * LQ_KEY_MAX + 4)
 
-/* Writes at most LQ_KEY_MAX bytes as one word of a shell, safe to print, and with nothing hidden:
- * plain, 'with blanks', or $'with \x1b'. */
+/* Quotes at most LQ_KEY_MAX bytes as one shell word that is safe to print and hides no characters:
+ * plain, 'with spaces', or $'with \x1b'. */
 void lq_text_quote(char ret_text[LQ_TEXT_QUOTED_MAX], const char *bytes, size_t len);
 
-/* Describes the first character that is not printable ASCII, in a text that should have nothing
- * else: " (it has a FULLWIDTH DIGIT FIVE in it, U+FF15)"; "" when there is nothing. At most
+/* Writes a hint that names the first character of `text` that is not printable ASCII, such as "
+ * (contains a FULLWIDTH DIGIT FIVE, U+FF15)". Writes "" if there is none. The hint has at most
  * LQ_TEXT_ODD_MAX bytes. */
 void lq_text_odd(char *ret_text, size_t cap, const char *text);
 
-/* The same of one line of a text; the first is 1. */
+/* Like lq_text_odd, but examines only the given line of `text`, counting from 1. */
 void lq_text_odd_line(char *ret_text, size_t cap, const char *text, int line);
 
-/* Whether a text begins with another dash than the "-" of options: text processors replace "-" by
- * such dashes. */
+/* Returns true if `text` starts with a non-ASCII dash, as word processors substitute for the "-" of
+ * an option. */
 bool lq_text_has_unicode_dash(const char *text);
 
-/* Whether a text has a character that looks like a blank, or is invisible. */
+/* Returns true if `text` contains a whitespace or zero-width character. */
 bool lq_text_has_blank(const char *text);
 
-/* Says why a key may differ from what it looks like, as a part of a sentence: "ends with a blank".
- * NULL: no reason for doubt. */
+/* Returns a phrase that explains why a key may not be what it looks like, such as "starts or ends
+ * with whitespace". Returns NULL if the key is unsuspicious. */
 const char *lq_text_doubt(const char *key);
 
 #endif

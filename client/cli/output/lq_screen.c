@@ -1,4 +1,5 @@
-/* Only sequences that the VT100's heirs all know, so no terminfo is needed. */
+/* Uses only escape sequences that all VT100-compatible terminals support, so terminfo is not
+ * needed. */
 #include "lq_screen.h"
 
 #include "lq_safe_text.h"
@@ -10,7 +11,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-/* The second screen, no cursor, no wrapping: a terminal may find a character wider than we do. */
+/* Switch to the alternate screen, hide the cursor, and disable line wrapping, because the terminal
+ * may render a character wider than we expect. */
 #define ENTER    "\x1b[?1049h\x1b[?25l\x1b[?7l"
 #define LEAVE    "\x1b[?7h\x1b[?25h\x1b[?1049l"
 #define NEW_LINE "\x1b[%zu;1H\x1b[K"
@@ -35,8 +37,8 @@ static void measure(struct lq_screen *screen)
     screen->height = size.ws_row > 0 ? size.ws_row : 24;
 }
 
-/* A job in the background has no keys: the kernel would stop it for touching them, and with our
- * signals blocked, TERM could not end it then. */
+/* Returns true in a background job, which must not touch the keyboard. The kernel would stop the
+ * job, and because signals are blocked, TERM could then not terminate it. */
 static bool is_in_background(void)
 {
     pid_t group = tcgetpgrp(STDIN_FILENO);
@@ -60,7 +62,7 @@ static void enter(struct lq_screen *screen)
 
 bool lq_screen_init(struct lq_screen *screen)
 {
-    static char buffer[1 << 16]; /* a picture is one write, so it does not flicker */
+    static char buffer[1 << 16]; /* one write per frame avoids flicker */
 
     *screen = (struct lq_screen){0};
     if (!lq_signals_init(&screen->signals)) {
@@ -100,7 +102,7 @@ static void handle_signal(struct lq_screen *screen, int number)
     }
 }
 
-/* Returns whether a key was pressed. */
+/* Reads one key press. Returns false if none is pending. */
 static bool read_key(struct lq_screen *screen)
 {
     struct pollfd keys = {.fd = screen->keys_fd, .events = POLLIN};
@@ -110,7 +112,7 @@ static bool read_key(struct lq_screen *screen)
         return false;
     }
     if (read(keys.fd, &key, 1) != 1) {
-        screen->is_over = (keys.revents & ~POLLIN) != 0; /* the terminal is gone */
+        screen->is_over = (keys.revents & ~POLLIN) != 0; /* the terminal hung up */
         return false;
     }
     screen->is_over = key == 'q' || key == 'Q' || key == CTRL_D;

@@ -1,4 +1,5 @@
-/* The whole terminal for a picture that changes: taken, drawn, and given back as it was. */
+/* Full-screen terminal output: enters the alternate screen, draws frames, and restores the
+ * terminal. */
 #ifndef LQ_SCREEN_H
 #define LQ_SCREEN_H
 
@@ -9,28 +10,29 @@
 
 struct lq_screen {
     size_t width, height;
-    int keys_fd;               /* -1: standard input is no terminal */
-    struct lq_signals signals; /* when its descriptor or `keys_fd` can be read: lq_screen_read */
-    bool is_over;              /* the user wants to leave, or a signal says so */
-    int signal;                /* which one; else 0 */
+    int keys_fd;               /* -1 if standard input is not a terminal */
+    struct lq_signals signals; /* call lq_screen_read when signals.fd or keys_fd is readable */
+    bool is_over;              /* the user quit, or a terminating signal arrived */
+    int signal;                /* the terminating signal, or 0 */
     struct termios before;
 };
 
-/* Whether standard output is a terminal that can do this. */
+/* Returns true if standard output is a terminal that supports full-screen output. */
 bool lq_screen_is_possible(void);
 
-/* Takes the terminal, and the signals that would end us. False when no file descriptor is left. */
+/* Enters full-screen mode and blocks the terminating signals. Returns false if out of file
+ * descriptors. */
 bool lq_screen_init(struct lq_screen *screen);
 
-/* Gives the terminal back. */
+/* Restores the terminal. */
 void lq_screen_done(struct lq_screen *screen);
 
-/* Acts on the keys and signals that have come; with Ctrl-Z it returns when the job goes on. Returns
- * whether the picture has to be drawn anew. */
+/* Handles pending key presses and signals. After Ctrl-Z, it returns once the job is continued.
+ * Returns true if the screen must be redrawn. */
 bool lq_screen_read(struct lq_screen *screen);
 
-/* Shows as much of `lines` as fits, and `foot` in the last line. Both are safe to print. A line that
- * follows an empty one is a heading. */
+/* Draws as much of `lines` as fits, with `footer` on the last row. Both must already be escaped. A
+ * line that follows a blank line is drawn as a heading. */
 void lq_screen_draw(const struct lq_screen *screen, const char *lines, const char *footer);
 
 #endif

@@ -6,9 +6,9 @@
 
 #include <string.h>
 
-#define HEAD_LINES      5  /* above the lists */
-#define LIST_LINES      2  /* of a list beside its rows: an empty one, and the heads */
-#define NUMBER_COLUMNS  33 /* of a lock's line, between key and holder */
+#define HEAD_LINES      5  /* lines above the lists */
+#define LIST_LINES      2  /* overhead per list: a blank line and the column headers */
+#define NUMBER_COLUMNS  33 /* width of the columns between the key and the holder */
 #define KEY_COLUMNS_MIN 14
 #define KEY_COLUMNS_MAX 100
 
@@ -18,7 +18,7 @@ static struct lq_row rows[LQ_LOCKS_JSON_ROWS_MAX];
 
 /* ---- Rates. */
 
-/* Returns false when one of the numbers has shrunk. */
+/* Subtracts `before` from `numbers`. Returns false if any counter has decreased. */
 static bool subtract(uint64_t *numbers, const uint64_t *before, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -57,7 +57,7 @@ static struct lq_format format_rate(uint64_t count, uint64_t elapsed_ms)
     return formatted;
 }
 
-/* The bound that `share` of all values keep to: "<= 2.5 ms"; "-" when there are none. */
+/* Formats the histogram bound at quantile `share`, such as "<= 2.5 ms", or "-" without samples. */
 static struct lq_format quantile(const struct lq_locks_json_totals *growth, const uint64_t *counts,
                                  double share)
 {
@@ -114,7 +114,7 @@ static void print_head(FILE *stream, const struct lq_top_view *view)
     (void)fputc('\n', stream);
 }
 
-/* ---- Lists. Their first column has a fixed width, so that nothing jumps between pictures. */
+/* ---- Lists. The first column has a fixed width, so that the layout is stable between frames. */
 
 static void set_key(char ret_cell[LQ_CELL_MAX], struct lq_locks_json_key key, size_t width)
 {
@@ -174,7 +174,7 @@ static void print_locks(FILE *stream, const struct lq_top_view *view, enum list 
     lq_columns_print(stream, columns, sizeof columns / sizeof *columns, rows, n);
 }
 
-/* Takes rows from the longest list until all fit. Each keeps one line. */
+/* Removes rows from the longest list until all lists fit. Each list keeps at least one row. */
 static void fit_rows(size_t n[LISTS], size_t height)
 {
     for (;;) {

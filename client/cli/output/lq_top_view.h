@@ -1,4 +1,4 @@
-/* The picture that `loquet top` shows, as lines of plain text. */
+/* Renders one frame of `loquet top` as plain text. */
 #ifndef LQ_TOP_VIEW_H
 #define LQ_TOP_VIEW_H
 
@@ -7,25 +7,25 @@
 #include <stdio.h>
 
 struct lq_top_view {
-    const char *address; /* of the node that answered */
+    const char *address; /* admin address of the node that responded */
     struct lq_locks_json_activity activity;
     struct lq_locks_json_totals
-        growth; /* since the picture before; its uptime_ms is 0 if unknown */
-    struct lq_locks_json_page queues, oldest; /* only with `has_lists` */
-    bool are_lists_denied;                    /* to who may see only some keys */
+        growth; /* change since the previous frame; uptime_ms is 0 if unknown */
+    struct lq_locks_json_page queues, oldest; /* valid only if `has_lists` is set */
+    bool are_lists_denied;                    /* the ACL does not let this client read all keys */
     bool has_lists;
 };
 
-/* What grew between two answers of one server. All 0 when that can't be told, as the server was
- * started anew in between. */
+/* Returns the difference between two samples from the same server. The result is all zeros if the
+ * server restarted in between. */
 struct lq_locks_json_totals lq_top_view_growth(const struct lq_locks_json_totals *before,
                                                const struct lq_locks_json_totals *now);
 
-/* How often something happened in a second. */
+/* Returns the rate per second. */
 double lq_top_view_rate(uint64_t count, uint64_t elapsed_ms);
 
-/* Prints it, with keys and lists shortened so that it fits, as far as that is possible: the caller
- * still has to cut lines that are too wide, or too many. */
+/* Prints the frame, shortening keys and lists to fit the given size where possible. The caller must
+ * still clip lines that are too wide or too many. */
 void lq_top_view_print(FILE *stream, const struct lq_top_view *view, size_t width, size_t height);
 
 #endif

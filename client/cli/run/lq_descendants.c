@@ -1,7 +1,7 @@
-/* One pass over /proc tells which process is whose child, and so all descendants. Between that look
- * and a signal a process may end and its number go to a stranger, so each is first pinned by a
- * pidfd, and its start time is read again: if that is the same, so is the process, and the pidfd
- * always refers to it. */
+/* One scan of /proc yields the parent of every process, and from that all descendants. A PID may be
+ * reused between the scan and the signal. To prevent signaling the wrong process, each one is
+ * pinned with a pidfd and its start time is read again. If the start time is unchanged, the pidfd
+ * refers to the scanned process. */
 #include "lq_descendants.h"
 
 #include "lq_mem.h"
@@ -28,10 +28,10 @@ struct table {
     size_t n, cap;
 };
 
-/* Places in /proc/PID/stat, counted from the state behind the name (proc(5) has it third). */
+/* Field positions in /proc/PID/stat, counted from the state field, which is field 3 in proc(5). */
 enum { PARENT = 1, GROUP = 2, STARTED = 19, FIELDS };
 
-/* Reads the fields behind the name: a letter, then numbers. */
+/* Parses the fields after the process name: the state letter, then numbers. */
 static bool parse_fields(const char *at, struct process *process)
 {
     unsigned long long fields[FIELDS] = {0};
@@ -49,12 +49,12 @@ static bool parse_fields(const char *at, struct process *process)
     process->parent = (pid_t)fields[PARENT];
     process->group = (pid_t)fields[GROUP];
     process->started = fields[STARTED];
-    /* A process in state Z may have live threads and children, so it counts; a signal does nothing
-     * to a real zombie. */
+    /* A process in state Z may still have live threads and children, so it is included. Signaling a
+     * true zombie is harmless. */
     return state != 'X';
 }
 
-/* Reads /proc/PID/stat; false when there is no such process any more, or it is dead. */
+/* Reads /proc/PID/stat. Returns false if the process no longer exists or is dead. */
 static bool read_process(pid_t pid, struct process *ret_process)
 {
     char path[32], text[512];
@@ -70,7 +70,7 @@ static bool read_process(pid_t pid, struct process *ret_process)
     n = read(fd, text, sizeof text - 1);
     (void)close(fd);
     text[n > 0 ? n : 0] = '\0';
-    name_end = strrchr(text, ')'); /* the name before it may hold anything */
+    name_end = strrchr(text, ')'); /* the process name may itself contain ')' */
     *ret_process = (struct process){.pid = pid};
     return name_end != NULL && parse_fields(name_end + 1, ret_process);
 }
@@ -120,7 +120,7 @@ static bool has_descendant_parent(const struct table *table, const struct proces
     return process->parent == self || (parent != NULL && parent->is_descendant);
 }
 
-/* Marks children of kin as kin. Each pass finds one more generation. */
+/* Marks all descendants of this process. Each pass finds at least one more generation. */
 static void mark_descendants(struct table *table)
 {
     pid_t self = getpid();

@@ -1,13 +1,15 @@
-/* The front of a run: passes signals on, lends the terminal, waits for the keeper's report.
+/* The frontend of a run forwards signals, lends the terminal to the command, and waits for the
+ * supervisor's report.
  *
- * Terminal: the shell that started us knows our process group, not the command's. So when the
- * command is stopped (Ctrl-Z), we take the terminal back and stop ourselves the same way; when the
- * shell continues us, we lend the terminal again, if the shell gave it to us, and continue the
- * command. A command without the terminal that asks for it is stopped by the kernel with TTIN or
- * TTOU: we lend it the terminal and continue it, or, if the terminal is not ours to lend, stop as
- * well.
+ * The shell knows only our process group, not the command's, so we mirror job control. When the
+ * command is stopped (Ctrl-Z), we take the terminal back and stop ourselves with the same signal.
+ * When the shell continues us, we lend the terminal again if we have it, and continue the command.
  *
- * If the keeper is gone without a report, we end the group, and release the lock ourselves. */
+ * If the command uses the terminal without having it, the kernel stops it with TTIN or TTOU. We
+ * then lend it the terminal and continue it or, if we are in the background, stop as well.
+ *
+ * If the supervisor dies without a report, we kill the command's group and release the lock
+ * ourselves. */
 #include "lq_frontend.h"
 
 #include "lq_blocking_request.h"
@@ -26,7 +28,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* How long we wait for a killed group, and how often we look. */
+/* Timeout and polling interval for waiting until a killed group has exited. */
 #define GONE_LIMIT_MS 2000
 #define GONE_POLL_MS  5
 
@@ -35,7 +37,7 @@ struct lq_frontend {
     struct lq_tty tty;
     int link_fd;
     pid_t supervisor;
-    pid_t group; /* 0: the keeper has not reported a start */
+    pid_t group; /* 0 until the supervisor reports that the command has started */
     bool over;
     struct lq_run_report report;
 };
@@ -44,15 +46,16 @@ static void forward_signal(struct lq_frontend *frontend, int number)
 {
     struct lq_run_message message = {.kind = LQ_RUN_SIGNAL, .number = number};
     if (number == SIGCONT) {
-        (void)kill(frontend->supervisor, SIGCONT); /* it may have been stopped while in our group */
+        /* it may have been stopped while still in our group */
+        (void)kill(frontend->supervisor, SIGCONT);
     }
     (void)send(frontend->link_fd, &message, sizeof message, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
 /* ---- Job control. */
 
-/* Stops our process group, which is the shell's job. Returns true when it was continued, or false
- * at once when nobody could continue it (an orphaned group). */
+/* Stops our process group, which the shell sees as the job. Returns true once it is continued.
+ * Returns false immediately if the group is orphaned and therefore cannot be stopped. */
 static bool stop_ourselves(struct lq_frontend *frontend, int number)
 {
     bool continued = false;
@@ -61,7 +64,7 @@ static bool stop_ourselves(struct lq_frontend *frontend, int number)
 
     LQ_CHECK(sigemptyset(&set) == 0 && sigaddset(&set, number) == 0);
     (void)kill(0, number);
-    LQ_CHECK(sigprocmask(SIG_UNBLOCK, &set, &before) == 0); /* here we stop */
+    LQ_CHECK(sigprocmask(SIG_UNBLOCK, &set, &before) == 0); /* the process stops here */
     LQ_CHECK(sigprocmask(SIG_SETMASK, &before, NULL) == 0);
     while ((seen = lq_signals_read(frontend->run->signals)) != 0) {
         if (seen == SIGCONT) {
@@ -78,7 +81,7 @@ static bool is_tty_access_signal(int number)
     return number == SIGTTIN || number == SIGTTOU;
 }
 
-/* The command was stopped by signal `number`. */
+/* Mirrors a stop of the command by signal `number`. */
 static void follow_stop(struct lq_frontend *frontend, int number)
 {
     bool had_terminal = frontend->tty.lent;
@@ -89,13 +92,13 @@ static void follow_stop(struct lq_frontend *frontend, int number)
         return;
     }
     if (frontend->tty.fd < 0 || (number == SIGSTOP && !had_terminal)) {
-        return; /* no shell stopped it: it stays stopped, and the lock stays held */
+        return; /* not job control: the command stays stopped and the lock stays held */
     }
     lq_tty_take_back(&frontend->tty);
     if (!stop_ourselves(frontend, number == SIGSTOP ? SIGTSTP : number) &&
         is_tty_access_signal(number)) {
         forward_signal(frontend,
-                       SIGHUP); /* else it asks for ever; the kernel does so to orphaned groups */
+                       SIGHUP); /* avoid an endless loop, as the kernel does for orphans */
     }
     if (had_terminal || is_tty_access_signal(number)) {
         lq_tty_lend(&frontend->tty, frontend->group);
@@ -103,12 +106,13 @@ static void follow_stop(struct lq_frontend *frontend, int number)
     forward_signal(frontend, SIGCONT);
 }
 
-/* ---- The keeper. */
+/* ---- The supervisor. */
 
-/* Kills what is left of the command; true when nothing is. The keeper may have been killed before
- * it could report the command's group. So knowing of no group proves nothing; only having no child
- * does. If we have other children, we can't tell, and must assume that the command may be
- * running. */
+/* Kills the command's remaining processes, and returns true if none is left.
+ *
+ * The supervisor may have died before it reported the command's group, so an unknown group proves
+ * nothing; only having no children does. If we have unrelated children and the group is unknown, we
+ * must assume that the command may still be running. */
 static bool kill_rest(const struct lq_frontend *frontend)
 {
     bool no_group = frontend->group != 0 && kill(-frontend->group, SIGKILL) != 0 && errno == ESRCH;
@@ -117,13 +121,13 @@ static bool kill_rest(const struct lq_frontend *frontend)
     if (!frontend->run->had_children) {
         lq_descendants_signal(SIGKILL, frontend->group);
     }
-    do { /* the keeper's children are ours now, as are all their descendants */
+    do { /* we have adopted the supervisor's children and their descendants */
         reaped = waitpid(-1, NULL, WNOHANG);
     } while (reaped > 0);
     return frontend->run->had_children ? no_group : reaped < 0 && errno == ECHILD;
 }
 
-/* Releases the lock, or lets it stay for the rest of --keep-at-least. */
+/* Releases the lock, or keeps it for the rest of --keep-at-least. */
 static void give_up_lock(struct lq_frontend *frontend)
 {
     struct lq_run *run = frontend->run;
@@ -143,8 +147,8 @@ static void give_up_lock(struct lq_frontend *frontend)
     frontend->report.has_stray = outcome.n_stray > 0;
 }
 
-/* The keeper is gone without a report (somebody killed it). The kernel kills the command's leader;
- * the rest is ours. */
+/* Cleans up after the supervisor was killed without sending a report. The kernel kills the group
+ * leader, and this function kills the remaining processes. */
 static void recover_from_supervisor_death(struct lq_frontend *frontend)
 {
     uint64_t limit_ms = lq_time_now_ms() + GONE_LIMIT_MS;
@@ -166,7 +170,7 @@ static void recover_from_supervisor_death(struct lq_frontend *frontend)
     }
 }
 
-/* Reads the keeper's messages. */
+/* Reads and handles the supervisor's messages. */
 static void read_supervisor_messages(struct lq_frontend *frontend)
 {
     struct lq_run_message message;
@@ -197,7 +201,7 @@ static void read_supervisor_messages(struct lq_frontend *frontend)
             frontend->over = true;
             break;
         case LQ_RUN_SIGNAL:
-            break; /* sent only to the keeper */
+            break; /* sent only to the supervisor */
         }
     }
 }
@@ -226,14 +230,14 @@ bool lq_frontend_run(struct lq_run *run, struct lq_run_report *ret_report)
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0) {
         return false;
     }
-    (void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* inherits the keeper's children: see replace_keeper */
+    (void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* adopt the supervisor's children if it dies */
     lq_signals_add_job_control(run->signals);
     lq_tty_init(&frontend.tty);
     run->tty_fd = frontend.tty.fd;
     run->foreground = lq_tty_is_wanted(&frontend.tty);
     frontend.supervisor = fork();
     if (frontend.supervisor == 0) {
-        (void)setpgid(0, 0); /* a signal that kills our group must not kill the keeper */
+        (void)setpgid(0, 0); /* a signal that kills our group must not kill the supervisor */
         (void)close(fds[0]);
         lq_supervisor_main(run, fds[1]);
     }
@@ -245,8 +249,8 @@ bool lq_frontend_run(struct lq_run *run, struct lq_run_report *ret_report)
         return false;
     }
     (void)setpgid(frontend.supervisor, frontend.supervisor);
-    lq_driver_drop(run->driver);    /* the keeper's now */
-    (void)signal(SIGPIPE, SIG_IGN); /* the exit code does not depend on who reads our messages */
+    lq_driver_drop(run->driver);    /* the supervisor owns the connections now */
+    (void)signal(SIGPIPE, SIG_IGN); /* a broken pipe must not change the exit code */
     frontend.link_fd = fds[0];
     lq_run_detach_stdio();
     handle_events(&frontend);

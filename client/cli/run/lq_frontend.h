@@ -3,9 +3,9 @@
 
 #include "lq_run.h"
 
-/* Forks the keeper and stays with it until the run is over; see lq_frontend.c. Returns false with
- * errno set when no process can be had: nothing was started, and the driver's connections are
- * still ours. Else `ret_report` says how the run ended. */
+/* Forks the supervisor and waits until the run has finished, then fills `ret_report`. Returns false
+ * and sets errno if the process cannot be created. In that case nothing was started, and the caller
+ * still owns the driver's connections. */
 bool lq_frontend_run(struct lq_run *run, struct lq_run_report *ret_report);
 
 #endif

@@ -1,6 +1,6 @@
 #include "lq_min_hold.h"
 
-/* All servers know leases of whole seconds, and none below one. */
+/* Every release supports leases in whole seconds, and none supports less than one second. */
 #define STEP_MS 1000
 
 void lq_min_hold_begin(struct lq_min_hold *min_hold, uint32_t keep_ms, uint64_t now_ms,

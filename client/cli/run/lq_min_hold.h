@@ -1,6 +1,6 @@
-/* --keep-at-least: the lock stays held for a time from its beginning, whatever becomes of the command
- * and of this host. So its lease never ends before that time, and at the end of the command the lock
- * is left to its lease instead of being released. Pure. */
+/* Implements --keep-at-least, which holds the lock for a minimum time after the grant, even if the
+ * command exits or the host crashes. The lease is never allowed to expire before that time, and
+ * when the command exits early, the lock is left to expire instead of being released. No I/O. */
 #ifndef LQ_MIN_HOLD_H
 #define LQ_MIN_HOLD_H
 
@@ -8,28 +8,30 @@
 #include <stdint.h>
 
 struct lq_min_hold {
-    uint64_t until_ms;       /* the lock stays held until then; 0: it is released at once */
-    uint64_t lease_until_ms; /* when the longest lease ends that was asked for */
+    uint64_t until_ms;       /* end of the minimum hold, or 0 if there is none */
+    uint64_t lease_until_ms; /* latest expiry among the leases requested so far */
 };
 
-/* A lock that was just granted, with a lease of `lease_ms`: the wait for it does not count. `keep_ms`
- * 0: without --keep-at-least. */
+/* Starts the minimum hold for a lock just granted with a lease of `lease_ms`. Time spent waiting
+ * does not count. `keep_ms` is 0 without --keep-at-least. */
 void lq_min_hold_begin(struct lq_min_hold *min_hold, uint32_t keep_ms, uint64_t now_ms,
                        uint32_t lease_ms);
 
-/* The lease to ask for now: `lease_ms`, or longer if the lock is to stay for longer. */
+/* Returns the lease to request now: `lease_ms`, or the rest of the minimum hold if that is longer.
+ */
 uint32_t lq_min_hold_lease_ms(struct lq_min_hold *min_hold, uint32_t lease_ms, uint64_t now_ms);
 
-/* How much of the lease that was asked for at `sent_ms` can be relied on. Not what rounding added: the
- * next renewal may take that away, and its answer may be lost. */
+/* Returns how much of the lease requested at `sent_ms` is guaranteed. This excludes the time added
+ * by rounding, because the next renewal may remove it and that response may be lost. */
 uint32_t lq_min_hold_certain_ms(const struct lq_min_hold *min_hold, uint32_t lease_ms,
                                 uint64_t sent_ms);
 
-/* For how long the lock is to stay although nobody works under it any more, as a lease to ask for;
- * 0: it is not to stay. */
+/* Returns the rest of the minimum hold, rounded up to a lease that can be requested. Returns 0 if
+ * the lock need not be kept. */
 uint32_t lq_min_hold_left_ms(const struct lq_min_hold *min_hold, uint64_t now_ms);
 
-/* Whether its lease is over by then anyway, so that there is nothing to ask for. */
+/* Returns true if the current lease already expires with the minimum hold, so that it need not be
+ * shortened. */
 bool lq_min_hold_expires_on_time(const struct lq_min_hold *min_hold);
 
 #endif

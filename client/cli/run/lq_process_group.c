@@ -10,8 +10,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* In the child: becomes the command. All signals are blocked until the last moment, so the kernel
- * does not stop us for taking the terminal, and signals to the group reach the command. */
+/* Executes the command in the forked child. All signals stay blocked until just before exec, so
+ * that taking the terminal does not stop the child, and signals sent to the group reach the
+ * command. */
 __attribute__((noreturn)) static void become_command(const struct lq_run *run, pid_t parent,
                                                      int exec_fd)
 {
@@ -51,7 +52,7 @@ bool lq_process_group_start(struct lq_process_group *group, const struct lq_run 
         errno = code;
         return false;
     }
-    (void)setpgid(child, child); /* both sides do this, so the group exists when we return */
+    (void)setpgid(child, child); /* parent and child both call this to avoid a race */
     *group = (struct lq_process_group){.id = child, .exec_fd = fds[0]};
     return true;
 }
@@ -94,7 +95,7 @@ void lq_process_group_reap(struct lq_process_group *group)
         }
     }
     if (group->leader_ended && pid < 0 && errno == ECHILD) {
-        group->gone = true; /* no child, so no descendant */
+        group->gone = true; /* no children implies no descendants */
     }
 }
 
@@ -104,12 +105,11 @@ void lq_process_group_signal(const struct lq_process_group *group, int number)
         return;
     }
     if (group->leader_ended) {
-        lq_descendants_signal(number,
-                              0); /* the group's number may belong to another group by now */
+        lq_descendants_signal(number, 0); /* the group ID may have been reused by now */
         return;
     }
     if (kill(-group->id, number) != 0 && errno == ESRCH) {
-        (void)kill(group->id, number); /* it moved to another group */
+        (void)kill(group->id, number); /* the leader moved to another group */
     }
 }
 
@@ -127,7 +127,7 @@ void lq_process_group_end(const struct lq_process_group *group, int number)
         return;
     }
     signal_all(group, number);
-    if (number != SIGKILL) { /* KILL also ends a stopped process */
+    if (number != SIGKILL) { /* KILL also terminates a stopped process */
         signal_all(group, SIGCONT);
     }
 }

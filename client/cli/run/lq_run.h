@@ -1,20 +1,21 @@
-/* `loquet run` is two processes besides the command:
+/* `loquet run` consists of two processes in addition to the command:
  *
- *   front   what the user started: signals, terminal, messages, exit code (lq_frontend.c)
- *     |       ^
- *     | signals to pass on      | started, stopped, report
- *     v       |
- *   keeper  "lq-keeper", a process group of its own: renews the lock, is the parent of the command,
- *     |     ends its group by the clock, releases the lock when the group is gone (lq_supervisor.c)
+ *   frontend    started by the user: signals, terminal, messages, exit code (lq_frontend.c)
+ *     |                     ^
+ *     | forwarded signals   | started, stopped, report
+ *     v                     |
+ *   supervisor  "lq-keeper", in its own process group: renews the lock, terminates the command
+ *     |         on deadline, and releases the lock once the command is gone (lq_supervisor.c)
  *     v
- *   command  the leader of a third process group
+ *   command     child of the supervisor, and leader of a third process group
  *
- * Each watches the other through their socket, which closes when the other process ends, for
- * whatever reason. If the front is gone (kill -9), the keeper ends the group and releases the lock.
- * If the keeper is gone, the kernel kills the command (PR_SET_PDEATHSIG), and the front kills the
- * rest of its group. A front that is stopped (Ctrl-Z) does not stop the renewals.
+ * The frontend and the supervisor monitor each other through a socket, which closes when either
+ * exits for any reason. If the frontend dies (kill -9), the supervisor terminates the command and
+ * releases the lock. If the supervisor dies, the kernel kills the command (PR_SET_PDEATHSIG) and
+ * the frontend kills the rest of its group. Stopping the frontend (Ctrl-Z) does not stop the
+ * renewals.
  *
- * This file: what the two share and say to each other. */
+ * This header defines the state and the messages that the two processes share. */
 #ifndef LQ_RUN_H
 #define LQ_RUN_H
 
@@ -26,70 +27,70 @@
 
 #include <sys/types.h>
 
-/* One run, as the front prepares it; the keeper inherits it by fork. */
+/* The parameters of a run. The frontend prepares them, and the supervisor inherits them by fork. */
 struct lq_run {
     const struct lq_cli *cli;
-    struct lq_driver *driver; /* idle; its connections belong to the keeper from the fork on */
+    struct lq_driver *driver; /* idle; the supervisor owns its connections after the fork */
     struct lq_signals *signals;
-    struct lq_held_lock held;    /* its lease is that of --lease */
+    struct lq_held_lock held;    /* `lease_ms` is the value of --lease */
     struct lq_min_hold min_hold; /* --keep-at-least */
-    char **argv;                 /* the command, ends with NULL */
-    int tty_fd;                  /* controlling terminal, -1: none */
+    char **argv;                 /* the command, NULL-terminated */
+    int tty_fd;                  /* controlling terminal, or -1 */
     bool foreground;             /* the command gets the terminal from the start */
-    /* This process had children before the command. So processes outside of the command's group may
-     * be theirs, and are left alone. */
+    /* This process already had children before the command started. Descendants outside the
+     * command's group may then be unrelated to the command, so the frontend does not kill them. */
     bool had_children;
 };
 
 enum lq_run_end {
-    LQ_RUN_EXITED,      /* number: status */
-    LQ_RUN_KILLED,      /* number: signal */
-    LQ_RUN_NOT_FOUND,   /* number: errno of exec */
-    LQ_RUN_NO_EXEC,     /* number: errno of exec */
-    LQ_RUN_NO_PROCESS,  /* number: errno of fork */
-    LQ_RUN_INTERRUPTED, /* before it started; number: signal */
-    LQ_RUN_NOT_STARTED, /* the lock was lost before that */
+    LQ_RUN_EXITED,      /* `number` is the exit status */
+    LQ_RUN_KILLED,      /* `number` is the signal */
+    LQ_RUN_NOT_FOUND,   /* `number` is the errno of exec */
+    LQ_RUN_NO_EXEC,     /* `number` is the errno of exec */
+    LQ_RUN_NO_PROCESS,  /* `number` is the errno of fork */
+    LQ_RUN_INTERRUPTED, /* signal `number` arrived before the command started */
+    LQ_RUN_NOT_STARTED, /* the lock was lost before the command started */
 };
 
 /* How a run ended. */
 struct lq_run_report {
     enum lq_run_end end;
     int number;
-    bool lost;                  /* the lock was lost, or nearly, while it ran */
-    bool killed;                /* ... and the command had to be ended */
-    bool continued_unlocked;    /* ... and it went on, as --on-lost asks; reported at once */
-    bool has_stray;             /* a renewal that can shorten the lease went unanswered */
-    uint64_t held_until_ms;     /* the lock stays held until then; 0: it was released */
-    enum loquet_result release; /* RELEASED, or what became of it instead; RENEWED when it stays */
-    char why[256];              /* why it was lost, or not released */
+    bool lost;                  /* the lock was lost, or about to expire, during the run */
+    bool killed;                /* the supervisor had to terminate the command */
+    bool continued_unlocked;    /* the command kept running after the loss (--on-lost) */
+    bool has_stray;             /* an unacknowledged renewal may still shorten the lease */
+    uint64_t held_until_ms;     /* end of --keep-at-least, or 0 if the lock was not kept */
+    enum loquet_result release; /* result of the release; RENEWED if the lock was kept */
+    char why[256];              /* why the lock was lost or not released */
 };
 
 enum lq_run_kind {
-    LQ_RUN_SIGNAL,  /* to the keeper: pass on signal `number` */
-    LQ_RUN_STARTED, /* to the front: the command's process group is `number` */
-    LQ_RUN_STOPPED, /* to the front: the command was stopped by signal `number` */
-    LQ_RUN_LOST,    /* to the front: the lock was lost, and the command goes on */
-    LQ_RUN_REPORT,  /* to the front: it is over */
+    LQ_RUN_SIGNAL,  /* to the supervisor: forward signal `number` */
+    LQ_RUN_STARTED, /* to the frontend: the command's process group is `number` */
+    LQ_RUN_STOPPED, /* to the frontend: the command was stopped by signal `number` */
+    LQ_RUN_LOST,    /* to the frontend: the lock was lost, but the command keeps running */
+    LQ_RUN_REPORT,  /* to the frontend: the run has finished */
 };
 
 struct lq_run_message {
     enum lq_run_kind kind;
     int number;
-    struct lq_run_report report; /* LOST, REPORT */
+    struct lq_run_report report; /* set for LOST and REPORT */
 };
 
-/* Gives up standard input and output of the calling process. They belong to the command: programs
- * at the other ends must notice when the command closes them. */
+/* Redirects this process's standard input and output to /dev/null, so that the other end of a pipe
+ * notices when the command closes them. */
 void lq_run_detach_stdio(void);
 
-/* Names the calling process "lq-keeper KEY" in all lists of processes, so that killing loquet by
- * its name does not kill its keeper as well. This overwrites the arguments of the command line. */
+/* Sets the process title to "lq-keeper KEY", so that killing loquet by name does not also kill the
+ * supervisor. This overwrites the argument strings. */
 void lq_run_set_title(const struct lq_run *run);
 
-/* Says on standard error that the lock was lost and the command goes on. */
+/* Warns on standard error that the lock was lost while the command keeps running. */
 void lq_run_warn(const struct lq_run *run, const struct lq_run_report *report);
 
-/* The one place that says what `loquet run` exits with. */
+/* Returns the exit code of `loquet run` for a report. */
 enum lq_exit lq_run_exit_code(const struct lq_run_report *report);
 
 #endif

@@ -1,15 +1,17 @@
-/* The keeper: renews the lock, and makes sure that no process of the command is left when the lock
- * is not held any more. One loop over five descriptors: the front, children's signals, the result
- * of exec, the server and an alarm.
+/* The supervisor renews the lock and ensures that no process of the command outlives it. Its event
+ * loop polls the frontend socket, SIGCHLD, the exec result pipe, the server connection and a timer.
  *
- * Happy path: start the command; renew at a third of the lease, again and again; the leader ends;
- * what is left of the group is ended; when the group is gone, release, report, end.
+ * Normally it starts the command and renews the lease after each third of its length. When the
+ * group leader exits, it terminates any leftover processes, releases the lock, reports to the
+ * frontend and exits.
  *
- * Failures: the lease is about to end and no renewal was answered; a renewal was refused; the front
- * is gone. Each ends the command by TERM and KILL, at times of its own (lq_renewal_plan.h), and then the
- * rest of the happy path follows. But if the lock is lost, --on-lost may spare the command.
- * Whatever happens, the lock is released only after the group is gone, including processes that
- * left it for sessions of their own. */
+ * There are three failure cases: the lease is about to expire without a confirmed renewal, a
+ * renewal is rejected, or the frontend dies. In each case the command gets TERM and then KILL, on a
+ * schedule that depends on the case (lq_renewal_plan.h), and the normal shutdown follows. If the
+ * lock is lost, --on-lost can let the command keep running instead.
+ *
+ * The lock is always released only after all of the command's processes have exited, including
+ * those that started their own session. */
 #include "lq_supervisor.h"
 
 #include "lq_blocking_request.h"
@@ -27,16 +29,15 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* How long processes that the command leaves behind may go on: they may still be finishing, like
- * the last process of a pipeline. */
+/* How long leftover processes may run before TERM, and then before KILL. They may still be
+ * finishing, like the last process of a pipeline. */
 #define LEFTOVER_WAIT_MS  1000
 #define LEFTOVER_GRACE_MS 5000
 
-/* A process may fork in the moment in which it is killed, so KILL is sent again at this
- * interval. */
+/* KILL is repeated at this interval, because a process may fork just as it is killed. */
 #define GONE_POLL_MS 20
 
-/* ---- The front. */
+/* ---- The frontend. */
 
 void lq_supervisor_notify(struct lq_supervisor *supervisor, enum lq_run_kind kind, int number)
 {
@@ -46,23 +47,24 @@ void lq_supervisor_notify(struct lq_supervisor *supervisor, enum lq_run_kind kin
         message.report = supervisor->report;
     }
     if (kind != LQ_RUN_REPORT) {
-        flags |= MSG_DONTWAIT; /* a stopped front must not hold up the renewals */
+        flags |= MSG_DONTWAIT; /* a stopped frontend must not delay renewals */
     }
     (void)send(supervisor->link_fd, &message, sizeof message,
-               flags); /* fails if the front is gone */
+               flags); /* fails if the frontend died */
 }
 
 static void on_frontend_gone(struct lq_supervisor *supervisor)
 {
     supervisor->frontend_gone = true;
-    /* We may run inside of another `loquet run` that lost its lock. It sent TERM to us as well, and
-     * then KILL to the front. There is no time left to ask the command again. */
+    /* We may be nested in another `loquet run` that lost its lock. That process sent us TERM and
+     * then killed our frontend, so there is no time left for another grace period. */
     lq_renewal_plan_end(&supervisor->plan, lq_time_now_ms(), 0,
                         supervisor->term_passed_on ? 0 : LQ_SUPERVISOR_URGENT_MS);
 }
 
-/* The front got a signal. Before the command was started, it means: don't start it. When only the
- * release is left, it means: don't wait for the release. */
+/* Handles a signal forwarded by the frontend. Before the command has started, a terminating signal
+ * cancels the start. During the release, it stops waiting for the response. Otherwise the signal
+ * goes to the command. */
 static void handle_signal(struct lq_supervisor *supervisor, int number)
 {
     bool is_ending = number != SIGTSTP && number != SIGCONT;
@@ -78,7 +80,7 @@ static void handle_signal(struct lq_supervisor *supervisor, int number)
     }
 }
 
-/* Reads messages of the front, which are signals to pass on, and notices when the front is gone. */
+/* Reads the signals forwarded by the frontend, and detects when the frontend has died. */
 static void read_frontend_messages(struct lq_supervisor *supervisor)
 {
     struct lq_run_message message;
@@ -132,7 +134,7 @@ static void handle_leader_exit(struct lq_supervisor *supervisor)
         WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : WEXITSTATUS(wait_status);
 }
 
-/* Looks at what the children did. */
+/* Reaps children and handles a failed exec, a stop, or the exit of the group leader. */
 static void check_children(struct lq_supervisor *supervisor)
 {
     struct lq_process_group *group = &supervisor->group;
@@ -140,7 +142,7 @@ static void check_children(struct lq_supervisor *supervisor)
     int code;
 
     while (read(supervisor->signal_fd, &info, sizeof info) > 0) {
-        /* SIGCHLD only means that children are to be looked at, which the loop does. */
+        /* Drain the signalfd. SIGCHLD only wakes the loop, and the children are reaped below. */
     }
     lq_process_group_reap(group);
     code = lq_process_group_exec_error(group);
@@ -157,7 +159,7 @@ static void check_children(struct lq_supervisor *supervisor)
     }
 }
 
-/* Sends TERM or KILL to the group when the plan says so. */
+/* Sends TERM or KILL to the group when the renewal plan's deadlines are reached. */
 static void enforce_deadlines(struct lq_supervisor *supervisor)
 {
     uint64_t now_ms = lq_time_now_ms();
@@ -177,7 +179,7 @@ static void enforce_deadlines(struct lq_supervisor *supervisor)
     lq_process_group_end(&supervisor->group, act == LQ_RENEWAL_PLAN_KILL ? SIGKILL : SIGTERM);
 }
 
-/* ---- The loop. */
+/* ---- The event loop. */
 
 static uint64_t due_ms(const struct lq_supervisor *supervisor)
 {
@@ -235,7 +237,7 @@ void lq_supervisor_main(struct lq_run *run, int link_fd)
         .link_fd = link_fd,
         .group.exec_fd = -1,
         .report = {.release = LOQUET_CLOSED, .has_stray = run->held.has_stray}};
-    (void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* else init would reap orphans of the group */
+    (void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* adopt the command's orphans instead of init */
     LQ_CHECK(sigfillset(&all) == 0 && sigprocmask(SIG_SETMASK, &all, NULL) == 0);
     LQ_CHECK(sigemptyset(&child) == 0 && sigaddset(&child, SIGCHLD) == 0);
     supervisor.signal_fd = signalfd(-1, &child, SFD_NONBLOCK | SFD_CLOEXEC);
@@ -246,7 +248,7 @@ void lq_supervisor_main(struct lq_run *run, int link_fd)
         supervisor.plan.renew_ms = LQ_NEVER;
     }
     if (supervisor.signal_fd < 0 || supervisor.alarm_fd < 0) {
-        _exit(LQ_EXIT_SYSTEM); /* the front sees us gone */
+        _exit(LQ_EXIT_SYSTEM); /* the frontend detects the closed socket */
     }
     start(&supervisor);
     lq_run_detach_stdio();

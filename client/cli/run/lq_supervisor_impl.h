@@ -1,7 +1,7 @@
-/* What the files of the keeper share. Nobody else includes this.
+/* Internal header of the supervisor, shared by:
  *
- *   lq_supervisor.c        the loop: the front, the command, and when it has to end
- *   lq_supervisor_lock.c   the lock: renewing, losing and releasing it */
+ *   lq_supervisor.c        the event loop: the frontend, the command, and when to terminate it
+ *   lq_supervisor_lock.c   renewing, losing and releasing the lock */
 #ifndef LQ_SUPERVISOR_IMPL_H
 #define LQ_SUPERVISOR_IMPL_H
 
@@ -9,13 +9,13 @@
 #include "lq_renewal_plan.h"
 #include "lq_supervisor.h"
 
-/* Time between TERM and KILL when another may hold the lock already, or nobody wants the command
- * any more. */
+/* Delay between TERM and KILL when another client may already hold the lock, or the frontend has
+ * died. */
 #define LQ_SUPERVISOR_URGENT_MS 500
 
 enum lq_supervisor_state {
-    LQ_SUPERVISOR_RUNNING,   /* the group exists, or will in a moment */
-    LQ_SUPERVISOR_RELEASING, /* the group is gone, or was never started */
+    LQ_SUPERVISOR_RUNNING,   /* the process group is running or about to start */
+    LQ_SUPERVISOR_RELEASING, /* the process group has exited or never started */
     LQ_SUPERVISOR_DONE,
 };
 
@@ -27,31 +27,31 @@ struct lq_supervisor {
     struct lq_run_report report;
     int link_fd, signal_fd, alarm_fd;
     bool frontend_gone;
-    bool term_passed_on;          /* by the front: the command was asked to end */
-    struct lq_operation *renewal; /* under way; NULL: none */
-    struct loquet_why trouble;    /* of the last renewal that failed */
+    bool term_passed_on;          /* TERM from the frontend was forwarded to the command */
+    struct lq_operation *renewal; /* the renewal in flight, or NULL */
+    struct loquet_why trouble;    /* why the last renewal failed */
     bool ending_leftover;
 };
 
-/* Tells the front something. */
+/* Sends a message to the frontend. */
 void lq_supervisor_notify(struct lq_supervisor *supervisor, enum lq_run_kind kind, int number);
 
-/* Begins a renewal. */
+/* Starts a renewal. */
 void lq_supervisor_renew(struct lq_supervisor *supervisor);
 
-/* Takes the answers of the servers. */
+/* Advances the client driver and processes completed requests. */
 void lq_supervisor_step(struct lq_supervisor *supervisor);
 
-/* The reason why no renewal was confirmed so far. */
+/* Returns the reason why no renewal has been confirmed. */
 const char *lq_supervisor_renewal_error(struct lq_supervisor *supervisor);
 
-/* The lock is lost; the first reason that is given counts. */
+/* Marks the lock as lost. Only the first reason is recorded. */
 void lq_supervisor_mark_lost(struct lq_supervisor *supervisor, const char *why);
 
-/* The lock is lost, but --on-lost says not to end the command for that. */
+/* Lets the command keep running after the lock is lost, as --on-lost=signal or warn requests. */
 void lq_supervisor_continue_unlocked(struct lq_supervisor *supervisor);
 
-/* The command is gone: releases the lock, or lets it stay for the rest of --keep-at-least. */
+/* Releases the lock after the command has exited, or keeps it for the rest of --keep-at-least. */
 void lq_supervisor_release(struct lq_supervisor *supervisor);
 
 #endif

@@ -6,11 +6,11 @@
 #include <signal.h>
 #include <stdio.h>
 
-/* How long the release of a lost lock may take. It needs no confirmation, and a live server has
- * received it by then. */
+/* Timeout for releasing a lost lock. No confirmation is needed, and a live server receives the
+ * request within this time. */
 #define LOST_RELEASE_MS 200
 
-/* Copies the reason, once: the first one is the cause of the others. */
+/* Records the failure reason. Only the first reason is kept, because it caused any later ones. */
 static void set_why(struct lq_supervisor *supervisor, const char *why)
 {
     if (supervisor->report.why[0] == '\0') {
@@ -20,7 +20,7 @@ static void set_why(struct lq_supervisor *supervisor, const char *why)
 
 /* ---- Renewing. */
 
-/* Begins a request under the lock, given up at `by_ms`. */
+/* Submits a request for the held lock, with deadline `by_ms`. */
 static struct lq_operation *begin(struct lq_supervisor *supervisor, struct lq_order *params,
                                   uint64_t by_ms)
 {
@@ -100,9 +100,9 @@ static void handle_renewal(struct lq_supervisor *supervisor,
     }
 }
 
-/* ---- The end. */
+/* ---- Releasing. */
 
-/* How long the last request under the lock may take. */
+/* Returns the deadline for the final release or renewal. */
 static uint64_t last_by_ms(const struct lq_supervisor *supervisor, uint64_t now_ms)
 {
     uint64_t by_ms = now_ms + LQ_TRANSPORT_MS, ends_ms = supervisor->plan.ends_ms;
@@ -110,23 +110,24 @@ static uint64_t last_by_ms(const struct lq_supervisor *supervisor, uint64_t now_
     if (supervisor->report.lost) {
         return now_ms + LOST_RELEASE_MS;
     }
-    if (supervisor->report.end == LQ_RUN_INTERRUPTED) { /* the signal's sender waits */
+    if (supervisor->report.end == LQ_RUN_INTERRUPTED) { /* the sender of the signal is waiting */
         return now_ms + LQ_UNDO_MS;
     }
-    if (ends_ms < by_ms) { /* after the end of the lease a release is of little use */
+    if (ends_ms < by_ms) { /* a release is of little use after the lease expires */
         return ends_ms > now_ms + LQ_UNDO_MS ? ends_ms : now_ms + LQ_UNDO_MS;
     }
     return by_ms;
 }
 
-/* Whether the command did anything. If not, the job can still be done by another host. */
+/* Returns true if the command actually ran. If it did not, another host can still do the job. */
 static bool has_run(const struct lq_supervisor *supervisor)
 {
     enum lq_run_end end = supervisor->report.end;
     return supervisor->group.id != 0 && (end == LQ_RUN_EXITED || end == LQ_RUN_KILLED);
 }
 
-/* A renewal that is still under way stays unanswered for good. */
+/* Finishes the run. A renewal still in flight will never be acknowledged, so it may count as a
+ * stray. */
 static void end(struct lq_supervisor *supervisor)
 {
     struct lq_operation_outcome open = {.n_stray = 0};
@@ -158,7 +159,7 @@ void lq_supervisor_release(struct lq_supervisor *supervisor)
         }
         params.lease_ms = hold_ms;
     }
-    params.user = supervisor; /* see lq_supervisor_step */
+    params.user = supervisor; /* marks the final request for lq_supervisor_step */
     (void)begin(supervisor, &params, last_by_ms(supervisor, now_ms));
 }
 
@@ -170,7 +171,8 @@ static void handle_release(struct lq_supervisor *supervisor,
     supervisor->report.release = outcome->result;
     end(supervisor);
     if (not_held && outcome->repeated && supervisor->report.held_until_ms == 0) {
-        supervisor->report.release = LOQUET_RELEASED; /* by the first try, whose answer was lost */
+        /* by the first attempt, whose response was lost */
+        supervisor->report.release = LOQUET_RELEASED;
     } else if (not_held) {
         lq_supervisor_mark_lost(
             supervisor, "on release, the server reported that this client no longer held it");
@@ -181,7 +183,7 @@ static void handle_release(struct lq_supervisor *supervisor,
     }
 }
 
-/* ---- */
+/* ---- Processing responses. */
 
 void lq_supervisor_step(struct lq_supervisor *supervisor)
 {
@@ -197,6 +199,6 @@ void lq_supervisor_step(struct lq_supervisor *supervisor)
         supervisor->renewal = NULL;
         if (supervisor->state == LQ_SUPERVISOR_RUNNING && !supervisor->report.continued_unlocked) {
             handle_renewal(supervisor, &outcome);
-        } /* else the answer came too late: a lock that was lost stays lost */
+        } /* otherwise the response is too late: a lost lock stays lost */
     }
 }

@@ -22,7 +22,7 @@ bool lq_tty_is_wanted(const struct lq_tty *tty)
     return lq_tty_is_ours(tty) && isatty(STDIN_FILENO) && isatty(STDOUT_FILENO);
 }
 
-/* A process of a background group may do this only while TTOU is blocked. */
+/* Sets the foreground process group. A background process may do this only with SIGTTOU blocked. */
 static void set_foreground(const struct lq_tty *tty, pid_t group)
 {
     sigset_t ttou, before;

@@ -1,5 +1,5 @@
-/* The controlling terminal and its foreground process group. We must lend the terminal to a command
- * in a group of its own, or it could not read from it, and Ctrl-C would not reach it. */
+/* Manages the foreground process group of the controlling terminal. The command runs in its own
+ * process group, so it must be lent the terminal in order to read from it and to receive Ctrl-C. */
 #ifndef LQ_TTY_H
 #define LQ_TTY_H
 
@@ -7,25 +7,25 @@
 #include <sys/types.h>
 
 struct lq_tty {
-    int fd;    /* -1: there is no controlling terminal */
-    bool lent; /* to the command's group */
+    int fd;    /* -1 if there is no controlling terminal */
+    bool lent; /* the command's group is in the foreground */
 };
 
 /* Opens the controlling terminal, if there is one. */
 void lq_tty_init(struct lq_tty *tty);
 
-/* Whether the terminal is ours to lend: our process group is the foreground one. */
+/* Returns true if our process group is in the foreground, so that we can lend the terminal. */
 bool lq_tty_is_ours(const struct lq_tty *tty);
 
-/* Whether a command should get the terminal at once: it is ours, and standard input and output are
- * terminals. In a pipeline other processes may need the terminal; a command that needs it gets it
- * when it asks (lq_frontend.c). */
+/* Returns true if the command should get the terminal from the start: we are in the foreground, and
+ * standard input and output are both terminals. In a pipeline, other processes may need the
+ * terminal, so the command gets it only when it tries to use it (lq_frontend.c). */
 bool lq_tty_is_wanted(const struct lq_tty *tty);
 
-/* Makes `group` the foreground group, if the terminal is ours. */
+/* Makes `group` the foreground process group, if our group currently is. */
 void lq_tty_lend(struct lq_tty *tty, pid_t group);
 
-/* Makes our own group the foreground one again, if it was lent. */
+/* Moves our process group back to the foreground, if the terminal was lent. */
 void lq_tty_take_back(struct lq_tty *tty);
 
 #endif

@@ -1,4 +1,4 @@
-/* The histogram of `loquet bench`. */
+/* Tests the latency histogram of `loquet bench`. */
 #include "lq_latency.h"
 #include "lq_test.h"
 
@@ -30,7 +30,7 @@ START_TEST(short_times_are_exact)
 }
 END_TEST
 
-/* A class ends at most 1/32 behind any of its times, and never before one. */
+/* A reported value is never below the sample, and at most 1/32 above it. */
 START_TEST(bucket_error_is_bounded)
 {
     for (uint64_t us = 1; us <= UINT32_MAX; us += us / 77 + 1) {

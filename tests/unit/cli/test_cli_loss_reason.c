@@ -1,4 +1,4 @@
-/* The sentences of `loquet why`. */
+/* Tests the explanations that `loquet why` prints. */
 #include "lq_loss_reason.h"
 #include "lq_test.h"
 
@@ -28,7 +28,7 @@ static void set_up(void)
         .key = "k", .token = 7, .lock = &lock, .histories = histories, .n_histories = 2};
 }
 
-/* Adds the newest event to the history of node 2. */
+/* Adds an event to the history of node 2, as its newest event. */
 static struct lq_locks_json_event *add(enum lq_locks_json_kind kind, uint64_t token,
                                        uint64_t ago_ms)
 {
@@ -82,7 +82,7 @@ START_TEST(grant_still_in_the_table)
                     "its lease of 30 s expired: it was last renewed 31 s ago; the lock");
     add(LQ_LOCKS_JSON_LATE_RENEWAL, 7, 500);
     assert_contains(LQ_LOSS_REASON_LEASE_OVER, "; a renewal was refused 0.5 s ago");
-    add(LQ_LOCKS_JSON_EXPIRED, 7, 0); /* another node is further */
+    add(LQ_LOCKS_JSON_EXPIRED, 7, 0); /* another node has already applied the expiry */
     explain(LQ_LOSS_REASON_EXPIRED);
 }
 END_TEST
@@ -130,7 +130,7 @@ START_TEST(forced)
 {
     struct lq_locks_json_event *event = add(LQ_LOCKS_JSON_FORCED, 7, 60000);
     event->by = BOB;
-    event->ago_ms = 1; /* its node is cut off */
+    event->ago_ms = 1; /* the node is partitioned, so its cluster time stands still */
     assert_contains(LQ_LOSS_REASON_FORCED,
                     LOST "bob (::2) released it by force, without giving a reason");
     event->reason = "hangs\x1b";

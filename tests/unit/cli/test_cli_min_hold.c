@@ -1,4 +1,4 @@
-/* How long a lock stays held with --keep-at-least. Times are in ms. */
+/* Tests the minimum hold time of --keep-at-least. Times are in milliseconds. */
 #include "lq_min_hold.h"
 #include "lq_test.h"
 
@@ -15,7 +15,8 @@ START_TEST(no_minimum_leaves_the_lease_unchanged)
 }
 END_TEST
 
-/* A renewal does not cut it short: until 30 s before its end, the lease is what is left of it. */
+/* A renewal never shortens the minimum hold. Until its last 30 s, each renewal requests the
+ * remaining time. */
 START_TEST(renewals_cover_the_minimum)
 {
     lq_min_hold_begin(&min_hold, KEEP, BEGAN, KEEP);
@@ -29,7 +30,8 @@ START_TEST(renewals_cover_the_minimum)
 }
 END_TEST
 
-/* After a short command the lease is left alone, unless --lease made it longer than it is to stay. */
+/* After a short command, the lease is left to expire, unless --lease is longer than the minimum
+ * hold. */
 START_TEST(remaining_time_is_rounded_up)
 {
     lq_min_hold_begin(&min_hold, KEEP, BEGAN, KEEP);

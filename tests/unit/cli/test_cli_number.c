@@ -1,4 +1,4 @@
-/* Numbers as people type them. */
+/* Tests the parsing of numbers and tokens typed by users. */
 #include "lq_number.h"
 #include "lq_test.h"
 
@@ -45,7 +45,7 @@ START_TEST(numbers_are_read)
 END_TEST
 
 static const struct {
-    const char *text, *problem; /* NULL: it is 4711 */
+    const char *text, *problem; /* a NULL `problem` means that the text parses as 4711 */
 } tokens[] = {
     {"4711", NULL},
     {"04711", NULL},

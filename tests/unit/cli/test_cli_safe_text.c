@@ -1,4 +1,4 @@
-/* Texts of users and servers on a terminal. */
+/* Tests the escaping of untrusted text for terminal output. */
 #include "lq_safe_text.h"
 #include "lq_test.h"
 
@@ -18,7 +18,7 @@ static const struct {
      "\\x9b31m\\u2028"},
     {"\xff\xc3", "\\xff\\xc3"},
     {"\xed\xa0\x80", "\\xed\\xa0\\x80"},
-    {"\U0001F469\u200d\U0001F680", "\U0001F469\u200d\U0001F680"}, /* one picture of two */
+    {"\U0001F469\u200d\U0001F680", "\U0001F469\u200d\U0001F680"}, /* two emoji joined into one */
 };
 
 START_TEST(unsafe_characters_are_escaped)
