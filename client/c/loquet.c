@@ -68,7 +68,7 @@ static struct loquet_client *make(void)
 {
     struct loquet_client *client = lq_calloc(1, sizeof *client);
 
-    client->process = lq_fork_number();
+    client->process = lq_fork_generation();
     LQ_CHECK(pthread_mutex_init(&client->mutex, NULL) == 0);
     LQ_CHECK(pthread_cond_init(&client->changed, NULL) == 0);
     lq_driver_init(&client->driver);
@@ -78,7 +78,7 @@ static struct loquet_client *make(void)
     client->close_by_ms = client->alarm_ms = LQ_NEVER;
     client->alarm_fd = lq_alarm_open();
     client->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    client->nudge_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    client->worker_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     return client;
 }
 
@@ -93,7 +93,7 @@ static void free_client(struct loquet_client *client)
 {
     close_fd(client->alarm_fd);
     close_fd(client->wake_fd);
-    close_fd(client->nudge_fd);
+    close_fd(client->worker_fd);
     (void)pthread_cond_destroy(&client->changed);
     (void)pthread_mutex_destroy(&client->mutex);
     lq_free(client);
@@ -105,7 +105,7 @@ static bool set_up(struct loquet_client *client, const struct loquet_options *op
 {
     int code;
 
-    if (client->alarm_fd < 0 || client->wake_fd < 0 || client->nudge_fd < 0) {
+    if (client->alarm_fd < 0 || client->wake_fd < 0 || client->worker_fd < 0) {
         set_why(ret_why, "no file descriptor left");
         return false;
     }
@@ -180,10 +180,10 @@ static void shut(struct loquet_client *client)
 
     client->closing = true;
     client->close_by_ms = now_ms + LQ_CLOSE_MS;
-    lq_ticket_let_go_all(client);
+    lq_ticket_stop_all_renewals(client);
     lq_core_shut(client->driver.cluster.core, now_ms);
     lq_client_turn(client);
-    lq_client_nudge(client);
+    lq_client_wake_worker(client);
 }
 
 /* Closes a client in a child after fork. At the fork, threads that don't exist here may have been
@@ -195,7 +195,7 @@ static void abandon(struct loquet_client *client)
 
     close_fd(client->alarm_fd);
     close_fd(client->wake_fd);
-    close_fd(client->nudge_fd);
+    close_fd(client->worker_fd);
     client->abandoned = atomic_exchange(&last, client);
 }
 
@@ -204,7 +204,7 @@ void loquet_close(struct loquet_client *client)
     if (client == NULL) {
         return;
     }
-    if (lq_client_is_foreign(client)) {
+    if (lq_client_is_inherited(client)) {
         abandon(client);
         return;
     }
@@ -235,7 +235,7 @@ static bool is_late(struct loquet_client *client, const struct lq_order *acquire
     if (now_ms < deadline_ms && now_ms < outcome->ends_ms && !client->closing) {
         return false;
     }
-    lq_core_give_back(client->driver.cluster.core, acquire, outcome->token, now_ms);
+    lq_core_release_grant(client->driver.cluster.core, acquire, outcome->token, now_ms);
     lq_client_turn(client);
     outcome->result = LOQUET_INDETERMINATE;
     outcome->why = LQ_WHY_LATE;
@@ -243,36 +243,37 @@ static bool is_late(struct loquet_client *client, const struct lq_order *acquire
     return true;
 }
 
-static struct loquet_ticket *make_ticket(struct loquet_client *client, const struct lq_order *order,
+static struct loquet_ticket *make_ticket(struct loquet_client *client,
+                                         const struct lq_order *params,
                                          const struct lq_operation_outcome *outcome)
 {
     struct loquet_ticket *ticket =
-        lq_ticket_new(client, order->key, order->key_len, outcome->token);
+        lq_ticket_new(client, params->key, params->key_len, outcome->token);
 
-    lq_lock_state_granted(&ticket->hold, order->lease_ms, outcome);
+    lq_lock_state_granted(&ticket->lock_state, params->lease_ms, outcome);
     return ticket;
 }
 
-static enum loquet_result acquire(struct loquet_client *client, struct lq_order *order,
-                                  const struct lq_tie *tie, struct loquet_ticket **ret_ticket,
-                                  struct loquet_why *ret_why)
+static enum loquet_result acquire(struct loquet_client *client, struct lq_order *params,
+                                  const struct lq_call_context *call,
+                                  struct loquet_ticket **ret_ticket, struct loquet_why *ret_why)
 {
-    uint32_t limit_ms = order->wait_ms == 0 ? LQ_TRANSPORT_MS : order->wait_ms;
+    uint32_t limit_ms = params->wait_ms == 0 ? LQ_TRANSPORT_MS : params->wait_ms;
     uint64_t deadline_ms = lq_time_now_ms() + limit_ms;
     struct lq_operation_outcome outcome;
     enum loquet_result result;
 
     lq_client_lock(client);
-    if (tie->cancel != NULL && tie->cancel->fired) {
+    if (call->cancel != NULL && call->cancel->fired) {
         set_why(ret_why, "it was given up");
         result = LOQUET_TIMEOUT;
     } else {
-        result = lq_client_run(client, order, tie, &outcome, ret_why);
+        result = lq_client_run(client, params, call, &outcome, ret_why);
     }
-    if (result == LOQUET_ACQUIRED && is_late(client, order, deadline_ms, &outcome, ret_why)) {
+    if (result == LOQUET_ACQUIRED && is_late(client, params, deadline_ms, &outcome, ret_why)) {
         result = LOQUET_INDETERMINATE;
     } else if (result == LOQUET_ACQUIRED) {
-        *ret_ticket = make_ticket(client, order, &outcome);
+        *ret_ticket = make_ticket(client, params, &outcome);
     }
     lq_client_unlock(client);
     return result;
@@ -282,18 +283,18 @@ enum loquet_result loquet_acquire(struct loquet_client *client,
                                   const struct loquet_request *request,
                                   struct loquet_ticket **ret_ticket, struct loquet_why *ret_why)
 {
-    struct lq_order order;
-    const char *fault = lq_api_args_read_request(request, lq_time_now_ms(), &order);
-    const struct lq_tie tie = {.cancel = request->cancel, .is_old = true};
+    struct lq_order params;
+    const char *problem = lq_api_args_read_request(request, lq_time_now_ms(), &params);
+    const struct lq_call_context call = {.cancel = request->cancel, .is_legacy = true};
     struct loquet_why unused;
 
-    if (lq_client_is_foreign(client)) {
+    if (lq_client_is_inherited(client)) {
         return lq_fork_refuse(ret_why);
     }
-    if (fault != NULL) {
-        return lq_api_args_refuse(fault, ret_why);
+    if (problem != NULL) {
+        return lq_api_args_refuse(problem, ret_why);
     }
-    return acquire(client, &order, &tie, ret_ticket, ret_why == NULL ? &unused : ret_why);
+    return acquire(client, &params, &call, ret_ticket, ret_why == NULL ? &unused : ret_why);
 }
 
 enum loquet_result loquet_lock(struct loquet_client *client,
@@ -301,22 +302,23 @@ enum loquet_result loquet_lock(struct loquet_client *client,
                                struct loquet_ticket **ret_ticket, struct loquet_why *ret_why)
 {
     struct loquet_lock_request known;
-    struct lq_order order;
-    const char *fault = lq_api_args_read_lock(request, lq_time_now_ms(), &known, &order);
+    struct lq_order params;
+    const char *problem = lq_api_args_read_lock(request, lq_time_now_ms(), &known, &params);
     struct lq_holder holder = {.is_known = false};
     struct loquet_why unused, *why = ret_why == NULL ? &unused : ret_why;
     enum loquet_result result;
 
-    if (lq_client_is_foreign(client)) {
+    if (lq_client_is_inherited(client)) {
         return lq_fork_refuse(ret_why);
     }
-    if (fault != NULL) {
-        return lq_api_args_refuse(fault, ret_why);
+    if (problem != NULL) {
+        return lq_api_args_refuse(problem, ret_why);
     }
-    order.holder = known.holder == NULL ? NULL : &holder;
-    result = acquire(client, &order, &(struct lq_tie){.cancel = known.cancel}, ret_ticket, why);
+    params.holder = known.holder == NULL ? NULL : &holder;
+    result = acquire(client, &params, &(struct lq_call_context){.cancel = known.cancel}, ret_ticket,
+                     why);
     if (known.holder != NULL) {
-        lq_holder_tell(&holder, &order, known.holder, why);
+        lq_holder_report(&holder, &params, known.holder, why);
     }
     return result;
 }
@@ -326,22 +328,22 @@ enum loquet_result loquet_who(struct loquet_client *client, const char *key, siz
                               struct loquet_why *ret_why)
 {
     struct lq_holder holder;
-    struct lq_order order = lq_api_args_who(key, key_len, index, &holder, lq_time_now_ms());
-    const char *fault = lq_api_args_check_holder(ret_holder);
+    struct lq_order params = lq_api_args_who(key, key_len, index, &holder, lq_time_now_ms());
+    const char *problem = lq_api_args_check_holder(ret_holder);
     struct lq_operation_outcome outcome;
     enum loquet_result result;
 
-    if (lq_client_is_foreign(client)) {
+    if (lq_client_is_inherited(client)) {
         return lq_fork_refuse(ret_why);
     }
-    if (fault != NULL) {
-        return lq_api_args_refuse(fault, ret_why);
+    if (problem != NULL) {
+        return lq_api_args_refuse(problem, ret_why);
     }
     lq_client_lock(client);
-    result = lq_client_run(client, &order, NULL, &outcome, ret_why);
+    result = lq_client_run(client, &params, NULL, &outcome, ret_why);
     lq_client_unlock(client);
     if (result == LOQUET_ALIVE) {
-        lq_holder_give(&holder, ret_holder);
+        lq_holder_export(&holder, ret_holder);
     }
     return result;
 }
@@ -349,20 +351,20 @@ enum loquet_result loquet_who(struct loquet_client *client, const char *key, siz
 enum loquet_result loquet_ping(struct loquet_client *client, uint64_t *ret_round_trip_us,
                                struct loquet_why *ret_why)
 {
-    struct lq_order order = {.goal = LQ_GOAL_PING,
-                             .deadline_ms = lq_time_now_ms() + LQ_TRANSPORT_MS};
+    struct lq_order params = {.goal = LQ_GOAL_PING,
+                              .deadline_ms = lq_time_now_ms() + LQ_TRANSPORT_MS};
     struct loquet_why unused, *why = ret_why == NULL ? &unused : ret_why;
     struct lq_operation_outcome outcome = {.result = LOQUET_ALIVE};
     uint64_t began_us = 0;
 
-    if (lq_client_is_foreign(client)) {
+    if (lq_client_is_inherited(client)) {
         return lq_fork_refuse(ret_why);
     }
     lq_client_lock(client);
     /* The first one connects, the second one is measured. */
     for (int i = 0; i < 2 && outcome.result == LOQUET_ALIVE; i++) {
         began_us = lq_time_now_us();
-        (void)lq_client_run(client, &order, NULL, &outcome, why);
+        (void)lq_client_run(client, &params, NULL, &outcome, why);
     }
     if (outcome.result == LOQUET_ALIVE) {
         *ret_round_trip_us = lq_time_now_us() - began_us;

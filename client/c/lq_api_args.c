@@ -66,39 +66,39 @@ const char *lq_api_args_read_lease(uint32_t lease_s, uint32_t *ret_lease_ms)
 }
 
 const char *lq_api_args_read_request(const struct loquet_request *request, uint64_t now_ms,
-                                     struct lq_order *ret_order)
+                                     struct lq_order *ret_params)
 {
-    const char *fault;
+    const char *problem;
 
-    *ret_order =
+    *ret_params =
         (struct lq_order){.goal = LQ_GOAL_ACQUIRE,
                           .key = request->key,
                           .key_len = len_of(request->key, request->key_len),
                           .wait_ms = request->wait_ms,
                           .redial_until_ms = request->wait_ms == 0 ? 0 : now_ms + request->wait_ms};
-    fault = lq_api_args_read_lease(request->lease_s, &ret_order->lease_ms);
-    if (fault == NULL && request->wait_ms > LOQUET_WAIT_MAX) {
-        fault = "a wait is at most 255 seconds";
+    problem = lq_api_args_read_lease(request->lease_s, &ret_params->lease_ms);
+    if (problem == NULL && request->wait_ms > LOQUET_WAIT_MAX) {
+        problem = "a wait is at most 255 seconds";
     }
-    return fault;
+    return problem;
 }
 
 const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uint64_t now_ms,
                                   struct loquet_lock_request *ret_request,
-                                  struct lq_order *ret_order)
+                                  struct lq_order *ret_params)
 {
-    const char *fault = copy_sized(ret_request, sizeof *ret_request, request);
+    const char *problem = copy_sized(ret_request, sizeof *ret_request, request);
 
-    if (fault != NULL) {
-        return fault;
+    if (problem != NULL) {
+        return problem;
     }
     if (ret_request->limit > UINT16_MAX) {
         return "a limit is at most 65535";
     }
     if (ret_request->holder != NULL) {
-        fault = lq_api_args_check_holder(ret_request->holder);
+        problem = lq_api_args_check_holder(ret_request->holder);
     }
-    *ret_order = (struct lq_order){
+    *ret_params = (struct lq_order){
         .goal = LQ_GOAL_ACQUIRE,
         .key = ret_request->key,
         .key_len = len_of(ret_request->key, ret_request->key_len),
@@ -106,7 +106,7 @@ const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uin
         .lease_ms = ret_request->lease_ms,
         .limit = (uint16_t)ret_request->limit,
         .redial_until_ms = ret_request->wait_ms == 0 ? 0 : now_ms + ret_request->wait_ms};
-    return fault;
+    return problem;
 }
 
 struct lq_order lq_api_args_who(const char *key, size_t key_len, uint32_t index,
@@ -121,10 +121,10 @@ struct lq_order lq_api_args_who(const char *key, size_t key_len, uint32_t index,
                              .redial_until_ms = now_ms + LQ_TRANSPORT_MS};
 }
 
-enum loquet_result lq_api_args_refuse(const char *fault, struct loquet_why *ret_why)
+enum loquet_result lq_api_args_refuse(const char *problem, struct loquet_why *ret_why)
 {
     if (ret_why != NULL) {
-        (void)snprintf(ret_why->text, sizeof ret_why->text, "%s", fault);
+        (void)snprintf(ret_why->text, sizeof ret_why->text, "%s", problem);
         ret_why->endpoint[0] = '\0';
     }
     return LOQUET_INVALID;
@@ -138,21 +138,21 @@ enum loquet_result lq_api_args_result(const struct lq_operation_outcome *outcome
     return is_denied ? LOQUET_DENIED : outcome->result;
 }
 
-const char *lq_api_args_find_fault(const struct lq_order *order)
+const char *lq_api_args_validate(const struct lq_order *params)
 {
-    bool keyed = order->goal != LQ_GOAL_PING;
+    bool keyed = params->goal != LQ_GOAL_PING;
     bool leased =
-        order->goal == LQ_GOAL_ACQUIRE || (order->goal == LQ_GOAL_RENEW && order->lease_ms > 0);
+        params->goal == LQ_GOAL_ACQUIRE || (params->goal == LQ_GOAL_RENEW && params->lease_ms > 0);
 
-    if (keyed && (order->key == NULL || !lq_key_is_valid(order->key, order->key_len))) {
+    if (keyed && (params->key == NULL || !lq_key_is_valid(params->key, params->key_len))) {
         return "a key is 1 to 1024 bytes of UTF-8 without line feed";
     }
-    if (leased && (order->lease_ms < LQ_LEASE_MIN_MS || order->lease_ms > LQ_LEASE_MAX_MS)) {
+    if (leased && (params->lease_ms < LQ_LEASE_MIN_MS || params->lease_ms > LQ_LEASE_MAX_MS)) {
         return "a lease is 1 second to 24 hours";
     }
-    if (order->wait_ms > LQ_WAIT_MAX_MS) {
+    if (params->wait_ms > LQ_WAIT_MAX_MS) {
         return "a wait is at most 24 hours";
     }
-    return order->index > LQ_HOLDER_INDEX_MAX ? "only the first 1000 holders can be asked for"
-                                              : NULL;
+    return params->index > LQ_HOLDER_INDEX_MAX ? "only the first 1000 holders can be asked for"
+                                               : NULL;
 }

@@ -7,13 +7,13 @@
 
 /* Reads the request of loquet_acquire. */
 const char *lq_api_args_read_request(const struct loquet_request *request, uint64_t now_ms,
-                                     struct lq_order *ret_order);
+                                     struct lq_order *ret_params);
 
 /* Reads the request of loquet_lock, of whatever size it is: into a struct of this library's, and an
  * order without holder. */
 const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uint64_t now_ms,
                                   struct loquet_lock_request *ret_request,
-                                  struct lq_order *ret_order);
+                                  struct lq_order *ret_params);
 
 /* The question of loquet_who; `holder` gets the answer. */
 struct lq_order lq_api_args_who(const char *key, size_t key_len, uint32_t index,
@@ -30,12 +30,12 @@ const char *lq_api_args_read_lease(uint32_t lease_s, uint32_t *ret_lease_ms);
 const char *lq_api_args_check_holder(const struct loquet_holder *holder);
 
 /* Says that a request is not made, because of `fault`; `ret_why` may be NULL. Returns INVALID. */
-enum loquet_result lq_api_args_refuse(const char *fault, struct loquet_why *ret_why);
+enum loquet_result lq_api_args_refuse(const char *problem, struct loquet_why *ret_why);
 
 /* The result for a call that came with 0.2.0, and so knows LOQUET_DENIED. */
 enum loquet_result lq_api_args_result(const struct lq_operation_outcome *outcome);
 
 /* What is wrong with an order; NULL: nothing. */
-const char *lq_api_args_find_fault(const struct lq_order *order);
+const char *lq_api_args_validate(const struct lq_order *params);
 
 #endif

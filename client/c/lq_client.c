@@ -20,7 +20,7 @@
 struct lq_caller {
     struct lq_list in_client, in_cancel;
     struct lq_operation *request;
-    struct lq_lock_state *hold; /* NULL: none */
+    struct lq_lock_state *lock_state; /* NULL: none */
     enum lq_goal goal;
     uint32_t lease_ms;
     uint64_t began_ms;
@@ -67,11 +67,11 @@ static void wake_poller(struct loquet_client *client)
     }
 }
 
-void lq_client_nudge(struct loquet_client *client)
+void lq_client_wake_worker(struct loquet_client *client)
 {
-    if (client->resting) {
-        client->resting = false;
-        write_event(client->nudge_fd);
+    if (client->worker_idle) {
+        client->worker_idle = false;
+        write_event(client->worker_fd);
     } else {
         wake_poller(client); /* the poller may be the worker */
     }
@@ -83,13 +83,13 @@ bool lq_client_has_to_poll(const struct loquet_client *client)
 }
 
 /* Makes another thread poll, if that is needed. */
-static void hand_over(struct loquet_client *client)
+static void ensure_poller(struct loquet_client *client)
 {
     if (client->polling || !lq_client_has_to_poll(client)) {
         return;
     }
     if (!client->busy) {
-        lq_client_nudge(client);
+        lq_client_wake_worker(client);
     } else if (!lq_list_is_empty(&client->callers)) {
         struct lq_caller *first = LQ_CONTAINER(client->callers.next, struct lq_caller, in_client);
         (void)pthread_cond_signal(&first->outcome_came); /* it will see that nobody polls */
@@ -98,7 +98,7 @@ static void hand_over(struct loquet_client *client)
 
 void lq_client_unlock(struct loquet_client *client)
 {
-    hand_over(client);
+    ensure_poller(client);
     LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
 }
 
@@ -115,25 +115,25 @@ static void set_alarm(struct loquet_client *client)
 }
 
 /* Tells the caller's lock that its release or renewal begins. */
-static void begin_on_hold(struct loquet_client *client, const struct lq_caller *caller)
+static void begin_lock_update(struct loquet_client *client, const struct lq_caller *caller)
 {
     struct lq_core *core = client->driver.cluster.core;
 
     if (caller->goal == LQ_GOAL_RELEASE) {
-        lq_lock_state_begin_release(caller->hold, core);
+        lq_lock_state_begin_release(caller->lock_state, core);
     } else {
-        lq_lock_state_begin_renewal(caller->hold, core, caller->lease_ms, caller->began_ms);
+        lq_lock_state_begin_renewal(caller->lock_state, core, caller->lease_ms, caller->began_ms);
     }
 }
 
-static void end_on_hold(struct loquet_client *client, struct lq_caller *caller)
+static void end_lock_update(struct loquet_client *client, struct lq_caller *caller)
 {
     struct lq_core *core = client->driver.cluster.core;
 
     if (caller->goal == LQ_GOAL_RELEASE) {
-        lq_lock_state_end_release(caller->hold, caller->outcome.result);
+        lq_lock_state_end_release(caller->lock_state, caller->outcome.result);
     } else {
-        lq_lock_state_end_renewal(caller->hold, core, caller->lease_ms, caller->began_ms,
+        lq_lock_state_end_renewal(caller->lock_state, core, caller->lease_ms, caller->began_ms,
                                   &caller->outcome);
     }
 }
@@ -147,8 +147,8 @@ static void deliver(struct loquet_client *client, const struct lq_operation_outc
     }
     caller->outcome = *outcome;
     caller->over = true;
-    if (caller->hold != NULL) {
-        end_on_hold(client, caller);
+    if (caller->lock_state != NULL) {
+        end_lock_update(client, caller);
     }
     lq_list_remove(&caller->in_client);
     lq_list_remove(&caller->in_cancel);
@@ -174,14 +174,14 @@ void lq_client_turn(struct loquet_client *client)
             deliver(client, &outcome);
         }
         while ((lease = lq_core_take_lost(core, lq_time_now_ms(), &loss)) != NULL) {
-            lq_ticket_lose(LQ_CONTAINER(lease, struct loquet_ticket, hold.lease), loss);
+            lq_ticket_lose(LQ_CONTAINER(lease, struct loquet_ticket, lock_state.lease), loss);
         }
     } while (lq_driver_due_ms(driver) == 0 && ++rounds < ROUNDS_PER_TURN);
     if (lq_core_wants_lookup(core)) {
         lq_dns_refresh_start(client);
     }
     if (!lq_list_is_empty(&client->lost)) {
-        lq_client_nudge(client);
+        lq_client_wake_worker(client);
     }
     if (driver->changes != client->polled_changes) {
         wake_poller(client);
@@ -243,45 +243,46 @@ void lq_client_leave(struct loquet_client *client)
 }
 
 /* Connects a call that was submitted with its lock and its cancel. */
-static void tie_caller(struct loquet_client *client, struct lq_caller *caller,
-                       const struct lq_tie *tie)
+static void attach_caller(struct loquet_client *client, struct lq_caller *caller,
+                          const struct lq_call_context *call)
 {
     lq_list_append(&client->callers, &caller->in_client);
     lq_list_init(&caller->in_cancel);
-    if (tie != NULL && tie->cancel != NULL) {
-        lq_list_append(&tie->cancel->callers, &caller->in_cancel);
+    if (call != NULL && call->cancel != NULL) {
+        lq_list_append(&call->cancel->callers, &caller->in_cancel);
     }
-    if (tie != NULL && tie->hold != NULL) {
-        caller->hold = tie->hold;
-        begin_on_hold(client, caller);
+    if (call != NULL && call->lock_state != NULL) {
+        caller->lock_state = call->lock_state;
+        begin_lock_update(client, caller);
     }
 }
 
-enum loquet_result lq_client_run(struct loquet_client *client, struct lq_order *order,
-                                 const struct lq_tie *tie, struct lq_operation_outcome *ret_outcome,
+enum loquet_result lq_client_run(struct loquet_client *client, struct lq_order *params,
+                                 const struct lq_call_context *call,
+                                 struct lq_operation_outcome *ret_outcome,
                                  struct loquet_why *ret_why)
 {
     struct lq_caller caller = {.outcome_came = PTHREAD_COND_INITIALIZER,
-                               .goal = order->goal,
-                               .lease_ms = order->lease_ms,
+                               .goal = params->goal,
+                               .lease_ms = params->lease_ms,
                                .began_ms = lq_time_now_ms()};
     struct loquet_why unused;
 
     ret_why = ret_why == NULL ? &unused : ret_why;
-    order->user = &caller;
-    caller.request = lq_driver_submit(&client->driver, order, ret_why);
+    params->user = &caller;
+    caller.request = lq_driver_submit(&client->driver, params, ret_why);
     if (caller.request == NULL) {
         return LOQUET_INVALID;
     }
     lq_client_enter(client);
-    tie_caller(client, &caller, tie);
+    attach_caller(client, &caller, call);
     lq_client_turn(client);
     wait_for(client, &caller);
     (void)pthread_cond_destroy(&caller.outcome_came);
     lq_client_leave(client);
     *ret_outcome = caller.outcome;
     lq_cluster_explain(&client->driver.cluster, ret_outcome, ret_why);
-    return tie != NULL && tie->is_old ? ret_outcome->result : lq_api_args_result(ret_outcome);
+    return call != NULL && call->is_legacy ? ret_outcome->result : lq_api_args_result(ret_outcome);
 }
 
 /* ---- Giving up. */
@@ -300,7 +301,7 @@ void loquet_cancel_fire(struct loquet_cancel *cancel)
     struct loquet_client *client = cancel->client;
     uint64_t now_ms = lq_time_now_ms();
 
-    if (lq_client_is_foreign(client)) {
+    if (lq_client_is_inherited(client)) {
         return; /* the client refuses all requests that could use it */
     }
     lq_client_lock(client);

@@ -35,8 +35,8 @@ struct loquet_client {
     unsigned process;      /* the process that opened it (lq_fork.h); never changes */
     pthread_mutex_t mutex; /* guards all of this, and the client's tickets and cancels */
     struct lq_driver driver;
-    int alarm_fd, wake_fd, nudge_fd; /* the last two: eventfds that wake the poller, the worker */
-    uint64_t alarm_ms;               /* what the alarm is set to */
+    int alarm_fd, wake_fd, worker_fd; /* the last two: eventfds that wake the poller, the worker */
+    uint64_t alarm_ms;                /* what the alarm is set to */
 
     bool polling;            /* somebody polls the sockets */
     bool woken;              /* and was told to look again */
@@ -47,10 +47,10 @@ struct loquet_client {
     struct lq_list tickets;
 
     pthread_t worker;
-    bool resting;                   /* it waits to be nudged */
-    bool busy;                      /* it can't poll: it runs a callback, or has ended */
-    struct lq_list lost;            /* tickets whose callback it has to run */
-    struct loquet_ticket *informed; /* whose callback runs now */
+    bool worker_idle;                  /* it waits to be nudged */
+    bool busy;                         /* it can't poll: it runs a callback, or has ended */
+    struct lq_list lost;               /* tickets whose callback it has to run */
+    struct loquet_ticket *in_callback; /* whose callback runs now */
 
     struct lq_dns_refresh *lookup; /* of names, under way; NULL: none */
 
@@ -69,11 +69,11 @@ struct loquet_cancel {
 };
 
 /* What a call belongs to besides its client. NULL: nothing. */
-struct lq_tie {
+struct lq_call_context {
     struct loquet_cancel *cancel;
     struct lq_lock_state
-        *hold;   /* being released or renewed; gets the outcome as soon as it comes */
-    bool is_old; /* a call of 0.1.0, which knows no LOQUET_DENIED */
+        *lock_state; /* being released or renewed; gets the outcome as soon as it comes */
+    bool is_legacy;  /* a call of 0.1.0, which knows no LOQUET_DENIED */
 };
 
 /* See loquet_open_with; the options are of this library's size. Takes `tls` (or NULL), also when it
@@ -83,9 +83,9 @@ struct loquet_client *lq_client_open(const struct loquet_options *options,
 
 /* Whether it was opened before this process was forked. Then nothing else of it may be touched, not
  * even its mutex: all calls refuse. */
-static inline bool lq_client_is_foreign(const struct loquet_client *client)
+static inline bool lq_client_is_inherited(const struct loquet_client *client)
 {
-    return !lq_fork_is_here(client->process);
+    return !lq_fork_is_current(client->process);
 }
 
 /* Take the mutex, and give it back. lq_client_unlock makes sure that somebody polls if anybody
@@ -102,8 +102,9 @@ void lq_client_poll(struct loquet_client *client);
 
 /* Submits a request and waits for its outcome, mostly without holding the mutex. Returns the
  * outcome's result (lq_api_args_result), or INVALID without outcome; fills `ret_why` (or NULL). */
-enum loquet_result lq_client_run(struct loquet_client *client, struct lq_order *order,
-                                 const struct lq_tie *tie, struct lq_operation_outcome *ret_outcome,
+enum loquet_result lq_client_run(struct loquet_client *client, struct lq_order *params,
+                                 const struct lq_call_context *call,
+                                 struct lq_operation_outcome *ret_outcome,
                                  struct loquet_why *ret_why);
 
 /* Between these two calls a loquet_close in another thread does not free the client. */
@@ -114,7 +115,7 @@ void lq_client_leave(struct loquet_client *client);
 bool lq_client_has_to_poll(const struct loquet_client *client);
 
 /* Makes the worker look for work. */
-void lq_client_nudge(struct loquet_client *client);
+void lq_client_wake_worker(struct loquet_client *client);
 
 /* Starts a thread with all signals blocked: signals are for the program's own threads. Returns what
  * pthread_create does. */

@@ -70,19 +70,19 @@ void lq_cluster_set_name(struct lq_cluster *cluster, const char *name)
     lq_core_set_name(cluster->core, text);
 }
 
-struct lq_operation *lq_cluster_submit(struct lq_cluster *cluster, struct lq_order *order,
+struct lq_operation *lq_cluster_submit(struct lq_cluster *cluster, struct lq_order *params,
                                        uint64_t now_ms, struct loquet_why *ret_why)
 {
-    const char *fault = lq_api_args_find_fault(order);
+    const char *problem = lq_api_args_validate(params);
 
-    if (fault == NULL && cluster->core == NULL) {
-        fault = "no endpoints were set";
+    if (problem == NULL && cluster->core == NULL) {
+        problem = "no endpoints were set";
     }
-    if (fault != NULL) {
-        (void)lq_api_args_refuse(fault, ret_why);
+    if (problem != NULL) {
+        (void)lq_api_args_refuse(problem, ret_why);
         return NULL;
     }
-    return lq_core_submit(cluster->core, order, now_ms);
+    return lq_core_submit(cluster->core, params, now_ms);
 }
 
 /* Whether connecting failed because the host's name was not found, or is still being looked up. */

@@ -33,7 +33,7 @@ void lq_cluster_set_name(struct lq_cluster *cluster, const char *name);
 
 /* Checks a caller's order, and begins it. NULL when an argument is invalid: nothing was begun, and
  * `ret_why` says what is wrong. */
-struct lq_operation *lq_cluster_submit(struct lq_cluster *cluster, struct lq_order *order,
+struct lq_operation *lq_cluster_submit(struct lq_cluster *cluster, struct lq_order *params,
                                        uint64_t now_ms, struct loquet_why *ret_why);
 
 /* What became of a request, in words ("" for a success), and the endpoint concerned. */

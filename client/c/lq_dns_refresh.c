@@ -14,7 +14,7 @@ struct lq_dns_refresh {
     struct lq_endpoints endpoints;
 };
 
-static void disown(struct lq_dns_refresh *lookup)
+static void unref(struct lq_dns_refresh *lookup)
 {
     if (atomic_fetch_sub(&lookup->n_owners, 1) == 1) {
         (void)pthread_mutex_destroy(&lookup->mutex);
@@ -22,7 +22,7 @@ static void disown(struct lq_dns_refresh *lookup)
     }
 }
 
-static void hand_over(struct lq_dns_refresh *lookup, bool found)
+static void deliver_result(struct lq_dns_refresh *lookup, bool found)
 {
     struct loquet_client *client = lookup->client;
 
@@ -45,10 +45,10 @@ static void *look_up(void *argument)
     found = lq_endpoints_resolve(&lookup->endpoints, unused, sizeof unused);
     LQ_CHECK(pthread_mutex_lock(&lookup->mutex) == 0);
     if (lookup->client != NULL) {
-        hand_over(lookup, found);
+        deliver_result(lookup, found);
     }
     LQ_CHECK(pthread_mutex_unlock(&lookup->mutex) == 0);
-    disown(lookup);
+    unref(lookup);
     return NULL;
 }
 
@@ -66,7 +66,7 @@ void lq_dns_refresh_start(struct loquet_client *client)
     lookup->endpoints = client->driver.cluster.endpoints;
     atomic_init(&lookup->n_owners, 1);
     if (lq_client_start_thread(&thread, look_up, lookup) != 0) {
-        disown(lookup); /* names will be looked up at another time */
+        unref(lookup); /* names will be looked up at another time */
         return;
     }
     (void)pthread_detach(thread);
@@ -85,7 +85,7 @@ void lq_dns_refresh_forget(struct loquet_client *client)
     LQ_CHECK(pthread_mutex_lock(&lookup->mutex) == 0);
     lookup->client = NULL;
     LQ_CHECK(pthread_mutex_unlock(&lookup->mutex) == 0);
-    disown(lookup);
+    unref(lookup);
     lq_client_lock(client);
     client->lookup = NULL;
 }

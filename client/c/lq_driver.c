@@ -22,7 +22,7 @@ struct lq_driver_link {
     size_t place;    /* in `links` */
     int fd;          /* -1: its address is being looked up */
     short wanted;    /* what the watcher was last told */
-    bool dialling;
+    bool dialing;
     bool ready;       /* poll reported an event */
     uint64_t read_in; /* the turn in which it was last read */
 };
@@ -45,7 +45,7 @@ static struct lq_driver_link *add_link(struct lq_driver *driver, struct lq_chann
             lq_realloc(driver->links, driver->cap_links, sizeof(struct lq_driver_link *));
     }
     *link = (struct lq_driver_link){
-        .channel = channel, .place = driver->n_links, .fd = -1, .dialling = true};
+        .channel = channel, .place = driver->n_links, .fd = -1, .dialing = true};
     driver->links[driver->n_links++] = link;
     lq_core_set_io(channel, link);
     return link;
@@ -124,10 +124,10 @@ enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char 
     return LOQUET_ALIVE;
 }
 
-struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_order *order,
+struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_order *params,
                                       struct loquet_why *ret_why)
 {
-    return lq_cluster_submit(&driver->cluster, order, lq_time_now_ms(), ret_why);
+    return lq_cluster_submit(&driver->cluster, params, lq_time_now_ms(), ret_why);
 }
 
 bool lq_driver_take(struct lq_driver *driver, struct lq_operation_outcome *ret_outcome)
@@ -147,7 +147,7 @@ static short wanted_events(const struct lq_driver *driver, const struct lq_drive
     bool is_full = lq_core_is_full(link->channel) ||
                    (link->session != NULL && driver->cluster.tls->calls->is_full(link->session));
 
-    if (link->dialling) {
+    if (link->dialing) {
         return POLLOUT;
     }
     return is_full ? POLLIN | POLLOUT : POLLIN;
@@ -161,7 +161,7 @@ static void finish_dial(struct lq_driver *driver, struct lq_driver_link *link)
     if (!lq_socket_finish_dial(core, link->channel, link->fd)) {
         return;
     }
-    link->dialling = false;
+    link->dialing = false;
     if (tls != NULL) {
         const char *host = driver->cluster.endpoints.items[link->endpoint].host;
         link->session = tls->calls->begin(tls, core, link->channel, link->fd, host);
@@ -181,7 +181,7 @@ static void read_link(struct lq_driver *driver, struct lq_driver_link *link)
         return;
     }
     lq_core_writable(core, link->channel); /* if it is not, writing fails harmlessly */
-    if (link->dialling) {
+    if (link->dialing) {
         finish_dial(driver, link);
     } else if (link->session != NULL) {
         driver->cluster.tls->calls->receive(link->session);
@@ -228,7 +228,7 @@ void lq_driver_resolved(struct lq_driver *driver, const struct lq_endpoints *end
 /* Does one thing that the core wants; false when it wants nothing. A loop over this ends, since the
  * core pauses after all addresses failed, and does not offer bytes again that the kernel did not
  * take. */
-static bool obey(struct lq_driver *driver)
+static bool serve_core(struct lq_driver *driver)
 {
     struct lq_core *core = driver->cluster.core;
     size_t address;
@@ -246,7 +246,7 @@ static bool obey(struct lq_driver *driver)
     return false;
 }
 
-static void tell_watchers(struct lq_driver *driver)
+static void update_watchers(struct lq_driver *driver)
 {
     for (size_t i = 0; driver->watch != NULL && i < driver->n_links; i++) {
         struct lq_driver_link *link = driver->links[i];
@@ -283,9 +283,9 @@ static void run_turn(struct lq_driver *driver, bool read_all)
     }
     do {
         close_links(driver);
-    } while (obey(driver));
+    } while (serve_core(driver));
     close_links(driver);
-    tell_watchers(driver);
+    update_watchers(driver);
 }
 
 void lq_driver_turn(struct lq_driver *driver)

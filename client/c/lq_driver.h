@@ -61,7 +61,7 @@ enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char 
 void lq_driver_resolved(struct lq_driver *driver, const struct lq_endpoints *endpoints);
 
 /* See lq_cluster_submit. */
-struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_order *order,
+struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_order *params,
                                       struct loquet_why *ret_why);
 
 /* Do all that can be done without blocking. A turn reads only sockets that were reported readable,

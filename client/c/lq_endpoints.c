@@ -23,7 +23,7 @@ static bool copy_port(struct lq_endpoint *endpoint, const char *port, size_t len
 }
 
 /* Whether a byte may be part of a host's name or address. */
-static bool is_of_host(unsigned char c)
+static bool is_host_char(unsigned char c)
 {
     return c > ' ' && c != 0x7F && strchr("[]/@\\\"'", c) == NULL;
 }
@@ -34,7 +34,7 @@ static bool copy_host(struct lq_endpoint *endpoint, const char *host, size_t len
         return false;
     }
     for (size_t i = 0; i < len; i++) {
-        if (!is_of_host((unsigned char)host[i])) {
+        if (!is_host_char((unsigned char)host[i])) {
             return false;
         }
     }
@@ -125,17 +125,18 @@ bool lq_endpoints_parse(struct lq_endpoints *ret_endpoints, const char *text,
     }
     while (*at != '\0') {
         size_t len = strcspn(at, SEPARATORS), given_len = len;
-        const char *given = at, *fault;
+        const char *given = at, *problem;
         if (ret_endpoints->n == LQ_ENDPOINTS_MAX) {
             (void)snprintf(ret_error, error_cap, "more than %d endpoints", LQ_ENDPOINTS_MAX);
             return false;
         }
         at += len + strspn(at + len, SEPARATORS);
         strip_url(&given, &given_len);
-        fault = parse_one(&ret_endpoints->items[ret_endpoints->n], given, given_len, default_port);
-        if (fault != NULL) {
+        problem =
+            parse_one(&ret_endpoints->items[ret_endpoints->n], given, given_len, default_port);
+        if (problem != NULL) {
             (void)snprintf(ret_error, error_cap, "endpoint '%.*s': %s",
-                           given_len < 80 ? (int)given_len : 80, given, fault);
+                           given_len < 80 ? (int)given_len : 80, given, problem);
             return false;
         }
         ret_endpoints->n++;
@@ -191,7 +192,7 @@ static int resolve_one(struct lq_endpoints *endpoints, size_t i, int flags)
     return code;
 }
 
-size_t lq_endpoints_resolve_numbers(struct lq_endpoints *endpoints)
+size_t lq_endpoints_resolve_numeric(struct lq_endpoints *endpoints)
 {
     size_t n_names = 0;
 

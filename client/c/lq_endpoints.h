@@ -46,7 +46,7 @@ bool lq_endpoints_resolve(struct lq_endpoints *endpoints, char *ret_error, size_
 
 /* The same without looking names up, so it never blocks: a name gets one address without length.
  * Returns how many names there are. */
-size_t lq_endpoints_resolve_numbers(struct lq_endpoints *endpoints);
+size_t lq_endpoints_resolve_numeric(struct lq_endpoints *endpoints);
 
 /* Adds the addresses found for endpoint `i`, leaving room for at least one of each that follows. To
  * be called in the order of the endpoints, with `n_addresses` 0 at first. */

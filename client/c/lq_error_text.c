@@ -24,7 +24,7 @@ void lq_error_text_denied(const struct lq_denied *denied, const char *name, char
     lq_printable_copy(who, sizeof who, name, strlen(name));
     lq_printable_copy(key, sizeof key, denied->key, is_cut ? sizeof denied->key : denied->key_len);
     (void)snprintf(ret_text, cap, "%s lacks the right '%s' on '%s%s'",
-                   who[0] != '\0' ? who : "this client", denied->is_seeing ? "see" : "lock", key,
+                   who[0] != '\0' ? who : "this client", denied->is_read ? "see" : "lock", key,
                    is_cut ? "..." : "");
 }
 

@@ -6,11 +6,11 @@
 #include <stdio.h>
 
 /* Changes only in a child right after fork, while it has a single thread. */
-static unsigned here = 1;
+static unsigned generation = 1;
 
 static void enter_child(void)
 {
-    here++;
+    generation++;
 }
 
 static void watch_forks(void)
@@ -18,17 +18,17 @@ static void watch_forks(void)
     LQ_CHECK(pthread_atfork(NULL, NULL, enter_child) == 0);
 }
 
-unsigned lq_fork_number(void)
+unsigned lq_fork_generation(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
 
     LQ_CHECK(pthread_once(&once, watch_forks) == 0);
-    return here;
+    return generation;
 }
 
-bool lq_fork_is_here(unsigned number)
+bool lq_fork_is_current(unsigned number)
 {
-    return number == here;
+    return number == generation;
 }
 
 enum loquet_result lq_fork_refuse(struct loquet_why *ret_why)

@@ -9,10 +9,10 @@
 #include <stdbool.h>
 
 /* The number of this process, which its children do not share. Never 0. */
-unsigned lq_fork_number(void);
+unsigned lq_fork_generation(void);
 
 /* Whether the process of that number is this one. */
-bool lq_fork_is_here(unsigned number);
+bool lq_fork_is_current(unsigned number);
 
 /* Says why a child can't use what its parent opened; `ret_why` may be NULL. Returns INVALID. */
 enum loquet_result lq_fork_refuse(struct loquet_why *ret_why);

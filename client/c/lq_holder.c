@@ -68,7 +68,7 @@ void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t k
 
 /* ---- For callers. */
 
-void lq_holder_give(const struct lq_holder *holder, struct loquet_holder *ret_holder)
+void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_holder)
 {
     struct loquet_holder all = {.size = ret_holder->size};
     size_t len = ret_holder->size;
@@ -90,11 +90,11 @@ void lq_holder_give(const struct lq_holder *holder, struct loquet_holder *ret_ho
     memcpy(ret_holder, &all, len);
 }
 
-void lq_holder_tell(const struct lq_holder *holder, const struct lq_order *order,
-                    struct loquet_holder *ret_holder, struct loquet_why *why)
+void lq_holder_report(const struct lq_holder *holder, const struct lq_order *params,
+                      struct loquet_holder *ret_holder, struct loquet_why *why)
 {
-    lq_holder_give(holder, ret_holder);
+    lq_holder_export(holder, ret_holder);
     if (holder->is_known && holder->holders > 0) {
-        lq_holder_explain(holder, order->key, order->key_len, why->text, sizeof why->text);
+        lq_holder_explain(holder, params->key, params->key_len, why->text, sizeof why->text);
     }
 }

@@ -19,11 +19,11 @@ void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t k
                        char *ret_text, size_t cap);
 
 /* Fills a caller's struct, of whatever size it is. */
-void lq_holder_give(const struct lq_holder *holder, struct loquet_holder *ret_holder);
+void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_holder);
 
 /* The same at the end of an acquire, `order`: if it was told who holds the lock, `why` says it,
  * too. */
-void lq_holder_tell(const struct lq_holder *holder, const struct lq_order *order,
-                    struct loquet_holder *ret_holder, struct loquet_why *why);
+void lq_holder_report(const struct lq_holder *holder, const struct lq_order *params,
+                      struct loquet_holder *ret_holder, struct loquet_why *why);
 
 #endif

@@ -6,11 +6,11 @@ struct loquet_client *loquet_open_with(const struct loquet_options *options,
                                        struct loquet_why *ret_why)
 {
     struct loquet_options known;
-    const char *fault = lq_api_args_read_options(options, &known);
+    const char *problem = lq_api_args_read_options(options, &known);
     struct lq_client_tls *tls;
 
-    if (fault != NULL) {
-        (void)lq_api_args_refuse(fault, ret_why);
+    if (problem != NULL) {
+        (void)lq_api_args_refuse(problem, ret_why);
         return NULL;
     }
     return lq_client_tls_open(&known, &tls, ret_why) ? lq_client_open(&known, tls, ret_why) : NULL;

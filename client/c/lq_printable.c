@@ -6,7 +6,7 @@
 #include <unistr.h>
 
 /* Whether a terminal would obey the character, or it would mislead the reader. */
-static bool is_unseen(ucs4_t character)
+static bool is_unsafe(ucs4_t character)
 {
     return uc_is_cntrl(character) || uc_is_property_bidi_control(character) ||
            character == 0x2028 || character == 0x2029; /* separators of lines and paragraphs */
@@ -20,7 +20,7 @@ void lq_printable_copy(char *ret_text, size_t cap, const void *text, size_t len)
     while (len > 0) {
         ucs4_t character;
         int size = u8_mbtoucr(&character, bytes, len);
-        bool bad = size <= 0 || is_unseen(character);
+        bool bad = size <= 0 || is_unsafe(character);
         size_t used = size <= 0 ? 1 : (size_t)size, more = bad ? 1 : used;
         if (n + more >= cap) {
             break;

@@ -20,7 +20,7 @@ static struct loquet_ticket *make(struct loquet_client *client, const char *key,
     struct loquet_ticket *ticket = lq_calloc(1, sizeof *ticket);
 
     ticket->client = client;
-    lq_lock_state_init(&ticket->hold, key, key_len, token);
+    lq_lock_state_init(&ticket->lock_state, key, key_len, token);
     lq_list_init(&ticket->in_client);
     lq_list_init(&ticket->in_lost);
     return ticket;
@@ -39,7 +39,7 @@ struct loquet_ticket *lq_ticket_new(struct loquet_client *client, const char *ke
 
 void lq_ticket_lose(struct loquet_ticket *ticket, enum loquet_loss loss)
 {
-    lq_lock_state_lose(&ticket->hold, loss);
+    lq_lock_state_lose(&ticket->lock_state, loss);
     ticket->loss = loss;
     lq_list_remove(&ticket->in_lost); /* lost a second time before the first callback ran */
     if (ticket->on_lost != NULL) {
@@ -47,20 +47,20 @@ void lq_ticket_lose(struct loquet_ticket *ticket, enum loquet_loss loss)
     }
 }
 
-void lq_ticket_let_go_all(struct loquet_client *client)
+void lq_ticket_stop_all_renewals(struct loquet_client *client)
 {
     struct lq_list *tickets = &client->tickets;
 
     for (struct lq_list *at = tickets->next; at != tickets; at = at->next) {
         struct loquet_ticket *ticket = LQ_CONTAINER(at, struct loquet_ticket, in_client);
-        lq_lock_state_unkeep(&ticket->hold, core_of(ticket));
+        lq_lock_state_unkeep(&ticket->lock_state, core_of(ticket));
         lq_list_remove(&ticket->in_lost);
     }
 }
 
 void lq_ticket_detach(struct loquet_ticket *ticket)
 {
-    lq_lock_state_unkeep(&ticket->hold, core_of(ticket));
+    lq_lock_state_unkeep(&ticket->lock_state, core_of(ticket));
     lq_list_remove(&ticket->in_client);
     lq_list_remove(&ticket->in_lost);
     ticket->client = NULL;
@@ -71,11 +71,12 @@ bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *co
     struct loquet_client *client = ticket->client;
     bool kept;
 
-    if (lq_client_is_foreign(client)) {
+    if (lq_client_is_inherited(client)) {
         return false;
     }
     lq_client_lock(client);
-    kept = !client->closing && lq_lock_state_keep(&ticket->hold, core_of(ticket), lq_time_now_ms());
+    kept = !client->closing &&
+           lq_lock_state_keep(&ticket->lock_state, core_of(ticket), lq_time_now_ms());
     if (kept) {
         lq_list_remove(&ticket->in_lost);
         ticket->on_lost = on_lost;
@@ -91,39 +92,41 @@ bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *co
 enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_why *ret_why)
 {
     struct loquet_client *client = ticket->client;
-    const struct lq_tie tie = {.hold = &ticket->hold, .is_old = true};
+    const struct lq_call_context call = {.lock_state = &ticket->lock_state, .is_legacy = true};
     struct lq_operation_outcome outcome;
-    struct lq_order order;
+    struct lq_order params;
     enum loquet_result result;
 
-    if (lq_client_is_foreign(client)) {
+    if (lq_client_is_inherited(client)) {
         return lq_fork_refuse(ret_why);
     }
     lq_client_lock(client);
     lq_list_remove(&ticket->in_lost);
-    order = lq_lock_state_order(&ticket->hold, LQ_GOAL_RELEASE, lq_time_now_ms() + LQ_TRANSPORT_MS);
-    result = lq_client_run(client, &order, &tie, &outcome, ret_why);
+    params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RELEASE,
+                                  lq_time_now_ms() + LQ_TRANSPORT_MS);
+    result = lq_client_run(client, &params, &call, &outcome, ret_why);
     lq_client_unlock(client);
     return result;
 }
 
 static enum loquet_result renew(struct loquet_ticket *ticket, uint32_t lease_ms,
-                                const struct lq_tie *tie, struct loquet_why *ret_why)
+                                const struct lq_call_context *call, struct loquet_why *ret_why)
 {
     struct loquet_client *client = ticket->client;
     struct lq_operation_outcome outcome;
-    struct lq_order order;
+    struct lq_order params;
     enum loquet_result result;
 
-    if (lq_client_is_foreign(client)) {
+    if (lq_client_is_inherited(client)) {
         return lq_fork_refuse(ret_why);
     }
     lq_client_lock(client);
-    order = lq_lock_state_order(&ticket->hold, LQ_GOAL_RENEW, lq_time_now_ms() + LQ_TRANSPORT_MS);
+    params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RENEW,
+                                  lq_time_now_ms() + LQ_TRANSPORT_MS);
     if (lease_ms > 0) {
-        order.lease_ms = lease_ms;
+        params.lease_ms = lease_ms;
     }
-    result = lq_client_run(client, &order, tie, &outcome, ret_why);
+    result = lq_client_run(client, &params, call, &outcome, ret_why);
     lq_client_unlock(client);
     return result;
 }
@@ -131,22 +134,22 @@ static enum loquet_result renew(struct loquet_ticket *ticket, uint32_t lease_ms,
 enum loquet_result loquet_renew_ms(struct loquet_ticket *ticket, uint32_t lease_ms,
                                    struct loquet_why *ret_why)
 {
-    const struct lq_tie tie = {.hold = &ticket->hold};
+    const struct lq_call_context call = {.lock_state = &ticket->lock_state};
 
-    return renew(ticket, lease_ms, &tie, ret_why);
+    return renew(ticket, lease_ms, &call, ret_why);
 }
 
 enum loquet_result loquet_renew(struct loquet_ticket *ticket, uint32_t lease_s,
                                 struct loquet_why *ret_why)
 {
-    const struct lq_tie tie = {.hold = &ticket->hold, .is_old = true};
+    const struct lq_call_context call = {.lock_state = &ticket->lock_state, .is_legacy = true};
     uint32_t lease_ms;
-    const char *fault = lq_api_args_read_lease(lease_s, &lease_ms);
+    const char *problem = lq_api_args_read_lease(lease_s, &lease_ms);
 
-    if (fault != NULL && !lq_client_is_foreign(ticket->client)) {
-        return lq_api_args_refuse(fault, ret_why);
+    if (problem != NULL && !lq_client_is_inherited(ticket->client)) {
+        return lq_api_args_refuse(problem, ret_why);
     }
-    return renew(ticket, fault == NULL ? lease_ms : 0, &tie, ret_why);
+    return renew(ticket, problem == NULL ? lease_ms : 0, &call, ret_why);
 }
 
 /* ---- Making, asking, freeing. */
@@ -160,7 +163,7 @@ struct loquet_ticket *loquet_ticket_make(struct loquet_client *client, const cha
     if (key == NULL || !lq_key_is_valid((const uint8_t *)key, len)) {
         return NULL;
     }
-    if (lq_client_is_foreign(client)) {
+    if (lq_client_is_inherited(client)) {
         return make(client, key, len,
                     token); /* every use of this ticket says why it can't be used */
     }
@@ -178,38 +181,38 @@ void loquet_ticket_free(struct loquet_ticket *ticket)
         return;
     }
     client = ticket->client;
-    if (client != NULL && !lq_client_is_foreign(client)) {
+    if (client != NULL && !lq_client_is_inherited(client)) {
         lq_client_lock(client);
-        lq_lock_state_unkeep(&ticket->hold, core_of(ticket));
+        lq_lock_state_unkeep(&ticket->lock_state, core_of(ticket));
         lq_list_remove(&ticket->in_lost);
         lq_client_enter(client);
-        while (client->informed == ticket) { /* the callback may still use the ticket */
+        while (client->in_callback == ticket) { /* the callback may still use the ticket */
             (void)pthread_cond_wait(&client->changed, &client->mutex);
         }
         lq_ticket_detach(ticket);
         lq_client_leave(client);
         lq_client_unlock(client);
     }
-    lq_lock_state_done(&ticket->hold);
+    lq_lock_state_done(&ticket->lock_state);
     lq_free(ticket);
 }
 
 uint64_t loquet_ticket_token(const struct loquet_ticket *ticket)
 {
-    return ticket->hold.token;
+    return ticket->lock_state.token;
 }
 
 uint64_t loquet_ticket_owner(const struct loquet_ticket *ticket)
 {
-    return ticket->hold.owner;
+    return ticket->lock_state.owner;
 }
 
 const char *loquet_ticket_key(const struct loquet_ticket *ticket, size_t *ret_len)
 {
     if (ret_len != NULL) {
-        *ret_len = ticket->hold.key_len;
+        *ret_len = ticket->lock_state.key_len;
     }
-    return ticket->hold.key;
+    return ticket->lock_state.key;
 }
 
 uint32_t loquet_ticket_lease_ms(const struct loquet_ticket *ticket)
@@ -217,11 +220,11 @@ uint32_t loquet_ticket_lease_ms(const struct loquet_ticket *ticket)
     struct loquet_client *client = ticket->client;
     uint32_t lease_ms;
 
-    if (lq_client_is_foreign(client)) {
-        return ticket->hold.lease_ms; /* never changes in a child after fork */
+    if (lq_client_is_inherited(client)) {
+        return ticket->lock_state.lease_ms; /* never changes in a child after fork */
     }
     lq_client_lock(client);
-    lease_ms = ticket->hold.lease_ms;
+    lease_ms = ticket->lock_state.lease_ms;
     lq_client_unlock(client);
     return lease_ms;
 }
@@ -236,11 +239,11 @@ uint64_t loquet_ticket_ends_ms(const struct loquet_ticket *ticket)
     struct loquet_client *client = ticket->client;
     uint64_t ends_ms;
 
-    if (lq_client_is_foreign(client)) {
+    if (lq_client_is_inherited(client)) {
         return 0;
     }
     lq_client_lock(client);
-    ends_ms = lq_lock_state_ends_ms(&ticket->hold);
+    ends_ms = lq_lock_state_ends_ms(&ticket->lock_state);
     lq_client_unlock(client);
     return lq_time_as_boottime(ends_ms);
 }
@@ -250,11 +253,11 @@ bool loquet_ticket_is_held(const struct loquet_ticket *ticket)
     struct loquet_client *client = ticket->client;
     bool held;
 
-    if (lq_client_is_foreign(client)) {
+    if (lq_client_is_inherited(client)) {
         return false;
     }
     lq_client_lock(client);
-    held = lq_lock_state_is_certain(&ticket->hold, lq_time_now_ms());
+    held = lq_lock_state_is_certain(&ticket->lock_state, lq_time_now_ms());
     lq_client_unlock(client);
     return held;
 }

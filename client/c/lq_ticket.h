@@ -8,7 +8,7 @@
 struct loquet_ticket {
     struct loquet_client *client; /* NULL: closed */
     struct lq_list in_client;
-    struct lq_lock_state hold;
+    struct lq_lock_state lock_state;
     struct lq_list in_lost; /* waits for its callback */
     loquet_lost_fn *on_lost;
     void *context;
@@ -24,7 +24,7 @@ struct loquet_ticket *lq_ticket_new(struct loquet_client *client, const char *ke
 void lq_ticket_lose(struct loquet_ticket *ticket, enum loquet_loss loss);
 
 /* Ends the automatic renewal of all of the client's leases, without any callback. */
-void lq_ticket_let_go_all(struct loquet_client *client);
+void lq_ticket_stop_all_renewals(struct loquet_client *client);
 
 /* The ticket's client ends: from now on the ticket can only be freed. */
 void lq_ticket_detach(struct loquet_ticket *ticket);

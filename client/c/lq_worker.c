@@ -21,7 +21,7 @@ static void end_work(struct loquet_client *client)
     client->busy = false;
 }
 
-static void tell_one_lost(struct loquet_client *client)
+static void run_loss_callback(struct loquet_client *client)
 {
     struct loquet_ticket *ticket =
         LQ_CONTAINER(lq_list_take(&client->lost), struct loquet_ticket, in_lost);
@@ -29,30 +29,30 @@ static void tell_one_lost(struct loquet_client *client)
     void *context = ticket->context;
     enum loquet_loss loss = ticket->loss;
 
-    client->informed = ticket;
+    client->in_callback = ticket;
     begin_work(client);
     on_lost(ticket, loss, context);
-    if (lq_client_is_foreign(client)) {
+    if (lq_client_is_inherited(client)) {
         _exit(0); /* the callback forked, and this is the child, which has no other thread */
     }
     end_work(client);
-    client->informed = NULL;
+    client->in_callback = NULL;
     (void)pthread_cond_broadcast(&client->changed);
 }
 
 /* Waits until nudged, or until something is due. */
-static void rest(struct loquet_client *client)
+static void wait_idle(struct loquet_client *client)
 {
-    struct pollfd pollfds[2] = {{.fd = client->nudge_fd, .events = POLLIN},
+    struct pollfd pollfds[2] = {{.fd = client->worker_fd, .events = POLLIN},
                                 {.fd = client->alarm_fd, .events = POLLIN}};
     eventfd_t unused;
 
-    client->resting = true;
+    client->worker_idle = true;
     LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
     (void)poll(pollfds, 2, -1);
     lq_client_lock(client);
-    client->resting = false;
-    (void)eventfd_read(client->nudge_fd, &unused);
+    client->worker_idle = false;
+    (void)eventfd_read(client->worker_fd, &unused);
     if (pollfds[1].revents != 0 && !client->closing) {
         client->alarm_ms = 0; /* it has rung: the turn sets it again */
         lq_client_turn(client);
@@ -67,11 +67,11 @@ void *lq_worker_main(void *argument)
     lq_client_lock(client);
     while (!client->closing) {
         if (!lq_list_is_empty(&client->lost)) {
-            tell_one_lost(client);
+            run_loss_callback(client);
         } else if (!client->polling && lq_client_has_to_poll(client)) {
             lq_client_poll(client);
         } else {
-            rest(client);
+            wait_idle(client);
         }
     }
     client->busy = true;

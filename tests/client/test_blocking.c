@@ -162,7 +162,7 @@ START_TEST(ping)
 }
 END_TEST
 
-START_TEST(nobody_there)
+START_TEST(no_server_listening)
 {
     struct loquet_ticket *ticket = take("k", 30);
     struct loquet_ticket *other = NULL;
@@ -318,7 +318,7 @@ static void await_loss(const struct loss *loss, unsigned limit_ms)
     }
 }
 
-START_TEST(kept_beyond_its_lease)
+START_TEST(auto_renewed_beyond_its_lease)
 {
     struct loquet_ticket *ticket = take("k", 1), *other = NULL;
     struct loss loss = {0};
@@ -358,7 +358,7 @@ START_TEST(lost_by_the_clock)
 }
 END_TEST
 
-START_TEST(lost_by_an_answer)
+START_TEST(lost_by_server_response)
 {
     struct loquet_ticket *ticket = take("k", 1);
     struct loquet_ticket *thief = loquet_ticket_make(client, "k", 0, loquet_ticket_token(ticket));
@@ -435,14 +435,14 @@ int main(void)
     tcase_add_test(tcase, ticket_of_another_process);
     tcase_add_test(tcase, invalid_arguments);
     tcase_add_test(tcase, ping);
-    tcase_add_test(tcase, nobody_there);
+    tcase_add_test(tcase, no_server_listening);
     tcase_add_test(tcase, server_that_was_started_again);
     tcase_add_test(tcase, server_that_comes_back_while_a_lock_is_released);
     tcase_add_loop_test(tcase, frozen_server, 0, 2);
     tcase_add_test(tcase, giving_up_one_wait_leaves_the_others);
-    tcase_add_test(tcase, kept_beyond_its_lease);
+    tcase_add_test(tcase, auto_renewed_beyond_its_lease);
     tcase_add_test(tcase, lost_by_the_clock);
-    tcase_add_test(tcase, lost_by_an_answer);
+    tcase_add_test(tcase, lost_by_server_response);
     tcase_add_test(tcase, closing_with_locks_held);
 #ifndef __SANITIZE_THREAD__
     tcase_add_test(tcase, fork_and_exec);

@@ -154,7 +154,7 @@ static void use_both(void *context)
 
 /* Waits until all other threads sleep. The allocator of ASan, unlike that of the C library, stays
  * locked in a child if a thread was in it at the fork: and a thread that is just starting is. */
-static void await_rest(void)
+static void await_idle_threads(void)
 {
     for (int n_awake = 2; n_awake > 1; pause_ms(1)) {
         glob_t threads;
@@ -189,7 +189,7 @@ static void open_another(void *unused)
 
 START_TEST(a_child_opens_another_one)
 {
-    await_rest();
+    await_idle_threads();
     in_child(open_another, NULL);
 }
 END_TEST
@@ -265,13 +265,13 @@ static void become_daemon(void *context)
     MUST(write(fds[1], why.text, strlen(why.text)) > 0);
 }
 
-START_TEST(a_daemon_is_told)
+START_TEST(a_daemon_is_refused)
 {
     int fds[2];
     char text[300] = "";
 
     ck_assert_int_eq(pipe(fds), 0);
-    await_rest();
+    await_idle_threads();
     in_child(become_daemon, fds);
     (void)close(fds[1]);
     ck_assert_int_gt(read(fds[0], text, sizeof text - 1), 0);
@@ -358,7 +358,7 @@ static Suite *fork_suite(void)
     tcase_add_test(tcase, a_child_is_refused);
 #ifndef __SANITIZE_THREAD__
     tcase_add_test(tcase, a_child_opens_another_one);
-    tcase_add_test(tcase, a_daemon_is_told);
+    tcase_add_test(tcase, a_daemon_is_refused);
 #endif
     tcase_add_test(tcase, forks_amid_calls);
     tcase_add_test(tcase, exec_closes_all);

@@ -198,7 +198,7 @@ static void *wait_for_it(void *argument)
     return (void *)(uintptr_t)loquet_lock(client, &request, &ticket, NULL);
 }
 
-START_TEST(refused_in_words)
+START_TEST(refusal_names_the_holder)
 {
     struct loquet_holder holder = {.size = sizeof holder};
     struct loquet_lock_request request = request_of(_i == 0 ? 0 : 100, 30000, 1);
@@ -360,7 +360,7 @@ int main(void)
     tcase_add_test(tcase, odd_times);
     tcase_add_test(tcase, long_lease);
     tcase_add_test(tcase, longer_than_allowed);
-    tcase_add_loop_test(tcase, refused_in_words, 0, 2);
+    tcase_add_loop_test(tcase, refusal_names_the_holder, 0, 2);
     tcase_add_test(tcase, holders_one_by_one);
     tcase_add_loop_test(tcase, name_of_the_process, 0, 2);
     tcase_add_loop_test(tcase, odd_names, 0, 3);

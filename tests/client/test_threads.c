@@ -321,7 +321,7 @@ START_TEST(closed_while_a_ticket_is_freed)
 }
 END_TEST
 
-START_TEST(lost_again_before_it_was_told)
+START_TEST(lost_again_before_callback)
 {
     struct loquet_ticket *slow = lose_one(be_slow), *ticket;
     uint64_t unused;
@@ -343,7 +343,7 @@ START_TEST(lost_again_before_it_was_told)
 }
 END_TEST
 
-START_TEST(released_before_its_loss_is_told)
+START_TEST(released_before_loss_callback)
 {
     struct loquet_ticket *slow = lose_one(be_slow), *ticket;
 
@@ -374,8 +374,8 @@ int main(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, freed_while_its_callback_runs);
     tcase_add_test(tcase, closed_while_a_ticket_is_freed);
-    tcase_add_test(tcase, lost_again_before_it_was_told);
-    tcase_add_test(tcase, released_before_its_loss_is_told);
+    tcase_add_test(tcase, lost_again_before_callback);
+    tcase_add_test(tcase, released_before_loss_callback);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

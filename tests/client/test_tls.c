@@ -35,9 +35,9 @@ static void teardown(void)
     server_kill(&server);
 }
 
-static void expect_words(const char *words)
+static void expect_text(const char *fragment)
 {
-    ck_assert_msg(strstr(why.text, words) != NULL, "'%s' is not in: %s", words, why.text);
+    ck_assert_msg(strstr(why.text, fragment) != NULL, "'%s' is not in: %s", fragment, why.text);
 }
 
 static void on_done(void *context, enum loquet_result result, const struct loquet_why *told)
@@ -53,7 +53,7 @@ static void on_acquired(void *context, enum loquet_result result, struct loquet_
     on_done(context, result, told);
 }
 
-static void expect_denied_on_loop(enum loquet_result old_result, const char *words)
+static void expect_denied_on_loop(enum loquet_result old_result, const char *fragment)
 {
     enum loquet_result results[5] = {0};
     struct loquet_uv_ticket *ticket;
@@ -72,7 +72,7 @@ static void expect_denied_on_loop(enum loquet_result old_result, const char *wor
     for (int i = 0; i < 5; i++) {
         ck_assert_int_eq(results[i], i < 2 ? LOQUET_DENIED : old_result);
     }
-    expect_words(words);
+    expect_text(fragment);
     loquet_uv_ticket_free(ticket);
     loquet_uv_close(client, NULL, NULL);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
@@ -80,7 +80,7 @@ static void expect_denied_on_loop(enum loquet_result old_result, const char *wor
 }
 
 /* By every call, long before its wait is over; those of 0.1.0 say `old_result`. */
-static void expect_denied(enum loquet_result old_result, const char *words)
+static void expect_denied(enum loquet_result old_result, const char *fragment)
 {
     struct loquet_client *client = loquet_open_with(&options, &why);
     struct loquet_holder holder = {.size = sizeof holder};
@@ -88,23 +88,23 @@ static void expect_denied(enum loquet_result old_result, const char *words)
 
     ck_assert_msg(client != NULL, "%s", why.text);
     ck_assert_int_eq(loquet_lock(client, &job, &ticket, &why), LOQUET_DENIED);
-    expect_words(words);
+    expect_text(fragment);
     ck_assert_int_eq(loquet_who(client, "job", 0, 0, &holder, NULL), LOQUET_DENIED);
     ck_assert_int_eq(loquet_acquire(client, &old_job, &ticket, NULL), old_result);
     ticket = loquet_ticket_make(client, "job", 0, 1);
     ck_assert_int_eq(loquet_renew_ms(ticket, 1500, NULL), LOQUET_DENIED);
     ck_assert_int_eq(loquet_renew(ticket, 1, NULL), old_result);
     ck_assert_int_eq(loquet_release(ticket, &why), old_result);
-    expect_words(words);
+    expect_text(fragment);
     loquet_ticket_free(ticket);
     loquet_close(client);
-    expect_denied_on_loop(old_result, words);
+    expect_denied_on_loop(old_result, fragment);
 }
 
 /* ---- Refusals. */
 
 static const struct {
-    const char *cert, *ca, *words;
+    const char *cert, *ca, *fragment;
 } wrong[] = {
     {"client expired", "ca", "refuses this client's certificate: it has expired"},
     {"client not yet valid", "ca", "it is not valid yet"},
@@ -123,7 +123,7 @@ START_TEST(wrong_client)
     server_start(&server);
     options.cert = wrong[_i].cert;
     options.ca = wrong[_i].ca;
-    expect_denied(LOQUET_CLOSED, wrong[_i].words);
+    expect_denied(LOQUET_CLOSED, wrong[_i].fragment);
 }
 END_TEST
 
@@ -135,7 +135,7 @@ START_TEST(plain_server)
 }
 END_TEST
 
-START_TEST(no_right)
+START_TEST(permission_denied)
 {
     server_start(&server);
     options.cert = "client guest";
@@ -147,7 +147,7 @@ END_TEST
 
 static const struct {
     struct loquet_options options;
-    const char *words;
+    const char *fragment;
 } unusable[] = {
     {{.cert = "no\033such"}, "/no?such': No such file"},
     {{.cert = "rights"}, "no certificate in PEM form"},
@@ -169,7 +169,7 @@ START_TEST(unusable_options)
     options.size = sizeof options;
     options.ca = options.ca == NULL ? "ca" : options.ca;
     ck_assert_ptr_null(loquet_open_with(&options, &why));
-    expect_words(unusable[_i].words);
+    expect_text(unusable[_i].fragment);
     ck_assert_ptr_null(loquet_uv_open_with(NULL, &options, NULL));
 }
 END_TEST
@@ -195,7 +195,7 @@ START_TEST(files_are_read_again)
     ck_assert_int_eq(chdir("/"), 0);
     point_at("ca");
     ck_assert_int_eq(loquet_ping(client, &us, &why), LOQUET_CLOSED);
-    expect_words("it has expired; the old files are in use: can't use the key");
+    expect_text("it has expired; the old files are in use: can't use the key");
     point_at("from Windows");
     while (loquet_ping(client, &us, &why) != LOQUET_ALIVE) {
         (void)usleep(50000);
@@ -272,7 +272,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_loop_test(tcase, wrong_client, 0, sizeof wrong / sizeof *wrong);
     tcase_add_test(tcase, plain_server);
-    tcase_add_test(tcase, no_right);
+    tcase_add_test(tcase, permission_denied);
     tcase_add_loop_test(tcase, unusable_options, 0, sizeof unusable / sizeof *unusable);
     tcase_add_test(tcase, files_are_read_again);
     if (!IS_SANITIZED) { /* the sanitizer's own malloc may hang in such a child */

@@ -135,11 +135,11 @@ static void teardown(void)
 static void submit(size_t key_len)
 {
     char key[LOQUET_KEY_MAX];
-    struct lq_order order = {
+    struct lq_order params = {
         .goal = LQ_GOAL_ACQUIRE, .key = key, .key_len = key_len, .lease_ms = 1000};
 
     memset(key, 'k', sizeof key);
-    ck_assert_ptr_nonnull(lq_driver_submit(&driver, &order, &why));
+    ck_assert_ptr_nonnull(lq_driver_submit(&driver, &params, &why));
 }
 
 /* The driver looks only at what poll reports. */
@@ -190,7 +190,7 @@ static void flood(int batch)
 /* ---- Tests. */
 
 static const struct {
-    const char *file, *server_name, *words;
+    const char *file, *server_name, *fragment;
 } wrong[] = {
     {"node expired", NULL, "it has expired"},
     {"node not yet valid", NULL, "it is not valid yet"},
@@ -207,7 +207,7 @@ START_TEST(wrong_server_gets_only_an_alert)
 {
     start(wrong[_i].file, wrong[_i].server_name);
     ck_assert_int_eq(try_once(), LOQUET_CLOSED);
-    ck_assert_msg(strstr(why.text, wrong[_i].words) != NULL, "%s", why.text);
+    ck_assert_msg(strstr(why.text, wrong[_i].fragment) != NULL, "%s", why.text);
     ck_assert_uint_eq(ERR_peek_error(), 0);
     while (peer_read()) {
     }
@@ -215,7 +215,7 @@ START_TEST(wrong_server_gets_only_an_alert)
 }
 END_TEST
 
-START_TEST(server_name_stands_for_the_host)
+START_TEST(server_name_overrides_the_host)
 {
     start("node other host", _i == 0 ? "other.test" : "OTHER.test.");
     ck_assert_int_eq(try_once(), LOQUET_TIMEOUT);
@@ -241,7 +241,7 @@ START_TEST(damaged_handshake)
 }
 END_TEST
 
-START_TEST(damaged_answer_is_none)
+START_TEST(corrupted_response_is_rejected)
 {
     (void)start_connected();
     peer.damage_at = peer.n_sent + 8;
@@ -296,10 +296,10 @@ int main(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, NULL, teardown);
     tcase_add_loop_test(tcase, wrong_server_gets_only_an_alert, 0, sizeof wrong / sizeof *wrong);
-    tcase_add_loop_test(tcase, server_name_stands_for_the_host, 0, 2);
+    tcase_add_loop_test(tcase, server_name_overrides_the_host, 0, 2);
     tcase_add_test(tcase, byte_by_byte);
     tcase_add_loop_test(tcase, damaged_handshake, 0, 6);
-    tcase_add_test(tcase, damaged_answer_is_none);
+    tcase_add_test(tcase, corrupted_response_is_rejected);
     tcase_add_test(tcase, broken_pipe_is_unsent_and_no_signal);
     tcase_add_loop_test(tcase, full_socket_loses_nothing, 0, 2);
     tcase_add_loop_test(tcase, unsent_is_certain, 0, 2);

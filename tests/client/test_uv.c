@@ -246,7 +246,7 @@ static void on_timer(uv_timer_t *timer)
     uv_stop(&loop);
 }
 
-START_TEST(kept_and_lost_by_an_answer)
+START_TEST(auto_renewed_then_lost_by_response)
 {
     struct loquet_uv_ticket *ticket = take("k", 1);
     struct loquet_uv_ticket *thief =
@@ -368,7 +368,7 @@ static void give_in(uv_timer_t *timer)
 }
 
 /* A callback that tries again whatever happens does not stop the loop. */
-START_TEST(closing_against_a_stubborn_caller)
+START_TEST(closing_while_callback_always_retries)
 {
     struct loquet_why none = {.text = ""};
     uv_timer_t timer;
@@ -399,11 +399,11 @@ int main(void)
     tcase_add_test(tcase, names);
     tcase_add_test(tcase, name_without_address);
     tcase_add_test(tcase, giving_up);
-    tcase_add_test(tcase, kept_and_lost_by_an_answer);
+    tcase_add_test(tcase, auto_renewed_then_lost_by_response);
     tcase_add_test(tcase, lost_by_the_clock);
     tcase_add_test(tcase, calls_until_it_is_closed);
     tcase_add_test(tcase, closing_in_a_callback_with_others_under_way);
-    tcase_add_test(tcase, closing_against_a_stubborn_caller);
+    tcase_add_test(tcase, closing_while_callback_always_retries);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -142,7 +142,7 @@ START_TEST(wrong_arguments)
 END_TEST
 
 /* Everything under way has its callback. */
-START_TEST(closed_while_it_asks)
+START_TEST(closed_during_holder_query)
 {
     struct loquet_holder holder = {.size = sizeof holder};
     struct loquet_lock_request request = {
@@ -169,7 +169,7 @@ int main(void)
     tcase_add_loop_test(tcase, shared_and_refused, 0, 2);
     tcase_add_test(tcase, long_lease);
     tcase_add_test(tcase, wrong_arguments);
-    tcase_add_test(tcase, closed_while_it_asks);
+    tcase_add_test(tcase, closed_during_holder_query);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -67,7 +67,7 @@ static void await_connection(void)
 }
 
 /* Reads `len` bytes from the client. */
-static void hear_bytes(uint8_t *ret_bytes, size_t len)
+static void receive_bytes(uint8_t *ret_bytes, size_t len)
 {
     size_t n = 0;
 
@@ -79,16 +79,16 @@ static void hear_bytes(uint8_t *ret_bytes, size_t len)
 }
 
 /* Takes the connection, answers its greeting, and reads the first `len` bytes of what follows. */
-static void hear(uint8_t *ret_bytes, size_t len)
+static void receive_request(uint8_t *ret_bytes, size_t len)
 {
     uint8_t greeting[20]; /* the two probes */
 
     (void)uv_run(&loop, UV_RUN_NOWAIT); /* dials */
     peer = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
     ck_assert_int_ge(peer, 0);
-    hear_bytes(greeting, sizeof greeting);
+    receive_bytes(greeting, sizeof greeting);
     ck_assert_int_eq(send(peer, greeting, sizeof greeting, MSG_NOSIGNAL), sizeof greeting);
-    hear_bytes(ret_bytes, len);
+    receive_bytes(ret_bytes, len);
 }
 
 /* Ends the connection as the kernel does for a server that was killed before it had read all. */
@@ -101,7 +101,7 @@ static void reset_peer(void)
 }
 
 /* One of two requests is answered, then the server dies, before the client looks. */
-START_TEST(reset_behind_an_answer)
+START_TEST(reset_after_a_response)
 {
     uint8_t bytes[2 * 13]; /* A wait lease owner key LF, twice */
     uint8_t answer[LQ_FRAME_MAX];
@@ -111,7 +111,7 @@ START_TEST(reset_behind_an_answer)
 
     acquire("a");
     acquire("b");
-    hear(bytes, sizeof bytes);
+    receive_request(bytes, sizeof bytes);
     ck_assert_int_eq(lq_request_decode(bytes, 13, &frame, &len), LQ_DECODED_FRAME);
     frame.token = 7;
     len = lq_answer_encode(&frame, answer, sizeof answer);
@@ -139,13 +139,13 @@ static void see_the_end(void *context, enum loquet_result result, struct loquet_
 }
 
 /* A caller that gets an unknown outcome can rely on the session being closed. */
-START_TEST(closed_before_it_is_told)
+START_TEST(connection_closed_before_callback)
 {
     struct loquet_request request = {.key = "a", .wait_ms = 60000, .lease_s = 30};
     struct loquet_uv_wait *wait = loquet_uv_acquire(client, &request, see_the_end, NULL);
     uint8_t byte;
 
-    hear(&byte, 1);
+    receive_request(&byte, 1);
     loquet_uv_give_up(wait);
     ck_assert_int_eq(uv_run(&loop, UV_RUN_DEFAULT), 0);
     ck_assert_int_eq(n_results[LOQUET_INDETERMINATE], 1);
@@ -165,7 +165,7 @@ static void say(const struct lq_frame *frames, size_t n)
 }
 
 /* The server is stopped while it waits there: it waits at the next one, and its caller sees nothing. */
-START_TEST(waiting_begins_anew)
+START_TEST(waiting_acquire_is_retried)
 {
     struct loquet_request request = {.key = "a", .wait_ms = 60000, .lease_s = 30};
     uint8_t bytes[13];
@@ -174,7 +174,7 @@ START_TEST(waiting_begins_anew)
     size_t len;
 
     (void)loquet_uv_acquire(client, &request, on_acquired, NULL);
-    hear(bytes, sizeof bytes);
+    receive_request(bytes, sizeof bytes);
     ck_assert_int_eq(lq_request_decode(bytes, 13, &frame, &len), LQ_DECODED_FRAME);
     owner = frame.owner;
     say((struct lq_frame[]){{.op = LQ_OP_INFO, .level = 1, .key = frame.key},
@@ -188,7 +188,7 @@ START_TEST(waiting_begins_anew)
         3);
     (void)close(peer);
     await_connection();
-    hear(bytes, sizeof bytes);
+    receive_request(bytes, sizeof bytes);
     ck_assert_int_eq(lq_request_decode(bytes, 13, &frame, &len), LQ_DECODED_FRAME);
     ck_assert_uint_ne(frame.owner, owner);
     frame.token = 7;
@@ -206,9 +206,9 @@ int main(void)
 
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 20);
-    tcase_add_test(tcase, reset_behind_an_answer);
-    tcase_add_test(tcase, waiting_begins_anew);
-    tcase_add_test(tcase, closed_before_it_is_told);
+    tcase_add_test(tcase, reset_after_a_response);
+    tcase_add_test(tcase, waiting_acquire_is_retried);
+    tcase_add_test(tcase, connection_closed_before_callback);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -56,17 +56,17 @@ static uint64_t stream(uint64_t seed, unsigned number)
 
 static void work(struct lq_users *all, const struct options *options)
 {
-    struct lq_privileges *users = calloc(options->n_threads, sizeof *users);
+    struct lq_user *users = calloc(options->n_threads, sizeof *users);
     char byte;
 
     if (users == NULL) {
         exit(1);
     }
     for (unsigned i = 0; i < options->n_threads; i++) {
-        users[i] = (struct lq_privileges){.all = all,
-                                          .kind = (enum lq_user_kind)(i % LQ_USER_KINDS),
-                                          .number = i + 1,
-                                          .random = stream(options->seed, i)};
+        users[i] = (struct lq_user){.all = all,
+                                    .kind = (enum lq_user_kind)(i % LQ_USER_KINDS),
+                                    .number = i + 1,
+                                    .random = stream(options->seed, i)};
         if (pthread_create(&users[i].thread, NULL, lq_user_main, &users[i]) != 0) {
             exit(1);
         }

@@ -29,7 +29,7 @@ struct lq_users {
     volatile bool is_over;
 };
 
-struct lq_privileges {
+struct lq_user {
     struct lq_users *all;
     enum lq_user_kind kind;
     unsigned number, conn;
@@ -49,31 +49,31 @@ struct lq_privileges {
 uint64_t lq_user_now(void);
 
 /* A number below `n`. */
-uint64_t lq_user_draw(struct lq_privileges *user, uint64_t n);
+uint64_t lq_user_draw(struct lq_user *user, uint64_t n);
 
 void lq_user_sleep_ms(uint64_t ms);
 
 /* ---- Records (users_record.c). */
 
-void lq_record_open(struct lq_privileges *user);
+void lq_record_open(struct lq_user *user);
 
 /* The outcome is unknown, or the lock was lost: this connection name can't be used any more. */
-void lq_record_close(struct lq_privileges *user, const char *why);
+void lq_record_close(struct lq_user *user, const char *why);
 
 /* Calls of the library, recorded before and after. */
-enum loquet_result lq_record_acquire(struct lq_privileges *user, uint32_t wait_ms,
+enum loquet_result lq_record_acquire(struct lq_user *user, uint32_t wait_ms,
                                      struct loquet_cancel *cancel);
-enum loquet_result lq_record_release(struct lq_privileges *user, struct loquet_ticket *ticket);
-enum loquet_result lq_record_renew(struct lq_privileges *user);
+enum loquet_result lq_record_release(struct lq_user *user, struct loquet_ticket *ticket);
+enum loquet_result lq_record_renew(struct lq_user *user);
 
 /* Looks at a ticket that is kept: what the library renewed meanwhile. */
-void lq_record_kept(struct lq_privileges *user);
+void lq_record_kept(struct lq_user *user);
 
 /* Records what the library said of its loss. */
-void lq_record_loss(struct lq_privileges *user);
+void lq_record_loss(struct lq_user *user);
 
 /* A kept lock is left to its lease. */
-void lq_record_death(struct lq_privileges *user);
+void lq_record_death(struct lq_user *user);
 
 /* ---- What one thread does (users_kinds.c). */
 

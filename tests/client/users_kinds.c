@@ -10,7 +10,7 @@ enum { HOT_KEYS = 3, LONG_KEYS = 6, CHURN_KEYS = 200 };
 
 #define LOOK_MS 20 /* how often a kept lock is looked at */
 
-uint64_t lq_user_draw(struct lq_privileges *user, uint64_t n)
+uint64_t lq_user_draw(struct lq_user *user, uint64_t n)
 {
     user->random ^= user->random << 13;
     user->random ^= user->random >> 7;
@@ -24,25 +24,25 @@ void lq_user_sleep_ms(uint64_t ms)
     (void)nanosleep(&pause, NULL);
 }
 
-static void choose_key(struct lq_privileges *user, const char *name, uint64_t n)
+static void choose_key(struct lq_user *user, const char *name, uint64_t n)
 {
     (void)snprintf(user->key, sizeof user->key, "%s%s-%" PRIu64, user->all->prefix, name,
                    lq_user_draw(user, n));
 }
 
-static void let_go(struct lq_privileges *user)
+static void let_go(struct lq_user *user)
 {
     loquet_ticket_free(user->ticket);
     user->ticket = NULL;
 }
 
-static void release(struct lq_privileges *user)
+static void release(struct lq_user *user)
 {
     (void)lq_record_release(user, user->ticket);
     let_go(user);
 }
 
-static void churn(struct lq_privileges *user)
+static void churn(struct lq_user *user)
 {
     choose_key(user, "churn", CHURN_KEYS);
     user->lease_s = 5;
@@ -51,7 +51,7 @@ static void churn(struct lq_privileges *user)
     }
 }
 
-static void hot(struct lq_privileges *user)
+static void hot(struct lq_user *user)
 {
     choose_key(user, "hot", HOT_KEYS);
     user->lease_s = 2 + (uint32_t)lq_user_draw(user, 4);
@@ -62,7 +62,7 @@ static void hot(struct lq_privileges *user)
     }
 }
 
-static void poll_hot(struct lq_privileges *user)
+static void poll_hot(struct lq_user *user)
 {
     choose_key(user, "hot", HOT_KEYS);
     user->lease_s = 2;
@@ -74,13 +74,13 @@ static void poll_hot(struct lq_privileges *user)
 
 static void take_loss(struct loquet_ticket *ticket, enum loquet_loss loss, void *context)
 {
-    struct lq_privileges *user = context;
+    struct lq_user *user = context;
     (void)ticket;
     __atomic_store_n(&user->loss, (int)loss, __ATOMIC_RELEASE);
 }
 
 /* Holds while the library renews. */
-static void hold_kept(struct lq_privileges *user)
+static void hold_kept(struct lq_user *user)
 {
     uint64_t until = lq_user_now() + lq_user_draw(user, 5000) * 1000000;
     while (lq_user_now() < until && __atomic_load_n(&user->loss, __ATOMIC_ACQUIRE) == 0 &&
@@ -90,7 +90,7 @@ static void hold_kept(struct lq_privileges *user)
     }
 }
 
-static void long_hold(struct lq_privileges *user)
+static void long_hold(struct lq_user *user)
 {
     choose_key(user, "long", LONG_KEYS);
     user->lease_s = 1 + (uint32_t)lq_user_draw(user, 2);
@@ -112,7 +112,7 @@ static void long_hold(struct lq_privileges *user)
     }
 }
 
-static void renew_by_hand(struct lq_privileges *user)
+static void renew_by_hand(struct lq_user *user)
 {
     choose_key(user, "long", LONG_KEYS);
     user->lease_s = 2;
@@ -137,7 +137,7 @@ static void *fire_later(void *argument)
     return NULL;
 }
 
-static void give_up(struct lq_privileges *user)
+static void give_up(struct lq_user *user)
 {
     struct loquet_cancel *cancel = loquet_cancel_new(user->all->client);
     pthread_t thread;
@@ -154,7 +154,7 @@ static void give_up(struct lq_privileges *user)
     loquet_cancel_free(cancel);
 }
 
-static void foreign(struct lq_privileges *user)
+static void foreign(struct lq_user *user)
 {
     struct loquet_ticket *made;
 
@@ -174,13 +174,13 @@ static void foreign(struct lq_privileges *user)
 
 void *lq_user_main(void *argument)
 {
-    static void (*const acts[LQ_USER_KINDS])(struct lq_privileges * user) = {
+    static void (*const acts[LQ_USER_KINDS])(struct lq_user * user) = {
         [LQ_USER_CHURN] = churn,         [LQ_USER_HOT] = hot,
         [LQ_USER_POLL] = poll_hot,       [LQ_USER_LONG] = long_hold,
         [LQ_USER_RENEW] = renew_by_hand, [LQ_USER_GIVE_UP] = give_up,
         [LQ_USER_FOREIGN] = foreign,
     };
-    struct lq_privileges *user = argument;
+    struct lq_user *user = argument;
 
     lq_record_open(user);
     while (!user->all->is_over) {

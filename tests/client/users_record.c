@@ -20,7 +20,7 @@ uint64_t lq_user_now(void)
     return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
 }
 
-static uint64_t monotonic(const struct lq_privileges *user, uint64_t boottime_ms)
+static uint64_t monotonic(const struct lq_user *user, uint64_t boottime_ms)
 {
     return (uint64_t)((int64_t)(boottime_ms * 1000000) + user->all->offset_ns);
 }
@@ -38,7 +38,7 @@ static uint64_t lease_end(const struct loquet_ticket *ticket)
 }
 
 /* One event; `rest` begins with a comma. One call, so that lines of threads do not mix. */
-__attribute__((format(printf, 4, 5))) static void put(struct lq_privileges *user, uint64_t t,
+__attribute__((format(printf, 4, 5))) static void put(struct lq_user *user, uint64_t t,
                                                       const char *kind, const char *rest, ...)
 {
     char text[512];
@@ -50,14 +50,14 @@ __attribute__((format(printf, 4, 5))) static void put(struct lq_privileges *user
                   user->conn, text);
 }
 
-void lq_record_open(struct lq_privileges *user)
+void lq_record_open(struct lq_user *user)
 {
     static unsigned last_conn;
     user->conn = __atomic_add_fetch(&last_conn, 1, __ATOMIC_RELAXED);
     put(user, lq_user_now(), "open", ",\"client\":%u,\"node\":0", user->number);
 }
 
-void lq_record_close(struct lq_privileges *user, const char *why)
+void lq_record_close(struct lq_user *user, const char *why)
 {
     put(user, lq_user_now(), "close", ",\"why\":\"%s\"", why);
     lq_record_open(user);
@@ -71,13 +71,13 @@ static void fail(const char *call, enum loquet_result result, const struct loque
 
 /* A grant that arrives just after the deadline is released and reported as indeterminate, which
  * needs no fault. */
-static bool is_at_deadline(const struct lq_privileges *user, uint32_t wait_ms)
+static bool is_at_deadline(const struct lq_user *user, uint32_t wait_ms)
 {
     uint64_t waited_ms = (lq_user_now() - user->asked) / 1000000;
     return wait_ms > 0 && waited_ms + INEXACT_MS >= wait_ms && waited_ms < wait_ms + LATE_GRANT_MS;
 }
 
-enum loquet_result lq_record_acquire(struct lq_privileges *user, uint32_t wait_ms,
+enum loquet_result lq_record_acquire(struct lq_user *user, uint32_t wait_ms,
                                      struct loquet_cancel *cancel)
 {
     struct loquet_request request = {
@@ -124,7 +124,7 @@ enum loquet_result lq_record_acquire(struct lq_privileges *user, uint32_t wait_m
     return result;
 }
 
-static void put_touch(struct lq_privileges *user, uint64_t t, const char *kind, const char *op)
+static void put_touch(struct lq_user *user, uint64_t t, const char *kind, const char *op)
 {
     put(user, t, kind,
         ",\"op\":\"%s\",\"key\":\"%s\",\"token\":%" PRIu64 ",\"lease\":%u,\"until\":%" PRIu64, op,
@@ -132,7 +132,7 @@ static void put_touch(struct lq_privileges *user, uint64_t t, const char *kind, 
 }
 
 /* What came of a release or renewal; `op` is that of success. */
-static void put_touched(struct lq_privileges *user, enum loquet_result result, const char *op,
+static void put_touched(struct lq_user *user, enum loquet_result result, const char *op,
                         const struct loquet_why *why)
 {
     if (result == LOQUET_RELEASED || result == LOQUET_RENEWED) {
@@ -149,7 +149,7 @@ static void put_touched(struct lq_privileges *user, enum loquet_result result, c
     }
 }
 
-enum loquet_result lq_record_release(struct lq_privileges *user, struct loquet_ticket *ticket)
+enum loquet_result lq_record_release(struct lq_user *user, struct loquet_ticket *ticket)
 {
     struct loquet_why why;
     enum loquet_result result;
@@ -160,7 +160,7 @@ enum loquet_result lq_record_release(struct lq_privileges *user, struct loquet_t
     return result;
 }
 
-enum loquet_result lq_record_renew(struct lq_privileges *user)
+enum loquet_result lq_record_renew(struct lq_user *user)
 {
     struct loquet_why why;
     enum loquet_result result;
@@ -174,13 +174,13 @@ enum loquet_result lq_record_renew(struct lq_privileges *user)
 
 /* When the library sent the renewal that its end of the lease counts from: the lease, less 2 %,
  * before that, and not before the acquire, whatever rounding makes of it. */
-static uint64_t renewal_sent(const struct lq_privileges *user)
+static uint64_t renewal_sent(const struct lq_user *user)
 {
     uint64_t sent = monotonic(user, user->ends_ms - (uint64_t)user->lease_s * 980 - INEXACT_MS);
     return sent > user->asked ? sent : user->asked;
 }
 
-void lq_record_kept(struct lq_privileges *user)
+void lq_record_kept(struct lq_user *user)
 {
     uint64_t ends_ms = lease_end(user->ticket);
     if (ends_ms > user->ends_ms + INEXACT_MS) { /* renewals are further apart */
@@ -191,12 +191,12 @@ void lq_record_kept(struct lq_privileges *user)
 }
 
 /* A renewal that was not confirmed may be under way, or done. */
-static void put_open_renewal(struct lq_privileges *user)
+static void put_open_renewal(struct lq_user *user)
 {
     put_touch(user, renewal_sent(user), "send", "K");
 }
 
-void lq_record_loss(struct lq_privileges *user)
+void lq_record_loss(struct lq_user *user)
 {
     put_open_renewal(user);
     if (user->loss == LOQUET_LOSS_CERTAIN) {
@@ -206,7 +206,7 @@ void lq_record_loss(struct lq_privileges *user)
     }
 }
 
-void lq_record_death(struct lq_privileges *user)
+void lq_record_death(struct lq_user *user)
 {
     put_open_renewal(user);
     lq_record_close(user, "own");

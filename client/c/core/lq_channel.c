@@ -18,7 +18,7 @@ struct lq_channel *lq_channel_new(size_t address)
     channel->timer.place = LQ_HEAP_OUT;
     lq_list_init(&channel->link);
     lq_list_init(&channel->ready);
-    lq_list_init(&channel->roomy);
+    lq_list_init(&channel->with_room);
     lq_list_init(&channel->queued);
     for (size_t i = 0; i < LQ_CHANNEL_BUCKETS; i++) {
         lq_list_init(&channel->sent[i]);
@@ -28,12 +28,12 @@ struct lq_channel *lq_channel_new(size_t address)
 
 bool lq_channel_is_connected(const struct lq_channel *channel)
 {
-    return channel->phase == LQ_CHANNEL_GREETING || channel->phase == LQ_CHANNEL_OPEN;
+    return channel->phase == LQ_CHANNEL_PROBING || channel->phase == LQ_CHANNEL_OPEN;
 }
 
-bool lq_channel_is_dialling(const struct lq_channel *channel)
+bool lq_channel_is_dialing(const struct lq_channel *channel)
 {
-    return channel->phase == LQ_CHANNEL_DIALLING || channel->phase == LQ_CHANNEL_GREETING;
+    return channel->phase == LQ_CHANNEL_DIALING || channel->phase == LQ_CHANNEL_PROBING;
 }
 
 bool lq_channel_is_secure(const struct lq_channel *channel)
@@ -51,13 +51,14 @@ static struct lq_list *bucket(struct lq_channel *channel, uint64_t number)
 
 static bool is_sent(const struct lq_operation *request)
 {
-    return request->phase == LQ_PHASE_SENT || request->phase == LQ_PHASE_CANCELLING;
+    return request->phase == LQ_PHASE_SENT || request->phase == LQ_PHASE_CANCELING;
 }
 
 /* Updates the counts of what was sent. */
 static void count(struct lq_channel *channel, const struct lq_operation *request, int change)
 {
-    size_t *counter = request->role == LQ_OPERATION_GHOST ? &channel->n_ghosts : &channel->n_sent;
+    size_t *counter =
+        request->role == LQ_OPERATION_PLACEHOLDER ? &channel->n_placeholders : &channel->n_sent;
     *counter += (size_t)change;
     if (request->step == LQ_OP_ACQUIRE) {
         channel->n_sent_acquires += (size_t)change;
@@ -87,25 +88,25 @@ void lq_channel_remove(struct lq_operation *request)
     request->channel = NULL;
 }
 
-void lq_channel_haunt(struct lq_operation *request)
+void lq_channel_leave_placeholder(struct lq_operation *request)
 {
     size_t size = sizeof *request + request->key_len;
-    struct lq_operation *ghost = lq_malloc(size);
+    struct lq_operation *placeholder = lq_malloc(size);
 
-    LQ_CHECK(is_sent(request) && request->role != LQ_OPERATION_GHOST);
-    memcpy(ghost, request, size);
-    ghost->role = LQ_OPERATION_GHOST;
-    ghost->timer.place = LQ_HEAP_OUT;
-    lq_list_init(&ghost->all);
-    lq_list_append(&request->link, &ghost->link); /* just before it */
-    count(request->channel, ghost, 1);
+    LQ_CHECK(is_sent(request) && request->role != LQ_OPERATION_PLACEHOLDER);
+    memcpy(placeholder, request, size);
+    placeholder->role = LQ_OPERATION_PLACEHOLDER;
+    placeholder->timer.place = LQ_HEAP_OUT;
+    lq_list_init(&placeholder->all);
+    lq_list_append(&request->link, &placeholder->link); /* just before it */
+    count(request->channel, placeholder, 1);
     lq_channel_remove(request);
 }
 
-void lq_channel_make_ghost(struct lq_operation *request)
+void lq_channel_make_placeholder(struct lq_operation *request)
 {
     count(request->channel, request, -1);
-    request->role = LQ_OPERATION_GHOST;
+    request->role = LQ_OPERATION_PLACEHOLDER;
     count(request->channel, request, 1);
 }
 
@@ -149,7 +150,7 @@ static uint64_t number_of(const struct lq_frame *frame)
 }
 
 /* Whether a request can be answered so. An F names its op. */
-static bool may_answer(const struct lq_operation *request, const struct lq_frame *frame)
+static bool is_valid_response(const struct lq_operation *request, const struct lq_frame *frame)
 {
     if (frame->op == LQ_OP_FAILED) {
         return frame->failed_op == request->op;
@@ -198,18 +199,18 @@ struct lq_operation *lq_channel_match(struct lq_channel *channel, const struct l
 #endif
     for (struct lq_list *at = list->next; at != list; at = at->next) {
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
-        if (kind_of(request->op) == kind && lq_operation_number(request) == number &&
+        if (kind_of(request->op) == kind && lq_operation_match_id(request) == number &&
             has_key(request, frame)) {
-            return may_answer(request, frame) ? request : NULL;
+            return is_valid_response(request, frame) ? request : NULL;
         }
     }
     return NULL;
 }
 
-struct lq_operation *lq_channel_only(struct lq_channel *channel)
+struct lq_operation *lq_channel_sole_request(struct lq_channel *channel)
 {
-    if (channel->n_sent != 1 || channel->n_ghosts > 0 || channel->ping_open ||
-        !channel->is_greeted) {
+    if (channel->n_sent != 1 || channel->n_placeholders > 0 || channel->ping_pending ||
+        !channel->is_probed) {
         return NULL;
     }
     for (size_t i = 0; i < LQ_CHANNEL_BUCKETS; i++) {
@@ -228,13 +229,13 @@ bool lq_channel_is_busy(const struct lq_channel *channel)
 size_t lq_channel_room(const struct lq_channel *channel)
 {
     size_t used = channel->n_queued + channel->n_sent_acquires;
-    size_t most = LQ_PLANTED(LQ_PLANT_CLIENT_ONE_CHANNEL) ? SIZE_MAX : LQ_CHANNEL_WAITS;
+    size_t max = LQ_PLANTED(LQ_PLANT_CLIENT_ONE_CHANNEL) ? SIZE_MAX : LQ_CHANNEL_WAITS;
 
     if (channel->phase != LQ_CHANNEL_OPEN || channel->is_draining || channel->is_full ||
-        channel->is_resting) {
+        channel->is_suspended) {
         return 0;
     }
-    return used < most ? most - used : 0;
+    return used < max ? max - used : 0;
 }
 
 /* ---- Bytes out. */
@@ -276,7 +277,7 @@ const uint8_t *lq_channel_output(struct lq_core *core, struct lq_channel *channe
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
         struct lq_frame frame;
         at = at->next;
-        if (lq_operation_render(core, request, now_ms, &frame)) {
+        if (lq_operation_encode(core, request, now_ms, &frame)) {
             size_t len = lq_request_encode(&frame, channel->out + channel->out_len,
                                            sizeof channel->out - channel->out_len);
             if (len == 0) {
@@ -303,9 +304,9 @@ static void sent_first(struct lq_core *core, struct lq_channel *channel)
         request->outcome.maybe_sent = false;
     }
     if (channel->n_sent == 0) {
-        channel->heard_ms = request->rendered_ms; /* silence is counted from here */
+        channel->received_ms = request->encoded_ms; /* silence is counted from here */
     }
-    lq_list_append(bucket(channel, lq_operation_number(request)), &request->link);
+    lq_list_append(bucket(channel, lq_operation_match_id(request)), &request->link);
     count(channel, request, 1);
 }
 
@@ -339,7 +340,7 @@ void lq_channel_received(struct lq_channel *channel, size_t len, uint64_t now_ms
 {
     LQ_CHECK(len <= sizeof channel->in - channel->in_len);
     channel->in_len += len;
-    channel->heard_ms = now_ms;
+    channel->received_ms = now_ms;
     channel->check_by_ms = 0;
 }
 
@@ -356,7 +357,7 @@ enum lq_decoded lq_channel_next(struct lq_channel *channel, struct lq_frame *ret
 
 /* ---- Silence. */
 
-void lq_channel_greet(struct lq_channel *channel)
+void lq_channel_send_probes(struct lq_channel *channel)
 {
     struct lq_frame probe = {.op = LQ_OP_PING, .owner = LQ_PROBE_NONCE};
     struct lq_frame probe_3 = {.op = LQ_OP_PING, .owner = LQ_PROBE_3_NONCE};
@@ -370,11 +371,11 @@ void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *r
     struct lq_frame inquiry = {
         .op = LQ_OP_EXTEND_ONLY, .key = request->key, .key_len = request->key_len};
 
-    channel->is_greeted = channel->is_inquiring = true;
+    channel->is_probed = channel->is_inquiring = true;
     LQ_CHECK(lq_channel_put(channel, &inquiry)); /* only the probes and the name precede it */
 }
 
-void lq_channel_introduce(struct lq_channel *channel, const char *name)
+void lq_channel_send_name(struct lq_channel *channel, const char *name)
 {
     struct lq_frame info = {
         .op = LQ_OP_INFO, .key = (const uint8_t *)name, .key_len = (uint16_t)strlen(name)};
@@ -386,10 +387,10 @@ void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t 
 {
     struct lq_frame ping = {.op = LQ_OP_PING, .owner = core->nonce + 1};
 
-    if (!channel->ping_open) {
+    if (!channel->ping_pending) {
         core->nonce++;
         channel->ping_nonce = ping.owner;
-        channel->ping_open = true;
+        channel->ping_pending = true;
         channel->pinged_ms = now_ms;
         (void)lq_channel_put(channel, &ping); /* no room: nothing leaves, which is silence, too */
     }
@@ -397,10 +398,10 @@ void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t 
 
 bool lq_channel_pong(struct lq_channel *channel, uint64_t nonce)
 {
-    if (!channel->ping_open || nonce != channel->ping_nonce) {
+    if (!channel->ping_pending || nonce != channel->ping_nonce) {
         return false;
     }
-    channel->ping_open = false;
+    channel->ping_pending = false;
     return true;
 }
 
@@ -409,9 +410,9 @@ uint64_t lq_channel_silence_ms(const struct lq_channel *channel)
     if (channel->n_sent == 0) {
         return LQ_NEVER;
     }
-    if (channel->ping_open) {
-        uint64_t heard_ms = channel->heard_ms, pinged_ms = channel->pinged_ms;
-        return (heard_ms > pinged_ms ? heard_ms : pinged_ms) + LQ_PING_PATIENCE_MS;
+    if (channel->ping_pending) {
+        uint64_t received_ms = channel->received_ms, pinged_ms = channel->pinged_ms;
+        return (received_ms > pinged_ms ? received_ms : pinged_ms) + LQ_PING_TIMEOUT_MS;
     }
-    return channel->heard_ms + LQ_PING_AFTER_MS;
+    return channel->received_ms + LQ_PING_AFTER_MS;
 }

@@ -37,8 +37,8 @@ enum lq_channel_kind {
  * A channel whose server says that it can't decide rests (lq_channel_failure.c): what was sent on it may be
  * answered, but it takes only pings until the server says that it can. */
 enum lq_channel_phase {
-    LQ_CHANNEL_DIALLING,
-    LQ_CHANNEL_GREETING, /* connected, but takes no requests yet; counts as being dialled */
+    LQ_CHANNEL_DIALING,
+    LQ_CHANNEL_PROBING, /* connected, but takes no requests yet; counts as being dialled */
     LQ_CHANNEL_OPEN,
     LQ_CHANNEL_CLOSED,
 };
@@ -50,30 +50,31 @@ enum lq_channel_phase {
 struct lq_channel {
     struct lq_list link;       /* in the core's list `open` or `closed` */
     struct lq_list ready;      /* in the core's list of that name */
-    struct lq_list roomy;      /* in the core's list of that name */
+    struct lq_list with_room;  /* in the core's list of that name */
     struct lq_heap_node timer; /* in the core's heap */
     enum lq_channel_kind kind;
     enum lq_channel_phase phase;
-    size_t address;   /* SIZE_MAX: the core's addresses have changed since */
-    uint64_t attempt; /* the attempt in which it was dialled (lq_dial.h) */
-    bool is_full;     /* the kernel takes no more */
-    bool is_draining; /* takes no new requests; closed once its requests are over */
-    bool is_resting;  /* its server can't decide now */
-    bool is_aside;    /* its handshake is slow, and others are tried meanwhile (lq_tls_policy.h) */
-    bool is_greeted;  /* the first P was answered */
-    bool is_frank;    /* its server says I and F, so it also knows S, L and W */
+    size_t address;    /* SIZE_MAX: the core's addresses have changed since */
+    uint64_t attempt;  /* the attempt in which it was dialled (lq_dial.h) */
+    bool is_full;      /* the kernel takes no more */
+    bool is_draining;  /* takes no new requests; closed once its requests are over */
+    bool is_suspended; /* its server can't decide now */
+    bool is_parked;    /* its handshake is slow, and others are tried meanwhile (lq_tls_policy.h) */
+    bool is_probed;    /* the first P was answered */
+    bool has_extensions; /* its server says I and F, so it also knows S, L and W */
     bool knows_level_3;  /* its last I said so: it takes X */
     bool needs_inquiry;  /* its server greeted at level 3 as not ready */
     bool is_inquiring;   /* the inquiry is unanswered */
-    bool takes_releases; /* the inquiry found a leader: queued releases go here although it rests */
-    bool has_answered;   /* its server has answered a request, or a later P */
-    bool is_reused;      /* was idle, and got no answer since: it may have been dead for long */
-    bool is_idle;        /* counted as such */
-    bool ping_open;      /* its answer has not come */
-    void *io;            /* the driver's */
+    bool
+        accepts_releases; /* the inquiry found a leader: queued releases go here although it rests */
+    bool has_responded;   /* its server has answered a request, or a later P */
+    bool is_reused;       /* was idle, and got no answer since: it may have been dead for long */
+    bool is_idle;         /* counted as such */
+    bool ping_pending;    /* its answer has not come */
+    void *io;             /* the driver's */
 
-    uint64_t heard_ms;  /* when the last byte came, or we began to wait for one */
-    uint64_t pinged_ms; /* when the open P was made */
+    uint64_t received_ms; /* when the last byte came, or we began to wait for one */
+    uint64_t pinged_ms;   /* when the open P was made */
     uint64_t ping_nonce;
     uint64_t instance; /* the id of its cluster; 0: none, or not known */
     uint64_t
@@ -84,7 +85,7 @@ struct lq_channel {
     struct lq_list queued; /* assigned to this channel, not one byte written */
     size_t n_queued;
     size_t n_sent;          /* requests in `sent` */
-    size_t n_ghosts;        /* ghosts in `sent` */
+    size_t n_placeholders;  /* ghosts in `sent` */
     size_t n_sent_acquires; /* acquires in `sent`, ghosts included */
     struct lq_list sent[LQ_CHANNEL_BUCKETS];
 
@@ -101,7 +102,7 @@ struct lq_channel *lq_channel_new(size_t address);
 bool lq_channel_is_connected(const struct lq_channel *channel);
 
 /* Whether it takes no requests yet. */
-bool lq_channel_is_dialling(const struct lq_channel *channel);
+bool lq_channel_is_dialing(const struct lq_channel *channel);
 
 /* Whether a TLS handshake was begun on it. */
 bool lq_channel_is_secure(const struct lq_channel *channel);
@@ -115,17 +116,17 @@ void lq_channel_queue(struct lq_channel *channel, struct lq_operation *request);
 void lq_channel_remove(struct lq_operation *request);
 
 /* Takes a request that was sent away from its channel, and leaves a ghost in its place. */
-void lq_channel_haunt(struct lq_operation *request);
+void lq_channel_leave_placeholder(struct lq_operation *request);
 
 /* Makes a request that was sent a ghost. */
-void lq_channel_make_ghost(struct lq_operation *request);
+void lq_channel_make_placeholder(struct lq_operation *request);
 
 /* The request that an answer belongs to, or NULL. Not for E, nor for answers to the channel's own
  * P. */
 struct lq_operation *lq_channel_match(struct lq_channel *channel, const struct lq_frame *frame);
 
 /* If exactly one frame is unanswered, and it is that of a request: this request; else NULL. */
-struct lq_operation *lq_channel_only(struct lq_channel *channel);
+struct lq_operation *lq_channel_sole_request(struct lq_channel *channel);
 
 /* Whether it carries requests that somebody waits for. */
 bool lq_channel_is_busy(const struct lq_channel *channel);
@@ -164,13 +165,13 @@ enum lq_decoded lq_channel_next(struct lq_channel *channel, struct lq_frame *ret
 /* ---- Silence. */
 
 /* Makes the two probes. */
-void lq_channel_greet(struct lq_channel *channel);
+void lq_channel_send_probes(struct lq_channel *channel);
 
 /* Makes the inquiry. It uses the key of a queued request, on which the client may have rights. */
 void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *request);
 
 /* Makes the I that says who we are, for the requests behind it. */
-void lq_channel_introduce(struct lq_channel *channel, const char *name);
+void lq_channel_send_name(struct lq_channel *channel, const char *name);
 
 /* Makes a ping, unless one is unanswered. */
 void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);

@@ -23,8 +23,8 @@ static void set_timer(struct lq_core *core, struct lq_channel *channel, uint64_t
 static uint64_t due_ms(const struct lq_channel *channel)
 {
     switch (channel->phase) {
-    case LQ_CHANNEL_DIALLING:
-    case LQ_CHANNEL_GREETING:
+    case LQ_CHANNEL_DIALING:
+    case LQ_CHANNEL_PROBING:
         return channel->due_ms;
     case LQ_CHANNEL_OPEN:
         return lq_earlier(channel->check_by_ms == 0 ? LQ_NEVER : channel->check_by_ms,
@@ -45,20 +45,21 @@ static void list_if(struct lq_list *list, struct lq_list *link, bool belongs)
     }
 }
 
-void lq_channel_pool_note(struct lq_core *core, struct lq_channel *channel)
+void lq_channel_pool_refresh(struct lq_core *core, struct lq_channel *channel)
 {
-    bool roomy = channel->kind == LQ_CHANNEL_WAITING && lq_channel_room(channel) > 0;
+    bool with_room = channel->kind == LQ_CHANNEL_WAITING && lq_channel_room(channel) > 0;
     bool ready = lq_channel_has_output(channel) && !channel->is_full;
 
     list_if(&core->ready, &channel->ready, ready);
     /* Channels in use stand first and are filled first, so that idle ones can be closed. */
-    list_if(channel->is_idle ? &core->roomy : core->roomy.next, &channel->roomy, roomy);
+    list_if(channel->is_idle ? &core->with_room : core->with_room.next, &channel->with_room,
+            with_room);
     set_timer(core, channel, due_ms(channel));
 }
 
 void lq_channel_pool_set_idle(struct lq_core *core, struct lq_channel *channel, bool idle)
 {
-    if (idle != channel->is_idle && !channel->is_resting) {
+    if (idle != channel->is_idle && !channel->is_suspended) {
         core->n_idle += idle ? 1 : (size_t)-1;
     }
     channel->is_idle = idle;
@@ -66,9 +67,9 @@ void lq_channel_pool_set_idle(struct lq_core *core, struct lq_channel *channel, 
 
 /* A few channels for waiting acquires are kept for a while when no acquire waits on them. So are
  * resting channels, since their server tells them first when it can decide again. */
-static void note_idleness(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+static void update_idleness(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    bool may_idle = channel->kind == LQ_CHANNEL_WAITING || channel->is_resting;
+    bool may_idle = channel->kind == LQ_CHANNEL_WAITING || channel->is_suspended;
     bool idle = may_idle && channel->phase == LQ_CHANNEL_OPEN && !lq_channel_is_busy(channel);
 
     if (idle == channel->is_idle) {
@@ -77,7 +78,7 @@ static void note_idleness(struct lq_core *core, struct lq_channel *channel, uint
     lq_channel_pool_set_idle(core, channel, idle);
     if (idle) {
         channel->due_ms = now_ms + LQ_CHANNEL_IDLE_MS;
-        lq_list_remove(&channel->roomy); /* to the end, see lq_channel_pool_note */
+        lq_list_remove(&channel->with_room); /* to the end, see lq_channel_pool_note */
     }
 }
 
@@ -86,16 +87,16 @@ void lq_channel_pool_settle(struct lq_core *core, struct lq_channel *channel, ui
     if (channel->phase == LQ_CHANNEL_CLOSED) {
         return;
     }
-    if (channel->phase == LQ_CHANNEL_OPEN && channel->n_sent == 0 && channel->has_answered) {
+    if (channel->phase == LQ_CHANNEL_OPEN && channel->n_sent == 0 && channel->has_responded) {
         channel->is_reused = true;
     }
-    note_idleness(core, channel, now_ms);
+    update_idleness(core, channel, now_ms);
     if ((channel->is_draining && !lq_channel_is_busy(channel)) ||
-        (channel->is_idle && !channel->is_resting && core->n_idle > LQ_CHANNEL_IDLE_MAX)) {
+        (channel->is_idle && !channel->is_suspended && core->n_idle > LQ_CHANNEL_IDLE_MAX)) {
         lq_channel_pool_drop(core, channel, now_ms);
         return;
     }
-    lq_channel_pool_note(core, channel);
+    lq_channel_pool_refresh(core, channel);
 }
 
 /* ---- Which request goes over which channel. */
@@ -116,16 +117,17 @@ static struct lq_operation *first_for(struct lq_core *core, const struct lq_chan
         if (core->has_conflict && request->step == LQ_OP_ACQUIRE) {
             continue; /* see lq_instance_guard.h */
         }
-        if (channel->is_frank || !lq_operation_needs_frank(request) ||
+        if (channel->has_extensions || !lq_operation_needs_extensions(request) ||
             LQ_PLANTED(LQ_PLANT_CLIENT_S_TO_ALL)) {
             return request;
         }
-        core->has_misfits = true;
+        core->has_unsupported = true;
     }
     return NULL;
 }
 
-static void give(struct lq_core *core, struct lq_channel *channel, struct lq_operation *request)
+static void assign_request(struct lq_core *core, struct lq_channel *channel,
+                           struct lq_operation *request)
 {
     lq_list_remove(&request->link);
     core->n_queued_waits -= channel->kind == LQ_CHANNEL_WAITING;
@@ -142,22 +144,23 @@ static void assign_common(struct lq_core *core)
         return;
     }
     while ((request = first_for(core, channel)) != NULL) {
-        give(core, channel, request);
+        assign_request(core, channel, request);
     }
-    lq_channel_pool_note(core, channel);
+    lq_channel_pool_refresh(core, channel);
 }
 
 /* A channel with room, to the address in use. Channels to other addresses take no more. */
-static struct lq_channel *roomy_channel(struct lq_core *core)
+static struct lq_channel *channel_with_room(struct lq_core *core)
 {
-    while (!lq_list_is_empty(&core->roomy)) {
-        struct lq_channel *channel = LQ_CONTAINER(core->roomy.next, struct lq_channel, roomy);
+    while (!lq_list_is_empty(&core->with_room)) {
+        struct lq_channel *channel =
+            LQ_CONTAINER(core->with_room.next, struct lq_channel, with_room);
         if (channel->address == core->dial.at) {
             return channel;
         }
         channel->is_draining = true;
         channel->due_ms = 1; /* long past; 0 would mean that there is something to drain */
-        lq_channel_pool_note(core, channel);
+        lq_channel_pool_refresh(core, channel);
     }
     return NULL;
 }
@@ -169,11 +172,11 @@ void lq_channel_pool_assign(struct lq_core *core)
     struct lq_operation *request;
 
     assign_common(core);
-    while (!lq_list_is_empty(queue) && (channel = roomy_channel(core)) != NULL &&
+    while (!lq_list_is_empty(queue) && (channel = channel_with_room(core)) != NULL &&
            (request = first_for(core, channel)) != NULL) {
-        give(core, channel, request);
+        assign_request(core, channel, request);
         lq_channel_pool_set_idle(core, channel, false);
-        lq_channel_pool_note(core, channel);
+        lq_channel_pool_refresh(core, channel);
     }
 }
 
@@ -191,7 +194,7 @@ static void insert(struct lq_core *core, struct lq_operation *request)
     lq_list_append(next, &request->link); /* before it */
     if (kind == LQ_CHANNEL_WAITING) {
         core->n_queued_waits++;
-        lq_tls_policy_mind_wait(core, request);
+        lq_tls_policy_limit_jitter(core, request);
     }
 }
 
@@ -202,7 +205,7 @@ void lq_channel_pool_enqueue(struct lq_core *core, struct lq_operation *request)
     lq_channel_pool_assign(core);
 }
 
-void lq_channel_pool_give_back(struct lq_core *core, struct lq_channel *channel)
+void lq_channel_pool_requeue_unsent(struct lq_core *core, struct lq_channel *channel)
 {
     struct lq_list *member;
 
@@ -233,9 +236,9 @@ void lq_channel_pool_block(struct lq_core *core, struct lq_channel *channel)
 {
     channel->is_full = true;
     if (channel->kind == LQ_CHANNEL_WAITING) {
-        lq_channel_pool_give_back(core, channel);
+        lq_channel_pool_requeue_unsent(core, channel);
     }
-    lq_channel_pool_note(core, channel);
+    lq_channel_pool_refresh(core, channel);
     lq_channel_pool_assign(core);
 }
 
@@ -243,7 +246,7 @@ void lq_channel_pool_unblock(struct lq_core *core, struct lq_channel *channel)
 {
     if (channel->phase != LQ_CHANNEL_CLOSED && channel->is_full) {
         channel->is_full = false;
-        lq_channel_pool_note(core, channel);
+        lq_channel_pool_refresh(core, channel);
         lq_channel_pool_assign(core);
     }
 }
@@ -251,7 +254,7 @@ void lq_channel_pool_unblock(struct lq_core *core, struct lq_channel *channel)
 /* The channel takes requests from now on. */
 static void open_channel(struct lq_core *core, struct lq_channel *channel)
 {
-    core->n_dialling[channel->kind]--;
+    core->n_dialing[channel->kind]--;
     channel->phase = LQ_CHANNEL_OPEN;
     if (channel->attempt == core->dial.attempt) {
         lq_dial_connected(&core->dial);
@@ -260,17 +263,17 @@ static void open_channel(struct lq_core *core, struct lq_channel *channel)
 
 void lq_channel_pool_connected(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    if (channel->phase != LQ_CHANNEL_DIALLING) {
+    if (channel->phase != LQ_CHANNEL_DIALING) {
         return;
     }
-    channel->heard_ms = now_ms;
-    lq_channel_greet(channel);
+    channel->received_ms = now_ms;
+    lq_channel_send_probes(channel);
     if (lq_channel_is_secure(channel)) {
-        channel->phase = LQ_CHANNEL_GREETING;
-        lq_tls_policy_heard(core, channel, now_ms);
+        channel->phase = LQ_CHANNEL_PROBING;
+        lq_tls_handshake_progress(core, channel, now_ms);
     } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_GREETING)) {
-        channel->phase = LQ_CHANNEL_GREETING;
-        channel->due_ms = now_ms + (core->dial.n > 1 ? LQ_GREETING_MS : LQ_TRANSPORT_MS);
+        channel->phase = LQ_CHANNEL_PROBING;
+        channel->due_ms = now_ms + (core->dial.n > 1 ? LQ_PROBE_TIMEOUT_MS : LQ_TRANSPORT_MS);
     } else {
         open_channel(core, channel);
     }
@@ -278,17 +281,17 @@ void lq_channel_pool_connected(struct lq_core *core, struct lq_channel *channel,
     lq_channel_pool_assign(core);
 }
 
-void lq_channel_pool_greeted(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+void lq_channel_pool_probed(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    channel->is_greeted = true;
-    lq_tls_policy_note(core, &(struct lq_fault){.address = channel->address}, now_ms);
+    channel->is_probed = true;
+    lq_tls_policy_record(core, &(struct lq_fault){.address = channel->address}, now_ms);
     if (channel->address != SIZE_MAX) {
-        core->old_ms[channel->address] = channel->is_frank ? 0 : now_ms;
+        core->old_ms[channel->address] = channel->has_extensions ? 0 : now_ms;
     }
-    if (channel->phase == LQ_CHANNEL_GREETING) {
+    if (channel->phase == LQ_CHANNEL_PROBING) {
         open_channel(core, channel); /* something listens there; maybe not a working server */
         if (core->dial.is_proven) {
-            lq_tls_policy_drop_others(core, now_ms);
+            lq_tls_handshake_close_parked(core, now_ms);
         }
     }
 }
@@ -307,11 +310,11 @@ const struct lq_operation *lq_channel_pool_first_keyed(const struct lq_core *cor
     return NULL;
 }
 
-void lq_channel_pool_note_answer(struct lq_core *core, struct lq_channel *channel)
+void lq_channel_pool_record_response(struct lq_core *core, struct lq_channel *channel)
 {
-    channel->has_answered = true;
+    channel->has_responded = true;
     channel->is_reused = false;
-    if (channel->address == core->dial.at && !channel->is_resting) {
+    if (channel->address == core->dial.at && !channel->is_suspended) {
         lq_dial_succeeded(&core->dial);
     }
 }
@@ -325,21 +328,21 @@ static bool wants(const struct lq_core *core, enum lq_channel_kind kind)
         return core->common == NULL && !lq_list_is_empty(&core->queues[LQ_CHANNEL_COMMON]);
     case LQ_CHANNEL_WAITING:
         return !core->has_conflict &&
-               core->n_queued_waits > core->n_dialling[LQ_CHANNEL_WAITING] * LQ_CHANNEL_WAITS;
+               core->n_queued_waits > core->n_dialing[LQ_CHANNEL_WAITING] * LQ_CHANNEL_WAITS;
     }
     return false;
 }
 
 uint64_t lq_channel_pool_dial_ms(const struct lq_core *core)
 {
-    size_t most = core->dial.is_proven ? LQ_CHANNEL_DIALS : 1;
-    size_t n = core->n_dialling[LQ_CHANNEL_COMMON] + core->n_dialling[LQ_CHANNEL_WAITING];
+    size_t max = core->dial.is_proven ? LQ_CHANNEL_DIALS : 1;
+    size_t n = core->n_dialing[LQ_CHANNEL_COMMON] + core->n_dialing[LQ_CHANNEL_WAITING];
     uint64_t from_ms = core->dial.not_before_ms;
 
-    if (n < most && wants(core, LQ_CHANNEL_COMMON)) {
+    if (n < max && wants(core, LQ_CHANNEL_COMMON)) {
         return from_ms;
     }
-    if (n < most && wants(core, LQ_CHANNEL_WAITING)) {
+    if (n < max && wants(core, LQ_CHANNEL_WAITING)) {
         return from_ms > core->waits_from_ms ? from_ms : core->waits_from_ms;
     }
     return LQ_NEVER;
@@ -353,7 +356,7 @@ void lq_channel_pool_count_dial(struct lq_core *core, struct lq_channel *channel
         core->common = channel;
     }
     channel->attempt = core->dial.attempt;
-    core->n_dialling[channel->kind]++;
+    core->n_dialing[channel->kind]++;
 }
 
 struct lq_channel *lq_channel_pool_dial(struct lq_core *core, uint64_t now_ms)
@@ -372,7 +375,7 @@ struct lq_channel *lq_channel_pool_dial(struct lq_core *core, uint64_t now_ms)
 static void tick_silence(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     if (now_ms >= lq_channel_silence_ms(channel)) {
-        if (channel->ping_open) {
+        if (channel->ping_pending) {
             lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SILENT}, now_ms);
             return;
         }
@@ -383,10 +386,10 @@ static void tick_silence(struct lq_core *core, struct lq_channel *channel, uint6
 
 void lq_channel_pool_tick(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    if (lq_channel_is_dialling(channel)) {
-        bool reached = channel->phase == LQ_CHANNEL_GREETING || lq_channel_is_secure(channel);
+    if (lq_channel_is_dialing(channel)) {
+        bool reached = channel->phase == LQ_CHANNEL_PROBING || lq_channel_is_secure(channel);
         struct lq_fault fault = {.why = reached ? LQ_WHY_SILENT : LQ_WHY_DIAL};
-        if (!lq_tls_policy_put_off(core, channel, now_ms)) {
+        if (!lq_tls_handshake_park(core, channel, now_ms)) {
             lq_channel_pool_lose(core, channel, fault, now_ms);
         }
     } else if (channel->check_by_ms != 0 && now_ms >= channel->check_by_ms) {

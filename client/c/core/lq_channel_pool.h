@@ -15,7 +15,7 @@
 
 /* Looks for requests that the server at the address in use is too old to know: they go to another
  * address, or are over if there is none where they may find more. */
-void lq_channel_pool_pass_on(struct lq_core *core, uint64_t now_ms);
+void lq_channel_pool_reroute_unsupported(struct lq_core *core, uint64_t now_ms);
 
 /* Puts a request, which is in no list, into its queue before younger ones, and on a channel if one
  * has room. */
@@ -33,13 +33,13 @@ void lq_channel_pool_assign(struct lq_core *core);
 void lq_channel_pool_settle(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
 /* The same without looking whether it is idle or drained. */
-void lq_channel_pool_note(struct lq_core *core, struct lq_channel *channel);
+void lq_channel_pool_refresh(struct lq_core *core, struct lq_channel *channel);
 
 /* Notes whether a channel is idle, that is, kept without a request. */
 void lq_channel_pool_set_idle(struct lq_core *core, struct lq_channel *channel, bool idle);
 
 /* What a channel has not sent goes back into its queue. */
-void lq_channel_pool_give_back(struct lq_core *core, struct lq_channel *channel);
+void lq_channel_pool_requeue_unsent(struct lq_core *core, struct lq_channel *channel);
 
 /* The kernel takes no more bytes: requests that this channel has not sent may use another one. */
 void lq_channel_pool_block(struct lq_core *core, struct lq_channel *channel);
@@ -52,22 +52,22 @@ void lq_channel_pool_connected(struct lq_core *core, struct lq_channel *channel,
 
 /* The greeting was answered, which opens the channel; lq_channel_pool_settle and lq_channel_pool_assign are
  * to follow. */
-void lq_channel_pool_greeted(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
+void lq_channel_pool_probed(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
 /* The first queued request that has a key; NULL: none. */
 const struct lq_operation *lq_channel_pool_first_keyed(const struct lq_core *core);
 
 /* A request was answered: its server works. */
-void lq_channel_pool_note_answer(struct lq_core *core, struct lq_channel *channel);
+void lq_channel_pool_record_response(struct lq_core *core, struct lq_channel *channel);
 
 /* The channel takes no more requests. Does nothing when it is closed. */
 void lq_channel_pool_drain(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
 /* Its server is slow: others are tried first from now on. */
-void lq_channel_pool_leave(struct lq_core *core, const struct lq_channel *channel);
+void lq_channel_pool_avoid(struct lq_core *core, const struct lq_channel *channel);
 
 /* Gives up connections that are being dialled, since their address is not in use any more. */
-void lq_channel_pool_stop_dialling(struct lq_core *core);
+void lq_channel_pool_stop_dialing(struct lq_core *core);
 
 /* The channel is gone, or is closed because of a fault; `fault` needs no address. Does nothing when
  * it is closed already. */
@@ -79,16 +79,16 @@ void lq_channel_pool_drop(struct lq_core *core, struct lq_channel *channel, uint
 
 /* The channel's server can't decide now, because of `why`. Requests that were not sent go
  * elsewhere, and other addresses are tried first. Does nothing when the channel rests already. */
-void lq_channel_pool_rest(struct lq_core *core, struct lq_channel *channel, enum lq_why why,
-                          uint64_t now_ms);
+void lq_channel_pool_suspend(struct lq_core *core, struct lq_channel *channel, enum lq_why why,
+                             uint64_t now_ms);
 
 /* The channel's server can decide. If no working server is known, its address is used from now
  * on. */
-void lq_channel_pool_wake(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
+void lq_channel_pool_resume(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
 /* Tells queued requests that an address failed: for some of them this was the last try. */
-void lq_channel_pool_tell_queued(struct lq_core *core, const struct lq_fault *fault,
-                                 uint64_t now_ms);
+void lq_operation_notify_queued(struct lq_core *core, const struct lq_fault *fault,
+                                uint64_t now_ms);
 
 /* From when on a connection should be dialled; LQ_NEVER: none is wanted. */
 uint64_t lq_channel_pool_dial_ms(const struct lq_core *core);

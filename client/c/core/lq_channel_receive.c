@@ -23,16 +23,16 @@ static enum lq_why why_of(uint8_t error_code)
 /* E: the server closes the connection. If the frame of a release or renewal was at fault, that
  * request was not executed, and never will be. We only know which frame was at fault if just one
  * was unanswered. */
-static void take_error(struct lq_core *core, struct lq_channel *channel,
-                       const struct lq_frame *frame, uint64_t now_ms)
+static void handle_error(struct lq_core *core, struct lq_channel *channel,
+                         const struct lq_frame *frame, uint64_t now_ms)
 {
-    struct lq_operation *only = lq_channel_only(channel);
+    struct lq_operation *only = lq_channel_sole_request(channel);
     struct lq_fault fault = {
         .why = why_of(frame->code), .error_code = frame->code, .address = channel->address};
 
     /* A server that knows F sends all answers before it closes, so unanswered requests were not
      * done. */
-    fault.is_certain = channel->is_frank && fault.why != LQ_WHY_ERROR_FRAME;
+    fault.is_certain = channel->has_extensions && fault.why != LQ_WHY_ERROR_FRAME;
     if (only != NULL && fault.why == LQ_WHY_ERROR_FRAME &&
         (only->step == LQ_OP_RELEASE || only->step == LQ_OP_RENEW)) {
         struct lq_fault own = fault;
@@ -67,28 +67,28 @@ static enum lq_why why_not_done(uint8_t reason)
  * an election may be under way. It also ends if all servers of the cluster would refuse it. Else it
  * goes to another server. If the server can't decide, so do its other requests; if it had a reason
  * that is unknown here, the next server may accept this one. */
-static void take_failure(struct lq_core *core, struct lq_channel *channel,
-                         struct lq_operation *request, uint8_t reason, uint64_t now_ms)
+static void handle_failed(struct lq_core *core, struct lq_channel *channel,
+                          struct lq_operation *request, uint8_t reason, uint64_t now_ms)
 {
-    bool once = lq_operation_is_once(request);
+    bool once = lq_operation_is_single_attempt(request);
     struct lq_fault fault = {
         .why = why_not_done(reason), .code = reason, .address = channel->address};
 
     if (!once && lq_operation_tries_each_once(request, fault.why)) {
-        lq_channel_pool_leave(core, channel);
+        lq_channel_pool_avoid(core, channel);
         lq_channel_pool_drain(core, channel, now_ms);
     } else if (!once && (fault.why == LQ_WHY_NO_LEADER || fault.why == LQ_WHY_STOPPING ||
                          fault.why == LQ_WHY_QUARANTINE)) {
-        lq_channel_pool_rest(core, channel, fault.why, now_ms);
+        lq_channel_pool_suspend(core, channel, fault.why, now_ms);
     } else {
-        channel->has_answered = true; /* if it ends now, the next request has not tried it yet */
+        channel->has_responded = true; /* if it ends now, the next request has not tried it yet */
     }
-    lq_operation_undone(core, request, now_ms, &fault);
+    lq_operation_not_executed(core, request, now_ms, &fault);
 }
 
 /* Takes an answer to a request. Returns false when it belongs to none. */
-static bool take_answer(struct lq_core *core, struct lq_channel *channel,
-                        const struct lq_frame *frame, uint64_t now_ms)
+static bool handle_response(struct lq_core *core, struct lq_channel *channel,
+                            const struct lq_frame *frame, uint64_t now_ms)
 {
     struct lq_operation *request = lq_channel_match(channel, frame);
 
@@ -97,51 +97,51 @@ static bool take_answer(struct lq_core *core, struct lq_channel *channel,
     }
     lq_channel_remove(request);
     if (frame->op == LQ_OP_FAILED) {
-        take_failure(core, channel, request, frame->code, now_ms);
+        handle_failed(core, channel, request, frame->code, now_ms);
         return true;
     }
-    request->outcome.is_vague = !channel->is_frank;
-    if (frame->op == LQ_OP_TIMEOUT && channel->is_frank &&
+    request->outcome.is_vague = !channel->has_extensions;
+    if (frame->op == LQ_OP_TIMEOUT && channel->has_extensions &&
         lq_operation_wants_holder(core, request)) {
-        lq_operation_who(core, request, channel, now_ms);
+        lq_operation_query_holder(core, request, channel, now_ms);
     } else {
-        lq_operation_answer(core, request, frame, now_ms);
+        lq_operation_handle_response(core, request, frame, now_ms);
     }
-    lq_channel_pool_note_answer(core, channel);
+    lq_channel_pool_record_response(core, channel);
     return true;
 }
 
-static void take_info(struct lq_core *core, struct lq_channel *channel,
-                      const struct lq_frame *frame, uint64_t now_ms)
+static void handle_info(struct lq_core *core, struct lq_channel *channel,
+                        const struct lq_frame *frame, uint64_t now_ms)
 {
-    if (!channel->is_frank && core->name[0] != '\0') {
-        lq_channel_introduce(channel, core->name);
+    if (!channel->has_extensions && core->name[0] != '\0') {
+        lq_channel_send_name(channel, core->name);
     }
-    channel->is_frank = true;
+    channel->has_extensions = true;
     channel->knows_level_3 = frame->level >= 3;
     channel->needs_inquiry =
-        channel->phase == LQ_CHANNEL_GREETING && channel->knows_level_3 && frame->ready == 0;
+        channel->phase == LQ_CHANNEL_PROBING && channel->knows_level_3 && frame->ready == 0;
     if (frame->ready != 0) {
-        lq_channel_pool_wake(core, channel, now_ms);
+        lq_channel_pool_resume(core, channel, now_ms);
     } else if (!channel->needs_inquiry && !LQ_PLANTED(LQ_PLANT_CLIENT_NO_REST)) {
-        lq_channel_pool_rest(core, channel, LQ_WHY_NO_LEADER, now_ms);
+        lq_channel_pool_suspend(core, channel, LQ_WHY_NO_LEADER, now_ms);
     }
 }
 
 /* `why` explains a server that is still not ready. */
-static void end_greeting(struct lq_core *core, struct lq_channel *channel, enum lq_why why,
-                         uint64_t now_ms)
+static void finish_probing(struct lq_core *core, struct lq_channel *channel, enum lq_why why,
+                           uint64_t now_ms)
 {
     if (channel->needs_inquiry) {
-        lq_channel_pool_rest(core, channel, why, now_ms);
+        lq_channel_pool_suspend(core, channel, why, now_ms);
     }
     if (lq_channel_is_connected(channel)) {
-        lq_channel_pool_greeted(core, channel, now_ms);
+        lq_channel_pool_probed(core, channel, now_ms);
     }
 }
 
 /* The pong that ends the greeting, unless an inquiry has to follow. */
-static void take_greeting(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+static void handle_probe_response(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     const struct lq_operation *keyed =
         channel->needs_inquiry ? lq_channel_pool_first_keyed(core) : NULL;
@@ -149,50 +149,50 @@ static void take_greeting(struct lq_core *core, struct lq_channel *channel, uint
     if (keyed != NULL) {
         lq_channel_inquire(channel, keyed);
     } else {
-        end_greeting(core, channel, LQ_WHY_NO_LEADER, now_ms);
+        finish_probing(core, channel, LQ_WHY_NO_LEADER, now_ms);
     }
 }
 
 /* The answer to the inquiry. Any answer but F 4 and F 5 leaves it possible that releases succeed. */
-static void take_reason(struct lq_core *core, struct lq_channel *channel,
-                        const struct lq_frame *frame, uint64_t now_ms)
+static void handle_inquiry_response(struct lq_core *core, struct lq_channel *channel,
+                                    const struct lq_frame *frame, uint64_t now_ms)
 {
     enum lq_why why = why_not_done(frame->code);
 
     channel->is_inquiring = false;
-    channel->takes_releases =
+    channel->accepts_releases =
         channel->needs_inquiry && why != LQ_WHY_NO_LEADER && why != LQ_WHY_STOPPING;
-    end_greeting(core, channel, why == LQ_WHY_QUARANTINE ? why : LQ_WHY_NO_LEADER, now_ms);
+    finish_probing(core, channel, why == LQ_WHY_QUARANTINE ? why : LQ_WHY_NO_LEADER, now_ms);
 }
 
 /* Takes any frame but E. Returns false when it is not allowed here. */
-static bool take_frame(struct lq_core *core, struct lq_channel *channel,
-                       const struct lq_frame *frame, uint64_t now_ms)
+static bool handle_frame(struct lq_core *core, struct lq_channel *channel,
+                         const struct lq_frame *frame, uint64_t now_ms)
 {
     if (frame->op == LQ_OP_INFO) {
-        take_info(core, channel, frame, now_ms);
+        handle_info(core, channel, frame, now_ms);
         return true;
     }
     if (frame->op == LQ_OP_INSTANCE) {
-        lq_instance_guard_note(core, channel, frame->owner);
+        lq_instance_guard_record(core, channel, frame->owner);
         return true;
     }
-    if (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_3_NONCE && !channel->is_greeted) {
+    if (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_3_NONCE && !channel->is_probed) {
         return true;
     }
-    if (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_NONCE && !channel->is_greeted) {
-        take_greeting(core, channel, now_ms);
+    if (frame->op == LQ_OP_PING && frame->owner == LQ_PROBE_NONCE && !channel->is_probed) {
+        handle_probe_response(core, channel, now_ms);
         return true;
     }
     if (channel->is_inquiring && (frame->op == LQ_OP_FAILED || frame->op == LQ_OP_NOT_HELD)) {
-        take_reason(core, channel, frame, now_ms);
+        handle_inquiry_response(core, channel, frame, now_ms);
         return true;
     }
     if (frame->op == LQ_OP_PING && lq_channel_pong(channel, frame->owner)) {
-        lq_channel_pool_note_answer(core, channel);
+        lq_channel_pool_record_response(core, channel);
         return true;
     }
-    return take_answer(core, channel, frame, now_ms);
+    return handle_response(core, channel, frame, now_ms);
 }
 
 void lq_core_received(struct lq_core *core, struct lq_channel *channel, size_t len, uint64_t now_ms)
@@ -201,14 +201,14 @@ void lq_core_received(struct lq_core *core, struct lq_channel *channel, size_t l
     struct lq_frame frame;
 
     lq_channel_received(channel, len, now_ms);
-    if (channel->is_aside) {
-        lq_tls_policy_heard(core, channel, now_ms);
+    if (channel->is_parked) {
+        lq_tls_handshake_progress(core, channel, now_ms);
     }
     while (lq_channel_is_connected(channel) &&
            (decoded = lq_channel_next(channel, &frame)) == LQ_DECODED_FRAME) {
         if (frame.op == LQ_OP_ERROR) {
-            take_error(core, channel, &frame, now_ms);
-        } else if (!take_frame(core, channel, &frame, now_ms)) {
+            handle_error(core, channel, &frame, now_ms);
+        } else if (!handle_frame(core, channel, &frame, now_ms)) {
             lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_UNASKED}, now_ms);
         }
     }

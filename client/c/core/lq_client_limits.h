@@ -25,8 +25,8 @@
 /* A channel that waits for answers sends a ping after this much silence, and gives the server up
  * when no byte comes within the patience after it. So a frozen server is noticed in 7 s, while a
  * pause of a few seconds (a busy machine, a migration) does no harm. */
-#define LQ_PING_AFTER_MS    2000
-#define LQ_PING_PATIENCE_MS 5000
+#define LQ_PING_AFTER_MS   2000
+#define LQ_PING_TIMEOUT_MS 5000
 
 /* How long a connection may take to prove that it is live, when connections lead to two cluster
  * instances: time for several lost packets, and well within LQ_TRANSPORT_MS. */
@@ -59,11 +59,11 @@
  * server answers a P in milliseconds. A lost packet is repeated after 200 ms, and again after 400
  * ms more: there is time for both. With wait 0, four frozen servers can be tried within
  * LQ_TRANSPORT_MS. */
-#define LQ_GREETING_MS 1000
+#define LQ_PROBE_TIMEOUT_MS 1000
 
 /* Unanswered releases and renewals go to another connection after a third of their time, but not
  * sooner than this: a lost packet costs 200 ms and more. */
-#define LQ_ANSWER_MIN_MS 500
+#define LQ_RESPONSE_MIN_MS 500
 
 /* Pause between rounds of trying all addresses: doubles from the first to the second. The first
  * suits a lease of one second. */
@@ -106,10 +106,10 @@
 
 /* A server that has done its part of a handshake is busy, not frozen: it has this long to judge ours
  * before another is tried. With wait 0 as much is left for that one. */
-#define LQ_VERDICT_MS 2500
+#define LQ_TLS_VERIFY_MS 2500
 
 /* Pause before an address is dialled again where a certificate was refused, give or take a quarter. */
-#define LQ_SHUN_MS 1000
+#define LQ_TLS_BACKOFF_MS 1000
 
 /* Acquires that wait are dialled for up to this much later after a loss: time for a server to shake
  * hands with some hundred clients that have to renew. */
@@ -132,7 +132,7 @@
 #define LQ_RENEW_RETRY_MAX_MS 10000
 
 /* Which servers are too old for S, L and W is forgotten after this time: they may have been upgraded. */
-#define LQ_OLD_MS 60000
+#define LQ_OLD_SERVER_TTL_MS 60000
 
 /* How long a refused acquire may take to learn who holds the lock. A live server answers in
  * milliseconds; the caller waits for it only if it wants to know. */

@@ -14,10 +14,10 @@
 struct lq_core *lq_core_new(size_t n_addresses, uint64_t random)
 {
     struct lq_core *core = lq_calloc(1, sizeof *core);
-    struct lq_list *lists[] = {&core->all,   &core->done,  &core->lost,  &core->open,
-                               &core->ready, &core->roomy, &core->closed};
+    struct lq_list *lists[] = {&core->all,   &core->done,      &core->lost,  &core->open,
+                               &core->ready, &core->with_room, &core->closed};
 
-    lq_heap_init(&core->asks);
+    lq_heap_init(&core->operations);
     lq_heap_init(&core->channels);
     lq_heap_init(&core->leases);
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
@@ -46,7 +46,7 @@ void lq_core_free(struct lq_core *core)
     while (!lq_list_is_empty(&core->all)) {
         lq_operation_free(core, LQ_CONTAINER(core->all.next, struct lq_operation, all));
     }
-    lq_heap_done(&core->asks);
+    lq_heap_done(&core->operations);
     lq_heap_done(&core->channels);
     lq_heap_done(&core->leases);
     lq_free(core->forgotten);
@@ -78,7 +78,7 @@ void lq_core_set_addresses(struct lq_core *core, size_t n_addresses)
     lq_dial_set(&core->dial, n_addresses);
     lq_tls_policy_reset(core);
     memset(core->old_ms, 0, sizeof core->old_ms);
-    lq_channel_pool_stop_dialling(core);
+    lq_channel_pool_stop_dialing(core);
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
         channel_at(at)->address = SIZE_MAX;
     }
@@ -103,13 +103,13 @@ static bool has_queued(const struct lq_core *core)
     return !lq_list_is_empty(&core->queues[LQ_CHANNEL_COMMON]) || core->n_queued_waits > 0;
 }
 
-struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_order *order,
+struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_order *params,
                                     uint64_t now_ms)
 {
     if (!has_queued(core)) { /* its first round starts now */
         lq_dial_restart(&core->dial);
     }
-    return lq_operation_begin(core, order, LQ_OPERATION_CALLER, now_ms);
+    return lq_operation_begin(core, params, LQ_OPERATION_CALLER, now_ms);
 }
 
 void lq_core_give_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
@@ -159,12 +159,13 @@ void lq_core_shut(struct lq_core *core, uint64_t now_ms)
     at = core->all.next;
     while (at != &core->all) { /* each step frees at most the present request */
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, all);
-        bool chore = request->role == LQ_OPERATION_CHORE;
+        bool is_cleanup = request->role == LQ_OPERATION_CLEANUP;
         at = at->next;
         if (request->goal == LQ_GOAL_ACQUIRE) {
             lq_operation_give_up(core, request, now_ms, now_ms + LQ_CANCEL_MARGIN_MS);
         } else {
-            lq_operation_hurry(core, request, now_ms + (chore ? LQ_UNDO_MS : LQ_CANCEL_MARGIN_MS));
+            lq_operation_limit_deadline(core, request,
+                                        now_ms + (is_cleanup ? LQ_UNDO_MS : LQ_CANCEL_MARGIN_MS));
         }
     }
 }
@@ -176,8 +177,8 @@ bool lq_core_is_idle(const struct lq_core *core)
 
 bool lq_core_is_waiting(const struct lq_core *core)
 {
-    return core->n_requests > core->n_done || core->n_dialling[LQ_CHANNEL_COMMON] > 0 ||
-           core->n_dialling[LQ_CHANNEL_WAITING] > 0;
+    return core->n_requests > core->n_done || core->n_dialing[LQ_CHANNEL_COMMON] > 0 ||
+           core->n_dialing[LQ_CHANNEL_WAITING] > 0;
 }
 
 /* ---- Channels. */
@@ -187,12 +188,12 @@ struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size
     struct lq_channel *channel;
 
     lq_instance_guard_check(core, now_ms);
-    lq_channel_pool_pass_on(core, now_ms);
+    lq_channel_pool_reroute_unsupported(core, now_ms);
     do {
         if (now_ms < lq_channel_pool_dial_ms(core)) {
             return NULL;
         }
-    } while (lq_tls_policy_spare_dial(core, now_ms));
+    } while (lq_tls_handshake_skip_dial(core, now_ms));
     channel = lq_channel_pool_dial(core, now_ms);
     *ret_address = channel->address;
     return channel;
@@ -227,14 +228,14 @@ const uint8_t *lq_core_output(struct lq_core *core, struct lq_channel *channel, 
         return NULL;
     }
     bytes = lq_channel_output(core, channel, now_ms, ret_len);
-    lq_channel_pool_note(core, channel);
+    lq_channel_pool_refresh(core, channel);
     return bytes;
 }
 
 void lq_core_wrote(struct lq_core *core, struct lq_channel *channel, size_t len)
 {
     lq_channel_wrote(core, channel, len);
-    lq_channel_pool_note(core, channel);
+    lq_channel_pool_refresh(core, channel);
 }
 
 void lq_core_full(struct lq_core *core, struct lq_channel *channel)
@@ -310,9 +311,10 @@ void *lq_core_io(const struct lq_channel *channel)
 
 void lq_core_tick(struct lq_core *core, uint64_t now_ms)
 {
-    while (lq_heap_first_ms(&core->asks) <= now_ms) {
+    while (lq_heap_first_ms(&core->operations) <= now_ms) {
         lq_operation_tick(
-            core, LQ_CONTAINER(lq_heap_first(&core->asks), struct lq_operation, timer), now_ms);
+            core, LQ_CONTAINER(lq_heap_first(&core->operations), struct lq_operation, timer),
+            now_ms);
     }
     while (lq_heap_first_ms(&core->channels) <= now_ms) {
         lq_channel_pool_tick(
@@ -328,7 +330,7 @@ uint64_t lq_core_due_ms(const struct lq_core *core)
 {
     bool must_close = core->is_shut && lq_core_is_idle(core) && !lq_list_is_empty(&core->open);
     uint64_t due_ms =
-        lq_earlier(lq_heap_first_ms(&core->asks),
+        lq_earlier(lq_heap_first_ms(&core->operations),
                    lq_earlier(lq_heap_first_ms(&core->channels), lq_heap_first_ms(&core->leases)));
 
     if (must_close || !lq_list_is_empty(&core->done) || !lq_list_is_empty(&core->lost) ||

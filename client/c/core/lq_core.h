@@ -134,7 +134,7 @@ struct lq_order {
 
 /* What a name has no right to. */
 struct lq_denied {
-    bool is_seeing;                /* else locking */
+    bool is_read;                  /* else locking */
     uint16_t key_len;              /* of the whole key */
     uint8_t key[LQ_KEY_SHOWN_MAX]; /* its beginning */
 };
@@ -191,7 +191,7 @@ bool lq_core_wants_lookup(struct lq_core *core);
 /* ---- Requests. */
 
 /* Begins a request, which the core owns. The pointer is valid until its outcome was taken. */
-struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_order *order,
+struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_order *params,
                                     uint64_t now_ms);
 
 /* The caller gives up its acquire, which ends soon, as if its deadline were now. Its outcome still
@@ -214,8 +214,8 @@ bool lq_core_take(struct lq_core *core, uint64_t now_ms, struct lq_operation_out
 /* Begins a chore: releases a grant that nobody may use. It gives up at the end of the lease, or
  * after LQ_TRANSPORT_MS, for a long one LQ_LEASE_FIRST_MS (LQ_UNDO_MS once the client is being
  * closed). */
-void lq_core_give_back(struct lq_core *core, const struct lq_order *acquire, uint64_t token,
-                       uint64_t now_ms);
+void lq_core_release_grant(struct lq_core *core, const struct lq_order *acquire, uint64_t token,
+                           uint64_t now_ms);
 
 /* Begins to end all: acquires are given up, new orders end with CLOSED, other requests get
  * LQ_CANCEL_MARGIN_MS, leases are not renewed any more, chores may finish. Idempotent. */
@@ -314,7 +314,7 @@ void lq_core_keep(struct lq_core *core, struct lq_lease *lease, const struct lq_
 /* To be called when the caller itself renews a lock that is kept, for a lease that may be shorter.
  * Until a call with LQ_NEVER, there is no automatic renewal, and the lock counts as lost at
  * `lost_ms` at the latest. */
-void lq_core_cap(struct lq_core *core, struct lq_lease *lease, uint64_t lost_ms);
+void lq_core_cap_lease(struct lq_core *core, struct lq_lease *lease, uint64_t lost_ms);
 
 /* Ends the automatic renewal. Does nothing when the lock is not kept. */
 void lq_core_unkeep(struct lq_core *core, struct lq_lease *lease);

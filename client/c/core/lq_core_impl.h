@@ -29,9 +29,9 @@
 #include "lq_tls_policy.h"
 
 struct lq_core {
-    struct lq_heap asks;     /* requests, by when they need attention */
-    struct lq_heap channels; /* the same of channels */
-    struct lq_heap leases;   /* and of leases */
+    struct lq_heap operations; /* requests, by when they need attention */
+    struct lq_heap channels;   /* the same of channels */
+    struct lq_heap leases;     /* and of leases */
 
     struct lq_list all;                        /* requests, but for ghosts */
     struct lq_list queues[LQ_CHANNEL_N_KINDS]; /* requests without a channel */
@@ -43,11 +43,11 @@ struct lq_core {
 
     struct lq_list open;          /* channels, open or being dialled */
     struct lq_list ready;         /* of these: with bytes to write */
-    struct lq_list roomy;         /* of these: with room for an acquire that waits */
+    struct lq_list with_room;     /* of these: with room for an acquire that waits */
     struct lq_list closed;        /* channels that wait for lq_core_next_closed */
     struct lq_channel *common;    /* takes R, K, P and wait 0; NULL: none */
     struct lq_channel *forgotten; /* the last one that lq_core_next_closed returned */
-    size_t n_dialling[LQ_CHANNEL_N_KINDS];
+    size_t n_dialing[LQ_CHANNEL_N_KINDS];
     size_t n_idle; /* channels of LQ_CHANNEL_WAITING without a request that do not rest */
 
     struct lq_dial dial;
@@ -59,7 +59,7 @@ struct lq_core {
     bool wants_lookup;
     uint64_t
         old_ms[LQ_ADDRESSES_MAX]; /* when an address was found not to know S, L and W; 0: not */
-    bool has_misfits; /* requests are queued that the server of an open channel does not know */
+    bool has_unsupported; /* requests are queued that the server of an open channel does not know */
     char name[LQ_NAME_MAX + 1]; /* what servers are told about us; "": nothing */
     bool has_conflict;          /* channels may lead to two instances, so acquires are held back */
     bool is_checking;           /* the channels were pinged to see which of them are live */

@@ -30,7 +30,7 @@ void lq_dial_set(struct lq_dial *dial, size_t n_addresses)
     begin_attempt(dial, (size_t)(lq_dial_random(dial) % n_addresses));
 }
 
-void lq_dial_scatter(struct lq_dial *dial)
+void lq_dial_choose_direction(struct lq_dial *dial)
 {
     if (dial->direction == 0) {
         dial->direction = (lq_dial_random(dial) >> 32) % 2 == 0 ? 1 : -1;

@@ -39,7 +39,7 @@ void lq_dial_init(struct lq_dial *dial, size_t n_addresses, uint64_t random);
 void lq_dial_set(struct lq_dial *dial, size_t n_addresses);
 
 /* Draws, once, in which direction rounds go: so the clients of a dead server go to two others. */
-void lq_dial_scatter(struct lq_dial *dial);
+void lq_dial_choose_direction(struct lq_dial *dial);
 
 /* The address that follows the one in use. */
 size_t lq_dial_next(const struct lq_dial *dial);

@@ -30,7 +30,7 @@ static bool find_conflict(struct lq_core *core, uint64_t until_ms, struct lq_con
     return false;
 }
 
-void lq_instance_guard_note(struct lq_core *core, struct lq_channel *channel, uint64_t instance)
+void lq_instance_guard_record(struct lq_core *core, struct lq_channel *channel, uint64_t instance)
 {
     struct lq_conflict unused;
 
@@ -73,7 +73,7 @@ static void ping_all(struct lq_core *core, uint64_t now_ms)
             channel->check_by_ms == 0) {
             channel->check_by_ms = now_ms + LQ_INSTANCE_CHECK_MS;
             lq_channel_ping(core, channel, now_ms);
-            lq_channel_pool_note(core, channel);
+            lq_channel_pool_refresh(core, channel);
         }
     }
 }

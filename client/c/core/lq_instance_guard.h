@@ -16,7 +16,7 @@
 #include "lq_channel.h"
 
 /* Records the instance id from a D; 0 means none. */
-void lq_instance_guard_note(struct lq_core *core, struct lq_channel *channel, uint64_t instance);
+void lq_instance_guard_record(struct lq_core *core, struct lq_channel *channel, uint64_t instance);
 
 /* Starts, evaluates or ends the check. Called once per turn, before anything is written. */
 void lq_instance_guard_check(struct lq_core *core, uint64_t now_ms);

@@ -25,7 +25,7 @@ static uint64_t due_ms(const struct lq_lease *lease)
 }
 
 /* Notes automatic renewals that were sent and not answered. */
-static void note_stray(struct lq_lease *lease, const struct lq_operation_outcome *outcome)
+static void record_stray(struct lq_lease *lease, const struct lq_operation_outcome *outcome)
 {
     if (outcome->n_stray > 0) {
         lease->stray_ms = lq_renewal_plan_shorter(lease->stray_ms, lease->lease_ms);
@@ -45,7 +45,7 @@ static void stop(struct lq_core *core, struct lq_lease *lease)
     LQ_CHECK(lease->state == LQ_LEASE_KEPT);
     lq_heap_remove(&core->leases, &lease->timer);
     if (lease->renewal != NULL) {
-        note_stray(lease, &lease->renewal->outcome);
+        record_stray(lease, &lease->renewal->outcome);
         lq_operation_disown(core, lease->renewal);
         lease->renewal = NULL;
     }
@@ -83,7 +83,7 @@ void lq_core_keep(struct lq_core *core, struct lq_lease *lease, const struct lq_
     lq_heap_insert(&core->leases, &lease->timer, due_ms(lease));
 }
 
-void lq_core_cap(struct lq_core *core, struct lq_lease *lease, uint64_t lost_ms)
+void lq_core_cap_lease(struct lq_core *core, struct lq_lease *lease, uint64_t lost_ms)
 {
     if (lease->state == LQ_LEASE_KEPT) {
         lease->lost_ms = lost_ms;
@@ -114,16 +114,16 @@ void lq_core_unkeep(struct lq_core *core, struct lq_lease *lease)
 static void renew(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms)
 {
     uint64_t until_ms = lq_earlier(now_ms + LQ_TRANSPORT_MS, kill_ms(lease));
-    struct lq_order order = {.goal = LQ_GOAL_RENEW,
-                             .key = lease->key,
-                             .key_len = lease->key_len,
-                             .token = lease->token,
-                             .lease_ms = lease->lease_ms,
-                             .extends_only = true,
-                             .deadline_ms = until_ms,
-                             .redial_until_ms = until_ms};
+    struct lq_order params = {.goal = LQ_GOAL_RENEW,
+                              .key = lease->key,
+                              .key_len = lease->key_len,
+                              .token = lease->token,
+                              .lease_ms = lease->lease_ms,
+                              .extends_only = true,
+                              .deadline_ms = until_ms,
+                              .redial_until_ms = until_ms};
 
-    lease->renewal = lq_operation_begin(core, &order, LQ_OPERATION_LEASE, now_ms);
+    lease->renewal = lq_operation_begin(core, &params, LQ_OPERATION_LEASE, now_ms);
     lease->renewal->lease = lease;
     lease->renewal->is_capped = lease->is_capped;
     lq_heap_move(&core->leases, &lease->timer, due_ms(lease));
@@ -138,19 +138,19 @@ void lq_lease_tick(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms
     }
 }
 
-void lq_lease_over(struct lq_core *core, struct lq_lease *lease,
-                   const struct lq_operation_outcome *outcome, uint64_t now_ms)
+void lq_lease_renewal_done(struct lq_core *core, struct lq_lease *lease,
+                           const struct lq_operation_outcome *outcome, uint64_t now_ms)
 {
     lease->renewal = NULL;
     if (outcome->result == LOQUET_NOT_HELD) {
         lose(core, lease, LOQUET_LOSS_CERTAIN);
         return;
     }
-    note_stray(lease, outcome);
+    record_stray(lease, outcome);
     if (outcome->result == LOQUET_RENEWED) {
-        uint32_t span_ms = certain_ms(lease);
-        lq_renewal_plan_renewed(&lease->plan, span_ms, outcome->sent_ms,
-                                outcome->sent_ms + lq_renewal_plan_span_ms(span_ms));
+        uint32_t duration_ms = certain_ms(lease);
+        lq_renewal_plan_renewed(&lease->plan, duration_ms, outcome->sent_ms,
+                                outcome->sent_ms + lq_renewal_plan_span_ms(duration_ms));
     } else {
         /* The servers allow no lease as long as this one any more: below level 3 it may stay as it is. */
         bool is_capped = outcome->why == LQ_WHY_RANGE && !lease->is_capped;

@@ -42,8 +42,8 @@ struct lq_lease {
 void lq_lease_tick(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms);
 
 /* Its renewal is over. */
-void lq_lease_over(struct lq_core *core, struct lq_lease *lease,
-                   const struct lq_operation_outcome *outcome, uint64_t now_ms);
+void lq_lease_renewal_done(struct lq_core *core, struct lq_lease *lease,
+                           const struct lq_operation_outcome *outcome, uint64_t now_ms);
 
 /* It is kept no longer, nor lost. */
 void lq_lease_end(struct lq_core *core, struct lq_lease *lease);

@@ -19,17 +19,17 @@ struct lq_channel;
 /* Who gets the outcome. */
 enum lq_operation_role {
     LQ_OPERATION_CALLER,
-    LQ_OPERATION_LEASE, /* the lease that it renews */
-    LQ_OPERATION_CHORE, /* nobody: a grant is given back */
-    LQ_OPERATION_GHOST, /* nobody; it only waits for its late answer */
+    LQ_OPERATION_LEASE,       /* the lease that it renews */
+    LQ_OPERATION_CLEANUP,     /* nobody: a grant is given back */
+    LQ_OPERATION_PLACEHOLDER, /* nobody; it only waits for its late answer */
 };
 
 enum lq_phase {
-    LQ_PHASE_QUEUED,     /* no open channel has sent a byte of this step */
-    LQ_PHASE_SENT,       /* at least one byte of it may have left */
-    LQ_PHASE_CANCELLING, /* step A: C went after it */
-    LQ_PHASE_GRANTED,    /* the answer A came; the caller has not got it yet */
-    LQ_PHASE_DONE,       /* the outcome waits to be taken */
+    LQ_PHASE_QUEUED,    /* no open channel has sent a byte of this step */
+    LQ_PHASE_SENT,      /* at least one byte of it may have left */
+    LQ_PHASE_CANCELING, /* step A: C went after it */
+    LQ_PHASE_GRANTED,   /* the answer A came; the caller has not got it yet */
+    LQ_PHASE_DONE,      /* the outcome waits to be taken */
 };
 
 struct lq_operation {
@@ -53,14 +53,14 @@ struct lq_operation {
     uint64_t deadline_ms; /* of the request */
     uint64_t redial_until_ms;
     uint64_t step_by_ms;    /* deadline of this step, or end of CANCELLING's margin */
-    uint64_t move_ms;       /* step R, K, P: when to look for another channel */
-    uint64_t rendered_ms;   /* when the step's frame was made */
+    uint64_t failover_ms;   /* step R, K, P: when to look for another channel */
+    uint64_t encoded_ms;    /* when the step's frame was made */
     uint64_t nonce;         /* step P */
     uint64_t failures_seen; /* failures of addresses when it began to look for one (lq_dial.h) */
     size_t frame_end;       /* end of its frame in its channel's output */
     bool is_plain;          /* A and K can express it */
     uint32_t wait_ms, lease_ms;
-    uint32_t asked_ms; /* the lease that the step's frame asks for */
+    uint32_t requested_ms; /* the lease that the step's frame asks for */
     uint16_t limit, index;
     struct lq_holder *holder; /* NULL: not wanted */
     size_t refused_by;        /* an acquire that asks who holds the lock: the address that said T */
@@ -80,7 +80,7 @@ struct lq_fault {
 };
 
 /* Begins a request, which the core owns. */
-struct lq_operation *lq_operation_begin(struct lq_core *core, const struct lq_order *order,
+struct lq_operation *lq_operation_begin(struct lq_core *core, const struct lq_order *params,
                                         enum lq_operation_role role, uint64_t now_ms);
 
 /* Frees a request that is in no list of a channel or queue. */
@@ -105,7 +105,8 @@ void lq_operation_grant(struct lq_core *core, struct lq_operation *request);
 
 /* The caller must not get the grant: a chore gives it back. Finishes the acquire, which is
  * nowhere. */
-void lq_operation_late(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
+void lq_operation_reject_late_grant(struct lq_core *core, struct lq_operation *request,
+                                    uint64_t now_ms);
 
 /* The K that should confirm the grant of an acquire, or make its lease long, was not executed, or not
  * answered. If the grant is good all the same, its lease keeps its earlier end. */
@@ -122,51 +123,51 @@ void lq_operation_end_refused(struct lq_core *core, struct lq_operation *request
 void lq_operation_fail(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* When an unanswered R, K or P tries another channel. */
-uint64_t lq_operation_move_ms(const struct lq_operation *request, uint64_t now_ms);
+uint64_t lq_operation_failover_ms(const struct lq_operation *request, uint64_t now_ms);
 
 /* ---- For channels. */
 
 /* The number by which its answers are matched: owner, token, nonce or index. */
-uint64_t lq_operation_number(const struct lq_operation *request);
+uint64_t lq_operation_match_id(const struct lq_operation *request);
 
 /* Whether only servers that answer the probe with I know the frame that the step needs. */
-bool lq_operation_needs_frank(const struct lq_operation *request);
+bool lq_operation_needs_extensions(const struct lq_operation *request);
 
 /* Whether the frame that was last made for it can shorten a lease, whenever it is executed. */
 bool lq_operation_can_shorten(const struct lq_operation *request);
 
 /* Makes the frame of a queued step, as it is to be sent now. Returns false when it must not be sent
  * any more, as its deadline has passed. */
-bool lq_operation_render(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+bool lq_operation_encode(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                          struct lq_frame *ret_frame);
 
 /* The first byte of its frame was written, on its channel. */
 void lq_operation_sent(struct lq_core *core, struct lq_operation *request);
 
 /* Its answer came. The request was taken out of its channel before. */
-void lq_operation_answer(struct lq_core *core, struct lq_operation *request,
-                         const struct lq_frame *frame, uint64_t now_ms);
+void lq_operation_handle_response(struct lq_core *core, struct lq_operation *request,
+                                  const struct lq_frame *frame, uint64_t now_ms);
 
 /* Whether the caller of an acquire wants to know who holds the lock, now that T came. */
 bool lq_operation_wants_holder(const struct lq_core *core, const struct lq_operation *request);
 
 /* Asks for that over `channel`, which is open, for LQ_WHO_MS. The acquire was taken out of it. */
-void lq_operation_who(struct lq_core *core, struct lq_operation *request,
-                      struct lq_channel *channel, uint64_t now_ms);
+void lq_operation_query_holder(struct lq_core *core, struct lq_operation *request,
+                               struct lq_channel *channel, uint64_t now_ms);
 
 /* Whether an acquire does not wait, and holds nothing yet: an F ends it. */
-bool lq_operation_is_once(const struct lq_operation *request);
+bool lq_operation_is_single_attempt(const struct lq_operation *request);
 
 /* Whether a request that got an F for this reason asks each server once, not until its deadline. */
 bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_why why);
 
 /* No server is known that knows the request, which is queued: it is over. */
-void lq_operation_misfits(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
+void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* The request certainly was not done, because of `fault` (an F, for example). It begins anew, or
  * ends. It was taken out of its channel before. */
-void lq_operation_undone(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
-                         const struct lq_fault *fault);
+void lq_operation_not_executed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                               const struct lq_fault *fault);
 
 /* The server said that the request, which was sent, is invalid, and was not executed. */
 void lq_operation_refused(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
@@ -187,7 +188,8 @@ void lq_operation_give_up(struct lq_core *core, struct lq_operation *request, ui
                           uint64_t until_ms);
 
 /* The client is being closed: all but acquires have until `by_ms`. */
-void lq_operation_hurry(struct lq_core *core, struct lq_operation *request, uint64_t by_ms);
+void lq_operation_limit_deadline(struct lq_core *core, struct lq_operation *request,
+                                 uint64_t by_ms);
 
 /* Its timer went off. */
 void lq_operation_tick(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);

@@ -14,7 +14,7 @@ static void abandon(struct lq_core *core, struct lq_operation *request, uint64_t
 {
     struct lq_channel *channel = request->channel;
 
-    lq_channel_haunt(request);
+    lq_channel_leave_placeholder(request);
     lq_channel_pool_settle(core, channel, now_ms);
 }
 
@@ -32,10 +32,10 @@ static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t 
         (void)lq_channel_put(request->channel, &frame);
     }
     request->outcome.why = LQ_WHY_SLOW;
-    request->phase = LQ_PHASE_CANCELLING;
+    request->phase = LQ_PHASE_CANCELING;
     request->step_by_ms = until_ms;
     lq_operation_set_timer(core, request);
-    lq_channel_pool_note(core, request->channel);
+    lq_channel_pool_refresh(core, request->channel);
 }
 
 /* Ends an acquire, given up by its caller, that is nowhere: it never took step A, or it is past
@@ -45,7 +45,7 @@ static void end_given_up(struct lq_core *core, struct lq_operation *request, uin
     if (lq_operation_is_refused(request)) {
         lq_operation_end_refused(core, request, now_ms);
     } else if (request->step == LQ_OP_RENEW) {
-        lq_operation_late(core, request, now_ms);
+        lq_operation_reject_late_grant(core, request, now_ms);
     } else {
         request->outcome.why = core->is_shut ? LQ_WHY_SHUT : LQ_WHY_GIVEN_UP;
         lq_operation_finish(core, request, LOQUET_TIMEOUT, now_ms);
@@ -80,7 +80,7 @@ void lq_operation_give_up(struct lq_core *core, struct lq_operation *request, ui
             end_given_up(core, request, now_ms);
         }
         break;
-    case LQ_PHASE_CANCELLING:
+    case LQ_PHASE_CANCELING:
         request->step_by_ms = lq_earlier(request->step_by_ms, until_ms);
         lq_operation_set_timer(core, request);
         break;
@@ -90,7 +90,7 @@ void lq_operation_give_up(struct lq_core *core, struct lq_operation *request, ui
     }
 }
 
-void lq_operation_hurry(struct lq_core *core, struct lq_operation *request, uint64_t by_ms)
+void lq_operation_limit_deadline(struct lq_core *core, struct lq_operation *request, uint64_t by_ms)
 {
     if (request->phase == LQ_PHASE_QUEUED || request->phase == LQ_PHASE_SENT) {
         request->step_by_ms = lq_earlier(request->step_by_ms, by_ms);
@@ -108,7 +108,7 @@ static void end_margin(struct lq_core *core, struct lq_operation *request, uint6
     bool shared = channel->n_sent + channel->n_queued > 1;
 
     if (LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLOSE) || (request->is_given_up && shared)) {
-        lq_channel_haunt(request);
+        lq_channel_leave_placeholder(request);
         if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CLOSE)) {
             lq_channel_pool_drain(core, channel, now_ms);
         }
@@ -120,28 +120,28 @@ static void end_margin(struct lq_core *core, struct lq_operation *request, uint6
 
 /* R, K or P got no answer for a while. If there is another address, the request is sent there. If
  * not, a ping shows whether the connection is dead; if it is, a new one is made. */
-static void move(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+static void fail_over(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_channel *channel = request->channel;
 
     if (core->dial.n > 1) {
-        lq_channel_haunt(request);
+        lq_channel_leave_placeholder(request);
         request->phase = LQ_PHASE_QUEUED;
         request->outcome.why = LQ_WHY_SLOW;
         request->failures_seen = core->dial.failures;
         lq_operation_set_timer(core, request);
-        lq_channel_pool_leave(core, channel);
+        lq_channel_pool_avoid(core, channel);
         lq_channel_pool_drain(core, channel, now_ms);
         lq_channel_pool_enqueue(core, request);
         return;
     }
-    if (channel->heard_ms <= request->rendered_ms && channel->ping_open &&
-        now_ms >= channel->pinged_ms + LQ_ANSWER_MIN_MS) {
+    if (channel->received_ms <= request->encoded_ms && channel->ping_pending &&
+        now_ms >= channel->pinged_ms + LQ_RESPONSE_MIN_MS) {
         lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SILENT}, now_ms);
         return;
     }
     lq_channel_ping(core, channel, now_ms);
-    request->move_ms = lq_operation_move_ms(request, now_ms);
+    request->failover_ms = lq_operation_failover_ms(request, now_ms);
     lq_operation_set_timer(core, request);
     lq_channel_pool_settle(core, channel, now_ms);
 }
@@ -160,11 +160,11 @@ static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_
     } else if (request->step == LQ_OP_ACQUIRE) { /* duty 7: this was the transport deadline */
         lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SLOW}, now_ms);
     } else {
-        bool is_slow = now_ms >= request->rendered_ms + LQ_ANSWER_MIN_MS; /* else it had no time */
+        bool is_slow = now_ms >= request->encoded_ms + LQ_RESPONSE_MIN_MS; /* else it had no time */
         request->outcome.why = LQ_WHY_SLOW;
         abandon(core, request, now_ms);
         if (is_slow) {
-            lq_channel_pool_leave(core, channel);
+            lq_channel_pool_avoid(core, channel);
             lq_channel_pool_drain(core, channel, now_ms);
         }
         lq_operation_fail(core, request, now_ms);
@@ -189,11 +189,11 @@ void lq_operation_tick(struct lq_core *core, struct lq_operation *request, uint6
     case LQ_PHASE_SENT:
         if (over) {
             end_sent(core, request, now_ms);
-        } else if (request->step != LQ_OP_ACQUIRE && now_ms >= request->move_ms) {
-            move(core, request, now_ms);
+        } else if (request->step != LQ_OP_ACQUIRE && now_ms >= request->failover_ms) {
+            fail_over(core, request, now_ms);
         }
         break;
-    case LQ_PHASE_CANCELLING:
+    case LQ_PHASE_CANCELING:
         if (over) {
             end_margin(core, request, now_ms);
         }

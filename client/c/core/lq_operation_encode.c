@@ -5,7 +5,7 @@
 #include "lq_core_impl.h"
 #include "lq_operation.h"
 
-uint64_t lq_operation_number(const struct lq_operation *request)
+uint64_t lq_operation_match_id(const struct lq_operation *request)
 {
     switch (request->step) {
     case LQ_OP_ACQUIRE:
@@ -33,7 +33,7 @@ uint64_t lq_operation_number(const struct lq_operation *request)
     LQ_BUG("a request has a step");
 }
 
-bool lq_operation_needs_frank(const struct lq_operation *request)
+bool lq_operation_needs_extensions(const struct lq_operation *request)
 {
     return !request->is_plain || request->is_capped || request->step == LQ_OP_WHO;
 }
@@ -41,7 +41,7 @@ bool lq_operation_needs_frank(const struct lq_operation *request)
 bool lq_operation_can_shorten(const struct lq_operation *request)
 {
     return request->step == LQ_OP_RENEW && request->op != LQ_OP_EXTEND_ONLY &&
-           request->asked_ms > 0;
+           request->requested_ms > 0;
 }
 
 /* ---- Fields. */
@@ -71,7 +71,7 @@ static uint8_t in_seconds(uint64_t left_ms)
 }
 
 /* The lease to ask for: that of an acquire may have to be made longer once it is granted. */
-static uint32_t lease_to_ask(const struct lq_operation *request)
+static uint32_t lease_to_request(const struct lq_operation *request)
 {
     bool first = request->step == LQ_OP_ACQUIRE && request->lease_ms > LQ_LEASE_AT_ONCE_MS;
 
@@ -94,7 +94,7 @@ static uint8_t op_of(const struct lq_operation *request)
         !LQ_PLANTED(LQ_PLANT_CLIENT_NO_EXTEND_ONLY)) {
         return LQ_OP_EXTEND_ONLY;
     }
-    return lq_operation_needs_frank(request) ? LQ_OP_EXTEND : LQ_OP_RENEW;
+    return lq_operation_needs_extensions(request) ? LQ_OP_EXTEND : LQ_OP_RENEW;
 }
 
 /* ---- Frames. */
@@ -107,8 +107,8 @@ static struct lq_frame frame_of(const struct lq_operation *request, uint64_t now
         .op = request->op,
         .wait_s = request->op == LQ_OP_ACQUIRE ? in_seconds(left_ms) : 0,
         .wait_ms = (uint32_t)left_ms,
-        .lease_s = request->is_plain ? (uint8_t)(request->asked_ms / 1000) : 0,
-        .lease_ms = request->asked_ms,
+        .lease_s = request->is_plain ? (uint8_t)(request->requested_ms / 1000) : 0,
+        .lease_ms = request->requested_ms,
         .limit = request->limit,
         .index = request->index,
         .owner = request->step == LQ_OP_PING ? request->nonce : request->outcome.owner,
@@ -118,7 +118,7 @@ static struct lq_frame frame_of(const struct lq_operation *request, uint64_t now
     };
 }
 
-bool lq_operation_render(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+bool lq_operation_encode(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                          struct lq_frame *ret_frame)
 {
     LQ_CHECK(request->phase == LQ_PHASE_QUEUED);
@@ -134,9 +134,9 @@ bool lq_operation_render(struct lq_core *core, struct lq_operation *request, uin
     if (LQ_PLANTED(LQ_PLANT_CLIENT_FRESH_OWNER) && request->step == LQ_OP_ACQUIRE) {
         request->outcome.owner++;
     }
-    request->rendered_ms = now_ms;
+    request->encoded_ms = now_ms;
     request->op = op_of(request);
-    request->asked_ms = lease_to_ask(request);
+    request->requested_ms = lease_to_request(request);
     *ret_frame = frame_of(request, now_ms);
     return true;
 }

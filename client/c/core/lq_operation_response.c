@@ -11,37 +11,37 @@
 
 /* ---- Grants. */
 
-void lq_core_give_back(struct lq_core *core, const struct lq_order *acquire, uint64_t token,
-                       uint64_t now_ms)
+void lq_core_release_grant(struct lq_core *core, const struct lq_order *acquire, uint64_t token,
+                           uint64_t now_ms)
 {
     bool is_long = acquire->lease_ms > LQ_LEASE_AT_ONCE_MS; /* it may block others for hours */
-    uint64_t most_ms = is_long ? LQ_LEASE_FIRST_MS : LQ_TRANSPORT_MS;
-    uint64_t until_ms =
-        now_ms + lq_earlier(acquire->lease_ms, core->is_shut ? LQ_UNDO_MS : most_ms);
-    struct lq_order order = {.goal = LQ_GOAL_RELEASE,
-                             .key = acquire->key,
-                             .key_len = acquire->key_len,
-                             .token = token,
-                             .deadline_ms = until_ms,
-                             .redial_until_ms = until_ms};
+    uint64_t max_ms = is_long ? LQ_LEASE_FIRST_MS : LQ_TRANSPORT_MS;
+    uint64_t until_ms = now_ms + lq_earlier(acquire->lease_ms, core->is_shut ? LQ_UNDO_MS : max_ms);
+    struct lq_order params = {.goal = LQ_GOAL_RELEASE,
+                              .key = acquire->key,
+                              .key_len = acquire->key_len,
+                              .token = token,
+                              .deadline_ms = until_ms,
+                              .redial_until_ms = until_ms};
 
     if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CHORE)) {
-        (void)lq_operation_begin(core, &order, LQ_OPERATION_CHORE, now_ms);
+        (void)lq_operation_begin(core, &params, LQ_OPERATION_CLEANUP, now_ms);
     }
 }
 
-static void give_back(struct lq_core *core, const struct lq_operation *request, uint64_t token,
-                      uint64_t now_ms)
+static void release_grant(struct lq_core *core, const struct lq_operation *request, uint64_t token,
+                          uint64_t now_ms)
 {
     struct lq_order acquire = {
         .key = request->key, .key_len = request->key_len, .lease_ms = request->lease_ms};
 
-    lq_core_give_back(core, &acquire, token, now_ms);
+    lq_core_release_grant(core, &acquire, token, now_ms);
 }
 
-void lq_operation_late(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+void lq_operation_reject_late_grant(struct lq_core *core, struct lq_operation *request,
+                                    uint64_t now_ms)
 {
-    give_back(core, request, request->outcome.token, now_ms);
+    release_grant(core, request, request->outcome.token, now_ms);
     request->outcome.why = LQ_WHY_LATE;
     lq_operation_finish(core, request, LOQUET_INDETERMINATE, now_ms);
 }
@@ -62,14 +62,14 @@ static bool is_in_time(const struct lq_operation *request, uint64_t now_ms)
  * began it. */
 static uint64_t lease_end(const struct lq_operation *request)
 {
-    return request->rendered_ms + lq_renewal_plan_span_ms(request->asked_ms);
+    return request->encoded_ms + lq_renewal_plan_span_ms(request->requested_ms);
 }
 
 /* A lock is granted, and its lease has to count anew, or to become longer: step K. */
-static void renew_grant(struct lq_core *core, struct lq_operation *request, uint64_t most_ms,
+static void renew_grant(struct lq_core *core, struct lq_operation *request, uint64_t max_ms,
                         uint64_t now_ms)
 {
-    uint64_t by_ms = lq_earlier(now_ms + most_ms, request->deadline_ms);
+    uint64_t by_ms = lq_earlier(now_ms + max_ms, request->deadline_ms);
 
     request->redial_until_ms = is_long(request) ? by_ms : 0;
     lq_operation_start(core, request, LQ_OP_RENEW, by_ms);
@@ -79,19 +79,20 @@ static void granted(struct lq_core *core, struct lq_operation *request, uint64_t
                     uint64_t now_ms)
 {
     struct lq_operation_outcome *outcome = &request->outcome;
-    bool cancelling = request->phase == LQ_PHASE_CANCELLING;
+    bool canceling = request->phase == LQ_PHASE_CANCELING;
 
     if (LQ_PLANTED(LQ_PLANT_CLIENT_LEASE_FROM_ANSWER)) {
-        request->rendered_ms = now_ms;
+        request->encoded_ms = now_ms;
     }
     outcome->token = token;
-    outcome->sent_ms = request->rendered_ms;
+    outcome->sent_ms = request->encoded_ms;
     outcome->ends_ms = lease_end(request);
-    if (cancelling || now_ms >= request->deadline_ms) {
-        lq_operation_late(core, request, now_ms);
-    } else if (request->lease_ms > request->asked_ms && !LQ_PLANTED(LQ_PLANT_CLIENT_SHORT_GRANT)) {
+    if (canceling || now_ms >= request->deadline_ms) {
+        lq_operation_reject_late_grant(core, request, now_ms);
+    } else if (request->lease_ms > request->requested_ms &&
+               !LQ_PLANTED(LQ_PLANT_CLIENT_SHORT_GRANT)) {
         renew_grant(core, request, LQ_TRANSPORT_MS, now_ms);
-    } else if (now_ms - request->rendered_ms > request->lease_ms / 2) {
+    } else if (now_ms - request->encoded_ms > request->lease_ms / 2) {
         /* It waited long, so we don't know when its lease began. A K makes the lease count anew. */
         renew_grant(core, request, LQ_ANSWER_MARGIN_MS, now_ms);
     } else {
@@ -102,9 +103,9 @@ static void granted(struct lq_core *core, struct lq_operation *request, uint64_t
 void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     if (!is_in_time(request, now_ms)) {
-        lq_operation_late(core, request, now_ms);
+        lq_operation_reject_late_grant(core, request, now_ms);
     } else if (is_long(request)) { /* a minute is not what the caller asked for */
-        give_back(core, request, request->outcome.token, now_ms);
+        release_grant(core, request, request->outcome.token, now_ms);
         lq_operation_finish(core, request, LOQUET_INDETERMINATE, now_ms);
     } else {
         lq_operation_grant(core, request);
@@ -119,7 +120,7 @@ void lq_operation_take(struct lq_core *core, struct lq_operation *request, uint6
         request->outcome.result = in_time ? LOQUET_ACQUIRED : LOQUET_INDETERMINATE;
         request->outcome.why = in_time ? LQ_WHY_NOTHING : LQ_WHY_LATE;
         if (!in_time) { /* duty 5 */
-            give_back(core, request, request->outcome.token, now_ms);
+            release_grant(core, request, request->outcome.token, now_ms);
             request->outcome.ends_ms = 0;
         }
     }
@@ -135,8 +136,8 @@ bool lq_operation_wants_holder(const struct lq_core *core, const struct lq_opera
            request->holder != NULL && !request->is_given_up && !core->is_shut;
 }
 
-void lq_operation_who(struct lq_core *core, struct lq_operation *request,
-                      struct lq_channel *channel, uint64_t now_ms)
+void lq_operation_query_holder(struct lq_core *core, struct lq_operation *request,
+                               struct lq_channel *channel, uint64_t now_ms)
 {
     request->step = LQ_OP_WHO;
     request->phase = LQ_PHASE_QUEUED;
@@ -158,7 +159,7 @@ void lq_operation_end_refused(struct lq_core *core, struct lq_operation *request
     lq_operation_finish(core, request, LOQUET_TIMEOUT, now_ms);
 }
 
-static void note_holder(struct lq_holder *holder, const struct lq_frame *frame)
+static void record_holder(struct lq_holder *holder, const struct lq_frame *frame)
 {
     *holder = (struct lq_holder){.is_known = true,
                                  .holders = frame->holders,
@@ -180,7 +181,7 @@ static void not_granted(struct lq_core *core, struct lq_operation *request, uint
 {
     enum loquet_result result = op == LQ_OP_TIMEOUT ? LOQUET_TIMEOUT : LOQUET_BUSY;
 
-    if (LQ_PLANTED(LQ_PLANT_CLIENT_DOUBT_ALL) && request->phase == LQ_PHASE_CANCELLING) {
+    if (LQ_PLANTED(LQ_PLANT_CLIENT_DOUBT_ALL) && request->phase == LQ_PHASE_CANCELING) {
         result = LOQUET_INDETERMINATE;
     }
     if (request->is_given_up) {
@@ -195,7 +196,7 @@ static void not_granted(struct lq_core *core, struct lq_operation *request, uint
 static void renewed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     request->outcome.n_stray -= lq_operation_can_shorten(request);
-    request->outcome.sent_ms = request->rendered_ms;
+    request->outcome.sent_ms = request->encoded_ms;
     request->outcome.ends_ms = lease_end(request);
     request->outcome.why = LQ_WHY_NOTHING;
     if (request->goal == LQ_GOAL_ACQUIRE) {
@@ -219,7 +220,7 @@ static void ends_later(struct lq_core *core, struct lq_operation *request, uint6
 }
 
 /* Nobody holds the token 0, so only the length of the lease mattered: it is allowed. */
-static void allowed(struct lq_core *core, struct lq_operation *request)
+static void lease_allowed(struct lq_core *core, struct lq_operation *request)
 {
     request->n_refused = 0;
     request->outcome.why = LQ_WHY_NOTHING;
@@ -233,11 +234,11 @@ static void not_held(struct lq_core *core, struct lq_operation *request, uint64_
     lq_operation_finish(core, request, acquire ? LOQUET_INDETERMINATE : LOQUET_NOT_HELD, now_ms);
 }
 
-static void told(struct lq_core *core, struct lq_operation *request, const struct lq_frame *frame,
-                 uint64_t now_ms)
+static void handle_holder(struct lq_core *core, struct lq_operation *request,
+                          const struct lq_frame *frame, uint64_t now_ms)
 {
     if (request->holder != NULL) {
-        note_holder(request->holder, frame);
+        record_holder(request->holder, frame);
     }
     if (lq_operation_is_refused(request)) {
         lq_operation_end_refused(core, request, now_ms);
@@ -254,18 +255,18 @@ static void succeed(struct lq_core *core, struct lq_operation *request, enum loq
     lq_operation_finish(core, request, result, now_ms);
 }
 
-void lq_operation_answer(struct lq_core *core, struct lq_operation *request,
-                         const struct lq_frame *frame, uint64_t now_ms)
+void lq_operation_handle_response(struct lq_core *core, struct lq_operation *request,
+                                  const struct lq_frame *frame, uint64_t now_ms)
 {
-    if (request->role == LQ_OPERATION_GHOST) {
+    if (request->role == LQ_OPERATION_PLACEHOLDER) {
         if (frame->op == LQ_OP_ACQUIRE) {
-            give_back(core, request, frame->token, now_ms);
+            release_grant(core, request, frame->token, now_ms);
         }
         lq_operation_free(core, request);
         return;
     }
     if (request->step == LQ_OP_EXTEND) {
-        allowed(core, request);
+        lease_allowed(core, request);
         return;
     }
     switch ((enum lq_op)frame->op) {
@@ -292,7 +293,7 @@ void lq_operation_answer(struct lq_core *core, struct lq_operation *request,
         succeed(core, request, LOQUET_ALIVE, now_ms);
         break;
     case LQ_OP_WHO:
-        told(core, request, frame, now_ms);
+        handle_holder(core, request, frame, now_ms);
         break;
     case LQ_OP_CANCEL:
     case LQ_OP_ERROR:

@@ -2,12 +2,12 @@
 
 #include "lq_client_limits.h"
 
-static uint64_t clamp(uint64_t value, uint64_t least, uint64_t most)
+static uint64_t clamp(uint64_t value, uint64_t min, uint64_t max)
 {
-    if (value < least) {
-        return least;
+    if (value < min) {
+        return min;
     }
-    return value > most ? most : value;
+    return value > max ? max : value;
 }
 
 uint64_t lq_renewal_plan_span_ms(uint32_t lease_ms)

@@ -56,7 +56,7 @@ void lq_operation_fail(struct lq_core *core, struct lq_operation *request, uint6
     }
 }
 
-static void note_fault(struct lq_operation *request, const struct lq_fault *fault)
+static void record_fault(struct lq_operation *request, const struct lq_fault *fault)
 {
     request->outcome.why = fault->why;
     request->outcome.error_code = fault->error_code;
@@ -64,7 +64,7 @@ static void note_fault(struct lq_operation *request, const struct lq_fault *faul
     request->outcome.address = fault->address;
     if (fault->why == LQ_WHY_NO_RIGHT) {
         struct lq_denied *denied = &request->outcome.denied;
-        denied->is_seeing = request->step == LQ_OP_WHO;
+        denied->is_read = request->step == LQ_OP_WHO;
         denied->key_len = request->key_len;
         memcpy(denied->key, request->key,
                request->key_len < sizeof denied->key ? request->key_len : sizeof denied->key);
@@ -82,7 +82,7 @@ static void queue_again(struct lq_core *core, struct lq_operation *request)
 void lq_operation_refused(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                           const struct lq_fault *fault)
 {
-    note_fault(request, fault);
+    record_fault(request, fault);
     request->outcome.n_stray -= lq_operation_can_shorten(request);
     if (request->goal == LQ_GOAL_ACQUIRE) {
         lq_operation_fail(core, request, now_ms);
@@ -101,7 +101,7 @@ void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint6
                  (LQ_PLANTED(LQ_PLANT_CLIENT_RESEND) && request->phase == LQ_PHASE_SENT) ||
                  (LQ_PLANTED(LQ_PLANT_CLIENT_WHOLE_FRAMES) && !request->outcome.maybe_sent);
 
-    note_fault(request, fault);
+    record_fault(request, fault);
     if (!again || lq_operation_is_refused(request) ||
         now_ms >= request->step_by_ms) { /* A is never sent again (duty 4) */
         lq_operation_fail(core, request, now_ms);
@@ -113,7 +113,7 @@ void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint6
     queue_again(core, request);
 }
 
-bool lq_operation_is_once(const struct lq_operation *request)
+bool lq_operation_is_single_attempt(const struct lq_operation *request)
 {
     return request->goal == LQ_GOAL_ACQUIRE && request->wait_ms == 0 &&
            request->step != LQ_OP_RENEW;
@@ -129,19 +129,19 @@ bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_wh
 static bool is_last_try(const struct lq_core *core, const struct lq_operation *request,
                         uint64_t now_ms)
 {
-    return lq_operation_is_once(request) || lq_operation_is_refused(request) ||
-           is_refusal(request->outcome.why) || request->phase == LQ_PHASE_CANCELLING ||
+    return lq_operation_is_single_attempt(request) || lq_operation_is_refused(request) ||
+           is_refusal(request->outcome.why) || request->phase == LQ_PHASE_CANCELING ||
            now_ms >= request->step_by_ms || request->n_refused >= core->dial.n;
 }
 
-void lq_operation_undone(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
-                         const struct lq_fault *fault)
+void lq_operation_not_executed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                               const struct lq_fault *fault)
 {
-    if (request->role == LQ_OPERATION_GHOST) {
+    if (request->role == LQ_OPERATION_PLACEHOLDER) {
         lq_operation_free(core, request);
         return;
     }
-    note_fault(request, fault);
+    record_fault(request, fault);
     request->outcome.maybe_sent = request->sent_before || LQ_PLANTED(LQ_PLANT_CLIENT_DOUBT_F);
     request->outcome.n_stray -= lq_operation_can_shorten(request);
     request->n_refused += lq_operation_tries_each_once(request, fault->why);
@@ -161,11 +161,11 @@ void lq_operation_undone(struct lq_core *core, struct lq_operation *request, uin
     queue_again(core, request);
 }
 
-void lq_operation_misfits(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
+void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     const struct lq_fault fault = {.why = LQ_WHY_OLD, .address = core->dial.at};
 
-    note_fault(request, &fault);
+    record_fault(request, &fault);
     lq_channel_pool_withdraw(core, request, now_ms);
     lq_operation_fail(core, request, now_ms);
 }
@@ -195,7 +195,7 @@ void lq_operation_not_connected(struct lq_core *core, struct lq_operation *reque
         return; /* its time is short */
     }
     if (!explains_less(request, fault)) {
-        note_fault(request, fault);
+        record_fault(request, fault);
     }
     if (!is_acquired && has_no_leader(request)) {
         return; /* go on until the deadline: an election does not take long */

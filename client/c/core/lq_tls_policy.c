@@ -19,45 +19,46 @@ void lq_core_set_endpoint(struct lq_core *core, size_t address, size_t endpoint)
 
 /* ---- Slow handshakes. */
 
-static void be_patient(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+static void extend_deadline(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    uint64_t span_ms = channel->phase == LQ_CHANNEL_GREETING ? LQ_VERDICT_MS : LQ_GREETING_MS;
-    uint64_t until_ms = core->dial.n > 1 && !channel->is_aside ? now_ms + span_ms : LQ_NEVER;
+    uint64_t duration_ms =
+        channel->phase == LQ_CHANNEL_PROBING ? LQ_TLS_VERIFY_MS : LQ_PROBE_TIMEOUT_MS;
+    uint64_t until_ms = core->dial.n > 1 && !channel->is_parked ? now_ms + duration_ms : LQ_NEVER;
 
     channel->due_ms = lq_earlier(until_ms, channel->handshake_by_ms);
-    lq_channel_pool_note(core, channel);
+    lq_channel_pool_refresh(core, channel);
 }
 
 void lq_core_securing(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    if (channel->phase == LQ_CHANNEL_DIALLING && !lq_channel_is_secure(channel)) {
-        lq_dial_scatter(&core->dial);
+    if (channel->phase == LQ_CHANNEL_DIALING && !lq_channel_is_secure(channel)) {
+        lq_dial_choose_direction(&core->dial);
         channel->handshake_by_ms = now_ms + LQ_HANDSHAKE_MS;
-        be_patient(core, channel, now_ms);
+        extend_deadline(core, channel, now_ms);
     }
 }
 
-static void set_aside(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+static void park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    LQ_CHECK(lq_channel_is_dialling(channel) && !channel->is_aside);
-    core->n_dialling[channel->kind]--;
+    LQ_CHECK(lq_channel_is_dialing(channel) && !channel->is_parked);
+    core->n_dialing[channel->kind]--;
     if (core->common == channel) {
         core->common = NULL;
     }
-    channel->is_aside = true;
-    be_patient(core, channel, now_ms);
+    channel->is_parked = true;
+    extend_deadline(core, channel, now_ms);
 }
 
-static void take_up(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+static void unpark(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    LQ_CHECK(channel->is_aside && channel->address == core->dial.at);
-    channel->is_aside = false;
+    LQ_CHECK(channel->is_parked && channel->address == core->dial.at);
+    channel->is_parked = false;
     lq_channel_pool_count_dial(core, channel);
-    be_patient(core, channel, now_ms);
+    extend_deadline(core, channel, now_ms);
 }
 
 /* Goes on to another address. Handshakes are set aside, and what has not got as far is closed. */
-static void turn_to(struct lq_core *core, size_t address, uint64_t now_ms)
+static void switch_address(struct lq_core *core, size_t address, uint64_t now_ms)
 {
     struct lq_list *at = core->open.next;
 
@@ -65,58 +66,58 @@ static void turn_to(struct lq_core *core, size_t address, uint64_t now_ms)
     while (at != &core->open) {
         struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
         at = at->next;
-        if (!lq_channel_is_dialling(channel) || channel->is_aside) {
+        if (!lq_channel_is_dialing(channel) || channel->is_parked) {
             continue;
         }
         if (lq_channel_is_secure(channel)) {
-            set_aside(core, channel, now_ms);
+            park(core, channel, now_ms);
         } else {
             lq_channel_pool_drop(core, channel, now_ms);
         }
     }
 }
 
-bool lq_tls_policy_put_off(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+bool lq_tls_handshake_park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     const struct lq_fault silence = {.why = LQ_WHY_SILENT, .address = channel->address};
 
     if (now_ms >= channel->handshake_by_ms) {
         return false;
     }
-    set_aside(core, channel, now_ms);
+    park(core, channel, now_ms);
     if (channel->attempt == core->dial.attempt) {
-        turn_to(core, lq_dial_next(&core->dial), now_ms);
+        switch_address(core, lq_dial_next(&core->dial), now_ms);
     }
     if (core->addresses[channel->address].refusal.why == LQ_WHY_NOTHING) { /* that says more */
-        lq_channel_pool_tell_queued(core, &silence, now_ms);
+        lq_operation_notify_queued(core, &silence, now_ms);
     }
     return true;
 }
 
-void lq_tls_policy_heard(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+void lq_tls_handshake_progress(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    if (!channel->is_aside) {
-        be_patient(core, channel, now_ms);
+    if (!channel->is_parked) {
+        extend_deadline(core, channel, now_ms);
         return;
     }
     if (!core->dial.is_proven) {
-        turn_to(core, channel->address, now_ms);
+        switch_address(core, channel->address, now_ms);
     }
     if (channel->address == core->dial.at) {
-        take_up(core, channel, now_ms);
+        unpark(core, channel, now_ms);
     } else {
         lq_channel_pool_drop(core, channel, now_ms);
     }
 }
 
-void lq_tls_policy_drop_others(struct lq_core *core, uint64_t now_ms)
+void lq_tls_handshake_close_parked(struct lq_core *core, uint64_t now_ms)
 {
     struct lq_list *at = core->open.next;
 
     while (at != &core->open) {
         struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
         at = at->next;
-        if (channel->is_aside && channel->address != core->dial.at) {
+        if (channel->is_parked && channel->address != core->dial.at) {
             lq_channel_pool_drop(core, channel, now_ms);
         }
     }
@@ -130,7 +131,7 @@ bool lq_tls_policy_is_refusal(enum lq_why why)
            why == LQ_WHY_NEEDS_TLS;
 }
 
-void lq_tls_policy_note(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms)
+void lq_tls_policy_record(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms)
 {
     struct lq_tls_policy_address *address;
 
@@ -141,8 +142,8 @@ void lq_tls_policy_note(struct lq_core *core, const struct lq_fault *fault, uint
     *address = (struct lq_tls_policy_address){.endpoint = address->endpoint};
     if (lq_tls_policy_is_refusal(fault->why)) {
         address->refusal = *fault;
-        address->shunned_until_ms =
-            now_ms + LQ_SHUN_MS * 3 / 4 + lq_dial_random(&core->dial) % (LQ_SHUN_MS / 2);
+        address->backoff_until_ms = now_ms + LQ_TLS_BACKOFF_MS * 3 / 4 +
+                                    lq_dial_random(&core->dial) % (LQ_TLS_BACKOFF_MS / 2);
     }
 }
 
@@ -159,34 +160,34 @@ bool lq_tls_policy_all_refuse(const struct lq_core *core)
     return refusing == all;
 }
 
-bool lq_tls_policy_spare_dial(struct lq_core *core, uint64_t now_ms)
+bool lq_tls_handshake_skip_dial(struct lq_core *core, uint64_t now_ms)
 {
     const struct lq_tls_policy_address *address = &core->addresses[core->dial.at];
 
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
         struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
-        if (channel->is_aside && channel->address == core->dial.at) {
-            take_up(core, channel, now_ms);
+        if (channel->is_parked && channel->address == core->dial.at) {
+            unpark(core, channel, now_ms);
             return true;
         }
     }
-    if (now_ms >= address->shunned_until_ms) {
+    if (now_ms >= address->backoff_until_ms) {
         return false;
     }
     if (lq_dial_failed(&core->dial, now_ms)) {
-        core->dial.not_before_ms = lq_earlier(core->dial.not_before_ms, address->shunned_until_ms);
+        core->dial.not_before_ms = lq_earlier(core->dial.not_before_ms, address->backoff_until_ms);
         core->wants_lookup |= !lq_tls_policy_all_refuse(core);
     }
-    lq_channel_pool_tell_queued(core, &address->refusal, now_ms);
+    lq_operation_notify_queued(core, &address->refusal, now_ms);
     return true;
 }
 
 /* ---- Jitter. */
 
-void lq_tls_policy_hold_back(struct lq_core *core, const struct lq_channel *channel,
-                             uint64_t now_ms)
+void lq_tls_policy_add_jitter(struct lq_core *core, const struct lq_channel *channel,
+                              uint64_t now_ms)
 {
-    bool was_used = channel->phase == LQ_CHANNEL_OPEN && !channel->is_resting;
+    bool was_used = channel->phase == LQ_CHANNEL_OPEN && !channel->is_suspended;
 
     if (lq_channel_is_secure(channel) && was_used && core->n_queued_waits == 0) {
         core->waits_from_ms = now_ms + lq_dial_random(&core->dial) % LQ_JITTER_MS;
@@ -203,14 +204,14 @@ void lq_tls_policy_await_leader(struct lq_core *core, uint64_t now_ms)
     }
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
         const struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
-        if (channel->is_resting && lq_channel_is_secure(channel)) {
+        if (channel->is_suspended && lq_channel_is_secure(channel)) {
             dial->not_before_ms = now_ms + half_ms + lq_dial_random(dial) % half_ms;
             return;
         }
     }
 }
 
-void lq_tls_policy_mind_wait(struct lq_core *core, const struct lq_operation *request)
+void lq_tls_policy_limit_jitter(struct lq_core *core, const struct lq_operation *request)
 {
     if (request->deadline_ms < core->waits_from_ms + LQ_DIAL_MS) {
         core->waits_from_ms = 0;

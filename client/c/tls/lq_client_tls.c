@@ -11,11 +11,11 @@
 #include <string.h>
 #include <unistd.h>
 
-static void stamp_files(const struct lq_client_tls_client *client, struct stat *ret_stamps)
+static void stat_files(const struct lq_client_tls_client *client, struct stat *ret_stats)
 {
     for (size_t i = 0; i < LQ_CLIENT_TLS_N_FILES; i++) {
-        if (client->paths[i] == NULL || stat(client->paths[i], &ret_stamps[i]) != 0) {
-            ret_stamps[i] = (struct stat){.st_mode = S_IFREG};
+        if (client->paths[i] == NULL || stat(client->paths[i], &ret_stats[i]) != 0) {
+            ret_stats[i] = (struct stat){.st_mode = S_IFREG};
         }
     }
 }
@@ -29,31 +29,31 @@ static bool is_same(const struct stat *one, const struct stat *other)
 
 static bool has_new_files(const struct lq_client_tls_client *client)
 {
-    struct stat stamps[LQ_CLIENT_TLS_N_FILES];
+    struct stat file_stats[LQ_CLIENT_TLS_N_FILES];
     bool changed = false;
 
-    stamp_files(client, stamps);
+    stat_files(client, file_stats);
     for (size_t i = 0; i < LQ_CLIENT_TLS_N_FILES; i++) {
-        if (!S_ISREG(stamps[i].st_mode) || !S_ISREG(client->stamps[i].st_mode)) {
+        if (!S_ISREG(file_stats[i].st_mode) || !S_ISREG(client->file_stats[i].st_mode)) {
             return false; /* a pipe can be read only once */
         }
-        changed |= !is_same(&stamps[i], &client->stamps[i]);
+        changed |= !is_same(&file_stats[i], &client->file_stats[i]);
     }
     return changed;
 }
 
 static bool read_files(struct lq_client_tls_client *client)
 {
-    struct stat stamps[LQ_CLIENT_TLS_N_FILES];
+    struct stat file_stats[LQ_CLIENT_TLS_N_FILES];
     SSL_CTX *context;
 
-    stamp_files(client, stamps);
+    stat_files(client, file_stats);
     lq_client_tls_enter();
     context = lq_client_tls_context_new(client);
     if (context != NULL) {
         SSL_CTX_free(client->context); /* its sessions keep it for as long as they need it */
         client->context = context;
-        memcpy(client->stamps, stamps, sizeof stamps);
+        memcpy(client->file_stats, file_stats, sizeof file_stats);
         lq_client_tls_context_name(context, client->tls.name, sizeof client->tls.name);
     }
     lq_client_tls_leave();
@@ -64,7 +64,7 @@ SSL_CTX *lq_client_tls_context(struct lq_client_tls *tls)
 {
     struct lq_client_tls_client *client = LQ_CONTAINER(tls, struct lq_client_tls_client, tls);
 
-    client->fault[0] = '\0';
+    client->problem[0] = '\0';
     if (has_new_files(client)) {
         (void)read_files(client);
     }
@@ -94,7 +94,7 @@ static void close_client(struct lq_client_tls *tls)
 }
 
 /* A copy that means the same after chdir. Links stay: to change one is a way to replace the file. */
-static char *anchor(const char *path)
+static char *absolute_path(const char *path)
 {
     char folder[PATH_MAX], *copy;
     bool is_relative;
@@ -110,9 +110,9 @@ static char *anchor(const char *path)
     return copy;
 }
 
-static const char *find_fault(const struct loquet_options *options)
+static const char *validate_options(const struct loquet_options *options)
 {
-    static const char of_host[] =
+    static const char host_chars[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:";
     const char *name = options->server_name;
 
@@ -120,7 +120,7 @@ static const char *find_fault(const struct loquet_options *options)
         return "a key is given without its certificate (cert)";
     }
     if (name != NULL &&
-        (strlen(name) > LQ_HOST_MAX || name[strspn(name, of_host)] != '\0' || name[0] == '.')) {
+        (strlen(name) > LQ_HOST_MAX || name[strspn(name, host_chars)] != '\0' || name[0] == '.')) {
         return "server_name must be a host's name or address, without blanks or brackets";
     }
     return NULL;
@@ -133,15 +133,15 @@ static struct lq_client_tls_client *make(const struct loquet_options *options)
                                                      .transmit = lq_client_tls_session_transmit,
                                                      .is_full = lq_client_tls_session_is_full,
                                                      .end = lq_client_tls_session_end,
-                                                     .explain = lq_client_tls_words_explain,
+                                                     .explain = lq_client_tls_explain,
                                                      .close = close_client};
     struct lq_client_tls_client *client = lq_calloc(1, sizeof *client);
 
     client->tls.calls = &calls;
-    client->paths[LQ_CLIENT_TLS_CERT] = anchor(options->cert);
+    client->paths[LQ_CLIENT_TLS_CERT] = absolute_path(options->cert);
     client->paths[LQ_CLIENT_TLS_KEY] =
-        anchor(lq_client_tls_is_given(options->key) ? options->key : options->cert);
-    client->paths[LQ_CLIENT_TLS_CA] = anchor(options->ca);
+        absolute_path(lq_client_tls_is_given(options->key) ? options->key : options->cert);
+    client->paths[LQ_CLIENT_TLS_CA] = absolute_path(options->ca);
     if (options->server_name != NULL) {
         (void)snprintf(client->server_name, sizeof client->server_name, "%s", options->server_name);
     }
@@ -151,11 +151,11 @@ static struct lq_client_tls_client *make(const struct loquet_options *options)
 bool lq_client_tls_open(const struct loquet_options *options, struct lq_client_tls **ret_tls,
                         struct loquet_why *ret_why)
 {
-    const char *fault = find_fault(options);
+    const char *problem = validate_options(options);
     struct lq_client_tls_client *client;
 
-    if (fault != NULL) {
-        (void)lq_api_args_refuse(fault, ret_why);
+    if (problem != NULL) {
+        (void)lq_api_args_refuse(problem, ret_why);
         return false;
     }
     if (!lq_client_tls_is_wanted(options)) {
@@ -164,7 +164,7 @@ bool lq_client_tls_open(const struct loquet_options *options, struct lq_client_t
     }
     client = make(options);
     if (!read_files(client)) {
-        (void)lq_api_args_refuse(client->fault, ret_why);
+        (void)lq_api_args_refuse(client->problem, ret_why);
         close_client(&client->tls);
         return false;
     }

@@ -21,7 +21,7 @@ static const char *last_error(void)
 }
 
 /* Without this OpenSSL would ask at the terminal. `context` is NULL, or learns that it wanted to. */
-static int give_no_password(char *ret_password, int cap, int is_writing, void *context)
+static int refuse_password(char *ret_password, int cap, int is_writing, void *context)
 {
     (void)is_writing;
     memset(ret_password, 0, (size_t)cap);
@@ -42,12 +42,12 @@ static bool add_certificate(SSL_CTX *context, enum lq_client_tls_file file, X509
     return SSL_CTX_add1_chain_cert(context, certificate) == 1;
 }
 
-static const char *take_certificates(SSL_CTX *context, enum lq_client_tls_file file, BIO *text)
+static const char *load_certificates(SSL_CTX *context, enum lq_client_tls_file file, BIO *text)
 {
     X509 *certificate;
     size_t n = 0;
 
-    while ((certificate = PEM_read_bio_X509_AUX(text, NULL, give_no_password, NULL)) != NULL) {
+    while ((certificate = PEM_read_bio_X509_AUX(text, NULL, refuse_password, NULL)) != NULL) {
         bool added = add_certificate(context, file, certificate);
         X509_free(certificate);
         if (!added) {
@@ -61,67 +61,67 @@ static const char *take_certificates(SSL_CTX *context, enum lq_client_tls_file f
     return n == 0 ? "it has no certificate in PEM form" : NULL;
 }
 
-static const char *take_key(SSL_CTX *context, BIO *text)
+static const char *load_key(SSL_CTX *context, BIO *text)
 {
     bool has_password = false;
-    EVP_PKEY *key = PEM_read_bio_PrivateKey(text, NULL, give_no_password, &has_password);
-    const char *fault = NULL;
+    EVP_PKEY *key = PEM_read_bio_PrivateKey(text, NULL, refuse_password, &has_password);
+    const char *problem = NULL;
 
     if (key == NULL) {
         return has_password ? "it needs a password: take that off with 'openssl pkey'"
                             : "it has no private key in PEM form";
     }
     if (X509_check_private_key(SSL_CTX_get0_certificate(context), key) != 1) {
-        fault = "it does not belong to the certificate";
+        problem = "it does not belong to the certificate";
     } else if (SSL_CTX_use_PrivateKey(context, key) != 1) {
-        fault = last_error();
+        problem = last_error();
     }
     EVP_PKEY_free(key);
-    return fault;
+    return problem;
 }
 
 static const char *copy_bytes(int fd, BIO *text)
 {
     uint8_t bytes[4096];
-    const char *fault = NULL;
+    const char *problem = NULL;
     ssize_t n;
 
-    while (fault == NULL && (n = read(fd, bytes, sizeof bytes)) != 0) {
+    while (problem == NULL && (n = read(fd, bytes, sizeof bytes)) != 0) {
         if (n < 0) {
-            fault = errno == EINTR ? NULL : strerrordesc_np(errno);
+            problem = errno == EINTR ? NULL : strerrordesc_np(errno);
         } else if (BIO_write(text, bytes, (int)n) != n || BIO_pending(text) > LQ_TLS_FILE_MAX) {
-            fault = "it is too large";
+            problem = "it is too large";
         }
     }
     OPENSSL_cleanse(bytes, sizeof bytes);
-    return fault;
+    return problem;
 }
 
-static const char *take_file(SSL_CTX *context, enum lq_client_tls_file file, const char *path)
+static const char *load_file(SSL_CTX *context, enum lq_client_tls_file file, const char *path)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-    const char *fault;
+    const char *problem;
     BIO *text;
 
     if (fd < 0) {
         return strerrordesc_np(errno);
     }
     text = BIO_new(BIO_s_secmem());
-    fault = text == NULL ? last_error() : copy_bytes(fd, text);
+    problem = text == NULL ? last_error() : copy_bytes(fd, text);
     (void)close(fd);
-    if (fault == NULL) {
+    if (problem == NULL) {
         (void)BIO_set_mem_eof_return(text, 0);
-        fault = file == LQ_CLIENT_TLS_KEY ? take_key(context, text)
-                                          : take_certificates(context, file, text);
+        problem = file == LQ_CLIENT_TLS_KEY ? load_key(context, text)
+                                            : load_certificates(context, file, text);
     }
     BIO_free(text);
-    return fault;
+    return problem;
 }
 
 /* ---- Contexts. */
 
-static void set_fault(struct lq_client_tls_client *client, enum lq_client_tls_file file,
-                      const char *fault)
+static void set_problem(struct lq_client_tls_client *client, enum lq_client_tls_file file,
+                        const char *problem)
 {
     static const char roles[LQ_CLIENT_TLS_N_FILES][12] = {"certificate", "key", "CA"};
     const char *path = client->paths[file];
@@ -129,13 +129,13 @@ static void set_fault(struct lq_client_tls_client *client, enum lq_client_tls_fi
     char shown[PATH_SHOWN_MAX + 1];
 
     if (strstr(path, "-----BEGIN") != NULL) { /* it may be a secret */
-        (void)snprintf(client->fault, sizeof client->fault,
+        (void)snprintf(client->problem, sizeof client->problem,
                        "the %s must be the path of a file, not its content", roles[file]);
         return;
     }
     lq_printable_copy(shown, sizeof shown, path + cut, len - cut);
-    (void)snprintf(client->fault, sizeof client->fault, "can't use the %s '%s%s': %.80s",
-                   roles[file], cut > 0 ? "..." : "", shown, fault);
+    (void)snprintf(client->problem, sizeof client->problem, "can't use the %s '%s%s': %.80s",
+                   roles[file], cut > 0 ? "..." : "", shown, problem);
 }
 
 /* To OpenSSL a certificate that names no use is good for all. A server's must say that it is one. */
@@ -172,14 +172,15 @@ SSL_CTX *lq_client_tls_context_new(struct lq_client_tls_client *client)
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
 
     if (context == NULL || !configure(context, client)) {
-        (void)snprintf(client->fault, sizeof client->fault, "can't set up TLS: %s", last_error());
+        (void)snprintf(client->problem, sizeof client->problem, "can't set up TLS: %s",
+                       last_error());
         goto fail;
     }
     for (enum lq_client_tls_file file = LQ_CLIENT_TLS_CERT; file <= LQ_CLIENT_TLS_CA; file++) {
         const char *path = client->paths[file];
-        const char *fault = path == NULL ? NULL : take_file(context, file, path);
-        if (fault != NULL) {
-            set_fault(client, file, fault);
+        const char *problem = path == NULL ? NULL : load_file(context, file, path);
+        if (problem != NULL) {
+            set_problem(client, file, problem);
             goto fail;
         }
     }

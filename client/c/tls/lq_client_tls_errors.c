@@ -5,9 +5,9 @@
 #include <string.h>
 
 /* What is wrong with a server's certificate. */
-static const char *verdict_text(const struct lq_client_tls_client *client, int verdict)
+static const char *verify_error_text(const struct lq_client_tls_client *client, int verify_result)
 {
-    switch (verdict) {
+    switch (verify_result) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
         return "it has expired, or that of its CA has";
     case X509_V_ERR_CERT_NOT_YET_VALID:
@@ -29,12 +29,12 @@ static const char *verdict_text(const struct lq_client_tls_client *client, int v
                    ? "it is from a CA that this client does not trust"
                    : "it is from a CA that the system does not trust: give the client its ca";
     default:
-        return X509_verify_cert_error_string(verdict);
+        return X509_verify_cert_error_string(verify_result);
     }
 }
 
 /* One alert stands for several faults: we look ourselves. */
-static const char *bad_text(const struct lq_client_tls_client *client)
+static const char *bad_certificate_text(const struct lq_client_tls_client *client)
 {
     const X509 *own = SSL_CTX_get0_certificate(client->context);
 
@@ -52,7 +52,7 @@ static const char *alert_text(const struct lq_client_tls_client *client, int ale
     case SSL_AD_CERTIFICATE_EXPIRED:
         return "it has expired";
     case SSL_AD_BAD_CERTIFICATE:
-        return bad_text(client);
+        return bad_certificate_text(client);
     case SSL_AD_UNKNOWN_CA:
     case SSL_AD_DECRYPT_ERROR: /* a CA of the same name, with another key */
         return "it is from a CA that the server does not trust, or self-signed";
@@ -71,37 +71,39 @@ static const char *alert_text(const struct lq_client_tls_client *client, int ale
 static void explain_alert(const struct lq_client_tls_client *client, int alert, const char *where,
                           char *ret_text, size_t cap)
 {
-    const char *fault = alert_text(client, alert);
+    const char *problem = alert_text(client, alert);
 
     if (alert == SSL_AD_CERTIFICATE_REQUIRED) {
         (void)snprintf(ret_text, cap, "%.100s requires a certificate: give the client cert and key",
                        where);
     } else if (alert == SSL_AD_PROTOCOL_VERSION) {
         (void)snprintf(ret_text, cap, "%.100s does not speak TLS 1.3", where);
-    } else if (fault != NULL) {
-        (void)snprintf(ret_text, cap, "%.100s refuses this client's certificate: %s", where, fault);
+    } else if (problem != NULL) {
+        (void)snprintf(ret_text, cap, "%.100s refuses this client's certificate: %s", where,
+                       problem);
     } else {
         (void)snprintf(ret_text, cap, "%.100s refuses the TLS handshake: %s (alert %d)", where,
                        SSL_alert_desc_string_long(alert), alert);
     }
 }
 
-void lq_client_tls_words_explain(const struct lq_client_tls *tls,
-                                 const struct lq_operation_outcome *outcome, const char *where,
-                                 char *ret_text, size_t cap)
+void lq_client_tls_explain(const struct lq_client_tls *tls,
+                           const struct lq_operation_outcome *outcome, const char *where,
+                           char *ret_text, size_t cap)
 {
     const struct lq_client_tls_client *client = (const void *)tls; /* its first member */
-    char reason[256], all[sizeof reason + sizeof client->fault + 32];
+    char reason[256], all[sizeof reason + sizeof client->problem + 32];
 
     lq_client_tls_enter();
     if (outcome->why == LQ_WHY_UNTRUSTED) {
         (void)snprintf(reason, sizeof reason, "the certificate of %.100s is not accepted: %s",
-                       where, verdict_text(client, outcome->code));
+                       where, verify_error_text(client, outcome->code));
     } else {
         explain_alert(client, outcome->code, where, reason, sizeof reason);
     }
     lq_client_tls_leave();
     (void)snprintf(all, sizeof all, "%s%s%s", reason,
-                   client->fault[0] != '\0' ? "; the old files are in use: " : "", client->fault);
+                   client->problem[0] != '\0' ? "; the old files are in use: " : "",
+                   client->problem);
     lq_printable_copy(ret_text, cap, all, strlen(all));
 }

@@ -20,11 +20,11 @@ enum lq_client_tls_file { LQ_CLIENT_TLS_CERT, LQ_CLIENT_TLS_KEY, LQ_CLIENT_TLS_C
 
 struct lq_client_tls_client {
     struct lq_client_tls tls;
-    SSL_CTX *context;                          /* for new connections */
-    char *paths[LQ_CLIENT_TLS_N_FILES];        /* absolute; NULL: none */
-    struct stat stamps[LQ_CLIENT_TLS_N_FILES]; /* from just before `context` was read */
-    char server_name[LQ_HOST_MAX + 1];         /* "": the host of the endpoint */
-    char fault[256]; /* why the files as they are now are not used; or "" */
+    SSL_CTX *context;                              /* for new connections */
+    char *paths[LQ_CLIENT_TLS_N_FILES];            /* absolute; NULL: none */
+    struct stat file_stats[LQ_CLIENT_TLS_N_FILES]; /* from just before `context` was read */
+    char server_name[LQ_HOST_MAX + 1];             /* "": the host of the endpoint */
+    char problem[256]; /* why the files as they are now are not used; or "" */
 };
 
 /* All calls of OpenSSL stand between these two, which do not nest. The thread's queue of OpenSSL's
@@ -46,8 +46,8 @@ void lq_client_tls_session_receive(struct lq_client_tls_session *session);
 void lq_client_tls_session_transmit(struct lq_client_tls_session *session);
 bool lq_client_tls_session_is_full(const struct lq_client_tls_session *session);
 void lq_client_tls_session_end(struct lq_client_tls_session *session);
-void lq_client_tls_words_explain(const struct lq_client_tls *tls,
-                                 const struct lq_operation_outcome *outcome, const char *where,
-                                 char *ret_text, size_t cap);
+void lq_client_tls_explain(const struct lq_client_tls *tls,
+                           const struct lq_operation_outcome *outcome, const char *where,
+                           char *ret_text, size_t cap);
 
 #endif

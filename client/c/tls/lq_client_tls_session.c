@@ -26,9 +26,9 @@ struct lq_client_tls_session {
     BIO *in, *out;   /* belong to `ssl` */
     size_t out_sent; /* bytes of `out` that the kernel has taken */
     int fd;
-    bool is_full;     /* it did not take them all */
-    bool has_heard;   /* a byte came */
-    bool has_content; /* a byte came inside of TLS: we are accepted */
+    bool is_full;      /* it did not take them all */
+    bool has_received; /* a byte came */
+    bool has_content;  /* a byte came inside of TLS: we are accepted */
 };
 
 static void lose(struct lq_client_tls_session *session, enum lq_why why, int code)
@@ -60,11 +60,11 @@ static int flush(struct lq_client_tls_session *session)
 }
 
 /* A call of OpenSSL returned `result`, which is no success: it needs more bytes, or this is the end. */
-static void take_failure(struct lq_client_tls_session *session, int result)
+static void handle_ssl_error(struct lq_client_tls_session *session, int result)
 {
     int error = SSL_get_error(session->ssl, result);
     int alert = ERR_GET_REASON(ERR_peek_error()) - SSL_AD_REASON_OFFSET;
-    long verdict = SSL_get_verify_result(session->ssl);
+    long verify_result = SSL_get_verify_result(session->ssl);
 
     if (error == SSL_ERROR_WANT_READ) {
         return;
@@ -72,8 +72,8 @@ static void take_failure(struct lq_client_tls_session *session, int result)
     (void)flush(session); /* our alert, for the server's log */
     if (error == SSL_ERROR_ZERO_RETURN) {
         lose(session, LQ_WHY_EOF, 0);
-    } else if (verdict != X509_V_OK) {
-        lose(session, LQ_WHY_UNTRUSTED, (int)verdict);
+    } else if (verify_result != X509_V_OK) {
+        lose(session, LQ_WHY_UNTRUSTED, (int)verify_result);
     } else if (!session->has_content && alert > 0 && alert <= UINT8_MAX &&
                alert != SSL_AD_INTERNAL_ERROR && alert != SSL_AD_BAD_RECORD_MAC) {
         lose(session, LQ_WHY_ALERT, alert);
@@ -84,14 +84,14 @@ static void take_failure(struct lq_client_tls_session *session, int result)
 
 /* ---- Reading. */
 
-static void shake_hands(struct lq_client_tls_session *session)
+static void continue_handshake(struct lq_client_tls_session *session)
 {
     int result = SSL_connect(session->ssl);
 
     if (result == 1) {
         lq_core_connected(session->core, session->channel, lq_time_now_ms());
     } else {
-        take_failure(session, result);
+        handle_ssl_error(session, result);
     }
 }
 
@@ -103,7 +103,7 @@ static void decrypt(struct lq_client_tls_session *session)
         uint8_t *space = lq_core_space(session->core, session->channel, &cap);
         int n = SSL_read(session->ssl, space, (int)cap);
         if (n <= 0) {
-            take_failure(session, n);
+            handle_ssl_error(session, n);
             return;
         }
         session->has_content = true;
@@ -111,19 +111,19 @@ static void decrypt(struct lq_client_tls_session *session)
     }
 }
 
-static void take_bytes(struct lq_client_tls_session *session, const uint8_t *bytes, int len)
+static void handle_input(struct lq_client_tls_session *session, const uint8_t *bytes, int len)
 {
-    if (!session->has_heard && bytes[0] != SSL3_RT_HANDSHAKE && bytes[0] != SSL3_RT_ALERT) {
+    if (!session->has_received && bytes[0] != SSL3_RT_HANDSHAKE && bytes[0] != SSL3_RT_ALERT) {
         lose(session, LQ_WHY_NO_TLS, 0);
         return;
     }
-    session->has_heard = true;
+    session->has_received = true;
     if (BIO_write(session->in, bytes, len) != len) {
         lose(session, LQ_WHY_BROKEN, ENOMEM);
         return;
     }
     if (!lq_core_is_open(session->channel)) {
-        shake_hands(session);
+        continue_handshake(session);
     }
     decrypt(session);
 }
@@ -135,7 +135,7 @@ static void read_socket(struct lq_client_tls_session *session)
     for (int i = 0; i < LQ_READS_PER_TURN && !lq_core_is_closed(session->channel); i++) {
         ssize_t n = recv(session->fd, bytes, sizeof bytes, 0);
         if (n > 0) {
-            take_bytes(session, bytes, (int)n);
+            handle_input(session, bytes, (int)n);
         } else if (n == 0) {
             lose(session, LQ_WHY_EOF, 0);
         } else if (!lq_socket_is_temporary(errno)) {
@@ -228,7 +228,7 @@ struct lq_client_tls_session *lq_client_tls_session_begin(SSL_CTX *context, stru
     lq_core_securing(core, channel, lq_time_now_ms());
     lq_client_tls_enter();
     if (set_up(session, context, host)) {
-        shake_hands(session);
+        continue_handshake(session);
         (void)write_socket(session);
     } else {
         lose(session, LQ_WHY_DIAL, EPROTO);

@@ -81,7 +81,7 @@ static void end_watch(void *watcher, int fd)
 
     LQ_CHECK(socket->fd == fd);
     socket->link = NULL;
-    if (!lq_uv_is_foreign(socket->client)) { /* else the connection belongs to the parent */
+    if (!lq_uv_is_inherited(socket->client)) { /* else the connection belongs to the parent */
         /* Tells the server before the callbacks run: they may take long, and the server must not
          * grant waiting acquires meanwhile. */
         (void)shutdown(fd, SHUT_RDWR);
@@ -155,7 +155,7 @@ static void deliver(struct loquet_uv *client)
         }
     }
     while ((lease = lq_core_take_lost(core, lq_time_now_ms(), &loss)) != NULL) {
-        lq_uv_ticket_lose(LQ_CONTAINER(lease, struct loquet_uv_ticket, hold.lease), loss);
+        lq_uv_ticket_lose(LQ_CONTAINER(lease, struct loquet_uv_ticket, lock_state.lease), loss);
     }
 }
 
@@ -197,7 +197,7 @@ static void end(struct loquet_uv *client)
     loquet_uv_closed_fn *on_closed = client->on_closed;
     void *context = client->context;
 
-    if (lq_uv_is_foreign(client)) { /* no answer will come */
+    if (lq_uv_is_inherited(client)) { /* no answer will come */
         lq_core_tick(client->driver.cluster.core, client->close_by_ms);
     }
     while (client->n_waits > 0) {
@@ -244,7 +244,7 @@ static void on_check(uv_check_t *check)
 
     (void)uv_idle_stop(&client->idle);
     (void)uv_check_stop(&client->check);
-    if (lq_uv_is_foreign(client)) {
+    if (lq_uv_is_inherited(client)) {
         turn_in_child(client);
         return;
     }
@@ -284,7 +284,7 @@ static struct loquet_uv *make(uv_loop_t *loop)
     struct loquet_uv *client = lq_calloc(1, sizeof *client);
 
     client->loop = loop;
-    client->process = lq_fork_number();
+    client->process = lq_fork_generation();
     client->alarm_ms = client->close_by_ms = LQ_NEVER;
     client->watch = (struct lq_watch){
         .context = client, .begin = begin_watch, .want = want_events, .end = end_watch};
@@ -317,7 +317,7 @@ struct loquet_uv *lq_uv_open(uv_loop_t *loop, const struct loquet_options *optio
         lq_free(client);
         return NULL;
     }
-    n_names = lq_endpoints_resolve_numbers(&parsed);
+    n_names = lq_endpoints_resolve_numeric(&parsed);
     lq_driver_resolved(&client->driver, &parsed);
     lq_cluster_set_name(&client->driver.cluster, options->name);
     if (n_names > 0) {
@@ -345,7 +345,7 @@ void loquet_uv_close(struct loquet_uv *client, loquet_uv_closed_fn *on_closed, v
     client->close_by_ms = lq_time_now_ms() + LQ_CLOSE_MS;
     for (struct lq_list *at = tickets->next; at != tickets; at = at->next) {
         struct loquet_uv_ticket *ticket = LQ_CONTAINER(at, struct loquet_uv_ticket, in_client);
-        lq_lock_state_unkeep(&ticket->hold, client->driver.cluster.core);
+        lq_lock_state_unkeep(&ticket->lock_state, client->driver.cluster.core);
     }
     lq_core_shut(client->driver.cluster.core, lq_time_now_ms());
     lq_uv_wake(client);

@@ -46,7 +46,7 @@ struct loquet_uv_ticket {
     struct loquet_uv *client; /* NULL: closed */
     struct lq_list in_client;
     struct lq_list waits; /* requests about it */
-    struct lq_lock_state hold;
+    struct lq_lock_state lock_state;
     loquet_uv_lost_fn *on_lost;
     void *context;
 };
@@ -60,7 +60,7 @@ struct loquet_uv_wait {
     struct lq_list in_ticket, in_refused;
     uint32_t lease_ms;
     uint64_t began_ms, began_us;
-    bool is_old;    /* of a call of 0.1.0, which knows no LOQUET_DENIED */
+    bool is_legacy; /* of a call of 0.1.0, which knows no LOQUET_DENIED */
     bool measuring; /* a ping: the second one, which is measured */
     struct loquet_why why;
     struct lq_holder *holder;         /* to be told; NULL: not wanted */
@@ -68,7 +68,7 @@ struct loquet_uv_wait {
     loquet_uv_acquired_fn *on_acquired;
     loquet_uv_done_fn *on_done;
     loquet_uv_alive_fn *on_alive;
-    loquet_uv_told_fn *on_told;
+    loquet_uv_told_fn *on_holder;
     void *context;
 };
 
@@ -79,9 +79,9 @@ struct loquet_uv *lq_uv_open(uv_loop_t *loop, const struct loquet_options *optio
 
 /* Whether it was opened before this process was forked: then it refuses all requests, and closes
  * the descriptors that it shares with the parent. */
-static inline bool lq_uv_is_foreign(const struct loquet_uv *client)
+static inline bool lq_uv_is_inherited(const struct loquet_uv *client)
 {
-    return !lq_fork_is_here(client->process);
+    return !lq_fork_is_current(client->process);
 }
 
 /* Asks for a turn. */

@@ -24,18 +24,18 @@ static struct loquet_uv_wait *new_wait(struct loquet_uv *client, enum lq_goal go
 }
 
 /* `fault` is what is wrong with the order already; NULL: nothing. */
-static void submit(struct loquet_uv_wait *wait, struct lq_order *order, const char *fault)
+static void submit(struct loquet_uv_wait *wait, struct lq_order *params, const char *problem)
 {
     struct loquet_uv *client = wait->client;
 
-    order->user = wait;
-    wait->lease_ms = order->lease_ms;
-    if (lq_uv_is_foreign(client)) {
+    params->user = wait;
+    wait->lease_ms = params->lease_ms;
+    if (lq_uv_is_inherited(client)) {
         (void)lq_fork_refuse(&wait->why);
-    } else if (fault != NULL) {
-        (void)lq_api_args_refuse(fault, &wait->why);
+    } else if (problem != NULL) {
+        (void)lq_api_args_refuse(problem, &wait->why);
     } else {
-        wait->request = lq_driver_submit(&client->driver, order, &wait->why);
+        wait->request = lq_driver_submit(&client->driver, params, &wait->why);
     }
     if (wait->request == NULL) {
         lq_list_append(&client->refused, &wait->in_refused);
@@ -43,13 +43,13 @@ static void submit(struct loquet_uv_wait *wait, struct lq_order *order, const ch
     lq_uv_wake(client);
 }
 
-static struct loquet_uv_wait *acquire(struct loquet_uv_wait *wait, struct lq_order *order,
-                                      const char *fault, loquet_uv_acquired_fn *on_done)
+static struct loquet_uv_wait *acquire(struct loquet_uv_wait *wait, struct lq_order *params,
+                                      const char *problem, loquet_uv_acquired_fn *on_done)
 {
     wait->on_acquired = on_done;
-    submit(wait, order, fault);
+    submit(wait, params, problem);
     if (wait->request != NULL) { /* else the key may be invalid */
-        wait->ticket = lq_uv_ticket_new(wait->client, order->key, order->key_len, 0);
+        wait->ticket = lq_uv_ticket_new(wait->client, params->key, params->key_len, 0);
     }
     return wait;
 }
@@ -59,12 +59,12 @@ struct loquet_uv_wait *loquet_uv_acquire(struct loquet_uv *client,
                                          loquet_uv_acquired_fn *on_done, void *context)
 {
     struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_ACQUIRE, context);
-    struct lq_order order;
-    const char *fault = lq_api_args_read_request(request, wait->began_ms, &order);
+    struct lq_order params;
+    const char *problem = lq_api_args_read_request(request, wait->began_ms, &params);
 
     LQ_CHECK(request->cancel == NULL);
-    wait->is_old = true;
-    return acquire(wait, &order, fault, on_done);
+    wait->is_legacy = true;
+    return acquire(wait, &params, problem, on_done);
 }
 
 struct loquet_uv_wait *loquet_uv_lock(struct loquet_uv *client,
@@ -73,15 +73,15 @@ struct loquet_uv_wait *loquet_uv_lock(struct loquet_uv *client,
 {
     struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_ACQUIRE, context);
     struct loquet_lock_request known;
-    struct lq_order order;
-    const char *fault = lq_api_args_read_lock(request, wait->began_ms, &known, &order);
+    struct lq_order params;
+    const char *problem = lq_api_args_read_lock(request, wait->began_ms, &known, &params);
 
-    if (fault == NULL && known.holder != NULL) {
+    if (problem == NULL && known.holder != NULL) {
         wait->ret_holder = known.holder;
-        order.holder = wait->holder = lq_calloc(1, sizeof *wait->holder);
+        params.holder = wait->holder = lq_calloc(1, sizeof *wait->holder);
     }
-    LQ_CHECK(fault != NULL || known.cancel == NULL);
-    return acquire(wait, &order, fault, on_done);
+    LQ_CHECK(problem != NULL || known.cancel == NULL);
+    return acquire(wait, &params, problem, on_done);
 }
 
 void loquet_uv_give_up(struct loquet_uv_wait *wait)
@@ -95,41 +95,41 @@ void loquet_uv_give_up(struct loquet_uv_wait *wait)
 }
 
 /* A request about a ticket. */
-static void ask(struct loquet_uv_ticket *ticket, struct loquet_uv_wait *wait,
-                struct lq_order *order, const char *fault)
+static void submit_for_ticket(struct loquet_uv_ticket *ticket, struct loquet_uv_wait *wait,
+                              struct lq_order *params, const char *problem)
 {
     wait->ticket = ticket;
     lq_list_append(&ticket->waits, &wait->in_ticket);
-    submit(wait, order, fault);
+    submit(wait, params, problem);
 }
 
 void loquet_uv_release(struct loquet_uv_ticket *ticket, loquet_uv_done_fn *on_done, void *context)
 {
     struct loquet_uv_wait *wait = new_wait(ticket->client, LQ_GOAL_RELEASE, context);
-    struct lq_order order =
-        lq_lock_state_order(&ticket->hold, LQ_GOAL_RELEASE, wait->began_ms + LQ_TRANSPORT_MS);
+    struct lq_order params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RELEASE,
+                                                  wait->began_ms + LQ_TRANSPORT_MS);
 
     wait->on_done = on_done;
-    wait->is_old = true;
-    lq_lock_state_begin_release(&ticket->hold, ticket->client->driver.cluster.core);
-    ask(ticket, wait, &order, NULL);
+    wait->is_legacy = true;
+    lq_lock_state_begin_release(&ticket->lock_state, ticket->client->driver.cluster.core);
+    submit_for_ticket(ticket, wait, &params, NULL);
 }
 
 static struct loquet_uv_wait *renew(struct loquet_uv_ticket *ticket, uint32_t lease_ms,
-                                    const char *fault, loquet_uv_done_fn *on_done, void *context)
+                                    const char *problem, loquet_uv_done_fn *on_done, void *context)
 {
     struct loquet_uv_wait *wait = new_wait(ticket->client, LQ_GOAL_RENEW, context);
-    struct lq_order order =
-        lq_lock_state_order(&ticket->hold, LQ_GOAL_RENEW, wait->began_ms + LQ_TRANSPORT_MS);
+    struct lq_order params =
+        lq_lock_state_params(&ticket->lock_state, LQ_GOAL_RENEW, wait->began_ms + LQ_TRANSPORT_MS);
 
     wait->on_done = on_done;
     if (lease_ms > 0) {
-        order.lease_ms = lease_ms;
+        params.lease_ms = lease_ms;
     }
-    ask(ticket, wait, &order, fault);
+    submit_for_ticket(ticket, wait, &params, problem);
     if (wait->request != NULL) {
-        lq_lock_state_begin_renewal(&ticket->hold, ticket->client->driver.cluster.core,
-                                    order.lease_ms, wait->began_ms);
+        lq_lock_state_begin_renewal(&ticket->lock_state, ticket->client->driver.cluster.core,
+                                    params.lease_ms, wait->began_ms);
     }
     return wait;
 }
@@ -138,9 +138,9 @@ void loquet_uv_renew(struct loquet_uv_ticket *ticket, uint32_t lease_s, loquet_u
                      void *context)
 {
     uint32_t lease_ms = 0;
-    const char *fault = lq_api_args_read_lease(lease_s, &lease_ms);
+    const char *problem = lq_api_args_read_lease(lease_s, &lease_ms);
 
-    renew(ticket, lease_ms, fault, on_done, context)->is_old = true;
+    renew(ticket, lease_ms, problem, on_done, context)->is_legacy = true;
 }
 
 void loquet_uv_renew_ms(struct loquet_uv_ticket *ticket, uint32_t lease_ms,
@@ -153,20 +153,21 @@ void loquet_uv_who(struct loquet_uv *client, const char *key, size_t key_len, ui
                    loquet_uv_told_fn *on_done, void *context)
 {
     struct loquet_uv_wait *wait = new_wait(client, LQ_GOAL_WHO, context);
-    struct lq_order order;
+    struct lq_order params;
 
     wait->holder = lq_calloc(1, sizeof *wait->holder);
-    wait->on_told = on_done;
-    order = lq_api_args_who(key, key_len, index, wait->holder, wait->began_ms);
-    submit(wait, &order, NULL);
+    wait->on_holder = on_done;
+    params = lq_api_args_who(key, key_len, index, wait->holder, wait->began_ms);
+    submit(wait, &params, NULL);
 }
 
 static void submit_ping(struct loquet_uv_wait *wait)
 {
-    struct lq_order order = {.goal = LQ_GOAL_PING, .deadline_ms = wait->began_ms + LQ_TRANSPORT_MS};
+    struct lq_order params = {.goal = LQ_GOAL_PING,
+                              .deadline_ms = wait->began_ms + LQ_TRANSPORT_MS};
 
     wait->began_us = lq_time_now_us();
-    submit(wait, &order, NULL);
+    submit(wait, &params, NULL);
 }
 
 void loquet_uv_ping(struct loquet_uv *client, loquet_uv_alive_fn *on_done, void *context)
@@ -182,15 +183,15 @@ void loquet_uv_ping(struct loquet_uv *client, loquet_uv_alive_fn *on_done, void 
 static enum loquet_result result_of(const struct loquet_uv_wait *wait,
                                     const struct lq_operation_outcome *outcome)
 {
-    return wait->is_old ? outcome->result : lq_api_args_result(outcome);
+    return wait->is_legacy ? outcome->result : lq_api_args_result(outcome);
 }
 
 static void end_who(const struct loquet_uv_wait *wait, enum loquet_result result)
 {
     struct loquet_holder holder = {.size = sizeof holder};
 
-    lq_holder_give(wait->holder, &holder);
-    wait->on_told(wait->context, result, &holder, &wait->why);
+    lq_holder_export(wait->holder, &holder);
+    wait->on_holder(wait->context, result, &holder, &wait->why);
 }
 
 static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_outcome *outcome)
@@ -198,14 +199,14 @@ static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_o
     struct loquet_uv_ticket *ticket = wait->ticket;
 
     if (wait->ret_holder != NULL) {
-        struct lq_order order = {0};
+        struct lq_order params = {0};
         if (ticket != NULL) {
-            order = lq_lock_state_order(&ticket->hold, LQ_GOAL_ACQUIRE, 0);
+            params = lq_lock_state_params(&ticket->lock_state, LQ_GOAL_ACQUIRE, 0);
         }
-        lq_holder_tell(wait->holder, &order, wait->ret_holder, &wait->why);
+        lq_holder_report(wait->holder, &params, wait->ret_holder, &wait->why);
     }
     if (outcome->result == LOQUET_ACQUIRED) {
-        lq_lock_state_granted(&ticket->hold, wait->lease_ms, outcome);
+        lq_lock_state_granted(&ticket->lock_state, wait->lease_ms, outcome);
     } else {
         loquet_uv_ticket_free(ticket);
         ticket = NULL;
@@ -231,7 +232,7 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
     }
     lq_list_remove(&wait->in_ticket);
     wait->client->n_waits--;
-    if (wait->request != NULL && lq_uv_is_foreign(wait->client)) {
+    if (wait->request != NULL && lq_uv_is_inherited(wait->client)) {
         (void)lq_fork_refuse(&wait->why);
         outcome->result = LOQUET_INDETERMINATE; /* only the parent gets the answer */
     } else if (wait->request != NULL) {
@@ -243,12 +244,12 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
         break;
     case LQ_GOAL_RELEASE:
         if (wait->ticket != NULL) {
-            lq_lock_state_end_release(&wait->ticket->hold, outcome->result);
+            lq_lock_state_end_release(&wait->ticket->lock_state, outcome->result);
         }
         break;
     case LQ_GOAL_RENEW:
         if (wait->ticket != NULL && wait->request != NULL) {
-            lq_lock_state_end_renewal(&wait->ticket->hold, wait->client->driver.cluster.core,
+            lq_lock_state_end_renewal(&wait->ticket->lock_state, wait->client->driver.cluster.core,
                                       wait->lease_ms, wait->began_ms, outcome);
             if (outcome->why == LQ_WHY_STRAY) {
                 lq_cluster_explain(&wait->client->driver.cluster, outcome, &wait->why);

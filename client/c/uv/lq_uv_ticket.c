@@ -11,7 +11,7 @@ struct loquet_uv_ticket *lq_uv_ticket_new(struct loquet_uv *client, const char *
     struct loquet_uv_ticket *ticket = lq_calloc(1, sizeof *ticket);
 
     ticket->client = client;
-    lq_lock_state_init(&ticket->hold, key, key_len, token);
+    lq_lock_state_init(&ticket->lock_state, key, key_len, token);
     lq_list_init(&ticket->waits);
     lq_list_append(&client->tickets, &ticket->in_client);
     return ticket;
@@ -21,8 +21,8 @@ bool loquet_uv_keep(struct loquet_uv_ticket *ticket, loquet_uv_lost_fn *on_lost,
 {
     struct loquet_uv *client = ticket->client;
 
-    if (client->closing || lq_uv_is_foreign(client) ||
-        !lq_lock_state_keep(&ticket->hold, client->driver.cluster.core, lq_time_now_ms())) {
+    if (client->closing || lq_uv_is_inherited(client) ||
+        !lq_lock_state_keep(&ticket->lock_state, client->driver.cluster.core, lq_time_now_ms())) {
         return false;
     }
     ticket->on_lost = on_lost;
@@ -33,7 +33,7 @@ bool loquet_uv_keep(struct loquet_uv_ticket *ticket, loquet_uv_lost_fn *on_lost,
 
 void lq_uv_ticket_lose(struct loquet_uv_ticket *ticket, enum loquet_loss loss)
 {
-    lq_lock_state_lose(&ticket->hold, loss);
+    lq_lock_state_lose(&ticket->lock_state, loss);
     if (ticket->on_lost != NULL) {
         ticket->on_lost(ticket, loss, ticket->context);
     }
@@ -60,56 +60,57 @@ void loquet_uv_ticket_free(struct loquet_uv_ticket *ticket)
         return;
     }
     if (ticket->client != NULL) {
-        lq_lock_state_unkeep(&ticket->hold, ticket->client->driver.cluster.core);
+        lq_lock_state_unkeep(&ticket->lock_state, ticket->client->driver.cluster.core);
         lq_list_remove(&ticket->in_client);
     }
     while ((member = lq_list_take(&ticket->waits)) != NULL) {
         LQ_CONTAINER(member, struct loquet_uv_wait, in_ticket)->ticket = NULL;
     }
-    lq_lock_state_done(&ticket->hold);
+    lq_lock_state_done(&ticket->lock_state);
     lq_free(ticket);
 }
 
 uint64_t loquet_uv_ticket_token(const struct loquet_uv_ticket *ticket)
 {
-    return ticket->hold.token;
+    return ticket->lock_state.token;
 }
 
 uint64_t loquet_uv_ticket_owner(const struct loquet_uv_ticket *ticket)
 {
-    return ticket->hold.owner;
+    return ticket->lock_state.owner;
 }
 
 const char *loquet_uv_ticket_key(const struct loquet_uv_ticket *ticket, size_t *ret_len)
 {
     if (ret_len != NULL) {
-        *ret_len = ticket->hold.key_len;
+        *ret_len = ticket->lock_state.key_len;
     }
-    return ticket->hold.key;
+    return ticket->lock_state.key;
 }
 
 uint32_t loquet_uv_ticket_lease_ms(const struct loquet_uv_ticket *ticket)
 {
-    return ticket->hold.lease_ms;
+    return ticket->lock_state.lease_ms;
 }
 
 uint32_t loquet_uv_ticket_lease_s(const struct loquet_uv_ticket *ticket)
 {
-    return ticket->hold.lease_ms / 1000;
+    return ticket->lock_state.lease_ms / 1000;
 }
 
 /* Whether the ticket is the child's copy of one that the parent holds. */
-static bool is_foreign(const struct loquet_uv_ticket *ticket)
+static bool is_inherited(const struct loquet_uv_ticket *ticket)
 {
-    return ticket->client != NULL && lq_uv_is_foreign(ticket->client);
+    return ticket->client != NULL && lq_uv_is_inherited(ticket->client);
 }
 
 uint64_t loquet_uv_ticket_ends_ms(const struct loquet_uv_ticket *ticket)
 {
-    return is_foreign(ticket) ? 0 : lq_time_as_boottime(lq_lock_state_ends_ms(&ticket->hold));
+    return is_inherited(ticket) ? 0
+                                : lq_time_as_boottime(lq_lock_state_ends_ms(&ticket->lock_state));
 }
 
 bool loquet_uv_ticket_is_held(const struct loquet_uv_ticket *ticket)
 {
-    return !is_foreign(ticket) && lq_lock_state_is_certain(&ticket->hold, lq_time_now_ms());
+    return !is_inherited(ticket) && lq_lock_state_is_certain(&ticket->lock_state, lq_time_now_ms());
 }

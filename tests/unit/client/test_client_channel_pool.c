@@ -29,14 +29,14 @@ START_TEST(waits_share_connections)
     channels[0] = dial(1000);
     expect_no_dial(1000); /* one at a time, until the address has worked */
     lq_core_connected(core, channels[0], 1001);
-    greet(channels[0], 1001);
+    answer_probes(channels[0], 1001);
     ck_assert_uint_eq(write_acquires(channels[0], 1001, frames[0]), LQ_CHANNEL_WAITS);
     channels[1] = dial(1001);
     channels[2] = dial(1001);
     expect_no_dial(1001);
     for (int i = 1; i < 3; i++) {
         lq_core_connected(core, channels[i], 1002);
-        greet(channels[i], 1003);
+        answer_probes(channels[i], 1003);
     }
     ck_assert_uint_eq(write_acquires(channels[1], 1003, frames[1]), LQ_CHANNEL_WAITS);
     ck_assert_uint_eq(write_acquires(channels[2], 1003, frames[2]), 4);
@@ -81,7 +81,7 @@ START_TEST(others_share_one_connection)
 }
 END_TEST
 
-START_TEST(loss_touches_its_own_requests)
+START_TEST(loss_affects_only_its_own_requests)
 {
     struct lq_frame frames[2][LQ_CHANNEL_WAITS], release;
     struct lq_channel *channels[2], *common;
@@ -156,7 +156,7 @@ END_TEST
 
 /* ---- Giving one up. */
 
-START_TEST(margin_over_takes_the_neighbours_along)
+START_TEST(cancel_timeout_fails_other_requests_on_channel)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame), *other;
@@ -180,7 +180,7 @@ START_TEST(margin_over_takes_the_neighbours_along)
 }
 END_TEST
 
-START_TEST(giving_up_leaves_the_neighbours_alone)
+START_TEST(cancel_leaves_other_requests_alone)
 {
     struct lq_operation *first = acquire(60000, 30, 1000);
     struct lq_channel *channel = connect_now(1000), *other;
@@ -263,7 +263,7 @@ END_TEST
 
 /* ---- Silence. */
 
-START_TEST(silent_server_is_pinged_and_left)
+START_TEST(silent_server_is_pinged_then_abandoned)
 {
     struct lq_frame frame, ping;
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
@@ -401,7 +401,7 @@ static const struct {
                {'T', 1, 0, "key"},     {'B', 0, 0, "keys"},    {'R', 0, TOKEN, "key"},
                {'K', 0, TOKEN, "key"}, {'N', 0, TOKEN, "key"}, {'P', 1, 0, ""}};
 
-START_TEST(answers_nobody_asked_for)
+START_TEST(unsolicited_responses)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(5000, 30, 1000, &frame);
@@ -424,7 +424,7 @@ START_TEST(answers_nobody_asked_for)
 }
 END_TEST
 
-START_TEST(bytes_that_are_no_answer)
+START_TEST(undecodable_responses)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(5000, 30, 1000, &frame);
@@ -442,22 +442,21 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, waits_share_connections);
     tcase_add_test(tcase, others_share_one_connection);
-    tcase_add_test(tcase, loss_touches_its_own_requests);
+    tcase_add_test(tcase, loss_affects_only_its_own_requests);
     tcase_add_test(tcase, unsent_goes_to_another_connection);
     tcase_add_test(tcase, idle_connections_end);
-    tcase_add_test(tcase, margin_over_takes_the_neighbours_along);
-    tcase_add_test(tcase, giving_up_leaves_the_neighbours_alone);
+    tcase_add_test(tcase, cancel_timeout_fails_other_requests_on_channel);
+    tcase_add_test(tcase, cancel_leaves_other_requests_alone);
     tcase_add_loop_test(tcase, caller_gives_up, 0, 2);
     tcase_add_loop_test(tcase, caller_gives_up_and_has_time, 0, 2);
-    tcase_add_test(tcase, silent_server_is_pinged_and_left);
+    tcase_add_test(tcase, silent_server_is_pinged_then_abandoned);
     tcase_add_test(tcase, idle_connection_is_not_pinged);
     tcase_add_test(tcase, slow_release_moves_to_another_address);
     tcase_add_test(tcase, slow_release_stays_at_the_only_address);
     tcase_add_test(tcase, dead_connection_to_the_only_address);
     tcase_add_test(tcase, oldest_of_a_token_is_answered_first);
-    tcase_add_loop_test(tcase, answers_nobody_asked_for, 0,
-                        (int)(sizeof unasked / sizeof *unasked));
-    tcase_add_test(tcase, bytes_that_are_no_answer);
+    tcase_add_loop_test(tcase, unsolicited_responses, 0, (int)(sizeof unasked / sizeof *unasked));
+    tcase_add_test(tcase, undecodable_responses);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -37,7 +37,7 @@ START_TEST(every_address_is_tried)
 }
 END_TEST
 
-START_TEST(pauses_grow_and_have_jitter)
+START_TEST(backoff_grows_with_jitter)
 {
     uint64_t now_ms = 1000, before_ms;
     bool differ = false;
@@ -74,7 +74,7 @@ START_TEST(success_ends_the_backoff)
 }
 END_TEST
 
-START_TEST(dial_takes_at_most_so_long)
+START_TEST(dial_times_out)
 {
     (void)submit(LQ_GOAL_RELEASE, 1000);
     (void)dial(1000);
@@ -101,7 +101,7 @@ START_TEST(connection_without_an_answer_is_a_failure)
 }
 END_TEST
 
-START_TEST(idle_connection_that_ended_is_excused)
+START_TEST(stale_idle_connection_is_not_a_failure)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -119,7 +119,7 @@ START_TEST(idle_connection_that_ended_is_excused)
 }
 END_TEST
 
-START_TEST(broken_address_is_left)
+START_TEST(broken_address_is_avoided)
 {
     struct lq_channel *channel, *other;
     struct lq_frame frame;
@@ -182,16 +182,16 @@ START_TEST(waits_follow_to_the_other_address)
 }
 END_TEST
 
-START_TEST(one_round_is_tried_anew_for_each_request)
+START_TEST(each_request_gets_a_full_round)
 {
-    struct lq_order order;
+    struct lq_order params;
     use_addresses(3);
     (void)acquire(60000, 30, 1000); /* goes on */
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
-    order = order_of(LQ_GOAL_RELEASE, 1000);
-    order.redial_until_ms = 0;
-    (void)lq_core_submit(core, &order, 1000);
+    params = params_of(LQ_GOAL_RELEASE, 1000);
+    params.redial_until_ms = 0;
+    (void)lq_core_submit(core, &params, 1000);
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
     expect_nothing(1000); /* it has seen one address fail, not three */
     for (int i = 0; i < 2; i++) {
@@ -239,7 +239,7 @@ START_TEST(each_address_is_tried_after_a_replacement)
 }
 END_TEST
 
-START_TEST(trouble_of_a_request_under_way)
+START_TEST(last_error_of_pending_request)
 {
     struct lq_operation_outcome trouble = {.token = 5};
     struct lq_operation *request = acquire(60000, 30, 1000);
@@ -264,7 +264,7 @@ START_TEST(trouble_of_a_request_under_way)
 END_TEST
 
 /* An idle connection to an address that was left ends by a tick, which the core asks for. */
-START_TEST(idle_connection_to_a_left_address)
+START_TEST(idle_connection_to_previous_address)
 {
     struct lq_frame frame;
     struct lq_channel *idle, *common, *other;
@@ -288,7 +288,7 @@ START_TEST(idle_connection_to_a_left_address)
 }
 END_TEST
 
-START_TEST(pause_is_not_kept_for_later)
+START_TEST(backoff_resets_for_new_request)
 {
     uint64_t now_ms = 1000;
     (void)acquire(2000, 30, 1000);
@@ -309,20 +309,20 @@ int main(void)
 
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, every_address_is_tried);
-    tcase_add_test(tcase, pauses_grow_and_have_jitter);
+    tcase_add_test(tcase, backoff_grows_with_jitter);
     tcase_add_test(tcase, success_ends_the_backoff);
-    tcase_add_test(tcase, dial_takes_at_most_so_long);
+    tcase_add_test(tcase, dial_times_out);
     tcase_add_test(tcase, connection_without_an_answer_is_a_failure);
-    tcase_add_test(tcase, idle_connection_that_ended_is_excused);
-    tcase_add_test(tcase, broken_address_is_left);
+    tcase_add_test(tcase, stale_idle_connection_is_not_a_failure);
+    tcase_add_test(tcase, broken_address_is_avoided);
     tcase_add_test(tcase, one_dead_server_is_one_failure);
     tcase_add_test(tcase, waits_follow_to_the_other_address);
-    tcase_add_test(tcase, one_round_is_tried_anew_for_each_request);
+    tcase_add_test(tcase, each_request_gets_a_full_round);
     tcase_add_test(tcase, addresses_are_replaced);
     tcase_add_test(tcase, each_address_is_tried_after_a_replacement);
-    tcase_add_test(tcase, trouble_of_a_request_under_way);
-    tcase_add_test(tcase, idle_connection_to_a_left_address);
-    tcase_add_test(tcase, pause_is_not_kept_for_later);
+    tcase_add_test(tcase, last_error_of_pending_request);
+    tcase_add_test(tcase, idle_connection_to_previous_address);
+    tcase_add_test(tcase, backoff_resets_for_new_request);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -15,7 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define PATIENCE_MS 10000
+#define TIMEOUT_MS 10000
 
 static struct lq_driver driver;
 static struct loquet_why why;
@@ -87,19 +87,19 @@ static void teardown(void)
 
 static struct lq_operation *submit(enum lq_goal goal, const char *key)
 {
-    struct lq_order order = {.goal = goal,
-                             .key = key,
-                             .key_len = strlen(key),
-                             .token = 7,
-                             .lease_ms = 30000,
-                             .deadline_ms = lq_time_now_ms() + PATIENCE_MS};
-    return lq_driver_submit(&driver, &order, &why);
+    struct lq_order params = {.goal = goal,
+                              .key = key,
+                              .key_len = strlen(key),
+                              .token = 7,
+                              .lease_ms = 30000,
+                              .deadline_ms = lq_time_now_ms() + TIMEOUT_MS};
+    return lq_driver_submit(&driver, &params, &why);
 }
 
 /* Steps until an outcome comes. */
 static struct lq_operation_outcome await_outcome(void)
 {
-    uint64_t by_ms = lq_time_now_ms() + PATIENCE_MS;
+    uint64_t by_ms = lq_time_now_ms() + TIMEOUT_MS;
     struct lq_operation_outcome outcome;
 
     while (lq_driver_step(&driver), !lq_driver_take(&driver, &outcome)) {
@@ -127,27 +127,29 @@ static void step_for(unsigned ms)
 static struct {
     uint8_t bytes[LQ_FRAME_MAX];
     size_t len, used;
-} heard;
+} received;
 
 static void accept_peer(void)
 {
     close_fd(&peer);
-    heard.len = heard.used = 0;
+    received.len = received.used = 0;
     lq_driver_step(&driver);
     peer = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
     ck_assert_int_ge(peer, 0);
 }
 
-static struct lq_frame hear_frame(void)
+static struct lq_frame receive_frame(void)
 {
     struct lq_frame frame;
 
-    heard.len -= heard.used;
-    memmove(heard.bytes, heard.bytes + heard.used, heard.len);
-    while (lq_request_decode(heard.bytes, heard.len, &frame, &heard.used) != LQ_DECODED_FRAME) {
-        ssize_t n = recv(peer, heard.bytes + heard.len, LQ_FRAME_MAX - heard.len, MSG_DONTWAIT);
+    received.len -= received.used;
+    memmove(received.bytes, received.bytes + received.used, received.len);
+    while (lq_request_decode(received.bytes, received.len, &frame, &received.used) !=
+           LQ_DECODED_FRAME) {
+        ssize_t n =
+            recv(peer, received.bytes + received.len, LQ_FRAME_MAX - received.len, MSG_DONTWAIT);
         if (n > 0) {
-            heard.len += (size_t)n;
+            received.len += (size_t)n;
         } else {
             lq_driver_step(&driver);
             (void)poll(NULL, 0, 1);
@@ -169,21 +171,21 @@ static void answer(uint8_t op, const struct lq_frame *request)
 }
 
 /* The next request on the connection, with the driver's help; good until the next one. */
-static struct lq_frame hear(void)
+static struct lq_frame receive_request(void)
 {
-    struct lq_frame frame = hear_frame();
+    struct lq_frame frame = receive_frame();
 
     while (frame.op == LQ_OP_PING &&
            (frame.owner == LQ_PROBE_NONCE || frame.owner == LQ_PROBE_3_NONCE)) {
         answer('P', &frame);
-        frame = hear_frame();
+        frame = receive_frame();
     }
     return frame;
 }
 
 static void serve_one(uint8_t op)
 {
-    struct lq_frame request = hear();
+    struct lq_frame request = receive_request();
     answer(op, &request);
 }
 
@@ -242,7 +244,7 @@ START_TEST(dropped)
 
     ck_assert_ptr_nonnull(submit(LQ_GOAL_ACQUIRE, "k"));
     accept_peer();
-    ck_assert_int_eq(hear().op, 'A');
+    ck_assert_int_eq(receive_request().op, 'A');
     lq_driver_drop(&driver);
     ck_assert_int_eq(await_outcome().result, LOQUET_INDETERMINATE);
     while (recv(peer, &byte, 1, 0) > 0) {
@@ -277,7 +279,7 @@ END_TEST
 START_TEST(same_addresses)
 {
     static struct lq_endpoints first, again, other;
-    struct lq_order order = {
+    struct lq_order params = {
         .goal = LQ_GOAL_ACQUIRE, .key = "k", .key_len = 1, .lease_ms = 30000, .wait_ms = 100};
     struct lq_operation_outcome outcome;
 
@@ -292,8 +294,8 @@ START_TEST(same_addresses)
     ck_assert(!lq_endpoints_are_same(&first, &other));
     ck_assert(!lq_endpoints_are_same(&other, &first));
     lq_driver_resolved(&driver, &first);
-    order.redial_until_ms = lq_time_now_ms() + 60000; /* its deadline ends it, not a round */
-    ck_assert_ptr_nonnull(lq_driver_submit(&driver, &order, &why));
+    params.redial_until_ms = lq_time_now_ms() + 60000; /* its deadline ends it, not a round */
+    ck_assert_ptr_nonnull(lq_driver_submit(&driver, &params, &why));
     while (lq_driver_step(&driver), !lq_driver_take(&driver, &outcome)) {
         lq_driver_resolved(&driver, &again);
         (void)poll(NULL, 0, 1);
@@ -318,7 +320,7 @@ START_TEST(full_socket)
     accept_peer();
     step_for(50);
     for (int i = 0; i < N; i++) {
-        struct lq_frame request = hear();
+        struct lq_frame request = receive_request();
         answer('R', &request);
         if (i % 16 == 0) {
             lq_driver_step(&driver); /* so that the answers have room */

@@ -15,7 +15,7 @@ static const char *explain(struct lq_operation_outcome outcome)
     return text;
 }
 
-START_TEST(every_trouble_has_words)
+START_TEST(every_error_has_a_message)
 {
     for (int why = LQ_WHY_NOTHING + 1; why <= LQ_WHY_OLD; why++) {
         ck_assert_str_ne(explain((struct lq_operation_outcome){.why = (enum lq_why)why}), "");
@@ -25,7 +25,7 @@ START_TEST(every_trouble_has_words)
 }
 END_TEST
 
-START_TEST(successes_alone_need_no_words)
+START_TEST(only_successes_have_no_message)
 {
     for (int result = LOQUET_ACQUIRED; result <= LOQUET_ALIVE; result++) {
         bool success = result == LOQUET_ACQUIRED || result == LOQUET_RELEASED ||
@@ -35,7 +35,7 @@ START_TEST(successes_alone_need_no_words)
 }
 END_TEST
 
-START_TEST(outages_are_told_from_decisions)
+START_TEST(outages_differ_from_decisions)
 {
     static const enum lq_why outages[] = {LQ_WHY_DIAL,     LQ_WHY_EOF,       LQ_WHY_SILENT,
                                           LQ_WHY_NOT_SENT, LQ_WHY_NO_LEADER, LQ_WHY_STOPPING};
@@ -53,7 +53,7 @@ START_TEST(outages_are_told_from_decisions)
 END_TEST
 
 /* A server that can't say that it has no leader is not believed more than it says. */
-START_TEST(doubts_are_told)
+START_TEST(messages_report_uncertainty)
 {
     struct lq_operation_outcome held = {.why = LQ_WHY_HELD}, gone = {.why = LQ_WHY_NOT_HELD};
 
@@ -68,7 +68,7 @@ END_TEST
 
 /* ---- Who holds a lock. */
 
-START_TEST(holders_in_words)
+START_TEST(holder_descriptions)
 {
     static const struct {
         struct lq_holder holder;
@@ -121,11 +121,11 @@ int main(void)
     Suite *suite = suite_create("client explain");
     TCase *tcase = tcase_create("client explain");
 
-    tcase_add_test(tcase, every_trouble_has_words);
-    tcase_add_test(tcase, successes_alone_need_no_words);
-    tcase_add_test(tcase, outages_are_told_from_decisions);
-    tcase_add_test(tcase, doubts_are_told);
-    tcase_add_loop_test(tcase, holders_in_words, 0, 5);
+    tcase_add_test(tcase, every_error_has_a_message);
+    tcase_add_test(tcase, only_successes_have_no_message);
+    tcase_add_test(tcase, outages_differ_from_decisions);
+    tcase_add_test(tcase, messages_report_uncertainty);
+    tcase_add_loop_test(tcase, holder_descriptions, 0, 5);
     tcase_add_test(tcase, holders_are_safe_to_print);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

@@ -8,7 +8,7 @@ static void setup_three(void)
 }
 
 /* A connection that was made and is not greeted yet. */
-static struct lq_channel *greeting(uint64_t now_ms)
+static struct lq_channel *connect_probing(uint64_t now_ms)
 {
     struct lq_channel *channel = dial(now_ms);
     lq_core_connected(core, channel, now_ms);
@@ -20,7 +20,7 @@ static struct lq_frame expect_ping(struct lq_channel *channel, uint64_t now_ms)
 {
     struct lq_frame ping;
     ck_assert_ptr_eq(lq_core_next_output(core), channel);
-    ping = channel->is_greeted ? written(channel, now_ms) : probes_written(channel, now_ms);
+    ping = channel->is_probed ? written(channel, now_ms) : probes_written(channel, now_ms);
     ck_assert_int_eq(ping.op, 'P');
     expect_silence(channel, now_ms);
     ck_assert_ptr_null(lq_core_next_output(core));
@@ -33,33 +33,33 @@ START_TEST(requests_wait_for_the_answer)
     struct lq_channel *channel;
     struct lq_frame ping, frame;
     (void)acquire(waits_ms[_i], 30, 1000);
-    channel = greeting(1000);
+    channel = connect_probing(1000);
     ping = expect_ping(channel, 1000);
     ck_assert(lq_core_is_open(channel) && lq_core_is_waiting(core));
-    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_GREETING_MS);
+    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_PROBE_TIMEOUT_MS);
     expect_no_dial(1500);
     answer(channel, ping, 'P', 1500);
     frame = written(channel, 1500);
     ck_assert_int_eq(frame.op, 'A');
     ck_assert_uint_eq(frame.owner, last_owner);
-    lq_core_tick(core, 1000 + LQ_GREETING_MS); /* means nothing any more */
+    lq_core_tick(core, 1000 + LQ_PROBE_TIMEOUT_MS); /* means nothing any more */
     answer(channel, frame, 'A', 2001);
     expect(LOQUET_ACQUIRED, 2001);
 }
 END_TEST
 
-START_TEST(silent_server_is_left)
+START_TEST(silent_server_is_abandoned)
 {
     struct lq_channel *silent, *other;
     struct lq_frame frame;
     size_t address;
     (void)acquire(0, 30, 1000);
-    silent = greeting(1010);
+    silent = connect_probing(1010);
     address = silent->address;
     (void)expect_ping(silent, 1010);
-    lq_core_tick(core, 1009 + LQ_GREETING_MS);
+    lq_core_tick(core, 1009 + LQ_PROBE_TIMEOUT_MS);
     ck_assert(lq_core_is_open(silent));
-    lq_core_tick(core, 1010 + LQ_GREETING_MS);
+    lq_core_tick(core, 1010 + LQ_PROBE_TIMEOUT_MS);
     ck_assert_uint_eq(closed(), 1);
     expect_nothing(2010);
     other = connect_now(2010);
@@ -82,12 +82,12 @@ START_TEST(all_are_silent)
     bool seen[3] = {false};
     (void)acquire(0, 30, now_ms);
     for (int i = 0; i < 3; i++) {
-        struct lq_channel *channel = greeting(now_ms);
+        struct lq_channel *channel = connect_probing(now_ms);
         ck_assert(!seen[channel->address]);
         seen[channel->address] = true;
         (void)expect_ping(channel, now_ms);
         expect_nothing(now_ms);
-        now_ms += LQ_GREETING_MS;
+        now_ms += LQ_PROBE_TIMEOUT_MS;
         lq_core_tick(core, now_ms);
     }
     expect(LOQUET_CLOSED, now_ms);
@@ -99,12 +99,12 @@ START_TEST(all_are_silent)
 END_TEST
 
 /* A server that shuts down, one that ends the connection, and one that is none. */
-START_TEST(greeting_fails)
+START_TEST(probe_fails)
 {
     struct lq_channel *channel, *other;
     struct lq_frame ping;
     (void)acquire(0, 30, 1000);
-    channel = greeting(1000);
+    channel = connect_probing(1000);
     ping = expect_ping(channel, 1000);
     if (_i == 0) {
         answer(channel, ping, 'E', 1001);
@@ -124,11 +124,11 @@ END_TEST
 
 /* Who answers the greeting and no request is no better than one who does not answer at all: there
  * is an end to the rounds, and a pause between them. */
-START_TEST(greeting_is_not_the_answer_to_a_request)
+START_TEST(probe_response_does_not_reset_backoff)
 {
-    struct lq_order order = order_of(LQ_GOAL_RELEASE, 1000);
-    order.redial_until_ms = 0;
-    (void)lq_core_submit(core, &order, 1000);
+    struct lq_order params = params_of(LQ_GOAL_RELEASE, 1000);
+    params.redial_until_ms = 0;
+    (void)lq_core_submit(core, &params, 1000);
     for (int i = 0; i < 3; i++) {
         struct lq_channel *channel = connect_now(1000);
         expect_nothing(1000);
@@ -140,10 +140,10 @@ START_TEST(greeting_is_not_the_answer_to_a_request)
 }
 END_TEST
 
-START_TEST(given_up_while_greeting)
+START_TEST(canceled_while_probing)
 {
     struct lq_operation *request = acquire(60000, 30, 1000);
-    struct lq_channel *channel = greeting(1000);
+    struct lq_channel *channel = connect_probing(1000);
     struct lq_frame ping = expect_ping(channel, 1000);
     lq_core_give_up(core, request, 1100);
     expect(LOQUET_TIMEOUT, 1100);
@@ -158,20 +158,20 @@ START_TEST(given_up_while_greeting)
 }
 END_TEST
 
-START_TEST(deadline_while_greeting)
+START_TEST(deadline_while_probing)
 {
     (void)acquire(500, 30, 1000);
-    (void)expect_ping(greeting(1000), 1000);
+    (void)expect_ping(connect_probing(1000), 1000);
     lq_core_tick(core, 1500);
     expect(LOQUET_TIMEOUT, 1500);
     ck_assert(!outcome.maybe_sent);
 }
 END_TEST
 
-START_TEST(closed_while_greeting)
+START_TEST(closed_while_probing)
 {
     (void)acquire(60000, 30, 1000);
-    (void)expect_ping(greeting(1000), 1000);
+    (void)expect_ping(connect_probing(1000), 1000);
     lq_core_shut(core, 1100);
     expect(LOQUET_TIMEOUT, 1100);
     ck_assert_uint_eq(lq_core_due_ms(core), 0);
@@ -180,11 +180,11 @@ START_TEST(closed_while_greeting)
 }
 END_TEST
 
-START_TEST(new_addresses_while_greeting)
+START_TEST(new_addresses_while_probing)
 {
     struct lq_channel *channel;
     (void)acquire(0, 30, 1000);
-    (void)expect_ping(greeting(1000), 1000);
+    (void)expect_ping(connect_probing(1000), 1000);
     lq_core_set_addresses(core, 1);
     ck_assert_uint_eq(closed(), 1);
     channel = connect_now(1001);
@@ -199,14 +199,14 @@ START_TEST(waits_do_not_dial_too_many)
     for (int i = 0; i < 20; i++) {
         (void)acquire(60000, 30, 1000);
     }
-    channels[0] = greeting(1000);
+    channels[0] = connect_probing(1000);
     expect_no_dial(1000); /* connected, but nobody has answered yet */
     answer(channels[0], expect_ping(channels[0], 1001), 'P', 1001);
     for (int i = 0; i < LQ_CHANNEL_WAITS; i++) {
         ck_assert_int_eq(written(channels[0], 1001).op, 'A');
     }
     for (int i = 1; i < 3; i++) { /* for the 12 others */
-        channels[i] = greeting(1002);
+        channels[i] = connect_probing(1002);
         pings[i] = expect_ping(channels[i], 1002);
     }
     expect_no_dial(1002);
@@ -224,7 +224,7 @@ START_TEST(the_only_address_has_more_time)
     struct lq_frame ping, frame;
     use_addresses(1);
     (void)acquire(60000, 30, 1000);
-    channel = greeting(1000);
+    channel = connect_probing(1000);
     ping = expect_ping(channel, 1000);
     lq_core_tick(core, 999 + LQ_TRANSPORT_MS);
     ck_assert(lq_core_is_open(channel));
@@ -245,7 +245,7 @@ START_TEST(the_only_server_is_frozen)
 {
     use_addresses(1);
     (void)(_i == 0 ? acquire(0, 30, 1000) : submit(LQ_GOAL_RELEASE, 1000));
-    (void)expect_ping(greeting(1000), 1000);
+    (void)expect_ping(connect_probing(1000), 1000);
     lq_core_tick(core, 6000);
     expect(LOQUET_CLOSED, 6000);
     ck_assert(!outcome.maybe_sent);
@@ -255,13 +255,13 @@ END_TEST
 /* ---- The client's name. */
 
 /* It comes ahead of all requests, but only to a server that takes it. */
-START_TEST(name_is_said_once)
+START_TEST(name_is_sent_once)
 {
     struct lq_channel *channel;
     struct lq_frame ping, frame;
     lq_core_set_name(core, "web-3/4711 deploy");
     (void)acquire(0, 30, 1000);
-    channel = greeting(1000);
+    channel = connect_probing(1000);
     ping = expect_ping(channel, 1000);
     if (_i == 0) {
         inform(channel, true, 1001);
@@ -279,13 +279,13 @@ START_TEST(name_is_said_once)
 END_TEST
 
 /* Also when the server can't decide yet: it may serve us later. */
-START_TEST(name_is_said_to_a_server_that_rests)
+START_TEST(name_is_sent_to_unready_server)
 {
     struct lq_channel *channel;
     struct lq_frame ping;
     lq_core_set_name(core, "me");
     (void)acquire(60000, 30, 1000);
-    channel = greeting(1000);
+    channel = connect_probing(1000);
     ping = expect_ping(channel, 1000);
     inform(channel, false, 1001);
     answer(channel, ping, 'P', 1001);
@@ -313,19 +313,19 @@ int main(void)
 
     tcase_add_checked_fixture(tcase, setup_three, teardown);
     tcase_add_loop_test(tcase, requests_wait_for_the_answer, 0, 2);
-    tcase_add_test(tcase, silent_server_is_left);
+    tcase_add_test(tcase, silent_server_is_abandoned);
     tcase_add_test(tcase, all_are_silent);
-    tcase_add_loop_test(tcase, greeting_fails, 0, 3);
-    tcase_add_test(tcase, greeting_is_not_the_answer_to_a_request);
-    tcase_add_test(tcase, given_up_while_greeting);
-    tcase_add_test(tcase, deadline_while_greeting);
-    tcase_add_test(tcase, closed_while_greeting);
-    tcase_add_test(tcase, new_addresses_while_greeting);
+    tcase_add_loop_test(tcase, probe_fails, 0, 3);
+    tcase_add_test(tcase, probe_response_does_not_reset_backoff);
+    tcase_add_test(tcase, canceled_while_probing);
+    tcase_add_test(tcase, deadline_while_probing);
+    tcase_add_test(tcase, closed_while_probing);
+    tcase_add_test(tcase, new_addresses_while_probing);
     tcase_add_test(tcase, waits_do_not_dial_too_many);
     tcase_add_loop_test(tcase, the_only_address_has_more_time, 0, 2);
     tcase_add_loop_test(tcase, the_only_server_is_frozen, 0, 2);
-    tcase_add_loop_test(tcase, name_is_said_once, 0, 2);
-    tcase_add_test(tcase, name_is_said_to_a_server_that_rests);
+    tcase_add_loop_test(tcase, name_is_sent_once, 0, 2);
+    tcase_add_test(tcase, name_is_sent_to_unready_server);
     tcase_add_test(tcase, long_names_are_cut_between_characters);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);

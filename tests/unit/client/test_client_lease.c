@@ -87,7 +87,7 @@ START_TEST(server_without_renewals)
 }
 END_TEST
 
-START_TEST(error_that_may_be_anybodys)
+START_TEST(error_with_several_pending_requests)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -155,7 +155,7 @@ START_TEST(unconfirmed_keeps_the_earlier_end)
 }
 END_TEST
 
-START_TEST(unconfirmed_after_the_lease_is_given_back)
+START_TEST(unconfirmed_expired_grant_is_released)
 {
     struct lq_channel *common;
     (void)confirming(1, 16000, &common);
@@ -187,7 +187,7 @@ START_TEST(given_up_while_being_confirmed)
     lq_core_give_up(core, request, 17001);
     expect(LOQUET_INDETERMINATE, 17001);
     answer(common, frame, 'K', 17001);
-    expect_chore(common, 17002);
+    expect_cleanup_release(common, 17002);
 }
 END_TEST
 
@@ -195,7 +195,7 @@ END_TEST
 
 static void keep(uint32_t lease_s, uint64_t sent_ms)
 {
-    struct lq_order lock = order_of(LQ_GOAL_RENEW, sent_ms);
+    struct lq_order lock = params_of(LQ_GOAL_RENEW, sent_ms);
     lock.lease_ms = lease_s * 1000;
     lq_core_keep(core, &lease, &lock,
                  &(struct lq_known){sent_ms, sent_ms + (uint64_t)lease_s * 980, UINT32_MAX});
@@ -215,7 +215,7 @@ static void expect_no_loss(uint64_t now_ms)
     ck_assert_ptr_null(lq_core_take_lost(core, now_ms, &loss));
 }
 
-START_TEST(kept_lease_is_renewed_again_and_again)
+START_TEST(auto_renewal_repeats)
 {
     struct lq_channel *channel = NULL;
     uint64_t now_ms = 1000;
@@ -291,7 +291,7 @@ START_TEST(loss_without_a_tick)
 }
 END_TEST
 
-START_TEST(unkept_while_being_renewed)
+START_TEST(auto_renewal_stopped_during_renewal)
 {
     struct lq_channel *channel;
     struct lq_frame renewal, release;
@@ -316,7 +316,7 @@ START_TEST(unkept_while_being_renewed)
 }
 END_TEST
 
-START_TEST(unkept_before_its_loss_is_told)
+START_TEST(auto_renewal_stopped_before_loss_is_reported)
 {
     keep(30, 1000);
     lq_core_tick(core, 1000 + 28400);
@@ -393,19 +393,19 @@ int main(void)
     tcase_add_test(tcase, renewal_counts_from_its_sending);
     tcase_add_loop_test(tcase, unanswered_is_indeterminate, 0, 3);
     tcase_add_test(tcase, server_without_renewals);
-    tcase_add_test(tcase, error_that_may_be_anybodys);
+    tcase_add_test(tcase, error_with_several_pending_requests);
     tcase_add_test(tcase, long_wait_is_confirmed);
     tcase_add_test(tcase, half_a_lease_needs_no_confirmation);
     tcase_add_test(tcase, unconfirmed_keeps_the_earlier_end);
-    tcase_add_test(tcase, unconfirmed_after_the_lease_is_given_back);
+    tcase_add_test(tcase, unconfirmed_expired_grant_is_released);
     tcase_add_test(tcase, refused_confirmation);
     tcase_add_test(tcase, given_up_while_being_confirmed);
-    tcase_add_test(tcase, kept_lease_is_renewed_again_and_again);
+    tcase_add_test(tcase, auto_renewal_repeats);
     tcase_add_test(tcase, refused_renewal_is_a_certain_loss);
     tcase_add_test(tcase, loss_by_the_clock);
     tcase_add_test(tcase, loss_without_a_tick);
-    tcase_add_test(tcase, unkept_while_being_renewed);
-    tcase_add_test(tcase, unkept_before_its_loss_is_told);
+    tcase_add_test(tcase, auto_renewal_stopped_during_renewal);
+    tcase_add_test(tcase, auto_renewal_stopped_before_loss_is_reported);
     tcase_add_test(tcase, shut_ends_everything);
     tcase_add_test(tcase, all_channels_are_dropped);
     suite_add_tcase(suite, tcase);

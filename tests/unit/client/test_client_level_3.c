@@ -65,7 +65,7 @@ START_TEST(shortening_is_not_resent_after_a_loss)
 }
 END_TEST
 
-START_TEST(shortening_does_not_move)
+START_TEST(shortening_does_not_fail_over)
 {
     struct lq_frame frame;
 
@@ -142,7 +142,7 @@ START_TEST(two_live_instances_refuse_acquires)
 }
 END_TEST
 
-START_TEST(silent_instance_is_left)
+START_TEST(silent_instance_is_dropped)
 {
     struct lq_channel *old, *new;
 
@@ -267,11 +267,11 @@ int main(void)
     tcase_add_test(tcase, renewal_is_resent_as_x);
     tcase_add_test(tcase, answer_x_is_followed_by_a_shortening);
     tcase_add_test(tcase, shortening_is_not_resent_after_a_loss);
-    tcase_add_test(tcase, shortening_does_not_move);
+    tcase_add_test(tcase, shortening_does_not_fail_over);
     tcase_add_test(tcase, refused_shortening_changed_nothing);
     tcase_add_test(tcase, answer_x_to_a_k_is_a_fault);
     tcase_add_test(tcase, two_live_instances_refuse_acquires);
-    tcase_add_test(tcase, silent_instance_is_left);
+    tcase_add_test(tcase, silent_instance_is_dropped);
     tcase_add_test(tcase, unsent_acquire_is_recalled);
     tcase_add_test(tcase, acquire_learns_of_the_quarantine_unsent);
     tcase_add_loop_test(tcase, release_gets_through, 0, 2);

@@ -3,40 +3,40 @@
 #include "lq_lock_state.h"
 #include "support/client_rig.h"
 
-static struct lq_lock_state hold;
+static struct lq_lock_state state;
 
 static void setup_hold(void)
 {
     struct lq_operation_outcome granted = {.token = TOKEN, .owner = OWNER, .sent_ms = 1000};
 
     setup();
-    lq_lock_state_init(&hold, "key", 3, 0);
+    lq_lock_state_init(&state, "key", 3, 0);
     granted.ends_ms = 1000 + 29400;
-    lq_lock_state_granted(&hold, 30000, &granted);
+    lq_lock_state_granted(&state, 30000, &granted);
 }
 
 static void teardown_hold(void)
 {
-    lq_lock_state_unkeep(&hold, core);
-    lq_lock_state_done(&hold);
+    lq_lock_state_unkeep(&state, core);
+    lq_lock_state_done(&state);
     teardown();
 }
 
 /* The caller renews. */
 static void begin(uint32_t lease_s, uint64_t now_ms)
 {
-    struct lq_order order = lq_lock_state_order(&hold, LQ_GOAL_RENEW, now_ms + LQ_TRANSPORT_MS);
+    struct lq_order params = lq_lock_state_params(&state, LQ_GOAL_RENEW, now_ms + LQ_TRANSPORT_MS);
 
-    order.lease_ms = lease_s * 1000;
-    order.user = &hold;
-    (void)lq_core_submit(core, &order, now_ms);
-    lq_lock_state_begin_renewal(&hold, core, lease_s * 1000, now_ms);
+    params.lease_ms = lease_s * 1000;
+    params.user = &state;
+    (void)lq_core_submit(core, &params, now_ms);
+    lq_lock_state_begin_renewal(&state, core, lease_s * 1000, now_ms);
 }
 
 static void end(enum loquet_result result, uint32_t lease_s, uint64_t began_ms, uint64_t now_ms)
 {
     expect(result, now_ms);
-    lq_lock_state_end_renewal(&hold, core, lease_s * 1000, began_ms, &outcome);
+    lq_lock_state_end_renewal(&state, core, lease_s * 1000, began_ms, &outcome);
 }
 
 /* The caller renews for 100 s, which is answered at once: the end that is certain then.
@@ -47,19 +47,19 @@ static uint64_t end_after_a_long_one(struct lq_channel *channel, uint64_t now_ms
     channel = channel == NULL ? connect_now(now_ms) : channel;
     answer(channel, written(channel, now_ms), 'K', now_ms + 1);
     end(LOQUET_RENEWED, 100, now_ms, now_ms + 1);
-    ck_assert_int_eq(outcome.result, lq_lock_state_ends_ms(&hold) == now_ms + 98000
+    ck_assert_int_eq(outcome.result, lq_lock_state_ends_ms(&state) == now_ms + 98000
                                          ? LOQUET_RENEWED
                                          : LOQUET_INDETERMINATE);
-    return lq_lock_state_ends_ms(&hold);
+    return lq_lock_state_ends_ms(&state);
 }
 
 static void expect_loss(enum loquet_loss loss, uint64_t now_ms)
 {
     enum loquet_loss got;
 
-    ck_assert_ptr_eq(lq_core_take_lost(core, now_ms, &got), &hold.lease);
+    ck_assert_ptr_eq(lq_core_take_lost(core, now_ms, &got), &state.lease);
     ck_assert_int_eq(got, loss);
-    lq_lock_state_lose(&hold, loss);
+    lq_lock_state_lose(&state, loss);
 }
 
 static void expect_no_loss(uint64_t now_ms)
@@ -78,39 +78,39 @@ START_TEST(renewed_counts_from_its_sending)
     channel = connect_now(2000);
     answer(channel, written(channel, 2010), 'K', 2500);
     end(LOQUET_RENEWED, 100, 2000, 2500);
-    ck_assert_uint_eq(lq_lock_state_ends_ms(&hold), 2010 + 98000);
-    ck_assert_uint_eq(hold.lease_ms, 100000);
+    ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 2010 + 98000);
+    ck_assert_uint_eq(state.lease_ms, 100000);
 }
 END_TEST
 
 /* It may have been executed at once, and the answer be late. */
-START_TEST(shorter_one_counts_while_it_is_under_way)
+START_TEST(shorter_renewal_applies_while_in_flight)
 {
     struct lq_channel *channel;
 
     begin(2, 2000);
-    ck_assert_uint_eq(lq_lock_state_ends_ms(&hold), 2000 + 1960);
+    ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 2000 + 1960);
     channel = connect_now(2000);
     (void)written(channel, 2000);
-    ck_assert(lq_lock_state_is_certain(&hold, 3959));
-    ck_assert(!lq_lock_state_is_certain(&hold, 3960));
+    ck_assert(lq_lock_state_is_certain(&state, 3959));
+    ck_assert(!lq_lock_state_is_certain(&state, 3960));
     lq_core_tick(core, 7000);
     end(LOQUET_INDETERMINATE, 2, 2000, 7000);
-    ck_assert_uint_eq(lq_lock_state_ends_ms(&hold), 2000 + 1960);
+    ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 2000 + 1960);
 }
 END_TEST
 
-START_TEST(one_that_was_not_sent_changes_nothing)
+START_TEST(unsent_renewal_changes_nothing)
 {
     begin(2, 2000);
     lq_core_tick(core, 7000);
     end(LOQUET_CLOSED, 2, 2000, 7000);
-    ck_assert_uint_eq(lq_lock_state_ends_ms(&hold), 1000 + 29400);
+    ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 1000 + 29400);
 }
 END_TEST
 
 /* The short one may be executed behind the long one. */
-START_TEST(stray_stays_a_danger)
+START_TEST(stray_renewal_limits_later_leases)
 {
     struct lq_channel *channel;
 
@@ -125,7 +125,7 @@ START_TEST(stray_stays_a_danger)
 END_TEST
 
 /* The one that was sent first was answered on its second try only. */
-START_TEST(repeated_one_leaves_a_stray)
+START_TEST(resent_renewal_leaves_a_stray)
 {
     struct lq_channel *channel;
 
@@ -136,17 +136,17 @@ START_TEST(repeated_one_leaves_a_stray)
     channel = connect_now(2200);
     answer(channel, written(channel, 2200), 'K', 2300);
     end(LOQUET_RENEWED, 5, 2000, 2300);
-    ck_assert_uint_eq(lq_lock_state_ends_ms(&hold), 2200 + 4900);
+    ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 2200 + 4900);
     ck_assert_uint_eq(end_after_a_long_one(channel, 3000), 3000 + 4900);
 }
 END_TEST
 
-START_TEST(bare_token_is_told_of_its_stray)
+START_TEST(bare_token_reports_its_stray)
 {
     struct lq_channel *channel;
 
-    lq_lock_state_done(&hold);
-    lq_lock_state_init(&hold, "key", 3, TOKEN);
+    lq_lock_state_done(&state);
+    lq_lock_state_init(&state, "key", 3, TOKEN);
     begin(5, 2000);
     channel = connect_now(2000);
     (void)written(channel, 2000);
@@ -156,11 +156,11 @@ START_TEST(bare_token_is_told_of_its_stray)
     end(LOQUET_RENEWED, 5, 2000, 2300);
     ck_assert_int_eq(outcome.result, LOQUET_INDETERMINATE);
     ck_assert_int_eq(outcome.why, LQ_WHY_STRAY);
-    ck_assert_uint_eq(lq_lock_state_ends_ms(&hold), 2200 + 4900);
+    ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 2200 + 4900);
 }
 END_TEST
 
-START_TEST(unanswered_extension_is_no_danger)
+START_TEST(unanswered_extension_is_harmless)
 {
     struct lq_channel *channel;
 
@@ -169,13 +169,13 @@ START_TEST(unanswered_extension_is_no_danger)
     ck_assert_int_eq(written(channel, 2000).op, 'X');
     lq_core_tick(core, 7000);
     end(LOQUET_INDETERMINATE, 5, 2000, 7000);
-    ck_assert_uint_eq(lq_lock_state_ends_ms(&hold), 1000 + 29400);
+    ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 1000 + 29400);
     (void)closed();
     ck_assert_uint_eq(end_after_a_long_one(NULL, 8000), 8000 + 98000);
 }
 END_TEST
 
-START_TEST(two_at_a_time)
+START_TEST(concurrent_renewals)
 {
     struct lq_channel *channel;
     struct lq_frame first, second;
@@ -188,17 +188,17 @@ START_TEST(two_at_a_time)
     answer(channel, second, 'K', 2100); /* whatever the order of the executions was */
     answer(channel, first, 'K', 2100);
     expect(LOQUET_RENEWED, 2100);
-    lq_lock_state_end_renewal(&hold, core, 5000, 2001, &outcome);
-    ck_assert_uint_le(lq_lock_state_ends_ms(&hold), 2002 + 4900);
+    lq_lock_state_end_renewal(&state, core, 5000, 2001, &outcome);
+    ck_assert_uint_le(lq_lock_state_ends_ms(&state), 2002 + 4900);
     expect(LOQUET_RENEWED, 2100);
-    lq_lock_state_end_renewal(&hold, core, 100000, 2000, &outcome);
-    ck_assert_uint_le(lq_lock_state_ends_ms(&hold), 2002 + 4900);
-    ck_assert_uint_ge(lq_lock_state_ends_ms(&hold), 2001 + 4900);
+    lq_lock_state_end_renewal(&state, core, 100000, 2000, &outcome);
+    ck_assert_uint_le(lq_lock_state_ends_ms(&state), 2002 + 4900);
+    ck_assert_uint_ge(lq_lock_state_ends_ms(&state), 2001 + 4900);
     ck_assert_int_eq(outcome.result, LOQUET_RENEWED); /* both were answered, so nothing is open */
 }
 END_TEST
 
-START_TEST(gone_is_gone)
+START_TEST(not_held_is_final)
 {
     struct lq_channel *channel;
     struct lq_frame first, second;
@@ -213,21 +213,21 @@ START_TEST(gone_is_gone)
     expect(LOQUET_RENEWED, 2100);
     struct lq_operation_outcome renewed = outcome;
     expect(LOQUET_NOT_HELD, 2100);
-    lq_lock_state_end_renewal(&hold, core, 30000, 2000, &outcome);
-    lq_lock_state_end_renewal(&hold, core, 30000, 2000, &renewed); /* by another thread, later */
-    ck_assert(!lq_lock_state_is_certain(&hold, 2100));
-    ck_assert(!lq_lock_state_keep(&hold, core, 2100));
+    lq_lock_state_end_renewal(&state, core, 30000, 2000, &outcome);
+    lq_lock_state_end_renewal(&state, core, 30000, 2000, &renewed); /* by another thread, later */
+    ck_assert(!lq_lock_state_is_certain(&state, 2100));
+    ck_assert(!lq_lock_state_keep(&state, core, 2100));
 }
 END_TEST
 
 /* ---- By itself, too. */
 
-START_TEST(not_by_itself_while_the_caller_renews)
+START_TEST(manual_renewal_pauses_auto_renewal)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
 
-    ck_assert(lq_lock_state_keep(&hold, core, 1000));
+    ck_assert(lq_lock_state_keep(&state, core, 1000));
     begin(60, 10900);
     channel = connect_now(10900);
     frame = written(channel, 10900);
@@ -235,23 +235,23 @@ START_TEST(not_by_itself_while_the_caller_renews)
     ck_assert_ptr_null(lq_core_next_output(core));
     answer(channel, frame, 'K', 11100);
     end(LOQUET_RENEWED, 60, 10900, 11100);
-    ck_assert_uint_eq(lq_lock_state_ends_ms(&hold), 10900 + 58800);
+    ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 10900 + 58800);
     lq_core_tick(core, 10900 + 19999);
     ck_assert_ptr_null(lq_core_next_output(core));
     lq_core_tick(core, 10900 + 20000);
     frame = written(channel, 10900 + 20000);
     ck_assert_int_eq(frame.lease_s, 60);
     answer(channel, frame, 'K', 31000);
-    ck_assert_uint_eq(lq_lock_state_ends_ms(&hold), 30900 + 58800);
+    ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 30900 + 58800);
 }
 END_TEST
 
-START_TEST(goes_on_by_itself_when_the_caller_failed)
+START_TEST(auto_renewal_resumes_after_failed_manual_one)
 {
     struct lq_channel *channel;
     uint64_t now_ms;
 
-    ck_assert(lq_lock_state_keep(&hold, core, 1000));
+    ck_assert(lq_lock_state_keep(&state, core, 1000));
     begin(60, 10000);
     lq_core_tick(core, 15000);
     end(LOQUET_CLOSED, 60, 10000, 15000);
@@ -259,16 +259,16 @@ START_TEST(goes_on_by_itself_when_the_caller_failed)
     lq_core_tick(core, now_ms);
     channel = connect_now(now_ms);
     answer(channel, written(channel, now_ms), 'K', now_ms);
-    ck_assert_uint_eq(lq_lock_state_ends_ms(&hold), now_ms + 29400);
+    ck_assert_uint_eq(lq_lock_state_ends_ms(&state), now_ms + 29400);
 }
 END_TEST
 
-START_TEST(own_one_answered_first_is_no_danger)
+START_TEST(answered_auto_renewal_is_harmless)
 {
     struct lq_channel *channel;
     struct lq_frame own;
 
-    ck_assert(lq_lock_state_keep(&hold, core, 1000));
+    ck_assert(lq_lock_state_keep(&state, core, 1000));
     lq_core_tick(core, 11000);
     channel = connect_now(11000);
     own = written(channel, 11000);
@@ -276,27 +276,27 @@ START_TEST(own_one_answered_first_is_no_danger)
     answer(channel, own, 'K', 11002);
     answer(channel, written(channel, 11002), 'K', 11003);
     end(LOQUET_RENEWED, 100, 11001, 11003);
-    ck_assert_uint_eq(lq_lock_state_ends_ms(&hold), 11002 + 98000);
+    ck_assert_uint_eq(lq_lock_state_ends_ms(&state), 11002 + 98000);
 }
 END_TEST
 
 /* Nobody answers a renewal for two seconds: the lock may be lost by then, and its work must end. */
-START_TEST(lost_by_the_clock_of_a_shorter_one)
+START_TEST(lost_when_shorter_renewal_may_expire)
 {
-    ck_assert(lq_lock_state_keep(&hold, core, 1000));
+    ck_assert(lq_lock_state_keep(&state, core, 1000));
     begin(2, 2000);
     expect_no_loss(2000 + 1960 - 201);
     expect_loss(LOQUET_LOSS_POSSIBLE, 2000 + 1960 - 200);
-    ck_assert(!lq_lock_state_is_certain(&hold, 3960));
+    ck_assert(!lq_lock_state_is_certain(&state, 3960));
 }
 END_TEST
 
 /* Its own renewal for a short lease was repeated; the caller then wants a long one. */
-START_TEST(own_stray_is_remembered)
+START_TEST(stray_auto_renewal_is_remembered)
 {
     struct lq_channel *channel;
 
-    ck_assert(lq_lock_state_keep(&hold, core, 1000));
+    ck_assert(lq_lock_state_keep(&state, core, 1000));
     lq_core_tick(core, 11000);
     channel = connect_now(11000);
     (void)written(channel, 11000);
@@ -320,21 +320,21 @@ START_TEST(confirmation_leaves_a_stray)
     lq_core_lost(core, common, 17001, LQ_WHY_EOF, 0);
     expect(LOQUET_ACQUIRED, 17001);
     ck_assert_uint_eq(outcome.n_stray, 1);
-    lq_lock_state_granted(&hold, 30000, &outcome);
+    lq_lock_state_granted(&state, 30000, &outcome);
     ck_assert_uint_eq(end_after_a_long_one(NULL, 18000), 18000 + 29400);
 }
 END_TEST
 
 /* ---- Giving back, when the client is being closed. */
 
-START_TEST(given_back_while_shut)
+START_TEST(grant_is_released_during_shutdown)
 {
-    struct lq_order acquire_order = order_of(LQ_GOAL_ACQUIRE, 1000);
+    struct lq_order acquire_params = params_of(LQ_GOAL_ACQUIRE, 1000);
     struct lq_channel *channel;
     struct lq_frame frame;
 
     lq_core_shut(core, 1000);
-    lq_core_give_back(core, &acquire_order, TOKEN, 1000);
+    lq_core_release_grant(core, &acquire_params, TOKEN, 1000);
     ck_assert(!lq_core_is_idle(core));
     channel = connect_now(1000);
     frame = written(channel, 1000);
@@ -352,21 +352,21 @@ int main(void)
 
     tcase_add_checked_fixture(tcase, setup_hold, teardown_hold);
     tcase_add_test(tcase, renewed_counts_from_its_sending);
-    tcase_add_test(tcase, shorter_one_counts_while_it_is_under_way);
-    tcase_add_test(tcase, one_that_was_not_sent_changes_nothing);
-    tcase_add_test(tcase, stray_stays_a_danger);
-    tcase_add_test(tcase, repeated_one_leaves_a_stray);
-    tcase_add_test(tcase, bare_token_is_told_of_its_stray);
-    tcase_add_test(tcase, unanswered_extension_is_no_danger);
-    tcase_add_test(tcase, two_at_a_time);
-    tcase_add_test(tcase, gone_is_gone);
-    tcase_add_test(tcase, not_by_itself_while_the_caller_renews);
-    tcase_add_test(tcase, goes_on_by_itself_when_the_caller_failed);
-    tcase_add_test(tcase, own_one_answered_first_is_no_danger);
-    tcase_add_test(tcase, lost_by_the_clock_of_a_shorter_one);
-    tcase_add_test(tcase, own_stray_is_remembered);
+    tcase_add_test(tcase, shorter_renewal_applies_while_in_flight);
+    tcase_add_test(tcase, unsent_renewal_changes_nothing);
+    tcase_add_test(tcase, stray_renewal_limits_later_leases);
+    tcase_add_test(tcase, resent_renewal_leaves_a_stray);
+    tcase_add_test(tcase, bare_token_reports_its_stray);
+    tcase_add_test(tcase, unanswered_extension_is_harmless);
+    tcase_add_test(tcase, concurrent_renewals);
+    tcase_add_test(tcase, not_held_is_final);
+    tcase_add_test(tcase, manual_renewal_pauses_auto_renewal);
+    tcase_add_test(tcase, auto_renewal_resumes_after_failed_manual_one);
+    tcase_add_test(tcase, answered_auto_renewal_is_harmless);
+    tcase_add_test(tcase, lost_when_shorter_renewal_may_expire);
+    tcase_add_test(tcase, stray_auto_renewal_is_remembered);
     tcase_add_test(tcase, confirmation_leaves_a_stray);
-    tcase_add_test(tcase, given_back_while_shut);
+    tcase_add_test(tcase, grant_is_released_during_shutdown);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -45,10 +45,10 @@ static uint64_t shut_ms;
 static void hold(struct call *call, const struct lq_operation_outcome *outcome)
 {
     call->told = true;
-    call->stray_ms = outcome->n_stray > 0 ? call->order.lease_ms : UINT32_MAX;
+    call->stray_ms = outcome->n_stray > 0 ? call->params.lease_ms : UINT32_MAX;
     call->next_ms = model.now_ms + below(2000);
     if (chance(3) && !shut) {
-        struct lq_order lock = call->order;
+        struct lq_order lock = call->params;
         lock.token = call->token;
         lq_core_keep(core, &call->lease, &lock,
                      &(struct lq_known){outcome->sent_ms, outcome->ends_ms, UINT32_MAX});
@@ -71,7 +71,7 @@ static void take_outcomes(void)
         call->done = true;
         call->result = outcome.result;
         seen[outcome.result]++;
-        if (call->order.goal == LQ_GOAL_ACQUIRE) {
+        if (call->params.goal == LQ_GOAL_ACQUIRE) {
             check_acquire_outcome(call, &outcome);
             if (outcome.result == LOQUET_ACQUIRED) {
                 hold(call, &outcome);
@@ -133,7 +133,7 @@ static void turn(void)
 static struct call *new_call(enum lq_goal goal)
 {
     struct call *call = &model.calls[model.n_calls];
-    call->order = (struct lq_order){.goal = goal, .user = call};
+    call->params = (struct lq_order){.goal = goal, .user = call};
     call->submitted_ms = model.now_ms;
     call->conn = call->wire_conn = -1;
     model.n_calls++;
@@ -143,11 +143,11 @@ static struct call *new_call(enum lq_goal goal)
 static void submit(struct call *call)
 {
     call->by_ms = call->deadline_ms + LATE_MS;
-    if (call->order.goal == LQ_GOAL_ACQUIRE && call->order.wait_ms > 0) {
+    if (call->params.goal == LQ_GOAL_ACQUIRE && call->params.wait_ms > 0) {
         call->by_ms += LQ_ANSWER_MARGIN_MS;
     }
-    call->by_ms += call->order.holder != NULL ? LQ_WHO_MS : 0;
-    call->request = lq_core_submit(core, &call->order, model.now_ms);
+    call->by_ms += call->params.holder != NULL ? LQ_WHO_MS : 0;
+    call->request = lq_core_submit(core, &call->params, model.now_ms);
     call->owner = call->request->outcome.owner;
 }
 
@@ -156,20 +156,20 @@ static void begin_acquire(void)
     struct call *call = new_call(LQ_GOAL_ACQUIRE);
 
     call->key = below(MODEL_KEYS);
-    call->order.key = model_keys[call->key];
-    call->order.key_len = strlen(model_keys[call->key]);
-    call->order.lease_ms = 1000 * (1 + (uint32_t)below(3));
-    call->order.wait_ms = chance(3) ? 0 : 1 + (uint32_t)below(chance(4) ? 30 : 3500);
+    call->params.key = model_keys[call->key];
+    call->params.key_len = strlen(model_keys[call->key]);
+    call->params.lease_ms = 1000 * (1 + (uint32_t)below(3));
+    call->params.wait_ms = chance(3) ? 0 : 1 + (uint32_t)below(chance(4) ? 30 : 3500);
     if (chance(4)) { /* what A can't express */
-        call->order.limit = 1 + (uint16_t)below(3);
-        call->order.lease_ms =
+        call->params.limit = 1 + (uint16_t)below(3);
+        call->params.lease_ms =
             (uint32_t[]){1000, 1500, 2999, 300000, MODEL_LEASE_MAX + 1}[below(5)];
-        call->order.wait_ms = chance(10) ? 300000 : call->order.wait_ms;
+        call->params.wait_ms = chance(10) ? 300000 : call->params.wait_ms;
     }
-    call->order.holder = chance(2) ? &call->holder : NULL;
+    call->params.holder = chance(2) ? &call->holder : NULL;
     call->deadline_ms =
-        model.now_ms + (call->order.wait_ms == 0 ? LQ_TRANSPORT_MS : call->order.wait_ms);
-    call->order.redial_until_ms = call->order.wait_ms == 0 ? 0 : call->deadline_ms;
+        model.now_ms + (call->params.wait_ms == 0 ? LQ_TRANSPORT_MS : call->params.wait_ms);
+    call->params.redial_until_ms = call->params.wait_ms == 0 ? 0 : call->deadline_ms;
     submit(call);
 }
 
@@ -180,17 +180,17 @@ static void begin_other(enum lq_goal goal, struct call *of)
     if (of != NULL) {
         call->of = of;
         call->key = MODEL_KEYS; /* of no acquire */
-        call->order.key = of->order.key;
-        call->order.key_len = of->order.key_len;
-        call->order.token = of->token;
-        call->order.holder = goal == LQ_GOAL_WHO ? &call->holder : NULL;
-        call->order.lease_ms = chance(2) ? of->order.lease_ms : 1000 * (1 + (uint32_t)below(9));
+        call->params.key = of->params.key;
+        call->params.key_len = of->params.key_len;
+        call->params.token = of->token;
+        call->params.holder = goal == LQ_GOAL_WHO ? &call->holder : NULL;
+        call->params.lease_ms = chance(2) ? of->params.lease_ms : 1000 * (1 + (uint32_t)below(9));
         if (goal == LQ_GOAL_RENEW) {
-            begin_renewal(of, call->order.lease_ms);
+            begin_renewal(of, call->params.lease_ms);
         }
     }
-    call->deadline_ms = call->order.deadline_ms = model.now_ms + LQ_TRANSPORT_MS;
-    call->order.redial_until_ms = chance(2) ? 0 : call->deadline_ms;
+    call->deadline_ms = call->params.deadline_ms = model.now_ms + LQ_TRANSPORT_MS;
+    call->params.redial_until_ms = chance(2) ? 0 : call->deadline_ms;
     submit(call);
 }
 
@@ -212,7 +212,7 @@ static void act(void)
     }
     for (size_t i = 0; i < model.n_calls; i++) {
         struct call *call = &model.calls[i];
-        if (call->order.goal == LQ_GOAL_ACQUIRE && !call->done && chance(400)) {
+        if (call->params.goal == LQ_GOAL_ACQUIRE && !call->done && chance(400)) {
             give_up(call);
         }
         if (call->told && call->next_ms <= model.now_ms && model.n_calls < MODEL_CALLS) {
@@ -284,7 +284,7 @@ static void reset(uint64_t round)
     model.tokens = model.turns = 0;
     model.rand = rand;
     model.now_ms = 1 + below(1000);
-    model.calm = round % 3 != 0;
+    model.fault_free = round % 3 != 0;
     model.is_secure = round / 3 % 3 == 2;
     model.steady = round % 3 == 1;
     model.fault_rarity = 100 + below(3000);
@@ -322,7 +322,7 @@ START_TEST(rounds)
         end_ms = model.now_ms + 80000;
         while (!(lq_core_is_idle(core) && shut) && model.now_ms < end_ms) {
             serve_all();
-            if (!model.calm && model.now_ms < end_ms - 70000 && chance(model.fault_rarity)) {
+            if (!model.fault_free && model.now_ms < end_ms - 70000 && chance(model.fault_rarity)) {
                 break_something();
             }
             turn();

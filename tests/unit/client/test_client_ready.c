@@ -10,7 +10,7 @@ static void setup_three(void)
 }
 
 /* A new connection whose server says that it can't decide. */
-static struct lq_channel *connect_in_vain(uint64_t now_ms)
+static struct lq_channel *connect_unready_server(uint64_t now_ms)
 {
     struct lq_channel *channel = dial(now_ms);
     struct lq_frame ping;
@@ -25,14 +25,14 @@ static struct lq_channel *connect_in_vain(uint64_t now_ms)
 
 /* ---- Before anything was sent. */
 
-START_TEST(who_can_decide_is_looked_for)
+START_TEST(ready_server_is_preferred)
 {
     static const uint32_t waits_ms[] = {0, 60000};
     struct lq_channel *first, *second, *third;
     struct lq_frame frame;
     (void)acquire(waits_ms[_i], 30, 1000);
-    first = connect_in_vain(1000);
-    second = connect_in_vain(1001);
+    first = connect_unready_server(1000);
+    second = connect_unready_server(1001);
     third = connect_now(1002);
     ck_assert_uint_ne(first->address, second->address);
     ck_assert_uint_ne(first->address, third->address);
@@ -45,12 +45,12 @@ START_TEST(who_can_decide_is_looked_for)
 }
 END_TEST
 
-START_TEST(nobody_can_decide_wait_zero)
+START_TEST(no_ready_server_without_wait)
 {
     (void)acquire(0, 30, 1000);
     for (uint64_t i = 0; i < 3; i++) {
         expect_nothing(1000 + i);
-        (void)connect_in_vain(1000 + i);
+        (void)connect_unready_server(1000 + i);
     }
     expect(LOQUET_BUSY, 1003);
     ck_assert_int_eq(outcome.why, LQ_WHY_NO_LEADER);
@@ -59,7 +59,7 @@ START_TEST(nobody_can_decide_wait_zero)
 END_TEST
 
 /* It looks until its deadline, with pauses. */
-START_TEST(nobody_can_decide_while_it_waits)
+START_TEST(no_ready_server_during_wait)
 {
     uint64_t now_ms = 1000;
     size_t n = 0;
@@ -87,12 +87,12 @@ START_TEST(nobody_can_decide_while_it_waits)
 END_TEST
 
 /* An address where nobody is does not hide that there is an answer elsewhere. */
-START_TEST(reason_of_who_was_reached)
+START_TEST(reachable_server_provides_the_reason)
 {
     (void)acquire(0, 30, 1000);
     for (int i = 0; i < 3; i++) {
         if (i == _i) {
-            (void)connect_in_vain(1000);
+            (void)connect_unready_server(1000);
         } else {
             lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
         }
@@ -106,12 +106,12 @@ END_TEST
 START_TEST(releases_and_renewals_wait_for_a_leader)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_RELEASE, LQ_GOAL_RENEW};
-    struct lq_order order = order_of(goals[_i % 2], 1000);
+    struct lq_order params = params_of(goals[_i % 2], 1000);
     struct lq_channel *channel;
-    order.redial_until_ms = 0;
-    (void)lq_core_submit(core, &order, 1000);
+    params.redial_until_ms = 0;
+    (void)lq_core_submit(core, &params, 1000);
     for (int i = 0; i < 3; i++) {
-        channel = connect_in_vain(1000);
+        channel = connect_unready_server(1000);
     }
     expect_nothing(1000);
     expect_no_dial(1000);
@@ -168,7 +168,7 @@ START_TEST(unsent_requests_leave)
 END_TEST
 
 /* All connections to a server are left when one of them says it. */
-START_TEST(news_hold_for_the_address)
+START_TEST(not_ready_applies_to_whole_address)
 {
     struct lq_frame frame;
     struct lq_channel *waiting = acquire_sent(60000, 30, 1000, &frame), *common, *other;
@@ -185,14 +185,14 @@ START_TEST(news_hold_for_the_address)
 END_TEST
 
 /* Whoever can decide first is asked, over the connection that said so. */
-START_TEST(first_to_recover_is_asked)
+START_TEST(first_to_recover_is_used)
 {
     struct lq_channel *channels[2];
     (void)acquire(60000, 30, 1000);
     for (int i = 0; i < 2; i++) {
-        channels[i] = connect_in_vain(1000);
+        channels[i] = connect_unready_server(1000);
     }
-    (void)connect_in_vain(1000);
+    (void)connect_unready_server(1000);
     expect_no_dial(1000);
     inform(channels[_i], true, 1003);
     ck_assert_uint_eq(written(channels[_i], 1003).owner, last_owner);
@@ -202,7 +202,7 @@ END_TEST
 
 /* ---- Requests that were not done. */
 
-START_TEST(waiting_begins_anew)
+START_TEST(waiting_acquire_is_retried)
 {
     static const uint8_t reasons[] = {LQ_REASON_NO_LEADER, LQ_REASON_STOPPING, UNKNOWN_REASON};
     struct lq_frame first, second;
@@ -237,7 +237,7 @@ START_TEST(wait_zero_is_over)
 END_TEST
 
 /* At the deadline C was sent, and F is as good an answer as T. */
-START_TEST(refused_behind_the_deadline)
+START_TEST(refused_after_the_deadline)
 {
     struct lq_frame frame;
     struct lq_operation *request = acquire(2000, 30, 1000);
@@ -285,7 +285,7 @@ START_TEST(releases_and_renewals_go_elsewhere)
 END_TEST
 
 /* A first try that may have been executed is not forgotten for a second one that was not. */
-START_TEST(doubt_remains)
+START_TEST(earlier_unknown_outcome_is_remembered)
 {
     struct lq_channel *channel;
     (void)submit(LQ_GOAL_RELEASE, 1000);
@@ -300,7 +300,7 @@ START_TEST(doubt_remains)
 END_TEST
 
 /* What no server does is over when each was asked. */
-START_TEST(unknown_reasons_have_an_end)
+START_TEST(unknown_reason_tries_each_server_once)
 {
     bool waits = _i == 0;
     (void)(waits ? acquire(60000, 30, 1000) : submit(LQ_GOAL_RELEASE, 1000));
@@ -401,7 +401,7 @@ START_TEST(end_of_a_server_that_stops)
 END_TEST
 
 /* An election may be under way, which is no reason to leave. */
-START_TEST(wait_zero_refused_says_nothing_of_others)
+START_TEST(refused_single_attempt_does_not_affect_others)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(0, 30, 1000, &frame);
@@ -413,7 +413,7 @@ START_TEST(wait_zero_refused_says_nothing_of_others)
 END_TEST
 
 /* F for another op, number or key belongs to nobody. */
-START_TEST(refusals_nobody_asked_for)
+START_TEST(unsolicited_failed_frames)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(60000, 30, 1000, &frame);
@@ -436,27 +436,27 @@ int main(void)
     TCase *tcase = tcase_create("client ready");
 
     tcase_add_checked_fixture(tcase, setup_three, teardown);
-    tcase_add_loop_test(tcase, who_can_decide_is_looked_for, 0, 2);
-    tcase_add_test(tcase, nobody_can_decide_wait_zero);
-    tcase_add_test(tcase, nobody_can_decide_while_it_waits);
-    tcase_add_loop_test(tcase, reason_of_who_was_reached, 0, 3);
+    tcase_add_loop_test(tcase, ready_server_is_preferred, 0, 2);
+    tcase_add_test(tcase, no_ready_server_without_wait);
+    tcase_add_test(tcase, no_ready_server_during_wait);
+    tcase_add_loop_test(tcase, reachable_server_provides_the_reason, 0, 3);
     tcase_add_loop_test(tcase, releases_and_renewals_wait_for_a_leader, 0, 4);
     tcase_add_test(tcase, ping_needs_no_leader);
     tcase_add_test(tcase, unsent_requests_leave);
-    tcase_add_test(tcase, news_hold_for_the_address);
-    tcase_add_loop_test(tcase, first_to_recover_is_asked, 0, 2);
-    tcase_add_loop_test(tcase, waiting_begins_anew, 0, 3);
+    tcase_add_test(tcase, not_ready_applies_to_whole_address);
+    tcase_add_loop_test(tcase, first_to_recover_is_used, 0, 2);
+    tcase_add_loop_test(tcase, waiting_acquire_is_retried, 0, 3);
     tcase_add_loop_test(tcase, wait_zero_is_over, 0, 3);
-    tcase_add_loop_test(tcase, refused_behind_the_deadline, 0, 2);
+    tcase_add_loop_test(tcase, refused_after_the_deadline, 0, 2);
     tcase_add_loop_test(tcase, releases_and_renewals_go_elsewhere, 0, 2);
-    tcase_add_test(tcase, doubt_remains);
-    tcase_add_loop_test(tcase, unknown_reasons_have_an_end, 0, 2);
+    tcase_add_test(tcase, earlier_unknown_outcome_is_remembered);
+    tcase_add_loop_test(tcase, unknown_reason_tries_each_server_once, 0, 2);
     tcase_add_loop_test(tcase, a_single_server_is_waited_for, 0, 2);
     tcase_add_test(tcase, a_single_server_that_refuses);
     tcase_add_test(tcase, error_without_a_leader);
     tcase_add_loop_test(tcase, end_of_a_server_that_stops, 0, 2);
-    tcase_add_test(tcase, wait_zero_refused_says_nothing_of_others);
-    tcase_add_loop_test(tcase, refusals_nobody_asked_for, 0, 3);
+    tcase_add_test(tcase, refused_single_attempt_does_not_affect_others);
+    tcase_add_loop_test(tcase, unsolicited_failed_frames, 0, 3);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -4,7 +4,7 @@
 
 /* ---- Duty 1: one deadline, one owner. */
 
-START_TEST(duty1_retries_keep_deadline_and_owner)
+START_TEST(retries_keep_deadline_and_owner)
 {
     struct lq_channel *channel;
     (void)acquire(5000, 30, 1000);
@@ -25,7 +25,7 @@ START_TEST(duty1_retries_keep_deadline_and_owner)
 }
 END_TEST
 
-START_TEST(duty1_queued_until_the_one_deadline)
+START_TEST(queued_until_the_one_deadline)
 {
     (void)acquire(100, 30, 1000);
     for (uint64_t now_ms = 1000; now_ms < 1100; now_ms++) {
@@ -46,7 +46,7 @@ END_TEST
 
 /* ---- Duty 2: the wait on the wire. */
 
-START_TEST(duty2_wire_wait_shrinks_and_is_rounded_up)
+START_TEST(wire_wait_shrinks_and_is_rounded_up)
 {
     struct lq_channel *channel;
     (void)acquire(5000, 30, 1000);
@@ -61,7 +61,7 @@ START_TEST(duty2_wire_wait_shrinks_and_is_rounded_up)
 }
 END_TEST
 
-START_TEST(duty2_longest_wait_fits)
+START_TEST(longest_wait_fits)
 {
     struct lq_frame frame;
     (void)acquire_sent(LOQUET_WAIT_MAX, 255, 1000, &frame);
@@ -70,7 +70,7 @@ START_TEST(duty2_longest_wait_fits)
 }
 END_TEST
 
-START_TEST(duty2_rest_of_a_frame_is_frozen)
+START_TEST(rest_of_a_frame_is_frozen)
 {
     const uint8_t begin[] = {'A', 5, 30};
     struct lq_channel *channel;
@@ -85,7 +85,7 @@ END_TEST
 
 /* ---- Duty 3: what is queued, and what may have been sent, at the deadline. */
 
-START_TEST(duty3_queued_at_the_deadline_is_a_timeout)
+START_TEST(queued_at_the_deadline_is_a_timeout)
 {
     struct lq_channel *channel;
     (void)acquire(2000, 30, 1000);
@@ -104,7 +104,7 @@ START_TEST(duty3_queued_at_the_deadline_is_a_timeout)
 }
 END_TEST
 
-START_TEST(duty3_one_byte_may_have_been_enough)
+START_TEST(one_byte_may_have_been_enough)
 {
     struct lq_channel *channel;
     (void)acquire(5000, 30, 1000);
@@ -119,7 +119,7 @@ START_TEST(duty3_one_byte_may_have_been_enough)
 }
 END_TEST
 
-START_TEST(duty3_lost_after_the_write)
+START_TEST(lost_after_the_write)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(5000, 30, 1000, &frame);
@@ -129,7 +129,7 @@ START_TEST(duty3_lost_after_the_write)
 }
 END_TEST
 
-START_TEST(duty3_cancel_and_the_answer_margin)
+START_TEST(cancel_and_the_answer_margin)
 {
     static const char answers[] = {'T', 'B'};
     static const enum loquet_result results[] = {LOQUET_TIMEOUT, LOQUET_BUSY};
@@ -147,7 +147,7 @@ START_TEST(duty3_cancel_and_the_answer_margin)
 }
 END_TEST
 
-START_TEST(duty3_grant_in_the_margin_is_given_back)
+START_TEST(grant_in_the_margin_is_released)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
@@ -158,7 +158,7 @@ START_TEST(duty3_grant_in_the_margin_is_given_back)
 }
 END_TEST
 
-START_TEST(duty3_margin_over_closes_the_session)
+START_TEST(margin_over_closes_the_session)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
@@ -173,7 +173,7 @@ START_TEST(duty3_margin_over_closes_the_session)
 }
 END_TEST
 
-START_TEST(duty3_lost_in_the_margin)
+START_TEST(lost_in_the_margin)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
@@ -185,7 +185,7 @@ END_TEST
 
 /* ---- Duty 4: an acquire that may have been sent is never sent again. */
 
-START_TEST(duty4_never_sent_again)
+START_TEST(acquire_is_never_resent)
 {
     struct lq_frame frame;
     struct lq_channel *channel;
@@ -202,7 +202,7 @@ END_TEST
 
 /* ---- Duty 5: the gate, and the instant of the deadline. */
 
-START_TEST(duty5_late_at_the_gate)
+START_TEST(grant_is_late_at_delivery)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
@@ -212,7 +212,7 @@ START_TEST(duty5_late_at_the_gate)
 }
 END_TEST
 
-START_TEST(duty5_in_time_at_the_gate)
+START_TEST(grant_is_in_time_at_delivery)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
@@ -228,7 +228,7 @@ START_TEST(duty5_in_time_at_the_gate)
 }
 END_TEST
 
-START_TEST(duty5_answer_in_the_instant_of_the_deadline)
+START_TEST(answer_in_the_instant_of_the_deadline)
 {
     static const char answers[] = {'A', 'T', 'B'};
     static const enum loquet_result results[] = {LOQUET_INDETERMINATE, LOQUET_TIMEOUT, LOQUET_BUSY};
@@ -244,7 +244,7 @@ START_TEST(duty5_answer_in_the_instant_of_the_deadline)
 }
 END_TEST
 
-START_TEST(duty5_gate_refuses_a_lease_that_is_over)
+START_TEST(expired_grant_is_not_delivered)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(100000, 1, 1000, &frame);
@@ -254,7 +254,7 @@ START_TEST(duty5_gate_refuses_a_lease_that_is_over)
 END_TEST
 
 /* The chore goes on over other channels until the lease must be over. */
-START_TEST(duty5_chore_is_repeated)
+START_TEST(cleanup_release_is_retried)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 4, 1000, &frame);
@@ -275,7 +275,7 @@ END_TEST
 
 /* ---- Duty 6: T and B are definitive. */
 
-START_TEST(duty6_timeout_and_busy_are_definitive)
+START_TEST(timeout_and_busy_are_definitive)
 {
     static const char answers[] = {'T', 'B'};
     static const enum loquet_result results[] = {LOQUET_TIMEOUT, LOQUET_BUSY};
@@ -291,7 +291,7 @@ END_TEST
 
 /* ---- Duty 7: wait 0. */
 
-START_TEST(duty7_wait_zero_has_five_seconds)
+START_TEST(wait_zero_has_five_seconds)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(0, 30, 1000, &frame);
@@ -311,7 +311,7 @@ START_TEST(duty7_wait_zero_has_five_seconds)
 }
 END_TEST
 
-START_TEST(duty7_unsent_goes_to_another_address)
+START_TEST(unsent_goes_to_another_address)
 {
     size_t first, second;
     struct lq_channel *channel;
@@ -324,7 +324,7 @@ START_TEST(duty7_unsent_goes_to_another_address)
     ck_assert_ptr_nonnull(channel);
     ck_assert_uint_ne(first, second);
     lq_core_connected(core, channel, 1002);
-    greet(channel, 1002);
+    answer_probes(channel, 1002);
     frame = written(channel, 1002);
     ck_assert_uint_eq(frame.owner, last_owner);
     ck_assert_int_eq(frame.wait_s, 0);
@@ -334,7 +334,7 @@ START_TEST(duty7_unsent_goes_to_another_address)
 }
 END_TEST
 
-START_TEST(duty7_each_server_is_tried_once)
+START_TEST(each_server_is_tried_once)
 {
     use_addresses(3);
     (void)acquire(0, 30, 1000);
@@ -354,28 +354,28 @@ int main(void)
     TCase *tcase = tcase_create("client duties");
 
     tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, duty1_retries_keep_deadline_and_owner);
-    tcase_add_test(tcase, duty1_queued_until_the_one_deadline);
-    tcase_add_test(tcase, duty2_wire_wait_shrinks_and_is_rounded_up);
-    tcase_add_test(tcase, duty2_longest_wait_fits);
-    tcase_add_test(tcase, duty2_rest_of_a_frame_is_frozen);
-    tcase_add_test(tcase, duty3_queued_at_the_deadline_is_a_timeout);
-    tcase_add_test(tcase, duty3_one_byte_may_have_been_enough);
-    tcase_add_test(tcase, duty3_lost_after_the_write);
-    tcase_add_loop_test(tcase, duty3_cancel_and_the_answer_margin, 0, 2);
-    tcase_add_test(tcase, duty3_grant_in_the_margin_is_given_back);
-    tcase_add_test(tcase, duty3_margin_over_closes_the_session);
-    tcase_add_test(tcase, duty3_lost_in_the_margin);
-    tcase_add_test(tcase, duty4_never_sent_again);
-    tcase_add_test(tcase, duty5_late_at_the_gate);
-    tcase_add_test(tcase, duty5_in_time_at_the_gate);
-    tcase_add_loop_test(tcase, duty5_answer_in_the_instant_of_the_deadline, 0, 3);
-    tcase_add_test(tcase, duty5_gate_refuses_a_lease_that_is_over);
-    tcase_add_test(tcase, duty5_chore_is_repeated);
-    tcase_add_loop_test(tcase, duty6_timeout_and_busy_are_definitive, 0, 2);
-    tcase_add_test(tcase, duty7_wait_zero_has_five_seconds);
-    tcase_add_test(tcase, duty7_unsent_goes_to_another_address);
-    tcase_add_test(tcase, duty7_each_server_is_tried_once);
+    tcase_add_test(tcase, retries_keep_deadline_and_owner);
+    tcase_add_test(tcase, queued_until_the_one_deadline);
+    tcase_add_test(tcase, wire_wait_shrinks_and_is_rounded_up);
+    tcase_add_test(tcase, longest_wait_fits);
+    tcase_add_test(tcase, rest_of_a_frame_is_frozen);
+    tcase_add_test(tcase, queued_at_the_deadline_is_a_timeout);
+    tcase_add_test(tcase, one_byte_may_have_been_enough);
+    tcase_add_test(tcase, lost_after_the_write);
+    tcase_add_loop_test(tcase, cancel_and_the_answer_margin, 0, 2);
+    tcase_add_test(tcase, grant_in_the_margin_is_released);
+    tcase_add_test(tcase, margin_over_closes_the_session);
+    tcase_add_test(tcase, lost_in_the_margin);
+    tcase_add_test(tcase, acquire_is_never_resent);
+    tcase_add_test(tcase, grant_is_late_at_delivery);
+    tcase_add_test(tcase, grant_is_in_time_at_delivery);
+    tcase_add_loop_test(tcase, answer_in_the_instant_of_the_deadline, 0, 3);
+    tcase_add_test(tcase, expired_grant_is_not_delivered);
+    tcase_add_test(tcase, cleanup_release_is_retried);
+    tcase_add_loop_test(tcase, timeout_and_busy_are_definitive, 0, 2);
+    tcase_add_test(tcase, wait_zero_has_five_seconds);
+    tcase_add_test(tcase, unsent_goes_to_another_address);
+    tcase_add_test(tcase, each_server_is_tried_once);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

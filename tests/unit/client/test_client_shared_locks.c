@@ -8,7 +8,7 @@
 static struct lq_holder holder;
 
 /* A connection to a server that answers the probe with I. */
-static struct lq_channel *connect_frank(uint64_t now_ms)
+static struct lq_channel *connect_extended(uint64_t now_ms)
 {
     struct lq_channel *channel = dial(now_ms);
     struct lq_frame ping;
@@ -19,21 +19,22 @@ static struct lq_channel *connect_frank(uint64_t now_ms)
     return channel;
 }
 
-static struct lq_order wish(uint32_t wait_ms, uint32_t lease_ms, uint16_t limit, uint64_t now_ms)
+static struct lq_order lock_params(uint32_t wait_ms, uint32_t lease_ms, uint16_t limit,
+                                   uint64_t now_ms)
 {
-    struct lq_order order = order_of(LQ_GOAL_ACQUIRE, now_ms);
-    order.wait_ms = wait_ms;
-    order.lease_ms = lease_ms;
-    order.limit = limit;
-    order.redial_until_ms = wait_ms == 0 ? 0 : now_ms + wait_ms;
-    return order;
+    struct lq_order params = params_of(LQ_GOAL_ACQUIRE, now_ms);
+    params.wait_ms = wait_ms;
+    params.lease_ms = lease_ms;
+    params.limit = limit;
+    params.redial_until_ms = wait_ms == 0 ? 0 : now_ms + wait_ms;
+    return params;
 }
 
 static struct lq_operation *want(uint32_t wait_ms, uint32_t lease_ms, uint16_t limit,
                                  uint64_t now_ms)
 {
-    struct lq_order order = wish(wait_ms, lease_ms, limit, now_ms);
-    return lq_core_submit(core, &order, now_ms);
+    struct lq_order params = lock_params(wait_ms, lease_ms, limit, now_ms);
+    return lq_core_submit(core, &params, now_ms);
 }
 
 /* ---- Which frame. */
@@ -51,7 +52,7 @@ START_TEST(frames_are_the_oldest_that_fit)
     struct lq_frame frame;
     struct lq_channel *channel;
     (void)want(cases[_i].wait_ms, cases[_i].lease_ms, cases[_i].limit, 1000);
-    channel = connect_frank(1000);
+    channel = connect_extended(1000);
     frame = written(channel, 1100);
     ck_assert_int_eq(frame.op, cases[_i].op);
     if (frame.op == 'S') {
@@ -65,16 +66,16 @@ START_TEST(frames_are_the_oldest_that_fit)
 }
 END_TEST
 
-START_TEST(renewals_too)
+START_TEST(renewals_use_the_oldest_frame)
 {
     static const uint32_t leases_ms[] = {30000, 255000, 1500, 256000, 0};
     static const char ops[] = "KKLLL";
-    struct lq_order order = order_of(LQ_GOAL_RENEW, 1000);
+    struct lq_order params = params_of(LQ_GOAL_RENEW, 1000);
     struct lq_channel *channel;
     struct lq_frame frame;
-    order.lease_ms = leases_ms[_i];
-    (void)lq_core_submit(core, &order, 1000);
-    channel = connect_frank(1000);
+    params.lease_ms = leases_ms[_i];
+    (void)lq_core_submit(core, &params, 1000);
+    channel = connect_extended(1000);
     frame = written(channel, 1000);
     ck_assert_int_eq(frame.op, ops[_i]);
     if (frame.op == 'L') {
@@ -87,12 +88,12 @@ START_TEST(renewals_too)
 END_TEST
 
 /* C belongs to S as to A, and so does the margin behind the deadline. */
-START_TEST(deadline_of_a_shared_one)
+START_TEST(deadline_of_shared_acquire)
 {
     struct lq_channel *channel;
     struct lq_frame frame, cancel;
     (void)want(400000, 30000, 3, 1000);
-    channel = connect_frank(1000);
+    channel = connect_extended(1000);
     frame = written(channel, 1000);
     lq_core_tick(core, 401000);
     cancel = written(channel, 401000);
@@ -109,27 +110,27 @@ END_TEST
 
 /* ---- Refusals. */
 
-START_TEST(refused_for_good)
+START_TEST(refused_permanently)
 {
     static const uint8_t reasons[] = {LQ_REASON_RANGE, LQ_REASON_LEVEL};
     static const enum lq_why whys[] = {LQ_WHY_RANGE, LQ_WHY_LEVEL};
     struct lq_channel *channel;
     use_addresses(3);
     (void)want(_i < 2 ? 0 : 60000, 30000, 3, 1000);
-    channel = connect_frank(1000);
+    channel = connect_extended(1000);
     refuse(channel, written(channel, 1000), reasons[_i % 2], 1001);
     expect(LOQUET_INVALID, 1001);
     ck_assert_int_eq(outcome.why, whys[_i % 2]);
     ck_assert(!outcome.maybe_sent);
     (void)acquire(60000, 30, 1002); /* which is no fault of the server */
-    channel = _i < 2 ? connect_frank(1002) : channel;
+    channel = _i < 2 ? connect_extended(1002) : channel;
     ck_assert_int_eq(written(channel, 1002).op, 'A');
 }
 END_TEST
 
 /* ---- Servers that answer no I: they would end the session for an S. */
 
-START_TEST(old_server_is_passed_over)
+START_TEST(old_server_is_skipped)
 {
     struct lq_channel *channel;
     struct lq_frame frame;
@@ -138,7 +139,7 @@ START_TEST(old_server_is_passed_over)
     channel = connect_now(1000);
     expect_silence(channel, 1000);
     expect_nothing(1000);
-    channel = connect_frank(1001);
+    channel = connect_extended(1001);
     frame = written(channel, 1001);
     ck_assert_int_eq(frame.op, 'S');
     answer(channel, frame, 'A', 1002);
@@ -150,13 +151,13 @@ START_TEST(all_servers_are_old)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_ACQUIRE, LQ_GOAL_ACQUIRE, LQ_GOAL_RENEW,
                                          LQ_GOAL_WHO};
-    struct lq_order order = order_of(goals[_i], 1000);
+    struct lq_order params = params_of(goals[_i], 1000);
     size_t address;
     use_addresses(3);
-    order.wait_ms = _i == 1 ? 60000 : 0;
-    order.lease_ms = 1500;
-    order.holder = &holder;
-    (void)lq_core_submit(core, &order, 1000);
+    params.wait_ms = _i == 1 ? 60000 : 0;
+    params.lease_ms = 1500;
+    params.holder = &holder;
+    (void)lq_core_submit(core, &params, 1000);
     for (int i = 0; i < 3; i++) {
         expect_nothing(1000);
         expect_silence(connect_now(1000), 1000);
@@ -171,10 +172,10 @@ END_TEST
 
 /* Looking elsewhere might take longer than a lease lasts. And who is known to be old is not asked
  * again soon. */
-START_TEST(nobody_is_looked_for_in_vain)
+START_TEST(no_futile_search_for_newer_server)
 {
     struct lq_lease lease = {0};
-    struct lq_order lock = order_of(LQ_GOAL_RENEW, 0);
+    struct lq_order lock = params_of(LQ_GOAL_RENEW, 0);
     struct lq_channel *channel = NULL;
     size_t address;
     use_addresses(2);
@@ -195,8 +196,8 @@ START_TEST(nobody_is_looked_for_in_vain)
     expect(LOQUET_INVALID, 1002);
     ck_assert(lq_core_is_open(channel));
     lq_core_unkeep(core, &lease);
-    (void)want(0, 30000, 3, 1003 + LQ_OLD_MS); /* it may have been upgraded */
-    ck_assert_ptr_nonnull(lq_core_next_dial(core, 1003 + LQ_OLD_MS, &address));
+    (void)want(0, 30000, 3, 1003 + LQ_OLD_SERVER_TTL_MS); /* it may have been upgraded */
+    ck_assert_ptr_nonnull(lq_core_next_dial(core, 1003 + LQ_OLD_SERVER_TTL_MS, &address));
 }
 END_TEST
 
@@ -212,7 +213,7 @@ START_TEST(old_server_in_use)
     (void)want(0, 30000, 3, 1001);
     (void)acquire(0, 30, 1001);
     ck_assert_int_eq(written(channel, 1001).op, 'A');
-    other = connect_frank(1001);
+    other = connect_extended(1001);
     ck_assert_uint_ne(other->address, channel->address);
     ck_assert_int_eq(written(other, 1001).op, 'S');
 }
@@ -240,13 +241,13 @@ static struct lq_channel *long_until_granted(uint32_t wait_ms, struct lq_channel
     struct lq_channel *channel;
     struct lq_frame frame;
     (void)want(wait_ms, 2 * HOUR_MS, 1, 1000);
-    channel = connect_frank(1000);
+    channel = connect_extended(1000);
     frame = written(channel, 1000);
     ck_assert_int_eq(frame.op, 'L');
     ck_assert_uint_eq(frame.token, 0);
     ck_assert_uint_eq(frame.lease_ms, 2 * HOUR_MS);
     answer(channel, frame, 'N', 1010);
-    *ret_waiting = wait_ms == 0 ? channel : connect_frank(1010);
+    *ret_waiting = wait_ms == 0 ? channel : connect_extended(1010);
     frame = written(*ret_waiting, 1010);
     ck_assert_int_eq(frame.op, 'S');
     ck_assert_uint_eq(frame.lease_ms, LQ_LEASE_FIRST_MS);
@@ -274,7 +275,7 @@ START_TEST(too_long_is_known_at_once)
 {
     struct lq_channel *channel;
     (void)want(HOUR_MS, 2 * HOUR_MS, 1, 1000);
-    channel = connect_frank(1000);
+    channel = connect_extended(1000);
     refuse(channel, written(channel, 1000), LQ_REASON_RANGE, 1001);
     expect(LOQUET_INVALID, 1001);
     ck_assert_int_eq(outcome.why, LQ_WHY_RANGE);
@@ -294,13 +295,14 @@ START_TEST(long_lease_not_confirmed)
         refuse(channel, frame, LQ_REASON_RANGE, 1030);
         expect(LOQUET_INDETERMINATE, 1030);
         ck_assert_int_eq(outcome.why, LQ_WHY_RANGE);
-        expect_chore(channel, 1030);
+        expect_cleanup_release(channel, 1030);
         return;
     }
     lq_core_tick(core, 6020);
     expect(LOQUET_INDETERMINATE, 6020);
     ck_assert_uint_eq(outcome.ends_ms, 0);
-    expect_chore(NULL, 6019 + LQ_LEASE_FIRST_MS); /* it may have become long all the same */
+    expect_cleanup_release(NULL,
+                           6019 + LQ_LEASE_FIRST_MS); /* it may have become long all the same */
 }
 END_TEST
 
@@ -310,7 +312,7 @@ START_TEST(long_lease_given_up)
     struct lq_channel *channel;
     struct lq_operation *request = want(HOUR_MS, 2 * HOUR_MS, 1, 1000);
     if (_i > 0) {
-        channel = connect_frank(1000);
+        channel = connect_extended(1000);
         if (_i > 1) {
             (void)written(channel, 1000);
         }
@@ -327,7 +329,7 @@ START_TEST(long_lease_given_up_in_the_last_step)
     struct lq_channel *channel;
     struct lq_frame frame;
     struct lq_operation *request = want(0, 2 * HOUR_MS, 1, 1000);
-    channel = connect_frank(1000);
+    channel = connect_extended(1000);
     answer(channel, written(channel, 1000), 'N', 1000);
     answer(channel, written(channel, 1000), 'A', 1000);
     frame = written(channel, 1000);
@@ -335,7 +337,7 @@ START_TEST(long_lease_given_up_in_the_last_step)
     lq_core_give_up(core, request, 1100);
     expect(LOQUET_INDETERMINATE, 1100);
     answer(channel, frame, 'K', 1101);
-    expect_chore(channel, 1101);
+    expect_cleanup_release(channel, 1101);
 }
 END_TEST
 
@@ -344,12 +346,12 @@ START_TEST(check_is_lost)
 {
     struct lq_channel *channel;
     (void)want(60000, 2 * HOUR_MS, 1, 1000);
-    channel = connect_frank(1000);
+    channel = connect_extended(1000);
     (void)written(channel, 1000);
     lq_core_lost(core, channel, 1001, LQ_WHY_EOF, 0);
-    channel = connect_frank(1100);
+    channel = connect_extended(1100);
     answer(channel, written(channel, 1100), 'N', 1101);
-    channel = connect_frank(1101);
+    channel = connect_extended(1101);
     ck_assert_int_eq(written(channel, 1101).op, 'S');
     lq_core_lost(core, channel, 1102, LQ_WHY_EOF, 0);
     expect(LOQUET_INDETERMINATE, 1102);
@@ -360,7 +362,7 @@ END_TEST
 START_TEST(long_lease_is_renewed_every_minute)
 {
     struct lq_lease lease = {0};
-    struct lq_order lock = order_of(LQ_GOAL_RENEW, 0);
+    struct lq_order lock = params_of(LQ_GOAL_RENEW, 0);
     struct lq_channel *channel;
     struct lq_frame frame;
     enum loquet_loss loss;
@@ -368,7 +370,7 @@ START_TEST(long_lease_is_renewed_every_minute)
     lq_core_keep(core, &lease, &lock, &(struct lq_known){1000, 1000 + HOUR_MS, UINT32_MAX});
     ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_RENEW_MAX_MS);
     lq_core_tick(core, 61000);
-    channel = connect_frank(61000);
+    channel = connect_extended(61000);
     frame = written(channel, 61000);
     ck_assert_int_eq(frame.op, 'L');
     ck_assert_uint_eq(frame.lease_ms, 2 * HOUR_MS);
@@ -391,7 +393,7 @@ END_TEST
 
 /* ---- Who holds it. */
 
-static void say_holder(struct lq_channel *channel, struct lq_frame request, uint64_t now_ms)
+static void send_holder(struct lq_channel *channel, struct lq_frame request, uint64_t now_ms)
 {
     struct lq_frame frame = {.op = 'W',
                              .index = request.index,
@@ -418,36 +420,36 @@ static void check_holder(void)
     ck_assert_str_eq(holder.name, "10.0.0.3 web-3/4711 deploy");
 }
 
-START_TEST(who_holds_it)
+START_TEST(holder_query)
 {
-    struct lq_order order = order_of(LQ_GOAL_WHO, 1000);
+    struct lq_order params = params_of(LQ_GOAL_WHO, 1000);
     struct lq_channel *channel;
     struct lq_frame frame;
-    order.index = 5;
-    order.holder = &holder;
-    (void)lq_core_submit(core, &order, 1000);
-    channel = connect_frank(1000);
+    params.index = 5;
+    params.holder = &holder;
+    (void)lq_core_submit(core, &params, 1000);
+    channel = connect_extended(1000);
     frame = written(channel, 1000);
     ck_assert_int_eq(frame.op, 'W');
     ck_assert_uint_eq(frame.index, 5);
     if (_i == 0) { /* it changes nothing, so it may be asked again */
         lq_core_lost(core, channel, 1001, LQ_WHY_EOF, 0);
-        channel = connect_frank(1100);
+        channel = connect_extended(1100);
         frame = written(channel, 1100);
     }
-    say_holder(channel, frame, 1101);
+    send_holder(channel, frame, 1101);
     expect(LOQUET_ALIVE, 1101);
     check_holder();
 }
 END_TEST
 
-START_TEST(who_holds_it_is_not_answered)
+START_TEST(holder_query_is_unanswered)
 {
-    struct lq_order order = order_of(LQ_GOAL_WHO, 1000);
+    struct lq_order params = params_of(LQ_GOAL_WHO, 1000);
     struct lq_channel *channel;
-    order.holder = &holder;
-    (void)lq_core_submit(core, &order, 1000);
-    channel = connect_frank(1000);
+    params.holder = &holder;
+    (void)lq_core_submit(core, &params, 1000);
+    channel = connect_extended(1000);
     (void)written(channel, 1000);
     lq_core_tick(core, 4000);
     expect(LOQUET_CLOSED, 4000);
@@ -458,24 +460,24 @@ END_TEST
 /* An acquire that is refused; T came at 1010. */
 static struct lq_channel *refused(uint32_t wait_ms, struct lq_operation **ret_request)
 {
-    struct lq_order order = wish(wait_ms, 30000, 1, 1000);
+    struct lq_order params = lock_params(wait_ms, 30000, 1, 1000);
     struct lq_channel *channel;
-    order.holder = &holder;
-    *ret_request = lq_core_submit(core, &order, 1000);
-    channel = connect_frank(1000);
+    params.holder = &holder;
+    *ret_request = lq_core_submit(core, &params, 1000);
+    channel = connect_extended(1000);
     answer(channel, written(channel, 1000), 'T', 1010);
     expect_nothing(1010);
     ck_assert_uint_eq(shown(channel, 1010).index, 0);
     return channel;
 }
 
-START_TEST(refused_and_told_by_whom)
+START_TEST(refused_acquire_reports_holder)
 {
     struct lq_operation *request;
     struct lq_channel *channel = refused(_i == 0 ? 0 : 60000, &request);
     struct lq_frame frame = written(channel, 1010);
     ck_assert_int_eq(frame.op, 'W');
-    say_holder(channel, frame, 1020);
+    send_holder(channel, frame, 1020);
     expect(LOQUET_TIMEOUT, 1020);
     ck_assert_int_eq(outcome.why, LQ_WHY_HELD);
     check_holder();
@@ -483,7 +485,7 @@ START_TEST(refused_and_told_by_whom)
 END_TEST
 
 /* Whatever becomes of the question, the outcome is that of the acquire, and comes soon. */
-START_TEST(refused_and_not_told)
+START_TEST(refused_acquire_with_failed_holder_query)
 {
     struct lq_operation *request;
     struct lq_channel *channel = refused(0, &request);
@@ -514,15 +516,15 @@ START_TEST(refused_and_not_told)
 END_TEST
 
 /* Who gives up, or asks an old server, is not kept waiting. */
-START_TEST(nobody_is_asked)
+START_TEST(holder_query_is_skipped)
 {
-    struct lq_order order = wish(60000, 30000, 1, 1000);
+    struct lq_order params = lock_params(60000, 30000, 1, 1000);
     struct lq_channel *channel;
     struct lq_frame frame;
     struct lq_operation *request;
-    order.holder = &holder;
-    request = lq_core_submit(core, &order, 1000);
-    channel = _i == 0 ? connect_now(1000) : connect_frank(1000);
+    params.holder = &holder;
+    request = lq_core_submit(core, &params, 1000);
+    channel = _i == 0 ? connect_now(1000) : connect_extended(1000);
     frame = written(channel, 1000);
     if (_i == 1) {
         lq_core_give_up(core, request, 1005);
@@ -540,12 +542,12 @@ int main(void)
 
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_loop_test(tcase, frames_are_the_oldest_that_fit, 0, 8);
-    tcase_add_loop_test(tcase, renewals_too, 0, 5);
-    tcase_add_loop_test(tcase, deadline_of_a_shared_one, 0, 2);
-    tcase_add_loop_test(tcase, refused_for_good, 0, 4);
-    tcase_add_loop_test(tcase, old_server_is_passed_over, 0, 2);
+    tcase_add_loop_test(tcase, renewals_use_the_oldest_frame, 0, 5);
+    tcase_add_loop_test(tcase, deadline_of_shared_acquire, 0, 2);
+    tcase_add_loop_test(tcase, refused_permanently, 0, 4);
+    tcase_add_loop_test(tcase, old_server_is_skipped, 0, 2);
     tcase_add_loop_test(tcase, all_servers_are_old, 0, 4);
-    tcase_add_loop_test(tcase, nobody_is_looked_for_in_vain, 0, 2);
+    tcase_add_loop_test(tcase, no_futile_search_for_newer_server, 0, 2);
     tcase_add_test(tcase, old_server_in_use);
     tcase_add_test(tcase, the_only_server_is_old);
     tcase_add_loop_test(tcase, long_lease_in_two_steps, 0, 2);
@@ -555,11 +557,11 @@ int main(void)
     tcase_add_test(tcase, long_lease_given_up_in_the_last_step);
     tcase_add_test(tcase, check_is_lost);
     tcase_add_loop_test(tcase, long_lease_is_renewed_every_minute, 0, 2);
-    tcase_add_loop_test(tcase, who_holds_it, 0, 2);
-    tcase_add_test(tcase, who_holds_it_is_not_answered);
-    tcase_add_loop_test(tcase, refused_and_told_by_whom, 0, 2);
-    tcase_add_loop_test(tcase, refused_and_not_told, 0, 6);
-    tcase_add_loop_test(tcase, nobody_is_asked, 0, 2);
+    tcase_add_loop_test(tcase, holder_query, 0, 2);
+    tcase_add_test(tcase, holder_query_is_unanswered);
+    tcase_add_loop_test(tcase, refused_acquire_reports_holder, 0, 2);
+    tcase_add_loop_test(tcase, refused_acquire_with_failed_holder_query, 0, 6);
+    tcase_add_loop_test(tcase, holder_query_is_skipped, 0, 2);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

@@ -12,7 +12,7 @@ static void setup_two(void)
     use_addresses(2);
 }
 
-static struct lq_channel *shaking(uint64_t now_ms)
+static struct lq_channel *start_handshake(uint64_t now_ms)
 {
     struct lq_channel *channel = dial(now_ms);
     lq_core_securing(core, channel, now_ms);
@@ -20,7 +20,7 @@ static struct lq_channel *shaking(uint64_t now_ms)
 }
 
 /* The handshake ends; nothing but the probe is sent before the pong. */
-static struct lq_channel *welcome(struct lq_channel *channel, bool ready, uint64_t now_ms)
+static struct lq_channel *finish_handshake(struct lq_channel *channel, bool ready, uint64_t now_ms)
 {
     struct lq_frame probe;
     lq_core_connected(core, channel, now_ms);
@@ -34,7 +34,7 @@ static struct lq_channel *welcome(struct lq_channel *channel, bool ready, uint64
 
 static void reject(uint64_t now_ms)
 {
-    lq_core_lost(core, shaking(now_ms), now_ms, LQ_WHY_ALERT, EXPIRED);
+    lq_core_lost(core, start_handshake(now_ms), now_ms, LQ_WHY_ALERT, EXPIRED);
 }
 
 static void end_with(struct lq_channel *channel, uint8_t code, uint64_t now_ms)
@@ -48,17 +48,17 @@ START_TEST(first_to_answer_is_used)
 {
     struct lq_channel *channels[2];
     (void)acquire(60000, 30, 1000);
-    channels[0] = shaking(1000);
-    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_GREETING_MS);
+    channels[0] = start_handshake(1000);
+    ck_assert_uint_eq(lq_core_due_ms(core), 1000 + LQ_PROBE_TIMEOUT_MS);
     lq_core_tick(core, 2000);
-    channels[1] = shaking(2000);
+    channels[1] = start_handshake(2000);
     ck_assert_uint_ne(channels[0]->address, channels[1]->address);
     for (uint64_t now_ms = 2000; now_ms < 10900; now_ms += 100) {
         lq_core_tick(core, now_ms);
         expect_no_dial(now_ms);
         ck_assert_uint_eq(closed(), 0);
     }
-    ck_assert_int_eq(written(welcome(channels[_i], true, 10900), 10900).op, 'A');
+    ck_assert_int_eq(written(finish_handshake(channels[_i], true, 10900), 10900).op, 'A');
     ck_assert(lq_core_is_closed(channels[1 - _i]));
 }
 END_TEST
@@ -68,7 +68,7 @@ START_TEST(handshake_outlives_its_request)
     struct lq_channel *channel;
     use_addresses(1);
     (void)acquire(0, 30, 1000);
-    channel = shaking(1000);
+    channel = start_handshake(1000);
     lq_core_tick(core, 6000);
     expect(LOQUET_CLOSED, 6000);
     (void)acquire(0, 30, 7000);
@@ -85,23 +85,23 @@ START_TEST(slow_server_beside_a_dead_one)
 {
     struct lq_channel *slow;
     (void)acquire(0, 30, 1000);
-    slow = shaking(1000);
+    slow = start_handshake(1000);
     lq_core_tick(core, 2000);
     lq_core_lost(core, dial(2000), 2000, LQ_WHY_DIAL, ECONNREFUSED);
     expect_no_dial(2000);
     expect_nothing(2000);
-    ck_assert_int_eq(written(welcome(slow, true, 2500), 2500).op, 'A');
+    ck_assert_int_eq(written(finish_handshake(slow, true, 2500), 2500).op, 'A');
 }
 END_TEST
 
-START_TEST(progress_earns_time)
+START_TEST(handshake_progress_extends_deadline)
 {
     (void)acquire(0, 30, 1000);
-    lq_core_connected(core, shaking(1000), 1900);
-    lq_core_tick(core, 1899 + LQ_VERDICT_MS);
-    expect_no_dial(1899 + LQ_VERDICT_MS);
-    lq_core_tick(core, 1900 + LQ_VERDICT_MS);
-    (void)dial(1900 + LQ_VERDICT_MS);
+    lq_core_connected(core, start_handshake(1000), 1900);
+    lq_core_tick(core, 1899 + LQ_TLS_VERIFY_MS);
+    expect_no_dial(1899 + LQ_TLS_VERIFY_MS);
+    lq_core_tick(core, 1900 + LQ_TLS_VERIFY_MS);
+    (void)dial(1900 + LQ_TLS_VERIFY_MS);
 }
 END_TEST
 
@@ -112,7 +112,7 @@ START_TEST(clients_of_a_dead_server_scatter)
         lq_dial_init(&core->dial, 3, i * UINT64_C(0x9E3779B97F4A7C15));
         lq_dial_try(&core->dial, 0);
         (void)acquire(60000, 30, 1000);
-        lq_core_lost(core, shaking(1000), 1000, LQ_WHY_EOF, 0);
+        lq_core_lost(core, start_handshake(1000), 1000, LQ_WHY_EOF, 0);
         counts[core->dial.at]++;
     }
     ck_assert(counts[1] > 30 && counts[2] > 30);
@@ -123,8 +123,8 @@ START_TEST(election_costs_one_handshake_each)
 {
     struct lq_channel *first;
     (void)submit(LQ_GOAL_RENEW, 1000);
-    first = welcome(shaking(1000), false, 1000);
-    (void)welcome(shaking(1000), false, 1000);
+    first = finish_handshake(start_handshake(1000), false, 1000);
+    (void)finish_handshake(start_handshake(1000), false, 1000);
     expect_no_dial(1499);
     inform(first, true, 1499);
     ck_assert_int_eq(written(first, 1499).op, 'K');
@@ -146,7 +146,7 @@ START_TEST(all_refuse)
     ck_assert(outcome.why == LQ_WHY_ALERT && outcome.code == EXPIRED && !outcome.maybe_sent);
     (void)acquire(0, 30, 2250);
     reject(2250);
-    ck_assert_int_eq(written(welcome(shaking(2250), true, 2250), 2250).op, 'A');
+    ck_assert_int_eq(written(finish_handshake(start_handshake(2250), true, 2250), 2250).op, 'A');
 }
 END_TEST
 
@@ -155,12 +155,12 @@ START_TEST(all_refuse_late)
 {
     struct lq_channel *first, *second;
     (void)acquire(60000, 30, 1000);
-    first = shaking(1000);
+    first = start_handshake(1000);
     lq_core_tick(core, 2000);
-    second = shaking(2000);
+    second = start_handshake(2000);
     lq_core_lost(core, first, 2100, LQ_WHY_ALERT, EXPIRED);
     lq_core_tick(core, 3500);
-    (void)shaking(3500);
+    (void)start_handshake(3500);
     lq_core_tick(core, 4500);
     expect_nothing(4500);
     lq_core_lost(core, second, 4500, LQ_WHY_ALERT, EXPIRED);
@@ -183,9 +183,9 @@ START_TEST(one_refuses_and_one_is_down)
 END_TEST
 
 /* Whether its certificate is refused, or its right is gone. */
-START_TEST(lock_is_kept_to_its_end)
+START_TEST(renewal_is_retried_until_lease_expires)
 {
-    struct lq_order lock = order_of(LQ_GOAL_RENEW, 0);
+    struct lq_order lock = params_of(LQ_GOAL_RENEW, 0);
     struct lq_lease lease = {0};
     struct lq_channel *channel;
     enum loquet_loss loss;
@@ -200,7 +200,7 @@ START_TEST(lock_is_kept_to_its_end)
             lq_core_lost(core, channel, now_ms, LQ_WHY_ALERT, EXPIRED);
             tries++;
         } else if (channel != NULL) {
-            (void)welcome(channel, true, now_ms);
+            (void)finish_handshake(channel, true, now_ms);
         } else if ((channel = lq_core_next_output(core)) != NULL) {
             refuse(channel, written(channel, now_ms), LQ_REASON_NO_RIGHT, now_ms);
             tries++;
@@ -211,38 +211,38 @@ START_TEST(lock_is_kept_to_its_end)
 }
 END_TEST
 
-START_TEST(no_right_is_final)
+START_TEST(permission_denied_is_final)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_ACQUIRE, LQ_GOAL_RENEW, LQ_GOAL_WHO,
                                          LQ_GOAL_RELEASE};
-    struct lq_order order = order_of(goals[_i], 1000);
+    struct lq_order params = params_of(goals[_i], 1000);
     struct lq_channel *channel;
     struct lq_frame frame;
     char text[256];
-    order.key = "a\033b";
-    order.wait_ms = 9000;
-    (void)lq_core_submit(core, &order, 1000);
-    channel = welcome(shaking(1000), true, 1000);
+    params.key = "a\033b";
+    params.wait_ms = 9000;
+    (void)lq_core_submit(core, &params, 1000);
+    channel = finish_handshake(start_handshake(1000), true, 1000);
     frame = written(channel, 1000);
-    if (order.goal == LQ_GOAL_RELEASE) {
+    if (params.goal == LQ_GOAL_RELEASE) {
         end_with(channel, LQ_WIRE_NO_RIGHT, 1000);
     } else {
         refuse(channel, frame, LQ_REASON_NO_RIGHT, 1000);
     }
     expect(LOQUET_INVALID, 1000);
     lq_error_text(&outcome, "there", text, sizeof text);
-    ck_assert_str_eq(text, order.goal == LQ_GOAL_WHO
+    ck_assert_str_eq(text, params.goal == LQ_GOAL_WHO
                                ? "this client lacks the right 'see' on 'a?b'"
                                : "this client lacks the right 'lock' on 'a?b'");
 }
 END_TEST
 
-START_TEST(end_behind_a_refusal_is_no_try)
+START_TEST(close_after_refusal_is_not_an_attempt)
 {
     struct lq_channel *channel;
     use_addresses(1);
     (void)acquire(0, 30, 1000);
-    channel = welcome(dial(1000), true, 1000);
+    channel = finish_handshake(dial(1000), true, 1000);
     refuse(channel, written(channel, 1000), LQ_REASON_STOPPING, 1000);
     expect(LOQUET_BUSY, 1000);
     (void)acquire(0, 30, 1001);
@@ -254,11 +254,11 @@ END_TEST
 
 /* ---- Jitter. */
 
-START_TEST(only_long_waits_hold_back)
+START_TEST(only_long_waits_get_jitter)
 {
     struct lq_channel *channel;
     (void)(_i == 2 ? submit(LQ_GOAL_RENEW, 1000) : acquire(_i == 0 ? 60000 : 500, 30, 1000));
-    channel = welcome(shaking(1000), true, 1000);
+    channel = finish_handshake(start_handshake(1000), true, 1000);
     (void)written(channel, 1000);
     end_with(channel, LQ_WIRE_CERTIFICATE, 1000);
     expect_nothing(1000); /* it certainly was not done */
@@ -278,16 +278,16 @@ int main(void)
     tcase_add_loop_test(tcase, first_to_answer_is_used, 0, 2);
     tcase_add_test(tcase, handshake_outlives_its_request);
     tcase_add_test(tcase, slow_server_beside_a_dead_one);
-    tcase_add_test(tcase, progress_earns_time);
+    tcase_add_test(tcase, handshake_progress_extends_deadline);
     tcase_add_test(tcase, clients_of_a_dead_server_scatter);
     tcase_add_test(tcase, election_costs_one_handshake_each);
     tcase_add_test(tcase, all_refuse);
     tcase_add_test(tcase, all_refuse_late);
     tcase_add_loop_test(tcase, one_refuses_and_one_is_down, 0, 2);
-    tcase_add_loop_test(tcase, lock_is_kept_to_its_end, 0, 2);
-    tcase_add_loop_test(tcase, no_right_is_final, 0, 4);
-    tcase_add_test(tcase, end_behind_a_refusal_is_no_try);
-    tcase_add_loop_test(tcase, only_long_waits_hold_back, 0, 3);
+    tcase_add_loop_test(tcase, renewal_is_retried_until_lease_expires, 0, 2);
+    tcase_add_loop_test(tcase, permission_denied_is_final, 0, 4);
+    tcase_add_test(tcase, close_after_refusal_is_not_an_attempt);
+    tcase_add_loop_test(tcase, only_long_waits_get_jitter, 0, 3);
     suite_add_tcase(suite, tcase);
     return lq_test_run(suite);
 }

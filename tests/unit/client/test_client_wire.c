@@ -6,9 +6,9 @@
 static struct lq_channel *channel_with(size_t n_releases, uint64_t now_ms)
 {
     for (size_t i = 0; i < n_releases; i++) {
-        struct lq_order order = order_of(LQ_GOAL_RELEASE, now_ms);
-        order.token = TOKEN + i;
-        (void)lq_core_submit(core, &order, now_ms);
+        struct lq_order params = params_of(LQ_GOAL_RELEASE, now_ms);
+        params.token = TOKEN + i;
+        (void)lq_core_submit(core, &params, now_ms);
     }
     return connect_now(now_ms);
 }
@@ -37,7 +37,7 @@ START_TEST(nothing_is_sent_until_a_byte_is_written)
 END_TEST
 
 /* C and P stand behind what was begun, and before what was not. */
-START_TEST(cancel_stands_between_begun_and_not_begun)
+START_TEST(cancel_precedes_unstarted_frames)
 {
     struct lq_operation *first = acquire(60000, 30, 1000);
     struct lq_channel *channel = connect_now(1000);
@@ -54,15 +54,15 @@ END_TEST
 START_TEST(writes_are_bounded)
 {
     static uint8_t key[LQ_KEY_MAX];
-    struct lq_order order = order_of(LQ_GOAL_RELEASE, 1000);
+    struct lq_order params = params_of(LQ_GOAL_RELEASE, 1000);
     struct lq_channel *channel;
     size_t len, n = 0;
 
     memset(key, 'k', sizeof key);
-    order.key = key;
-    order.key_len = sizeof key;
+    params.key = key;
+    params.key_len = sizeof key;
     for (int i = 0; i < 100; i++) {
-        (void)lq_core_submit(core, &order, 1000);
+        (void)lq_core_submit(core, &params, 1000);
     }
     channel = connect_now(1000);
     while (lq_core_next_output(core) != NULL) {
@@ -85,12 +85,12 @@ START_TEST(nobody_reads)
     struct lq_channel *channel;
     for (int i = 0; i < 40; i++) {
         static uint8_t key[LQ_KEY_MAX];
-        struct lq_order order = order_of(LQ_GOAL_ACQUIRE, 1000);
+        struct lq_order params = params_of(LQ_GOAL_ACQUIRE, 1000);
         memset(key, 'k', sizeof key);
-        order.key = key;
-        order.key_len = sizeof key;
+        params.key = key;
+        params.key_len = sizeof key;
         last_owner++;
-        requests[i] = lq_core_submit(core, &order, 1000);
+        requests[i] = lq_core_submit(core, &params, 1000);
     }
     channel = connect_now(1000);
     while (channel->n_queued > 0) {
@@ -114,18 +114,18 @@ END_TEST
 START_TEST(room_for_the_next_piece)
 {
     static uint8_t stream[8 * LQ_FRAME_MAX], key[LQ_KEY_MAX];
-    struct lq_order order = order_of(LQ_GOAL_ACQUIRE, 1000);
+    struct lq_order params = params_of(LQ_GOAL_ACQUIRE, 1000);
     struct lq_frame frame = {
         .op = LQ_OP_ACQUIRE, .token = TOKEN, .key = key, .key_len = LQ_KEY_MAX};
     struct lq_channel *channel;
     size_t len = 0, at = 0;
 
     memset(key, 'k', sizeof key);
-    order.key = key;
-    order.key_len = sizeof key;
+    params.key = key;
+    params.key_len = sizeof key;
     for (uint64_t i = 0; i < 8; i++) {
         frame.owner = OWNER + 1 + i;
-        (void)lq_core_submit(core, &order, 1000);
+        (void)lq_core_submit(core, &params, 1000);
         len += lq_answer_encode(&frame, stream + len, sizeof stream - len);
     }
     channel = connect_now(1000);
@@ -154,7 +154,7 @@ START_TEST(many_are_answered_in_any_order)
     enum { N = 5000 };
     struct lq_channel *channel = channel_with(N, 1000);
     struct lq_rand rand = lq_rand_of(lq_test_seed(), 1);
-    static uint64_t order[N];
+    static uint64_t params[N];
 
     while (channel->n_queued > 0) {
         size_t len;
@@ -163,12 +163,12 @@ START_TEST(many_are_answered_in_any_order)
     }
     for (uint64_t i = 0; i < N; i++) {
         uint64_t other = lq_rand_below(&rand, i + 1);
-        order[i] = order[other];
-        order[other] = i;
+        params[i] = params[other];
+        params[other] = i;
     }
     for (uint64_t i = 0; i < N; i++) {
         struct lq_frame frame = {.op = LQ_OP_RELEASE,
-                                 .token = TOKEN + order[i],
+                                 .token = TOKEN + params[i],
                                  .key = (const uint8_t *)"key",
                                  .key_len = 3};
         answer_frame(channel, &frame, 1001);
@@ -187,7 +187,7 @@ int main(void)
     (void)lq_test_seed();
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, nothing_is_sent_until_a_byte_is_written);
-    tcase_add_test(tcase, cancel_stands_between_begun_and_not_begun);
+    tcase_add_test(tcase, cancel_precedes_unstarted_frames);
     tcase_add_test(tcase, writes_are_bounded);
     tcase_add_test(tcase, nobody_reads);
     tcase_add_test(tcase, room_for_the_next_piece);

@@ -43,16 +43,16 @@ bool is_held(const struct call *call)
 /* ---- Answers. */
 
 /* Puts an answer on its way, behind what was said before where `ordered_ms` is given. */
-static void say_frame(struct conn *conn, struct lq_frame frame, uint64_t *ordered_ms)
+static void send_frame(struct conn *conn, struct lq_frame frame, uint64_t *ordered_ms)
 {
     uint64_t delay_ms = below(15);
     struct model_answer answer = {.frame = frame};
 
-    if (!model.calm && chance(60)) {
+    if (!model.fault_free && chance(60)) {
         delay_ms = below(4000);
         fault(delay_ms);
     }
-    if (!model.calm && chance(60)) {
+    if (!model.fault_free && chance(60)) {
         fault(6000);
         return; /* never said */
     }
@@ -65,7 +65,7 @@ static void say_frame(struct conn *conn, struct lq_frame frame, uint64_t *ordere
     conn->answers[conn->n_answers++] = answer;
 }
 
-void say(struct conn *conn, uint8_t op, const struct lq_frame *request, uint64_t token)
+void respond(struct conn *conn, uint8_t op, const struct lq_frame *request, uint64_t token)
 {
     bool ordered =
         op == LQ_OP_RELEASE || op == LQ_OP_RENEW || op == LQ_OP_NOT_HELD || op == LQ_OP_EXTEND_ONLY;
@@ -74,7 +74,7 @@ void say(struct conn *conn, uint8_t op, const struct lq_frame *request, uint64_t
                              .token = token,
                              .key = request->key,
                              .key_len = request->key_len};
-    say_frame(conn, frame, ordered ? &conn->ordered_ms : NULL);
+    send_frame(conn, frame, ordered ? &conn->ordered_ms : NULL);
 }
 
 static bool is_unready(const struct conn *conn)
@@ -87,7 +87,7 @@ static bool is_renewal(uint8_t op)
     return op == LQ_OP_RENEW || op == LQ_OP_EXTEND || op == LQ_OP_EXTEND_ONLY;
 }
 
-static void say_refused(struct conn *conn, uint8_t op, const struct lq_frame *request,
+static void send_failed(struct conn *conn, uint8_t op, const struct lq_frame *request,
                         uint8_t reason)
 {
     bool by_token = op == LQ_OP_RELEASE || is_renewal(op);
@@ -99,25 +99,25 @@ static void say_refused(struct conn *conn, uint8_t op, const struct lq_frame *re
                                                         : request->owner,
                              .key = request->key,
                              .key_len = request->key_len};
-    say_frame(conn, frame, by_token ? &conn->ordered_ms : NULL);
+    send_frame(conn, frame, by_token ? &conn->ordered_ms : NULL);
 }
 
 /* F, about a request that came, or waits. */
-static void say_undone(struct conn *conn, uint8_t op, const struct lq_frame *request)
+static void send_not_executed(struct conn *conn, uint8_t op, const struct lq_frame *request)
 {
     static const uint8_t reasons[] = {LQ_REASON_NO_LEADER, LQ_REASON_STOPPING, LQ_REASON_QUARANTINE,
                                       UNKNOWN_REASON};
 
-    say_refused(conn, op, request, reasons[is_unready(conn) ? below(chance(9) ? 4 : 3) : 3]);
+    send_failed(conn, op, request, reasons[is_unready(conn) ? below(chance(9) ? 4 : 3) : 3]);
 }
 
-static void say_news(struct conn *conn)
+static void send_info(struct conn *conn)
 {
     struct lq_frame frame = {.op = LQ_OP_INFO,
                              .level = model.level < 3 || conn->probed_3 ? model.level : 2,
                              .ready = !is_unready(conn),
                              .key = (const uint8_t *)""};
-    say_frame(conn, frame, &conn->news_ms);
+    send_frame(conn, frame, &conn->info_ms);
 }
 
 struct lq_frame about(const struct call *call)
@@ -127,12 +127,12 @@ struct lq_frame about(const struct call *call)
                              .key_len = (uint16_t)strlen(model_keys[call->key])};
 }
 
-static void say_of(struct call *call, uint8_t op)
+static void respond_to_call(struct call *call, uint8_t op)
 {
     struct lq_frame frame = about(call);
     struct conn *conn = &model.conns[call->conn];
     if (conn->channel != NULL && !conn->broken) {
-        say(conn, op, &frame, call->token);
+        respond(conn, op, &frame, call->token);
     }
 }
 
@@ -147,7 +147,7 @@ void grant(struct call *call)
     model.by_token[model.tokens] = call;
     call->granted_ms = model.now_ms;
     call->ends_ms = model.now_ms + call->length_ms;
-    say_of(call, LQ_OP_ACQUIRE);
+    respond_to_call(call, LQ_OP_ACQUIRE);
 }
 
 /* Who holds a key: how many, and the smallest limit among them. */
@@ -173,7 +173,7 @@ static bool fits(const struct call *call)
     return n < limit && n < call->limit;
 }
 
-static void hand_on(size_t key)
+static void grant_next(size_t key)
 {
     struct call *first = NULL;
     for (size_t i = 0; i < model.n_calls; i++) {
@@ -195,7 +195,7 @@ static void note_outage(uint64_t until_ms)
 }
 
 /* Servers refuse now and then for reasons of their own. */
-static bool is_odd(void)
+static bool refuses_randomly(void)
 {
     if (model.steady || !chance(50)) {
         return false;
@@ -215,7 +215,7 @@ static bool is_awaited(size_t key)
 }
 
 /* Whether the request is beyond what the cluster can do; then this was said. */
-static bool is_beyond(struct conn *conn, const struct lq_frame *frame)
+static bool refuse_unsupported(struct conn *conn, const struct lq_frame *frame)
 {
     bool is_new = frame->op == LQ_OP_SHARE || frame->op == LQ_OP_EXTEND || frame->op == LQ_OP_WHO ||
                   frame->op == LQ_OP_EXTEND_ONLY;
@@ -224,13 +224,13 @@ static bool is_beyond(struct conn *conn, const struct lq_frame *frame)
     MUST(!is_new || !model.is_old[conn->address], "a frame that the server does not know");
     MUST(frame->op != LQ_OP_EXTEND_ONLY || conn->probed_3, "X below level 3");
     if (is_new && (model.level < 2 || frame->lease_ms > MODEL_LEASE_MAX)) {
-        say_refused(conn, frame->op, frame, reason);
+        send_failed(conn, frame->op, frame, reason);
         return true;
     }
     return false;
 }
 
-static void say_who(struct conn *conn, const struct lq_frame *request)
+static void send_holder(struct conn *conn, const struct lq_frame *request)
 {
     struct lq_frame frame = {
         .op = LQ_OP_WHO, .index = request->index, .key = request->key, .key_len = request->key_len};
@@ -240,7 +240,7 @@ static void say_who(struct conn *conn, const struct lq_frame *request)
             frame.holders = holders_of(key, &frame.limit);
         }
     }
-    say_frame(conn, frame, NULL);
+    send_frame(conn, frame, NULL);
 }
 
 static void serve_acquire(int index, const struct lq_frame *frame)
@@ -251,14 +251,14 @@ static void serve_acquire(int index, const struct lq_frame *frame)
     call->op = frame->op;
     call->limit = frame->op == LQ_OP_SHARE ? frame->limit : 1;
     call->length_ms = frame->op == LQ_OP_SHARE ? frame->lease_ms : frame->lease_s * 1000U;
-    if (model.conns[index].probed && (is_unready(&model.conns[index]) || is_odd())) {
-        say_undone(&model.conns[index], frame->op, frame);
+    if (model.conns[index].probed && (is_unready(&model.conns[index]) || refuses_randomly())) {
+        send_not_executed(&model.conns[index], frame->op, frame);
     } else if (fits(call) && !is_awaited(call->key)) {
         grant(call);
     } else if (frame->wait_s == 0 && frame->wait_ms == 0) {
-        say_of(call, LQ_OP_TIMEOUT);
+        respond_to_call(call, LQ_OP_TIMEOUT);
     } else if (chance(10)) {
-        say_of(call, LQ_OP_BUSY);
+        respond_to_call(call, LQ_OP_BUSY);
     } else {
         call->waiting = true;
         call->turn = model.turns++;
@@ -272,7 +272,7 @@ static void serve_renewal(int index, const struct lq_frame *frame)
     if (delay_renewal(frame)) {
         model.conns[index].broken = true; /* serve_pipe ends it */
     } else {
-        say(&model.conns[index], execute_renewal(frame), frame, frame->token);
+        respond(&model.conns[index], execute_renewal(frame), frame, frame->token);
     }
 }
 
@@ -281,19 +281,19 @@ static void serve_ping(struct conn *conn, const struct lq_frame *frame)
     bool is_new = !model.is_old[conn->address];
 
     if (frame->owner != LQ_PROBE_NONCE && frame->owner != LQ_PROBE_3_NONCE) {
-        say(conn, LQ_OP_PING, frame, 0);
+        respond(conn, LQ_OP_PING, frame, 0);
         return;
     }
     if (is_new && frame->owner == LQ_PROBE_3_NONCE && model.level >= 3) {
         conn->probed_3 = true;
-        say_frame(conn, (struct lq_frame){.op = LQ_OP_INSTANCE, .owner = MODEL_INSTANCE},
-                  &conn->news_ms);
+        send_frame(conn, (struct lq_frame){.op = LQ_OP_INSTANCE, .owner = MODEL_INSTANCE},
+                   &conn->info_ms);
     }
     conn->probed = is_new && (conn->probed_3 || frame->owner == LQ_PROBE_NONCE);
     if (conn->probed) {
-        say_news(conn);
+        send_info(conn);
     }
-    say_frame(conn, (struct lq_frame){.op = LQ_OP_PING, .owner = frame->owner}, &conn->news_ms);
+    send_frame(conn, (struct lq_frame){.op = LQ_OP_PING, .owner = frame->owner}, &conn->info_ms);
 }
 
 void serve(int index, const struct lq_frame *frame)
@@ -302,12 +302,12 @@ void serve(int index, const struct lq_frame *frame)
     struct call *call = call_of_token(frame->token), *waiter;
     bool held = call != NULL && is_held(call);
 
-    if (conn->broken || is_beyond(conn, frame)) {
+    if (conn->broken || refuse_unsupported(conn, frame)) {
         return;
     }
     if ((frame->op == LQ_OP_RELEASE || is_renewal(frame->op) || frame->op == LQ_OP_WHO) &&
-        conn->probed && (is_unready(conn) || is_odd())) {
-        say_undone(conn, frame->op, frame);
+        conn->probed && (is_unready(conn) || refuses_randomly())) {
+        send_not_executed(conn, frame->op, frame);
         return;
     }
     switch ((enum lq_op)frame->op) {
@@ -320,7 +320,7 @@ void serve(int index, const struct lq_frame *frame)
             call->release_seen = true;
             call->released = true;
         }
-        say(conn, held ? LQ_OP_RELEASE : LQ_OP_NOT_HELD, frame, frame->token);
+        respond(conn, held ? LQ_OP_RELEASE : LQ_OP_NOT_HELD, frame, frame->token);
         break;
     case LQ_OP_RENEW:
     case LQ_OP_EXTEND:
@@ -331,7 +331,7 @@ void serve(int index, const struct lq_frame *frame)
         waiter = call_of_owner(frame->owner);
         if (waiter->waiting && waiter->conn == index && waiter->owner == frame->owner) {
             waiter->waiting = false;
-            say_of(waiter, LQ_OP_TIMEOUT);
+            respond_to_call(waiter, LQ_OP_TIMEOUT);
         }
         break;
     case LQ_OP_PING:
@@ -341,7 +341,7 @@ void serve(int index, const struct lq_frame *frame)
         MUST(!model.is_old[conn->address], "a name for a server that takes none");
         break;
     case LQ_OP_WHO:
-        say_who(conn, frame);
+        send_holder(conn, frame);
         break;
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
@@ -408,12 +408,12 @@ static void break_conn(int index)
 /* ---- Leaders that are lost and found. */
 
 /* Everybody is told. Of those that wait, some keep their place in the queue. */
-static void tell_news(size_t address)
+static void broadcast_info(size_t address)
 {
     for (int i = 0; i < model.n_conns; i++) {
         struct conn *conn = &model.conns[i];
         if (conn->channel != NULL && !conn->broken && conn->probed && conn->address == address) {
-            say_news(conn);
+            send_info(conn);
         }
     }
     for (size_t i = 0; i < model.n_calls && model.now_ms < model.unready_ms[address]; i++) {
@@ -421,7 +421,7 @@ static void tell_news(size_t address)
         if (call->waiting && model.conns[call->conn].address == address && chance(2)) {
             struct lq_frame frame = about(call);
             call->waiting = false;
-            say_undone(&model.conns[call->conn], call->op, &frame);
+            send_not_executed(&model.conns[call->conn], call->op, &frame);
         }
     }
 }
@@ -441,10 +441,11 @@ void stop_server(size_t address)
         for (size_t j = 0; j < conn->n_answers; j++) {
             last_ms = conn->answers[j].due_ms > last_ms ? conn->answers[j].due_ms : last_ms;
         }
-        say_frame(conn,
-                  (struct lq_frame){
-                      .op = LQ_OP_ERROR, .code = LQ_WIRE_SHUTTING_DOWN, .key = (const uint8_t *)""},
-                  &last_ms);
+        send_frame(conn,
+                   (struct lq_frame){.op = LQ_OP_ERROR,
+                                     .code = LQ_WIRE_SHUTTING_DOWN,
+                                     .key = (const uint8_t *)""},
+                   &last_ms);
     }
     model.down_ms[address] = model.unready_ms[address];
 }
@@ -456,13 +457,13 @@ static void change_leaders(void)
         if (*until_ms != 0 && model.now_ms >= *until_ms) {
             *until_ms = 0;
             model.ready_from_ms[address] = model.now_ms;
-            tell_news(address);
+            broadcast_info(address);
         } else if (*until_ms == 0 && !model.steady && !model.is_old[address] && chance(300)) {
             *until_ms = model.now_ms + 1 + below(chance(3) ? 6000 : 300);
             model.ready_from_ms[address] = UINT64_MAX;
             note_outage(*until_ms);
-            tell_news(address);
-            if (model.calm && chance(3)) {
+            broadcast_info(address);
+            if (model.fault_free && chance(3)) {
                 stop_server(address);
             }
         }
@@ -482,14 +483,14 @@ void serve_all(void)
         }
     }
     for (size_t key = 0; key < MODEL_KEYS; key++) {
-        hand_on(key);
+        grant_next(key);
     }
     for (size_t i = 0; i < model.n_calls; i++) {
         struct call *call = &model.calls[i];
         if (call->waiting && model.now_ms >= call->wait_until_ms &&
             model.now_ms >= model.frozen_ms[model.conns[call->conn].address]) {
             call->waiting = false;
-            say_of(call, LQ_OP_TIMEOUT);
+            respond_to_call(call, LQ_OP_TIMEOUT);
         }
     }
 }

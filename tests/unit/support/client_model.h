@@ -35,7 +35,7 @@ extern const char *const model_keys[MODEL_KEYS];
 
 /* One request of the caller. The lower half is what the servers did with it, if it is an acquire. */
 struct call {
-    struct lq_order order;
+    struct lq_order params;
     struct lq_operation *request; /* while it is under way */
     struct call *of;              /* release, renewal: of this grant */
     struct lq_lease lease;
@@ -46,7 +46,7 @@ struct call {
     bool given_up, done, told;
     enum loquet_result result; /* done */
     bool begun;                /* a byte of it was written, and no F came for it */
-    bool anew;                 /* F came, or E that means the same */
+    bool may_resend;           /* F came, or E that means the same */
     bool answered;             /* its last frame was */
     bool is_checked;           /* servers were asked whether its lease may be so long */
     uint64_t owner;            /* of its last frame, or the one that it was given */
@@ -88,15 +88,15 @@ struct conn {
     uint64_t number;            /* places are used again */
     struct lq_channel *channel; /* NULL: closed by the client, or never used */
     size_t address;
-    bool open;         /* not merely being dialled */
-    bool broken;       /* by its server; the client notices at its next turn */
-    bool probed;       /* the server says I and F on it */
-    bool probed_3;     /* and D, and levels above 2 */
-    bool unready;      /* the client was told so last */
-    bool greeted;      /* the first P was answered */
-    bool informed;     /* the client was told I ahead of the first P */
-    bool named;        /* the client said who it is */
-    uint64_t ready_ms; /* dialling ends, with success or not */
+    bool open;           /* not merely being dialled */
+    bool broken;         /* by its server; the client notices at its next turn */
+    bool probed;         /* the server says I and F on it */
+    bool probed_3;       /* and D, and levels above 2 */
+    bool unready;        /* the client was told so last */
+    bool probe_answered; /* the first P was answered */
+    bool informed;       /* the client was told I ahead of the first P */
+    bool named;          /* the client said who it is */
+    uint64_t ready_ms;   /* dialling ends, with success or not */
     uint64_t full_until_ms;
     size_t rest;         /* unwritten bytes of a frame that was begun */
     size_t open_waits;   /* waiting acquires that were begun and are unanswered */
@@ -106,7 +106,7 @@ struct conn {
     struct model_answer answers[MODEL_ANSWERS];
     size_t n_answers;
     uint64_t ordered_ms; /* answers to R and K keep their order */
-    uint64_t news_ms;    /* so do I and the first P */
+    uint64_t info_ms;    /* so do I and the first P */
     bool stopped;        /* the server reads no more; E follows its answers */
     uint8_t in[8192];    /* arrived at the client */
     size_t in_len;
@@ -116,7 +116,7 @@ struct conn {
 struct model {
     struct lq_rand rand;
     uint64_t now_ms;
-    bool calm;             /* no faults in this round */
+    bool fault_free;       /* no faults in this round */
     bool is_secure;        /* connections are dialled as over TLS */
     bool steady;           /* no server loses its leader, either */
     bool is_renewing;      /* holders renew often before they release */
@@ -163,7 +163,7 @@ bool is_held(const struct call *call);
 
 /* ---- Answers. */
 
-void say(struct conn *conn, uint8_t op, const struct lq_frame *request, uint64_t token);
+void respond(struct conn *conn, uint8_t op, const struct lq_frame *request, uint64_t token);
 
 struct lq_frame about(const struct call *call);
 

@@ -21,7 +21,7 @@ uint8_t execute_renewal(const struct lq_frame *frame)
 
 bool delay_renewal(const struct lq_frame *frame)
 {
-    if (model.calm || frame->token == 0 || model.n_delayed == MODEL_DELAYED || !chance(8)) {
+    if (model.fault_free || frame->token == 0 || model.n_delayed == MODEL_DELAYED || !chance(8)) {
         return false;
     }
     model.delayed[model.n_delayed++] = (struct delayed){*frame, model.now_ms + below(4000)};
@@ -46,14 +46,14 @@ void begin_renewal(struct call *grant, uint32_t lease_ms)
     grant->claimed_ms =
         lq_earlier(grant->claimed_ms, model.now_ms + lq_renewal_plan_span_ms(lease_ms));
     if (grant->lease.left_stray) {
-        grant->stray_ms = lq_renewal_plan_shorter(grant->stray_ms, grant->order.lease_ms);
+        grant->stray_ms = lq_renewal_plan_shorter(grant->stray_ms, grant->params.lease_ms);
     }
 }
 
 void check_renewal(const struct call *call, const struct lq_operation_outcome *outcome)
 {
     struct call *grant = call->of;
-    uint32_t lease_ms = call->order.lease_ms;
+    uint32_t lease_ms = call->params.lease_ms;
     bool could_use_x = model.level >= 3 && !grant->met_old;
     bool is_renewed = outcome->result == LOQUET_RENEWED;
 

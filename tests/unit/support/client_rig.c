@@ -30,7 +30,7 @@ void teardown(void)
 
 /* ---- The caller. Redialling goes on to the deadline, but for wait 0. */
 
-struct lq_order order_of(enum lq_goal goal, uint64_t now_ms)
+struct lq_order params_of(enum lq_goal goal, uint64_t now_ms)
 {
     return (struct lq_order){.goal = goal,
                              .key = "key",
@@ -43,18 +43,18 @@ struct lq_order order_of(enum lq_goal goal, uint64_t now_ms)
 
 struct lq_operation *acquire(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms)
 {
-    struct lq_order order = order_of(LQ_GOAL_ACQUIRE, now_ms);
+    struct lq_order params = params_of(LQ_GOAL_ACQUIRE, now_ms);
     last_owner++;
-    order.wait_ms = wait_ms;
-    order.lease_ms = lease_s * 1000;
-    order.redial_until_ms = wait_ms == 0 ? 0 : now_ms + wait_ms;
-    return lq_core_submit(core, &order, now_ms);
+    params.wait_ms = wait_ms;
+    params.lease_ms = lease_s * 1000;
+    params.redial_until_ms = wait_ms == 0 ? 0 : now_ms + wait_ms;
+    return lq_core_submit(core, &params, now_ms);
 }
 
 struct lq_operation *submit(enum lq_goal goal, uint64_t now_ms)
 {
-    struct lq_order order = order_of(goal, now_ms);
-    return lq_core_submit(core, &order, now_ms);
+    struct lq_order params = params_of(goal, now_ms);
+    return lq_core_submit(core, &params, now_ms);
 }
 
 void expect(enum loquet_result result, uint64_t now_ms)
@@ -223,7 +223,7 @@ struct lq_channel *connect_level_3(uint64_t instance, bool ready, uint64_t now_m
     return channel;
 }
 
-void greet(struct lq_channel *channel, uint64_t now_ms)
+void answer_probes(struct lq_channel *channel, uint64_t now_ms)
 {
     answer(channel, probes_written(channel, now_ms), 'P', now_ms);
 }
@@ -232,7 +232,7 @@ struct lq_channel *connect_now(uint64_t now_ms)
 {
     struct lq_channel *channel = dial(now_ms);
     lq_core_connected(core, channel, now_ms);
-    greet(channel, now_ms);
+    answer_probes(channel, now_ms);
     return channel;
 }
 
@@ -247,7 +247,7 @@ struct lq_channel *acquire_sent(uint32_t wait_ms, uint32_t lease_s, uint64_t now
     return channel;
 }
 
-void expect_chore(struct lq_channel *channel, uint64_t now_ms)
+void expect_cleanup_release(struct lq_channel *channel, uint64_t now_ms)
 {
     struct lq_frame frame;
     channel = channel == NULL ? connect_now(now_ms) : channel;
@@ -263,5 +263,5 @@ void expect_late(uint64_t now_ms)
     expect(LOQUET_INDETERMINATE, now_ms);
     ck_assert_int_eq(outcome.why, LQ_WHY_LATE);
     ck_assert_uint_eq(outcome.ends_ms, 0);
-    expect_chore(NULL, now_ms);
+    expect_cleanup_release(NULL, now_ms);
 }

@@ -27,7 +27,7 @@ void teardown(void);
 
 /* ---- The caller. Redialling goes on to the deadline, but for wait 0. */
 
-struct lq_order order_of(enum lq_goal goal, uint64_t now_ms);
+struct lq_order params_of(enum lq_goal goal, uint64_t now_ms);
 
 struct lq_operation *acquire(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms);
 
@@ -79,7 +79,7 @@ struct lq_frame probes_written(struct lq_channel *channel, uint64_t now_ms);
 struct lq_channel *connect_level_3(uint64_t instance, bool ready, uint64_t now_ms);
 
 /* Answers the greeting of a new connection, as a server does that knows no I. */
-void greet(struct lq_channel *channel, uint64_t now_ms);
+void answer_probes(struct lq_channel *channel, uint64_t now_ms);
 
 struct lq_channel *connect_now(uint64_t now_ms);
 
@@ -88,7 +88,7 @@ struct lq_channel *acquire_sent(uint32_t wait_ms, uint32_t lease_s, uint64_t now
                                 struct lq_frame *ret_frame);
 
 /* A chore gives TOKEN back, over a channel of its own or the common one. */
-void expect_chore(struct lq_channel *channel, uint64_t now_ms);
+void expect_cleanup_release(struct lq_channel *channel, uint64_t now_ms);
 
 /* Ends a grant that was not handed over: INDETERMINATE, and a chore. */
 void expect_late(uint64_t now_ms);

@@ -11,9 +11,9 @@ static struct call *take_owner(uint64_t owner)
     MUST(model.by_owner[index] == NULL, "an owner was used twice");
     for (size_t i = 0; i < model.n_calls; i++) {
         struct call *call = &model.calls[i];
-        if (!call->done && call->order.goal == LQ_GOAL_ACQUIRE &&
+        if (!call->done && call->params.goal == LQ_GOAL_ACQUIRE &&
             call->request->outcome.owner == owner) {
-            MUST(call->anew || call->owner == owner, "another owner without need");
+            MUST(call->may_resend || call->owner == owner, "another owner without need");
             call->owner = owner;
             model.by_owner[index] = call;
             return call;
@@ -23,10 +23,10 @@ static struct call *take_owner(uint64_t owner)
 }
 
 /* Whether A can express it. */
-static bool is_plain(const struct lq_order *order)
+static bool is_plain(const struct lq_order *params)
 {
-    return order->limit <= 1 && order->lease_ms % 1000 == 0 && order->lease_ms <= 255000 &&
-           order->wait_ms <= 255000;
+    return params->limit <= 1 && params->lease_ms % 1000 == 0 && params->lease_ms <= 255000 &&
+           params->wait_ms <= 255000;
 }
 
 void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
@@ -40,24 +40,24 @@ void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
     MUST(model.n_addresses == 1 || conn->in_total > 0, "an acquire was sent into the silence");
     MUST(model.now_ms < call->deadline_ms, "an acquire was sent after its deadline");
     left_ms = call->deadline_ms - model.now_ms;
-    left_ms = call->order.wait_ms == 0 ? 0 : left_ms;
-    if (is_plain(&call->order)) {
+    left_ms = call->params.wait_ms == 0 ? 0 : left_ms;
+    if (is_plain(&call->params)) {
         MUST(frame->op == LQ_OP_ACQUIRE, "S where A would do");
         MUST(frame->wait_s == (left_ms + 999) / 1000, "a wrong wait");
-        MUST(frame->lease_s * 1000U == call->order.lease_ms, "a wrong lease");
+        MUST(frame->lease_s * 1000U == call->params.lease_ms, "a wrong lease");
     } else {
-        bool is_long = call->order.lease_ms > LQ_LEASE_AT_ONCE_MS;
+        bool is_long = call->params.lease_ms > LQ_LEASE_AT_ONCE_MS;
         MUST(frame->wait_ms == left_ms, "a wrong wait");
-        MUST(frame->lease_ms == (is_long ? LQ_LEASE_FIRST_MS : call->order.lease_ms),
+        MUST(frame->lease_ms == (is_long ? LQ_LEASE_FIRST_MS : call->params.lease_ms),
              "a wrong lease");
-        MUST(frame->limit == (call->order.limit == 0 ? 1 : call->order.limit), "a wrong limit");
+        MUST(frame->limit == (call->params.limit == 0 ? 1 : call->params.limit), "a wrong limit");
     }
     MUST(!model.is_named || !conn->informed || conn->named, "an acquire ahead of the name");
     call->begun = true;
     call->answered = false;
     call->wire_conn = index;
     call->wire_number = conn->number;
-    if (call->order.wait_ms > 0) {
+    if (call->params.wait_ms > 0) {
         MUST(++conn->open_waits <= LQ_CHANNEL_WAITS, "too many share a connection");
     }
 }
@@ -68,7 +68,7 @@ static void check_acquired(struct call *call, const struct lq_operation_outcome 
     MUST(is_held(call), "handed over outside of its lease");
     MUST(outcome->ends_ms <= call->ends_ms, "the end that is told lies behind the lease");
     MUST(model.now_ms < call->deadline_ms, "handed over after its deadline");
-    MUST(outcome->ends_ms - outcome->sent_ms == lq_renewal_plan_span_ms(call->order.lease_ms),
+    MUST(outcome->ends_ms - outcome->sent_ms == lq_renewal_plan_span_ms(call->params.lease_ms),
          "a shorter lease than was asked for");
     LQ_HOT_ASSERT(model.now_ms < outcome->ends_ms);
 }
@@ -100,13 +100,14 @@ static void check_indeterminate(struct call *call, const struct lq_operation_out
 /* Some server had a leader all the time, or for long: then it was to be asked. */
 static void check_unasked(const struct call *call)
 {
-    uint64_t pause_ms = call->order.wait_ms == 0 ? 0 : LQ_BACKOFF_MAX_MS + LATE_MS;
+    uint64_t pause_ms = call->params.wait_ms == 0 ? 0 : LQ_BACKOFF_MAX_MS + LATE_MS;
     uint64_t from_ms = call->submitted_ms;
 
-    if (call->order.wait_ms > 0) {
+    if (call->params.wait_ms > 0) {
         from_ms = call->deadline_ms > pause_ms ? call->deadline_ms - pause_ms : 0;
     }
-    if (!model.calm || call->given_up || shut || call->is_checked || from_ms < call->submitted_ms) {
+    if (!model.fault_free || call->given_up || shut || call->is_checked ||
+        from_ms < call->submitted_ms) {
         return;
     }
     for (size_t i = 0; i < model.n_addresses; i++) {
@@ -131,11 +132,11 @@ static void check_refusal(enum lq_why why)
 void check_acquire_outcome(struct call *call, const struct lq_operation_outcome *outcome)
 {
     uint64_t late_ms =
-        LATE_MS + (call->order.holder != NULL ? LQ_WHO_MS : 0); /* W may follow a T */
+        LATE_MS + (call->params.holder != NULL ? LQ_WHO_MS : 0); /* W may follow a T */
 
-    LQ_HOT_ASSERT(call->anew || outcome->owner == call->owner);
+    LQ_HOT_ASSERT(call->may_resend || outcome->owner == call->owner);
     LQ_HOT_ASSERT(outcome->maybe_sent == call->begun);
-    if (call->begun && call->order.wait_ms > 0 && outcome->why != LQ_WHY_SILENT &&
+    if (call->begun && call->params.wait_ms > 0 && outcome->why != LQ_WHY_SILENT &&
         model.now_ms > call->deadline_ms + late_ms && !had_fault(call)) {
         MUST(call->cancel, "no C at the deadline");
     }
@@ -147,7 +148,7 @@ void check_acquire_outcome(struct call *call, const struct lq_operation_outcome 
     case LOQUET_BUSY:
     case LOQUET_CLOSED:
         MUST(call->token == 0, "was granted, but its caller was told otherwise");
-        if (!call->begun && !call->anew) {
+        if (!call->begun && !call->may_resend) {
             check_unasked(call);
         }
         break;
@@ -156,7 +157,7 @@ void check_acquire_outcome(struct call *call, const struct lq_operation_outcome 
         break;
     case LOQUET_DENIED:
     case LOQUET_INVALID:
-        MUST(call->token == 0 && !is_plain(&call->order), "refused, but it was done or could be");
+        MUST(call->token == 0 && !is_plain(&call->params), "refused, but it was done or could be");
         check_refusal(outcome->why);
         break;
     case LOQUET_RELEASED:
@@ -169,7 +170,7 @@ void check_acquire_outcome(struct call *call, const struct lq_operation_outcome 
 
 void check_other_outcome(const struct call *call, const struct lq_operation_outcome *outcome)
 {
-    if (call->order.goal == LQ_GOAL_RENEW) {
+    if (call->params.goal == LQ_GOAL_RENEW) {
         check_renewal(call, outcome);
     }
     switch (outcome->result) {
@@ -182,7 +183,7 @@ void check_other_outcome(const struct call *call, const struct lq_operation_outc
         LQ_HOT_ASSERT(!is_held(call->of));
         break;
     case LOQUET_ALIVE:
-        MUST(call->order.goal != LQ_GOAL_WHO || call->holder.is_known, "told nothing");
+        MUST(call->params.goal != LQ_GOAL_WHO || call->holder.is_known, "told nothing");
         break;
     case LOQUET_DENIED:
     case LOQUET_INVALID:

@@ -14,7 +14,7 @@ static void note_check(const struct lq_frame *frame)
 {
     for (size_t i = 0; i < model.n_calls; i++) {
         struct call *call = &model.calls[i];
-        call->is_checked |= call->order.lease_ms == frame->lease_ms;
+        call->is_checked |= call->params.lease_ms == frame->lease_ms;
     }
 }
 
@@ -75,10 +75,10 @@ void write_out(int index)
 /* ---- Bytes to the client. */
 
 /* An acquire certainly was not done, and may be sent again. */
-static void note_undone(const struct conn *conn, struct call *call)
+static void record_not_executed(const struct conn *conn, struct call *call)
 {
     call->begun = false;
-    call->anew = true;
+    call->may_resend = true;
     call->delivered_end = conn->in_total;
 }
 
@@ -88,7 +88,7 @@ static void note_stop(const struct conn *conn)
     for (size_t i = 0; i < model.n_calls; i++) {
         struct call *call = &model.calls[i];
         if (call->begun && !call->answered && call->wire_number == conn->number) {
-            note_undone(conn, call);
+            record_not_executed(conn, call);
         }
     }
 }
@@ -102,9 +102,9 @@ static void note_delivery(struct conn *conn, const struct lq_frame *frame)
 
     if (frame->op == LQ_OP_INFO) {
         conn->unready = frame->ready == 0;
-        conn->informed |= !conn->greeted;
+        conn->informed |= !conn->probe_answered;
     } else if (frame->op == LQ_OP_PING) {
-        conn->greeted |= frame->owner != LQ_PROBE_3_NONCE;
+        conn->probe_answered |= frame->owner != LQ_PROBE_3_NONCE;
     } else if (frame->op == LQ_OP_ERROR) {
         note_stop(conn);
     }
@@ -113,12 +113,12 @@ static void note_delivery(struct conn *conn, const struct lq_frame *frame)
         return;
     }
     call = call_of_owner(frame->owner);
-    if (call->order.wait_ms > 0 && conn->open_waits > 0) {
+    if (call->params.wait_ms > 0 && conn->open_waits > 0) {
         conn->open_waits--;
     }
     call->answered = true;
     if (undone) {
-        note_undone(conn, call);
+        record_not_executed(conn, call);
     }
     if (frame->op == LQ_OP_ACQUIRE) {
         call->delivered_ms = model.now_ms;
@@ -189,7 +189,7 @@ static void read_in(struct conn *conn, int index)
 }
 
 /* A server that shuts down, or is none. */
-static void talk_nonsense(struct conn *conn, int index)
+static void send_garbage(struct conn *conn, int index)
 {
     static const struct lq_frame frames[] = {
         {.op = LQ_OP_ERROR, .code = LQ_WIRE_SHUTTING_DOWN, .key = (const uint8_t *)"x"},
@@ -225,8 +225,8 @@ void notice(int index)
     if (conn->broken && lq_core_is_open(conn->channel)) {
         lq_core_lost(core, conn->channel, model.now_ms, chance(2) ? LQ_WHY_EOF : LQ_WHY_BROKEN,
                      104);
-    } else if (!model.calm && chance(2000) && lq_core_is_open(conn->channel)) {
-        talk_nonsense(conn, index);
+    } else if (!model.fault_free && chance(2000) && lq_core_is_open(conn->channel)) {
+        send_garbage(conn, index);
     }
     if (lq_core_is_full(conn->channel) && model.now_ms >= conn->full_until_ms) {
         lq_core_writable(core, conn->channel);
@@ -247,7 +247,7 @@ static void open_conn(struct lq_channel *channel, size_t address)
                                    .channel = channel,
                                    .address = address,
                                    .ready_ms = model.now_ms + below(10)};
-    if (!model.calm && chance(20)) {
+    if (!model.fault_free && chance(20)) {
         model.conns[i].ready_ms = UINT64_MAX;
         fault(LQ_DIAL_MS);
     }
