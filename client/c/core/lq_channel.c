@@ -12,7 +12,7 @@ struct lq_channel *lq_channel_new(size_t address)
 {
     struct lq_channel *channel = lq_malloc(sizeof *channel);
 
-    /* Zeroes only what stands before `in`: the 20 KiB of buffers don't need it. */
+    /* Zero only the fields before `in`. The 20 KiB of buffers need no initialization. */
     memset(channel, 0, offsetof(struct lq_channel, in));
     channel->address = address;
     channel->timer.place = LQ_HEAP_OUT;
@@ -54,7 +54,7 @@ static bool is_sent(const struct lq_operation *request)
     return request->phase == LQ_PHASE_SENT || request->phase == LQ_PHASE_CANCELING;
 }
 
-/* Updates the counts of what was sent. */
+/* Adds `change` to the channel's counters of sent requests. */
 static void count(struct lq_channel *channel, const struct lq_operation *request, int change)
 {
     size_t *counter =
@@ -98,7 +98,7 @@ void lq_channel_leave_placeholder(struct lq_operation *request)
     placeholder->role = LQ_OPERATION_PLACEHOLDER;
     placeholder->timer.place = LQ_HEAP_OUT;
     lq_list_init(&placeholder->all);
-    lq_list_append(&request->link, &placeholder->link); /* just before it */
+    lq_list_append(&request->link, &placeholder->link); /* insert just before the request */
     count(request->channel, placeholder, 1);
     lq_channel_remove(request);
 }
@@ -110,8 +110,9 @@ void lq_channel_make_placeholder(struct lq_operation *request)
     count(request->channel, request, 1);
 }
 
-/* Requests of a kind are told apart by the same number: A by owner, R by token, P by nonce, W by
- * index. 0: the op belongs to none. */
+/* Returns the family of an opcode, or 0 if it has none. Responses are matched within a family: by
+ * owner for acquires, by token for releases and renewals, by nonce for pings, and by index for
+ * holder queries. */
 static char kind_of(uint8_t op)
 {
     switch ((enum lq_op)op) {
@@ -140,7 +141,8 @@ static char kind_of(uint8_t op)
     return 0;
 }
 
-/* The number in an answer; an F has that of the request in the owner's place. */
+/* Returns the value that matches a response to its request. A FAILED frame carries it in `owner`.
+ */
 static uint64_t number_of(const struct lq_frame *frame)
 {
     if (frame->op == LQ_OP_WHO) {
@@ -149,7 +151,8 @@ static uint64_t number_of(const struct lq_frame *frame)
     return kind_of(frame->op) == 'R' ? frame->token : frame->owner;
 }
 
-/* Whether a request can be answered so. An F names its op. */
+/* Returns whether `frame` is a valid response to the request. A FAILED frame names the opcode that
+ * it refers to. */
 static bool is_valid_response(const struct lq_operation *request, const struct lq_frame *frame)
 {
     if (frame->op == LQ_OP_FAILED) {
@@ -168,7 +171,7 @@ static bool has_key(const struct lq_operation *request, const struct lq_frame *f
 }
 
 #ifdef LOQUET_PLANTED
-/* LQ_PLANT_CLIENT_ANY_OWNER: some acquire of that key. */
+/* For the mutant LQ_PLANT_CLIENT_ANY_OWNER: returns any acquire with the frame's key. */
 static struct lq_operation *match_key(struct lq_channel *channel, const struct lq_frame *frame)
 {
     for (size_t i = 0; i < LQ_CHANNEL_BUCKETS; i++) {
@@ -184,8 +187,8 @@ static struct lq_operation *match_key(struct lq_channel *channel, const struct l
 }
 #endif
 
-/* The oldest request with the answer's number and key. The server answers R and K with the same
- * token in the order in which they were sent, so the answer belongs to the oldest. */
+/* Finds the oldest request with the response's ID and key. The server answers releases and renewals
+ * of one token in the order they were sent, so the oldest is the right one. */
 struct lq_operation *lq_channel_match(struct lq_channel *channel, const struct lq_frame *frame)
 {
     char kind = kind_of(frame->op == LQ_OP_FAILED ? frame->failed_op : frame->op);
@@ -238,9 +241,9 @@ size_t lq_channel_room(const struct lq_channel *channel)
     return used < max ? max - used : 0;
 }
 
-/* ---- Bytes out. */
+/* ---- Output. */
 
-/* Moves the unwritten bytes of the fixed part to the front, and drops the rest. */
+/* Moves the unwritten bytes of the fixed part to the front of the buffer, and discards the rest. */
 static void keep_fixed(struct lq_channel *channel)
 {
     channel->out_fixed -= channel->out_sent;
@@ -251,7 +254,7 @@ static void keep_fixed(struct lq_channel *channel)
 
 bool lq_channel_put(struct lq_channel *channel, const struct lq_frame *frame)
 {
-    /* C leaves room for a P, and for the rest of a frame. */
+    /* Other frames must leave room for a PING and for the rest of a partially written frame. */
     size_t spare = frame->op == LQ_OP_PING ? 0 : LQ_FRAME_MAX;
     size_t len;
 
@@ -281,7 +284,7 @@ const uint8_t *lq_channel_output(struct lq_core *core, struct lq_channel *channe
             size_t len = lq_request_encode(&frame, channel->out + channel->out_len,
                                            sizeof channel->out - channel->out_len);
             if (len == 0) {
-                break; /* no more room */
+                break;
             }
             channel->out_len += len;
             request->frame_end = channel->out_len;
@@ -291,7 +294,7 @@ const uint8_t *lq_channel_output(struct lq_core *core, struct lq_channel *channe
     return channel->out;
 }
 
-/* The first byte of the first queued request's frame was written. */
+/* Marks the first queued request as sent, because the first byte of its frame was written. */
 static void sent_first(struct lq_core *core, struct lq_channel *channel)
 {
     struct lq_operation *request = LQ_CONTAINER(channel->queued.next, struct lq_operation, link);
@@ -304,7 +307,7 @@ static void sent_first(struct lq_core *core, struct lq_channel *channel)
         request->outcome.maybe_sent = false;
     }
     if (channel->n_sent == 0) {
-        channel->received_ms = request->encoded_ms; /* silence is counted from here */
+        channel->received_ms = request->encoded_ms; /* the silence timer starts here */
     }
     lq_list_append(bucket(channel, lq_operation_match_id(request)), &request->link);
     count(channel, request, 1);
@@ -325,7 +328,7 @@ bool lq_channel_has_output(const struct lq_channel *channel)
            (channel->n_queued > 0 || channel->out_sent < channel->out_fixed);
 }
 
-/* ---- Bytes in. */
+/* ---- Input. */
 
 uint8_t *lq_channel_space(struct lq_channel *channel, size_t *ret_cap)
 {
@@ -355,7 +358,7 @@ enum lq_decoded lq_channel_next(struct lq_channel *channel, struct lq_frame *ret
     return decoded;
 }
 
-/* ---- Silence. */
+/* ---- Handshake and liveness. */
 
 void lq_channel_send_probes(struct lq_channel *channel)
 {
@@ -372,7 +375,7 @@ void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *r
         .op = LQ_OP_EXTEND_ONLY, .key = request->key, .key_len = request->key_len};
 
     channel->is_probed = channel->is_inquiring = true;
-    LQ_CHECK(lq_channel_put(channel, &inquiry)); /* only the probes and the name precede it */
+    LQ_CHECK(lq_channel_put(channel, &inquiry)); /* fits: only the probes and the name precede it */
 }
 
 void lq_channel_send_name(struct lq_channel *channel, const char *name)
@@ -380,7 +383,7 @@ void lq_channel_send_name(struct lq_channel *channel, const char *name)
     struct lq_frame info = {
         .op = LQ_OP_INFO, .key = (const uint8_t *)name, .key_len = (uint16_t)strlen(name)};
 
-    LQ_CHECK(lq_channel_put(channel, &info)); /* only the P was there before it */
+    LQ_CHECK(lq_channel_put(channel, &info)); /* fits: only the probes precede it */
 }
 
 void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
@@ -392,7 +395,8 @@ void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t 
         channel->ping_nonce = ping.owner;
         channel->ping_pending = true;
         channel->pinged_ms = now_ms;
-        (void)lq_channel_put(channel, &ping); /* no room: nothing leaves, which is silence, too */
+        /* If the buffer is full, the connection is stalled and the PING timeout will close it. */
+        (void)lq_channel_put(channel, &ping);
     }
 }
 

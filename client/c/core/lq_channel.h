@@ -1,10 +1,11 @@
-/* One connection, seen from the client: frames in, frames out, requests that wait for an answer,
- * and how long the server has been silent. Pure; bounded.
+/* A channel is the client's state for one connection: its input and output buffers, the requests
+ * that await a response, and how long the server has been silent. It does no I/O, and its buffers
+ * are bounded.
  *
- * The output has two parts. The first is fixed: the rest of a frame that was partly written, and C
- * and P. Behind it stand the frames of queued requests, which are made anew for each write. Once
- * the first byte of such a frame is written, it belongs to the fixed part, and its request counts
- * as sent. */
+ * The output buffer has two parts. The fixed part comes first. It holds the rest of any partially
+ * written frame, and control frames such as CANCEL and PING. The frames of queued requests follow,
+ * and are encoded again for every write. Once the first byte of such a frame has been written, the
+ * frame joins the fixed part and its request counts as sent. */
 #ifndef LQ_CHANNEL_H
 #define LQ_CHANNEL_H
 
@@ -17,76 +18,83 @@
 struct lq_operation;
 
 enum lq_channel_kind {
-    LQ_CHANNEL_COMMON,  /* for R, K, P, W and wait 0 */
+    LQ_CHANNEL_COMMON,  /* for releases, renewals, pings, queries and acquires without a wait */
     LQ_CHANNEL_WAITING, /* for acquires that wait */
 };
 #define LQ_CHANNEL_N_KINDS 2
 
-/* DIALLING ---> GREETING ---> OPEN ---> CLOSED, which each of them may come to at once.
+/* DIALING ---> PROBING ---> OPEN ---> CLOSED. Every phase can also go directly to CLOSED.
  *
- * Each connection begins with the P that asks for the frames I and F. Nothing else is sent before it
- * is answered. Even if a server is frozen, its kernel accepts connections and bytes, and an acquire
- * that was sent is never sent again. And only then do we know whether the server takes our name,
- * which has to come before the requests, and the frames S, L and W. A P for level 3 goes ahead of
- * it, in the same write.
+ * Each connection starts with a protocol handshake, the probe: a special PING that asks the server
+ * to send INFO and FAILED frames. A second probe, for feature level 3, precedes it in the same
+ * write. No request is sent until the probe is answered, for two reasons. First, the kernel of a
+ * frozen server still accepts connections and data, and an acquire cannot be resent. Second, only
+ * the response shows whether the server supports the protocol extensions: the client's name, which
+ * must precede all requests, and the SHARE, EXTEND and WHO frames.
  *
- * A cluster in quarantine says that it can't decide, but accepts releases. So if a server at level 3
- * greets as not ready, the greeting has a second step, the inquiry: a renewal of token 0, whose F
- * gives the reason.
+ * A cluster in quarantine reports that it is not ready, but still accepts releases. So if a level 3
+ * server responds as not ready, the handshake has a second step, the inquiry. The inquiry is a
+ * renewal of token 0, and its FAILED response gives the reason.
  *
- * A channel whose server says that it can't decide rests (lq_channel_failure.c): what was sent on it may be
- * answered, but it takes only pings until the server says that it can. */
+ * A channel whose server is not ready is suspended (lq_channel_failure.c). Requests already sent on
+ * it may still be answered, but it accepts only pings until the server becomes ready. */
 enum lq_channel_phase {
     LQ_CHANNEL_DIALING,
-    LQ_CHANNEL_PROBING, /* connected, but takes no requests yet; counts as being dialled */
+    LQ_CHANNEL_PROBING, /* connected, but not accepting requests yet; still counts as dialing */
     LQ_CHANNEL_OPEN,
     LQ_CHANNEL_CLOSED,
 };
 
-/* Requests that were sent are found by their number (owner, token, nonce) in this many lists, since
- * answers may come in any order. */
+/* The number of hash buckets for sent requests. Responses may arrive in any order, so requests are
+ * looked up by their owner, token or nonce. */
 #define LQ_CHANNEL_BUCKETS 64
 
 struct lq_channel {
-    struct lq_list link;       /* in the core's list `open` or `closed` */
-    struct lq_list ready;      /* in the core's list of that name */
-    struct lq_list with_room;  /* in the core's list of that name */
-    struct lq_heap_node timer; /* in the core's heap */
+    struct lq_list link;       /* in the core's `open` or `closed` list */
+    struct lq_list ready;      /* in the core's `ready` list */
+    struct lq_list with_room;  /* in the core's `with_room` list */
+    struct lq_heap_node timer; /* in the core's `channels` heap */
     enum lq_channel_kind kind;
     enum lq_channel_phase phase;
-    size_t address;    /* SIZE_MAX: the core's addresses have changed since */
-    uint64_t attempt;  /* the attempt in which it was dialled (lq_dial.h) */
-    bool is_full;      /* the kernel takes no more */
-    bool is_draining;  /* takes no new requests; closed once its requests are over */
-    bool is_suspended; /* its server can't decide now */
-    bool is_parked;    /* its handshake is slow, and others are tried meanwhile (lq_tls_policy.h) */
-    bool is_probed;    /* the first P was answered */
-    bool has_extensions; /* its server says I and F, so it also knows S, L and W */
-    bool knows_level_3;  /* its last I said so: it takes X */
-    bool needs_inquiry;  /* its server greeted at level 3 as not ready */
-    bool is_inquiring;   /* the inquiry is unanswered */
+    size_t address;    /* address index; SIZE_MAX if the address list has since been replaced */
+    uint64_t attempt;  /* the dial attempt that created this channel (lq_dial.h) */
+    bool is_full;      /* the socket's send buffer is full */
+    bool is_draining;  /* accepts no new requests, and closes when the current ones finish */
+    bool is_suspended; /* the server is not ready */
+    /* the TLS handshake is slow, so other addresses are being tried (lq_tls_handshake.h) */
+    bool is_parked;
+    bool is_probed; /* the server has answered the probe */
+    /* the server sends INFO and FAILED, so it also supports SHARE, EXTEND and WHO */
+    bool has_extensions;
+    bool knows_level_3; /* the last INFO reported level 3, so EXTEND_ONLY is supported */
+    bool needs_inquiry; /* the server answered the probe at level 3 as not ready */
+    bool is_inquiring;  /* the inquiry has not been answered yet */
     bool
-        accepts_releases; /* the inquiry found a leader: queued releases go here although it rests */
-    bool has_responded;   /* its server has answered a request, or a later P */
-    bool is_reused;       /* was idle, and got no answer since: it may have been dead for long */
-    bool is_idle;         /* counted as such */
-    bool ping_pending;    /* its answer has not come */
-    void *io;             /* the driver's */
+        /* the inquiry found a leader, so queued releases are sent here despite the suspension */
+        accepts_releases;
+    bool has_responded; /* the server has answered a request, or a PING after the probe */
+    /* no response since the channel was last idle, so the connection may be stale */
+    bool is_reused;
+    bool is_idle;      /* kept open without requests (lq_channel_pool_set_idle) */
+    bool ping_pending; /* a PING is awaiting its response */
+    void *io;          /* opaque pointer for the driver */
 
-    uint64_t received_ms; /* when the last byte came, or we began to wait for one */
-    uint64_t pinged_ms;   /* when the open P was made */
+    uint64_t received_ms; /* when the last byte arrived, or when the wait for a response started */
+    uint64_t pinged_ms;   /* when the pending PING was queued */
     uint64_t ping_nonce;
-    uint64_t instance; /* the id of its cluster; 0: none, or not known */
+    uint64_t instance; /* the server's cluster instance ID; 0 if none or unknown */
     uint64_t
-        check_by_ms; /* when it counts as dead unless a byte comes (lq_instance_guard.h); 0: never */
-    uint64_t due_ms;          /* DIALLING, GREETING: when to give up. Idle: when to close */
-    uint64_t handshake_by_ms; /* when it must be open at the latest; 0: it has no TLS */
+        /* When the channel counts as dead unless a byte arrives (lq_instance_guard.h); 0 for never.
+         */
+        check_by_ms;
+    uint64_t due_ms; /* when dialing or probing times out, or when an idle channel is closed */
+    uint64_t handshake_by_ms; /* deadline for the whole TLS and protocol handshake; 0 without TLS */
 
-    struct lq_list queued; /* assigned to this channel, not one byte written */
+    struct lq_list queued; /* requests assigned to this channel with no byte written yet */
     size_t n_queued;
-    size_t n_sent;          /* requests in `sent` */
-    size_t n_placeholders;  /* ghosts in `sent` */
-    size_t n_sent_acquires; /* acquires in `sent`, ghosts included */
+    size_t n_sent;          /* number of requests in `sent`, excluding placeholders */
+    size_t n_placeholders;  /* number of placeholders in `sent` */
+    size_t n_sent_acquires; /* number of acquires in `sent`, including placeholders */
     struct lq_list sent[LQ_CHANNEL_BUCKETS];
 
     size_t in_len, in_used;
@@ -95,92 +103,95 @@ struct lq_channel {
     uint8_t out[LQ_CHANNEL_OUT_MAX];
 };
 
-/* A channel that is being dialled. Freed with lq_free. */
+/* Allocates a channel in the DIALING phase. Free it with lq_free. */
 struct lq_channel *lq_channel_new(size_t address);
 
-/* Whether bytes may come and go. */
+/* Returns whether the channel can send and receive bytes. */
 bool lq_channel_is_connected(const struct lq_channel *channel);
 
-/* Whether it takes no requests yet. */
+/* Returns whether the channel is still dialing or probing, and so accepts no requests. */
 bool lq_channel_is_dialing(const struct lq_channel *channel);
 
-/* Whether a TLS handshake was begun on it. */
+/* Returns whether a TLS handshake was started on the channel. */
 bool lq_channel_is_secure(const struct lq_channel *channel);
 
 /* ---- Requests. */
 
-/* Puts a request at the end of the queue. */
+/* Appends a request to the channel's queue. */
 void lq_channel_queue(struct lq_channel *channel, struct lq_operation *request);
 
-/* Takes a request, queued, sent or a ghost, away from its channel. */
+/* Removes a queued request, sent request or placeholder from its channel. */
 void lq_channel_remove(struct lq_operation *request);
 
-/* Takes a request that was sent away from its channel, and leaves a ghost in its place. */
+/* Removes a sent request from its channel, and leaves a placeholder to match its late response. */
 void lq_channel_leave_placeholder(struct lq_operation *request);
 
-/* Makes a request that was sent a ghost. */
+/* Turns a sent request into a placeholder. */
 void lq_channel_make_placeholder(struct lq_operation *request);
 
-/* The request that an answer belongs to, or NULL. Not for E, nor for answers to the channel's own
- * P. */
+/* Returns the request that a response belongs to, or NULL. Do not call this for ERROR frames or for
+ * responses to the channel's own pings. */
 struct lq_operation *lq_channel_match(struct lq_channel *channel, const struct lq_frame *frame);
 
-/* If exactly one frame is unanswered, and it is that of a request: this request; else NULL. */
+/* Returns the only unanswered request. Returns NULL if any other frame is unanswered too, or if
+ * there is no such request. */
 struct lq_operation *lq_channel_sole_request(struct lq_channel *channel);
 
-/* Whether it carries requests that somebody waits for. */
+/* Returns whether the channel has queued or sent requests, not counting placeholders. */
 bool lq_channel_is_busy(const struct lq_channel *channel);
 
-/* How many more acquires it may carry. */
+/* Returns how many more acquires the channel may carry. */
 size_t lq_channel_room(const struct lq_channel *channel);
 
-/* ---- Bytes out. */
+/* ---- Output. */
 
-/* Appends a C, P, I or the inquiry to the fixed part; false when it does not fit. */
+/* Appends a CANCEL, PING, INFO or inquiry frame to the fixed part of the output. Returns false if
+ * it does not fit. */
 bool lq_channel_put(struct lq_channel *channel, const struct lq_frame *frame);
 
-/* Makes the frames of queued requests, and returns all bytes to write. Requests whose deadline has
- * passed are taken away. */
+/* Discards the encoded frames of queued requests, so that they can be encoded again. */
 const uint8_t *lq_channel_output(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
                                  size_t *ret_len);
 
-/* `len` of those were handed to the kernel: requests count as sent. */
+/* Records that `len` bytes of output were written. A request counts as sent from its first byte. */
 void lq_channel_wrote(struct lq_core *core, struct lq_channel *channel, size_t len);
 
-/* Whether there is anything to write. */
+/* Returns whether the channel has anything to write. */
 bool lq_channel_has_output(const struct lq_channel *channel);
 
-/* ---- Bytes in. */
+/* ---- Input. */
 
-/* Where to put received bytes, and how many fit: at least one, if every whole frame was taken with
- * lq_channel_next before. */
+/* Returns the buffer for received bytes, and its size in `ret_cap`. The size is at least 1,
+ * provided that all complete frames were consumed with lq_channel_next. */
 uint8_t *lq_channel_space(struct lq_channel *channel, size_t *ret_cap);
 
-/* `len` bytes were put there. */
+/* Records that `len` bytes were stored in that buffer. */
 void lq_channel_received(struct lq_channel *channel, size_t len, uint64_t now_ms);
 
-/* The next answer. Its key points into the channel until the next call. */
+/* Decodes the next response. The frame's key points into the channel's buffer until the next call.
+ */
 enum lq_decoded lq_channel_next(struct lq_channel *channel, struct lq_frame *ret_frame);
 
-/* ---- Silence. */
+/* ---- Handshake and liveness. */
 
-/* Makes the two probes. */
+/* Queues the two probes. */
 void lq_channel_send_probes(struct lq_channel *channel);
 
-/* Makes the inquiry. It uses the key of a queued request, on which the client may have rights. */
+/* Queues the inquiry. It borrows the key of a queued request, because the client is likely to have
+ * permission for that key. */
 void lq_channel_inquire(struct lq_channel *channel, const struct lq_operation *request);
 
-/* Makes the I that says who we are, for the requests behind it. */
+/* Queues the INFO frame that sets the client's name for all later requests. */
 void lq_channel_send_name(struct lq_channel *channel, const char *name);
 
-/* Makes a ping, unless one is unanswered. */
+/* Queues a PING, unless one is already pending. */
 void lq_channel_ping(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
-/* Takes the answer to a ping; false when no such ping is open. */
+/* Handles the response to a PING. Returns false if no PING with this nonce is pending. */
 bool lq_channel_pong(struct lq_channel *channel, uint64_t nonce);
 
-/* When to ping a silent server, or, with a ping open, to give it up; LQ_NEVER while no answer is
- * awaited. */
+/* Returns when to ping a silent server or, if a PING is pending, when to declare the server dead.
+ * Returns LQ_NEVER if no response is expected. */
 uint64_t lq_channel_silence_ms(const struct lq_channel *channel);
 
 #endif

@@ -1,19 +1,19 @@
-/* The end of a channel, and its rest while its server can't decide: what they mean for its
- * requests, and for the address. */
+/* Handles channels that are lost or time out, and servers that are not ready or too old. Decides
+ * what each case means for the channel's requests and for its address. */
 #include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_core_impl.h"
 
-/* Whether a connection that was idle turned out to be dead when it was used again: it may have been
- * dead for long, which says nothing about its server. */
+/* Returns whether an idle connection turned out to be dead when it was reused. It may have died
+ * long ago, so this says nothing about the server's current health. */
 static bool was_stale(const struct lq_channel *channel, enum lq_why why)
 {
     return channel->phase == LQ_CHANNEL_OPEN && channel->is_reused &&
            (why == LQ_WHY_EOF || why == LQ_WHY_BROKEN || why == LQ_WHY_DISMISSED);
 }
 
-/* Decides what the loss means for the channel's address. Returns whether it counts as a failure of
- * the address. */
+/* Updates the dial state after a channel is lost or suspended. Returns whether this counts as a
+ * failure of the channel's address. */
 static bool record_address_failure(struct lq_core *core, struct lq_channel *channel,
                                    enum lq_why why, uint64_t now_ms)
 {
@@ -40,7 +40,7 @@ static bool record_address_failure(struct lq_core *core, struct lq_channel *chan
     return true;
 }
 
-/* Moves the channel from all lists to that of the closed ones. */
+/* Marks the channel as closed, and moves it from all other lists to the `closed` list. */
 static void close_channel(struct lq_core *core, struct lq_channel *channel)
 {
     if (lq_channel_is_dialing(channel) && !channel->is_parked) {
@@ -56,7 +56,7 @@ static void close_channel(struct lq_core *core, struct lq_channel *channel)
     lq_list_append(&core->closed, &channel->link);
 }
 
-/* Ends, or queues again, what was sent on a channel that is closed. */
+/* Retries or fails the requests that were sent on a closed channel. */
 static void lose_sent(struct lq_core *core, struct lq_channel *channel,
                       const struct lq_fault *fault, uint64_t now_ms)
 {
@@ -108,9 +108,9 @@ void lq_channel_pool_lose(struct lq_core *core, struct lq_channel *channel, stru
     lq_channel_pool_assign(core);
 }
 
-/* ---- Rest. */
+/* ---- Servers that are not ready. */
 
-/* Lets a resting channel take the queued requests that are at this step. */
+/* Assigns all queued requests that are at `step` to a suspended channel. */
 static void assign_step(struct lq_core *core, struct lq_channel *channel, enum lq_op step)
 {
     struct lq_list *queue = &core->queues[LQ_CHANNEL_COMMON], *at = queue->next;
@@ -137,7 +137,7 @@ static void suspend(struct lq_core *core, struct lq_channel *channel, uint64_t n
     lq_channel_pool_set_idle(core, channel, false);
     channel->is_suspended = true;
     lq_channel_pool_requeue_unsent(core, channel);
-    assign_step(core, channel, LQ_OP_PING); /* they need no decision */
+    assign_step(core, channel, LQ_OP_PING); /* pings do not need a leader */
     if (channel->accepts_releases) {
         channel->accepts_releases = false;
         assign_step(core, channel, LQ_OP_RELEASE);
@@ -145,9 +145,9 @@ static void suspend(struct lq_core *core, struct lq_channel *channel, uint64_t n
     lq_channel_pool_settle(core, channel, now_ms);
 }
 
-/* Looks at the other connections to the same address. If one server can't decide, all connections
- * to its address rest, unless there is only one address, as several servers may be behind it. One
- * resting connection without requests is enough; others are closed. */
+/* Suspends the other channels to the same address. This is skipped if the client has only one
+ * address, because that may be a load balancer for several servers. One idle suspended channel per
+ * address is enough, so `channel` is closed if it would be the second. */
 static void suspend_siblings(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     struct lq_list *at = core->open.next;
@@ -211,7 +211,7 @@ void lq_channel_pool_resume(struct lq_core *core, struct lq_channel *channel, ui
     lq_channel_pool_assign(core);
 }
 
-/* ---- Without a fault. */
+/* ---- Closing and timeouts. */
 
 void lq_channel_pool_drop(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
@@ -261,8 +261,8 @@ void lq_channel_pool_stop_dialing(struct lq_core *core)
 
 /* ---- Servers that are too old. */
 
-/* Another address whose server may know more; SIZE_MAX: none. A client that keeps locks stays where it
- * is, as looking elsewhere may take long. */
+/* Returns another address that may have a newer server, or SIZE_MAX. A client with auto-renewed
+ * locks stays with its current server, because the search could outlast a lease. */
 static size_t newer_address(const struct lq_core *core, uint64_t now_ms)
 {
     const struct lq_dial *dial = &core->dial;
@@ -297,12 +297,13 @@ void lq_channel_pool_reroute_unsupported(struct lq_core *core, uint64_t now_ms)
         }
     }
     if (next != SIZE_MAX) {
-        core->old_ms[next] = now_ms; /* until its server says more */
+        core->old_ms[next] = now_ms; /* assume that it is old until its probe is answered */
         lq_dial_try(&core->dial, next);
         lq_channel_pool_stop_dialing(core);
         if (core->common != NULL) {
             lq_channel_pool_drain(core, core->common, now_ms);
         }
-        lq_channel_pool_assign(core); /* channels for waits are left there */
+        /* this also retires the old address's channels for waiting acquires */
+        lq_channel_pool_assign(core);
     }
 }

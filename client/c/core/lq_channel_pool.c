@@ -35,7 +35,8 @@ static uint64_t due_ms(const struct lq_channel *channel)
     return LQ_NEVER;
 }
 
-/* Puts `link` before `list`, which is the end of a list or one of its members, or takes it out. */
+/* Inserts `link` before `list`, which is a list head or member, if `belongs` is true. Otherwise
+ * removes `link`. */
 static void list_if(struct lq_list *list, struct lq_list *link, bool belongs)
 {
     if (!belongs) {
@@ -51,7 +52,7 @@ void lq_channel_pool_refresh(struct lq_core *core, struct lq_channel *channel)
     bool ready = lq_channel_has_output(channel) && !channel->is_full;
 
     list_if(&core->ready, &channel->ready, ready);
-    /* Channels in use stand first and are filled first, so that idle ones can be closed. */
+    /* Busy channels go to the front and are filled first, so that idle channels can time out. */
     list_if(channel->is_idle ? &core->with_room : core->with_room.next, &channel->with_room,
             with_room);
     set_timer(core, channel, due_ms(channel));
@@ -65,8 +66,9 @@ void lq_channel_pool_set_idle(struct lq_core *core, struct lq_channel *channel, 
     channel->is_idle = idle;
 }
 
-/* A few channels for waiting acquires are kept for a while when no acquire waits on them. So are
- * resting channels, since their server tells them first when it can decide again. */
+/* Updates whether the channel is idle. A few channels for waiting acquires stay open for a while
+ * without requests. So do suspended channels, because their server reports on them when it becomes
+ * ready. */
 static void update_idleness(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     bool may_idle = channel->kind == LQ_CHANNEL_WAITING || channel->is_suspended;
@@ -78,7 +80,7 @@ static void update_idleness(struct lq_core *core, struct lq_channel *channel, ui
     lq_channel_pool_set_idle(core, channel, idle);
     if (idle) {
         channel->due_ms = now_ms + LQ_CHANNEL_IDLE_MS;
-        lq_list_remove(&channel->with_room); /* to the end, see lq_channel_pool_note */
+        lq_list_remove(&channel->with_room); /* lq_channel_pool_refresh reinserts it at the end */
     }
 }
 
@@ -99,7 +101,7 @@ void lq_channel_pool_settle(struct lq_core *core, struct lq_channel *channel, ui
     lq_channel_pool_refresh(core, channel);
 }
 
-/* ---- Which request goes over which channel. */
+/* ---- Assigning requests to channels. */
 
 static enum lq_channel_kind kind_of(const struct lq_operation *request)
 {
@@ -107,7 +109,7 @@ static enum lq_channel_kind kind_of(const struct lq_operation *request)
     return waits ? LQ_CHANNEL_WAITING : LQ_CHANNEL_COMMON;
 }
 
-/* The first request in the queue that the channel's server knows; NULL: none. */
+/* Returns the first queued request that the channel's server supports, or NULL. */
 static struct lq_operation *first_for(struct lq_core *core, const struct lq_channel *channel)
 {
     struct lq_list *queue = &core->queues[channel->kind];
@@ -149,7 +151,8 @@ static void assign_common(struct lq_core *core)
     lq_channel_pool_refresh(core, channel);
 }
 
-/* A channel with room, to the address in use. Channels to other addresses take no more. */
+/* Returns a channel to the current address that has room, or NULL. Channels to other addresses are
+ * marked as draining along the way. */
 static struct lq_channel *channel_with_room(struct lq_core *core)
 {
     while (!lq_list_is_empty(&core->with_room)) {
@@ -159,7 +162,7 @@ static struct lq_channel *channel_with_room(struct lq_core *core)
             return channel;
         }
         channel->is_draining = true;
-        channel->due_ms = 1; /* long past; 0 would mean that there is something to drain */
+        channel->due_ms = 1; /* already due; 0 is reserved by lq_core_due_ms for pending output */
         lq_channel_pool_refresh(core, channel);
     }
     return NULL;
@@ -180,8 +183,8 @@ void lq_channel_pool_assign(struct lq_core *core)
     }
 }
 
-/* Requests stay in the order in which they began, even when they come back from a channel: a
- * release must not overtake the renewal before it. */
+/* Inserts a request into its queue in submission order. The order also holds for requests that
+ * return from a channel, because a release must not overtake an earlier renewal. */
 static void insert(struct lq_core *core, struct lq_operation *request)
 {
     enum lq_channel_kind kind = kind_of(request);
@@ -191,7 +194,7 @@ static void insert(struct lq_core *core, struct lq_operation *request)
            LQ_CONTAINER(next->prev, struct lq_operation, link)->number > request->number) {
         next = next->prev;
     }
-    lq_list_append(next, &request->link); /* before it */
+    lq_list_append(next, &request->link); /* insert before `next` */
     if (kind == LQ_CHANNEL_WAITING) {
         core->n_queued_waits++;
         lq_tls_policy_limit_jitter(core, request);
@@ -251,7 +254,7 @@ void lq_channel_pool_unblock(struct lq_core *core, struct lq_channel *channel)
     }
 }
 
-/* The channel takes requests from now on. */
+/* Opens the channel for requests. */
 static void open_channel(struct lq_core *core, struct lq_channel *channel)
 {
     core->n_dialing[channel->kind]--;
@@ -289,7 +292,7 @@ void lq_channel_pool_probed(struct lq_core *core, struct lq_channel *channel, ui
         core->old_ms[channel->address] = channel->has_extensions ? 0 : now_ms;
     }
     if (channel->phase == LQ_CHANNEL_PROBING) {
-        open_channel(core, channel); /* something listens there; maybe not a working server */
+        open_channel(core, channel); /* a server is listening, but may still fail requests */
         if (core->dial.is_proven) {
             lq_tls_handshake_close_parked(core, now_ms);
         }
@@ -319,7 +322,7 @@ void lq_channel_pool_record_response(struct lq_core *core, struct lq_channel *ch
     }
 }
 
-/* ---- Dialling. */
+/* ---- Dialing. */
 
 static bool wants(const struct lq_core *core, enum lq_channel_kind kind)
 {
@@ -369,8 +372,6 @@ struct lq_channel *lq_channel_pool_dial(struct lq_core *core, uint64_t now_ms)
     set_timer(core, channel, channel->due_ms);
     return channel;
 }
-
-/* ---- Time. */
 
 static void tick_silence(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {

@@ -1,4 +1,5 @@
-/* What a server says on a connection, frame by frame. */
+/* Runs the protocol handshake on a new connection, and dispatches the frames that the server sends.
+ */
 #include "lq_channel_pool.h"
 #include "lq_client_planted.h"
 #include "lq_core_impl.h"
@@ -20,9 +21,9 @@ static enum lq_why why_of(uint8_t error_code)
     }
 }
 
-/* E: the server closes the connection. If the frame of a release or renewal was at fault, that
- * request was not executed, and never will be. We only know which frame was at fault if just one
- * was unanswered. */
+/* Handles an ERROR frame, after which the server closes the connection. If a release or renewal
+ * caused the error, that request was definitely not executed. The cause is known only if exactly
+ * one frame was unanswered. */
 static void handle_error(struct lq_core *core, struct lq_channel *channel,
                          const struct lq_frame *frame, uint64_t now_ms)
 {
@@ -30,8 +31,8 @@ static void handle_error(struct lq_core *core, struct lq_channel *channel,
     struct lq_fault fault = {
         .why = why_of(frame->code), .error_code = frame->code, .address = channel->address};
 
-    /* A server that knows F sends all answers before it closes, so unanswered requests were not
-     * done. */
+    /* A server that supports FAILED sends all responses before it closes, so any unanswered request
+     * was not executed. */
     fault.is_certain = channel->has_extensions && fault.why != LQ_WHY_ERROR_FRAME;
     if (only != NULL && fault.why == LQ_WHY_ERROR_FRAME &&
         (only->step == LQ_OP_RELEASE || only->step == LQ_OP_RENEW)) {
@@ -63,10 +64,11 @@ static enum lq_why why_not_done(uint8_t reason)
     }
 }
 
-/* F: a request certainly was not done. With wait 0 it ends, and says nothing about other requests:
- * an election may be under way. It also ends if all servers of the cluster would refuse it. Else it
- * goes to another server. If the server can't decide, so do its other requests; if it had a reason
- * that is unknown here, the next server may accept this one. */
+/* Handles a FAILED frame, which means that the request was definitely not executed. An acquire
+ * without a wait fails and leaves the channel alone, because an election may be about to finish. A
+ * request that every server would reject also fails. Any other request moves to another server. If
+ * the server is not ready, the channel is suspended. If the reason is unknown to this client, the
+ * channel is drained, since the next server may accept the request. */
 static void handle_failed(struct lq_core *core, struct lq_channel *channel,
                           struct lq_operation *request, uint8_t reason, uint64_t now_ms)
 {
@@ -81,12 +83,14 @@ static void handle_failed(struct lq_core *core, struct lq_channel *channel,
                          fault.why == LQ_WHY_QUARANTINE)) {
         lq_channel_pool_suspend(core, channel, fault.why, now_ms);
     } else {
-        channel->has_responded = true; /* if it ends now, the next request has not tried it yet */
+        /* If the channel closes now, that must not count as a failed attempt for the next request.
+         */
+        channel->has_responded = true;
     }
     lq_operation_not_executed(core, request, now_ms, &fault);
 }
 
-/* Takes an answer to a request. Returns false when it belongs to none. */
+/* Handles a response to a request. Returns false if it matches no request. */
 static bool handle_response(struct lq_core *core, struct lq_channel *channel,
                             const struct lq_frame *frame, uint64_t now_ms)
 {
@@ -128,7 +132,8 @@ static void handle_info(struct lq_core *core, struct lq_channel *channel,
     }
 }
 
-/* `why` explains a server that is still not ready. */
+/* Completes the protocol handshake. `why` is the reason to report if the server is still not ready.
+ */
 static void finish_probing(struct lq_core *core, struct lq_channel *channel, enum lq_why why,
                            uint64_t now_ms)
 {
@@ -140,7 +145,8 @@ static void finish_probing(struct lq_core *core, struct lq_channel *channel, enu
     }
 }
 
-/* The pong that ends the greeting, unless an inquiry has to follow. */
+/* Handles the response to the probe. This completes the handshake, unless an inquiry must follow.
+ */
 static void handle_probe_response(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     const struct lq_operation *keyed =
@@ -153,7 +159,8 @@ static void handle_probe_response(struct lq_core *core, struct lq_channel *chann
     }
 }
 
-/* The answer to the inquiry. Any answer but F 4 and F 5 leaves it possible that releases succeed. */
+/* Handles the response to the inquiry. Releases may succeed unless the server has no leader or is
+ * shutting down. */
 static void handle_inquiry_response(struct lq_core *core, struct lq_channel *channel,
                                     const struct lq_frame *frame, uint64_t now_ms)
 {
@@ -165,7 +172,7 @@ static void handle_inquiry_response(struct lq_core *core, struct lq_channel *cha
     finish_probing(core, channel, why == LQ_WHY_QUARANTINE ? why : LQ_WHY_NO_LEADER, now_ms);
 }
 
-/* Takes any frame but E. Returns false when it is not allowed here. */
+/* Handles any frame except ERROR. Returns false if the frame is unexpected. */
 static bool handle_frame(struct lq_core *core, struct lq_channel *channel,
                          const struct lq_frame *frame, uint64_t now_ms)
 {

@@ -1,151 +1,154 @@
-/* All limits of the client, each with its reason. Those of the wire are in lq_limits.h. */
+/* The client's limits and timeouts, each with its rationale. Protocol limits are in lq_limits.h. */
 #ifndef LQ_CLIENT_LIMITS_H
 #define LQ_CLIENT_LIMITS_H
 
 #include "lq_heap.h" /* LQ_NEVER */
 
-/* Transport deadline of wait 0, release, renew and ping (protocol, duty 7). */
+/* Timeout for releases, renewals, pings and acquires without a wait (the "one attempt without a
+ * wait" rule in docs/protocol.md). */
 #define LQ_TRANSPORT_MS 5000
 
-/* How long after the deadline we wait for the answer to C (protocol, duty 3). */
+/* How long to wait for a response after sending CANCEL at the deadline (the "cancel at the
+ * deadline" rule). */
 #define LQ_ANSWER_MARGIN_MS 1250
 
-/* The same after the caller gave up: a person may be waiting, and a live server answers in
- * milliseconds. */
+/* How long to wait for a response after the caller cancels. It is short because a person may be
+ * waiting, and a live server responds in milliseconds. */
 #define LQ_CANCEL_MARGIN_MS 500
 
-/* Closing a client: remaining work, such as compensating releases, may take this long in all. Calls
- * end within their own margins, which are shorter. */
+/* Total time allowed for remaining work, such as cleanup releases, when a client is closed. Calls
+ * in progress finish within their own, shorter margins. */
 #define LQ_CLOSE_MS 2000
 
-/* A compensating release may take this long once the client is being closed: the caller of close
- * waits for it. */
+/* Timeout for a cleanup release while the client is closing, since the caller of close is waiting.
+ */
 #define LQ_UNDO_MS 1250
 
-/* A channel that waits for answers sends a ping after this much silence, and gives the server up
- * when no byte comes within the patience after it. So a frozen server is noticed in 7 s, while a
- * pause of a few seconds (a busy machine, a migration) does no harm. */
+/* A channel that expects a response sends a PING after LQ_PING_AFTER_MS of silence, and is closed
+ * if nothing arrives within a further LQ_PING_TIMEOUT_MS. This detects a frozen server in 7 s, but
+ * tolerates a pause of a few seconds, such as a VM migration. */
 #define LQ_PING_AFTER_MS   2000
 #define LQ_PING_TIMEOUT_MS 5000
 
-/* How long a connection may take to prove that it is live, when connections lead to two cluster
- * instances: time for several lost packets, and well within LQ_TRANSPORT_MS. */
+/* How long a connection has to prove that it is live when connections lead to two cluster
+ * instances. This allows for several lost packets, and is well within LQ_TRANSPORT_MS. */
 #define LQ_INSTANCE_CHECK_MS 2000
 
-/* Acquires that wait on one connection. If one must be given up by closing the connection, the
- * others on it are lost, too. 1,000 waiting acquires need 125 connections. */
+/* The maximum number of waiting acquires per connection. If one of them has to be aborted by
+ * closing the connection, the others fail too. 1,000 waiting acquires need 125 connections. */
 #define LQ_CHANNEL_WAITS 8
 
-/* How long, and how many, idle connections for waiting acquires are kept: enough for a caller that
- * acquires again and again, too few to burden the server. */
+/* How long idle connections for waiting acquires stay open, and how many. This suits a caller that
+ * acquires in a loop, without burdening the server. */
 #define LQ_CHANNEL_IDLE_MS  10000
 #define LQ_CHANNEL_IDLE_MAX 2
 
-/* Connections that are dialled at once to an address that works: far fewer than a server's backlog
- * of connections. */
+/* The maximum number of concurrent dials to a working address. It is far below a server's listen
+ * backlog. */
 #define LQ_CHANNEL_DIALS 16
 
-/* Bytes that are made for one write: 15 of the largest frames, several hundred usual ones. */
+/* Size of the output buffer. It holds 15 maximum-size frames, or several hundred typical ones. */
 #define LQ_CHANNEL_OUT_MAX 16384
 
-/* Bytes read at a time: at least one of the largest frames. */
+/* Size of the input buffer. It must hold at least one maximum-size frame. */
 #define LQ_CHANNEL_IN_MAX 4096
 
-/* How long connecting to an address may take: enough for one lost SYN, which the kernel repeats
- * after 1 s. */
+/* TCP connect timeout. It allows for one lost SYN, which the kernel retransmits after 1 s. */
 #define LQ_DIAL_MS 2000
 
-/* How long a new connection's first answer may take, if there are other addresses to try. A live
- * server answers a P in milliseconds. A lost packet is repeated after 200 ms, and again after 400
- * ms more: there is time for both. With wait 0, four frozen servers can be tried within
- * LQ_TRANSPORT_MS. */
+/* Timeout for the probe on a new connection, if there are other addresses to try. A live server
+ * responds in milliseconds. This allows for two retransmissions, after 200 ms and a further 400 ms.
+ * An acquire without a wait can still try four frozen servers within LQ_TRANSPORT_MS. */
 #define LQ_PROBE_TIMEOUT_MS 1000
 
-/* Unanswered releases and renewals go to another connection after a third of their time, but not
- * sooner than this: a lost packet costs 200 ms and more. */
+/* An unanswered release or renewal fails over to another connection after a third of its time, but
+ * no sooner than this, because one lost packet costs at least 200 ms. */
 #define LQ_RESPONSE_MIN_MS 500
 
-/* Pause between rounds of trying all addresses: doubles from the first to the second. The first
- * suits a lease of one second. */
+/* Bounds of the exponential backoff between rounds of trying all addresses. The minimum suits a
+ * one-second lease. */
 #define LQ_BACKOFF_MIN_MS 20
 #define LQ_BACKOFF_MAX_MS 1000
 
-/* Endpoints in one list, and addresses that they may have in all: a cluster has at most nine
- * members. */
+/* The maximum number of endpoints, and of resolved addresses for all of them together. A cluster
+ * has at most nine members. */
 #define LQ_ENDPOINTS_MAX 16
 #define LQ_ADDRESSES_MAX 32
 
-/* Longest host name (RFC 1035: 253), with room. */
+/* The maximum length of a host name. RFC 1035 allows 253 bytes. */
 #define LQ_HOST_MAX 255
 
-/* Leases are shortened by this percentage: clock rates differ by at most 1 % each way. */
+/* The client shortens leases by this percentage, assuming that each clock drifts by at most 1%. */
 #define LQ_LEASE_MARGIN_PERCENT 2
 
-/* Future times that we give to callers in CLOCK_BOOTTIME or to the kernel's timers are shortened by
- * this percentage. The system may let that clock run slower to correct it: by a twelfth with chrony
- * as Debian sets it up, by a tenth at most. */
+/* Durations are shortened by this percentage when converted to CLOCK_BOOTTIME for callers or kernel
+ * timers. Time synchronization may slow that clock by up to a tenth (by a twelfth with Debian's
+ * chrony configuration). */
 #define LQ_SLEW_PERCENT 10
 
-/* Unacknowledged bytes end a connection after 15 s; an idle one is probed after 5 s, twice. */
+/* TCP drops a connection if data stays unacknowledged for 15 s. An idle connection gets two
+ * keepalive probes, 5 s apart. */
 #define LQ_USER_TIMEOUT_MS      15000
 #define LQ_KEEPALIVE_IDLE_S     5
 #define LQ_KEEPALIVE_INTERVAL_S 5
 #define LQ_KEEPALIVE_PROBES     2
 
-/* The most reads in one turn: a server that sends without end must not delay the check of
- * deadlines. */
+/* The maximum number of reads per socket and event loop iteration, so that a server that never
+ * stops sending cannot delay deadline checks. */
 #define LQ_READS_PER_TURN 16
 
-/* Bytes of a key that are shown in a message: enough to know it by. */
+/* How many bytes of a key are shown in a message. This is enough to recognize the key. */
 #define LQ_KEY_SHOWN_MAX 60
 
 /* ---- TLS (lq_tls_policy.h). */
 
-/* How long a handshake and the first answer may take: as long as servers allow. */
+/* Timeout for the TLS handshake plus the probe. It matches what servers allow. */
 #define LQ_HANDSHAKE_MS 10000
 
-/* A server that has done its part of a handshake is busy, not frozen: it has this long to judge ours
- * before another is tried. With wait 0 as much is left for that one. */
+/* How long a server has to verify the client's certificate before another address is tried. A
+ * server that has completed its side of the handshake is busy rather than frozen. An acquire
+ * without a wait has the same time left for the next server. */
 #define LQ_TLS_VERIFY_MS 2500
 
-/* Pause before an address is dialled again where a certificate was refused, give or take a quarter. */
+/* Backoff before redialing an address after a certificate was rejected, with 25% jitter. */
 #define LQ_TLS_BACKOFF_MS 1000
 
-/* Acquires that wait are dialled for up to this much later after a loss: time for a server to shake
- * hands with some hundred clients that have to renew. */
+/* The maximum delay before redialing for waiting acquires after a connection is lost. It lets a
+ * server first complete handshakes with a few hundred clients that need to renew. */
 #define LQ_JITTER_MS 250
 
-/* Bytes in a file of certificates: those of all public CAs together are about 220 kB. */
+/* The maximum size of a certificate file. A bundle of all public CAs is about 220 kB. */
 #define LQ_TLS_FILE_MAX (4 << 20)
 
 /* ---- Long leases. */
 
-/* The longest lease that is taken in one step. If the answer to an acquire is lost, the lock is
- * blocked until its lease ends. So for a longer lease LQ_LEASE_FIRST_MS are asked for at first, and
- * the rest once the grant is known. */
+/* The longest lease that is acquired in one step. If a grant is lost in transit, the lock stays
+ * blocked until its lease expires. A longer lease is therefore first acquired for
+ * LQ_LEASE_FIRST_MS, and extended once the grant has arrived. */
 #define LQ_LEASE_AT_ONCE_MS 255000
 #define LQ_LEASE_FIRST_MS   60000
 
-/* How long a holder may not notice that its lock was taken away, and the pause after a renewal that
- * failed. */
+/* The longest interval between automatic renewals, which bounds how long a holder can miss that its
+ * lock was taken away, and the longest backoff after a failed renewal. */
 #define LQ_RENEW_MAX_MS       60000
 #define LQ_RENEW_RETRY_MAX_MS 10000
 
-/* Which servers are too old for S, L and W is forgotten after this time: they may have been upgraded. */
+/* How long to remember that a server lacks the protocol extensions. It may have been upgraded
+ * since. */
 #define LQ_OLD_SERVER_TTL_MS 60000
 
-/* How long a refused acquire may take to learn who holds the lock. A live server answers in
- * milliseconds; the caller waits for it only if it wants to know. */
+/* Timeout for the holder query after a failed acquire. A live server responds in milliseconds, and
+ * only callers that ask for the holder wait for it. */
 #define LQ_WHO_MS 250
 
 /* ---- Work under a lease (lq_renewal_plan.h). */
 
-/* KILL comes a tenth of the lease before its conservative end, within these bounds: time for a busy
- * machine to schedule us, and for the kernel to end the processes. */
+/* Work is killed a tenth of the lease before the conservative expiry, within these bounds. The
+ * margin lets a busy machine schedule this process, and lets the kernel terminate the work. */
 #define LQ_KILL_MARGIN_MIN_MS 100
 #define LQ_KILL_MARGIN_MAX_MS 1000
 
-/* TERM comes a fifth of the lease before KILL, within these bounds. */
+/* SIGTERM precedes SIGKILL by a fifth of the lease, within these bounds. */
 #define LQ_GRACE_MIN_MS 200
 #define LQ_GRACE_MAX_MS 10000
 

@@ -29,7 +29,7 @@ struct lq_core *lq_core_new(size_t n_addresses, uint64_t random)
     lq_dial_init(&core->dial, n_addresses, random);
     lq_tls_policy_reset(core);
     core->nonce = random;
-    core->owner = lq_dial_random(&core->dial); /* so clients don't share owners */
+    core->owner = lq_dial_random(&core->dial); /* a random start keeps clients' owners distinct */
     return core;
 }
 
@@ -66,7 +66,7 @@ void lq_core_set_name(struct lq_core *core, const char *name)
     if (len > LQ_NAME_MAX) {
         len = LQ_NAME_MAX;
         while (len > 0 && ((unsigned char)name[len] & 0xC0) == 0x80) {
-            len--; /* not inside of a character */
+            len--; /* do not split a UTF-8 character */
         }
     }
     memcpy(core->name, name, len);
@@ -85,7 +85,7 @@ void lq_core_set_addresses(struct lq_core *core, size_t n_addresses)
     for (struct lq_list *at = core->all.next; at != &core->all; at = at->next) {
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, all);
         request->outcome.address = SIZE_MAX;
-        request->failures_seen = core->dial.failures; /* no new address was tried */
+        request->failures_seen = core->dial.failures; /* none of the new addresses has been tried */
     }
 }
 
@@ -106,7 +106,7 @@ static bool has_queued(const struct lq_core *core)
 struct lq_operation *lq_core_submit(struct lq_core *core, const struct lq_order *params,
                                     uint64_t now_ms)
 {
-    if (!has_queued(core)) { /* its first round starts now */
+    if (!has_queued(core)) { /* this request starts a new round without backoff */
         lq_dial_restart(&core->dial);
     }
     return lq_operation_begin(core, params, LQ_OPERATION_CALLER, now_ms);
@@ -157,7 +157,7 @@ void lq_core_shut(struct lq_core *core, uint64_t now_ms)
         lq_lease_end(core, LQ_CONTAINER(lq_heap_first(&core->leases), struct lq_lease, timer));
     }
     at = core->all.next;
-    while (at != &core->all) { /* each step frees at most the present request */
+    while (at != &core->all) { /* each iteration frees at most the current request */
         struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, all);
         bool is_cleanup = request->role == LQ_OPERATION_CLEANUP;
         at = at->next;
@@ -269,7 +269,7 @@ bool lq_core_is_closed(const struct lq_channel *channel)
     return channel->phase == LQ_CHANNEL_CLOSED;
 }
 
-/* Once a client that is being closed has nothing left to do, its channels are closed. */
+/* Closes all channels once a closing client has no work left. */
 static void close_idle(struct lq_core *core)
 {
     while (core->is_shut && lq_core_is_idle(core) && !lq_list_is_empty(&core->open)) {
@@ -280,7 +280,7 @@ static void close_idle(struct lq_core *core)
 struct lq_channel *lq_core_next_closed(struct lq_core *core, void **ret_io)
 {
     close_idle(core);
-    lq_free(core->forgotten); /* by now nobody uses it any more */
+    lq_free(core->forgotten); /* the driver has finished with the previous channel */
     core->forgotten = NULL;
     if (lq_list_is_empty(&core->closed)) {
         return NULL;

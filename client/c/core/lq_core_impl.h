@@ -1,21 +1,27 @@
-/* What the files of the core share. Nobody else includes this.
+/* The state shared by the files of the client core. Only the core and its tests include this.
  *
- *   lq_core.c      the driver's calls
- *   lq_channel_receive.c  what servers say
- *   lq_operation.c       the life of one request
- *   lq_operation_response.c    what an answer means for it
- *   lq_retry.c    what it means that there is none
- *   lq_operation_deadline.c  what happens to it at its deadline, and when its caller gives up
- *   lq_operation_encode.c    its steps as frames
- *   lq_channel_pool.c  all connections: which request goes over which, and dialling
- *   lq_channel_failure.c      what the loss of a connection means, and who is asked instead
- *   lq_channel.c   one connection: its bytes, and what was sent on it
- *   lq_instance_guard.c connections that lead to different cluster instances
- *   lq_dial.c      addresses
- *   lq_tls_policy.c    how dialling differs over TLS
- *   lq_lease.c     leases that are renewed
- *   lq_renewal_plan.c      when they are
- */
+ * The files form layers, listed here from the top down. A file calls only files listed below it.
+ *
+ *   Entry points
+ *     lq_core.c                the driver's calls, timers and output
+ *     lq_channel_receive.c     the protocol handshake, and dispatch of received frames
+ *     lq_instance_guard.c      detection of connections to different cluster instances
+ *   Policy
+ *     lq_operation_deadline.c  deadlines, cancellation and failover of slow requests
+ *     lq_channel_failure.c     lost, silent, unready and outdated servers
+ *     lq_tls_handshake.c       parking of slow TLS handshakes
+ *     lq_retry.c               whether an unanswered or failed request is retried
+ *     lq_operation_response.c  what each response means, and completion of requests
+ *     lq_lease.c               automatic renewal
+ *   Mechanism
+ *     lq_operation_submit.c    creation of requests, and queueing of their steps
+ *     lq_channel_pool.c        assignment of requests to channels, and dialing
+ *     lq_tls_policy.c          backoff after TLS rejections, and reconnect jitter
+ *     lq_channel.c             the buffers and sent requests of one connection
+ *     lq_operation.c           the timer and phases of one request, and the `done` list
+ *     lq_operation_encode.c    encoding of steps as frames
+ *     lq_dial.c                address rotation and backoff
+ *     lq_renewal_plan.c        renewal and termination times of a lease */
 #ifndef LQ_CORE_IMPL_H
 #define LQ_CORE_IMPL_H
 
@@ -29,40 +35,41 @@
 #include "lq_tls_policy.h"
 
 struct lq_core {
-    struct lq_heap operations; /* requests, by when they need attention */
-    struct lq_heap channels;   /* the same of channels */
-    struct lq_heap leases;     /* and of leases */
+    struct lq_heap operations; /* requests, ordered by their next timer */
+    struct lq_heap channels;   /* channels, ordered by their next timer */
+    struct lq_heap leases;     /* auto-renewed leases, ordered by their next timer */
 
-    struct lq_list all;                        /* requests, but for ghosts */
-    struct lq_list queues[LQ_CHANNEL_N_KINDS]; /* requests without a channel */
-    struct lq_list done;                       /* over, not taken yet */
-    struct lq_list lost;                       /* leases, not taken yet */
-    size_t n_requests;                         /* in `all` */
-    size_t n_done;                             /* in `done` */
-    size_t n_queued_waits;                     /* in the queue of LQ_CHANNEL_WAITING */
+    struct lq_list all;                        /* all requests except placeholders */
+    struct lq_list queues[LQ_CHANNEL_N_KINDS]; /* requests not yet assigned to a channel */
+    struct lq_list done;   /* finished requests whose outcome has not been taken */
+    struct lq_list lost;   /* lost leases that have not been taken */
+    size_t n_requests;     /* length of `all` */
+    size_t n_done;         /* length of `done` */
+    size_t n_queued_waits; /* length of queues[LQ_CHANNEL_WAITING] */
 
-    struct lq_list open;          /* channels, open or being dialled */
-    struct lq_list ready;         /* of these: with bytes to write */
-    struct lq_list with_room;     /* of these: with room for an acquire that waits */
-    struct lq_list closed;        /* channels that wait for lq_core_next_closed */
-    struct lq_channel *common;    /* takes R, K, P and wait 0; NULL: none */
-    struct lq_channel *forgotten; /* the last one that lq_core_next_closed returned */
+    struct lq_list open;          /* channels that are open or dialing */
+    struct lq_list ready;         /* open channels with bytes to write */
+    struct lq_list with_room;     /* open channels with room for a waiting acquire */
+    struct lq_list closed;        /* channels waiting for lq_core_next_closed */
+    struct lq_channel *common;    /* the current LQ_CHANNEL_COMMON channel, or NULL */
+    struct lq_channel *forgotten; /* the channel last returned by lq_core_next_closed */
     size_t n_dialing[LQ_CHANNEL_N_KINDS];
-    size_t n_idle; /* channels of LQ_CHANNEL_WAITING without a request that do not rest */
+    size_t n_idle; /* number of idle LQ_CHANNEL_WAITING channels that are not suspended */
 
     struct lq_dial dial;
     struct lq_tls_policy_address addresses[LQ_ADDRESSES_MAX];
-    uint64_t waits_from_ms; /* nothing is dialled before for acquires that wait */
-    uint64_t nonce;         /* of the last ping */
-    uint64_t owner;         /* of the acquire that last began, or began anew */
-    uint64_t n_begun;       /* number of all requests so far */
+    uint64_t waits_from_ms; /* earliest time to dial a channel for waiting acquires */
+    uint64_t nonce;         /* nonce of the most recent PING */
+    uint64_t owner;         /* owner of the most recent acquire attempt */
+    uint64_t n_begun;       /* number of requests created so far */
     bool wants_lookup;
     uint64_t
-        old_ms[LQ_ADDRESSES_MAX]; /* when an address was found not to know S, L and W; 0: not */
-    bool has_unsupported; /* requests are queued that the server of an open channel does not know */
-    char name[LQ_NAME_MAX + 1]; /* what servers are told about us; "": nothing */
+        /* When each address was found to lack the protocol extensions; 0 if it was not. */
+        old_ms[LQ_ADDRESSES_MAX];
+    bool has_unsupported;       /* an open channel's server is too old for some queued request */
+    char name[LQ_NAME_MAX + 1]; /* the name sent to servers; "" for none */
     bool has_conflict;          /* channels may lead to two instances, so acquires are held back */
-    bool is_checking;           /* the channels were pinged to see which of them are live */
+    bool is_checking;           /* the channels were pinged to find out which are live */
     bool is_shut;
 };
 

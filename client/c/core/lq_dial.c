@@ -14,7 +14,7 @@ void lq_dial_init(struct lq_dial *dial, size_t n_addresses, uint64_t random)
     };
 }
 
-/* Connections that are dialled from now on, to address `at`, belong to a new attempt. */
+/* Starts a new attempt at the address `at`. Channels dialed from now on belong to it. */
 static void begin_attempt(struct lq_dial *dial, size_t at)
 {
     dial->at = at;

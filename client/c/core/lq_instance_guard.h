@@ -1,13 +1,14 @@
-/* Refuses acquires while the client has live connections to two cluster instances. Pure.
+/* Rejects acquires while the client has live connections to two cluster instances (the "one cluster
+ * instance" rule). It does no I/O.
  *
- * Two instances, such as a cluster and its restored backup, grant the same keys independently.
- * Each connection learns its instance id from the greeting (D). While all ids agree, nothing here
- * runs. When they differ, one connection may be a dead leftover of an instance that was replaced.
- * So acquires stay queued while every connection is pinged:
+ * Two instances, such as a cluster and its restored backup, grant the same keys independently. Each
+ * connection learns its instance ID from the INSTANCE frame in the handshake. While all IDs agree,
+ * nothing here runs. When they differ, one connection may be a dead leftover from an instance that
+ * was replaced. Acquires therefore stay queued while every connection is pinged:
  *
- *   two instances answer          the queued acquires end, definitely not acquired
- *   a connection stays silent     it is closed after LQ_INSTANCE_CHECK_MS; if the remaining ids
- *                                 agree, the acquires are sent
+ *     two instances respond         the queued acquires fail, definitely not acquired
+ *     a connection stays silent     it is closed after LQ_INSTANCE_CHECK_MS; if the remaining IDs
+ *                                   agree, the acquires are sent
  *
  * Other requests are not affected. */
 #ifndef LQ_INSTANCE_GUARD_H
@@ -15,10 +16,10 @@
 
 #include "lq_channel.h"
 
-/* Records the instance id from a D; 0 means none. */
+/* Records the instance ID from an INSTANCE frame. 0 means that the server has none. */
 void lq_instance_guard_record(struct lq_core *core, struct lq_channel *channel, uint64_t instance);
 
-/* Starts, evaluates or ends the check. Called once per turn, before anything is written. */
+/* Starts, evaluates or ends the check. Called once per event loop iteration, before any write. */
 void lq_instance_guard_check(struct lq_core *core, uint64_t now_ms);
 
 #endif

@@ -18,13 +18,13 @@ static uint64_t kill_ms(const struct lq_lease *lease)
     return lq_earlier(lease->plan.lease_kill_ms, lease->lost_ms);
 }
 
-/* When there is something to do. */
+/* Returns when the lease must next be renewed or declared lost. */
 static uint64_t due_ms(const struct lq_lease *lease)
 {
     return lq_earlier(may_renew(lease) ? lease->plan.renew_ms : LQ_NEVER, kill_ms(lease));
 }
 
-/* Notes automatic renewals that were sent and not answered. */
+/* Records any automatic renewal that was sent but not answered. */
 static void record_stray(struct lq_lease *lease, const struct lq_operation_outcome *outcome)
 {
     if (outcome->n_stray > 0) {
@@ -33,13 +33,13 @@ static void record_stray(struct lq_lease *lease, const struct lq_operation_outco
     }
 }
 
-/* The length of lease that is certain. */
+/* Returns the lease length that is guaranteed even if a stray renewal is executed. */
 static uint32_t certain_ms(const struct lq_lease *lease)
 {
     return lq_renewal_plan_shorter(lease->lease_ms, lease->stray_ms);
 }
 
-/* Ends the automatic renewal and frees what it holds. */
+/* Stops automatic renewal and frees its resources. */
 static void stop(struct lq_core *core, struct lq_lease *lease)
 {
     LQ_CHECK(lease->state == LQ_LEASE_KEPT);
@@ -152,7 +152,8 @@ void lq_lease_renewal_done(struct lq_core *core, struct lq_lease *lease,
         lq_renewal_plan_renewed(&lease->plan, duration_ms, outcome->sent_ms,
                                 outcome->sent_ms + lq_renewal_plan_span_ms(duration_ms));
     } else {
-        /* The servers allow no lease as long as this one any more: below level 3 it may stay as it is. */
+        /* If the servers no longer allow a lease this long, retry at once. Below level 3, a renewal
+         * for the lease's current length is still accepted. */
         bool is_capped = outcome->why == LQ_WHY_RANGE && !lease->is_capped;
         lease->is_capped |= is_capped;
         lq_renewal_plan_retry(&lease->plan, is_capped ? 0 : lease->lease_ms, now_ms);
@@ -165,7 +166,7 @@ struct lq_lease *lq_core_take_lost(struct lq_core *core, uint64_t now_ms,
 {
     struct lq_lease *lease;
 
-    while (lq_heap_first_ms(&core->leases) <= now_ms) { /* even without a tick */
+    while (lq_heap_first_ms(&core->leases) <= now_ms) { /* detect losses even if no tick ran */
         lq_lease_tick(core, LQ_CONTAINER(lq_heap_first(&core->leases), struct lq_lease, timer),
                       now_ms);
     }

@@ -1,10 +1,9 @@
-/* One lock that is renewed automatically, and what is known of its lease. Pure.
+/* Automatic renewal of one lock. It does no I/O.
  *
- * Its plan is that of lq_renewal_plan.h: it is renewed at a third of its lease, again and again. A renewal
- * that is answered moves the plan on, one that fails is tried again, one that is refused means that
- * the lock is lost for certain. When no renewal was confirmed by the time at which lq_renewal_plan.h would
- * kill work under the lock, the lock counts as possibly lost. Once lost it is not renewed any
- * more. */
+ * The lock is renewed after each third of its lease, following lq_renewal_plan.h. A successful
+ * renewal advances the plan, and a failed one is retried. A NOT_HELD response means that the lock
+ * is certainly lost. If no renewal is confirmed by the plan's kill time, the lock counts as
+ * possibly lost. A lost lock is not renewed again. */
 #ifndef LQ_LEASE_H
 #define LQ_LEASE_H
 
@@ -16,36 +15,36 @@
 enum lq_lease_state {
     LQ_LEASE_FREE, /* not in use by the core */
     LQ_LEASE_KEPT,
-    LQ_LEASE_LOST, /* waits for lq_core_take_lost */
+    LQ_LEASE_LOST, /* waiting for lq_core_take_lost */
 };
 
-/* Zeroed before its first lq_core_keep, and not moved while it is kept. `plan.ends_ms`, the
- * conservative end of the lease, and `lease_ms` may be read. */
+/* Zero this struct before the first lq_core_keep, and do not move it while it is being renewed.
+ * Callers may read `lease_ms` and `plan.ends_ms`, the conservative expiry. */
 struct lq_lease {
     struct lq_heap_node timer;
-    struct lq_list link; /* in the core's list `lost` */
+    struct lq_list link; /* in the core's `lost` list */
     struct lq_renewal_plan plan;
-    struct lq_operation *renewal; /* under way; NULL: none */
-    uint8_t *key;                 /* owned while KEPT */
+    struct lq_operation *renewal; /* the renewal in progress, or NULL */
+    uint8_t *key;                 /* owned while the state is LQ_LEASE_KEPT */
     size_t key_len;
     uint64_t token;
     uint32_t lease_ms;
     uint32_t stray_ms; /* see struct lq_known */
-    uint64_t lost_ms;  /* see lq_core_cap */
-    bool is_capped;    /* longer than the servers allow by now */
-    bool left_stray;   /* one of its own renewals is a stray */
+    uint64_t lost_ms;  /* see lq_core_cap_lease */
+    bool is_capped;    /* the lease is longer than the servers now allow */
+    bool left_stray;   /* an automatic renewal went unanswered and may still be executed */
     enum lq_lease_state state;
-    enum loquet_loss loss; /* LOST */
+    enum loquet_loss loss; /* valid in the state LQ_LEASE_LOST */
 };
 
-/* Its timer went off: renews it, or gives it up. */
+/* Handles the expiry of the lease's timer, by renewing the lock or declaring it lost. */
 void lq_lease_tick(struct lq_core *core, struct lq_lease *lease, uint64_t now_ms);
 
-/* Its renewal is over. */
+/* Handles the outcome of an automatic renewal. */
 void lq_lease_renewal_done(struct lq_core *core, struct lq_lease *lease,
                            const struct lq_operation_outcome *outcome, uint64_t now_ms);
 
-/* It is kept no longer, nor lost. */
+/* Stops automatic renewal, and discards any loss that has not been reported yet. */
 void lq_lease_end(struct lq_core *core, struct lq_lease *lease);
 
 #endif

@@ -13,7 +13,7 @@
 
 /* ---- Timers. */
 
-/* When lq_operation_tick has something to do. */
+/* Returns when lq_operation_tick must next run for the request. */
 static uint64_t due_ms(const struct lq_operation *request)
 {
     switch (request->phase) {
@@ -45,7 +45,7 @@ void lq_operation_set_timer(struct lq_core *core, struct lq_operation *request)
     }
 }
 
-/* ---- Beginning and end. */
+/* ---- Completion. */
 
 static enum lq_op first_step(const struct lq_order *params)
 {
@@ -64,7 +64,8 @@ static enum lq_op first_step(const struct lq_order *params)
     LQ_BUG("an order has a goal");
 }
 
-/* Whether A and K can express it: whole seconds in one byte, and nobody beside the holder. */
+/* Returns whether ACQUIRE and RENEW frames can express the request. They support only exclusive
+ * locks, and durations in whole seconds that fit in one byte. */
 static bool is_plain(const struct lq_order *params)
 {
     bool fits = params->lease_ms % 1000 == 0 && params->lease_ms <= LQ_SECONDS_MAX * 1000 &&

@@ -1,11 +1,13 @@
-/* One request: the steps of lq_core.h's drawing, and what an answer, a failure or a deadline means
- * for it. Pure.
+/* An operation is one request in progress. lq_core.h has its state diagram. It does no I/O.
  *
- * A request waits in a queue of the core, then in that of a channel. Once a byte of its frame was
- * written it is in the channel's `sent` lists, until it is answered or the channel is lost. After a
- * loss, requests that can be repeated (R, K, P) are queued again. When a request is given up, or
- * moved to another channel, while its frame is unanswered, a ghost takes its place: it matches the
- * late answer, which is ignored, except for a grant, which is given back. */
+ * A request waits first in one of the core's queues, then in a channel's queue. Once a byte of its
+ * frame is written, it moves to the channel's `sent` lists until it is answered or the channel is
+ * lost. After a loss, idempotent requests (releases, renewals, pings and queries) are queued again.
+ * If a request is abandoned or moved to another channel while its frame is unanswered, a
+ * placeholder takes its place to match the late response. That response is ignored, except that a
+ * late grant is released.
+ *
+ * A request is "detached" when it is in no queue and on no channel. */
 #ifndef LQ_OPERATION_H
 #define LQ_OPERATION_H
 
@@ -16,189 +18,193 @@
 
 struct lq_channel;
 
-/* Who gets the outcome. */
+/* Who receives the outcome of a request. */
 enum lq_operation_role {
     LQ_OPERATION_CALLER,
-    LQ_OPERATION_LEASE,       /* the lease that it renews */
-    LQ_OPERATION_CLEANUP,     /* nobody: a grant is given back */
-    LQ_OPERATION_PLACEHOLDER, /* nobody; it only waits for its late answer */
+    LQ_OPERATION_LEASE,       /* the auto-renewed lease that submitted it */
+    LQ_OPERATION_CLEANUP,     /* no one: it releases an unwanted grant */
+    LQ_OPERATION_PLACEHOLDER, /* no one: it only absorbs a late response */
 };
 
 enum lq_phase {
-    LQ_PHASE_QUEUED,    /* no open channel has sent a byte of this step */
-    LQ_PHASE_SENT,      /* at least one byte of it may have left */
-    LQ_PHASE_CANCELING, /* step A: C went after it */
-    LQ_PHASE_GRANTED,   /* the answer A came; the caller has not got it yet */
-    LQ_PHASE_DONE,      /* the outcome waits to be taken */
+    LQ_PHASE_QUEUED,    /* no byte of this step has been sent on an open channel */
+    LQ_PHASE_SENT,      /* at least one byte of this step may have been sent */
+    LQ_PHASE_CANCELING, /* a CANCEL has followed the acquire */
+    LQ_PHASE_GRANTED,   /* the grant has arrived, but has not been delivered to the caller */
+    LQ_PHASE_DONE,      /* the outcome is waiting to be taken */
 };
 
 struct lq_operation {
-    struct lq_list link;        /* in a queue, among what was sent, or in `done` */
-    struct lq_list all;         /* in the core's list of all */
-    struct lq_heap_node timer;  /* in the core's heap while there is a deadline */
-    struct lq_channel *channel; /* where it is queued or was sent; NULL: nowhere */
-    struct lq_lease *lease;     /* LQ_OPERATION_LEASE */
+    struct lq_list link;        /* in a queue, a channel's `sent` list, or the `done` list */
+    struct lq_list all;         /* in the core's `all` list */
+    struct lq_heap_node timer;  /* in the core's heap while the request has a deadline */
+    struct lq_channel *channel; /* the channel it is queued or was sent on, or NULL */
+    struct lq_lease *lease;     /* set for the role LQ_OPERATION_LEASE */
     enum lq_operation_role role;
     enum lq_goal goal;
-    enum lq_op step; /* A, R, K, P, W; L: may the lease be so long? */
-    uint8_t op;      /* of the frame of this step: S may stand for A, and L or X for K */
+    /* ACQUIRE, RELEASE, RENEW, PING, WHO, or EXTEND to check a long lease's length */
+    enum lq_op step;
+    /* The opcode on the wire. SHARE may replace ACQUIRE, and EXTEND or EXTEND_ONLY may replace
+     * RENEW. */
+    uint8_t op;
     enum lq_phase phase;
     bool is_given_up;
-    bool must_shorten;  /* a renewal: the answer X is not enough */
-    bool is_shortening; /* it was answered X; the K or L that follows is never resent */
-    bool is_capped;     /* a renewal: asks for "the lease it has" below level 3 */
-    bool sent_before; /* a byte left before this try of the step (see the outcome's `maybe_sent`) */
-    unsigned n_refused;   /* answers F with a reason that this client does not know */
-    uint64_t number;      /* grows with each request */
-    uint64_t deadline_ms; /* of the request */
+    bool must_shorten; /* the renewal must also take effect if it shortens the lease */
+    /* EXTEND_ONLY had no effect, so a RENEW or EXTEND follows and is never resent */
+    bool is_shortening;
+    bool is_capped;       /* below level 3, the renewal requests the lease's current length */
+    bool sent_before;     /* the value of `outcome.maybe_sent` before this attempt */
+    unsigned n_refused;   /* number of FAILED responses with a reason unknown to this client */
+    uint64_t number;      /* sequence number in submission order */
+    uint64_t deadline_ms; /* deadline of the whole request */
     uint64_t redial_until_ms;
-    uint64_t step_by_ms;    /* deadline of this step, or end of CANCELLING's margin */
-    uint64_t failover_ms;   /* step R, K, P: when to look for another channel */
-    uint64_t encoded_ms;    /* when the step's frame was made */
-    uint64_t nonce;         /* step P */
-    uint64_t failures_seen; /* failures of addresses when it began to look for one (lq_dial.h) */
-    size_t frame_end;       /* end of its frame in its channel's output */
-    bool is_plain;          /* A and K can express it */
+    uint64_t step_by_ms;    /* deadline of this step, or of the wait for a response to CANCEL */
+    uint64_t failover_ms;   /* when an unanswered idempotent step moves to another channel */
+    uint64_t encoded_ms;    /* when the step's frame was last encoded */
+    uint64_t nonce;         /* nonce of a PING step */
+    uint64_t failures_seen; /* `dial.failures` when the request started to need a connection */
+    size_t frame_end;       /* offset of the end of its frame in the channel's output */
+    bool is_plain;          /* ACQUIRE and RENEW frames can express the request */
     uint32_t wait_ms, lease_ms;
-    uint32_t requested_ms; /* the lease that the step's frame asks for */
+    uint32_t requested_ms; /* the lease in the current step's frame */
     uint16_t limit, index;
-    struct lq_holder *holder; /* NULL: not wanted */
-    size_t refused_by;        /* an acquire that asks who holds the lock: the address that said T */
+    struct lq_holder *holder; /* receives the lock's holder; NULL if not wanted */
+    size_t refused_by;        /* during an acquire's holder query, the address that sent TIMEOUT */
     struct lq_operation_outcome outcome;
     uint16_t key_len;
     uint8_t key[];
 };
 
-/* Why a channel is lost. */
+/* Why a channel was lost or a request was not executed. */
 struct lq_fault {
     enum lq_why why;
-    uint8_t error_code; /* LQ_WHY_ERROR_FRAME */
+    uint8_t error_code; /* set for LQ_WHY_ERROR_FRAME */
     int code;           /* errno or 0 */
     size_t address;
-    bool is_certain; /* requests that were sent and not answered were not done, and never will be */
-    bool is_counted; /* it counts as a failure of its address, so requests try the next one */
+    bool is_certain; /* unanswered requests were definitely not executed, and never will be */
+    bool is_counted; /* counts as a failure of the address, so requests try the next one */
 };
 
-/* Begins a request, which the core owns. */
+/* Creates a request and queues its first step. The core owns the request. */
 struct lq_operation *lq_operation_begin(struct lq_core *core, const struct lq_order *params,
                                         enum lq_operation_role role, uint64_t now_ms);
 
-/* Frees a request that is in no list of a channel or queue. */
+/* Frees a request that is not on a channel. */
 void lq_operation_free(struct lq_core *core, struct lq_operation *request);
 
-/* ---- Changes of state, called by the files that decide them: lq_operation_response.c, lq_operation_deadline.c.
- * "Nowhere" means: in no queue and on no channel. */
-
-/* Sets the timer that fits the request's phase and times. */
+/* Sets or clears the request's timer according to its phase and deadlines. */
 void lq_operation_set_timer(struct lq_core *core, struct lq_operation *request);
 
-/* Queues a step's frame; it is to be answered by `by_ms`. The request is nowhere. */
+/* Queues the next step of a detached request, with the deadline `by_ms`. */
 void lq_operation_start(struct lq_core *core, struct lq_operation *request, enum lq_op step,
                         uint64_t by_ms);
 
-/* The request, which is nowhere, is over. It is freed, unless its caller is to be told. */
+/* Completes a detached request with `result`. The request is freed, unless a caller still has to
+ * take its outcome. */
 void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
                          enum loquet_result result, uint64_t now_ms);
 
-/* The caller of an acquire may get its grant. */
+/* Queues a grant for delivery to the caller. */
 void lq_operation_grant(struct lq_core *core, struct lq_operation *request);
 
-/* The caller must not get the grant: a chore gives it back. Finishes the acquire, which is
- * nowhere. */
+/* Starts a cleanup release for a grant that must not be delivered, and completes the detached
+ * acquire with INDETERMINATE. */
 void lq_operation_reject_late_grant(struct lq_core *core, struct lq_operation *request,
                                     uint64_t now_ms);
 
-/* The K that should confirm the grant of an acquire, or make its lease long, was not executed, or not
- * answered. If the grant is good all the same, its lease keeps its earlier end. */
+/* Handles an acquire whose RENEW step failed or went unanswered. If the grant is still usable, it
+ * is delivered with its original expiry. Otherwise it is released. */
 void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
-/* Whether an acquire was refused, and only asks who holds the lock. */
+/* Returns whether the request is an acquire that has timed out and is now querying the holder. */
 bool lq_operation_is_refused(const struct lq_operation *request);
 
-/* Ends such an acquire, whether it was told or not. */
+/* Completes such an acquire with TIMEOUT, whether or not the holder query was answered. */
 void lq_operation_end_refused(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
-/* The step will not be answered: its deadline has passed, or no connection can be made. Finishes
- * the request, which is nowhere; its phase is still that of the step. */
+/* Completes a detached request whose step will not be answered, because its deadline has passed or
+ * no connection can be made. The request's phase must still be that of the step. */
 void lq_operation_fail(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
-/* When an unanswered R, K or P tries another channel. */
+/* Returns when an unanswered release, renewal or ping should move to another channel. */
 uint64_t lq_operation_failover_ms(const struct lq_operation *request, uint64_t now_ms);
 
-/* ---- For channels. */
-
-/* The number by which its answers are matched: owner, token, nonce or index. */
+/* Returns the value that matches responses to the request: its owner, token, nonce or index. */
 uint64_t lq_operation_match_id(const struct lq_operation *request);
 
-/* Whether only servers that answer the probe with I know the frame that the step needs. */
+/* Returns whether the current step needs a server that supports the protocol extensions, that is,
+ * one that answers the probe with INFO. */
 bool lq_operation_needs_extensions(const struct lq_operation *request);
 
-/* Whether the frame that was last made for it can shorten a lease, whenever it is executed. */
+/* Returns whether the request's most recently encoded frame could shorten a lease when executed. */
 bool lq_operation_can_shorten(const struct lq_operation *request);
 
-/* Makes the frame of a queued step, as it is to be sent now. Returns false when it must not be sent
- * any more, as its deadline has passed. */
+/* Returns the frame for a queued step, as it should be sent at `now_ms`. The step's deadline must
+ * not have passed. */
 bool lq_operation_encode(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                          struct lq_frame *ret_frame);
 
-/* The first byte of its frame was written, on its channel. */
+/* Records that the first byte of the request's frame was written to its channel. */
 void lq_operation_sent(struct lq_core *core, struct lq_operation *request);
 
-/* Its answer came. The request was taken out of its channel before. */
+/* Handles the response to a request, which must already be removed from its channel. */
 void lq_operation_handle_response(struct lq_core *core, struct lq_operation *request,
                                   const struct lq_frame *frame, uint64_t now_ms);
 
-/* Whether the caller of an acquire wants to know who holds the lock, now that T came. */
+/* Returns whether an acquire that got a TIMEOUT response should now query the holder. */
 bool lq_operation_wants_holder(const struct lq_core *core, const struct lq_operation *request);
 
-/* Asks for that over `channel`, which is open, for LQ_WHO_MS. The acquire was taken out of it. */
+/* Queues the holder query of a detached acquire on the open `channel`. It times out after
+ * LQ_WHO_MS. */
 void lq_operation_query_holder(struct lq_core *core, struct lq_operation *request,
                                struct lq_channel *channel, uint64_t now_ms);
 
-/* Whether an acquire does not wait, and holds nothing yet: an F ends it. */
+/* Returns whether the request is an acquire without a wait that has no grant yet. A FAILED response
+ * ends such a request. */
 bool lq_operation_is_single_attempt(const struct lq_operation *request);
 
-/* Whether a request that got an F for this reason asks each server once, not until its deadline. */
+/* Returns whether a request that failed for this reason tries each server once, instead of retrying
+ * until its deadline. */
 bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_why why);
 
-/* No server is known that knows the request, which is queued: it is over. */
+/* Fails a queued request because no known server supports it. */
 void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
-/* The request certainly was not done, because of `fault` (an F, for example). It begins anew, or
- * ends. It was taken out of its channel before. */
+/* Retries or fails a detached request that was definitely not executed because of `fault`, such as
+ * a FAILED response. */
 void lq_operation_not_executed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                                const struct lq_fault *fault);
 
-/* The server said that the request, which was sent, is invalid, and was not executed. */
+/* Fails a sent request that the server rejected as invalid without executing it. */
 void lq_operation_refused(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                           const struct lq_fault *fault);
 
-/* The channel on which it was sent is gone. */
+/* Retries or fails a sent request whose channel was lost. */
 void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                        const struct lq_fault *fault);
 
-/* A connection for this queued request could not be made. */
+/* Reports to all queued requests that an address failed. Requests that have no address left to try
+ * fail. */
 void lq_operation_not_connected(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                                 const struct lq_fault *fault);
 
-/* ---- For the core. */
-
-/* See lq_core_give_up_by. */
+/* Cancels an acquire. See lq_core_give_up_by. */
 void lq_operation_give_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                           uint64_t until_ms);
 
-/* The client is being closed: all but acquires have until `by_ms`. */
+/* Moves the step's deadline up to `by_ms`, because the client is closing. Not for acquires. */
 void lq_operation_limit_deadline(struct lq_core *core, struct lq_operation *request,
                                  uint64_t by_ms);
 
-/* Its timer went off. */
+/* Handles the expiry of the request's timer. */
 void lq_operation_tick(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
-/* The gate: returns the outcome of a request that is over, and frees it. */
+/* Returns the outcome of a finished request and frees the request. A grant that has become late is
+ * released instead of delivered. */
 void lq_operation_take(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
                        struct lq_operation_outcome *ret_outcome);
 
-/* A lease no longer wants the outcome of this renewal. */
+/* Abandons an automatic renewal whose lease no longer wants the outcome. */
 void lq_operation_disown(struct lq_core *core, struct lq_operation *request);
 
 #endif

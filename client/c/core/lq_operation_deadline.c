@@ -1,5 +1,4 @@
-/* What happens to a request at its deadline, when its answer is slow, and when its caller gives
- * up. */
+/* Handles request deadlines, slow responses and cancellation by the caller. */
 #include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
@@ -7,9 +6,9 @@
 #include "lq_core_impl.h"
 #include "lq_operation.h"
 
-/* ---- Giving up. */
+/* ---- Cancellation. */
 
-/* Drops a request that was sent, and leaves a ghost for its late answer. */
+/* Detaches a sent request, and leaves a placeholder for its late response. */
 static void abandon(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_channel *channel = request->channel;
@@ -18,7 +17,8 @@ static void abandon(struct lq_core *core, struct lq_operation *request, uint64_t
     lq_channel_pool_settle(core, channel, now_ms);
 }
 
-/* An acquire's deadline came, or its caller gave up, while it was sent (duty 3). */
+/* Sends CANCEL for a sent acquire that has reached its deadline or was canceled by the caller (the
+ * "cancel at the deadline" rule). */
 static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t until_ms)
 {
     struct lq_frame frame = {.op = LQ_OP_CANCEL,
@@ -28,7 +28,7 @@ static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t 
 
     LQ_CHECK(request->phase == LQ_PHASE_SENT && request->step == LQ_OP_ACQUIRE);
     if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_CANCEL)) {
-        /* If there is no room, no byte has left for long, so no answer would come either. */
+        /* If the buffer is full, the connection is stalled and no response would arrive anyway. */
         (void)lq_channel_put(request->channel, &frame);
     }
     request->outcome.why = LQ_WHY_SLOW;
@@ -38,8 +38,8 @@ static void cancel(struct lq_core *core, struct lq_operation *request, uint64_t 
     lq_channel_pool_refresh(core, request->channel);
 }
 
-/* Ends an acquire, given up by its caller, that is nowhere: it never took step A, or it is past
- * it. */
+/* Completes a canceled, detached acquire whose ACQUIRE step is either unsent or already answered.
+ */
 static void end_given_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     if (lq_operation_is_refused(request)) {
@@ -72,7 +72,7 @@ void lq_operation_give_up(struct lq_core *core, struct lq_operation *request, ui
         break;
     case LQ_PHASE_SENT:
         if (request->step == LQ_OP_ACQUIRE) {
-            /* With wait 0, step_by_ms is the transport deadline, which stays. */
+            /* Without a wait, step_by_ms is the transport timeout, which must not be extended. */
             cancel(core, request,
                    request->wait_ms == 0 ? lq_earlier(until_ms, request->step_by_ms) : until_ms);
         } else {
@@ -84,7 +84,7 @@ void lq_operation_give_up(struct lq_core *core, struct lq_operation *request, ui
         request->step_by_ms = lq_earlier(request->step_by_ms, until_ms);
         lq_operation_set_timer(core, request);
         break;
-    case LQ_PHASE_GRANTED: /* the gate will refuse it */
+    case LQ_PHASE_GRANTED: /* lq_operation_take will release the grant */
     case LQ_PHASE_DONE:
         break;
     }
@@ -100,8 +100,9 @@ void lq_operation_limit_deadline(struct lq_core *core, struct lq_operation *requ
 
 /* ---- Time. */
 
-/* The margin for the answer to C is over. Closes the session (duty 3), unless the caller gave up
- * and other requests use the session, which must not suffer. */
+/* Handles a CANCEL that was not answered in time, by closing the connection (the "cancel at the
+ * deadline" rule). If the caller canceled and other requests share the connection, it is only
+ * drained, so that those requests do not fail. */
 static void end_margin(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_channel *channel = request->channel;
@@ -118,8 +119,9 @@ static void end_margin(struct lq_core *core, struct lq_operation *request, uint6
     }
 }
 
-/* R, K or P got no answer for a while. If there is another address, the request is sent there. If
- * not, a ping shows whether the connection is dead; if it is, a new one is made. */
+/* Handles a release, renewal or ping whose response is slow. If there is another address, the
+ * request is resent there. Otherwise a PING checks the connection, which is replaced if it is dead.
+ */
 static void fail_over(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_channel *channel = request->channel;
@@ -146,7 +148,7 @@ static void fail_over(struct lq_core *core, struct lq_operation *request, uint64
     lq_channel_pool_settle(core, channel, now_ms);
 }
 
-/* The deadline of a step that was sent. */
+/* Handles the deadline of a step that was sent. */
 static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     struct lq_channel *channel = request->channel;
@@ -157,10 +159,12 @@ static void end_sent(struct lq_core *core, struct lq_operation *request, uint64_
         lq_operation_finish(core, request, LOQUET_TIMEOUT, now_ms);
     } else if (request->step == LQ_OP_ACQUIRE && request->wait_ms > 0) {
         cancel(core, request, now_ms + LQ_ANSWER_MARGIN_MS);
-    } else if (request->step == LQ_OP_ACQUIRE) { /* duty 7: this was the transport deadline */
+        /* without a wait, the deadline was the transport timeout */
+    } else if (request->step == LQ_OP_ACQUIRE) {
         lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SLOW}, now_ms);
     } else {
-        bool is_slow = now_ms >= request->encoded_ms + LQ_RESPONSE_MIN_MS; /* else it had no time */
+        /* The server counts as slow only if it had enough time to respond. */
+        bool is_slow = now_ms >= request->encoded_ms + LQ_RESPONSE_MIN_MS;
         request->outcome.why = LQ_WHY_SLOW;
         abandon(core, request, now_ms);
         if (is_slow) {

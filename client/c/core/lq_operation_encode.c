@@ -1,4 +1,4 @@
-/* The steps of requests as frames. */
+/* Encodes the steps of a request as frames. */
 #include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_client_planted.h"
@@ -46,7 +46,7 @@ bool lq_operation_can_shorten(const struct lq_operation *request)
 
 /* ---- Fields. */
 
-/* The time that an acquire has left; 0: it does not wait. */
+/* Returns the remaining wait of an acquire, or 0 if it does not wait. */
 static uint64_t wait_left(const struct lq_operation *request, uint64_t now_ms)
 {
     uint64_t left_ms = request->deadline_ms - now_ms;
@@ -64,19 +64,20 @@ static uint64_t wait_left(const struct lq_operation *request, uint64_t now_ms)
     return left_ms;
 }
 
-/* In whole seconds, as A wants it: rounded up (duty 2). */
+/* Rounds the wait up to whole seconds for an ACQUIRE frame (the "recompute the wait" rule). */
 static uint8_t in_seconds(uint64_t left_ms)
 {
     return (uint8_t)((left_ms + (LQ_PLANTED(LQ_PLANT_CLIENT_ROUND_DOWN) ? 0 : 999)) / 1000);
 }
 
-/* The lease to ask for: that of an acquire may have to be made longer once it is granted. */
+/* Returns the lease to put in the frame. An acquire with a long lease starts with a short one, and
+ * extends it after the grant. */
 static uint32_t lease_to_request(const struct lq_operation *request)
 {
     bool first = request->step == LQ_OP_ACQUIRE && request->lease_ms > LQ_LEASE_AT_ONCE_MS;
 
     if (request->is_capped && request->op != LQ_OP_EXTEND_ONLY) {
-        return 0; /* at level 3 this would not get past max_lease either */
+        return 0; /* keep the current length; at level 3, max_lease would reject this too */
     }
     return first && !LQ_PLANTED(LQ_PLANT_CLIENT_LONG_AT_ONCE) ? LQ_LEASE_FIRST_MS
                                                               : request->lease_ms;
@@ -128,7 +129,7 @@ bool lq_operation_encode(struct lq_core *core, struct lq_operation *request, uin
         lq_operation_set_timer(core, request);
     }
     if (now_ms >= request->step_by_ms && !LQ_PLANTED(LQ_PLANT_CLIENT_SEND_LATE)) {
-        lq_operation_tick(core, request, now_ms); /* ends it: its deadline has passed (duty 3) */
+        lq_operation_tick(core, request, now_ms);
         return false;
     }
     if (LQ_PLANTED(LQ_PLANT_CLIENT_FRESH_OWNER) && request->step == LQ_OP_ACQUIRE) {

@@ -1,4 +1,5 @@
-/* What an answer means for a request; and the gate. */
+/* Applies responses to requests, completes requests, and keeps late grants from reaching the
+ * caller. */
 #include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_client_limits.h"
@@ -14,7 +15,8 @@
 void lq_core_release_grant(struct lq_core *core, const struct lq_order *acquire, uint64_t token,
                            uint64_t now_ms)
 {
-    bool is_long = acquire->lease_ms > LQ_LEASE_AT_ONCE_MS; /* it may block others for hours */
+    /* A leaked long lease could block other clients for hours, so try for longer. */
+    bool is_long = acquire->lease_ms > LQ_LEASE_AT_ONCE_MS;
     uint64_t max_ms = is_long ? LQ_LEASE_FIRST_MS : LQ_TRANSPORT_MS;
     uint64_t until_ms = now_ms + lq_earlier(acquire->lease_ms, core->is_shut ? LQ_UNDO_MS : max_ms);
     struct lq_order params = {.goal = LQ_GOAL_RELEASE,
@@ -46,26 +48,25 @@ void lq_operation_reject_late_grant(struct lq_core *core, struct lq_operation *r
     lq_operation_finish(core, request, LOQUET_INDETERMINATE, now_ms);
 }
 
-/* Whether its lease is taken in two steps. */
+/* Returns whether the lease is acquired short and then extended. */
 static bool is_long(const struct lq_operation *request)
 {
     return request->lease_ms > LQ_LEASE_AT_ONCE_MS;
 }
 
-/* Whether the caller may still get the grant. */
+/* Returns whether the grant may still be delivered to the caller. */
 static bool is_in_time(const struct lq_operation *request, uint64_t now_ms)
 {
     return now_ms < request->deadline_ms && now_ms < request->outcome.ends_ms;
 }
 
-/* The time until which the caller can rely on the lease: counted from the sending of the frame that
- * began it. */
+/* Returns the conservative expiry of the lease, counted from when the current frame was sent. */
 static uint64_t lease_end(const struct lq_operation *request)
 {
     return request->encoded_ms + lq_renewal_plan_span_ms(request->requested_ms);
 }
 
-/* A lock is granted, and its lease has to count anew, or to become longer: step K. */
+/* Starts the RENEW step that restarts or extends the lease of a fresh grant. */
 static void renew_grant(struct lq_core *core, struct lq_operation *request, uint64_t max_ms,
                         uint64_t now_ms)
 {
@@ -93,7 +94,8 @@ static void granted(struct lq_core *core, struct lq_operation *request, uint64_t
                !LQ_PLANTED(LQ_PLANT_CLIENT_SHORT_GRANT)) {
         renew_grant(core, request, LQ_TRANSPORT_MS, now_ms);
     } else if (now_ms - request->encoded_ms > request->lease_ms / 2) {
-        /* It waited long, so we don't know when its lease began. A K makes the lease count anew. */
+        /* After a long wait, the lease may have started at any time since the request was sent. A
+         * renewal restarts it at a known time. */
         renew_grant(core, request, LQ_ANSWER_MARGIN_MS, now_ms);
     } else {
         lq_operation_grant(core, request);
@@ -104,7 +106,7 @@ void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request
 {
     if (!is_in_time(request, now_ms)) {
         lq_operation_reject_late_grant(core, request, now_ms);
-    } else if (is_long(request)) { /* a minute is not what the caller asked for */
+    } else if (is_long(request)) { /* the caller needs more than the initial one-minute lease */
         release_grant(core, request, request->outcome.token, now_ms);
         lq_operation_finish(core, request, LOQUET_INDETERMINATE, now_ms);
     } else {
@@ -119,7 +121,7 @@ void lq_operation_take(struct lq_core *core, struct lq_operation *request, uint6
         bool in_time = is_in_time(request, now_ms) || LQ_PLANTED(LQ_PLANT_CLIENT_NO_GATE);
         request->outcome.result = in_time ? LOQUET_ACQUIRED : LOQUET_INDETERMINATE;
         request->outcome.why = in_time ? LQ_WHY_NOTHING : LQ_WHY_LATE;
-        if (!in_time) { /* duty 5 */
+        if (!in_time) { /* the "release a late grant" rule */
             release_grant(core, request, request->outcome.token, now_ms);
             request->outcome.ends_ms = 0;
         }
@@ -128,7 +130,7 @@ void lq_operation_take(struct lq_core *core, struct lq_operation *request, uint6
     lq_operation_free(core, request);
 }
 
-/* ---- Who holds it. */
+/* ---- Holder queries. */
 
 bool lq_operation_wants_holder(const struct lq_core *core, const struct lq_operation *request)
 {
@@ -173,9 +175,10 @@ static void record_holder(struct lq_holder *holder, const struct lq_frame *frame
     }
 }
 
-/* ---- Answers. */
+/* ---- Responses. */
 
-/* T or B: final, however late it comes (duty 6). */
+/* Handles TIMEOUT or BUSY, which is final even after the deadline (the "timeout and busy are
+ * definite" rule). */
 static void not_granted(struct lq_core *core, struct lq_operation *request, uint8_t op,
                         uint64_t now_ms)
 {
@@ -206,7 +209,8 @@ static void renewed(struct lq_core *core, struct lq_operation *request, uint64_t
     }
 }
 
-/* X: the lease already ends later than the renewal asks for, and nothing changed. */
+/* Handles an EXTEND_ONLY response: the lease already expires later than requested, and is
+ * unchanged. */
 static void ends_later(struct lq_core *core, struct lq_operation *request, uint64_t now_ms)
 {
     if (!request->must_shorten || LQ_PLANTED(LQ_PLANT_CLIENT_NEVER_SHORTEN)) {
@@ -219,7 +223,8 @@ static void ends_later(struct lq_core *core, struct lq_operation *request, uint6
     lq_operation_start(core, request, LQ_OP_RENEW, request->step_by_ms);
 }
 
-/* Nobody holds the token 0, so only the length of the lease mattered: it is allowed. */
+/* Starts the ACQUIRE step after the length check has passed. The check renews token 0, which no
+ * client holds, so any response other than FAILED means that the length is allowed. */
 static void lease_allowed(struct lq_core *core, struct lq_operation *request)
 {
     request->n_refused = 0;

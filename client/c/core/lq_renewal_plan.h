@@ -1,15 +1,16 @@
-/* When a lease is renewed, and when the work under it is ended: decided by the clock, so that
- * nobody stays in the critical section because a server is silent. Pure.
+/* The schedule for renewing a lease and for terminating the work that it protects. The schedule
+ * depends only on the clock, so a silent server cannot keep a process in its critical section. It
+ * does no I/O.
  *
  *     sent            renew                term          kill     end
  *      |----------------|--------------------|-------------|--------|
- *      0           a third of it      ask it to end   make it end   conservative end of the lease
+ *      0       a third of the lease       SIGTERM       SIGKILL   conservative expiry
  *
- * A long lease is renewed more often than that, at least every LQ_RENEW_MAX_MS: if the lock is taken
- * away, by force or by a restore of the servers, its holder is to learn it soon.
+ * A long lease is renewed at least every LQ_RENEW_MAX_MS, so that the holder soon notices a forced
+ * release or a restore of the cluster.
  *
- * A renewal moves all of these times. Other reasons to end the work have times of their own; the
- * earliest counts. */
+ * Each renewal moves all of these times. The work may also be terminated for other reasons, which
+ * have their own times. The earliest time applies. */
 #ifndef LQ_RENEWAL_PLAN_H
 #define LQ_RENEWAL_PLAN_H
 
@@ -18,62 +19,61 @@
 
 enum lq_renewal_plan_act {
     LQ_RENEWAL_PLAN_GO_ON,
-    LQ_RENEWAL_PLAN_TERM, /* ask the work to end; returned once */
-    LQ_RENEWAL_PLAN_KILL, /* make it end; returned until the work is gone */
+    LQ_RENEWAL_PLAN_TERM, /* ask the work to stop; returned once */
+    LQ_RENEWAL_PLAN_KILL, /* kill the work; returned on every call from then on */
 };
 
 struct lq_renewal_plan {
-    uint64_t ends_ms;       /* conservative end of the lease */
-    uint64_t renew_ms;      /* send the next renewal */
-    uint64_t lease_term_ms; /* end the work because the lease will end */
+    uint64_t ends_ms;       /* conservative expiry of the lease */
+    uint64_t renew_ms;      /* when to send the next renewal */
+    uint64_t lease_term_ms; /* when to stop the work because the lease is expiring */
     uint64_t lease_kill_ms;
-    uint64_t term_ms; /* end it for another reason; LQ_NEVER without one */
+    uint64_t term_ms; /* when to stop the work for another reason, or LQ_NEVER */
     uint64_t kill_ms;
-    bool termed; /* TERM was returned */
+    bool termed; /* LQ_RENEWAL_PLAN_TERM has been returned */
 };
 
-/* The shorter of two leases. */
+/* Returns the shorter of two leases. */
 static inline uint32_t lq_renewal_plan_shorter(uint32_t a_ms, uint32_t b_ms)
 {
     return a_ms < b_ms ? a_ms : b_ms;
 }
 
-/* How much of a lease its holder can be sure of: shortened for clocks that run at different rates
- * (design, section 10). */
+/* Returns the part of a lease that the holder can rely on, after allowing for clock drift. */
 uint64_t lq_renewal_plan_span_ms(uint32_t lease_ms);
 
-/* When work under a lease is killed. `ends_ms` is the conservative end of the lease; it may be
+/* Returns when to kill the work under a lease. `ends_ms` is the conservative expiry, and may be
  * LQ_NEVER. */
 uint64_t lq_renewal_plan_kill_ms(uint32_t lease_ms, uint64_t ends_ms);
 
-/* A lease of `lease_ms` that began with a frame sent at `sent_ms` and ends, conservatively,
- * at `ends_ms`. Nothing else ends the work yet. */
+/* Initializes the plan for a lease of `lease_ms` that was requested at `sent_ms` and has the
+ * conservative expiry `ends_ms`. */
 void lq_renewal_plan_init(struct lq_renewal_plan *plan, uint32_t lease_ms, uint64_t sent_ms,
                           uint64_t ends_ms);
 
-/* It was renewed. */
+/* Updates the plan after a successful renewal. */
 void lq_renewal_plan_renewed(struct lq_renewal_plan *plan, uint32_t lease_ms, uint64_t sent_ms,
                              uint64_t ends_ms);
 
-/* A renewal failed before its time was up: when to try again. */
+/* Schedules a retry after a renewal has failed early. */
 void lq_renewal_plan_retry(struct lq_renewal_plan *plan, uint32_t lease_ms, uint64_t now_ms);
 
-/* End the work: TERM `patience_ms` from now, KILL `grace_ms` later. Of several calls, the earliest
- * times count. */
+/* Schedules termination of the work: TERM after `patience_ms`, and KILL `grace_ms` after that. If
+ * this is called more than once, the earliest times apply. */
 void lq_renewal_plan_end(struct lq_renewal_plan *plan, uint64_t now_ms, uint64_t patience_ms,
                          uint64_t grace_ms);
 
-/* The lease was lost, and the work may go on without it: the end of the lease does not end the work
- * any more. */
+/* Stops the lease's expiry from terminating the work. Use this when the lease is lost and the work
+ * is allowed to continue without it. */
 void lq_renewal_plan_forget_lease(struct lq_renewal_plan *plan);
 
-/* What is to be done now. */
+/* Returns the action that is due now. */
 enum lq_renewal_plan_act lq_renewal_plan_next(struct lq_renewal_plan *plan, uint64_t now_ms);
 
-/* Whether the lease leaves no more time to work. */
+/* Returns whether the lease is so close to expiry that the work must stop. */
 bool lq_renewal_plan_is_lease_over(const struct lq_renewal_plan *plan, uint64_t now_ms);
 
-/* When lq_renewal_plan_next will return something new. */
+/* Returns when lq_renewal_plan_next will next return a new action. */
 uint64_t lq_renewal_plan_due_ms(const struct lq_renewal_plan *plan);
 
 #endif

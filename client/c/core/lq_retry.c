@@ -1,5 +1,5 @@
-/* What it means for a request that no answer will come, or that it certainly was not done: it is sent
- * again, or it is over. */
+/* Decides whether to retry or fail a request that will not be answered, or that was definitely not
+ * executed. */
 #include "lq_channel_pool.h"
 #include "lq_client_limits.h"
 #include "lq_client_planted.h"
@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* Whether the servers refused the request for good, so that others would, too. */
+/* Returns whether the rejection is permanent, so that retrying on another server is pointless. */
 static bool is_refusal(enum lq_why why)
 {
     return why == LQ_WHY_RANGE || why == LQ_WHY_LEVEL || why == LQ_WHY_OLD ||
@@ -20,13 +20,13 @@ static bool is_unready(enum lq_why why)
     return why == LQ_WHY_NO_LEADER || why == LQ_WHY_STOPPING || why == LQ_WHY_QUARANTINE;
 }
 
-/* Whether a server was reached that could not decide. */
+/* Returns whether the request's last error came from a server that was not ready. */
 static bool has_no_leader(const struct lq_operation *request)
 {
     return is_unready(request->outcome.why);
 }
 
-/* The result of a request that was not answered, or not done, whether it was sent or not. */
+/* Returns the result for a request that was unsent, unanswered or not executed. */
 static enum loquet_result unanswered(const struct lq_operation *request, uint64_t now_ms)
 {
     if (request->outcome.maybe_sent && request->goal != LQ_GOAL_PING) {
@@ -71,7 +71,7 @@ static void record_fault(struct lq_operation *request, const struct lq_fault *fa
     }
 }
 
-/* Queues a request, which is in no queue or channel, to be sent once more. */
+/* Queues a detached request to be sent again. */
 static void queue_again(struct lq_core *core, struct lq_operation *request)
 {
     request->phase = LQ_PHASE_QUEUED;
@@ -103,7 +103,7 @@ void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint6
 
     record_fault(request, fault);
     if (!again || lq_operation_is_refused(request) ||
-        now_ms >= request->step_by_ms) { /* A is never sent again (duty 4) */
+        now_ms >= request->step_by_ms) { /* The "never resend an acquire" rule applies here. */
         lq_operation_fail(core, request, now_ms);
         return;
     }
@@ -124,8 +124,8 @@ bool lq_operation_tries_each_once(const struct lq_operation *request, enum lq_wh
     return why == LQ_WHY_REFUSED || (why == LQ_WHY_QUARANTINE && request->step == LQ_OP_WHO);
 }
 
-/* Whether an F ends a request: only one try was wanted, its time is over, or every server refuses
- * it. */
+/* Returns whether a FAILED response ends the request. It does if only one attempt was wanted, if
+ * the deadline has passed, or if every server rejects the request. */
 static bool is_last_try(const struct lq_core *core, const struct lq_operation *request,
                         uint64_t now_ms)
 {
@@ -170,8 +170,9 @@ void lq_operation_unsupported(struct lq_core *core, struct lq_operation *request
     lq_operation_fail(core, request, now_ms);
 }
 
-/* Whether to keep the fault that the request has: a quarantine explains most, "that server has no leader" more than
- * "this one refuses the certificate", and that more than "this address can't be reached". */
+/* Returns whether `fault` is less informative than the request's current error, which is then kept.
+ * From most to least informative, the errors are quarantine, no leader, a TLS rejection, and an
+ * unreachable address. */
 static bool explains_less(const struct lq_operation *request, const struct lq_fault *fault)
 {
     bool hides_quarantine =
@@ -192,13 +193,13 @@ void lq_operation_not_connected(struct lq_core *core, struct lq_operation *reque
     bool is_hopeless = request->role == LQ_OPERATION_CALLER && lq_tls_policy_all_refuse(core);
 
     if (lq_operation_is_refused(request)) {
-        return; /* its time is short */
+        return; /* the holder query has its own short deadline */
     }
     if (!explains_less(request, fault)) {
         record_fault(request, fault);
     }
     if (!is_acquired && has_no_leader(request)) {
-        return; /* go on until the deadline: an election does not take long */
+        return; /* retry until the deadline, because elections are short */
     }
     if (all_tried && (is_hopeless || now_ms >= request->redial_until_ms)) {
         lq_channel_pool_withdraw(core, request, now_ms);

@@ -17,8 +17,6 @@ void lq_core_set_endpoint(struct lq_core *core, size_t address, size_t endpoint)
     core->addresses[address].endpoint = endpoint;
 }
 
-/* ---- Slow handshakes. */
-
 static void extend_deadline(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     uint64_t duration_ms =
@@ -57,7 +55,8 @@ static void unpark(struct lq_core *core, struct lq_channel *channel, uint64_t no
     extend_deadline(core, channel, now_ms);
 }
 
-/* Goes on to another address. Handshakes are set aside, and what has not got as far is closed. */
+/* Switches to another address. TLS handshakes in progress are parked, and channels that have not
+ * reached the handshake are closed. */
 static void switch_address(struct lq_core *core, size_t address, uint64_t now_ms)
 {
     struct lq_list *at = core->open.next;
@@ -88,7 +87,8 @@ bool lq_tls_handshake_park(struct lq_core *core, struct lq_channel *channel, uin
     if (channel->attempt == core->dial.attempt) {
         switch_address(core, lq_dial_next(&core->dial), now_ms);
     }
-    if (core->addresses[channel->address].refusal.why == LQ_WHY_NOTHING) { /* that says more */
+    /* A previous rejection is more informative than a timeout, so do not replace it. */
+    if (core->addresses[channel->address].refusal.why == LQ_WHY_NOTHING) {
         lq_operation_notify_queued(core, &silence, now_ms);
     }
     return true;
@@ -123,7 +123,7 @@ void lq_tls_handshake_close_parked(struct lq_core *core, uint64_t now_ms)
     }
 }
 
-/* ---- Refusals. */
+/* ---- Rejections. */
 
 bool lq_tls_policy_is_refusal(enum lq_why why)
 {
@@ -200,7 +200,8 @@ void lq_tls_policy_await_leader(struct lq_core *core, uint64_t now_ms)
     const uint64_t half_ms = LQ_BACKOFF_MAX_MS / 2;
 
     if (dial->n == 1 || !lq_dial_all_failed(dial, dial->failures - dial->n)) {
-        return; /* several servers may be behind one address; or one was left without a fault */
+        /* A single address may be a load balancer, and an address that has not failed may work. */
+        return;
     }
     for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
         const struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);

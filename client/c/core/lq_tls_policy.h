@@ -1,16 +1,11 @@
-/* How dialling differs over TLS, where a connection costs its server a millisecond, and may be
- * refused for a reason that lasts. Pure.
+/* Limits how often the client starts TLS handshakes. A handshake costs the server about a
+ * millisecond of CPU time, and a rejection usually persists. It does no I/O.
  *
- * Slow handshakes. A server that is frozen and one at which thousands queue look the same. The first
- * must be left soon, and at the second a new handshake would go to the end of the queue. So after
- * LQ_GREETING_MS the channel is set aside: it goes on until LQ_HANDSHAKE_MS, but does not count as
- * being dialled, and the next address is tried. It is taken up again when its server answers first,
- * or when its address has its next turn, and closed when another server can be used.
+ * Rejections: if either side rejects the other, the address is backed off for about a second.
+ * During that time, an attempt to dial it fails with the same error without connecting.
  *
- * Refusals. An address at which one side did not accept the other is shunned for about a second: when
- * its turn comes, it fails for the same reason without a connection.
- *
- * Jitter. After a connection was lost, acquires that wait let the renewals of all clients go first. */
+ * Jitter: after a connection is lost, redialing for waiting acquires is delayed at random, so that
+ * all clients' renewals reach the servers first. */
 #ifndef LQ_TLS_POLICY_H
 #define LQ_TLS_POLICY_H
 
@@ -18,52 +13,46 @@
 #include "lq_operation.h"
 
 struct lq_tls_policy_address {
-    size_t endpoint;         /* the one that it belongs to */
-    struct lq_fault refusal; /* how its last connection was refused; LQ_WHY_NOTHING: it was not */
+    size_t endpoint; /* index of the endpoint that the address belongs to */
+    /* why the last connection was rejected; LQ_WHY_NOTHING if it was not */
+    struct lq_fault refusal;
     uint64_t backoff_until_ms;
 };
 
-/* Forgets all about the addresses: each is an endpoint of its own. */
+/* Clears the state of all addresses, and makes each address its own endpoint. */
 void lq_tls_policy_reset(struct lq_core *core);
 
-/* ---- Slow handshakes. */
-
-/* The time of a channel that is being dialled is over: sets it aside. False: it is to be given up. */
 bool lq_tls_handshake_park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
-/* The server of a channel that is being dialled has answered, and gets more time. If the channel was
- * set aside, it is taken up, or closed. */
 void lq_tls_handshake_progress(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
-/* The address in use works: closes what was set aside at others. */
 void lq_tls_handshake_close_parked(struct lq_core *core, uint64_t now_ms);
 
-/* ---- Refusals. */
+/* ---- Rejections. */
 
-/* Whether one side does not accept the other, which lasts until somebody changes something. */
+/* Returns whether the error is a TLS rejection, which persists until the configuration changes. */
 bool lq_tls_policy_is_refusal(enum lq_why why);
 
-/* Notes how dialling `fault->address` ended; LQ_WHY_NOTHING: well. */
+/* Records the result of dialing `fault->address`. LQ_WHY_NOTHING means success. */
 void lq_tls_policy_record(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms);
 
-/* Whether each endpoint has an address whose last connection was refused. */
+/* Returns whether every endpoint has an address whose last connection was rejected. */
 bool lq_tls_policy_all_refuse(const struct lq_core *core);
 
-/* A connection to the address in use is due. Returns true when none is to be made: one that was set
- * aside was taken up, or the address is shunned and has failed again. */
 bool lq_tls_handshake_skip_dial(struct lq_core *core, uint64_t now_ms);
 
 /* ---- Jitter. */
 
-/* A channel is lost, or begins to rest: so do those of many other clients. */
+/* Delays redialing for waiting acquires after a channel is lost or suspended, because many other
+ * clients are probably reconnecting too. */
 void lq_tls_policy_add_jitter(struct lq_core *core, const struct lq_channel *channel,
                               uint64_t now_ms);
 
-/* A round has failed. If a channel rests, the pause is long from the start: its server will tell us
- * when the election is over, and more handshakes only delay that. */
+/* Lengthens the backoff after a failed round if a TLS channel is suspended. Its server will report
+ * when the election is over, and more handshakes would only delay the election. */
 void lq_tls_policy_await_leader(struct lq_core *core, uint64_t now_ms);
 
-/* An acquire that waits is queued: the jitter must not take time that it needs. */
+/* Cancels the jitter if it would leave a newly queued acquire too little time to connect. */
 void lq_tls_policy_limit_jitter(struct lq_core *core, const struct lq_operation *request);
 
 #endif

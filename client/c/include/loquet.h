@@ -1,8 +1,9 @@
-/* loquet.h - the C client of Loquet, a lock service with fair queues, leases and fencing tokens.
+/* loquet.h - the C client of Loquet, a distributed lock service with leases and fencing tokens.
  *
  *     struct loquet_client *client = loquet_open("10.0.0.1,10.0.0.2,10.0.0.3", NULL);
  *     struct loquet_request nightly = {.key = "nightly", .wait_ms = 10000, .lease_s = 30};
  *     struct loquet_ticket *ticket;
+ *
  *     if (loquet_acquire(client, &nightly, &ticket, NULL) == LOQUET_ACQUIRED) {
  *         loquet_keep(ticket, stop_working, NULL);
  *         work(loquet_ticket_token(ticket));
@@ -11,32 +12,37 @@
  *     }
  *     loquet_close(client);
  *
- * The token is the protection: hand it to whatever the lock guards, and let that refuse tokens
- * lower than one it has seen. A lease is a promise about time, and a process may be paused at any
- * moment.
+ * Locks are granted in first-come, first-served order and expire when their lease runs out. A lease
+ * alone cannot guarantee mutual exclusion, because a process may be paused at any moment. Pass the
+ * fencing token to the resource that the lock protects, and have that resource reject tokens lower
+ * than the highest it has seen.
  *
- * Threads: every function may be called from any thread at any time, but for those that free
- * something, which must be the last one on it. A client has one thread of its own, with all signals
- * blocked; callers need no threads beside their own, and any number of them may be in calls at the
- * same time. A thread must not be cancelled (pthread_cancel) while it is in a call. Callbacks run
- * in the client's thread: they must not block, and may call only what says so.
+ * Threads: all functions are thread-safe, but a function that frees an object must be the last call
+ * on that object. Each client runs one background thread, with all signals blocked. Any number of
+ * application threads may be in calls at the same time. Do not cancel a thread (pthread_cancel)
+ * while it is in a call. Callbacks run in the background thread. They must not block, and may call
+ * only the functions that are documented as safe for callbacks.
  *
- * Fork: a client works only in the process that opened it. In a child, also behind daemon(), all
- * that is asked of it or its tickets is refused with LOQUET_INVALID and the reason, and no ticket is
- * held: open another client there. The child may close it and free its tickets, which the parent
- * does not notice; most of the memory stays. Exec closes its sockets. While a child that did not
- * exec lives, the server can't see by the connection that its parent died; leases end all the same.
+ * Fork: a client works only in the process that opened it. In a child process, including after
+ * daemon(), every request on the client or its tickets fails with LOQUET_INVALID and an error
+ * message, and no ticket counts as held. Open a new client in the child. The child may close the
+ * inherited client and free its tickets without affecting the parent, although most of the memory
+ * stays allocated. Sockets are closed on exec. A child that has not called exec keeps the parent's
+ * connections open, so the server cannot tell from them that the parent has died. The parent's
+ * leases still expire.
  *
- * Signals: a call goes on when a signal handler of its thread returns.
+ * Signals: a call is not interrupted by signals. It continues when the signal handler returns.
  *
- * Times are milliseconds of CLOCK_BOOTTIME (loquet_now_ms): a suspended machine's leases go on. As
- * the system may let that clock run slow, leases are counted by the hardware's.
- * The library prints nothing, changes no signal, and keeps no state outside of its handles but what
- * holds for a whole process: how long its machine slept, whether it was forked, and OpenSSL's. Where
- * memory is exhausted, it aborts the process: a lock that is forgotten half-way helps nobody.
+ * Time: timestamps are milliseconds of CLOCK_BOOTTIME (loquet_now_ms), so leases keep running while
+ * the machine is suspended. Because time synchronization may slow that clock down, the library
+ * measures leases with the raw hardware clock.
  *
- * loquet_uv.h has the same for programs that run a libuv loop. Link with -lloquet (pkg-config
- * loquet; CMake: find_package(loquet), loquet::loquet). */
+ * The library prints nothing and installs no signal handlers. Its only global state is how long the
+ * machine was suspended, whether the process has forked, and the state of OpenSSL. If memory runs
+ * out, the library aborts the process rather than lose track of a lock.
+ *
+ * loquet_uv.h provides an asynchronous version of this API for libuv. Link with -lloquet
+ * (pkg-config loquet; CMake: find_package(loquet), loquet::loquet). */
 #ifndef LOQUET_H
 #define LOQUET_H
 
@@ -52,187 +58,233 @@ extern "C" {
 #define LOQUET_VERSION_MINOR 2
 #define LOQUET_VERSION_PATCH 0
 
-#define LOQUET_KEY_MAX   1024   /* bytes of UTF-8, without line feed */
+#define LOQUET_KEY_MAX   1024   /* bytes of UTF-8; a key must not contain a newline */
 #define LOQUET_WAIT_MAX  255000 /* milliseconds */
 #define LOQUET_LEASE_MAX 255    /* seconds */
 
-/* What became of a request. */
+/* The result of a request. */
 enum loquet_result {
-    LOQUET_ACQUIRED = 0, /* the lock is held, until the end of the ticket's lease */
-    LOQUET_TIMEOUT = 1,  /* definitely not acquired: the wait is over, or was given up */
-    LOQUET_BUSY = 2,     /* definitely not acquired: the server is at a limit, or has no leader */
-    LOQUET_INDETERMINATE = 3, /* may or may not have happened; a lock that nobody was told of ends
-                                 with its lease. Do not enter the critical section. */
-    LOQUET_CLOSED = 4,        /* definitely not done: no server could be reached, or the client is
-                                 being closed */
-    LOQUET_INVALID = 5,  /* definitely not done: an argument is wrong, or the server refuses it */
-    LOQUET_RELEASED = 6, /* released */
-    LOQUET_RENEWED = 7,  /* the lease counts anew */
-    LOQUET_NOT_HELD = 8, /* this token does not hold the key, or no longer */
-    LOQUET_ALIVE = 9,    /* a server answered a ping */
-    LOQUET_DENIED = 10,  /* definitely not done: we lack the right, or a certificate is wrong. Only
-                            from loquet_lock, loquet_renew_ms and loquet_who: the others say INVALID
-                            for the first, and CLOSED for the second */
+    LOQUET_ACQUIRED = 0, /* The lock is held until the ticket's lease expires. */
+    LOQUET_TIMEOUT = 1,  /* Definitely not acquired: the wait timed out or was canceled. */
+    LOQUET_BUSY = 2, /* Definitely not acquired: the server has reached a limit or has no leader. */
+    /* The request may or may not have been executed. Do not enter the critical section. If the lock
+     * was granted, it expires with its lease. */
+    LOQUET_INDETERMINATE = 3,
+    /* Definitely not executed: no server was reachable, or the client is closing. */
+    LOQUET_CLOSED = 4,
+    /* Definitely not executed: an argument is invalid, or the server rejected the request. */
+    LOQUET_INVALID = 5,
+    LOQUET_RELEASED = 6, /* The lock was released. */
+    LOQUET_RENEWED = 7,  /* The lease was restarted. */
+    LOQUET_NOT_HELD = 8, /* This token does not hold the key, or no longer holds it. */
+    LOQUET_ALIVE = 9,    /* A server responded to a ping or a query. */
+    /* Definitely not executed: permission was denied, or a certificate was rejected. Only
+     * loquet_lock, loquet_renew_ms and loquet_who return this result. The other functions return
+     * INVALID for a missing permission and CLOSED for a rejected certificate. */
+    LOQUET_DENIED = 10,
 };
 
-/* Why a lock is reported lost. */
+/* Why a lock is reported as lost. */
 enum loquet_loss {
-    LOQUET_LOSS_CERTAIN = 1, /* the server said that this token does not hold the key any more */
+    LOQUET_LOSS_CERTAIN = 1, /* The server reported that this token no longer holds the key. */
     LOQUET_LOSS_POSSIBLE =
-        2, /* its lease is about to end by our clock, and no renewal was confirmed */
+        2, /* The lease is about to expire by the local clock, and no renewal has been confirmed. */
 };
 
-/* What went wrong, in words, for people: to be filled by a call, where the caller wants to know. */
+/* A human-readable error. Functions fill it in if the caller passes a pointer to one. */
 struct loquet_why {
-    char text[256];     /* without a final full stop; "" for a success, and no other result */
-    char endpoint[280]; /* HOST:PORT of the server concerned, "" if none */
+    /* The message, without a final period. Empty if and only if the call succeeded. */
+    char text[256];
+    char endpoint[280]; /* HOST:PORT of the server involved, or "" if there is none. */
 };
 
-/* All connections to one cluster, and what is asked over them. */
+/* A client for one cluster. It owns the connections and the requests in progress. */
 struct loquet_client;
 
-/* A lock that was acquired, or an attempt to name one. Belongs to its client. */
+/* A handle to a lock, from an acquire or from loquet_ticket_make. It belongs to one client. */
 struct loquet_ticket;
 
-/* Gives up waits from another thread. */
+/* A handle that cancels waiting acquires from another thread. */
 struct loquet_cancel;
 
-/* The library's version, "1.2.3". */
+/* Returns the library's version, such as "1.2.3". */
 const char *loquet_version(void);
 
-/* Milliseconds of CLOCK_BOOTTIME, the clock of loquet_ticket_ends_ms. */
+/* Returns the current time in milliseconds of CLOCK_BOOTTIME. This is the clock that
+ * loquet_ticket_ends_ms uses. */
 uint64_t loquet_now_ms(void);
 
-/* One word for a result, such as "acquired"; "unknown" for a number that is none. */
+/* Returns the name of a result, such as "acquired". Returns "unknown" for an invalid value. */
 const char *loquet_result_text(enum loquet_result result);
 
 /* ---- Clients. */
 
-/* A client of the servers "HOST[:PORT][,HOST[:PORT]...]", at most 16. HOST is a name, an IPv4
- * address or an IPv6 address in brackets; without :PORT it is 7311. Names are looked up here, which
- * may block, and again in a thread of its own when no address answers (it may outlive the client,
- * if the system's resolver hangs, and then touches nothing of it). Nothing is connected yet. One
- * server is chosen at random and kept while it works; then another. The servers are told
- * "HOST/PID PROGRAM", for people who find our locks held (loquet_open_with can change that). NULL when the text is wrong, no
- * name could be looked up, or descriptors or threads are exhausted; `ret_why` (or NULL) says what.
- * Free it with loquet_close.
+/* Creates a client for a list of servers. `endpoints` has the form "HOST[:PORT][,HOST[:PORT]...]"
+ * and holds at most 16 entries. HOST is a host name, an IPv4 address, or an IPv6 address in
+ * brackets. The default port is 7311.
+ *
+ * This call resolves the host names, which may block, but does not connect yet. Whenever no address
+ * responds, a separate thread resolves the names again. If the system resolver hangs, that thread
+ * may safely outlive the client. The client picks a server at random and uses it until it fails,
+ * then fails over to another. It identifies itself as "HOST/PID PROGRAM", which is shown to anyone
+ * who finds one of its locks held. Use loquet_open_with to choose a different name.
+ *
+ * Returns NULL if the list is invalid, if no name could be resolved, or if the process is out of
+ * file descriptors or threads. `ret_why`, which may be NULL, receives the reason. Free the client
+ * with loquet_close.
  *
  *     struct loquet_why why;
  *     struct loquet_client *client = loquet_open("locks.example.org:7311", &why);
+ *
  *     if (client == NULL) {
  *         fprintf(stderr, "%s\n", why.text);
- *     }
- */
+ *     } */
 struct loquet_client *loquet_open(const char *endpoints, struct loquet_why *ret_why);
 
-/* Ends a client, and frees it. Calls that other threads have in it end within 2.5 s, waits as if
- * they had been given up, all others with LOQUET_CLOSED or LOQUET_INDETERMINATE, unless they are
- * answered; returns when the last one is over, and its callback, if one runs. No new call may begin
- * meanwhile, not even a loquet_cancel_fire. Locks stay held until their lease ends: release them
- * first. Tickets of the client can only be freed afterwards. No callback runs after the return.
- * NULL is fine. Not from a callback.
- */
+/* Closes and frees a client. Locks stay held until their leases expire, so release them first.
+ *
+ * Calls in progress in other threads finish within 2.5 s. Waiting acquires are canceled. Other
+ * calls return LOQUET_CLOSED or LOQUET_INDETERMINATE, unless their response arrives in time. This
+ * function returns once those calls and any running callback have finished, and no callback runs
+ * afterwards. No new call may start in the meantime, not even loquet_cancel_fire. Afterwards, the
+ * only valid operation on the client's tickets is to free them.
+ *
+ * `client` may be NULL. Must not be called from a callback. */
 void loquet_close(struct loquet_client *client);
 
-/* Asks a server for a sign of life. ALIVE sets `ret_round_trip_us`, in microseconds, connecting not
- * included. CLOSED: none answered within 5 s. */
+/* Checks that a server responds. Returns ALIVE and sets `ret_round_trip_us` to the round-trip time
+ * in microseconds, excluding the time to connect. Returns CLOSED if no server responded within 5 s.
+ */
 enum loquet_result loquet_ping(struct loquet_client *client, uint64_t *ret_round_trip_us,
                                struct loquet_why *ret_why);
 
 /* ---- Locks. */
 
-/* What is to be acquired. Set what is not needed to zero. */
+/* The parameters of loquet_acquire. Set unused fields to zero. */
 struct loquet_request {
     const char *key;              /* UTF-8 */
-    size_t key_len;               /* bytes; 0: up to the terminating zero */
-    uint32_t wait_ms;             /* how long to wait in the key's queue; 0: one attempt */
+    size_t key_len;               /* length in bytes; 0 if `key` is NUL-terminated */
+    uint32_t wait_ms;             /* how long to wait for the lock; 0 to try once */
     uint32_t lease_s;             /* 1 to 255 seconds, counted from the grant */
-    struct loquet_cancel *cancel; /* gives up the wait; NULL: nothing does */
+    struct loquet_cancel *cancel; /* cancels the wait when fired; may be NULL */
 };
 
-/* Acquires a lock. With wait 0 one attempt is made, with at most 5 s for the network.
- * ACQUIRED sets `ret_ticket`, to be freed with loquet_ticket_free; nothing else touches it.
- * TIMEOUT, BUSY, CLOSED and INVALID: not acquired. INDETERMINATE: unknown, do not enter the
- * critical section. Servers that can't be reached, or have no leader, are passed over: with a wait,
- * again and again until its end (then TIMEOUT); with wait 0 each is tried once (then CLOSED, or
- * BUSY if one was reached). Once a byte of the request may have been sent it is not sent again,
- * unless the server says that it was not done: then it goes to the end of the queue at another one.
- * A cluster in quarantine counts as having no leader. While live connections lead to two cluster
- * instances, the result is CLOSED. `ret_why` tells "held by another" from all of these. Returns at
- * the latest 2.5 s after the wait, or 6.5 s for wait 0. */
+/* Acquires an exclusive lock. With a wait of 0 it makes a single attempt, and allows at most 5 s
+ * for the network.
+ *
+ * ACQUIRED sets `ret_ticket`, which the caller frees with loquet_ticket_free. All other results
+ * leave `ret_ticket` unchanged. TIMEOUT, BUSY, CLOSED and INVALID mean that the lock was definitely
+ * not acquired. INDETERMINATE means that the outcome is unknown, so do not enter the critical
+ * section.
+ *
+ * The client skips servers that are unreachable or have no leader. A cluster in quarantine counts
+ * as having no leader. With a wait, the client retries with backoff until the wait expires, then
+ * returns TIMEOUT. With a wait of 0, it tries each server once, then returns BUSY if it reached a
+ * server and CLOSED otherwise. It also returns CLOSED while it has live connections to two
+ * different cluster instances. `ret_why` distinguishes all of these cases from a lock that another
+ * client holds.
+ *
+ * An acquire is not idempotent. Once any byte of the request may have been sent, the client resends
+ * it only if the server reports that it was not executed. The request then joins the end of the
+ * lock's queue through another server.
+ *
+ * The call returns at most 2.5 s after the wait expires, or within 6.5 s for a wait of 0. */
 enum loquet_result loquet_acquire(struct loquet_client *client,
                                   const struct loquet_request *request,
                                   struct loquet_ticket **ret_ticket, struct loquet_why *ret_why);
 
-/* Releases a lock, and ends its automatic renewal. RELEASED, NOT_HELD (it was released before, or
- * its lease ended), INDETERMINATE (sent, not answered within 5 s), or CLOSED (no server was reached
- * within 5 s). If the connection breaks, the release is repeated on another one; NOT_HELD then means
- * "no longer held": the first try may have released it. The ticket remains, and knows what it knew. */
+/* Releases a lock and stops its automatic renewal. Returns RELEASED, NOT_HELD (the lock was already
+ * released, or its lease expired), INDETERMINATE (the request was sent, but no response came within
+ * 5 s), or CLOSED (no server was reached within 5 s).
+ *
+ * A release is idempotent, so the client retries it on another connection if the first one breaks.
+ * In that case NOT_HELD may mean that the first attempt released the lock. The ticket stays valid
+ * until it is freed. */
 enum loquet_result loquet_release(struct loquet_ticket *ticket, struct loquet_why *ret_why);
 
-/* Makes the lease end `lease_s` seconds from now. RENEWED: loquet_ticket_ends_ms is later.
- * NOT_HELD: the lock is lost. INDETERMINATE: the end is the earlier of what it was and what it
- * would be. CLOSED or INVALID: nothing changed. Gives up after 5 s. While it is under way, the lock
- * is not renewed by itself, and a shorter lease counts already. A renewal that was sent and not
- * answered may be executed later, even behind another one. From feature level 3 on it then shortens
- * nothing, unless it was meant to. Otherwise the end is counted from then on as if the shorter of
- * their leases had begun, and a renewal for longer returns INDETERMINATE. So does the first renewal
- * of a ticket from loquet_ticket_make if it leaves such a copy. */
+/* Sets the lease to expire `lease_s` seconds from now. The call times out after 5 s.
+ *
+ * RENEWED means that loquet_ticket_ends_ms now reports the new expiry. NOT_HELD means that the lock
+ * is lost. After INDETERMINATE, the ticket assumes the earlier of the old and the requested expiry.
+ * After CLOSED or INVALID, nothing has changed. While the call is in progress, automatic renewal is
+ * paused, and a shorter lease is assumed to be in effect already.
+ *
+ * A renewal that was sent but not answered may still be executed later, even after a newer renewal.
+ * From feature level 3 on, such a delayed renewal cannot shorten the lease unless that was its
+ * purpose. If a delayed renewal could shorten the lease, the ticket from then on assumes the
+ * shorter of the two leases, and a renewal for longer returns INDETERMINATE. The first renewal of a
+ * ticket from loquet_ticket_make also returns INDETERMINATE if it leaves such an unanswered copy in
+ * flight. */
 enum loquet_result loquet_renew(struct loquet_ticket *ticket, uint32_t lease_s,
                                 struct loquet_why *ret_why);
 
-/* Called in the client's thread, once, when a lock that is kept is lost, or may be. May call the
- * loquet_ticket_ functions but for loquet_ticket_free, and loquet_cancel_fire; must not block. */
+/* The callback for an automatically renewed lock that is lost, or may be lost. It is called once,
+ * in the client's background thread, and must not block. It may call loquet_cancel_fire and every
+ * loquet_ticket_ function except loquet_ticket_free. */
 typedef void loquet_lost_fn(struct loquet_ticket *ticket, enum loquet_loss loss, void *context);
 
-/* Renews the lock from now on, at a third of its lease and at least every minute, until it is
- * released, lost, its ticket freed or its client closed. `on_lost` (or NULL) is called when the server says
- * that it is lost, or when no renewal was confirmed a tenth of the lease (0.1 to 1 s) before its
- * end by our clock: then the work must stop. It is not renewed after that. A loss that loquet_renew
- * or loquet_release returns is not told again. False when it is lost already, or kept already, or
- * nothing is known about its lease.
+/* Starts renewing a lock automatically. The lease is renewed after a third of its length, and at
+ * least once a minute, until the lock is released or lost, the ticket is freed, or the client is
+ * closed.
+ *
+ * `on_lost`, which may be NULL, is called when the server reports that the lock is lost. It is also
+ * called if no renewal has been confirmed shortly before the lease expires by the local clock. That
+ * margin is a tenth of the lease, limited to between 0.1 and 1 s. The protected work must then
+ * stop, and the lock is not renewed any further. A loss that loquet_renew or loquet_release has
+ * returned is not reported again.
+ *
+ * Returns false if the lock is already lost, if it is already being renewed automatically, or if
+ * its lease is unknown.
  *
  *     static void stop_working(struct loquet_ticket *ticket, enum loquet_loss loss, void *context)
  *     {
  *         atomic_store((atomic_bool *)context, true);
- *     }
- */
+ *     } */
 bool loquet_keep(struct loquet_ticket *ticket, loquet_lost_fn *on_lost, void *context);
 
-/* ---- Several holders, long times, and who holds a lock.
+/* ---- Semaphores, read-write locks, long leases, mTLS and holder queries.
  *
- * Structs here begin with their own size, so that programs go on unchanged when a later version adds to
- * them. Set what is not needed to zero. Servers can do this from 0.2.0 on, once all of a cluster were
- * upgraded and its level was raised; others refuse it with LOQUET_INVALID and the reason. What
- * loquet_acquire and loquet_renew can express works with all of them. */
+ * The structs in this section start with their own size, so programs keep working when a later
+ * version adds fields. Set unused fields to zero. These lock features require servers of version
+ * 0.2.0 or later, and a cluster's feature level must have been raised after all of its nodes were
+ * upgraded. Otherwise the request fails with LOQUET_INVALID and an error message. A request that
+ * loquet_acquire or loquet_renew could also express works with every server. */
 
-#define LOQUET_WAIT_MAX_MS  86400000 /* of loquet_lock: a day */
-#define LOQUET_LEASE_MIN_MS 1000     /* of loquet_lock and loquet_renew_ms */
-#define LOQUET_LEASE_MAX_MS 86400000 /* a day; servers allow an hour, unless max_lease is set */
-#define LOQUET_READER       65535    /* the limit of readers: any number of them */
+#define LOQUET_WAIT_MAX_MS  86400000 /* the longest wait for loquet_lock: one day */
+#define LOQUET_LEASE_MIN_MS 1000     /* the shortest lease for loquet_lock and loquet_renew_ms */
+#define LOQUET_LEASE_MAX_MS 86400000 /* one day; servers allow one hour unless max_lease is set */
+#define LOQUET_READER       65535    /* the `limit` for a read lock: any number of readers */
 #define LOQUET_UNKNOWN_MS   UINT64_MAX
 
-/* How a client is opened. */
+/* The options of loquet_open_with. */
 struct loquet_options {
     size_t size;           /* sizeof(struct loquet_options) */
     const char *endpoints; /* see loquet_open */
-    const char *name; /* who we are, for people who find our locks held: text, cut to 200 bytes.
-                              NULL: "HOST/PID PROGRAM", as loquet_open says. "": nothing */
-    const char *cert; /* PEM file: our certificate, then its intermediate ones. NULL: none */
-    const char *key;  /* PEM file: its key, without password. NULL: it is in `cert` */
-    const char *ca;   /* PEM file: the CAs of the servers. NULL: those of the system */
-    const char *server_name; /* what their certificates must name. NULL: the endpoint's host */
+    /* The client's name, shown to anyone who finds one of its locks held, and truncated to 200
+     * bytes. NULL selects "HOST/PID PROGRAM", and "" sends no name. */
+    const char *name;
+    /* PEM file with the client certificate for mTLS, followed by any intermediate certificates.
+     * NULL presents no certificate. */
+    const char *cert;
+    const char *key; /* PEM file with the unencrypted private key. NULL if the key is in `cert`. */
+    /* PEM file with the CAs that sign server certificates. NULL selects the system trust store. */
+    const char *ca;
+    /* The name that server certificates must match. NULL selects each endpoint's host. */
+    const char *server_name;
 };
 
-/* A new client, see loquet_open. An option that this library does not know yet is an error.
+/* Creates a client with options such as TLS. It otherwise behaves like loquet_open. Setting an
+ * option that this version of the library does not know is an error.
  *
- * With `ca`, `cert` or `server_name` all connections use TLS 1.3, and never anything else; "" counts
- * as NULL. Files that can't be used are an error, and so is a library that was built without OpenSSL.
- * When they have changed, they are read again for the next connection; if the new ones can't be used,
- * the old ones stay. Where every endpoint refuses our certificate, has a wrong one itself, or differs
- * from us in whether it speaks TLS, calls end at once with the reason (see LOQUET_DENIED);
- * loquet_keep goes on trying until the lease ends. A program that uses OpenSSL itself closes its
- * clients before it exits.
+ * If `ca`, `cert` or `server_name` is set, every connection uses TLS 1.3, with no fallback. Set
+ * `cert` for mutual TLS (mTLS). For these options "" is the same as NULL. The call fails if a file
+ * is unusable or if the library was built without OpenSSL. Files that have changed are reloaded
+ * before the next connection. If the new files are unusable, the client keeps using the old ones.
+ *
+ * Calls fail immediately, with the reason, if every endpoint rejects the client's certificate,
+ * presents an invalid certificate, or disagrees about whether to use TLS (see LOQUET_DENIED).
+ * Automatic renewal by loquet_keep continues to retry until the lease expires. A program that also
+ * uses OpenSSL directly must close its clients before it exits.
  *
  *     struct loquet_options options = {.size = sizeof options,
  *                                      .endpoints = "10.0.0.1,10.0.0.2,10.0.0.3",
@@ -240,43 +292,51 @@ struct loquet_options {
  *                                      .cert = "/etc/billing/cert.pem",
  *                                      .key = "/etc/billing/key.pem",
  *                                      .ca = "/etc/billing/ca.pem"};
- *     struct loquet_client *client = loquet_open_with(&options, &why);
- */
+ *     struct loquet_client *client = loquet_open_with(&options, &why); */
 struct loquet_client *loquet_open_with(const struct loquet_options *options,
                                        struct loquet_why *ret_why);
 
-/* One of those who hold a lock, as the servers see it. */
+/* One holder of a lock, as reported by the servers. */
 struct loquet_holder {
-    size_t size;       /* sizeof(struct loquet_holder), to be set before the call */
-    uint32_t holders;  /* how many hold the lock; 0: nobody, or it is not known */
-    uint32_t limit;    /* the smallest limit among them */
-    uint32_t waiters;  /* how many wait for it */
-    uint32_t left_ms;  /* what is left of this one's lease */
-    uint64_t held_ms;  /* for how long it has held the lock; LOQUET_UNKNOWN_MS */
-    char address[256]; /* where it is, as the servers know it; "" when there is no such holder */
-    char name[256];    /* what it says of itself, which may be anything; "": nothing */
+    size_t size;      /* set to sizeof(struct loquet_holder) before the call */
+    uint32_t holders; /* number of holders; 0 if the lock is free or the number is unknown */
+    uint32_t limit;   /* the smallest limit among the holders */
+    uint32_t waiters; /* number of requests waiting for the lock */
+    uint32_t left_ms; /* time left on this holder's lease */
+    uint64_t held_ms; /* how long this holder has held the lock, or LOQUET_UNKNOWN_MS */
+    /* the holder's address as the servers see it; "" if there is no such holder */
+    char address[256];
+    char name[256]; /* the name that the holder reported, which is not verified; "" if none */
 };
 
-/* What is to be acquired. */
+/* The parameters of loquet_lock. */
 struct loquet_lock_request {
     size_t size; /* sizeof(struct loquet_lock_request) */
     const char *key;
-    size_t key_len;               /* bytes; 0: up to the terminating zero */
-    uint32_t wait_ms;             /* how long to wait in the key's queue; 0: one attempt */
-    uint32_t lease_ms;            /* at least LOQUET_LEASE_MIN_MS, counted from the grant */
-    uint32_t limit;               /* how many may hold it at once, this one included; 0 or 1: nobody
-                                     else. Of several limits the smallest counts. */
-    struct loquet_cancel *cancel; /* gives up the wait; NULL: nothing does */
-    struct loquet_holder *holder; /* NULL, or to learn who holds the lock if it is not acquired for
-                                     that reason; then `ret_why` says it in words, too */
+    size_t key_len;    /* length in bytes; 0 if `key` is NUL-terminated */
+    uint32_t wait_ms;  /* how long to wait for the lock; 0 to try once */
+    uint32_t lease_ms; /* at least LOQUET_LEASE_MIN_MS, counted from the grant */
+    /* The maximum number of holders, including this one. 0 or 1 makes the lock exclusive. If the
+     * holders' limits differ, the smallest applies. */
+    uint32_t limit;
+    struct loquet_cancel *cancel; /* cancels the wait when fired; may be NULL */
+    /* If not NULL, receives the current holder when the acquire fails because the lock is held.
+     * `ret_why` then describes the holder as well. */
+    struct loquet_holder *holder;
 };
 
-/* Acquires a lock as loquet_acquire does, with the same results and a ticket for the same calls, but
- * several may hold it at once, for up to a day. Readers ask with the limit LOQUET_READER, and writers
- * with 1: nobody overtakes, so readers that come behind a writer who waits stay behind it. To learn who
- * holds it takes up to 0.25 s more, and changes nothing else. With a lease of more than 255 s the lock
- * is taken for a minute first, and for the rest before the call returns: so an answer that is lost
- * blocks nobody for hours. DENIED: a wrong certificate, or we lack the right "lock" on the key.
+/* Acquires an exclusive lock, a semaphore or a read-write lock. The results and the ticket are the
+ * same as for loquet_acquire, but the wait and the lease are in milliseconds and may last up to a
+ * day.
+ *
+ * For a semaphore, set `limit` to the number of slots. For a read-write lock, readers use the limit
+ * LOQUET_READER and writers use 1. Requests are granted strictly in order, so readers that arrive
+ * after a waiting writer queue behind it.
+ *
+ * Setting `holder` adds up to 0.25 s to a failed acquire and does not change the result. A lease
+ * longer than 255 s is first acquired for one minute, then extended before the call returns, so
+ * that a lost response cannot block the lock for hours. DENIED means that a certificate was
+ * rejected, or that the client lacks the "lock" permission on the key.
  *
  *     struct loquet_holder holder = {.size = sizeof holder};
  *     struct loquet_lock_request deploy = {.size = sizeof deploy,
@@ -285,87 +345,102 @@ struct loquet_lock_request {
  *                                          .lease_ms = 30000,
  *                                          .limit = 3,
  *                                          .holder = &holder};
+ *
  *     if (loquet_lock(client, &deploy, &ticket, &why) == LOQUET_TIMEOUT) {
  *         fprintf(stderr, "%s\n", why.text);
  *     }
  *
- * This may print: 'deploy' is held by web-3/4711 rollout for 12 min and by 2 others, 1 more waits */
+ * This may print: 'deploy' is held by web-3/4711 rollout for 12 min and by 2 others, 1 more waits
+ */
 enum loquet_result loquet_lock(struct loquet_client *client,
                                const struct loquet_lock_request *request,
                                struct loquet_ticket **ret_ticket, struct loquet_why *ret_why);
 
-/* See loquet_renew. 0 milliseconds: for as long as the lease was, even if this ticket does not know
- * it (loquet_ticket_make), and then knows no more afterwards. DENIED: nothing changed. */
+/* Sets the lease to expire `lease_ms` milliseconds from now. It otherwise behaves like
+ * loquet_renew. A value of 0 renews the lease for its current length. That also works for a ticket
+ * from loquet_ticket_make, but such a ticket still does not know its lease afterwards. After
+ * DENIED, nothing has changed. */
 enum loquet_result loquet_renew_ms(struct loquet_ticket *ticket, uint32_t lease_ms,
                                    struct loquet_why *ret_why);
 
-/* Asks who holds a lock. `index` counts the holders from 0, the longest-standing first, up to 999.
- * ALIVE: a server answered, and filled `ret_holder`. CLOSED: none did within 5 s. INVALID: the
- * servers can't tell. DENIED: a wrong certificate, or we lack the right "see" on the key.
+/* Queries who holds a lock. `index` selects a holder, from 0 for the oldest up to 999.
+ *
+ * ALIVE means that a server responded and `ret_holder` is filled in. CLOSED means that no server
+ * responded within 5 s. INVALID means that an argument is invalid or the servers do not support the
+ * query. DENIED means that a certificate was rejected, or that the client lacks the read permission
+ * ("see") on the key.
  *
  *     struct loquet_holder holder = {.size = sizeof holder};
- *     if (loquet_who(client, "nightly", 0, 0, &holder, NULL) == LOQUET_ALIVE && holder.holders > 0) {
+ *
+ *     if (loquet_who(client, "nightly", 0, 0, &holder, NULL) == LOQUET_ALIVE &&
+ *         holder.holders > 0) {
  *         printf("%s (%s)\n", holder.name, holder.address);
- *     }
- */
+ *     } */
 enum loquet_result loquet_who(struct loquet_client *client, const char *key, size_t key_len,
                               uint32_t index, struct loquet_holder *ret_holder,
                               struct loquet_why *ret_why);
 
 /* ---- Tickets. */
 
-/* A ticket for a lock that another process acquired, to release or renew it. `key_len` 0: up to the
- * terminating zero. NULL when the key can not be one. Free it with loquet_ticket_free. */
+/* Creates a ticket for a lock that another process acquired. Use the ticket to release or renew
+ * that lock. Pass 0 for `key_len` if `key` is NUL-terminated. Returns NULL if the key is invalid.
+ * Free the ticket with loquet_ticket_free. */
 struct loquet_ticket *loquet_ticket_make(struct loquet_client *client, const char *key,
                                          size_t key_len, uint64_t token);
 
-/* Frees a ticket; the lock stays held until it is released or its lease ends, and is renewed no
- * longer. Waits for its callback, if that is running. Not from a callback. NULL is fine. */
+/* Frees a ticket without releasing its lock. Automatic renewal stops, and the lock stays held until
+ * it is released or its lease expires. If the ticket's callback is running, this function waits for
+ * it to return. `ticket` may be NULL. Must not be called from a callback. */
 void loquet_ticket_free(struct loquet_ticket *ticket);
 
-/* The fencing token: greater than that of any lock granted before. */
+/* Returns the fencing token. It is greater than the token of every lock granted earlier. */
 uint64_t loquet_ticket_token(const struct loquet_ticket *ticket);
 
-/* The number of the attempt that acquired it, which only correlates logs; 0: unknown. */
+/* Returns the ID of the attempt that acquired the lock, or 0 if it is unknown. The ID is useful
+ * only for correlating logs. */
 uint64_t loquet_ticket_owner(const struct loquet_ticket *ticket);
 
-/* The key, zero-terminated. `ret_len` (or NULL) is its length in bytes. Valid until the ticket is
- * freed.
- */
+/* Returns the key as a NUL-terminated string. The string is valid until the ticket is freed.
+ * `ret_len`, which may be NULL, receives its length in bytes. */
 const char *loquet_ticket_key(const struct loquet_ticket *ticket, size_t *ret_len);
 
-/* The lease last asked for, in whole seconds, rounded down; 0: unknown. */
+/* Returns the most recently requested lease in seconds, rounded down, or 0 if it is unknown. */
 uint32_t loquet_ticket_lease_s(const struct loquet_ticket *ticket);
 
-/* The same in milliseconds. */
+/* Returns the most recently requested lease in milliseconds, or 0 if it is unknown. */
 uint32_t loquet_ticket_lease_ms(const struct loquet_ticket *ticket);
 
-/* The conservative end of the lease: until then nobody else holds the lock, unless it is released.
- * Counted from the sending of what began the lease, less 2 % for clocks that run at different
- * rates; and of what is left of that 0.9 are told, as CLOCK_BOOTTIME may run slow. So it is later
- * when it is asked for later. 0: unknown, or the lock is lost or released. */
+/* Returns a conservative estimate of when the lease expires. Unless it is released, the lock stays
+ * held at least until that time, which is on the clock of loquet_now_ms.
+ *
+ * The lease is counted from when the request that started it was sent, and reduced by 2% to allow
+ * for clock drift. Only 90% of the remaining time is reported, because CLOCK_BOOTTIME may run slow,
+ * so a later call returns a slightly later time. Returns 0 if the lease is unknown or the lock is
+ * lost or released. */
 uint64_t loquet_ticket_ends_ms(const struct loquet_ticket *ticket);
 
-/* Whether the lock is certainly held now: neither released, nor lost, nor past its end. It may end
- * in the next moment: the token is the protection. */
+/* Returns whether the lock is certainly held right now. That is the case if it has not been
+ * released or lost and its lease has not expired. The lease may expire immediately afterwards, so
+ * rely on the fencing token for safety. */
 bool loquet_ticket_is_held(const struct loquet_ticket *ticket);
 
-/* ---- Giving up. */
+/* ---- Cancellation. */
 
-/* A new one for any number of requests of this client. Free it with loquet_cancel_free.
+/* Creates a cancellation handle. Any number of this client's requests may share it. Free it with
+ * loquet_cancel_free.
  *
  *     request.cancel = loquet_cancel_new(client);
- *     ... another thread: loquet_cancel_fire(request.cancel);
- */
+ *     ... another thread: loquet_cancel_fire(request.cancel); */
 struct loquet_cancel *loquet_cancel_new(struct loquet_client *client);
 
-/* All acquires with it, those that wait now and those that come later, are given up: they end
- * within 0.5 s, with TIMEOUT, or INDETERMINATE when the server does not answer (a grant that
- * crosses it is given back). No other request is touched. May be called from a callback.
- * Idempotent. */
+/* Cancels all current and future acquires that use this handle. They return within 0.5 s with
+ * TIMEOUT, or with INDETERMINATE if the server does not respond. A grant that races with the
+ * cancellation is released. Other requests are not affected. This function is idempotent and may be
+ * called from a callback. */
 void loquet_cancel_fire(struct loquet_cancel *cancel);
 
-/* NULL is fine. No request may be using it. Its client may have been closed. */
+/* Frees a cancellation handle. No request may still be using it, but its client may already be
+ * closed. `cancel` may be NULL. */
 void loquet_cancel_free(struct loquet_cancel *cancel);
 
 #ifdef __cplusplus
