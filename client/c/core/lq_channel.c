@@ -113,24 +113,24 @@ void lq_channel_make_placeholder(struct lq_operation *request)
 /* Returns the family of an opcode, or 0 if it has none. Responses are matched within a family: by
  * owner for acquires, by token for releases and renewals, by nonce for pings, and by index for
  * holder queries. */
-static char kind_of(uint8_t op)
+static uint8_t kind_of(uint8_t op)
 {
     switch ((enum lq_op)op) {
     case LQ_OP_ACQUIRE:
     case LQ_OP_SHARE:
     case LQ_OP_TIMEOUT:
     case LQ_OP_BUSY:
-        return 'A';
+        return LQ_OP_ACQUIRE;
     case LQ_OP_RELEASE:
     case LQ_OP_RENEW:
     case LQ_OP_EXTEND:
     case LQ_OP_EXTEND_ONLY:
     case LQ_OP_NOT_HELD:
-        return 'R';
+        return LQ_OP_RELEASE;
     case LQ_OP_PING:
-        return 'P';
+        return LQ_OP_PING;
     case LQ_OP_WHO:
-        return 'W';
+        return LQ_OP_WHO;
     case LQ_OP_CANCEL:
     case LQ_OP_ERROR:
     case LQ_OP_INFO:
@@ -148,7 +148,7 @@ static uint64_t number_of(const struct lq_frame *frame)
     if (frame->op == LQ_OP_WHO) {
         return frame->index;
     }
-    return kind_of(frame->op) == 'R' ? frame->token : frame->owner;
+    return kind_of(frame->op) == LQ_OP_RELEASE ? frame->token : frame->owner;
 }
 
 /* Returns whether `frame` is a valid response to the request. A FAILED frame names the opcode that
@@ -178,7 +178,7 @@ static struct lq_operation *match_key(struct lq_channel *channel, const struct l
         struct lq_list *list = &channel->sent[i];
         for (struct lq_list *at = list->next; at != list; at = at->next) {
             struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
-            if (kind_of(request->op) == 'A' && has_key(request, frame)) {
+            if (kind_of(request->op) == LQ_OP_ACQUIRE && has_key(request, frame)) {
                 return request;
             }
         }
@@ -191,12 +191,12 @@ static struct lq_operation *match_key(struct lq_channel *channel, const struct l
  * of one token in the order they were sent, so the oldest is the right one. */
 struct lq_operation *lq_channel_match(struct lq_channel *channel, const struct lq_frame *frame)
 {
-    char kind = kind_of(frame->op == LQ_OP_FAILED ? frame->failed_op : frame->op);
+    uint8_t kind = kind_of(frame->op == LQ_OP_FAILED ? frame->failed_op : frame->op);
     uint64_t number = number_of(frame);
     struct lq_list *list = bucket(channel, number);
 
 #ifdef LOQUET_PLANTED
-    if (LQ_PLANTED(LQ_PLANT_CLIENT_ANY_OWNER) && kind == 'A') {
+    if (LQ_PLANTED(LQ_PLANT_CLIENT_ANY_OWNER) && kind == LQ_OP_ACQUIRE) {
         return match_key(channel, frame);
     }
 #endif
@@ -270,28 +270,23 @@ bool lq_channel_put(struct lq_channel *channel, const struct lq_frame *frame)
     return true;
 }
 
-const uint8_t *lq_channel_output(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
-                                 size_t *ret_len)
+void lq_channel_begin_output(struct lq_channel *channel)
 {
-    struct lq_list *at = channel->queued.next;
-
     keep_fixed(channel);
-    while (at != &channel->queued) {
-        struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
-        struct lq_frame frame;
-        at = at->next;
-        if (lq_operation_encode(core, request, now_ms, &frame)) {
-            size_t len = lq_request_encode(&frame, channel->out + channel->out_len,
-                                           sizeof channel->out - channel->out_len);
-            if (len == 0) {
-                break;
-            }
-            channel->out_len += len;
-            request->frame_end = channel->out_len;
-        }
+}
+
+bool lq_channel_append(struct lq_channel *channel, struct lq_operation *request, uint64_t now_ms)
+{
+    struct lq_frame frame = lq_operation_encode(request, now_ms);
+    size_t len = lq_request_encode(&frame, channel->out + channel->out_len,
+                                   sizeof channel->out - channel->out_len);
+
+    if (len == 0) {
+        return false;
     }
-    *ret_len = channel->out_len;
-    return channel->out;
+    channel->out_len += len;
+    request->frame_end = channel->out_len;
+    return true;
 }
 
 /* Marks the first queued request as sent, because the first byte of its frame was written. */

@@ -150,8 +150,11 @@ size_t lq_channel_room(const struct lq_channel *channel);
 bool lq_channel_put(struct lq_channel *channel, const struct lq_frame *frame);
 
 /* Discards the encoded frames of queued requests, so that they can be encoded again. */
-const uint8_t *lq_channel_output(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
-                                 size_t *ret_len);
+void lq_channel_begin_output(struct lq_channel *channel);
+
+/* Encodes a queued request and appends its frame to the output. Call this in queue order, after
+ * lq_channel_begin_output. Returns false if the frame does not fit. */
+bool lq_channel_append(struct lq_channel *channel, struct lq_operation *request, uint64_t now_ms);
 
 /* Records that `len` bytes of output were written. A request counts as sent from its first byte. */
 void lq_channel_wrote(struct lq_core *core, struct lq_channel *channel, size_t len);

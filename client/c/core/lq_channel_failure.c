@@ -3,6 +3,7 @@
 #include "lq_channel_pool.h"
 #include "lq_check.h"
 #include "lq_core_impl.h"
+#include "lq_tls_handshake.h"
 
 /* Returns whether an idle connection turned out to be dead when it was reused. It may have died
  * long ago, so this says nothing about the server's current health. */
@@ -40,22 +41,6 @@ static bool record_address_failure(struct lq_core *core, struct lq_channel *chan
     return true;
 }
 
-/* Marks the channel as closed, and moves it from all other lists to the `closed` list. */
-static void close_channel(struct lq_core *core, struct lq_channel *channel)
-{
-    if (lq_channel_is_dialing(channel) && !channel->is_parked) {
-        core->n_dialing[channel->kind]--;
-    }
-    lq_channel_pool_set_idle(core, channel, false);
-    if (core->common == channel) {
-        core->common = NULL;
-    }
-    channel->phase = LQ_CHANNEL_CLOSED;
-    lq_channel_pool_refresh(core, channel);
-    lq_list_remove(&channel->link);
-    lq_list_append(&core->closed, &channel->link);
-}
-
 /* Retries or fails the requests that were sent on a closed channel. */
 static void lose_sent(struct lq_core *core, struct lq_channel *channel,
                       const struct lq_fault *fault, uint64_t now_ms)
@@ -76,18 +61,6 @@ static void lose_sent(struct lq_core *core, struct lq_channel *channel,
     }
 }
 
-void lq_operation_notify_queued(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms)
-{
-    for (size_t kind = 0; kind < LQ_CHANNEL_N_KINDS; kind++) {
-        struct lq_list *queue = &core->queues[kind], *at = queue->next;
-        while (at != queue) {
-            struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
-            at = at->next;
-            lq_operation_not_connected(core, request, now_ms, fault);
-        }
-    }
-}
-
 void lq_channel_pool_lose(struct lq_core *core, struct lq_channel *channel, struct lq_fault fault,
                           uint64_t now_ms)
 {
@@ -99,7 +72,7 @@ void lq_channel_pool_lose(struct lq_core *core, struct lq_channel *channel, stru
         lq_tls_policy_record(core, &fault, now_ms);
     }
     fault.is_counted = record_address_failure(core, channel, fault.why, now_ms);
-    close_channel(core, channel);
+    lq_channel_pool_mark_closed(core, channel);
     lq_channel_pool_requeue_unsent(core, channel);
     lose_sent(core, channel, &fault, now_ms);
     if (fault.is_counted) {
@@ -220,42 +193,37 @@ void lq_channel_pool_drop(struct lq_core *core, struct lq_channel *channel, uint
     if (channel->phase == LQ_CHANNEL_CLOSED) {
         return;
     }
-    close_channel(core, channel);
+    lq_channel_pool_mark_closed(core, channel);
     lq_channel_pool_requeue_unsent(core, channel);
     lose_sent(core, channel, &fault, now_ms);
 }
 
-void lq_channel_pool_drain(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+static void tick_silence(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
-    if (channel->phase == LQ_CHANNEL_CLOSED) {
-        return;
-    }
-    channel->is_draining = true;
-    if (core->common == channel) {
-        core->common = NULL;
-    }
-    lq_channel_pool_requeue_unsent(core, channel);
-    lq_channel_pool_settle(core, channel, now_ms);
-    lq_channel_pool_assign(core);
-}
-
-void lq_channel_pool_avoid(struct lq_core *core, const struct lq_channel *channel)
-{
-    if (lq_dial_leave(&core->dial, channel->address)) {
-        lq_channel_pool_stop_dialing(core);
-    }
-}
-
-void lq_channel_pool_stop_dialing(struct lq_core *core)
-{
-    struct lq_list *at = core->open.next;
-
-    while (at != &core->open) {
-        struct lq_channel *other = LQ_CONTAINER(at, struct lq_channel, link);
-        at = at->next;
-        if (lq_channel_is_dialing(other)) {
-            close_channel(core, other);
+    if (now_ms >= lq_channel_silence_ms(channel)) {
+        if (channel->ping_pending) {
+            lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SILENT}, now_ms);
+            return;
         }
+        lq_channel_ping(core, channel, now_ms);
+    }
+    lq_channel_pool_settle(core, channel, now_ms);
+}
+
+void lq_channel_pool_tick(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    if (lq_channel_is_dialing(channel)) {
+        bool reached = channel->phase == LQ_CHANNEL_PROBING || lq_channel_is_secure(channel);
+        struct lq_fault fault = {.why = reached ? LQ_WHY_SILENT : LQ_WHY_DIAL};
+        if (!lq_tls_handshake_park(core, channel, now_ms)) {
+            lq_channel_pool_lose(core, channel, fault, now_ms);
+        }
+    } else if (channel->check_by_ms != 0 && now_ms >= channel->check_by_ms) {
+        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SILENT}, now_ms);
+    } else if (channel->is_idle) {
+        lq_channel_pool_drop(core, channel, now_ms);
+    } else {
+        tick_silence(core, channel, now_ms);
     }
 }
 

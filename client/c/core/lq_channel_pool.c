@@ -84,6 +84,39 @@ static void update_idleness(struct lq_core *core, struct lq_channel *channel, ui
     }
 }
 
+void lq_channel_pool_mark_closed(struct lq_core *core, struct lq_channel *channel)
+{
+    if (lq_channel_is_dialing(channel) && !channel->is_parked) {
+        core->n_dialing[channel->kind]--;
+    }
+    lq_channel_pool_set_idle(core, channel, false);
+    if (core->common == channel) {
+        core->common = NULL;
+    }
+    channel->phase = LQ_CHANNEL_CLOSED;
+    lq_channel_pool_refresh(core, channel);
+    lq_list_remove(&channel->link);
+    lq_list_append(&core->closed, &channel->link);
+}
+
+void lq_channel_pool_close_unused(struct lq_core *core, struct lq_channel *channel)
+{
+    LQ_CHECK(!lq_channel_is_busy(channel));
+    if (channel->phase == LQ_CHANNEL_CLOSED) {
+        return;
+    }
+    lq_channel_pool_mark_closed(core, channel);
+    for (size_t i = 0; i < LQ_CHANNEL_BUCKETS; i++) {
+        while (!lq_list_is_empty(&channel->sent[i])) {
+            struct lq_operation *placeholder =
+                LQ_CONTAINER(channel->sent[i].next, struct lq_operation, link);
+
+            lq_channel_remove(placeholder);
+            lq_operation_free(core, placeholder);
+        }
+    }
+}
+
 void lq_channel_pool_settle(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
 {
     if (channel->phase == LQ_CHANNEL_CLOSED) {
@@ -95,7 +128,7 @@ void lq_channel_pool_settle(struct lq_core *core, struct lq_channel *channel, ui
     update_idleness(core, channel, now_ms);
     if ((channel->is_draining && !lq_channel_is_busy(channel)) ||
         (channel->is_idle && !channel->is_suspended && core->n_idle > LQ_CHANNEL_IDLE_MAX)) {
-        lq_channel_pool_drop(core, channel, now_ms);
+        lq_channel_pool_close_unused(core, channel);
         return;
     }
     lq_channel_pool_refresh(core, channel);
@@ -254,51 +287,6 @@ void lq_channel_pool_unblock(struct lq_core *core, struct lq_channel *channel)
     }
 }
 
-/* Opens the channel for requests. */
-static void open_channel(struct lq_core *core, struct lq_channel *channel)
-{
-    core->n_dialing[channel->kind]--;
-    channel->phase = LQ_CHANNEL_OPEN;
-    if (channel->attempt == core->dial.attempt) {
-        lq_dial_connected(&core->dial);
-    }
-}
-
-void lq_channel_pool_connected(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
-{
-    if (channel->phase != LQ_CHANNEL_DIALING) {
-        return;
-    }
-    channel->received_ms = now_ms;
-    lq_channel_send_probes(channel);
-    if (lq_channel_is_secure(channel)) {
-        channel->phase = LQ_CHANNEL_PROBING;
-        lq_tls_handshake_progress(core, channel, now_ms);
-    } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_GREETING)) {
-        channel->phase = LQ_CHANNEL_PROBING;
-        channel->due_ms = now_ms + (core->dial.n > 1 ? LQ_PROBE_TIMEOUT_MS : LQ_TRANSPORT_MS);
-    } else {
-        open_channel(core, channel);
-    }
-    lq_channel_pool_settle(core, channel, now_ms);
-    lq_channel_pool_assign(core);
-}
-
-void lq_channel_pool_probed(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
-{
-    channel->is_probed = true;
-    lq_tls_policy_record(core, &(struct lq_fault){.address = channel->address}, now_ms);
-    if (channel->address != SIZE_MAX) {
-        core->old_ms[channel->address] = channel->has_extensions ? 0 : now_ms;
-    }
-    if (channel->phase == LQ_CHANNEL_PROBING) {
-        open_channel(core, channel); /* a server is listening, but may still fail requests */
-        if (core->dial.is_proven) {
-            lq_tls_handshake_close_parked(core, now_ms);
-        }
-    }
-}
-
 const struct lq_operation *lq_channel_pool_first_keyed(const struct lq_core *core)
 {
     for (size_t kind = 0; kind < LQ_CHANNEL_N_KINDS; kind++) {
@@ -319,6 +307,40 @@ void lq_channel_pool_record_response(struct lq_core *core, struct lq_channel *ch
     channel->is_reused = false;
     if (channel->address == core->dial.at && !channel->is_suspended) {
         lq_dial_succeeded(&core->dial);
+    }
+}
+
+void lq_channel_pool_drain(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    if (channel->phase == LQ_CHANNEL_CLOSED) {
+        return;
+    }
+    channel->is_draining = true;
+    if (core->common == channel) {
+        core->common = NULL;
+    }
+    lq_channel_pool_requeue_unsent(core, channel);
+    lq_channel_pool_settle(core, channel, now_ms);
+    lq_channel_pool_assign(core);
+}
+
+void lq_channel_pool_stop_dialing(struct lq_core *core)
+{
+    struct lq_list *at = core->open.next;
+
+    while (at != &core->open) {
+        struct lq_channel *other = LQ_CONTAINER(at, struct lq_channel, link);
+        at = at->next;
+        if (lq_channel_is_dialing(other)) {
+            lq_channel_pool_mark_closed(core, other);
+        }
+    }
+}
+
+void lq_channel_pool_avoid(struct lq_core *core, const struct lq_channel *channel)
+{
+    if (lq_dial_leave(&core->dial, channel->address)) {
+        lq_channel_pool_stop_dialing(core);
     }
 }
 
@@ -371,33 +393,4 @@ struct lq_channel *lq_channel_pool_dial(struct lq_core *core, uint64_t now_ms)
     lq_list_append(&core->open, &channel->link);
     set_timer(core, channel, channel->due_ms);
     return channel;
-}
-
-static void tick_silence(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
-{
-    if (now_ms >= lq_channel_silence_ms(channel)) {
-        if (channel->ping_pending) {
-            lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SILENT}, now_ms);
-            return;
-        }
-        lq_channel_ping(core, channel, now_ms);
-    }
-    lq_channel_pool_settle(core, channel, now_ms);
-}
-
-void lq_channel_pool_tick(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
-{
-    if (lq_channel_is_dialing(channel)) {
-        bool reached = channel->phase == LQ_CHANNEL_PROBING || lq_channel_is_secure(channel);
-        struct lq_fault fault = {.why = reached ? LQ_WHY_SILENT : LQ_WHY_DIAL};
-        if (!lq_tls_handshake_park(core, channel, now_ms)) {
-            lq_channel_pool_lose(core, channel, fault, now_ms);
-        }
-    } else if (channel->check_by_ms != 0 && now_ms >= channel->check_by_ms) {
-        lq_channel_pool_lose(core, channel, (struct lq_fault){.why = LQ_WHY_SILENT}, now_ms);
-    } else if (channel->is_idle) {
-        lq_channel_pool_drop(core, channel, now_ms);
-    } else {
-        tick_silence(core, channel, now_ms);
-    }
 }

@@ -15,10 +15,6 @@
 #include "lq_core.h"
 #include "lq_operation.h"
 
-/* Handles queued requests that the current server is too old to support. Switches to an address
- * that may have a newer server, or fails the requests if there is none. */
-void lq_channel_pool_reroute_unsupported(struct lq_core *core, uint64_t now_ms);
-
 /* Inserts a detached request into its queue, in submission order, and assigns it to a channel if
  * one has room. */
 void lq_channel_pool_enqueue(struct lq_core *core, struct lq_operation *request);
@@ -50,10 +46,6 @@ void lq_channel_pool_block(struct lq_core *core, struct lq_channel *channel);
 
 void lq_channel_pool_unblock(struct lq_core *core, struct lq_channel *channel);
 
-void lq_channel_pool_connected(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
-
-void lq_channel_pool_probed(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
-
 /* Returns the first queued request that has a key, or NULL. */
 const struct lq_operation *lq_channel_pool_first_keyed(const struct lq_core *core);
 
@@ -69,6 +61,25 @@ void lq_channel_pool_avoid(struct lq_core *core, const struct lq_channel *channe
 
 /* Closes all channels that are still dialing, because the current address has changed. */
 void lq_channel_pool_stop_dialing(struct lq_core *core);
+
+/* Returns the earliest time to dial a connection, or LQ_NEVER if none is needed. */
+uint64_t lq_channel_pool_dial_ms(const struct lq_core *core);
+
+/* Counts the channel as dialing in the current attempt, and gives it the kind that is needed most.
+ */
+void lq_channel_pool_count_dial(struct lq_core *core, struct lq_channel *channel);
+
+/* Creates a channel to the current address, for the driver to dial. */
+struct lq_channel *lq_channel_pool_dial(struct lq_core *core, uint64_t now_ms);
+
+/* Marks a channel as closed, and moves it from all other lists to the `closed` list. The caller
+ * must deal with any requests on the channel. */
+void lq_channel_pool_mark_closed(struct lq_core *core, struct lq_channel *channel);
+
+/* Closes a channel that carries no requests, and frees its placeholders. */
+void lq_channel_pool_close_unused(struct lq_core *core, struct lq_channel *channel);
+
+/* ---- Failures (lq_channel_failure.c). These functions may retry or complete requests. */
 
 /* Closes a channel because of `fault`, and retries or fails its requests. `fault.address` need not
  * be set. Does nothing if the channel is already closed. */
@@ -87,18 +98,9 @@ void lq_channel_pool_suspend(struct lq_core *core, struct lq_channel *channel, e
  * channel's address becomes the current one. */
 void lq_channel_pool_resume(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
 
-void lq_operation_notify_queued(struct lq_core *core, const struct lq_fault *fault,
-                                uint64_t now_ms);
-
-/* Returns the earliest time to dial a connection, or LQ_NEVER if none is needed. */
-uint64_t lq_channel_pool_dial_ms(const struct lq_core *core);
-
-/* Counts the channel as dialing in the current attempt, and gives it the kind that is needed most.
- */
-void lq_channel_pool_count_dial(struct lq_core *core, struct lq_channel *channel);
-
-/* Creates a channel to the current address, for the driver to dial. */
-struct lq_channel *lq_channel_pool_dial(struct lq_core *core, uint64_t now_ms);
+/* Handles queued requests that the current server is too old to support. Switches to an address
+ * that may have a newer server, or fails the requests if there is none. */
+void lq_channel_pool_reroute_unsupported(struct lq_core *core, uint64_t now_ms);
 
 /* Handles the expiry of the channel's timer. */
 void lq_channel_pool_tick(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);

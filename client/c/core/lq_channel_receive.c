@@ -4,6 +4,53 @@
 #include "lq_client_planted.h"
 #include "lq_core_impl.h"
 #include "lq_instance_guard.h"
+#include "lq_tls_handshake.h"
+
+/* Opens the channel for requests. */
+static void open_channel(struct lq_core *core, struct lq_channel *channel)
+{
+    core->n_dialing[channel->kind]--;
+    channel->phase = LQ_CHANNEL_OPEN;
+    if (channel->attempt == core->dial.attempt) {
+        lq_dial_connected(&core->dial);
+    }
+}
+
+void lq_core_connected(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    if (channel->phase != LQ_CHANNEL_DIALING) {
+        return;
+    }
+    channel->received_ms = now_ms;
+    lq_channel_send_probes(channel);
+    if (lq_channel_is_secure(channel)) {
+        channel->phase = LQ_CHANNEL_PROBING;
+        lq_tls_handshake_progress(core, channel, now_ms);
+    } else if (!LQ_PLANTED(LQ_PLANT_CLIENT_NO_GREETING)) {
+        channel->phase = LQ_CHANNEL_PROBING;
+        channel->due_ms = now_ms + (core->dial.n > 1 ? LQ_PROBE_TIMEOUT_MS : LQ_TRANSPORT_MS);
+    } else {
+        open_channel(core, channel);
+    }
+    lq_channel_pool_settle(core, channel, now_ms);
+    lq_channel_pool_assign(core);
+}
+
+/* Opens the channel, because its probe was answered. */
+static void mark_probed(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    channel->is_probed = true;
+    lq_tls_policy_record(core, &(struct lq_fault){.address = channel->address}, now_ms);
+    if (channel->address != SIZE_MAX) {
+        core->old_ms[channel->address] = channel->has_extensions ? 0 : now_ms;
+    }
+    if (channel->phase == LQ_CHANNEL_PROBING) {
+        open_channel(core, channel); /* a server is listening, but may still fail requests */
+        if (core->dial.is_proven) {
+            lq_tls_handshake_close_parked(core);
+        }
+    }
+}
 
 static enum lq_why why_of(uint8_t error_code)
 {
@@ -141,7 +188,7 @@ static void finish_probing(struct lq_core *core, struct lq_channel *channel, enu
         lq_channel_pool_suspend(core, channel, why, now_ms);
     }
     if (lq_channel_is_connected(channel)) {
-        lq_channel_pool_probed(core, channel, now_ms);
+        mark_probed(core, channel, now_ms);
     }
 }
 

@@ -8,6 +8,7 @@
 #include "lq_instance_guard.h"
 #include "lq_lease.h"
 #include "lq_mem.h"
+#include "lq_tls_handshake.h"
 
 #include <string.h>
 
@@ -199,11 +200,6 @@ struct lq_channel *lq_core_next_dial(struct lq_core *core, uint64_t now_ms, size
     return channel;
 }
 
-void lq_core_connected(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
-{
-    lq_channel_pool_connected(core, channel, now_ms);
-}
-
 void lq_core_lost(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
                   enum lq_why why, int code)
 {
@@ -218,18 +214,41 @@ struct lq_channel *lq_core_next_output(struct lq_core *core)
     return LQ_CONTAINER(core->ready.next, struct lq_channel, ready);
 }
 
+/* Encodes as many of the channel's queued requests as fit. A request whose deadline has passed
+ * fails instead of being sent. */
+static void encode_queued(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    struct lq_list *at = channel->queued.next;
+
+    lq_channel_begin_output(channel);
+    while (at != &channel->queued) {
+        struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+
+        at = at->next;
+        if (LQ_PLANTED(LQ_PLANT_CLIENT_FRESH_DEADLINE) && request->step == LQ_OP_ACQUIRE &&
+            request->wait_ms > 0) {
+            request->step_by_ms = request->deadline_ms = now_ms + request->wait_ms;
+            lq_operation_set_timer(core, request);
+        }
+        if (now_ms >= request->step_by_ms && !LQ_PLANTED(LQ_PLANT_CLIENT_SEND_LATE)) {
+            lq_operation_tick(core, request, now_ms);
+        } else if (!lq_channel_append(channel, request, now_ms)) {
+            break;
+        }
+    }
+}
+
 const uint8_t *lq_core_output(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms,
                               size_t *ret_len)
 {
-    const uint8_t *bytes;
-
     *ret_len = 0;
     if (!lq_channel_is_connected(channel)) {
         return NULL;
     }
-    bytes = lq_channel_output(core, channel, now_ms, ret_len);
+    encode_queued(core, channel, now_ms);
+    *ret_len = channel->out_len;
     lq_channel_pool_refresh(core, channel);
-    return bytes;
+    return channel->out;
 }
 
 void lq_core_wrote(struct lq_core *core, struct lq_channel *channel, size_t len)

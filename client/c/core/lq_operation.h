@@ -85,49 +85,28 @@ struct lq_fault {
     bool is_counted; /* counts as a failure of the address, so requests try the next one */
 };
 
-/* Creates a request and queues its first step. The core owns the request. */
-struct lq_operation *lq_operation_begin(struct lq_core *core, const struct lq_order *params,
-                                        enum lq_operation_role role, uint64_t now_ms);
-
-/* Frees a request that is not on a channel. */
-void lq_operation_free(struct lq_core *core, struct lq_operation *request);
+/* ---- State of one request (lq_operation.c). */
 
 /* Sets or clears the request's timer according to its phase and deadlines. */
 void lq_operation_set_timer(struct lq_core *core, struct lq_operation *request);
 
-/* Queues the next step of a detached request, with the deadline `by_ms`. */
-void lq_operation_start(struct lq_core *core, struct lq_operation *request, enum lq_op step,
-                        uint64_t by_ms);
+/* Records that the first byte of the request's frame was written to its channel. */
+void lq_operation_sent(struct lq_core *core, struct lq_operation *request);
 
-/* Completes a detached request with `result`. The request is freed, unless a caller still has to
- * take its outcome. */
-void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
-                         enum loquet_result result, uint64_t now_ms);
+/* Returns when an unanswered release, renewal or ping should move to another channel. */
+uint64_t lq_operation_failover_ms(const struct lq_operation *request, uint64_t now_ms);
 
 /* Queues a grant for delivery to the caller. */
 void lq_operation_grant(struct lq_core *core, struct lq_operation *request);
 
-/* Starts a cleanup release for a grant that must not be delivered, and completes the detached
- * acquire with INDETERMINATE. */
-void lq_operation_reject_late_grant(struct lq_core *core, struct lq_operation *request,
-                                    uint64_t now_ms);
+/* Queues the final result of a detached request for delivery to the caller. */
+void lq_operation_deliver(struct lq_core *core, struct lq_operation *request,
+                          enum loquet_result result);
 
-/* Handles an acquire whose RENEW step failed or went unanswered. If the grant is still usable, it
- * is delivered with its original expiry. Otherwise it is released. */
-void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
+/* Frees a request that is not on a channel. */
+void lq_operation_free(struct lq_core *core, struct lq_operation *request);
 
-/* Returns whether the request is an acquire that has timed out and is now querying the holder. */
-bool lq_operation_is_refused(const struct lq_operation *request);
-
-/* Completes such an acquire with TIMEOUT, whether or not the holder query was answered. */
-void lq_operation_end_refused(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
-
-/* Completes a detached request whose step will not be answered, because its deadline has passed or
- * no connection can be made. The request's phase must still be that of the step. */
-void lq_operation_fail(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
-
-/* Returns when an unanswered release, renewal or ping should move to another channel. */
-uint64_t lq_operation_failover_ms(const struct lq_operation *request, uint64_t now_ms);
+/* ---- Encoding (lq_operation_encode.c). */
 
 /* Returns the value that matches responses to the request: its owner, token, nonce or index. */
 uint64_t lq_operation_match_id(const struct lq_operation *request);
@@ -141,15 +120,45 @@ bool lq_operation_can_shorten(const struct lq_operation *request);
 
 /* Returns the frame for a queued step, as it should be sent at `now_ms`. The step's deadline must
  * not have passed. */
-bool lq_operation_encode(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
-                         struct lq_frame *ret_frame);
+struct lq_frame lq_operation_encode(struct lq_operation *request, uint64_t now_ms);
 
-/* Records that the first byte of the request's frame was written to its channel. */
-void lq_operation_sent(struct lq_core *core, struct lq_operation *request);
+/* ---- Submission (lq_operation_submit.c). */
+
+/* Creates a request and queues its first step. The core owns the request. */
+struct lq_operation *lq_operation_begin(struct lq_core *core, const struct lq_order *params,
+                                        enum lq_operation_role role, uint64_t now_ms);
+
+/* Queues the next step of a detached request, with the deadline `by_ms`. */
+void lq_operation_start(struct lq_core *core, struct lq_operation *request, enum lq_op step,
+                        uint64_t by_ms);
+
+/* Abandons an automatic renewal whose lease no longer wants the outcome. */
+void lq_operation_disown(struct lq_core *core, struct lq_operation *request);
+
+/* ---- Responses and completion (lq_operation_response.c). */
+
+/* Completes a detached request with `result`. The request is freed, unless a caller still has to
+ * take its outcome. */
+void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
+                         enum loquet_result result, uint64_t now_ms);
 
 /* Handles the response to a request, which must already be removed from its channel. */
 void lq_operation_handle_response(struct lq_core *core, struct lq_operation *request,
                                   const struct lq_frame *frame, uint64_t now_ms);
+
+/* Starts a cleanup release for a grant that must not be delivered, and completes the detached
+ * acquire with INDETERMINATE. */
+void lq_operation_reject_late_grant(struct lq_core *core, struct lq_operation *request,
+                                    uint64_t now_ms);
+
+/* Handles an acquire whose RENEW step failed or went unanswered. If the grant is still usable, it
+ * is delivered with its original expiry. Otherwise it is released. */
+void lq_operation_unconfirmed(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
+
+/* Returns the outcome of a finished request and frees the request. A grant that has become late is
+ * released instead of delivered. */
+void lq_operation_take(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                       struct lq_operation_outcome *ret_outcome);
 
 /* Returns whether an acquire that got a TIMEOUT response should now query the holder. */
 bool lq_operation_wants_holder(const struct lq_core *core, const struct lq_operation *request);
@@ -158,6 +167,18 @@ bool lq_operation_wants_holder(const struct lq_core *core, const struct lq_opera
  * LQ_WHO_MS. */
 void lq_operation_query_holder(struct lq_core *core, struct lq_operation *request,
                                struct lq_channel *channel, uint64_t now_ms);
+
+/* Returns whether the request is an acquire that has timed out and is now querying the holder. */
+bool lq_operation_is_refused(const struct lq_operation *request);
+
+/* Completes such an acquire with TIMEOUT, whether or not the holder query was answered. */
+void lq_operation_end_refused(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
+
+/* ---- Retries (lq_retry.c). */
+
+/* Completes a detached request whose step will not be answered, because its deadline has passed or
+ * no connection can be made. The request's phase must still be that of the step. */
+void lq_operation_fail(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
 
 /* Returns whether the request is an acquire without a wait that has no grant yet. A FAILED response
  * ends such a request. */
@@ -185,8 +206,10 @@ void lq_operation_lost(struct lq_core *core, struct lq_operation *request, uint6
 
 /* Reports to all queued requests that an address failed. Requests that have no address left to try
  * fail. */
-void lq_operation_not_connected(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
-                                const struct lq_fault *fault);
+void lq_operation_notify_queued(struct lq_core *core, const struct lq_fault *fault,
+                                uint64_t now_ms);
+
+/* ---- Deadlines and cancellation (lq_operation_deadline.c). */
 
 /* Cancels an acquire. See lq_core_give_up_by. */
 void lq_operation_give_up(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
@@ -198,13 +221,5 @@ void lq_operation_limit_deadline(struct lq_core *core, struct lq_operation *requ
 
 /* Handles the expiry of the request's timer. */
 void lq_operation_tick(struct lq_core *core, struct lq_operation *request, uint64_t now_ms);
-
-/* Returns the outcome of a finished request and frees the request. A grant that has become late is
- * released instead of delivered. */
-void lq_operation_take(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
-                       struct lq_operation_outcome *ret_outcome);
-
-/* Abandons an automatic renewal whose lease no longer wants the outcome. */
-void lq_operation_disown(struct lq_core *core, struct lq_operation *request);
 
 #endif

@@ -1,8 +1,8 @@
 /* Encodes the steps of a request as frames. */
-#include "lq_channel_pool.h"
+#include "lq_channel.h"
 #include "lq_check.h"
 #include "lq_client_planted.h"
-#include "lq_core_impl.h"
+#include "lq_limits.h"
 #include "lq_operation.h"
 
 uint64_t lq_operation_match_id(const struct lq_operation *request)
@@ -119,25 +119,14 @@ static struct lq_frame frame_of(const struct lq_operation *request, uint64_t now
     };
 }
 
-bool lq_operation_encode(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
-                         struct lq_frame *ret_frame)
+struct lq_frame lq_operation_encode(struct lq_operation *request, uint64_t now_ms)
 {
     LQ_CHECK(request->phase == LQ_PHASE_QUEUED);
-    if (LQ_PLANTED(LQ_PLANT_CLIENT_FRESH_DEADLINE) && request->step == LQ_OP_ACQUIRE &&
-        request->wait_ms > 0) {
-        request->step_by_ms = request->deadline_ms = now_ms + request->wait_ms;
-        lq_operation_set_timer(core, request);
-    }
-    if (now_ms >= request->step_by_ms && !LQ_PLANTED(LQ_PLANT_CLIENT_SEND_LATE)) {
-        lq_operation_tick(core, request, now_ms);
-        return false;
-    }
     if (LQ_PLANTED(LQ_PLANT_CLIENT_FRESH_OWNER) && request->step == LQ_OP_ACQUIRE) {
         request->outcome.owner++;
     }
     request->encoded_ms = now_ms;
     request->op = op_of(request);
     request->requested_ms = lease_to_request(request);
-    *ret_frame = frame_of(request, now_ms);
-    return true;
+    return frame_of(request, now_ms);
 }

@@ -5,10 +5,33 @@
 #include "lq_client_limits.h"
 #include "lq_client_planted.h"
 #include "lq_core_impl.h"
+#include "lq_lease.h"
 #include "lq_operation.h"
 #include "lq_renewal_plan.h"
 
 #include <string.h>
+
+void lq_operation_finish(struct lq_core *core, struct lq_operation *request,
+                         enum loquet_result result, uint64_t now_ms)
+{
+    request->outcome.result = result;
+    if (result != LOQUET_ACQUIRED && result != LOQUET_RENEWED) {
+        request->outcome.ends_ms = 0;
+    }
+    switch (request->role) {
+    case LQ_OPERATION_CALLER:
+        lq_operation_deliver(core, request, result);
+        return;
+    case LQ_OPERATION_LEASE:
+        lq_lease_renewal_done(core, request->lease, &request->outcome, now_ms);
+        break;
+    case LQ_OPERATION_CLEANUP:
+        break;
+    case LQ_OPERATION_PLACEHOLDER:
+        LQ_BUG("a placeholder has no outcome");
+    }
+    lq_operation_free(core, request);
+}
 
 /* ---- Grants. */
 

@@ -185,8 +185,9 @@ static bool explains_less(const struct lq_operation *request, const struct lq_fa
            fault->address != request->outcome.address;
 }
 
-void lq_operation_not_connected(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
-                                const struct lq_fault *fault)
+/* Records a failed address in a queued request, and fails the request if that was its last try. */
+static void not_connected(struct lq_core *core, struct lq_operation *request, uint64_t now_ms,
+                          const struct lq_fault *fault)
 {
     bool all_tried = lq_dial_all_failed(&core->dial, request->failures_seen);
     bool is_acquired = request->step == LQ_OP_ACQUIRE || request->step == LQ_OP_EXTEND;
@@ -204,5 +205,17 @@ void lq_operation_not_connected(struct lq_core *core, struct lq_operation *reque
     if (all_tried && (is_hopeless || now_ms >= request->redial_until_ms)) {
         lq_channel_pool_withdraw(core, request, now_ms);
         lq_operation_fail(core, request, now_ms);
+    }
+}
+
+void lq_operation_notify_queued(struct lq_core *core, const struct lq_fault *fault, uint64_t now_ms)
+{
+    for (size_t kind = 0; kind < LQ_CHANNEL_N_KINDS; kind++) {
+        struct lq_list *queue = &core->queues[kind], *at = queue->next;
+        while (at != queue) {
+            struct lq_operation *request = LQ_CONTAINER(at, struct lq_operation, link);
+            at = at->next;
+            not_connected(core, request, now_ms, fault);
+        }
     }
 }

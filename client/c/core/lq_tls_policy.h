@@ -22,12 +22,6 @@ struct lq_tls_policy_address {
 /* Clears the state of all addresses, and makes each address its own endpoint. */
 void lq_tls_policy_reset(struct lq_core *core);
 
-bool lq_tls_handshake_park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
-
-void lq_tls_handshake_progress(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
-
-void lq_tls_handshake_close_parked(struct lq_core *core, uint64_t now_ms);
-
 /* ---- Rejections. */
 
 /* Returns whether the error is a TLS rejection, which persists until the configuration changes. */
@@ -38,8 +32,6 @@ void lq_tls_policy_record(struct lq_core *core, const struct lq_fault *fault, ui
 
 /* Returns whether every endpoint has an address whose last connection was rejected. */
 bool lq_tls_policy_all_refuse(const struct lq_core *core);
-
-bool lq_tls_handshake_skip_dial(struct lq_core *core, uint64_t now_ms);
 
 /* ---- Jitter. */
 

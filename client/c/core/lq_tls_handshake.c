@@ -1,0 +1,133 @@
+#include "lq_tls_handshake.h"
+
+#include "lq_channel_pool.h"
+#include "lq_check.h"
+#include "lq_core_impl.h"
+
+static void extend_deadline(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    uint64_t duration_ms =
+        channel->phase == LQ_CHANNEL_PROBING ? LQ_TLS_VERIFY_MS : LQ_PROBE_TIMEOUT_MS;
+    uint64_t until_ms = core->dial.n > 1 && !channel->is_parked ? now_ms + duration_ms : LQ_NEVER;
+
+    channel->due_ms = lq_earlier(until_ms, channel->handshake_by_ms);
+    lq_channel_pool_refresh(core, channel);
+}
+
+void lq_core_securing(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    if (channel->phase == LQ_CHANNEL_DIALING && !lq_channel_is_secure(channel)) {
+        lq_dial_choose_direction(&core->dial);
+        channel->handshake_by_ms = now_ms + LQ_HANDSHAKE_MS;
+        extend_deadline(core, channel, now_ms);
+    }
+}
+
+static void park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    LQ_CHECK(lq_channel_is_dialing(channel) && !channel->is_parked);
+    core->n_dialing[channel->kind]--;
+    if (core->common == channel) {
+        core->common = NULL;
+    }
+    channel->is_parked = true;
+    extend_deadline(core, channel, now_ms);
+}
+
+static void unpark(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    LQ_CHECK(channel->is_parked && channel->address == core->dial.at);
+    channel->is_parked = false;
+    lq_channel_pool_count_dial(core, channel);
+    extend_deadline(core, channel, now_ms);
+}
+
+/* Switches to another address. TLS handshakes in progress are parked, and channels that have not
+ * reached the handshake are closed. */
+static void switch_address(struct lq_core *core, size_t address, uint64_t now_ms)
+{
+    struct lq_list *at = core->open.next;
+
+    lq_dial_try(&core->dial, address);
+    while (at != &core->open) {
+        struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        at = at->next;
+        if (!lq_channel_is_dialing(channel) || channel->is_parked) {
+            continue;
+        }
+        if (lq_channel_is_secure(channel)) {
+            park(core, channel, now_ms);
+        } else {
+            lq_channel_pool_close_unused(core, channel);
+        }
+    }
+}
+
+bool lq_tls_handshake_park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    const struct lq_fault silence = {.why = LQ_WHY_SILENT, .address = channel->address};
+
+    if (now_ms >= channel->handshake_by_ms) {
+        return false;
+    }
+    park(core, channel, now_ms);
+    if (channel->attempt == core->dial.attempt) {
+        switch_address(core, lq_dial_next(&core->dial), now_ms);
+    }
+    /* A previous rejection is more informative than a timeout, so do not replace it. */
+    if (core->addresses[channel->address].refusal.why == LQ_WHY_NOTHING) {
+        lq_operation_notify_queued(core, &silence, now_ms);
+    }
+    return true;
+}
+
+void lq_tls_handshake_progress(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms)
+{
+    if (!channel->is_parked) {
+        extend_deadline(core, channel, now_ms);
+        return;
+    }
+    if (!core->dial.is_proven) {
+        switch_address(core, channel->address, now_ms);
+    }
+    if (channel->address == core->dial.at) {
+        unpark(core, channel, now_ms);
+    } else {
+        lq_channel_pool_close_unused(core, channel);
+    }
+}
+
+void lq_tls_handshake_close_parked(struct lq_core *core)
+{
+    struct lq_list *at = core->open.next;
+
+    while (at != &core->open) {
+        struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        at = at->next;
+        if (channel->is_parked && channel->address != core->dial.at) {
+            lq_channel_pool_close_unused(core, channel);
+        }
+    }
+}
+
+bool lq_tls_handshake_skip_dial(struct lq_core *core, uint64_t now_ms)
+{
+    const struct lq_tls_policy_address *address = &core->addresses[core->dial.at];
+
+    for (struct lq_list *at = core->open.next; at != &core->open; at = at->next) {
+        struct lq_channel *channel = LQ_CONTAINER(at, struct lq_channel, link);
+        if (channel->is_parked && channel->address == core->dial.at) {
+            unpark(core, channel, now_ms);
+            return true;
+        }
+    }
+    if (now_ms >= address->backoff_until_ms) {
+        return false;
+    }
+    if (lq_dial_failed(&core->dial, now_ms)) {
+        core->dial.not_before_ms = lq_earlier(core->dial.not_before_ms, address->backoff_until_ms);
+        core->wants_lookup |= !lq_tls_policy_all_refuse(core);
+    }
+    lq_operation_notify_queued(core, &address->refusal, now_ms);
+    return true;
+}

@@ -1,0 +1,30 @@
+/* Handles slow TLS handshakes. It does no I/O.
+ *
+ * A frozen server looks the same as a server with thousands of handshakes in its queue. The client
+ * must leave the frozen server quickly, but restarting the handshake with the busy one would lose
+ * its place in that queue. So after LQ_PROBE_TIMEOUT_MS the channel is parked: its handshake
+ * continues until LQ_HANDSHAKE_MS, but it no longer counts as dialing, and the next address is
+ * tried. The channel is unparked if its server responds first, or when its address comes up again.
+ * It is closed when another server becomes usable. */
+
+#ifndef LQ_TLS_HANDSHAKE_H
+#define LQ_TLS_HANDSHAKE_H
+
+#include "lq_channel.h"
+
+/* Parks a dialing channel whose timer has expired. Returns false if the channel must be closed
+ * instead, because it does not use TLS or its handshake deadline has passed. */
+bool lq_tls_handshake_park(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
+
+/* Gives a dialing channel more time, because its server has responded. A parked channel is either
+ * unparked or closed. */
+void lq_tls_handshake_progress(struct lq_core *core, struct lq_channel *channel, uint64_t now_ms);
+
+/* Closes the channels that are parked at other addresses, because the current address works. */
+void lq_tls_handshake_close_parked(struct lq_core *core);
+
+/* Returns true if the dial that is due should be skipped. In that case, either a parked channel was
+ * unparked instead, or the address is backed off after a rejection and has failed again. */
+bool lq_tls_handshake_skip_dial(struct lq_core *core, uint64_t now_ms);
+
+#endif
