@@ -1,14 +1,14 @@
-# The client library. Its parts are compiled once, for an archive and for shared libraries:
-#   lq_client_core     the pure core (core/)
-#   lq_client_driver   what drives it over sockets, and TLS (tls/): both are inside of both libraries
+# The C client library. Each part is compiled once, for both the static and the shared libraries:
+#   lq_client_core     the sans-I/O core (core/)
+#   lq_client_driver   sockets and TLS (tls/); both libraries contain this and the core
 #   lq_client_block    the blocking client of loquet.h
-#   lq_client_uv       the client of loquet_uv.h; the only part that needs libuv
+#   lq_client_uv       the client of loquet_uv.h, the only part that needs libuv
 add_subdirectory(core)
 
 add_library(lq_client_driver OBJECT
     lq_cluster.c lq_driver.c lq_endpoints.c lq_error_text.c lq_fork.c lq_lock_state.c lq_holder.c lq_api_args.c lq_printable.c
     lq_socket.c lq_time.c)
-# include/ is for everybody; the rest is for the command line and the tests, and is not installed.
+# Only include/ is public. The other headers are for the CLI and the tests, and are not installed.
 target_include_directories(lq_client_driver PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_client_driver PUBLIC lq_client_core PRIVATE lq_client_openssl)
 add_library(lq_client_openssl INTERFACE)
@@ -20,7 +20,7 @@ else()
     target_sources(lq_client_driver PRIVATE tls/lq_client_tls_none.c)
 endif()
 
-if(LOQUET_TESTS) # so that compilers and linters see it
+if(LOQUET_TESTS) # build the stub anyway, so that compilers and linters check it
     add_library(lq_client_no_tls OBJECT tls/lq_client_tls_none.c)
     target_link_libraries(lq_client_no_tls PRIVATE lq_client_driver)
 endif()
@@ -36,7 +36,7 @@ endif()
 
 set(core $<TARGET_OBJECTS:lq_client_core> $<TARGET_OBJECTS:lq_client_driver> $<TARGET_OBJECTS:lq_protocol_client>)
 
-# libloquet.a has the protocol's objects inside, so that one archive is enough to link; libloquet_uv.a goes on top of it.
+# libloquet.a includes the protocol objects, so it is the only archive to link. libloquet_uv.a depends on it.
 add_library(loquet_client STATIC $<TARGET_OBJECTS:lq_client_block> ${core})
 set_target_properties(loquet_client PROPERTIES OUTPUT_NAME loquet)
 target_include_directories(loquet_client PUBLIC
@@ -48,14 +48,14 @@ if(UV_FOUND)
     target_link_libraries(loquet_client_uv PUBLIC loquet_client PkgConfig::UV)
 endif()
 
-# The shared ones show nothing but the functions of the public headers.
+# The shared libraries export only the functions of the public headers.
 function(loquet_shared_library target name)
     set(map ${CMAKE_CURRENT_SOURCE_DIR}/package/lib${name}.map)
     add_library(${target} SHARED ${ARGN} ${core})
     set_target_properties(${target} PROPERTIES
         OUTPUT_NAME ${name} VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR} LINK_DEPENDS ${map})
     target_link_options(${target} PRIVATE -Wl,--version-script=${map})
-    if(NOT LOQUET_SANITIZE) # whose runtime the program brings
+    if(NOT LOQUET_SANITIZE) # the program provides the sanitizer runtime
         target_link_options(${target} PRIVATE -Wl,-z,defs)
     endif()
     target_link_libraries(${target} PRIVATE lq_strict lq_unistring lq_client_openssl Threads::Threads)
@@ -66,8 +66,8 @@ if(UV_FOUND)
     target_link_libraries(loquet_shared_uv PRIVATE PkgConfig::UV)
 endif()
 
-# For projects that have this one inside: the names that find_package(loquet) gives, each with its public header and none of
-# the flags that are used here.
+# Defines the target names of find_package(loquet) for projects that use add_subdirectory. The targets expose
+# the public headers, but none of this project's compiler flags.
 function(loquet_for_others name archive shared)
     add_library(loquet_${name}_archive INTERFACE)
     target_link_libraries(loquet_${name}_archive INTERFACE $<LINK_ONLY:${archive}> ${ARGN})

@@ -1,5 +1,5 @@
-/* The blocking calls of loquet.h on a client; those on a ticket are in lq_ticket.c, and how threads
- * share a client is in lq_client.h. */
+/* The functions of loquet.h that operate on a client. Those that operate on a ticket are in
+ * lq_ticket.c. lq_client.h explains how threads share a client. */
 #include "loquet.h"
 
 #include "lq_api_args.h"
@@ -99,7 +99,7 @@ static void free_client(struct loquet_client *client)
     lq_free(client);
 }
 
-/* Does everything that can fail. */
+/* Performs the steps of opening a client that can fail. */
 static bool set_up(struct loquet_client *client, const struct loquet_options *options,
                    struct loquet_why *ret_why)
 {
@@ -144,7 +144,7 @@ struct loquet_client *loquet_open(const char *endpoints, struct loquet_why *ret_
 
 /* ---- Closing. */
 
-/* Waits until no other thread is in a call; they end by themselves. */
+/* Waits until all other threads have returned from their calls. */
 static void wait_for_callers(struct loquet_client *client)
 {
     while (client->n_inside > 0) {
@@ -152,14 +152,16 @@ static void wait_for_callers(struct loquet_client *client)
     }
 }
 
-/* Finishes what the callers left to do, within the time limit of closing. */
+/* Waits for calls in progress, then runs the remaining cleanup releases until the closing deadline.
+ */
 static void finish(struct loquet_client *client)
 {
     wait_for_callers(client);
     while (!lq_core_is_idle(client->driver.cluster.core) &&
            lq_time_now_ms() < client->close_by_ms) {
         if (client->polling) {
-            (void)pthread_cond_wait(&client->changed, &client->mutex); /* the worker ends */
+            /* the worker is polling, and about to exit */
+            (void)pthread_cond_wait(&client->changed, &client->mutex);
         } else {
             lq_client_poll(client);
         }
@@ -173,7 +175,7 @@ static void detach_tickets(struct loquet_client *client)
     }
 }
 
-/* Lets nothing new begin, and makes the worker end. */
+/* Rejects new requests, cancels those in progress, and tells the worker to exit. */
 static void shut(struct loquet_client *client)
 {
     uint64_t now_ms = lq_time_now_ms();
@@ -186,9 +188,9 @@ static void shut(struct loquet_client *client)
     lq_client_wake_worker(client);
 }
 
-/* Closes a client in a child after fork. At the fork, threads that don't exist here may have been
- * changing the client. So we only close its descriptors, and keep the rest where a leak checker
- * still finds it. */
+/* Closes an inherited client in a forked child. Other threads may have been modifying the client at
+ * the fork, so its state cannot be trusted. Only its timer and wakeup descriptors are closed. The
+ * memory stays reachable so that leak checkers do not report it. */
 static void abandon(struct loquet_client *client)
 {
     static _Atomic(struct loquet_client *) last;
@@ -212,9 +214,9 @@ void loquet_close(struct loquet_client *client)
     shut(client);
     finish(client);
     LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
-    (void)pthread_join(client->worker, NULL); /* waits for its callback, if one runs */
+    (void)pthread_join(client->worker, NULL); /* also waits for a running callback */
     lq_client_lock(client);
-    wait_for_callers(client); /* one may have freed its ticket while the callback ran */
+    wait_for_callers(client); /* a loquet_ticket_free may have been waiting for that callback */
     lq_dns_refresh_forget(client);
     detach_tickets(client);
     lq_driver_done(&client->driver);
@@ -224,8 +226,9 @@ void loquet_close(struct loquet_client *client)
 
 /* ---- Calls. */
 
-/* A second gate, in the caller's own thread: the thread may have been woken late, or the client may
- * be closing. Releases a grant that comes too late, without waiting for the answer. */
+/* Checks again, in the caller's own thread, whether a grant is too late to deliver. The thread may
+ * have been woken late, or the client may be closing. A late grant is released without waiting for
+ * the response. */
 static bool is_late(struct loquet_client *client, const struct lq_order *acquire,
                     uint64_t deadline_ms, struct lq_operation_outcome *outcome,
                     struct loquet_why *ret_why)
@@ -361,7 +364,7 @@ enum loquet_result loquet_ping(struct loquet_client *client, uint64_t *ret_round
         return lq_fork_refuse(ret_why);
     }
     lq_client_lock(client);
-    /* The first one connects, the second one is measured. */
+    /* The first ping establishes the connection, and the second is timed. */
     for (int i = 0; i < 2 && outcome.result == LOQUET_ALIVE; i++) {
         began_us = lq_time_now_us();
         (void)lq_client_run(client, &params, NULL, &outcome, why);

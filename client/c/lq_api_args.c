@@ -8,9 +8,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- Structs that begin with their size. */
+/* ---- Structs that start with their own size. */
 
-/* No version has a struct as large: such a size is what happened to be in the caller's memory. */
+/* No version has a struct this large, so a larger size must be uninitialized memory. */
 #define SIZED_MAX 4096
 
 static bool is_size(size_t size)
@@ -18,8 +18,8 @@ static bool is_size(size_t size)
     return size >= sizeof size && size <= SIZED_MAX;
 }
 
-/* Copies a caller's struct into one of this library's, which is `len` long. What the caller's lacks
- * is zero. */
+/* Copies a caller's struct into this version's struct of `len` bytes. Fields that the caller's
+ * struct lacks are zeroed. */
 static const char *copy_sized(void *ret_to, size_t len, const void *from)
 {
     size_t size;

@@ -1,4 +1,4 @@
-/* How threads share a client; see lq_client.h. */
+/* Coordinates the threads that share a client. See lq_client.h. */
 #include "lq_client.h"
 
 #include "lq_api_args.h"
@@ -12,15 +12,15 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-/* Delivering outcomes may leave something to do, such as giving back a grant that came late. A turn
- * does this at once, up to this many times; if something is left, the alarm rings at once. */
+/* Delivering outcomes may create more work, such as releasing a late grant. One iteration repeats
+ * up to this many times to do that work. If any remains, the alarm fires immediately. */
 #define ROUNDS_PER_TURN 4
 
-/* A thread in a call. */
+/* A thread that is waiting for the outcome of its request. */
 struct lq_caller {
     struct lq_list in_client, in_cancel;
     struct lq_operation *request;
-    struct lq_lock_state *lock_state; /* NULL: none */
+    struct lq_lock_state *lock_state; /* the lock being released or renewed, or NULL */
     enum lq_goal goal;
     uint32_t lease_ms;
     uint64_t began_ms;
@@ -46,7 +46,7 @@ void lq_client_lock(struct loquet_client *client)
     LQ_CHECK(pthread_mutex_lock(&client->mutex) == 0);
 }
 
-/* ---- Waking each other. */
+/* ---- Wakeups. */
 
 static void write_event(int fd)
 {
@@ -56,7 +56,7 @@ static void write_event(int fd)
 static void clear_event(int fd)
 {
     eventfd_t unused;
-    (void)eventfd_read(fd, &unused); /* it may have been cleared already */
+    (void)eventfd_read(fd, &unused); /* fails harmlessly if the eventfd is already clear */
 }
 
 static void wake_poller(struct loquet_client *client)
@@ -82,7 +82,7 @@ bool lq_client_has_to_poll(const struct loquet_client *client)
     return !lq_list_is_empty(&client->callers) || lq_core_is_waiting(client->driver.cluster.core);
 }
 
-/* Makes another thread poll, if that is needed. */
+/* Wakes another thread to poll, if polling is needed and no thread is doing it. */
 static void ensure_poller(struct loquet_client *client)
 {
     if (client->polling || !lq_client_has_to_poll(client)) {
@@ -92,7 +92,7 @@ static void ensure_poller(struct loquet_client *client)
         lq_client_wake_worker(client);
     } else if (!lq_list_is_empty(&client->callers)) {
         struct lq_caller *first = LQ_CONTAINER(client->callers.next, struct lq_caller, in_client);
-        (void)pthread_cond_signal(&first->outcome_came); /* it will see that nobody polls */
+        (void)pthread_cond_signal(&first->outcome_came); /* that caller becomes the poller */
     }
 }
 
@@ -102,7 +102,7 @@ void lq_client_unlock(struct loquet_client *client)
     LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
 }
 
-/* ---- Turns. */
+/* ---- Event loop iterations. */
 
 static void set_alarm(struct loquet_client *client)
 {
@@ -114,7 +114,7 @@ static void set_alarm(struct loquet_client *client)
     }
 }
 
-/* Tells the caller's lock that its release or renewal begins. */
+/* Records in the lock's state that a release or renewal is starting. */
 static void begin_lock_update(struct loquet_client *client, const struct lq_caller *caller)
 {
     struct lq_core *core = client->driver.cluster.core;
@@ -143,7 +143,7 @@ static void deliver(struct loquet_client *client, const struct lq_operation_outc
     struct lq_caller *caller = outcome->user;
 
     if (caller == NULL) {
-        return; /* a release that nobody waits for */
+        return; /* no thread is waiting for this outcome */
     }
     caller->outcome = *outcome;
     caller->over = true;
@@ -155,7 +155,7 @@ static void deliver(struct loquet_client *client, const struct lq_operation_outc
     if (caller->sleeping) {
         (void)pthread_cond_signal(&caller->outcome_came);
     } else if (caller->polling) {
-        wake_poller(client); /* another thread's turn got its outcome */
+        wake_poller(client); /* another thread read the response while the caller was in poll */
     }
 }
 
@@ -199,7 +199,7 @@ void lq_client_poll(struct loquet_client *client)
     client->polling = true;
     client->polled_changes = client->driver.changes;
     LQ_CHECK(pthread_mutex_unlock(&client->mutex) == 0);
-    (void)poll(pollfds, n, -1); /* the result does not matter: the turn looks itself */
+    (void)poll(pollfds, n, -1); /* errors are harmless: lq_client_turn checks the state again */
     lq_client_lock(client);
     client->polling = false;
     if (client->woken) {
@@ -207,7 +207,7 @@ void lq_client_poll(struct loquet_client *client)
         clear_event(client->wake_fd);
     }
     if (pollfds[1].revents != 0) {
-        client->alarm_ms = 0; /* it has rung: the turn sets it again */
+        client->alarm_ms = 0; /* the alarm has fired, so set_alarm must rearm it */
     }
     lq_driver_polled(&client->driver, 2, n);
     lq_client_turn(client);
@@ -242,7 +242,7 @@ void lq_client_leave(struct loquet_client *client)
     }
 }
 
-/* Connects a call that was submitted with its lock and its cancel. */
+/* Registers a waiting caller with its client, its cancel handle and its lock. */
 static void attach_caller(struct loquet_client *client, struct lq_caller *caller,
                           const struct lq_call_context *call)
 {
@@ -285,7 +285,7 @@ enum loquet_result lq_client_run(struct loquet_client *client, struct lq_order *
     return call != NULL && call->is_legacy ? ret_outcome->result : lq_api_args_result(ret_outcome);
 }
 
-/* ---- Giving up. */
+/* ---- Cancellation. */
 
 struct loquet_cancel *loquet_cancel_new(struct loquet_client *client)
 {
@@ -302,7 +302,7 @@ void loquet_cancel_fire(struct loquet_cancel *cancel)
     uint64_t now_ms = lq_time_now_ms();
 
     if (lq_client_is_inherited(client)) {
-        return; /* the client refuses all requests that could use it */
+        return; /* an inherited client rejects all requests anyway */
     }
     lq_client_lock(client);
     cancel->fired = true;

@@ -1,25 +1,26 @@
-/* The blocking client: one driver, and the threads that share it.
+/* The blocking client: one driver, shared by any number of threads.
  *
- * A thread that makes a call takes the mutex, submits its request, and writes it to the socket
- * itself. Then it waits for its outcome. If nobody polls the sockets, it polls, and gives other
- * threads the outcomes that come in; else it sleeps until it gets its own. So a single thread needs
- * no other, and for a thousand threads one poll is enough.
+ * A calling thread takes the mutex, submits its request, and writes it to the socket itself. It
+ * then waits for its outcome. If no other thread is polling the sockets, it polls them and hands
+ * incoming outcomes to their threads. Otherwise it sleeps until it receives its own outcome. A
+ * single-threaded program thus needs no context switch, and a thousand threads need only one
+ * poller.
  *
- *              nobody polls             its outcome came
- *     submit ----------------> polls ----------------------> leaves: if others wait, the worker
- *        |                       ^                             ^     polls from now on
- *        |                       | nobody polls, and           |
- *        | somebody polls        | the worker is busy          |
+ *               no poller             outcome arrived
+ *     submit ----------------> polls ----------------------> returns; if others are waiting,
+ *        |                       ^                             ^      the worker takes over
+ *        |                       | no poller, and the          |
+ *        | another thread polls  | worker is busy              |
  *        '--------------------> sleeps ------------------------'
  *
- * The worker is the client's own thread (lq_worker.c). It rests while nobody waits, or while a
- * caller polls. It polls for callers that sleep, and for automatic renewals and releases of late
- * grants. It runs callbacks, without the mutex; meanwhile a caller polls in its place. Names are
- * looked up again in another thread (lq_dns_refresh.h), since that may take long.
+ * The worker is the client's background thread (lq_worker.c). It is idle while nothing is pending
+ * or a caller is polling. It polls on behalf of sleeping callers, automatic renewals and cleanup
+ * releases. It also runs callbacks, without holding the mutex, and a caller polls in its place
+ * meanwhile. Host names are resolved again in a separate thread (lq_dns_refresh.h), because that
+ * may take a long time.
  *
- * All share one alarm. It is set to the earliest time at which something is due, and not moved to a
- * later time before it rings. So requests that are answered in time cost no system call for the
- * alarm. */
+ * All threads share one alarm timer. It is set to the earliest deadline and is never postponed
+ * before it fires, so requests that are answered in time cost no system call for the timer. */
 #ifndef LQ_CLIENT_H
 #define LQ_CLIENT_H
 
@@ -32,96 +33,101 @@
 struct lq_dns_refresh;
 
 struct loquet_client {
-    unsigned process;      /* the process that opened it (lq_fork.h); never changes */
-    pthread_mutex_t mutex; /* guards all of this, and the client's tickets and cancels */
+    unsigned process;      /* fork generation of the process that opened the client; constant */
+    pthread_mutex_t mutex; /* guards this struct, and the client's tickets and cancel handles */
     struct lq_driver driver;
-    int alarm_fd, wake_fd, worker_fd; /* the last two: eventfds that wake the poller, the worker */
-    uint64_t alarm_ms;                /* what the alarm is set to */
+    /* the eventfds `wake_fd` and `worker_fd` wake the poller and the worker */
+    int alarm_fd, wake_fd, worker_fd;
+    uint64_t alarm_ms; /* the time that the alarm is set to */
 
-    bool polling;            /* somebody polls the sockets */
-    bool woken;              /* and was told to look again */
-    uint64_t polled_changes; /* what it polls for, see lq_driver.changes */
+    bool polling;            /* a thread is polling the sockets */
+    bool woken;              /* `wake_fd` has been signaled for that thread */
+    uint64_t polled_changes; /* `driver.changes` when the poller built its descriptor set */
 
-    struct lq_list callers; /* threads whose outcome has not come */
-    size_t n_inside;        /* threads in a call */
+    struct lq_list callers; /* threads that are waiting for their outcome */
+    size_t n_inside;        /* number of threads inside an API call */
     struct lq_list tickets;
 
     pthread_t worker;
-    bool worker_idle;                  /* it waits to be nudged */
-    bool busy;                         /* it can't poll: it runs a callback, or has ended */
-    struct lq_list lost;               /* tickets whose callback it has to run */
-    struct loquet_ticket *in_callback; /* whose callback runs now */
+    bool worker_idle;    /* the worker is waiting on `worker_fd` */
+    bool busy;           /* the worker cannot poll, because it is in a callback or has exited */
+    struct lq_list lost; /* lost tickets whose callback the worker has yet to run */
+    struct loquet_ticket *in_callback; /* the ticket whose callback is running, or NULL */
 
-    struct lq_dns_refresh *lookup; /* of names, under way; NULL: none */
+    struct lq_dns_refresh *lookup; /* the DNS lookup in progress, or NULL */
 
     bool closing;
-    uint64_t close_by_ms;   /* when closing must end; LQ_NEVER while not closing */
-    pthread_cond_t changed; /* a call or a callback is over, or the worker has ended */
+    uint64_t close_by_ms;   /* deadline for closing; LQ_NEVER unless the client is closing */
+    pthread_cond_t changed; /* signaled when a call or callback returns, or the worker exits */
 
-    struct loquet_client *abandoned; /* in a child that closed it: the next such client */
+    /* links the inherited clients that a forked child has closed */
+    struct loquet_client *abandoned;
 };
 
-/* Gives up acquires; guarded by the client's mutex. */
+/* A handle that cancels acquires. The client's mutex guards it. */
 struct loquet_cancel {
     struct loquet_client *client;
-    struct lq_list callers; /* acquires under way with it */
+    struct lq_list callers; /* the acquires in progress that use this handle */
     bool fired;
 };
 
-/* What a call belongs to besides its client. NULL: nothing. */
+/* The optional objects that a call is associated with. Unused pointers are NULL. */
 struct lq_call_context {
     struct loquet_cancel *cancel;
     struct lq_lock_state
-        *lock_state; /* being released or renewed; gets the outcome as soon as it comes */
-    bool is_legacy;  /* a call of 0.1.0, which knows no LOQUET_DENIED */
+        /* The lock being released or renewed. It is updated as soon as the outcome arrives. */
+        *lock_state;
+    bool is_legacy; /* an API function from 0.1.0, which never returns LOQUET_DENIED */
 };
 
-/* See loquet_open_with; the options are of this library's size. Takes `tls` (or NULL), also when it
- * fails. */
+/* Implements loquet_open_with for options in this version's layout. Takes ownership of `tls`, which
+ * may be NULL, even on failure. */
 struct loquet_client *lq_client_open(const struct loquet_options *options,
                                      struct lq_client_tls *tls, struct loquet_why *ret_why);
 
-/* Whether it was opened before this process was forked. Then nothing else of it may be touched, not
- * even its mutex: all calls refuse. */
+/* Returns whether this process inherited the client through fork. If so, every call must fail
+ * without touching the client, not even its mutex. */
 static inline bool lq_client_is_inherited(const struct loquet_client *client)
 {
     return !lq_fork_is_current(client->process);
 }
 
-/* Take the mutex, and give it back. lq_client_unlock makes sure that somebody polls if anybody
- * waits. */
+/* Lock and unlock the client's mutex. lq_client_unlock also ensures that some thread polls if any
+ * request is waiting. */
 void lq_client_lock(struct loquet_client *client);
 void lq_client_unlock(struct loquet_client *client);
 
-/* Does what can be done without blocking: a turn of the driver, outcomes to their callers, lost
- * leases to their tickets. */
+/* Does all work that is possible without blocking. It runs the driver, delivers outcomes to their
+ * callers, and marks tickets whose leases were lost. */
 void lq_client_turn(struct loquet_client *client);
 
-/* Polls once, without holding the mutex, and does a turn. Nobody else may be polling. */
+/* Polls once, with the mutex released, and then calls lq_client_turn. No other thread may be
+ * polling. */
 void lq_client_poll(struct loquet_client *client);
 
-/* Submits a request and waits for its outcome, mostly without holding the mutex. Returns the
- * outcome's result (lq_api_args_result), or INVALID without outcome; fills `ret_why` (or NULL). */
+/* Submits a request and waits for its outcome, releasing the mutex while it waits. Returns the
+ * result (see lq_api_args_result), or LOQUET_INVALID without an outcome if the parameters are
+ * invalid. Fills in `ret_why`, which may be NULL. */
 enum loquet_result lq_client_run(struct loquet_client *client, struct lq_order *params,
                                  const struct lq_call_context *call,
                                  struct lq_operation_outcome *ret_outcome,
                                  struct loquet_why *ret_why);
 
-/* Between these two calls a loquet_close in another thread does not free the client. */
+/* Between these two calls, a loquet_close in another thread waits instead of freeing the client. */
 void lq_client_enter(struct loquet_client *client);
 void lq_client_leave(struct loquet_client *client);
 
-/* Whether anybody waits for bytes. */
+/* Returns whether any caller or request is waiting for network events. */
 bool lq_client_has_to_poll(const struct loquet_client *client);
 
-/* Makes the worker look for work. */
+/* Wakes the worker so that it checks for work. */
 void lq_client_wake_worker(struct loquet_client *client);
 
-/* Starts a thread with all signals blocked: signals are for the program's own threads. Returns what
- * pthread_create does. */
+/* Starts a thread with all signals blocked, so that signals go to the application's threads.
+ * Returns the result of pthread_create. */
 int lq_client_start_thread(pthread_t *ret_thread, void *(*run)(void *), void *argument);
 
-/* The worker (lq_worker.c), a thread's function; `argument` is the client. */
+/* The worker thread's main function (lq_worker.c). `argument` is the client. */
 void *lq_worker_main(void *argument);
 
 #endif

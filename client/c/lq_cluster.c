@@ -65,7 +65,7 @@ void lq_cluster_set_name(struct lq_cluster *cluster, const char *name)
                        program_invocation_short_name);
     }
     for (char *feed = text; (feed = strchr(feed, '\n')) != NULL;) {
-        *feed = ' '; /* it would end the frame */
+        *feed = ' '; /* a newline would terminate the frame */
     }
     lq_core_set_name(cluster->core, text);
 }
@@ -85,7 +85,8 @@ struct lq_operation *lq_cluster_submit(struct lq_cluster *cluster, struct lq_ord
     return lq_core_submit(cluster->core, params, now_ms);
 }
 
-/* Whether connecting failed because the host's name was not found, or is still being looked up. */
+/* Returns whether connecting failed because the host name did not resolve or is still being
+ * resolved. */
 static bool lacks_address(const struct lq_endpoints *endpoints,
                           const struct lq_operation_outcome *outcome)
 {
@@ -94,7 +95,8 @@ static bool lacks_address(const struct lq_endpoints *endpoints,
            (outcome->why == LQ_WHY_DIAL || outcome->why == LQ_WHY_NOT_SENT);
 }
 
-/* With the certificates at hand there is more to say than lq_error_text knows. */
+/* Writes the error message. The TLS configuration, if any, adds details that lq_error_text lacks.
+ */
 static void explain(const struct lq_client_tls *tls, const struct lq_operation_outcome *outcome,
                     struct loquet_why *why)
 {

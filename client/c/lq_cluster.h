@@ -1,5 +1,5 @@
-/* The servers that a client talks to, and the core that talks to them: what all drivers share
- * besides sockets. */
+/* The client's view of a cluster: the endpoints, the TLS configuration and the core. This is the
+ * part of a driver that does not involve sockets. */
 #ifndef LQ_CLUSTER_H
 #define LQ_CLUSTER_H
 
@@ -8,35 +8,36 @@
 #include "lq_endpoints.h"
 
 struct lq_cluster {
-    struct lq_core *core;      /* NULL until there are endpoints */
-    struct lq_client_tls *tls; /* NULL: connections are plain */
+    struct lq_core *core;      /* NULL until endpoints are set */
+    struct lq_client_tls *tls; /* NULL for plaintext connections */
     struct lq_endpoints endpoints;
 };
 
-/* Begins without endpoints and without a core. */
+/* Initializes the struct without endpoints or a core. */
 void lq_cluster_init(struct lq_cluster *cluster);
 
-/* Frees the core; its channels must be closed. */
+/* Frees the core and the TLS configuration. The core's channels must be closed. */
 void lq_cluster_done(struct lq_cluster *cluster);
 
-/* Takes endpoints that were looked up. Makes the core, or gives it the new addresses. Does nothing
- * when the addresses are the same. */
+/* Sets the resolved endpoints, and either creates the core or updates its addresses. Does nothing
+ * if the addresses are unchanged. */
 void lq_cluster_set(struct lq_cluster *cluster, const struct lq_endpoints *endpoints);
 
-/* All connections use `tls`, which the cluster owns from now on; NULL: they are plain. Once, before
- * the first request. */
+/* Sets the TLS configuration for all connections, or NULL for plaintext, and takes ownership of it.
+ * Call this at most once, before the first request. */
 void lq_cluster_set_tls(struct lq_cluster *cluster, struct lq_client_tls *tls);
 
-/* Sets what servers are told about this client; NULL: "HOST/PID PROGRAM", "": nothing. There must be
- * endpoints. */
+/* Sets the name that the client sends to servers. NULL selects "HOST/PID PROGRAM", and "" sends no
+ * name. The endpoints must already be set. */
 void lq_cluster_set_name(struct lq_cluster *cluster, const char *name);
 
-/* Checks a caller's order, and begins it. NULL when an argument is invalid: nothing was begun, and
- * `ret_why` says what is wrong. */
+/* Validates and starts a request. If a parameter is invalid, returns NULL and fills in `ret_why`.
+ */
 struct lq_operation *lq_cluster_submit(struct lq_cluster *cluster, struct lq_order *params,
                                        uint64_t now_ms, struct loquet_why *ret_why);
 
-/* What became of a request, in words ("" for a success), and the endpoint concerned. */
+/* Fills in `ret_why` with the outcome's error message, which is "" on success, and with the
+ * endpoint involved. */
 void lq_cluster_explain(const struct lq_cluster *cluster,
                         const struct lq_operation_outcome *outcome, struct loquet_why *ret_why);
 

@@ -6,11 +6,11 @@
 #include <stdatomic.h>
 #include <sys/prctl.h>
 
-/* Whoever needs both mutexes takes this one before the client's. */
+/* A lookup in progress. Lock order: this struct's mutex before the client's. */
 struct lq_dns_refresh {
     pthread_mutex_t mutex;
-    struct loquet_client *client; /* NULL: closed */
-    atomic_int n_owners;          /* the thread, and the client */
+    struct loquet_client *client; /* NULL once the client is closed */
+    atomic_int n_owners; /* reference count, held by the lookup thread and the closing client */
     struct lq_endpoints endpoints;
 };
 

@@ -1,17 +1,17 @@
-/* Looks names up again when no address answers. This runs in a thread of its own, since a resolver
- * may take any time, and leases must be renewed meanwhile. A client that is closed does not wait
- * for it; the thread then ends by itself. */
+/* Resolves the host names again when no address responds. The lookup runs in its own thread,
+ * because a resolver may block indefinitely while leases still need renewing. Closing the client
+ * does not wait for the thread, which exits when the lookup returns. */
 #ifndef LQ_DNS_REFRESH_H
 #define LQ_DNS_REFRESH_H
 
 #include "lq_client.h"
 
-/* Begins a lookup, unless one is under way; the driver gets the result. Call it with the client's
- * mutex. */
+/* Starts a lookup unless one is in progress. The result goes to the driver. The caller must hold
+ * the client's mutex. */
 void lq_dns_refresh_start(struct loquet_client *client);
 
-/* Makes sure that a lookup under way does not touch the client any more. Call it with the client's
- * mutex, which is released for a moment. */
+/* Detaches any lookup in progress, so that it no longer accesses the client. The caller must hold
+ * the client's mutex, which this function briefly releases. */
 void lq_dns_refresh_forget(struct loquet_client *client);
 
 #endif

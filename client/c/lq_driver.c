@@ -1,9 +1,9 @@
-/* A turn: read, call lq_core_tick if something is due, then do what the core asks for until it
- * wants nothing more.
+/* Each iteration reads, calls lq_core_tick if a timer is due, and then dials and writes until the
+ * core has no more work.
  *
- * We read before we write, since a server may have closed an idle connection, and an acquire that
- * was written is never written again. We read before the tick, since an answer that has come
- * already counts more than a deadline that has just passed. */
+ * Reading precedes writing because the server may have closed an idle connection, and an acquire
+ * cannot be resent once it is written. Reading precedes the tick so that a response that has
+ * already arrived wins over a deadline that has just passed. */
 #include "lq_driver.h"
 
 #include "lq_mem.h"
@@ -16,15 +16,15 @@
 
 struct lq_driver_link {
     struct lq_channel *channel;
-    struct lq_client_tls_session *session; /* NULL: without TLS, or not connected yet */
+    struct lq_client_tls_session *session; /* NULL without TLS, or before the socket is connected */
     void *watcher;
-    size_t endpoint; /* that it leads to */
-    size_t place;    /* in `links` */
-    int fd;          /* -1: its address is being looked up */
-    short wanted;    /* what the watcher was last told */
+    size_t endpoint; /* index of the endpoint that the socket connects to */
+    size_t place;    /* index in the driver's `links` */
+    int fd;          /* -1 while the host name is being resolved */
+    short wanted;    /* the events last requested from the watcher */
     bool dialing;
     bool ready;       /* poll reported an event */
-    uint64_t read_in; /* the turn in which it was last read */
+    uint64_t read_in; /* the iteration in which the socket was last read */
 };
 
 void lq_driver_init(struct lq_driver *driver)
@@ -140,7 +140,7 @@ uint64_t lq_driver_due_ms(const struct lq_driver *driver)
     return driver->cluster.core == NULL ? LQ_NEVER : lq_core_due_ms(driver->cluster.core);
 }
 
-/* ---- The turn. */
+/* ---- Event loop iterations. */
 
 static short wanted_events(const struct lq_driver *driver, const struct lq_driver_link *link)
 {
@@ -180,7 +180,8 @@ static void read_link(struct lq_driver *driver, struct lq_driver_link *link)
     if (link->fd < 0 || lq_core_is_closed(link->channel)) {
         return;
     }
-    lq_core_writable(core, link->channel); /* if it is not, writing fails harmlessly */
+    /* if the socket is still full, the write fails harmlessly */
+    lq_core_writable(core, link->channel);
     if (link->dialing) {
         finish_dial(driver, link);
     } else if (link->session != NULL) {
@@ -215,19 +216,20 @@ static void dial(struct lq_driver *driver, struct lq_channel *channel, size_t i)
     link->endpoint = address->endpoint;
     if (address->len > 0) {
         set_socket(driver, link, lq_socket_dial(driver->cluster.core, channel, address));
-    } else if (address->is_missing) { /* the lookup has failed: don't wait */
+    } else if (address->is_missing) { /* the lookup has failed, so do not wait for it */
         lq_core_lost(driver->cluster.core, channel, lq_time_now_ms(), LQ_WHY_DIAL, EHOSTUNREACH);
     }
 }
 
 void lq_driver_resolved(struct lq_driver *driver, const struct lq_endpoints *endpoints)
 {
-    lq_cluster_set(&driver->cluster, endpoints); /* ends all dialling; the next turn dials anew */
+    /* aborts all dials; the next iteration restarts them */
+    lq_cluster_set(&driver->cluster, endpoints);
 }
 
-/* Does one thing that the core wants; false when it wants nothing. A loop over this ends, since the
- * core pauses after all addresses failed, and does not offer bytes again that the kernel did not
- * take. */
+/* Performs one dial or write for the core, and returns false if there is none to perform. A loop
+ * over this function terminates, because the core backs off after all addresses have failed, and
+ * skips sockets whose send buffer is full. */
 static bool serve_core(struct lq_driver *driver)
 {
     struct lq_core *core = driver->cluster.core;
@@ -277,7 +279,7 @@ static void run_turn(struct lq_driver *driver, bool read_all)
     driver->turn++;
     read_links(driver, read_all);
     due_ms = lq_core_due_ms(core);
-    if (due_ms > 0 && due_ms <= lq_time_now_ms()) { /* 0: there is something to drain first */
+    if (due_ms > 0 && due_ms <= lq_time_now_ms()) { /* 0 means pending output rather than a timer */
         read_links(driver, true);
         lq_core_tick(core, lq_time_now_ms());
     }
@@ -326,8 +328,8 @@ void lq_driver_ready(struct lq_driver_link *link)
     link->ready = true;
 }
 
-/* Finds the link with that socket, which is probably still at `place`; NULL: it was closed
- * meanwhile. */
+/* Returns the link for `fd`, trying the index `place` first. Returns NULL if the socket was closed
+ * in the meantime. */
 static struct lq_driver_link *find_link(const struct lq_driver *driver, int fd, size_t place)
 {
     if (place < driver->n_links && driver->links[place]->fd == fd) {
@@ -359,5 +361,5 @@ void lq_driver_poll(struct lq_driver *driver, const struct pollfd *own, size_t n
     nfds_t n;
     struct pollfd *pollfds = lq_driver_pollfds(driver, own, n_own, &n);
 
-    (void)poll(pollfds, n, -1); /* the result does not matter: the next step looks itself */
+    (void)poll(pollfds, n, -1); /* errors are harmless: lq_driver_step checks every socket */
 }

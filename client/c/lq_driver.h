@@ -1,13 +1,13 @@
-/* Sockets under the pure core, with poll(2): run by the owner of the loop (the blocking client's
- * threads, or the command line). No thread, no callback; not thread-safe.
+/* The I/O layer that connects the core to sockets, using poll(2). It has no threads or event loop
+ * of its own, and is not thread-safe. The blocking client or the CLI runs it like this:
  *
- *     lq_driver_submit(&driver, &order, &why);
+ *     lq_driver_submit(&driver, &params, &why);
  *     while (lq_driver_step(&driver), !lq_driver_take(&driver, &outcome)) {
  *         struct pollfd alarm = {.fd = alarm_fd, .events = POLLIN};
+ *
  *         lq_alarm_set(alarm_fd, lq_driver_due_ms(&driver));
  *         lq_driver_poll(&driver, &alarm, 1);
- *     }
- */
+ *     } */
 #ifndef LQ_DRIVER_H
 #define LQ_DRIVER_H
 
@@ -15,17 +15,18 @@
 
 #include <poll.h>
 
-struct lq_driver_link; /* one socket */
+struct lq_driver_link; /* the socket of one channel */
 
-/* How sockets are watched, if not by lq_driver_pollfds. */
+/* Hooks that let an external event loop watch the sockets, instead of using lq_driver_pollfds. */
 struct lq_watch {
     void *context;
-    /* Called for a new socket; returns its watcher. */
+    /* Called for each new socket. Returns an opaque watcher for it. */
     void *(*begin)(void *context, struct lq_driver_link *link, int fd);
-    /* Called when the events to watch for (POLLIN, POLLOUT) change. When one comes, call
-     * lq_driver_ready. */
+    /* Called when the events to watch (POLLIN, POLLOUT) change. The watcher must call
+     * lq_driver_ready when one of them occurs. */
     void (*want)(void *watcher, short events);
-    /* The socket is not needed any more: the watcher closes it once it has stopped watching. */
+    /* Called when the socket is no longer needed. The watcher closes `fd` once it has stopped
+     * watching. */
     void (*end)(void *watcher, int fd);
 };
 
@@ -33,60 +34,62 @@ struct lq_driver {
     struct lq_cluster cluster;
     struct lq_driver_link **links;
     size_t n_links, cap_links;
-    const struct lq_watch *watch; /* NULL: lq_driver_pollfds */
-    struct pollfd *pollfds;       /* what lq_driver_pollfds returned last */
+    const struct lq_watch *watch; /* NULL if the owner uses lq_driver_pollfds */
+    struct pollfd *pollfds;       /* the array last returned by lq_driver_pollfds */
     size_t cap_pollfds;
-    uint64_t turn;    /* number of the present turn */
-    uint64_t changes; /* grows with each change of what must be polled for */
+    uint64_t turn;    /* number of the current event loop iteration */
+    uint64_t changes; /* incremented whenever the descriptors or events to poll change */
 };
 
 void lq_driver_init(struct lq_driver *driver);
 
-/* Closes all sockets and frees the core with all requests under way. No lease may be kept at that
- * time. */
+/* Closes all sockets, and frees the core and all requests in progress. Automatic renewal must be
+ * stopped for all leases first. */
 void lq_driver_done(struct lq_driver *driver);
 
-/* Closes all sockets; requests sent on them end as if the connections had broken. After a fork, the
- * child or the parent calls this to leave the connections to the other process. The driver can
- * still be used, and makes new connections. */
+/* Closes all sockets. Requests sent on them are handled as if the connections had broken. After a
+ * fork, the child or the parent calls this to leave the connections to the other process. The
+ * driver remains usable and opens new connections. */
 void lq_driver_drop(struct lq_driver *driver);
 
-/* Parses a list of endpoints and looks the names up, which may block. ALIVE, or INVALID or CLOSED
- * with `ret_why` set. */
+/* Parses a list of endpoints and resolves the names, which may block. Returns ALIVE on success.
+ * Returns INVALID for a malformed list or CLOSED if no name resolves, and fills in `ret_why`. */
 enum loquet_result lq_driver_set_endpoints(struct lq_driver *driver, const char *text,
                                            struct loquet_why *ret_why);
 
-/* Takes endpoints that were looked up, for the first time or again. While a name is being looked
- * up, its address has no length: dialling it waits for this call, and then begins anew. */
+/* Sets or replaces the resolved endpoints. An address of length 0 stands for a name that is still
+ * being resolved. A dial to such an address waits for the next call of this function, and then
+ * restarts. */
 void lq_driver_resolved(struct lq_driver *driver, const struct lq_endpoints *endpoints);
 
 /* See lq_cluster_submit. */
 struct lq_operation *lq_driver_submit(struct lq_driver *driver, struct lq_order *params,
                                       struct loquet_why *ret_why);
 
-/* Do all that can be done without blocking. A turn reads only sockets that were reported readable,
- * a step tries all sockets. */
+/* Do all work that is possible without blocking. lq_driver_turn reads only the sockets that were
+ * reported ready, and lq_driver_step tries all sockets. */
 void lq_driver_turn(struct lq_driver *driver);
 void lq_driver_step(struct lq_driver *driver);
 
-/* The next request that is over, see lq_core_take; false when there is none. */
+/* Returns the outcome of the next finished request, or false if there is none. See lq_core_take. */
 bool lq_driver_take(struct lq_driver *driver, struct lq_operation_outcome *ret_outcome);
 
-/* When a turn is due even if no socket has an event, or LQ_NEVER. */
+/* Returns when the driver must run again even without socket events, or LQ_NEVER. */
 uint64_t lq_driver_due_ms(const struct lq_driver *driver);
 
-/* A link's socket may be readable or writable; the next turn looks. */
+/* Marks a socket as possibly readable or writable, so that the next iteration checks it. */
 void lq_driver_ready(struct lq_driver_link *link);
 
-/* Returns what to poll: the caller's own `n_own` descriptors first, then the sockets. The driver
- * owns the array, which is valid until the next call. */
+/* Returns the descriptors to poll: the caller's `n_own` descriptors, followed by the sockets. The
+ * driver owns the array, which is valid until the next call. */
 struct pollfd *lq_driver_pollfds(struct lq_driver *driver, const struct pollfd *own, size_t n_own,
                                  nfds_t *ret_n);
 
-/* Takes the results after they were polled. Sockets may have been opened or closed meanwhile. */
+/* Processes the results of polling that array. Sockets may have been opened or closed in the
+ * meantime. */
 void lq_driver_polled(struct lq_driver *driver, size_t n_own, nfds_t n);
 
-/* Blocks until one of the sockets or of the caller's descriptors has an event. */
+/* Blocks until a socket or one of the caller's descriptors has an event. */
 void lq_driver_poll(struct lq_driver *driver, const struct pollfd *own, size_t n_own);
 
 #endif

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
-/* Any number of these may stand between and around endpoints, since scripts put lists together, and
- * some lists come from files written on Windows. */
+/* Any number of these characters may separate or surround endpoints, because lists are often
+ * assembled by scripts or read from files with CRLF line endings. */
 #define SEPARATORS ", \t\r\n"
 
 static bool copy_port(struct lq_endpoint *endpoint, const char *port, size_t len)
@@ -22,7 +22,7 @@ static bool copy_port(struct lq_endpoint *endpoint, const char *port, size_t len
     return value >= 1 && value <= 65535;
 }
 
-/* Whether a byte may be part of a host's name or address. */
+/* Returns whether a byte is allowed in a host name or address. */
 static bool is_host_char(unsigned char c)
 {
     return c > ' ' && c != 0x7F && strchr("[]/@\\\"'", c) == NULL;
@@ -43,7 +43,8 @@ static bool copy_host(struct lq_endpoint *endpoint, const char *host, size_t len
     return true;
 }
 
-/* People often copy an endpoint from a URL, so we ignore "http://" in front and "/" at the end. */
+/* Strips a leading "http://" or "tcp://" and a trailing "/", because endpoints are often copied
+ * from URLs. */
 static void strip_url(const char **text, size_t *len)
 {
     static const char *const schemes[] = {"http://", "tcp://"};
@@ -59,7 +60,8 @@ static void strip_url(const char **text, size_t *len)
     *len -= *len > 1 && (*text)[*len - 1] == '/';
 }
 
-/* Reads one "HOST", "HOST:PORT", "[IPV6]" or "[IPV6]:PORT". Returns NULL, or what is wrong. */
+/* Parses one "HOST", "HOST:PORT", "[IPV6]" or "[IPV6]:PORT". Returns an error message, or NULL on
+ * success. */
 static const char *parse_one(struct lq_endpoint *endpoint, const char *text, size_t len,
                              const char *default_port)
 {
@@ -144,8 +146,7 @@ bool lq_endpoints_parse(struct lq_endpoints *ret_endpoints, const char *text,
     return true;
 }
 
-/* How many addresses endpoint `i` may have, so that there is room for one of each later
- * endpoint. */
+/* Returns how many addresses endpoint `i` may add while leaving room for one per later endpoint. */
 static size_t room_for(const struct lq_endpoints *endpoints, size_t i)
 {
     return LQ_ADDRESSES_MAX - endpoints->n_addresses - (endpoints->n - 1 - i);
@@ -178,7 +179,7 @@ void lq_endpoints_add_old(struct lq_endpoints *endpoints, size_t i, const struct
     }
 }
 
-/* Looks one endpoint up. Returns an EAI code. */
+/* Resolves one endpoint. Returns the result of getaddrinfo. */
 static int resolve_one(struct lq_endpoints *endpoints, size_t i, int flags)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV | flags};

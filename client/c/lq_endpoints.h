@@ -1,4 +1,4 @@
-/* Lists of servers, "HOST:PORT[,HOST:PORT...]", and their addresses. */
+/* Parses and resolves endpoint lists of the form "HOST:PORT[,HOST:PORT...]". */
 #ifndef LQ_ENDPOINTS_H
 #define LQ_ENDPOINTS_H
 
@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <sys/socket.h>
 
-/* "[" host "]:" port and the zero. */
+/* Room for "[HOST]:PORT" and the terminating NUL. */
 #define LQ_ENDPOINT_TEXT_MAX (LQ_HOST_MAX + 10)
 
 struct lq_endpoint {
@@ -19,9 +19,9 @@ struct lq_endpoint {
 
 struct lq_endpoint_address {
     struct sockaddr_storage socket_address;
-    socklen_t len;   /* 0: none is known */
-    bool is_missing; /* and the lookup has failed */
-    size_t endpoint; /* index of the endpoint that it belongs to */
+    socklen_t len;   /* 0 if no address is known */
+    bool is_missing; /* `len` is 0 because the lookup failed, not because it is pending */
+    size_t endpoint; /* index of the endpoint that this address belongs to */
 };
 
 struct lq_endpoints {
@@ -30,36 +30,37 @@ struct lq_endpoints {
     struct lq_endpoint_address addresses[LQ_ADDRESSES_MAX];
 };
 
-/* The port of a server when none is given. */
+/* The default server port. */
 #define LQ_ENDPOINTS_PORT "7311"
 
-/* Reads a list. Pure. Blanks and line ends separate endpoints as commas do, extra separators are
- * ignored, and "http://HOST:PORT/" means HOST:PORT. Without :PORT the port is `default_port`; if
- * that is NULL, a missing port is an error. On failure returns false, with what is wrong and how to
- * correct it in `ret_error` (zero-terminated); `ret_endpoints` is undefined then. */
+/* Parses an endpoint list without resolving it. Commas and whitespace separate endpoints, extra
+ * separators are ignored, and "http://HOST:PORT/" means HOST:PORT. A missing port defaults to
+ * `default_port`, or is an error if that is NULL. On failure, returns false, writes a message to
+ * `ret_error`, and leaves `ret_endpoints` undefined. */
 bool lq_endpoints_parse(struct lq_endpoints *ret_endpoints, const char *text,
                         const char *default_port, char *ret_error, size_t error_cap);
 
-/* Looks the hosts up; may block for as long as the system's resolver does. False when none has an
- * address, with the reason in `ret_error`. */
+/* Resolves the hosts, blocking for as long as the system resolver does. If no host has an address,
+ * returns false and writes the reason to `ret_error`. */
 bool lq_endpoints_resolve(struct lq_endpoints *endpoints, char *ret_error, size_t error_cap);
 
-/* The same without looking names up, so it never blocks: a name gets one address without length.
- * Returns how many names there are. */
+/* Resolves only numeric addresses, and so never blocks. Each host name gets one address of length
+ * 0. Returns the number of host names. */
 size_t lq_endpoints_resolve_numeric(struct lq_endpoints *endpoints);
 
-/* Adds the addresses found for endpoint `i`, leaving room for at least one of each that follows. To
- * be called in the order of the endpoints, with `n_addresses` 0 at first. */
+/* Adds the addresses found for endpoint `i`, leaving room for at least one address per later
+ * endpoint. Call this in endpoint order, starting with `n_addresses` set to 0. */
 void lq_endpoints_add(struct lq_endpoints *endpoints, size_t i, const struct addrinfo *found);
 
-/* Nothing was found for endpoint `i`: adds the addresses that it had before. One without length
- * counts as missing from now on. */
+/* Adds the previous addresses of endpoint `i`, after its lookup has failed. An address of length 0
+ * is marked as missing. */
 void lq_endpoints_add_old(struct lq_endpoints *endpoints, size_t i, const struct lq_endpoints *old);
 
-/* Whether both have the same addresses, in any order: name servers often rotate them. */
+/* Returns whether both lists have the same addresses. Order is ignored, because DNS servers often
+ * rotate their records. */
 bool lq_endpoints_are_same(const struct lq_endpoints *one, const struct lq_endpoints *other);
 
-/* Writes "HOST:PORT" of endpoint `i`. */
+/* Formats endpoint `i` as "HOST:PORT". */
 void lq_endpoints_text(const struct lq_endpoints *endpoints, size_t i, char *ret_text, size_t cap);
 
 #endif

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The text for an errno of a socket; 0: it took too long. */
+/* Returns the description of a socket errno. 0 stands for a timeout. */
 static const char *error_text(int code)
 {
     const char *text = code == 0 ? "no answer" : strerrordesc_np(code);
@@ -37,7 +37,8 @@ void lq_error_text_conflict(const struct lq_conflict *conflict, const char *firs
                    first, conflict->instances[0], second, conflict->instances[1]);
 }
 
-/* What to say of a server, behind its name, where lq_error_text_is_tls. */
+/* Returns the text that follows the server's name for an error that satisfies lq_error_text_is_tls.
+ */
 static const char *tls_text(enum lq_why why)
 {
     if (why == LQ_WHY_NO_TLS) {

@@ -5,7 +5,8 @@
 #include <pthread.h>
 #include <stdio.h>
 
-/* Changes only in a child right after fork, while it has a single thread. */
+/* This needs no lock, because it changes only in a child right after fork, while the child has a
+ * single thread. */
 static unsigned generation = 1;
 
 static void enter_child(void)

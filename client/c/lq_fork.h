@@ -1,6 +1,6 @@
-/* Tells a forked child from its parent, at the cost of one comparison. The child can't use a client
- * that the parent opened: the client's thread does not exist there, its mutex may be locked for
- * ever, and its connections are the parent's. */
+/* Detects a fork at the cost of one comparison. A child cannot use a client that its parent opened.
+ * The client's thread does not exist in the child, its mutex may be locked forever, and its
+ * connections belong to the parent. */
 #ifndef LQ_FORK_H
 #define LQ_FORK_H
 
@@ -8,13 +8,15 @@
 
 #include <stdbool.h>
 
-/* The number of this process, which its children do not share. Never 0. */
+/* Returns this process's fork generation, which differs from that of its children. It is never 0.
+ */
 unsigned lq_fork_generation(void);
 
-/* Whether the process of that number is this one. */
+/* Returns whether `number` is this process's fork generation. */
 bool lq_fork_is_current(unsigned number);
 
-/* Says why a child can't use what its parent opened; `ret_why` may be NULL. Returns INVALID. */
+/* Stores the error for using an inherited client in `ret_why`, which may be NULL. Returns
+ * LOQUET_INVALID. */
 enum loquet_result lq_fork_refuse(struct loquet_why *ret_why);
 
 #endif

@@ -17,9 +17,10 @@ void lq_holder_split(const struct lq_holder *holder, char *ret_address, size_t c
     *ret_name = holder->name + len + (holder->name[len] == ' ');
 }
 
-/* ---- Words. */
+/* ---- Text. */
 
-/* Who waits beside the `others` that hold it; 0: only one does. */
+/* Returns the words that follow the number of waiters. `others` is the number of additional
+ * holders. */
 static const char *waiters_text(uint32_t others, uint32_t waiters)
 {
     if (others > 0) {
@@ -66,7 +67,7 @@ void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t k
     lq_printable_copy(ret_text, cap, all, strlen(all));
 }
 
-/* ---- For callers. */
+/* ---- The public struct. */
 
 void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_holder)
 {
@@ -83,7 +84,7 @@ void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_
         lq_holder_split(holder, all.address, sizeof all.address, &name);
         (void)snprintf(all.name, sizeof all.name, "%s", name);
     }
-    if (len > sizeof all) { /* the program is newer than this library */
+    if (len > sizeof all) { /* the program was built against a newer library */
         memset((char *)ret_holder + sizeof all, 0, len - sizeof all);
         len = sizeof all;
     }

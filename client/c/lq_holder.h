@@ -1,28 +1,28 @@
-/* Those who hold a lock, for callers and in words. Pure. */
+/* Converts information about a lock's holder to the public struct and to text. It does no I/O. */
 #ifndef LQ_HOLDER_H
 #define LQ_HOLDER_H
 
 #include "lq_core.h"
 
-/* Splits the name of a holder into the address, which the servers know, and what it said of itself.
- * Each is "" if unknown. */
+/* Splits a holder's name into the address that the servers saw and the name that the holder
+ * reported. Each part is "" if it is unknown. */
 void lq_holder_split(const struct lq_holder *holder, char *ret_address, size_t cap,
                      const char **ret_name);
 
-/* Writes by whom a lock is held, for how long and with how many others, to follow "is held by":
- * "web-3/4711 deploy for 12 min, 2 others wait". The name is the holder's own, or its address if it
- * gave none; both are text of others, and not escaped here. */
+/* Writes the text that follows "is held by", such as "web-3/4711 deploy for 12 min, 2 others wait".
+ * It uses the holder's address if the holder reported no name. Both are untrusted text, and this
+ * function does not sanitize them. */
 void lq_holder_describe(char *ret_text, size_t cap, const struct lq_holder *holder);
 
-/* Writes "'KEY' is held by ...", safe to be printed. */
+/* Writes "'KEY' is held by ...", sanitized for printing. */
 void lq_holder_explain(const struct lq_holder *holder, const void *key, size_t key_len,
                        char *ret_text, size_t cap);
 
-/* Fills a caller's struct, of whatever size it is. */
+/* Fills in the caller's struct, which may come from another library version. */
 void lq_holder_export(const struct lq_holder *holder, struct loquet_holder *ret_holder);
 
-/* The same at the end of an acquire, `order`: if it was told who holds the lock, `why` says it,
- * too. */
+/* Like lq_holder_export, for the acquire described by `params`. If the holder is known, also
+ * replaces the message in `why` with a description of the holder. */
 void lq_holder_report(const struct lq_holder *holder, const struct lq_order *params,
                       struct loquet_holder *ret_holder, struct loquet_why *why);
 

@@ -35,14 +35,14 @@ struct lq_order lq_lock_state_params(const struct lq_lock_state *state, enum lq_
                              .redial_until_ms = deadline_ms};
 }
 
-/* Notes that the server may still execute a renewal for `lease_ms`, at any time. */
+/* Records that a server may still execute a renewal for `lease_ms`, at any time. */
 static void record_stray(struct lq_lock_state *state, uint32_t lease_ms)
 {
     state->known.stray_ms = lq_renewal_plan_shorter(state->known.stray_ms, lease_ms);
     state->unanswered_ms = lq_renewal_plan_shorter(state->unanswered_ms, lease_ms);
 }
 
-/* Automatic renewal has ended. */
+/* Records any stray that automatic renewal left behind when it stopped. */
 static void record_automatic_strays(struct lq_lock_state *state)
 {
     if (state->lease.left_stray) {
@@ -108,9 +108,9 @@ void lq_lock_state_begin_renewal(struct lq_lock_state *state, struct lq_core *co
                                  uint32_t lease_ms, uint64_t now_ms)
 {
     if (lease_ms == 0) {
-        return; /* the lease stays as long as it is */
+        return; /* the lease keeps its current length */
     }
-    if (state->n_renewing > 0) { /* we don't know which is executed last */
+    if (state->n_renewing > 0) { /* concurrent renewals may be executed in either order */
         state->known.stray_ms = lq_renewal_plan_shorter(
             state->known.stray_ms, lq_renewal_plan_shorter(lease_ms, state->renewing_ms));
     }
@@ -134,9 +134,11 @@ static void renewed(struct lq_lock_state *state, uint32_t lease_ms,
         outcome->result = LOQUET_INDETERMINATE;
         outcome->why = LQ_WHY_STRAY;
     }
-    state->lost = state->gone; /* a loss that was only possible is refuted */
+    /* a successful renewal disproves a possible loss, but not a certain one */
+    state->lost = state->gone;
     state->lease_ms = lease_ms;
-    if (outcome->sent_ms > state->known.sent_ms) { /* a later one may have been answered first */
+    /* a later renewal may have been answered first */
+    if (outcome->sent_ms > state->known.sent_ms) {
         state->known.sent_ms = outcome->sent_ms;
     }
     state->known.ends_ms =
@@ -144,7 +146,7 @@ static void renewed(struct lq_lock_state *state, uint32_t lease_ms,
         lq_renewal_plan_span_ms(lq_renewal_plan_shorter(lease_ms, state->known.stray_ms));
 }
 
-/* A renewal may have taken effect, or may still do so. */
+/* Records a renewal that may have taken effect, or may still do so. */
 static void renewal_unknown(struct lq_lock_state *state, uint32_t lease_ms, uint64_t began_ms)
 {
     record_stray(state, lease_ms);
@@ -157,7 +159,7 @@ void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core
 {
     bool kept = state->kept;
 
-    if (lease_ms == 0) { /* how long it is was not known, and is not known now */
+    if (lease_ms == 0) { /* the length of the lease remains unknown */
         state->gone |= outcome->result == LOQUET_NOT_HELD;
         state->lost |= state->gone;
         return;
@@ -174,7 +176,8 @@ void lq_lock_state_end_renewal(struct lq_lock_state *state, struct lq_core *core
         renewed(state, lease_ms, outcome);
     } else if (outcome->result == LOQUET_NOT_HELD) {
         state->lost = state->gone = true;
-    } else if (outcome->n_stray > 0) { /* an unanswered X can only lengthen the lease */
+        /* an unanswered EXTEND_ONLY is harmless, and is not counted */
+    } else if (outcome->n_stray > 0) {
         renewal_unknown(state, lease_ms, began_ms);
     }
     if (kept && !state->gone) {
@@ -192,11 +195,11 @@ void lq_lock_state_end_release(struct lq_lock_state *state, enum loquet_result r
 {
     state->n_releasing--;
     if (result != LOQUET_CLOSED && result != LOQUET_INVALID) {
-        state->released = true; /* or may be released */
+        state->released = true; /* an INDETERMINATE release may have taken effect too */
     }
 }
 
-/* ---- What is known. */
+/* ---- Queries. */
 
 uint64_t lq_lock_state_ends_ms(const struct lq_lock_state *state)
 {

@@ -1,4 +1,5 @@
-/* A file of its own: a program that does not call this links the archive without OpenSSL. */
+/* This is a separate object file so that a program that does not call loquet_open_with can link the
+ * static library without OpenSSL. */
 #include "lq_api_args.h"
 #include "lq_client.h"
 

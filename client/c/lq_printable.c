@@ -5,11 +5,11 @@
 #include <unictype.h>
 #include <unistr.h>
 
-/* Whether a terminal would obey the character, or it would mislead the reader. */
+/* Returns whether a terminal would interpret the character, or it could mislead the reader. */
 static bool is_unsafe(ucs4_t character)
 {
     return uc_is_cntrl(character) || uc_is_property_bidi_control(character) ||
-           character == 0x2028 || character == 0x2029; /* separators of lines and paragraphs */
+           character == 0x2028 || character == 0x2029; /* line and paragraph separators */
 }
 
 void lq_printable_copy(char *ret_text, size_t cap, const void *text, size_t len)

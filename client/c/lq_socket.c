@@ -11,8 +11,7 @@
 
 static void set_option(int fd, int level, int name, int value)
 {
-    (void)setsockopt(fd, level, name, &value,
-                     sizeof value); /* each option helps, none is necessary */
+    (void)setsockopt(fd, level, name, &value, sizeof value); /* all options are best-effort */
 }
 
 static int open_socket(int family)
@@ -53,8 +52,8 @@ int lq_socket_dial(struct lq_core *core, struct lq_channel *channel,
     return -1;
 }
 
-/* Whether we are connected to ourselves: when nobody listens, the kernel may by chance give our end
- * the very port that we connect to (TCP's simultaneous open). */
+/* Returns whether the socket is connected to itself. If nothing is listening on a local port, the
+ * kernel may choose that same port as the source port (a TCP simultaneous open). */
 static bool is_self_connected(int fd)
 {
     struct sockaddr_storage ours = {0}, theirs = {0};
@@ -108,7 +107,7 @@ void lq_socket_receive(struct lq_core *core, struct lq_channel *channel, int fd)
         if (n > 0) {
             lq_core_received(core, channel, (size_t)n, lq_time_now_ms());
             if ((size_t)n < cap) {
-                return; /* nothing more to read for now */
+                return; /* a short read means that the socket is drained */
             }
         } else if (n == 0) {
             lose(core, channel, LQ_WHY_EOF, 0);

@@ -1,5 +1,6 @@
-/* A ticket's life: made by an acquire or by hand; perhaps kept; released, lost, or left alone until
- * its lease ends; freed. Its client may be closed before it is freed. */
+/* The functions of loquet.h that operate on a ticket. A ticket is created by an acquire or by
+ * loquet_ticket_make. Its lock may be renewed automatically, and is eventually released, lost or
+ * left to expire. The client may be closed before the ticket is freed. */
 #include "lq_ticket.h"
 
 #include "lq_api_args.h"
@@ -35,13 +36,13 @@ struct loquet_ticket *lq_ticket_new(struct loquet_client *client, const char *ke
     return ticket;
 }
 
-/* ---- Keeping it. */
+/* ---- Automatic renewal. */
 
 void lq_ticket_lose(struct loquet_ticket *ticket, enum loquet_loss loss)
 {
     lq_lock_state_lose(&ticket->lock_state, loss);
     ticket->loss = loss;
-    lq_list_remove(&ticket->in_lost); /* lost a second time before the first callback ran */
+    lq_list_remove(&ticket->in_lost); /* the callback for an earlier loss may still be queued */
     if (ticket->on_lost != NULL) {
         lq_list_append(&ticket->client->lost, &ticket->in_lost);
     }
@@ -152,7 +153,7 @@ enum loquet_result loquet_renew(struct loquet_ticket *ticket, uint32_t lease_s,
     return renew(ticket, problem == NULL ? lease_ms : 0, &call, ret_why);
 }
 
-/* ---- Making, asking, freeing. */
+/* ---- Creation, destruction and accessors. */
 
 struct loquet_ticket *loquet_ticket_make(struct loquet_client *client, const char *key,
                                          size_t key_len, uint64_t token)
@@ -165,7 +166,7 @@ struct loquet_ticket *loquet_ticket_make(struct loquet_client *client, const cha
     }
     if (lq_client_is_inherited(client)) {
         return make(client, key, len,
-                    token); /* every use of this ticket says why it can't be used */
+                    token); /* every request on this ticket reports the fork error */
     }
     lq_client_lock(client);
     ticket = lq_ticket_new(client, key, len, token);
@@ -186,7 +187,7 @@ void loquet_ticket_free(struct loquet_ticket *ticket)
         lq_lock_state_unkeep(&ticket->lock_state, core_of(ticket));
         lq_list_remove(&ticket->in_lost);
         lq_client_enter(client);
-        while (client->in_callback == ticket) { /* the callback may still use the ticket */
+        while (client->in_callback == ticket) { /* the callback may still be using the ticket */
             (void)pthread_cond_wait(&client->changed, &client->mutex);
         }
         lq_ticket_detach(ticket);
@@ -221,7 +222,8 @@ uint32_t loquet_ticket_lease_ms(const struct loquet_ticket *ticket)
     uint32_t lease_ms;
 
     if (lq_client_is_inherited(client)) {
-        return ticket->lock_state.lease_ms; /* never changes in a child after fork */
+        /* no lock is needed, since nothing changes it after a fork */
+        return ticket->lock_state.lease_ms;
     }
     lq_client_lock(client);
     lease_ms = ticket->lock_state.lease_ms;

@@ -1,4 +1,4 @@
-/* Tickets of the blocking client: their client's mutex guards every field that can change. */
+/* Tickets of the blocking client. The client's mutex guards every mutable field. */
 #ifndef LQ_TICKET_H
 #define LQ_TICKET_H
 
@@ -6,27 +6,27 @@
 #include "lq_lock_state.h"
 
 struct loquet_ticket {
-    struct loquet_client *client; /* NULL: closed */
+    struct loquet_client *client; /* NULL once the client is closed */
     struct lq_list in_client;
     struct lq_lock_state lock_state;
-    struct lq_list in_lost; /* waits for its callback */
+    struct lq_list in_lost; /* in the client's `lost` list until the callback runs */
     loquet_lost_fn *on_lost;
     void *context;
     enum loquet_loss loss;
 };
 
-/* Makes a ticket of this client, with an unknown lease. Call this, and all below, with the
- * mutex. */
+/* Creates a ticket with an unknown lease. This function and those below require the client's mutex.
+ */
 struct loquet_ticket *lq_ticket_new(struct loquet_client *client, const char *key, size_t key_len,
                                     uint64_t token);
 
-/* The ticket's lease, which was kept, is lost. */
+/* Marks an auto-renewed ticket as lost, and queues its callback. */
 void lq_ticket_lose(struct loquet_ticket *ticket, enum loquet_loss loss);
 
-/* Ends the automatic renewal of all of the client's leases, without any callback. */
+/* Stops automatic renewal for all of the client's tickets, without running any callback. */
 void lq_ticket_stop_all_renewals(struct loquet_client *client);
 
-/* The ticket's client ends: from now on the ticket can only be freed. */
+/* Detaches a ticket from its client. Afterwards the ticket can only be freed. */
 void lq_ticket_detach(struct loquet_ticket *ticket);
 
 #endif

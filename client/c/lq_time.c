@@ -6,8 +6,8 @@
 #include <sys/timerfd.h>
 #include <time.h>
 
-/* Alarms that are due within this time are not set earlier: they ring late by a tenth of it at
- * most. */
+/* Alarms that are due within this time are not set early. They fire late by at most a tenth of it.
+ */
 #define SOON_MS 20
 
 static int64_t read_system(void *context, enum lq_lease_clock_clock clock)
@@ -26,7 +26,7 @@ static int64_t read_system(void *context, enum lq_lease_clock_clock clock)
 
 uint64_t lq_time_now_us(void)
 {
-    /* This is about the machine, so all clients of the process share it. */
+    /* The lease clock describes the machine, so all clients in the process share it. */
     static struct lq_lease_clock steady = LQ_LEASE_CLOCK_INIT;
     return lq_lease_clock_us(&steady, read_system, NULL);
 }
@@ -36,15 +36,15 @@ uint64_t lq_time_now_ms(void)
     return lq_time_now_us() / 1000;
 }
 
-/* ---- For callers. */
+/* ---- CLOCK_BOOTTIME. */
 
 uint64_t lq_time_boottime_ms(void)
 {
     return (uint64_t)read_system(NULL, LQ_LEASE_CLOCK_BOOTTIME) / 1000000;
 }
 
-/* A time that is over on the kernel's clock before `ms` have really passed, however slow that clock
- * runs. */
+/* Shortens a duration so that it elapses on CLOCK_BOOTTIME within `ms` of real time, even if that
+ * clock is slowed by the maximum amount. */
 static uint64_t shorten(uint64_t ms)
 {
     return ms - (ms * LQ_SLEW_PERCENT + 99) / 100;
@@ -58,7 +58,8 @@ static uint64_t left_ms(uint64_t until_ms)
 
 uint64_t lq_time_as_boottime(uint64_t ends_ms)
 {
-    uint64_t boottime_ms = lq_time_boottime_ms(); /* read first: a pause after this is harmless */
+    /* Read this clock first, so that a pause between the two readings makes the result earlier. */
+    uint64_t boottime_ms = lq_time_boottime_ms();
     return ends_ms == 0 ? 0 : boottime_ms + shorten(left_ms(ends_ms));
 }
 
@@ -81,9 +82,9 @@ void lq_alarm_set(int alarm_fd, uint64_t due_ms)
         when.it_value.tv_sec = (time_t)(ms / 1000);
         when.it_value.tv_nsec = (long)(ms % 1000) * 1000000;
         if (ms == 0) {
-            when.it_value.tv_nsec = 1; /* zero would switch the alarm off */
+            when.it_value.tv_nsec = 1; /* zero would disarm the timer */
         }
     }
-    /* Setting the timer also makes the descriptor unreadable again. */
+    /* Setting the timer also clears the descriptor's readable state. */
     LQ_CHECK(timerfd_settime(alarm_fd, 0, &when, NULL) == 0);
 }

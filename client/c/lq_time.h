@@ -1,5 +1,5 @@
-/* The client's clock, that of leases (lq_lease_clock.h), and alarms on it; and CLOCK_BOOTTIME, which is
- * what callers read. */
+/* The client's clocks and alarm timers. The client measures leases with the lease clock
+ * (lq_lease_clock.h), and reports times to callers in CLOCK_BOOTTIME. */
 #ifndef LQ_TIME_H
 #define LQ_TIME_H
 
@@ -7,25 +7,28 @@
 
 #include <stdint.h>
 
-/* The clock for all that the client decides. */
+/* Return the time of the lease clock, on which the client bases all decisions. */
 uint64_t lq_time_now_ms(void);
 uint64_t lq_time_now_us(void);
 
-/* CLOCK_BOOTTIME, which the system corrects. */
+/* Returns CLOCK_BOOTTIME, whose rate time synchronization may adjust. */
 uint64_t lq_time_boottime_ms(void);
 
-/* A time of CLOCK_BOOTTIME that is certainly not after `ends_ms`, a time of lq_time_now_ms, however
- * slow the system lets that clock run until then. 0 remains 0: there is none. */
+/* Converts `ends_ms` from the lease clock to CLOCK_BOOTTIME. The result is never later than
+ * `ends_ms`, even if CLOCK_BOOTTIME is slowed by the maximum amount. 0 means "no time" and is
+ * returned unchanged. */
 uint64_t lq_time_as_boottime(uint64_t ends_ms);
 
-/* Makes an alarm: a descriptor (closed on exec) that becomes readable when it rings. Returns -1
- * with errno set when there are no more descriptors. The caller closes it. */
+/* Creates an alarm, a close-on-exec timerfd that becomes readable when it fires. Returns -1 and
+ * sets errno on failure. The caller closes the descriptor. */
 int lq_alarm_open(void);
 
-/* Sets the alarm for `due_ms`, a time of lq_time_now_ms; one that has passed is due at once,
- * LQ_NEVER switches it off. Alarms use CLOCK_BOOTTIME, as the timeout of poll(2) stands still while
- * the machine sleeps. That clock may run slow. So an alarm rings early, when a tenth of the time is
- * left. When it rings, look at the clock, and set it again if it is not time yet. */
+/* Sets the alarm for `due_ms` on the lease clock. A time in the past fires immediately, and
+ * LQ_NEVER disarms the alarm.
+ *
+ * Alarms use CLOCK_BOOTTIME, because a poll(2) timeout does not advance while the machine is
+ * suspended. Since that clock may run slow, an alarm fires early, with a tenth of the time
+ * remaining. When it fires, check the clock and set the alarm again if necessary. */
 void lq_alarm_set(int alarm_fd, uint64_t due_ms);
 
 #endif

@@ -1,4 +1,4 @@
-/* The client's own thread; see lq_client.h. */
+/* The client's background thread. See lq_client.h. */
 #include "lq_check.h"
 #include "lq_client.h"
 #include "lq_ticket.h"
@@ -8,7 +8,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-/* Begins work that may take long, and gives the mutex back. Another thread polls meanwhile. */
+/* Releases the mutex before running a callback, and lets another thread poll in the meantime. */
 static void begin_work(struct loquet_client *client)
 {
     client->busy = true;
@@ -40,7 +40,7 @@ static void run_loss_callback(struct loquet_client *client)
     (void)pthread_cond_broadcast(&client->changed);
 }
 
-/* Waits until nudged, or until something is due. */
+/* Waits until the worker is woken or the alarm fires. */
 static void wait_idle(struct loquet_client *client)
 {
     struct pollfd pollfds[2] = {{.fd = client->worker_fd, .events = POLLIN},
@@ -54,7 +54,7 @@ static void wait_idle(struct loquet_client *client)
     client->worker_idle = false;
     (void)eventfd_read(client->worker_fd, &unused);
     if (pollfds[1].revents != 0 && !client->closing) {
-        client->alarm_ms = 0; /* it has rung: the turn sets it again */
+        client->alarm_ms = 0; /* the alarm has fired, so lq_client_turn must rearm it */
         lq_client_turn(client);
     }
 }

@@ -1,10 +1,10 @@
-# The client library against a real loquetd, and as it is installed; the core alone is tested in tests/unit.
+# Tests of the client library against a real loquetd, and of its installed form. Tests of the core are in tests/unit.
 loquet_build_quickly()
 add_library(lq_client_rig STATIC server.c)
 target_include_directories(lq_client_rig PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(lq_client_rig PUBLIC lq_test)
 
-# Further arguments are variables. With LQ_TLS=1 in the environment of ctest all of them speak TLS.
+# Extra arguments are environment variables. If ctest runs with LQ_TLS=1, all of these tests use TLS.
 function(loquet_client_test name library)
     add_executable(test_client_${name} test_${name}.c)
     target_link_libraries(test_client_${name} PRIVATE lq_client_rig ${library})
@@ -28,18 +28,18 @@ loquet_client_test(tls_wire "loquet_client;OpenSSL::SSL" LQ_TLS=1)
 string(COMPARE NOTEQUAL "${LOQUET_SANITIZE}" "" is_sanitized)
 target_compile_definitions(test_client_tls PRIVATE IS_SANITIZED=${is_sanitized})
 
-# What ships is the plain library.
+# Only the library without sanitizers is shipped.
 if(NOT LOQUET_SANITIZE)
     add_test(NAME unit.client_package
         COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_package.py ${CMAKE_BINARY_DIR})
     set_tests_properties(unit.client_package PROPERTIES LABELS unit)
 endif()
 
-# Many threads in front of a cluster that is hurt: test_faults.py. It uses what is shipped to everybody, the public headers.
+# The multithreaded workload for the fault injection in test_faults.py. It uses only the public headers.
 add_executable(lq_users users.c users_kinds.c users_record.c)
 target_link_libraries(lq_users PRIVATE lq_strict loquet_client Threads::Threads)
 
-# Many clients that lose their node at once: test_storm.py.
+# The workload for test_storm.py, in which many clients lose their node at once.
 add_executable(lq_crowd crowd.c)
 target_include_directories(lq_crowd PRIVATE ${PROJECT_SOURCE_DIR}/client/c/uv)
 target_link_libraries(lq_crowd PRIVATE lq_strict loquet_client_uv)

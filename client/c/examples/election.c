@@ -1,17 +1,18 @@
-/* A leader election: of all candidates one leads; when it ends, or is cut off, another does.
+/* Leader election. One candidate leads at a time, and another takes over when the leader exits or
+ * is partitioned from the servers.
  *
  *     election ENDPOINTS NAME TERMS
  *
- * Prints "leads TOKEN" and "steps down TOKEN", and ends after it has led TERMS times. A line on
- * standard input makes it step down. Start several. */
+ * Prints "leads TOKEN" and "steps down TOKEN", and exits after leading TERMS times. A line on
+ * standard input makes the leader step down. Run several instances. */
 #include <loquet.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-/* Runs in the library's thread, and writes to a pipe, so that a loop can wait for the loss together
- * with other things. */
+/* Runs in the library's thread. It writes to a pipe, so that the main loop can poll for the loss
+ * along with other events. */
 static void on_lost(struct loquet_ticket *ticket, enum loquet_loss loss, void *context)
 {
     const int *lost_pipe = context;
@@ -20,7 +21,7 @@ static void on_lost(struct loquet_ticket *ticket, enum loquet_loss loss, void *c
     (void)!write(lost_pipe[1], "", 1);
 }
 
-/* Leads until the lock is lost or a line comes in on standard input. */
+/* Leads until the lock is lost or a line arrives on standard input. */
 static void lead(struct loquet_ticket *ticket)
 {
     unsigned long long token = loquet_ticket_token(ticket);
@@ -33,7 +34,8 @@ static void lead(struct loquet_ticket *ticket)
     if (loquet_keep(ticket, on_lost, lost_pipe)) {
         struct pollfd pollfds[2] = {{.fd = lost_pipe[0], .events = POLLIN},
                                     {.fd = STDIN_FILENO, .events = POLLIN}};
-        (void)printf("leads %llu\n", token); /* all that a leader does must carry this number */
+        /* Attach this fencing token to everything that the leader does. */
+        (void)printf("leads %llu\n", token);
         (void)fflush(stdout);
         do {
             (void)poll(pollfds, 2, -1);
@@ -42,7 +44,7 @@ static void lead(struct loquet_ticket *ticket)
         (void)fflush(stdout);
     }
     (void)loquet_release(ticket, NULL);
-    loquet_ticket_free(ticket); /* after this the callback is certainly over */
+    loquet_ticket_free(ticket); /* the callback cannot run after this returns */
     (void)close(lost_pipe[0]);
     (void)close(lost_pipe[1]);
 }
@@ -50,7 +52,8 @@ static void lead(struct loquet_ticket *ticket)
 int main(int argc, char **argv)
 {
     struct loquet_options options = {.size = sizeof options,
-                                     .cert = getenv("LOQUET_TLS_CERT"), /* none set: no TLS */
+                                     /* TLS is off if none is set */
+                                     .cert = getenv("LOQUET_TLS_CERT"),
                                      .key = getenv("LOQUET_TLS_KEY"),
                                      .ca = getenv("LOQUET_TLS_CA")};
     struct loquet_client *client;
@@ -72,7 +75,7 @@ int main(int argc, char **argv)
         if (loquet_acquire(client, &request, &ticket, NULL) == LOQUET_ACQUIRED) {
             lead(ticket);
             terms--;
-        } /* else: not the leader, or unknown; queue again */
+        } /* otherwise this process must not lead, so it queues again */
     }
     loquet_close(client);
     return 0;

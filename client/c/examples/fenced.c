@@ -1,9 +1,10 @@
-/* A row in an SQLite database that refuses writes with an old token. This is what makes it safe: a
- * holder of the lock may have been asleep while its lease ended and another one wrote.
+/* Fencing with SQLite: a row rejects writes that carry an old token. This keeps the data safe even
+ * if a holder was paused while its lease expired and another holder wrote.
  *
  *     fenced ENDPOINTS DATABASE NAME TEXT [SLEEP_S]
  *
- * Acquires NAME, sleeps if asked to (longer than the lease: 2 s), then writes TEXT. */
+ * Acquires NAME, optionally sleeps, and then writes TEXT. Sleep for longer than the 2 s lease to
+ * see a stale write rejected. */
 #include <loquet.h>
 #include <sqlite3.h>
 #include <stdio.h>
@@ -13,11 +14,11 @@
 static const char create[] =
     "CREATE TABLE IF NOT EXISTS rows (name TEXT PRIMARY KEY, text TEXT, token INTEGER NOT NULL)";
 static const char insert[] = "INSERT OR IGNORE INTO rows VALUES (?1, '', 0)";
-/* The one line that matters. Tokens fit: they stay below 2^63. */
+/* This condition does the fencing. Tokens stay below 2^63, so they fit in an SQLite integer. */
 static const char update[] =
     "UPDATE rows SET text = ?2, token = ?3 WHERE name = ?1 AND token <= ?3";
 
-/* Runs one statement; returns the number of rows that it changed, -1 on an error. */
+/* Runs one statement. Returns the number of changed rows, or -1 on error. */
 static int change(sqlite3 *db, const char *sql, const char *name, const char *text,
                   sqlite3_int64 token)
 {
@@ -52,7 +53,8 @@ static int write_row(const char *path, const char *name, const char *text, sqlit
 int main(int argc, char **argv)
 {
     struct loquet_options options = {.size = sizeof options,
-                                     .cert = getenv("LOQUET_TLS_CERT"), /* none set: no TLS */
+                                     /* TLS is off if none is set */
+                                     .cert = getenv("LOQUET_TLS_CERT"),
                                      .key = getenv("LOQUET_TLS_KEY"),
                                      .ca = getenv("LOQUET_TLS_CA")};
     struct loquet_request request = {.wait_ms = 10000, .lease_s = 2};
@@ -81,7 +83,7 @@ int main(int argc, char **argv)
     }
     if (argc > 5) {
         (void)sleep(
-            (unsigned)strtoul(argv[5], NULL, 10)); /* like a long pause of a garbage collector */
+            (unsigned)strtoul(argv[5], NULL, 10)); /* simulates a long garbage collection pause */
     }
     changed = write_row(argv[2], argv[3], argv[4], (sqlite3_int64)loquet_ticket_token(ticket));
     (void)printf("%s %llu\n",

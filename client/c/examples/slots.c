@@ -1,9 +1,9 @@
-/* A job that may run several times at once, but no more often than what it needs can bear.
+/* A semaphore that limits how many instances of a job run at the same time.
  *
  *     slots ENDPOINTS JOB LIMIT WAIT_MS
  *
- * Waits for one of LIMIT places, works for a moment, and prints from when to when. If it gets none, it
- * prints who has them. Start several. */
+ * Waits for one of LIMIT slots, works briefly, and prints its start and end times. If it gets no
+ * slot, it prints who holds them. Run several instances. */
 #include <inttypes.h>
 #include <loquet.h>
 #include <stdio.h>
@@ -36,7 +36,7 @@ static int run(struct loquet_client *client, const char *job, uint32_t limit, ui
     began_ms = loquet_now_ms();
     work();
     (void)printf("ran %" PRIu64 " %" PRIu64 "\n", began_ms, loquet_now_ms());
-    (void)loquet_release(ticket, NULL); /* if this fails, the lease ends by itself */
+    (void)loquet_release(ticket, NULL); /* if this fails, the lease expires anyway */
     loquet_ticket_free(ticket);
     return 0;
 }
@@ -44,7 +44,8 @@ static int run(struct loquet_client *client, const char *job, uint32_t limit, ui
 int main(int argc, char **argv)
 {
     struct loquet_options options = {.size = sizeof options,
-                                     .cert = getenv("LOQUET_TLS_CERT"), /* none set: no TLS */
+                                     /* TLS is off if none is set */
+                                     .cert = getenv("LOQUET_TLS_CERT"),
                                      .key = getenv("LOQUET_TLS_KEY"),
                                      .ca = getenv("LOQUET_TLS_CA")};
     struct loquet_client *client;
@@ -56,7 +57,7 @@ int main(int argc, char **argv)
         return 64;
     }
     options.endpoints = argv[1];
-    options.name = "a program with slots"; /* what others read while we hold one */
+    options.name = "a program with slots"; /* shown to clients that find the lock held */
     client = loquet_open_with(&options, &why);
     if (client == NULL) {
         (void)fprintf(stderr, "slots: %s\n", why.text);

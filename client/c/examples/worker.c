@@ -1,8 +1,8 @@
-/* A job that must not run twice at the same time, no matter who starts it, and where.
+/* Mutual exclusion for a job that must never run twice at the same time, on any machine.
  *
  *     worker ENDPOINTS JOB ROUNDS
  *
- * Each round waits for its turn, works for a moment, and prints what it did. Start several. */
+ * Each round waits for the lock, works briefly, and prints the result. Run several instances. */
 #include <loquet.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 
 static atomic_bool must_stop;
 
-/* Runs in the library's thread, and only tells the job to stop. */
+/* Runs in the library's thread, so it only signals the job to stop. */
 static void on_lost(struct loquet_ticket *ticket, enum loquet_loss loss, void *context)
 {
     (void)ticket;
@@ -26,7 +26,7 @@ static void work_a_bit(void)
     (void)nanosleep(&pause, NULL);
 }
 
-/* The job, in small steps: between two of them it checks whether it may go on. */
+/* Does the job in small steps, and checks before each step that the lock has not been lost. */
 static bool work(void)
 {
     for (int step = 0; step < 5; step++) {
@@ -46,7 +46,7 @@ static int run_once(struct loquet_client *client, const char *job)
     enum loquet_result result = loquet_acquire(client, &request, &ticket, &why);
     bool is_done;
 
-    if (result != LOQUET_ACQUIRED) { /* not ours, or unknown: do nothing */
+    if (result != LOQUET_ACQUIRED) { /* without a definite grant, do not run the job */
         (void)printf("not run: %s %s\n", loquet_result_text(result), why.text);
         return 1;
     }
@@ -55,7 +55,7 @@ static int run_once(struct loquet_client *client, const char *job)
     is_done = work();
     (void)printf("%s %llu\n", is_done ? "done" : "stopped",
                  (unsigned long long)loquet_ticket_token(ticket));
-    (void)loquet_release(ticket, NULL); /* if this fails, the lease ends by itself */
+    (void)loquet_release(ticket, NULL); /* if this fails, the lease expires anyway */
     loquet_ticket_free(ticket);
     return is_done ? 0 : 1;
 }
@@ -63,7 +63,8 @@ static int run_once(struct loquet_client *client, const char *job)
 int main(int argc, char **argv)
 {
     struct loquet_options options = {.size = sizeof options,
-                                     .cert = getenv("LOQUET_TLS_CERT"), /* none set: no TLS */
+                                     /* TLS is off if none is set */
+                                     .cert = getenv("LOQUET_TLS_CERT"),
                                      .key = getenv("LOQUET_TLS_KEY"),
                                      .ca = getenv("LOQUET_TLS_CA")};
     struct loquet_client *client;

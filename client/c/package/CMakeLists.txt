@@ -1,11 +1,11 @@
-# How programs find the libraries: headers, pkg-config, CMake. All of it may be moved to another prefix as a whole.
+# Installs the headers and the pkg-config and CMake package files. The installed tree is relocatable.
 include(CMakePackageConfigHelpers)
 
 set(LOQUET_CMAKE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/loquet)
 set(LOQUET_PC_DIR ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 file(RELATIVE_PATH LOQUET_PC_TO_PREFIX /prefix/${LOQUET_PC_DIR} /prefix)
 
-# Only the archives need these, so they are no "Requires.private": pkg-config would want OpenSSL's headers from everybody.
+# Only the static libraries need these. "Requires.private" would make pkg-config demand OpenSSL's headers of every user.
 set(LOQUET_TLS_LIBS "")
 if(LOQUET_OPENSSL_FOUND)
     set(LOQUET_TLS_LIBS "-lssl -lcrypto")
@@ -45,7 +45,7 @@ write_basic_package_version_file(loquetConfigVersion.cmake COMPATIBILITY SameMaj
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/loquetConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/loquetConfigVersion.cmake
     DESTINATION ${LOQUET_CMAKE_DIR})
 
-# Only this very version of gcc can read its LTO bytecode, and any other fails on it. The archives have plain code too.
+# LTO bytecode breaks linking with any other gcc version. The archives also contain regular object code.
 if(LOQUET_LTO AND CMAKE_C_COMPILER_ID STREQUAL GNU)
     install(CODE "set(objcopy \"${CMAKE_OBJCOPY}\")" CODE [[
         foreach(file ${CMAKE_INSTALL_MANIFEST_FILES})

@@ -1,6 +1,7 @@
-/* The files are read when a client is opened, and before a connection if one has changed: all or none.
- * What can't be used, such as a new certificate beside the old key, leaves things as they are, and is
- * tried again with the next connection. */
+/* Loads the certificate files when a client is opened, and reloads them before a connection if any
+ * has changed. A reload is all-or-nothing. If the files are unusable, such as a new certificate
+ * next to the old key, the old configuration stays in use and the reload is retried for the next
+ * connection. */
 #include "lq_api_args.h"
 #include "lq_client_tls_impl.h"
 #include "lq_list.h"
@@ -51,7 +52,7 @@ static bool read_files(struct lq_client_tls_client *client)
     lq_client_tls_enter();
     context = lq_client_tls_context_new(client);
     if (context != NULL) {
-        SSL_CTX_free(client->context); /* its sessions keep it for as long as they need it */
+        SSL_CTX_free(client->context); /* existing sessions hold their own reference */
         client->context = context;
         memcpy(client->file_stats, file_stats, sizeof file_stats);
         lq_client_tls_context_name(context, client->tls.name, sizeof client->tls.name);
@@ -93,7 +94,9 @@ static void close_client(struct lq_client_tls *tls)
     lq_free(client);
 }
 
-/* A copy that means the same after chdir. Links stay: to change one is a way to replace the file. */
+/* Returns an allocated absolute copy of `path`, which stays valid after chdir, or NULL for an empty
+ * path. Symlinks are not resolved, because swapping a symlink is a common way to rotate a
+ * certificate. */
 static char *absolute_path(const char *path)
 {
     char folder[PATH_MAX], *copy;

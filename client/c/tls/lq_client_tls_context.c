@@ -9,10 +9,10 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Of a longer path the end is shown, so that there is room for the reason. */
+/* Only the end of a longer path is shown, to leave room for the reason. */
 #define PATH_SHOWN_MAX 140
 
-/* ---- Files. Each function returns what is wrong with one, or NULL. */
+/* ---- Loading files. These functions return an error message, or NULL on success. */
 
 static const char *last_error(void)
 {
@@ -20,7 +20,8 @@ static const char *last_error(void)
     return text == NULL ? "OpenSSL can't use it" : text;
 }
 
-/* Without this OpenSSL would ask at the terminal. `context` is NULL, or learns that it wanted to. */
+/* A password callback that stops OpenSSL from prompting on the terminal. If `context` is not NULL,
+ * it points to a flag that records the attempt. */
 static int refuse_password(char *ret_password, int cap, int is_writing, void *context)
 {
     (void)is_writing;
@@ -128,7 +129,7 @@ static void set_problem(struct lq_client_tls_client *client, enum lq_client_tls_
     size_t len = strlen(path), cut = len > PATH_SHOWN_MAX ? len - PATH_SHOWN_MAX : 0;
     char shown[PATH_SHOWN_MAX + 1];
 
-    if (strstr(path, "-----BEGIN") != NULL) { /* it may be a secret */
+    if (strstr(path, "-----BEGIN") != NULL) { /* do not echo what may be a private key */
         (void)snprintf(client->problem, sizeof client->problem,
                        "the %s must be the path of a file, not its content", roles[file]);
         return;
@@ -138,7 +139,8 @@ static void set_problem(struct lq_client_tls_client *client, enum lq_client_tls_
                    roles[file], cut > 0 ? "..." : "", shown, problem);
 }
 
-/* To OpenSSL a certificate that names no use is good for all. A server's must say that it is one. */
+/* Requires the server's certificate to have an extended key usage. OpenSSL would otherwise accept a
+ * certificate without one for any purpose. */
 static int verify(int is_good, X509_STORE_CTX *store)
 {
     if (is_good == 1 && X509_STORE_CTX_get_error_depth(store) == 0 &&
@@ -157,8 +159,9 @@ static bool configure(SSL_CTX *context, const struct lq_client_tls_client *clien
     X509_VERIFY_PARAM_set_hostflags(checks, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT |
                                                 X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
     (void)SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
-    /* A system may put P-384 first: that doubles the cost, and the server asks for X25519 all the same.
-     * Where one of these is not to be had, the system's list stays. */
+    /* Prefer X25519. A system configuration that lists P-384 first doubles the handshake cost,
+     * because the server requests X25519 anyway. If one of these groups is unavailable, the
+     * system's list stays in effect. */
     (void)SSL_CTX_set1_groups_list(context, (char[]){"X25519:P-256:P-384"});
     (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     return SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* What is wrong with a server's certificate. */
+/* Returns why verification of the server's certificate failed. */
 static const char *verify_error_text(const struct lq_client_tls_client *client, int verify_result)
 {
     switch (verify_result) {
@@ -33,7 +33,8 @@ static const char *verify_error_text(const struct lq_client_tls_client *client, 
     }
 }
 
-/* One alert stands for several faults: we look ourselves. */
+/* Returns the likely cause of a bad_certificate alert. The alert has several possible causes, so
+ * this inspects the client's own certificate. */
 static const char *bad_certificate_text(const struct lq_client_tls_client *client)
 {
     const X509 *own = SSL_CTX_get0_certificate(client->context);
@@ -45,7 +46,8 @@ static const char *bad_certificate_text(const struct lq_client_tls_client *clien
                                        : "it is not valid yet by the server's clock, or malformed";
 }
 
-/* What is wrong with ours (docs/protocol.md, "TLS and rights"); NULL: the alert is not about it. */
+/* Returns why the server rejected the client's certificate (see docs/protocol.md), or NULL if the
+ * alert is not about the certificate. */
 static const char *alert_text(const struct lq_client_tls_client *client, int alert)
 {
     switch (alert) {
@@ -54,7 +56,7 @@ static const char *alert_text(const struct lq_client_tls_client *client, int ale
     case SSL_AD_BAD_CERTIFICATE:
         return bad_certificate_text(client);
     case SSL_AD_UNKNOWN_CA:
-    case SSL_AD_DECRYPT_ERROR: /* a CA of the same name, with another key */
+    case SSL_AD_DECRYPT_ERROR: /* the CA has a trusted name but a different key */
         return "it is from a CA that the server does not trust, or self-signed";
     case SSL_AD_UNSUPPORTED_CERTIFICATE:
         return "it lacks the key usage clientAuth";
@@ -91,7 +93,7 @@ void lq_client_tls_explain(const struct lq_client_tls *tls,
                            const struct lq_operation_outcome *outcome, const char *where,
                            char *ret_text, size_t cap)
 {
-    const struct lq_client_tls_client *client = (const void *)tls; /* its first member */
+    const struct lq_client_tls_client *client = (const void *)tls; /* `tls` is the first member */
     char reason[256], all[sizeof reason + sizeof client->problem + 32];
 
     lq_client_tls_enter();

@@ -1,6 +1,8 @@
-/* OpenSSL has locks for the whole process, and does nothing about them at a fork: if a client's thread
- * held one, the child would hang when it opens a client of its own. So a fork waits until no client is
- * inside of OpenSSL. Nor must exit() free OpenSSL under a thread that renews a lock. */
+/* Makes the use of OpenSSL safe across fork and exit. OpenSSL has process-wide locks and no fork
+ * handlers. If a client's thread held one of those locks at a fork, the child would deadlock when
+ * it opened its own client. A fork therefore waits until no client is inside OpenSSL. OpenSSL's
+ * atexit handler is disabled, so that exit() does not free its state under a thread that is
+ * renewing a lock. */
 #include "lq_check.h"
 #include "lq_client_tls_impl.h"
 
@@ -19,7 +21,8 @@ static void unlock(void)
     LQ_CHECK(pthread_rwlock_unlock(&fork_lock) == 0);
 }
 
-/* The thread has another number here, and those that waited do not exist. */
+/* Reinitializes the lock instead of unlocking it. In the child, the owning thread has a different
+ * ID and the waiting threads do not exist. */
 static void in_child(void)
 {
     fork_lock = (pthread_rwlock_t)PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
@@ -36,7 +39,8 @@ void lq_client_tls_enter(void)
 
     LQ_CHECK(pthread_once(&once, watch_forks) == 0);
     LQ_CHECK(pthread_rwlock_rdlock(&fork_lock) == 0);
-    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL); /* if it fails, so does what follows */
+    /* If initialization fails, the following OpenSSL calls report the error. */
+    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
     if (ERR_peek_error() != 0) {
         ERR_clear_error();
     }

@@ -1,11 +1,10 @@
-/* What the files behind lq_client_tls.h share. Nobody else includes this.
+/* Private declarations shared by the files that implement lq_client_tls.h.
  *
- *   lq_client_tls.c          a client's files, and when they are read
- *   lq_client_tls_context.c  what is in them
- *   lq_client_tls_session.c  one connection
- *   lq_client_tls_errors.c    why it was refused
- *   lq_client_tls_fork.c    OpenSSL in a process that forks and exits as it likes
- */
+ *     lq_client_tls.c          the client's certificate files, and when they are reloaded
+ *     lq_client_tls_context.c  loading of those files into an SSL_CTX
+ *     lq_client_tls_session.c  one connection
+ *     lq_client_tls_errors.c   error messages for rejected handshakes
+ *     lq_client_tls_fork.c     fork and exit safety */
 #ifndef LQ_CLIENT_TLS_IMPL_H
 #define LQ_CLIENT_TLS_IMPL_H
 
@@ -20,25 +19,28 @@ enum lq_client_tls_file { LQ_CLIENT_TLS_CERT, LQ_CLIENT_TLS_KEY, LQ_CLIENT_TLS_C
 
 struct lq_client_tls_client {
     struct lq_client_tls tls;
-    SSL_CTX *context;                              /* for new connections */
-    char *paths[LQ_CLIENT_TLS_N_FILES];            /* absolute; NULL: none */
-    struct stat file_stats[LQ_CLIENT_TLS_N_FILES]; /* from just before `context` was read */
-    char server_name[LQ_HOST_MAX + 1];             /* "": the host of the endpoint */
-    char problem[256]; /* why the files as they are now are not used; or "" */
+    SSL_CTX *context;                              /* used for new connections */
+    char *paths[LQ_CLIENT_TLS_N_FILES];            /* absolute paths; NULL if not configured */
+    struct stat file_stats[LQ_CLIENT_TLS_N_FILES]; /* taken just before `context` was loaded */
+    char server_name[LQ_HOST_MAX + 1];             /* "" selects the endpoint's host */
+    char problem[256]; /* why the current files could not be loaded, or "" */
 };
 
-/* All calls of OpenSSL stand between these two, which do not nest. The thread's queue of OpenSSL's
- * errors is empty after each. */
+/* Every OpenSSL call must be made between these two functions, which do not nest. Each of them
+ * clears the thread's OpenSSL error queue. */
 void lq_client_tls_enter(void);
 void lq_client_tls_leave(void);
 
-/* Reads the files into a new context, which is the caller's. NULL: `client->fault` says why. */
+/* Loads the files into a new context, which the caller owns. On failure, returns NULL and sets
+ * `client->problem`. */
 SSL_CTX *lq_client_tls_context_new(struct lq_client_tls_client *client);
 
-/* The first name in a context's certificate, as servers show it (docs/security.md); or "". */
+/* Writes the first name in the context's certificate, in the form that servers display
+ * (docs/security.md), or "" if there is none. */
 void lq_client_tls_context_name(const SSL_CTX *context, char *ret_name, size_t cap);
 
-/* See struct lq_client_tls_calls. The server's certificate must name `host`. */
+/* These functions implement struct lq_client_tls_calls. The server's certificate must match `host`.
+ */
 struct lq_client_tls_session *lq_client_tls_session_begin(SSL_CTX *context, struct lq_core *core,
                                                           struct lq_channel *channel, int fd,
                                                           const char *host);

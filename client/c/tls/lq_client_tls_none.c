@@ -1,4 +1,4 @@
-/* In place of the rest of this folder, where the library is built without OpenSSL. */
+/* The stub that replaces the rest of this directory in builds without OpenSSL. */
 #include "lq_api_args.h"
 #include "lq_client_tls.h"
 

@@ -1,13 +1,13 @@
-/* One connection. OpenSSL sees two buffers in memory, never the socket: so there is no SIGPIPE, and we
- * know what has left.
+/* One TLS connection. OpenSSL works on two memory BIOs and never touches the socket. This avoids
+ * SIGPIPE, and lets the client know exactly which bytes were sent.
  *
- * A record that was made can't be taken back, as the next one depends on it. So frames stay with the
- * core, certainly unsent, until nothing is left over and the kernel has room. Then they go into one
- * record, and count as sent unless the kernel answers that the connection is gone: a server can do
- * nothing with a part of a record.
+ * An encrypted record cannot be withdrawn, because the next record depends on it. Frames therefore
+ * stay in the core, definitely unsent, until no output is buffered and the socket is writable. They
+ * are then encrypted as one record. They count as sent unless the write reports that the connection
+ * is gone, since a server cannot use a partial record.
  *
- * All that was read is decrypted at once, since poll does not tell of bytes in a buffer. No
- * close_notify is sent or needed: frames have their own ends. */
+ * All received data is decrypted immediately, because poll does not report data that is buffered in
+ * user space. No close_notify is sent or required, because frames are self-delimiting. */
 #include "lq_client_tls_impl.h"
 #include "lq_mem.h"
 #include "lq_socket.h"
@@ -23,12 +23,12 @@ struct lq_client_tls_session {
     struct lq_core *core;
     struct lq_channel *channel;
     SSL *ssl;
-    BIO *in, *out;   /* belong to `ssl` */
-    size_t out_sent; /* bytes of `out` that the kernel has taken */
+    BIO *in, *out;   /* owned by `ssl` */
+    size_t out_sent; /* bytes of `out` that the kernel has accepted */
     int fd;
-    bool is_full;      /* it did not take them all */
-    bool has_received; /* a byte came */
-    bool has_content;  /* a byte came inside of TLS: we are accepted */
+    bool is_full;      /* the kernel did not accept all of `out` */
+    bool has_received; /* the server has sent at least one byte */
+    bool has_content;  /* application data has arrived, so the server accepted the client */
 };
 
 static void lose(struct lq_client_tls_session *session, enum lq_why why, int code)
@@ -36,7 +36,8 @@ static void lose(struct lq_client_tls_session *session, enum lq_why why, int cod
     lq_core_lost(session->core, session->channel, lq_time_now_ms(), why, code);
 }
 
-/* Gives the kernel what it takes. Returns 0, or the errno of a connection that is gone. */
+/* Writes as much buffered output as the kernel accepts. Returns 0, or an errno if the connection is
+ * broken. */
 static int flush(struct lq_client_tls_session *session)
 {
     char *bytes = NULL;
@@ -59,7 +60,8 @@ static int flush(struct lq_client_tls_session *session)
     return 0;
 }
 
-/* A call of OpenSSL returned `result`, which is no success: it needs more bytes, or this is the end. */
+/* Handles the failure `result` of an OpenSSL call. Closes the channel, unless OpenSSL only needs
+ * more input. */
 static void handle_ssl_error(struct lq_client_tls_session *session, int result)
 {
     int error = SSL_get_error(session->ssl, result);
@@ -69,7 +71,7 @@ static void handle_ssl_error(struct lq_client_tls_session *session, int result)
     if (error == SSL_ERROR_WANT_READ) {
         return;
     }
-    (void)flush(session); /* our alert, for the server's log */
+    (void)flush(session); /* send the client's alert, so that the server can log it */
     if (error == SSL_ERROR_ZERO_RETURN) {
         lose(session, LQ_WHY_EOF, 0);
     } else if (verify_result != X509_V_OK) {
@@ -149,19 +151,19 @@ static void read_socket(struct lq_client_tls_session *session)
 
 /* ---- Writing. */
 
-/* Flushes; false: the channel is lost. */
+/* Flushes the buffered output. Returns false if the channel was lost. */
 static bool write_socket(struct lq_client_tls_session *session)
 {
     int code = flush(session);
 
     if (code != 0) {
-        read_socket(session); /* the server may have said why */
+        read_socket(session); /* the server may have sent an alert with the reason */
         lose(session, LQ_WHY_BROKEN, code);
     }
     return code == 0;
 }
 
-/* Returns whether another may follow. */
+/* Encrypts and writes one record. Returns whether another record may follow. */
 static bool write_record(struct lq_client_tls_session *session)
 {
     size_t len;
@@ -187,7 +189,8 @@ static bool write_record(struct lq_client_tls_session *session)
 
 /* ---- For the driver. */
 
-/* "fe80::1%eth0" and "example.org." stand in certificates without their ends. */
+/* Sets the name or address that the server's certificate must match. Strips the zone of
+ * "fe80::1%eth0" and the trailing dot of "example.org.", since certificates contain neither. */
 static bool expect_host(SSL *ssl, const char *host)
 {
     char name[LQ_HOST_MAX + 1];
@@ -196,7 +199,7 @@ static bool expect_host(SSL *ssl, const char *host)
 
     len -= len > 0 && host[len - 1] == '.';
     if (len == 0 || len > LQ_HOST_MAX || host[0] == '.') {
-        return false; /* OpenSSL would take any host, or any in a domain */
+        return false; /* OpenSSL would accept any host, or any host in the domain */
     }
     memcpy(name, host, len);
     name[len] = '\0';

@@ -13,9 +13,9 @@
 struct lq_uv_socket {
     uv_poll_t poll;
     struct loquet_uv *client;
-    struct lq_driver_link *link; /* NULL: done with */
+    struct lq_driver_link *link; /* NULL once the socket is being closed */
     int fd;
-    int wanted; /* UV_READABLE and UV_WRITABLE */
+    int wanted; /* mask of UV_READABLE and UV_WRITABLE */
 };
 
 static void end(struct loquet_uv *client);
@@ -35,8 +35,9 @@ static void on_socket(uv_poll_t *poll, int status, int events)
     (void)events;
     if (socket->link != NULL) {
         if (status < 0) {
-            /* The connection broke, and libuv has stopped watching it. Reading shows the error, but
-             * first returns what came before, so we must watch again to get the error later. */
+            /* The connection broke, and libuv has stopped watching it. Reading returns any earlier
+             * data before the error, so restart the watcher to get the error on a later iteration.
+             */
             LQ_CHECK(uv_poll_start(poll, socket->wanted, on_socket) == 0);
         }
         lq_driver_ready(socket->link);
@@ -81,19 +82,19 @@ static void end_watch(void *watcher, int fd)
 
     LQ_CHECK(socket->fd == fd);
     socket->link = NULL;
-    if (!lq_uv_is_inherited(socket->client)) { /* else the connection belongs to the parent */
-        /* Tells the server before the callbacks run: they may take long, and the server must not
-         * grant waiting acquires meanwhile. */
+    if (!lq_uv_is_inherited(socket->client)) { /* an inherited connection belongs to the parent */
+        /* Shut the connection down before the callbacks run. They may take a long time, and the
+         * server must not grant waiting acquires in the meantime. */
         (void)shutdown(fd, SHUT_RDWR);
     }
     uv_close((uv_handle_t *)&socket->poll, socket_closed);
 }
 
-/* ---- Turns. */
+/* ---- Event loop iterations. */
 
 static void ignore_idle(uv_idle_t *idle)
 {
-    (void)idle; /* it only has to be active */
+    (void)idle; /* an active idle handle keeps the loop from blocking in poll */
 }
 
 static void on_check(uv_check_t *check);
@@ -112,7 +113,7 @@ static void on_alarm(uv_poll_t *poll, int status, int events)
 
     (void)status;
     (void)events;
-    client->alarm_ms = 0; /* it has rung: the turn sets it again */
+    client->alarm_ms = 0; /* the alarm has fired, so set_alarm must rearm it */
     lq_uv_wake(client);
 }
 
@@ -131,16 +132,17 @@ static void deliver_refused(struct loquet_uv *client)
     struct lq_list refused, *member;
 
     lq_list_init(&refused);
-    lq_list_splice(&refused, &client->refused); /* callbacks may add others, for later */
+    /* requests that the callbacks add wait for the next iteration */
+    lq_list_splice(&refused, &client->refused);
     while ((member = lq_list_take(&refused)) != NULL) {
         struct lq_operation_outcome outcome = {.result = LOQUET_INVALID};
         lq_uv_wait_end(LQ_CONTAINER(member, struct loquet_uv_wait, in_refused), &outcome);
     }
 }
 
-/* Calls all callbacks that are due. They may call anything. While the client is being closed,
- * requests that they begin are over at once. These wait for the next turn, so that the loop goes on
- * even if callbacks always begin new ones. */
+/* Runs all callbacks that are due. A callback may call any API function. While the client is
+ * closing, new requests fail immediately, but their callbacks are deferred to the next iteration.
+ * The loop thus keeps running even if callbacks always submit new requests. */
 static void deliver(struct loquet_uv *client)
 {
     struct lq_core *core = client->driver.cluster.core;
@@ -170,7 +172,7 @@ static void close_handle(struct loquet_uv *client, uv_handle_t *handle)
     uv_close(handle, handle_closed);
 }
 
-/* Closes the handles, as nothing is under way any more, or closing takes too long. */
+/* Closes the libuv handles, once no work remains or the closing deadline has passed. */
 static void close_handles(struct loquet_uv *client)
 {
     client->handles_closing = true;
@@ -190,14 +192,14 @@ static void detach_tickets(struct loquet_uv *client)
     }
 }
 
-/* The last handle is closed. Since the last turn, other callbacks of the loop may have begun
- * requests: these get their callbacks first. */
+/* Frees the client after its last handle has closed. Other callbacks on the loop may have submitted
+ * requests since the last iteration, and those are completed first. */
 static void end(struct loquet_uv *client)
 {
     loquet_uv_closed_fn *on_closed = client->on_closed;
     void *context = client->context;
 
-    if (lq_uv_is_inherited(client)) { /* no answer will come */
+    if (lq_uv_is_inherited(client)) { /* expire all requests, since no response will arrive */
         lq_core_tick(client->driver.cluster.core, client->close_by_ms);
     }
     while (client->n_waits > 0) {
@@ -223,8 +225,8 @@ static void keep_loop_alive(struct loquet_uv *client)
     }
 }
 
-/* A turn in a child after fork. The alarm and the connections belong to the parent: the child
- * closes its descriptors without sending anything, and refuses all requests. */
+/* Runs one iteration in a forked child. The alarm and the connections belong to the parent, so the
+ * child closes its descriptors without sending anything, and rejects all requests. */
 static void turn_in_child(struct loquet_uv *client)
 {
     lq_driver_drop(&client->driver);

@@ -1,18 +1,18 @@
-/* Looks names up in libuv's thread pool, all at once. The answers are put together when the last
- * one has come; a name that is not found now keeps the addresses that it had. A client that is
- * closed meanwhile does not wait: lookups that have not begun are cancelled, the others end by
- * themselves. */
+/* Resolves all host names concurrently in libuv's thread pool. The results are merged when the last
+ * one arrives, and a name that fails to resolve keeps its previous addresses. Closing the client
+ * does not wait for the lookups. Those that have not started are canceled, and the others finish on
+ * their own. */
 #include "lq_mem.h"
 #include "lq_uv.h"
 
 struct name {
     uv_getaddrinfo_t request;
     struct lq_uv_lookup *lookup;
-    struct addrinfo *found; /* NULL: nothing */
+    struct addrinfo *found; /* NULL if the lookup failed */
 };
 
 struct lq_uv_lookup {
-    struct loquet_uv *client; /* NULL: closed */
+    struct loquet_uv *client; /* NULL once the client is closed */
     size_t n, n_pending;
     struct name names[LQ_ENDPOINTS_MAX];
 };
@@ -86,7 +86,8 @@ void lq_uv_lookup_forget(struct loquet_uv *client)
         return;
     }
     for (size_t i = 0; i < lookup->n;
-         i++) { /* fails for those that run, are over, or never began */
+         /* This fails harmlessly for lookups that are running, finished or were never submitted. */
+         i++) {
         (void)uv_cancel((uv_req_t *)&lookup->names[i].request);
     }
     lookup->client = NULL;

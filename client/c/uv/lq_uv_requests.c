@@ -1,4 +1,4 @@
-/* Requests of the client on a libuv loop, from the call to the callback. */
+/* Requests of the libuv client, from the API call to the callback. */
 #include "lq_api_args.h"
 #include "lq_check.h"
 #include "lq_holder.h"
@@ -6,7 +6,7 @@
 #include "lq_time.h"
 #include "lq_uv.h"
 
-/* ---- Beginning. */
+/* ---- Submission. */
 
 static struct loquet_uv_wait *new_wait(struct loquet_uv *client, enum lq_goal goal, void *context)
 {
@@ -23,7 +23,8 @@ static struct loquet_uv_wait *new_wait(struct loquet_uv *client, enum lq_goal go
     return wait;
 }
 
-/* `fault` is what is wrong with the order already; NULL: nothing. */
+/* Submits a request, or queues it for rejection. `problem` is an error that was already found in
+ * its arguments, or NULL. */
 static void submit(struct loquet_uv_wait *wait, struct lq_order *params, const char *problem)
 {
     struct loquet_uv *client = wait->client;
@@ -48,7 +49,7 @@ static struct loquet_uv_wait *acquire(struct loquet_uv_wait *wait, struct lq_ord
 {
     wait->on_acquired = on_done;
     submit(wait, params, problem);
-    if (wait->request != NULL) { /* else the key may be invalid */
+    if (wait->request != NULL) { /* a rejected request's key may be invalid */
         wait->ticket = lq_uv_ticket_new(wait->client, params->key, params->key_len, 0);
     }
     return wait;
@@ -94,7 +95,7 @@ void loquet_uv_give_up(struct loquet_uv_wait *wait)
     }
 }
 
-/* A request about a ticket. */
+/* Submits a request that operates on a ticket. */
 static void submit_for_ticket(struct loquet_uv_ticket *ticket, struct loquet_uv_wait *wait,
                               struct lq_order *params, const char *problem)
 {
@@ -178,7 +179,7 @@ void loquet_uv_ping(struct loquet_uv *client, loquet_uv_alive_fn *on_done, void 
     submit_ping(wait);
 }
 
-/* ---- Ending. */
+/* ---- Completion. */
 
 static enum loquet_result result_of(const struct loquet_uv_wait *wait,
                                     const struct lq_operation_outcome *outcome)
@@ -214,7 +215,8 @@ static void end_acquire(struct loquet_uv_wait *wait, const struct lq_operation_o
     wait->on_acquired(wait->context, result_of(wait, outcome), ticket, &wait->why);
 }
 
-/* A ping is done twice: the first one connects, the second one is measured. */
+/* Sends the second ping after the first has succeeded, and returns whether it did. The first ping
+ * establishes the connection, and the second is timed. */
 static bool ping_again(struct loquet_uv_wait *wait, enum loquet_result result)
 {
     if (result != LOQUET_ALIVE || wait->measuring) {
@@ -234,7 +236,7 @@ void lq_uv_wait_end(struct loquet_uv_wait *wait, struct lq_operation_outcome *ou
     wait->client->n_waits--;
     if (wait->request != NULL && lq_uv_is_inherited(wait->client)) {
         (void)lq_fork_refuse(&wait->why);
-        outcome->result = LOQUET_INDETERMINATE; /* only the parent gets the answer */
+        outcome->result = LOQUET_INDETERMINATE; /* only the parent receives the response */
     } else if (wait->request != NULL) {
         lq_cluster_explain(&wait->client->driver.cluster, outcome, &wait->why);
     }

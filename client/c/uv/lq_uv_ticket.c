@@ -39,7 +39,7 @@ void lq_uv_ticket_lose(struct loquet_uv_ticket *ticket, enum loquet_loss loss)
     }
 }
 
-/* ---- Making, asking, freeing. */
+/* ---- Creation, destruction and accessors. */
 
 struct loquet_uv_ticket *loquet_uv_ticket_make(struct loquet_uv *client, const char *key,
                                                size_t key_len, uint64_t token)
@@ -98,7 +98,7 @@ uint32_t loquet_uv_ticket_lease_s(const struct loquet_uv_ticket *ticket)
     return ticket->lock_state.lease_ms / 1000;
 }
 
-/* Whether the ticket is the child's copy of one that the parent holds. */
+/* Returns whether the ticket is a forked child's copy of its parent's ticket. */
 static bool is_inherited(const struct loquet_uv_ticket *ticket)
 {
     return ticket->client != NULL && lq_uv_is_inherited(ticket->client);
