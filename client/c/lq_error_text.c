@@ -51,65 +51,83 @@ static const char *tls_text(enum lq_why why)
                                    : "and this client do not accept each other's certificates";
 }
 
-void lq_error_text(const struct lq_operation_outcome *outcome, const char *where, char *ret_text,
-                   size_t cap)
+/* Returns the message for an error that needs no formatting, or NULL for any other error. */
+static const char *fixed_text(const struct lq_operation_outcome *outcome)
+{
+    switch ((int)outcome->why) {
+    case LQ_WHY_LATE:
+        return "the grant came too late and was given back";
+    case LQ_WHY_LEASE_OVER:
+        return "the lease ended before the grant could be confirmed";
+    case LQ_WHY_GIVEN_UP:
+        return "it was given up";
+    case LQ_WHY_SHUT:
+        return "the client is being closed";
+    case LQ_WHY_HELD:
+        return outcome->is_vague ? "it is held by another, or the cluster has no leader"
+                                 : "it is held by another";
+    case LQ_WHY_NOT_HELD:
+        return outcome->repeated
+                   ? "this token does not hold it any more: the first request, whose answer was "
+                     "lost, may have released it, or its lease ended"
+                   : "this token does not hold it: it was released, or its lease ended";
+    case LQ_WHY_STRAY:
+        return "an unanswered renewal may still arrive and shorten the lease";
+    case LQ_WHY_RANGE:
+        return "the servers allow no lease as long as this (their option max_lease)";
+    case LQ_WHY_LEVEL:
+        return "the cluster can't do this yet: upgrade all of its servers, then raise its level "
+               "(loquet cluster raise)";
+    default:
+        return NULL;
+    }
+}
+
+/* Writes the message for a connection that failed. Returns false for any other error. */
+static bool describe_connection(const struct lq_operation_outcome *outcome, const char *where,
+                                char *ret_text, size_t cap)
 {
     const char *error = error_text(outcome->code);
-    const char *doubt = outcome->is_vague ? ", or the cluster has no leader" : "";
 
-    ret_text[0] = '\0';
-    switch (outcome->why) {
-    case LQ_WHY_NOTHING:
-        break;
+    switch ((int)outcome->why) {
     case LQ_WHY_DIAL:
         (void)snprintf(ret_text, cap, "could not connect to %.200s: %s", where, error);
-        break;
+        return true;
     case LQ_WHY_EOF:
         (void)snprintf(ret_text, cap, "%.200s closed the connection", where);
-        break;
+        return true;
     case LQ_WHY_BROKEN:
         (void)snprintf(ret_text, cap, "the connection to %.200s broke: %s", where, error);
-        break;
+        return true;
     case LQ_WHY_GARBAGE:
     case LQ_WHY_UNASKED:
         (void)snprintf(ret_text, cap, "%.200s does not speak the protocol (is it a loquetd?)",
                        where);
-        break;
+        return true;
+    case LQ_WHY_SILENT:
+    case LQ_WHY_SLOW:
+        (void)snprintf(ret_text, cap, "no answer from %.200s", where);
+        return true;
+    case LQ_WHY_NOT_SENT:
+        (void)snprintf(ret_text, cap, "no connection to %.200s in time", where);
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* Writes the message for a request that a server could not serve. Does nothing for other errors. */
+static void describe_server(const struct lq_operation_outcome *outcome, const char *where,
+                            char *ret_text, size_t cap)
+{
+    switch ((int)outcome->why) {
     case LQ_WHY_ERROR_FRAME:
         (void)snprintf(ret_text, cap, "%.80s answered with error %d: %s", where,
                        outcome->error_code, lq_wire_error_text(outcome->error_code));
         break;
-    case LQ_WHY_SILENT:
-    case LQ_WHY_SLOW:
-        (void)snprintf(ret_text, cap, "no answer from %.200s", where);
-        break;
-    case LQ_WHY_LATE:
-        (void)snprintf(ret_text, cap, "the grant came too late and was given back");
-        break;
-    case LQ_WHY_LEASE_OVER:
-        (void)snprintf(ret_text, cap, "the lease ended before the grant could be confirmed");
-        break;
-    case LQ_WHY_NOT_SENT:
-        (void)snprintf(ret_text, cap, "no connection to %.200s in time", where);
-        break;
-    case LQ_WHY_GIVEN_UP:
-        (void)snprintf(ret_text, cap, "it was given up");
-        break;
-    case LQ_WHY_SHUT:
-        (void)snprintf(ret_text, cap, "the client is being closed");
-        break;
-    case LQ_WHY_HELD:
-        (void)snprintf(ret_text, cap, "it is held by another%s", doubt);
-        break;
     case LQ_WHY_FULL:
         (void)snprintf(ret_text, cap, "%.100s is at a limit of its keys, waiters or memory%s",
-                       where, doubt);
-        break;
-    case LQ_WHY_NOT_HELD:
-        (void)snprintf(ret_text, cap, "this token does not hold it%s",
-                       outcome->repeated ? " any more: the first request, whose answer was lost, "
-                                           "may have released it, or its lease ended"
-                                         : ": it was released, or its lease ended");
+                       where, outcome->is_vague ? ", or the cluster has no leader" : "");
         break;
     case LQ_WHY_NO_LEADER:
         (void)snprintf(ret_text, cap, "%.200s has no leader that could decide", where);
@@ -126,22 +144,9 @@ void lq_error_text(const struct lq_operation_outcome *outcome, const char *where
     case LQ_WHY_TWO_INSTANCES:
         lq_error_text_conflict(&outcome->conflict, where, "another server", ret_text, cap);
         break;
-    case LQ_WHY_STRAY:
-        (void)snprintf(ret_text, cap,
-                       "an unanswered renewal may still arrive and shorten the lease");
-        break;
     case LQ_WHY_REFUSED:
         (void)snprintf(ret_text, cap, "%.100s did not do it, for reason %d (this client is older)",
                        where, outcome->code);
-        break;
-    case LQ_WHY_RANGE:
-        (void)snprintf(ret_text, cap,
-                       "the servers allow no lease as long as this (their option max_lease)");
-        break;
-    case LQ_WHY_LEVEL:
-        (void)snprintf(ret_text, cap,
-                       "the cluster can't do this yet: upgrade all of its servers, then raise its "
-                       "level (loquet cluster raise)");
         break;
     case LQ_WHY_OLD:
         (void)snprintf(ret_text, cap, "%.100s is too old for this: upgrade it", where);
@@ -149,13 +154,24 @@ void lq_error_text(const struct lq_operation_outcome *outcome, const char *where
     case LQ_WHY_NO_RIGHT:
         lq_error_text_denied(&outcome->denied, "", ret_text, cap);
         break;
-    case LQ_WHY_UNTRUSTED:
-    case LQ_WHY_ALERT:
-    case LQ_WHY_NO_TLS:
-    case LQ_WHY_NEEDS_TLS:
-    case LQ_WHY_DISMISSED:
-        (void)snprintf(ret_text, cap, "%.100s %s", where, tls_text(outcome->why));
+    default:
         break;
+    }
+}
+
+/* test_client_error_text.c checks that every enum lq_why value has a message. */
+void lq_error_text(const struct lq_operation_outcome *outcome, const char *where, char *ret_text,
+                   size_t cap)
+{
+    const char *fixed = fixed_text(outcome);
+
+    ret_text[0] = '\0';
+    if (fixed != NULL) {
+        (void)snprintf(ret_text, cap, "%s", fixed);
+    } else if (lq_error_text_is_tls(outcome)) {
+        (void)snprintf(ret_text, cap, "%.100s %s", where, tls_text(outcome->why));
+    } else if (!describe_connection(outcome, where, ret_text, cap)) {
+        describe_server(outcome, where, ret_text, cap);
     }
 }
 
