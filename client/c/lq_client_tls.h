@@ -6,6 +6,7 @@
 #ifndef LQ_CLIENT_TLS_H
 #define LQ_CLIENT_TLS_H
 
+#include "lq_api_args.h"
 #include "lq_core.h"
 
 struct lq_client_tls;
@@ -54,6 +55,22 @@ static inline bool lq_client_tls_is_wanted(const struct loquet_options *options)
  * do not enable TLS. On failure, returns false and fills in `ret_why`, which may be NULL. */
 bool lq_client_tls_open(const struct loquet_options *options, struct lq_client_tls **ret_tls,
                         struct loquet_why *ret_why);
+
+/* Like lq_client_tls_open, for options that may come from another library version. `ret_options`
+ * receives a copy in this version's layout. This is inline so that only its callers link OpenSSL. */
+static inline bool lq_client_tls_read_options(const struct loquet_options *options,
+                                              struct loquet_options *ret_options,
+                                              struct lq_client_tls **ret_tls,
+                                              struct loquet_why *ret_why)
+{
+    const char *problem = lq_api_args_read_options(options, ret_options);
+
+    if (problem != NULL) {
+        (void)lq_api_args_refuse(problem, ret_why);
+        return false;
+    }
+    return lq_client_tls_open(ret_options, ret_tls, ret_why);
+}
 
 /* Returns the SSL_CTX for connections made outside the core, after reloading the files if they have
  * changed. The context verifies everything except the host name. It is valid until the next

@@ -1,18 +1,15 @@
 /* This is a separate object file so that a program that does not call loquet_open_with can link the
  * static library without OpenSSL. */
-#include "lq_api_args.h"
 #include "lq_client.h"
 
 struct loquet_client *loquet_open_with(const struct loquet_options *options,
                                        struct loquet_why *ret_why)
 {
     struct loquet_options known;
-    const char *problem = lq_api_args_read_options(options, &known);
     struct lq_client_tls *tls;
 
-    if (problem != NULL) {
-        (void)lq_api_args_refuse(problem, ret_why);
+    if (!lq_client_tls_read_options(options, &known, &tls, ret_why)) {
         return NULL;
     }
-    return lq_client_tls_open(&known, &tls, ret_why) ? lq_client_open(&known, tls, ret_why) : NULL;
+    return lq_client_open(&known, tls, ret_why);
 }

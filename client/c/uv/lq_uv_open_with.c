@@ -1,19 +1,15 @@
 /* This is a separate object file so that a program that does not call loquet_uv_open_with can link
  * the static library without OpenSSL. */
-#include "lq_api_args.h"
 #include "lq_uv.h"
 
 struct loquet_uv *loquet_uv_open_with(uv_loop_t *loop, const struct loquet_options *options,
                                       struct loquet_why *ret_why)
 {
     struct loquet_options known;
-    const char *problem = lq_api_args_read_options(options, &known);
     struct lq_client_tls *tls;
 
-    if (problem != NULL) {
-        (void)lq_api_args_refuse(problem, ret_why);
+    if (!lq_client_tls_read_options(options, &known, &tls, ret_why)) {
         return NULL;
     }
-    return lq_client_tls_open(&known, &tls, ret_why) ? lq_uv_open(loop, &known, tls, ret_why)
-                                                     : NULL;
+    return lq_uv_open(loop, &known, tls, ret_why);
 }
