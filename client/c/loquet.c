@@ -106,7 +106,7 @@ static bool set_up(struct loquet_client *client, const struct loquet_options *op
     int code;
 
     if (client->alarm_fd < 0 || client->wake_fd < 0 || client->worker_fd < 0) {
-        set_why(ret_why, "no file descriptor left");
+        set_why(ret_why, "out of file descriptors");
         return false;
     }
     if (lq_driver_set_endpoints(&client->driver, options->endpoints, ret_why) != LOQUET_ALIVE) {
@@ -115,7 +115,7 @@ static bool set_up(struct loquet_client *client, const struct loquet_options *op
     lq_cluster_set_name(&client->driver.cluster, options->name);
     code = lq_client_start_thread(&client->worker, lq_worker_main, client);
     if (code != 0) {
-        set_why(ret_why, "no thread can be had");
+        set_why(ret_why, "cannot create a thread");
     }
     return code == 0;
 }
@@ -268,7 +268,7 @@ static enum loquet_result acquire(struct loquet_client *client, struct lq_order 
 
     lq_client_lock(client);
     if (call->cancel != NULL && call->cancel->fired) {
-        set_why(ret_why, "it was given up");
+        set_why(ret_why, "the request was canceled");
         result = LOQUET_TIMEOUT;
     } else {
         result = lq_client_run(client, params, call, &outcome, ret_why);

@@ -26,11 +26,11 @@ static const char *copy_sized(void *ret_to, size_t len, const void *from)
 
     memcpy(&size, from, sizeof size);
     if (!is_size(size)) {
-        return "the size of a struct is not set";
+        return "the size field of a struct is not set";
     }
     for (size_t i = len; i < size; i++) {
         if (((const char *)from)[i] != 0) {
-            return "the program asks for something that this version of libloquet does not know";
+            return "a struct field is set that this version of libloquet does not support";
         }
     }
     memset(ret_to, 0, len);
@@ -46,7 +46,7 @@ const char *lq_api_args_read_options(const struct loquet_options *options,
 
 const char *lq_api_args_check_holder(const struct loquet_holder *holder)
 {
-    return is_size(holder->size) ? NULL : "the size of a struct is not set";
+    return is_size(holder->size) ? NULL : "the size field of a struct is not set";
 }
 
 /* ---- Requests. */
@@ -59,7 +59,7 @@ static size_t len_of(const char *key, size_t key_len)
 const char *lq_api_args_read_lease(uint32_t lease_s, uint32_t *ret_lease_ms)
 {
     if (lease_s < 1 || lease_s > LOQUET_LEASE_MAX) {
-        return "a lease is 1 to 255 seconds";
+        return "the lease must be 1 to 255 seconds";
     }
     *ret_lease_ms = lease_s * 1000;
     return NULL;
@@ -78,7 +78,7 @@ const char *lq_api_args_read_request(const struct loquet_request *request, uint6
                           .redial_until_ms = request->wait_ms == 0 ? 0 : now_ms + request->wait_ms};
     problem = lq_api_args_read_lease(request->lease_s, &ret_params->lease_ms);
     if (problem == NULL && request->wait_ms > LOQUET_WAIT_MAX) {
-        problem = "a wait is at most 255 seconds";
+        problem = "the wait must be at most 255 seconds";
     }
     return problem;
 }
@@ -93,7 +93,7 @@ const char *lq_api_args_read_lock(const struct loquet_lock_request *request, uin
         return problem;
     }
     if (ret_request->limit > UINT16_MAX) {
-        return "a limit is at most 65535";
+        return "the limit must be at most 65535";
     }
     if (ret_request->holder != NULL) {
         problem = lq_api_args_check_holder(ret_request->holder);
@@ -145,14 +145,14 @@ const char *lq_api_args_validate(const struct lq_order *params)
         params->goal == LQ_GOAL_ACQUIRE || (params->goal == LQ_GOAL_RENEW && params->lease_ms > 0);
 
     if (keyed && (params->key == NULL || !lq_key_is_valid(params->key, params->key_len))) {
-        return "a key is 1 to 1024 bytes of UTF-8 without line feed";
+        return "the key must be 1 to 1024 bytes of UTF-8 without a newline";
     }
     if (leased && (params->lease_ms < LQ_LEASE_MIN_MS || params->lease_ms > LQ_LEASE_MAX_MS)) {
-        return "a lease is 1 second to 24 hours";
+        return "the lease must be 1 second to 24 hours";
     }
     if (params->wait_ms > LQ_WAIT_MAX_MS) {
-        return "a wait is at most 24 hours";
+        return "the wait must be at most 24 hours";
     }
-    return params->index > LQ_HOLDER_INDEX_MAX ? "only the first 1000 holders can be asked for"
+    return params->index > LQ_HOLDER_INDEX_MAX ? "only the first 1000 holders can be queried"
                                                : NULL;
 }

@@ -69,19 +69,18 @@ static const char *parse_one(struct lq_endpoint *endpoint, const char *text, siz
     size_t host_len;
 
     if (memchr(text, '"', len) != NULL || memchr(text, '\'', len) != NULL) {
-        return "leave out the quotes; write HOST:PORT";
+        return "unexpected quotes; expected HOST:PORT";
     }
     if (memchr(text, ';', len) != NULL) {
-        return "commas stand between endpoints; write HOST:PORT,HOST:PORT";
+        return "separate endpoints with commas, as in HOST:PORT,HOST:PORT";
     }
     if (memmem(text, len, "://", 3) != NULL) {
-        return "only http:// may stand before it, and TLS is turned on by ca or cert; write "
-               "HOST:PORT";
+        return "unsupported URL scheme; expected HOST:PORT (set ca or cert to enable TLS)";
     }
     if (len > 0 && text[0] == '[') {
         rest = memchr(text, ']', len);
         if (rest == NULL) {
-            return "a ']' is missing behind the IPv6 address";
+            return "missing ']' after the IPv6 address";
         }
         host = text + 1;
         host_len = (size_t)(rest - host);
@@ -95,17 +94,17 @@ static const char *parse_one(struct lq_endpoint *endpoint, const char *text, siz
         }
     }
     if (!copy_host(endpoint, host, host_len)) {
-        return "the host is missing or cannot be a name; write HOST:PORT";
+        return "missing or invalid host; expected HOST:PORT";
     }
     if (rest == end && default_port != NULL) {
         (void)snprintf(endpoint->port, sizeof endpoint->port, "%s", default_port);
         return NULL;
     }
     if (rest == end) {
-        return "the port is missing; write HOST:PORT";
+        return "the port is missing; expected HOST:PORT";
     }
     if (*rest != ':' || !copy_port(endpoint, rest + 1, (size_t)(end - rest - 1))) {
-        return "the port must be a number from 1 to 65535; write HOST:PORT";
+        return "the port must be a number from 1 to 65535; expected HOST:PORT";
     }
     return NULL;
 }
@@ -122,7 +121,7 @@ bool lq_endpoints_parse(struct lq_endpoints *ret_endpoints, const char *text,
     }
     at += strspn(at, SEPARATORS);
     if (*at == '\0') {
-        (void)snprintf(ret_error, error_cap, "no endpoint is named; write HOST:PORT");
+        (void)snprintf(ret_error, error_cap, "the endpoint list is empty; expected HOST:PORT");
         return false;
     }
     while (*at != '\0') {

@@ -42,10 +42,11 @@ void lq_error_text_conflict(const struct lq_conflict *conflict, const char *firs
 static const char *tls_text(enum lq_why why)
 {
     if (why == LQ_WHY_NO_TLS) {
-        return "does not speak TLS: give it a certificate, or this client neither ca nor cert";
+        return "does not speak TLS: configure a certificate on the server, or unset ca and cert on "
+               "the client";
     }
     if (why == LQ_WHY_NEEDS_TLS) {
-        return "speaks only TLS: give the client its CA, a certificate and a key";
+        return "speaks only TLS: set ca, cert and key on the client";
     }
     return why == LQ_WHY_DISMISSED ? "no longer accepts this client's certificate"
                                    : "and this client do not accept each other's certificates";
@@ -56,28 +57,29 @@ static const char *fixed_text(const struct lq_operation_outcome *outcome)
 {
     switch ((int)outcome->why) {
     case LQ_WHY_LATE:
-        return "the grant came too late and was given back";
+        return "the grant came too late and was released";
     case LQ_WHY_LEASE_OVER:
-        return "the lease ended before the grant could be confirmed";
+        return "the lease expired before the grant could be confirmed";
     case LQ_WHY_GIVEN_UP:
-        return "it was given up";
+        return "the request was canceled";
     case LQ_WHY_SHUT:
         return "the client is being closed";
     case LQ_WHY_HELD:
-        return outcome->is_vague ? "it is held by another, or the cluster has no leader"
-                                 : "it is held by another";
+        return outcome->is_vague
+                   ? "the lock is held by another client, or the cluster has no leader"
+                   : "the lock is held by another client";
     case LQ_WHY_NOT_HELD:
         return outcome->repeated
-                   ? "this token does not hold it any more: the first request, whose answer was "
-                     "lost, may have released it, or its lease ended"
-                   : "this token does not hold it: it was released, or its lease ended";
+                   ? "this token does not hold the lock any more: either its lease expired, or the "
+                     "first request released it and the response was lost"
+                   : "this token does not hold the lock: it was released, or its lease expired";
     case LQ_WHY_STRAY:
         return "an unanswered renewal may still arrive and shorten the lease";
     case LQ_WHY_RANGE:
-        return "the servers allow no lease as long as this (their option max_lease)";
+        return "the requested lease exceeds the servers' max_lease setting";
     case LQ_WHY_LEVEL:
-        return "the cluster can't do this yet: upgrade all of its servers, then raise its level "
-               "(loquet cluster raise)";
+        return "the request needs a higher feature level: upgrade all servers, then run 'loquet "
+               "cluster raise'";
     default:
         return NULL;
     }
@@ -97,11 +99,11 @@ static bool describe_connection(const struct lq_operation_outcome *outcome, cons
         (void)snprintf(ret_text, cap, "%.200s closed the connection", where);
         return true;
     case LQ_WHY_BROKEN:
-        (void)snprintf(ret_text, cap, "the connection to %.200s broke: %s", where, error);
+        (void)snprintf(ret_text, cap, "lost the connection to %.200s: %s", where, error);
         return true;
     case LQ_WHY_GARBAGE:
     case LQ_WHY_UNASKED:
-        (void)snprintf(ret_text, cap, "%.200s does not speak the protocol (is it a loquetd?)",
+        (void)snprintf(ret_text, cap, "%.200s does not speak the protocol (is it a Loquet server?)",
                        where);
         return true;
     case LQ_WHY_SILENT:
@@ -109,7 +111,7 @@ static bool describe_connection(const struct lq_operation_outcome *outcome, cons
         (void)snprintf(ret_text, cap, "no answer from %.200s", where);
         return true;
     case LQ_WHY_NOT_SENT:
-        (void)snprintf(ret_text, cap, "no connection to %.200s in time", where);
+        (void)snprintf(ret_text, cap, "timed out connecting to %.200s", where);
         return true;
     default:
         return false;
@@ -122,18 +124,18 @@ static void describe_server(const struct lq_operation_outcome *outcome, const ch
 {
     switch ((int)outcome->why) {
     case LQ_WHY_ERROR_FRAME:
-        (void)snprintf(ret_text, cap, "%.80s answered with error %d: %s", where,
+        (void)snprintf(ret_text, cap, "%.80s responded with error %d: %s", where,
                        outcome->error_code, lq_wire_error_text(outcome->error_code));
         break;
     case LQ_WHY_FULL:
-        (void)snprintf(ret_text, cap, "%.100s is at a limit of its keys, waiters or memory%s",
-                       where, outcome->is_vague ? ", or the cluster has no leader" : "");
+        (void)snprintf(ret_text, cap, "%.100s is at a limit on keys, waiters or memory%s", where,
+                       outcome->is_vague ? ", or the cluster has no leader" : "");
         break;
     case LQ_WHY_NO_LEADER:
-        (void)snprintf(ret_text, cap, "%.200s has no leader that could decide", where);
+        (void)snprintf(ret_text, cap, "%.200s has no leader", where);
         break;
     case LQ_WHY_STOPPING:
-        (void)snprintf(ret_text, cap, "%.200s is being stopped", where);
+        (void)snprintf(ret_text, cap, "%.200s is shutting down", where);
         break;
     case LQ_WHY_QUARANTINE:
         (void)snprintf(ret_text, cap,
@@ -145,11 +147,14 @@ static void describe_server(const struct lq_operation_outcome *outcome, const ch
         lq_error_text_conflict(&outcome->conflict, where, "another server", ret_text, cap);
         break;
     case LQ_WHY_REFUSED:
-        (void)snprintf(ret_text, cap, "%.100s did not do it, for reason %d (this client is older)",
+        (void)snprintf(ret_text, cap,
+                       "%.100s rejected the request with unknown reason %d (the server is newer "
+                       "than this client)",
                        where, outcome->code);
         break;
     case LQ_WHY_OLD:
-        (void)snprintf(ret_text, cap, "%.100s is too old for this: upgrade it", where);
+        (void)snprintf(ret_text, cap, "%.100s is too old for this request: upgrade the server",
+                       where);
         break;
     case LQ_WHY_NO_RIGHT:
         lq_error_text_denied(&outcome->denied, "", ret_text, cap);

@@ -141,8 +141,8 @@ class Certificates(TlsCase):
         wrong = [self.ca.wrong(kind, names=lqpki.HOSTS, usage=lqpki.NODE) for kind in lqpki.WRONG[:-1]]
         for files, said in (
             *zip(wrong, ("has expired", "not valid yet", "does not trust", "serverAuth", "self-signed")),
-            (self.ca.node(usage=lqpki.CLIENT), "serverAuth"), (self.ca.node(hosts=("other",)), "another host"),
-            (self.ca.node("localhost", hosts=()), "another host"),
+            (self.ca.node(usage=lqpki.CLIENT), "serverAuth"), (self.ca.node(hosts=("other",)), "does not match the host"),
+            (self.ca.node("localhost", hosts=()), "does not match the host"),
         ):  # fmt: skip
             self.pretend(files)
             self.assertDenied(self.boss.flags(), "is not accepted: .*" + said)
@@ -163,7 +163,7 @@ class Files(TlsCase):
         for flags, said in (
             (("--ca", "missing.pem"), "missing.pem': No such file"), (("--ca", self.rights), "no certificate"), (("--ca", ""), "path"),
             (("--key", "nightly"), "without its certificate"), (("--cert", self.boss.cert), "no private key"),
-            (("--cert", self.boss.cert, "--key", self.ca.client().key), "does not belong"),
+            (("--cert", self.boss.cert, "--key", self.ca.client().key), "does not match the certificate"),
         ):  # fmt: skip
             for command in ("ping", "status", "bench"):
                 self.assertSays(self.loquet(command, *flags), 64, said)

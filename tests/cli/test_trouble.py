@@ -135,7 +135,7 @@ class Odd(CliCase):
             peer.idle()
 
         server, outcome = self.acquire(script, "--wait", "0.3")
-        self.assertSays(outcome, 70, "too late", "given back")
+        self.assertSays(outcome, 70, "too late", "was released")
         self.assertEqual(server.ops(), "ACR")
         self.assertEqual(server.heard[-1].number, (99).to_bytes(8, "big"))
 

@@ -150,13 +150,13 @@ static const struct {
     const char *fragment;
 } unusable[] = {
     {{.cert = "no\033such"}, "/no?such': No such file"},
-    {{.cert = "rights"}, "no certificate in PEM form"},
-    {{.cert = "ca"}, "no private key in PEM form"},
-    {{.cert = "client", .key = "node"}, "/node': it does not belong to the certificate"},
+    {{.cert = "rights"}, "no certificate in PEM format"},
+    {{.cert = "ca"}, "no private key in PEM format"},
+    {{.cert = "client", .key = "node"}, "/node': the key does not match the certificate"},
     {{.cert = "client", .key = "locked"}, "needs a password"},
     {{.cert = "client", .key = "-----BEGIN a secret"}, "the path of a file, not its content"},
     {{.key = "client"}, "without its certificate"},
-    {{.ca = "cut off"}, "damaged, or cut off"},
+    {{.ca = "cut off"}, "corrupt or truncated"},
     {{.ca = "."}, "Is a directory"},
     {{.ca = "/dev/zero"}, "too large"},
     {{.server_name = ".test"}, "server_name must be"},
@@ -195,7 +195,7 @@ START_TEST(files_are_read_again)
     ck_assert_int_eq(chdir("/"), 0);
     point_at("ca");
     ck_assert_int_eq(loquet_ping(client, &us, &why), LOQUET_CLOSED);
-    expect_text("it has expired; the old files are in use: can't use the key");
+    expect_text("it has expired; the old files are still in use: cannot load the key");
     point_at("from Windows");
     while (loquet_ping(client, &us, &why) != LOQUET_ALIVE) {
         (void)usleep(50000);

@@ -198,9 +198,9 @@ static const struct {
     {"node self-signed", NULL, "it is self-signed"},
     {"node no key usage", NULL, "lacks the key usage serverAuth"},
     {"node client's", NULL, "lacks the key usage serverAuth"},
-    {"node other host", NULL, "it is for another host"},
-    {"node only CN", "named.test", "another host than server_name"},
-    {"node", "other.test", "another host than server_name"},
+    {"node other host", NULL, "it does not match the host"},
+    {"node only CN", "named.test", "does not match server_name"},
+    {"node", "other.test", "does not match server_name"},
 };
 
 START_TEST(wrong_server_gets_only_an_alert)

@@ -120,11 +120,11 @@ static const char *validate_options(const struct loquet_options *options)
     const char *name = options->server_name;
 
     if (lq_client_tls_is_given(options->key) && !lq_client_tls_is_given(options->cert)) {
-        return "a key is given without its certificate (cert)";
+        return "a key was given without its certificate (cert)";
     }
     if (name != NULL &&
         (strlen(name) > LQ_HOST_MAX || name[strspn(name, host_chars)] != '\0' || name[0] == '.')) {
-        return "server_name must be a host's name or address, without blanks or brackets";
+        return "server_name must be a host name or IP address, without spaces or brackets";
     }
     return NULL;
 }

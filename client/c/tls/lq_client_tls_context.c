@@ -17,7 +17,7 @@
 static const char *last_error(void)
 {
     const char *text = ERR_reason_error_string(ERR_peek_last_error());
-    return text == NULL ? "OpenSSL can't use it" : text;
+    return text == NULL ? "unknown OpenSSL error" : text;
 }
 
 /* A password callback that stops OpenSSL from prompting on the terminal. If `context` is not NULL,
@@ -57,9 +57,9 @@ static const char *load_certificates(SSL_CTX *context, enum lq_client_tls_file f
         n++;
     }
     if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
-        return "a certificate in it is damaged, or cut off";
+        return "a certificate in the file is corrupt or truncated";
     }
-    return n == 0 ? "it has no certificate in PEM form" : NULL;
+    return n == 0 ? "the file has no certificate in PEM format" : NULL;
 }
 
 static const char *load_key(SSL_CTX *context, BIO *text)
@@ -69,11 +69,11 @@ static const char *load_key(SSL_CTX *context, BIO *text)
     const char *problem = NULL;
 
     if (key == NULL) {
-        return has_password ? "it needs a password: take that off with 'openssl pkey'"
-                            : "it has no private key in PEM form";
+        return has_password ? "the key needs a password: decrypt it with 'openssl pkey'"
+                            : "the file has no private key in PEM format";
     }
     if (X509_check_private_key(SSL_CTX_get0_certificate(context), key) != 1) {
-        problem = "it does not belong to the certificate";
+        problem = "the key does not match the certificate";
     } else if (SSL_CTX_use_PrivateKey(context, key) != 1) {
         problem = last_error();
     }
@@ -91,7 +91,7 @@ static const char *copy_bytes(int fd, BIO *text)
         if (n < 0) {
             problem = errno == EINTR ? NULL : strerrordesc_np(errno);
         } else if (BIO_write(text, bytes, (int)n) != n || BIO_pending(text) > LQ_TLS_FILE_MAX) {
-            problem = "it is too large";
+            problem = "the file is too large";
         }
     }
     OPENSSL_cleanse(bytes, sizeof bytes);
@@ -135,7 +135,7 @@ static void set_problem(struct lq_client_tls_client *client, enum lq_client_tls_
         return;
     }
     lq_printable_copy(shown, sizeof shown, path + cut, len - cut);
-    (void)snprintf(client->problem, sizeof client->problem, "can't use the %s '%s%s': %.80s",
+    (void)snprintf(client->problem, sizeof client->problem, "cannot load the %s '%s%s': %.80s",
                    roles[file], cut > 0 ? "..." : "", shown, problem);
 }
 
@@ -175,7 +175,7 @@ SSL_CTX *lq_client_tls_context_new(struct lq_client_tls_client *client)
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
 
     if (context == NULL || !configure(context, client)) {
-        (void)snprintf(client->problem, sizeof client->problem, "can't set up TLS: %s",
+        (void)snprintf(client->problem, sizeof client->problem, "cannot set up TLS: %s",
                        last_error());
         goto fail;
     }

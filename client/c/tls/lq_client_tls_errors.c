@@ -9,13 +9,13 @@ static const char *verify_error_text(const struct lq_client_tls_client *client, 
 {
     switch (verify_result) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
-        return "it has expired, or that of its CA has";
+        return "it has expired, or its CA's certificate has expired";
     case X509_V_ERR_CERT_NOT_YET_VALID:
         return "it is not valid yet (are the clocks right?)";
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
-        return client->server_name[0] != '\0' ? "it is for another host than server_name"
-                                              : "it is for another host";
+        return client->server_name[0] != '\0' ? "it does not match server_name"
+                                              : "it does not match the host";
     case X509_V_ERR_INVALID_PURPOSE:
         return "it lacks the key usage serverAuth";
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
@@ -27,7 +27,7 @@ static const char *verify_error_text(const struct lq_client_tls_client *client, 
     case X509_V_ERR_CERT_SIGNATURE_FAILURE:
         return client->paths[LQ_CLIENT_TLS_CA] != NULL
                    ? "it is from a CA that this client does not trust"
-                   : "it is from a CA that the system does not trust: give the client its ca";
+                   : "it is from a CA that the system does not trust: set ca on the client";
     default:
         return X509_verify_cert_error_string(verify_result);
     }
@@ -64,7 +64,7 @@ static const char *alert_text(const struct lq_client_tls_client *client, int ale
         return "it is revoked";
     case SSL_AD_CERTIFICATE_UNKNOWN:
     case SSL_AD_ACCESS_DENIED:
-        return "the server's log says why";
+        return "see the server's log for the reason";
     default:
         return NULL;
     }
@@ -76,8 +76,8 @@ static void explain_alert(const struct lq_client_tls_client *client, int alert, 
     const char *problem = alert_text(client, alert);
 
     if (alert == SSL_AD_CERTIFICATE_REQUIRED) {
-        (void)snprintf(ret_text, cap, "%.100s requires a certificate: give the client cert and key",
-                       where);
+        (void)snprintf(ret_text, cap,
+                       "%.100s requires a certificate: set cert and key on the client", where);
     } else if (alert == SSL_AD_PROTOCOL_VERSION) {
         (void)snprintf(ret_text, cap, "%.100s does not speak TLS 1.3", where);
     } else if (problem != NULL) {
@@ -94,7 +94,7 @@ void lq_client_tls_explain(const struct lq_client_tls *tls,
                            char *ret_text, size_t cap)
 {
     const struct lq_client_tls_client *client = (const void *)tls; /* `tls` is the first member */
-    char reason[256], all[sizeof reason + sizeof client->problem + 32];
+    char reason[256], all[sizeof reason + sizeof client->problem + 40];
 
     lq_client_tls_enter();
     if (outcome->why == LQ_WHY_UNTRUSTED) {
@@ -105,7 +105,7 @@ void lq_client_tls_explain(const struct lq_client_tls *tls,
     }
     lq_client_tls_leave();
     (void)snprintf(all, sizeof all, "%s%s%s", reason,
-                   client->problem[0] != '\0' ? "; the old files are in use: " : "",
+                   client->problem[0] != '\0' ? "; the old files are still in use: " : "",
                    client->problem);
     lq_printable_copy(ret_text, cap, all, strlen(all));
 }

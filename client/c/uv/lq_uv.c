@@ -314,7 +314,7 @@ struct loquet_uv *lq_uv_open(uv_loop_t *loop, const struct loquet_options *optio
     client = make(loop);
     lq_cluster_set_tls(&client->driver.cluster, tls);
     if (!open_alarm(client)) {
-        (void)snprintf(why->text, sizeof why->text, "no file descriptor left");
+        (void)snprintf(why->text, sizeof why->text, "out of file descriptors");
         lq_driver_done(&client->driver);
         lq_free(client);
         return NULL;

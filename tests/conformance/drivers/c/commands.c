@@ -27,7 +27,7 @@ static const char *refusal(enum loquet_result result, const struct loquet_why *w
     if (result == LOQUET_DENIED || says(why, "lacks the right")) {
         return "denied";
     }
-    if (says(why, "being closed") || says(why, "given up")) {
+    if (says(why, "being closed") || says(why, "was canceled")) {
         return "closed";
     }
     return result == LOQUET_INVALID ? "invalid" : "unavailable";
