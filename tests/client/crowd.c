@@ -1,8 +1,10 @@
-/* lq_crowd ENDPOINTS COUNT: so many clients, each with a lock, all at the first endpoint (test_storm.py).
+/* lq_crowd ENDPOINTS COUNT: runs COUNT clients that each hold a lock through the first endpoint
+ * (see test_storm.py).
  *
- * It says "ready", and waits for a line. Then all begin a lease of 10 s at the same moment, so that they
- * renew at the same moment; it says "kept". When that lease is long over they release, and it says how
- * many did, how many were told of a loss, and the least that was ever left of a lease, in ms. */
+ * It prints "ready" and waits for a line of input. All clients then start a 10 s lease at the same
+ * moment, so that they also renew at the same moment, and it prints "kept". After that first lease
+ * would have expired, the clients release their locks. It then prints the number of releases, the
+ * number of reported losses, and the smallest remaining lease that it saw, in ms. */
 #include "lq_core_impl.h"
 #include "lq_uv.h"
 #include "options.h"
@@ -10,7 +12,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#define COUNT_MAX 400 /* two descriptors each, of 1024 */
+#define COUNT_MAX 400 /* each client needs two of the 1024 descriptors */
 #define LEASE_S   10
 #define KEEP_MS   12000
 
@@ -81,7 +83,7 @@ static void join(uv_loop_t *loop, const char *endpoints, size_t i)
     (void)snprintf(key, sizeof key, "crowd/%d/%zu", getpid(), i);
     clients[i] = loquet_uv_open_with(loop, OPTIONS(endpoints), &why);
     need(clients[i] != NULL, &why);
-    lq_dial_try(&clients[i]->driver.cluster.core->dial, 0); /* in place of chance */
+    lq_dial_try(&clients[i]->driver.cluster.core->dial, 0); /* instead of a random first address */
     (void)loquet_uv_acquire(clients[i], &request, on_acquired, &tickets[i]);
     (void)uv_run(loop, UV_RUN_DEFAULT);
 }

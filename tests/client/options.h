@@ -1,4 +1,4 @@
-/* How the tests here open clients: with TLS if the environment has certificates (with_tls.py). */
+/* Opens clients for these tests, with TLS if the environment names certificates (with_tls.py). */
 #ifndef OPTIONS_H
 #define OPTIONS_H
 
@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-/* A pointer to options that last to the end of the block. */
+/* Expands to a pointer to options that are valid until the end of the enclosing block. */
 #define OPTIONS(where)                                                                             \
     (&(struct loquet_options){.size = sizeof(struct loquet_options),                               \
                               .endpoints = (where),                                                \

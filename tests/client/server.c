@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* Reads its log up to the line that tells the address. */
+/* Reads the server's log up to the line that contains its listen address. */
 static void read_address(struct server *server)
 {
     char log[4096], *address;

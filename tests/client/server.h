@@ -1,4 +1,5 @@
-/* A loquetd of a test's own, in simple mode, on loopback. It dies with the thread that started it. */
+/* Runs a standalone loquetd on loopback for one test. The server dies with the thread that started
+ * it. */
 #ifndef SERVER_H
 #define SERVER_H
 
@@ -6,21 +7,21 @@
 #include <sys/types.h>
 
 struct server {
-    pid_t pid; /* 0: none */
+    pid_t pid; /* 0 if the server is not running */
     int log_fd;
-    bool is_bare; /* it gets no environment, and so no certificate (with_tls.py) */
+    bool is_bare; /* start with an empty environment, and thus without TLS (with_tls.py) */
     char endpoint[64];
 };
 
-/* Starts the program that the environment variable LOQUETD names, on a free port, or again on that
- * of the endpoint, and waits until it listens. */
+/* Starts the program named by the environment variable LOQUETD, and waits until it is listening.
+ * The first start picks a free port, and a restart reuses that port. */
 void server_start(struct server *server);
 
-/* Stops it in its tracks, and lets it go on. */
+/* Pause and resume the server process. */
 void server_freeze(struct server *server);
 void server_thaw(struct server *server);
 
-/* Ends it at once, and waits until it is gone. */
+/* Kills the server and waits for it to exit. */
 void server_kill(struct server *server);
 
 #endif

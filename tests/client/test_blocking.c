@@ -1,4 +1,5 @@
-/* The blocking client against a real server: every result, giving up, keeping and losing. */
+/* Tests the blocking client against a real server: all results, cancellation, automatic renewal and
+ * lost locks. */
 #include "loquet.h"
 #include "lq_test.h"
 #include "options.h"
@@ -12,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* What happens "at once" may take so long on a busy machine. */
+/* How long an "immediate" event may take on a busy machine. */
 #define SLACK_MS 1500
 
 static struct server server;
@@ -70,7 +71,7 @@ START_TEST(pair)
     ck_assert_uint_gt(loquet_ticket_token(ticket), 0);
     ck_assert_uint_ne(loquet_ticket_owner(ticket), 0);
     ck_assert_uint_eq(loquet_ticket_lease_s(ticket), 30);
-    /* 0.98 of it, and 0.9 of that: the caller's clock may be slow. */
+    /* The reported lease is 30 s x 0.98 for clock drift x 0.9 for a slow CLOCK_BOOTTIME. */
     ck_assert_uint_ge(ends_ms, before_ms + 26460 - 2);
     ck_assert_uint_le(ends_ms, loquet_now_ms() + 26460);
     ck_assert(loquet_ticket_is_held(ticket));
@@ -122,7 +123,7 @@ START_TEST(ticket_of_another_process)
     struct loquet_ticket *copy = loquet_ticket_make(client, "k", 1, loquet_ticket_token(ticket));
 
     ck_assert_uint_eq(loquet_ticket_ends_ms(copy), 0);
-    ck_assert(!loquet_keep(copy, NULL, NULL)); /* nothing is known about its lease */
+    ck_assert(!loquet_keep(copy, NULL, NULL)); /* the ticket's lease is unknown */
     ck_assert_int_eq(loquet_renew(copy, 10, &why), LOQUET_RENEWED);
     ck_assert(loquet_ticket_is_held(copy));
     ck_assert_int_eq(loquet_release(copy, &why), LOQUET_RELEASED);
@@ -179,7 +180,7 @@ START_TEST(no_server_listening)
     ck_assert_uint_ge(loquet_now_ms() - began_ms, 5000);
     ck_assert_uint_lt(loquet_now_ms() - began_ms, 5000 + SLACK_MS);
     ck_assert_ptr_nonnull(strstr(why.text, "refused"));
-    ck_assert(loquet_ticket_is_held(ticket)); /* as far as the client can know */
+    ck_assert(loquet_ticket_is_held(ticket)); /* the client cannot know otherwise yet */
     loquet_ticket_free(ticket);
 }
 END_TEST
@@ -198,15 +199,16 @@ START_TEST(server_that_comes_back_while_a_lock_is_released)
 
     server_kill(&server);
     ck_assert_int_eq(pthread_create(&thread, NULL, release_it, ticket), 0);
-    (void)nanosleep(&moment, NULL); /* several rounds */
+    (void)nanosleep(&moment, NULL); /* long enough for several dial rounds */
     server_start(&server);
     (void)pthread_join(thread, &result);
-    ck_assert_int_eq((int)(uintptr_t)result, LOQUET_NOT_HELD); /* this server never knew it */
+    /* the restarted server never granted this lock */
+    ck_assert_int_eq((int)(uintptr_t)result, LOQUET_NOT_HELD);
     loquet_ticket_free(ticket);
 }
 END_TEST
 
-/* A connection that the server closed while nobody looked costs nothing. */
+/* A request succeeds even if the server closed the connection while the client was idle. */
 START_TEST(server_that_was_started_again)
 {
     loquet_ticket_free(take("a", 30));
@@ -216,8 +218,8 @@ START_TEST(server_that_was_started_again)
 }
 END_TEST
 
-/* Over a connection that was made before, the request is sent. A new one gets none before the server
- * answers, so then the outcome is certain. */
+/* On an existing connection the request is sent, so its outcome is unknown. A new connection
+ * carries no request before the probe is answered, so the outcome is definite. */
 START_TEST(frozen_server)
 {
     static const uint64_t least_ms[] = {2250, 1000};
@@ -231,7 +233,7 @@ START_TEST(frozen_server)
     began_ms = loquet_now_ms();
     ck_assert_int_eq(acquire("k", 1000, 30, &ticket), results[_i]);
     took_ms = loquet_now_ms() - began_ms;
-    /* The deadline is in whole milliseconds of another clock. */
+    /* Allow 1 ms, because the deadline is in whole milliseconds of a different clock. */
     ck_assert_msg(took_ms + 1 >= least_ms[_i] && took_ms < least_ms[_i] + SLACK_MS, "%llu ms",
                   (unsigned long long)took_ms);
     server_thaw(&server);
@@ -239,7 +241,7 @@ START_TEST(frozen_server)
 }
 END_TEST
 
-/* ---- Giving up. */
+/* ---- Cancellation. */
 
 struct waiter {
     struct loquet_cancel *cancel;
@@ -280,7 +282,7 @@ START_TEST(giving_up_one_wait_leaves_the_others)
     ck_assert_int_eq(loquet_release(holder, NULL), LOQUET_RELEASED);
     (void)pthread_join(threads[1], NULL);
     ck_assert_int_eq(other.result, LOQUET_ACQUIRED);
-    (void)wait_long(&quitter); /* what comes later is given up at once */
+    (void)wait_long(&quitter); /* a later acquire is canceled immediately */
     ck_assert_int_eq(quitter.result, LOQUET_TIMEOUT);
     loquet_cancel_free(cancel);
     loquet_ticket_free(other.ticket);
@@ -288,7 +290,7 @@ START_TEST(giving_up_one_wait_leaves_the_others)
 }
 END_TEST
 
-/* ---- Keeping. */
+/* ---- Automatic renewal. */
 
 struct loss {
     _Atomic uint64_t at_ms;
@@ -324,7 +326,7 @@ START_TEST(auto_renewed_beyond_its_lease)
     struct loss loss = {0};
 
     ck_assert(loquet_keep(ticket, note_loss, &loss));
-    ck_assert(!loquet_keep(ticket, note_loss, &loss)); /* kept already */
+    ck_assert(!loquet_keep(ticket, note_loss, &loss)); /* already being renewed */
     pause_ms(2500);
     ck_assert(loquet_ticket_is_held(ticket));
     ck_assert_int_eq(acquire("k", 0, 1, &other), LOQUET_TIMEOUT);
@@ -367,14 +369,14 @@ START_TEST(lost_by_server_response)
     ck_assert(loquet_keep(ticket, note_loss, &loss));
     ck_assert_int_eq(loquet_release(thief, NULL), LOQUET_RELEASED);
     await_loss(&loss, 1000 + SLACK_MS);
-    loquet_ticket_free(ticket); /* waits for the callback, which still runs */
+    loquet_ticket_free(ticket); /* waits for the callback, which is still running */
     ck_assert_int_eq(loss.loss, LOQUET_LOSS_CERTAIN);
     ck_assert_int_eq(loss.n, 1);
     loquet_ticket_free(thief);
 }
 END_TEST
 
-/* ---- Life. */
+/* ---- Closing and forking. */
 
 START_TEST(closing_with_locks_held)
 {
@@ -392,7 +394,7 @@ START_TEST(closing_with_locks_held)
 }
 END_TEST
 
-#ifndef __SANITIZE_THREAD__ /* which allows no threads in a child */
+#ifndef __SANITIZE_THREAD__ /* TSan does not allow threads in a forked child */
 START_TEST(fork_and_exec)
 {
     struct loquet_ticket *ticket = take("k", 30);

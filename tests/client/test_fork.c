@@ -1,5 +1,5 @@
-/* A client that was opened before fork: the child is refused with a reason, whatever other threads
- * were doing at that moment, and the parent is not affected. */
+/* Tests a client that is inherited through fork. Calls in the child fail with an error message,
+ * whatever other threads were doing at the fork, and the parent is not affected. */
 #include "loquet.h"
 #include "lq_test.h"
 #include "options.h"
@@ -17,7 +17,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* A child that hangs is ended, and fails. */
+/* A child that runs for longer than this is killed, which fails the test. */
 #define CHILD_S 20
 
 #define THREADS 6
@@ -39,7 +39,8 @@ static void teardown(void)
     server_kill(&server);
 }
 
-/* In a child the framework's assertions would report as if they were the parent's. */
+/* An assertion for child processes. The framework's assertions would be reported as the parent's.
+ */
 #define MUST(condition)                                                                            \
     do {                                                                                           \
         if (!(condition)) {                                                                        \
@@ -48,7 +49,7 @@ static void teardown(void)
         }                                                                                          \
     } while (0)
 
-/* Runs `job` in a child, and fails if it does. */
+/* Runs `job` in a child process, and fails the test if the child fails. */
 static void in_child(void (*job)(void *context), void *context)
 {
     int status;
@@ -91,7 +92,7 @@ static void must_refuse(enum loquet_result result, struct loquet_why *why)
     why->text[0] = '\0';
 }
 
-/* ---- Everything that takes a client, a ticket or a cancel. */
+/* ---- Every function that takes a client, a ticket or a cancel handle. */
 
 static void use_ticket(struct loquet_ticket *ticket)
 {
@@ -140,9 +141,9 @@ START_TEST(a_child_is_refused)
 }
 END_TEST
 
-/* ---- A child's own client, and its child. */
+/* ---- A client that the child opens, and a grandchild. */
 
-#ifndef __SANITIZE_THREAD__ /* which allows no threads in a child */
+#ifndef __SANITIZE_THREAD__ /* TSan does not allow threads in a forked child */
 static void use_both(void *context)
 {
     struct loquet_ticket *ticket = NULL;
@@ -152,8 +153,8 @@ static void use_both(void *context)
     loquet_close(client);
 }
 
-/* Waits until all other threads sleep. The allocator of ASan, unlike that of the C library, stays
- * locked in a child if a thread was in it at the fork: and a thread that is just starting is. */
+/* Waits until all other threads are asleep. Unlike the C library's allocator, ASan's stays locked
+ * in the child if a thread was inside it at the fork, as a starting thread often is. */
 static void await_idle_threads(void)
 {
     for (int n_awake = 2; n_awake > 1; pause_ms(1)) {
@@ -249,7 +250,7 @@ START_TEST(forks_amid_calls)
 }
 END_TEST
 
-/* ---- daemon(), and exec. */
+/* ---- daemon() and exec. */
 
 #ifndef __SANITIZE_THREAD__
 static void become_daemon(void *context)
@@ -276,13 +277,13 @@ START_TEST(a_daemon_is_refused)
     (void)close(fds[1]);
     ck_assert_int_gt(read(fds[0], text, sizeof text - 1), 0);
     ck_assert_str_eq(text, "this client was opened before fork: open one in the child");
-    ck_assert_int_eq(read(fds[0], text, 1), 0); /* it has ended */
+    ck_assert_int_eq(read(fds[0], text, 1), 0); /* the daemon has exited */
     (void)close(fds[0]);
 }
 END_TEST
 #endif
 
-/* What an executed program would get. */
+/* Counts the descriptors that would stay open across exec. */
 static int count_kept_by_exec(void)
 {
     DIR *folder = opendir("/proc/self/fd");
@@ -325,7 +326,7 @@ static void fork_when_lost(struct loquet_ticket *ticket, enum loquet_loss loss, 
     (void)context;
     if (pid == 0) {
         (void)alarm(CHILD_S);
-        return; /* from a thread of the library, which the child must not use */
+        return; /* returns into the library's thread, which must exit in the child */
     }
     atomic_store(&child_of_callback, (int)pid);
 }

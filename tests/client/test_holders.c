@@ -1,5 +1,5 @@
-/* The blocking client and its newer calls against a real server: several holders, long times, names,
- * and who holds a lock. */
+/* Tests the blocking client's 0.2.0 API against a real server: semaphores, read-write locks, long
+ * leases, client names and holder queries. */
 #include "loquet.h"
 #include "lq_test.h"
 #include "options.h"
@@ -85,7 +85,7 @@ static void give_back(struct loquet_ticket *ticket)
     loquet_ticket_free(ticket);
 }
 
-/* ---- Several holders. */
+/* ---- Semaphores and read-write locks. */
 
 START_TEST(semaphore)
 {
@@ -124,7 +124,7 @@ START_TEST(readers_and_a_writer)
 }
 END_TEST
 
-/* ---- Times. */
+/* ---- Waits and leases. */
 
 START_TEST(odd_times)
 {
@@ -170,7 +170,8 @@ START_TEST(long_lease)
 }
 END_TEST
 
-/* The server's max_lease is an hour. Nobody waits before that is known. */
+/* The server's max_lease is one hour. A longer lease is rejected before the acquire starts to wait.
+ */
 START_TEST(longer_than_allowed)
 {
     struct loquet_ticket *ticket = take(30000, 1), *none = NULL;
@@ -187,7 +188,7 @@ START_TEST(longer_than_allowed)
 }
 END_TEST
 
-/* ---- Who holds it. */
+/* ---- Holder queries. */
 
 static void *wait_for_it(void *argument)
 {
@@ -241,7 +242,7 @@ START_TEST(holders_one_by_one)
     ck_assert_uint_eq(holder.holders, 2);
     ck_assert_uint_eq(holder.limit, 4);
     ck_assert_str_eq(who(0).name, "web-3/4711 deploy");
-    holder = who(2); /* there is none at that place */
+    holder = who(2); /* there is no holder at this index */
     ck_assert_uint_eq(holder.holders, 2);
     ck_assert_str_eq(holder.address, "");
     give_back(first);
@@ -306,7 +307,7 @@ START_TEST(wrong_arguments)
 }
 END_TEST
 
-/* Programs that were built with another version of the library. */
+/* Simulates programs that were built against other versions of the library. */
 START_TEST(structs_of_other_versions)
 {
     struct {
@@ -330,14 +331,14 @@ START_TEST(structs_of_other_versions)
     ck_assert_int_eq(loquet_who(other, "k", 0, 0, &answer.known, &why), LOQUET_ALIVE);
     ck_assert_uint_eq(answer.later, 0);
     ck_assert_uint_eq(answer.known.size, sizeof answer);
-    holder.size = offsetof(struct loquet_holder, waiters); /* an older one has less */
+    holder.size = offsetof(struct loquet_holder, waiters); /* an older, smaller struct */
     holder.waiters = 99;
     ck_assert_int_eq(loquet_who(other, "k", 0, 0, &holder, &why), LOQUET_ALIVE);
     ck_assert_uint_eq(holder.holders, 1);
     ck_assert_uint_eq(holder.waiters, 99);
     give_back(ticket);
 
-    holder.size = SIZE_MAX / 2; /* whatever was on the stack */
+    holder.size = SIZE_MAX / 2; /* uninitialized memory */
     ck_assert_int_eq(loquet_who(client, "k", 0, 0, &holder, &why), LOQUET_INVALID);
     request.size = 0;
     ck_assert_int_eq(loquet_lock(client, &request, &ticket, &why), LOQUET_INVALID);

@@ -1,4 +1,4 @@
-/* Names that are looked up again, and lookups that hang: the resolver here is the test's own. */
+/* Tests repeated and hanging DNS lookups, using a fake resolver. */
 #include "loquet.h"
 #include "lq_test.h"
 #include "options.h"
@@ -18,7 +18,7 @@ static atomic_int n_lookups;
 static bool hangs, is_found_at_once;
 static sem_t let_go;
 
-/* Takes the place of the system's. The first answer is an address where nobody listens. */
+/* Replaces getaddrinfo. The first lookup returns an address where nothing is listening. */
 int look_up(const char *host, const char *port, const struct addrinfo *hints,
             struct addrinfo **ret_found)
 {
@@ -105,7 +105,7 @@ static size_t count_lookups(void)
     return n;
 }
 
-/* What was left of a client ends by itself. */
+/* Unblocks the lookup of a closed client, and checks that its thread exits. */
 static void end_lookup(void)
 {
     uint64_t began_ms = loquet_now_ms();
@@ -118,7 +118,7 @@ static void end_lookup(void)
     }
 }
 
-/* Neither a call nor the closing waits for a resolver that does not answer. */
+/* Neither a call nor loquet_close waits for a hanging resolver. */
 START_TEST(lookup_that_hangs)
 {
     struct loquet_client *client;
@@ -142,8 +142,7 @@ static void note_loss(struct loquet_ticket *ticket, enum loquet_loss loss, void 
     atomic_store((atomic_int *)context, (int)loss + 1);
 }
 
-/* A hanging resolver does not delay news about leases either: a holder is told in time that its
- * lock may be lost. */
+/* A hanging resolver does not delay the callback that reports a possibly lost lock. */
 START_TEST(lost_while_a_lookup_hangs)
 {
     struct loquet_request request = {.key = "k", .lease_s = 1};

@@ -1,4 +1,4 @@
-/* Many threads on one blocking client, against a real server. */
+/* Tests many threads that share one blocking client, against a real server. */
 #include "loquet.h"
 #include "lq_test.h"
 #include "lq_ticket.h"
@@ -42,10 +42,10 @@ static size_t count_threads(void)
     return n - 2; /* "." and ".." */
 }
 
-/* ---- Every thread gets every lock once, and no two threads hold one together. */
+/* ---- Every thread acquires every lock once, and no lock is held by two threads at a time. */
 
 static struct {
-    uint64_t last_token; /* written under the lock alone, as `n` */
+    uint64_t last_token; /* like `n`, protected only by the Loquet lock */
     int n;
     atomic_int inside;
 } locks[KEYS];
@@ -99,7 +99,7 @@ START_TEST(thousand_threads)
     struct loquet_ticket *holders[KEYS];
 
     ck_assert_uint_le(n, 1000);
-    for (size_t i = 0; i < KEYS; i++) { /* so that all wait at the same time */
+    for (size_t i = 0; i < KEYS; i++) { /* hold all locks, so that all threads wait at once */
         char key[16];
         struct loquet_request request = {.key = key, .lease_s = 60};
         (void)snprintf(key, sizeof key, "key%zu", i);
@@ -119,7 +119,7 @@ START_TEST(thousand_threads)
 }
 END_TEST
 
-/* ---- Short requests of all kinds, from a few threads without pause. */
+/* ---- A few threads issue short requests of all kinds in a tight loop. */
 
 static atomic_bool over;
 
@@ -166,7 +166,7 @@ START_TEST(churning_threads)
 }
 END_TEST
 
-/* ---- Closing while others are in calls. */
+/* ---- Closing while other threads are in calls. */
 
 static atomic_int ended[10];
 
@@ -186,7 +186,7 @@ static void *wait_for_held(void *argument)
     return NULL;
 }
 
-/* Waits until the server read all requests. If it is frozen, just gives the threads time. */
+/* Gives the threads time to send their requests, and the server time to read them. */
 static void pause_a_little(void)
 {
     struct timespec time = {.tv_nsec = 200 * 1000000};
@@ -225,8 +225,8 @@ START_TEST(closing_in_flight)
 }
 END_TEST
 
-/* What went over the open connection is unknown. Waits need new ones, which carry nothing before the
- * server answers, so these certainly got nothing. */
+/* Requests sent on the open connection end with an unknown outcome. Waiting acquires need new
+ * connections, whose probes are never answered, so they are definitely not acquired. */
 START_TEST(closing_in_flight_of_a_frozen_server)
 {
     close_in_flight(true);
@@ -236,7 +236,7 @@ START_TEST(closing_in_flight_of_a_frozen_server)
 }
 END_TEST
 
-/* ---- Losses, and callbacks that take their time. */
+/* ---- Lost locks and slow callbacks. */
 
 static sem_t inside, let_go;
 static atomic_int n_told;
@@ -247,7 +247,7 @@ static void be_slow(struct loquet_ticket *ticket, enum loquet_loss loss, void *c
     (void)context;
     (void)sem_post(&inside);
     (void)sem_wait(&let_go);
-    ck_assert(!loquet_ticket_is_held(ticket)); /* it can still be asked */
+    ck_assert(!loquet_ticket_is_held(ticket)); /* the ticket is still valid */
     ck_assert_uint_eq(loquet_ticket_ends_ms(ticket), 0);
 }
 
@@ -259,7 +259,7 @@ static void count_losses(struct loquet_ticket *ticket, enum loquet_loss loss, vo
     n_told++;
 }
 
-/* A ticket that has just been lost. */
+/* Creates a ticket and marks it as lost. */
 static struct loquet_ticket *lose_one(loquet_lost_fn *on_lost)
 {
     struct loquet_ticket *ticket = loquet_ticket_make(client, "k", 0, 1);

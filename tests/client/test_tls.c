@@ -1,4 +1,4 @@
-/* Both clients before a loquetd with certificates and rights. Needs with_tls.py. */
+/* Tests both clients against a loquetd with mTLS and ACLs. Run it through with_tls.py. */
 #include "loquet_uv.h"
 #include "lq_test.h"
 #include "options.h"
@@ -79,7 +79,8 @@ static void expect_denied_on_loop(enum loquet_result old_result, const char *fra
     ck_assert_int_eq(uv_loop_close(&loop), 0);
 }
 
-/* By every call, long before its wait is over; those of 0.1.0 say `old_result`. */
+/* Expects every call to be denied long before its wait expires. The 0.1.0 functions return
+ * `old_result` instead of LOQUET_DENIED. */
 static void expect_denied(enum loquet_result old_result, const char *fragment)
 {
     struct loquet_client *client = loquet_open_with(&options, &why);
@@ -101,7 +102,7 @@ static void expect_denied(enum loquet_result old_result, const char *fragment)
     expect_denied_on_loop(old_result, fragment);
 }
 
-/* ---- Refusals. */
+/* ---- Rejections. */
 
 static const struct {
     const char *cert, *ca, *fragment;
@@ -143,7 +144,7 @@ START_TEST(permission_denied)
 }
 END_TEST
 
-/* ---- Files. */
+/* ---- Certificate files. */
 
 static const struct {
     struct loquet_options options;
@@ -222,7 +223,7 @@ static bool visit(void)
 static int pipe_fds[2];
 static atomic_bool is_let_go;
 
-/* Stays among OpenSSL's calls until the pipe ends. */
+/* Blocks inside the library's OpenSSL section until the pipe is closed. */
 static void *read_pipe(void *unused)
 {
     char path[32];
@@ -275,7 +276,7 @@ int main(void)
     tcase_add_test(tcase, permission_denied);
     tcase_add_loop_test(tcase, unusable_options, 0, sizeof unusable / sizeof *unusable);
     tcase_add_test(tcase, files_are_read_again);
-    if (!IS_SANITIZED) { /* the sanitizer's own malloc may hang in such a child */
+    if (!IS_SANITIZED) { /* the sanitizer's malloc may deadlock in this child */
         tcase_add_test(tcase, fork_waits_for_a_thread_in_openssl);
     }
     suite_add_tcase(suite, tcase);

@@ -1,4 +1,5 @@
-/* The driver before a TLS server that the test plays itself, in the same thread. Needs with_tls.py. */
+/* Tests the driver against a fake TLS server that runs in the same thread. Run it through
+ * with_tls.py. */
 #include "lq_driver.h"
 #include "lq_frame.h"
 #include "lq_limits.h"
@@ -19,14 +20,14 @@ static struct lq_driver driver;
 static struct lq_operation_outcome outcome;
 static struct loquet_why why;
 
-/* Takes one connection; answers pings, and acquires with T. */
+/* The fake server. It accepts one connection, answers pings, and answers acquires with TIMEOUT. */
 static struct {
     int listener, fd;
     SSL *ssl;
     uint8_t in[2 * LQ_FRAME_MAX];
     size_t in_len, n_frames, n_acquires;
-    size_t n_sent, damage_at; /* bytes */
-    int chunk;                /* bytes that it sends at a time */
+    size_t n_sent, damage_at; /* byte offsets */
+    int chunk;                /* bytes sent per write */
     bool is_alerted;
 } peer;
 
@@ -46,7 +47,7 @@ static void answer_frames(void)
     }
 }
 
-/* Returns whether more may come. */
+/* Reads and answers requests. Returns whether the connection is still open. */
 static bool peer_read(void)
 {
     int n;
@@ -83,7 +84,7 @@ static void peer_step(void)
     }
 }
 
-/* Returns its port. */
+/* Starts the fake server and returns its port. */
 static int peer_start(const char *file)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
@@ -142,7 +143,7 @@ static void submit(size_t key_len)
     ck_assert_ptr_nonnull(lq_driver_submit(&driver, &params, &why));
 }
 
-/* The driver looks only at what poll reports. */
+/* Runs the driver until a request finishes. The driver reads only the sockets that poll reports. */
 static enum loquet_result next_result(void)
 {
     while (lq_driver_turn(&driver), !lq_driver_take(&driver, &outcome)) {
@@ -162,7 +163,7 @@ static enum loquet_result try_once(void)
     return next_result();
 }
 
-/* Returns the client's socket. */
+/* Starts the server and connects to it. Returns the client's socket. */
 static int start_connected(void)
 {
     nfds_t n;
@@ -173,7 +174,7 @@ static int start_connected(void)
     return lq_driver_pollfds(&driver, NULL, 0, &n)->fd;
 }
 
-/* Asks for more than the kernel takes, in records of `batch` frames. */
+/* Submits more requests than the socket buffer holds, in TLS records of `batch` frames. */
 static void flood(int batch)
 {
     int fd = start_connected();
@@ -268,7 +269,8 @@ START_TEST(full_socket_loses_nothing)
 }
 END_TEST
 
-/* Unknown are those that the server can read, and those in a record of which a part has left. */
+/* The outcome is unknown only for requests that the server can read, and for those in a partially
+ * written record. */
 START_TEST(unsent_is_certain)
 {
     size_t n_unknown = 0, batch = _i == 0 ? 1 : 15;

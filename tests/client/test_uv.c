@@ -1,4 +1,4 @@
-/* The client on a libuv loop, against a real server. */
+/* Tests the libuv client against a real server. */
 #include "loquet_uv.h"
 #include "lq_test.h"
 #include "options.h"
@@ -10,7 +10,7 @@ static struct server server;
 static uv_loop_t loop;
 static struct loquet_uv *client;
 
-/* What the callbacks noted. */
+/* What the callbacks have recorded. */
 static struct {
     int n;
     enum loquet_result result;
@@ -18,7 +18,7 @@ static struct {
     struct loquet_why why;
     uint64_t number, at_ms;
 } seen;
-static bool inside; /* a call: no callback may run */
+static bool inside; /* set during an API call, when no callback may run */
 
 static void setup(void)
 {
@@ -80,7 +80,7 @@ static struct loquet_uv_wait *acquire(const char *key, uint32_t wait_ms, uint32_
     return wait;
 }
 
-/* Runs the loop until it has nothing more to do; `n` callbacks must have come. */
+/* Runs the loop until it has no more work, and checks that `n` callbacks ran. */
 static void run(int n)
 {
     ck_assert_int_eq(uv_run(&loop, UV_RUN_DEFAULT), 0);
@@ -156,7 +156,7 @@ START_TEST(renewal)
     run(1);
     ck_assert_int_eq(seen.result, LOQUET_INVALID);
     loquet_uv_release(ticket, NULL, NULL);
-    loquet_uv_ticket_free(ticket); /* before its callback would come */
+    loquet_uv_ticket_free(ticket); /* freed before the callback runs */
     run(0);
     loquet_uv_ticket_free(take("k", 1));
 }
@@ -189,7 +189,7 @@ START_TEST(names)
     ck_assert_int_eq(uv_run(&loop, UV_RUN_DEFAULT), 0);
     (void)strncat(endpoint, port, sizeof endpoint - strlen(endpoint) - 1);
     client = loquet_uv_open_with(&loop, OPTIONS(endpoint), NULL);
-    (void)acquire("k", 5000, 30); /* ::1 may come first, where nobody listens */
+    (void)acquire("k", 5000, 30); /* ::1 may be tried first, and nothing listens there */
     run(1);
     ck_assert_msg(seen.result == LOQUET_ACQUIRED, "%s", seen.why.text);
     ck_assert_str_eq(seen.why.endpoint, endpoint);
@@ -217,7 +217,7 @@ START_TEST(giving_up)
     struct loquet_uv_wait *wait = acquire("k", 60000, 30);
     uint64_t began_ms = loquet_now_ms();
 
-    for (int i = 0; i < 5; i++) { /* connects, and sends */
+    for (int i = 0; i < 5; i++) { /* let the client connect and send */
         (void)uv_run(&loop, UV_RUN_NOWAIT);
     }
     loquet_uv_give_up(wait);
@@ -228,7 +228,7 @@ START_TEST(giving_up)
 }
 END_TEST
 
-/* ---- Keeping. */
+/* ---- Automatic renewal. */
 
 static void on_lost(struct loquet_uv_ticket *ticket, enum loquet_loss loss, void *context)
 {
@@ -258,9 +258,10 @@ START_TEST(auto_renewed_then_lost_by_response)
     ck_assert_int_eq(uv_timer_init(&loop, &timer), 0);
     ck_assert_int_eq(uv_timer_start(&timer, on_timer, 1500, 0), 0);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
-    ck_assert(loquet_uv_ticket_is_held(ticket)); /* beyond its first lease */
+    /* still held after the first lease would have expired */
+    ck_assert(loquet_uv_ticket_is_held(ticket));
     loquet_uv_release(thief, NULL, NULL);
-    run(1); /* until it is lost: nothing else keeps the loop alive */
+    run(1); /* runs until the loss, since only the renewal keeps the loop alive */
     ck_assert_int_eq(loss, LOQUET_LOSS_CERTAIN);
     loquet_uv_ticket_free(thief);
 }
@@ -299,12 +300,12 @@ static void release_again(uv_check_t *check)
 
 static void end_releaser(void *context)
 {
-    ck_assert_int_eq(seen.n, releaser.n_begun); /* each has been told */
+    ck_assert_int_eq(seen.n, releaser.n_begun); /* every request got its callback */
     uv_close((uv_handle_t *)&releaser.check, NULL);
     note_closed(context);
 }
 
-/* Calls may come up to the very end, from any callback of the loop. */
+/* Any callback on the loop may submit requests until the close has completed. */
 START_TEST(calls_until_it_is_closed)
 {
     int closed = 0;
@@ -367,7 +368,7 @@ static void give_in(uv_timer_t *timer)
     uv_close((uv_handle_t *)timer, NULL);
 }
 
-/* A callback that tries again whatever happens does not stop the loop. */
+/* A callback that always retries must not starve the loop. */
 START_TEST(closing_while_callback_always_retries)
 {
     struct loquet_why none = {.text = ""};

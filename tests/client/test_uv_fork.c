@@ -1,5 +1,6 @@
-/* A client on a libuv loop that was opened before fork: the child, which goes on with the loop, is
- * refused with a reason, and lets go of all without a word to the server; the parent goes on. */
+/* Tests a libuv client that is inherited through fork. In the child, which keeps using the loop,
+ * requests fail with an error message and the client closes without sending anything. The parent is
+ * not affected. */
 #include "loquet_uv.h"
 #include "lq_test.h"
 #include "options.h"
@@ -16,7 +17,7 @@ static struct server server;
 static uv_loop_t loop;
 static struct loquet_uv *client;
 
-/* What the latest callback was told, and how many there were. */
+/* The number of callbacks so far, and the arguments of the latest one. */
 static struct {
     int n;
     enum loquet_result result;
@@ -90,7 +91,7 @@ static void acquire(const char *key, uint32_t wait_ms)
     (void)loquet_uv_acquire(client, &request, on_acquired, NULL);
 }
 
-/* Turns the loop until `n` callbacks came. */
+/* Runs the loop until `n` callbacks have run. */
 static void run(int n)
 {
     seen.n = 0;
@@ -132,7 +133,8 @@ static void use_all(struct loquet_uv_ticket *ticket)
     MUST(loquet_uv_ticket_ends_ms(ticket) == 0);
 }
 
-/* One request of the parent waits meanwhile: the child is told only that its outcome is unknown. */
+/* Runs the child's side of the test. A request of the parent is still waiting, and the child sees
+ * its outcome as unknown. */
 static void be_child(struct loquet_uv_ticket *ticket, uv_signal_t *signal)
 {
     bool closed = false;
@@ -142,7 +144,7 @@ static void be_child(struct loquet_uv_ticket *ticket, uv_signal_t *signal)
     uv_close((uv_handle_t *)signal, NULL);
     seen.ticket = NULL;
     use_all(ticket);
-    MUST(uv_run(&loop, UV_RUN_DEFAULT) == 0); /* nothing of the parent's keeps it alive */
+    MUST(uv_run(&loop, UV_RUN_DEFAULT) == 0); /* inherited state must not keep the loop alive */
     seen.n = 0;
     loquet_uv_close(client, on_closed, &closed);
     MUST(uv_run(&loop, UV_RUN_DEFAULT) == 0);
@@ -173,7 +175,7 @@ START_TEST(the_parent_goes_on)
     ticket = seen.ticket;
     ck_assert(loquet_uv_keep(ticket, on_lost, &lost));
     acquire("k", 20000);
-    for (int i = 0; i < 20; i++) { /* connects, and sends */
+    for (int i = 0; i < 20; i++) { /* let the client connect and send */
         (void)uv_run(&loop, UV_RUN_NOWAIT);
     }
     ck_assert_int_eq(uv_signal_init(&loop, &signal), 0);
@@ -187,7 +189,7 @@ START_TEST(the_parent_goes_on)
     ck_assert_int_eq(status, 0);
     ck_assert(!lost && loquet_uv_ticket_is_held(ticket));
     loquet_uv_release(ticket, on_done, NULL);
-    run(2); /* its own request, and the one that waited on its connection all the time */
+    run(2); /* the new request, and the one that was waiting across the fork */
     ck_assert_ptr_ne(seen.ticket, ticket);
     ck_assert(loquet_uv_ticket_is_held(seen.ticket));
     loquet_uv_ticket_free(seen.ticket);

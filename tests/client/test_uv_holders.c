@@ -1,5 +1,5 @@
-/* The newer calls of the client on a libuv loop, against a real server: several holders, long times,
- * and who holds a lock. */
+/* Tests the libuv client's 0.2.0 API against a real server: shared locks, long leases and holder
+ * queries. */
 #include "loquet_uv.h"
 #include "lq_test.h"
 #include "options.h"
@@ -11,7 +11,7 @@ static struct server server;
 static uv_loop_t loop;
 static struct loquet_uv *client;
 
-/* What the callbacks noted. */
+/* What the callbacks have recorded. */
 static int n_seen;
 static enum loquet_result seen;
 static struct loquet_uv_ticket *ticket;
@@ -59,7 +59,7 @@ static void on_told(void *context, enum loquet_result result, const struct loque
     told = *holder;
 }
 
-/* Runs the loop until the one callback came. */
+/* Runs the loop, checks that exactly one callback ran, and returns its result. */
 static enum loquet_result run(void)
 {
     n_seen = 0;
@@ -141,7 +141,7 @@ START_TEST(wrong_arguments)
 }
 END_TEST
 
-/* Everything under way has its callback. */
+/* Every request in progress gets its callback when the client is closed. */
 START_TEST(closed_during_holder_query)
 {
     struct loquet_holder holder = {.size = sizeof holder};

@@ -1,4 +1,4 @@
-/* Lookups of the client on a libuv loop: the resolver here is the test's own, and hangs. */
+/* Tests the libuv client's DNS lookups, using a fake resolver that hangs. */
 #include "loquet_uv.h"
 #include "lq_test.h"
 #include "resolver.h"
@@ -12,7 +12,7 @@
 static atomic_int n_lookups;
 static sem_t let_go;
 
-/* Takes the place of the system's. */
+/* Replaces getaddrinfo. */
 int look_up(const char *host, const char *port, const struct addrinfo *hints,
             struct addrinfo **ret_found)
 {
@@ -32,7 +32,8 @@ static void end_lookups(void *context)
     }
 }
 
-/* Few of them run at a time. The others would keep the loop alive, one after the other. */
+/* The thread pool runs only a few lookups at a time. Unless the queued ones are canceled, they keep
+ * the loop alive one after another. */
 START_TEST(closing_ends_lookups_that_have_not_begun)
 {
     struct loquet_uv *client;

@@ -1,5 +1,4 @@
-/* The client on a libuv loop, and a server that is played by the test: both ends of the connection
- * are in this one thread. */
+/* Tests the libuv client against a fake server that runs in the same thread. */
 #include "loquet_uv.h"
 #include "lq_frame.h"
 #include "lq_limits.h"
@@ -56,7 +55,7 @@ static void acquire(const char *key)
     (void)loquet_uv_acquire(client, &request, on_acquired, NULL);
 }
 
-/* Until the client has dialled. */
+/* Runs the loop until the client has dialed. */
 static void await_connection(void)
 {
     struct pollfd pollfd = {.fd = listener, .events = POLLIN};
@@ -78,12 +77,12 @@ static void receive_bytes(uint8_t *ret_bytes, size_t len)
     }
 }
 
-/* Takes the connection, answers its greeting, and reads the first `len` bytes of what follows. */
+/* Accepts the connection, answers the probes, and reads the next `len` bytes. */
 static void receive_request(uint8_t *ret_bytes, size_t len)
 {
     uint8_t greeting[20]; /* the two probes */
 
-    (void)uv_run(&loop, UV_RUN_NOWAIT); /* dials */
+    (void)uv_run(&loop, UV_RUN_NOWAIT); /* the client dials */
     peer = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
     ck_assert_int_ge(peer, 0);
     receive_bytes(greeting, sizeof greeting);
@@ -91,7 +90,7 @@ static void receive_request(uint8_t *ret_bytes, size_t len)
     receive_bytes(ret_bytes, len);
 }
 
-/* Ends the connection as the kernel does for a server that was killed before it had read all. */
+/* Resets the connection, as the kernel does when a server is killed with unread input. */
 static void reset_peer(void)
 {
     struct linger at_once = {.l_onoff = 1};
@@ -100,10 +99,10 @@ static void reset_peer(void)
     (void)close(peer);
 }
 
-/* One of two requests is answered, then the server dies, before the client looks. */
+/* The server answers one of two requests and then dies, before the client reads anything. */
 START_TEST(reset_after_a_response)
 {
-    uint8_t bytes[2 * 13]; /* A wait lease owner key LF, twice */
+    uint8_t bytes[2 * 13]; /* two ACQUIRE frames: opcode, wait, lease, owner, key, newline */
     uint8_t answer[LQ_FRAME_MAX];
     struct lq_frame frame;
     uint64_t began_ms;
@@ -121,7 +120,8 @@ START_TEST(reset_after_a_response)
     ck_assert_int_eq(uv_run(&loop, UV_RUN_DEFAULT), 0);
     ck_assert_int_eq(n_results[LOQUET_ACQUIRED], 1);
     ck_assert_int_eq(n_results[LOQUET_INDETERMINATE], 1);
-    ck_assert_uint_lt(loquet_now_ms() - began_ms, 1000); /* not by its silence, after 2 s */
+    /* detected by the reset, not by the PING after 2 s */
+    ck_assert_uint_lt(loquet_now_ms() - began_ms, 1000);
 }
 END_TEST
 
@@ -138,7 +138,7 @@ static void see_the_end(void *context, enum loquet_result result, struct loquet_
     ck_assert_int_eq(n, 0);
 }
 
-/* A caller that gets an unknown outcome can rely on the session being closed. */
+/* When a callback reports an unknown outcome, the connection has already been closed. */
 START_TEST(connection_closed_before_callback)
 {
     struct loquet_request request = {.key = "a", .wait_ms = 60000, .lease_s = 30};
@@ -153,7 +153,7 @@ START_TEST(connection_closed_before_callback)
 }
 END_TEST
 
-/* Writes frames to the client, and what it then sends is forgotten. */
+/* Sends frames to the client. */
 static void say(const struct lq_frame *frames, size_t n)
 {
     uint8_t bytes[LQ_FRAME_MAX];
@@ -164,7 +164,8 @@ static void say(const struct lq_frame *frames, size_t n)
     }
 }
 
-/* The server is stopped while it waits there: it waits at the next one, and its caller sees nothing. */
+/* If the server shuts down during a wait, the acquire transparently resumes on the next connection.
+ */
 START_TEST(waiting_acquire_is_retried)
 {
     struct loquet_request request = {.key = "a", .wait_ms = 60000, .lease_s = 30};

@@ -1,4 +1,4 @@
-/* lq_users: see users.h. It ends orderly when its standard input does.
+/* The main program of lq_users (see users.h). It exits cleanly at EOF on standard input.
  *
  *     lq_users --endpoints LIST --out HISTORY [--threads N] [--seed N] [--prefix TEXT] */
 #include "users.h"
@@ -48,7 +48,7 @@ static bool parse(int argc, char **argv, struct options *ret_options)
     return ret_options->endpoints != NULL && ret_options->out != NULL && ret_options->n_threads > 0;
 }
 
-/* A different stream for each user of each seed; never 0. */
+/* Returns a distinct, nonzero PRNG state for each seed and user. */
 static uint64_t stream(uint64_t seed, unsigned number)
 {
     return ((seed + 1) * 0x9e3779b97f4a7c15u ^ (number + 1) * 0xbf58476d1ce4e5b9u) | 1;
@@ -72,7 +72,7 @@ static void work(struct lq_users *all, const struct options *options)
         }
     }
     while (read(STDIN_FILENO, &byte, 1) > 0) {
-        /* Until its end. */
+        /* Read until EOF. */
     }
     all->is_over = true;
     for (unsigned i = 0; i < options->n_threads; i++) {

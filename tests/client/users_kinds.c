@@ -1,4 +1,4 @@
-/* What one thread does, again and again until all is over. */
+/* The behavior of each kind of user. A thread repeats its behavior until the run ends. */
 #include "users.h"
 
 #include <inttypes.h>
@@ -8,7 +8,7 @@
 
 enum { HOT_KEYS = 3, LONG_KEYS = 6, CHURN_KEYS = 200 };
 
-#define LOOK_MS 20 /* how often a kept lock is looked at */
+#define LOOK_MS 20 /* interval between checks of an auto-renewed lock */
 
 uint64_t lq_user_draw(struct lq_user *user, uint64_t n)
 {
@@ -79,7 +79,7 @@ static void take_loss(struct loquet_ticket *ticket, enum loquet_loss loss, void 
     __atomic_store_n(&user->loss, (int)loss, __ATOMIC_RELEASE);
 }
 
-/* Holds while the library renews. */
+/* Holds the lock for a random time while the library renews it. */
 static void hold_kept(struct lq_user *user)
 {
     uint64_t until = lq_user_now() + lq_user_draw(user, 5000) * 1000000;
@@ -105,7 +105,7 @@ static void long_hold(struct lq_user *user)
         lq_record_loss(user);
         let_go(user);
     } else if (lq_user_draw(user, 10) == 0) {
-        let_go(user); /* it dies with the lock */
+        let_go(user); /* simulate a crash while holding the lock */
         lq_record_death(user);
     } else {
         release(user);
@@ -128,7 +128,7 @@ static void renew_by_hand(struct lq_user *user)
     release(user);
 }
 
-/* Fires after a while, from another thread. */
+/* Fires the cancel handle after a short delay. Runs in its own thread. */
 static void *fire_later(void *argument)
 {
     struct loquet_cancel *cancel = argument;

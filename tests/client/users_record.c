@@ -1,4 +1,5 @@
-/* Records. A send is stamped before its call, an answer after it returned. */
+/* Writes the history. A request is timestamped before its call, and a response after the call
+ * returns. */
 #include "users.h"
 
 #include <inttypes.h>
@@ -7,10 +8,11 @@
 #include <string.h>
 #include <time.h>
 
-/* What is known of the end of a lease is exact to this. */
+/* The maximum error of a computed lease expiry. */
 #define INEXACT_MS 5
 
-/* Well below the 1.25 s after the deadline at which an unanswered acquire ends. */
+/* How long after the deadline a result still counts as a late grant. This is well below the 1.25 s
+ * after which an unanswered acquire ends. */
 #define LATE_GRANT_MS 500
 
 uint64_t lq_user_now(void)
@@ -25,8 +27,9 @@ static uint64_t monotonic(const struct lq_user *user, uint64_t boottime_ms)
     return (uint64_t)((int64_t)(boottime_ms * 1000000) + user->all->offset_ns);
 }
 
-/* When the lease ends, in milliseconds of loquet_now_ms, up to 4 ms too early; 0: it has no end.
- * Callers are told 0.9 of what is left, as that clock may be slow; on this machine it is not. */
+/* Returns the lease's expiry in milliseconds of loquet_now_ms, up to 4 ms early, or 0 if there is
+ * none. The library reports only 90% of the remaining time in case that clock runs slow. This
+ * function undoes that, assuming that the test machine's clock is accurate. */
 static uint64_t lease_end(const struct loquet_ticket *ticket)
 {
     uint64_t now_ms, ends_ms;
@@ -37,7 +40,8 @@ static uint64_t lease_end(const struct loquet_ticket *ticket)
     return ends_ms == 0 ? 0 : now_ms + (ends_ms - now_ms) * 10 / 9;
 }
 
-/* One event; `rest` begins with a comma. One call, so that lines of threads do not mix. */
+/* Writes one event. `rest` starts with a comma. A single output call keeps lines from different
+ * threads from interleaving. */
 __attribute__((format(printf, 4, 5))) static void put(struct lq_user *user, uint64_t t,
                                                       const char *kind, const char *rest, ...)
 {
@@ -69,8 +73,8 @@ static void fail(const char *call, enum loquet_result result, const struct loque
     exit(1);
 }
 
-/* A grant that arrives just after the deadline is released and reported as indeterminate, which
- * needs no fault. */
+/* Returns whether the acquire ended just after its deadline. A grant that arrives then is released
+ * and reported as indeterminate, even without a fault. */
 static bool is_at_deadline(const struct lq_user *user, uint32_t wait_ms)
 {
     uint64_t waited_ms = (lq_user_now() - user->asked) / 1000000;
@@ -90,7 +94,7 @@ enum loquet_result lq_record_acquire(struct lq_user *user, uint32_t wait_ms,
     put(user, user->asked, "send",
         ",\"op\":\"A\",\"key\":\"%s\",\"owner\":%" PRIu64 ",\"wait\":%u,\"lease\":%u", user->key,
         owner, (wait_ms + 999) / 1000, user->lease_s);
-    if (cancel != NULL) { /* it may be given up at any moment */
+    if (cancel != NULL) { /* the acquire may be canceled at any moment */
         put(user, lq_user_now(), "send", ",\"op\":\"C\",\"key\":\"%s\",\"owner\":%" PRIu64,
             user->key, owner);
     }
@@ -106,11 +110,12 @@ enum loquet_result lq_record_acquire(struct lq_user *user, uint32_t wait_ms,
         break;
     case LOQUET_TIMEOUT:
     case LOQUET_BUSY:
-    case LOQUET_CLOSED: /* certainly not granted either; only when no server was there */
+    case LOQUET_CLOSED: /* also definitely not granted; no server was reachable */
         put(user, lq_user_now(), "recv", ",\"op\":\"%s\",\"key\":\"%s\",\"owner\":%" PRIu64,
             result == LOQUET_TIMEOUT ? "T" : "B", user->key, owner);
         break;
-    case LOQUET_INDETERMINATE: /* possible without a fault, too: the grant came while the caller gave up */
+    /* Possible without a fault, if the grant raced with the cancellation. */
+    case LOQUET_INDETERMINATE:
         lq_record_close(user, cancel != NULL || is_at_deadline(user, wait_ms) ? "own" : "unknown");
         break;
     case LOQUET_DENIED:
@@ -131,7 +136,7 @@ static void put_touch(struct lq_user *user, uint64_t t, const char *kind, const 
         user->key, user->token, user->lease_s, monotonic(user, user->ends_ms));
 }
 
-/* What came of a release or renewal; `op` is that of success. */
+/* Records the result of a release or renewal. `op` is the response to record on success. */
 static void put_touched(struct lq_user *user, enum loquet_result result, const char *op,
                         const struct loquet_why *why)
 {
@@ -141,8 +146,8 @@ static void put_touched(struct lq_user *user, enum loquet_result result, const c
         put_touch(user, lq_user_now(), "recv", "N");
     } else if (result == LOQUET_NOT_HELD || result == LOQUET_INDETERMINATE ||
                result == LOQUET_CLOSED) {
-        /* A repeated release may find that the first one took effect: the lock is no longer held,
-         * since an unknown time. */
+        /* A resent release gets NOT_HELD if its first copy took effect. The lock is then no longer
+         * held, but the time of the release is unknown. */
         lq_record_close(user, "unknown");
     } else {
         fail(op, result, why);
@@ -172,8 +177,8 @@ enum loquet_result lq_record_renew(struct lq_user *user)
     return result;
 }
 
-/* When the library sent the renewal that its end of the lease counts from: the lease, less 2 %,
- * before that, and not before the acquire, whatever rounding makes of it. */
+/* Returns when the library sent the latest confirmed renewal. That is 98% of the lease before the
+ * expiry, but never before the acquire, which rounding could otherwise cause. */
 static uint64_t renewal_sent(const struct lq_user *user)
 {
     uint64_t sent = monotonic(user, user->ends_ms - (uint64_t)user->lease_s * 980 - INEXACT_MS);
@@ -183,14 +188,14 @@ static uint64_t renewal_sent(const struct lq_user *user)
 void lq_record_kept(struct lq_user *user)
 {
     uint64_t ends_ms = lease_end(user->ticket);
-    if (ends_ms > user->ends_ms + INEXACT_MS) { /* renewals are further apart */
+    if (ends_ms > user->ends_ms + INEXACT_MS) { /* a smaller change is only rounding error */
         user->ends_ms = ends_ms;
         put_touch(user, renewal_sent(user), "send", "K");
         put_touch(user, lq_user_now(), "recv", "K");
     }
 }
 
-/* A renewal that was not confirmed may be under way, or done. */
+/* Records an unconfirmed renewal, which may be in transit or already executed. */
 static void put_open_renewal(struct lq_user *user)
 {
     put_touch(user, renewal_sent(user), "send", "K");

@@ -1,9 +1,9 @@
-/* Which request goes over which connection of the client's core, and what the loss of one means. */
+/* Tests how the client core assigns requests to connections, and how it handles the loss of one. */
 #include "support/client_rig.h"
 
-/* ---- Sharing. */
+/* ---- Sharing connections. */
 
-/* Writes all acquires that wait for this channel, tells how many. */
+/* Writes all acquires that are queued on the channel, and returns their number. */
 static size_t write_acquires(struct lq_channel *channel, uint64_t now_ms,
                              struct lq_frame ret_frames[LQ_CHANNEL_WAITS])
 {
@@ -27,7 +27,7 @@ START_TEST(waits_share_connections)
         (void)acquire(60000, 30, 1000);
     }
     channels[0] = dial(1000);
-    expect_no_dial(1000); /* one at a time, until the address has worked */
+    expect_no_dial(1000); /* only one dial until the address is known to work */
     lq_core_connected(core, channels[0], 1001);
     answer_probes(channels[0], 1001);
     ck_assert_uint_eq(write_acquires(channels[0], 1001, frames[0]), LQ_CHANNEL_WAITS);
@@ -41,7 +41,7 @@ START_TEST(waits_share_connections)
     ck_assert_uint_eq(write_acquires(channels[1], 1003, frames[1]), LQ_CHANNEL_WAITS);
     ck_assert_uint_eq(write_acquires(channels[2], 1003, frames[2]), 4);
 
-    answer(channels[1], frames[1][3], 'T', 1100); /* room for others */
+    answer(channels[1], frames[1][3], 'T', 1100); /* frees a slot on this channel */
     expect(LOQUET_TIMEOUT, 1100);
     for (int i = 0; i < 5; i++) {
         (void)acquire(60000, 30, 1100);
@@ -114,10 +114,10 @@ START_TEST(unsent_goes_to_another_connection)
     (void)acquire(60000, 30, 1000);
     (void)acquire(60000, 30, 1000);
     channel = connect_now(1000);
-    write_some(channel, 1000, 3); /* of the first */
+    write_some(channel, 1000, 3); /* part of the first frame */
     lq_core_full(core, channel);
     ck_assert(lq_core_is_full(channel));
-    other = connect_now(1001); /* for the second */
+    other = connect_now(1001); /* the second request moves here */
     ck_assert_uint_eq(write_acquires(other, 1001, frames), 1);
     ck_assert_ptr_null(lq_core_next_output(core));
     lq_core_writable(core, channel);
@@ -142,7 +142,7 @@ START_TEST(idle_connections_end)
         answer(channels[i / 8], frames[i / 8][i % 8], 'T', 1100 + (uint64_t)i);
         expect(LOQUET_TIMEOUT, 1200);
     }
-    ck_assert_uint_eq(closed(), 1); /* two are kept */
+    ck_assert_uint_eq(closed(), 1); /* two idle channels stay open */
     ck_assert_uint_eq(lq_core_due_ms(core), 1107 + LQ_CHANNEL_IDLE_MS);
     lq_core_tick(core, 1107 + LQ_CHANNEL_IDLE_MS);
     ck_assert_uint_eq(closed(), 1);
@@ -150,11 +150,11 @@ START_TEST(idle_connections_end)
     expect_no_dial(11110);
     ck_assert_uint_eq(write_acquires(channels[1], 11110, frames[1]), 1);
     lq_core_tick(core, 11115 + LQ_CHANNEL_IDLE_MS);
-    ck_assert_uint_eq(closed(), 0); /* in use again */
+    ck_assert_uint_eq(closed(), 0); /* the channel is in use again */
 }
 END_TEST
 
-/* ---- Giving one up. */
+/* ---- Canceling one request. */
 
 START_TEST(cancel_timeout_fails_other_requests_on_channel)
 {
@@ -194,10 +194,10 @@ START_TEST(cancel_leaves_other_requests_alone)
     expect(LOQUET_INDETERMINATE, 1600);
     ck_assert(lq_core_is_open(channel));
 
-    (void)acquire(60000, 30, 1700); /* not over this one */
+    (void)acquire(60000, 30, 1700); /* must not use the draining channel */
     other = connect_now(1700);
     (void)written(other, 1700);
-    answer(channel, frame, 'A', 1800); /* so late */
+    answer(channel, frame, 'A', 1800); /* a late grant */
     expect_nothing(1800);
     other = connect_now(1800);
     frame = written(other, 1800);
@@ -240,7 +240,8 @@ START_TEST(caller_gives_up)
 }
 END_TEST
 
-/* The answer to C may take so long; then the connection is closed. */
+/* The core waits for the response to CANCEL until the caller's deadline, then closes the
+ * connection. */
 START_TEST(caller_gives_up_and_has_time)
 {
     struct lq_operation *request = acquire(5000, 30, 1000);
@@ -261,7 +262,7 @@ START_TEST(caller_gives_up_and_has_time)
 }
 END_TEST
 
-/* ---- Silence. */
+/* ---- Silent servers. */
 
 START_TEST(silent_server_is_pinged_then_abandoned)
 {
@@ -295,14 +296,14 @@ START_TEST(idle_connection_is_not_pinged)
     ck_assert_uint_eq(lq_core_due_ms(core), LQ_NEVER);
     lq_core_tick(core, 100000);
     expect_silence(channel, 100000);
-    (void)submit(LQ_GOAL_RELEASE, 200000); /* silence counts from here */
+    (void)submit(LQ_GOAL_RELEASE, 200000); /* the silence timer starts here */
     (void)written(channel, 200000);
     lq_core_tick(core, 200900);
     expect_silence(channel, 200900);
 }
 END_TEST
 
-/* ---- Slow answers. */
+/* ---- Slow responses. */
 
 START_TEST(slow_release_moves_to_another_address)
 {
@@ -316,18 +317,18 @@ START_TEST(slow_release_moves_to_another_address)
     zero = written(slow, 1000);
     lq_core_tick(core, 1999);
     expect_no_dial(1999);
-    lq_core_tick(core, 2000); /* a third of its time */
+    lq_core_tick(core, 2000); /* a third of the release's timeout */
     other = connect_now(2000);
     ck_assert_uint_ne(other->address, slow->address);
     again = written(other, 2000);
     ck_assert_uint_eq(again.token, TOKEN);
-    answer(slow, frame, 'R', 2001); /* late: matched, and ignored */
+    answer(slow, frame, 'R', 2001); /* the late response is matched and ignored */
     expect_nothing(2001);
     ck_assert(lq_core_is_open(slow));
     answer(other, again, 'N', 2002);
     expect(LOQUET_NOT_HELD, 2002);
     ck_assert(outcome.repeated);
-    answer(slow, zero, 'T', 2003); /* what was sent there is still answered */
+    answer(slow, zero, 'T', 2003); /* requests sent on the old channel still complete */
     expect(LOQUET_TIMEOUT, 2003);
     ck_assert(!lq_core_is_open(slow));
 }
@@ -342,7 +343,7 @@ START_TEST(slow_release_stays_at_the_only_address)
     frame = written(channel, 1000);
     lq_core_tick(core, 2000);
     ping = written(channel, 2000);
-    ck_assert_int_eq(ping.op, 'P'); /* is anybody there? */
+    ck_assert_int_eq(ping.op, 'P'); /* checks whether the connection is alive */
     answer(channel, ping, 'P', 2001);
     lq_core_tick(core, 2999);
     answer(channel, frame, 'R', 2999);
@@ -360,7 +361,7 @@ START_TEST(dead_connection_to_the_only_address)
     lq_core_tick(core, 2000);
     ck_assert_int_eq(written(channel, 2000).op, 'P');
     lq_core_tick(core, 2700);
-    ck_assert(!lq_core_is_open(channel)); /* not a byte came since */
+    ck_assert(!lq_core_is_open(channel)); /* the PING went unanswered */
     channel = connect_now(2800);
     ck_assert_int_eq(written(channel, 2800).op, 'R');
     lq_core_tick(core, 4000);
@@ -369,7 +370,7 @@ START_TEST(dead_connection_to_the_only_address)
 }
 END_TEST
 
-/* ---- Matching. */
+/* ---- Matching responses. */
 
 START_TEST(oldest_of_a_token_is_answered_first)
 {
@@ -388,7 +389,7 @@ START_TEST(oldest_of_a_token_is_answered_first)
     (void)submit(LQ_GOAL_RELEASE, 2000);
     frame = written(channel, 2000);
     (void)written(channel, 2000);
-    answer(channel, frame, 'R', 2001); /* out of turn */
+    answer(channel, frame, 'R', 2001); /* out of order: the renewal was sent first */
     ck_assert(!lq_core_is_open(channel));
 }
 END_TEST
@@ -414,7 +415,7 @@ START_TEST(unsolicited_responses)
     ck_assert(!lq_core_is_open(channel));
     expect(LOQUET_INDETERMINATE, 1001);
     ck_assert_int_eq(outcome.why, LQ_WHY_UNASKED);
-    (void)acquire(5000, 30, 2000); /* before it is sent it does no harm */
+    (void)acquire(5000, 30, 2000); /* an unsent request survives the protocol error */
     channel = connect_now(2000);
     frame.owner = last_owner;
     answer_frame(channel, &frame, 2001);

@@ -1,9 +1,8 @@
-/* Addresses, health and backoff of the client's core. */
+/* Tests address selection, failure tracking and backoff in the client core. */
 #include "lq_dial.h"
 #include "support/client_rig.h"
 
-/* Fails dials from `*now_ms` on, for as long as it takes to try `n` of them. Tells when the last
- * was. */
+/* Fails the next `n` dials, advancing `*now_ms` as far as necessary. */
 static void fail_dials(size_t n, uint64_t *now_ms)
 {
     for (size_t failed = 0; failed < n; ++*now_ms) {
@@ -86,7 +85,7 @@ START_TEST(dial_times_out)
 }
 END_TEST
 
-/* A server that takes connections and ends them is no better than one that takes none. */
+/* A server that accepts connections and then closes them counts as unreachable. */
 START_TEST(connection_without_an_answer_is_a_failure)
 {
     struct lq_channel *channel;
@@ -113,7 +112,8 @@ START_TEST(stale_idle_connection_is_not_a_failure)
     ck_assert_uint_eq(outcome.address, channel->address);
     (void)submit(LQ_GOAL_RELEASE, 2000);
     frame = written(channel, 2000);
-    lq_core_lost(core, channel, 2000, LQ_WHY_EOF, 0); /* it may have been dead for long */
+    /* the idle connection may have died long ago */
+    lq_core_lost(core, channel, 2000, LQ_WHY_EOF, 0);
     ck_assert_uint_eq(dial(2000)->address, channel->address);
     (void)frame;
 }
@@ -137,12 +137,12 @@ START_TEST(broken_address_is_avoided)
     (void)submit(LQ_GOAL_RELEASE, 1003);
     other = dial(1003);
     ck_assert_uint_ne(other->address, channel->address);
-    lq_core_lost(core, other, 1004, LQ_WHY_DIAL, 111); /* then the first one again */
+    lq_core_lost(core, other, 1004, LQ_WHY_DIAL, 111); /* the first address is tried next */
     ck_assert_uint_eq(dial(1004)->address, channel->address);
 }
 END_TEST
 
-/* Many connections to one dead server fail at once: that is one failure. */
+/* When many connections to one dead server fail at once, that counts as a single failure. */
 START_TEST(one_dead_server_is_one_failure)
 {
     struct lq_channel *channels[5];
@@ -159,7 +159,7 @@ START_TEST(one_dead_server_is_one_failure)
     }
     ck_assert_uint_eq(core->dial.failures, 1);
     ck_assert_uint_ne(dial(1001)->address, channels[0]->address);
-    expect_no_dial(1001); /* one at a time again */
+    expect_no_dial(1001); /* back to one dial at a time */
 }
 END_TEST
 
@@ -172,11 +172,11 @@ START_TEST(waits_follow_to_the_other_address)
     (void)submit(LQ_GOAL_RELEASE, 1000);
     common = connect_now(1000);
     (void)written(common, 1000);
-    lq_core_tick(core, 2000); /* too slow: to the other address */
+    lq_core_tick(core, 2000); /* a slow response switches to the other address */
     ck_assert_uint_ne(connect_now(2000)->address, old->address);
-    (void)acquire(60000, 30, 2001); /* there is room on `old`, but not there */
+    (void)acquire(60000, 30, 2001); /* `old` has room, but leads to the previous address */
     ck_assert_uint_ne(dial(2001)->address, old->address);
-    answer(old, frame, 'A', 2002); /* what waits there goes on */
+    answer(old, frame, 'A', 2002); /* acquires already waiting there still complete */
     expect(LOQUET_ACQUIRED, 2002);
     ck_assert(!lq_core_is_open(old));
 }
@@ -186,14 +186,14 @@ START_TEST(each_request_gets_a_full_round)
 {
     struct lq_order params;
     use_addresses(3);
-    (void)acquire(60000, 30, 1000); /* goes on */
+    (void)acquire(60000, 30, 1000); /* keeps the core dialing */
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
     params = params_of(LQ_GOAL_RELEASE, 1000);
     params.redial_until_ms = 0;
     (void)lq_core_submit(core, &params, 1000);
     lq_core_lost(core, dial(1000), 1000, LQ_WHY_DIAL, 111);
-    expect_nothing(1000); /* it has seen one address fail, not three */
+    expect_nothing(1000); /* this request has seen only one of three addresses fail */
     for (int i = 0; i < 2; i++) {
         expect_nothing(1020);
         lq_core_lost(core, dial(1020), 1020, LQ_WHY_DIAL, 111);
@@ -214,16 +214,16 @@ START_TEST(addresses_are_replaced)
     (void)acquire(60000, 30, 1000);
     (void)dial(1000);
     lq_core_set_addresses(core, 1);
-    ck_assert_uint_eq(closed(), 1); /* what was being dialled */
+    ck_assert_uint_eq(closed(), 1); /* the dial in progress is aborted */
     other = dial(1001);
     ck_assert_uint_eq(other->address, 0);
-    answer(channel, frame, 'T', 1002); /* stays */
+    answer(channel, frame, 'T', 1002); /* the open channel stays usable */
     expect(LOQUET_TIMEOUT, 1002);
-    ck_assert_uint_eq(outcome.address, SIZE_MAX); /* not one of the present ones */
+    ck_assert_uint_eq(outcome.address, SIZE_MAX); /* the old address is no longer in the list */
 }
 END_TEST
 
-/* Names were looked up while two of three had failed: the third one is still tried. */
+/* If the addresses are replaced after two of three have failed, the third is still tried. */
 START_TEST(each_address_is_tried_after_a_replacement)
 {
     use_addresses(3);
@@ -252,7 +252,7 @@ START_TEST(last_error_of_pending_request)
     ck_assert_int_eq(trouble.why, LQ_WHY_NOTHING);
     ck_assert_uint_eq(trouble.address, SIZE_MAX);
     lq_core_lost(core, channel, 1001, LQ_WHY_DIAL, 111);
-    lq_core_lost(core, channel, 1001, LQ_WHY_DIAL, 112); /* once is enough */
+    lq_core_lost(core, channel, 1001, LQ_WHY_DIAL, 112); /* the repeated report is ignored */
     lq_core_trouble(request, &trouble);
     ck_assert_int_eq(trouble.why, LQ_WHY_DIAL);
     ck_assert_int_eq(trouble.code, 111);
@@ -263,7 +263,7 @@ START_TEST(last_error_of_pending_request)
 }
 END_TEST
 
-/* An idle connection to an address that was left ends by a tick, which the core asks for. */
+/* An idle connection to a previous address is closed by a timer that the core schedules. */
 START_TEST(idle_connection_to_previous_address)
 {
     struct lq_frame frame;
@@ -275,13 +275,13 @@ START_TEST(idle_connection_to_previous_address)
     (void)submit(LQ_GOAL_RELEASE, 1002);
     common = connect_now(1002);
     (void)written(common, 1002);
-    lq_core_tick(core, 2002); /* too slow: the address is left */
+    lq_core_tick(core, 2002); /* a slow response switches to the other address */
     (void)closed();
     other = connect_now(2002);
     (void)written(other, 2002);
     (void)acquire(60000, 30, 2003);
     (void)written(connect_now(2003), 2003);
-    ck_assert_uint_gt(lq_core_due_ms(core), 0); /* there is nothing to drain */
+    ck_assert_uint_gt(lq_core_due_ms(core), 0); /* a timer is due, but there is no pending output */
     ck_assert_uint_le(lq_core_due_ms(core), 2003);
     lq_core_tick(core, 2003);
     ck_assert(!lq_core_is_open(idle));
@@ -296,7 +296,7 @@ START_TEST(backoff_resets_for_new_request)
     lq_core_tick(core, 3000);
     expect(LOQUET_TIMEOUT, 3000);
     ck_assert_uint_gt(core->dial.not_before_ms, 3000);
-    (void)acquire(100, 30, 3000); /* nobody waits: its first round starts now */
+    (void)acquire(100, 30, 3000); /* the queue was empty, so the backoff is reset */
     (void)dial(3000);
     ck_assert_uint_eq(core->dial.backoff_ms, LQ_BACKOFF_MIN_MS);
 }

@@ -1,4 +1,4 @@
-/* The poll driver and its sockets: both ends of each connection are in this one thread. */
+/* Tests the poll driver with real sockets. This one thread plays both the client and the server. */
 #include "lq_driver.h"
 #include "lq_frame.h"
 #include "lq_key.h"
@@ -20,7 +20,7 @@
 static struct lq_driver driver;
 static struct loquet_why why;
 static int listener, peer; /* the server's sockets */
-static size_t n_open;      /* descriptors before */
+static size_t n_open;      /* number of open descriptors before the test */
 
 static size_t count_descriptors(void)
 {
@@ -96,7 +96,7 @@ static struct lq_operation *submit(enum lq_goal goal, const char *key)
     return lq_driver_submit(&driver, &params, &why);
 }
 
-/* Steps until an outcome comes. */
+/* Runs the driver until a request finishes. */
 static struct lq_operation_outcome await_outcome(void)
 {
     uint64_t by_ms = lq_time_now_ms() + TIMEOUT_MS;
@@ -170,7 +170,8 @@ static void answer(uint8_t op, const struct lq_frame *request)
     ck_assert_int_eq(send(peer, bytes, len, MSG_NOSIGNAL), (ssize_t)len);
 }
 
-/* The next request on the connection, with the driver's help; good until the next one. */
+/* Runs the driver until the server receives a request, answering any probes. The frame is valid
+ * until the next call. */
 static struct lq_frame receive_request(void)
 {
     struct lq_frame frame = receive_frame();
@@ -222,7 +223,8 @@ START_TEST(granted_and_released)
 }
 END_TEST
 
-/* The server closed an idle connection: an acquire is not written to it, where it would be lost. */
+/* An acquire must not be written to an idle connection that the server has closed, because it could
+ * not be resent. */
 START_TEST(idle_connection_that_ended)
 {
     ck_assert_ptr_nonnull(submit(LQ_GOAL_PING, ""));
@@ -237,7 +239,8 @@ START_TEST(idle_connection_that_ended)
 }
 END_TEST
 
-/* What a fork's other half does: its sockets go, and it can begin anew. */
+/* After lq_driver_drop, as used after a fork, the sockets are closed and the driver can reconnect.
+ */
 START_TEST(dropped)
 {
     char byte;
@@ -248,7 +251,7 @@ START_TEST(dropped)
     lq_driver_drop(&driver);
     ck_assert_int_eq(await_outcome().result, LOQUET_INDETERMINATE);
     while (recv(peer, &byte, 1, 0) > 0) {
-        /* what was sent; then the end */
+        /* Skip the bytes that were sent, up to EOF. */
     }
     ck_assert_ptr_nonnull(submit(LQ_GOAL_RELEASE, "k"));
     accept_peer();
@@ -257,7 +260,7 @@ START_TEST(dropped)
 }
 END_TEST
 
-/* A name that was looked up, and has no address, is not waited for. */
+/* A request does not wait for a host name whose lookup has failed. */
 START_TEST(missing_address)
 {
     static struct lq_endpoints awaited, missing;
@@ -274,8 +277,8 @@ START_TEST(missing_address)
 }
 END_TEST
 
-/* Names are looked up again while nobody can be reached. The same addresses, in another order, change
- * nothing: where the trouble was is not forgotten. */
+/* Names are resolved again while no server is reachable. If that returns the same addresses in a
+ * different order, the request must still report which address failed. */
 START_TEST(same_addresses)
 {
     static struct lq_endpoints first, again, other;
@@ -294,7 +297,7 @@ START_TEST(same_addresses)
     ck_assert(!lq_endpoints_are_same(&first, &other));
     ck_assert(!lq_endpoints_are_same(&other, &first));
     lq_driver_resolved(&driver, &first);
-    params.redial_until_ms = lq_time_now_ms() + 60000; /* its deadline ends it, not a round */
+    params.redial_until_ms = lq_time_now_ms() + 60000; /* retry until the request's deadline */
     ck_assert_ptr_nonnull(lq_driver_submit(&driver, &params, &why));
     while (lq_driver_step(&driver), !lq_driver_take(&driver, &outcome)) {
         lq_driver_resolved(&driver, &again);
@@ -307,7 +310,7 @@ START_TEST(same_addresses)
 }
 END_TEST
 
-/* More than the kernel takes at once, to a server that does not read for a while. */
+/* Sends more than the socket buffer holds, to a server that does not read for a while. */
 START_TEST(full_socket)
 {
     enum { N = 6000 };
@@ -323,7 +326,7 @@ START_TEST(full_socket)
         struct lq_frame request = receive_request();
         answer('R', &request);
         if (i % 16 == 0) {
-            lq_driver_step(&driver); /* so that the answers have room */
+            lq_driver_step(&driver); /* let the client read, so that the responses fit */
         }
     }
     for (int i = 0; i < N; i++) {
@@ -332,7 +335,7 @@ START_TEST(full_socket)
 }
 END_TEST
 
-/* What waited for an address makes one connection once it is known. */
+/* Requests that were waiting for a DNS lookup share one connection once the address is known. */
 START_TEST(address_that_is_awaited)
 {
     static struct lq_endpoints known, awaited;
@@ -352,7 +355,7 @@ START_TEST(address_that_is_awaited)
 }
 END_TEST
 
-/* When nobody listens, the kernel may connect us to ourselves. */
+/* If nothing is listening on a local port, the kernel may connect a socket to itself. */
 START_TEST(self_connection)
 {
     struct sockaddr_in address;

@@ -1,9 +1,10 @@
-/* Lists of servers, as people write them. */
+/* Tests the parsing of endpoint lists. */
 #include "lq_endpoints.h"
 #include "lq_test.h"
 
 static const struct {
-    const char *text, *host, *port; /* of the last one; host NULL: refused */
+    /* `host` and `port` of the last endpoint; NULL if the list is invalid */
+    const char *text, *host, *port;
     size_t n;
 } lists[] = {
     {"127.0.0.1:7311", "127.0.0.1", "7311", 1},

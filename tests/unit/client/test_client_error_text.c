@@ -1,4 +1,4 @@
-/* What people and the command line are told about a request that was not done. */
+/* Tests the error messages and the error classification of failed requests. */
 #include "lq_error_text.h"
 #include "lq_frame.h"
 #include "lq_holder.h"
@@ -52,7 +52,7 @@ START_TEST(outages_differ_from_decisions)
 }
 END_TEST
 
-/* A server that can't say that it has no leader is not believed more than it says. */
+/* If a response is ambiguous, the message mentions the other possible cause. */
 START_TEST(messages_report_uncertainty)
 {
     struct lq_operation_outcome held = {.why = LQ_WHY_HELD}, gone = {.why = LQ_WHY_NOT_HELD};
@@ -66,7 +66,7 @@ START_TEST(messages_report_uncertainty)
 }
 END_TEST
 
-/* ---- Who holds a lock. */
+/* ---- Descriptions of a lock's holder. */
 
 START_TEST(holder_descriptions)
 {
@@ -90,7 +90,7 @@ START_TEST(holder_descriptions)
 }
 END_TEST
 
-/* Keys and names are text of others. What is too long is cut between characters. */
+/* Keys and names are untrusted, so they are sanitized, and truncated at a character boundary. */
 START_TEST(holders_are_safe_to_print)
 {
     struct lq_holder holder = {.holders = 1,

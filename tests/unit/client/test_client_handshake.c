@@ -1,5 +1,5 @@
-/* The greeting of a new connection: a frozen server takes connections, and must get no request; and
- * servers learn who we are. */
+/* Tests the protocol handshake on a new connection. A frozen server still accepts connections, so
+ * it must get no request before it answers the probe. The client also sends its name. */
 #include "support/client_rig.h"
 
 static void setup_three(void)
@@ -7,7 +7,7 @@ static void setup_three(void)
     use_addresses(3);
 }
 
-/* A connection that was made and is not greeted yet. */
+/* Returns a connected channel whose probes have not been answered yet. */
 static struct lq_channel *connect_probing(uint64_t now_ms)
 {
     struct lq_channel *channel = dial(now_ms);
@@ -15,7 +15,7 @@ static struct lq_channel *connect_probing(uint64_t now_ms)
     return channel;
 }
 
-/* What the channel writes, all of it, is one P, or the two probes before the greeting. */
+/* Checks that the channel's entire output is one PING, or the two probes on a new connection. */
 static struct lq_frame expect_ping(struct lq_channel *channel, uint64_t now_ms)
 {
     struct lq_frame ping;
@@ -42,7 +42,7 @@ START_TEST(requests_wait_for_the_answer)
     frame = written(channel, 1500);
     ck_assert_int_eq(frame.op, 'A');
     ck_assert_uint_eq(frame.owner, last_owner);
-    lq_core_tick(core, 1000 + LQ_PROBE_TIMEOUT_MS); /* means nothing any more */
+    lq_core_tick(core, 1000 + LQ_PROBE_TIMEOUT_MS); /* the expired probe timeout has no effect */
     answer(channel, frame, 'A', 2001);
     expect(LOQUET_ACQUIRED, 2001);
 }
@@ -68,14 +68,14 @@ START_TEST(silent_server_is_abandoned)
     ck_assert_int_eq(frame.op, 'A');
     ck_assert_uint_eq(frame.owner, last_owner);
     ck_assert_int_eq(frame.wait_s, 0);
-    lq_core_tick(core, 999 + LQ_TRANSPORT_MS); /* one deadline for all of it */
+    lq_core_tick(core, 999 + LQ_TRANSPORT_MS); /* all attempts share one deadline */
     expect_nothing(5999);
     lq_core_tick(core, 1000 + LQ_TRANSPORT_MS);
     expect(LOQUET_INDETERMINATE, 6000);
 }
 END_TEST
 
-/* Nothing was sent, so the outcome is certain. */
+/* No request was sent, so the outcome is definite. */
 START_TEST(all_are_silent)
 {
     uint64_t now_ms = 1000;
@@ -98,7 +98,8 @@ START_TEST(all_are_silent)
 }
 END_TEST
 
-/* A server that shuts down, one that ends the connection, and one that is none. */
+/* The probe fails if the server is shutting down, closes the connection, or sends a wrong response.
+ */
 START_TEST(probe_fails)
 {
     struct lq_channel *channel, *other;
@@ -111,7 +112,7 @@ START_TEST(probe_fails)
     } else if (_i == 1) {
         lq_core_lost(core, channel, 1001, LQ_WHY_EOF, 0);
     } else {
-        ping.owner--; /* the nonce of neither probe */
+        ping.owner--; /* matches neither probe's nonce */
         answer(channel, ping, 'P', 1001);
     }
     ck_assert(!lq_core_is_open(channel));
@@ -122,8 +123,8 @@ START_TEST(probe_fails)
 }
 END_TEST
 
-/* Who answers the greeting and no request is no better than one who does not answer at all: there
- * is an end to the rounds, and a pause between them. */
+/* A server that answers probes but no requests counts as failed, so rounds still end and back off.
+ */
 START_TEST(probe_response_does_not_reset_backoff)
 {
     struct lq_order params = params_of(LQ_GOAL_RELEASE, 1000);
@@ -149,7 +150,7 @@ START_TEST(canceled_while_probing)
     expect(LOQUET_TIMEOUT, 1100);
     ck_assert_int_eq(outcome.why, LQ_WHY_GIVEN_UP);
     ck_assert(!outcome.maybe_sent);
-    answer(channel, ping, 'P', 1200); /* idle from here on */
+    answer(channel, ping, 'P', 1200); /* the channel is idle from now on */
     expect_silence(channel, 1200);
     ck_assert_uint_eq(lq_core_due_ms(core), 1200 + LQ_CHANNEL_IDLE_MS);
     (void)acquire(60000, 30, 1300);
@@ -200,12 +201,12 @@ START_TEST(waits_do_not_dial_too_many)
         (void)acquire(60000, 30, 1000);
     }
     channels[0] = connect_probing(1000);
-    expect_no_dial(1000); /* connected, but nobody has answered yet */
+    expect_no_dial(1000); /* connected, but the probe is unanswered */
     answer(channels[0], expect_ping(channels[0], 1001), 'P', 1001);
     for (int i = 0; i < LQ_CHANNEL_WAITS; i++) {
         ck_assert_int_eq(written(channels[0], 1001).op, 'A');
     }
-    for (int i = 1; i < 3; i++) { /* for the 12 others */
+    for (int i = 1; i < 3; i++) { /* channels for the other 12 acquires */
         channels[i] = connect_probing(1002);
         pings[i] = expect_ping(channels[i], 1002);
     }
@@ -217,7 +218,7 @@ START_TEST(waits_do_not_dial_too_many)
 }
 END_TEST
 
-/* There is nowhere else to go, so it has all the time that a request has. */
+/* With no other address to try, the probe gets the full transport timeout. */
 START_TEST(the_only_address_has_more_time)
 {
     struct lq_channel *channel;
@@ -232,7 +233,7 @@ START_TEST(the_only_address_has_more_time)
         answer(channel, ping, 'P', 5999);
         frame = written(channel, 5999);
         ck_assert_int_eq(frame.op, 'A');
-        answer(channel, ping, 'P', 6000); /* once is enough */
+        answer(channel, ping, 'P', 6000); /* the repeated response is a protocol error */
     } else {
         lq_core_tick(core, 1000 + LQ_TRANSPORT_MS);
     }
@@ -240,7 +241,7 @@ START_TEST(the_only_address_has_more_time)
 }
 END_TEST
 
-/* Nothing was sent, so the outcome is certain. */
+/* No request was sent, so the outcome is definite. */
 START_TEST(the_only_server_is_frozen)
 {
     use_addresses(1);
@@ -254,7 +255,7 @@ END_TEST
 
 /* ---- The client's name. */
 
-/* It comes ahead of all requests, but only to a server that takes it. */
+/* The name precedes all requests, but is sent only to a server that supports it. */
 START_TEST(name_is_sent_once)
 {
     struct lq_channel *channel;
@@ -278,7 +279,7 @@ START_TEST(name_is_sent_once)
 }
 END_TEST
 
-/* Also when the server can't decide yet: it may serve us later. */
+/* The name is also sent to a server that is not ready, because the connection may be used later. */
 START_TEST(name_is_sent_to_unready_server)
 {
     struct lq_channel *channel;
@@ -299,7 +300,8 @@ START_TEST(long_names_are_cut_between_characters)
 {
     char name[2 * LQ_NAME_MAX];
     memset(name, 'x', sizeof name);
-    memcpy(name + LQ_NAME_MAX - 2, "\xe2\x82\xac", 3); /* its last byte would not fit */
+    /* the last byte of this character does not fit */
+    memcpy(name + LQ_NAME_MAX - 2, "\xe2\x82\xac", 3);
     name[sizeof name - 1] = '\0';
     lq_core_set_name(core, name);
     ck_assert_uint_eq(strlen(core->name), LQ_NAME_MAX - 2);

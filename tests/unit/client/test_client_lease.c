@@ -1,5 +1,5 @@
-/* Leases in the client's core: renewals and releases on request, the confirmation of a grant that
- * waited long, and leases that are kept. */
+/* Tests leases in the client core: manual renewals and releases, the confirmation of a grant after
+ * a long wait, and automatic renewal. */
 #include "lq_lease.h"
 #include "support/client_rig.h"
 
@@ -62,7 +62,7 @@ START_TEST(unanswered_is_indeterminate)
     struct lq_channel *channel;
     (void)submit(goals[_i], 1000);
     lq_core_tick(core, 4000);
-    expect(LOQUET_CLOSED, 4000); /* not sent */
+    expect(LOQUET_CLOSED, 4000); /* the request was never sent */
     (void)submit(goals[_i], 5000);
     channel = connect_now(5000);
     (void)written(channel, 5000);
@@ -70,7 +70,7 @@ START_TEST(unanswered_is_indeterminate)
     expect(goals[_i] == LQ_GOAL_PING ? LOQUET_CLOSED : LOQUET_INDETERMINATE, 8000);
     ck_assert_int_eq(outcome.why, LQ_WHY_SLOW);
     ck_assert(lq_core_is_idle(core));
-    ck_assert(!lq_core_is_open(channel)); /* is not trusted any more */
+    ck_assert(!lq_core_is_open(channel)); /* the slow connection is closed */
 }
 END_TEST
 
@@ -99,19 +99,20 @@ START_TEST(error_with_several_pending_requests)
         frame = written(channel, 1000);
     }
     answer(channel, frame, 'E', 1001);
-    expect(LOQUET_INDETERMINATE, 1001); /* the acquire */
+    expect(LOQUET_INDETERMINATE, 1001); /* the acquire is not resent */
     expect_nothing(1001);
     channel = connect_now(1100);
-    frame = written(channel, 1100); /* the others are asked again */
+    frame = written(channel, 1100); /* the idempotent requests are resent */
     ck_assert(frame.op == 'R' || frame.op == 'K');
     frame = written(channel, 1100);
     ck_assert(frame.op == 'R' || frame.op == 'K');
 }
 END_TEST
 
-/* ---- Long waits: K counts anew (design, section 10). */
+/* ---- After a long wait, a renewal restarts the lease. */
 
-/* A grant after `waited_ms` of a wait of a minute is to be confirmed with the frame returned. */
+/* Grants an acquire after `waited_ms` of a one-minute wait. Returns the renewal that confirms it.
+ */
 static struct lq_frame confirming(uint32_t lease_s, uint64_t waited_ms,
                                   struct lq_channel **ret_channel)
 {
@@ -191,7 +192,7 @@ START_TEST(given_up_while_being_confirmed)
 }
 END_TEST
 
-/* ---- Kept leases. */
+/* ---- Automatic renewal. */
 
 static void keep(uint32_t lease_s, uint64_t sent_ms)
 {
@@ -264,7 +265,7 @@ START_TEST(loss_by_the_clock)
     lq_core_tick(core, 11000);
     channel = connect_now(11000);
     (void)written(channel, 11000);
-    for (now_ms = 11001; now_ms < 1000 + 29400 - 1000; now_ms++) { /* nothing is answered */
+    for (now_ms = 11001; now_ms < 1000 + 29400 - 1000; now_ms++) { /* the server never responds */
         size_t address;
         lq_core_tick(core, now_ms);
         channel = lq_core_next_dial(core, now_ms, &address);
@@ -279,7 +280,7 @@ START_TEST(loss_by_the_clock)
         (void)closed();
     }
     expect_loss(LOQUET_LOSS_POSSIBLE, now_ms);
-    ck_assert(lq_core_is_idle(core)); /* and is not renewed any more */
+    ck_assert(lq_core_is_idle(core)); /* a lost lock is no longer renewed */
 }
 END_TEST
 
@@ -296,13 +297,13 @@ START_TEST(auto_renewal_stopped_during_renewal)
     struct lq_channel *channel;
     struct lq_frame renewal, release;
     keep(30, 1000);
-    lq_core_tick(core, 11000); /* queued */
+    lq_core_tick(core, 11000); /* the renewal is queued */
     lq_core_unkeep(core, &lease);
     ck_assert(lq_core_is_idle(core));
     keep(30, 1000);
     lq_core_tick(core, 11000);
     channel = connect_now(11000);
-    renewal = written(channel, 11000); /* sent */
+    renewal = written(channel, 11000); /* the renewal is sent */
     lq_core_unkeep(core, &lease);
     lq_core_unkeep(core, &lease);
     ck_assert(lq_core_is_idle(core));
@@ -326,7 +327,7 @@ START_TEST(auto_renewal_stopped_before_loss_is_reported)
 }
 END_TEST
 
-/* ---- The end of a client. */
+/* ---- Shutdown. */
 
 START_TEST(shut_ends_everything)
 {
@@ -338,7 +339,7 @@ START_TEST(shut_ends_everything)
     zero = written(common, 1000);
     release = written(common, 1000);
     (void)submit(LQ_GOAL_RENEW, 1000); /* not sent */
-    (void)acquire(60000, 30, 1000);    /* neither */
+    (void)acquire(60000, 30, 1000);    /* not sent */
     keep(30, 1000);
     lq_core_shut(core, 2000);
     lq_core_shut(core, 2001);
@@ -356,7 +357,7 @@ START_TEST(shut_ends_everything)
     expect(LOQUET_TIMEOUT, 2004);
     lq_core_tick(core, 2000 + LQ_CANCEL_MARGIN_MS);
     expect(LOQUET_CLOSED, 2500);       /* the renewal */
-    ck_assert(!lq_core_is_idle(core)); /* the chore */
+    ck_assert(!lq_core_is_idle(core)); /* the cleanup release is still pending */
     ck_assert(!closed() || !lq_core_is_open(channel));
     lq_core_tick(core, 2003 + LQ_UNDO_MS);
     ck_assert(lq_core_is_idle(core));
@@ -378,7 +379,7 @@ START_TEST(all_channels_are_dropped)
     expect_nothing(1001);
     ck_assert(!lq_core_is_open(channel) && !lq_core_is_open(common));
     ck_assert_uint_eq(closed(), 2);
-    common = connect_now(1001); /* a release can be repeated */
+    common = connect_now(1001); /* the release is resent */
     ck_assert_int_eq(written(common, 1001).op, 'R');
 }
 END_TEST

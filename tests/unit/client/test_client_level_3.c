@@ -1,4 +1,5 @@
-/* The client's core with servers at level 3: extend-only renewals, instance ids, and quarantine. */
+/* Tests the client core with servers at feature level 3: extend-only renewals, instance IDs and
+ * quarantine. */
 #include "lq_error_text.h"
 #include "support/client_rig.h"
 
@@ -28,7 +29,8 @@ START_TEST(renewal_is_resent_as_x)
 }
 END_TEST
 
-/* A renewal whose X was answered X, and the frame that follows. */
+/* Starts a renewal whose EXTEND_ONLY has no effect. `ret_frame` receives the shortening renewal
+ * that follows. */
 static struct lq_channel *shortening(struct lq_frame *ret_frame)
 {
     struct lq_channel *channel;
@@ -103,7 +105,7 @@ END_TEST
 
 /* ---- Instances. */
 
-/* The common channel leads to instance 1, and an acquire waits for a channel to instance 2. */
+/* Connects the common channel to instance 1, and the channel of a waiting acquire to instance 2. */
 static void connect_both(struct lq_channel **ret_old, struct lq_channel **ret_new)
 {
     (void)submit(LQ_GOAL_RELEASE, 0);
@@ -195,7 +197,8 @@ START_TEST(acquire_learns_of_the_quarantine_unsent)
 }
 END_TEST
 
-/* A missing right on the inquiry's key hides the quarantine. */
+/* A release is sent during a quarantine, even if a missing permission on the inquiry's key hides
+ * that reason. */
 START_TEST(release_gets_through)
 {
     struct lq_channel *channel;
@@ -235,7 +238,7 @@ START_TEST(ready_during_the_inquiry)
 }
 END_TEST
 
-/* _i: bit 0 chooses the reason, bit 1 whether the caller gave up. */
+/* Bit 0 of `_i` selects the reason, and bit 1 whether the caller cancels. */
 START_TEST(f_after_the_cancel_is_not_held)
 {
     bool is_quarantine = (_i & 1) != 0, is_given_up = (_i & 2) != 0;

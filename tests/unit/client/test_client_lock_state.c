@@ -1,5 +1,5 @@
-/* What a client knows of a lock that it holds, while renewals by itself, renewals by its caller and
- * copies of both that were never answered cross each other. */
+/* Tests what the client knows about a held lock when automatic renewals, manual renewals and
+ * unanswered copies of either overlap. */
 #include "lq_lock_state.h"
 #include "support/client_rig.h"
 
@@ -22,7 +22,7 @@ static void teardown_hold(void)
     teardown();
 }
 
-/* The caller renews. */
+/* Starts a manual renewal. */
 static void begin(uint32_t lease_s, uint64_t now_ms)
 {
     struct lq_order params = lq_lock_state_params(&state, LQ_GOAL_RENEW, now_ms + LQ_TRANSPORT_MS);
@@ -39,8 +39,8 @@ static void end(enum loquet_result result, uint32_t lease_s, uint64_t began_ms, 
     lq_lock_state_end_renewal(&state, core, lease_s * 1000, began_ms, &outcome);
 }
 
-/* The caller renews for 100 s, which is answered at once: the end that is certain then.
- * The caller is told of success only if that is the whole lease. */
+/* Renews manually for 100 s with an immediate response, and returns the guaranteed expiry. The
+ * renewal may report success only if the full 100 s are guaranteed. */
 static uint64_t end_after_a_long_one(struct lq_channel *channel, uint64_t now_ms)
 {
     begin(100, now_ms);
@@ -68,7 +68,7 @@ static void expect_no_loss(uint64_t now_ms)
     ck_assert_ptr_null(lq_core_take_lost(core, now_ms, &loss));
 }
 
-/* ---- By the caller. */
+/* ---- Manual renewals. */
 
 START_TEST(renewed_counts_from_its_sending)
 {
@@ -83,7 +83,7 @@ START_TEST(renewed_counts_from_its_sending)
 }
 END_TEST
 
-/* It may have been executed at once, and the answer be late. */
+/* A shorter renewal may already have been executed while its response is still in transit. */
 START_TEST(shorter_renewal_applies_while_in_flight)
 {
     struct lq_channel *channel;
@@ -109,7 +109,7 @@ START_TEST(unsent_renewal_changes_nothing)
 }
 END_TEST
 
-/* The short one may be executed behind the long one. */
+/* An unanswered short renewal may be executed after a later, long one. */
 START_TEST(stray_renewal_limits_later_leases)
 {
     struct lq_channel *channel;
@@ -124,7 +124,7 @@ START_TEST(stray_renewal_limits_later_leases)
 }
 END_TEST
 
-/* The one that was sent first was answered on its second try only. */
+/* The renewal is answered only on its second attempt, so its first copy may still be executed. */
 START_TEST(resent_renewal_leaves_a_stray)
 {
     struct lq_channel *channel;
@@ -185,7 +185,7 @@ START_TEST(concurrent_renewals)
     channel = connect_now(2001);
     first = written(channel, 2001);
     second = written(channel, 2002);
-    answer(channel, second, 'K', 2100); /* whatever the order of the executions was */
+    answer(channel, second, 'K', 2100); /* the server may have executed them in either order */
     answer(channel, first, 'K', 2100);
     expect(LOQUET_RENEWED, 2100);
     lq_lock_state_end_renewal(&state, core, 5000, 2001, &outcome);
@@ -194,7 +194,7 @@ START_TEST(concurrent_renewals)
     lq_lock_state_end_renewal(&state, core, 100000, 2000, &outcome);
     ck_assert_uint_le(lq_lock_state_ends_ms(&state), 2002 + 4900);
     ck_assert_uint_ge(lq_lock_state_ends_ms(&state), 2001 + 4900);
-    ck_assert_int_eq(outcome.result, LOQUET_RENEWED); /* both were answered, so nothing is open */
+    ck_assert_int_eq(outcome.result, LOQUET_RENEWED); /* both were answered, so there is no stray */
 }
 END_TEST
 
@@ -214,13 +214,14 @@ START_TEST(not_held_is_final)
     struct lq_operation_outcome renewed = outcome;
     expect(LOQUET_NOT_HELD, 2100);
     lq_lock_state_end_renewal(&state, core, 30000, 2000, &outcome);
-    lq_lock_state_end_renewal(&state, core, 30000, 2000, &renewed); /* by another thread, later */
+    /* another thread reports this later */
+    lq_lock_state_end_renewal(&state, core, 30000, 2000, &renewed);
     ck_assert(!lq_lock_state_is_certain(&state, 2100));
     ck_assert(!lq_lock_state_keep(&state, core, 2100));
 }
 END_TEST
 
-/* ---- By itself, too. */
+/* ---- Manual and automatic renewals together. */
 
 START_TEST(manual_renewal_pauses_auto_renewal)
 {
@@ -280,7 +281,8 @@ START_TEST(answered_auto_renewal_is_harmless)
 }
 END_TEST
 
-/* Nobody answers a renewal for two seconds: the lock may be lost by then, and its work must end. */
+/* A renewal for two seconds goes unanswered. If it was executed, the lease expires after those two
+ * seconds, so the work must stop by then. */
 START_TEST(lost_when_shorter_renewal_may_expire)
 {
     ck_assert(lq_lock_state_keep(&state, core, 1000));
@@ -291,7 +293,7 @@ START_TEST(lost_when_shorter_renewal_may_expire)
 }
 END_TEST
 
-/* Its own renewal for a short lease was repeated; the caller then wants a long one. */
+/* An automatic renewal for a short lease is resent, and the caller then renews for a long lease. */
 START_TEST(stray_auto_renewal_is_remembered)
 {
     struct lq_channel *channel;
@@ -307,7 +309,7 @@ START_TEST(stray_auto_renewal_is_remembered)
 }
 END_TEST
 
-/* A grant whose confirmation was sent and not answered. */
+/* The renewal that should confirm a grant is sent but not answered. */
 START_TEST(confirmation_leaves_a_stray)
 {
     struct lq_frame frame;
@@ -325,7 +327,7 @@ START_TEST(confirmation_leaves_a_stray)
 }
 END_TEST
 
-/* ---- Giving back, when the client is being closed. */
+/* ---- Releasing a grant while the client is closing. */
 
 START_TEST(grant_is_released_during_shutdown)
 {

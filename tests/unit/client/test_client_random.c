@@ -1,29 +1,33 @@
-/* The client's core against a model of servers (client_model.h) in virtual time: random requests,
- * and servers and connections that delay, reorder, drop, break, freeze and talk nonsense. What must
- * hold (client_rules.h):
+/* A randomized simulation of the client core against a model of the servers (client_model.h), in
+ * virtual time. Requests are random, and the servers and connections delay, reorder, drop, break,
+ * freeze and send garbage.
  *
- *   - ACQUIRED comes before the deadline and within the lease of that token, by the server's time;
- *     the end that the caller is told lies within the lease, too.
- *   - What ended with TIMEOUT, BUSY or CLOSED was not granted, and never will be.
- *   - INDETERMINATE had a fault, or a grant that came late.
- *   - Each request has exactly one outcome, in time.
- *   - A grant that reached the client and was not handed over is given back.
- *   - No acquire is sent twice, none after its deadline, each with the wait that was left; C
- *     follows at the deadline; a connection carries at most LQ_CHANNEL_WAITS that wait.
- *   - Where there are several addresses, no acquire goes over a connection on which no byte came.
- *   - None goes to a server that said that it can't decide; one that can is found and asked.
- *   - One that certainly was not done (F) begins anew with a fresh owner, and no other does.
- *   - A kept lease is lost before it ends.
- *   - A renewal for less time shortens the lease. A delayed copy cuts no later lease short unless the
- *     caller was told of it, and at level 3 a renewal that succeeds leaves no such copy.
- *   - Each request takes the oldest frame that can express it, and no server gets one that it does not
- *     know. A lease of hours is taken for a minute first, and is not handed over before it is long.
- *   - The client's name comes ahead of its requests, once.
+ * The invariants (client_rules.h) are:
+ * - ACQUIRED is returned before the deadline and within that token's lease, by the server's clock.
+ *   The expiry reported to the caller is also within the lease.
+ * - An acquire that ends with TIMEOUT, BUSY or CLOSED was not granted, and never will be.
+ * - INDETERMINATE occurs only after a fault or a late grant.
+ * - Each request has exactly one outcome, delivered on time.
+ * - A grant that reached the client but was not delivered to the caller is released.
+ * - No acquire is sent twice or after its deadline, and each carries its remaining wait. CANCEL
+ *   follows at the deadline. A connection carries at most LQ_CHANNEL_WAITS waiting acquires.
+ * - With several addresses, no acquire is sent on a connection that has received nothing.
+ * - No acquire is sent to a server that reported it is not ready, and a ready server is found.
+ * - An acquire is retried only if it was definitely not executed, and then with a new owner.
+ * - An auto-renewed lease is reported as lost before it expires.
+ * - A renewal for less time shortens the lease. A delayed copy does not shorten a later lease
+ *   unless the caller was warned, and at level 3 a successful renewal leaves no such copy.
+ * - Each request uses the oldest frame that can express it, and no server gets a frame that it does
+ *   not support. A long lease is first acquired for a minute, and is extended before it is
+ *   delivered.
+ * - The client's name is sent once per connection, before any request.
  *
- * A third of the rounds has faults, in another one servers merely lose their leader for a while,
- * and some know only what 0.1.0 does; the last third has neither, and the strictest rules. LQ_SEEDS: how
- * many hundreds of rounds. LQ_SEED: the seed. LQ_PLANT: a planted fault (lq_client_planted.h), in
- * builds with LOQUET_PLANTED. */
+ * A third of the rounds inject faults. In another third, servers only lose their leader for a
+ * while, and some support only the 0.1.0 protocol. The last third has neither, and the strictest
+ * checks.
+ *
+ * LQ_SEEDS sets the number of rounds, in hundreds, and LQ_SEED sets the seed. In builds with
+ * LOQUET_PLANTED, LQ_PLANT selects a mutant (lq_client_planted.h). */
 #include "lq_client_planted.h"
 #include "lq_error_text.h"
 #include "support/client_wires.h"
@@ -33,7 +37,7 @@
 #ifdef LOQUET_PLANTED
 #endif
 
-/* Rounds for one of LQ_SEEDS. */
+/* The number of rounds per unit of LQ_SEEDS. */
 #define ROUNDS 100
 
 static uint64_t seen[LOQUET_ALIVE + 1];
@@ -41,7 +45,7 @@ static uint64_t shut_ms;
 
 /* ---- Outcomes. */
 
-/* What the caller does with its lock. */
+/* Decides what the simulated caller does with a lock that it has acquired. */
 static void hold(struct call *call, const struct lq_operation_outcome *outcome)
 {
     call->told = true;
@@ -87,7 +91,7 @@ static void take_outcomes(void)
     }
 }
 
-/* ---- One turn of the driver. */
+/* ---- One iteration of the driver. */
 
 static void waste_time(void)
 {
@@ -108,7 +112,8 @@ static void turn(void)
     }
     waste_time();
     due_ms = lq_core_due_ms(core);
-    if (due_ms > 0 && due_ms <= model.now_ms) { /* a driver calls it then, and else never */
+    /* like a real driver, tick only when a timer is due */
+    if (due_ms > 0 && due_ms <= model.now_ms) {
         lq_core_tick(core, model.now_ms);
     }
     waste_time();
@@ -118,7 +123,8 @@ static void turn(void)
         take_outcomes();
         MUST(++drained < 100, "something is to be drained for ever");
     } while (lq_core_due_ms(core) == 0);
-    for (size_t i = 0; i < model.n_calls; i++) { /* after a turn the clock has had its say */
+    /* every expired deadline must have been handled by now */
+    for (size_t i = 0; i < model.n_calls; i++) {
         const struct call *call = &model.calls[i];
         MUST(call->done || model.now_ms <= call->by_ms, "no outcome in time");
         if (call->lease.state == LQ_LEASE_KEPT) {
@@ -160,7 +166,7 @@ static void begin_acquire(void)
     call->params.key_len = strlen(model_keys[call->key]);
     call->params.lease_ms = 1000 * (1 + (uint32_t)below(3));
     call->params.wait_ms = chance(3) ? 0 : 1 + (uint32_t)below(chance(4) ? 30 : 3500);
-    if (chance(4)) { /* what A can't express */
+    if (chance(4)) { /* parameters that an ACQUIRE frame cannot express */
         call->params.limit = 1 + (uint16_t)below(3);
         call->params.lease_ms =
             (uint32_t[]){1000, 1500, 2999, 300000, MODEL_LEASE_MAX + 1}[below(5)];
@@ -179,7 +185,7 @@ static void begin_other(enum lq_goal goal, struct call *of)
 
     if (of != NULL) {
         call->of = of;
-        call->key = MODEL_KEYS; /* of no acquire */
+        call->key = MODEL_KEYS; /* a key that no acquire uses */
         call->params.key = of->params.key;
         call->params.key_len = of->params.key_len;
         call->params.token = of->token;

@@ -1,5 +1,5 @@
-/* Servers that say whether they can decide (I), and that they did not do a request (F): where the
- * client's core asks then. */
+/* Tests how the client core chooses a server when servers report that they are not ready (INFO) or
+ * that they did not execute a request (FAILED). */
 #include "support/client_rig.h"
 
 #define UNKNOWN_REASON 77
@@ -9,21 +9,21 @@ static void setup_three(void)
     use_addresses(3);
 }
 
-/* A new connection whose server says that it can't decide. */
+/* Opens a connection to a server that reports that it is not ready. */
 static struct lq_channel *connect_unready_server(uint64_t now_ms)
 {
     struct lq_channel *channel = dial(now_ms);
     struct lq_frame ping;
     lq_core_connected(core, channel, now_ms);
     ping = probes_written(channel, now_ms);
-    expect_silence(channel, now_ms); /* nothing but the greeting */
+    expect_silence(channel, now_ms); /* only the probes are sent */
     inform(channel, false, now_ms);
     answer(channel, ping, 'P', now_ms);
     expect_silence(channel, now_ms);
     return channel;
 }
 
-/* ---- Before anything was sent. */
+/* ---- Before a request is sent. */
 
 START_TEST(ready_server_is_preferred)
 {
@@ -58,7 +58,7 @@ START_TEST(no_ready_server_without_wait)
 }
 END_TEST
 
-/* It looks until its deadline, with pauses. */
+/* A waiting acquire keeps looking for a ready server, with backoff, until its deadline. */
 START_TEST(no_ready_server_during_wait)
 {
     uint64_t now_ms = 1000;
@@ -86,7 +86,7 @@ START_TEST(no_ready_server_during_wait)
 }
 END_TEST
 
-/* An address where nobody is does not hide that there is an answer elsewhere. */
+/* The error from an unreachable address must not hide the reason that a reachable server gave. */
 START_TEST(reachable_server_provides_the_reason)
 {
     (void)acquire(0, 30, 1000);
@@ -102,7 +102,7 @@ START_TEST(reachable_server_provides_the_reason)
 }
 END_TEST
 
-/* A cluster that elects has a leader soon. */
+/* Releases and renewals keep retrying, because an election usually finishes quickly. */
 START_TEST(releases_and_renewals_wait_for_a_leader)
 {
     static const enum lq_goal goals[] = {LQ_GOAL_RELEASE, LQ_GOAL_RENEW};
@@ -145,7 +145,7 @@ START_TEST(ping_needs_no_leader)
 }
 END_TEST
 
-/* ---- News. */
+/* ---- Readiness notifications. */
 
 START_TEST(unsent_requests_leave)
 {
@@ -158,16 +158,17 @@ START_TEST(unsent_requests_leave)
     other = connect_now(1002);
     ck_assert_uint_ne(other->address, channel->address);
     ck_assert_uint_eq(written(other, 1002).owner, last_owner);
-    answer(channel, sent, 'T', 1100); /* what was sent may be answered */
+    answer(channel, sent, 'T', 1100); /* a request that was already sent can still be answered */
     expect(LOQUET_TIMEOUT, 1100);
     ck_assert_int_eq(outcome.why, LQ_WHY_HELD);
-    inform(channel, true, 1200); /* another is in use, and does well */
+    inform(channel, true, 1200); /* ignored, because another server is in use and works */
     (void)acquire(60000, 30, 1201);
     ck_assert_uint_eq(written(other, 1201).owner, last_owner);
 }
 END_TEST
 
-/* All connections to a server are left when one of them says it. */
+/* When one connection reports that its server is not ready, all connections to that address are
+ * suspended. */
 START_TEST(not_ready_applies_to_whole_address)
 {
     struct lq_frame frame;
@@ -184,7 +185,7 @@ START_TEST(not_ready_applies_to_whole_address)
 }
 END_TEST
 
-/* Whoever can decide first is asked, over the connection that said so. */
+/* The first server to become ready gets the request, on the connection that reported it. */
 START_TEST(first_to_recover_is_used)
 {
     struct lq_channel *channels[2];
@@ -200,7 +201,7 @@ START_TEST(first_to_recover_is_used)
 }
 END_TEST
 
-/* ---- Requests that were not done. */
+/* ---- Requests that were not executed. */
 
 START_TEST(waiting_acquire_is_retried)
 {
@@ -214,7 +215,7 @@ START_TEST(waiting_acquire_is_retried)
     second = written(other, 21000);
     ck_assert_int_eq(second.op, 'A');
     ck_assert_uint_ne(second.owner, first.owner);
-    ck_assert_int_eq(second.wait_s, 40); /* one deadline for all of it */
+    ck_assert_int_eq(second.wait_s, 40); /* all attempts share one deadline */
     answer(other, second, 'A', 21001);
     expect(LOQUET_ACQUIRED, 21001);
     ck_assert_uint_eq(outcome.owner, second.owner);
@@ -236,7 +237,7 @@ START_TEST(wait_zero_is_over)
 }
 END_TEST
 
-/* At the deadline C was sent, and F is as good an answer as T. */
+/* After CANCEL was sent at the deadline, a FAILED response is as definite as TIMEOUT. */
 START_TEST(refused_after_the_deadline)
 {
     struct lq_frame frame;
@@ -254,7 +255,7 @@ START_TEST(refused_after_the_deadline)
 }
 END_TEST
 
-/* A renewal and the release behind it keep their order, and count as never sent. */
+/* A failed renewal and the release after it keep their order, and count as never sent. */
 START_TEST(releases_and_renewals_go_elsewhere)
 {
     struct lq_frame renewal, release;
@@ -263,7 +264,7 @@ START_TEST(releases_and_renewals_go_elsewhere)
     (void)submit(LQ_GOAL_RELEASE, 1000);
     channel = connect_now(1000);
     renewal = written(channel, 1000);
-    if (_i == 0) { /* else it is still queued there */
+    if (_i == 0) { /* otherwise the release is still queued on the channel */
         release = written(channel, 1000);
     }
     refuse(channel, renewal, LQ_REASON_STOPPING, 1001);
@@ -284,7 +285,8 @@ START_TEST(releases_and_renewals_go_elsewhere)
 }
 END_TEST
 
-/* A first try that may have been executed is not forgotten for a second one that was not. */
+/* If the first attempt may have been executed, the outcome stays unknown even if the second
+ * definitely was not. */
 START_TEST(earlier_unknown_outcome_is_remembered)
 {
     struct lq_channel *channel;
@@ -299,7 +301,7 @@ START_TEST(earlier_unknown_outcome_is_remembered)
 }
 END_TEST
 
-/* What no server does is over when each was asked. */
+/* A request that fails for an unknown reason ends once every server has been tried. */
 START_TEST(unknown_reason_tries_each_server_once)
 {
     bool waits = _i == 0;
@@ -318,7 +320,8 @@ END_TEST
 
 /* ---- A single address. */
 
-/* It is asked at once, and again with pauses, or when it says that it can decide. */
+/* The only server is tried immediately, then again with backoff or as soon as it reports that it is
+ * ready. */
 START_TEST(a_single_server_is_waited_for)
 {
     struct lq_frame frame;
@@ -360,7 +363,8 @@ START_TEST(a_single_server_that_refuses)
 }
 END_TEST
 
-/* E 7 is for those who did not probe, but means the same. */
+/* An ERROR with LQ_WIRE_NO_LEADER is meant for clients that did not probe, but is handled like
+ * FAILED. */
 START_TEST(error_without_a_leader)
 {
     struct lq_frame frame,
@@ -377,7 +381,8 @@ START_TEST(error_without_a_leader)
 }
 END_TEST
 
-/* What a server that knows F leaves unanswered when it ends the session was not done. */
+/* If a server that supports FAILED closes the session, its unanswered requests were not executed.
+ */
 START_TEST(end_of_a_server_that_stops)
 {
     struct lq_frame first, second, error = {.op = 'E', .key = (const uint8_t *)""};
@@ -388,7 +393,7 @@ START_TEST(end_of_a_server_that_stops)
     }
     answer_frame(channel, &error, 2000);
     ck_assert(!lq_core_is_open(channel));
-    if (_i == 1) { /* an older one may have granted it */
+    if (_i == 1) { /* an older server may have granted the request */
         expect(LOQUET_INDETERMINATE, 2000);
         ck_assert_int_eq(outcome.why, LQ_WHY_STOPPING);
         return;
@@ -400,7 +405,8 @@ START_TEST(end_of_a_server_that_stops)
 }
 END_TEST
 
-/* An election may be under way, which is no reason to leave. */
+/* One failed attempt may only mean that an election is in progress, so the client stays with the
+ * server. */
 START_TEST(refused_single_attempt_does_not_affect_others)
 {
     struct lq_frame frame;
@@ -412,7 +418,7 @@ START_TEST(refused_single_attempt_does_not_affect_others)
 }
 END_TEST
 
-/* F for another op, number or key belongs to nobody. */
+/* A FAILED frame with the wrong opcode, ID or key matches no request. */
 START_TEST(unsolicited_failed_frames)
 {
     struct lq_frame frame;

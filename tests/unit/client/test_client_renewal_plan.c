@@ -1,4 +1,4 @@
-/* When a lease is renewed and the work under it ended. */
+/* Tests when a lease is renewed and when the work under it is terminated. */
 #include "lq_renewal_plan.h"
 #include "lq_test.h"
 
@@ -24,7 +24,7 @@ START_TEST(plan_renewed_and_ended)
     lq_renewal_plan_renewed(&plan, 1000, 1500, 2480);
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 1900), LQ_RENEWAL_PLAN_GO_ON);
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 2180), LQ_RENEWAL_PLAN_TERM);
-    lq_renewal_plan_renewed(&plan, 1000, 2190, 3170); /* too late to go on */
+    lq_renewal_plan_renewed(&plan, 1000, 2190, 3170); /* too late to prevent the kill */
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 2379), LQ_RENEWAL_PLAN_GO_ON);
     ck_assert_int_eq(lq_renewal_plan_next(&plan, 2380), LQ_RENEWAL_PLAN_KILL);
     lq_renewal_plan_init(&plan, 30000, 1000, 30400);

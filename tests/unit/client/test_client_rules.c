@@ -1,22 +1,22 @@
-/* The first seven duties of docs/protocol.md as transitions of the client's core, without a socket;
- * the eighth has a file of its own (test_client_ready.c). */
+/* Tests the client core against the first seven client rules of docs/protocol.md, without sockets.
+ * test_client_ready.c covers the "prefer a ready server" rule. */
 #include "support/client_rig.h"
 
-/* ---- Duty 1: one deadline, one owner. */
+/* ---- The "one deadline" rule: retries keep the deadline and the owner. */
 
 START_TEST(retries_keep_deadline_and_owner)
 {
     struct lq_channel *channel;
     (void)acquire(5000, 30, 1000);
     channel = connect_now(1001);
-    ck_assert_int_eq(shown(channel, 1001).wait_s, 5); /* nothing was taken by the kernel */
+    ck_assert_int_eq(shown(channel, 1001).wait_s, 5); /* encoded, but not written */
     lq_core_lost(core, channel, 3001, LQ_WHY_BROKEN, 0);
     ck_assert_uint_eq(closed(), 1);
     channel = connect_now(4500);
     ck_assert_uint_eq(shown(channel, 4500).owner, last_owner);
-    ck_assert_uint_eq(lq_core_due_ms(core), 0); /* to be written */
+    ck_assert_uint_eq(lq_core_due_ms(core), 0); /* output is pending */
     lq_core_full(core, channel);
-    ck_assert_uint_le(lq_core_due_ms(core), 4500); /* another channel may take it */
+    ck_assert_uint_le(lq_core_due_ms(core), 4500); /* another channel may take the request */
     channel = connect_now(4500);
     ck_assert_uint_eq(written(channel, 4500).owner, last_owner);
     ck_assert_uint_eq(lq_core_due_ms(core), 6000);
@@ -44,7 +44,7 @@ START_TEST(queued_until_the_one_deadline)
 }
 END_TEST
 
-/* ---- Duty 2: the wait on the wire. */
+/* ---- The "recompute the wait" rule. */
 
 START_TEST(wire_wait_shrinks_and_is_rounded_up)
 {
@@ -83,7 +83,7 @@ START_TEST(rest_of_a_frame_is_frozen)
 }
 END_TEST
 
-/* ---- Duty 3: what is queued, and what may have been sent, at the deadline. */
+/* ---- The "cancel at the deadline" rule, for queued and for sent requests. */
 
 START_TEST(queued_at_the_deadline_is_a_timeout)
 {
@@ -115,7 +115,7 @@ START_TEST(one_byte_may_have_been_enough)
     ck_assert(outcome.maybe_sent);
     ck_assert_int_eq(outcome.why, LQ_WHY_BROKEN);
     ck_assert_int_eq(outcome.code, 32);
-    expect_no_dial(2000); /* and is never sent again */
+    expect_no_dial(2000); /* the acquire is never resent */
 }
 END_TEST
 
@@ -183,7 +183,7 @@ START_TEST(lost_in_the_margin)
 }
 END_TEST
 
-/* ---- Duty 4: an acquire that may have been sent is never sent again. */
+/* ---- The "never resend an acquire" rule. */
 
 START_TEST(acquire_is_never_resent)
 {
@@ -200,7 +200,7 @@ START_TEST(acquire_is_never_resent)
 }
 END_TEST
 
-/* ---- Duty 5: the gate, and the instant of the deadline. */
+/* ---- The "release a late grant" rule, including responses exactly at the deadline. */
 
 START_TEST(grant_is_late_at_delivery)
 {
@@ -208,7 +208,7 @@ START_TEST(grant_is_late_at_delivery)
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
     answer(channel, frame, 'A', 2999);
     expect_late(3000);
-    ck_assert(lq_core_is_open(channel)); /* the session need not be closed */
+    ck_assert(lq_core_is_open(channel)); /* the connection can stay open */
 }
 END_TEST
 
@@ -222,7 +222,7 @@ START_TEST(grant_is_in_time_at_delivery)
     ck_assert_uint_eq(outcome.token, TOKEN);
     ck_assert_uint_eq(outcome.owner, last_owner);
     ck_assert_uint_eq(outcome.sent_ms, 1000);
-    ck_assert_uint_eq(outcome.ends_ms, 1000 + 29400); /* counted from the sending */
+    ck_assert_uint_eq(outcome.ends_ms, 1000 + 29400); /* counted from when the acquire was sent */
     ck_assert_uint_eq(outcome.address, 0);
     ck_assert(lq_core_is_idle(core));
 }
@@ -234,7 +234,7 @@ START_TEST(answer_in_the_instant_of_the_deadline)
     static const enum loquet_result results[] = {LOQUET_INDETERMINATE, LOQUET_TIMEOUT, LOQUET_BUSY};
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
-    answer(channel, frame, answers[_i], 3000); /* is read before the tick */
+    answer(channel, frame, answers[_i], 3000); /* the response is read before the tick */
     lq_core_tick(core, 3000);
     if (answers[_i] == 'A') {
         expect_late(3000);
@@ -253,7 +253,7 @@ START_TEST(expired_grant_is_not_delivered)
 }
 END_TEST
 
-/* The chore goes on over other channels until the lease must be over. */
+/* The cleanup release is retried on other channels until the lease must have expired. */
 START_TEST(cleanup_release_is_retried)
 {
     struct lq_frame frame;
@@ -267,13 +267,13 @@ START_TEST(cleanup_release_is_retried)
     channel = connect_now(3200);
     ck_assert_int_eq(written(channel, 3200).op, 'R');
     ck_assert(!lq_core_is_idle(core));
-    lq_core_tick(core, 7000); /* 4 s after the grant can have been at the latest */
+    lq_core_tick(core, 7000); /* the 4 s lease has certainly expired by now */
     ck_assert(lq_core_is_idle(core));
     expect_nothing(7000);
 }
 END_TEST
 
-/* ---- Duty 6: T and B are definitive. */
+/* ---- The "timeout and busy are definite" rule. */
 
 START_TEST(timeout_and_busy_are_definitive)
 {
@@ -284,19 +284,19 @@ START_TEST(timeout_and_busy_are_definitive)
     struct lq_channel *channel = acquire_sent(2000, 30, 1000, &frame);
     answer(channel, frame, answers[_i], 1500);
     lq_core_lost(core, channel, 1500, LQ_WHY_EOF, 0);
-    expect(results[_i], 9000); /* however late it is fetched */
+    expect(results[_i], 9000); /* however late the outcome is taken */
     ck_assert_int_eq(outcome.why, whys[_i]);
 }
 END_TEST
 
-/* ---- Duty 7: wait 0. */
+/* ---- The "one attempt without a wait" rule. */
 
 START_TEST(wait_zero_has_five_seconds)
 {
     struct lq_frame frame;
     struct lq_channel *channel = acquire_sent(0, 30, 1000, &frame);
     ck_assert_int_eq(frame.wait_s, 0);
-    lq_core_tick(core, 3000); /* pings */
+    lq_core_tick(core, 3000); /* sends a PING */
     answer(channel, written(channel, 3000), 'P', 3000);
     lq_core_tick(core, 5999);
     expect_nothing(5999);

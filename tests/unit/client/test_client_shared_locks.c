@@ -1,5 +1,5 @@
-/* What S, L and W are for, in the client's core: several holders, long times, and who holds a lock; and
- * servers that don't know them. */
+/* Tests the SHARE, EXTEND and WHO frames in the client core: shared locks, long waits and leases,
+ * and holder queries. Also tests servers that do not support these frames. */
 #include "lq_lease.h"
 #include "support/client_rig.h"
 
@@ -7,7 +7,7 @@
 
 static struct lq_holder holder;
 
-/* A connection to a server that answers the probe with I. */
+/* Opens a connection to a server that supports the protocol extensions. */
 static struct lq_channel *connect_extended(uint64_t now_ms)
 {
     struct lq_channel *channel = dial(now_ms);
@@ -37,7 +37,7 @@ static struct lq_operation *want(uint32_t wait_ms, uint32_t lease_ms, uint16_t l
     return lq_core_submit(core, &params, now_ms);
 }
 
-/* ---- Which frame. */
+/* ---- Choice of frame. */
 
 START_TEST(frames_are_the_oldest_that_fit)
 {
@@ -87,7 +87,7 @@ START_TEST(renewals_use_the_oldest_frame)
 }
 END_TEST
 
-/* C belongs to S as to A, and so does the margin behind the deadline. */
+/* CANCEL and the response margin after the deadline apply to SHARE just as they do to ACQUIRE. */
 START_TEST(deadline_of_shared_acquire)
 {
     struct lq_channel *channel;
@@ -122,13 +122,13 @@ START_TEST(refused_permanently)
     expect(LOQUET_INVALID, 1001);
     ck_assert_int_eq(outcome.why, whys[_i % 2]);
     ck_assert(!outcome.maybe_sent);
-    (void)acquire(60000, 30, 1002); /* which is no fault of the server */
+    (void)acquire(60000, 30, 1002); /* the server is still used after the refusal */
     channel = _i < 2 ? connect_extended(1002) : channel;
     ck_assert_int_eq(written(channel, 1002).op, 'A');
 }
 END_TEST
 
-/* ---- Servers that answer no I: they would end the session for an S. */
+/* ---- Old servers, which send no INFO and would close the session on a SHARE frame. */
 
 START_TEST(old_server_is_skipped)
 {
@@ -170,8 +170,8 @@ START_TEST(all_servers_are_old)
 }
 END_TEST
 
-/* Looking elsewhere might take longer than a lease lasts. And who is known to be old is not asked
- * again soon. */
+/* A client with an auto-renewed lease does not search for a newer server, since that could outlast
+ * the lease. A server that is known to be old is not tried again for a while. */
 START_TEST(no_futile_search_for_newer_server)
 {
     struct lq_lease lease = {0};
@@ -196,12 +196,13 @@ START_TEST(no_futile_search_for_newer_server)
     expect(LOQUET_INVALID, 1002);
     ck_assert(lq_core_is_open(channel));
     lq_core_unkeep(core, &lease);
-    (void)want(0, 30000, 3, 1003 + LQ_OLD_SERVER_TTL_MS); /* it may have been upgraded */
+    /* the server may have been upgraded by now */
+    (void)want(0, 30000, 3, 1003 + LQ_OLD_SERVER_TTL_MS);
     ck_assert_ptr_nonnull(lq_core_next_dial(core, 1003 + LQ_OLD_SERVER_TTL_MS, &address));
 }
 END_TEST
 
-/* A server that is open already is asked for what it knows, and only for that. */
+/* An old server that is already connected gets only the requests that it supports. */
 START_TEST(old_server_in_use)
 {
     struct lq_channel *channel, *other;
@@ -227,7 +228,7 @@ START_TEST(the_only_server_is_old)
     ck_assert_ptr_null(lq_core_next_dial(core, 1000, &address));
     expect(LOQUET_INVALID, 1000);
     ck_assert_int_eq(outcome.why, LQ_WHY_OLD);
-    (void)acquire(60000, 30, 1001); /* it can do this one */
+    (void)acquire(60000, 30, 1001); /* the old server supports this acquire */
     ck_assert_ptr_null(lq_core_next_dial(core, 1001, &address));
     ck_assert_int_eq(written(lq_core_next_output(core), 1001).op, 'A');
 }
@@ -235,7 +236,7 @@ END_TEST
 
 /* ---- Long leases. */
 
-/* Up to the grant for a minute. */
+/* Runs an acquire with a long lease up to its initial one-minute grant. */
 static struct lq_channel *long_until_granted(uint32_t wait_ms, struct lq_channel **ret_waiting)
 {
     struct lq_channel *channel;
@@ -270,7 +271,7 @@ START_TEST(long_lease_in_two_steps)
 }
 END_TEST
 
-/* Nobody waits an hour to learn that the lease is too long. */
+/* A lease that is too long is rejected immediately, not after an hour's wait. */
 START_TEST(too_long_is_known_at_once)
 {
     struct lq_channel *channel;
@@ -284,14 +285,14 @@ START_TEST(too_long_is_known_at_once)
 }
 END_TEST
 
-/* The second step fails: a minute is not what was asked for. */
+/* If the extension fails, the one-minute grant must not be delivered. */
 START_TEST(long_lease_not_confirmed)
 {
     struct lq_channel *channel, *waiting;
     struct lq_frame frame;
     channel = long_until_granted(0, &waiting);
     frame = written(channel, 1020);
-    if (_i == 0) { /* the servers were told otherwise meanwhile */
+    if (_i == 0) { /* max_lease was lowered in the meantime */
         refuse(channel, frame, LQ_REASON_RANGE, 1030);
         expect(LOQUET_INDETERMINATE, 1030);
         ck_assert_int_eq(outcome.why, LQ_WHY_RANGE);
@@ -302,11 +303,12 @@ START_TEST(long_lease_not_confirmed)
     expect(LOQUET_INDETERMINATE, 6020);
     ck_assert_uint_eq(outcome.ends_ms, 0);
     expect_cleanup_release(NULL,
-                           6019 + LQ_LEASE_FIRST_MS); /* it may have become long all the same */
+                           /* the extension may still have been executed */
+                           6019 + LQ_LEASE_FIRST_MS);
 }
 END_TEST
 
-/* Nothing was acquired in any of these steps. */
+/* In each of these steps, canceling leaves the lock definitely not acquired. */
 START_TEST(long_lease_given_up)
 {
     struct lq_channel *channel;
@@ -341,7 +343,7 @@ START_TEST(long_lease_given_up_in_the_last_step)
 }
 END_TEST
 
-/* The check may be repeated, since it changes nothing. */
+/* The length check is idempotent, so it is resent after a lost connection. */
 START_TEST(check_is_lost)
 {
     struct lq_channel *channel;
@@ -358,7 +360,7 @@ START_TEST(check_is_lost)
 }
 END_TEST
 
-/* Its loss is noticed long before its end. */
+/* Renewing every minute detects the loss of a lock long before its lease expires. */
 START_TEST(long_lease_is_renewed_every_minute)
 {
     struct lq_lease lease = {0};
@@ -380,7 +382,7 @@ START_TEST(long_lease_is_renewed_every_minute)
         ck_assert_int_eq(loss, LOQUET_LOSS_CERTAIN);
         return;
     }
-    refuse(channel, frame, LQ_REASON_RANGE, 61001); /* max_lease was made shorter */
+    refuse(channel, frame, LQ_REASON_RANGE, 61001); /* max_lease was lowered */
     lq_core_tick(core, 61001);
     frame = written(channel, 61001);
     ck_assert_int_eq(frame.op, 'L');
@@ -391,7 +393,7 @@ START_TEST(long_lease_is_renewed_every_minute)
 }
 END_TEST
 
-/* ---- Who holds it. */
+/* ---- Holder queries. */
 
 static void send_holder(struct lq_channel *channel, struct lq_frame request, uint64_t now_ms)
 {
@@ -432,7 +434,7 @@ START_TEST(holder_query)
     frame = written(channel, 1000);
     ck_assert_int_eq(frame.op, 'W');
     ck_assert_uint_eq(frame.index, 5);
-    if (_i == 0) { /* it changes nothing, so it may be asked again */
+    if (_i == 0) { /* the query is idempotent, so it is resent */
         lq_core_lost(core, channel, 1001, LQ_WHY_EOF, 0);
         channel = connect_extended(1100);
         frame = written(channel, 1100);
@@ -457,7 +459,7 @@ START_TEST(holder_query_is_unanswered)
 }
 END_TEST
 
-/* An acquire that is refused; T came at 1010. */
+/* Starts an acquire that wants to know the holder, and answers it with TIMEOUT at time 1010. */
 static struct lq_channel *refused(uint32_t wait_ms, struct lq_operation **ret_request)
 {
     struct lq_order params = lock_params(wait_ms, 30000, 1, 1000);
@@ -484,7 +486,7 @@ START_TEST(refused_acquire_reports_holder)
 }
 END_TEST
 
-/* Whatever becomes of the question, the outcome is that of the acquire, and comes soon. */
+/* However the holder query ends, the acquire promptly returns its own result. */
 START_TEST(refused_acquire_with_failed_holder_query)
 {
     struct lq_operation *request;
@@ -515,7 +517,7 @@ START_TEST(refused_acquire_with_failed_holder_query)
 }
 END_TEST
 
-/* Who gives up, or asks an old server, is not kept waiting. */
+/* No holder query is sent if the caller cancels or the server is too old. */
 START_TEST(holder_query_is_skipped)
 {
     struct lq_order params = lock_params(60000, 30000, 1, 1000);

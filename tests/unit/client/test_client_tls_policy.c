@@ -1,11 +1,11 @@
-/* The core over TLS (lq_tls_policy.h): slow handshakes, refusals, jitter; and rights. */
+/* Tests the client core over TLS: slow handshakes, rejections, jitter and permissions. */
 #include "lq_error_text.h"
 #include "lq_lease.h"
 #include "support/client_rig.h"
 
 #include <errno.h>
 
-#define EXPIRED 45 /* the alert */
+#define EXPIRED 45 /* the TLS alert certificate_expired */
 
 static void setup_two(void)
 {
@@ -19,7 +19,7 @@ static struct lq_channel *start_handshake(uint64_t now_ms)
     return channel;
 }
 
-/* The handshake ends; nothing but the probe is sent before the pong. */
+/* Completes the TLS and protocol handshakes, and checks that only the probes are sent first. */
 static struct lq_channel *finish_handshake(struct lq_channel *channel, bool ready, uint64_t now_ms)
 {
     struct lq_frame probe;
@@ -131,7 +131,7 @@ START_TEST(election_costs_one_handshake_each)
 }
 END_TEST
 
-/* ---- Refusals. */
+/* ---- Rejections. */
 
 START_TEST(all_refuse)
 {
@@ -150,7 +150,7 @@ START_TEST(all_refuse)
 }
 END_TEST
 
-/* Servers delay their alerts in a flood of wrong certificates. */
+/* Servers delay their alerts when they are flooded with invalid certificates. */
 START_TEST(all_refuse_late)
 {
     struct lq_channel *first, *second;
@@ -169,7 +169,8 @@ START_TEST(all_refuse_late)
 }
 END_TEST
 
-/* Another endpoint may come back; another address of the same one is "localhost" over IPv6. */
+/* If the unreachable address is a different endpoint, it may recover, so the client keeps trying.
+ * If it belongs to the same endpoint, such as "localhost" over IPv6, the rejection is final. */
 START_TEST(one_refuses_and_one_is_down)
 {
     lq_core_set_endpoint(core, 1, (size_t)_i);
@@ -182,7 +183,7 @@ START_TEST(one_refuses_and_one_is_down)
 }
 END_TEST
 
-/* Whether its certificate is refused, or its right is gone. */
+/* Automatic renewal keeps retrying after a rejected certificate or a revoked permission. */
 START_TEST(renewal_is_retried_until_lease_expires)
 {
     struct lq_order lock = params_of(LQ_GOAL_RENEW, 0);
@@ -261,7 +262,7 @@ START_TEST(only_long_waits_get_jitter)
     channel = finish_handshake(start_handshake(1000), true, 1000);
     (void)written(channel, 1000);
     end_with(channel, LQ_WIRE_CERTIFICATE, 1000);
-    expect_nothing(1000); /* it certainly was not done */
+    expect_nothing(1000); /* the request was definitely not executed, so it is retried */
     if (_i == 0) {
         expect_no_dial(1000);
     }

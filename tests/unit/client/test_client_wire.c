@@ -1,7 +1,7 @@
-/* The bytes of one connection, seen from the client's core. */
+/* Tests how the client core buffers the input and output of one connection. */
 #include "support/client_rig.h"
 
-#define RELEASE ((size_t)13) /* R, token, "key", line feed */
+#define RELEASE ((size_t)13) /* frame size: opcode, token, "key" and newline */
 
 static struct lq_channel *channel_with(size_t n_releases, uint64_t now_ms)
 {
@@ -22,12 +22,12 @@ START_TEST(nothing_is_sent_until_a_byte_is_written)
         ck_assert_uint_eq(len, 3 * RELEASE);
         ck_assert_uint_eq(channel->n_sent, 0);
     }
-    lq_core_wrote(core, channel, RELEASE + 1); /* the first, and a byte of the second */
+    lq_core_wrote(core, channel, RELEASE + 1); /* the first frame, and one byte of the second */
     ck_assert_uint_eq(channel->n_sent, 2);
     ck_assert_uint_eq(channel->n_queued, 1);
     (void)lq_core_output(core, channel, 1000, &len);
     ck_assert_uint_eq(len, 2 * RELEASE - 1);
-    lq_core_wrote(core, channel, RELEASE - 1); /* the rest of the second, exactly */
+    lq_core_wrote(core, channel, RELEASE - 1); /* exactly the rest of the second frame */
     ck_assert_uint_eq(channel->n_sent, 2);
     ck_assert_ptr_eq(lq_core_next_output(core), channel);
     lq_core_wrote(core, channel, RELEASE);
@@ -36,7 +36,8 @@ START_TEST(nothing_is_sent_until_a_byte_is_written)
 }
 END_TEST
 
-/* C and P stand behind what was begun, and before what was not. */
+/* CANCEL and PING follow a partially written frame, but precede frames that have not been started.
+ */
 START_TEST(cancel_precedes_unstarted_frames)
 {
     struct lq_operation *first = acquire(60000, 30, 1000);
@@ -78,7 +79,7 @@ START_TEST(writes_are_bounded)
 }
 END_TEST
 
-/* A server that does not read: whatever is given up, the output stays bounded. */
+/* The output stays bounded when the server does not read, however many requests are canceled. */
 START_TEST(nobody_reads)
 {
     struct lq_operation *requests[40];
@@ -110,7 +111,7 @@ START_TEST(nobody_reads)
 }
 END_TEST
 
-/* Answers of the greatest size, one after the other, in pieces that do not end where they do. */
+/* Receives a stream of maximum-size responses in chunks that do not align with the frames. */
 START_TEST(room_for_the_next_piece)
 {
     static uint8_t stream[8 * LQ_FRAME_MAX], key[LQ_KEY_MAX];

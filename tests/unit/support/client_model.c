@@ -40,9 +40,10 @@ bool is_held(const struct call *call)
     return call->token != 0 && !call->released && model.now_ms < call->ends_ms;
 }
 
-/* ---- Answers. */
+/* ---- Responses. */
 
-/* Puts an answer on its way, behind what was said before where `ordered_ms` is given. */
+/* Schedules a response. If `ordered_ms` is not NULL, the response arrives after the earlier ones
+ * that used the same variable. */
 static void send_frame(struct conn *conn, struct lq_frame frame, uint64_t *ordered_ms)
 {
     uint64_t delay_ms = below(15);
@@ -54,7 +55,7 @@ static void send_frame(struct conn *conn, struct lq_frame frame, uint64_t *order
     }
     if (!model.fault_free && chance(60)) {
         fault(6000);
-        return; /* never said */
+        return; /* the response is dropped */
     }
     answer.due_ms = model.now_ms + delay_ms;
     if (ordered_ms != NULL) {
@@ -102,7 +103,7 @@ static void send_failed(struct conn *conn, uint8_t op, const struct lq_frame *re
     send_frame(conn, frame, by_token ? &conn->ordered_ms : NULL);
 }
 
-/* F, about a request that came, or waits. */
+/* Sends FAILED for a request that has just arrived or is waiting. */
 static void send_not_executed(struct conn *conn, uint8_t op, const struct lq_frame *request)
 {
     static const uint8_t reasons[] = {LQ_REASON_NO_LEADER, LQ_REASON_STOPPING, LQ_REASON_QUARANTINE,
@@ -136,7 +137,7 @@ static void respond_to_call(struct call *call, uint8_t op)
     }
 }
 
-/* ---- The table. */
+/* ---- The lock table. */
 
 void grant(struct call *call)
 {
@@ -150,7 +151,7 @@ void grant(struct call *call)
     respond_to_call(call, LQ_OP_ACQUIRE);
 }
 
-/* Who holds a key: how many, and the smallest limit among them. */
+/* Returns the number of holders of a key, and their smallest limit in `ret_limit`. */
 static uint16_t holders_of(size_t key, uint16_t *ret_limit)
 {
     uint16_t n = 0;
@@ -187,14 +188,14 @@ static void grant_next(size_t key)
     }
 }
 
-/* Notes that requests are refused until then. */
+/* Records that requests may be refused until `until_ms`. */
 static void note_outage(uint64_t until_ms)
 {
     model.n_outages++;
     model.outage_ms = until_ms > model.outage_ms ? until_ms : model.outage_ms;
 }
 
-/* Servers refuse now and then for reasons of their own. */
+/* Returns whether the server refuses this request at random. */
 static bool refuses_randomly(void)
 {
     if (model.steady || !chance(50)) {
@@ -214,7 +215,7 @@ static bool is_awaited(size_t key)
     return false;
 }
 
-/* Whether the request is beyond what the cluster can do; then this was said. */
+/* If the request exceeds the cluster's feature level or limits, sends FAILED and returns true. */
 static bool refuse_unsupported(struct conn *conn, const struct lq_frame *frame)
 {
     bool is_new = frame->op == LQ_OP_SHARE || frame->op == LQ_OP_EXTEND || frame->op == LQ_OP_WHO ||
@@ -270,7 +271,7 @@ static void serve_acquire(int index, const struct lq_frame *frame)
 static void serve_renewal(int index, const struct lq_frame *frame)
 {
     if (delay_renewal(frame)) {
-        model.conns[index].broken = true; /* serve_pipe ends it */
+        model.conns[index].broken = true; /* serve_pipe closes the connection */
     } else {
         respond(&model.conns[index], execute_renewal(frame), frame, frame->token);
     }
@@ -390,7 +391,7 @@ void end_conn(int index)
     model.conns[index].pipe_len = 0;
 }
 
-/* A connection breaks; what is on the way may still arrive. */
+/* Breaks a connection. Bytes in transit may still arrive. */
 static void break_conn(int index)
 {
     struct conn *conn = &model.conns[index];
@@ -405,9 +406,10 @@ static void break_conn(int index)
     end_conn(index);
 }
 
-/* ---- Leaders that are lost and found. */
+/* ---- Losing and regaining the leader. */
 
-/* Everybody is told. Of those that wait, some keep their place in the queue. */
+/* Sends INFO on all probed connections to an address. Some waiting acquires keep their place in the
+ * queue. */
 static void broadcast_info(size_t address)
 {
     for (int i = 0; i < model.n_conns; i++) {

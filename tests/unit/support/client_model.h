@@ -1,6 +1,6 @@
-/* A model of servers for the random test of the client's core, in virtual time: one lock table
- * behind several addresses, and connections that delay, reorder, drop, break and freeze. It is kept
- * with the calls of the test's caller, since each call's acquire is executed at most once. */
+/* A model of the servers for the randomized test of the client core, in virtual time. It has one
+ * lock table behind several addresses, and connections that delay, reorder, drop, break and freeze.
+ * The lock state is stored in each `struct call`, since an acquire is executed at most once. */
 #ifndef CLIENT_MODEL_H
 #define CLIENT_MODEL_H
 
@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* LQ_HOT_ASSERT with words. */
+/* Like LQ_HOT_ASSERT, with a message. */
 #define MUST(condition, text)                                                                      \
     (__builtin_expect(!(condition), 0) ? ck_abort_msg("%s", text) : (void)0)
 
@@ -27,53 +27,54 @@
 #define MODEL_INSTANCE  77
 #define MODEL_OWNERS    UINT64_C(0x5000000000000000)
 #define MODEL_ATTEMPTS  16384
-#define UNKNOWN_REASON  99 /* of an F */
+#define UNKNOWN_REASON  99 /* a FAILED reason that the client does not know */
 #define MODEL_TOKENS    UINT64_C(0x0A00000000000A0A)
-#define MODEL_LEASE_MAX 600000 /* max_lease of the servers */
+#define MODEL_LEASE_MAX 600000 /* the servers' max_lease */
 
 extern const char *const model_keys[MODEL_KEYS];
 
-/* One request of the caller. The lower half is what the servers did with it, if it is an acquire. */
+/* One request of the simulated caller. For an acquire, the later fields record what the servers did
+ * with it. */
 struct call {
     struct lq_order params;
-    struct lq_operation *request; /* while it is under way */
-    struct call *of;              /* release, renewal: of this grant */
+    struct lq_operation *request; /* valid while the request is in progress */
+    struct call *of;              /* for a release or renewal, the acquire that it refers to */
     struct lq_lease lease;
-    struct lq_holder holder; /* what it was told */
+    struct lq_holder holder; /* the holder that was reported to the caller */
     uint64_t submitted_ms, deadline_ms;
-    uint64_t by_ms;   /* its outcome must be there */
-    uint64_t next_ms; /* ACQUIRED: when something is done with it */
+    uint64_t by_ms;   /* deadline for the outcome */
+    uint64_t next_ms; /* after ACQUIRED, when the caller next acts on the lock */
     bool given_up, done, told;
-    enum loquet_result result; /* done */
-    bool begun;                /* a byte of it was written, and no F came for it */
-    bool may_resend;           /* F came, or E that means the same */
-    bool answered;             /* its last frame was */
-    bool is_checked;           /* servers were asked whether its lease may be so long */
-    uint64_t owner;            /* of its last frame, or the one that it was given */
-    bool cancel;               /* a byte of a C for it was */
-    int wire_conn;             /* where */
+    enum loquet_result result; /* valid once `done` is set */
+    bool begun;                /* a byte was written, and no FAILED has arrived since */
+    bool may_resend;           /* FAILED or an equivalent ERROR has arrived */
+    bool answered;             /* its last frame was answered */
+    bool is_checked;           /* the length check for its lease was sent */
+    uint64_t owner;            /* the owner in its last frame, or its initial owner */
+    bool cancel;               /* a byte of its CANCEL was written */
+    int wire_conn;             /* the connection that it was written to */
     uint64_t wire_number;
-    bool is_renewing;    /* a renewal of this grant is under way */
-    bool has_stray;      /* a K or L of this grant was held up */
-    bool met_old;        /* a renewal of it went to a server from which no I had come */
-    uint32_t stray_ms;   /* the shortest renewal of this grant that its caller has to allow for */
-    uint64_t claimed_ms; /* until when its caller may rely on it */
+    bool is_renewing;    /* a renewal of this grant is in progress */
+    bool has_stray;      /* a RENEW or EXTEND of this grant was delayed */
+    bool met_old;        /* a renewal was sent to a server that had not sent INFO */
+    uint32_t stray_ms;   /* the shortest stray renewal that the caller must allow for */
+    uint64_t claimed_ms; /* the expiry that the caller may rely on */
 
     size_t key;
-    uint8_t op; /* A or S */
+    uint8_t op; /* LQ_OP_ACQUIRE or LQ_OP_SHARE */
     uint16_t limit;
-    uint32_t length_ms; /* of its lease */
+    uint32_t length_ms; /* length of the current lease */
     bool waiting;
     uint64_t wait_until_ms, turn;
     int conn;
     uint64_t token, granted_ms, ends_ms;
     bool released, release_seen;
-    uint64_t delivered_ms; /* the client has its A; 0: not */
+    uint64_t delivered_ms; /* when the grant reached the client; 0 if it has not */
     size_t delivered_faults;
-    uint64_t delivered_end; /* the end of A or F, in all that arrived on its connection */
+    uint64_t delivered_end; /* offset of the end of its grant or FAILED in the input stream */
 };
 
-/* A renewal that is held up in the network after its connection has ended. */
+/* A renewal that is still in the network after its connection has closed. */
 struct delayed {
     struct lq_frame frame;
     uint64_t due_ms;
@@ -85,53 +86,53 @@ struct model_answer {
 };
 
 struct conn {
-    uint64_t number;            /* places are used again */
-    struct lq_channel *channel; /* NULL: closed by the client, or never used */
+    uint64_t number;            /* unique ID, since slots are reused */
+    struct lq_channel *channel; /* NULL if closed by the client or never used */
     size_t address;
-    bool open;           /* not merely being dialled */
-    bool broken;         /* by its server; the client notices at its next turn */
-    bool probed;         /* the server says I and F on it */
-    bool probed_3;       /* and D, and levels above 2 */
-    bool unready;        /* the client was told so last */
-    bool probe_answered; /* the first P was answered */
-    bool informed;       /* the client was told I ahead of the first P */
-    bool named;          /* the client said who it is */
-    uint64_t ready_ms;   /* dialling ends, with success or not */
+    bool open;           /* connected, no longer dialing */
+    bool broken;         /* closed by the server; the client notices in its next iteration */
+    bool probed;         /* the server sends INFO and FAILED on this connection */
+    bool probed_3;       /* the server also sends INSTANCE, and reports levels above 2 */
+    bool unready;        /* the last INFO that the client received said "not ready" */
+    bool probe_answered; /* the probe was answered */
+    bool informed;       /* the client received INFO before the probe's response */
+    bool named;          /* the client has sent its name */
+    uint64_t ready_ms;   /* when the dial succeeds or fails */
     uint64_t full_until_ms;
-    size_t rest;         /* unwritten bytes of a frame that was begun */
-    size_t open_waits;   /* waiting acquires that were begun and are unanswered */
-    uint8_t pipe[16384]; /* on the way to the server */
+    size_t rest;         /* unwritten bytes of a partially written frame */
+    size_t open_waits;   /* waiting acquires that are sent and unanswered */
+    uint8_t pipe[16384]; /* bytes in transit to the server */
     size_t pipe_len;
     uint64_t read_ms;
     struct model_answer answers[MODEL_ANSWERS];
     size_t n_answers;
-    uint64_t ordered_ms; /* answers to R and K keep their order */
-    uint64_t info_ms;    /* so do I and the first P */
-    bool stopped;        /* the server reads no more; E follows its answers */
-    uint8_t in[8192];    /* arrived at the client */
+    uint64_t ordered_ms; /* keeps responses to releases and renewals in order */
+    uint64_t info_ms;    /* keeps INFO frames and the probe's response in order */
+    bool stopped;        /* the server has stopped reading, and ERROR follows its responses */
+    uint8_t in[8192];    /* bytes that have arrived at the client */
     size_t in_len;
-    uint64_t in_total; /* so many bytes arrived in all */
+    uint64_t in_total; /* total number of bytes that have arrived */
 };
 
 struct model {
     struct lq_rand rand;
     uint64_t now_ms;
     bool fault_free;       /* no faults in this round */
-    bool is_secure;        /* connections are dialled as over TLS */
-    bool steady;           /* no server loses its leader, either */
+    bool is_secure;        /* connections simulate a TLS handshake */
+    bool steady;           /* no server loses its leader in this round */
     bool is_renewing;      /* holders renew often before they release */
     bool is_named;         /* the client has a name */
-    uint8_t level;         /* of the cluster */
-    size_t n_outages;      /* of a server that loses its leader */
-    uint64_t outage_ms;    /* the last one ends */
-    uint64_t fault_rarity; /* turns between two faults */
+    uint8_t level;         /* the cluster's feature level */
+    size_t n_outages;      /* number of times that a server lost its leader */
+    uint64_t outage_ms;    /* when the last outage ends */
+    uint64_t fault_rarity; /* average number of iterations between faults */
     size_t n_faults;
-    uint64_t faulty_ms; /* until then the last fault has consequences */
+    uint64_t faulty_ms; /* when the effects of the last fault end */
     size_t n_addresses;
     uint64_t frozen_ms[MODEL_ADDRESSES], down_ms[MODEL_ADDRESSES];
-    bool is_old[MODEL_ADDRESSES];            /* knows only what 0.1.0 does */
-    uint64_t unready_ms[MODEL_ADDRESSES];    /* can't decide until then */
-    uint64_t ready_from_ms[MODEL_ADDRESSES]; /* could decide since then */
+    bool is_old[MODEL_ADDRESSES];            /* the server supports only the 0.1.0 protocol */
+    uint64_t unready_ms[MODEL_ADDRESSES];    /* the server is not ready until this time */
+    uint64_t ready_from_ms[MODEL_ADDRESSES]; /* the server has been ready since this time */
     struct call calls[MODEL_CALLS];
     size_t n_calls;
     struct conn conns[MODEL_CONNS];
@@ -150,52 +151,54 @@ uint64_t below(uint64_t n);
 
 bool chance(uint64_t in);
 
-/* Notes a fault whose consequences last for `ms`. */
+/* Records a fault whose effects last for `ms`. */
 void fault(uint64_t ms);
 
-/* The acquire that was sent with this owner. */
+/* Returns the acquire that was sent with this owner. */
 struct call *call_of_owner(uint64_t owner);
 
-/* The acquire that was granted this token; NULL: none. */
+/* Returns the acquire that was granted this token, or NULL. */
 struct call *call_of_token(uint64_t token);
 
 bool is_held(const struct call *call);
 
-/* ---- Answers. */
+/* ---- Responses. */
 
 void respond(struct conn *conn, uint8_t op, const struct lq_frame *request, uint64_t token);
 
 struct lq_frame about(const struct call *call);
 
-/* ---- The table. */
+/* ---- The lock table. */
 
 void grant(struct call *call);
 
 void serve(int index, const struct lq_frame *frame);
 
-/* Executes what has arrived. Keys are told by their place in `model_keys`, which lives on. */
+/* Executes the requests that have arrived on a connection. Keys are stored as indexes into
+ * `model_keys`, which outlives the frames. */
 void serve_pipe(int index);
 
-/* The server sees the end of a connection. */
+/* Handles the close of a connection on the server's side. */
 void end_conn(int index);
 
 /* ---- Renewals (client_renewals.c). */
 
-/* Executes a K, L or X, and returns the op of its answer. */
+/* Executes a RENEW, EXTEND or EXTEND_ONLY frame, and returns the opcode of the response. */
 uint8_t execute_renewal(const struct lq_frame *frame);
 
-/* Now and then holds a renewal up, to be executed seconds later. Returns whether it did. */
+/* Occasionally delays a renewal, so that it is executed seconds later. Returns whether it did. */
 bool delay_renewal(const struct lq_frame *frame);
 
 void execute_delayed(void);
 
-/* The caller begins a renewal of a grant, and gets its outcome. */
+/* Record the start of a manual renewal, and check its outcome. */
 void begin_renewal(struct call *grant, uint32_t lease_ms);
 void check_renewal(const struct call *call, const struct lq_operation_outcome *outcome);
 
-/* ---- Leaders that are lost and found. */
+/* ---- Losing and regaining the leader. */
 
-/* A server is being stopped: some of what waits there gets F, the rest nothing but E. */
+/* Shuts a server down. Some of its waiting acquires get FAILED, and the rest only see the final
+ * ERROR. */
 void stop_server(size_t address);
 
 void serve_all(void);

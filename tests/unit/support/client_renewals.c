@@ -1,5 +1,5 @@
-/* Renewals in the model: copies that arrive seconds late, and what a caller may rely on in spite of
- * them. */
+/* Models renewals, including copies that arrive seconds late, and checks what the caller may rely
+ * on despite them. */
 #include "client_model.h"
 
 uint8_t execute_renewal(const struct lq_frame *frame)

@@ -28,7 +28,7 @@ void teardown(void)
     core = NULL;
 }
 
-/* ---- The caller. Redialling goes on to the deadline, but for wait 0. */
+/* ---- The caller. Requests redial until their deadline, except for acquires without a wait. */
 
 struct lq_order params_of(enum lq_goal goal, uint64_t now_ms)
 {
@@ -93,9 +93,8 @@ void write_some(struct lq_channel *channel, uint64_t now_ms, size_t len)
     lq_core_wrote(core, channel, len);
 }
 
-/* The first frame that the channel wants to write, written or not. Its key is good for the next 63
- * calls.
- */
+/* Decodes the first frame of the channel's output without writing it. The frame's key stays valid
+ * for the next 63 calls. */
 static struct lq_frame first_frame(struct lq_channel *channel, uint64_t now_ms, size_t *ret_len)
 {
     static uint8_t bytes[64][LQ_FRAME_MAX];
@@ -147,7 +146,7 @@ size_t closed(void)
 
 void receive_bytes(struct lq_channel *channel, const uint8_t *bytes, size_t len, uint64_t now_ms)
 {
-    for (size_t i = 0; i < len && lq_core_is_open(channel); i++) { /* one at a time */
+    for (size_t i = 0; i < len && lq_core_is_open(channel); i++) { /* one byte at a time */
         size_t cap;
         uint8_t *space = lq_core_space(core, channel, &cap);
         ck_assert_uint_gt(cap, 0);
@@ -195,7 +194,7 @@ void refuse(struct lq_channel *channel, struct lq_frame request, uint8_t reason,
     answer_frame(channel, &frame, now_ms);
 }
 
-/* ---- Common beginnings and ends. */
+/* ---- Common setups and checks. */
 
 struct lq_frame probes_written(struct lq_channel *channel, uint64_t now_ms)
 {

@@ -1,5 +1,5 @@
-/* A rig for tests of the client's core: a core, and short words for what a driver and a server do
- * to it. Times are small numbers of ms. */
+/* The fixture for tests of the client core: one core, and helpers that play the caller, the driver
+ * and the server. Times are small numbers of milliseconds. */
 #ifndef CLIENT_RIG_H
 #define CLIENT_RIG_H
 
@@ -16,8 +16,8 @@
 #define TOKEN UINT64_C(0x0A0B0C0D0E0F1011)
 
 extern struct lq_core *core;
-extern struct lq_operation_outcome outcome; /* the last one taken */
-extern uint64_t last_owner;                 /* of the last acquire that was begun */
+extern struct lq_operation_outcome outcome; /* the most recently taken outcome */
+extern uint64_t last_owner;                 /* owner of the most recently started acquire */
 
 void use_addresses(size_t n);
 
@@ -25,7 +25,7 @@ void setup(void);
 
 void teardown(void);
 
-/* ---- The caller. Redialling goes on to the deadline, but for wait 0. */
+/* ---- The caller. Requests redial until their deadline, except for acquires without a wait. */
 
 struct lq_order params_of(enum lq_goal goal, uint64_t now_ms);
 
@@ -43,7 +43,7 @@ struct lq_channel *dial(uint64_t now_ms);
 
 void expect_no_dial(uint64_t now_ms);
 
-/* Writes `len` bytes of what the channel wants to write. */
+/* Writes `len` bytes of the channel's output. */
 void write_some(struct lq_channel *channel, uint64_t now_ms, size_t len);
 
 struct lq_frame shown(struct lq_channel *channel, uint64_t now_ms);
@@ -52,7 +52,7 @@ struct lq_frame written(struct lq_channel *channel, uint64_t now_ms);
 
 void expect_silence(struct lq_channel *channel, uint64_t now_ms);
 
-/* The channels that the core closes from here on, counted. */
+/* Collects the channels that the core has closed, and returns their number. */
 size_t closed(void);
 
 /* ---- The server. */
@@ -61,36 +61,37 @@ void receive_bytes(struct lq_channel *channel, const uint8_t *bytes, size_t len,
 
 void answer_frame(struct lq_channel *channel, const struct lq_frame *frame, uint64_t now_ms);
 
-/* Answers a request with `op`; a grant has TOKEN, an error the code of an unknown op. */
+/* Responds to a request with `op`. A grant carries TOKEN, and an ERROR carries LQ_WIRE_UNKNOWN_OP.
+ */
 void answer(struct lq_channel *channel, struct lq_frame request, char op, uint64_t now_ms);
 
-/* I: whether the server can decide. */
+/* Sends an INFO frame that reports whether the server is ready. */
 void inform(struct lq_channel *channel, bool ready, uint64_t now_ms);
 
-/* F: the request was not done. */
+/* Sends a FAILED frame, which reports that the request was not executed. */
 void refuse(struct lq_channel *channel, struct lq_frame request, uint8_t reason, uint64_t now_ms);
 
-/* ---- Common beginnings and ends. */
+/* ---- Common setups and checks. */
 
-/* Writes the two probes of a new connection, and returns the last. */
+/* Writes the two probes of a new connection, and returns the second. */
 struct lq_frame probes_written(struct lq_channel *channel, uint64_t now_ms);
 
-/* Dials, and answers the probes as a server at level 3 does. */
+/* Dials, and answers the probes like a server at feature level 3. */
 struct lq_channel *connect_level_3(uint64_t instance, bool ready, uint64_t now_ms);
 
-/* Answers the greeting of a new connection, as a server does that knows no I. */
+/* Answers the probes of a new connection like an old server that sends no INFO. */
 void answer_probes(struct lq_channel *channel, uint64_t now_ms);
 
 struct lq_channel *connect_now(uint64_t now_ms);
 
-/* An acquire that was sent at `now_ms`, over a connection of its own. */
+/* Starts an acquire and sends it at `now_ms` on a new connection, which is returned. */
 struct lq_channel *acquire_sent(uint32_t wait_ms, uint32_t lease_s, uint64_t now_ms,
                                 struct lq_frame *ret_frame);
 
-/* A chore gives TOKEN back, over a channel of its own or the common one. */
+/* Expects a cleanup release of TOKEN on `channel`, or on a new channel if that is NULL. */
 void expect_cleanup_release(struct lq_channel *channel, uint64_t now_ms);
 
-/* Ends a grant that was not handed over: INDETERMINATE, and a chore. */
+/* Expects the outcome of a late grant: INDETERMINATE, and a cleanup release. */
 void expect_late(uint64_t now_ms);
 
 #endif

@@ -2,7 +2,8 @@
 
 bool shut;
 
-/* The acquire that is sent with this owner: the one that it was given, or, after F, a fresh one. */
+/* Returns the acquire that is being sent with this owner, which is either its initial owner or a
+ * new one after FAILED. */
 static struct call *take_owner(uint64_t owner)
 {
     uint64_t index = owner - MODEL_OWNERS;
@@ -22,7 +23,7 @@ static struct call *take_owner(uint64_t owner)
     ck_abort_msg("an owner that no acquire has");
 }
 
-/* Whether A can express it. */
+/* Returns whether an ACQUIRE frame can express the request. */
 static bool is_plain(const struct lq_order *params)
 {
     return params->limit <= 1 && params->lease_ms % 1000 == 0 && params->lease_ms <= 255000 &&
@@ -92,12 +93,13 @@ static void check_indeterminate(struct call *call, const struct lq_operation_out
     MUST(call->begun, "nothing was sent, so it is not indeterminate");
     MUST(late || had_fault(call) || (call->is_checked && had_outage(call)),
          "indeterminate without a fault");
-    if (outcome->why == LQ_WHY_SLOW && !call->answered && !call->given_up && !shut) { /* duty 3 */
+    /* The "cancel at the deadline" rule requires the connection to be closed. */
+    if (outcome->why == LQ_WHY_SLOW && !call->answered && !call->given_up && !shut) {
         MUST(model.conns[call->wire_conn].number != call->wire_number, "its session is still open");
     }
 }
 
-/* Some server had a leader all the time, or for long: then it was to be asked. */
+/* Checks that an acquire was sent if some server had a leader for long enough. */
 static void check_unasked(const struct call *call)
 {
     uint64_t pause_ms = call->params.wait_ms == 0 ? 0 : LQ_BACKOFF_MAX_MS + LATE_MS;
@@ -116,10 +118,11 @@ static void check_unasked(const struct call *call)
     }
 }
 
-/* Servers refused something for good. */
+/* Checks that a permanent rejection had a valid cause. */
 static void check_refusal(enum lq_why why)
 {
-    bool has_old = model.n_faults > 0; /* what was said on a new connection may be lost */
+    /* after a fault, a new connection's INFO may have been lost */
+    bool has_old = model.n_faults > 0;
 
     for (size_t i = 0; i < model.n_addresses; i++) {
         has_old |= model.is_old[i];
@@ -132,7 +135,8 @@ static void check_refusal(enum lq_why why)
 void check_acquire_outcome(struct call *call, const struct lq_operation_outcome *outcome)
 {
     uint64_t late_ms =
-        LATE_MS + (call->params.holder != NULL ? LQ_WHO_MS : 0); /* W may follow a T */
+        /* a holder query may follow TIMEOUT */
+        LATE_MS + (call->params.holder != NULL ? LQ_WHO_MS : 0);
 
     LQ_HOT_ASSERT(call->may_resend || outcome->owner == call->owner);
     LQ_HOT_ASSERT(outcome->maybe_sent == call->begun);

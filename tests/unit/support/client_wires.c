@@ -9,7 +9,7 @@ struct lq_channel *channel_of(int i)
 
 /* ---- Bytes to the servers. */
 
-/* Some acquire of that key asks whether its lease may be so long. */
+/* Records the length check for every acquire that has this lease. */
 static void note_check(const struct lq_frame *frame)
 {
     for (size_t i = 0; i < model.n_calls; i++) {
@@ -18,7 +18,8 @@ static void note_check(const struct lq_frame *frame)
     }
 }
 
-/* Looks at the frames of which `len` bytes are about to leave: at those that begin there. */
+/* Checks each frame that starts within the first `n` of the `len` output bytes, which are about to
+ * be written. */
 static void check_frames(struct conn *conn, int index, const uint8_t *bytes, size_t len, size_t n)
 {
     size_t at = conn->rest;
@@ -74,7 +75,7 @@ void write_out(int index)
 
 /* ---- Bytes to the client. */
 
-/* An acquire certainly was not done, and may be sent again. */
+/* Records that an acquire was definitely not executed, and may be resent. */
 static void record_not_executed(const struct conn *conn, struct call *call)
 {
     call->begun = false;
@@ -82,7 +83,7 @@ static void record_not_executed(const struct conn *conn, struct call *call)
     call->delivered_end = conn->in_total;
 }
 
-/* What a server that stops has not answered was not done. */
+/* Records that the unanswered acquires on a stopping server's connection were not executed. */
 static void note_stop(const struct conn *conn)
 {
     for (size_t i = 0; i < model.n_calls; i++) {
@@ -93,7 +94,7 @@ static void note_stop(const struct conn *conn)
     }
 }
 
-/* Notes what an answer means once the client has all of it. */
+/* Records the effect of a response once the client has received all of it. */
 static void note_delivery(struct conn *conn, const struct lq_frame *frame)
 {
     bool undone = frame->op == LQ_OP_FAILED &&
@@ -127,9 +128,8 @@ static void note_delivery(struct conn *conn, const struct lq_frame *frame)
     }
 }
 
-/* The client closed the connection before it had read all that arrived: it has no A or F in the
- * rest.
- */
+/* Handles a connection that the client closed with unread input. The client never saw any grant or
+ * FAILED frame in that input. */
 static void note_unread(const struct conn *conn, int index)
 {
     size_t undecoded = conn->channel->in_len - conn->channel->in_used;
@@ -188,7 +188,7 @@ static void read_in(struct conn *conn, int index)
     }
 }
 
-/* A server that shuts down, or is none. */
+/* Sends an ERROR frame or an invalid response. */
 static void send_garbage(struct conn *conn, int index)
 {
     static const struct lq_frame frames[] = {
@@ -196,11 +196,12 @@ static void send_garbage(struct conn *conn, int index)
         {.op = LQ_OP_ERROR, .code = LQ_WIRE_UNKNOWN_OP, .key = (const uint8_t *)"x"},
         {.op = LQ_OP_PING, .owner = 3, .key = (const uint8_t *)""},
     };
-    size_t least = conn->probed ? 1 : 0; /* one that knows F shuts down as stop_server does */
+    /* a server that supports FAILED shuts down only through stop_server */
+    size_t least = conn->probed ? 1 : 0;
     fault(6000);
     conn->in_len = lq_answer_encode(&frames[least + below(3 - least)], conn->in, sizeof conn->in);
     conn->in_total += conn->in_len;
-    conn->stopped |= conn->in[0] == LQ_OP_ERROR; /* nothing is executed after an E */
+    conn->stopped |= conn->in[0] == LQ_OP_ERROR; /* nothing is executed after an ERROR */
     read_in(conn, index);
 }
 

@@ -1,5 +1,5 @@
-/* Carries bytes and connections between the client's core and the model of its servers, as a driver
- * and a network would, and breaks the rules of both where the round allows faults. */
+/* Plays the driver and the network between the client core and the server model, and injects faults
+ * in the rounds that allow them. */
 #ifndef CLIENT_WIRES_H
 #define CLIENT_WIRES_H
 
@@ -15,7 +15,7 @@ void write_out(int index);
 
 /* ---- Bytes to the client. */
 
-/* Answers that are due, in the order of their times, become bytes. */
+/* Encodes the responses that are due into the client's input, in order of their due times. */
 void arrive(struct conn *conn);
 
 void notice(int index);
