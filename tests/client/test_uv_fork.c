@@ -105,7 +105,8 @@ static void run(int n)
 #define MUST(condition)                                                                            \
     do {                                                                                           \
         if (!(condition)) {                                                                        \
-            (void)fprintf(stderr, "in the child, line %d: not so: %s\n", __LINE__, #condition);    \
+            (void)fprintf(stderr, "in the child, line %d: assertion failed: %s\n", __LINE__,       \
+                          #condition);                                                             \
             _exit(1);                                                                              \
         }                                                                                          \
     } while (0)

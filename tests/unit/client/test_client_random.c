@@ -69,9 +69,9 @@ static void take_outcomes(void)
     while (lq_core_take(core, model.now_ms, &outcome)) {
         struct call *call = outcome.user;
         MUST(!call->done, "two outcomes");
-        MUST(model.now_ms <= call->by_ms, "an outcome that comes too late");
+        MUST(model.now_ms <= call->by_ms, "an outcome was delivered too late");
         MUST(lq_error_text_is_success(outcome.result) == (outcome.why == LQ_WHY_NOTHING),
-             "no success and no reason, or both");
+             "an outcome must have either a success or an error");
         call->done = true;
         call->result = outcome.result;
         seen[outcome.result]++;
@@ -121,15 +121,15 @@ static void turn(void)
         drain();
         waste_time();
         take_outcomes();
-        MUST(++drained < 100, "something is to be drained for ever");
+        MUST(++drained < 100, "the core never runs out of pending output");
     } while (lq_core_due_ms(core) == 0);
     /* every expired deadline must have been handled by now */
     for (size_t i = 0; i < model.n_calls; i++) {
         const struct call *call = &model.calls[i];
         MUST(call->done || model.now_ms <= call->by_ms, "no outcome in time");
         if (call->lease.state == LQ_LEASE_KEPT) {
-            MUST(call->lease.plan.ends_ms <= call->ends_ms, "a lease is thought longer");
-            MUST(model.now_ms < call->ends_ms, "a lease ended and was not lost");
+            MUST(call->lease.plan.ends_ms <= call->ends_ms, "the client overestimates a lease");
+            MUST(model.now_ms < call->ends_ms, "a lease expired without a reported loss");
         }
     }
 }

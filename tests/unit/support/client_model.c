@@ -142,7 +142,7 @@ static void respond_to_call(struct call *call, uint8_t op)
 void grant(struct call *call)
 {
     MUST(!call->done || call->result == LOQUET_INDETERMINATE,
-         "granted although its caller was told that it is not");
+         "an acquire was granted after a definite failure was reported");
     call->waiting = false;
     call->token = MODEL_TOKENS + ++model.tokens;
     model.by_token[model.tokens] = call;
@@ -222,8 +222,9 @@ static bool refuse_unsupported(struct conn *conn, const struct lq_frame *frame)
                   frame->op == LQ_OP_EXTEND_ONLY;
     uint8_t reason = model.level < 2 ? LQ_REASON_LEVEL : LQ_REASON_RANGE;
 
-    MUST(!is_new || !model.is_old[conn->address], "a frame that the server does not know");
-    MUST(frame->op != LQ_OP_EXTEND_ONLY || conn->probed_3, "X below level 3");
+    MUST(!is_new || !model.is_old[conn->address],
+         "a frame was sent that the server does not support");
+    MUST(frame->op != LQ_OP_EXTEND_ONLY || conn->probed_3, "EXTEND_ONLY was sent below level 3");
     if (is_new && (model.level < 2 || frame->lease_ms > MODEL_LEASE_MAX)) {
         send_failed(conn, frame->op, frame, reason);
         return true;
@@ -339,7 +340,8 @@ void serve(int index, const struct lq_frame *frame)
         serve_ping(conn, frame);
         break;
     case LQ_OP_INFO:
-        MUST(!model.is_old[conn->address], "a name for a server that takes none");
+        MUST(!model.is_old[conn->address],
+             "a name was sent to a server that does not support names");
         break;
     case LQ_OP_WHO:
         send_holder(conn, frame);

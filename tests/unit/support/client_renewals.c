@@ -64,10 +64,11 @@ void check_renewal(const struct call *call, const struct lq_operation_outcome *o
     if (!is_renewed) {
         return;
     }
-    MUST(!grant->has_stray || grant->stray_ms != UINT32_MAX, "a K or L is still under way");
+    MUST(!grant->has_stray || grant->stray_ms != UINT32_MAX,
+         "a RENEW or EXTEND is still in transit");
     LQ_HOT_ASSERT(outcome->ends_ms == outcome->sent_ms + lq_renewal_plan_span_ms(lease_ms));
     grant->claimed_ms = outcome->sent_ms +
                         lq_renewal_plan_span_ms(lq_renewal_plan_shorter(lease_ms, grant->stray_ms));
-    MUST(grant->ends_ms >= grant->claimed_ms, "the end that is told lies behind the lease");
+    MUST(grant->ends_ms >= grant->claimed_ms, "the reported expiry is after the end of the lease");
     MUST(!model.steady || grant->ends_ms <= model.now_ms + lease_ms, "a lease was not shortened");
 }

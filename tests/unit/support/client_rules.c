@@ -8,13 +8,13 @@ static struct call *take_owner(uint64_t owner)
 {
     uint64_t index = owner - MODEL_OWNERS;
 
-    MUST(index < MODEL_ATTEMPTS, "an owner out of nowhere");
+    MUST(index < MODEL_ATTEMPTS, "an owner is outside the expected range");
     MUST(model.by_owner[index] == NULL, "an owner was used twice");
     for (size_t i = 0; i < model.n_calls; i++) {
         struct call *call = &model.calls[i];
         if (!call->done && call->params.goal == LQ_GOAL_ACQUIRE &&
             call->request->outcome.owner == owner) {
-            MUST(call->may_resend || call->owner == owner, "another owner without need");
+            MUST(call->may_resend || call->owner == owner, "the owner changed without a retry");
             call->owner = owner;
             model.by_owner[index] = call;
             return call;
@@ -35,15 +35,16 @@ void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
     struct call *call = take_owner(frame->owner);
     uint64_t left_ms;
 
-    MUST(!conn->unready, "an acquire was sent to a server that can't decide");
+    MUST(!conn->unready, "an acquire was sent to a server that is not ready");
     MUST(!call->begun, "an acquire was sent twice");
     MUST(!call->done, "an acquire was sent after its outcome");
-    MUST(model.n_addresses == 1 || conn->in_total > 0, "an acquire was sent into the silence");
+    MUST(model.n_addresses == 1 || conn->in_total > 0,
+         "an acquire was sent before the server had responded");
     MUST(model.now_ms < call->deadline_ms, "an acquire was sent after its deadline");
     left_ms = call->deadline_ms - model.now_ms;
     left_ms = call->params.wait_ms == 0 ? 0 : left_ms;
     if (is_plain(&call->params)) {
-        MUST(frame->op == LQ_OP_ACQUIRE, "S where A would do");
+        MUST(frame->op == LQ_OP_ACQUIRE, "SHARE was sent where ACQUIRE would suffice");
         MUST(frame->wait_s == (left_ms + 999) / 1000, "a wrong wait");
         MUST(frame->lease_s * 1000U == call->params.lease_ms, "a wrong lease");
     } else {
@@ -53,24 +54,26 @@ void check_acquire(struct conn *conn, int index, const struct lq_frame *frame)
              "a wrong lease");
         MUST(frame->limit == (call->params.limit == 0 ? 1 : call->params.limit), "a wrong limit");
     }
-    MUST(!model.is_named || !conn->informed || conn->named, "an acquire ahead of the name");
+    MUST(!model.is_named || !conn->informed || conn->named,
+         "an acquire was sent before the client's name");
     call->begun = true;
     call->answered = false;
     call->wire_conn = index;
     call->wire_number = conn->number;
     if (call->params.wait_ms > 0) {
-        MUST(++conn->open_waits <= LQ_CHANNEL_WAITS, "too many share a connection");
+        MUST(++conn->open_waits <= LQ_CHANNEL_WAITS,
+             "too many waiting acquires share a connection");
     }
 }
 
 static void check_acquired(struct call *call, const struct lq_operation_outcome *outcome)
 {
-    MUST(call->token != 0 && outcome->token == call->token, "the token of another");
-    MUST(is_held(call), "handed over outside of its lease");
-    MUST(outcome->ends_ms <= call->ends_ms, "the end that is told lies behind the lease");
-    MUST(model.now_ms < call->deadline_ms, "handed over after its deadline");
+    MUST(call->token != 0 && outcome->token == call->token, "the token belongs to another acquire");
+    MUST(is_held(call), "a grant was delivered outside its lease");
+    MUST(outcome->ends_ms <= call->ends_ms, "the reported expiry is after the end of the lease");
+    MUST(model.now_ms < call->deadline_ms, "a grant was delivered after its deadline");
     MUST(outcome->ends_ms - outcome->sent_ms == lq_renewal_plan_span_ms(call->params.lease_ms),
-         "a shorter lease than was asked for");
+         "the lease is shorter than requested");
     LQ_HOT_ASSERT(model.now_ms < outcome->ends_ms);
 }
 
@@ -114,7 +117,7 @@ static void check_unasked(const struct call *call)
     }
     for (size_t i = 0; i < model.n_addresses; i++) {
         MUST(model.ready_from_ms[i] == UINT64_MAX || model.ready_from_ms[i] + 100 > from_ms,
-             "a server that could decide was not asked");
+             "a ready server was not tried");
     }
 }
 
@@ -142,7 +145,7 @@ void check_acquire_outcome(struct call *call, const struct lq_operation_outcome 
     LQ_HOT_ASSERT(outcome->maybe_sent == call->begun);
     if (call->begun && call->params.wait_ms > 0 && outcome->why != LQ_WHY_SILENT &&
         model.now_ms > call->deadline_ms + late_ms && !had_fault(call)) {
-        MUST(call->cancel, "no C at the deadline");
+        MUST(call->cancel, "no CANCEL was sent at the deadline");
     }
     switch (outcome->result) {
     case LOQUET_ACQUIRED:
@@ -151,7 +154,7 @@ void check_acquire_outcome(struct call *call, const struct lq_operation_outcome 
     case LOQUET_TIMEOUT:
     case LOQUET_BUSY:
     case LOQUET_CLOSED:
-        MUST(call->token == 0, "was granted, but its caller was told otherwise");
+        MUST(call->token == 0, "a granted acquire was reported as failed");
         if (!call->begun && !call->may_resend) {
             check_unasked(call);
         }
@@ -161,14 +164,15 @@ void check_acquire_outcome(struct call *call, const struct lq_operation_outcome 
         break;
     case LOQUET_DENIED:
     case LOQUET_INVALID:
-        MUST(call->token == 0 && !is_plain(&call->params), "refused, but it was done or could be");
+        MUST(call->token == 0 && !is_plain(&call->params),
+             "a rejected request was or could have been executed");
         check_refusal(outcome->why);
         break;
     case LOQUET_RELEASED:
     case LOQUET_RENEWED:
     case LOQUET_NOT_HELD:
     case LOQUET_ALIVE:
-        ck_abort_msg("no result of an acquire");
+        ck_abort_msg("invalid result for an acquire");
     }
 }
 
@@ -203,7 +207,7 @@ void check_other_outcome(const struct call *call, const struct lq_operation_outc
     case LOQUET_ACQUIRED:
     case LOQUET_TIMEOUT:
     case LOQUET_BUSY:
-        ck_abort_msg("no result of this request");
+        ck_abort_msg("invalid result for this request");
     }
 }
 
@@ -215,7 +219,7 @@ void check_given_back(void)
                                                    call->delivered_ms > model.faulty_ms);
         if (call->delivered_ms != 0 && !call->told && undisturbed && model.n_outages == 0 &&
             call->ends_ms > call->delivered_ms + LATE_MS) {
-            MUST(call->release_seen, "a grant was neither handed over nor given back");
+            MUST(call->release_seen, "a grant was neither delivered nor released");
         }
     }
 }

@@ -31,7 +31,7 @@ static void check_frames(struct conn *conn, int index, const uint8_t *bytes, siz
         if (frame.op == LQ_OP_ACQUIRE || frame.op == LQ_OP_SHARE) {
             check_acquire(conn, index, &frame);
         } else if (frame.op == LQ_OP_INFO) {
-            MUST(!conn->named, "a name was said twice");
+            MUST(!conn->named, "the name was sent twice");
             conn->named = true;
         } else if (frame.op == LQ_OP_EXTEND && frame.token == 0) {
             note_check(&frame);
