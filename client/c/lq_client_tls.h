@@ -57,7 +57,7 @@ bool lq_client_tls_open(const struct loquet_options *options, struct lq_client_t
                         struct loquet_why *ret_why);
 
 /* Like lq_client_tls_open, for options that may come from another library version. `ret_options`
- * receives a copy in this version's layout. This is inline so that only its callers link OpenSSL. */
+ * receives a copy in this version's layout. It is inline so that only its callers link OpenSSL. */
 static inline bool lq_client_tls_read_options(const struct loquet_options *options,
                                               struct loquet_options *ret_options,
                                               struct lq_client_tls **ret_tls,

@@ -80,13 +80,13 @@ static void receive_bytes(uint8_t *ret_bytes, size_t len)
 /* Accepts the connection, answers the probes, and reads the next `len` bytes. */
 static void receive_request(uint8_t *ret_bytes, size_t len)
 {
-    uint8_t greeting[20]; /* the two probes */
+    uint8_t probes[20]; /* the two probes */
 
     (void)uv_run(&loop, UV_RUN_NOWAIT); /* the client dials */
     peer = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
     ck_assert_int_ge(peer, 0);
-    receive_bytes(greeting, sizeof greeting);
-    ck_assert_int_eq(send(peer, greeting, sizeof greeting, MSG_NOSIGNAL), sizeof greeting);
+    receive_bytes(probes, sizeof probes);
+    ck_assert_int_eq(send(peer, probes, sizeof probes, MSG_NOSIGNAL), sizeof probes);
     receive_bytes(ret_bytes, len);
 }
 

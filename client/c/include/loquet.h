@@ -64,9 +64,12 @@ extern "C" {
 
 /* The result of a request. */
 enum loquet_result {
-    LOQUET_ACQUIRED = 0, /* The lock is held until the ticket's lease expires. */
-    LOQUET_TIMEOUT = 1,  /* Definitely not acquired: the wait timed out or was canceled. */
-    LOQUET_BUSY = 2, /* Definitely not acquired: the server has reached a limit or has no leader. */
+    /* The lock is held until the ticket's lease expires. */
+    LOQUET_ACQUIRED = 0,
+    /* Definitely not acquired: the wait timed out or was canceled. */
+    LOQUET_TIMEOUT = 1,
+    /* Definitely not acquired: the server has reached a limit or has no leader. */
+    LOQUET_BUSY = 2,
     /* The request may or may not have been executed. Do not enter the critical section. If the lock
      * was granted, it expires with its lease. */
     LOQUET_INDETERMINATE = 3,
@@ -74,10 +77,14 @@ enum loquet_result {
     LOQUET_CLOSED = 4,
     /* Definitely not executed: an argument is invalid, or the server rejected the request. */
     LOQUET_INVALID = 5,
-    LOQUET_RELEASED = 6, /* The lock was released. */
-    LOQUET_RENEWED = 7,  /* The lease was restarted. */
-    LOQUET_NOT_HELD = 8, /* This token does not hold the key, or no longer holds it. */
-    LOQUET_ALIVE = 9,    /* A server responded to a ping or a query. */
+    /* The lock was released. */
+    LOQUET_RELEASED = 6,
+    /* The lease was restarted. */
+    LOQUET_RENEWED = 7,
+    /* This token does not hold the key, or no longer holds it. */
+    LOQUET_NOT_HELD = 8,
+    /* A server responded to a ping or a query. */
+    LOQUET_ALIVE = 9,
     /* Definitely not executed: permission was denied, or a certificate was rejected. Only
      * loquet_lock, loquet_renew_ms and loquet_who return this result. The other functions return
      * INVALID for a missing permission and CLOSED for a rejected certificate. */
@@ -86,9 +93,10 @@ enum loquet_result {
 
 /* Why a lock is reported as lost. */
 enum loquet_loss {
-    LOQUET_LOSS_CERTAIN = 1, /* The server reported that this token no longer holds the key. */
-    LOQUET_LOSS_POSSIBLE =
-        2, /* The lease is about to expire by the local clock, and no renewal has been confirmed. */
+    /* The server reported that this token no longer holds the key. */
+    LOQUET_LOSS_CERTAIN = 1,
+    /* The lease is about to expire by the local clock, and no renewal has been confirmed. */
+    LOQUET_LOSS_POSSIBLE = 2,
 };
 
 /* A human-readable error. Functions fill it in if the caller passes a pointer to one. */

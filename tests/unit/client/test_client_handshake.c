@@ -310,8 +310,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("client greeting");
-    TCase *tcase = tcase_create("client greeting");
+    Suite *suite = suite_create("client handshake");
+    TCase *tcase = tcase_create("client handshake");
 
     tcase_add_checked_fixture(tcase, setup_three, teardown);
     tcase_add_loop_test(tcase, requests_wait_for_the_answer, 0, 2);

@@ -350,8 +350,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("client duties");
-    TCase *tcase = tcase_create("client duties");
+    Suite *suite = suite_create("client rules");
+    TCase *tcase = tcase_create("client rules");
 
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, retries_keep_deadline_and_owner);
