@@ -118,8 +118,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("client explain");
-    TCase *tcase = tcase_create("client explain");
+    Suite *suite = suite_create("client error text");
+    TCase *tcase = tcase_create("client error text");
 
     tcase_add_test(tcase, every_error_has_a_message);
     tcase_add_test(tcase, only_successes_have_no_message);

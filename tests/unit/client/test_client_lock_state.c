@@ -349,8 +349,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("client hold");
-    TCase *tcase = tcase_create("client hold");
+    Suite *suite = suite_create("client lock state");
+    TCase *tcase = tcase_create("client lock state");
 
     tcase_add_checked_fixture(tcase, setup_hold, teardown_hold);
     tcase_add_test(tcase, renewed_counts_from_its_sending);

@@ -272,8 +272,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("client secure");
-    TCase *tcase = tcase_create("client secure");
+    Suite *suite = suite_create("client TLS policy");
+    TCase *tcase = tcase_create("client TLS policy");
 
     tcase_add_checked_fixture(tcase, setup_two, teardown);
     tcase_add_loop_test(tcase, first_to_answer_is_used, 0, 2);
