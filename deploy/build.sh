@@ -1,5 +1,5 @@
 #!/bin/bash
-# Builds loquetd and loquet in build/release, or in $LQ_BUILD/release. Silent unless the build fails.
+# Builds loquetd and loquet in build/release, or in $LQ_BUILD/release. Prints nothing unless the build fails.
 set -euo pipefail
 
 cd "$(dirname "$0")/.."

@@ -1,19 +1,19 @@
 #!/bin/bash
-# Makes a CA, certificates for nodes and clients, and their rights, and prints the configuration. Run it again to add
-# more: what is there stays. docs/security.md tells more.
+# Creates a CA, node and client certificates, and an ACL file, then prints the configuration that uses them. Run it
+# again to add more certificates; existing ones are kept. See docs/security.md for details.
 #
-# usage: certificates.sh [--dir DIR] [--days N] [--renew] WHAT...
-#   --node NAME=HOST[,HOST]...  a server, with every name and address by which nodes and clients reach it
-#   --client NAME[=KEY]         may lock KEY, which is a key or a prefix that ends in *; without it, all keys
-#   --viewer NAME[=KEY]         may see who holds what, status and metrics
+# usage: certificates.sh [--dir DIR] [--days N] [--renew] ACTION...
+#   --node NAME=HOST[,HOST]...  a server; list every name and address that nodes and clients use to reach it
+#   --client NAME[=KEY]         a client that may lock KEY (a key, or a prefix ending in *; default: all keys)
+#   --viewer NAME[=KEY]         a read-only user who may view locks, status and metrics
 #   --browser NAME[=KEY]        a viewer, with a PKCS#12 file to import into a browser
-#   --admin NAME[=KEY]          may do all: release by force, and without KEY change the cluster
-#   --revoke NAME               lock out every certificate that was made for NAME so far
-#   --renew                     make those that are named anew, although they are there
-#   --new-ca                    make another CA, which signs from now on; ca.pem has the old one, too
-#   --drop-old-ca               take the old one out of ca.pem, once all certificates are renewed
-#   --days N                    how long new certificates are valid (default 365; the CA: 3650)
-#   --dir DIR                   where all of it is kept (default ./certificates)
+#   --admin NAME[=KEY]          an administrator who may also force-release locks and, without KEY, manage the cluster
+#   --revoke NAME               revoke every certificate issued to NAME so far
+#   --renew                     reissue the named certificates even if they exist
+#   --new-ca                    create a new CA that signs from now on; ca.pem keeps the old CA as well
+#   --drop-old-ca               remove the old CA from ca.pem, after all certificates have been renewed
+#   --days N                    validity of new certificates in days (default 365; the CA is valid for 3650)
+#   --dir DIR                   directory for all files (default ./certificates)
 set -euo pipefail
 export LC_ALL=C
 
@@ -31,7 +31,7 @@ quietly() {
     said=$("$@" 2>&1) || give_up 1 "$1 $2 failed: ${said//$'\n'/ }"
 }
 
-# ---- What was asked for. Nothing is written before all of it is understood.
+# ---- Argument parsing. Nothing is written until all arguments have been validated.
 
 check_name() {
     [[ $1 =~ ^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$ ]] ||
@@ -41,7 +41,8 @@ check_name() {
     esac
 }
 
-# The names of a certificate for these hosts. Loopback is among them, for commands that are given on the node itself.
+# Prints the subject alternative names for a comma-separated list of hosts. Loopback is always included so that commands
+# run on the node itself can connect.
 names_of() {
     local host hosts names=() octet='(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])'
     read -r -a hosts <<<"${1//[,$'\r']/ }"
@@ -59,7 +60,7 @@ names_of() {
     (IFS=, && echo "${names[*]}")
 }
 
-# want KIND NAME[=DETAIL]
+# add_request KIND NAME[=DETAIL]: validates one requested certificate and adds it to the list.
 want() {
     local name=${2%%=*} detail=''
     check_name "$name"
@@ -96,7 +97,7 @@ done
 command -v openssl >/dev/null || give_up 1 "needs the program openssl: apt-get install openssl"
 dir=$(realpath -m -- "$dir")
 
-# DIR/.issued has what each name is for, and all certificates that it ever had.
+# For each name, DIR/.issued records its purpose (NAME.for) and every certificate ever issued to it (NAME.pem).
 declare -A purposes=()
 for name in "${revokes[@]}"; do
     [ -e "$dir/.issued/$name.pem" ] || give_up 1 "no certificate was made for '$name' in $dir"
@@ -111,10 +112,10 @@ for i in "${!names[@]}"; do
     fi
 done
 
-# ---- Making them.
+# ---- Issuing certificates.
 
-# sign NAME DAYS EXTENSIONS OPTION...: leaves key.pem and cert.pem in $work. They are valid since an hour ago, for hosts
-# whose clocks are behind.
+# sign NAME DAYS EXTENSIONS OPTION...: writes key.pem and cert.pem to $work. The certificate is backdated by an hour to
+# allow for hosts whose clocks are behind.
 sign() {
     : >"$work/index"
     printf '%s\n' '[ca]' 'default_ca=own' '[own]' 'database=index' 'new_certs_dir=.' 'rand_serial=yes' 'default_md=sha256' \
@@ -161,12 +162,13 @@ make_bundle() (
     cd "$dir/$1"
     umask 077
     openssl rand -hex 12 >browser.password
-    # The older ciphers are the ones that every system imports.
+    # Use the legacy ciphers, because every system can import them.
     quietly openssl pkcs12 -export -name "Loquet $1" -in cert.pem -inkey key.pem -passout file:browser.password \
         -keypbe PBE-SHA1-3DES -certpbe PBE-SHA1-3DES -macalg sha1 -out browser.p12
 )
 
-# allow KIND NAME KEY. Only a new name gets all keys without saying so: the rules of another may have been narrowed.
+# allow KIND NAME KEY: adds an ACL rule. An empty KEY means all keys, but only for a new name, because an operator may
+# have narrowed the rules of an existing name.
 allow() {
     local -A rights=([client]=lock [viewer]=see [browser]=see [admin]=admin)
     local rule="${rights[$1]} $2 ${3:-*}"
@@ -184,7 +186,7 @@ revoke() {
     echo "revoked $1"
 }
 
-# Each folder has all that its owner needs.
+# Copies the shared files into each certificate's directory, so that the directory is self-contained.
 fill_folders() {
     local file folder
     for file in "$dir"/.issued/*.for; do

@@ -1,28 +1,28 @@
 #!/bin/bash
-# A cluster of loquetd on this machine, for trying and testing: every node a process of its own, on loopback.
+# Runs a local Loquet cluster for development and testing. Each node is a separate process that listens on loopback.
 #
 # usage: deploy/cluster.sh [--dir DIR] [--nodes N] [--port PORT] COMMAND [NODE...] [-- OPTION...]
 #
-#   start [NODE...]   starts nodes, all if none is named, and waits until they are ready. The first time, and only then,
-#                     it creates a cluster of N nodes (3) in DIR with `loquet cluster init`, on free ports.
-#                     With --port 7311, node 1 has 7311 for clients, 7312 for peers and 7313 for its page, node 2
-#                     has 7321 to 7323, and so on.
-#                     What follows -- are options of loquetd for these nodes: start -- --max-lease 2h. A node keeps
-#                     them until it is started with others; -- alone takes them away.
-#   stop [NODE...]    ends nodes in an orderly way, all if none is named
-#   kill NODE...      ends them as a crash would (SIGKILL)
-#   freeze NODE...    stops them from running (SIGSTOP), and
-#   thaw NODE...      lets them run again (SIGCONT)
-#   status            what every node says of itself
-#   leader            prints the number of the leader
-#   page [NODE...]    prints the address of the page of nodes, all if none is named
-#   pid NODE          prints the process id of a node
-#   env               prints what to put into the environment of `loquet`: eval "$(deploy/cluster.sh env)"
-#   logs [NODE]       prints the log of a node, or all
-#   destroy           ends all and removes what was made in DIR, and DIR if nothing else is in it
+#   start [NODE...]   start nodes (default: all) and wait until they are ready. Only the first start creates the
+#                     cluster: N nodes (default 3) in DIR, on free ports, using `loquet cluster init`.
+#                     With --port 7311, node 1 uses 7311 for clients, 7312 for peers and 7313 for the web UI,
+#                     node 2 uses 7321 to 7323, and so on.
+#                     Options after -- are passed to loquetd, for example: start -- --max-lease 2h. A node keeps
+#                     its options until it is started with different ones. A bare -- clears them.
+#   stop [NODE...]    stop nodes gracefully (default: all)
+#   kill NODE...      kill nodes to simulate a crash (SIGKILL)
+#   freeze NODE...    pause nodes (SIGSTOP)
+#   thaw NODE...      resume paused nodes (SIGCONT)
+#   status            show the status of every node
+#   leader            print the leader's node ID
+#   page [NODE...]    print the web UI address of nodes (default: all)
+#   pid NODE          print the process ID of a node
+#   env               print the environment variables for `loquet`: eval "$(deploy/cluster.sh env)"
+#   logs [NODE]       print the log of a node (default: all)
+#   destroy           kill all nodes and delete their files, and also DIR if it is then empty
 #
-# DIR is build/cluster unless given, here or in LOQUET_CLUSTER_DIR. The programs are those of build/release, unless
-# LOQUETD and LOQUET name others. Options of loquetd for all nodes: LOQUET_CLUSTER_OPTIONS.
+# DIR defaults to $LOQUET_CLUSTER_DIR, or build/cluster. The binaries come from build/release unless LOQUETD and LOQUET
+# are set. LOQUET_CLUSTER_OPTIONS holds loquetd options for all nodes.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -32,7 +32,7 @@ loquet=${LOQUET:-$release/client/cli/loquet}
 dir=${LOQUET_CLUSTER_DIR:-$root/build/cluster}
 wanted=3 asked='' is_new='' where='' first_port='' has_options='' options=()
 
-# Long enough for a slow machine with a lot of state.
+# These timeouts allow for a slow machine with a large lock table.
 ready_seconds=30
 stop_seconds=10
 
@@ -45,8 +45,8 @@ usage() {
     sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
 }
 
-# ---- What there is. DIR/members has a line per node: number, client, peer and admin address.
-# DIR/awaits-init exists until the cluster has been created.
+# ---- Cluster state. DIR/members has one line per node: its ID and its client, peer and admin addresses.
+# DIR/awaits-init exists until the cluster has been initialized.
 
 field() {
     awk -v node="$1" -v at="$2" '$1 == node { print $at }' "$dir/members"
@@ -68,21 +68,22 @@ need_node() {
     [ -n "$(field "$1" 1)" ] || give_up "there is no node '$1': the nodes are $(all_nodes | paste -sd' ')"
 }
 
-# The process of a node, if it runs: the number in the file counts only while it is that of a process which we started.
+# Prints the PID of a node, or fails if the node is not running. The command line is checked because the PID in the file
+# may have been reused.
 pid_of() {
     local pid
     pid=$(cat "$dir/node$1/pid" 2>/dev/null) || return 1
     grep -qzxF -- "--data-dir=$dir/node$1/data" "/proc/$pid/cmdline" 2>/dev/null && echo "$pid"
 }
 
-# ---- Founding.
+# ---- Defining a new cluster.
 
 is_taken() {
     (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null
 }
 
-# Prints so many TCP ports of loopback that nobody listens on, below those that the kernel gives to outgoing
-# connections: they stay free while a node is down.
+# Prints $1 unused loopback TCP ports. They lie below the kernel's ephemeral range, so outgoing connections cannot take
+# them while a node is down.
 free_ports() {
     local port taken=' '
     while [ "$(wc -w <<<"$taken")" -lt "$1" ]; do
@@ -128,7 +129,7 @@ found() {
     mv "$dir/members.new" "$dir/members"
 }
 
-# ---- Options of loquetd. DIR/nodeN/options has those of a node, each ended by a NUL.
+# ---- loquetd options. DIR/nodeN/options holds the options of a node, each terminated by a NUL.
 
 check_options() {
     local option said
@@ -161,7 +162,7 @@ launch() {
         print_options >"$dir/node$node/options"
     fi
     mapfile -d '' own <"$dir/node$node/options"
-    # No earlier cluster can exist, so the nodes need not listen for one.
+    # No previous cluster can exist, so skip the delay during which new nodes listen for one.
     [ ! -e "$dir/awaits-init" ] || local -x LOQUETD_CREATE_DELAY_MS=0
     # shellcheck disable=SC2086 # a list of options
     setsid "$loquetd" --node-id="$node" --name="node$node" --data-dir="$dir/node$node/data" \
@@ -172,7 +173,7 @@ launch() {
     disown
 }
 
-# answers NODE PATH
+# responds_ok NODE PATH: succeeds if the node's admin port responds to GET PATH with 200.
 answers() {
     local address
     address=$(field "$1" 4)
@@ -181,7 +182,7 @@ answers() {
     timeout 1 head -1 <&3 | grep -q ' 200 '
 } 2>/dev/null
 
-# The body of the answer is the reason.
+# Prints the body of the node's /readyz response, which is the reason why it is not ready.
 why_not_ready() {
     local address
     address=$(field "$1" 4)
@@ -190,7 +191,7 @@ why_not_ready() {
     timeout 1 tail -1 <&3
 } 2>/dev/null
 
-# wait_for PATH NODE...
+# wait_for PATH NODE...: waits until each node responds to GET PATH with 200.
 wait_for() {
     local path=$1 node until=$((SECONDS + ready_seconds))
     shift
@@ -211,7 +212,7 @@ create() {
     for node in $(all_nodes); do
         pid_of "$node" >/dev/null || give_up "a new cluster needs all its nodes, and node $node does not run: deploy/cluster.sh start"
     done
-    # Status 78: an earlier start was interrupted after it had created the cluster.
+    # Exit status 78 means that an earlier start initialized the cluster and was then interrupted.
     said=$("$loquet" cluster init --wait $ready_seconds --admin "$(list_of 4)" 2>&1) || [ $? -eq 78 ] || give_up "$said"
     rm "$dir/awaits-init"
 }
@@ -238,9 +239,9 @@ start() {
     [ -z "$is_new" ] || echo "In a browser: $(pages 1)"
 }
 
-# ---- Ending.
+# ---- Stopping.
 
-# wait_gone PID NODE
+# wait_gone PID NODE: waits for the node to exit, and kills it after a timeout.
 wait_gone() {
     local until=$((SECONDS + stop_seconds))
     while pid_of "$2" >/dev/null; do
@@ -252,7 +253,7 @@ wait_gone() {
     done
 }
 
-# end_nodes SIGNAL NODE...
+# stop_nodes SIGNAL NODE...: signals the nodes and waits for them to exit.
 end_nodes() {
     local signal=$1 node pid
     shift
@@ -281,7 +282,7 @@ signal_nodes() {
     done
 }
 
-# ---- Looking.
+# ---- Inspecting.
 
 leader() {
     local node address answer
@@ -292,7 +293,7 @@ leader() {
             printf 'GET /v1/status HTTP/1.0\r\nHost: localhost\r\n\r\n' >&3
             timeout 1 cat <&3
         } 2>/dev/null) || true
-        # A node with TLS tells it only to loquet, which has a certificate from its environment.
+        # A node with mTLS rejects the plain request. Use loquet, which takes its certificate from the environment.
         [[ $answer != HTTP/1.?\ 403* ]] || answer=$("$loquet" status --json --admin "$address") || true
         if grep -q '"role": *"leader"' <<<"$answer"; then
             echo "$node"
@@ -320,7 +321,7 @@ show_logs() {
     done
 }
 
-# ---- What was asked for.
+# ---- Argument parsing.
 
 words=()
 while [ $# -gt 0 ]; do

@@ -1,14 +1,14 @@
 #!/bin/bash
-# Installs what a fresh Debian 12 or 13 lacks to build, test and measure Loquet. Safe to run again: what is there is
-# left alone, and then nothing is asked of the network.
+# Installs the packages needed to build, test and benchmark Loquet on Debian 12 or 13. Safe to run again: if everything
+# is already installed, it changes nothing and does not use the network.
 #
 # usage: deploy/install-deps.sh [GROUP]...
-#   build test bench admin clients packages site roots tarball smoke     all of these, if no group is named
-#   arm64                                                                for cross-compiling; adds that architecture to dpkg
+#   build test bench admin clients packages site roots tarball smoke     default: all of these
+#   arm64                                                                for cross-compiling; adds the architecture to dpkg
 #
-# Packages come from the sources that the system's own apt is set up with. Only for a libraft and a Go that are new enough,
-# Debian 12 needs its backports: where no source has them, the system's own entry is copied for them. Needs root, or sudo.
-# On a system without apt it installs nothing, and lists what is missing.
+# Packages come from the system's configured apt sources. Debian 12 needs backports for libraft and Go; if backports are
+# not configured, the script adds them using the system's Debian mirror. Requires root or sudo. On a system without apt,
+# it only lists what is missing.
 set -euo pipefail
 
 build=(gcc libc6-dev make cmake pkg-config libuv1-dev libsodium-dev libxxhash-dev libconfig-dev libjansson-dev
@@ -18,22 +18,22 @@ test=(check libsubunit-dev libsqlite3-dev g++ valgrind libc6-dbg clang clang-tid
     netcat-openbsd shellcheck git procps iproute2 nftables ethtool libfaketime zsh mandoc python3-cryptography
     strace socat curl xxd)
 bench=(libhiredis-dev redis-server libnghttp2-dev etcd-server python3)
-# To test the page and the metrics of the admin interface, and to check what is written in JavaScript and Python.
+# For testing the web UI and the metrics, and for linting JavaScript and Python.
 admin=(chromium chromium-driver python3-selenium fonts-dejavu-core prometheus python3-yaml eslint node-typescript flake8
     mypy nginx libnss3-tools)
-# To check the clients in other languages. Go's race detector needs gcc. apt takes nothing from the backports unasked, not even
-# what golang-go depends on.
+# For testing the Python, Node.js and Go clients. Go's race detector needs gcc. golang-src is listed explicitly because
+# apt does not take dependencies from backports by itself.
 clients=(gcc libc6-dev python3 'golang-go>=2:1.21~' 'golang-src>=2:1.21~' flake8 mypy python3-build
     python3-setuptools python3-wheel python3-venv python3-pip postgresql sqlite3)
-# A Node.js from elsewhere brings its own npm, and conflicts with Debian's.
+# A Node.js installed from another source includes npm and conflicts with Debian's packages.
 command -v node >/dev/null || clients+=(nodejs)
 command -v npm >/dev/null || clients+=(npm)
 packages=(build-essential debhelper dh-python pybuild-plugin-pyproject python3-setuptools python3-wheel)
 site=(mkdocs mkdocs-material python3-markdown-it python3-pygments)
-# To try packages and images in clean roots.
+# For testing packages and container images in clean root file systems.
 roots=(debootstrap systemd-container lintian e2fsprogs busybox bubblewrap btrfs-progs xfsprogs)
 tarball=(patchelf)
-# The part of "test" that the black-box tests of the admin port and of TLS need.
+# The subset of "test" that the black-box tests of the admin port and TLS need.
 smoke=(python3-cryptography strace)
 arm64=(gcc-aarch64-linux-gnu qemu-user {pkgconf,check,libsubunit-dev,libsqlite3-dev}:arm64)
 for package in "${build[@]}"; do
@@ -53,8 +53,8 @@ usage() {
     sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
 }
 
-# Succeeds if the groups were installed by other means, which it can tell only for "build" and "test". Leaves a list of what
-# Loquet needs in $needs.
+# Succeeds if the requested groups were installed by other means. Only "build" and "test" can be checked. Stores the
+# dependency report in $needs.
 is_satisfied() {
     local checked=(build)
     [[ " ${groups[*]} " != *" test "* ]] || checked+=(test)
@@ -65,20 +65,20 @@ is_satisfied() {
     fi
 }
 
-# check_only REASON: ends the script without installing anything.
+# check_only REASON: exits without installing anything. Fails with REASON if dependencies are missing.
 check_only() {
     is_satisfied || give_up "$*. Loquet needs:"$'\n'"$needs"
     exit 0
 }
 
-# new_enough VERSION WANTED: WANTED is a package, or package>=version.
+# new_enough VERSION WANTED: succeeds if VERSION satisfies WANTED, which is "package" or "package>=version".
 new_enough() {
     case $2 in
     *'>='*) dpkg --compare-versions "$1" ge "${2#*>=}" ;;
     esac
 }
 
-# Prints those of its arguments that are not installed, or are too old.
+# Prints the given packages that are not installed or are too old.
 missing_of() {
     local there wanted version
     # Each package is listed as NAME:ARCHITECTURE, and a native one also as NAME.
@@ -99,8 +99,8 @@ update_lists() {
     fi
 }
 
-# Prints what to give to apt-get for package>=version: the name alone if it would take a version that is new enough,
-# else name=version for the newest that is; fails if there is none.
+# Prints the apt-get argument for package>=version: the bare name if apt's candidate is new enough, otherwise
+# name=version of the newest available version. Fails if no version is new enough.
 choice_of() {
     local name=${1%%>=*} candidate version
     candidate=$(LC_ALL=C apt-cache policy "$name" | sed -n 's/^ *Candidate: //p')
@@ -112,14 +112,14 @@ choice_of() {
     [ -n "$version" ] && new_enough "$version" "$1" && echo "$name=$version"
 }
 
-# sources_of FILTER...: where apt has its entries for that, as file:number.
+# sources_of FILTER...: prints the location (file:number) of each matching apt source entry.
 sources_of() {
-    # shellcheck disable=SC2016 # the field's name is for apt
+    # shellcheck disable=SC2016 # apt expands this field name
     apt-get indextargets --format '$(SOURCESENTRY)' 'Created-By: Packages' "$@" | sort -u
 }
 
-# entry_for RELEASE FILE:NUMBER: prints that entry without its comments, for another release. The number counts lines,
-# and in .sources files paragraphs.
+# entry_for RELEASE FILE:NUMBER: prints that apt source entry without comments, rewritten for RELEASE. NUMBER is a line
+# number, or a paragraph number in a .sources file.
 entry_for() {
     case $2 in
     *.sources:*)
@@ -132,8 +132,8 @@ entry_for() {
     esac
 }
 
-# Makes apt know the backports of this Debian, from where it has Debian itself, unless it knows them already.
-# Leaves the path of a file it wrote in $added.
+# Adds this Debian release's backports to apt, using the same mirror, unless they are already configured. Stores the
+# path of the new file in $added.
 add_backports() {
     local release backports at base=/etc/apt/sources.list.d/loquet-backports
     # shellcheck disable=SC1091
@@ -153,7 +153,7 @@ add_backports() {
     update_lists
 }
 
-# Puts what apt-get is to install in place of each package>=version in $missing.
+# Replaces each package>=version in $missing with the argument to pass to apt-get.
 choose_versions() {
     local added='' i package choice
     for i in "${!missing[@]}"; do
@@ -169,8 +169,8 @@ choose_versions() {
     done
 }
 
-# A package may start its service when it is installed. We want the program alone: no service is started or enabled
-# because of us, and one that was there before is not touched.
+# Installs packages without starting their services, because only the binaries are needed. Services that were already
+# installed are not affected.
 install_without_services() {
     local policy=/usr/sbin/policy-rc.d ours=no status=0
     if [ ! -e "$policy" ]; then
@@ -192,7 +192,7 @@ disable_service() {
     "${root[@]}" deb-systemd-helper disable "$name" >/dev/null 2>&1 || true
     "${root[@]}" update-rc.d "$1" disable >/dev/null 2>&1 || true
     shift
-    # Other names of the service, which the helper leaves.
+    # deb-systemd-helper does not remove the service's aliases.
     for alias; do
         if [[ $(readlink "/etc/systemd/system/$alias.service") == */lib/systemd/system/"$name" ]]; then
             "${root[@]}" rm -f "/etc/systemd/system/$alias.service"
@@ -233,7 +233,7 @@ if [ "$(id -u)" -ne 0 ]; then
     command -v sudo >/dev/null ||
         give_up "needs root or sudo to install ${missing[*]}"
     root=(sudo)
-    [ -t 0 ] || root=(sudo -n) # nobody there to type a password
+    [ -t 0 ] || root=(sudo -n) # no terminal for a password prompt
     "${root[@]}" true ||
         give_up "sudo does not let us. Run deploy/install-deps.sh by hand, or as root, to install ${missing[*]}"
 fi

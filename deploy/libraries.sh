@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# Functions for the scripts that bundle shared libraries. The script that sources them defines give_up.
+# Helpers for the scripts that bundle shared libraries. The sourcing script must define die.
 
-# Prints the path of every library that these programs load.
+# Prints the path of every shared library that the given programs load.
 libraries_of() {
     local needed
     needed=$(ldd "$@") || give_up "these must be programs of this system that load libraries: $*"
@@ -13,7 +13,7 @@ libraries_of() {
 package_of() {
     local file package
     file=$(realpath "$1")
-    # dpkg knows some files by the names that they had before /lib and /bin moved into /usr.
+    # dpkg still lists some files under their paths from before the /usr merge.
     package=$(dpkg-query -S "$file" "${file#/usr}" 2>/dev/null | sed -n 's/^\(\S*\): .*/\1/p' | head -1) || true
     [ -n "$package" ] || give_up "$file is from no package, so its licence is not known"
     echo "$package"

@@ -1,11 +1,11 @@
 #!/bin/bash
-# Builds the Debian packages of this tree: loquetd, loquet, libloquet0, libloquet-dev, python3-loquet, and their debug
-# symbols. Needs what `deploy/install-deps.sh build packages` installs, and no root.
+# Builds the Debian packages from this source tree: loquetd, loquet, libloquet0, libloquet-dev, python3-loquet and their
+# debug symbols. Run `deploy/install-deps.sh build packages` first. Does not need root.
 #
-# usage: deploy/packages.sh [FOLDER]         (default: build/packages; earlier packages of Loquet in it are replaced)
+# usage: deploy/packages.sh [FOLDER]         (default: build/packages; existing Loquet packages there are replaced)
 #
-# DEBFULLNAME and DEBEMAIL name the maintainer. DEB_BUILD_OPTIONS may have parallel=N, noopt, noautodbgsym and
-# optimize=-lto; DEB_BUILD_PROFILES may have nopython.
+# DEBFULLNAME and DEBEMAIL set the maintainer. DEB_BUILD_OPTIONS supports parallel=N, noopt, noautodbgsym and
+# optimize=-lto. DEB_BUILD_PROFILES supports nopython.
 set -euo pipefail
 umask 022
 
@@ -18,7 +18,7 @@ usage() {
     sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
 }
 
-# Debian's tools want debian/ at the top of a tree that they may write in.
+# Copies the source to $work and generates the changelog. Debian's tools need debian/ at the root of a writable tree.
 stage() {
     local version maintainer seconds release
     mkdir "$work/loquet"
@@ -51,7 +51,7 @@ mkdir -p "$out"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 stage
-# The system's own Python and compiler, whatever else the caller has.
+# Reset PATH so that the build uses the system's Python and compiler.
 if ! PATH=/usr/sbin:/usr/bin:/sbin:/bin CCACHE_BASEDIR=$work dpkg-buildpackage --build=binary --no-sign --no-pre-clean \
     >"$out/build.log" 2>&1; then
     tail -30 "$out/build.log" >&2

@@ -1,7 +1,7 @@
 #!/bin/bash
-# Loquet in a minute: builds it, starts a cluster of three nodes on this machine, and kills its leader while one client
-# holds a lock and another waits for it. Safe to run again; all that it started is ended with it. Installs missing
-# packages of Debian (root or sudo).
+# A one-minute tour of Loquet. Builds it, starts a local three-node cluster, and kills the leader while one client holds
+# a lock and another waits for it. Safe to run again; it stops everything it started when it exits. Installs missing
+# Debian packages, which requires root or sudo.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -34,7 +34,7 @@ give_up() {
     exit 1
 }
 
-# Shows a command, runs it, and shows what it printed.
+# Prints a command, runs it, and prints its output indented. The output is also saved in $scratch/last.
 show() {
     local word line=
     for word in "$@"; do
@@ -45,7 +45,7 @@ show() {
     "$@" 2>&1 | tee "$scratch/last" | sed 's/^/      /'
 }
 
-# The token in the output of an acquire.
+# Prints the fencing token from a file that holds the output of `loquet acquire`.
 token_in() {
     grep -x -m1 '[0-9]*' "$1"
 }
@@ -108,7 +108,7 @@ show deploy/cluster.sh status
 show loquet release --endpoints "${node[2]}" backup "$second"
 
 tell "Or let loquet hold the lock while a command runs, renew it, and release it at the end:"
-# shellcheck disable=SC2016 # the command's own shell fills it in
+# shellcheck disable=SC2016 # the inner shell expands the variable
 show loquet run --lease 10 --wait 5 backup -- sh -c 'echo "I alone do the backup, with token $LOQUET_TOKEN"'
 
 tell "That took $((SECONDS - begin)) s. The programs are in $build/server and $build/client/cli;"

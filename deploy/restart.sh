@@ -1,23 +1,24 @@
 #!/bin/bash
-# Restarts the nodes of this host without costing their cluster its majority, also when all hosts do so at once. A node
-# is restarted under the lock loquet/restart of its own cluster, and only while all members are ready. So a node that
-# does not come back holds up the others.
+# Restarts this host's nodes without losing quorum, even if all hosts run it at the same time. Each node is restarted
+# while holding the lock loquet/restart in its own cluster, and only when all members are ready. A node that fails to
+# come back therefore blocks the remaining restarts.
 #
 # usage: loquet-restart [--outdated] [--patience SECONDS] [UNIT]...
-#   UNIT                loquetd or loquetd@NAME; without any, all that run
-#   --outdated          only those whose program was replaced since they started
-#   --patience SECONDS  how long members may take to become ready (default 60)
+#   UNIT                loquetd or loquetd@NAME (default: all running units)
+#   --outdated          restart only units whose binary has been replaced since they started
+#   --patience SECONDS  how long to wait for members to become ready (default 60)
 #
-# It asks through loquet(1), which must know the endpoints and admin addresses of all members, and a certificate that
-# may take that lock: see loquet.conf(5). A single server, which would forget its locks, and a node of a cluster of
-# fewer than three voters or in quarantine are left alone. A node that waits for loquet cluster init is restarted at once.
+# The script uses loquet(1), which must be configured with the endpoints and admin addresses of all members, and with a
+# certificate that may acquire that lock; see loquet.conf(5). It skips a standalone server, which would lose its locks,
+# and nodes whose cluster has fewer than three voters or is in quarantine. A node that is waiting for loquet cluster
+# init is restarted immediately.
 #
-# Exit status: 0 all were restarted, 1 some were not or did not come back, 64 wrong usage.
+# Exit status: 0 if all units were restarted, 1 if any was skipped or did not come back, 64 for a usage error.
 set -euo pipefail
 
 key=loquet/restart
 turn_s=240
-told=100 # exit status under the lock: failed, and said why
+told=100 # exit status for a failure whose reason has already been printed
 
 usage() {
     sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
@@ -32,7 +33,7 @@ leave() {
     exit "$told"
 }
 
-# ---- The process. Its configuration file may have changed since it started, so it is not asked.
+# ---- Inspecting the running process. The configuration file is not used, because it may have changed since startup.
 
 # Sets $cluster and $node from the data directory that the process has open.
 identify() {
@@ -46,12 +47,12 @@ identify() {
     leave "it is a single server, which forgets its locks. When that does no harm: systemctl restart $unit"
 }
 
-# Such a node has no identity yet, and holds nothing that a restart could lose.
+# Succeeds if the node is waiting for cluster init. Such a node has no identity yet and no state to lose.
 awaits_init() {
     [[ $(systemctl show --property=StatusText --value "$unit") == *'run loquet cluster init'* ]]
 }
 
-# run_check [VARIABLE=VALUE]: checks the configuration as the next start would read it.
+# run_check [VARIABLE=VALUE]: validates the configuration with the process's user, arguments and environment.
 run_check() {
     local words variables
     mapfile -d '' words <"/proc/$pid/cmdline"
@@ -64,20 +65,20 @@ run_check() {
 check_configuration() {
     local said
     said=$(run_check) || leave "it would not start again: $said"
-    # Only a node of a cluster accepts this option.
+    # Only a cluster node accepts this option, so the check fails for a standalone configuration.
     run_check LOQUETD_CLUSTER_NAME=any >/dev/null ||
         leave "its configuration has no node_id, so it would start as a single server"
 }
 
-# ---- The cluster.
+# ---- Querying the cluster.
 
-# ask FILTER: of the latest status; $self is this node's own.
+# query FILTER: applies a jq filter to the latest cluster status. In the filter, $self is this node's status.
 ask() {
     jq -r --arg cluster "$cluster" --argjson node "$node" \
         "([.nodes[]?.status | select(.cluster_id == \$cluster and .node == \$node)][0]) as \$self | $1" <<<"$status"
 }
 
-# await FILTER SECONDS
+# await FILTER SECONDS: polls the cluster status until FILTER is true. Fails after SECONDS.
 await() {
     local until=$((SECONDS + $2))
     while status=$(loquet status --json 2>/dev/null || true) && [ "$(ask "$1")" != true ]; do
@@ -94,7 +95,7 @@ last_token() {
     ask '.nodes[].status.table.last_token // 0' | sort -n | tail -1
 }
 
-# shellcheck disable=SC2016 # these variables are jq's
+# shellcheck disable=SC2016 # jq expands these variables
 readonly is_known='$self != null' \
     is_ready='$self.ready' \
     is_quarantined='$self.quarantine.active' \
@@ -104,7 +105,8 @@ readonly is_known='$self != null' \
 
 # ---- Restarting.
 
-# with_the_lock UNIT CLUSTER NODE PATIENCE TOKEN: TOKEN was the cluster's last before the lock was asked for.
+# with_the_lock UNIT CLUSTER NODE TIMEOUT TOKEN: restarts the unit while the restart lock is held. TOKEN is the
+# cluster's last fencing token from before the lock was requested.
 with_the_lock() {
     unit=$1 cluster=$2 node=$3 patience=$4
     await "$is_whole" "$patience" || leave "not all members are ready: $(problems)"

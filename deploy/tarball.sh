@@ -1,10 +1,10 @@
 #!/bin/bash
-# Builds a tarball of loquetd and loquet with every library that they load except glibc, and prints its path. It runs on
-# this architecture wherever glibc is at least as new as here, so build it on Debian 12.
+# Builds a tarball of loquetd, loquet and all their shared libraries except glibc, and prints its path. The binaries run
+# on any system of this architecture whose glibc is at least as new as the build host's, so build on Debian 12.
 #
 # usage: deploy/tarball.sh [FOLDER]         (default: build/)
 #
-# Installs missing build dependencies, as root or with sudo.
+# Installs missing build dependencies, which requires root or sudo.
 set -euo pipefail
 export LC_ALL=C
 umask 022
@@ -23,7 +23,7 @@ usage() {
     sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
 }
 
-# bundle FILE: copies a library with its licence, unless it is part of glibc, which has to match the host's dynamic loader.
+# bundle FILE: copies a library and its license. Skips glibc, which has to match the host's dynamic loader.
 bundle() {
     local package
     package=$(package_of "$1")

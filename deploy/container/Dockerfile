@@ -1,4 +1,4 @@
-# The image of docs/containers.md. Its context is the top of the source.
+# The image described in docs/containers.md. The build context is the root of the source tree.
 ARG BUILDER=docker.io/library/debian:12-slim
 
 FROM ${BUILDER} AS build
@@ -12,11 +12,12 @@ RUN mkdir /empty
 
 FROM scratch
 COPY --from=build /image /
-# A new volume takes its owner from here.
+# A new volume inherits its owner from this directory.
 COPY --from=build --chown=65532:65532 /empty /var/lib/loquet
 USER 65532:65532
 ENV PATH=/usr/bin
 EXPOSE 7311 7312 7313
-# Not /readyz: some engines restart what is not healthy, and that does not help a node which waits for the others.
+# Check /livez, not /readyz. Some engines restart unhealthy containers, which does not help a node that is waiting for
+# its peers.
 HEALTHCHECK --interval=5s --timeout=3s --retries=6 CMD ["wget", "-q", "-Y", "off", "-O", "-", "http://127.0.0.1:7313/livez"]
 CMD ["loquetd", "--listen=0.0.0.0:7311", "--admin=0.0.0.0:7313"]

@@ -1,4 +1,4 @@
-# TLS and rights on top of compose.yaml, from a folder that deploy/certificates.sh made: docs/containers.md.
+# Adds mTLS and ACLs to compose.yaml, using a directory created by deploy/certificates.sh. See docs/containers.md.
 x-node: &node
   group_add: ["${CERTIFICATES_GROUP:?the number of the group that may read the keys}"]
   environment:

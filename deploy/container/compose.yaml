@@ -1,8 +1,8 @@
-# Three nodes on one host, to develop against: docs/containers.md. Their ports are published on loopback only, since
-# they ask nobody for a certificate; compose.tls.yaml changes that.
+# A three-node development cluster on one host; see docs/containers.md. The ports are published on loopback only,
+# because the nodes do not authenticate clients. compose.tls.yaml adds mTLS.
 #
-# Empty nodes wait until you create the cluster, once: docker compose exec node1 loquet cluster init
-# Never make that a service: it would run again after the loss of all volumes, while clients still hold locks.
+# New nodes wait until you initialize the cluster, once: docker compose exec node1 loquet cluster init
+# Never run that command as a service. It would run again if all volumes were lost, while clients still hold locks.
 name: loquet
 
 x-node: &node
@@ -12,7 +12,7 @@ x-node: &node
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  # On SIGTERM a leader hands over, and every node answers its clients, before it ends.
+  # On SIGTERM, a leader transfers leadership and every node responds to its clients before exiting.
   stop_grace_period: 30s
   environment:
     LOQUETD_DATA_DIR: /var/lib/loquet
@@ -20,12 +20,12 @@ x-node: &node
     LOQUETD_PEER_LISTEN: 0.0.0.0:7312
     LOQUETD_ADMIN: 0.0.0.0:7313
     LOQUETD_INITIAL_CLUSTER: 1=node1:7312,2=node2:7312,3=node3:7312
-    # Passed on from the shell, for nodes that join a restored cluster: docs/disaster-recovery.md.
+    # Passed through from the shell for nodes that join a restored cluster. See docs/disaster-recovery.md.
     LOQUETD_CLUSTER_ID:
-    # For the command line inside of a container.
+    # Used by the loquet CLI inside the container.
     LOQUET_ENDPOINTS: node1,node2,node3
     LOQUET_ADMIN: node1,node2,node3
-  # Not /readyz: `up --wait` would fail while the nodes wait for init or are in quarantine.
+  # Check /livez, not /readyz. Otherwise `up --wait` would fail while the nodes wait for init or are in quarantine.
   healthcheck:
     test: [CMD, wget, -q, -Y, "off", -O, "-", "http://127.0.0.1:7313/livez"]
     interval: 2s

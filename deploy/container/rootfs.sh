@@ -1,6 +1,6 @@
 #!/bin/bash
-# Makes the root file system of the image: the two programs, busybox for probes and hooks, and the libraries that they
-# load on this Debian system. Needs no rights.
+# Builds the image's root file system: loquetd, loquet, busybox for probes and hooks, and the shared libraries that they
+# load on this Debian system. Does not need root.
 #
 # usage: deploy/container/rootfs.sh FOLDER LOQUETD LOQUET        (FOLDER must not exist)
 set -euo pipefail
@@ -18,7 +18,7 @@ usage() {
     sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
 }
 
-# Copies the licences of the packages that these files are from, and notes their versions for scanners of images.
+# Copies the licenses of the packages that own the given files, and records the package versions for image scanners.
 credit() {
     local file package packages=()
     for file; do

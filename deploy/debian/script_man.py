@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Makes the man page of a shell script out of its --help. Runs at the top of the source.
+"""Generates the man page of a shell script from its --help output. Run it from the root of the source tree.
 
 usage: script_man.py FOLDER VERSION SCRIPT SECTION SUMMARY
 """

@@ -1,5 +1,6 @@
 #!/bin/bash
-# Prints deb-symbols(5) for the libraries as they are installed: a function of LOQUET_0.2 needs version 0.2 of the package.
+# Prints a deb-symbols(5) file for the installed libraries. A symbol with version LOQUET_0.2 requires package version
+# 0.2.
 set -euo pipefail
 
 for library in debian/libloquet0/usr/lib/*/lib*.so.0; do

@@ -1,5 +1,5 @@
-# A patch for disaster recovery (docs/disaster-recovery.md): the pods keep their image, variables and volumes, but run no
-# node, so that you can work on the data directories. Applying your kustomization again reverts it.
+# A patch for disaster recovery (docs/disaster-recovery.md). The pods keep their image, environment and volumes but do
+# not run loquetd, so you can work on the data directories. To revert it, apply your kustomization again.
 spec:
   replicas: 3
   template:

@@ -1,5 +1,5 @@
-# An example. The rules and the dashboard count on the job's name, on the label `cluster`, and on a scrape at least
-# every 30 s.
+# Example configuration. The alert rules and the dashboard rely on the job name, the `cluster` label, and a scrape
+# interval of at most 30 s.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -9,11 +9,11 @@ rule_files:
 
 scrape_configs:
   - job_name: loquet
-    # Where the nodes have certificates:
+    # If the nodes use mTLS:
     # scheme: https
     # tls_config: {cert_file: loquet/cert.pem, key_file: loquet/key.pem, ca_file: loquet/ca.pem}
     static_configs:
-      # The admin address of every node. A single server is a cluster of its own.
+      # The admin address of every node. Give a standalone server its own `cluster` label.
       - targets: ["10.0.0.1:7313", "10.0.0.2:7313", "10.0.0.3:7313"]
         labels:
           cluster: main

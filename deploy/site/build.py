@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Builds the documentation site with mkdocs, from the pages under docs/, the C headers and the table of options."""
+"""Builds the documentation site with mkdocs from docs/, the public C headers and loquetd's option table."""
 
 import argparse
 import json
@@ -21,7 +21,7 @@ except ImportError as missing:
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-# By this file a folder is known as ours, and so as one that may be replaced.
+# This file marks a directory as output of this script, which makes it safe to replace.
 MARK = ".loquet-site"
 
 
@@ -43,7 +43,7 @@ def build(work: Path) -> Path:
     site.write(work / "pages")
     shutil.copy(HERE / "site.css", work / "pages")
     (work / "mkdocs.yml").write_text(json.dumps({"INHERIT": str(HERE / "mkdocs.yml"), "docs_dir": "pages"}))
-    # Not --quiet: that would keep strict mode from seeing warnings.
+    # Do not pass --quiet, because it would hide warnings from strict mode.
     subprocess.run([sys.executable, "-m", "mkdocs", "build"], cwd=work, check=True, capture_output=True, text=True)
     (work / "site" / MARK).touch()
     return work / "site"

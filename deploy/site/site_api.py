@@ -1,4 +1,4 @@
-"""The reference of a public C header, as Markdown: its declarations in their order, each with the comment above it."""
+"""Generates the Markdown reference for a public C header: each declaration in order, with its comment."""
 
 import itertools
 import re
@@ -7,7 +7,7 @@ import textwrap
 from site_pages import fenced, plain
 
 NO_API = re.compile(r"^#ifdef __cplusplus\n.*\n#endif\n|^#(ifndef|include|endif).*\n|^#define \w+\n", re.M)
-# A comment, or none, and the code up to the next empty line or comment. Between braces, these do not end it.
+# Matches an optional comment and the code up to the next blank line or comment that is outside braces.
 ENTRY = re.compile(r"^(?:/\*(?P<comment>.*?)\*/\n)?(?P<code>(?:[^\n]*\{\n.*?^\};\n|(?!/\*)[^\n]+\n)*)", re.M | re.S)
 NAME = re.compile(r"\b(loquet_\w+)\(|^((?:struct|enum) \w+)(?: \{|;)", re.M)
 
@@ -17,7 +17,7 @@ def names_in(code: str) -> list[str]:
 
 
 def prose(comment: str, anchors: dict[str, str]) -> str:
-    """What is indented in a comment is an example. Names that the header declares become links."""
+    """Converts a comment to Markdown. Indented lines become code examples, and declared names become links."""
 
     def word(text: str) -> str:
         if text in anchors:

@@ -1,4 +1,5 @@
-"""The reference of loquetd's options, as Markdown. Its table is compiled and printed, since --help does not tell the limits."""
+"""Generates the Markdown reference for loquetd's options. It compiles and prints the option table, because --help
+does not show the allowed ranges."""
 
 import subprocess
 from pathlib import Path
@@ -45,7 +46,7 @@ class Option(NamedTuple):
 
 
 def read(root: Path, work: Path) -> list[Option]:
-    """A group that GROUPS lacks does not compile."""
+    """Returns loquetd's options. Compilation fails if an option group is missing from GROUPS."""
     source = PRINTER.replace("CASES", " ".join(f'case LQ_GROUP_{group}: group = "{group}"; break;' for group in GROUPS))
     layers = ("server", "consensus/replica", "consensus/journal", "consensus/session", "consensus/table", "protocol", "protocol/base")
     folders = [f"-I{folder}" for folder in ("server/config", *layers)]

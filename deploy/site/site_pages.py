@@ -1,7 +1,8 @@
-"""The pages of the source as pages for mkdocs.
+"""Converts the Markdown files in the source tree to mkdocs pages.
 
-They are CommonMark, whose lists and tables mkdocs reads otherwise. So all but the headings is turned into HTML here, and links are
-checked here. A link to a file outside of docs/ gets a page that shows the file."""
+The files are CommonMark, and mkdocs parses lists and tables differently. This module therefore renders everything
+except headings to HTML, and checks the links itself. A linked file outside docs/ gets a page that displays it.
+"""
 
 import html
 import posixpath
@@ -33,7 +34,7 @@ def fenced(code: str, language: str) -> str:
 
 
 def plain(text: str) -> str:
-    """Text that is not Markdown but for its `code`, such as a comment, as Markdown."""
+    """Escapes plain text, such as a comment, for Markdown. `Code` spans are left unchanged."""
     return re.sub(r"(`[^`]*`)|[\\*_<\[|#&]", lambda match: match[1] or "\\" + match[0], text)
 
 
@@ -41,8 +42,8 @@ class Page:
     def __init__(self, text: str, origin: str) -> None:
         self.origin = origin
         self.tokens = MARKDOWN.parse(re.sub(r"(?ms)^<!--.*?-->$", "", text))
-        self.links: list[tuple[str, str]] = []  # page and heading
-        self.anchors: dict[int, str] = {}  # by the number of the heading's token
+        self.links: list[tuple[str, str]] = []  # (target page, anchor)
+        self.anchors: dict[int, str] = {}  # keyed by the index of the heading's token
         seen: list[str] = []
         for at, token in enumerate(self.tokens):
             if token.type == "heading_open" and token.level == 0:
@@ -86,7 +87,8 @@ class Site:
         return text if path.suffix == ".md" else title + fenced(text, {".h": "c", ".yml": "yaml"}.get(path.suffix, path.suffix[1:]))
 
     def include(self, path: Path, text: str = "") -> str:
-        """Gives a file or folder its page, with all that it links to, and returns the page's name. `text` replaces its content."""
+        """Adds a page for `path` and for everything it links to, and returns the page's name. If given, `text`
+        replaces the file's content."""
         if (path / "README.md").exists():
             path /= "README.md"
         name = self.name_of(path)
@@ -103,7 +105,7 @@ class Site:
                 token.attrs[attribute] = self.follow(name, origin, str(token.attrs[attribute]))
 
     def follow(self, name: str, origin: Path, link: str) -> str:
-        """What a link of that page is in the site."""
+        """Returns the site URL for a link on page `name`, and adds the link's target to the site."""
         url = urllib.parse.urlsplit(link)
         if url.scheme:
             return link

@@ -1,4 +1,4 @@
-# A place to run the command line with an operator's certificate: kubectl exec loquet-admin-0 -- loquet status
+# A pod for running the CLI with an operator's certificate: kubectl exec loquet-admin-0 -- loquet status
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

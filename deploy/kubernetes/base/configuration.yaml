@@ -1,12 +1,12 @@
-# A file for each pod, since an id belongs to a disk: a pod whose volume is lost comes back under a new one.
-# The name has no hash, so that such a change does not restart the other pods, on which the majority rests just then.
+# Each pod has its own file because a node ID is tied to a disk: a pod that loses its volume rejoins under a new ID. The
+# ConfigMap name has no hash suffix, so changing one ID does not restart the other pods, which are needed for quorum.
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: loquet
 data:
-  # Empty nodes wait for `loquet cluster init`. Run it once, by hand: a Job or init container would run it again after the
-  # loss of all volumes, while clients still hold locks.
+  # New nodes wait for `loquet cluster init`. Run it once, by hand. A Job or init container would run it again if all
+  # volumes were lost, while clients still hold locks.
   founding.conf: |
     initial_cluster = "1=loquet-0.loquet-peers:7312,2=loquet-1.loquet-peers:7312,3=loquet-2.loquet-peers:7312";
   loquet-0.conf: |

@@ -1,4 +1,4 @@
-# A cluster of three with TLS and rights: docs/containers.md. It needs the secrets loquet-tls and loquet-admin.
+# A three-node cluster with mTLS and ACLs; see docs/containers.md. Requires the secrets loquet-tls and loquet-admin.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

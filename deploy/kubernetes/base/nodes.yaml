@@ -5,7 +5,7 @@ metadata:
 spec:
   serviceName: loquet-peers
   replicas: 3
-  # None is ready without the others. An update still takes one pod after the other.
+  # Start the pods together, because no pod becomes ready without a quorum. Updates still proceed one pod at a time.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app.kubernetes.io/name: loquet}
@@ -49,16 +49,17 @@ spec:
             - {name: LOQUETD_CA, value: /etc/loquet/tls/ca.pem}
             - {name: LOQUETD_RIGHTS, value: /etc/loquet/tls/rights}
             - {name: LOQUETD_REVOKED, value: /etc/loquet/tls/revoked.pem}
-            # Well below the limit of memory: a full table answers "busy", where the kernel would kill all three nodes.
+            # Keep these well below the memory limit, so that a full lock table returns "busy" instead of getting all
+            # three nodes OOM-killed.
             - {name: LOQUETD_MAX_STATE_BYTES, value: 256M}
             - {name: LOQUETD_MAX_UNREAD_TOTAL_BYTES, value: 128M}
-            # Longer than DNS keeps an old address.
+            # Must be longer than DNS caches a pod's old address.
             - {name: STOP_DELAY_SECONDS, value: "35"}
           ports:
             - {name: client, containerPort: 7311}
             - {name: peer, containerPort: 7312}
             - {name: admin, containerPort: 7313}
-          # These two paths need neither TLS nor a certificate.
+          # /livez and /readyz are served without TLS or a client certificate.
           startupProbe:
             httpGet: {path: /livez, port: admin}
             periodSeconds: 1
@@ -73,11 +74,12 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
           lifecycle:
-            # The node works on until DNS has the new address of the pod that restarted before it, or the two would not find
-            # each other. On the SIGTERM that follows a leader hands over by itself, for which it needs no rights.
+            # Keep serving until DNS has the new address of the previously restarted pod, or the two pods would not find
+            # each other. On the SIGTERM that follows, a leader transfers leadership by itself, so the hook needs no
+            # credentials.
             preStop:
               exec: {command: [sh, -c, 'sleep "$STOP_DELAY_SECONDS"']}
-          # No limit of CPU: a leader that is throttled is taken for dead.
+          # There is no CPU limit, because followers would treat a throttled leader as failed.
           resources:
             requests: {cpu: 250m, memory: 256Mi}
             limits: {memory: 1Gi}

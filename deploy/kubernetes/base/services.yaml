@@ -1,4 +1,4 @@
-# A name for each pod. Peers and `loquet cluster init` must reach nodes that are not ready.
+# Gives each pod a DNS name. Peers and `loquet cluster init` must be able to reach nodes that are not ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -13,7 +13,7 @@ spec:
     - {name: peer, port: 7312}
     - {name: admin, port: 7313}
 ---
-# One address for clients, which leads to the nodes that are ready.
+# A single address for clients, which routes to the ready nodes.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,4 @@
-# Apart from the base, which could not be applied with it where there is no Prometheus Operator.
+# Kept separate so that the base can be applied to clusters without the Prometheus Operator.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -3,7 +3,7 @@ kind: ServiceMonitor
 metadata:
   name: loquet
 spec:
-  # The rules of deploy/prometheus count on job="loquet" and on the label `cluster`.
+  # The rules in deploy/prometheus rely on job="loquet" and on the `cluster` label.
   jobLabel: app.kubernetes.io/name
   selector:
     matchLabels: {app.kubernetes.io/name: loquet, app.kubernetes.io/component: peers}
@@ -19,5 +19,5 @@ spec:
         keySecret: {name: loquet-prometheus, key: key.pem}
       relabelings:
         - {sourceLabels: [__meta_kubernetes_namespace], targetLabel: cluster}
-        # A pod has a new address after each restart.
+        # Identify instances by pod name, because a pod's address changes on every restart.
         - {sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
