@@ -17,7 +17,7 @@
 set -euo pipefail
 export LC_ALL=C
 
-give_up() {
+die() {
     printf 'certificates: %s\n' "${2//[^[:print:]]/?}" >&2
     exit "$1"
 }
@@ -27,33 +27,33 @@ usage() {
 }
 
 quietly() {
-    local said
-    said=$("$@" 2>&1) || give_up 1 "$1 $2 failed: ${said//$'\n'/ }"
+    local output
+    output=$("$@" 2>&1) || die 1 "$1 $2 failed: ${output//$'\n'/ }"
 }
 
 # ---- Argument parsing. Nothing is written until all arguments have been validated.
 
 check_name() {
     [[ $1 =~ ^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$ ]] ||
-        give_up 64 "'$1' is no name: use up to 64 letters, digits and . _ @ -"
+        die 64 "'$1' is no name: use up to 64 letters, digits and . _ @ -"
     case $1 in
-    ca.pem | ca.key | rights | revoked.pem) give_up 64 "'$1' is the name of a file that is needed: take another" ;;
+    ca.pem | ca.key | rights | revoked.pem) die 64 "'$1' is the name of a file that is needed: take another" ;;
     esac
 }
 
 # Prints the subject alternative names for a comma-separated list of hosts. Loopback is always included so that commands
 # run on the node itself can connect.
-names_of() {
+alt_names_of() {
     local host hosts names=() octet='(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])'
     read -r -a hosts <<<"${1//[,$'\r']/ }"
-    [ ${#hosts[@]} -gt 0 ] || give_up 64 "a node needs its hosts: --node NAME=HOST[,HOST]..."
+    [ ${#hosts[@]} -gt 0 ] || die 64 "a node needs its hosts: --node NAME=HOST[,HOST]..."
     for host in "${hosts[@],,}" localhost 127.0.0.1 ::1; do
         if [[ $host =~ ^($octet\.){3}$octet$ || $host =~ ^\[?[0-9a-f]*:[0-9a-f]*:[0-9a-f:.]*\]?$ ]]; then
             host=IP:${host//[][]/}
         elif [[ $host =~ ^(\*\.)?[a-z0-9_][a-z0-9._-]*$ && ! $host =~ ^[0-9.]*$ ]]; then
             host=DNS:${host%.}
         else
-            give_up 64 "'$host' is no host: give a name or an address, without a port"
+            die 64 "'$host' is no host: give a name or an address, without a port"
         fi
         [[ " ${names[*]} " == *" $host "* ]] || names+=("$host")
     done
@@ -61,14 +61,14 @@ names_of() {
 }
 
 # add_request KIND NAME[=DETAIL]: validates one requested certificate and adds it to the list.
-want() {
+add_request() {
     local name=${2%%=*} detail=''
     check_name "$name"
     [[ $2 != *=* ]] || detail=${2#*=}
     if [ "$1" = node ]; then
-        detail=$(names_of "$detail")
+        detail=$(alt_names_of "$detail")
     elif [[ $2 == *=* && ! $detail =~ ^[^[:cntrl:]\ ][^[:cntrl:]]*$ ]]; then
-        give_up 64 "--$1 $name= needs a key behind it, or a prefix that ends in *"
+        die 64 "--$1 $name= needs a key behind it, or a prefix that ends in *"
     fi
     kinds+=("$1") names+=("$name") details+=("$detail")
 }
@@ -81,34 +81,34 @@ while [ $# -gt 0 ]; do
     --renew) renews=yes && shift && continue ;;
     --new-ca | --drop-old-ca) ca_step=$1 && shift && continue ;;
     --dir | --days | --node | --client | --viewer | --browser | --admin | --revoke) ;;
-    *) give_up 64 "there is no option '$1': see --help" ;;
+    *) die 64 "there is no option '$1': see --help" ;;
     esac
-    [ -n "${2:-}" ] || give_up 64 "$1 needs a value: see --help"
+    [ -n "${2:-}" ] || die 64 "$1 needs a value: see --help"
     case $1 in
     --dir) dir=$2 ;;
     --days) days=$2 ;;
     --revoke) check_name "$2" && revokes+=("$2") ;;
-    *) want "${1#--}" "$2" ;;
+    *) add_request "${1#--}" "$2" ;;
     esac
     shift 2
 done
 [ $((${#names[@]} + ${#revokes[@]} + ${#ca_step})) -gt 0 ] || { usage >&2 && exit 64; }
-[[ $days =~ ^[1-9][0-9]{0,3}$ && $days -le 3650 ]] || give_up 64 "--days takes a number from 1 to 3650, not '$days'"
-command -v openssl >/dev/null || give_up 1 "needs the program openssl: apt-get install openssl"
+[[ $days =~ ^[1-9][0-9]{0,3}$ && $days -le 3650 ]] || die 64 "--days takes a number from 1 to 3650, not '$days'"
+command -v openssl >/dev/null || die 1 "needs the program openssl: apt-get install openssl"
 dir=$(realpath -m -- "$dir")
 
 # For each name, DIR/.issued records its purpose (NAME.for) and every certificate ever issued to it (NAME.pem).
 declare -A purposes=()
 for name in "${revokes[@]}"; do
-    [ -e "$dir/.issued/$name.pem" ] || give_up 1 "no certificate was made for '$name' in $dir"
+    [ -e "$dir/.issued/$name.pem" ] || die 1 "no certificate was made for '$name' in $dir"
 done
 for i in "${!names[@]}"; do
     name=${names[i]} purpose=client
     [ "${kinds[i]}" != node ] || purpose="node ${details[i]}"
-    [ "${purposes[$name]:=$purpose}" = "$purpose" ] || give_up 64 "'$name' is given twice, for different things"
+    [ "${purposes[$name]:=$purpose}" = "$purpose" ] || die 64 "'$name' is given twice, for different things"
     if [ -e "$dir/$name/cert.pem" ] && [ -z "$renews" ] && [[ " ${revokes[*]} " != *" $name "* ]] &&
         [ "$(cat "$dir/.issued/$name.for")" != "$purpose" ]; then
-        give_up 1 "'$name' has a certificate already, as $(cat "$dir/.issued/$name.for"): add --renew to replace it"
+        die 1 "'$name' has a certificate already, as $(cat "$dir/.issued/$name.for"): add --renew to replace it"
     fi
 done
 
@@ -140,7 +140,7 @@ drop_old_ca() {
     openssl x509 -in "$dir/ca.pem" -out newest.pem
     for cert in "$dir"/*/cert.pem; do
         [ ! -e "$cert" ] || openssl verify -no_check_time -trusted newest.pem "$cert" >/dev/null 2>&1 ||
-            give_up 1 "$cert is still of the old CA: --renew or --revoke it first"
+            die 1 "$cert is still of the old CA: --renew or --revoke it first"
     done
     mv newest.pem "$dir/ca.pem"
 }
@@ -149,7 +149,7 @@ make_certificate() {
     local name=$1 purpose=${purposes[$1]}
     local extensions=$'basicConstraints=critical,CA:false\nkeyUsage=critical,digitalSignature\nextendedKeyUsage=clientAuth'
     [ "$purpose" = client ] || extensions+=$',serverAuth\nsubjectAltName='"URI:loquet:$name,${purpose#node }"
-    [ -e "$dir/ca.key" ] || give_up 1 "$dir/ca.key is missing: without it that CA signs nothing"
+    [ -e "$dir/ca.key" ] || die 1 "$dir/ca.key is missing: without it that CA signs nothing"
     sign "$name" "$days" "$extensions" -cert "$dir/ca.pem" -keyfile "$dir/ca.key"
     cat cert.pem >>"$dir/.issued/$name.pem"
     echo "$purpose" >"$dir/.issued/$name.for"
@@ -197,7 +197,7 @@ fill_folders() {
     done
 }
 
-tell() {
+print_instructions() {
     cat <<EOF
 
 Keep $dir/ca.key off the nodes: who has it can make any certificate.
@@ -243,4 +243,4 @@ for i in "${!names[@]}"; do
 done
 [ "$ca_step" != --drop-old-ca ] || drop_old_ca
 fill_folders
-tell
+print_instructions

@@ -30,13 +30,13 @@ release=${LQ_BUILD:-$root/build}/release
 loquetd=${LOQUETD:-$release/server/loquetd}
 loquet=${LOQUET:-$release/client/cli/loquet}
 dir=${LOQUET_CLUSTER_DIR:-$root/build/cluster}
-wanted=3 asked='' is_new='' where='' first_port='' has_options='' options=()
+node_count=3 nodes_option='' is_new='' dir_option='' first_port='' has_options='' options=()
 
 # These timeouts allow for a slow machine with a large lock table.
 ready_seconds=30
 stop_seconds=10
 
-give_up() {
+die() {
     echo "cluster: $*" >&2
     exit 1
 }
@@ -61,11 +61,11 @@ list_of() {
 }
 
 need_cluster() {
-    [ -s "$dir/members" ] || give_up "there is no cluster in $dir yet: deploy/cluster.sh start"
+    [ -s "$dir/members" ] || die "there is no cluster in $dir yet: deploy/cluster.sh start"
 }
 
 need_node() {
-    [ -n "$(field "$1" 1)" ] || give_up "there is no node '$1': the nodes are $(all_nodes | paste -sd' ')"
+    [ -n "$(field "$1" 1)" ] || die "there is no node '$1': the nodes are $(all_nodes | paste -sd' ')"
 }
 
 # Prints the PID of a node, or fails if the node is not running. The command line is checked because the PID in the file
@@ -95,34 +95,34 @@ free_ports() {
 }
 
 chosen_ports() {
-    local at port last=$((first_port + 10 * (wanted - 1) + 2))
-    [ $last -le 65535 ] || give_up "--port: $wanted nodes would need ports up to $last, and 65535 is the last one"
+    local at port last=$((first_port + 10 * (node_count - 1) + 2))
+    [ $last -le 65535 ] || die "--port: $node_count nodes would need ports up to $last, and 65535 is the last one"
     for ((at = first_port; at < last; at += 10)); do
         for port in $at $((at + 1)) $((at + 2)); do
-            ! is_taken "$port" || give_up "port $port is in use: give another --port, or none for free ones"
+            ! is_taken "$port" || die "port $port is in use: give another --port, or none for free ones"
             printf '%s ' "$port"
         done
     done
 }
 
-found() {
+define_cluster() {
     local node ports list advice="'destroy' ends it, another --dir founds a second one"
     if [ -s "$dir/members" ]; then
-        [ -z "$asked" ] || [ "$asked" = "$(wc -l <"$dir/members")" ] ||
-            give_up "the cluster in $dir has $(wc -l <"$dir/members") nodes; $advice"
+        [ -z "$nodes_option" ] || [ "$nodes_option" = "$(wc -l <"$dir/members")" ] ||
+            die "the cluster in $dir has $(wc -l <"$dir/members") nodes; $advice"
         [ -z "$first_port" ] || [ "127.0.0.1:$first_port" = "$(field 1 2)" ] ||
-            give_up "the cluster in $dir begins at $(field 1 2); $advice"
+            die "the cluster in $dir begins at $(field 1 2); $advice"
         return 0
     fi
     is_new=yes
     if [ -n "$first_port" ]; then
         list=$(chosen_ports)
     else
-        list=$(free_ports $((3 * wanted)))
+        list=$(free_ports $((3 * node_count)))
     fi
     read -r -a ports <<<"$list"
     mkdir -p "$dir"
-    for ((node = 1; node <= wanted; node++)); do
+    for ((node = 1; node <= node_count; node++)); do
         echo "$node 127.0.0.1:${ports[3 * node - 3]} 127.0.0.1:${ports[3 * node - 2]} 127.0.0.1:${ports[3 * node - 1]}"
     done >"$dir/members.new"
     : >"$dir/awaits-init"
@@ -132,17 +132,17 @@ found() {
 # ---- loquetd options. DIR/nodeN/options holds the options of a node, each terminated by a NUL.
 
 check_options() {
-    local option said
+    local option output
     for option in "${options[@]}"; do
         case ${option%%=*} in
         --node-id | --data-dir | --listen | --peer | --admin | --bootstrap | --initial-cluster)
-            give_up "${option%%=*} is set by this script: choose with --port, --nodes and --dir"
+            die "${option%%=*} is set by this script: choose with --port, --nodes and --dir"
             ;;
         esac
     done
     # shellcheck disable=SC2086 # a list of options
-    said=$("$loquetd" --check-config --node-id=1 --data-dir="$dir/node1/data" --peer=127.0.0.1:7312 \
-        --initial-cluster=1=127.0.0.1:7312 ${LOQUET_CLUSTER_OPTIONS:-} "${options[@]}" 2>&1) || give_up "$said"
+    output=$("$loquetd" --check-config --node-id=1 --data-dir="$dir/node1/data" --peer=127.0.0.1:7312 \
+        --initial-cluster=1=127.0.0.1:7312 ${LOQUET_CLUSTER_OPTIONS:-} "${options[@]}" 2>&1) || die "$output"
 }
 
 print_options() {
@@ -174,7 +174,7 @@ launch() {
 }
 
 # responds_ok NODE PATH: succeeds if the node's admin port responds to GET PATH with 200.
-answers() {
+responds_ok() {
     local address
     address=$(field "$1" 4)
     exec 3<>"/dev/tcp/${address%:*}/${address##*:}" || return 1
@@ -196,46 +196,46 @@ wait_for() {
     local path=$1 node until=$((SECONDS + ready_seconds))
     shift
     for node; do
-        until answers "$node" "$path"; do
+        until responds_ok "$node" "$path"; do
             kill -0 "$(cat "$dir/node$node/pid")" 2>/dev/null ||
-                give_up "node $node has ended: $(tail -3 "$dir/node$node/log")"
+                die "node $node has ended: $(tail -3 "$dir/node$node/log")"
             [ $SECONDS -lt $until ] ||
-                give_up "node $node is not ready after $ready_seconds s: $(why_not_ready "$node"); see deploy/cluster.sh logs $node"
+                die "node $node is not ready after $ready_seconds s: $(why_not_ready "$node"); see deploy/cluster.sh logs $node"
             sleep 0.02
         done
     done
 }
 
-create() {
-    local node said
+init_cluster() {
+    local node output
     wait_for /livez "${nodes[@]}"
     for node in $(all_nodes); do
-        pid_of "$node" >/dev/null || give_up "a new cluster needs all its nodes, and node $node does not run: deploy/cluster.sh start"
+        pid_of "$node" >/dev/null || die "a new cluster needs all its nodes, and node $node does not run: deploy/cluster.sh start"
     done
     # Exit status 78 means that an earlier start initialized the cluster and was then interrupted.
-    said=$("$loquet" cluster init --wait $ready_seconds --admin "$(list_of 4)" 2>&1) || [ $? -eq 78 ] || give_up "$said"
+    output=$("$loquet" cluster init --wait $ready_seconds --admin "$(list_of 4)" 2>&1) || [ $? -eq 78 ] || die "$output"
     rm "$dir/awaits-init"
 }
 
 start() {
     local node
-    [ -x "$loquetd" ] || give_up "$loquetd is not there: build it (deploy/quickstart.sh does), or set LOQUETD"
+    [ -x "$loquetd" ] || die "$loquetd is not there: build it (deploy/quickstart.sh does), or set LOQUETD"
     [ -z "$has_options" ] || check_options
-    found
+    define_cluster
     dir=$(cd "$dir" && pwd)
     [ $# -gt 0 ] || mapfile -t nodes < <(all_nodes)
     for node in "${nodes[@]}"; do
         need_node "$node"
         if [ -n "$has_options" ] && pid_of "$node" >/dev/null && ! print_options | cmp -s - "$dir/node$node/options"; then
-            give_up "node $node runs with other options: stop it first"
+            die "node $node runs with other options: stop it first"
         fi
     done
     for node in "${nodes[@]}"; do
         pid_of "$node" >/dev/null || launch "$node"
     done
-    [ ! -e "$dir/awaits-init" ] || create
+    [ ! -e "$dir/awaits-init" ] || init_cluster
     wait_for /readyz "${nodes[@]}"
-    [ -z "$is_new" ] || echo "$wanted nodes run. For loquet in this shell: eval \"\$(deploy/cluster.sh$where env)\""
+    [ -z "$is_new" ] || echo "$node_count nodes run. For loquet in this shell: eval \"\$(deploy/cluster.sh$dir_option env)\""
     [ -z "$is_new" ] || echo "In a browser: $(pages 1)"
 }
 
@@ -247,14 +247,14 @@ wait_gone() {
     while pid_of "$2" >/dev/null; do
         if [ $SECONDS -ge $until ]; then
             kill -KILL "$1" 2>/dev/null || true
-            give_up "node $2 did not stop within $stop_seconds s, and was killed"
+            die "node $2 did not stop within $stop_seconds s, and was killed"
         fi
         sleep 0.02
     done
 }
 
 # stop_nodes SIGNAL NODE...: signals the nodes and waits for them to exit.
-end_nodes() {
+stop_nodes() {
     local signal=$1 node pid
     shift
     for node; do
@@ -277,7 +277,7 @@ signal_nodes() {
     shift
     for node; do
         need_node "$node"
-        pid=$(pid_of "$node") || give_up "node $node does not run"
+        pid=$(pid_of "$node") || die "node $node does not run"
         kill -"$signal" "$pid"
     done
 }
@@ -285,22 +285,22 @@ signal_nodes() {
 # ---- Inspecting.
 
 leader() {
-    local node address answer
+    local node address response
     for node in $(all_nodes); do
         address=$(field "$node" 4)
-        answer=$({
+        response=$({
             exec 3<>"/dev/tcp/${address%:*}/${address##*:}" || exit
             printf 'GET /v1/status HTTP/1.0\r\nHost: localhost\r\n\r\n' >&3
             timeout 1 cat <&3
         } 2>/dev/null) || true
         # A node with mTLS rejects the plain request. Use loquet, which takes its certificate from the environment.
-        [[ $answer != HTTP/1.?\ 403* ]] || answer=$("$loquet" status --json --admin "$address") || true
-        if grep -q '"role": *"leader"' <<<"$answer"; then
+        [[ $response != HTTP/1.?\ 403* ]] || response=$("$loquet" status --json --admin "$address") || true
+        if grep -q '"role": *"leader"' <<<"$response"; then
             echo "$node"
             return 0
         fi
     done
-    give_up "no node says that it leads"
+    die "no node says that it leads"
 }
 
 pages() {
@@ -323,22 +323,22 @@ show_logs() {
 
 # ---- Argument parsing.
 
-words=()
+args=()
 while [ $# -gt 0 ]; do
     case $1 in
     --dir=* | --nodes=* | --port=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" && continue ;;
-    --dir | --nodes | --port) [ -n "${2:-}" ] || give_up "$1 needs a value: see --help" ;;&
-    --dir) dir=$2 && printf -v where ' --dir %q' "$2" && shift ;;
-    --nodes) wanted=$2 && asked=$2 && shift ;;
+    --dir | --nodes | --port) [ -n "${2:-}" ] || die "$1 needs a value: see --help" ;;&
+    --dir) dir=$2 && printf -v dir_option ' --dir %q' "$2" && shift ;;
+    --nodes) node_count=$2 && nodes_option=$2 && shift ;;
     --port) first_port=$2 && shift ;;
     --) has_options=yes && options=("${@:2}") && break ;;
     -h | --help) usage && exit 0 ;;
-    -*) give_up "no option is called '$1': see --help. Those of loquetd go behind --" ;;
-    *) words+=("$1") ;;
+    -*) die "no option is called '$1': see --help. Those of loquetd go behind --" ;;
+    *) args+=("$1") ;;
     esac
     shift
 done
-set -- "${words[@]}"
+set -- "${args[@]}"
 command=${1:-}
 [ -n "$command" ] || {
     usage >&2
@@ -346,29 +346,29 @@ command=${1:-}
 }
 shift
 nodes=("$@")
-[[ $wanted =~ ^[1-7]$ ]] || give_up "--nodes: '$wanted' is not a number from 1 to 7"
-[[ $first_port =~ ^([1-9][0-9]{0,4})?$ ]] || give_up "--port: '$first_port' is not the number of a port"
+[[ $node_count =~ ^[1-7]$ ]] || die "--nodes: '$node_count' is not a number from 1 to 7"
+[[ $first_port =~ ^([1-9][0-9]{0,4})?$ ]] || die "--port: '$first_port' is not the number of a port"
 if [ "$command" = start ]; then
     start "$@"
     exit 0
 fi
-[ -z "$has_options" ] || give_up "only start takes options of loquetd"
+[ -z "$has_options" ] || die "only start takes options of loquetd"
 need_cluster
 dir=$(cd "$dir" && pwd)
 case $command in
-destroy) [ $# -eq 0 ] || give_up "destroy removes the whole cluster: take out a node with 'loquet member remove'" ;;
+destroy) [ $# -eq 0 ] || die "destroy removes the whole cluster: take out a node with 'loquet member remove'" ;;
 stop | logs | page) [ $# -gt 0 ] || mapfile -t nodes < <(all_nodes) ;;
-kill | freeze | thaw | pid) [ $# -gt 0 ] || give_up "$command: which nodes? They are $(all_nodes | paste -sd' ')" ;;
+kill | freeze | thaw | pid) [ $# -gt 0 ] || die "$command: which nodes? They are $(all_nodes | paste -sd' ')" ;;
 esac
 case $command in
-stop) end_nodes TERM "${nodes[@]}" ;;
-kill) end_nodes KILL "${nodes[@]}" ;;
+stop) stop_nodes TERM "${nodes[@]}" ;;
+kill) stop_nodes KILL "${nodes[@]}" ;;
 freeze) signal_nodes STOP "${nodes[@]}" ;;
 thaw) signal_nodes CONT "${nodes[@]}" ;;
 status) "$loquet" status --admin "$(list_of 4)" ;;
 leader) leader ;;
 page) pages "${nodes[@]}" ;;
-pid) pid_of "${nodes[0]}" || give_up "node ${nodes[0]} does not run" ;;
+pid) pid_of "${nodes[0]}" || die "node ${nodes[0]} does not run" ;;
 env)
     echo "export LOQUET_ENDPOINTS=$(list_of 2)"
     echo "export LOQUET_ADMIN=$(list_of 4)"
@@ -376,12 +376,12 @@ env)
 logs) show_logs "${nodes[@]}" ;;
 destroy)
     mapfile -t nodes < <(all_nodes)
-    end_nodes KILL "${nodes[@]}"
+    stop_nodes KILL "${nodes[@]}"
     for node in "${nodes[@]}"; do
         rm -rf "$dir/node$node"
     done
     rm -f "$dir/members" "$dir/awaits-init"
     rmdir "$dir" 2>/dev/null || echo "cluster: $dir stays, since there are other things in it"
     ;;
-*) give_up "no command is called '$command': see --help" ;;
+*) die "no command is called '$command': see --help" ;;
 esac

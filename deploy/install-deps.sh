@@ -40,12 +40,12 @@ for package in "${build[@]}"; do
     [[ $package != lib* ]] || arm64+=("${package/-dev/-dev:arm64}")
 done
 
-say() {
+log() {
     echo "install-deps: $*" >&2
 }
 
-give_up() {
-    say "$*"
+die() {
+    log "$*"
     exit 1
 }
 
@@ -67,7 +67,7 @@ is_satisfied() {
 
 # check_only REASON: exits without installing anything. Fails with REASON if dependencies are missing.
 check_only() {
-    is_satisfied || give_up "$*. Loquet needs:"$'\n'"$needs"
+    is_satisfied || die "$*. Loquet needs:"$'\n'"$needs"
     exit 0
 }
 
@@ -95,7 +95,7 @@ missing_of() {
 update_lists() {
     if ! "${root[@]}" apt-get update -o APT::Update::Error-Mode=any >"$log" 2>&1; then
         grep -E '^(E|Err|W):' "$log" | head -5 >&2
-        say "apt-get update had trouble (no network, or a broken package source); trying with the lists that are there"
+        log "apt-get update had trouble (no network, or a broken package source); trying with the lists that are there"
     fi
 }
 
@@ -148,7 +148,7 @@ add_backports() {
     *.sources:*) added=$base.sources ;;
     *) added=$base.list ;;
     esac
-    say "adding $backports to the package sources, in $added"
+    log "adding $backports to the package sources, in $added"
     entry_for "$backports" "$at" | "${root[@]}" tee "$added" >/dev/null
     update_lists
 }
@@ -217,7 +217,7 @@ for group in "${groups[@]}"; do
     smoke) wanted+=("${smoke[@]}") ;;
     arm64) wanted+=("${arm64[@]}") ;;
     -h | --help) usage && exit 0 ;;
-    *) give_up "no group is called '$group': see --help" ;;
+    *) die "no group is called '$group': see --help" ;;
     esac
 done
 
@@ -231,16 +231,16 @@ mapfile -t missing < <(missing_of "${wanted[@]}")
 root=()
 if [ "$(id -u)" -ne 0 ]; then
     command -v sudo >/dev/null ||
-        give_up "needs root or sudo to install ${missing[*]}"
+        die "needs root or sudo to install ${missing[*]}"
     root=(sudo)
     [ -t 0 ] || root=(sudo -n) # no terminal for a password prompt
     "${root[@]}" true ||
-        give_up "sudo does not let us. Run deploy/install-deps.sh by hand, or as root, to install ${missing[*]}"
+        die "sudo does not let us. Run deploy/install-deps.sh by hand, or as root, to install ${missing[*]}"
 fi
 
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
-say "installing ${missing[*]}"
+log "installing ${missing[*]}"
 options=()
 if [[ ${missing[*]} == *:arm64* ]]; then
     "${root[@]}" dpkg --add-architecture arm64
@@ -251,7 +251,7 @@ update_lists
 choose_versions
 if ! install_without_services "${options[@]}" "${missing[@]}"; then
     tail -20 "$log" >&2
-    give_up "apt-get could not install ${missing[*]}: see above. To install them by other means, see deploy/check-deps.sh"
+    die "apt-get could not install ${missing[*]}: see above. To install them by other means, see deploy/check-deps.sh"
 fi
 for package in "${missing[@]}"; do
     case $package in
@@ -261,4 +261,4 @@ for package in "${missing[@]}"; do
     esac
 done
 mapfile -t missing < <(missing_of "${wanted[@]}")
-[ ${#missing[@]} -eq 0 ] || give_up "apt-get ended well, but these are still missing: ${missing[*]}"
+[ ${#missing[@]} -eq 0 ] || die "apt-get ended well, but these are still missing: ${missing[*]}"

@@ -9,7 +9,7 @@
 set -euo pipefail
 umask 022
 
-give_up() {
+die() {
     echo "packages: $*" >&2
     exit 1
 }
@@ -45,7 +45,7 @@ esac
 top=$(cd "$(dirname "$0")/.." && pwd)
 out=$(realpath -m "${1:-$top/build/packages}")
 if ! command -v dpkg-checkbuilddeps >/dev/null || ! dpkg-checkbuilddeps "$top/deploy/debian/control"; then
-    give_up "tools or libraries are missing: run deploy/install-deps.sh build packages"
+    die "tools or libraries are missing: run deploy/install-deps.sh build packages"
 fi
 mkdir -p "$out"
 work=$(mktemp -d)
@@ -55,7 +55,7 @@ stage
 if ! PATH=/usr/sbin:/usr/bin:/sbin:/bin CCACHE_BASEDIR=$work dpkg-buildpackage --build=binary --no-sign --no-pre-clean \
     >"$out/build.log" 2>&1; then
     tail -30 "$out/build.log" >&2
-    give_up "the build failed: see $out/build.log"
+    die "the build failed: see $out/build.log"
 fi
 rm -f "$out"/{loquetd,loquet,libloquet0,libloquet-dev,python3-loquet}{,-dbgsym}_*.deb "$out"/loquet_*.{changes,buildinfo}
 cd "$work"

@@ -25,11 +25,11 @@ clean_up() {
 trap clean_up EXIT
 trap 'exit 130' INT TERM
 
-tell() {
+step() {
     printf '\n%s\n' "$*"
 }
 
-give_up() {
+die() {
     echo "quickstart: $*" >&2
     exit 1
 }
@@ -50,67 +50,67 @@ token_in() {
     grep -x -m1 '[0-9]*' "$1"
 }
 
-tell "Setting up and building (the first time takes a few minutes) ..."
+step "Setting up and building (the first time takes a few minutes) ..."
 deploy/install-deps.sh build
 deploy/build.sh
 PATH=$build/server:$build/client/cli:$PATH
 
-tell "A cluster of three nodes, each a process with a disk of its own. The first start runs 'loquet cluster init':"
+step "A cluster of three nodes, each a process with a disk of its own. The first start runs 'loquet cluster init':"
 begin=$SECONDS
 show deploy/cluster.sh start
 show deploy/cluster.sh status
 eval "$(deploy/cluster.sh env)"
 IFS=, read -r -a node <<<"$LOQUET_ENDPOINTS"
-grep -q leader "$scratch/last" || give_up "no node leads"
+grep -q leader "$scratch/last" || die "no node leads"
 
-tell "Let node 3 lead, to kill it later:"
+step "Let node 3 lead, to kill it later:"
 show loquet member transfer 3
 
-tell "Through node 1, take a lock for at most 60 seconds. The token is your proof, and grows with every grant:"
+step "Through node 1, take a lock for at most 60 seconds. The token is your proof, and grows with every grant:"
 show loquet acquire --endpoints "${node[0]}" --name web-1 --lease 60 backup
 first=$(token_in "$scratch/last")
 
-tell "Through node 2, a second taker waits in the queue, first come, first served:"
+step "Through node 2, a second taker waits in the queue, first come, first served:"
 echo "    \$ loquet acquire --endpoints ${node[1]} --name web-2 --wait 30 backup &"
 loquet acquire --endpoints "${node[1]}" --name web-2 --wait 30 backup >"$scratch/waiter" 2>&1 &
 waiter=$!
 until [[ $(loquet show backup) == *web-2* ]]; do
-    kill -0 "$waiter" 2>/dev/null || give_up "the waiter did not wait: $(cat "$scratch/waiter")"
+    kill -0 "$waiter" 2>/dev/null || die "the waiter did not wait: $(cat "$scratch/waiter")"
     sleep 0.05
 done
 echo "      (it waits)"
 
-tell "Everybody can see who holds what, and who waits:"
+step "Everybody can see who holds what, and who waits:"
 show loquet locks
-grep -q 'backup.*web-1' "$scratch/last" || give_up "the holder is not listed"
+grep -q 'backup.*web-1' "$scratch/last" || die "the holder is not listed"
 show loquet show backup
 
-tell "Each node has a page that shows the same in a browser, as long as it runs:"
+step "Each node has a page that shows the same in a browser, as long as it runs:"
 show deploy/cluster.sh page
 
-tell "Now the leader dies:"
+step "Now the leader dies:"
 show deploy/cluster.sh kill 3
-[ ! -s "$scratch/waiter" ] || give_up "the waiter was disturbed: $(cat "$scratch/waiter")"
+[ ! -s "$scratch/waiter" ] || die "the waiter was disturbed: $(cat "$scratch/waiter")"
 
-tell "Who waits does not notice. Release the lock through node 2, with the token that node 1 gave:"
+step "Who waits does not notice. Release the lock through node 2, with the token that node 1 gave:"
 show loquet release --endpoints "${node[1]}" backup "$first"
-wait "$waiter" || give_up "the waiter was not granted the lock: $(cat "$scratch/waiter")"
+wait "$waiter" || die "the waiter was not granted the lock: $(cat "$scratch/waiter")"
 waiter=
 second=$(token_in "$scratch/waiter")
 echo "      (the waiter:)"
 sed 's/^/      /' "$scratch/waiter"
-[ "$second" -gt "$first" ] || give_up "token $second is not greater than $first"
+[ "$second" -gt "$first" ] || die "token $second is not greater than $first"
 
-tell "Two of three nodes are a majority, and go on. The dead one comes back and catches up:"
+step "Two of three nodes are a majority, and go on. The dead one comes back and catches up:"
 show deploy/cluster.sh status || true
 show deploy/cluster.sh start
 show deploy/cluster.sh status
 show loquet release --endpoints "${node[2]}" backup "$second"
 
-tell "Or let loquet hold the lock while a command runs, renew it, and release it at the end:"
+step "Or let loquet hold the lock while a command runs, renew it, and release it at the end:"
 # shellcheck disable=SC2016 # the inner shell expands the variable
 show loquet run --lease 10 --wait 5 backup -- sh -c 'echo "I alone do the backup, with token $LOQUET_TOKEN"'
 
-tell "That took $((SECONDS - begin)) s. The programs are in $build/server and $build/client/cli;"
+step "That took $((SECONDS - begin)) s. The programs are in $build/server and $build/client/cli;"
 echo "deploy/cluster.sh --port 7311 start gives you a cluster that stays, and loquetd without options a single server in memory."
 echo "Either has its page at http://127.0.0.1:7313/"

@@ -17,20 +17,20 @@
 set -euo pipefail
 
 key=loquet/restart
-turn_s=240
-told=100 # exit status for a failure whose reason has already been printed
+lock_wait_s=240
+reported=100 # exit status for a failure whose reason has already been printed
 
 usage() {
     sed -n '2,/^set/{s/^# \{0,1\}//p}' "$0"
 }
 
-say() {
+log() {
     printf 'loquet-restart: %s\n' "${*//[^[:print:]]/?}"
 }
 
-leave() {
-    say "$unit was not restarted: $*" >&2
-    exit "$told"
+skip() {
+    log "$unit was not restarted: $*" >&2
+    exit "$reported"
 }
 
 # ---- Inspecting the running process. The configuration file is not used, because it may have changed since startup.
@@ -44,7 +44,7 @@ identify() {
             return
         fi
     done
-    leave "it is a single server, which forgets its locks. When that does no harm: systemctl restart $unit"
+    skip "it is a single server, which forgets its locks. When that does no harm: systemctl restart $unit"
 }
 
 # Succeeds if the node is waiting for cluster init. Such a node has no identity yet and no state to lose.
@@ -54,26 +54,26 @@ awaits_init() {
 
 # run_check [VARIABLE=VALUE]: validates the configuration with the process's user, arguments and environment.
 run_check() {
-    local words variables
-    mapfile -d '' words <"/proc/$pid/cmdline"
+    local args variables
+    mapfile -d '' args <"/proc/$pid/cmdline"
     mapfile -d '' variables < <(grep -z '^LOQUETD_' "/proc/$pid/environ")
     (cd / && setsid --wait setpriv --no-new-privs --init-groups --reuid "$(awk '/^Uid:/ { print $2 }' "/proc/$pid/status")" \
         --regid "$(awk '/^Gid:/ { print $2 }' "/proc/$pid/status")" \
-        env -i "${variables[@]}" "$@" "${program% (deleted)}" "${words[@]:1}" --check-config 2>&1 </dev/null)
+        env -i "${variables[@]}" "$@" "${program% (deleted)}" "${args[@]:1}" --check-config 2>&1 </dev/null)
 }
 
 check_configuration() {
-    local said
-    said=$(run_check) || leave "it would not start again: $said"
+    local output
+    output=$(run_check) || skip "it would not start again: $output"
     # Only a cluster node accepts this option, so the check fails for a standalone configuration.
     run_check LOQUETD_CLUSTER_NAME=any >/dev/null ||
-        leave "its configuration has no node_id, so it would start as a single server"
+        skip "its configuration has no node_id, so it would start as a single server"
 }
 
 # ---- Querying the cluster.
 
 # query FILTER: applies a jq filter to the latest cluster status. In the filter, $self is this node's status.
-ask() {
+query() {
     jq -r --arg cluster "$cluster" --argjson node "$node" \
         "([.nodes[]?.status | select(.cluster_id == \$cluster and .node == \$node)][0]) as \$self | $1" <<<"$status"
 }
@@ -81,27 +81,27 @@ ask() {
 # await FILTER SECONDS: polls the cluster status until FILTER is true. Fails after SECONDS.
 await() {
     local until=$((SECONDS + $2))
-    while status=$(loquet status --json 2>/dev/null || true) && [ "$(ask "$1")" != true ]; do
+    while status=$(loquet status --json 2>/dev/null || true) && [ "$(query "$1")" != true ]; do
         [ "$SECONDS" -lt "$until" ] || return 1
         sleep 0.5
     done
 }
 
 problems() {
-    ask '(.problems // [.message // "see loquet status"]) + (.notes // []) | join("; ")'
+    query '(.problems // [.message // "see loquet status"]) + (.notes // []) | join("; ")'
 }
 
 last_token() {
-    ask '.nodes[].status.table.last_token // 0' | sort -n | tail -1
+    query '.nodes[].status.table.last_token // 0' | sort -n | tail -1
 }
 
 # shellcheck disable=SC2016 # jq expands these variables
 readonly is_known='$self != null' \
     is_ready='$self.ready' \
     is_quarantined='$self.quarantine.active' \
-    asks_all='(.nodes | length) >= ($self.members | length)' \
+    covers_all_members='(.nodes | length) >= ($self.members | length)' \
     can_spare_one='[$self.members[] | select(.role == "voter")] | length >= 3' \
-    is_whole='.exit == 0 and $self != null and [$self.members[].node] - [.nodes[].status.node] == []'
+    all_ready='.exit == 0 and $self != null and [$self.members[].node] - [.nodes[].status.node] == []'
 
 # ---- Restarting.
 
@@ -109,42 +109,42 @@ readonly is_known='$self != null' \
 # cluster's last fencing token from before the lock was requested.
 with_the_lock() {
     unit=$1 cluster=$2 node=$3 patience=$4
-    await "$is_whole" "$patience" || leave "not all members are ready: $(problems)"
+    await "$all_ready" "$patience" || skip "not all members are ready: $(problems)"
     ((LOQUET_TOKEN > $5 && LOQUET_TOKEN <= $(last_token))) ||
-        leave "endpoints and admin of loquet are not of the same cluster: see /etc/loquet/loquet.conf"
-    [ "$(ask "$can_spare_one")" = true ] ||
-        leave "its cluster has fewer than three voters, and would pause. When that does no harm: systemctl restart $unit"
-    if ! systemctl restart "$unit" || ! await "$is_whole" "$patience"; then
-        say "$unit was restarted, but the cluster is not whole again: see journalctl -u $unit and loquet status" >&2
-        exit "$told"
+        skip "endpoints and admin of loquet are not of the same cluster: see /etc/loquet/loquet.conf"
+    [ "$(query "$can_spare_one")" = true ] ||
+        skip "its cluster has fewer than three voters, and would pause. When that does no harm: systemctl restart $unit"
+    if ! systemctl restart "$unit" || ! await "$all_ready" "$patience"; then
+        log "$unit was restarted, but the cluster is not whole again: see journalctl -u $unit and loquet status" >&2
+        exit "$reported"
     fi
-    say "$unit was restarted, and all members are ready"
+    log "$unit was restarted, and all members are ready"
 }
 
 restart() (
     unit=$1
     pid=$(systemctl show --property=MainPID --value "$unit")
-    program=$(readlink "/proc/${pid:-0}/exe") || leave "it does not run: systemctl start $unit"
+    program=$(readlink "/proc/${pid:-0}/exe") || skip "it does not run: systemctl start $unit"
     [[ -z $outdated || $program == *' (deleted)' ]] || exit 0
     if awaits_init; then
         check_configuration
         systemctl restart "$unit" || exit 1
-        say "$unit was restarted, and waits for loquet cluster init"
+        log "$unit was restarted, and waits for loquet cluster init"
         exit 0
     fi
     identify
     check_configuration
-    command -v loquet >/dev/null || leave "the program loquet is not installed"
+    command -v loquet >/dev/null || skip "the program loquet is not installed"
     await "$is_known" 3 ||
-        leave "loquet status does not reach it. Set admin and endpoints in /etc/loquet/loquet.conf. $(problems)"
-    [ "$(ask "$asks_all")" = true ] || leave "admin in /etc/loquet/loquet.conf must name all members: $(problems)"
-    [ "$(ask "$is_quarantined")" != true ] ||
-        leave "its cluster is in quarantine, and cannot grant the lock $key. Try again when loquet status exits with 0"
-    await "$is_ready" "$patience" || leave "not all members are ready: $(problems)"
-    say "$unit waits for its turn"
-    loquet run --no-json --wait "$turn_s" --lease 60 "$key" -- "$0" --with-the-lock "$unit" "$cluster" "$node" "$patience" "$(last_token)" &&
+        skip "loquet status does not reach it. Set admin and endpoints in /etc/loquet/loquet.conf. $(problems)"
+    [ "$(query "$covers_all_members")" = true ] || skip "admin in /etc/loquet/loquet.conf must name all members: $(problems)"
+    [ "$(query "$is_quarantined")" != true ] ||
+        skip "its cluster is in quarantine, and cannot grant the lock $key. Try again when loquet status exits with 0"
+    await "$is_ready" "$patience" || skip "not all members are ready: $(problems)"
+    log "$unit waits for its turn"
+    loquet run --no-json --wait "$lock_wait_s" --lease 60 "$key" -- "$0" --with-the-lock "$unit" "$cluster" "$node" "$patience" "$(last_token)" &&
         exit 0
-    [ $? -eq "$told" ] || say "$unit: the lock $key was not to be had, or was lost: see loquet status, then try again" >&2
+    [ $? -eq "$reported" ] || log "$unit: the lock $key was not to be had, or was lost: see loquet status, then try again" >&2
     exit 1
 )
 
@@ -157,16 +157,16 @@ while [ $# -gt 0 ]; do
     --patience=*) patience=${1#*=} ;;
     --patience) patience=${2:-} && shift $(($# > 1)) ;;
     loquetd | loquetd.service | loquetd@?*) units+=("$1") ;;
-    *) say "'$1' is neither an option nor a unit of Loquet: see --help" >&2 && exit 64 ;;
+    *) log "'$1' is neither an option nor a unit of Loquet: see --help" >&2 && exit 64 ;;
     esac
     shift
 done
-[[ $patience =~ ^[1-9][0-9]{0,4}$ ]] || { say "--patience takes seconds, from 1 to 99999, not '$patience'" >&2 && exit 64; }
-[[ $EUID -eq 0 && -d /run/systemd/system ]] || { say "needs root, and systemd running" >&2 && exit 1; }
+[[ $patience =~ ^[1-9][0-9]{0,4}$ ]] || { log "--patience takes seconds, from 1 to 99999, not '$patience'" >&2 && exit 64; }
+[[ $EUID -eq 0 && -d /run/systemd/system ]] || { log "needs root, and systemd running" >&2 && exit 1; }
 [ ${#units[@]} -gt 0 ] ||
     mapfile -t units < <(systemctl list-units --plain --full --no-legend --state=running,start \
         loquetd.service 'loquetd@*.service' | cut -d' ' -f1)
-[[ ${#units[@]} -gt 0 || -n $outdated ]] || say "no server runs on this host"
+[[ ${#units[@]} -gt 0 || -n $outdated ]] || log "no server runs on this host"
 for name in "${units[@]}"; do
     restart "${name%.service}" || failed=1
 done

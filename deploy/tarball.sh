@@ -14,7 +14,7 @@ build=${LQ_BUILD:-$top/build}
 # shellcheck source=libraries.sh
 . "$top/deploy/libraries.sh"
 
-give_up() {
+die() {
     echo "tarball: $*" >&2
     exit 1
 }

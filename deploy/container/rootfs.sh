@@ -9,7 +9,7 @@ umask 022
 # shellcheck source=../libraries.sh
 . "$(dirname "$0")/../libraries.sh"
 
-give_up() {
+die() {
     echo "rootfs: $*" >&2
     exit 1
 }
@@ -19,7 +19,7 @@ usage() {
 }
 
 # Copies the licenses of the packages that own the given files, and records the package versions for image scanners.
-credit() {
+copy_licenses() {
     local file package packages=()
     for file; do
         package=$(package_of "$file")
@@ -34,11 +34,11 @@ case $#:${1:-} in
 3:*) folder=${1%/} ;;
 *) usage >&2 && exit 64 ;;
 esac
-[ ! -e "$folder" ] || give_up "$folder is there already: remove it, or name another folder"
+[ ! -e "$folder" ] || die "$folder is there already: remove it, or name another folder"
 for program in "$2" "$3"; do
-    [[ -f $program && -x $program ]] || give_up "$program is no program: build it first"
+    [[ -f $program && -x $program ]] || die "$program is no program: build it first"
 done
-busybox=$(command -v busybox) || give_up "needs busybox: apt-get install busybox"
+busybox=$(command -v busybox) || die "needs busybox: apt-get install busybox"
 list=$(libraries_of "$2" "$3" "$busybox")
 mapfile -t libraries <<<"$list"
 
@@ -59,7 +59,7 @@ done
 for library in "${libraries[@]}"; do
     install -D "$library" "$work$library"
 done
-credit "$busybox" "${libraries[@]}"
+copy_licenses "$busybox" "${libraries[@]}"
 cp -r /usr/share/common-licenses "$work/usr/share/"
 cp -L /etc/os-release "$work/etc/"
 

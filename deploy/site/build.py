@@ -25,7 +25,7 @@ ROOT = HERE.parents[1]
 MARK = ".loquet-site"
 
 
-def gather(work: Path) -> site_pages.Site:
+def collect(work: Path) -> site_pages.Site:
     site = site_pages.Site(ROOT)
     for path in (ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md")), HERE / "README.md"):
         site.include(path)
@@ -36,10 +36,10 @@ def gather(work: Path) -> site_pages.Site:
 
 
 def build(work: Path) -> Path:
-    site = gather(work)
+    site = collect(work)
     menu = re.findall(r"(\S+\.md)$", (HERE / "mkdocs.yml").read_text(encoding="utf-8"), re.M)
-    if faults := site.faults(menu):
-        sys.exit("\n".join(f"site: {fault}" for fault in faults))
+    if problems := site.problems(menu):
+        sys.exit("\n".join(f"site: {problem}" for problem in problems))
     site.write(work / "pages")
     shutil.copy(HERE / "site.css", work / "pages")
     (work / "mkdocs.yml").write_text(json.dumps({"INHERIT": str(HERE / "mkdocs.yml"), "docs_dir": "pages"}))
@@ -68,5 +68,5 @@ if __name__ == "__main__":
         main()
     except subprocess.CalledProcessError as failed:
         sys.exit(f"{failed.stderr}{failed.stdout}site: not built. If something is missing, run deploy/install-deps.sh build site")
-    except (OSError, ValueError) as fault:
-        sys.exit(f"site: {fault}")
+    except (OSError, ValueError) as problem:
+        sys.exit(f"site: {problem}")

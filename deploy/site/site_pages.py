@@ -15,17 +15,17 @@ from markdown_it import MarkdownIt
 from markdown_it.token import Token
 from pygments import formatters, highlight, lexers, util  # type: ignore[import]
 
-PICTURES = (".png", ".svg", ".jpg")
+IMAGES = (".png", ".svg", ".jpg")
 
 
-def coloured(code: str, language: str, _attributes: str) -> str:
+def highlighted(code: str, language: str, _attributes: str) -> str:
     try:
         return str(highlight(code, lexers.get_lexer_by_name(language), formatters.HtmlFormatter(nowrap=True)))
     except util.ClassNotFound:
         return ""
 
 
-MARKDOWN = MarkdownIt("commonmark", {"highlight": coloured, "html": False}).enable("table")
+MARKDOWN = MarkdownIt("commonmark", {"highlight": highlighted, "html": False}).enable("table")
 
 
 def fenced(code: str, language: str) -> str:
@@ -68,7 +68,7 @@ class Site:
     def __init__(self, root: Path) -> None:
         self.root = root
         self.pages: dict[str, Page] = {}
-        self.pictures: dict[str, Path] = {}
+        self.images: dict[str, Path] = {}
         self.missing: list[str] = []
 
     def name_of(self, path: Path) -> str:
@@ -76,7 +76,7 @@ class Site:
         if name.startswith("client/c/include/") and path.suffix == ".h":
             return f"api/{path.stem}.md"
         name = name.removeprefix("docs/") if name.startswith("docs/") or name == "index.md" else f"source/{name}"
-        return name.replace("/.", "/_") + ("" if name.endswith((".md", *PICTURES)) else ".md")
+        return name.replace("/.", "/_") + ("" if name.endswith((".md", *IMAGES)) else ".md")
 
     def view_of(self, path: Path) -> str:
         title = f"# `{path.relative_to(self.root)}`\n\n"
@@ -92,8 +92,8 @@ class Site:
         if (path / "README.md").exists():
             path /= "README.md"
         name = self.name_of(path)
-        if name.endswith(PICTURES):
-            self.pictures[name] = path
+        if name.endswith(IMAGES):
+            self.images[name] = path
         elif text or name not in self.pages:
             self.add(name, text or self.view_of(path), path)
         return name
@@ -118,7 +118,7 @@ class Site:
         way = posixpath.relpath("/" + re.sub(r"\.md$", ".html", target), posixpath.dirname("/" + name))
         return urllib.parse.quote(way) + (f"#{url.fragment}" if url.fragment else "")
 
-    def faults(self, menu: list[str]) -> list[str]:
+    def problems(self, menu: list[str]) -> list[str]:
         found, reached = list(self.missing), set(menu)
         for name, page in self.pages.items():
             reached |= {target for target, _ in page.links if target != name}
@@ -131,6 +131,6 @@ class Site:
 
     def write(self, folder: Path) -> None:
         files = {name: page.text().encode() for name, page in self.pages.items()}
-        for name, content in (files | {name: path.read_bytes() for name, path in self.pictures.items()}).items():
+        for name, content in (files | {name: path.read_bytes() for name, path in self.images.items()}).items():
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_bytes(content)
