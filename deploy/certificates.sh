@@ -35,9 +35,9 @@ quietly() {
 
 check_name() {
     [[ $1 =~ ^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$ ]] ||
-        die 64 "'$1' is no name: use up to 64 letters, digits and . _ @ -"
+        die 64 "invalid name '$1': use up to 64 letters, digits and . _ @ -"
     case $1 in
-    ca.pem | ca.key | rights | revoked.pem) die 64 "'$1' is the name of a file that is needed: take another" ;;
+    ca.pem | ca.key | rights | revoked.pem) die 64 "the name '$1' is reserved for a file: choose another" ;;
     esac
 }
 
@@ -46,14 +46,14 @@ check_name() {
 alt_names_of() {
     local host hosts names=() octet='(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])'
     read -r -a hosts <<<"${1//[,$'\r']/ }"
-    [ ${#hosts[@]} -gt 0 ] || die 64 "a node needs its hosts: --node NAME=HOST[,HOST]..."
+    [ ${#hosts[@]} -gt 0 ] || die 64 "a node needs at least one host: --node NAME=HOST[,HOST]..."
     for host in "${hosts[@],,}" localhost 127.0.0.1 ::1; do
         if [[ $host =~ ^($octet\.){3}$octet$ || $host =~ ^\[?[0-9a-f]*:[0-9a-f]*:[0-9a-f:.]*\]?$ ]]; then
             host=IP:${host//[][]/}
         elif [[ $host =~ ^(\*\.)?[a-z0-9_][a-z0-9._-]*$ && ! $host =~ ^[0-9.]*$ ]]; then
             host=DNS:${host%.}
         else
-            die 64 "'$host' is no host: give a name or an address, without a port"
+            die 64 "invalid host '$host': use a host name or IP address without a port"
         fi
         [[ " ${names[*]} " == *" $host "* ]] || names+=("$host")
     done
@@ -68,7 +68,7 @@ add_request() {
     if [ "$1" = node ]; then
         detail=$(alt_names_of "$detail")
     elif [[ $2 == *=* && ! $detail =~ ^[^[:cntrl:]\ ][^[:cntrl:]]*$ ]]; then
-        die 64 "--$1 $name= needs a key behind it, or a prefix that ends in *"
+        die 64 "--$1 $name= needs a key, or a prefix ending in *, after the ="
     fi
     kinds+=("$1") names+=("$name") details+=("$detail")
 }
@@ -81,7 +81,7 @@ while [ $# -gt 0 ]; do
     --renew) renews=yes && shift && continue ;;
     --new-ca | --drop-old-ca) ca_step=$1 && shift && continue ;;
     --dir | --days | --node | --client | --viewer | --browser | --admin | --revoke) ;;
-    *) die 64 "there is no option '$1': see --help" ;;
+    *) die 64 "unknown option '$1': see --help" ;;
     esac
     [ -n "${2:-}" ] || die 64 "$1 needs a value: see --help"
     case $1 in
@@ -94,21 +94,21 @@ while [ $# -gt 0 ]; do
 done
 [ $((${#names[@]} + ${#revokes[@]} + ${#ca_step})) -gt 0 ] || { usage >&2 && exit 64; }
 [[ $days =~ ^[1-9][0-9]{0,3}$ && $days -le 3650 ]] || die 64 "--days takes a number from 1 to 3650, not '$days'"
-command -v openssl >/dev/null || die 1 "needs the program openssl: apt-get install openssl"
+command -v openssl >/dev/null || die 1 "openssl is not installed: apt-get install openssl"
 dir=$(realpath -m -- "$dir")
 
 # For each name, DIR/.issued records its purpose (NAME.for) and every certificate ever issued to it (NAME.pem).
 declare -A purposes=()
 for name in "${revokes[@]}"; do
-    [ -e "$dir/.issued/$name.pem" ] || die 1 "no certificate was made for '$name' in $dir"
+    [ -e "$dir/.issued/$name.pem" ] || die 1 "no certificate was issued to '$name' in $dir"
 done
 for i in "${!names[@]}"; do
     name=${names[i]} purpose=client
     [ "${kinds[i]}" != node ] || purpose="node ${details[i]}"
-    [ "${purposes[$name]:=$purpose}" = "$purpose" ] || die 64 "'$name' is given twice, for different things"
+    [ "${purposes[$name]:=$purpose}" = "$purpose" ] || die 64 "'$name' is given twice with conflicting roles or hosts"
     if [ -e "$dir/$name/cert.pem" ] && [ -z "$renews" ] && [[ " ${revokes[*]} " != *" $name "* ]] &&
         [ "$(cat "$dir/.issued/$name.for")" != "$purpose" ]; then
-        die 1 "'$name' has a certificate already, as $(cat "$dir/.issued/$name.for"): add --renew to replace it"
+        die 1 "'$name' already has a different certificate ($(cat "$dir/.issued/$name.for")): add --renew to replace it"
     fi
 done
 
@@ -140,7 +140,7 @@ drop_old_ca() {
     openssl x509 -in "$dir/ca.pem" -out newest.pem
     for cert in "$dir"/*/cert.pem; do
         [ ! -e "$cert" ] || openssl verify -no_check_time -trusted newest.pem "$cert" >/dev/null 2>&1 ||
-            die 1 "$cert is still of the old CA: --renew or --revoke it first"
+            die 1 "$cert is still signed by the old CA: --renew or --revoke it first"
     done
     mv newest.pem "$dir/ca.pem"
 }
@@ -149,7 +149,7 @@ make_certificate() {
     local name=$1 purpose=${purposes[$1]}
     local extensions=$'basicConstraints=critical,CA:false\nkeyUsage=critical,digitalSignature\nextendedKeyUsage=clientAuth'
     [ "$purpose" = client ] || extensions+=$',serverAuth\nsubjectAltName='"URI:loquet:$name,${purpose#node }"
-    [ -e "$dir/ca.key" ] || die 1 "$dir/ca.key is missing: without it that CA signs nothing"
+    [ -e "$dir/ca.key" ] || die 1 "$dir/ca.key is missing: cannot sign certificates without the CA's key"
     sign "$name" "$days" "$extensions" -cert "$dir/ca.pem" -keyfile "$dir/ca.key"
     cat cert.pem >>"$dir/.issued/$name.pem"
     echo "$purpose" >"$dir/.issued/$name.for"
@@ -173,7 +173,7 @@ allow() {
     local -A rights=([client]=lock [viewer]=see [browser]=see [admin]=admin)
     local rule="${rights[$1]} $2 ${3:-*}"
     if [ -z "$3" ] && [ -e "$dir/.issued/$2.for" ]; then
-        echo "the rights of $2 stay as they are; to add one, give NAME=KEY"
+        echo "permissions of $2 are unchanged; to add a rule, use NAME=KEY"
     elif ! grep -qxF "$rule" "$dir/rights"; then
         [ -z "$(tail -c 1 "$dir/rights")" ] || echo >>"$dir/rights"
         printf '%s\n' "$rule" | tee -a "$dir/rights" | sed 's/^/new rule: /'
@@ -200,10 +200,10 @@ fill_folders() {
 print_instructions() {
     cat <<EOF
 
-Keep $dir/ca.key off the nodes: who has it can make any certificate.
+Keep $dir/ca.key off the nodes: anyone who has it can issue any certificate.
 
-Nodes: copy the files of $dir/NAME/ to /etc/loquet/tls/, readable for the
-user of loquetd. A node that has TLS reads them on SIGHUP. For a new one, add to loquetd.conf:
+Nodes: copy the files in $dir/NAME/ to /etc/loquet/tls/ and make them readable by the
+loquetd user. A node that already uses TLS reloads them on SIGHUP. Otherwise, add to loquetd.conf:
     cert = "/etc/loquet/tls/cert.pem";
     key = "/etc/loquet/tls/key.pem";
     ca = "/etc/loquet/tls/ca.pem";
@@ -226,8 +226,8 @@ work=$(mktemp -d "$dir/.work.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 [[ -e $dir/ca.pem && $ca_step != --new-ca ]] || make_ca
-[ -e "$dir/rights" ] || echo '# RIGHT NAME KEY: see, lock or admin; a name or key that ends in * is a prefix.' >"$dir/rights"
-[ -e "$dir/revoked.pem" ] || echo '# Certificates that are locked out, or CRLs.' >"$dir/revoked.pem"
+[ -e "$dir/rights" ] || echo '# One rule per line: PERMISSION NAME KEY. PERMISSION is see, lock or admin. A trailing * matches a prefix.' >"$dir/rights"
+[ -e "$dir/revoked.pem" ] || echo '# Revoked certificates, or CRLs.' >"$dir/revoked.pem"
 for name in "${revokes[@]}"; do
     revoke "$name"
 done
@@ -236,7 +236,7 @@ for i in "${!names[@]}"; do
     [ "${kinds[i]}" = node ] || allow "${kinds[i]}" "$name" "${details[i]}"
     if [ ! -e "$dir/$name/cert.pem" ] || [ -n "$renews" ]; then
         make_certificate "$name"
-        verb=made
+        verb=created
     fi
     [ "${kinds[i]}" != browser ] || [ -e "$dir/$name/browser.p12" ] || make_bundle "$name"
     echo "$verb $dir/$name/, valid until $(openssl x509 -noout -enddate -dateopt iso_8601 -in "$dir/$name/cert.pem" | cut -c10-19)"

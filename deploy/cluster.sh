@@ -61,11 +61,11 @@ list_of() {
 }
 
 need_cluster() {
-    [ -s "$dir/members" ] || die "there is no cluster in $dir yet: deploy/cluster.sh start"
+    [ -s "$dir/members" ] || die "no cluster in $dir: run deploy/cluster.sh start"
 }
 
 need_node() {
-    [ -n "$(field "$1" 1)" ] || die "there is no node '$1': the nodes are $(all_nodes | paste -sd' ')"
+    [ -n "$(field "$1" 1)" ] || die "unknown node '$1': the nodes are $(all_nodes | paste -sd' ')"
 }
 
 # Prints the PID of a node, or fails if the node is not running. The command line is checked because the PID in the file
@@ -96,22 +96,22 @@ free_ports() {
 
 chosen_ports() {
     local at port last=$((first_port + 10 * (node_count - 1) + 2))
-    [ $last -le 65535 ] || die "--port: $node_count nodes would need ports up to $last, and 65535 is the last one"
+    [ $last -le 65535 ] || die "--port: $node_count nodes would need ports up to $last, but the highest port is 65535"
     for ((at = first_port; at < last; at += 10)); do
         for port in $at $((at + 1)) $((at + 2)); do
-            ! is_taken "$port" || die "port $port is in use: give another --port, or none for free ones"
+            ! is_taken "$port" || die "port $port is in use: choose another --port, or omit it to use free ports"
             printf '%s ' "$port"
         done
     done
 }
 
 define_cluster() {
-    local node ports list advice="'destroy' ends it, another --dir founds a second one"
+    local node ports list advice="remove it with 'destroy', or use another --dir for a second cluster"
     if [ -s "$dir/members" ]; then
         [ -z "$nodes_option" ] || [ "$nodes_option" = "$(wc -l <"$dir/members")" ] ||
             die "the cluster in $dir has $(wc -l <"$dir/members") nodes; $advice"
         [ -z "$first_port" ] || [ "127.0.0.1:$first_port" = "$(field 1 2)" ] ||
-            die "the cluster in $dir begins at $(field 1 2); $advice"
+            die "the cluster in $dir starts at $(field 1 2); $advice"
         return 0
     fi
     is_new=yes
@@ -136,7 +136,7 @@ check_options() {
     for option in "${options[@]}"; do
         case ${option%%=*} in
         --node-id | --data-dir | --listen | --peer | --admin | --bootstrap | --initial-cluster)
-            die "${option%%=*} is set by this script: choose with --port, --nodes and --dir"
+            die "${option%%=*} is set by this script: use --port, --nodes and --dir instead"
             ;;
         esac
     done
@@ -198,7 +198,7 @@ wait_for() {
     for node; do
         until responds_ok "$node" "$path"; do
             kill -0 "$(cat "$dir/node$node/pid")" 2>/dev/null ||
-                die "node $node has ended: $(tail -3 "$dir/node$node/log")"
+                die "node $node exited: $(tail -3 "$dir/node$node/log")"
             [ $SECONDS -lt $until ] ||
                 die "node $node is not ready after $ready_seconds s: $(why_not_ready "$node"); see deploy/cluster.sh logs $node"
             sleep 0.02
@@ -210,7 +210,7 @@ init_cluster() {
     local node output
     wait_for /livez "${nodes[@]}"
     for node in $(all_nodes); do
-        pid_of "$node" >/dev/null || die "a new cluster needs all its nodes, and node $node does not run: deploy/cluster.sh start"
+        pid_of "$node" >/dev/null || die "a new cluster needs all its nodes, and node $node is not running: run deploy/cluster.sh start"
     done
     # Exit status 78 means that an earlier start initialized the cluster and was then interrupted.
     output=$("$loquet" cluster init --wait $ready_seconds --admin "$(list_of 4)" 2>&1) || [ $? -eq 78 ] || die "$output"
@@ -219,7 +219,7 @@ init_cluster() {
 
 start() {
     local node
-    [ -x "$loquetd" ] || die "$loquetd is not there: build it (deploy/quickstart.sh does), or set LOQUETD"
+    [ -x "$loquetd" ] || die "$loquetd not found: build it with deploy/quickstart.sh, or set LOQUETD"
     [ -z "$has_options" ] || check_options
     define_cluster
     dir=$(cd "$dir" && pwd)
@@ -227,7 +227,7 @@ start() {
     for node in "${nodes[@]}"; do
         need_node "$node"
         if [ -n "$has_options" ] && pid_of "$node" >/dev/null && ! print_options | cmp -s - "$dir/node$node/options"; then
-            die "node $node runs with other options: stop it first"
+            die "node $node is running with different options: stop it first"
         fi
     done
     for node in "${nodes[@]}"; do
@@ -235,8 +235,8 @@ start() {
     done
     [ ! -e "$dir/awaits-init" ] || init_cluster
     wait_for /readyz "${nodes[@]}"
-    [ -z "$is_new" ] || echo "$node_count nodes run. For loquet in this shell: eval \"\$(deploy/cluster.sh$dir_option env)\""
-    [ -z "$is_new" ] || echo "In a browser: $(pages 1)"
+    [ -z "$is_new" ] || echo "Started $node_count nodes. To point loquet at them: eval \"\$(deploy/cluster.sh$dir_option env)\""
+    [ -z "$is_new" ] || echo "Web UI: $(pages 1)"
 }
 
 # ---- Stopping.
@@ -277,7 +277,7 @@ signal_nodes() {
     shift
     for node; do
         need_node "$node"
-        pid=$(pid_of "$node") || die "node $node does not run"
+        pid=$(pid_of "$node") || die "node $node is not running"
         kill -"$signal" "$pid"
     done
 }
@@ -300,7 +300,7 @@ leader() {
             return 0
         fi
     done
-    die "no node says that it leads"
+    die "no node reports being the leader"
 }
 
 pages() {
@@ -333,7 +333,7 @@ while [ $# -gt 0 ]; do
     --port) first_port=$2 && shift ;;
     --) has_options=yes && options=("${@:2}") && break ;;
     -h | --help) usage && exit 0 ;;
-    -*) die "no option is called '$1': see --help. Those of loquetd go behind --" ;;
+    -*) die "unknown option '$1': see --help. Options for loquetd go after --" ;;
     *) args+=("$1") ;;
     esac
     shift
@@ -347,18 +347,18 @@ command=${1:-}
 shift
 nodes=("$@")
 [[ $node_count =~ ^[1-7]$ ]] || die "--nodes: '$node_count' is not a number from 1 to 7"
-[[ $first_port =~ ^([1-9][0-9]{0,4})?$ ]] || die "--port: '$first_port' is not the number of a port"
+[[ $first_port =~ ^([1-9][0-9]{0,4})?$ ]] || die "--port: invalid port number '$first_port'"
 if [ "$command" = start ]; then
     start "$@"
     exit 0
 fi
-[ -z "$has_options" ] || die "only start takes options of loquetd"
+[ -z "$has_options" ] || die "only start accepts loquetd options"
 need_cluster
 dir=$(cd "$dir" && pwd)
 case $command in
-destroy) [ $# -eq 0 ] || die "destroy removes the whole cluster: take out a node with 'loquet member remove'" ;;
+destroy) [ $# -eq 0 ] || die "destroy removes the whole cluster: to remove one node, use 'loquet member remove'" ;;
 stop | logs | page) [ $# -gt 0 ] || mapfile -t nodes < <(all_nodes) ;;
-kill | freeze | thaw | pid) [ $# -gt 0 ] || die "$command: which nodes? They are $(all_nodes | paste -sd' ')" ;;
+kill | freeze | thaw | pid) [ $# -gt 0 ] || die "$command: missing node ID: the nodes are $(all_nodes | paste -sd' ')" ;;
 esac
 case $command in
 stop) stop_nodes TERM "${nodes[@]}" ;;
@@ -368,7 +368,7 @@ thaw) signal_nodes CONT "${nodes[@]}" ;;
 status) "$loquet" status --admin "$(list_of 4)" ;;
 leader) leader ;;
 page) pages "${nodes[@]}" ;;
-pid) pid_of "${nodes[0]}" || die "node ${nodes[0]} does not run" ;;
+pid) pid_of "${nodes[0]}" || die "node ${nodes[0]} is not running" ;;
 env)
     echo "export LOQUET_ENDPOINTS=$(list_of 2)"
     echo "export LOQUET_ADMIN=$(list_of 4)"
@@ -381,7 +381,7 @@ destroy)
         rm -rf "$dir/node$node"
     done
     rm -f "$dir/members" "$dir/awaits-init"
-    rmdir "$dir" 2>/dev/null || echo "cluster: $dir stays, since there are other things in it"
+    rmdir "$dir" 2>/dev/null || echo "cluster: kept $dir because it contains other files"
     ;;
-*) die "no command is called '$command': see --help" ;;
+*) die "unknown command '$command': see --help" ;;
 esac

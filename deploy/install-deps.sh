@@ -60,7 +60,7 @@ is_satisfied() {
     [[ " ${groups[*]} " != *" test "* ]] || checked+=(test)
     needs=$("$(dirname "$0")/check-deps.sh" "${checked[@]}" 2>&1) || return 1
     if printf '%s\n' "${groups[@]}" | grep -qvxE 'build|test'; then
-        needs+=$'\n'"That is enough for: ${checked[*]}. The other groups work only on Debian 12 and 13."
+        needs+=$'\n'"These groups are satisfied: ${checked[*]}. The other groups work only on Debian 12 and 13."
         return 1
     fi
 }
@@ -95,7 +95,7 @@ missing_of() {
 update_lists() {
     if ! "${root[@]}" apt-get update -o APT::Update::Error-Mode=any >"$log" 2>&1; then
         grep -E '^(E|Err|W):' "$log" | head -5 >&2
-        log "apt-get update had trouble (no network, or a broken package source); trying with the lists that are there"
+        log "apt-get update failed (no network, or a broken package source); continuing with the existing package lists"
     fi
 }
 
@@ -163,7 +163,7 @@ choose_versions() {
         if ! choice=$(choice_of "$package"); then
             [ -z "$added" ] || "${root[@]}" rm -f "$added"
             check_only "no package source has ${package%%>=*} ${package#*>=} or later. Debian 12 has it in bookworm-backports," \
-                "Debian 13 and Ubuntu 24.04 have it as it is"
+                "Debian 13 and Ubuntu 24.04 include it"
         fi
         missing[i]=$choice
     done
@@ -217,7 +217,7 @@ for group in "${groups[@]}"; do
     smoke) wanted+=("${smoke[@]}") ;;
     arm64) wanted+=("${arm64[@]}") ;;
     -h | --help) usage && exit 0 ;;
-    *) die "no group is called '$group': see --help" ;;
+    *) die "unknown group '$group': see --help" ;;
     esac
 done
 
@@ -235,7 +235,7 @@ if [ "$(id -u)" -ne 0 ]; then
     root=(sudo)
     [ -t 0 ] || root=(sudo -n) # no terminal for a password prompt
     "${root[@]}" true ||
-        die "sudo does not let us. Run deploy/install-deps.sh by hand, or as root, to install ${missing[*]}"
+        die "sudo failed. Run deploy/install-deps.sh by hand, or as root, to install ${missing[*]}"
 fi
 
 log=$(mktemp)
@@ -261,4 +261,4 @@ for package in "${missing[@]}"; do
     esac
 done
 mapfile -t missing < <(missing_of "${wanted[@]}")
-[ ${#missing[@]} -eq 0 ] || die "apt-get ended well, but these are still missing: ${missing[*]}"
+[ ${#missing[@]} -eq 0 ] || die "apt-get succeeded, but these packages are still missing: ${missing[*]}"

@@ -4,7 +4,7 @@
 # Prints the path of every shared library that the given programs load.
 libraries_of() {
     local needed
-    needed=$(ldd "$@") || die "these must be programs of this system that load libraries: $*"
+    needed=$(ldd "$@") || die "expected dynamically linked programs for this system: $*"
     ! grep 'not found' <<<"$needed" >&2 || die "libraries are missing: run deploy/install-deps.sh build"
     sed -n 's/^.*\s\(\/\S*\) (0x.*/\1/p' <<<"$needed" | sort -u
 }
@@ -15,6 +15,6 @@ package_of() {
     file=$(realpath "$1")
     # dpkg still lists some files under their paths from before the /usr merge.
     package=$(dpkg-query -S "$file" "${file#/usr}" 2>/dev/null | sed -n 's/^\(\S*\): .*/\1/p' | head -1) || true
-    [ -n "$package" ] || die "$file is from no package, so its licence is not known"
+    [ -n "$package" ] || die "$file does not belong to a package, so its license is unknown"
     echo "$package"
 }

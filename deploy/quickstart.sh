@@ -50,67 +50,67 @@ token_in() {
     grep -x -m1 '[0-9]*' "$1"
 }
 
-step "Setting up and building (the first time takes a few minutes) ..."
+step "Installing dependencies and building (the first run takes a few minutes)..."
 deploy/install-deps.sh build
 deploy/build.sh
 PATH=$build/server:$build/client/cli:$PATH
 
-step "A cluster of three nodes, each a process with a disk of its own. The first start runs 'loquet cluster init':"
+step "Start a three-node cluster. Each node is a process with its own data directory. The first start runs 'loquet cluster init':"
 begin=$SECONDS
 show deploy/cluster.sh start
 show deploy/cluster.sh status
 eval "$(deploy/cluster.sh env)"
 IFS=, read -r -a node <<<"$LOQUET_ENDPOINTS"
-grep -q leader "$scratch/last" || die "no node leads"
+grep -q leader "$scratch/last" || die "the cluster has no leader"
 
-step "Let node 3 lead, to kill it later:"
+step "Make node 3 the leader. We will kill it later:"
 show loquet member transfer 3
 
-step "Through node 1, take a lock for at most 60 seconds. The token is your proof, and grows with every grant:"
+step "Acquire a lock through node 1 with a 60-second lease. The result is a fencing token, which increases with every grant:"
 show loquet acquire --endpoints "${node[0]}" --name web-1 --lease 60 backup
 first=$(token_in "$scratch/last")
 
-step "Through node 2, a second taker waits in the queue, first come, first served:"
+step "A second client requests the same lock through node 2. Waiters are served in arrival order:"
 echo "    \$ loquet acquire --endpoints ${node[1]} --name web-2 --wait 30 backup &"
 loquet acquire --endpoints "${node[1]}" --name web-2 --wait 30 backup >"$scratch/waiter" 2>&1 &
 waiter=$!
 until [[ $(loquet show backup) == *web-2* ]]; do
-    kill -0 "$waiter" 2>/dev/null || die "the waiter did not wait: $(cat "$scratch/waiter")"
+    kill -0 "$waiter" 2>/dev/null || die "the second client exited instead of waiting: $(cat "$scratch/waiter")"
     sleep 0.05
 done
-echo "      (it waits)"
+echo "      (waiting)"
 
-step "Everybody can see who holds what, and who waits:"
+step "List the holders and waiters:"
 show loquet locks
 grep -q 'backup.*web-1' "$scratch/last" || die "the holder is not listed"
 show loquet show backup
 
-step "Each node has a page that shows the same in a browser, as long as it runs:"
+step "While it runs, each node also shows this information in a web UI:"
 show deploy/cluster.sh page
 
-step "Now the leader dies:"
+step "Now kill the leader:"
 show deploy/cluster.sh kill 3
-[ ! -s "$scratch/waiter" ] || die "the waiter was disturbed: $(cat "$scratch/waiter")"
+[ ! -s "$scratch/waiter" ] || die "the leader failure interrupted the waiting client: $(cat "$scratch/waiter")"
 
-step "Who waits does not notice. Release the lock through node 2, with the token that node 1 gave:"
+step "The waiting client is unaffected. Release the lock through node 2, using the token from node 1:"
 show loquet release --endpoints "${node[1]}" backup "$first"
-wait "$waiter" || die "the waiter was not granted the lock: $(cat "$scratch/waiter")"
+wait "$waiter" || die "the waiting client was not granted the lock: $(cat "$scratch/waiter")"
 waiter=
 second=$(token_in "$scratch/waiter")
-echo "      (the waiter:)"
+echo "      (output of the waiting client)"
 sed 's/^/      /' "$scratch/waiter"
 [ "$second" -gt "$first" ] || die "token $second is not greater than $first"
 
-step "Two of three nodes are a majority, and go on. The dead one comes back and catches up:"
+step "Two of three nodes form a quorum, so the cluster stays available. Restart node 3, and it catches up:"
 show deploy/cluster.sh status || true
 show deploy/cluster.sh start
 show deploy/cluster.sh status
 show loquet release --endpoints "${node[2]}" backup "$second"
 
-step "Or let loquet hold the lock while a command runs, renew it, and release it at the end:"
+step "'loquet run' acquires a lock, renews it while a command runs, and releases it when the command exits:"
 # shellcheck disable=SC2016 # the inner shell expands the variable
-show loquet run --lease 10 --wait 5 backup -- sh -c 'echo "I alone do the backup, with token $LOQUET_TOKEN"'
+show loquet run --lease 10 --wait 5 backup -- sh -c 'echo "Running the backup with token $LOQUET_TOKEN"'
 
-step "That took $((SECONDS - begin)) s. The programs are in $build/server and $build/client/cli;"
-echo "deploy/cluster.sh --port 7311 start gives you a cluster that stays, and loquetd without options a single server in memory."
-echo "Either has its page at http://127.0.0.1:7313/"
+step "Finished in $((SECONDS - begin)) s. The binaries are in $build/server and $build/client/cli."
+echo "Next, run 'deploy/cluster.sh --port 7311 start' for a cluster that keeps running, or 'loquetd' for a standalone in-memory server."
+echo "Either way, the web UI is at http://127.0.0.1:7313/"

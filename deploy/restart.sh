@@ -44,7 +44,7 @@ identify() {
             return
         fi
     done
-    skip "it is a single server, which forgets its locks. When that does no harm: systemctl restart $unit"
+    skip "it is a standalone server and would lose its locks. If that is acceptable, run: systemctl restart $unit"
 }
 
 # Succeeds if the node is waiting for cluster init. Such a node has no identity yet and no state to lose.
@@ -64,10 +64,10 @@ run_check() {
 
 check_configuration() {
     local output
-    output=$(run_check) || skip "it would not start again: $output"
+    output=$(run_check) || skip "it would fail to start: $output"
     # Only a cluster node accepts this option, so the check fails for a standalone configuration.
     run_check LOQUETD_CLUSTER_NAME=any >/dev/null ||
-        skip "its configuration has no node_id, so it would start as a single server"
+        skip "its configuration has no node_id, so it would start as a standalone server"
 }
 
 # ---- Querying the cluster.
@@ -111,11 +111,11 @@ with_the_lock() {
     unit=$1 cluster=$2 node=$3 patience=$4
     await "$all_ready" "$patience" || skip "not all members are ready: $(problems)"
     ((LOQUET_TOKEN > $5 && LOQUET_TOKEN <= $(last_token))) ||
-        skip "endpoints and admin of loquet are not of the same cluster: see /etc/loquet/loquet.conf"
+        skip "loquet's endpoints and admin settings point to different clusters: see /etc/loquet/loquet.conf"
     [ "$(query "$can_spare_one")" = true ] ||
-        skip "its cluster has fewer than three voters, and would pause. When that does no harm: systemctl restart $unit"
+        skip "its cluster has fewer than three voters and would lose quorum. If that is acceptable, run: systemctl restart $unit"
     if ! systemctl restart "$unit" || ! await "$all_ready" "$patience"; then
-        log "$unit was restarted, but the cluster is not whole again: see journalctl -u $unit and loquet status" >&2
+        log "$unit was restarted, but the cluster has not fully recovered: see journalctl -u $unit and loquet status" >&2
         exit "$reported"
     fi
     log "$unit was restarted, and all members are ready"
@@ -124,27 +124,27 @@ with_the_lock() {
 restart() (
     unit=$1
     pid=$(systemctl show --property=MainPID --value "$unit")
-    program=$(readlink "/proc/${pid:-0}/exe") || skip "it does not run: systemctl start $unit"
+    program=$(readlink "/proc/${pid:-0}/exe") || skip "it is not running. To start it, run: systemctl start $unit"
     [[ -z $outdated || $program == *' (deleted)' ]] || exit 0
     if awaits_init; then
         check_configuration
         systemctl restart "$unit" || exit 1
-        log "$unit was restarted, and waits for loquet cluster init"
+        log "$unit was restarted and is waiting for loquet cluster init"
         exit 0
     fi
     identify
     check_configuration
-    command -v loquet >/dev/null || skip "the program loquet is not installed"
+    command -v loquet >/dev/null || skip "the loquet CLI is not installed"
     await "$is_known" 3 ||
-        skip "loquet status does not reach it. Set admin and endpoints in /etc/loquet/loquet.conf. $(problems)"
+        skip "loquet status cannot reach it. Set admin and endpoints in /etc/loquet/loquet.conf. $(problems)"
     [ "$(query "$covers_all_members")" = true ] || skip "admin in /etc/loquet/loquet.conf must name all members: $(problems)"
     [ "$(query "$is_quarantined")" != true ] ||
         skip "its cluster is in quarantine, and cannot grant the lock $key. Try again when loquet status exits with 0"
     await "$is_ready" "$patience" || skip "not all members are ready: $(problems)"
-    log "$unit waits for its turn"
+    log "$unit is waiting for the lock $key"
     loquet run --no-json --wait "$lock_wait_s" --lease 60 "$key" -- "$0" --with-the-lock "$unit" "$cluster" "$node" "$patience" "$(last_token)" &&
         exit 0
-    [ $? -eq "$reported" ] || log "$unit: the lock $key was not to be had, or was lost: see loquet status, then try again" >&2
+    [ $? -eq "$reported" ] || log "$unit: could not acquire the lock $key, or lost it: see loquet status, then try again" >&2
     exit 1
 )
 
@@ -157,16 +157,16 @@ while [ $# -gt 0 ]; do
     --patience=*) patience=${1#*=} ;;
     --patience) patience=${2:-} && shift $(($# > 1)) ;;
     loquetd | loquetd.service | loquetd@?*) units+=("$1") ;;
-    *) log "'$1' is neither an option nor a unit of Loquet: see --help" >&2 && exit 64 ;;
+    *) log "'$1' is not a valid option or Loquet unit: see --help" >&2 && exit 64 ;;
     esac
     shift
 done
 [[ $patience =~ ^[1-9][0-9]{0,4}$ ]] || { log "--patience takes seconds, from 1 to 99999, not '$patience'" >&2 && exit 64; }
-[[ $EUID -eq 0 && -d /run/systemd/system ]] || { log "needs root, and systemd running" >&2 && exit 1; }
+[[ $EUID -eq 0 && -d /run/systemd/system ]] || { log "requires root and a running systemd" >&2 && exit 1; }
 [ ${#units[@]} -gt 0 ] ||
     mapfile -t units < <(systemctl list-units --plain --full --no-legend --state=running,start \
         loquetd.service 'loquetd@*.service' | cut -d' ' -f1)
-[[ ${#units[@]} -gt 0 || -n $outdated ]] || log "no server runs on this host"
+[[ ${#units[@]} -gt 0 || -n $outdated ]] || log "no server is running on this host"
 for name in "${units[@]}"; do
     restart "${name%.service}" || failed=1
 done

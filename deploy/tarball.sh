@@ -44,11 +44,11 @@ Loquet $version, a distributed lock service, for Linux on $(uname -m) with glibc
 
 The web UI is at http://127.0.0.1:7313/. Both programs have --help.
 
-The programs load their libraries from ../lib/loquet. To install them, link to them or copy both folders:
+The programs load their libraries from ../lib/loquet. To install them, symlink the programs or copy both directories:
 
     cp -r bin lib /usr/local/
 
-System updates do not reach the bundled libraries. licenses/versions.tsv lists the Debian source package and version of each.
+System updates do not update the bundled libraries. licenses/versions.tsv lists the Debian source package and version of each.
 EOF
 }
 

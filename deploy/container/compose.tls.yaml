@@ -1,6 +1,6 @@
 # Adds mTLS and ACLs to compose.yaml, using a directory created by deploy/certificates.sh. See docs/containers.md.
 x-node: &node
-  group_add: ["${CERTIFICATES_GROUP:?the number of the group that may read the keys}"]
+  group_add: ["${CERTIFICATES_GROUP:?set it to the ID of the group that can read the keys}"]
   environment:
     LOQUETD_CERT: /etc/loquet/tls/cert.pem
     LOQUETD_KEY: /etc/loquet/tls/key.pem
@@ -11,10 +11,10 @@ x-node: &node
 services:
   node1:
     <<: *node
-    volumes: ["${CERTIFICATES:?the whole path of the folder of certificates}/node1:/etc/loquet/tls:ro"]
+    volumes: ["${CERTIFICATES:?set it to the absolute path of the certificate directory}/node1:/etc/loquet/tls:ro"]
   node2:
     <<: *node
-    volumes: ["${CERTIFICATES:?the whole path of the folder of certificates}/node2:/etc/loquet/tls:ro"]
+    volumes: ["${CERTIFICATES:?set it to the absolute path of the certificate directory}/node2:/etc/loquet/tls:ro"]
   node3:
     <<: *node
-    volumes: ["${CERTIFICATES:?the whole path of the folder of certificates}/node3:/etc/loquet/tls:ro"]
+    volumes: ["${CERTIFICATES:?set it to the absolute path of the certificate directory}/node3:/etc/loquet/tls:ro"]

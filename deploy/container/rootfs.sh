@@ -34,9 +34,9 @@ case $#:${1:-} in
 3:*) folder=${1%/} ;;
 *) usage >&2 && exit 64 ;;
 esac
-[ ! -e "$folder" ] || die "$folder is there already: remove it, or name another folder"
+[ ! -e "$folder" ] || die "$folder already exists: remove it or choose another directory"
 for program in "$2" "$3"; do
-    [[ -f $program && -x $program ]] || die "$program is no program: build it first"
+    [[ -f $program && -x $program ]] || die "$program is not an executable file: build it first"
 done
 busybox=$(command -v busybox) || die "needs busybox: apt-get install busybox"
 list=$(libraries_of "$2" "$3" "$busybox")

@@ -52,10 +52,10 @@ def build(work: Path) -> Path:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     default = Path(os.environ.get("LQ_BUILD") or ROOT / "build") / "site"
-    parser.add_argument("folder", nargs="?", type=Path, default=default, help="where to put it (default: build/site)")
+    parser.add_argument("folder", nargs="?", type=Path, default=default, help="output directory (default: build/site)")
     folder = parser.parse_args().folder.resolve()
     if folder.exists() and any(folder.iterdir()) and not (folder / MARK).exists():
-        sys.exit(f"site: {folder} holds something else than this site: name a new or empty folder")
+        sys.exit(f"site: {folder} contains other files: choose a new or empty directory")
     with tempfile.TemporaryDirectory() as work:
         built = build(Path(work))
         shutil.rmtree(folder, ignore_errors=True)
@@ -67,6 +67,6 @@ if __name__ == "__main__":
     try:
         main()
     except subprocess.CalledProcessError as failed:
-        sys.exit(f"{failed.stderr}{failed.stdout}site: not built. If something is missing, run deploy/install-deps.sh build site")
+        sys.exit(f"{failed.stderr}{failed.stdout}site: the build failed. If a dependency is missing, run deploy/install-deps.sh build site")
     except (OSError, ValueError) as problem:
         sys.exit(f"site: {problem}")

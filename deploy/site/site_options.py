@@ -27,8 +27,9 @@ GROUPS = {"BOTH": "General", "STANDALONE": "Standalone mode", "CLUSTER": "Cluste
 UNITS = {"BYTES": (("G", 1 << 30), ("M", 1 << 20), ("K", 1 << 10)), "TIME": (("h", 3600), ("m", 60), ("s", 1))}
 INTRODUCTION = """# Configuration
 
-All options of `loquetd`. Each is a flag, a variable, and a key in the file that [`--config`](#--config) names. Flags win over variables,
-and these over the file. [loquetd.conf](../deploy/loquetd.conf) is an example; the [command line](command-line.md) has settings of its own.
+Each `loquetd` option can be set as a flag, an environment variable, or a key in the [`--config`](#--config) file. Flags override
+environment variables, which override the file. See [loquetd.conf](../deploy/loquetd.conf) for an example.
+The [CLI](command-line.md) has its own settings.
 
 BYTES may end in `K`, `M` or `G`. A TIME is in seconds, or ends in `s`, `m` or `h`. In the file, put a value with a unit in quotes.
 """
@@ -66,7 +67,7 @@ def as_typed(number: int, argument: str) -> str:
 def entry(option: Option) -> str:
     key = option.name.replace("-", "_")
     facts = ["`" + f"--{option.name} {option.argument}".strip() + "`"]
-    facts.append("a flag only" if option.is_flag_only else f"`LOQUETD_{key.upper()}`")
+    facts.append("flag only" if option.is_flag_only else f"`LOQUETD_{key.upper()}`")
     if option.default and not option.is_flag_only:
         facts.append(f"default `{option.default}`")
     if option.most:

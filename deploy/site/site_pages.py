@@ -111,7 +111,7 @@ class Site:
             return link
         path = (origin.parent / urllib.parse.unquote(url.path)).resolve()
         if not path.exists() or not path.is_relative_to(self.root):
-            self.missing.append(f"{self.pages[name].origin}: link to {link}, which is not in the source")
+            self.missing.append(f"{self.pages[name].origin}: link to {link}, which is not in the source tree")
             return link
         target = self.include(path) if url.path else name
         self.pages[name].links.append((target, urllib.parse.unquote(url.fragment)))

@@ -57,8 +57,8 @@ class Image(Case):
         script, before = "deploy/container/rootfs.sh", sorted(os.listdir())
         self.assertIn("usage:", run(script, "new", status=64))
         self.assertIn("already exists", run(script, "bin", LOQUETD, LOQUET, status=1))
-        self.assertIn("nothing is no program", run(script, "new", LOQUETD, "nothing", status=1))
-        self.assertIn("must be programs of this system", run(script, "new", LOQUETD, script, status=1))
+        self.assertIn("nothing is not an executable file", run(script, "new", LOQUETD, "nothing", status=1))
+        self.assertIn("expected dynamically linked programs", run(script, "new", LOQUETD, script, status=1))
         self.assertEqual(sorted(os.listdir()), before)
 
 

@@ -26,7 +26,7 @@ class Cluster(PackageCase):
         """Neither the watchdog nor an upgrade minds."""
         self.first.sh("""mkdir /run/systemd/system/loquetd.service.d && printf '[Service]\\nWatchdogSec=4\\n' >$_/short.conf
                          systemctl daemon-reload""")
-        self.assertIn("was restarted, and waits for loquet cluster init", self.first.sh("apt install --reinstall ./loquetd_*.deb"))
+        self.assertIn("was restarted and is waiting for loquet cluster init", self.first.sh("apt install --reinstall ./loquetd_*.deb"))
         self.assertWatchdogIsFed()
         self.first.sh("loquet acquire --wait 1 held", 69)
         self.first.sh("systemctl revert loquetd && loquet-restart")

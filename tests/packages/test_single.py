@@ -64,18 +64,18 @@ class Single(PackageCase):
         token = machine.sh("loquet acquire --lease 1h held")
         said = machine.sh("apt install --reinstall ./loquetd_*.deb")
         for unit in ("loquetd", "loquetd@staging"):
-            self.assertIn(unit + " was not restarted: it is a single server", said)
+            self.assertIn(unit + " was not restarted: it is a standalone server", said)
         machine.sh("loquet release held " + token)
         for wrong in ("ssh", "--patience", "--patience 1x", "--now"):
             machine.sh("loquet-restart " + wrong, 64)
-        self.assertIn("it does not run", machine.sh("loquet-restart loquetd@other", 1))
+        self.assertIn("it is not running", machine.sh("loquet-restart loquetd@other", 1))
 
     def remove(self, machine):
         follow(machine, "Remove", 0)
         self.assertEqual(machine.show("MainPID", "loquetd loquetd@staging").split(), ["0", "0"])
         follow(machine, "One server")
         self.assertIn("mine", machine.sh("loquet status --json && loquet ping --endpoints 127.0.0.1:7321"))
-        self.assertIn("the data in /var/lib/loquet@staging is kept", follow(machine, "Remove", 1))
+        self.assertIn("keeping the data in /var/lib/loquet@staging", follow(machine, "Remove", 1))
         self.assertEqual(sorted(machine.sh("find /etc /usr /var/lib/loquet* -path '*loquet*' ! -type d ! -iname lock").split()),
                          ["/etc/loquet/loquetd@staging.conf", "/var/lib/loquet@staging/tokens"])
 

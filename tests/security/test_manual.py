@@ -77,9 +77,9 @@ class Manual(ManualCase):
         self.assertEqual({path.stat().st_mode & 0o777 for path in before if b"PRIVATE" in before[path]}, {0o600})
         self.shell(MAKE)
         for words, status, why in (
-            ("--node n4", 64, "needs its hosts"), ("--node n4=10.0.0.4:7312", 64, "without a port"), ("--client ../x", 64, "is no name"),
+            ("--node n4", 64, "needs at least one host"), ("--node n4=10.0.0.4:7312", 64, "without a port"), ("--client ../x", 64, "invalid name"),
             ("--days 1y", 64, "takes a number"), ("--node n1=10.0.0.9", 1, "--renew"), ("--client n1", 1, "--renew"),
-            ("--revoke nobody", 1, "no certificate was made"), ("--client $'x=a\\nadmin x *'", 64, "needs a key"),
+            ("--revoke nobody", 1, "no certificate was issued"), ("--client $'x=a\\nadmin x *'", 64, "needs a key"),
         ):
             self.assertIn(why, self.shell("deploy/certificates.sh --client new " + words, status))
         self.assertEqual(contents(), before)
@@ -88,7 +88,7 @@ class Manual(ManualCase):
         (self.made / "rights").write_text("lock work* jobs/*\n")
         self.shell(RENEW + REVOKE + "deploy/certificates.sh --new-ca --admin ops")
         self.assertEqual((self.made / "n1/rights").read_text(), "lock work* jobs/*\n")
-        self.assertIn("still of the old CA", self.shell("deploy/certificates.sh --drop-old-ca", 1))
+        self.assertIn("still signed by the old CA", self.shell("deploy/certificates.sh --drop-old-ca", 1))
 
     def test_the_messages_are_the_servers(self):
         source = re.sub(r'"\s+"', "", "".join(path.read_text() for path in (ROOT / "server").rglob("*.c")))

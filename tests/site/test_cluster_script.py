@@ -18,7 +18,7 @@ class ClusterScript(Case):
         self.assertEqual(shell.variables()["LOQUET_ENDPOINTS"], "127.0.0.1:7311,127.0.0.1:7321,127.0.0.1:7331")
         self.assertIn("<html", shell.type(f"curl -s $({CLUSTER} page 3)"))
         shell.type(f"{CLUSTER} --port 7311 start")
-        self.assertIn("begins at 127.0.0.1:7311", shell.type(f"{CLUSTER} --port 8000 start", status=1))
+        self.assertIn("starts at 127.0.0.1:7311", shell.type(f"{CLUSTER} --port 8000 start", status=1))
         shell.type(f"{CLUSTER} destroy")
         self.assertFalse(os.path.exists("my cluster"))
 
@@ -26,7 +26,7 @@ class ClusterScript(Case):
     def test_nodes_keep_their_options(self):
         shell = Shell()
         shell.type(f"{CLUSTER} start -- --name 'two *'; {CLUSTER} start -- --name 'two *'")
-        self.assertIn("runs with other options", shell.type(f"{CLUSTER} start -- --name other", status=1))
+        self.assertIn("is running with different options", shell.type(f"{CLUSTER} start -- --name other", status=1))
         shell.type(f"{CLUSTER} kill 1 && {CLUSTER} start")
         shell.type(f"{CLUSTER} stop 2 && {CLUSTER} start 2 -- --name=other")
         shell.type(f"{CLUSTER} stop 3 && {CLUSTER} start 3 --")
@@ -35,7 +35,7 @@ class ClusterScript(Case):
     @isolated
     def test_only_the_first_start_creates_a_cluster(self):
         shell = Shell()
-        self.assertIn("node 2 does not run", shell.type(f"{CLUSTER} start 1", status=1))
+        self.assertIn("node 2 is not running", shell.type(f"{CLUSTER} start 1", status=1))
         shell.type(f"{CLUSTER} start && eval \"$({CLUSTER} env)\"")
         self.assertNotIn("bootstrap", shell.type("loquet status"))
         shell.type(f"{CLUSTER} kill 1 2 3 && rm -r 'my cluster'/node?/data")
@@ -56,10 +56,10 @@ class ClusterScript(Case):
         for words, message in {
             "--port 9000": "port 9012 is in use",
             "--port 65520": "up to 65542",
-            "--port 0": "not the number of a port",
-            "--port localhost:7311": "not the number of a port",
+            "--port 0": "invalid port number",
+            "--port localhost:7311": "invalid port number",
             "--port": "needs a value",
-            "--max-lease 2h": "go behind --",
+            "--max-lease 2h": "go after --",
             "-- --max-lease soon": "max-lease",
             "-- --data-dir=elsewhere": "is set by this script",
         }.items():

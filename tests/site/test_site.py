@@ -106,4 +106,4 @@ class Site(Case):
             menu.write("  - new.md\n")
         self.assertIn("strict mode", run(build, "out", status=1))
         self.assertFalse(os.path.exists("out"))
-        self.assertIn("holds something else", run(build, copy / "docs", status=1))
+        self.assertIn("contains other files", run(build, copy / "docs", status=1))
