@@ -1,15 +1,16 @@
 #!/bin/bash
-# Builds Loquet and runs its tests. Prints one line per part and ends with "N passed, N failed". See docs/testing.md.
+# Builds Loquet and runs its tests. Prints one line per part (a build step or test suite) and ends with "N passed, N
+# failed". See docs/testing.md.
 #
 # usage: tests/run.sh [--all | --long] [--only NAME]... [--serial] [--strict] [--list]
-#   (no option)   the quick run: some tests of every kind
-#   --all         what CI runs
-#   --long        every part, with more seeds and longer fault injection; takes a night
-#   --only NAME   this part and the parts it needs; NAME may be a pattern such as 'static-*'
+#   (no option)   the quick run: a sample of every kind of test
+#   --all         everything that CI runs
+#   --long        every part, with more seeds and longer fault injection; runs overnight
+#   --only NAME   only this part and its dependencies; NAME may be a pattern such as 'static-*'
 #   --serial      run one part at a time
-#   --strict      fail if a whole part cannot run on this machine; always so for a part that --only names exactly
+#   --strict      fail if a part cannot run on this machine; implied for a part that --only names exactly
 #   --list        print the table of parts
-# LQ_BUILD names the folder for builds and logs (default: build/).
+# LQ_BUILD sets the directory for builds and logs (default: build/).
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)

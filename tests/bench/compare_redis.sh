@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
-# Loquet beside Redis and beside a bare echo server: the same load generator, the same shape, in one run, in alternating
-# rounds. Prints medians and fails if a goal is missed (compare_report.py has the goals).
+# Benchmarks Loquet against Redis and a bare echo server, using the same load generator and workload in alternating
+# rounds. Prints medians and fails if a goal in compare_report.py is missed.
 #
 #   LOQUETD=path/to/loquetd tests/bench/compare_redis.sh [--rounds N] [--duration S] [--out FOLDER]
 #
-# LOQUETD   the server (default: the one of the release build)
-# LQ_BENCH  the load generator (default: the one of the release build, else it is built in build/bench)
-# Missing packages are installed with apt-get, as root or through sudo. Everything listens on free ports of 127.0.0.1 and
-# is gone at the end. Exit status: 0 all goals met, 1 a goal missed or a run failed, 64 bad options, 69 something missing.
+# LOQUETD   the server (default: the release build)
+# LQ_BENCH  the load generator (default: the release build; built in build/bench if missing)
+# Missing packages are installed with apt-get, as root or with sudo. Servers use free ports of 127.0.0.1 and stop on
+# exit.
+# Exit status: 0 all goals met, 1 a goal missed or a run failed, 64 invalid options, 69 a missing dependency.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -46,7 +47,7 @@ parse()
             exit 0
             ;;
         *)
-            die 64 "'$1' is not an option: --help lists them"
+            die 64 "unknown option '$1': see --help"
             ;;
         esac
     done
@@ -59,7 +60,7 @@ as_root()
     if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi
 }
 
-# Installs what is missing. The package redis-server starts a service; one that came only now is stopped again.
+# Installs missing packages. If that installs redis-server, stops and disables the service that the package starts.
 install_missing()
 {
     local packages=()
@@ -101,7 +102,7 @@ cleanup()
     rm -rf "$tmp"
 }
 
-# start_logged NAME COMMAND...: starts a server that logs msg=listening address=..., sets NAME_pid and NAME_at.
+# start_logged NAME COMMAND...: starts a server and waits for its msg=listening log line. Sets NAME_pid and NAME_at.
 start_logged()
 {
     local name=$1 log=$tmp/$1.log address=''
@@ -115,7 +116,7 @@ start_logged()
         kill -0 "${pids[-1]}" 2>/dev/null || break
         sleep 0.05
     done
-    [ -n "$address" ] || { cat "$log" >&2; die 69 "$1 does not listen, its log is above"; }
+    [ -n "$address" ] || { cat "$log" >&2; die 69 "$1 did not start listening; see its log above"; }
     printf -v "${name}_at" '%s' "$address"
 }
 
@@ -124,7 +125,8 @@ free_port()
     python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])'
 }
 
-# Redis can't choose a port itself, so another program may take ours first: then it is another one.
+# Starts Redis. It cannot pick a free port itself, so retry with a new port if another process takes the chosen port
+# first.
 start_redis()
 {
     local port
@@ -144,17 +146,17 @@ start_redis()
         done
     done
     cat "$tmp/redis.log" >&2
-    die 69 "redis-server does not start, its log is above"
+    die 69 "redis-server failed to start; see its log above"
 }
 
-# run_one PROTOCOL DEPTH ROUND: one run, its report goes to a file of its own.
+# run_one PROTOCOL DEPTH ROUND: runs one benchmark and writes its report to a separate file.
 run_one()
 {
     local at=$1_at pid=$1_pid
     "$LQ_BENCH" --json --protocol "$1" --target "${!at}" --server-pid "${!pid}" --connections "$connections" \
         --depth "$2" --keys own --key-set "$key_set" --key-bytes "$key_bytes" --seed "$3" --warmup 1 \
         --duration "$duration" >"$out/$1-$2-$3.json" ||
-        { cat "$out/$1-$2-$3.json" >&2; die 1 "the run of $1 at depth $2 failed, its report is above"; }
+        { cat "$out/$1-$2-$3.json" >&2; die 1 "the run of $1 at depth $2 failed; see its report above"; }
 }
 
 parse "$@"

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Runs the image, the compose file and the Kustomize base without an engine: docs/containers.md, "What is tested".
+# Tests the image, the Compose file and the Kustomize base without a container engine. See docs/containers.md.
 #
 # usage: tests/containers/run.sh [NAME]...
 set -euo pipefail

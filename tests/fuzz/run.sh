@@ -1,12 +1,12 @@
 #!/bin/bash
-# Runs every fuzz target of a build for a few seconds: first the kept inputs and the seeds, then new ones.
+# Runs each fuzz target for a few seconds: first on the checked-in corpus and the seeds, then on generated inputs.
 #
-# usage: run.sh BUILD_FOLDER [NAME...]     (BUILD_FOLDER: of preset fuzz)
-#   FUZZ_SECONDS  time for new inputs of each target, 5 if not set
-#   LQ_SEED       seed of the fuzzer, random if not set
-#   LQ_JOBS       targets at the same time, 2 if not set
-# An input that fails is kept in BUILD_FOLDER/found/NAME/; when its fault is mended, move it to corpus/NAME/.
-# Inputs that reached new code are kept in BUILD_FOLDER/corpus/NAME/ and begin the next run.
+# usage: run.sh BUILD_FOLDER [NAME...]     (BUILD_FOLDER: a build of the fuzz preset)
+#   FUZZ_SECONDS  fuzzing time per target (default: 5)
+#   LQ_SEED       random seed of the fuzzer (default: random)
+#   LQ_JOBS       number of targets to run in parallel (default: 2)
+# A failing input is saved in BUILD_FOLDER/found/NAME/. After fixing the bug, move the input to corpus/NAME/.
+# Inputs that increase coverage are saved in BUILD_FOLDER/corpus/NAME/ and reused by the next run.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 build=$(cd "$1" && pwd)
@@ -19,7 +19,7 @@ run_one() {
     local seed=${LQ_SEED:-$((RANDOM * 32768 + RANDOM + 1))}
     mkdir -p "$found" "$grown" "$seeds"
     if [ ! -d "$kept" ]; then
-        echo "fuzz_$name: no folder of kept inputs: $kept"
+        echo "fuzz_$name: missing corpus directory: $kept"
         return 1
     fi
     if [ "$name" = frame ]; then

@@ -1,21 +1,21 @@
 #!/bin/bash
-# Hurts a real cluster at random, and judges what its clients were told. Builds what is needed first.
+# Injects random faults into a real cluster and checks the history that its clients observed. Builds the binaries first.
 #
 # usage: tests/jepsen/run.sh [--runs N] [--nemesis NAME[,NAME...]] [--time S] [--seed N] [--nodes N] [--with PRESET] [...]
-#   --runs N    so many runs, one after the other, until one is bad; a seed that is given grows by one with each
-#   --list      the nemeses, and what this machine lacks for them
-#   --help      all options
-# Exit status 0: all good; 1: a rule was broken; 2: a run itself failed. docs/testing.md tells more.
+#   --runs N    run up to N times, stopping at the first failure; --seed is incremented for each run
+#   --list      list the nemeses, and any prerequisites that this machine lacks
+#   --help      list all options
+# Exit status: 0 success, 1 a guarantee was violated, 2 the run itself failed. See docs/testing.md for details.
 set -u
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
 export LQ_BUILD=${LQ_BUILD:-$root/build}
 export PYTHONDONTWRITEBYTECODE=1
 
-# number OPTION TEXT: refuses what is no number.
+# number OPTION TEXT: exits with an error unless TEXT is a non-negative integer.
 number() {
     [[ $2 =~ ^[0-9]{1,18}$ ]] && return
-    echo "run.sh: $1: '$2' is no number" >&2
+    echo "run.sh: $1: invalid number '$2'" >&2
     exit 2
 }
 
@@ -41,7 +41,7 @@ if [ -n "$help" ]; then
 fi
 
 number --runs "$runs"
-[ "$runs" -gt 0 ] || { echo "run.sh: --runs: at least 1" >&2 && exit 2; }
+[ "$runs" -gt 0 ] || { echo "run.sh: --runs must be at least 1" >&2 && exit 2; }
 [ -z "$seed" ] || number --seed "$seed"
 
 cd "$root" || exit 2
@@ -53,10 +53,10 @@ fi
 if [ -n "$list" ]; then
     exec tests/jepsen/jepsen.py "${options[@]}" --list
 fi
-# Wrong options are told before minutes of building; a fresh machine may have no Python yet.
+# Validate the options before a build that takes minutes. A fresh machine may not have Python yet.
 [ ! -x /usr/bin/python3 ] || tests/jepsen/jepsen.py "${options[@]}" --check || exit 2
 if [ -z "$build" ]; then
-    echo "building (minutes the first time) ..." >&2
+    echo "building (the first build takes a few minutes)..." >&2
     log=$(mktemp)
     if ! tests/lib/parts.sh packages >"$log" 2>&1 || ! tests/lib/parts.sh build "$preset" >>"$log" 2>&1; then
         tail -20 "$log"
@@ -69,7 +69,7 @@ fi
 for ((i = 0; i < runs; i++)); do
     repeat=()
     [ -z "$seed" ] || repeat=(--seed "$((seed + i))")
-    # HUP, when this script is ended: unshare, which the run is inside of, ignores TERM.
+    # If this script dies, send SIGHUP to the run. The run is wrapped in unshare, which ignores SIGTERM.
     setpriv --pdeathsig HUP tests/jepsen/jepsen.py "${options[@]}" "${repeat[@]}"
     status=$?
     [ "$status" -eq 0 ] || exit "$status"

@@ -1,16 +1,16 @@
 #!/bin/sh
-# Runs a unit test, under the program that LQ_LAUNCHER names with its options, if it does: so one build is tested twice.
-# Under valgrind each process of a test case looks for leaks at its end. The tests named here clean up so well that
-# all their cases run in one process, in half the time.
+# Runs a unit test under the command in LQ_LAUNCHER, if set, so that one build can be tested with and without valgrind.
+# Valgrind checks for leaks when each forked test case exits. The tests listed here clean up after every case, so they
+# can run in a single process, which halves the time.
 if [ -n "${LQ_LAUNCHER:-}" ]; then
     case ${1##*/} in
     test_engine* | test_replica* | test_proposer* | test_links* | test_admin* | test_members* | test_snapshot*)
         export CK_FORK=no
         ;;
-    *_fork) # what threads of the parent held is lost in a child, whoever wrote it
+    *_fork) # a forked child always leaks the memory held by the parent's other threads
         LQ_LAUNCHER="$LQ_LAUNCHER --leak-check=no"
         ;;
     esac
 fi
-# shellcheck disable=SC2086 # words
+# shellcheck disable=SC2086 # split into a command and its options
 exec ${LQ_LAUNCHER:-} "$@"

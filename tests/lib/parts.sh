@@ -1,6 +1,6 @@
 #!/bin/bash
-# The commands of tests/run.sh, one function each: parts.sh COMMAND [ARGUMENT]...
-# Numbers that make a run longer or shorter are set here; docs/testing.md explains them.
+# The commands that tests/run.sh runs, one function each: parts.sh COMMAND [ARGUMENT]...
+# Iteration counts and durations are set here; docs/testing.md explains them.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -11,8 +11,8 @@ long=${LQ_LONG:-}
 export GOCACHE=${GOCACHE:-$out/go-cache}
 valgrind='valgrind --quiet --error-exitcode=99 --leak-check=full --errors-for-leak-kinds=definite --num-callers=25'
 
-# Sets an environment variable unless the caller did: number NAME USUAL LONG
-number() {
+# default_to NAME NORMAL LONG: exports NAME unless it is already set. The value is LONG under --long, otherwise NORMAL.
+default_to() {
     local value=$2
     [ -z "$long" ] || value=$3
     if [ -z "${!1:-}" ]; then
@@ -22,12 +22,13 @@ number() {
 
 need() {
     if [ ! -e "$1" ]; then
-        echo "$1 is not there"
+        echo "$1 does not exist"
         exit 1
     fi
 }
 
-# The unit tests that the quick run has under sanitizers: those that read bytes from outside or draw whole histories.
+# The unit tests that the quick run executes under sanitizers: those that parse untrusted input or generate random
+# histories.
 quick_units=(admin_hostile client_random config datadir entry frame_stream proposer_reconnect journal_damage journal_forged
     links_hostile members message message_hello replica_replace session_random session_unsent snapfile table_model)
 
@@ -36,8 +37,8 @@ packages() {
     deploy/install-deps.sh "$@"
 }
 
-# build PRESET [quick | bench]: all of it, or what the preset is for; or what the quick run has of it; or the load
-# generators, too.
+# build PRESET [quick | bench]: builds the targets that the preset's tests need. "quick" builds only what the quick run
+# needs, and "bench" adds the load generators.
 build() {
     local options=(-DLOQUET_TESTS=ON -DCMAKE_RULE_MESSAGES=OFF) targets=() file
     case $* in
@@ -65,7 +66,7 @@ build() {
     assertions)
         options+=("-DLOQUET_RAFT_PREFIX=$out/raft")
         targets=(--target loquet_sim)
-        for file in tests/unit/replica/test_engine*.c; do # what is next to libraft
+        for file in tests/unit/replica/test_engine*.c; do # the tests of the code that calls libraft
             targets+=("$(basename "$file" .c)")
         done
         tests/sim/raft_assertions.sh "$out/raft"
@@ -77,7 +78,8 @@ build() {
 
 # ---- Tests in C, run by ctest.
 
-# The output of the tests that failed, at most 40 lines of each, marked so that run.sh does not count it twice.
+# Prints the last 40 lines of each failed test in a ctest log. The "| " prefix keeps the runner from counting them
+# twice.
 what_failed() {
     awk '
         / Testing: / { n = 0 }
@@ -91,7 +93,8 @@ what_failed() {
         }' "$1"
 }
 
-# run_ctest PRESET SELECTION: the whole output, so that the counts are in it; at the end once more what failed.
+# run_ctest PRESET SELECTION: runs ctest verbosely so that the runner can read the test counts, then repeats the
+# failures.
 run_ctest() {
     local log=$out/$1/Testing/Temporary/LastTest.log
     if ! ctest --test-dir "$out/$1" "${@:2}" --verbose --no-tests=error --parallel "$jobs" \
@@ -102,27 +105,28 @@ run_ctest() {
     fi
 }
 
-# unit PRESET [valgrind | emulated]: both are many times slower, and so have smaller numbers.
+# unit PRESET [valgrind | emulated]: runs the unit tests. Both variants are much slower, so they use fewer iterations.
 unit() {
     local selection=^unit leave_out=()
     ctest_limit=170
     case $* in
     *valgrind)
         ctest_limit=580
-        leave_out=(-E 'client_package|client_tls') # one builds programs, the others' handshakes would be too slow
+        # client_package compiles programs, and TLS handshakes are too slow under valgrind
+        leave_out=(-E 'client_package|client_tls')
         export LQ_LAUNCHER=$valgrind
         export CK_TIMEOUT_MULTIPLIER=20
-        number LQ_SEEDS 1 20
-        number LQ_OPS 1500 500000
-        number LQ_THREADS 100 1000
+        default_to LQ_SEEDS 1 20
+        default_to LQ_OPS 1500 500000
+        default_to LQ_THREADS 100 1000
         ;;
     *emulated)
         ctest_limit=580
-        leave_out=(-E client_package) # it builds programs with the host's compiler
+        leave_out=(-E client_package) # this test compiles programs with the host's compiler
         export CK_TIMEOUT_MULTIPLIER=20
-        number LQ_SEEDS 2 20
-        number LQ_OPS 20000 500000
-        number LQ_THREADS 100 1000
+        default_to LQ_SEEDS 2 20
+        default_to LQ_OPS 20000 500000
+        default_to LQ_THREADS 100 1000
         ;;
     dev) export CK_TIMEOUT_MULTIPLIER=5 ;;
     assertions) selection='^unit\.engine' ;;
@@ -130,24 +134,24 @@ unit() {
     if [ -n "$long" ]; then
         ctest_limit=$((ctest_limit * 20))
         export CK_TIMEOUT_MULTIPLIER=100
-        number LQ_SEEDS 200 200
-        number LQ_OPS 20000000 20000000
+        default_to LQ_SEEDS 200 200
+        default_to LQ_OPS 20000000 20000000
     fi
     run_ctest "$1" -R "$selection" "${leave_out[@]}"
 }
 
-# The blocking client, whose threads share it, under ThreadSanitizer; the server is the plain one.
+# Runs the multithreaded client tests under ThreadSanitizer, against the release server.
 client_tsan() {
     local name status=0
-    number LQ_THREADS 200 1000
+    default_to LQ_THREADS 200 1000
     for name in blocking fork names threads uv; do
         LOQUETD=$out/release/server/loquetd CK_TIMEOUT_MULTIPLIER=5 "$out/tsan/tests/client/test_client_$name" || status=1
     done
     return $status
 }
 
-# The server's disk, resolver, handshake and reload threads under ThreadSanitizer. Reports go to files, so that one fails
-# the part even if its server was killed on purpose afterwards.
+# Tests the server's disk, resolver, handshake and reload threads under ThreadSanitizer. Reports are written to files so
+# that a report fails the part even if a test later kills the server on purpose.
 server_tsan() {
     local reports=$out/tsan/reports status=0
     environment
@@ -161,7 +165,7 @@ server_tsan() {
 
 # ---- The simulator.
 
-# What loquet_sim prints, and at the end once more what failed, and its own last count as run.sh reads it.
+# Passes loquet_sim's output through, then repeats the failures and prints the final count in the runner's format.
 count_seeds() {
     awk '
         { print }
@@ -174,7 +178,7 @@ count_seeds() {
         }'
 }
 
-# simulate PRESET OPTION...: fresh seeds, SIM_SEEDS of them, or those from LQ_SEED on.
+# simulate PRESET OPTION...: runs SIM_SEEDS seeds, starting at LQ_SEED if it is set and at a random seed otherwise.
 simulate() {
     environment
     "$out/$1/tests/sim/loquet_sim" --seeds "$SIM_SEEDS" ${LQ_SEED:+--first "$LQ_SEED"} --jobs "$jobs" "${@:2}" 2>&1
@@ -183,9 +187,9 @@ simulate() {
 # sim PRESET
 sim() {
     case $1 in
-    release) number SIM_SEEDS 2000 100000 ;;
-    dev) number SIM_SEEDS 100 5000 ;;
-    assertions) number SIM_SEEDS 300 10000 ;;
+    release) default_to SIM_SEEDS 2000 100000 ;;
+    dev) default_to SIM_SEEDS 100 5000 ;;
+    assertions) default_to SIM_SEEDS 300 10000 ;;
     esac
     simulate "$1" | count_seeds
 }
@@ -198,43 +202,43 @@ quick_sim() {
 }
 
 sim_repeat() {
-    number SIM_SEEDS 100 2000
+    default_to SIM_SEEDS 100 2000
     simulate release --repeat-check | count_seeds
 }
 
 sim_failover() {
     local status=0
-    number SIM_SEEDS 200 1000
+    default_to SIM_SEEDS 200 1000
     simulate release --failover closed | count_seeds || status=1
     simulate release --failover silent | count_seeds || status=1
     return $status
 }
 
-# find_planted NUMBER NAME: whether some seed finds that fault. It counts only if a check says so, be it one of the
-# simulator or one of the program, and if the same seed is well without the fault.
+# find_planted NUMBER NAME: succeeds if some seed detects that mutant (a deliberately injected bug). A detection counts
+# only if a simulator check or a product assertion fails, and the same seed passes without the mutant.
 find_planted() {
     local found seed why
     if found=$(simulate planted --plant "$1" --until-fail --quick); then
-        echo "$2 ($1): not found within $SIM_SEEDS seeds, $(head -n 1 <<<"$found")"
+        echo "$2 ($1): not detected within $SIM_SEEDS seeds, $(head -n 1 <<<"$found")"
         return 1
     fi
     seed=$(sed -n 's/^replay: .*--seed \([0-9]*\).*/\1/p' <<<"$found" | head -n 1)
     why=$(grep -m 1 -E '^FAILED: at |: check failed: ' <<<"$found") || why=
     if [ -z "$seed" ] || [ -z "$why" ]; then
-        printf '%s (%s): no check found it:\n%s\n' "$2" "$1" "$(tail -n 20 <<<"$found")"
+        printf '%s (%s): failed, but not in a check:\n%s\n' "$2" "$1" "$(tail -n 20 <<<"$found")"
         return 1
     fi
     if ! "$out/planted/tests/sim/loquet_sim" --seed "$seed" >/dev/null; then
-        echo "$2 ($1): seed $seed fails without it, too"
+        echo "$2 ($1): seed $seed also fails without the mutant"
         return 1
     fi
     echo "$2 ($1): seed $seed: $why"
 }
 
-# Each fault of protocol/base/lq_planted.h is one test.
+# Mutation testing with the simulator. Each mutant in protocol/base/lq_planted.h counts as one test.
 sim_planted() {
     local fault name good=0 bad=0
-    number SIM_SEEDS 5000 5000
+    default_to SIM_SEEDS 5000 5000
     while read -r fault name; do
         if find_planted "$fault" "$name"; then
             good=$((good + 1))
@@ -246,11 +250,11 @@ sim_planted() {
     [ $bad -eq 0 ]
 }
 
-# Each fault of client/c/core/lq_client_planted.h is one test: the random test of the client's core fails with it by a check of
-# its own or of the program, and passes at the same seed without it.
+# Mutation testing of the client core. Each mutant in client/c/core/lq_client_planted.h counts as one test. The
+# randomized test must fail a check or an assertion with the mutant, and pass with the same seed without it.
 client_planted() {
     local fault name found seed good=0 bad=0 test=$out/planted/tests/unit/client/test_client_random
-    number LQ_SEEDS 20 200
+    default_to LQ_SEEDS 20 200
     while read -r fault name; do
         found=$(LQ_PLANT=$fault "$test" 2>&1) && found="passed: $found"
         seed=$(sed -n 's/^seed \([0-9]*\) .*/\1/p' <<<"$found")
@@ -258,7 +262,7 @@ client_planted() {
             echo "$name ($fault): seed $seed: $(tail -n 1 <<<"$found")"
             good=$((good + 1))
         else
-            printf '%s (%s): not found, or found without it:\n%s\n' "$name" "$fault" "$found"
+            printf '%s (%s): not detected, or the seed also fails without the mutant:\n%s\n' "$name" "$fault" "$found"
             bad=$((bad + 1))
         fi
     done < <(sed -n 's/^ *LQ_PLANT_CLIENT_\([A-Z_]*\) = \([1-9][0-9]*\),.*/\2 \1/p' client/c/core/lq_client_planted.h)
@@ -279,11 +283,11 @@ golden() {
 }
 
 fuzz() {
-    number FUZZ_SECONDS 5 600
+    default_to FUZZ_SECONDS 5 600
     tests/fuzz/run.sh "$out/fuzz"
 }
 
-# ---- Checks of the source itself.
+# ---- Static checks.
 
 static() {
     "tests/static/$1"
@@ -301,9 +305,9 @@ tidy() {
     tests/static/check_tidy.py "$out/tidy-stamps" "$out/dev" "$out/fuzz" "$out/planted"
 }
 
-# ---- Whole programs. PRESET says which build of them, NAME... picks some of the tests.
+# ---- End-to-end tests. PRESET selects the build, and NAME... selects tests.
 
-# What the test programs in Python need to know.
+# Exports the seed and the sanitizer options for the test programs.
 environment() {
     [ -z "${LQ_SEED:-}" ] || export LOQUET_TEST_SEED="${LOQUET_TEST_SEED:-$LQ_SEED}"
     export ASAN_OPTIONS=abort_on_error=1:detect_leaks=1:detect_stack_use_after_return=1
@@ -313,7 +317,8 @@ environment() {
 cli() {
     need tests/cli/run.py
     environment
-    if [ "$1" = release ] && [ -e "$out/release/tests/faults/liblqslew.so" ]; then # it can't be loaded under sanitizers
+    # the library cannot be preloaded under sanitizers
+    if [ "$1" = release ] && [ -e "$out/release/tests/faults/liblqslew.so" ]; then
         export LQ_SLEW_LIB=$out/release/tests/faults/liblqslew.so
     fi
     LOQUETD=$out/$1/server/loquetd LOQUET=$out/$1/client/cli/loquet tests/cli/run.py "${@:2}"
@@ -325,38 +330,38 @@ integration() {
     LOQUETD=$out/$1/server/loquetd tests/integration/run.py "${@:2}"
 }
 
-# The tools that judge a cluster, by themselves.
+# Self-tests of the fault injection library (faults) and the history checker (judge).
 faults() {
     need "$out/release/tests/faults/liblqfaults.so"
     environment
-    number LQ_FAULTS_ROUNDS 30 1000
+    default_to LQ_FAULTS_ROUNDS 30 1000
     LQ_FAULTS_LIB=$out/release/tests/faults/liblqfaults.so tests/faults/run.py
 }
 
 judge() {
     environment
-    number LQ_JUDGE_SEEDS 4 100
+    default_to LQ_JUDGE_SEEDS 4 100
     LOQUETD=$out/release/server/loquetd tests/judge/run.py
 }
 
-# Real clusters: what is done to their nodes, and the tests of simple mode through each of them.
+# Runs the tests that start real clusters and inject faults into their nodes.
 cluster() {
     need "$out/release/tests/faults/liblqfaults.so"
     environment
-    number LQ_POWER_ROUNDS 6 100
+    default_to LQ_POWER_ROUNDS 6 100
     export LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-4}"
     export LQ_FAULTS_LIB=$out/release/tests/faults/liblqfaults.so LQ_PLANTED_LOQUETD=$out/planted/server/loquetd
     LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/cluster "$@"
 }
 
-# admin FOLDER [NAME]...: the admin port of real servers, as a browser or Prometheus sees it.
+# admin FOLDER [NAME]...: tests the admin port of real servers with a browser or Prometheus.
 admin() {
     environment
     export PYTHONPATH=$root/tests/cluster LOQUET_TEST_JOBS="${LOQUET_TEST_JOBS:-3}"
     LOQUETD=$out/release/server/loquetd tests/integration/run.py --in "tests/$1" "${@:2}"
 }
 
-# The releases beside this version.
+# Builds the previous releases for the upgrade tests.
 released() {
     tests/upgrade/released.sh "$out/released"
 }
@@ -367,7 +372,7 @@ upgrade() {
     LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/upgrade "$@"
 }
 
-# One run of tests/jepsen; prints how it ended if that was not well. jepsen_run NAME ARGUMENT...
+# jepsen_run NAME ARGUMENT...: runs tests/jepsen once, and prints the end of the log if the run fails.
 jepsen_run() {
     local log=$out/jepsen-$1.log
     if tests/jepsen/jepsen.py --out "$out/jepsen" "${@:2}" >"$log" 2>&1; then
@@ -381,8 +386,8 @@ jepsen_run() {
     fi
 }
 
-# What the failover runs are made of; then mixed runs, side by side as each has namespaces of its own: as shipped, with
-# sanitizers and TLS, and with clocks of different rates.
+# Tests the fault injection harness itself, then runs three mixed-fault tests: the release build, sanitizers with TLS,
+# and clock drift. They run in parallel because each has its own namespaces.
 jepsen() {
     local seconds=${LQ_JEPSEN_SECONDS:-60} preset
     environment
@@ -400,15 +405,15 @@ jepsen() {
     wait
 }
 
-# The library in front of a cluster that is hurt, or restarted, and the examples.
+# Tests the C library against a cluster during faults and planned restarts, and runs the examples.
 library() {
     environment
-    number LQ_LIBRARY_SECONDS 25 600
+    default_to LQ_LIBRARY_SECONDS 25 600
     export LQ_USERS=$out/release/tests/client/lq_users LQ_EXAMPLES=$out/release/client/c/examples
     LOQUETD=$out/release/server/loquetd tests/integration/run.py --in tests/client test_examples test_faults test_planned "$@"
 }
 
-# The client library inside of other projects.
+# Tests embedding the client library in other projects.
 embed() {
     tests/client/test_embed.py
 }
@@ -426,7 +431,7 @@ security() {
     LOQUETD=$out/$1/server/loquetd tests/integration/run.py --in tests/security "${@:2}"
 }
 
-# with_tls COMMAND...: every server and client of it has a certificate.
+# with_tls COMMAND...: runs the command with mTLS enabled for all servers and clients.
 with_tls() {
     LQ_TLS=1 "$@"
 }
@@ -438,12 +443,12 @@ tls_matrix() {
 
 tls_library() {
     ctest_limit=170
-    number LQ_LIBRARY_SECONDS 12 600
+    default_to LQ_LIBRARY_SECONDS 12 600
     run_ctest release -R '^unit\.client_(blocking|fork|holders|names|threads|uv|uv_fork|uv_holders)$'
     library test_storm
 }
 
-# ---- Clients in other languages, and what is shipped.
+# ---- Clients in other languages, and release artifacts.
 
 client_check() {
     environment

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Fetches what a clean root lacks to install these packages, from that root's own sources, and makes an archive of it for
-# machines without a network. Fails if that release without backports does not have it all.
+# Builds an apt archive for offline test machines. It downloads what the clean root needs to install the given packages,
+# using the root's own sources. Fails if a dependency is not available in that release without backports.
 #
 # usage: tests/packages/archive.sh ROOT FOLDER PACKAGE...         (absolute paths; a package is a name or a file)
 set -euo pipefail

@@ -1,8 +1,8 @@
 #!/bin/bash
-# Boots one machine of machines.py, which calls this in a mount namespace and a network namespace of their own. The machine's
-# file system is ROOT with the changes that FOLDER/disk holds. All mounts end with the machine.
+# Boots one test machine. machines.py calls this script in new mount and network namespaces. The machine's file system
+# is an overlay of FOLDER/disk on ROOT. All mounts disappear when the machine stops.
 #
-# usage: boot.sh ROOT FOLDER CGROUP [OPTION OF SYSTEMD-NSPAWN]...
+# usage: boot.sh ROOT FOLDER CGROUP [SYSTEMD-NSPAWN OPTION]...
 set -euo pipefail
 
 if [ "$1" != --in-cgroup ]; then
@@ -15,7 +15,7 @@ mkdir -p changes root
 mount -o loop,noinit_itable disk changes
 mkdir -p changes/upper changes/work
 mount -t overlay -o "lowerdir=$root,upperdir=changes/upper,workdir=changes/work" overlay root
-# systemd-nspawn is to see its own cgroup alone, and no service manager of this host.
+# Hide the host's cgroups and service manager from systemd-nspawn.
 mount -t tmpfs tmpfs /sys/fs/cgroup
 mount -t cgroup2 cgroup2 /sys/fs/cgroup
 mount -t tmpfs tmpfs /run

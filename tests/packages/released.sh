@@ -1,6 +1,6 @@
 #!/bin/bash
-# Builds packages of release 0.1.0, which had none: its code and its unit in the packaging of 0.2.0, not optimised. Builds only
-# when FOLDER does not hold them yet.
+# Builds unoptimized Debian packages of release 0.1.0, which shipped without packages, by combining its code and systemd
+# unit with the packaging of 0.2.0. Does nothing if FOLDER already contains them.
 #
 # usage: tests/packages/released.sh FOLDER
 set -euo pipefail

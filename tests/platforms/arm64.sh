@@ -11,7 +11,7 @@ if [ "${1:-}" != --emulated ]; then
     deploy/install-deps.sh arm64
     cmake --preset release -B "$LQ_BUILD/release" --toolchain "$PWD/deploy/arm64.cmake"
     cmake --build "$LQ_BUILD/release" -j "$(nproc)"
-    # Tests start arm64 programs themselves. A binfmt_misc of our own lets them, and leaves the host's as it is.
+    # The tests execute arm64 binaries directly. A private binfmt_misc mount allows that without changing the host's.
     emulate=(unshare --map-users=all --map-groups=all --fork --mount-binfmt=/proc/sys/fs/binfmt_misc
         "--load-interp=$(cat /usr/share/qemu/binfmt.d/qemu-aarch64.conf)")
     "${emulate[@]}" true || { echo "needs Linux 6.7 or later, for binfmt_misc in a user namespace" && exit 77; }

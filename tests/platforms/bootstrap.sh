@@ -7,7 +7,7 @@
 # FOLDER is reused by later runs, so work in a copy or an overlay.
 set -euo pipefail
 
-give_up() {
+die() {
     [ ! -s "${log:-}" ] || tail -20 "$log" >&2
     echo "bootstrap: $*" >&2
     exit 1
@@ -19,18 +19,18 @@ mkdir -p "${root%/*}"
 exec 9>"$root.lock"
 flock 9
 [ ! -e "$root" ] || exit 0
-[ "$(id -u)" -eq 0 ] || give_up "debootstrap needs root"
+[ "$(id -u)" -eq 0 ] || die "debootstrap needs root"
 
-# shellcheck disable=SC2016 # the field's name is for apt
+# shellcheck disable=SC2016 # apt expands this field name
 mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Origin: Debian' 'Label: Debian' | sed -n 1p)
-[ -n "$mirror" ] || give_up "apt knows no source of Debian: run apt-get update"
+[ -n "$mirror" ] || die "apt has no Debian package source: run apt-get update"
 
 work=$(mktemp -d "$root.XXXXXX")
 trap 'rm -rf --one-file-system "$work"' EXIT
 log=$work/log
-# What debootstrap mounts ends with its namespace. Nothing here has to survive a power failure.
+# Skip fsync, because this root need not survive a power failure. debootstrap's mounts disappear with its namespace.
 export DPKG_FORCE=security-mac,downgrade,unsafe-io
-unshare --mount debootstrap --variant=minbase "${@:3}" "$1" "$work/root" "$mirror" >"$log" 2>&1 || give_up "debootstrap failed"
+unshare --mount debootstrap --variant=minbase "${@:3}" "$1" "$work/root" "$mirror" >"$log" 2>&1 || die "debootstrap failed"
 rm -f "$work"/root/var/cache/apt/archives/*.deb "$work/root/etc/hostname" "$work/root/var/lib/dbus/machine-id"
 : >"$work/root/etc/machine-id"
 echo "127.0.0.1 localhost" >"$work/root/etc/hosts"

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Runs a command as root inside another root file system, in /src, with a clean environment. The network is the host's.
-# All mounts and processes end with the command.
+# Runs a command as root inside another root file system, in /src, with a clean environment and the host's network. All
+# mounts and processes are cleaned up when the command exits.
 #
 # usage: tests/platforms/enter.sh ROOT [NAME=VALUE]... COMMAND [ARGUMENT]...
 set -euo pipefail
@@ -17,11 +17,11 @@ mount --bind -o ro /etc/resolv.conf etc/resolv.conf
 mount -t proc proc proc
 mount --rbind /dev dev
 mount --rbind /sys sys
-# Not chroot: the kernel refuses to create user namespaces inside one.
+# Use pivot_root, because the kernel refuses to create user namespaces inside a chroot.
 pivot_root . mnt
 hash -r
 umount --lazy /mnt
 cd /src
-# This shell stays as process 1 and reaps orphans.
+# Do not exec: this shell remains PID 1 and reaps orphans.
 env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin HOME=/root DPKG_FORCE=security-mac,downgrade,unsafe-io \
     ${http_proxy:+"http_proxy=$http_proxy"} "${@:2}"

@@ -26,7 +26,7 @@ bootstrap() {
     tests/platforms/bootstrap.sh "$release" "$bare"
 }
 
-# Puts the working tree at /src in the root. An earlier build there is kept.
+# Copies the working tree to /src in the root, keeping any existing build directory there.
 copy_source() {
     bootstrap
     [ -e "$root/src" ] || { cp -aT "$bare" "$root" && mkdir "$root/src"; }

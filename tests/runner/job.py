@@ -1,4 +1,4 @@
-"""A running part: its process, time limit, log and clean-up."""
+"""A running test part: its process, time limit, log and cleanup."""
 
 import contextlib
 import os
@@ -13,7 +13,7 @@ from plan import Part
 
 def lower_priority() -> None:
     os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
-    # With autogroups the kernel divides the CPU between sessions first, whatever the priority of their processes.
+    # With autogroups, the kernel divides CPU time between sessions before it considers process priorities.
     pathlib.Path("/proc/self/autogroup").write_text("19")
 
 
@@ -22,7 +22,7 @@ class Job:
         self.part = part
         self.log = logs / f"{part.name}.log"
         self.limit_s = limit_s
-        self.charged_s = 0.0  # toward the limit
+        self.charged_s = 0.0  # time counted toward the limit
         self.cpu_s = 0.0
         self.started = time.monotonic()
         self.mark = f"{os.getpid()}-{part.name}"
@@ -32,17 +32,17 @@ class Job:
                 stdout=log, stderr=log, preexec_fn=self.prepare_child)
 
     def prepare_child(self) -> None:
-        for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP):  # ignored under nohup or "&", but tests send them
+        for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP):  # nohup and "&" ignore these, but tests send them
             signal.signal(number, signal.SIG_DFL)
         if self.part.kind == "batch":
             os.setsid()
             with contextlib.suppress(OSError):
                 lower_priority()
         else:
-            os.setpgid(0, 0)  # the session stays, since sudo remembers a password per terminal
+            os.setpgid(0, 0)  # keep the session, because sudo caches credentials per terminal
 
     def marked_pids(self) -> list[int]:
-        """The part's processes, whatever group or session they moved to."""
+        """Returns the PIDs of the part's processes, including any that moved to another process group or session."""
         pids = []
         for name in filter(str.isdigit, os.listdir("/proc")):
             with contextlib.suppress(OSError):
@@ -64,7 +64,7 @@ class Job:
         self.process.wait()
 
     def poll(self) -> results.Result | None:
-        """The result, once the part has ended or was killed at its limit."""
+        """Returns the result if the part has exited or exceeded its time limit, and None while it is still running."""
         pid, status, usage = os.wait4(self.process.pid, os.WNOHANG)
         problem = ""
         if pid:

@@ -1,4 +1,4 @@
-"""Runs the parts of parts.txt. Started by tests/run.sh, which documents the options."""
+"""Runs the test parts listed in parts.txt. Started by tests/run.sh, which documents the options."""
 
 import argparse
 import os
@@ -15,7 +15,7 @@ from plan import Part
 from results import Result
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-LONG_FACTOR = 20  # of time limits under --long
+LONG_FACTOR = 20  # multiplies the time limits under --long
 TAIL_LINES = 60
 
 
@@ -32,7 +32,7 @@ def report(job: Job, result: Result) -> None:
 
 
 def blocked(part: Part, done: dict[Part, Result]) -> Result | None:
-    """The result of a part that cannot run because a part that it needs failed or was skipped."""
+    """Returns the result for a part whose dependency failed or was skipped, or None if the part can run."""
     needed = {other.name: result for other, result in done.items() if other.name in part.needs}
     if failed := [name for name, result in needed.items() if result.problem]:
         return Result(failed=1, problem=f"not run: it needs {failed[0]}", did_run=False)

@@ -1,4 +1,4 @@
-"""Which parts run, and which of them may run at the same time. No I/O."""
+"""Selects the parts to run and decides which may run concurrently. Does no I/O."""
 
 import dataclasses
 import fnmatch
@@ -37,12 +37,12 @@ def parse(table: str) -> list[Part]:
 
 
 def select(parts: list[Part], run: str, patterns: list[str]) -> list[Part]:
-    """The parts that match a pattern, or without patterns those of `run`, plus everything they need."""
+    """Returns the parts that match `patterns`, or the parts of `run` if there are no patterns, plus their dependencies."""
     names = set() if patterns else {part.name for part in parts if part.run in RUNS[run]}
     for pattern in patterns:
         matches = fnmatch.filter([part.name for part in parts], pattern)
         if not matches:
-            raise ValueError(f"no part is called '{pattern}': see --list")
+            raise ValueError(f"no part matches '{pattern}': see --list")
         names.update(matches)
     for part in reversed(parts):
         if part.name in names:
@@ -51,7 +51,7 @@ def select(parts: list[Part], run: str, patterns: list[str]) -> list[Part]:
 
 
 def next_part(waiting: list[Part], running: list[Part]) -> Part | None:
-    """The part to start now, if any. One timed part and one batch part may overlap."""
+    """Returns the part to start now, or None. One timed part and one batch part may overlap."""
     unfinished = {part.name for part in waiting + running}
     busy = {part.kind for part in running}
     if "alone" in busy:

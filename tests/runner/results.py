@@ -1,4 +1,4 @@
-"""Reads the log and exit status of a part, and adds up the results. No I/O."""
+"""Derives a part's result from its log and exit status, and totals the results. Does no I/O."""
 
 import collections
 import dataclasses
@@ -6,8 +6,8 @@ import re
 
 from plan import Part
 
-# A part that cannot run on this machine exits with 77, after a line that says what it needs. The status alone is not enough:
-# `loquet status` uses it for a degraded cluster.
+# A part that cannot run on this machine prints a "needs ..." line and exits with 77. The status alone is ambiguous,
+# because `loquet status` also exits with 77 for a degraded cluster.
 SKIP_STATUS = 77
 SKIP_LINE = re.compile(r"^(?:[\w-]+: )?(needs .*)\n*\Z", re.M)
 
@@ -49,7 +49,7 @@ def skipped_part(reason: str) -> Result:
 
 
 def evaluate(part: Part, log: str, status: int, problem: str = "") -> Result:
-    """`problem` is what the runner itself saw go wrong, such as a timeout."""
+    """Returns the part's result. `problem` is a failure that the runner detected itself, such as a timeout."""
     if status == SKIP_STATUS and not problem and not read_log(log).failed and (line := SKIP_LINE.search(log)):
         return skipped_part(line[1])
     result = Result() if part.counts == "-" else read_log(log)
@@ -68,14 +68,14 @@ def evaluate(part: Part, log: str, status: int, problem: str = "") -> Result:
 
 
 def require(results: dict[Part, Result], names: set[str]) -> None:
-    """Turns the skip of any of these parts into a failure."""
+    """Marks each part in `names` as failed if it was skipped."""
     for part, result in results.items():
         if part.name in names and not result.did_run and not result.problem:
             result.failed, result.problem = 1, "it was skipped, but this run requires it"
 
 
 def summary(results: dict[Part, Result]) -> list[str]:
-    """The closing lines. Only test cases count as passed; every kind of failure counts as failed."""
+    """Returns the summary lines. Only test cases count as passed, but every kind of failure counts as failed."""
     passed: collections.Counter[str] = collections.Counter()
     for part, result in results.items():
         passed[part.counts] += result.passed

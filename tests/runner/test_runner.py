@@ -1,4 +1,4 @@
-"""The runner reports every failure, and counts only test cases that passed."""
+"""Tests that the runner reports every failure and counts only the test cases that passed."""
 
 import contextlib
 import io

@@ -1,12 +1,12 @@
 #!/bin/bash
-# Builds every release of Loquet for the upgrade tests, each into FOLDER/VERSION. The source is taken from the history of
-# this repository, so nothing is fetched. A release that FOLDER already holds is not built again.
+# Builds each Loquet release into FOLDER/VERSION for the upgrade tests. The source comes from this repository's history,
+# so nothing is downloaded. Releases that are already in FOLDER are not rebuilt. Each directory contains:
 #
-#   bin, include, lib    server, command line and C library; in bin also the release's test programs
-#   source               its source tree: the other client libraries, and the sample configuration
+#   bin, include, lib    the server, the CLI and the C library; bin also has the release's test programs
+#   source               the source tree, for the other client libraries and the sample configuration
 #
 # usage: tests/upgrade/released.sh [--optimised] FOLDER
-#   --optimised    with the flags that it shipped with, and without test programs: for benchmarks
+#   --optimised    build for benchmarks: with the release's own compiler flags and without test programs
 # Exits with 77 if the releases cannot run on this system.
 set -euo pipefail
 
@@ -15,25 +15,25 @@ releases=(
     0.2.0=0b10d7c8379c969f53db53792d3e8db50bc4de4a
 )
 
-give_up() {
+die() {
     [ ! -s "${log:-}" ] || tail -20 "$log" >&2
     echo "released: $*" >&2
     exit 1
 }
 
 step() {
-    "$@" >"$log" 2>&1 || give_up "$version does not build: $*"
+    "$@" >"$log" 2>&1 || die "$version does not build: $*"
 }
 
-# Links dynamically, so that LD_LIBRARY_PATH selects the library. build_c_program NAME SOURCE...
+# build_c_program NAME SOURCE...: links dynamically, so that LD_LIBRARY_PATH selects the library version.
 build_c_program() {
     step cc -D_GNU_SOURCE -I "$prefix/include" "${@:2}" -o "$prefix/bin/$1" -L "$prefix/lib" -lloquet -pthread
 }
 
 build_test_programs() {
     local tests=$prefix/source/tests
-    if [ "$version" = 0.1.0 ]; then # it has no conformance drivers
-        # A pause between two locks: without it the threads use all the CPU they can get.
+    if [ "$version" = 0.1.0 ]; then # 0.1.0 has no conformance drivers
+        # Add a pause between lock operations. Without it, the threads use all available CPU.
         sed -i 's/acts\[user->kind\](user);/& lq_user_sleep_ms(20);/' "$tests/client/users_kinds.c"
         build_c_program lq_users "$tests"/client/users*.c
     else
@@ -44,7 +44,7 @@ build_test_programs() {
 
 build_release() {
     git cat-file -e "$commit^{commit}" 2>/dev/null ||
-        give_up "the history here lacks commit $commit, which was released: fetch it (git fetch --unshallow)"
+        die "release commit $commit is not in this clone: fetch it (git fetch --unshallow)"
     rm -rf "$prefix"
     mkdir -p "$prefix/source"
     git archive "$commit" | tar -x -C "$prefix/source"
