@@ -6,9 +6,8 @@
 #
 # LOQUETD   the server (default: the release build)
 # LQ_BENCH  the load generator (default: the release build; built in build/bench if missing)
-# Missing packages are installed with apt-get, as root or with sudo. Servers use free ports of 127.0.0.1 and stop on
-# exit.
-# Exit status: 0 all goals met, 1 a goal missed or a run failed, 64 invalid options, 69 a missing dependency.
+# Missing packages are installed with apt-get, as root or with sudo. Servers use free ports of 127.0.0.1 and
+# stop on exit. Exit status: 0 all goals met, 1 a goal missed or a run failed, 64 invalid options, 69 a missing dependency.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
