@@ -1,5 +1,5 @@
-"""Latency over time as an SVG: a panel for each system, all on one logarithmic scale. It has a background of its own, so that it
-can be read on a page whose colours are not those of the reader's system."""
+"""Draws latency over time as an SVG, with one panel per system on a shared logarithmic scale. The image has its own
+background so that it stays readable when the page's color scheme differs from the reader's system."""
 
 import math
 from collections.abc import Callable
@@ -31,7 +31,7 @@ def label(x: float, y: float, words: str, anchor: str = "start") -> str:
 
 
 def line(slices: list, which: str, height_of: Callable) -> str:
-    """A slice without an answer leaves a gap."""
+    """Returns the SVG path for one statistic. An interval without responses leaves a gap."""
     steps = []
     for i, piece in enumerate(slices):
         if piece:
@@ -47,7 +47,7 @@ def ticks_around(values: list[float]) -> list[int]:
 
 
 def draw(runs: dict[str, list[dict]], seconds: float) -> str:
-    """Of the round in which Loquet's p95 was the median."""
+    """Returns the SVG for the round in which Loquet's p95 latency was the median of all rounds."""
     order = sorted(range(len(runs["loquet"])), key=lambda i: p95(runs["loquet"][i]))
     reports = [runs[system][order[len(order) // 2]] for system in SYSTEMS]
     ticks = ticks_around([piece[which] for r in reports for piece in r["slices_us"] if piece for which in LINES])

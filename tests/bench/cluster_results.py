@@ -1,9 +1,10 @@
-"""The file in which compare_cluster.py keeps all that it measured:
+"""Reads and writes the file in which compare_cluster.py stores its measurements:
 
-    {"about": {...}, "probe": {...}, "rounds": [{SHAPE: {SERIES: report of lq_bench}}]}
+    {"about": {...}, "probe": {...}, "rounds": [{SHAPE: {SERIES: lq_bench report}}]}
 
-A shape is a number of connections or "contended", with series SYSTEM-PLACE; or "tails", with the calm systems and the cases of
-tails.py. Only whole rounds are kept, so the reports of two series pair up round by round.
+A shape is a workload. It is either a connection count or "contended", with series named SYSTEM-PLACE, or it is
+"tails", with a series for each undisturbed system and for each case in tails.py. Only complete rounds are stored, so
+the reports of two series can be paired round by round.
 """
 
 import json
@@ -11,7 +12,7 @@ import os
 
 FILE = "results.json"
 
-# What a series of the cluster is compared with.
+# The baselines that each Loquet series is compared with.
 BESIDE = {
     "loquet-leader": ("etcd-leader", "floor-leader"),
     "loquet-spread": ("etcd-spread", "floor-relay"),
@@ -31,7 +32,7 @@ def load(folder: str) -> dict:
 
 
 def series(results: dict, shape: str) -> dict[str, list[dict]]:
-    """The reports of each series, by round; empty if the shape was not measured."""
+    """Returns each series' reports in round order, or an empty dict if the shape was not measured."""
     return {name: [r[shape][name] for r in results["rounds"]] for name in results["rounds"][0].get(shape, {})}
 
 
@@ -44,5 +45,6 @@ def p95(report: dict) -> float:
 
 
 def cpu_without_client(report: dict) -> float:
-    """µs a pair of the whole machine but for the load generator: the servers, and what the kernel does for them elsewhere."""
+    """Returns the machine's CPU time in µs per acquire/release pair, excluding the load generator. This includes
+    kernel work that is not charged to the server processes."""
     return report["machine_cpu_us_per_pair"] - report["client_cpu_us_per_pair"]

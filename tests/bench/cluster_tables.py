@@ -1,4 +1,4 @@
-"""The results of compare_cluster.py as Markdown, for the terminal and for docs/benchmarks.md alike."""
+"""Formats the results of compare_cluster.py as Markdown, for the terminal and for docs/benchmarks.md."""
 
 from collections.abc import Callable
 
@@ -13,7 +13,7 @@ NAMES = {
 }  # fmt: skip
 RATIOS = [(ours, theirs[i]) for i in (0, 1) for ours, theirs in BESIDE.items()] + [("loquet-leader", "thread-leader")]
 
-# What a case is, and what its events are.
+# For each case: its description, and the name of the events that it counts.
 CASES = {
     "etcd": ("etcd", ""),
     "floor": ("floor", ""),

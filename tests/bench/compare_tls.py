@@ -1,10 +1,10 @@
 #!/usr/bin/python3
-"""What TLS with certificates and rights costs a server: CPU for a pair, memory of an idle connection, and what 500 clients
-with an expired certificate do to the others.
+"""Measures the server's cost of mTLS and ACLs: CPU per acquire/release pair, memory per idle connection, and the
+effect of 500 clients with expired certificates on the valid clients.
 
-Servers with and without it get the load of 64 connections in turns; a figure is the median of the rounds' ratios. The
-500 try again as soon as they are refused. They stand for other machines, so they run at the lowest priority.
-LOQUETD and LQ_BENCH name the programs. Exits with 1 if a goal is missed.
+Servers with and without TLS are loaded with 64 connections in alternating rounds. Each result is the median of the
+per-round ratios. The 500 clients reconnect as soon as they are refused. They simulate other machines, so they run at
+the lowest priority. LOQUETD and LQ_BENCH select the binaries. Exits with 1 if a goal is missed.
 """
 
 import argparse
@@ -27,7 +27,7 @@ import lqpki
 import lqwire
 
 IDLE, STRANGERS = 1000, 500
-SETTLE_S = 5  # longer than a refusal is put off
+SETTLE_S = 5  # longer than the server delays a refusal
 REFUSED = 'loquet_refused_connections_total{port="client"}'
 
 

@@ -1,11 +1,11 @@
 #!/usr/bin/python3
-"""What it costs to look at a million locks once a second: all that the page asks for, a listing, a search that finds
-nothing, and the metrics. Prints a table; exits with 1 if a goal is missed.
+"""Measures the cost of inspecting a million locks once per second: all web UI requests, a listing, a search with no
+matches, and the metrics. Prints a table, and exits with 1 if a goal is missed.
 
     tests/bench/looking.py [--mode single|cluster] [--seconds S] [--queues N]
 
-The share of a processor is that of the server which is asked, less what it uses while nobody asks. Its turns are told by
-its own histogram, so the longest is known up to a bound. LOQUETD and LQ_BENCH name the programs.
+CPU usage is that of the queried server minus its idle usage. Event loop iteration times come from the server's
+histogram, so the longest is only known as a bucket bound. LOQUETD and LQ_BENCH select the binaries.
 """
 
 import argparse
@@ -32,7 +32,7 @@ def get(admin: str, path: str) -> str:
 
 
 def turns(admin: str) -> dict[float, int]:
-    """How many there were up to each bound, in seconds."""
+    """Returns the cumulative count of event loop iterations for each histogram bound, in seconds."""
     found = re.findall(r'loquet_turn_seconds_bucket\{le="(.*)"\} (\d+)', get(admin, "/metrics"))
     return {float(bound): int(count) for bound, count in found}
 
@@ -48,7 +48,7 @@ def cpu_percent(server: servers.Server, admin: str, paths: tuple[str, ...], seco
 
 def look(goals: Goals, mode: str, server: servers.Server, seconds: int) -> None:
     admin = server.wait_for_log(lambda pairs: pairs.get("msg") == "listening for admin", 10)["address"]
-    cpu_percent(server, admin, (), 3)  # a snapshot may be under way
+    cpu_percent(server, admin, (), 3)  # let a snapshot in progress finish
     idle = cpu_percent(server, admin, (), 5)
     before, begin, before_us = turns(admin), time.monotonic(), servers.cpu_us([server])
     get(admin, SEARCH)

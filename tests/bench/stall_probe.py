@@ -1,5 +1,7 @@
-"""Whether the machine itself stalls: three processes do nothing but write 4 KiB and sync, each to a file of its own.
-A time in which none of them ends a write is the machine's doing, and no server on it can be free of it."""
+"""Detects stalls of the machine itself. Three processes write and sync 4 KiB blocks, each to its own file.
+
+A period in which none of them completes a write is caused by the machine, so it would affect any server.
+"""
 
 import concurrent.futures
 import os
@@ -14,7 +16,7 @@ STALL_MS = 5
 
 
 def write(fd: int, seconds: float) -> list[float]:
-    """The time of the start, and those at which writes became durable."""
+    """Writes for `seconds`. Returns the start time, followed by the time at which each write became durable."""
     block = b"\1" * BLOCK
     times = [time.monotonic()]
     while times[-1] < times[0] + seconds:
@@ -37,7 +39,7 @@ def gaps_ms(times: list[float]) -> list[float]:
 
 
 def summary(writers: list[list[float]]) -> dict:
-    """Stalls are looked for only in the time in which all wrote."""
+    """Returns write and stall statistics. Stalls count only in the period when all writers were running."""
     begin, end = max(w[0] for w in writers), min(w[-1] for w in writers)
     together = sorted(t for w in writers for t in w if begin <= t <= end)
     writes = sorted(ms for w in writers for ms in gaps_ms(w))

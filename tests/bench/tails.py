@@ -1,8 +1,9 @@
-"""Latency of a cluster while it has other work too.
+"""Measures a cluster's tail latency while it also does background work.
 
-Each chore is a generator that runs in a thread beside the load until `over` is set. It yields two times of the monotonic clock
-for each event of which it has seen proof: the event lay between them. lq_bench tells its measured time by the same clock, and the
-report's "events" is the number of those inside it.
+Each kind of background work (a `chore`) is a generator that runs in a thread during the load until `over` is set.
+For each event that it has confirmed, it yields two monotonic times between which the event happened. lq_bench
+reports its measurement window on the same clock, and the report's "events" is the number of events inside that
+window.
 """
 
 import concurrent.futures
@@ -30,7 +31,8 @@ def inside(report: dict, span: Span) -> bool:
 
 
 def overlaps(report: dict, span: Span) -> bool:
-    """For work that fills its span, and may outlast the measured time."""
+    """Returns whether `span` overlaps the measurement window. Used for work that lasts for its whole span and may
+    outlast the window."""
     return report["began_s"] < span[1] and span[0] < report["began_s"] + report["seconds"]
 
 
@@ -59,7 +61,8 @@ def scrapes(cluster: clusters.Loquet, over: threading.Event) -> Iterator[Span]:
 
 
 def ordered_snapshots(cluster: clusters.Loquet, over: threading.Event) -> Iterator[Span]:
-    """The leader answers when it has taken one. The file is not read: that would be our work more than the server's."""
+    """Requests snapshots repeatedly. The leader responds once it has taken the snapshot. The body is not read,
+    because that would load this process more than the server."""
     while not over.wait(0.01):
         since, before = time.monotonic(), cluster.status()["log"]["snapshot_index"]
         urllib.request.urlopen("http://%s/v1/snapshot" % cluster.leader_admin, timeout=60).close()
@@ -68,7 +71,7 @@ def ordered_snapshots(cluster: clusters.Loquet, over: threading.Event) -> Iterat
 
 
 def members(cluster: clusters.Loquet, over: threading.Event) -> Iterator[Span]:
-    """One new node after the other joins, becomes a voter and leaves."""
+    """Repeatedly adds a new node, promotes it to voter and removes it."""
     while True:
         node, peer = cluster.start_further_node()
         steps = (("", {"node": node, "address": peer}, "standby"), ("/%d/promote" % node, {}, "voter"), ("/%d/remove" % node, {}, None))
@@ -106,7 +109,7 @@ def still_held(cluster: clusters.Loquet, locks: int) -> int:
 
 
 def run(folder: str, measure: Measure, locks: int) -> Iterator[tuple[str, dict]]:
-    """The name and the report of each case."""
+    """Runs each case and yields its name and report."""
     with clusters.Loquet(os.path.join(folder, "members")) as cluster:
         yield "scrapes", during(cluster, measure, scrapes)
         yield "members", during(cluster, measure, members)
@@ -117,6 +120,6 @@ def run(folder: str, measure: Measure, locks: int) -> Iterator[tuple[str, dict]]
         yield "snapshots", during(cluster, measure, snapshots)
         still_held(cluster, locks // 10)
     with clusters.Loquet(os.path.join(folder, "held")) as cluster:
-        hold(cluster, locks)  # This sets off a snapshot, so the case without one comes last.
+        hold(cluster, locks)  # this triggers a snapshot, so the case without snapshots runs last
         yield "held-snapshots", during(cluster, measure, ordered_snapshots, overlaps)
         yield "held", {**measure(cluster), "events": still_held(cluster, locks)}

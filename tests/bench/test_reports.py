@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Tests of what the comparisons conclude and write, on made-up results."""
+"""Tests the verdicts and output of the benchmark reports on synthetic results."""
 
 import io
 import pathlib

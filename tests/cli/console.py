@@ -1,4 +1,4 @@
-"""A loquet whose standard input, output and error are a pseudo-terminal."""
+"""Runs loquet with a pseudo-terminal as its standard input, output and error."""
 
 import os
 import pty
@@ -22,13 +22,13 @@ class Console:
         self.run = case.start(*args, **streams, env={**case.environment, "TERM": term}, process_group=0)
 
     def text(self) -> str:
-        """All that it has printed."""
+        """Returns everything that the process has printed so far."""
         while select.select([self.master], [], [], 0)[0]:
             self.data += os.read(self.master, 65536)
         return self.data.decode(errors="replace")
 
     def screen(self) -> list:
-        """The lines of the latest whole picture of `loquet top`."""
+        """Returns the lines of the last complete screen that `loquet top` drew."""
         whole = [part for part in self.text().split("\x1b[1;1H") if re.search("\x1b\\[7m.*\x1b\\[m", part)]
         lines = re.split("\x1b\\[\\d+;1H", whole[-1]) if whole else []
         return [re.sub("\x1b\\[(K|[17]?m)", "", line) for line in lines]

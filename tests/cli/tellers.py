@@ -1,9 +1,9 @@
-"""Servers that tell of locks (docs/locks-api.md) whatever a test wants them to: an admin port, and a client port that
-answers pings.
+"""Fake servers for the locks API (docs/locks-api.md). Each has an admin port that returns whatever the test sets up,
+and a client port that responds to pings.
 
-    leader, follower = self.tellers("leader", "follower")     # in a TellerCase; loquet finds them by its variables
+    leader, follower = self.tellers("leader", "follower")     # in a TellerCase; sets loquet's environment
     leader.locks["k"] = ([holder(7)], [waiter(1)])
-    leader.routes["/v1/lock"] = lambda query: (503, {...})    # in place of the usual answer; None: hang up
+    leader.routes["/v1/lock"] = lambda query: (503, {...})    # overrides the response; None closes the connection
 """
 
 import http.server
@@ -75,7 +75,7 @@ class Port(socketserver.ThreadingTCPServer):
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def handle_error(self, *unused: object) -> None:
-        """A client that is gone is no error."""
+        """Ignores errors, because clients may disconnect at any time."""
 
 
 class Teller:
@@ -83,7 +83,7 @@ class Teller:
         self.as_of = {"index": 4711, "time_ms": NOW, "wall_ms": 0, "node": None if role == "single" else node,
                       "role": role, "ready": True, "not_ready": ""}  # fmt: skip
         self.locks, self.events, self.requests, self.nonces = {}, [], [], set()
-        self.seconds = 0  # grows with each look at the activity
+        self.seconds = 0  # simulated uptime, incremented by each /v1/activity request
         self.routes = {
             "/v1/locks": self.page, "/v1/lock": self.lock, "/v1/history": self.history, "/v1/activity": self.activity,
             "/v1/ping": lambda query: (200, {"seen": query["nonce"] in self.nonces}), "/v1/lock/release": self.release,
@@ -157,7 +157,7 @@ class TellerCase(CliCase):
     serverless = True
 
     def tellers(self, *roles: str) -> list:
-        """They share their locks, and each has its own events."""
+        """Starts one fake server per role. The servers share their locks, but each has its own history events."""
         made = [Teller(node, role) for node, role in enumerate(roles, 1)]
         for teller in made:
             teller.locks = made[0].locks

@@ -1,4 +1,4 @@
-"""`loquet fence`: which tokens pass, how long the state stays locked, and what is done with a bad one."""
+"""Tests `loquet fence`: which tokens it accepts, how long it locks the state file, and how it handles a damaged file."""
 
 import json
 import os
@@ -22,13 +22,13 @@ class Fence(CliCase):
         return self.start("fence", "--state", self.state, *words, cwd=self.folder, **more)
 
     def attempt(self, *words):
-        """The exit code; the command has run if that is 0, and else not."""
+        """Returns the exit status, and asserts that the command ran if and only if the status is 0."""
         status, out, err = self.begin(*words, "--", "echo", "ran").end()
         self.assertEqual((out, err == ""), ("ran\n", True) if status == 0 else ("", False), err)
         return status
 
     def inside(self, *words, command=("sh", "-c", "echo in; exec cat")):
-        """A command that runs until its input ends."""
+        """Starts a fenced command that runs until its standard input is closed."""
         run = self.begin(*words, "--", *command, stdin=subprocess.PIPE)
         self.assertEqual(run.stdout.readline(), "in\n")
         return run

@@ -1,4 +1,4 @@
-"""`loquet force-release` against servers that answer what the test wants."""
+"""Tests `loquet force-release` against fake servers."""
 
 import re
 import socket

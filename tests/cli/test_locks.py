@@ -1,4 +1,4 @@
-"""`loquet locks`, `show` and `why` against servers that tell what the test wants, and whom they ask."""
+"""Tests `loquet locks`, `show` and `why` against fake servers, including which node they query."""
 
 import os
 import subprocess
@@ -152,7 +152,7 @@ class Whom(TellerCase):
             return all((answer["admin"], answer["outdated"]) == (node.admin, is_outdated) for answer in answers)
 
         def assert_preferred(node, is_outdated, what):
-            # A node that answers 300 ms after another is rightly passed over, so a stall may break one series.
+            # The CLI correctly ignores a node that responds 300 ms late, so retry once in case the machine stalled.
             self.assertTrue(always_chosen(node, is_outdated) or always_chosen(node, is_outdated), what + " is not preferred")
 
         first, second, leader = self.tellers("follower", "follower", "leader")
@@ -167,7 +167,7 @@ class Whom(TellerCase):
         def is_quick(words):
             began = time.monotonic()
             self.output(*words)
-            return time.monotonic() - began < 2.9  # a request is given up after 3 s
+            return time.monotonic() - began < 2.9  # the request timeout is 3 s
 
         leader, follower = self.tellers("leader", "follower")
         follower.locks["k"] = ([holder(7)], [])
@@ -226,7 +226,7 @@ class Whom(TellerCase):
 
 
 class Why(TellerCase):
-    """The sentences are tested in tests/unit/cli/test_cli_loss_reason.c."""
+    """The wording of the explanations is tested in tests/unit/cli/test_cli_loss_reason.c."""
 
     def test_only_a_slow_follower_knows(self):
         leader, follower = self.tellers("leader", "follower")

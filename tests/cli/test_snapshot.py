@@ -1,4 +1,4 @@
-"""`loquet snapshot`: files, folders, and nodes that fail. tests/cluster/test_backup.py restores what it saves."""
+"""Tests `loquet snapshot` with files, directories and failing nodes. tests/cluster/test_backup.py tests restoring."""
 
 import os
 import pathlib
@@ -19,7 +19,7 @@ BUSY = (503, {"error": "busy", "message": "not yet"})
 
 
 class Senders(admins.Cluster):
-    """Nodes of the cluster of a snapshot, which answer requests for it with `answers`, one after the other."""
+    """Fake nodes of the snapshot's cluster. They respond to successive snapshot requests with the items of `answers`."""
 
     def __init__(self, facts, *answers):
         super().__init__(2)

@@ -1,4 +1,4 @@
-"""Seeing and steering with real servers: a single one, and a cluster."""
+"""Tests inspecting and force-releasing locks against a real standalone server and a real cluster."""
 
 import os
 import subprocess
@@ -24,7 +24,7 @@ class SteerCase(CliCase):
         return self.ask("acquire", key, "--name", "deploy", "--lease", 200, "--wait", 8, *options)["token"]
 
     def free_a_queue(self):
-        """Finds who blocks a queue, and frees it. Returns the key and the token that was forced."""
+        """Finds the holder that blocks a queue and force-releases its lock. Returns the key and the released token."""
         key = "jobs/a b+&\u00e9"
         token = self.acquire(key)
         self.acquire("other")

@@ -1,4 +1,5 @@
-"""A command that ends can't allow for its unanswered renewals, so it reports them. Also: servers in quarantine."""
+"""Tests that a command reports its unanswered renewals, which can still take effect after it exits. Also tests
+commands against servers in quarantine."""
 
 import itertools
 
@@ -9,7 +10,7 @@ QUARANTINE = 6
 
 
 def losing_first_renewal():
-    """A script that ends the connection at the first renewal of a real token, and agrees to all else."""
+    """Returns a server script that closes the connection on the first renewal of a real token and accepts all other requests."""
     renewals = itertools.count()
 
     def script(peer):
@@ -34,7 +35,7 @@ class Strays(CliCase):
     serverless = True
 
     def play(self, level, command, *words, code=0):
-        """The command's JSON, and the ops that two servers heard."""
+        """Runs a command against two fake servers. Returns its JSON output and the opcodes that the servers received."""
         script = losing_first_renewal()
         with FakeServer(script, level=level) as server, FakeServer(script, level=level) as other:
             other.heard = server.heard
@@ -85,7 +86,7 @@ class TwoInstances(CliCase):
     serverless = True
 
     def test_acquire_is_unavailable(self):
-        """A long lease is checked over one connection, and the wait takes another."""
+        """The CLI checks a long lease on one connection and waits on another, so it sees two instance IDs."""
         instances = itertools.count(0xA1)
 
         def script(peer):

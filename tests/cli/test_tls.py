@@ -1,4 +1,4 @@
-"""Every command over TLS, what is said of wrong certificates and lacking rights, and where the files are named."""
+"""Tests every command over TLS, the errors for invalid certificates and missing permissions, and the TLS file settings."""
 
 import os
 import pathlib
@@ -19,7 +19,7 @@ import lqpki  # noqa: E402
 
 RIGHTS = "admin boss *\nlock worker jobs/*\nsee viewer *\n"
 
-# One for each way to a server: the driver, libcurl, and the ping that marks it.
+# One command for each way of reaching a server: the client driver, libcurl, and the ping that identifies the server.
 WAYS = (("ping",), ("show", "k"), ("force-release", "-y", "k"))
 OTHERS = (
     ("acquire", "--wait", 60, "k"), ("run", "k", "true"), ("release", "k", 1), ("renew", "k", 1), ("who", "k"), ("bench",), ("locks",),
@@ -122,7 +122,7 @@ class Certificates(TlsCase):
             self.assertDenied(self.ca.wrong(kind, "boss").flags(), "certificate.*" + said, (*WAYS, ("member", "remove", 2)))
 
     def pretend(self, files):
-        """A port that only shakes hands: loquetd does not start with a wrong certificate."""
+        """Starts a listener that only performs TLS handshakes, because loquetd would not start with an invalid certificate."""
         listener, context = socket.create_server(("127.0.0.1", 0)), files.context(ssl.PROTOCOL_TLS_SERVER)
         self.addCleanup(listener.close)
 

@@ -1,4 +1,4 @@
-"""`loquet top`, on a pseudo-terminal and without one."""
+"""Tests `loquet top` with and without a terminal."""
 
 import json
 import signal

@@ -1,5 +1,9 @@
-"""Clients with leases of 10 s lose their node, which is the leader, just before all of them renew. They come back to the others at
-once, and no lock is lost. Meant for LQ_TLS=1. LQ_STORM_CLIENTS says how many; lq_crowd lies beside LQ_USERS."""
+"""Tests a reconnection storm. Clients with 10 s leases are connected to the leader, which is killed just before they
+renew. They all reconnect to the other nodes at once, and no lock may be lost.
+
+Intended for LQ_TLS=1. LQ_STORM_CLIENTS sets the number of clients. lq_crowd must be in the same directory as
+LQ_USERS.
+"""
 
 import os
 import subprocess

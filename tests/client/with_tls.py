@@ -1,8 +1,10 @@
 #!/usr/bin/python3
-"""Runs a test of the library that is written in C; if LQ_TLS=1, so that its servers and clients speak TLS.
+"""Runs a C test of the client library. If LQ_TLS=1, configures its servers and clients to use TLS.
 
 usage: with_tls.py COMMAND...
-LQ_PKI then names a folder with `ca`, and with files that have a certificate and its key: `client`, `node`, `client expired` and so on.
+
+LQ_PKI then points to a directory that contains `ca` and files with a certificate and its key, named `client`,
+`node`, `client expired` and so on.
 """
 
 import os
@@ -18,7 +20,7 @@ from cryptography.hazmat.primitives import serialization  # noqa: E402
 
 
 def prepare(folder):
-    """Writes the files; returns the variables."""
+    """Writes the certificates to `folder` and returns the environment variables that refer to them."""
     ca = lqpki.Authority(folder)
     parties = {"client": ca.client(), "node": ca.node(hosts=(*lqpki.HOSTS, "cluster.test")), "client revoked": ca.client(),
                "client guest": ca.client("guest"), "client nameless": ca.client(""), "node client's": ca.node(usage=lqpki.CLIENT),

@@ -1,4 +1,4 @@
-"""A cluster test with an operator's tools: the command line, backups and restores."""
+"""Base class for cluster tests that use the operator's tools: the CLI, backup and restore."""
 
 import json
 import os
@@ -27,7 +27,7 @@ class OperatorCase(ClusterCase):
         return self.loquet(nodes, "snapshot", "save", os.path.join(self.cluster.folder, name))
 
     def restore(self, saved, node_id, *options):
-        """(a node that is not started yet, what the command said)"""
+        """Restores a backup into a new node. Returns the node, not yet started, and the command's output."""
         node = self.cluster.add_node(node_id).configure()
         status, said = self.run_offline(
             "--restore", saved["file"], "--to", node.data_dir, "--node-id=%d" % node_id, "--peer=" + node.peer_text, *options
@@ -42,7 +42,7 @@ class OperatorCase(ClusterCase):
         return result.returncode, result.stdout + result.stderr
 
     def wait_for_quarantine(self, node):
-        """What the node's status says of it, once the node knows of it."""
+        """Waits until the node reports a quarantine, and returns the quarantine section of its status."""
         return wait_until("the cluster is in quarantine", lambda: (found := node.status()["quarantine"])["active"] and found)
 
     def end_quarantine(self, node, *options):
@@ -50,7 +50,7 @@ class OperatorCase(ClusterCase):
         return node.wait_ready()
 
     def assertUnavailable(self, node, key):
-        """An acquire is refused because of the quarantine."""
+        """Asserts that an acquire is refused because of the quarantine."""
         owner, c = self.owner(), self.to(node)
         c.probe_level_3()
         self.assertEqual(c.share(key, owner), lqwire.not_done("S", F_QUARANTINE, owner, key))

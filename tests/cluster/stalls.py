@@ -59,17 +59,17 @@ class StallMonitor:
         tick(time.monotonic())
 
     def complete_until(self):
-        """Every stall that began before this time is in `stalls`."""
+        """Returns a time such that every stall that began before it is already in `stalls`."""
         return min(self._last_sample.copy().values(), default=0)
 
     def longest_since(self, moment):
-        """Duration of the longest stall that ended after `moment`, or 0."""
+        """Returns the duration of the longest stall that ended after `moment`, or 0."""
         return max((end - begin for begin, end in self.stalls if end >= moment), default=0)
 
 
 def cpu_wait(work_s):
-    """How long a separate process now waits for a CPU during `work_s` of computation. The monitor cannot see an overloaded
-    machine, because the scheduler favours threads that mostly sleep."""
+    """Returns how long a separate process waits for a CPU during `work_s` of computation. The monitor cannot detect
+    an overloaded machine, because the scheduler favors threads that mostly sleep."""
     code = f"""
 from time import monotonic, process_time
 began, end = monotonic(), process_time() + {work_s}

@@ -1,4 +1,4 @@
-"""Real nodes with options from the ends of their ranges, each node with other ones, serve the largest requests."""
+"""Tests that nodes serve the largest requests when each node has different options at the extremes of their ranges."""
 
 from clustercase import ClusterCase
 
@@ -17,7 +17,7 @@ class DifferentSegmentSizes(ClusterCase):
         node.extra += OPTIONS[node.id]
 
     def acquire_through(self, node):
-        """{key: token}"""
+        """Acquires maximum-length keys through `node` and returns {key: token}."""
         keys = [self.key().ljust(1024, b".") for _ in range(KEYS)]
         c = self.to(node)
         c.send(b"I" + b"n" * 1024 + b"\n" + b"".join(lqwire.acquire_frame(key, 1, 10, 255) for key in keys))

@@ -1,4 +1,4 @@
-"""Real file systems that another program fills up: the node pauses, says why, and resumes without losing anything."""
+"""Tests real file systems that another program fills up. The node must pause, report why, and resume without data loss."""
 
 import ctypes
 import errno
@@ -16,8 +16,8 @@ from lqcluster import Cluster, wait_until
 import lqcase
 
 CLONE_NEWNS = 0x20000
-MEGABYTES = {"btrfs": 32, "ext4": 32, "xfs": 300}  # XFS accepts no less
-MKFS_OPTIONS = {"btrfs": ["--mixed"]}  # data and metadata run out together
+MEGABYTES = {"btrfs": 32, "ext4": 32, "xfs": 300}  # 300 MB is the minimum size for XFS
+MKFS_OPTIONS = {"btrfs": ["--mixed"]}  # make data and metadata run out of space together
 
 
 def run(*command):
@@ -30,7 +30,7 @@ class Full(lqcase.LoquetCase):
     spread = True
 
     def mount(self, kind):
-        """In a private mount namespace, so that a test that is killed leaves no mount behind."""
+        """Mounts a new file system in a private mount namespace, so that a killed test leaves no mount behind."""
         if ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
             self.skipTest("needs a mount namespace")
         run("mount", "--make-rprivate", "/")
@@ -58,7 +58,7 @@ class Full(lqcase.LoquetCase):
 
     def pause(self, node):
         def is_paused():
-            self.fill()  # repeatedly, since the node deletes old segments
+            self.fill()  # refill each time, because the node deletes old segments
             self.assertTrue(node.running(), node.story(10))
             status, body = node.ask("GET", "/readyz")
             return status == 503 and "disk" in str(body)

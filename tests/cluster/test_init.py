@@ -1,4 +1,4 @@
-"""Creating a cluster with `loquet cluster init`, and what empty nodes do when a cluster existed before."""
+"""Tests `loquet cluster init`, and how nodes with empty data directories behave if a cluster existed before."""
 
 import shutil
 import time
@@ -10,7 +10,7 @@ import lqwire
 
 
 class Case(OperatorCase):
-    """Three nodes with `initial_cluster`, none of them started."""
+    """Base class with three nodes that have `initial_cluster` set and are not started."""
 
     bootstrap = False
 
@@ -23,7 +23,7 @@ class Case(OperatorCase):
         return self.loquet(nodes, "cluster", "init", *options, code=code)
 
     def lose_disks(self, nodes):
-        """Afterwards the nodes have the default create_delay_ms, as in production."""
+        """Kills the nodes and deletes their data. They will restart with the default create_delay_ms, as in production."""
         for node in nodes:
             node.kill()
             shutil.rmtree(node.data_dir)
@@ -123,7 +123,7 @@ class Init(Case):
         self.assertStates([node], "awaits_init")
 
     def test_it_is_refused_while_later_members_run(self):
-        """The operator names only the empty nodes, and asks at once."""
+        """The operator lists only the empty nodes, and runs init immediately after starting them."""
         self.start(self.first)
         created = self.init(self.first)["cluster_id"]
         later = self.grow(4, 5)
@@ -142,7 +142,7 @@ class Bootstrap(Case):
         self.assertIn("remove bootstrap", self.loquet(self.first, "status")["notes"][0])
         later = self.grow(4, 5)
         self.lose_disks(self.first)
-        time.sleep(1.5)  # until the others dial at their longest interval
+        time.sleep(1.5)  # wait until the remaining nodes have reached their maximum reconnect backoff
         self.start(self.first)
         self.assertStates(self.first, "forbidden")
         for node in later + self.first:

@@ -1,4 +1,4 @@
-"""What a service manager is told, with a socket of the test in its place. tests/packages has the real systemd."""
+"""Tests the sd_notify messages, using a socket in place of the service manager. tests/packages tests with real systemd."""
 
 import errno
 import os
@@ -33,7 +33,7 @@ class Manager:
             self.lines += message.decode("ascii").split("\n")
 
     def end(self):
-        """Afterwards `lines` has all that was sent."""
+        """Stops reading. Afterwards, `lines` contains every message that was sent."""
         self.socket.shutdown(socket.SHUT_RD)
         self.reader.join()
 
@@ -59,7 +59,7 @@ class Single(unittest.TestCase):
         return server
 
     def test_from_start_to_stop(self):
-        """The watchdog is meant for another process, so only changes are told."""
+        """WATCHDOG_PID names another process, so the server sends only status changes."""
         server = self.server("--quarantine=3", variables=("WATCHDOG_USEC=100000", "WATCHDOG_PID=1")).start()
         self.manager.wait_status("standalone server: ready")
         server.stop()

@@ -1,4 +1,5 @@
-"""A restored cluster grants nothing until the old one's leases are over, nor while another instance answers."""
+"""Tests that a restored cluster grants no locks until the old cluster's leases have expired, or while another
+instance responds."""
 
 import os
 import shutil
@@ -81,7 +82,7 @@ class Others(OperatorCase):
             node.start()
         for node in nodes:
             self.wait_for_other(node)
-        time.sleep(2)  # twice the quarantine
+        time.sleep(2)  # twice the quarantine period
         for node in nodes:
             self.assertUnavailable(node, self.key())
         self.assertIn("Restore a backup on one machine only", " ".join(self.loquet(nodes, "status", code=77)["notes"]))

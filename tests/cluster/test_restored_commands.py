@@ -1,4 +1,4 @@
-"""The lock commands in front of a restored cluster."""
+"""Tests the CLI's lock commands against a restored cluster."""
 
 from lqcluster import wait_until
 from operatorcase import OperatorCase

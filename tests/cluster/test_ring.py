@@ -1,4 +1,5 @@
-"""Both ways to write the journal: which one a node takes, that it says so, and that they leave the same."""
+"""Tests both journal write paths, io_uring and the disk thread: which path a node selects and logs, and that both
+write the same data."""
 
 import errno
 import fcntl

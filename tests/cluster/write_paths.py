@@ -1,4 +1,4 @@
-"""The two paths on which a node writes its journal, as its log names them, and whether this machine allows io_uring."""
+"""Helpers for the two journal write paths: the log message for each, and whether this machine allows io_uring."""
 
 import ctypes
 import os
@@ -12,5 +12,5 @@ def has_ring():
 
 
 def paths_used(node):
-    """The paths that the node has reported since its last start."""
+    """Returns the write paths that the node has logged since its last start."""
     return {path for path in (RING, THREAD) if any(path in line for line in node.lines)}

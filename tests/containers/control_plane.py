@@ -1,4 +1,5 @@
-"""A real control plane of Kubernetes in a test's namespace: etcd, the API server, and the controllers that the base needs."""
+"""Runs a real Kubernetes control plane in the test's namespace: etcd, the API server, and the controllers that the
+Kustomize base needs."""
 
 import json
 import pathlib
@@ -57,7 +58,7 @@ class ControlPlane:
             return False
 
     def ask(self, method, path, body=None):
-        """(status, text)"""
+        """Sends a request to the API server and returns (status, body)."""
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
         headers = {"Authorization": f"Bearer {self.token}", "Content-Type": kind}
         request = urllib.request.Request(SERVER + path, body and json.dumps(body).encode(), headers, method=method)
@@ -76,7 +77,7 @@ class ControlPlane:
         return self.do("GET", path)
 
     def define(self, group, kind):
-        """A custom resource, of any content."""
+        """Defines a custom resource whose schema accepts any content."""
         plural, schema = kind.lower() + "s", {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
         spec = {"group": group, "scope": "Namespaced", "names": {"kind": kind, "plural": plural}}
         spec["versions"] = [{"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}]

@@ -1,4 +1,4 @@
-"""Follows one platform's part of the disaster recovery page, and checks the cluster that each procedure leaves."""
+"""Runs one platform's procedures from docs/disaster-recovery.md, and checks the cluster after each procedure."""
 
 import json
 import re
@@ -17,7 +17,7 @@ def headings(platform):
 
 
 class Drill:
-    """`loquet` is how the platform runs the command line."""
+    """A disaster recovery drill. `loquet` is the command that runs the CLI on this platform."""
 
     def __init__(self, case, shell, platform, loquet):
         self.case, self.shell, self.platform, self.loquet = case, shell, platform, loquet
@@ -28,7 +28,7 @@ class Drill:
         return "".join(map(self.shell.type, lqpages.commands_under(PAGE, f"{self.platform}: {step}")))
 
     def nodes(self):
-        """The status of each node that answers."""
+        """Returns the status of each node that responds."""
         report = json.loads(self.shell.attempt(f"{self.loquet} status --json")[1])
         return [node["status"] for node in report.get("nodes", ()) if node.get("status")]
 
@@ -36,7 +36,7 @@ class Drill:
         return until(what, lambda: len(nodes := self.nodes()) == 3 and all(map(holds, nodes)) and nodes)
 
     def hold(self, key):
-        """Returns when every disk has the grant."""
+        """Acquires `key` and waits until all nodes have the grant on disk."""
         token = int(self.shell.type(f"{self.loquet} acquire --wait 60 --lease 1h {key}"))
         self.case.assertGreater(token, self.last_token)
         self.held[key] = self.last_token = token
@@ -70,6 +70,6 @@ class Drill:
         self.case.assertGreater(nodes[0]["quarantine"]["left_ms"], 3000_000)
         self.shell.type(f"{self.loquet} cluster end-quarantine")
         self.shell.until(f"{self.loquet} status")
-        self.shell.until(f"{self.loquet} ping")  # a Service follows the pods' readiness with a delay
+        self.shell.until(f"{self.loquet} ping")  # a Service lags behind the readiness of its pods
         for key, token in self.held.items():
             self.shell.until(f"{self.loquet} renew --lease 1h {key} {token}")

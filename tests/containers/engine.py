@@ -1,4 +1,4 @@
-"""A shell in which the test plays `docker`, as far as the pages use it. What it does not know is an error."""
+"""A shell that emulates the `docker` commands used in the documentation. Any unsupported feature is an error."""
 
 import argparse
 import json
@@ -26,7 +26,7 @@ def remove_volumes(names):
 
 
 def mount(image, source, target):
-    """A new volume starts as a copy of what the image has there."""
+    """Returns the mount for a volume. A new volume starts as a copy of the image's directory at `target`."""
     if not pathlib.Path(source).exists():
         run("cp", "-a", image.root / target[1:], source)
     return source, target, False
@@ -95,11 +95,13 @@ class Engine(lqshell.Shell):
 
     def services(self):
         if HAS_TOOLS:
-            return json.loads(self.type("docker-compose config --format json"))["services"]  # a warning would be no JSON
+            # a warning would make the output invalid JSON
+            return json.loads(self.type("docker-compose config --format json"))["services"]
         return yaml.safe_load(pathlib.Path(self.variables()["COMPOSE_FILE"]).read_text())["services"]
 
     def spec_of(self, name, service, variables):
-        """`variables` are those of the shell, which a variable without a value in the file passes on."""
+        """Returns the container spec of a service. `variables` is the shell's environment, which supplies any
+        variable that has no value in the Compose file."""
         assert not (unknown := [key for key in service if service[key] and key not in KNOWN]), f"the test does not know {unknown}"
         image, mounts = self.images[service["image"]], []
         for volume in service["volumes"]:
@@ -112,7 +114,7 @@ class Engine(lqshell.Shell):
         return Spec(name, service["command"], image.user, service.get("group_add", ()), environment, mounts)
 
     def start_service(self, name, service, variables=None):
-        """Recreates a container whose configuration has changed."""
+        """Starts a service, recreating its container if the configuration has changed."""
         spec = self.spec_of(name, service, variables or {})
         if name in self.containers and self.containers[name].spec != spec:
             self.stop_service(name, service)

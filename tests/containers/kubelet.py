@@ -1,4 +1,4 @@
-"""Plays scheduler, kubelet and DNS for a real control plane: runs the pods that its controllers ask for, as their specs say."""
+"""Emulates the scheduler, kubelet and DNS for a real control plane, and runs the pods that its controllers create."""
 
 import base64
 import os
@@ -13,7 +13,8 @@ from lqshell import PATIENCE_S, run
 from network import Host, Network, in_background
 from runtime import Container, Spec, give
 
-# `kubectl -n NAMESPACE exec [-i] POD -- COMMAND` would need a kubelet's streams. All else is the real program's.
+# Emulates `kubectl -n NAMESPACE exec [-i] POD -- COMMAND`, which needs a real kubelet's streaming API. All other
+# commands go to the real kubectl.
 KUBECTL = (
     'kubectl() { if [ "$3 $5" = "exec --" ]; then sh "exec.$2.$4" "${@:6}" </dev/null; '
     'elif [ "$3 $4 $6" = "exec -i --" ]; then cat | sh "exec.$2.$5" "${@:7}"; '
@@ -26,7 +27,8 @@ def expand(text, environment):
 
 
 def project(folder, files, mode, group):
-    """Files of a secret or config map: links through `..data`, which is turned to a new folder in one step. They belong to root."""
+    """Writes the files of a Secret or ConfigMap as a kubelet does: owned by root, and linked through `..data`, which
+    is switched to a new directory atomically."""
     version = pathlib.Path(tempfile.mkdtemp(prefix="..", dir=folder))
     version.chmod(0o755)
     for name, content in files.items():
@@ -58,7 +60,7 @@ class Pod:
         return found
 
     def claim(self, name):
-        """The folder of a claim, once there is one that is not being deleted."""
+        """Waits until the volume claim exists and is not being deleted, then returns its directory."""
         path = f"{self.home}/persistentvolumeclaims?fieldSelector=metadata.name={name}"
         while not (claims := self.api.get(path)["items"]) or "deletionTimestamp" in claims[0]["metadata"]:
             time.sleep(0.2)
@@ -123,7 +125,7 @@ class Pod:
             self.is_ready = is_ready
 
     def watch(self):
-        """Stricter than a kubelet: what would lead to a restart fails the test."""
+        """Runs the pod's probes. Unlike a real kubelet, fails the test instead of restarting the container."""
         has_started, failures = False, 0
         while not self.is_deleted:
             assert self.container.runs(), f"{self.name} has ended"
@@ -150,8 +152,8 @@ class Pod:
 
 
 class Kubelet:
-    """Names come from the endpoints that the real controller publishes, those of pods `lag_s` later. The name of a service
-    leads straight to its pods, at once, as its address would."""
+    """Runs pods and serves DNS from the endpoints that the real controller publishes. Pod names are updated with a
+    delay of `lag_s`. A Service name resolves directly to its pods without delay, which stands in for its cluster IP."""
 
     def __init__(self, images):
         self.images, self.pods, self.zones, self.lag_s = images, {}, [], 1

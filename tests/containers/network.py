@@ -1,4 +1,4 @@
-"""The network of containers, inside of a test's namespace: a bridge, a name server, and published ports."""
+"""The container network inside a test's namespace: a bridge, a DNS server, and published ports."""
 
 import contextlib
 import itertools
@@ -17,7 +17,7 @@ def in_background(work, *arguments):
 
 
 class Network:
-    """`look_up` gives the addresses of a name. `unknown` collects the names that were asked for and had none."""
+    """`look_up` returns the addresses for a name. `unknown` collects the queried names that had no address."""
 
     def __init__(self, look_up):
         self.look_up, self.unknown, self.numbers = look_up, set(), itertools.count(2)
@@ -33,7 +33,7 @@ class Network:
             server.sendto(self.answer(query), asker)
 
     def answer(self, query):
-        """RFC 1035, section 4.1"""
+        """Returns the response to a DNS query (RFC 1035, section 4.1)."""
         labels, at = [], 12
         while length := query[at]:
             labels.append(query[at + 1:at + 1 + length].decode())
@@ -47,7 +47,7 @@ class Network:
 
 
 class Host:
-    """A network namespace on the bridge, with an address that nobody had before."""
+    """A network namespace attached to the bridge, with an address that has not been used before."""
 
     def __init__(self, network):
         number = next(network.numbers)

@@ -1,4 +1,4 @@
-"""The image as the last stage of its Dockerfile describes it, and containers of it, in namespaces made by bubblewrap."""
+"""Builds the image from the last stage of the Dockerfile, and runs containers from it with bubblewrap."""
 
 import dataclasses
 import json
@@ -14,7 +14,8 @@ from lqshell import run
 from network import GATEWAY
 
 HAS_TOOLS = bool(os.environ.get("LQ_CONTAINER_TOOLS"))
-# Root runs containers as another user. For anybody else that user is only a name for themselves, with their access to files.
+# When the tests run as root, containers run as a different user. Otherwise the container's user is mapped to the caller
+# and has the caller's file access.
 HAS_USERS = int(pathlib.Path("/proc/self/uid_map").read_text().split()[2]) > 65535
 
 
@@ -59,12 +60,12 @@ class Spec:
     user: tuple
     groups: list = ()
     environment: dict = dataclasses.field(default_factory=dict)
-    mounts: list = ()  # (folder, where, whether it is read-only)
+    mounts: list = ()  # (source directory, mount point, read-only)
     resolver: str = ""
 
 
 class Container:
-    """Its command is process 1, without capabilities, on a read-only root. What it prints is added to NAME.log."""
+    """Runs a command as PID 1, without capabilities, on a read-only root. Its output is appended to NAME.log."""
 
     def __init__(self, image, host, spec):
         self.host, self.spec, self.log = host, spec, pathlib.Path(spec.name + ".log")
@@ -90,7 +91,7 @@ class Container:
         return root
 
     def start(self, words):
-        """Returns once its root is in place: a shell says so, and then becomes the command."""
+        """Starts the container and returns once its root is mounted. A shell signals that and then execs the command."""
         with self.log.open("a") as log:
             command = [*self.become, *words, "sh", "-c", 'echo; exec "$@" >&2', "-", *self.spec.command]
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log)
@@ -99,7 +100,7 @@ class Container:
         self.pid = int(children) if children else None
 
     def inside(self, command):
-        """The words that run a command in it."""
+        """Returns the argument list that runs `command` inside the container."""
         spaces = "--user --mount --pid --uts --root --wd --preserve-credentials".split()
         return [*self.become, "/usr/bin/nsenter", f"--target={self.pid}", *spaces, *command]
 
@@ -116,6 +117,6 @@ class Container:
 
 
 def show_logs():
-    """For the report of a test that fails."""
+    """Prints the end of each log file, to help diagnose a failed test."""
     for log in sorted(pathlib.Path().glob("*.log")):
         print(f"---- {log}", *(line[:300] for line in log.read_text().splitlines()[-12:]), sep="\n")

@@ -1,4 +1,4 @@
-"""The image by itself, and three of it by the compose file."""
+"""Tests the image on its own and as a three-node cluster under the Compose file."""
 
 import os
 import pathlib

@@ -1,4 +1,5 @@
-"""The life of a cluster in Kubernetes, by the commands of its page. Few tests, as a control plane takes long to start."""
+"""Tests a cluster's life cycle in Kubernetes with the commands from docs/containers.md. There are only a few long
+tests, because the control plane is slow to start."""
 
 import base64
 import concurrent.futures
@@ -25,7 +26,7 @@ LOQUET = "kubectl -n locks exec loquet-admin-0 -- loquet"
 NODES = ("loquet-0", "loquet-1", "loquet-2")
 OVERLAY = pathlib.Path("my-loquet/kustomization.yaml")
 IS_LONG = bool(os.environ.get("LQ_LONG"))
-# For a DNS that is less late than real ones.
+# Shortens the stop delay, because the emulated DNS updates faster than a real one.
 SHORT_DELAY = """transformers:
   - |
     apiVersion: builtin
@@ -151,7 +152,7 @@ class Kubernetes(Case):
         return reference["key"]
 
     def scrape(self):
-        """As Prometheus does: by address, which is also the Host, with another name for the certificate."""
+        """Scrapes the metrics as Prometheus does: by IP address, also in the Host header, with a separate TLS server name."""
         self.shell.section("Prometheus")
         monitor = self.api.get("/apis/monitoring.coreos.com/v1/namespaces/locks/servicemonitors/loquet")["spec"]
         selector = ",".join(map("=".join, monitor["selector"]["matchLabels"].items()))

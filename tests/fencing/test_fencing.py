@@ -1,9 +1,10 @@
 #!/usr/bin/python3
-"""Runs the snippets of docs/fencing.md, as they stand there, against loquetd, PostgreSQL and SQLite.
+"""Runs the snippets from docs/fencing.md verbatim against loquetd, PostgreSQL and SQLite.
 
     tests/fencing/test_fencing.py [Class[.test]]
 
-The programs are LOQUET and LOQUETD, else those of the release build in LQ_BUILD. Needs Debian's postgresql and sqlite3.
+LOQUET and LOQUETD select the binaries (default: the release build in LQ_BUILD). Needs Debian's postgresql and
+sqlite3.
 """
 
 import glob
@@ -54,11 +55,11 @@ class Case(clicase.CliCase):
         return out.strip()
 
     def token(self):
-        """Of a grant that is over."""
+        """Returns the token of a lock that has already been released."""
         return self.output("run", "report", "--", "printenv", "LOQUET_TOKEN").strip()
 
     def holder_of(self, token, line):
-        """What a line of the page runs under its lock, by somebody who believes that it holds it."""
+        """Runs the part of a documented command that executes under the lock, as a client that believes it holds `token`."""
         return self.shell(line.partition("loquet run report -- ")[2], LOQUET_TOKEN=token)
 
 
@@ -75,7 +76,7 @@ class Files(Case):
 
 
 class Database:
-    """`title` is that of its part of the page, `console` reads statements."""
+    """Tests shared by both databases. `title` is the section of docs/fencing.md, and `console` is the SQL shell command."""
 
     def prepare(self):
         once, self.write, self.line = snippets(self.title)
@@ -140,11 +141,11 @@ class Postgres(Database, Case):
 
     @classmethod
     def setUpClass(cls):
-        """A server of its own, with a socket in its folder and no port. It refuses to run as root."""
+        """Starts a private PostgreSQL server that listens only on a Unix socket. PostgreSQL refuses to run as root."""
         initdb = shutil.which("initdb") or max(glob.glob("/usr/lib/postgresql/*/bin/initdb"), default=None)
         assert initdb, "PostgreSQL is not installed (Debian package postgresql)"
         tools = pathlib.Path(initdb).resolve().parent
-        cls.data = tempfile.mkdtemp(prefix="loquet-pg-", dir="/tmp")  # which that user can reach
+        cls.data = tempfile.mkdtemp(prefix="loquet-pg-", dir="/tmp")  # /tmp is accessible to the user "nobody"
         cls.addClassCleanup(shutil.rmtree, cls.data)
         how = {"cwd": "/", "env": {"LC_ALL": "C"}, "stdout": subprocess.DEVNULL}
         if os.geteuid() == 0:

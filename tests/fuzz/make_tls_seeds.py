@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Makes the server's files for fuzz_tls, and seeds that go with them, unless they are there.
+"""Generates the server's TLS files for fuzz_tls and matching seed inputs, unless they already exist.
 
 usage: make_tls_seeds.py SEEDS FILES
 """
@@ -14,7 +14,7 @@ import lqpki  # noqa: E402
 
 
 def handshake(files, version):
-    """All that client and server say."""
+    """Performs a handshake in memory and returns the bytes that the client and the server sent."""
     client, came, made = files.context(), ssl.MemoryBIO(), ssl.MemoryBIO()
     client.maximum_version = version
     sides = (client.wrap_bio(came, made, server_hostname="localhost"), files.context(ssl.PROTOCOL_TLS_SERVER).wrap_bio(came, made, True))

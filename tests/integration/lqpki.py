@@ -1,4 +1,4 @@
-"""Certificates for tests, good ones and every kind of wrong one.
+"""Generates valid and deliberately invalid certificates for tests.
 
     ca = Authority(folder)
     node, worker = ca.node("n1"), ca.client("worker")
@@ -27,7 +27,7 @@ WRONG = ("expired", "not yet valid", "other CA", "no key usage", "self-signed", 
 
 @dataclasses.dataclass
 class Files:
-    """Paths of what one party has. Without a certificate, `cert` and `key` are None."""
+    """The paths of one client's or node's TLS files. `cert` and `key` are None if it has no certificate."""
     cert: str
     key: str
     ca: str
@@ -36,11 +36,11 @@ class Files:
         return {name: path for name, path in dataclasses.asdict(self).items() if path}
 
     def flags(self):
-        """For loquetd and loquet."""
+        """Returns the command-line flags for loquetd and loquet."""
         return [word for name, path in self.given().items() for word in (f"--{name}", path)]
 
     def environment(self):
-        """For clients."""
+        """Returns the environment variables for the client libraries."""
         return {f"LOQUET_TLS_{name.upper()}": path for name, path in self.given().items()}
 
     def context(self, protocol=ssl.PROTOCOL_TLS_CLIENT):
@@ -81,7 +81,7 @@ def _sign(draft, name, key):
 
 
 class Authority:
-    """A CA whose files lie in `folder`; `path` is its certificate. With a `parent` it is an intermediate one."""
+    """A CA that stores its files in `folder`. `path` is its certificate. With a `parent`, it is an intermediate CA."""
 
     def __init__(self, folder, name="tests CA", valid=(-30 * DAY, 3650 * DAY), parent=None):
         self.folder, self.name, self.key = str(folder), name, ec.generate_private_key(ec.SECP256R1())
@@ -97,7 +97,8 @@ class Authority:
         return path
 
     def issue(self, name, names=(), usage=CLIENT, valid=(-DAY, 365 * DAY), self_signed=False, key=None):
-        """`name` is the CN; `names` are DNS names, addresses and URIs; `valid` is in seconds from now."""
+        """Issues a certificate. `name` is the CN, `names` are DNS names, addresses and URIs, and `valid` is the
+        validity period in seconds from now."""
         key = key or ec.generate_private_key(ec.SECP256R1())
         draft = _draft(name, key, valid, False)
         if names:
@@ -115,7 +116,7 @@ class Authority:
         return self.issue(name, **{"names": hosts, "usage": NODE, **options})
 
     def wrong(self, kind, name="wrong", **options):
-        """One of WRONG, for somebody who trusts this CA. For a node's, give names=HOSTS, usage=NODE."""
+        """Returns files that trust this CA but have the defect `kind` from WRONG. For a node, pass names=HOSTS, usage=NODE."""
         if kind == "none":
             return Files(None, None, self.root)
         if kind == "other CA":
@@ -125,7 +126,7 @@ class Authority:
         return self.issue(name, **{**options, **flaw})
 
     def crl(self, *revoked):
-        """The path of a list that revokes the certificates of these Files."""
+        """Writes a CRL that revokes the certificates of the given Files, and returns its path."""
         draft = x509.CertificateRevocationListBuilder().issuer_name(_subject(self.name)).last_update(_in(-DAY)).next_update(_in(DAY))
         for files in revoked:
             with open(files.cert, "rb") as file:

@@ -1,4 +1,4 @@
-"""A system that refuses a resource causes an error message or a fallback, not an abort."""
+"""Tests that the server reports an error or falls back, instead of aborting, when the system denies it a resource."""
 
 import os
 import signal

@@ -1,7 +1,7 @@
-"""Machines with Debian and a real systemd, on a network that reaches nothing else.
+"""Test machines that run Debian with a real systemd on an isolated network.
 
-A machine is the clean root (see run.py) and a disk of its own for its changes, an ext4 in a file. So a machine is cloned by
-copying that file, and a copy of a running one has just what a power failure would leave.
+Each machine is an overlay of its own disk, an ext4 image file, on the clean root (see run.py). Copying that file
+clones the machine. A copy of a running machine's disk contains exactly what would survive a power failure.
 """
 
 import atexit
@@ -27,7 +27,7 @@ ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG":
 
 
 def call(*words, status=0, seconds=1800, **more):
-    """What it printed. `status` None: any is fine."""
+    """Runs a command and returns its output. Fails unless it exits with `status`; None accepts any status."""
     done = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace",
                           timeout=seconds, **more)
     if status not in (None, done.returncode):
@@ -36,7 +36,7 @@ def call(*words, status=0, seconds=1800, **more):
 
 
 def eventually(attempt, seconds=90):
-    """Repeats until it raises no AssertionError."""
+    """Calls `attempt` until it raises no AssertionError, for at most `seconds`."""
     deadline = time.monotonic() + seconds
     while True:
         try:
@@ -53,7 +53,7 @@ def own_cgroup():
 
 
 class Namespace:
-    """A network namespace, which lasts no longer than this process."""
+    """A network namespace that cannot outlive this process."""
 
     def __init__(self, stack):
         holder = subprocess.Popen(["unshare", "--net", "sh", "-c", "echo && exec cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
@@ -68,11 +68,11 @@ class Namespace:
 
 
 class Network(contextlib.ExitStack):
-    """Closing it ends its machines."""
+    """An isolated network. Closing it stops its machines."""
 
     def __init__(self):
         super().__init__()
-        atexit.register(self.close)  # unittest cleans nothing up when it is interrupted
+        atexit.register(self.close)  # unittest skips cleanups when it is interrupted
         self.machines = []
         self.switch = Namespace(self)
         self.switch.ip("link add switch up type bridge")
@@ -85,7 +85,7 @@ class Network(contextlib.ExitStack):
 
 
 class Machine:
-    """Runs at 10.0.0.NUMBER, with a copy of `disk` or else an empty one."""
+    """A machine at 10.0.0.NUMBER. It starts with a copy of `disk`, or with an empty disk."""
 
     def __init__(self, network, number, disk=None):
         self.number, self.host = number, "10.0.0.%d" % number
@@ -138,11 +138,11 @@ class Machine:
         eventually(lambda: call("find", self.cgroup, "-type", "d", "-delete"))
 
     def lose_power(self):
-        """What was not written to its disk yet is lost."""
+        """Simulates a power failure, which loses all data not yet written to the disk."""
         (self.cgroup / "cgroup.freeze").write_text("1")
         eventually(lambda: call("grep", "frozen 1", self.cgroup / "cgroup.events"))
         written = None
-        while written != (written := self.disk.stat().st_mtime_ns):  # the kernel may write on
+        while written != (written := self.disk.stat().st_mtime_ns):  # copy again if the kernel wrote meanwhile
             call("cp", self.disk, self.folder / "left")
         os.kill(self.init, signal.SIGKILL)
         (self.cgroup / "cgroup.freeze").write_text("0")
@@ -162,7 +162,7 @@ class Machine:
         return eventually(lambda: self.sh(script))
 
     def offer(self, which):
-        """Puts the packages, "new" or "released", where commands are run."""
+        """Copies the "new" or "released" packages to the directory in which commands run."""
         self.sh("rm -f ./*.deb && cp /srv/%s/*.deb ." % which)
 
     def copy_to(self, other, folder):

@@ -1,5 +1,5 @@
-"""The commands of docs/install.md, and Debian's in docs/disaster-recovery.md. Tests take them from here, and run.py sees that
-none is left out."""
+"""Extracts the commands from docs/install.md and the Debian sections of docs/disaster-recovery.md. run.py checks
+that the tests have run all of them."""
 
 import re
 import textwrap
@@ -12,7 +12,7 @@ taken = set()
 
 
 def blocks():
-    """{(heading, number from 0): commands}"""
+    """Returns {(heading, zero-based block index): commands}."""
     return {(heading, number): textwrap.dedent(block)
             for page, pattern in PAGES.items()
             for heading, text in re.findall(pattern + r"((?:[^#\n].*\n|\n)*)", (TOP / page).read_text(), re.M)
@@ -20,7 +20,7 @@ def blocks():
 
 
 def commands(heading, number=0, **values):
-    """`values` replace those that the block's first line gives its variables, as a reader would."""
+    """Returns a block of commands. `values` override the variables set on its first line, as a reader would edit them."""
     first, _, rest = blocks()[heading, number].partition("\n")
     taken.add((heading, number))
     for name, value in values.items():

@@ -1,4 +1,4 @@
-"""What the scenarios share."""
+"""The base class and helpers for the package tests."""
 
 import concurrent.futures
 import functools
@@ -19,7 +19,7 @@ def field(package, name):
 
 
 def follow(machine, heading, number=0, status=0, **values):
-    """Runs a block of the manual."""
+    """Runs a block of commands from the documentation on `machine`."""
     return machine.sh(manual.commands(heading, number, **{"N": machine.number, "HOST": machine.host, **values}), status)
 
 
@@ -30,7 +30,7 @@ def at_once(action, items):
 
 @functools.cache
 def disk_with_libraries():
-    """Of a machine that has what the packages depend on, and nothing of Loquet: installing that each time takes long."""
+    """Returns a disk image with the packages' dependencies but without Loquet. It is cached because installing them is slow."""
     path = os.path.join(disks.name, "libraries")
     with Network() as network:
         machine = Machine(network, 1)
@@ -58,7 +58,7 @@ class PackageCase(unittest.TestCase):
             machine = Machine(self.network, number, disk)
             machine.offer(which)
             machine.sh("apt install ./loquetd_*.deb ./loquet_*.deb")
-            machine.until("loquet ping")  # 0.1.0 does not tell systemd when it serves
+            machine.until("loquet ping")  # 0.1.0 does not notify systemd when it is ready
             return machine
 
         return at_once(install, numbers)

@@ -1,11 +1,12 @@
 #!/usr/bin/python3
-"""Tests the Debian packages on clean machines with a real systemd, by the commands of docs/install.md. Needs root.
+"""Tests the Debian packages on clean machines with a real systemd, using the commands in docs/install.md. Needs
+root.
 
 usage: tests/packages/run.py [--prepare | --built] [NAME]...
 
-NAME picks the tests whose id contains it. Packages, clean root and archive are made first, in LQ_BUILD; --prepare does
-only that, and --built takes those that are there. LQ_LONG=1 cuts the power at more moments.
-LQ_PACKAGES names a folder of packages that were built elsewhere, and LQ_DEBIAN their release.
+NAME selects the tests whose ID contains it. The packages, the clean root and the apt archive are built first, in
+LQ_BUILD. --prepare only builds them, and --built reuses existing ones. LQ_LONG=1 tests power failures at more
+points. LQ_PACKAGES names a directory of packages built elsewhere, and LQ_DEBIAN is their Debian release.
 """
 
 import os
@@ -40,7 +41,7 @@ def prepare():
 
 
 def all_commands_were_run():
-    elsewhere = {"Build the packages", "Tarball"}  # by prepare() and by tests/platforms
+    elsewhere = {"Build the packages", "Tarball"}  # run by prepare() and by tests/platforms
     left = {block for block in manual.blocks() if block[0] not in elsewhere} - manual.taken
     assert not left, "commands of the manual that no test ran: %s" % sorted(left)
 

@@ -1,4 +1,5 @@
-"""Three nodes as services: protected, watched, one replaced, and each disaster. The desk is a machine that is no node."""
+"""Tests three nodes as systemd services: mTLS, monitoring, node replacement and each disaster recovery procedure.
+`desk` is the operator's machine, which runs no node."""
 
 import re
 
@@ -23,7 +24,7 @@ class Cluster(PackageCase):
         self.start_over()
 
     def wait_for_init(self):
-        """Neither the watchdog nor an upgrade minds."""
+        """Checks that neither the watchdog nor a package upgrade fails while a node waits for cluster init."""
         self.first.sh("""mkdir /run/systemd/system/loquetd.service.d && printf '[Service]\\nWatchdogSec=4\\n' >$_/short.conf
                          systemctl daemon-reload""")
         self.assertIn("was restarted and is waiting for loquet cluster init", self.first.sh("apt install --reinstall ./loquetd_*.deb"))

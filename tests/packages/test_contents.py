@@ -1,4 +1,4 @@
-"""What can be seen of packages and units without installing them."""
+"""Checks the packages and unit files without installing them."""
 
 import re
 import unittest

@@ -1,11 +1,11 @@
-"""The power fails in the middle of an installation or upgrade. strace stops the installation at a chosen system call."""
+"""Tests a power failure during an installation or upgrade. strace stops the installation at a chosen system call."""
 
 import os
 
 from machines import Machine, Network
 from packagecase import LONG, PackageCase, disk_with_libraries, disks, field, follow
 
-# (system call, path); None is right after the end.
+# Each failure point is (system call, path). None means immediately after the installation finishes.
 UNPACKING = ("openat", "/usr/bin/loquetd.dpkg-new")
 UNIT_WITHOUT_PROGRAM = ("/^rename", "/lib/systemd/system/loquetd.service.dpkg-new")
 CONFIGURING = ("execve", "/usr/bin/sync")
@@ -25,7 +25,7 @@ class Power(PackageCase):
             machine.sh("systemd-run --same-dir strace -f -o /run/trace -e trace={0} -e inject={0}:signal=STOP -P {1} "
                        "dpkg --install loquetd_*.deb".format(*moment))
             machine.until("grep 'stopped by SIGSTOP' /run/trace")
-            machine.sh("touch /var/tmp/other && sync /var/tmp/other")  # names reach the disk with it, others' contents don't
+            machine.sh("touch /var/tmp/other && sync /var/tmp/other")  # commits directory entries, but not other files' data
         machine.lose_power()
         machine.boot()
 
@@ -46,7 +46,7 @@ class Power(PackageCase):
                 machine.until("systemctl status loquetd | grep 'standalone server: ready'")
 
     def test_upgrade(self):
-        """Of a cluster of one, so that a lock can have come from this disk alone."""
+        """Uses a single-node cluster, so that a surviving lock can only have come from this machine's disk."""
         machine, = self.installed([1], "released")
         machine.sh("echo '%s' >>/etc/loquet/loquetd.conf && systemctl restart loquetd" % ALONE)
         machine.until("loquet status")

@@ -1,4 +1,4 @@
-"""One machine, from the clean root to the purge."""
+"""Tests the packages on one machine, from installation to purge."""
 
 import re
 import shlex
@@ -25,7 +25,7 @@ class Single(PackageCase):
         self.assertIn("one at a time", follow(machine, "One server"))
         self.assertEqual(machine.show("ActiveState", "loquet-backup.timer"), "inactive")
         machine.sh("sed -E 's/^#(node_id|listen|initial_cluster) /\\1 /' /etc/loquet/loquetd.conf >node.conf")
-        machine.sh("loquetd --config node.conf --election-ms 300 --check-config")  # an option for nodes alone
+        machine.sh("loquetd --config node.conf --election-ms 300 --check-config")  # only cluster nodes accept --election-ms
 
     def check_units(self, machine):
         rating = re.search(r"exposure level for \S+ ([\d.]+)", follow(machine, "The service"))[1]
@@ -37,7 +37,8 @@ class Single(PackageCase):
         self.assertIn("Read-only", machine.sh(inside + "touch /etc/loquet/file", 1))
 
     def reload(self, machine):
-        """It never stops a server; a start with a wrong file fails, says why, and is not repeated."""
+        """Checks that a reload never stops the server, and that a start with an invalid file fails, logs why, and is
+        not retried."""
         pid = machine.show("MainPID")
         machine.sh("systemctl reload loquetd && echo 'lissen = 1;' >>/etc/loquet/loquetd.conf")
         machine.sh("systemctl reload loquetd", 1)
@@ -80,7 +81,7 @@ class Single(PackageCase):
                          ["/etc/loquet/loquetd@staging.conf", "/var/lib/loquet@staging/tokens"])
 
     def test_installed_while_systemd_does_not_run(self):
-        """As into the image of a machine."""
+        """Installs the packages the way a machine image is built."""
         machine = Machine(self.network, 1, disk_with_libraries())
         machine.sh("unshare --mount sh -c 'mount -t tmpfs tmpfs /run && dpkg --install loquetd_*.deb loquet_*.deb' && ! loquet ping")
         machine.lose_power()

@@ -1,4 +1,4 @@
-"""From the packages of 0.1.0's code to today's, on three machines at once, while a client holds a lock."""
+"""Tests upgrading the packages from 0.1.0 to the current version on three machines at once, while a client holds a lock."""
 
 from packagecase import PackageCase, at_once, field, follow
 
@@ -32,7 +32,8 @@ class Upgrade(PackageCase):
         self.assertIn("fewer than three voters", first.sh("loquet-restart", 1))
 
     def upgrade(self):
-        """A start is made slow, so that restarts without order would overlap. The machines share their clock."""
+        """Upgrades all nodes at once. Startup is slowed down so that uncoordinated restarts would overlap. The
+        machines share a clock, so their timestamps are comparable."""
         for node in self.nodes:
             self.assertEqual(node.running_version(), "0.1.0")
             node.offer("new")
@@ -49,7 +50,7 @@ class Upgrade(PackageCase):
         self.assertEqual(node.running_version(), "0.1.0", said)
 
     def hold_back(self, node):
-        """Each reason not to restart."""
+        """Checks each condition under which a node must not be restarted."""
         pid = node.show("MainPID")
         node.sh("printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d")
         follow(node, "Upgrade", 0)
@@ -65,7 +66,8 @@ class Upgrade(PackageCase):
         self.assertIn("point to different clusters", node.sh("LOQUET_ENDPOINTS=127.0.0.1:7321 loquet-restart loquetd", 1))
         self.nodes[2].sh("echo ExecStartPre=false >>/run/systemd/system/loquetd.service.d/slow.conf && systemctl daemon-reload")
         self.assertIn("the cluster has not fully recovered", self.nodes[2].sh("loquet-restart", 1))
-        self.nodes[2].sh("systemctl stop loquetd && systemctl revert loquetd && dpkg --install loquetd_*.deb")  # which leaves it stopped
+        # the node stays stopped
+        self.nodes[2].sh("systemctl stop loquetd && systemctl revert loquetd && dpkg --install loquetd_*.deb")
         self.assertRegex(node.sh("loquet-restart --patience 1 loquetd", 1), "not all members are ready: .*10.0.0.3")
         self.nodes[2].sh("systemctl start loquetd")
         self.assertEqual(node.show("MainPID"), pid)

@@ -1,4 +1,4 @@
-"""arm64 and x86-64 nodes in one cluster. They exchange entries, digests and snapshots, and read each other's files."""
+"""Tests a cluster of arm64 and x86-64 nodes, which exchange entries, digests and snapshots and read each other's files."""
 
 import os
 import pathlib
@@ -18,7 +18,8 @@ class Mixed(ClusterCase):
         node.program = ARM64 if node.id == 1 else X86_64
 
     def setUp(self):
-        self.assertEqual([pathlib.Path(program).read_bytes()[18] for program in (X86_64, ARM64)], [62, 183])  # e_machine of ELF
+        # ELF e_machine values
+        self.assertEqual([pathlib.Path(program).read_bytes()[18] for program in (X86_64, ARM64)], [62, 183])
         super().setUp()
         self.nodes = list(self.cluster.nodes.values())
         self.ledger = Ledger(self.nodes, self.random.getrandbits(64))
@@ -41,7 +42,7 @@ class Mixed(ClusterCase):
             self.grant_many()
             self.assertEqual(self.ledger.faults(follower), [])
         for node in self.nodes:
-            node.stop()  # fails if a node has exited over a different digest
+            node.stop()  # fails if the node exited because of a digest mismatch
 
     def test_data_directories_move_between_architectures(self):
         self.grant_many()

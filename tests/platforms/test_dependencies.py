@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""deploy/install-deps.sh on a system without apt."""
+"""Tests deploy/install-deps.sh on a system without apt."""
 
 import pathlib
 import subprocess

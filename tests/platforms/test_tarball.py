@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The tarball in bare Debian roots (run.sh bootstrap), without a network and without installing a package."""
+"""Tests the tarball in bare Debian roots (run.sh bootstrap), without a network and without installing any package."""
 
 import os
 import pathlib

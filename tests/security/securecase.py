@@ -1,4 +1,4 @@
-"""The ground of the tests here: a CA, and servers whose files can be changed."""
+"""The base class for the security tests. It provides a CA, and servers whose TLS and ACL files a test can change."""
 import os
 import pathlib
 import signal
@@ -43,7 +43,7 @@ class SecureCase(lqcase.LoquetCase):
         self.write(cert=text_of(files.cert), key=text_of(files.key))
 
     def watch(self, server):
-        """It has to end well, which under sanitizers means without a leak."""
+        """Registers a check that the server exits cleanly. Under sanitizers, this includes a leak check."""
         server.tls = self.ops.context()
         self.addCleanup(lambda: server.stop() if server.running() else server.check_log())
         return server
@@ -72,7 +72,7 @@ class SecureCase(lqcase.LoquetCase):
         return asker.ask(method, path, body, timeout=lqadmin.PATIENCE)
 
     def reload(self, *servers, number=signal.SIGHUP):
-        """Whether all of them took the files."""
+        """Signals the servers to reload, and returns whether all of them accepted the new files."""
         lines = []
         for server in servers:
             seen = len(server.lines)

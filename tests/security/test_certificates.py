@@ -1,4 +1,4 @@
-"""Who is let in on which port, and what both sides are told otherwise."""
+"""Tests which certificates each port accepts, and what the client and the server report when one is refused."""
 import socket
 import ssl
 
@@ -11,7 +11,7 @@ import lqtls
 import lqwire
 import test_peer_port
 
-# What is wrong: the alert that its owner gets, and the words in the server's log.
+# For each certificate defect: the TLS alert that the client receives, and the text in the server's log.
 REASONS = {
     "expired": ("CERTIFICATE_EXPIRED", "expired at"),
     "not yet valid": ("BAD_CERTIFICATE", "is not valid before"),
@@ -124,7 +124,7 @@ class Stalled(SecureCase):
 
 class Peers(SecureCase):
     def refusal(self, node, files):
-        """Why it refuses who says to be node 2."""
+        """Connects to the node's peer port claiming to be node 2, and returns the reason for the refusal."""
         with lqtls.Socket() as sock:
             sock.settimeout(lqwire.PATIENCE)
             sock.connect(node.peer)

@@ -1,4 +1,4 @@
-"""Other files, and TLS itself, come to servers that hold locks."""
+"""Tests replacing certificates and ACLs, and enabling TLS, on servers that hold locks."""
 import http.client
 import signal
 import ssl
@@ -73,7 +73,7 @@ class Reload(SecureCase):
     def test_also_one_that_was_in_its_handshake(self):
         server = self.single()
         c = self.to(server, None)
-        self.probed(server, self.ops)  # so the first is accepted
+        self.probed(server, self.ops)  # ensures that the server has accepted the first connection
         self.write(revoked=text_of(self.worker.cert))
         self.assertTrue(self.reload(server))
         c.sock.start(self.worker.context(), "127.0.0.1")

@@ -1,4 +1,4 @@
-"""deploy/certificates.sh, and every block of docs/security.md as it stands there, but for addresses and folders."""
+"""Tests deploy/certificates.sh and every code block in docs/security.md, changing only addresses and directories."""
 import json
 import os
 import re
@@ -106,7 +106,7 @@ class Browsers(ManualCase):
 
     def test_with_a_certificate(self):
         site = "https://127.0.0.1:%d" % self.server.admin[1]
-        chosen = {"auto_select_certificate": {site + ",*": {"setting": {"filters": [{}]}}}}  # in place of a click
+        chosen = {"auto_select_certificate": {site + ",*": {"setting": {"filters": [{}]}}}}  # instead of the user's choice
         (self.folder / "profile/Default").mkdir(parents=True)
         self.write(**{"profile/Default/Preferences": json.dumps({"profile": {"content_settings": {"exceptions": chosen}}})})
         browser = pagecase.start_browser(str(self.folder))

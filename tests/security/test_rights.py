@@ -1,4 +1,4 @@
-"""Each pair of right and request."""
+"""Tests every combination of ACL permission and request."""
 import re
 
 from securecase import DENIED, ROOT, SecureCase, wait_until
@@ -29,7 +29,7 @@ def may(name, right, what):
 
 class Frames(SecureCase):
     def try_all(self, server):
-        """The key is held, and its token known: only rights are in the way."""
+        """Sends every request as every client. The key is held and its token is known, so only the ACL can cause a denial."""
         holder, denied = self.to(server, self.ops), {"see": 0, "lock": 0, "admin": 0}
         for name in NAMES:
             c = self.probed(server, self.ca.client(name))

@@ -1,4 +1,4 @@
-"""The blocks of code in the pages of the documentation, and which test runs which of them."""
+"""Extracts the code blocks from the documentation, and tracks which test runs each block."""
 
 import dataclasses
 import functools
@@ -9,7 +9,8 @@ from markdown_it import MarkdownIt
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SHELLS = ("sh", "bash", "shell", "console")
-# How blocks begin that are for no shell. Whatever else names no language counts as commands, so that none slips through.
+# Matches the start of a block that is not shell code. Any other block without a language counts as commands, so that no
+# command goes untested.
 OTHER_CODE = re.compile(
     r"""\s*( [\w.]+\ +:?=\ | [{\["<] | [\w.]+\( | [\w-]+:(\s|$) | \#include | //\ | /\*\ | \d[\w.]+\s | [A-Z_]{2,}\s
            | ([\w/]+/)?lq_\w+(,|\s\s) | [\w/]+/\s | \w+\ ->\s
@@ -41,7 +42,7 @@ class Block:
 
     @property
     def commands(self):
-        """One text for each. Where there are prompts, the other lines are what the commands print."""
+        """Returns the block's commands. If the block has "$ " prompts, the other lines are output and are omitted."""
         lines = re.split(r"(?<![\\|])(?<!&&)\n", self.text)
         return [line[2:] for line in lines if line.startswith("$ ")] or [line for line in lines if line.strip()]
 
@@ -70,7 +71,7 @@ def blocks(page):
 
 
 def spans(page):
-    """What stands as code within sentences."""
+    """Returns the inline code spans of a page."""
     tokens = parse((ROOT / page).read_text())
     return [child.content for token in tokens for child in token.children or () if child.type == "code_inline"]
 
@@ -86,7 +87,7 @@ def commands_under(page, *headings):
 
 
 def covers(page, *headings):
-    """Marks a test as the one for the commands under these headings. lqshell.isolated fails it unless it has run them all."""
+    """Marks a test as covering the commands under these headings. lqshell.isolated fails the test unless it runs all of them."""
 
     def mark(test):
         test.covers = [*getattr(test, "covers", ()), *((page, heading) for heading in headings)]

@@ -1,4 +1,4 @@
-"""A reader's machine: namespaces of a test's own, and a shell in them into which the commands of a page are typed."""
+"""Simulates a reader's machine: private namespaces for each test, and a shell that runs the documented commands."""
 
 import collections
 import contextlib
@@ -49,7 +49,7 @@ def run_inside(case):
         environment = {name: value for name, value in os.environ.items() if name.startswith(("LQ_", "CCACHE_"))}
         environment |= {INSIDE: folder, "HOME": folder, "LANG": "C.UTF-8", "LOQUETD": LOQUETD, "LOQUET": LOQUET}
         environment |= {"PATH": f"{folder}/bin:{os.environ['PATH']}:/usr/sbin:/sbin", "PYTHONPATH": ":".join(sys.path)}
-        # The first process is a shell, which reaps orphans.
+        # PID 1 is a shell, so that orphans are reaped.
         run("unshare", *user, "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", '"$@"; exit', "-",
             sys.executable, "-B", "-W", "ignore::ResourceWarning", "-m", "unittest", case.id(), env=environment)  # fmt: skip
 
@@ -65,7 +65,7 @@ def furnish(folder):
 
 
 def isolated(test):
-    """Runs a test in a network that leads nowhere, in a folder of its own. Its processes, mounts and files end with it."""
+    """Runs a test in an isolated network and a private directory. Its processes, mounts and files are removed when it ends."""
 
     @functools.wraps(test)
     def outside(case):
@@ -80,14 +80,14 @@ def isolated(test):
 
 
 class Shell:
-    """One bash, which keeps its variables. `filled` has what a reader would put in the place of examples."""
+    """A bash session that keeps its variables between commands. `filled` maps example values to their replacements."""
 
     def __init__(self, page=None):
         self.page, self.filled = page, {}
         self.bash = subprocess.Popen(["bash", "-o", "pipefail"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1)
 
     def attempt(self, command, seconds=PATIENCE_S):
-        """(status, what it printed)"""
+        """Runs a command and returns (exit status, output)."""
         typed[command] += 1
         for example, value in self.filled.items():
             command = command.replace(example, value)
@@ -116,7 +116,7 @@ class Shell:
         return dict(pair.split("=", 1) for pair in self.type("env -0").split("\0") if pair)
 
     def agree(self, command):
-        """Runs a command at a terminal, and answers its question with yes."""
+        """Runs a command on a terminal and answers yes to its confirmation prompt."""
         typed[command] += 1
         keyboard, terminal = os.openpty()
         process = subprocess.Popen(["setsid", "-c", "bash", "-c", command], stdin=terminal, stdout=terminal, stderr=terminal,

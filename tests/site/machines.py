@@ -1,4 +1,5 @@
-"""The machines 10.0.0.N of the pages, as addresses in a test's own network, with the nodes that docs/operations.md starts on them."""
+"""Simulates the documentation's machines 10.0.0.N as addresses in the test's private network, and starts nodes on
+them as docs/operations.md describes."""
 
 import pathlib
 import re
@@ -24,13 +25,14 @@ class Machines:
         self.wait(1, 2, 3)
 
     def start(self, node, machine, told=None):
-        """With the page's configuration; `told` has the lines that take the place of those for founding."""
+        """Starts a node with the documented configuration. The settings in `told`, if given, replace those of an
+        initial member."""
         folder = pathlib.Path(f"node{node}").resolve()
         folder.mkdir(exist_ok=True)
         text = lqpages.block(PAGE, "node_id").text.replace("node_id = 1", f"node_id = {node}").replace('"10.0.0.1:', f'"10.0.0.{machine}:')
         if told:
             text = re.sub(r"(?m)^(node_id|peer|initial_cluster) .*", "", text) + "".join(re.findall(r"\w+ = [^;]*;", told))
-        # A busy machine is to cause no election between two commands.
+        # Use a long election timeout, so that a busy machine does not cause an election between two commands.
         text += "election_ms = 2000; create_delay_ms = 0;\n"
         (folder / "loquetd.conf").write_text(text.replace("/var/lib/loquet", f"{folder}/data"))
         (command,) = lqpages.block(PAGE, "loquetd --config").commands

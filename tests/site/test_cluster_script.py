@@ -1,4 +1,4 @@
-"""deploy/cluster.sh with ports and options."""
+"""Tests deploy/cluster.sh, including its port and option handling."""
 
 import os
 import socket

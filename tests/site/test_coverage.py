@@ -1,4 +1,5 @@
-"""Every block of commands in the pages has its test, and what is not run at least names what exists."""
+"""Checks that every command block in the documentation has a test, and that untested commands refer to programs and
+options that exist."""
 
 import functools
 import importlib
@@ -11,7 +12,7 @@ import lqpages
 from lqpages import ROOT
 from lqshell import LOQUET, LOQUETD, run
 
-# Pages whose commands a test of their own subject takes out and runs.
+# Pages whose commands are extracted and run by another test suite.
 ELSEWHERE = {
     "docs/backup.md": "tests/cli/test_snapshot.py",
     "docs/fencing.md": "tests/fencing/test_fencing.py",
@@ -21,9 +22,9 @@ ELSEWHERE = {
     "docs/python.md": "client/python/tests/test_page.py",
     "docs/security.md": "tests/security/test_manual.py",
 }
-# So does tests/packages/manual.py with those under such headings.
+# tests/packages/manual.py runs the commands under headings with this prefix.
 OF_PACKAGES = "Debian: "
-# Their commands take hours, and some run this very test.
+# The commands on these pages take hours, and some of them run this test.
 NOT_RUN = ("docs/benchmarks.md", "docs/testing.md")
 OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]*")
 
@@ -49,7 +50,7 @@ def help_of(*words):
 
 
 def source_of(word):
-    """The file of a program of the tests, or None for another word."""
+    """Returns the source file of the test program or script that `word` names, or None if it names neither."""
     if word.endswith("loquet_sim"):
         return ROOT / "tests/sim/CMakeLists.txt"
     if built := re.fullmatch(r"build/\w+/(tests/\S+)", word):

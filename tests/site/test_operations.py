@@ -1,4 +1,4 @@
-"""The commands of docs/operations.md, with those that stand in its numbered steps."""
+"""Runs the commands in docs/operations.md, including the inline commands in its numbered steps."""
 
 import json
 import pathlib

@@ -1,4 +1,4 @@
-"""The commands of the README, and those that build with the installed library."""
+"""Runs the commands in the README, and those that build a program against the installed library."""
 
 import os
 import pathlib
@@ -19,7 +19,7 @@ int main(void) { \n%s }
 
 
 def shield(folder):
-    """What is written into the folder from now on stays in the test."""
+    """Mounts an overlay on `folder`, so that later writes to it are visible only to this test."""
     upper, work = (pathlib.Path(f"{part}-{folder.name}").resolve() for part in ("upper", "work"))
     upper.mkdir()
     work.mkdir()
@@ -27,7 +27,8 @@ def shield(folder):
 
 
 def at_the_top_of_the_source():
-    """A shell without Loquet in its PATH. The build that is there is used again, and not changed."""
+    """Returns a shell at the root of the source tree, without Loquet in its PATH. The existing build is reused but
+    not modified."""
     shutil.rmtree("bin")
     shield(ROOT)
     if not BUILD.is_relative_to(ROOT):
@@ -45,7 +46,8 @@ class Readme(Case):
         shell = at_the_top_of_the_source()
         for folder in ("/usr/local", "/var/cache"):
             run("mount", "-t", "tmpfs", "tmpfs", folder)
-        # This is root already, one of the tests, and on a machine whose list of libraries is to stay as it is.
+        # The test already runs as root, must not start the test suite again, and must not change the host's linker
+        # cache.
         shell.filled = {"sudo ldconfig": "ldconfig -X -C ~/cache && mount --bind ~/cache /etc/ld.so.cache", "sudo ": ""}
         shell.filled["./tests/run.sh"] = "./tests/run.sh --list"
         said = ""

@@ -1,4 +1,4 @@
-"""The general part of docs/disaster-recovery.md. tests/containers and tests/packages run the commands of the platforms."""
+"""Runs the general part of docs/disaster-recovery.md. tests/containers and tests/packages run the platform-specific parts."""
 
 import re
 
@@ -13,7 +13,7 @@ ACQUIRE = "loquet acquire --endpoints 10.0.0.1 --lease 10m"
 
 class Recovery(Case):
     def lose_cluster(self):
-        """Leaves a backup and a copy of node 1's disk, each with the lock `kept`."""
+        """Destroys the cluster, leaving a backup and a copy of node 1's disk. Both contain the lock `kept`."""
         self.machines, self.shell = Machines(), Shell(PAGE)
         self.shell.filled = {"/var/lib/loquet.old": "survivor", "/var/lib/loquet": "node1/data"}
         self.shell.type("export LOQUET_ADMIN=10.0.0.1,10.0.0.2,10.0.0.3")

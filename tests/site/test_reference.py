@@ -1,4 +1,4 @@
-"""The commands in the pages of the command line, of HTTP and of the protocol."""
+"""Runs the commands in the CLI, HTTP API and protocol documentation."""
 
 import json
 import pathlib
@@ -30,13 +30,13 @@ class CommandLine(Case):
         self.shell.type("export LOQUET_ENDPOINTS=10.0.0.1,10.0.0.2,10.0.0.3 LOQUET_ADMIN=10.0.0.1,10.0.0.2,10.0.0.3")
 
     def example(self, beginning, said=None):
-        """Its tables have the columns that the page shows."""
+        """Runs an example and checks that its output has the table columns shown in the documentation."""
         said = said or self.shell.block(beginning)
         self.assertLessEqual(heads(lqpages.block(PAGE, beginning).text), heads(said), said)
         return said
 
     def synopsis(self, line, status=0, **values):
-        """Runs a line of a synopsis with all that is optional, and the first of its alternatives."""
+        """Runs a synopsis line with all optional arguments, choosing the first of any alternatives."""
         typed[line] += 1
         command = re.sub(r"  .*|\[[A-Z]+\.\.\.\]|\|\S*|\.\.\.|[][]", "", line)
         command = re.sub(r"\b[A-Z]+\b", lambda word: str(values[word[0]]), command)

@@ -1,4 +1,4 @@
-"""The site: built and served as its page says, read as files, and used in a browser."""
+"""Builds and serves the documentation site as documented, then checks its files and uses it in a browser."""
 
 import html.parser
 import os
@@ -63,7 +63,7 @@ class Site(Case):
                 self.assertTrue(target.exists() and (not url.fragment or url.fragment in documents[target].ids), f"{path}: {url.geturl()}")
 
     def check_options(self, text):
-        """The program knows the same ones, and draws the limits where the page does."""
+        """Checks that the site lists the same options as loquetd, and that loquetd enforces the documented ranges."""
         self.assertCountEqual(re.findall(r"(?m)^(--[\w-]+)\S* ?\S* · ", text), re.findall(r"(?m)^  (--[\w-]+)", run(LOQUETD, "--help")))
         self.assertIn("LOQUETD_MAX_LEASE · default 1h · from 1s to 24h", text)
         for variable in ("LOQUETD_MAX_KEYS", "LOQUETD_SWEEP_MS"):
@@ -72,7 +72,7 @@ class Site(Case):
                 run(LOQUETD, "--check-config", env={variable: str(value)}, status=status)
 
     def check_header(self, header, document):
-        """Each function has a heading, and no word is lost."""
+        """Checks that each function has a heading and that every word of the header appears on the page."""
         functions = re.findall(r"(loquet_\w+)\(", re.sub(r"(?s)/\*.*?\*/", "", header))
         self.assertFalse(set(functions) - {name for each in document.ids for name in each.split("-")})
         words = re.findall(r"\w+", re.sub(r"(?m)^(#if|#endif|#include|#define \w+$|extern).*", "", header).lower())

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""eslint and TypeScript's checker on the page, flake8 on all Python, mypy on the Python outside of tests/ and client/.
-Each client has a check.sh of its own.
+"""Runs eslint and the TypeScript checker on the web UI, flake8 on all Python, and mypy on the Python outside tests/
+and client/. Each client has its own check.sh.
 
 usage: check_lint.py CACHE_FOLDER
 """
@@ -12,7 +12,7 @@ import sys
 import tree
 
 PAGE = "server/admin/page"
-# Where Debian has eslint's modules. A Node.js from elsewhere does not look there.
+# Debian installs eslint's modules here. A Node.js from another source does not search these paths by default.
 NODE_PATH = "/usr/share/nodejs:/usr/lib/nodejs"
 
 

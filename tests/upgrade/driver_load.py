@@ -32,7 +32,7 @@ class HistoryFile:
 
 
 class StrictUser(User):
-    """Never cancels, and records every unknown outcome of an acquire, also one at its deadline."""
+    """A simulated client that never cancels and records every unknown acquire outcome, even one at the deadline."""
 
     def __init__(self, client, history, seed, level):
         super().__init__(client, history, collections.Counter(), random.Random(seed))
@@ -54,7 +54,7 @@ class StrictUser(User):
 
 
 async def hold_throughout(client, finished):
-    """Holds a named, shared lock with a long lease for the whole run, then makes the calls that the users don't."""
+    """Holds a named, shared lock with a long lease for the whole run, then makes the calls that StrictUser never makes."""
     name = client.program.driver.name
     lock = await client.acquire(name, lease=HOUR, limit=2).gives("ok")
     await finished

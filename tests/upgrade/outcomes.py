@@ -8,7 +8,7 @@ NS = 1_000_000_000
 LATE_GRANT, UNKNOWN, LOST = "late grant", "unknown", "lost"
 
 # A library gives up on a silent server 1.25 s after the deadline. An unknown outcome between the deadline and that
-# limit means that the server did respond: with a grant.
+# limit therefore means that the server responded with a late grant.
 LATE_GRANT_NS = NS
 
 
@@ -19,13 +19,13 @@ class Outcome(NamedTuple):
 
 
 def is_late_grant(request, ended):
-    """Whether an unknown outcome is that of an acquire whose grant crossed its deadline: see test_late_grant.py."""
+    """Returns whether an unknown outcome came from an acquire whose grant arrived after its deadline. See test_late_grant.py."""
     wait = getattr(request, "wait", 0)
     return wait > 0 and 0.99 * wait <= ended - request.sent < wait + LATE_GRANT_NS
 
 
 def failures(history):
-    """The Outcomes of all unknown results and lost locks."""
+    """Finds the Outcome of every unknown result and lost lock in `history`."""
     for conn in history.connections.values():
         if conn.close_event is None or conn.close_event["why"] == "own":
             continue
@@ -41,7 +41,7 @@ def failures(history):
 
 
 def blamed_fault(case, outcome):
-    """The index of the fault during which, or in whose grace period, the outcome came; None in a calm phase."""
+    """Returns the index of the fault whose duration or grace period contains the outcome, or None if there is none."""
     moment = outcome.event["t"]
     if not case.in_fault(moment, moment):
         return None

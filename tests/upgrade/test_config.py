@@ -1,4 +1,4 @@
-"""Configuration that was written for a release means the same to today's version."""
+"""Tests that a configuration written for an earlier release has the same meaning in the current version."""
 
 import re
 import ssl
@@ -15,7 +15,7 @@ import lqwire
 
 
 def documented_options(version):
-    """{name: default, or "" without one}, from --help."""
+    """Returns {name: default} from --help. The default is "" if the option has none."""
     text = subprocess.run([version.loquetd, "--help"], capture_output=True, text=True, check=True).stdout
     return dict(re.findall(r"^  --([a-z-]+).*\n {8}.*?(?:\(default (\S+)\))?$", text, re.MULTILINE))
 
@@ -109,7 +109,7 @@ class MutualTls(ConfigFiles):
         self.assertEqual(monitor.force("jobs/held", token)[0], 403)
 
     def test_rolling_upgrade_and_rollback(self):
-        """Each restarted node also leads once, so both versions replicate to each other over TLS."""
+        """Each restarted node also becomes leader once, so that each version replicates to the other over TLS."""
         self.use_config_files({"tls-min": "1.3"})
         token = self.grant(self.to(self.nodes()[0], tls=self.files("worker").context()), b"jobs/held", lease=255)
         for version in (TODAY, self.release):

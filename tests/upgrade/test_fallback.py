@@ -1,4 +1,5 @@
-"""In a cluster that is upgraded but not raised, a proxy can make healthy nodes fall back to the first form of the hello."""
+"""Tests a cluster that is upgraded but whose feature level is not yet raised. A proxy can make its healthy nodes
+fall back to the first form of the HELLO message."""
 
 import contextlib
 import socket
@@ -13,12 +14,12 @@ HELLO_HEAD = struct.Struct(">I4sB3xQII")  # length, magic, version, cluster, fro
 
 
 class PeerProxy:
-    """Listens on a node's peer address. While `drops` is set, it reads each second-form hello and closes the connection."""
+    """A proxy on a node's peer address. While `drops` is set, it closes the connection after reading a second-form HELLO."""
 
     def __init__(self, address):
         self.backend = ("127.0.0.1", free_port())
         self.drops = False
-        self.first_form_links = set()  # pairs of nodes whose link went on after a first-form hello
+        self.first_form_links = set()  # node pairs whose link continued after a first-form HELLO
         self.sockets = []
         self.listener = socket.create_server(address)
         threading.Thread(target=self.accept, daemon=True).start()
@@ -79,7 +80,7 @@ class Fallback(UpgradeCase):
         wait_until(what, is_done)
 
     def test_healthy_nodes_go_on(self):
-        """After a start that reached nobody, the two forms of a node's hello differ. 0.2.0 takes that for an old copy."""
+        """After a boot that reached no peer, a node's two HELLO forms differ. 0.2.0 mistakes that for a disk rollback."""
         one, two, released = self.nodes()
         self.cluster.stop()
         one.program, two.program, released.program = TODAY.loquetd, TODAY.loquetd, V0_2_0.loquetd

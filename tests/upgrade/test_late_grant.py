@@ -1,8 +1,10 @@
-"""An unknown outcome needs no fault. A client that reads its grant after the deadline of its wait releases the lock and
-reports an unknown outcome, as docs/protocol.md requires. No grace period after a restart can cover that.
+"""Tests that an unknown outcome can occur without any fault. A client that reads its grant after its wait deadline
+releases the lock and reports an unknown outcome, as docs/protocol.md requires. No grace period after a restart
+covers this case.
 
-A restart makes it likelier. When a 0.1.0 node stops, a grant can be committed that its client never receives, and the key stays
-held for the whole lease. Waiters queue up at once, so those whose wait equals that lease are granted the key at their deadline.
+A restart makes it more likely. When a 0.1.0 node stops, it can commit a grant that its client never receives, and
+the key stays held for the whole lease. Waiters queue up immediately, so a waiter whose wait equals that lease is
+granted the key exactly at its deadline.
 """
 
 import os
@@ -26,7 +28,7 @@ class LateGrant:
         return waiter
 
     def test_is_unknown_and_released_in_a_healthy_cluster(self):
-        """The race lasts a round trip. Pausing each client until after its deadline decides it."""
+        """The race window is one round trip. The test forces the race by pausing each client until after its deadline."""
         node = self.cluster.wait_for_leader()
         c, waiters = self.to(node), {}
         for version in (*RELEASES, TODAY):

@@ -1,4 +1,5 @@
-"""A restored cluster, the released cluster that it replaces, and clients that cannot tell the two apart."""
+"""Tests a restored cluster together with the older release's cluster that it replaces, and clients that cannot
+distinguish them."""
 
 from upgradecase import RELEASES, TODAY, V0_2_0, for_releases, wait_until
 
