@@ -54,7 +54,7 @@ class Nodes(PageCase):
         successor = self.cluster.wait_for_leader()
         self.see_node(self.leader, "unreachable")
         self.see_node(successor, "leader")
-        self.see("#timeline", f"Node {self.leader.id}", f"Node {successor.id} has led")
+        self.see("#timeline", f"Node {self.leader.id}", f"Node {successor.id} has been leader")
         self.click("summary")
         self.see("#leaders li:first-child", f"Node {successor.id}")
         self.see("#queues tr", "web-3", f"via node {self.other.id}")
@@ -63,7 +63,7 @@ class Nodes(PageCase):
         self.see("#outcome", "Released")
         self.granted(waiter)
         self.leader.start()
-        self.see_node(self.leader, "linked")
+        self.see_node(self.leader, "connected")
 
     def test_without_a_majority_nothing_is_done(self):
         self.open(self.node, "#key=nightly")
@@ -73,7 +73,7 @@ class Nodes(PageCase):
         self.see("[role=alert]", "not ready", "outdated")
         self.click("#holders button")
         self.confirm()
-        self.see("#outcome", "Nothing was done", "not ready")
+        self.see("#outcome", "Nothing was released", "not ready")
         self.other.start().wait_ready()
         self.see_all("#health, [role=alert]", ["Ready", ""])
         self.click("#confirm")
@@ -84,7 +84,7 @@ class Nodes(PageCase):
         self.click("#holders button")
         self.node.freeze()
         self.confirm()
-        self.see("[role=alert]", "does not answer", "What you see is from")
+        self.see("[role=alert]", "is not responding", "The data shown is from")
         self.see("#holders", "web-3")
         for node in self.cluster.running():
             node.kill()

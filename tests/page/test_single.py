@@ -34,13 +34,13 @@ class Locks(SingleCase):
         self.see("#outcome", "Released")
         self.assertGreater(self.granted(self.waiter), self.token)
         self.assertEqual(self.holder.renew(b"nightly", self.token).op, "N")
-        self.see("#queues", "Nobody waits")
+        self.see("#queues", "No clients are waiting")
         self.press(Keys.ENTER)
         self.until("the focus is back", lambda: self.focused().tag_name == "h1")
         self.click("#locks a")
-        self.see("#history tr", "Forced", "web-3", "Ada", "<b>stuck</b>")
+        self.see("#history tr", "Force-released", "web-3", "Ada", "<b>stuck</b>")
         self.click("#lost")
-        self.see_all("#history .state", ["Late renewal", "Forced"])
+        self.see_all("#history .state", ["Late renewal", "Force-released"])
         self.assertNotIn("unknown", self.texts("#history")[0])
 
     def test_nothing_is_released_without_a_reason(self):
@@ -58,7 +58,7 @@ class Locks(SingleCase):
         later = self.granted(self.waiter)
         self.see("#holders", str(later))
         self.confirm()
-        self.see("#outcome", "over already")
+        self.see("#outcome", "had already ended")
         self.assertEqual(self.waiter.renew(b"nightly", later).op, "K")
 
     def test_a_lost_decision_is_unknown(self):
@@ -70,7 +70,7 @@ class Locks(SingleCase):
         self.see("#outcome", "unknown")
         proxy.loses_decisions = False
         self.click("#confirm")
-        self.see("#outcome", "is over", "earlier request")
+        self.see("#outcome", "has ended", "earlier request")
 
     def test_search_pages_and_the_way_back(self):
         keys = [f"job/{n:02}" for n in range(25)]
@@ -88,7 +88,7 @@ class Locks(SingleCase):
         self.click(f"#locks-pages {PREVIOUS}")
         self.see_all("#locks a", keys[:20])
         self.click("option[value=queues]")
-        self.see("#locks", "Nobody waits")
+        self.see("#locks", "No clients are waiting")
         self.open(self.node, "#show=waiting")
         self.see_all("#locks a", ["nightly"])
 
@@ -125,7 +125,7 @@ class Locks(SingleCase):
         self.open(node, "#key=nightly")
         self.see("#history", "keeps no history")
         self.open(node, "#key=" + "k" * 1025)
-        self.see("#holders", "Could not be loaded", "key")
+        self.see("#holders", "Failed to load", "key")
 
 
 class Manners(SingleCase):
@@ -146,7 +146,7 @@ class Manners(SingleCase):
         self.open(self.node, "#key=nightly")
         self.script("getSelection().selectAllChildren(arguments[0])", self.find("#holders code"))
         self.holder.release(b"nightly", self.token)
-        self.see("#queue", "Nobody waits")
+        self.see("#queue", "No waiters.")
         self.assertEqual(self.script("return String(getSelection())"), str(self.token))
         self.script("getSelection().empty()")
         self.see("#holders", "web-4")
@@ -157,7 +157,7 @@ class Manners(SingleCase):
     def test_it_asks_little_and_only_while_watched(self):
         proxy = self.enterContext(Proxy(self.node))
         self.browser.get(proxy.url)
-        self.see("#nodes", "single server")
+        self.see("#nodes", "standalone server")
         page = self.browser.current_window_handle
         self.browser.switch_to.new_window("tab")
         self.assert_falls_silent(proxy)

@@ -91,7 +91,7 @@ const amount = value => value === null ? "–" : number(value);
 /** @param {number | null} ms */
 function bound(ms) {
   if (ms === Infinity) {
-    return "very long";
+    return "off the scale";
   }
   return ms === null ? "–" : `≤ ${duration(ms)}`;
 }
@@ -106,15 +106,15 @@ const figure = (title, value, remark, picture) =>
  */
 function lastFigure({ as_of: { role }, counters }, now) {
   return role === "leader"
-    ? figure("Commit, 99 %", bound(now.commit), `disk write ${bound(percentile("journal", 0.99))}`, chart("commit", duration))
-    : figure("Expiries a second", amount(now.expiries), `${number(counters.expiries)} since the start`, chart("expiries", number));
+    ? figure("Commit latency, p99", bound(now.commit), `disk write ${bound(percentile("journal", 0.99))}`, chart("commit", duration))
+    : figure("Expirations per second", amount(now.expiries), `${number(counters.expiries)} since startup`, chart("expiries", number));
 }
 
 /** @param {Activity["hot"]} hot */
 function showHot({ keys, exact, window_ms: windowMs }) {
   const items = keys.map(({ key, acquires }) =>
     set(el("li.bar", el("span", keyLink(key)), el("span", number(acquires))), { "data-id": key }));
-  const none = exact ? "No key was asked for lately." : "No key stands out.";
+  const none = exact ? "No recent requests." : "No hot keys.";
   render("hot", el("ol", items), keys.length
     ? el("p.note", `Requests in the last ${duration(windowMs)}${exact ? "" : ", estimated"}.`)
     : el("p.quiet", none));
@@ -123,11 +123,11 @@ function showHot({ keys, exact, window_ms: windowMs }) {
 /** @param {Activity} activity */
 export function showActivity(activity) {
   const now = record(activity);
-  const median = now.wait === null ? "none here lately" : `median ${bound(percentile("wait", 0.5))}`;
+  const median = now.wait === null ? "no recent grants on this node" : `median ${bound(percentile("wait", 0.5))}`;
   render("figures",
     figure("Locks held", number(activity.keys), `${count(activity.waiters, "request")} waiting`, chart("keys", number)),
-    figure("Grants a second", amount(now.grants), `${amount(rate("acquires"))} asked for`, chart("grants", number)),
-    figure("Time to grant, 99 %", bound(now.wait), median, chart("wait", duration)),
+    figure("Grants per second", amount(now.grants), `${amount(rate("acquires"))} requested`, chart("grants", number)),
+    figure("Time to grant, p99", bound(now.wait), median, chart("wait", duration)),
     lastFigure(activity, now));
   showHot(activity.hot);
 }

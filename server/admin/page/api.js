@@ -39,7 +39,7 @@ export function post(route, query, body) {
  * @param {Answer} answer @returns {string}
  */
 export function complaint({ status, body }) {
-  return status === 0 ? "no answer" : (body && body.message) || `an unexpected answer, HTTP ${status}`;
+  return status === 0 ? "no response" : (body && body.message) || `unexpected response, HTTP ${status}`;
 }
 
 /**

@@ -16,19 +16,19 @@ function tell(state, tone, trouble) {
 /** @param {Status} status of a server that is not ready @returns {string[]} its state, and advice */
 function describeNotReady(status) {
   if (status.quarantine && status.quarantine.active) {
-    return ["In quarantine", " Only releases succeed, on all nodes."];
+    return ["In quarantine", " Only releases succeed, on every node."];
   }
   if (status.creation && status.creation.state === "awaits_init") {
     return ["No cluster", " If a cluster existed before, its locks may still be held: see “Disaster recovery” in the documentation."];
   }
-  return ["Not ready", status.role === "single" ? "" : " What you see may be outdated. Another node may know better."];
+  return ["Not ready", status.role === "single" ? "" : " The data shown may be outdated. Try another node."];
 }
 
 /** @param {Status} status */
 export function showHealth(status) {
   answeredAt = Date.now();
   const single = status.role === "single";
-  const part = single ? "single server" : `node ${status.node}, ${status.role}`;
+  const part = single ? "standalone server" : `node ${status.node}, ${status.role}`;
   render("identity", status.name && [foreign(status.name), " · "], `${part} · version ${status.version}`);
   byId("leaders-section").hidden = single;
   if (status.ready) {
@@ -42,8 +42,8 @@ export function showHealth(status) {
 
 /** @param {string} detail what came in place of its answer, if anything */
 export function showSilence(detail) {
-  const age = answeredAt ? ` What you see is from ${clock(answeredAt)}.` : "";
-  tell("No answer", "bad", `This server does not answer${detail && ` (${detail})`}.${age} The page keeps trying.`);
+  const age = answeredAt ? ` The data shown is from ${clock(answeredAt)}.` : "";
+  tell("No response", "bad", `This server is not responding${detail && ` (${detail})`}.${age} Retrying…`);
 }
 
 export function showPause() {

@@ -10,21 +10,21 @@ import { client, table } from "./widgets.js";
  */
 const KINDS = {
   granted: ["Granted", "good"],
-  handed_on: ["Handed on", "good"],
+  handed_on: ["Granted from queue", "good"],
   released: ["Released", ""],
   renewed: ["Renewed", ""],
-  expired: ["Expired", "warn", "Its lease ran out."],
-  forced: ["Forced", "bad"],
-  late_renewal: ["Late renewal", "warn", "Refused: the grant was over, or never was."],
-  cancelled: ["Gave up", ""],
-  dropped: ["Dropped", "", "The waiter's node was gone."],
+  expired: ["Expired", "warn", "The lease expired."],
+  forced: ["Force-released", "bad"],
+  late_renewal: ["Late renewal", "warn", "Rejected: the token did not hold the lock."],
+  cancelled: ["Stopped waiting", ""],
+  dropped: ["Dropped", "", "The waiter's node went away."],
 };
 
 /** @param {LockEvent} event */
 function timesOf(event) {
   const times = {
     "waited %": event.waited_ms, "held %": event.held_ms, "lease %": event.lease_ms,
-    "last renewed % before": event.renewed_before_ms, "% overdue": event.overdue_ms,
+    "last renewed % earlier": event.renewed_before_ms, "% overdue": event.overdue_ms,
   };
   return Object.entries(times).filter(([, ms]) => ms !== null).map(([text, ms]) => text.replace("%", duration(ms))).join(", ");
 }
@@ -53,17 +53,17 @@ function rowOf(event, now) {
  */
 function limitsOf(past) {
   const gaps = past.gaps.map(gap => gap.reason === "start"
-    ? `It started ${duration(gap.ago_ms)} ago.`
-    : `It missed events until ${duration(gap.ago_ms)} ago.`);
-  const reach = `This server knows all events of the last ${duration(past.reach_ms)}, ` +
-    `and all lost locks of the last ${duration(past.loss_reach_ms)}.`;
+    ? `The server started ${duration(gap.ago_ms)} ago.`
+    : `The server missed events until ${duration(gap.ago_ms)} ago.`);
+  const reach = `This server's history covers all events in the last ${duration(past.reach_ms)}, ` +
+    `and all lost locks in the last ${duration(past.loss_reach_ms)}.`;
   return [past.more ? "There are older events." : "", reach, ...gaps].join(" ");
 }
 
 /** @param {LockHistory} past */
 export function historyOf(past) {
   if (!past.enabled) {
-    return el("p.quiet", "This server keeps no history: its history_bytes is 0.");
+    return el("p.quiet", "This server keeps no history because history_bytes is 0.");
   }
   const columns = { When: "time.lead", Event: "time.lead", Client: "lead", Details: "lead", Token: "token" };
   const rows = past.events.map(event => rowOf(event, past.as_of));

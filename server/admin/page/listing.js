@@ -36,29 +36,29 @@ function cellsOf(lock) {
 
 /** @param {Listing} listing */
 function showQueues(listing) {
-  const columns = { Key: "lead", "Blocked by": "", Waiting: "count", "Held for": "time", Action: "action" };
+  const columns = { Key: "lead", "Blocked by": "", Waiters: "count", "Held for": "time", Action: "action" };
   const rows = listing.locks.map(lock => ({ id: lock.key, cells: [...cellsOf(lock), releaseButton(lock, lock.holder)] }));
-  render("queues", table("Longest queues", columns, rows) || el("p.quiet", "Nobody waits for a lock."),
-    listing.next !== null && el("p.note", "There are more: search for them below."));
+  render("queues", table("Longest queues", columns, rows) || el("p.quiet", "No clients are waiting for a lock."),
+    listing.next !== null && el("p.note", "More locks have waiters. Use the search below."));
 }
 
 function nothingFound() {
   if (cursors.length > 1) {
-    return el("p.quiet", "No further locks.");
+    return el("p.quiet", "No more locks.");
   }
-  const text = search.show ? "Nobody waits for a lock" : "No lock is held";
-  return el("p.quiet", search.prefix ? [`${text} that begins so. See the history of `, keyLink(search.prefix)] : text, ".");
+  const text = search.show ? "No clients are waiting for a lock" : "No locks are held";
+  return el("p.quiet", search.prefix ? [`${text} with this prefix. See the history of `, keyLink(search.prefix)] : text, ".");
 }
 
 /** @param {Listing} listing */
 function showLocks(listing) {
   size = listing;
-  const columns = { Key: "lead", "Held by": "", Waiting: "count", "Held for": "time", "Lease left": "time.last" };
+  const columns = { Key: "lead", "Held by": "", Waiters: "count", "Held for": "time", "Lease left": "time.last" };
   const rows = listing.locks.map(lock => ({ id: lock.key, cells: [...cellsOf(lock), leaseLeft(lock.holder)] }));
   const more = listing.next !== null;
   const known = [...cursors, listing.next || ""];
   render("locks", table("Locks", columns, rows) || nothingFound(), el("p.note", asOf(listing.as_of)));
-  render("locks-pages", pager("Pages of locks", { page: cursors.length - 1, more }, page => turn(known.slice(0, page + 1))));
+  render("locks-pages", pager("Lock list pages", { page: cursors.length - 1, more }, page => turn(known.slice(0, page + 1))));
   if (!announced) {
     announce("found", `${more ? "More than " : ""}${count(rows.length, "lock")} found.`, "spoken");
     announced = true;

@@ -32,7 +32,7 @@ function kindOf(limit) {
   if (limit === READER_LIMIT) {
     return "a shared lock";
   }
-  return limit === 1 ? "an exclusive lock" : `a lock for up to ${limit}`;
+  return limit === 1 ? "an exclusive lock" : `a semaphore with limit ${limit}`;
 }
 
 /** @param {"holders" | "queue"} list @param {number} length */
@@ -56,19 +56,19 @@ function showHolders(lock) {
       cells: [client(holder), el("code", holder.token), duration(holder.held_ms), left, renewed, releaseButton(lock, holder)],
     };
   });
-  render("holders", table("Holders", columns, rows) || el("p.quiet", lock.holders ? "Nobody on this page." : "Nobody."));
+  render("holders", table("Holders", columns, rows) || el("p.quiet", lock.holders ? "No holders on this page." : "No holders."));
   showPager("holders", lock.holders);
 }
 
 /** @param {OneLock} lock */
 function showQueue(lock) {
-  const columns = { Place: "count", Client: "lead", Wants: "", Waited: "time", "Gives up within": "time.last" };
+  const columns = { Position: "count", Client: "lead", Requested: "", Waited: "time", "Times out within": "time.last" };
   const rows = lock.queue.map(waiter => ({
     id: String(waiter.position),
     cells: [number(waiter.position), client(waiter), `${kindOf(waiter.limit)}, lease ${duration(waiter.lease_ms)}`,
       duration(waiter.waited_ms), duration(waiter.wait_left_ms)],
   }));
-  render("queue", table("Queue", columns, rows) || el("p.quiet", lock.waiters ? "Nobody on this page." : "Nobody waits."));
+  render("queue", table("Queue", columns, rows) || el("p.quiet", lock.waiters ? "No waiters on this page." : "No waiters."));
   showPager("queue", lock.waiters);
 }
 

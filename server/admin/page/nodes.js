@@ -10,23 +10,23 @@ const THINNEST_PERCENT = 1;
 function linkTrouble(status, member) {
   const peer = (status.peers || []).find(({ node }) => node === member.node);
   if (!peer) {
-    return "No link";
+    return "Not connected";
   }
-  return peer.up ? "" : `No link for ${duration(peer.changed_ago_ms)}${peer.reason && `: ${peer.reason}`}`;
+  return peer.up ? "" : `Disconnected for ${duration(peer.changed_ago_ms)}${peer.reason && `: ${peer.reason}`}`;
 }
 
 /** @param {Status} status @param {Member} member */
 function memberItem(status, member) {
   const self = member.node === status.node;
   const trouble = self ? "" : linkTrouble(status, member);
-  let state = member.leader ? el("span.state.good", "leader") : el("span.state", self ? status.role : "linked");
+  let state = member.leader ? el("span.state.good", "leader") : el("span.state", self ? status.role : "connected");
   if (trouble) {
     state = el("span.state.bad", "unreachable");
   } else if (self && !status.ready) {
     state = el("span.state.warn", "not ready");
   }
   const item = el("li",
-    el("div.bar", el("span", `Node ${member.node}`, self && el("span.quiet", " (this one)")), state),
+    el("div.bar", el("span", `Node ${member.node}`, self && el("span.quiet", " (this node)")), state),
     el("small", `${member.role} · `, foreign(member.address)),
     trouble && el("small", foreign(trouble)));
   return set(item, { "data-id": member.node });
@@ -34,19 +34,19 @@ function memberItem(status, member) {
 
 /** @param {Status} status */
 export function showNodes(status) {
-  const facts = `It has been up for ${duration(status.uptime_ms)} and has ${count(status.connections, "connection")}.`;
+  const facts = `Up for ${duration(status.uptime_ms)}, with ${count(status.connections, "connection")}.`;
   if (!status.members) {
-    render("nodes", el("p", "A single server."), el("p.note", facts));
+    render("nodes", el("p", "This is a standalone server."), el("p.note", facts));
   } else if (status.members.length === 0 || (status.creation && status.creation.state === "awaits_init")) {
     render("nodes", el("p", "This node is not part of a cluster yet."), el("p.note", facts));
   } else {
     render("nodes", el("ul", status.members.map(member => memberItem(status, member))),
-      el("p.note", `As node ${status.node} sees them in term ${status.term}. ${facts}`));
+      el("p.note", `As seen by node ${status.node} in term ${status.term}. ${facts}`));
   }
 }
 
 /** @param {number | null} leader */
-const nameOf = leader => leader === null ? "Nobody" : `Node ${leader}`;
+const nameOf = leader => leader === null ? "No node" : `Node ${leader}`;
 
 /** @param {LeaderChange[]} changes @param {number | null} leader */
 function lane(changes, leader) {
@@ -66,13 +66,13 @@ function timeline(changes) {
   const last = changes[changes.length - 1];
   return [
     set(el("div.lanes", leaders.flatMap(leader => lane(changes, leader)), axis), { "aria-hidden": true }),
-    el("p.note", `${nameOf(last.leader)} has led for ${duration(last.ago_ms)}.`),
+    el("p.note", `${nameOf(last.leader)} has been leader for ${duration(last.ago_ms)}.`),
   ];
 }
 
 /** @param {Activity} activity */
 export function showLeaders({ leaders, as_of: now }) {
-  render("timeline", leaders.length ? timeline(leaders) : el("p.quiet", "This node has seen none yet."));
+  render("timeline", leaders.length ? timeline(leaders) : el("p.quiet", "This node has not seen a leader yet."));
   render("leaders", leaders.map((change, at) => {
     const lastedMs = change.ago_ms - (at + 1 < leaders.length ? leaders[at + 1].ago_ms : 0);
     return el("li", `${nameOf(change.leader)} for ${duration(lastedMs)}`,

@@ -18,9 +18,9 @@ let attempt = { key: "", token: "", pending: false, inDoubt: false };
 function refusalOf(answer) {
   switch (answer.body && answer.body.error) {
   case "unavailable":
-    return "this server is not ready. Try again, or on the page of another node";
+    return "this server is not ready. Try again, or use another node's web UI";
   case "level":
-    return "the cluster is at level 1, which has no release by force. See “loquet cluster raise”";
+    return "the cluster is at feature level 1, which does not support force release. See “loquet cluster raise”";
   default:
     return answer.status >= 400 && answer.status < 500 ? complaint(answer) : "";
   }
@@ -30,20 +30,20 @@ function refusalOf(answer) {
 function outcomeOf(answer) {
   const { result, error } = answer.body || {};
   if (result === "released") {
-    return { state: "settled", tone: "good", text: "Released. This grant is over, and its token is refused from now on." };
+    return { state: "settled", tone: "good", text: "Released. This grant has ended, and its token is no longer valid." };
   }
   if (error === "not_held") {
     const text = attempt.inDoubt
-      ? "This grant is over. The key's history tells whether your earlier request ended it."
-      : "This grant was over already. If somebody else holds the key now, they keep it.";
+      ? "This grant has ended. The key's history shows whether your earlier request ended it."
+      : "This grant had already ended. Any current holder keeps the lock.";
     return { state: "settled", tone: "warn", text };
   }
   const refusal = refusalOf(answer);
   if (refusal) {
-    const opening = attempt.inDoubt ? "The outcome of your earlier request is still unknown. This one was refused" : "Nothing was done";
+    const opening = attempt.inDoubt ? "The outcome of your earlier request is still unknown. The retry was refused" : "Nothing was released";
     return { state: "refused", tone: "bad", text: `${opening}: ${refusal}.` };
   }
-  const text = "The outcome is unknown: no decision came. The grant may have ended, or may still end. It is safe to try again.";
+  const text = "The outcome is unknown: the request was not confirmed. The grant may have ended, or may still end. It is safe to retry.";
   return { state: "unknown", tone: "warn", text };
 }
 
@@ -75,7 +75,7 @@ function conclude({ state, text, tone }) {
 async function send() {
   attempt.pending = true;
   offer("Close", "Release");
-  announce("outcome", "Waiting for the decision…", "quiet");
+  announce("outcome", "Waiting for confirmation…", "quiet");
   const body = { token: attempt.token, reason: field("reason").value, by: field("by").value || undefined };
   conclude(outcomeOf(await post("lock/release", { key: attempt.key }, body)));
 }
@@ -92,7 +92,7 @@ function ask(lock, holder) {
     Token: el("code", holder.token),
     "Held for": duration(holder.held_ms),
     Waiting: count(lock.waiters, "request"),
-    "Not touched": lock.holders > 1 && count(lock.holders - 1, "other holder"),
+    "Not affected": lock.holders > 1 && count(lock.holders - 1, "other holder"),
   };
   replace("grant", Object.entries(facts).flatMap(([title, fact]) => fact ? [el("dt", title), el("dd", fact)] : []));
   field("reason").value = "";

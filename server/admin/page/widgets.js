@@ -19,13 +19,13 @@ export function client({ name, node }) {
 }
 
 /** @param {Holder} holder */
-export const leaseLeft = holder => holder.left_ms === 0 ? "over" : duration(holder.left_ms);
+export const leaseLeft = holder => holder.left_ms === 0 ? "expired" : duration(holder.left_ms);
 
 /** @param {AsOf} moment */
 export const asOf = moment => `As of ${clock(moment.wall_ms)}, index ${number(moment.index)}.`;
 
 /** @param {string} why */
-export const failure = why => el("p.quiet", `Could not be loaded: ${why}.`);
+export const failure = why => el("p.quiet", `Failed to load: ${why}.`);
 
 /**
  * @param {Content} label
