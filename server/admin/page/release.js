@@ -40,7 +40,7 @@ function outcomeOf(answer) {
   }
   const refusal = refusalOf(answer);
   if (refusal) {
-    const opening = attempt.inDoubt ? "The outcome of your earlier request is still unknown. The retry was refused" : "Nothing was released";
+    const opening = attempt.inDoubt ? "The earlier request's outcome is still unknown. The retry was refused" : "Nothing was released";
     return { state: "refused", tone: "bad", text: `${opening}: ${refusal}.` };
   }
   const text = "The outcome is unknown: the request was not confirmed. The grant may have ended, or may still end. It is safe to retry.";
