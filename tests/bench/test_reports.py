@@ -53,7 +53,7 @@ class Goals(unittest.TestCase):
         self.assertFalse(self.missed({"contended": {"loquet-spread": run()}}))
         self.assertTrue(self.missed({"contended": {"loquet-spread": run(hand_over_us={"p50": 601})}}))
 
-    def test_a_tail_is_ours_unless_the_floor_has_it(self):
+    def test_tail_latency_fails_unless_the_baseline_has_it_too(self):
         for ours, floor, missed in ((4000, 1000, 0), (4001, 1000, 1), (6000, 3000, 0), (6001, 3000, 1)):
             cases = {"loquet": run(), "floor": run(p95=floor), "members": run(p95=ours, events=1)}
             self.assertEqual(len(self.missed({"tails": cases})), missed)
@@ -81,7 +81,7 @@ class Goals(unittest.TestCase):
         with self.assertRaises(SystemExit):
             show({"1": {"etcd-spread": run(timeouts=1)}})
 
-    def test_a_disturbed_run_is_told(self):
+    def test_a_disturbed_run_is_reported(self):
         self.assertIn("in 1 of 1 runs", show({"1": {"etcd-spread": run(others_busy=0.3)}})[1])
 
 

@@ -33,7 +33,7 @@ class Console:
         lines = re.split("\x1b\\[\\d+;1H", whole[-1]) if whole else []
         return [re.sub("\x1b\\[(K|[17]?m)", "", line) for line in lines]
 
-    def until_said(self, words: str) -> None:
+    def until_printed(self, words: str) -> None:
         self.case.until(lambda: words in self.text(), "it says " + words)
 
     def until_shown(self, words: str) -> None:

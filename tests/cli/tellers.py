@@ -1,7 +1,7 @@
 """Fake servers for the locks API (docs/locks-api.md). Each has an admin port that returns whatever the test sets up,
 and a client port that responds to pings.
 
-    leader, follower = self.tellers("leader", "follower")     # in a TellerCase; sets loquet's environment
+    leader, follower = self.start_fakes("leader", "follower")     # in a FakeNodeCase; sets loquet's environment
     leader.locks["k"] = ([holder(7)], [waiter(1)])
     leader.routes["/v1/lock"] = lambda query: (503, {...})    # overrides the response; None closes the connection
 """
@@ -41,13 +41,13 @@ class Admin(http.server.BaseHTTPRequestHandler):
         pass
 
     def do_GET(self) -> None:
-        teller, url = self.server.teller, urllib.parse.urlsplit(self.path)
+        fake, url = self.server.fake, urllib.parse.urlsplit(self.path)
         query = dict(urllib.parse.parse_qsl(url.query))
         if self.command == "POST":
             query.update(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
-        teller.requests.append((url.path, query))
-        teller.thawed.wait()
-        answer = teller.routes.get(url.path, lambda _: NOT_FOUND)(query)
+        fake.requests.append((url.path, query))
+        fake.thawed.wait()
+        answer = fake.routes.get(url.path, lambda _: NOT_FOUND)(query)
         if answer is not None:
             data = answer[1] if isinstance(answer[1], bytes) else json.dumps(answer[1]).encode()
             self.wfile.write(b"HTTP/1.0 %d X\r\nContent-Length: %d\r\n\r\n%s" % (answer[0], len(data), data))
@@ -57,28 +57,28 @@ class Admin(http.server.BaseHTTPRequestHandler):
 
 class Client(socketserver.StreamRequestHandler):
     def handle(self) -> None:
-        teller, ping = self.server.teller, self.rfile.read(10)
+        fake, ping = self.server.fake, self.rfile.read(10)
         nonce = str(int.from_bytes(ping[1:9], "big"))
-        teller.thawed.wait()
-        teller.nonces.add(nonce)
+        fake.thawed.wait()
+        fake.nonces.add(nonce)
         self.wfile.write(ping)
         self.rfile.read()
-        teller.nonces.discard(nonce)
+        fake.nonces.discard(nonce)
 
 
 class Port(socketserver.ThreadingTCPServer):
     daemon_threads = True
 
-    def __init__(self, teller: "Teller", handler: type) -> None:
+    def __init__(self, fake: "FakeNode", handler: type) -> None:
         super().__init__(("127.0.0.1", 0), handler)
-        self.teller = teller
+        self.fake = fake
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def handle_error(self, *unused: object) -> None:
         """Ignores errors, because clients may disconnect at any time."""
 
 
-class Teller:
+class FakeNode:
     def __init__(self, node: int, role: str) -> None:
         self.as_of = {"index": 4711, "time_ms": NOW, "wall_ms": 0, "node": None if role == "single" else node,
                       "role": role, "ready": True, "not_ready": ""}  # fmt: skip
@@ -153,17 +153,17 @@ class Teller:
         return 409, {"error": "not_held", "message": "no"}
 
 
-class TellerCase(CliCase):
+class FakeNodeCase(CliCase):
     serverless = True
 
-    def tellers(self, *roles: str) -> list:
+    def start_fakes(self, *roles: str) -> list:
         """Starts one fake server per role. The servers share their locks, but each has its own history events."""
-        made = [Teller(node, role) for node, role in enumerate(roles, 1)]
-        for teller in made:
-            teller.locks = made[0].locks
-            self.addCleanup(teller.end)
-        self.environment["LOQUET_ADMIN"] = ",".join(teller.admin for teller in made)
-        self.environment["LOQUET_ENDPOINTS"] = ",".join(teller.endpoint for teller in made)
+        made = [FakeNode(node, role) for node, role in enumerate(roles, 1)]
+        for fake in made:
+            fake.locks = made[0].locks
+            self.addCleanup(fake.end)
+        self.environment["LOQUET_ADMIN"] = ",".join(fake.admin for fake in made)
+        self.environment["LOQUET_ENDPOINTS"] = ",".join(fake.endpoint for fake in made)
         return made
 
     def assertText(self, text: str) -> None:

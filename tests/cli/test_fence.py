@@ -66,7 +66,7 @@ class Fence(CliCase):
         run.send_signal(TERM)
         self.assertEqual(run.end()[0], 42)
 
-    def test_the_next_one_waits(self):
+    def test_a_second_command_waits(self):
         first = self.inside(1)
         self.assertEqual(self.attempt("--wait", 0.1, 9), 75)
         second = self.queued(2)
@@ -81,7 +81,7 @@ class Fence(CliCase):
         run.stdin.close()
         self.assertEqual(self.attempt(2), 0)
 
-    def test_it_stays_locked_when_the_command_closes_all(self):
+    def test_state_stays_locked_when_the_command_closes_all_fds(self):
         self.inside(1, command=(sys.executable, "-Suc", "import os; os.closerange(3, 999); print('in'); os.read(0, 1)"))
         self.assertEqual(self.attempt("--wait", 0, 2), 75)
 
@@ -118,7 +118,7 @@ class Fence(CliCase):
             self.state.write_bytes(bad)
             self.assertEqual((self.attempt(5000), self.state.read_bytes()), (65, bad))
 
-    def test_what_is_no_file(self):
+    def test_state_path_that_is_not_a_regular_file(self):
         os.mkfifo(self.folder + "/pipe")
         os.symlink("nowhere", self.folder + "/link")
         for self.state, code in ((".", 73), ("missing/state", 73), ("link", 73), ("pipe", 65), ("x" * 5000, 73)):

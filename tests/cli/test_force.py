@@ -4,30 +4,30 @@ import re
 import socket
 
 from console import Console
-from tellers import EVIL, TellerCase, holder, waiter
+from tellers import EVIL, FakeNodeCase, holder, waiter
 
 RELEASE = "/v1/lock/release"
 
 
-class Force(TellerCase):
+class Force(FakeNodeCase):
     def setUp(self):
         super().setUp()
-        (self.node,) = self.tellers("leader")
+        (self.node,) = self.start_fakes("leader")
         self.node.locks["k"] = ([holder(7)], [waiter(1, name=EVIL)])
 
     def asking(self):
         console = Console(self, "force-release", "k")
-        console.until_said("[y/N]")
+        console.until_printed("[y/N]")
         return console
 
-    def test_it_says_who_and_why(self):
+    def test_request_includes_operator_and_reason(self):
         answer = self.ask("force-release", "k", "--yes", "--reason", 'it "hangs"')
         self.assertEqual((answer["result"], answer["token"], answer["holder"]["held_ms"]), ("released", 7, 720_000))
         (post,) = self.node.asked(RELEASE)
         self.assertRegex(post.pop("by"), r"^\S+@%s$" % re.escape(socket.gethostname()))
         self.assertEqual(post, {"key": "k", "token": "7", "reason": 'it "hangs"'})
 
-    def test_it_asks_back(self):
+    def test_prompts_for_confirmation(self):
         for keys, code in (("\n", 78), ("no\n", 78), ("yes but\n", 78), ("\x04", 78), (" Yes \n", 0)):
             console = self.asking()
             self.assertRegex(console.text(), r"deploy \(10.0.0.3\) +7 +12 min")
@@ -40,10 +40,10 @@ class Force(TellerCase):
         self.node.locks["k"] = ([holder(8)], [])
         console.type("y\n")
         self.assertEqual(console.end(), 76)
-        console.until_said("loquet why k 7")
+        console.until_printed("loquet why k 7")
         self.assertEqual([post["token"] for post in self.node.asked(RELEASE)], ["7"])
 
-    def test_what_is_not_even_tried(self):
+    def test_cases_that_send_no_release_request(self):
         self.assertSays(self.loquet("force-release", "k"), 64, "--yes", "deploy", "token 7")
         self.assertSays(self.loquet("force-release", "-y", "free"), 76, "is not held")
         self.assertSays(self.loquet("force-release", "-y", "k", 6), 76, "token 6 does not hold")
@@ -52,17 +52,17 @@ class Force(TellerCase):
         self.assertEqual(self.node.asked(RELEASE), [])
         self.assertEqual(self.ask("force-release", "-y", "k", 8888)["token"], 8888)
 
-    def test_another_server_is_refused_before_asking_back(self):
-        (other,) = self.tellers("single")
+    def test_mismatched_server_is_refused_before_the_prompt(self):
+        (other,) = self.start_fakes("single")
         console = Console(self, "force-release", "k", "--admin", self.node.admin)
         self.assertEqual(console.end(), 78)
-        console.until_said(other.endpoint)
+        console.until_printed(other.endpoint)
         other.ports[1].RequestHandlerClass = lambda *unused: None
         self.assertSays(self.loquet("force-release", "-y", "k", "--admin", self.node.admin), 69, "no server responds")
         self.assertEqual({path for path, _ in self.node.requests}, {"/v1/ping"})
 
     def test_our_server_may_be_the_slowest_endpoint(self):
-        self.tellers("follower")
+        self.start_fakes("follower")
         self.environment["LOQUET_ENDPOINTS"] += "," + self.node.endpoint
         self.node.thawed.clear()
         run = self.start("force-release", "-y", "k", "--admin", self.node.admin)
@@ -85,17 +85,17 @@ class Force(TellerCase):
             self.assertSays(self.loquet("force-release", "-y", "k"), code, said)
             self.assertEqual(len(self.node.asked(RELEASE)), 1)
 
-    def test_another_node_is_asked_when_nothing_was_done(self):
+    def test_retries_on_another_node_after_a_definite_failure(self):
         def unavailable(query):
             leader.cut_off()
             return 503, {"error": "unavailable", "message": "no leader"}
 
-        leader, follower = self.tellers("leader", "follower")
+        leader, follower = self.start_fakes("leader", "follower")
         leader.locks.update(self.node.locks)
         leader.routes[RELEASE] = unavailable
         self.output("force-release", "-y", "k")
         self.assertEqual(len(follower.asked(RELEASE)), 1)
 
-    def test_a_node_that_is_not_ready_is_not_believed(self):
+    def test_a_node_that_is_not_ready_is_not_trusted(self):
         self.node.cut_off()
         self.assertSays(self.loquet("force-release", "-y", "free", timeout=30), 69, "nothing was released", "not ready")

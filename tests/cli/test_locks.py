@@ -4,15 +4,15 @@ import os
 import subprocess
 import time
 
-from tellers import EVIL, NOW, TellerCase, event, holder, waiter
+from tellers import EVIL, NOW, FakeNodeCase, event, holder, waiter
 
 READERS = (("locks",), ("show", "k"), ("why", "k"), ("top", "--interval", "0.1"))
 
 
-class Locks(TellerCase):
+class Locks(FakeNodeCase):
     def setUp(self):
         super().setUp()
-        (self.node,) = self.tellers("leader")
+        (self.node,) = self.start_fakes("leader")
 
     def fill(self, n):
         self.node.locks.update({"k%d" % i: ([holder(i + 1)], []) for i in range(n)})
@@ -30,7 +30,7 @@ class Locks(TellerCase):
         self.assertEqual([lock["holder"]["token"] for lock in answer["locks"]], [7, str(2**64 - 1)])
         self.assertEqual((answer["as_of"]["index"], answer["outdated"], answer["next"]), (4711, False, None))
 
-    def test_what_is_asked(self):
+    def test_query_parameters(self):
         prefix = "a b+&=%#\u00e9*"
         out = self.output("locks", prefix, "--waiting", "--sort=Waiters", "--rows", " 7", "--after", "3")
         self.assertIn("is waited for (the prefix is not a glob pattern)", out)
@@ -53,7 +53,7 @@ class Locks(TellerCase):
         self.assertEqual(self.loquet("locks", "--all", stdout=writer), (74, None, ""))
         self.assertEqual(len(self.node.asked("/v1/locks")), 1)
 
-    def test_pages_without_end(self):
+    def test_endless_pagination(self):
         def endless(query):
             number = int(query.get("after", 0)) + 1
             self.node.as_of["time_ms"] = NOW + number
@@ -64,7 +64,7 @@ class Locks(TellerCase):
             self.node.locks["k"] = ([holder(1, held_ms=held_ms)], [])
             self.assertIn("in the meantime: continue with --after %d\n" % pages, self.output("locks", "--all"))
 
-    def test_pages_go_on_behind_a_new_holder_of_an_old_shared_lock(self):
+    def test_pagination_continues_after_a_new_holder_of_an_old_shared_lock(self):
         def later(query):
             self.node.as_of["time_ms"] += 10
             return self.node.page(query)
@@ -74,7 +74,7 @@ class Locks(TellerCase):
         self.node.routes["/v1/locks"] = later
         self.assertEqual([lock["key"] for lock in self.ask("locks", "--all", "--rows", 1)["locks"]], list(self.node.locks))
 
-    def test_a_listing_that_breaks_off(self):
+    def test_interrupted_listing(self):
         self.fill(3)
         self.node.routes["/v1/locks"] = lambda query: None if "after" in query else self.node.page(query)
         self.assertSays(self.loquet("locks", "--all", "--rows", 2), 69, "incomplete", "--after 2")
@@ -88,7 +88,7 @@ class Locks(TellerCase):
         pasted = subprocess.check_output(["bash", "-c", "printf '%s\\n' " + " ".join(words)])
         self.assertEqual(pasted.decode().split("\n")[:-1], keys)
 
-    def test_all_stays_text(self):
+    def test_untrusted_text_is_escaped(self):
         self.node.locks.update(dict.fromkeys(("k", "\0" + EVIL), ([holder(8, name=EVIL)], [waiter(1, name=EVIL)])))
         self.node.events = [event(kind, 7, 1000, name=EVIL, by=EVIL, reason=EVIL) for kind in (EVIL, "forced")]
         self.node.as_of.update(role=EVIL, ready=False, not_ready=EVIL)
@@ -145,8 +145,8 @@ class Locks(TellerCase):
         self.assertEqual(self.node.requests, [])
 
 
-class Whom(TellerCase):
-    def test_the_leader_then_a_ready_node_then_the_furthest(self):
+class NodeSelection(FakeNodeCase):
+    def test_prefers_leader_then_ready_node_then_highest_index(self):
         def always_chosen(node, is_outdated):
             answers = (self.ask("locks") for _ in range(10))
             return all((answer["admin"], answer["outdated"]) == (node.admin, is_outdated) for answer in answers)
@@ -155,7 +155,7 @@ class Whom(TellerCase):
             # The CLI correctly ignores a node that responds 300 ms late, so retry once in case the machine stalled.
             self.assertTrue(always_chosen(node, is_outdated) or always_chosen(node, is_outdated), what + " is not preferred")
 
-        first, second, leader = self.tellers("follower", "follower", "leader")
+        first, second, leader = self.start_fakes("follower", "follower", "leader")
         assert_preferred(leader, False, "the leader")
         leader.cut_off()
         first.cut_off(index=5000)
@@ -169,31 +169,31 @@ class Whom(TellerCase):
             self.output(*words)
             return time.monotonic() - began < 2.9  # the request timeout is 3 s
 
-        leader, follower = self.tellers("leader", "follower")
+        leader, follower = self.start_fakes("leader", "follower")
         follower.locks["k"] = ([holder(7)], [])
         leader.thawed.clear()
         for words in (*READERS, ("force-release", "-y", "k")):
             self.until(lambda: is_quick(words), words[0] + " is quick")
 
-    def test_a_listing_goes_on_at_another_node(self):
+    def test_a_listing_continues_on_another_node(self):
         def last_page(query):
             leader.routes = dict.fromkeys(leader.routes, lambda _: None)
             return leader.page(query)
 
-        leader, follower = self.tellers("leader", "follower")
+        leader, follower = self.start_fakes("leader", "follower")
         leader.locks.update(a=([holder(1)], []), b=([holder(2)], []))
         leader.routes["/v1/locks"] = last_page
         answer = self.ask("locks", "--all", "--rows", 1)
         self.assertEqual(([lock["key"] for lock in answer["locks"]], answer["admin"]), (["a", "b"], follower.admin))
 
     def test_an_old_release(self):
-        (node,) = self.tellers("leader")
+        (node,) = self.start_fakes("leader")
         node.routes.clear()
         for words in (*READERS, ("force-release", "k")):
             self.assertSays(self.loquet(*words), 69, node.admin, "release 0.1.0", "Upgrade")
 
-    def test_answers_that_are_none(self):
-        (node,) = self.tellers("leader")
+    def test_malformed_responses(self):
+        (node,) = self.start_fakes("leader")
         good = node.lock({"key": "k"})[1]
         for answer, code, said in (
             (None, 69, "closed the connection"),
@@ -208,7 +208,7 @@ class Whom(TellerCase):
             self.assertSays(self.loquet("show", "k"), code, node.admin, said)
 
     def test_the_locks_of_another_server_are_not_shown(self):
-        other, ours = self.tellers("single", "single")
+        other, ours = self.start_fakes("single", "single")
         self.assertEqual(self.ask("locks", "--endpoints", ours.endpoint)["admin"], ours.admin)
         with open(self.folder + "/conf", "w") as file:
             file.write('admin = "%s";' % other.admin)
@@ -218,18 +218,18 @@ class Whom(TellerCase):
         self.assertEqual({path for path, _ in other.requests}, {"/v1/ping"})
         self.assertEqual(self.ask("locks", "--admin", other.admin)["admin"], other.admin)
 
-    def test_single_servers_are_not_mixed(self):
-        _, other = self.tellers("single", "single")
+    def test_standalone_servers_are_not_mixed(self):
+        _, other = self.start_fakes("single", "single")
         other.events = [event("expired", 7, 1000)]
         self.until(lambda: "ignoring " + other.admin in self.loquet("locks")[2], "it warns")
         self.until(lambda: self.loquet("why", "k")[0] == 70, "the other's history does not count")
 
 
-class Why(TellerCase):
+class Why(FakeNodeCase):
     """The wording of the explanations is tested in tests/unit/cli/test_cli_loss_reason.c."""
 
     def test_only_a_slow_follower_knows(self):
-        leader, follower = self.tellers("leader", "follower")
+        leader, follower = self.start_fakes("leader", "follower")
         follower.events = [event("expired", 7, 60_000)]
         follower.thawed.clear()
         run = self.start("why", "k", " 7\n")
@@ -239,7 +239,7 @@ class Why(TellerCase):
         self.assertEqual(run.end(), (0, sentence, ""))
 
     def test_an_old_loss_of_a_hot_key(self):
-        (node,) = self.tellers("leader")
+        (node,) = self.start_fakes("leader")
         node.events = [event("granted", 1000 - i, i) for i in range(300)]
         node.events += [event("late_renewal", 7, 50_000), event("expired", 7, 60_000), event("released", 6, 99_000)]
         answer = self.ask("why", "k")
@@ -248,7 +248,7 @@ class Why(TellerCase):
         self.assertEqual(self.ask("why", "k", 6)["result"], "released")
 
     def test_unknown(self):
-        _, gone = self.tellers("leader", "follower")
+        _, gone = self.start_fakes("leader", "follower")
         gone.routes["/v1/lock"] = lambda query: None
         answer = self.ask("why", "k", 7, code=70)
         self.assertIn("1 node that may know more did not respond", answer["message"])

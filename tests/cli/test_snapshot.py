@@ -18,7 +18,7 @@ import lqcluster  # noqa: E402
 BUSY = (503, {"error": "busy", "message": "not yet"})
 
 
-class Senders(admins.Cluster):
+class SnapshotServers(admins.Cluster):
     """Fake nodes of the snapshot's cluster. They respond to successive snapshot requests with the items of `answers`."""
 
     def __init__(self, facts, *answers):
@@ -55,7 +55,7 @@ class Snapshot(CliCase):
         return self.loquet("snapshot", "save", self.file, *words, **more)
 
     def senders(self, *answers):
-        senders = Senders(self.facts, *answers).start(self)
+        senders = SnapshotServers(self.facts, *answers).start(self)
         self.environment["LOQUET_ADMIN"] = senders.admins
         return senders
 
@@ -74,7 +74,7 @@ class Snapshot(CliCase):
         self.assertIn(": 2 locks of cluster", self.output("snapshot", "save", self.file))
         self.assertIn("\nlocks: 2\nlast token: " + token, self.output("snapshot", "inspect", self.file))
 
-    def test_the_commands_of_the_page(self):
+    def test_documented_commands(self):
         page = (pathlib.Path(__file__).resolve().parents[2] / "docs/backup.md").read_text(encoding="utf-8")
         commands = re.findall(r"^ {4,}(?:\$ )?(loquetd?) (.*)\n((?: {4}.*\n)*)", page, re.M)
         self.assertEqual(len(commands), 3)
@@ -83,7 +83,7 @@ class Snapshot(CliCase):
             out = subprocess.check_output([os.environ[name.upper()], *words], cwd=self.folder, env=self.environment, text=True)
             self.assertLessEqual(*({line.split()[0] for line in text.splitlines()} for text in (shown, out)))
 
-    def test_inspect_what_is_wrong(self):
+    def test_inspect_invalid_files(self):
         flipped = self.good[:120] + bytes([self.good[120] ^ 1]) + self.good[121:]
         for data, said in (
             (b"", "is empty"), (b"text\n" * 30, "not a Loquet snapshot"), (self.good[:-1], "truncated"), (self.good + b"\n", "damaged"),
@@ -94,7 +94,7 @@ class Snapshot(CliCase):
         self.assertSays(self.loquet("snapshot", "inspect", self.folder), 73, "loquetd --inspect")
         self.assertSays(self.loquet("snapshot", "inspect", self.folder + "/none"), 73, "No such file")
 
-    def test_wrong_places(self):
+    def test_invalid_destinations(self):
         self.assertSays(self.save(preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (50, 50))), 73, "File too large")
         self.assertAsBefore()
         os.symlink("backup", self.folder + "/link")
@@ -126,7 +126,7 @@ class Snapshot(CliCase):
         self.assertSays(self.loquet("snapshot", "save", "--keep", 1, shelf), 69, "nothing was saved", "refused")
         self.assertEqual(set(os.listdir(shelf)), before)
 
-    def test_a_damaged_one_replaces_nothing(self):
+    def test_a_damaged_snapshot_replaces_nothing(self):
         bad = (200, self.good + b"more")
         self.senders(bad, bad)
         self.assertSays(self.save(), 65, "nothing was saved", "checksum")
@@ -137,13 +137,13 @@ class Snapshot(CliCase):
         self.assertSays(self.save(), 0, "checksum", "another node")
         self.assertAsBefore()
 
-    def test_busy_nodes_are_asked_for_the_same_again(self):
+    def test_busy_nodes_are_retried_with_the_same_request(self):
         senders = self.senders(BUSY, BUSY, (200, self.good), BUSY, BUSY)
         self.assertEqual(self.save()[0], 0)
         self.assertEqual(senders.paths, ["/v1/snapshot?index=%d" % self.facts["index"]] * 3)
         self.assertSays(self.save("--wait", 0), 75, "not yet")
 
-    def test_servers_that_have_none(self):
+    def test_servers_without_snapshots(self):
         old, single = admins.Cluster(1).start(self), Single()
         self.addCleanup(single.kill)
         single.start()

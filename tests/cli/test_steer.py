@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import lqcluster  # noqa: E402
 
 
-class SteerCase(CliCase):
+class InspectionCase(CliCase):
     serverless = True
 
     def single(self, *options):
@@ -46,7 +46,7 @@ class SteerCase(CliCase):
         return key, token
 
 
-class OneServer(SteerCase):
+class OneServer(InspectionCase):
     def test_free_a_queue(self):
         self.single()
         self.free_a_queue()
@@ -92,7 +92,7 @@ class OneServer(SteerCase):
             self.assertSays(self.loquet(*words), 78, "standalone server")
 
 
-class ThreeNodes(SteerCase):
+class ThreeNodes(InspectionCase):
     def test_free_a_queue_and_lose_nodes(self):
         with lqcluster.Cluster() as cluster:
             nodes = cluster.running()

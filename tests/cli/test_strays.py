@@ -31,7 +31,7 @@ def losing_first_renewal():
     return script
 
 
-class Strays(CliCase):
+class UnansweredRenewals(CliCase):
     serverless = True
 
     def play(self, level, command, *words, code=0):
@@ -50,12 +50,12 @@ class Strays(CliCase):
     def test_renew_for_the_same_lease_shortens_nothing(self):
         self.assertEqual(self.play(2, "renew", "k", 5)[1], "LLW")
 
-    def test_long_acquire_gives_the_lock_back(self):
+    def test_long_acquire_releases_the_lock(self):
         answer, ops = self.play(2, "acquire", "--lease", "10m", "k", code=70)
         self.assertEqual((answer["result"], ops), ("indeterminate", "LSLLR"))
         self.assertEqual(self.play(3, "acquire", "--lease", "10m", "k")[1], "LSXX")
 
-    def test_run_rides_through(self):
+    def test_run_survives_a_lost_renewal(self):
         answer, ops = self.play(2, "run", "--lease", 2, "k", "--", "sleep", 1)
         self.assertEqual(answer["release"], "released")
         self.assertRegex(ops, "^AKK+R$")

@@ -20,7 +20,7 @@ import lqpki  # noqa: E402
 RIGHTS = "admin boss *\nlock worker jobs/*\nsee viewer *\n"
 
 # One command for each way of reaching a server: the client driver, libcurl, and the ping that identifies the server.
-WAYS = (("ping",), ("show", "k"), ("force-release", "-y", "k"))
+TRANSPORT_COMMANDS = (("ping",), ("show", "k"), ("force-release", "-y", "k"))
 OTHERS = (
     ("acquire", "--wait", 60, "k"), ("run", "k", "true"), ("release", "k", 1), ("renew", "k", 1), ("who", "k"), ("bench",), ("locks",),
     ("why", "k"), ("top",), ("status",), ("member", "list"), ("member", "remove", 2), ("transfer",), ("cluster", "raise"),
@@ -52,7 +52,7 @@ class TlsCase(CliCase):
         self.protect("--node-id=1", "--data-dir", self.folder + "/data", "--peer", peer, "--bootstrap", "--initial-cluster=1=" + peer)
         self.until(lambda: self.loquet("status", *self.boss.flags())[0] == 0, "it is ready")
 
-    def assertDenied(self, flags, said, commands=WAYS):
+    def assertDenied(self, flags, said, commands=TRANSPORT_COMMANDS):
         for words in commands:
             status, out, err = self.loquet(*flags, *words, cwd=self.folder)
             self.assertEqual(status, 79, (words, said, out + err))
@@ -60,7 +60,7 @@ class TlsCase(CliCase):
 
 
 class Commands(TlsCase):
-    def test_all_work(self):
+    def test_all_commands_work(self):
         self.protect_node()
         self.environment.update(self.boss.environment())
         token = self.ask("acquire", "k")["token"]
@@ -72,15 +72,15 @@ class Commands(TlsCase):
         ):  # fmt: skip
             self.ask(*words, cwd=self.folder)
 
-    def test_all_tell_that_tls_is_needed(self):
+    def test_all_commands_report_that_tls_is_required(self):
         self.protect()
-        self.assertDenied((), "(?s)speaks only TLS.*--ca", WAYS + OTHERS)
-        self.assertEqual({self.ask(*words, code=79)["result"] for words in (*WAYS, ("status",))}, {"denied"})
+        self.assertDenied((), "(?s)speaks only TLS.*--ca", TRANSPORT_COMMANDS + OTHERS)
+        self.assertEqual({self.ask(*words, code=79)["result"] for words in (*TRANSPORT_COMMANDS, ("status",))}, {"denied"})
         self.assertSays(self.loquet("status", "--admin", "https://" + self.server.admin_text()), 64, "--ca")
 
-    def test_none_falls_back_to_plain(self):
+    def test_no_command_falls_back_to_plaintext(self):
         self.serve()
-        self.assertDenied(self.boss.flags(), "does not speak TLS", WAYS + OTHERS)
+        self.assertDenied(self.boss.flags(), "does not speak TLS", TRANSPORT_COMMANDS + OTHERS)
 
     def test_rights(self):
         self.protect_node()
@@ -94,7 +94,7 @@ class Commands(TlsCase):
         self.assertDenied(worker, "worker lacks the right 'admin'", (("force-release", "-y", "jobs/a"), ("transfer", 1), *OTHERS[-2:]))
         self.ask("release", "jobs/a", token, *worker)
 
-    def test_a_run_loses_its_right(self):
+    def test_run_loses_its_permission(self):
         self.protect()
         run = self.start("run", *self.boss.flags(), "--lease", 2, "k", "--", *self.holder())
         self.held_by()
@@ -116,10 +116,10 @@ class Commands(TlsCase):
 
 
 class Certificates(TlsCase):
-    def test_ours_is_wrong(self):
+    def test_invalid_client_certificate(self):
         self.protect()
         for kind, said in zip(lqpki.WRONG, ("has expired", "not valid yet", "does not trust", "clientAuth", "self-signed", "--cert")):
-            self.assertDenied(self.ca.wrong(kind, "boss").flags(), "certificate.*" + said, (*WAYS, ("member", "remove", 2)))
+            self.assertDenied(self.ca.wrong(kind, "boss").flags(), "certificate.*" + said, (*TRANSPORT_COMMANDS, ("member", "remove", 2)))
 
     def pretend(self, files):
         """Starts a listener that only performs TLS handshakes, because loquetd would not start with an invalid certificate."""
@@ -137,7 +137,7 @@ class Certificates(TlsCase):
         address = "localhost:%d" % listener.getsockname()[1]
         self.environment.update(LOQUET_ENDPOINTS=address, LOQUET_ADMIN=address)
 
-    def test_that_of_the_server_is_wrong(self):
+    def test_invalid_server_certificate(self):
         wrong = [self.ca.wrong(kind, names=lqpki.HOSTS, usage=lqpki.NODE) for kind in lqpki.WRONG[:-1]]
         for files, said in (
             *zip(wrong, ("has expired", "not valid yet", "does not trust", "serverAuth", "self-signed")),
@@ -147,17 +147,17 @@ class Certificates(TlsCase):
             self.pretend(files)
             self.assertDenied(self.boss.flags(), "is not accepted: .*" + said)
 
-    def test_the_cas_of_the_system_count_only_without_ours(self):
+    def test_system_trust_store_is_used_only_without_a_ca(self):
         self.protect()
         own = lqpki.Authority(self.folder, "between", parent=self.ca).client("boss").flags()[:4]
         self.assertDenied(own, "the system does not trust")
         self.environment["SSL_CERT_FILE"] = self.ca.path
-        self.assertEqual([self.loquet(*own, *words)[0] for words in WAYS], [0, 0, 76])
+        self.assertEqual([self.loquet(*own, *words)[0] for words in TRANSPORT_COMMANDS], [0, 0, 76])
         self.assertDenied((*own, "--ca", lqpki.Authority(self.folder, "other").path), "this client does not trust")
 
 
 class Files(TlsCase):
-    def test_which_cannot_be_used(self):
+    def test_unusable_files(self):
         nobody = "127.0.0.1:%d" % lqcluster.free_port()
         self.environment.update(LOQUET_ENDPOINTS=nobody, LOQUET_ADMIN=nobody)
         for flags, said in (
@@ -167,7 +167,7 @@ class Files(TlsCase):
         ):  # fmt: skip
             for command in ("ping", "status", "bench"):
                 self.assertSays(self.loquet(command, *flags), 64, said)
-        for words in (*WAYS, ("member", "remove", 2)):
+        for words in (*TRANSPORT_COMMANDS, ("member", "remove", 2)):
             self.assertSays(self.loquet(*self.boss.flags(), *words), 69, "refused")
 
     def test_option_then_variable_then_file(self):

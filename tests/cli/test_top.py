@@ -5,13 +5,13 @@ import signal
 
 from clicase import state_of
 from console import Console
-from tellers import EVIL, TellerCase, holder, waiter
+from tellers import EVIL, FakeNodeCase, holder, waiter
 
 
-class Top(TellerCase):
+class Top(FakeNodeCase):
     def setUp(self):
         super().setUp()
-        (self.node,) = self.tellers("leader")
+        (self.node,) = self.start_fakes("leader")
         self.node.locks["nightly"] = ([holder(7)], [waiter(1)])
 
     def watch(self, interval="0.1"):
@@ -51,14 +51,14 @@ class Top(TellerCase):
             self.assertEqual(max(map(len, lines)), columns)
             self.assertEqual(sum(line.startswith(("HOTTEST", "LONGEST")) for line in lines), 3 if rows > 1 else 0)
 
-    def test_the_terminal_is_given_back(self):
+    def test_the_terminal_is_restored(self):
         for number in (signal.SIGTERM, signal.SIGUSR1):
             console = self.watch()
             console.run.send_signal(number)
             self.assertEqual(console.end(), 128 + number)
             self.until(console.is_restored, "the terminal is as before")
 
-    def test_stop_and_go(self):
+    def test_suspend_and_resume(self):
         console = self.watch()
         console.run.send_signal(signal.SIGTSTP)
         self.until(lambda: console.is_restored() and state_of(console.run.pid) == "T", "it has stopped")
@@ -68,8 +68,8 @@ class Top(TellerCase):
         self.assertEqual(console.end(), 0)
         self.until(console.is_restored, "the terminal is as before")
 
-    def test_it_goes_on_when_nodes_fail(self):
-        leader, follower = self.tellers("leader", "follower")
+    def test_continues_when_nodes_fail(self):
+        leader, follower = self.start_fakes("leader", "follower")
         console = self.watch()
         console.until_shown("node 1 (leader)")
         leader.routes["/v1/activity"] = lambda query: None

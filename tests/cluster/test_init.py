@@ -48,7 +48,7 @@ class Case(OperatorCase):
 
 
 class Init(Case):
-    def test_it_is_done_once_and_not_again_after_the_loss_of_all_disks(self):
+    def test_init_is_not_repeated_after_losing_all_disks(self):
         self.start(self.first)
         self.assertIn("loquet cluster init", self.loquet(self.first, "status", code=77)["problems"][0])
         created = self.init(self.first)["cluster_id"]
@@ -75,7 +75,7 @@ class Init(Case):
         self.loquet(self.first, "cluster", "end-quarantine")
         self.assertGreater(self.grant(self.to(self.first[2].wait_ready()), key), token)
 
-    def test_all_first_members_must_answer_and_agree(self):
+    def test_all_initial_members_must_respond_and_agree(self):
         one, two, three = self.first
         self.start([one, two])
         self.assertIn("node 3 has not responded", self.init(self.first, "--wait=0.2", code=69)["message"])
@@ -137,7 +137,7 @@ class Init(Case):
 class Bootstrap(Case):
     bootstrap = True
 
-    def test_founders_that_lost_their_disks_do_not_create_the_cluster_again(self):
+    def test_initial_members_that_lost_their_disks_do_not_recreate_the_cluster(self):
         self.cluster.start()
         self.assertIn("remove bootstrap", self.loquet(self.first, "status")["notes"][0])
         later = self.grow(4, 5)
@@ -150,7 +150,7 @@ class Bootstrap(Case):
         self.start(self.first)
         self.assertStates(self.first, "forbidden")
 
-    def test_a_sole_founder_that_lost_its_disk_does_not_either(self):
+    def test_a_sole_initial_member_that_lost_its_disk_does_not_recreate_it(self):
         self.cluster.kill()
         self.cluster = Cluster(1)
         self.addCleanup(self.cluster.kill)
@@ -161,7 +161,7 @@ class Bootstrap(Case):
         self.assertStates(self.first, "forbidden")
         self.assertEqual(self.to(self.first[0]).acquire(key := self.key(), 1), lqwire.busy(key, 1))
 
-    def test_backups_of_a_cluster_that_was_created_again_push_out_no_others(self):
+    def test_backups_of_a_recreated_cluster_do_not_evict_older_backups(self):
         folder = self.cluster.folder + "/backups"
         self.cluster.start()
         good = [self.loquet(self.first, "snapshot", "save", "--keep=2", folder) for _ in range(2)]

@@ -67,7 +67,7 @@ class Single(unittest.TestCase):
         self.assertRegex(self.manager.lines.pop(1), "^STATUS=standalone server: not ready: .*quarantine")
         self.assertEqual(self.manager.lines, ["READY=1", "STATUS=standalone server: ready", "STOPPING=1", "STATUS=stopping"])
 
-    def test_fed_while_idle(self):
+    def test_watchdog_is_fed_while_idle(self):
         self.server(variables=("WATCHDOG_USEC=20000",)).start()
         self.manager.wait_fed(100)
 
@@ -99,7 +99,7 @@ class Nodes(LayeredCase):
         self.addCleanup(ledger.end)
         ledger.begin()
 
-    def test_well_without_a_majority(self):
+    def test_healthy_without_quorum(self):
         node = self.cluster[1]
         node.manager.wait_status(": ready, with a quorum (3 of 3 voters connected)")
         self.cluster[2].kill()
@@ -111,7 +111,7 @@ class Nodes(LayeredCase):
         node.start()
         wait_until("it is ready again, for the manager", lambda: node.manager.lines.count("READY=1") == 2)
 
-    def test_well_with_a_full_disk(self):
+    def test_healthy_with_a_full_disk(self):
         self.keep_busy()
         self.cluster[1].layer.fail("write allocate", errno.ENOSPC)
         self.cluster[1].manager.wait_status("its disk is full")

@@ -17,10 +17,10 @@ import lqwire
 USUAL = RING if has_ring() else THREAD
 
 
-class Ways(lqcase.LoquetCase):
+class WritePaths(lqcase.LoquetCase):
     starts_server = False
 
-    def test_batches_of_all_sizes_survive_a_kill_and_a_change_of_ways(self):
+    def test_batches_of_all_sizes_survive_a_kill_and_a_change_of_write_path(self):
         node, held = self.enterContext(Cluster(1, ["--segment-bytes=%d" % (200 * 1024 + 512)]))[1], {}
         options = node.options
         for more, way in (([], USUAL), (["--disk-thread"], THREAD), ([], USUAL)):
@@ -46,7 +46,7 @@ class Ways(lqcase.LoquetCase):
                 self.assertReleased(c, b"k", self.grant(c, b"k", wait=10))
                 cluster[1].logged(THREAD, reason=os.strerror(errno.EPERM))
 
-    def test_a_start_waits_for_a_write_of_the_life_before(self):
+    def test_startup_waits_for_a_write_from_the_previous_boot(self):
         node = self.enterContext(Cluster(1))[1]
         node.logged(USUAL)
         with open(max(glob.glob(node.data_dir + "/segment-*")), "rb") as segment:
@@ -63,7 +63,7 @@ class Ways(lqcase.LoquetCase):
         node.wait_ready()
 
 
-class UnderTheLayer(LayeredCase):
+class WithFaultInjection(LayeredCase):
     n_nodes = 1
 
     def test_a_write_that_the_kernel_does_not_try_goes_to_the_thread(self):

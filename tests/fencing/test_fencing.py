@@ -115,7 +115,7 @@ class Database:
         self.assertStale(late)
         self.assertRuns(2)
 
-    def test_what_is_no_token_writes_nothing(self):
+    def test_an_invalid_token_writes_nothing(self):
         for token in ("", "null", "abc"):
             self.assertNotEqual(self.holder_of(token, self.line).end(PATIENCE)[0], 0, token)
         self.assertRuns(0)

@@ -159,7 +159,7 @@ server_tsan() {
     export TSAN_OPTIONS=log_path=$reports/loquetd LOQUET_TEST_JOBS=${LOQUET_TEST_JOBS:-3}
     export LOQUETD=$out/tsan/server/loquetd LOQUET=$out/release/client/cli/loquet
     security tsan test_changes test_certificates || status=1
-    tests/integration/run.py --in tests/cluster test_life test_backup test_ring.Ways.test_batches test_btrfs || status=1
+    tests/integration/run.py --in tests/cluster test_life test_backup test_ring.WritePaths.test_batches test_btrfs || status=1
     ! grep -rh '' "$reports" && return $status
 }
 

@@ -12,10 +12,10 @@ def settings(unit):
 
 
 class Contents(unittest.TestCase):
-    def test_lintian_has_nothing_to_say(self):
+    def test_lintian_is_clean(self):
         self.assertEqual(call("lintian", "--allow-root", "--show-overrides", *NEW.glob("*.changes"), env=ENVIRONMENT), "")
 
-    def test_libraft_comes_inside(self):
+    def test_libraft_is_linked_statically(self):
         self.assertNotIn("raft", field("loquetd", "Depends"))
         self.assertRegex(field("loquetd", "Built-Using"), r"^raft \(= ")
         self.assertIn("/copyright.libraft", call("dpkg-deb", "--contents", *NEW.glob("loquetd_*.deb")))

@@ -29,7 +29,7 @@ class Power(PackageCase):
         machine.lose_power()
         machine.boot()
 
-    def mend(self, machine):
+    def repair(self, machine):
         follow(machine, "After a power failure")
         self.assertEqual(machine.sh("dpkg --audit; dpkg --verify loquetd loquet | sed '/ c /d'"), "")
         self.assertEqual(machine.sh("systemctl list-units --no-legend --failed 'loquet*'"), "")
@@ -42,7 +42,7 @@ class Power(PackageCase):
                 self.cut(machine, moment)
                 if moment is not None:
                     self.assertIn("dpkg --configure -a", follow(machine, "One server", status=100))
-                    self.mend(machine)
+                    self.repair(machine)
                 machine.until("systemctl status loquetd | grep 'standalone server: ready'")
 
     def test_upgrade(self):
@@ -64,7 +64,7 @@ class Power(PackageCase):
                     machine.until("systemctl is-active loquetd-unfinished")
                 else:
                     machine.until("systemctl is-failed loquetd-unfinished && journalctl -b -p err | grep 'dpkg --configure -a'")
-                    self.mend(machine)
+                    self.repair(machine)
                     machine.sh("systemctl restart loquetd")
                 self.assertEqual(machine.running_version(), field("loquetd", "Version"))
                 machine.until(renew)

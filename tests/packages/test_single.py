@@ -13,7 +13,7 @@ class Single(PackageCase):
         self.install(machine)
         self.check_units(machine)
         self.reload(machine)
-        self.stand_still(machine)
+        self.trip_watchdog(machine)
         follow(machine, "Several on one machine")
         self.install_again(machine)
         self.remove(machine)
@@ -49,7 +49,7 @@ class Single(PackageCase):
         machine.until("journalctl -t loquetd | grep lissen")
         machine.sh("""sed -i 's/^lissen.*/name = "mine";/' /etc/loquet/loquetd.conf""")
 
-    def stand_still(self, machine):
+    def trip_watchdog(self, machine):
         machine.sh("""mkdir /run/systemd/system/loquetd.service.d
                       printf '[Service]\\nWatchdogSec=4\\nLimitCORE=0\\n' >/run/systemd/system/loquetd.service.d/short.conf
                       systemctl daemon-reload && systemctl start loquetd""")

@@ -103,7 +103,7 @@ class Accepted(SecureCase):
         self.assertTrue(self.reload(server))
         self.assertErrorEnd(c, lqwire.ERROR_CERTIFICATE)
 
-    def test_the_end_of_a_certificate_is_announced(self):
+    def test_certificate_expiry_is_announced(self):
         self.install(self.ca.node(valid=(-60, 3.5 * lqpki.DAY)))
         server = self.single()
         server.logged("a certificate expires soon", which="cert")
@@ -111,7 +111,7 @@ class Accepted(SecureCase):
 
 
 class Stalled(SecureCase):
-    def test_handshakes_that_stall_keep_nobody_out_and_end(self):
+    def test_stalled_handshakes_block_no_client_and_time_out(self):
         server = self.single()
         stalled = [self.enterContext(socket.create_connection(to, 30)) for to in (server.address, server.admin) for _ in range(100)]
         for sock in stalled:
@@ -134,7 +134,7 @@ class Peers(SecureCase):
             sock.sendall(test_peer_port.hello(int(node.see("status")["cluster_id"], 16), 2, 1, 1))
             return test_peer_port.REFUSAL.unpack(sock.recv(4096))[3]
 
-    def test_who_may_speak_as_a_node(self):
+    def test_which_certificates_authenticate_a_peer(self):
         node = self.cluster()[1].start()
         self.assertEqual(self.refusal(node, None), NEEDS_TLS)
         self.assertLogged(node, REFUSED, "did not use TLS", port="peer")
@@ -143,7 +143,7 @@ class Peers(SecureCase):
         self.assertAlert(node.peer, self.ca.client(names=lqpki.HOSTS).context(), "UNSUPPORTED_CERTIFICATE")
         self.assertLogged(node, REFUSED, "for a client, not a node")
 
-    def test_who_dials_judges_who_answers(self):
+    def test_the_dialing_node_verifies_its_peer(self):
         cases = [(self.ca.wrong(kind, names=lqpki.HOSTS, usage=lqpki.NODE), *REASONS[kind]) for kind in lqpki.WRONG if kind != "none"]
         cases += [(self.ca.node(hosts=("elsewhere.example",)), "BAD_CERTIFICATE", "does not name the host 127.0.0.1"),
                   (self.ca.client(names=lqpki.HOSTS), "UNSUPPORTED_CERTIFICATE", "for a client, not a node")]
@@ -157,7 +157,7 @@ class Peers(SecureCase):
                         files.context(ssl.PROTOCOL_TLS_SERVER).wrap_socket(sock, server_side=True)
                     self.assertLogged(node, "cannot reach a node", why)
 
-    def test_nodes_that_do_not_match_both_say_why(self):
+    def test_mismatched_nodes_both_log_the_reason(self):
         cluster = self.cluster(flags=[])
         cluster[1].options += self.flags
         cluster[2].options += lqpki.Authority(self.folder, "other").node().flags()
@@ -191,7 +191,7 @@ class Peers(SecureCase):
 
 
 class Start(SecureCase):
-    def test_what_keeps_a_server_from_starting(self):
+    def test_invalid_files_prevent_startup(self):
         good = self.ca.node()
         node = ["--node-id=1", "--peer=127.0.0.1:1", f"--data-dir={self.folder}/data"]
         self.write(half=text_of(good.ca) + text_of(good.ca)[:200], serials="0A:1B\n", odd="lock worker\n", empty="")

@@ -10,7 +10,7 @@ import lqwire
 
 
 class Reload(SecureCase):
-    def test_waits_that_lose_their_right_are_cancelled(self):
+    def test_waiters_that_lose_permission_are_canceled(self):
         for server in (self.single(), self.cluster().start().followers()[0]):
             holder, c = self.to(server, self.ops), self.probed(server, self.worker)
             tokens = {key: self.grant(holder, key, wait=10) for key in (b"gone", b"kept")}
@@ -59,7 +59,7 @@ class Reload(SecureCase):
             self.assertAlert(server.address, stolen.context(), "CERTIFICATE_REVOKED")
             self.assertReleased(honest, key, token)
 
-    def test_no_revocation_is_passed_over_or_lifted_by_mistake(self):
+    def test_no_revocation_is_skipped_or_lifted_by_mistake(self):
         first, second = text_of(self.worker.cert), text_of(self.ca.client().cert)
         self.write(revoked=first)
         server = self.single()
@@ -70,7 +70,7 @@ class Reload(SecureCase):
         self.assertTrue(self.reload(server))
         self.probed(server, self.worker)
 
-    def test_also_one_that_was_in_its_handshake(self):
+    def test_revocation_applies_to_a_pending_handshake(self):
         server = self.single()
         c = self.to(server, None)
         self.probed(server, self.ops)  # ensures that the server has accepted the first connection
@@ -81,12 +81,12 @@ class Reload(SecureCase):
         self.assertRaises(lqwire.Ended, c.ping)
         self.assertLogged(server, REFUSED, "is revoked")
 
-    def test_a_connection_ends_with_its_certificate(self):
+    def test_a_connection_closes_when_its_certificate_expires(self):
         server = self.single()
         self.assertErrorEnd(self.probed(server, self.ca.client(valid=(-60, 4))), lqwire.ERROR_CERTIFICATE)
         self.assertLogged(server, REFUSED, "has expired")
 
-    def test_a_stop_among_reloads(self):
+    def test_shutdown_during_reloads(self):
         server = self.single()
         for _ in range(50):
             server.send_signal(signal.SIGHUP)

@@ -44,7 +44,7 @@ class ManualCase(SecureCase):
 
 
 class Manual(ManualCase):
-    def test_from_nothing_to_a_protected_cluster_and_on(self):
+    def test_setup_and_maintenance_of_an_mtls_cluster(self):
         self.assertIn(textwrap.indent(CONF, "    "), self.printed)
         cluster = self.cluster(flags=[])
         for node in cluster.nodes.values():
@@ -69,7 +69,7 @@ class Manual(ManualCase):
         (self.made / "n1/rights").write_text(RIGHTS)
         self.assertTrue(self.reload(nodes[0]))
 
-    def test_the_script_keeps_secrets_and_what_is_there(self):
+    def test_the_script_protects_keys_and_keeps_existing_files(self):
         def contents():
             return {path: path.read_bytes() for path in self.made.rglob("*") if path.is_file()}
 
@@ -84,13 +84,13 @@ class Manual(ManualCase):
             self.assertIn(why, self.shell("deploy/certificates.sh --client new " + words, status))
         self.assertEqual(contents(), before)
 
-    def test_the_script_widens_no_right_and_locks_nobody_out(self):
+    def test_the_script_neither_widens_acls_nor_locks_anyone_out(self):
         (self.made / "rights").write_text("lock work* jobs/*\n")
         self.shell(RENEW + REVOKE + "deploy/certificates.sh --new-ca --admin ops")
         self.assertEqual((self.made / "n1/rights").read_text(), "lock work* jobs/*\n")
         self.assertIn("still signed by the old CA", self.shell("deploy/certificates.sh --drop-old-ca", 1))
 
-    def test_the_messages_are_the_servers(self):
+    def test_documented_messages_exist_in_the_server(self):
         source = re.sub(r'"\s+"', "", "".join(path.read_text() for path in (ROOT / "server").rglob("*.c")))
         for row in re.findall(r"^\| (`.*?) \|", PAGE.partition("## Messages")[2], re.M):
             for words in re.findall("`(.*?)`", row):

@@ -55,7 +55,7 @@ class Frames(SecureCase):
         samples = server.samples()
         self.assertEqual({right: samples[f'loquet_denied_requests_total{{right="{right}"}}'] for right in RANKS}, denied)
 
-    def test_at_a_single_server(self):
+    def test_on_a_standalone_server(self):
         self.write(rights=RULES)
         self.try_all(self.single())
 
@@ -65,7 +65,7 @@ class Frames(SecureCase):
         for node in cluster.nodes.values():
             self.try_all(node)
 
-    def test_a_client_that_does_not_know_f(self):
+    def test_a_client_without_support_for_failed_frames(self):
         self.write(rights="admin ops *\nlock worker mine\n")
         server = self.single()
         holder, c = self.to(server, self.ops), self.to(server, self.worker)
@@ -95,7 +95,7 @@ class Routes(SecureCase):
             self.assertEqual(self.ask(node, files, "GET", "/livez"), (200, "ok\n"))
             wait_until("it is ready", lambda: self.ask(node, files, "GET", "/readyz")[0] == 200)
 
-    def test_no_other_key_shows(self):
+    def test_unauthorized_keys_are_hidden(self):
         self.write(rights=RULES)
         server, viewer = self.single(), self.ca.client("see-jobs")
         for key in (b"jobs/a", b"secret"):

@@ -54,7 +54,7 @@ def run_inside(case):
             sys.executable, "-B", "-W", "ignore::ResourceWarning", "-m", "unittest", case.id(), env=environment)  # fmt: skip
 
 
-def furnish(folder):
+def prepare_sandbox(folder):
     run("ip", "link", "set", "lo", "up")
     run("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", folder)
     os.chdir(folder)
@@ -71,7 +71,7 @@ def isolated(test):
     def outside(case):
         if INSIDE not in os.environ:
             return run_inside(case)
-        furnish(os.environ[INSIDE])
+        prepare_sandbox(os.environ[INSIDE])
         test(case)
         wanted = collections.Counter(command for place in getattr(outside, "covers", ()) for command in lqpages.commands_under(*place))
         case.assertFalse(list(wanted - typed), "the page has commands that this test did not run")

@@ -24,14 +24,14 @@ class Machines:
         self.shell.type(lqpages.block(PAGE, "loquet cluster init").commands[0])
         self.wait(1, 2, 3)
 
-    def start(self, node, machine, told=None):
-        """Starts a node with the documented configuration. The settings in `told`, if given, replace those of an
+    def start(self, node, machine, join_config=None):
+        """Starts a node with the documented configuration. The settings in `join_config`, if given, replace those of an
         initial member."""
         folder = pathlib.Path(f"node{node}").resolve()
         folder.mkdir(exist_ok=True)
         text = lqpages.block(PAGE, "node_id").text.replace("node_id = 1", f"node_id = {node}").replace('"10.0.0.1:', f'"10.0.0.{machine}:')
-        if told:
-            text = re.sub(r"(?m)^(node_id|peer|initial_cluster) .*", "", text) + "".join(re.findall(r"\w+ = [^;]*;", told))
+        if join_config:
+            text = re.sub(r"(?m)^(node_id|peer|initial_cluster) .*", "", text) + "".join(re.findall(r"\w+ = [^;]*;", join_config))
         # Use a long election timeout, so that a busy machine does not cause an election between two commands.
         text += "election_ms = 2000; create_delay_ms = 0;\n"
         (folder / "loquetd.conf").write_text(text.replace("/var/lib/loquet", f"{folder}/data"))

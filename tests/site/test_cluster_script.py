@@ -50,7 +50,7 @@ class ClusterScript(Case):
         shell.until(f"{CLUSTER} status && {CLUSTER} leader")
 
     @isolated
-    def test_mistakes_leave_nothing(self):
+    def test_invalid_arguments_leave_no_files(self):
         shell = Shell()
         self.enterContext(socket.create_server(("127.0.0.1", 9012)))
         for words, message in {

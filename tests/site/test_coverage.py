@@ -67,7 +67,7 @@ class Coverage(unittest.TestCase):
         for text in ("    loquet ping", "```sh\nx = 1\n```", "1. Then\n\n       frob it", "    # why\n    A=1 make", "    $ ls\n    a"):
             self.assertEqual(len(uncovered(lqpages.blocks_of("README.md", f"# New\n\n{text}\n"))), 1, text)
 
-    def test_no_test_is_for_what_is_gone(self):
+    def test_no_test_covers_a_removed_block(self):
         self.assertFalse([place for place in covered() if not lqpages.commands_under(*place)])
 
     def test_the_tests_elsewhere_read_their_pages(self):

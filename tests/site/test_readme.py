@@ -18,7 +18,7 @@ int main(void) { \n%s }
 """
 
 
-def shield(folder):
+def mount_overlay(folder):
     """Mounts an overlay on `folder`, so that later writes to it are visible only to this test."""
     upper, work = (pathlib.Path(f"{part}-{folder.name}").resolve() for part in ("upper", "work"))
     upper.mkdir()
@@ -30,9 +30,9 @@ def at_the_top_of_the_source():
     """Returns a shell at the root of the source tree, without Loquet in its PATH. The existing build is reused but
     not modified."""
     shutil.rmtree("bin")
-    shield(ROOT)
+    mount_overlay(ROOT)
     if not BUILD.is_relative_to(ROOT):
-        shield(BUILD)
+        mount_overlay(BUILD)
     shell = Shell(PAGE)
     shell.type(f"cd '{ROOT}' && rm -rf build/cluster && unset LOQUET LOQUETD")
     return shell

@@ -81,7 +81,7 @@ class CommandLine(Case):
 
     @covers(PAGE, "Who holds a lock", "loquet locks", "loquet show", "loquet why", "loquet force-release", "loquet status")
     @isolated
-    def test_looking(self):
+    def test_inspecting_locks(self):
         self.begin()
         shell = self.shell
         shell.filled[TOKEN] = shell.type("loquet acquire --wait 60 --lease 3 nightly").strip()

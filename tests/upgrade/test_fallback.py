@@ -79,7 +79,7 @@ class Fallback(UpgradeCase):
 
         wait_until(what, is_done)
 
-    def test_healthy_nodes_go_on(self):
+    def test_healthy_nodes_keep_running(self):
         """After a boot that reached no peer, a node's two HELLO forms differ. 0.2.0 mistakes that for a disk rollback."""
         one, two, released = self.nodes()
         self.cluster.stop()
