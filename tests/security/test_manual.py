@@ -77,7 +77,8 @@ class Manual(ManualCase):
         self.assertEqual({path.stat().st_mode & 0o777 for path in before if b"PRIVATE" in before[path]}, {0o600})
         self.shell(MAKE)
         for words, status, why in (
-            ("--node n4", 64, "needs at least one host"), ("--node n4=10.0.0.4:7312", 64, "without a port"), ("--client ../x", 64, "invalid name"),
+            ("--node n4", 64, "needs at least one host"), ("--node n4=10.0.0.4:7312", 64, "without a port"),
+            ("--client ../x", 64, "invalid name"),
             ("--days 1y", 64, "takes a number"), ("--node n1=10.0.0.9", 1, "--renew"), ("--client n1", 1, "--renew"),
             ("--revoke nobody", 1, "no certificate was issued"), ("--client $'x=a\\nadmin x *'", 64, "needs a key"),
         ):

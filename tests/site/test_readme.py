@@ -59,7 +59,8 @@ class Readme(Case):
         self.build_a_program()
         shell.type("kill $! && wait $!")
         said = shell.section("Try a cluster")
-        self.assertRegex(said, r"(?s)\$ loquet locks\n.*web-1.*web-2.*http://127\.0\.0\.1:\d+/.*Running the backup with token.*3 of 3 answered")
+        self.assertRegex(said, r"(?s)\$ loquet locks\n.*web-1.*web-2.*http://127\.0\.0\.1:\d+/"
+                               r".*Running the backup with token.*3 of 3 answered")
 
     def build_a_program(self):
         shell = Shell(LIBRARY)
