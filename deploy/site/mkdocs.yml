@@ -44,7 +44,7 @@ nav:
       - security.md
       - backup.md
       - disaster-recovery.md
-      - seeing.md
+      - inspecting-locks.md
       - source/deploy/prometheus/index.md
   - Reference:
       - configuration.md
