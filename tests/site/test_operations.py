@@ -18,13 +18,13 @@ def step(beginning):
 class Operations(Case):
     def begin(self):
         self.machines, self.shell = Machines(), Shell(PAGE)
-        self.shell.section("Members")
+        self.shell.section("Change cluster membership")
 
     def voters(self):
         members = json.loads(self.shell.type("loquet member list --json"))["members"]
         return sorted(member["node"] for member in members if member["role"] == "voter")
 
-    @covers(PAGE, "Start a cluster", "Members", "Planned maintenance")
+    @covers(PAGE, "Start a cluster", "Change cluster membership", "Planned maintenance")
     @isolated
     def test_start_and_maintenance(self):
         self.begin()
