@@ -76,7 +76,7 @@ class Kubernetes(Case):
         drill.start_over()
         self.shell.type("kubectl -n locks rollout status statefulset/loquet && kubectl diff -k my-loquet")
 
-    @covers(PAGE, "Start", "Clients and their rights", "Restart and upgrade", "Replace a lost volume", "Backup", "Prometheus")
+    @covers(PAGE, "Start", "Connect clients", "Restart and upgrade", "Replace a lost volume", "Backup", "Prometheus")
     @isolated
     def test_life(self):
         self.begin()

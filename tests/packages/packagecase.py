@@ -65,8 +65,8 @@ class PackageCase(unittest.TestCase):
 
     def configure(self, nodes):
         for node in nodes:
-            follow(node, "Three nodes", 0)
-            follow(node, "Three nodes", 1)
+            follow(node, "Create a three-node cluster", 0)
+            follow(node, "Create a three-node cluster", 1)
 
     def own_status(self, node):
         return json.loads(node.until("loquet status --json --admin %s || [ $? = 77 ]" % node.host))["nodes"][0]["status"]

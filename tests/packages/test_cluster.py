@@ -15,7 +15,7 @@ class Cluster(PackageCase):
         self.first = self.nodes[0]
         self.configure(self.nodes)
         self.wait_for_init()
-        follow(self.first, "Three nodes", 2)
+        follow(self.first, "Create a three-node cluster", 2)
         held = self.first.sh("loquet acquire --lease 1h held")
         for step in (self.protect, self.reload, self.restart, self.watch, self.replace, self.back_up, self.restore, self.recover):
             step()
@@ -40,7 +40,7 @@ class Cluster(PackageCase):
     def hand_certificates_to(self, node):
         for name in ("operator", "node%d" % node.number):
             self.desk.copy_to(node, "certificates/" + name)
-        follow(node, "Protect them", 1)
+        follow(node, "Enable mTLS and ACLs", 1)
 
     def assertVoters(self, numbers):
         members = self.own_status(self.first)["members"]
@@ -48,10 +48,10 @@ class Cluster(PackageCase):
 
     def protect(self):
         self.desk.sh("loquet ping --endpoints 10.0.0.1")
-        follow(self.desk, "Protect them", 0)
+        follow(self.desk, "Enable mTLS and ACLs", 0)
         for node in self.nodes:
             self.hand_certificates_to(node)
-            follow(node, "Protect them", 2)
+            follow(node, "Enable mTLS and ACLs", 2)
             if node is self.first:
                 self.assertIn("no quorum", node.show("StatusText"))
         self.first.until("systemctl status loquetd | grep 'ready, with a quorum (3 of 3'")
@@ -63,11 +63,11 @@ class Cluster(PackageCase):
     def reload(self):
         pid = self.first.show("MainPID")
         self.first.sh("echo nonsense >/etc/loquet/tls/cert.pem")
-        follow(self.first, "Protect them", 3, status=1)
+        follow(self.first, "Enable mTLS and ACLs", 3, status=1)
         self.desk.sh(AS_REPORTS + "loquet ping")
         self.desk.sh("loquet-certificates --renew --days 100 --node node1=10.0.0.1 --client reports=payroll")
         self.hand_certificates_to(self.first)
-        follow(self.first, "Protect them", 3)
+        follow(self.first, "Enable mTLS and ACLs", 3)
         self.desk.until(AS_REPORTS + "loquet run payroll -- true")
         self.assertIn(self.own_status(self.first)["security"]["certificate_days"], (99, 100))
         self.assertEqual(self.first.show("MainPID"), pid)
@@ -81,7 +81,7 @@ class Cluster(PackageCase):
         self.desk.until("promtool query instant http://127.0.0.1:9090 '%s' | grep '=>'" % query)
 
     def watch(self):
-        follow(self.desk, "Watch them")
+        follow(self.desk, "Monitor with Prometheus")
         self.until_prometheus_has("count(loquet_build_info) == 3")
 
     def replace(self):
@@ -90,9 +90,9 @@ class Cluster(PackageCase):
         self.nodes[1] = self.spare
         follow(self.desk, "Replace a node", 0)
         follow(self.spare, "Replace a node", 1, CLUSTER=self.own_status(self.first)["cluster_id"])
-        follow(self.spare, "Three nodes", 1)
+        follow(self.spare, "Create a three-node cluster", 1)
         self.hand_certificates_to(self.spare)
-        follow(self.spare, "Protect them", 2)
+        follow(self.spare, "Enable mTLS and ACLs", 2)
         for node in self.nodes:
             follow(node, "Replace a node", 2)
         follow(self.first, "Replace a node", 3)

@@ -30,7 +30,7 @@ class Power(PackageCase):
         machine.boot()
 
     def repair(self, machine):
-        follow(machine, "After a power failure")
+        follow(machine, "Finish an interrupted installation")
         self.assertEqual(machine.sh("dpkg --audit; dpkg --verify loquetd loquet | sed '/ c /d'"), "")
         self.assertEqual(machine.sh("systemctl list-units --no-legend --failed 'loquet*'"), "")
         self.assertEqual(machine.show("UnitFileState"), "enabled")
@@ -41,7 +41,7 @@ class Power(PackageCase):
                 machine = Machine(network, 1, disk_with_libraries())
                 self.cut(machine, moment)
                 if moment is not None:
-                    self.assertIn("dpkg --configure -a", follow(machine, "One server", status=100))
+                    self.assertIn("dpkg --configure -a", follow(machine, "Run a standalone server", status=100))
                     self.repair(machine)
                 machine.until("systemctl status loquetd | grep 'standalone server: ready'")
 

@@ -14,7 +14,7 @@ class Single(PackageCase):
         self.check_units(machine)
         self.reload(machine)
         self.trip_watchdog(machine)
-        follow(machine, "Several on one machine")
+        follow(machine, "Run several servers on one machine")
         self.install_again(machine)
         self.remove(machine)
 
@@ -22,13 +22,13 @@ class Single(PackageCase):
         machine.sh("apt install ./loquetd_*.deb && : </dev/tcp/127.0.0.1/7311")
         self.assertEqual(machine.show("StatusText"), "standalone server: ready")
         self.assertEqual(machine.sh("stat -c %%U /proc/%s" % machine.show("MainPID")), "loquet")
-        self.assertIn("one at a time", follow(machine, "One server"))
+        self.assertIn("one at a time", follow(machine, "Run a standalone server"))
         self.assertEqual(machine.show("ActiveState", "loquet-backup.timer"), "inactive")
         machine.sh("sed -E 's/^#(node_id|listen|initial_cluster) /\\1 /' /etc/loquet/loquetd.conf >node.conf")
         machine.sh("loquetd --config node.conf --election-ms 300 --check-config")  # only cluster nodes accept --election-ms
 
     def check_units(self, machine):
-        rating = re.search(r"exposure level for \S+ ([\d.]+)", follow(machine, "The service"))[1]
+        rating = re.search(r"exposure level for \S+ ([\d.]+)", follow(machine, "The systemd service"))[1]
         self.assertEqual(rating, re.search(r"exposure at ([\d.]+)", (TOP / "docs/install.md").read_text())[1])
         for unit in ("loquetd.service", "loquetd@any.service", "loquet-backup.service"):
             machine.sh("systemd-analyze security --threshold=24 " + unit)
@@ -74,7 +74,7 @@ class Single(PackageCase):
     def remove(self, machine):
         follow(machine, "Remove", 0)
         self.assertEqual(machine.show("MainPID", "loquetd loquetd@staging").split(), ["0", "0"])
-        follow(machine, "One server")
+        follow(machine, "Run a standalone server")
         self.assertIn("mine", machine.sh("loquet status --json && loquet ping --endpoints 127.0.0.1:7321"))
         self.assertIn("keeping the data in /var/lib/loquet@staging", follow(machine, "Remove", 1))
         self.assertEqual(sorted(machine.sh("find /etc /usr /var/lib/loquet* -path '*loquet*' ! -type d ! -iname lock").split()),
@@ -103,7 +103,7 @@ class Single(PackageCase):
     def test_libraries(self):
         machine, = self.installed([1])
         machine.sh("echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/fast")
-        follow(machine, "Libraries")
+        follow(machine, "Install the client libraries")
         self.assertIn("libloquet.so.0", machine.sh("ldd worker"))
         machine.sh("""cc /usr/share/doc/libloquet-dev/examples/worker.c -o worker $(pkg-config --static --cflags --libs loquet)
                       ./worker 127.0.0.1 job 1""")
