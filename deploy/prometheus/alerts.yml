@@ -48,7 +48,8 @@ groups:
           description: >-
             A node of the old cluster is running again, or the backup was restored on several machines. The restored
             cluster stays in quarantine meanwhile, but the other cluster may grant locks. Stop the node at the address
-            that `loquet status` shows. See "If the old cluster comes back" in docs/disaster-recovery.md.
+            that `loquet status` shows. See "Split brain: if the old cluster comes back" in
+            docs/disaster-recovery.md.
 
       - alert: LoquetInstancesDiffer
         expr: count by (cluster) (count by (cluster, instance_id) (loquet_instance_info)) > 1
@@ -313,8 +314,8 @@ groups:
         annotations:
           summary: 'The {{ $labels.which }} of {{ $labels.instance }} expires within 14 days'
           description: >-
-            After it expires, no client or peer can connect. See "Replace certificates and rights" in docs/security.md,
-            and renew the client certificates at the same time.
+            After it expires, no client or peer can connect. See "Rotate certificates and reload the ACL" in
+            docs/security.md, and renew the client certificates at the same time.
 
       - alert: LoquetReloadFailed
         expr: loquet_reload_failed == 1
@@ -333,7 +334,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has a certificate but still accepts unauthenticated plaintext connections'
           description: >-
-            Finish the steps of "Switch it on in a running cluster" in docs/security.md.
+            Finish the steps of "Enable TLS without downtime" in docs/security.md.
 
       - alert: LoquetConnectionsRefused
         expr: rate(loquet_refused_connections_total[5m]) > 0
@@ -342,7 +343,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} keeps refusing connections to its {{ $labels.port }} port'
           description: >-
-            The log shows the address and the reason. See "Messages" in docs/security.md.
+            The log shows the address and the reason. See "Troubleshoot TLS errors" in docs/security.md.
 
       - alert: LoquetRightsLacking
         expr: rate(loquet_denied_requests_total[5m]) > 0

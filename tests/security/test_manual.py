@@ -93,7 +93,7 @@ class Manual(ManualCase):
 
     def test_documented_messages_exist_in_the_server(self):
         source = re.sub(r'"\s+"', "", "".join(path.read_text() for path in (ROOT / "server").rglob("*.c")))
-        for row in re.findall(r"^\| (`.*?) \|", PAGE.partition("## Messages")[2], re.M):
+        for row in re.findall(r"^\| (`.*?) \|", PAGE.partition("## Troubleshoot TLS errors")[2], re.M):
             for words in re.findall("`(.*?)`", row):
                 self.assertTrue(words in source, words)
 
