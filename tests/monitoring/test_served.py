@@ -23,16 +23,16 @@ class Served(unittest.TestCase):
         server = Node(0, None)
         server.options.append("--admin=%s:%d" % server.admin)
         with server:
-            self.check(server.wait_ready(), "single", metrics.documented(without=("A node of a cluster", "With a certificate")))
+            self.check(server.wait_ready(), "single", metrics.documented(without=("Raft cluster", "TLS")))
 
     def test_with_a_certificate(self):
         ca = lqpki.Authority(self.enterContext(tempfile.TemporaryDirectory()))
         with lqadmin.Single(*ca.node().flags()) as server:
             server.tls = ca.client().context()
-            self.check(server, "single", metrics.documented(without=("A node of a cluster",)))
+            self.check(server, "single", metrics.documented(without=("Raft cluster",)))
 
     def test_leader_and_follower(self):
-        expected = metrics.documented(without=("With a certificate",))
+        expected = metrics.documented(without=("TLS",))
         with Cluster(options=["--election-ms=1500"]) as cluster:
             self.check(cluster.wait_for_leader(), "leader", expected)
             del expected["loquet_peer_lag_entries"]

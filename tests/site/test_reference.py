@@ -121,13 +121,13 @@ class CommandLine(Case):
 
 
 class WithoutAClient(Case):
-    @covers("docs/locks-api.md", "Locks over HTTP", "Release by force")
+    @covers("docs/locks-api.md", "Admin API for locks", "Forced release")
     @isolated
     def test_http(self):
         shell = single_server("docs/locks-api.md")
-        self.assertIn(shell.type("loquet acquire --lease 10m nightly-report").strip(), shell.section("Locks over HTTP"))
+        self.assertIn(shell.type("loquet acquire --lease 10m nightly-report").strip(), shell.section("Admin API for locks"))
         shell.filled[TOKEN] = shell.type("loquet acquire --lease 10m nightly").strip()
-        shell.section("Release by force")
+        shell.section("Forced release")
         self.assertIn("web-3 hangs", shell.type("loquet why nightly"))
 
     @covers("docs/protocol.md", "Frames")
