@@ -1,30 +1,30 @@
 #include "lq_exit.h"
 
 const struct lq_exit_row lq_exit_table[] = {
-    {"0", "done; for run and fence: the command's own status, whatever it is"},
-    {"64", "usage: an option, a key, a token or another argument is wrong"},
-    {"65", "snapshot, fence: the file is damaged, or of another kind"},
-    {"69", "unavailable: no server could decide, as none was reached or none has a leader, or none "
-           "can do this yet; certainly nothing was done"},
-    {"70", "unknown outcome: the request may or may not have taken effect; why: no node knows"},
-    {"71", "the system refused something (processes, memory)"},
-    {"73", "snapshot, fence: the file cannot be read or written"},
-    {"74", "done, but the output could not be written; a lock just acquired was released again"},
-    {"75",
-     "not acquired, as a server decided: timeout (held by another) or busy (the server is at a "
-     "limit); member: busy with another change; snapshot, fence: the wait is over"},
+    {"0", "success; run, fence: the command's own exit status"},
+    {"64", "usage error: invalid option, key, token or other argument"},
+    {"65", "snapshot, fence: the file is corrupt or has the wrong format"},
+    {"69", "unavailable: no server was reached, there is no leader, or the servers do not support "
+           "the request yet; the request had no effect"},
+    {"70", "unknown outcome: the request may or may not have taken effect; why: no node has a "
+           "record of the grant"},
+    {"71", "system error, such as running out of processes or memory"},
+    {"73", "snapshot, fence: cannot read or write the file"},
+    {"74", "the request succeeded but its output could not be written; a newly acquired lock was "
+           "released again"},
+    {"75", "not acquired: the lock is held (timeout) or the server is at a limit (busy); member: "
+           "another change is in progress; snapshot, fence: the wait timed out"},
     {"76", "not held: the lock was lost while the command ran, or the token does not hold it; who, "
-           "force-release: nobody does; fence: a greater token was seen"},
-    {"77", "status: something is wrong with the cluster, and the output says what"},
-    {"78",
-     "member: the cluster refused the change, which cannot be made; force-release: declined or "
-     "refused; commands about locks: the admin address is of another server than the endpoints; "
-     "snapshot: these servers are not one cluster"},
-    {"79", "denied: a right is lacking, one side does not accept the certificate of the other, or "
-           "only one speaks TLS; certainly nothing was done"},
+           "force-release: the lock is free; fence: a higher token was seen"},
+    {"77", "status: the cluster has problems, which the output lists"},
+    {"78", "refused: member: the change is not possible; force-release: declined or refused; "
+           "commands that inspect locks: the admin address and the endpoints belong to different "
+           "servers; snapshot: the servers are not one cluster"},
+    {"79", "denied: a permission is missing from the ACL, a certificate was rejected, or only one "
+           "side uses TLS; the request had no effect"},
     {"126", "run, fence: the command cannot be executed"},
     {"127", "run, fence: the command was not found"},
-    {"128+n", "ended by signal n: the command of run, or the waiting for the lock"},
+    {"128+n", "signal n terminated the command of run, or interrupted the wait for the lock"},
     {NULL, NULL},
 };
 
