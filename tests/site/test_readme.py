@@ -40,7 +40,7 @@ def at_the_top_of_the_source():
 
 class Readme(Case):
     @covers(PAGE, "Install, run, test", "Try a cluster")
-    @covers(LIBRARY, "Build with it")
+    @covers(LIBRARY, "Compiling and linking")
     @isolated
     def test_from_the_source_to_a_cluster_and_a_program(self):
         shell = at_the_top_of_the_source()
@@ -65,7 +65,7 @@ class Readme(Case):
     def build_a_program(self):
         shell = Shell(LIBRARY)
         pathlib.Path("job.c").write_text(JOB % lqpages.block(LIBRARY, "#include").text.replace("10.0.0.1,", "127.0.0.1,"))
-        for command in lqpages.commands_under(LIBRARY, "Build with it"):
+        for command in lqpages.commands_under(LIBRARY, "Compiling and linking"):
             if command.startswith("find_package"):
                 lines = ["cmake_minimum_required(VERSION 3.25)", "project(job C)", "add_executable(job job.c)", *command.split("  ")]
                 pathlib.Path("CMakeLists.txt").write_text("\n".join(lines))
