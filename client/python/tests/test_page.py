@@ -11,7 +11,7 @@ from page import ROOT, blocks
 from support import Case
 
 EXAMPLES = blocks("python")
-OUTPUTS = {"python_client": r"working with token \d+", "the_client": r"exporting orders with token \d+",
+OUTPUTS = {"quick_start": r"working with token \d+", "api": r"exporting orders with token \d+",
            "errors": r"'deploy' is held by .*", "asyncio": r"worked with token \d+\ncleaned up"}
 
 
@@ -30,8 +30,8 @@ class Page(Case):
         self.assertTrue((self.folder / "to/loquet/py.typed").exists(), done.stderr)
 
     def test_short_examples(self):
-        self.assertEqual(set(EXAMPLES), {*OUTPUTS, "a_job_worker", "a_leader_election"})
-        self.assertEqual(blocks("python", "client/python/README.md"), {"loquet": EXAMPLES["python_client"]})
+        self.assertEqual(set(EXAMPLES), {*OUTPUTS, "example_job_worker", "example_leader_election"})
+        self.assertEqual(blocks("python", "client/python/README.md"), {"loquet": EXAMPLES["quick_start"]})
         for title, output in OUTPUTS.items():
             with self.subTest(title):
                 self.assertRegex(self.finish(self.start(EXAMPLES[title])), f"^{output}$")
@@ -41,13 +41,13 @@ class Page(Case):
         for number in range(60):
             (self.folder / f"jobs/{number}.todo").write_text("text")
         self.other.lock("jobs/0")
-        workers = [self.start(EXAMPLES["a_job_worker"]) for _ in range(3)]
+        workers = [self.start(EXAMPLES["example_job_worker"]) for _ in range(3)]
         self.assertCountEqual("".join(map(self.finish, workers)).splitlines(), [f"did {number}" for number in range(1, 60)])
 
     def test_election(self):
-        first = self.start(EXAMPLES["a_leader_election"])
+        first = self.start(EXAMPLES["example_leader_election"])
         token = int(self.line(first).split()[-1])
-        second = self.start(EXAMPLES["a_leader_election"])
+        second = self.start(EXAMPLES["example_leader_election"])
         self.await_waiters("scheduler", 1)
         first.terminate()
         self.finish(first)
