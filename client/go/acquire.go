@@ -12,11 +12,11 @@ import (
 // ctx bounds the acquiring, not the holding. When it ends, Acquire leaves the queue, which may take half a second with a
 // silent server, and the error matches ctx.Err(). A grant that comes too late is released.
 func (c *Client) Acquire(ctx context.Context, key string, options ...Option) (*Lock, error) {
-	o, err := newOrder(key, options)
+	o, err := newAcquireParams(key, options)
 	if err != nil {
 		return nil, err
 	}
-	lock, err := (&acquisition{Client: c, order: o, wantsHolder: true}).run(ctx)
+	lock, err := (&acquisition{Client: c, acquireParams: o, wantsHolder: true}).run(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -26,9 +26,9 @@ func (c *Client) Acquire(ctx context.Context, key string, options ...Option) (*L
 // TryAcquire is Acquire for callers to whom a lock that others hold is no error: then ok is false and err is nil. It saves
 // the question who holds it.
 func (c *Client) TryAcquire(ctx context.Context, key string, options ...Option) (lock *Lock, ok bool, err error) {
-	o, failure := newOrder(key, options)
+	o, failure := newAcquireParams(key, options)
 	if failure == nil {
-		lock, failure = (&acquisition{Client: c, order: o}).run(ctx)
+		lock, failure = (&acquisition{Client: c, acquireParams: o}).run(ctx)
 	}
 	if failure != nil && failure.Kind != ErrHeld {
 		return nil, false, failure
@@ -42,13 +42,13 @@ func (c *Client) TryAcquire(ctx context.Context, key string, options ...Option) 
 //	be longer or began nobody knows when -> hand the lock over if there is time left, else give it back
 type acquisition struct {
 	*Client
-	order
+	acquireParams
 	wantsHolder bool
 	deadline    time.Time // of all steps (duty 1)
 }
 
 func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
-	if err := tooLate(ctx); err != nil {
+	if err := checkContext(ctx); err != nil {
 		return nil, err
 	}
 	if !a.pool.enter() {
@@ -61,27 +61,27 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 	case a.wait > 0:
 		a.deadline = deadlineOf(ctx, a.wait)
 	default:
-		a.deadline = deadlineOf(ctx, callTime) // duty 7
+		a.deadline = deadlineOf(ctx, callTimeout) // duty 7
 	}
 	if a.isLong() { // the length is checked ahead of the token, so nobody waits an hour to learn that it is refused
-		got := a.pool.repeat(ctx, request{question: renewal(a.key, 0, a.lease), deadline: a.deadline, once: a.wait == 0})
+		got := a.pool.retryIdempotent(ctx, request{requestFrame: renewal(a.key, 0, a.lease), deadline: a.deadline, once: a.wait == 0})
 		if got.err != nil {
 			return nil, got.err
 		}
 	}
-	r := a.ask(ctx, 0)
-	for !a.isOver(ctx) && (r.err == errHeldBack || a.goesOn(r)) {
-		if r.err == errHeldBack {
+	r := a.send(ctx, 0)
+	for !a.isOver(ctx) && (r.err == errInstanceConflict || a.shouldRetry(r)) {
+		if r.err == errInstanceConflict {
 			if r.err = a.pool.checkInstances(func() bool { return a.isOver(ctx) }); r.err != nil {
 				break
 			}
 		}
-		r = a.ask(ctx, r.tries+1)
+		r = a.send(ctx, r.tries+1)
 	}
-	if r.answer.op == opAcquire {
+	if r.response.op == opAcquire {
 		return a.accept(ctx, r)
 	}
-	return nil, blame(ctx, a.explain(ctx, r))
+	return nil, withContextErr(ctx, a.explain(ctx, r))
 }
 
 func (a *acquisition) isOver(ctx context.Context) bool {
@@ -89,33 +89,33 @@ func (a *acquisition) isOver(ctx context.Context) bool {
 }
 
 // ask returns a request that is done.
-func (a *acquisition) ask(ctx context.Context, tries int) *request {
+func (a *acquisition) send(ctx context.Context, tries int) *request {
 	p := a.pool
-	r := &request{question: a.question(a.owner.Add(1)), deadline: a.deadline, once: a.wait == 0, tries: tries}
+	r := &request{requestFrame: a.acquireFrame(a.owner.Add(1)), deadline: a.deadline, once: a.wait == 0, tries: tries}
 	p.submit(r)
 	if r.await(time.Until(a.deadline), ctx.Done(), p.closing) {
 		return r
 	}
 	p.cancel(r)
 	if !r.once {
-		r.await(answerMargin, ctx.Done(), p.closing)
+		r.await(deadlineMargin, ctx.Done(), p.closing)
 	}
 	if contextErr(ctx) != nil || p.isClosing() { // others on its connection must not suffer for that
 		r.await(cancelMargin, nil, nil)
 		p.abandon(r)
 	} else {
-		p.cut(r)
+		p.closeOverdue(r)
 	}
 	return r
 }
 
 // goesOn reports whether to ask again after r (duties 4 and 8). An endless wait is made of the longest that the servers know.
-func (a *acquisition) goesOn(r *request) bool {
+func (a *acquisition) shouldRetry(r *request) bool {
 	switch {
 	case r.err == nil:
-		return a.endless && r.answer.op == opTimeout
-	case a.endless && a.wait > maxPlain && errors.Is(r.err, errors.ErrUnsupported):
-		a.wait = maxPlain
+		return a.endless && r.response.op == opTimeout
+	case a.endless && a.wait > maxBasic && errors.Is(r.err, errors.ErrUnsupported):
+		a.wait = maxBasic
 		return true
 	}
 	return r.retry && !r.sent && !r.once
@@ -130,7 +130,7 @@ func (a *acquisition) explain(ctx context.Context, r *request) *Error {
 		return closedError()
 	case r.err != nil:
 		return r.err
-	case r.answer.op == opBusy:
+	case r.response.op == opBusy:
 		return fail(ErrBusy, "%s is at a limit, and has no room for %s", r.conn.server, quote(a.key))
 	case a.wantsHolder && ctx.Err() != context.Canceled:
 		return heldError(a.key, a.pool.firstHolder(r.conn, a.key))
@@ -151,35 +151,35 @@ func (a *acquisition) accept(ctx context.Context, r *request) (*Lock, *Error) {
 	t, why := a.confirm(ctx, r)
 	if why == nil {
 		if !a.isOver(ctx) {
-			if lock := a.hold(ctx, &a.order, r.answer.token, t); lock.Err() == nil {
+			if lock := a.hold(ctx, &a.acquireParams, r.response.token, t); lock.Err() == nil {
 				return lock, nil
 			}
 		}
 		why = fail(ErrUnknown, "it was granted too late, and is given back")
 	}
 	a.pool.mu.Lock()
-	a.pool.giveBack(a.key, r.answer.token, a.lease)
+	a.pool.releaseInBackground(a.key, r.response.token, a.lease)
 	a.pool.unlock()
-	return nil, blame(ctx, a.unknown(why))
+	return nil, withContextErr(ctx, a.unknown(why))
 }
 
 // confirm finds out for how long a grant can be relied on.
-func (a *acquisition) confirm(ctx context.Context, r *request) (term, *Error) {
-	t, most := newTerm(r.lease, r.sentAt), callTime
+func (a *acquisition) confirm(ctx context.Context, r *request) (validity, *Error) {
+	t, maximum := newValidity(r.lease, r.sentAt), callTimeout
 	if a.isOver(ctx) || !a.isLong() && leaseClock()-r.sentAt <= a.lease/2 {
 		return t, nil
 	}
 	if !a.isLong() {
-		most = answerMargin
+		maximum = deadlineMargin
 	}
-	deadline := time.Now().Add(min(most, time.Until(a.deadline)))
-	got := a.pool.repeat(ctx, request{question: extension(a.key, r.answer.token, a.lease), deadline: deadline})
+	deadline := time.Now().Add(min(maximum, time.Until(a.deadline)))
+	got := a.pool.retryIdempotent(ctx, request{requestFrame: extension(a.key, r.response.token, a.lease), deadline: deadline})
 	if got.op == opNotHeld {
 		return t, fail(ErrUnknown, "it was granted, and was gone when that was known")
 	}
 	if got.err != nil && a.isLong() { // a minute is not what was asked for
 		return t, got.err
 	}
-	t.note(a.lease, &got)
+	t.recordRenewal(a.lease, &got)
 	return t, nil
 }

@@ -15,7 +15,7 @@ func TestHeldNamesTheHolder(t *testing.T) {
 	c, _ := setUp(t)
 	acquire(t, c, "k\x1b")
 	var failure *Error
-	soon(patience, func() bool { return errors.As(<-begin(background, c, "k\x1b"), &failure) && failure.Holder != nil })
+	eventually(timeout, func() bool { return errors.As(<-begin(background, c, "k\x1b"), &failure) && failure.Holder != nil })
 	failsWith(t, failure, "'k?' is held by the tester for", ErrHeld)
 	if lock, got, err := c.TryAcquire(background, "k\x1b"); lock != nil || got || err != nil {
 		t.Fatal(lock, got, err)
@@ -42,7 +42,7 @@ func TestReadersAndLongLeases(t *testing.T) {
 	}
 }
 
-func TestGoroutinesTakeTurns(t *testing.T) {
+func TestMutualExclusionAmongGoroutines(t *testing.T) {
 	c, _ := setUp(t)
 	var inside, last atomic.Uint64
 	results := make(chan error, 300)
@@ -68,10 +68,10 @@ func TestCancelLeavesTheQueueAndSparesOthers(t *testing.T) {
 	lock := acquire(t, c, "k")
 	ctx, cancel := context.WithCancelCause(background)
 	leaves, stays := begin(ctx, c, "k", WaitForever()), begin(background, c, "k", WaitForever())
-	comesTo(t, c, "k", 1, 2)
+	waitForCounts(t, c, "k", 1, 2)
 	cancel(io.EOF)
 	failsWith(t, receive(t, leaves), "", context.Canceled, io.EOF)
-	comesTo(t, c, "k", 1, 1)
+	waitForCounts(t, c, "k", 1, 1)
 	ok(t, lock.Release())
 	ok(t, receive(t, stays))
 }
@@ -80,7 +80,7 @@ func TestDeadlineInTheQueue(t *testing.T) {
 	c, _ := setUp(t)
 	acquire(t, c, "k")
 	var err error
-	soon(patience, func() bool { // a busy machine may not get it to the server in time
+	eventually(timeout, func() bool { // a busy machine may not get it to the server in time
 		ctx, cancel := context.WithTimeout(background, 200*time.Millisecond)
 		defer cancel()
 		err = receive(t, begin(ctx, c, "k", Wait(time.Minute)))
@@ -103,7 +103,7 @@ func TestCancelAtAnyMomentLeaksNoLock(t *testing.T) {
 		}
 	}
 	for i := 0; i < 400; i++ {
-		comesTo(t, c, fmt.Sprint(i), 0, 0)
+		waitForCounts(t, c, fmt.Sprint(i), 0, 0)
 	}
 }
 
@@ -111,7 +111,7 @@ func TestCloseEndsEverything(t *testing.T) {
 	c, _ := setUp(t)
 	lock := acquire(t, c, "k")
 	waits := begin(background, c, "k", WaitForever())
-	comesTo(t, c, "k", 1, 1)
+	waitForCounts(t, c, "k", 1, 1)
 	ok(t, c.Close())
 	failsWith(t, context.Cause(lock.Context()), "closed", ErrLost, ErrClosed)
 	failsWith(t, receive(t, waits), "", ErrClosed)
@@ -120,7 +120,7 @@ func TestCloseEndsEverything(t *testing.T) {
 }
 
 // playServer begins an acquire, and returns the server's end of its connection, with the probe read.
-func playServer(t *testing.T) (*Client, net.Conn, <-chan error) {
+func fakeServer(t *testing.T) (*Client, net.Conn, <-chan error) {
 	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	ok(t, err)
@@ -130,7 +130,7 @@ func playServer(t *testing.T) (*Client, net.Conn, <-chan error) {
 	socket, err := listener.Accept()
 	ok(t, err)
 	t.Cleanup(func() { socket.Close() })
-	ok(t, socket.SetDeadline(time.Now().Add(patience)))
+	ok(t, socket.SetDeadline(time.Now().Add(timeout)))
 	expect(t, socket, "Ploquet?3\nPloquet?2\n", 0)
 	return c, socket, result
 }
@@ -146,7 +146,7 @@ func expect(t *testing.T, from io.Reader, want string, more int) string {
 }
 
 func TestCloseEndsADial(t *testing.T) {
-	c, socket, result := playServer(t)
+	c, socket, result := fakeServer(t)
 	ok(t, c.Close())
 	failsWith(t, receive(t, result), "", ErrClosed)
 	if rest, err := io.ReadAll(socket); len(rest) > 0 || err != nil {
@@ -155,7 +155,7 @@ func TestCloseEndsADial(t *testing.T) {
 }
 
 func TestWaitForeverWithAnOldServer(t *testing.T) {
-	_, socket, result := playServer(t)
+	_, socket, result := fakeServer(t)
 	fmt.Fprint(socket, "Ploquet?3\nPloquet?2\n")
 	fmt.Fprint(socket, "T", expect(t, socket, "A\xff\x1e", 10))
 	fmt.Fprint(socket, "A12345678", expect(t, socket, "A\xff\x1e", 10))

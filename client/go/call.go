@@ -8,65 +8,65 @@ import (
 
 // An outcome is what became of a question that may be asked more than once: any but an acquire.
 type outcome struct {
-	answer
+	response
 	err        *Error
 	sentAt     time.Duration // of the attempt that was answered
-	stray      bool          // an attempt got no answer: a server has done it, or may do so at any time
+	unanswered bool          // an attempt got no answer: a server has done it, or may do so at any time
 	mayShorten bool          // that attempt was a K or L with a lease, so it may replace a later renewal
 }
 
 func (o *outcome) isRenewed() bool { return o.op == opRenew || o.op == opExtendOnly }
 
 // call asks on behalf of a caller.
-func (p *pool) call(ctx context.Context, q question) outcome {
-	return p.callWithin(ctx, request{question: q}, callTime)
+func (p *pool) call(ctx context.Context, q requestFrame) outcome {
+	return p.callWithin(ctx, request{requestFrame: q}, callTimeout)
 }
 
-func (p *pool) callWithin(ctx context.Context, r request, most time.Duration) outcome {
+func (p *pool) callWithin(ctx context.Context, r request, maximum time.Duration) outcome {
 	if !p.enter() {
 		return outcome{err: closedError()}
 	}
 	defer p.exit()
-	r.deadline = deadlineOf(ctx, most)
-	return p.repeat(ctx, r)
+	r.deadline = deadlineOf(ctx, maximum)
+	return p.retryIdempotent(ctx, r)
 }
 
 // repeat sends copies of q to server after server, until one answers or all would refuse.
-func (p *pool) repeat(ctx context.Context, q request) outcome {
+func (p *pool) retryIdempotent(ctx context.Context, q request) outcome {
 	var got outcome
-	if got.err = tooLate(ctx); got.err != nil {
+	if got.err = checkContext(ctx); got.err != nil {
 		return got
 	}
 	for ; ; q.tries++ {
 		r := q
 		p.attempt(ctx, &r)
-		got.answer, got.sentAt, got.err = r.answer, r.sentAt, r.err
-		if r.err == nil && r.answer.op == opExtendOnly && q.mustShorten {
+		got.response, got.sentAt, got.err = r.response, r.sentAt, r.err
+		if r.err == nil && r.response.op == opExtendOnly && q.mustShorten {
 			q.extend, q.single = 0, true
 			continue
 		}
 		if r.err == nil {
 			return got
 		}
-		got.stray = got.stray || r.sent && q.changes()
+		got.unanswered = got.unanswered || r.sent && q.changes()
 		got.mayShorten = got.mayShorten || r.sent && r.canShorten()
 		if !r.retry || r.single && r.sent || ctx.Err() != nil || !time.Now().Before(r.deadline) {
 			break
 		}
 	}
-	if got.stray {
+	if got.unanswered {
 		got.err = got.err.as(ErrUnknown, "the outcome for %s is unknown", quote(q.key))
 	}
-	got.err = blame(ctx, got.err)
+	got.err = withContextErr(ctx, got.err)
 	return got
 }
 
 // attempt returns when r is done.
 func (p *pool) attempt(ctx context.Context, r *request) {
-	patience := max(min(time.Until(r.deadline), callTime)/3, minPatience)
+	timeout := max(min(time.Until(r.deadline), callTimeout)/3, minAttemptTimeout)
 	p.submit(r)
-	for pause := patience; !r.await(min(pause, time.Until(r.deadline)), ctx.Done(), nil); {
-		pause = p.prod(r, patience)
+	for pause := timeout; !r.await(min(pause, time.Until(r.deadline)), ctx.Done(), nil); {
+		pause = p.checkProgress(r, timeout)
 		if ctx.Err() != nil || !time.Now().Before(r.deadline) {
 			p.abandon(r)
 		}
@@ -74,18 +74,18 @@ func (p *pool) attempt(ctx context.Context, r *request) {
 }
 
 // giveBack releases, in the background, a grant that no caller is told of (duty 5). The mutex is held, and the pool is busy.
-func (p *pool) giveBack(key string, token uint64, lease time.Duration) {
+func (p *pool) releaseInBackground(key string, token uint64, lease time.Duration) {
 	deadline := time.Now().Add(min(lease, firstLease))
 	p.busy++
 	p.spawn(func() {
 		defer p.exit()
-		p.repeat(p.life, request{question: question{op: opRelease, number: token, key: key}, deadline: deadline})
+		p.retryIdempotent(p.lifetime, request{requestFrame: requestFrame{op: opRelease, number: token, key: key}, deadline: deadline})
 	})
 }
 
 // deadlineOf is the deadline of ctx, or most from now if that is earlier.
-func deadlineOf(ctx context.Context, most time.Duration) time.Time {
-	deadline := time.Now().Add(most)
+func deadlineOf(ctx context.Context, maximum time.Duration) time.Time {
+	deadline := time.Now().Add(maximum)
 	if own, ok := ctx.Deadline(); ok && own.Before(deadline) {
 		return own
 	}
@@ -101,15 +101,15 @@ func contextErr(ctx context.Context) error {
 }
 
 // tooLate is the error of a call whose context has ended before it began.
-func tooLate(ctx context.Context) *Error {
+func checkContext(ctx context.Context) *Error {
 	if err := contextErr(ctx); err != nil {
-		return blame(ctx, fail(ErrUnavailable, "no server was asked: %v", err))
+		return withContextErr(ctx, fail(ErrUnavailable, "no server was asked: %v", err))
 	}
 	return nil
 }
 
 // blame adds the end of ctx to err. A call that was cancelled says no more than that, unless its outcome is unknown.
-func blame(ctx context.Context, err *Error) *Error {
+func withContextErr(ctx context.Context, err *Error) *Error {
 	ended := contextErr(ctx)
 	if ended == nil {
 		return err

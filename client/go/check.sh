@@ -45,7 +45,7 @@ run_tests() {
 fuzz() {
     local copy status=0
     copy=$(mktemp -d) && cp ./*.go go.mod "$copy" || return # what it finds is written beside the source
-    GOFLAGS='' go -C "$copy" test -run '^$' -fuzz FuzzAnswers -fuzztime 30s || status=$?
+    GOFLAGS='' go -C "$copy" test -run '^$' -fuzz FuzzResponses -fuzztime 30s || status=$?
     rm -rf "$copy"
     return "$status"
 }

@@ -111,7 +111,7 @@ func (c *Client) Close() error {
 
 // Ping returns nil as soon as a server answers that can decide. It looks for one for five seconds at most.
 func (c *Client) Ping(ctx context.Context) error {
-	if got := c.pool.call(ctx, question{op: opPing, number: callNonce}); got.err != nil {
+	if got := c.pool.call(ctx, requestFrame{op: opPing, number: callNonce}); got.err != nil {
 		return got.err
 	}
 	return nil

@@ -16,13 +16,13 @@ func TestEndpoints(t *testing.T) {
 	if want := "[a:7311 b:1 c:2 [::1]:7311 [::1]:3]"; err != nil || fmt.Sprint(got) != want {
 		t.Fatalf("got %v and %v, want %s", got, err, want)
 	}
-	for list, words := range map[string]string{
+	for list, text := range map[string]string{
 		" ,": "no endpoint", `"a"`: "quotes", "a;b": "commas", "redis://a": "HOST:PORT", "[::1": "']'", "::1": "brackets",
 		":1": "host", "me@a": "host", "a\x1b": "'a?'", "a:": "port", "a:0": "port", "a:65536": "port", "a:+1": "port",
 		strings.Repeat("a,", 17): "more than 16", "a 7400": "a port alone",
 	} {
 		_, err := New(Config{Endpoints: list})
-		failsWith(t, err, words, ErrInvalid)
+		failsWith(t, err, text, ErrInvalid)
 	}
 }
 
@@ -37,15 +37,15 @@ func TestEnvironmentFillsWhatIsEmpty(t *testing.T) {
 	}
 }
 
-func TestWrongArguments(t *testing.T) {
+func TestInvalidArguments(t *testing.T) {
 	c, _ := setUp(t)
-	for key, words := range map[string]string{"": "empty", "a\n": "line feed", "\xff": "UTF-8", strings.Repeat("k", 1025): "1025"} {
-		failsWith(t, <-begin(background, c, key), words, ErrInvalid)
+	for key, text := range map[string]string{"": "empty", "a\n": "line feed", "\xff": "UTF-8", strings.Repeat("k", 1025): "1025"} {
+		failsWith(t, <-begin(background, c, key), text, ErrInvalid)
 	}
-	for words, option := range map[string]Option{
+	for text, option := range map[string]Option{
 		"not 30ns": Lease(30), "not -1s": Wait(-time.Second), "not 0": Limit(0), "not 65536": Limit(65536), "max_lease": Lease(2 * time.Hour),
 	} {
-		failsWith(t, <-begin(background, c, "k", option), words, ErrInvalid)
+		failsWith(t, <-begin(background, c, "k", option), text, ErrInvalid)
 	}
 }
 
@@ -66,7 +66,7 @@ func TestNamesAreLookedUpAgain(t *testing.T) {
 		return []string{"127.0.0.2", "127.0.0.1"}[:min(n-1, 2)], nil
 	}
 	failsWith(t, <-begin(background, c, "k"), "no such host", ErrUnavailable)
-	result := begin(background, c, "k", Wait(patience))
+	result := begin(background, c, "k", Wait(timeout))
 	first, err := mute.Accept()
 	ok(t, err)
 	first.Close()

@@ -14,33 +14,33 @@ import (
 // It takes requests while it is ready. When its server can't decide it rests, and is used again as soon as the server says
 // so. One that is draining takes nothing more, and is closed when nobody waits for it.
 type conn struct {
-	pool    *pool
-	server  *server
-	lane    lane
-	socket  net.Conn
-	stream  net.Conn    // the socket, or TLS over it
-	config  *tls.Config // nil without TLS
-	answers *bufio.Scanner
-	frank   bool          // the server knows I and F: it is not of release 0.1.0
-	wake    chan struct{} // for the writer
+	pool      *pool
+	server    *server
+	class     connClass
+	socket    net.Conn
+	stream    net.Conn    // the socket, or TLS over it
+	config    *tls.Config // nil without TLS
+	responses *bufio.Scanner
+	hasInfo   bool          // the server knows I and F: it is not of release 0.1.0
+	wake      chan struct{} // for the writer
 
 	// Guarded by the mutex of the pool, which is held in all methods but read, write and watch.
 	ready, draining, closed bool
 
-	writing  bool               // somebody is in flush
-	batch    []byte             // and owns this
-	level    byte               // of its cluster
-	instance uint64             // the id of its cluster; 0: none, or not known
-	received time.Time          // when the last frame arrived
-	answered bool               // it was of use
-	queue    []*request         // unsent
-	notes    []byte             // unsent frames that are no request
-	open     map[tag][]*request // sent, the oldest first
-	callers  int                // requests in queue and open that are no ghosts
-	heard    time.Time          // when the present silence began
-	pinged   time.Time          // zero if the server was heard since
-	idle     time.Duration      // for how long it has had no caller
-	watchdog *time.Timer        // nil while there is nothing to watch
+	writing     bool               // somebody is in flush
+	batch       []byte             // and owns this
+	level       byte               // of its cluster
+	instance    uint64             // the id of its cluster; 0: none, or not known
+	received    time.Time          // when the last frame arrived
+	answered    bool               // it was of use
+	queue       []*request         // unsent
+	control     []byte             // unsent frames that are no request
+	open        map[tag][]*request // sent, the oldest first
+	callers     int                // requests in queue and open that are no ghosts
+	silentSince time.Time          // when the present silence began
+	pinged      time.Time          // zero if the server was heard since
+	idle        time.Duration      // for how long it has had no caller
+	watchdog    *time.Timer        // nil while there is nothing to watch
 }
 
 // A tag is what a question and its answer have in common.
@@ -50,11 +50,11 @@ type tag struct {
 }
 
 func (c *conn) hasRoom() bool {
-	return c.ready && !c.draining && (c.lane == quickLane || c.callers < waitsPerConn)
+	return c.ready && !c.draining && (c.class == immediateClass || c.callers < waitsPerConn)
 }
 
 func (c *conn) enqueue(r *request) {
-	if !c.frank && !r.isPlain() {
+	if !c.hasInfo && !r.isBasic() {
 		r.finish(c.tooOld())
 		return
 	}
@@ -63,18 +63,18 @@ func (c *conn) enqueue(r *request) {
 	c.callers++
 	c.idle = 0
 	c.wakeWriter()
-	c.keepWatch()
+	c.armWatchdog()
 }
 
 // tell sends a frame whose answer, if it has one, nobody waits for.
-func (c *conn) tell(q question) {
-	c.notes = q.appendTo(c.notes)
+func (c *conn) sendControl(q requestFrame) {
+	c.control = q.appendTo(c.control)
 	c.wakeWriter()
 }
 
 func (c *conn) ping() {
 	c.pinged = time.Now()
-	c.tell(question{op: opPing, number: watchNonce})
+	c.sendControl(requestFrame{op: opPing, number: watchNonce})
 }
 
 func (c *conn) wakeWriter() {
@@ -109,17 +109,17 @@ func (c *conn) flush(requests ...*request) {
 	c.writing = false
 	if err != nil {
 		c.drain() // the reader closes it: answers may have arrived before the break
-	} else if len(c.queue)+len(c.notes) > 0 {
+	} else if len(c.queue)+len(c.control) > 0 {
 		c.wakeWriter()
 	}
 }
 
 // render turns what is unsent into bytes. From here on it counts as sent.
 func (c *conn) render(batch []byte) []byte {
-	batch, c.notes = append(batch, c.notes...), nil
+	batch, c.control = append(batch, c.control...), nil
 	now, sentAt := time.Now(), leaseClock()
 	if len(c.open) == 0 {
-		c.heard = now
+		c.silentSince = now
 	}
 	for len(c.queue) > 0 && len(batch) < maxBatch {
 		r := c.queue[0]
@@ -130,13 +130,13 @@ func (c *conn) render(batch []byte) []byte {
 		c.queue = c.queue[1:]
 		if r.acquires() && c.pool.hasConflict() {
 			c.callers--
-			r.finish(errHeldBack)
+			r.finish(errInstanceConflict)
 			continue
 		}
 		if r.extend > 0 && c.level >= 3 {
 			r.op, r.lease = opExtendOnly, r.extend
 		}
-		q := r.question
+		q := r.requestFrame
 		q.wait = min(q.wait, r.deadline.Sub(now)) // duty 2
 		batch = q.appendTo(batch)
 		r.sent, r.sentAt = true, sentAt
@@ -146,20 +146,20 @@ func (c *conn) render(batch []byte) []byte {
 }
 
 // haunt ends a sent request for its caller, and leaves a ghost.
-func (c *conn) haunt(r *request) {
-	r.ghost = true
+func (c *conn) abandon(r *request) {
+	r.abandoned = true
 	c.callers--
 	if r.acquires() {
 		c.pool.busy++ // Close waits for what may have to be given back
 	}
-	r.finish(c.silence())
+	r.finish(c.timeoutError())
 }
 
 // handBack returns what is unsent to the pool (duty 1).
-func (c *conn) handBack() {
+func (c *conn) requeue() {
 	for _, r := range c.queue {
 		r.conn = nil
-		c.pool.queues[r.lane()] = append(c.pool.queues[r.lane()], r)
+		c.pool.queues[r.class()] = append(c.pool.queues[r.class()], r)
 	}
 	c.callers -= len(c.queue)
 	c.queue = nil
@@ -167,15 +167,15 @@ func (c *conn) handBack() {
 
 func (c *conn) drain() {
 	c.draining = true
-	c.handBack()
-	c.keepWatch()
+	c.requeue()
+	c.armWatchdog()
 }
 
 // rest stops using a server that can't decide.
-func (c *conn) rest(why *Error) {
+func (c *conn) suspend(why *Error) {
 	c.ready = false
-	c.handBack()
-	c.keepWatch()
+	c.requeue()
+	c.armWatchdog()
 	c.pool.failed(c.server, why)
 }
 
@@ -185,8 +185,8 @@ func (c *conn) close(why *Error) {
 		return
 	}
 	c.closed, c.draining = true, true
-	c.pool.conns[c.lane] = without(c.pool.conns[c.lane], c)
-	c.handBack()
+	c.pool.conns[c.class] = without(c.pool.conns[c.class], c)
+	c.requeue()
 	c.socket.Close() // closing the stream might block
 	close(c.wake)
 	if c.watchdog != nil {
@@ -194,7 +194,7 @@ func (c *conn) close(why *Error) {
 	}
 	for _, requests := range c.open {
 		for _, r := range requests {
-			if !r.ghost {
+			if !r.abandoned {
 				r.retry = why.Kind == ErrUnavailable
 				r.finish(why)
 			} else if r.acquires() {
@@ -206,7 +206,7 @@ func (c *conn) close(why *Error) {
 }
 
 // lose closes a connection that has failed. If it was of use before, its server may be asked again without a pause.
-func (c *conn) lose(why *Error) {
+func (c *conn) closeFailed(why *Error) {
 	if c.closed {
 		return
 	}
@@ -215,19 +215,19 @@ func (c *conn) lose(why *Error) {
 	if !c.answered && c.ready {
 		c.pool.failed(c.server, why)
 	} else if inUse {
-		c.pool.passOver(c.server)
+		c.pool.skipServer(c.server)
 	}
 }
 
 // giveUp closes a connection that is silent. The others to its server are no better.
-func (c *conn) giveUp() {
+func (c *conn) closeUnresponsive() {
 	if !c.draining {
-		c.pool.leave(c.server)
+		c.pool.drainServer(c.server)
 	}
-	c.close(c.silence())
+	c.close(c.timeoutError())
 }
 
-func (c *conn) keepWatch() {
+func (c *conn) armWatchdog() {
 	if c.watchdog == nil && !c.closed {
 		c.watchdog = time.AfterFunc(watchEvery, c.watch)
 	}
@@ -243,14 +243,14 @@ func (c *conn) watch() {
 	}
 	switch due := len(c.open) > 0; {
 	case c.closed:
-	case !due && c.lane == quickLane && c.callers == 0 && c.pool.pick(quickLane) == c:
+	case !due && c.class == immediateClass && c.callers == 0 && c.pool.pick(immediateClass) == c:
 		return // this one stays, and costs nothing until it is used
-	case c.idle > idleTime || c.draining && c.callers == 0 && !due:
-		c.close(c.silence())
-	case due && c.pinged.IsZero() && time.Since(c.heard) >= pingAfter:
+	case c.idle > idleTimeout || c.draining && c.callers == 0 && !due:
+		c.close(c.timeoutError())
+	case due && c.pinged.IsZero() && time.Since(c.silentSince) >= pingAfter:
 		c.ping()
-	case due && !c.pinged.IsZero() && time.Since(c.pinged) >= pingPatience:
-		c.giveUp()
+	case due && !c.pinged.IsZero() && time.Since(c.pinged) >= pingTimeout:
+		c.closeUnresponsive()
 	}
-	c.keepWatch()
+	c.armWatchdog()
 }

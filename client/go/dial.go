@@ -12,7 +12,7 @@ import (
 
 // lookUp makes each address of a name a server.
 func (p *pool) lookUp(e endpoint) error {
-	ips, err := p.resolve(p.life, e.host)
+	ips, err := p.resolve(p.lifetime, e.host)
 	if err != nil {
 		return err
 	}
@@ -26,31 +26,31 @@ func (p *pool) lookUp(e endpoint) error {
 }
 
 // lookUpFirst takes the place of dial for a name that has no addresses yet.
-func (p *pool) lookUpFirst(s *server, l lane) {
+func (p *pool) lookUpFirst(s *server, class connClass) {
 	err := p.lookUp(s.endpoint)
 	p.mu.Lock()
 	defer p.unlock()
-	s.dials[l]--
+	s.dials[class]--
 	if err != nil {
 		p.failed(s, dialError(s.endpoint, err))
 	}
 }
 
 // dial makes a connection and hands it to the pool. The server has the patience to answer the probe.
-func (p *pool) dial(s *server, l lane, patience time.Duration) {
-	c := &conn{pool: p, server: s, lane: l, ready: true, wake: make(chan struct{}, 1), open: map[tag][]*request{}}
-	reason, err := c.connect(patience)
+func (p *pool) dial(s *server, class connClass, timeout time.Duration) {
+	c := &conn{pool: p, server: s, class: class, ready: true, wake: make(chan struct{}, 1), open: map[tag][]*request{}}
+	reason, err := c.connect(timeout)
 	p.mu.Lock()
 	defer p.unlock()
-	s.dials[l]--
-	if err == nil && p.life.Err() == nil {
+	s.dials[class]--
+	if err == nil && p.lifetime.Err() == nil {
 		p.add(c, reason)
 		return
 	}
 	if c.socket != nil {
 		c.socket.Close()
 	}
-	if p.life.Err() == nil {
+	if p.lifetime.Err() == nil {
 		p.failed(s, dialError(s.endpoint, err))
 	}
 }
@@ -59,52 +59,52 @@ func (p *pool) dial(s *server, l lane, patience time.Duration) {
 func (p *pool) add(c *conn, reason byte) {
 	// A server that rests is dialled again, since there may be several behind one address. One connection to it is enough.
 	spare := func(other *conn) bool { return other.server == c.server && !other.ready && len(other.open) == 0 }
-	if i := slices.IndexFunc(p.conns[c.lane], spare); i >= 0 {
-		p.conns[c.lane][i].close(c.noLeader())
+	if i := slices.IndexFunc(p.conns[c.class], spare); i >= 0 {
+		p.conns[c.class][i].close(c.noLeader())
 	}
-	p.conns[c.lane] = append(p.conns[c.lane], c)
-	if c.frank && p.name != "" {
-		c.tell(question{op: opInfo, key: p.name})
+	p.conns[c.class] = append(p.conns[c.class], c)
+	if c.hasInfo && p.name != "" {
+		c.sendControl(requestFrame{op: opInfo, key: p.name})
 	}
 	p.mayConflict = p.mayConflict || c.instance != 0
 	switch {
 	case c.ready:
 		p.reached(c.server)
 	case reason == reasonNoLeader || reason == reasonStopping:
-		c.rest(c.noLeader())
+		c.suspend(c.noLeader())
 	case reason == reasonQuarantine:
-		c.restForReleases(c.quarantine())
+		c.suspendExceptReleases(c.quarantine())
 	default: // a missing right, for example, may hide a quarantine
-		c.restForReleases(c.noLeader())
+		c.suspendExceptReleases(c.noLeader())
 	}
-	c.keepWatch()
+	c.armWatchdog()
 	p.spawn(c.read)
 	p.spawn(c.write)
 }
 
 // restForReleases is rest for a server that is not ready, but accepts the releases that are queued.
-func (c *conn) restForReleases(why *Error) {
+func (c *conn) suspendExceptReleases(why *Error) {
 	p := c.pool
 	var releases []*request
-	p.queues[quickLane] = slices.DeleteFunc(p.queues[quickLane], func(r *request) bool {
+	p.queues[immediateClass] = slices.DeleteFunc(p.queues[immediateClass], func(r *request) bool {
 		if r.op == opRelease {
 			releases = append(releases, r)
 		}
 		return r.op == opRelease
 	})
-	c.rest(why)
+	c.suspend(why)
 	for _, r := range releases {
 		c.enqueue(r)
 	}
 }
 
-func (c *conn) connect(patience time.Duration) (reason byte, err error) {
-	dialer := net.Dialer{Timeout: dialTime, KeepAlive: keepAlive}
-	if c.socket, err = dialer.DialContext(c.pool.life, "tcp", net.JoinHostPort(c.server.ip, c.server.port)); err != nil {
+func (c *conn) connect(timeout time.Duration) (reason byte, err error) {
+	dialer := net.Dialer{Timeout: dialTimeout, KeepAlive: keepAlive}
+	if c.socket, err = dialer.DialContext(c.pool.lifetime, "tcp", net.JoinHostPort(c.server.ip, c.server.port)); err != nil {
 		return 0, err
 	}
-	defer context.AfterFunc(c.pool.life, func() { c.socket.Close() })()
-	if err := c.socket.SetDeadline(time.Now().Add(patience)); err != nil {
+	defer context.AfterFunc(c.pool.lifetime, func() { c.socket.Close() })()
+	if err := c.socket.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return 0, err
 	}
 	c.stream = c.socket
@@ -112,9 +112,9 @@ func (c *conn) connect(patience time.Duration) (reason byte, err error) {
 		c.config = c.pool.tls.configFor(c.server.host)
 		c.stream = tls.Client(c.socket, c.config)
 	}
-	c.answers = bufio.NewScanner(c.stream)
-	c.answers.Split(splitAnswers)
-	if reason, err = c.greet(); err != nil {
+	c.responses = bufio.NewScanner(c.stream)
+	c.responses.Split(splitResponses)
+	if reason, err = c.handshake(); err != nil {
 		return 0, err
 	}
 	return reason, c.socket.SetDeadline(time.Time{})
@@ -125,35 +125,35 @@ func (c *conn) connect(patience time.Duration) (reason byte, err error) {
 //
 // A cluster in quarantine is not ready, but accepts releases. So if a server at level 3 is not ready, an inquiry follows
 // the pong: a renewal of token 0, whose F gives the reason.
-func (c *conn) greet() (reason byte, err error) {
-	probe, probe3 := question{op: opPing, number: probeNonce}, question{op: opPing, number: probe3Nonce}
-	inquiry := question{op: opExtendOnly}
+func (c *conn) handshake() (reason byte, err error) {
+	probe, probe3 := requestFrame{op: opPing, number: probeNonce}, requestFrame{op: opPing, number: probe3Nonce}
+	reasonQuery := requestFrame{op: opExtendOnly}
 	_, _ = c.stream.Write(probe.appendTo(probe3.appendTo(nil))) // if this fails, reading does, and may find the server's reason
 	for {
 		switch a, err := c.next(); {
 		case err != nil:
 			return 0, err
 		case a.op == opInfo:
-			c.frank, c.level, c.ready = true, a.level, a.code != 0
+			c.hasInfo, c.level, c.ready = true, a.level, a.code != 0
 		case a.op == opInstance:
 			c.instance, c.received = a.number, time.Now()
 		case a.op == opPing && a.number == probe3Nonce:
 		case a.op == opPing && a.number == probeNonce:
 			if !c.ready && c.level >= 3 {
-				inquiry.key = c.pool.queuedKey()
+				reasonQuery.key = c.pool.queuedKey()
 			}
-			if inquiry.key == "" {
+			if reasonQuery.key == "" {
 				return reasonNoLeader, nil
 			}
-			_, _ = c.stream.Write(inquiry.appendTo(nil))
-		case inquiry.key != "" && inquiry.takes(&a):
+			_, _ = c.stream.Write(reasonQuery.appendTo(nil))
+		case reasonQuery.key != "" && reasonQuery.matches(&a):
 			return a.code, nil
 		case a.op == opError && a.code == codeNeedsTLS:
 			return 0, errNeedsTLS
 		case a.op == opError:
 			return 0, errors.New(a.key)
 		default:
-			return 0, errGarbage
+			return 0, errProtocol
 		}
 	}
 }

@@ -56,12 +56,12 @@ const (
 )
 
 var (
-	wire       = binary.BigEndian
-	errGarbage = errors.New("it does not speak Loquet's protocol: is that the port for clients?")
+	wire        = binary.BigEndian
+	errProtocol = errors.New("it does not speak Loquet's protocol: is that the port for clients?")
 )
 
 // A question is a frame from client to server.
-type question struct {
+type requestFrame struct {
 	op          byte
 	number      uint64 // owner, token, nonce or index
 	key         string // of I: the name
@@ -71,7 +71,7 @@ type question struct {
 }
 
 // An answer is a frame from server to client.
-type answer struct {
+type response struct {
 	op     byte
 	number uint64  // that of its question; of D the instance id
 	key    string  // of E and I: the text
@@ -87,7 +87,7 @@ func units(d, unit time.Duration) uint32 {
 	return uint32((d + unit - 1) / unit)
 }
 
-func (q *question) appendTo(b []byte) []byte {
+func (q *requestFrame) appendTo(b []byte) []byte {
 	b = append(b, q.op)
 	switch q.op {
 	case opAcquire:
@@ -109,21 +109,21 @@ func (q *question) appendTo(b []byte) []byte {
 	return append(append(b, q.key...), '\n')
 }
 
-func (q *question) acquires() bool { return q.op == opAcquire || q.op == opShare }
+func (q *requestFrame) acquires() bool { return q.op == opAcquire || q.op == opShare }
 
 // changes reports whether doing it may change something. Nobody holds the token 0.
-func (q *question) changes() bool { return q.op != opWho && q.op != opPing && q.number != 0 }
+func (q *requestFrame) changes() bool { return q.op != opWho && q.op != opPing && q.number != 0 }
 
 // canShorten reports whether the question may cut a lease short, whenever it is executed.
-func (q *question) canShorten() bool {
+func (q *requestFrame) canShorten() bool {
 	return (q.op == opRenew || q.op == opExtend) && q.lease > 0 && q.number != 0
 }
 
 // isPlain reports whether servers of every release know the question.
-func (q *question) isPlain() bool { return q.op != opShare && q.op != opExtend && q.op != opWho }
+func (q *requestFrame) isBasic() bool { return q.op != opShare && q.op != opExtend && q.op != opWho }
 
 // takes reports whether a, which has the number and key of q, can be the answer to it.
-func (q *question) takes(a *answer) bool {
+func (q *requestFrame) matches(a *response) bool {
 	switch {
 	case a.op == opFailed:
 		return a.failed == q.op
@@ -154,21 +154,21 @@ func keyOffset(b []byte) int {
 }
 
 // splitAnswers is a bufio.SplitFunc whose tokens are valid answers without their line feed.
-func splitAnswers(b []byte, _ bool) (int, []byte, error) {
+func splitResponses(b []byte, _ bool) (int, []byte, error) {
 	if len(b) == 0 {
 		return 0, nil, nil
 	}
-	op, offset, most := b[0], keyOffset(b), maxText
+	op, offset, maximum := b[0], keyOffset(b), maxText
 	if offset == 0 {
-		return 0, nil, errGarbage
+		return 0, nil, errProtocol
 	}
 	if op == opPing || op == opInstance {
-		most = 0
+		maximum = 0
 	}
 	key, _, whole := bytes.Cut(b[min(offset, len(b)):], []byte{'\n'})
-	hasKey := most > 0 && op != opError && op != opInfo
-	if len(key) > most || whole && hasKey && (len(key) == 0 || !utf8.Valid(key)) {
-		return 0, nil, errGarbage
+	hasKey := maximum > 0 && op != opError && op != opInfo
+	if len(key) > maximum || whole && hasKey && (len(key) == 0 || !utf8.Valid(key)) {
+		return 0, nil, errProtocol
 	}
 	if !whole {
 		return 0, nil, nil
@@ -177,9 +177,9 @@ func splitAnswers(b []byte, _ bool) (int, []byte, error) {
 }
 
 // parseAnswer reads a token of splitAnswers.
-func parseAnswer(b []byte) answer {
+func parseResponse(b []byte) response {
 	offset := keyOffset(b)
-	a := answer{op: b[0], key: string(b[offset:])}
+	a := response{op: b[0], key: string(b[offset:])}
 	switch a.op {
 	case opAcquire:
 		a.token, a.number = wire.Uint64(b[1:]), wire.Uint64(b[9:])

@@ -58,8 +58,8 @@ func (f *goldenFrame) number() uint64 {
 	return u64(f.Owner+f.Token+f.Nonce+f.Number+f.Instance) + uint64(f.Index)
 }
 
-func (f *goldenFrame) answer() answer {
-	a := answer{op: f.Op[0], number: f.number(), key: f.Key + f.Text, code: f.Code + f.Ready + f.Reason, level: f.Level}
+func (f *goldenFrame) response() response {
+	a := response{op: f.Op[0], number: f.number(), key: f.Key + f.Text, code: f.Code + f.Ready + f.Reason, level: f.Level}
 	switch a.op {
 	case 'A':
 		a.number, a.token = u64(f.Owner), u64(f.Token)
@@ -75,10 +75,10 @@ func (f *goldenFrame) answer() answer {
 	return a
 }
 
-func decode(from io.Reader) (all []answer, err error) {
+func decode(from io.Reader) (all []response, err error) {
 	scanner := bufio.NewScanner(from)
-	for scanner.Split(splitAnswers); scanner.Scan(); {
-		all = append(all, parseAnswer(scanner.Bytes()))
+	for scanner.Split(splitResponses); scanner.Scan(); {
+		all = append(all, parseResponse(scanner.Bytes()))
 	}
 	return all, scanner.Err()
 }
@@ -86,7 +86,7 @@ func decode(from io.Reader) (all []answer, err error) {
 func TestGoldenRequests(t *testing.T) {
 	for _, v := range vectors(t, "requests") {
 		if f := v.Frame; f != nil {
-			q := question{
+			q := requestFrame{
 				op: f.Op[0], number: f.number(), key: f.Key + f.Text, limit: uint16(f.Limit),
 				wait: f.Wait*time.Second + f.WaitMs*time.Millisecond, lease: f.Lease*time.Second + f.LeaseMs*time.Millisecond,
 			}
@@ -97,13 +97,13 @@ func TestGoldenRequests(t *testing.T) {
 	}
 }
 
-func TestGoldenAnswers(t *testing.T) {
+func TestGoldenResponses(t *testing.T) {
 	for _, v := range vectors(t, "answers") {
 		b, err := hex.DecodeString(v.Hex)
 		ok(t, err)
-		var want []answer
+		var want []response
 		if v.Frame != nil { // twice, to see that it ends where it should
-			b, want = append(b, b...), []answer{v.Frame.answer(), v.Frame.answer()}
+			b, want = append(b, b...), []response{v.Frame.response(), v.Frame.response()}
 		}
 		for _, from := range []io.Reader{bytes.NewReader(b), iotest.OneByteReader(bytes.NewReader(b))} {
 			if got, err := decode(from); !reflect.DeepEqual(got, want) || (err != nil) != (v.Error != 0) {
@@ -113,7 +113,7 @@ func TestGoldenAnswers(t *testing.T) {
 	}
 }
 
-func FuzzAnswers(f *testing.F) {
+func FuzzResponses(f *testing.F) {
 	f.Add([]byte("I\x02\x01node\nPloquet?2\nA1234567812345678key\nFA\x0412345678k\nW1212121234123456781234\x03a bk\nE\x06bye\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		whole, wholeErr := decode(bytes.NewReader(b))

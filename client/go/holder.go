@@ -51,7 +51,7 @@ func (c *Client) Who(ctx context.Context, key string, index int) (Holder, error)
 	if index < 0 || index >= maxListed {
 		return Holder{}, fail(ErrInvalid, "the index must be from 0 to %d, not %d", maxListed-1, index)
 	}
-	got := c.pool.call(ctx, question{op: opWho, number: uint64(index), key: key})
+	got := c.pool.call(ctx, requestFrame{op: opWho, number: uint64(index), key: key})
 	if got.err != nil {
 		return Holder{}, got.err
 	}
@@ -60,12 +60,12 @@ func (c *Client) Who(ctx context.Context, key string, index int) (Holder, error)
 
 // firstHolder asks the server that has just refused key who holds it. It returns nil if that is not known at once.
 func (p *pool) firstHolder(via *conn, key string) *Holder {
-	r := &request{question: question{op: opWho, key: key}, deadline: time.Now().Add(whoTime), once: true}
+	r := &request{requestFrame: requestFrame{op: opWho, key: key}, deadline: time.Now().Add(holderQueryTimeout), once: true}
 	p.submitTo(via, r)
-	if !r.await(whoTime, nil, nil) {
+	if !r.await(holderQueryTimeout, nil, nil) {
 		p.abandon(r)
 	}
-	return r.answer.holder
+	return r.response.holder
 }
 
 func heldError(key string, holder *Holder) *Error {

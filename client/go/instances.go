@@ -7,11 +7,11 @@ import (
 
 // errHeldBack ends an acquire that was not sent because the connections lead to two cluster instances, which would
 // grant the same keys independently.
-var errHeldBack = fail(ErrUnavailable, "the connections lead to two cluster instances")
+var errInstanceConflict = fail(ErrUnavailable, "the connections lead to two cluster instances")
 
 // identified returns the connections that know their instance id. The mutex is held.
 func (p *pool) identified() []*conn {
-	all := append(slices.Clone(p.conns[quickLane]), p.conns[waitLane]...)
+	all := append(slices.Clone(p.conns[immediateClass]), p.conns[waitClass]...)
 	return slices.DeleteFunc(all, func(c *conn) bool { return c.instance == 0 })
 }
 
@@ -36,7 +36,7 @@ func (p *pool) hasConflict() bool {
 // nil once the ids agree, and an error if two instances answer or the caller has no more time.
 func (p *pool) checkInstances(isOver func() bool) *Error {
 	for began := time.Now(); ; time.Sleep(instancePoll) {
-		suspected, proven := p.challenge(began)
+		suspected, proven := p.pingInstances(began)
 		if proven != nil {
 			return proven
 		}
@@ -48,7 +48,7 @@ func (p *pool) checkInstances(isOver func() bool) *Error {
 
 // challenge pings the connections that have been silent since began, and closes those that stay so. It returns the
 // conflict among all connections, and that among those that have answered.
-func (p *pool) challenge(began time.Time) (suspected, proven *Error) {
+func (p *pool) pingInstances(began time.Time) (suspected, proven *Error) {
 	p.mu.Lock()
 	defer p.unlock()
 	var live []*conn
@@ -59,7 +59,7 @@ func (p *pool) challenge(began time.Time) (suspected, proven *Error) {
 		case c.pinged.IsZero():
 			c.ping()
 		case time.Since(c.pinged) >= instanceCheck:
-			c.lose(c.silence())
+			c.closeFailed(c.timeoutError())
 		}
 	}
 	return conflict(p.identified()), conflict(live)

@@ -9,31 +9,31 @@ import (
 
 // A Lock is one grant of a key. It is held until it is released or lost, and never again after that. It belongs to no goroutine.
 type Lock struct {
-	client *Client
-	key    string
-	token  uint64
-	manual bool
-	ctx    context.Context
-	cancel context.CancelCauseFunc
-	turn   chan struct{} // full during a renewal: of two at once nobody would know which counts
+	client      *Client
+	key         string
+	token       uint64
+	manual      bool
+	ctx         context.Context
+	cancel      context.CancelCauseFunc
+	renewalSlot chan struct{} // full during a renewal: of two at once nobody would know which counts
 
-	mu      sync.Mutex
-	term    term
-	timer   *time.Timer // a lock has no goroutine while nothing is due
-	keeping bool        // an automatic renewal is under way
-	trouble *Error      // why the last renewal failed
+	mu           sync.Mutex
+	validity     validity
+	timer        *time.Timer // a lock has no goroutine while nothing is due
+	autoRenewing bool        // an automatic renewal is under way
+	renewErr     *Error      // why the last renewal failed
 
 	releaseMu sync.Mutex
 	release   outcome // of all tries
 }
 
 // hold makes a lock. It is lost from the start if its term is over or the client is closed.
-func (c *Client) hold(ctx context.Context, o *order, token uint64, t term) *Lock {
-	l := &Lock{client: c, key: o.key, token: token, manual: o.manual, turn: make(chan struct{}, 1), term: t}
+func (c *Client) hold(ctx context.Context, o *acquireParams, token uint64, t validity) *Lock {
+	l := &Lock{client: c, key: o.key, token: token, manual: o.manual, renewalSlot: make(chan struct{}, 1), validity: t}
 	l.ctx, l.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.timer = time.AfterFunc(l.nap(), l.tick)
+	l.timer = time.AfterFunc(l.timerDelay(), l.tick)
 	if !c.track(l) {
 		l.end(l.lost("the client was closed").because(ErrClosed))
 	}
@@ -43,11 +43,11 @@ func (c *Client) hold(ctx context.Context, o *order, token uint64, t term) *Lock
 // Adopt takes over a lock that was acquired elsewhere, by its token. It renews the lock to learn that it is held, and fails
 // with [ErrLost] if it is not. Of the options [Lease] and [NoRenewal] count. The former holder must have stopped renewing.
 func (c *Client) Adopt(ctx context.Context, key string, token uint64, options ...Option) (*Lock, error) {
-	o, err := newOrder(key, options)
+	o, err := newAcquireParams(key, options)
 	if err != nil {
 		return nil, err
 	}
-	got := c.pool.callWithin(ctx, request{question: extension(key, token, o.lease), mustShorten: true}, callTime)
+	got := c.pool.callWithin(ctx, request{requestFrame: extension(key, token, o.lease), mustShorten: true}, callTimeout)
 	if got.err != nil {
 		return nil, got.err
 	}
@@ -55,9 +55,9 @@ func (c *Client) Adopt(ctx context.Context, key string, token uint64, options ..
 		return nil, fail(ErrLost, "the token %d does not hold %s", token, quote(key)).because(ErrNotHeld)
 	}
 	if got.mayShorten { // others who have the token can't allow for that
-		return nil, strayError(key)
+		return nil, unansweredRenewalError(key)
 	}
-	l := c.hold(ctx, &o, token, newTerm(o.lease, got.sentAt))
+	l := c.hold(ctx, &o, token, newValidity(o.lease, got.sentAt))
 	if err := l.Err(); err != nil {
 		return nil, err
 	}
@@ -90,12 +90,12 @@ func (l *Lock) Remaining() time.Duration {
 
 // remaining ends a lock whose term is over. The mutex is held.
 func (l *Lock) remaining() time.Duration {
-	switch left := l.term.lostAt - leaseClock(); {
+	switch left := l.validity.lostAt - leaseClock(); {
 	case l.ctx.Err() != nil:
 	case left > 0:
 		return left
-	case l.trouble != nil:
-		l.end(l.lost("its lease could not be renewed: " + l.trouble.text))
+	case l.renewErr != nil:
+		l.end(l.lost("its lease could not be renewed: " + l.renewErr.text))
 	default:
 		l.end(l.lost("no renewal of its lease was confirmed in time"))
 	}
@@ -113,17 +113,17 @@ func (l *Lock) Release() error {
 	l.end(ErrReleased)
 	cause := context.Cause(l.ctx)
 	if l.release.op == 0 && !errors.Is(cause, ErrNotHeld) {
-		stray := l.release.stray
-		l.release = l.client.pool.call(context.Background(), question{op: opRelease, number: l.token, key: l.key})
-		l.release.stray = l.release.stray || stray
+		unanswered := l.release.unanswered
+		l.release = l.client.pool.call(context.Background(), requestFrame{op: opRelease, number: l.token, key: l.key})
+		l.release.unanswered = l.release.unanswered || unanswered
 	}
 	switch {
 	case cause != ErrReleased:
 		return cause
 	case l.release.err != nil:
 		return l.release.err
-	case l.release.op == opNotHeld && !l.release.stray: // a repeated release may find its own work done
-		return l.gone()
+	case l.release.op == opNotHeld && !l.release.unanswered: // a repeated release may find its own work done
+		return l.notHeldError()
 	}
 	return nil
 }
@@ -139,6 +139,6 @@ func (l *Lock) lost(why string) *Error {
 	return fail(ErrLost, "the lock on %s is lost: %s", quote(l.key), why)
 }
 
-func (l *Lock) gone() *Error {
+func (l *Lock) notHeldError() *Error {
 	return l.lost("the server says that its token holds it no longer").because(ErrNotHeld)
 }

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-func TestTerm(t *testing.T) {
+func TestValidity(t *testing.T) {
 	const s = time.Second
-	got := newTerm(30*s, 100*s)
+	got := newValidity(30*s, 100*s)
 	is := func(renewAt, lostAt time.Duration) {
 		t.Helper()
 		if got.renewAt != renewAt || got.lostAt != lostAt {
@@ -17,12 +17,12 @@ func TestTerm(t *testing.T) {
 		}
 	}
 	is(110*s, 126*s)
-	got.note(600*s, &outcome{answer: answer{op: opRenew}, sentAt: 110 * s})
+	got.recordRenewal(600*s, &outcome{response: response{op: opRenew}, sentAt: 110 * s})
 	is(170*s, 649*s)
 	got.shorten(30*s, 120*s)
-	got.note(30*s, &outcome{mayShorten: true})
+	got.recordRenewal(30*s, &outcome{mayShorten: true})
 	is(130*s, 146*s)
-	got.note(600*s, &outcome{answer: answer{op: opRenew}, sentAt: 130 * s})
+	got.recordRenewal(600*s, &outcome{response: response{op: opRenew}, sentAt: 130 * s})
 	is(140*s, 156*s) // the short one may still arrive
 }
 
@@ -43,7 +43,7 @@ func TestLockOutlivesItsLeaseAndItsContext(t *testing.T) {
 	failsWith(t, lock.Renew(background, time.Minute), "", ErrReleased)
 }
 
-func TestLossIsToldBeforeTheNextIsGranted(t *testing.T) {
+func TestLossIsReportedBeforeTheNextGrant(t *testing.T) {
 	c, _ := setUp(t)
 	lock := acquire(t, c, "k", NoRenewal())
 	ok(t, lock.Renew(background, 3*time.Second))

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-const patience = 30 * time.Second // for what takes milliseconds unless the machine is busy
+const timeout = 30 * time.Second // for what takes milliseconds unless the machine is busy
 
 var background = context.Background()
 
@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 		}
 	}
 	status, stacks := m.Run(), ""
-	if !soon(2*time.Second, func() bool {
+	if !eventually(2*time.Second, func() bool {
 		buffer := make([]byte, 1<<22)
 		stacks = string(buffer[:runtime.Stack(buffer, true)])
 		return !strings.Contains(stacks, "loquet.(*")
@@ -38,8 +38,8 @@ func TestMain(m *testing.M) {
 	os.Exit(status)
 }
 
-func soon(most time.Duration, holds func() bool) bool {
-	for end := time.Now().Add(most); ; time.Sleep(5 * time.Millisecond) {
+func eventually(maximum time.Duration, holds func() bool) bool {
+	for end := time.Now().Add(maximum); ; time.Sleep(5 * time.Millisecond) {
 		late := time.Now().After(end)
 		if held := holds(); held || late {
 			return held
@@ -55,11 +55,11 @@ func ok(t *testing.T, err error) {
 }
 
 // failsWith checks that err has these words and is all of the kinds.
-func failsWith(t *testing.T, err error, words string, kinds ...error) {
+func failsWith(t *testing.T, err error, text string, kinds ...error) {
 	t.Helper()
 	for _, kind := range kinds {
-		if !errors.Is(err, kind) || !strings.Contains(err.Error(), words) {
-			t.Fatalf("got %v, want %q with the words %q", err, kind, words)
+		if !errors.Is(err, kind) || !strings.Contains(err.Error(), text) {
+			t.Fatalf("got %v, want %q with the words %q", err, kind, text)
 		}
 	}
 }
@@ -68,7 +68,7 @@ func receive[T any](t *testing.T, from <-chan T) (value T) {
 	t.Helper()
 	select {
 	case value = <-from:
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		t.Fatal("nothing came")
 	}
 	return value
@@ -106,7 +106,7 @@ func (p *process) kill() {
 }
 
 // says waits for a line that matches, and returns the last group.
-func (p *process) says(t *testing.T, pattern string) string {
+func (p *process) waitForLine(t *testing.T, pattern string) string {
 	t.Helper()
 	for said := ""; ; {
 		line := receive(t, p.lines)
@@ -127,7 +127,7 @@ func serve(t *testing.T, options ...string) (string, *process) {
 		program = "loquetd"
 	}
 	p := start(t, exec.Command(program, append([]string{"--listen", "127.0.0.1:0", "--admin", ""}, options...)...))
-	return p.says(t, `msg=listening .*?address=(\S+)`), p
+	return p.waitForLine(t, `msg=listening .*?address=(\S+)`), p
 }
 
 func open(t *testing.T, config Config) *Client {
@@ -163,11 +163,11 @@ func begin(ctx context.Context, c *Client, key string, options ...Option) <-chan
 }
 
 // comesTo waits until so many hold key and so many wait for it.
-func comesTo(t *testing.T, c *Client, key string, holders, waiters int) {
+func waitForCounts(t *testing.T, c *Client, key string, holders, waiters int) {
 	t.Helper()
 	var h Holder
 	var err error
-	if !soon(patience, func() bool {
+	if !eventually(timeout, func() bool {
 		h, err = c.Who(background, key, 0)
 		return err == nil && h.Holders == holders && h.Waiters == waiters
 	}) {

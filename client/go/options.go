@@ -7,38 +7,38 @@ import (
 )
 
 // An Option says how a lock is to be acquired and held.
-type Option func(*order)
+type Option func(*acquireParams)
 
 // Wait is for how long to wait for a lock that is held, up to a day, and never beyond the end of the context. The default
 // is 0: one attempt.
-func Wait(d time.Duration) Option { return func(o *order) { o.wait, o.endless = d, false } }
+func Wait(d time.Duration) Option { return func(o *acquireParams) { o.wait, o.endless = d, false } }
 
 // WaitForever waits for as long as the context lasts.
-func WaitForever() Option { return func(o *order) { o.wait, o.endless = maxTime, true } }
+func WaitForever() Option { return func(o *acquireParams) { o.wait, o.endless = maxTime, true } }
 
 // Lease is for how long the lock stays blocked if its holder dies: from a second to what the servers allow, which is an
 // hour unless they were told otherwise. The default is 30 seconds.
-func Lease(d time.Duration) Option { return func(o *order) { o.lease = d } }
+func Lease(d time.Duration) Option { return func(o *acquireParams) { o.lease = d } }
 
 // Limit lets up to n hold the lock at once. Of different limits the smallest counts. The default is 1.
-func Limit(n int) Option { return func(o *order) { o.limit = n } }
+func Limit(n int) Option { return func(o *acquireParams) { o.limit = n } }
 
 // Shared takes the lock as a reader: together with all other readers, and with no writer. A writer gives no option.
 func Shared() Option { return Limit(maxHolders) }
 
 // NoRenewal leaves renewing to the caller. The lock is lost shortly before its lease ends.
-func NoRenewal() Option { return func(o *order) { o.manual = true } }
+func NoRenewal() Option { return func(o *acquireParams) { o.manual = true } }
 
 // An order is what the caller wants.
-type order struct {
+type acquireParams struct {
 	key             string
 	wait, lease     time.Duration
 	limit           int
 	endless, manual bool
 }
 
-func newOrder(key string, options []Option) (order, *Error) {
-	o := order{key: key, lease: defaultLease, limit: 1}
+func newAcquireParams(key string, options []Option) (acquireParams, *Error) {
+	o := acquireParams{key: key, lease: defaultLease, limit: 1}
 	for _, option := range options {
 		option(&o)
 	}
@@ -75,26 +75,26 @@ func checkKey(key string) *Error {
 	return nil
 }
 
-func isPlainLease(lease time.Duration) bool { return lease <= maxPlain && lease%time.Second == 0 }
+func isBasicLease(lease time.Duration) bool { return lease <= maxBasic && lease%time.Second == 0 }
 
 // isLong reports whether the lease is taken in two steps (duty 9).
-func (o *order) isLong() bool { return o.lease > maxPlain }
+func (o *acquireParams) isLong() bool { return o.lease > maxBasic }
 
 // question is the acquire, in the form that all servers know wherever that can say it.
-func (o *order) question(owner uint64) question {
-	q := question{op: opShare, number: owner, key: o.key, wait: o.wait, lease: o.lease, limit: uint16(o.limit)}
+func (o *acquireParams) acquireFrame(owner uint64) requestFrame {
+	q := requestFrame{op: opShare, number: owner, key: o.key, wait: o.wait, lease: o.lease, limit: uint16(o.limit)}
 	if o.isLong() {
 		q.lease = firstLease
-	} else if o.limit == 1 && o.wait <= maxPlain && isPlainLease(o.lease) {
+	} else if o.limit == 1 && o.wait <= maxBasic && isBasicLease(o.lease) {
 		q.op = opAcquire
 	}
 	return q
 }
 
 // renewal is the question that renews. With the lease 0 it does so for as long as the last time.
-func renewal(key string, token uint64, lease time.Duration) question {
-	if lease > 0 && isPlainLease(lease) {
-		return question{op: opRenew, number: token, key: key, lease: lease}
+func renewal(key string, token uint64, lease time.Duration) requestFrame {
+	if lease > 0 && isBasicLease(lease) {
+		return requestFrame{op: opRenew, number: token, key: key, lease: lease}
 	}
-	return question{op: opExtend, number: token, key: key, lease: lease}
+	return requestFrame{op: opExtend, number: token, key: key, lease: lease}
 }

@@ -32,7 +32,7 @@ func (u *user) run(t *testing.T, line, pattern string) {
 }
 
 // TestPage is not parallel: the compiler would take the processor from tests that count time.
-func TestPage(t *testing.T) {
+func TestDocumentationExamples(t *testing.T) {
 	u := &user{dir: t.TempDir()}
 	u.endpoint, _ = serve(t)
 	u.client = open(t, Config{Endpoints: u.endpoint})
@@ -71,13 +71,13 @@ func (u *user) worker(t *testing.T) {
 
 func (u *user) election(t *testing.T) {
 	first := start(t, u.command("exec bin/election"))
-	term := first.says(t, `leading in term (\d+)`)
+	token := first.waitForLine(t, `leading in term (\d+)`)
 	second := start(t, u.command("exec bin/election"))
-	comesTo(t, u.client, "leader", 1, 1)
+	waitForCounts(t, u.client, "leader", 1, 1)
 	ok(t, first.Process.Signal(os.Interrupt))
-	first.says(t, "stepping down")
+	first.waitForLine(t, "stepping down")
 	ok(t, first.Wait())
-	if next := second.says(t, `leading in term (\d+)`); next <= term {
-		t.Fatalf("term %s came after %s", next, term)
+	if next := second.waitForLine(t, `leading in term (\d+)`); next <= token {
+		t.Fatalf("term %s came after %s", next, token)
 	}
 }

@@ -10,12 +10,12 @@ import (
 
 // A lane is a kind of request with connections of its own. To give up on an acquire that waits, its connection may have
 // to be closed: that must not hit renewals, nor many other acquires.
-type lane int
+type connClass int
 
 const (
-	quickLane lane = iota // one connection for all that is answered at once
-	waitLane
-	lanes
+	immediateClass connClass = iota // one connection for all that is answered at once
+	waitClass
+	numClasses
 )
 
 // A pool brings requests to connections. One mutex guards it, its servers, its conns and their requests. Nothing blocks
@@ -26,31 +26,31 @@ type pool struct {
 	resolve func(ctx context.Context, host string) ([]string, error)
 
 	closing    chan struct{}   // closed when Close begins
-	quiet      chan struct{}   // closed when nothing is busy after that
-	life       context.Context // ends when Close waits no longer
+	drained    chan struct{}   // closed when nothing is busy after that
+	lifetime   context.Context // ends when Close waits no longer
 	end        context.CancelFunc
 	goroutines sync.WaitGroup
 
-	mu          sync.Mutex
-	busy        int // calls and chores that Close waits for; the open client counts as one
-	queues      [lanes][]*request
-	conns       [lanes][]*conn
-	servers     []*server
-	at          int                    // the server in use, or to try next
-	failures    uint64                 // of servers, ever
-	lookedUp    map[endpoint]time.Time // when names were last looked up again
-	calm        time.Time              // no dialling for waits before this
-	mayConflict bool                   // the connections may lead to two cluster instances
-	alarms      [lanes]*time.Timer     // for the next dial
+	mu            sync.Mutex
+	busy          int // calls and chores that Close waits for; the open client counts as one
+	queues        [numClasses][]*request
+	conns         [numClasses][]*conn
+	servers       []*server
+	at            int                     // the server in use, or to try next
+	failures      uint64                  // of servers, ever
+	lookedUp      map[endpoint]time.Time  // when names were last looked up again
+	waitDialAfter time.Time               // no dialling for waits before this
+	mayConflict   bool                    // the connections may lead to two cluster instances
+	dialTimers    [numClasses]*time.Timer // for the next dial
 }
 
 func newPool(endpoints []endpoint, name string, tls *credentials) *pool {
 	p := &pool{
 		name: name, tls: tls, resolve: net.DefaultResolver.LookupHost,
-		closing: make(chan struct{}), quiet: make(chan struct{}),
+		closing: make(chan struct{}), drained: make(chan struct{}),
 		busy: 1, at: rand.Intn(len(endpoints)), lookedUp: map[endpoint]time.Time{},
 	}
-	p.life, p.end = context.WithCancel(context.Background())
+	p.lifetime, p.end = context.WithCancel(context.Background())
 	for _, e := range endpoints {
 		s := &server{endpoint: e}
 		if !e.isName() {
@@ -64,22 +64,22 @@ func newPool(endpoints []endpoint, name string, tls *credentials) *pool {
 // unlock gives queued requests to connections, dials for those that are left, and releases the mutex.
 func (p *pool) unlock() {
 	defer p.mu.Unlock()
-	for l := quickLane; l < lanes; l++ {
-		for ; len(p.queues[l]) > 0; p.queues[l] = p.queues[l][1:] {
-			if c := p.pick(l); c != nil {
-				c.enqueue(p.queues[l][0])
-			} else if p.life.Err() != nil {
-				p.queues[l][0].finish(closedError())
+	for class := immediateClass; class < numClasses; class++ {
+		for ; len(p.queues[class]) > 0; p.queues[class] = p.queues[class][1:] {
+			if c := p.pick(class); c != nil {
+				c.enqueue(p.queues[class][0])
+			} else if p.lifetime.Err() != nil {
+				p.queues[class][0].finish(closedError())
 			} else {
-				p.seek(l)
+				p.dialForQueue(class)
 				break
 			}
 		}
 	}
 }
 
-func (p *pool) pick(l lane) *conn {
-	for _, c := range p.conns[l] {
+func (p *pool) pick(class connClass) *conn {
+	for _, c := range p.conns[class] {
 		if c.hasRoom() {
 			return c
 		}
@@ -116,7 +116,7 @@ func (p *pool) exit() {
 // ended is exit for those who hold the mutex.
 func (p *pool) ended() {
 	if p.busy--; p.busy == 0 {
-		close(p.quiet)
+		close(p.drained)
 	}
 }
 
@@ -128,23 +128,23 @@ func closedError() *Error { return fail(ErrClosed, "the client is closed") }
 func (p *pool) close() {
 	close(p.closing)
 	p.exit()
-	timer := time.NewTimer(closeTime)
+	timer := time.NewTimer(closeTimeout)
 	defer timer.Stop()
 	select {
-	case <-p.quiet:
+	case <-p.drained:
 	case <-timer.C:
 	}
 	p.mu.Lock()
 	p.end()
-	for l := quickLane; l < lanes; l++ {
-		for len(p.conns[l]) > 0 {
-			p.conns[l][0].close(closedError())
+	for class := immediateClass; class < numClasses; class++ {
+		for len(p.conns[class]) > 0 {
+			p.conns[class][0].close(closedError())
 		}
-		if p.alarms[l] != nil {
-			p.alarms[l].Stop()
+		if p.dialTimers[class] != nil {
+			p.dialTimers[class].Stop()
 		}
 	}
 	p.unlock()
-	<-p.quiet
+	<-p.drained
 	p.goroutines.Wait()
 }

@@ -13,14 +13,14 @@ var (
 )
 
 // next blocks until the server says something.
-func (c *conn) next() (answer, error) {
-	if c.answers.Scan() {
-		return parseAnswer(c.answers.Bytes()), nil
+func (c *conn) next() (response, error) {
+	if c.responses.Scan() {
+		return parseResponse(c.responses.Bytes()), nil
 	}
-	if err := c.answers.Err(); err != nil {
-		return answer{}, err
+	if err := c.responses.Err(); err != nil {
+		return response{}, err
 	}
-	return answer{}, errHungUp
+	return response{}, errHungUp
 }
 
 func (c *conn) read() {
@@ -28,18 +28,18 @@ func (c *conn) read() {
 		a, err := c.next()
 		c.pool.mu.Lock()
 		if err != nil {
-			c.lose(fail(ErrUnavailable, "the connection to %s broke: %v", c.server, err).because(err))
+			c.closeFailed(fail(ErrUnavailable, "the connection to %s broke: %v", c.server, err).because(err))
 		} else if !c.closed {
-			c.take(&a)
+			c.handle(&a)
 		}
 		closed = c.closed
 		c.pool.unlock()
 	}
 }
 
-func (c *conn) take(a *answer) {
-	c.heard, c.pinged = time.Now(), time.Time{}
-	c.received = c.heard
+func (c *conn) handle(a *response) {
+	c.silentSince, c.pinged = time.Now(), time.Time{}
+	c.received = c.silentSince
 	if a.op == opInfo {
 		c.level = a.level
 	}
@@ -48,22 +48,22 @@ func (c *conn) take(a *answer) {
 		c.instance, c.pool.mayConflict = a.number, true
 	case a.op == opPing && a.number == watchNonce:
 	case a.op == opError:
-		c.takeError(a)
+		c.handleError(a)
 	case a.op == opInfo && a.code == 0:
-		c.rest(c.noLeader())
+		c.suspend(c.noLeader())
 	case a.op == opInfo:
 		c.ready = true
 		c.pool.reached(c.server)
 	default:
-		c.takeAnswer(a)
+		c.handleResponse(a)
 	}
 }
 
 // match takes the request that a answers out of the open ones. It returns nil if there is none.
-func (c *conn) match(a *answer) *request {
+func (c *conn) match(a *response) *request {
 	t := tag{a.number, a.key}
 	requests := c.open[t]
-	i := slices.IndexFunc(requests, func(r *request) bool { return r.takes(a) })
+	i := slices.IndexFunc(requests, func(r *request) bool { return r.matches(a) })
 	if i < 0 {
 		return nil
 	}
@@ -76,49 +76,49 @@ func (c *conn) match(a *answer) *request {
 	return r
 }
 
-func (c *conn) takeAnswer(a *answer) {
+func (c *conn) handleResponse(a *response) {
 	switch r := c.match(a); {
 	case r == nil:
-		c.lose(fail(ErrUnavailable, "%s answered what was not asked", c.server))
-	case r.ghost && r.acquires():
+		c.closeFailed(fail(ErrUnavailable, "%s answered what was not asked", c.server))
+	case r.abandoned && r.acquires():
 		if a.op == opAcquire {
-			c.pool.giveBack(r.key, a.token, r.lease)
+			c.pool.releaseInBackground(r.key, a.token, r.lease)
 		}
 		c.pool.ended()
-	case r.ghost:
+	case r.abandoned:
 	case a.op == opFailed:
 		c.callers--
-		c.takeFailure(r, a)
+		c.handleFailed(r, a)
 	default:
 		c.callers--
 		c.answered, c.server.backoff = true, 0
-		r.answer = *a
+		r.response = *a
 		r.finish(nil)
 	}
 }
 
 // takeFailure ends a request that certainly was not done. An acquire that does not wait may just have met an election,
 // which says nothing about other requests.
-func (c *conn) takeFailure(r *request, a *answer) {
-	why := c.refusal(&r.question, a.code)
+func (c *conn) handleFailed(r *request, a *response) {
+	why := c.refusal(&r.requestFrame, a.code)
 	switch r.sent = false; {
 	case r.once || why.Kind != ErrUnavailable:
 	case a.code == reasonNoLeader || a.code == reasonStopping || a.code == reasonQuarantine && r.op != opWho:
 		r.retry = true
 		if c.ready {
-			c.rest(why)
+			c.suspend(why)
 		}
 	case r.tries+1 < len(c.pool.servers): // such a reason may last: each server is asked once
 		r.retry = true
-		c.pool.leave(c.server)
+		c.pool.drainServer(c.server)
 	}
 	r.finish(why)
 }
 
-func (c *conn) takeError(a *answer) {
+func (c *conn) handleError(a *response) {
 	for _, requests := range c.open {
 		for _, r := range requests {
-			if c.frank && !r.ghost { // such a server sends no E while an outcome is open
+			if c.hasInfo && !r.abandoned { // such a server sends no E while an outcome is open
 				r.sent = false
 			}
 		}
@@ -129,11 +129,11 @@ func (c *conn) takeError(a *answer) {
 	} else if a.code == codeStopping || a.code == codeNoLeader || a.code >= codeCertificate {
 		kind = ErrUnavailable
 	}
-	c.lose(fail(kind, "%s closed the connection: %s", c.server, a.key))
+	c.closeFailed(fail(kind, "%s closed the connection: %s", c.server, a.key))
 }
 
 // refusal words the reason of an F.
-func (c *conn) refusal(q *question, reason byte) *Error {
+func (c *conn) refusal(q *requestFrame, reason byte) *Error {
 	switch reason {
 	case reasonNoRight:
 		right := "lock"
@@ -170,6 +170,6 @@ func (c *conn) quarantine() *Error {
 		c.server).because(errNoLeader, errQuarantine)
 }
 
-func (c *conn) silence() *Error {
+func (c *conn) timeoutError() *Error {
 	return fail(ErrUnavailable, "%s did not answer in time", c.server)
 }

@@ -15,35 +15,35 @@ import (
 //
 // From submit until it is done or abandoned, its fields are guarded by the mutex of the pool.
 type request struct {
-	question
+	requestFrame
 	deadline    time.Time // it is not sent after this; a wait ends then
 	once        bool      // it fails as soon as each server has failed
 	mustShorten bool      // a renewal: the answer X is not enough, and a K or L follows
 	single      bool      // this is that K or L: no copy follows one that may have been done
 	tries       int       // earlier attempts of the same call
 
-	done   chan struct{}
-	since  uint64 // the pool's count of failures when it was submitted
-	conn   *conn
-	ghost  bool
-	sent   bool          // a server may do it, or has done it
-	sentAt time.Duration // by leaseClock
+	done      chan struct{}
+	since     uint64 // the pool's count of failures when it was submitted
+	conn      *conn
+	abandoned bool
+	sent      bool          // a server may do it, or has done it
+	sentAt    time.Duration // by leaseClock
 
-	answer answer
-	err    *Error // if there is no answer, or it is F
-	retry  bool   // another server, or the same one later, may do better
+	response response
+	err      *Error // if there is no answer, or it is F
+	retry    bool   // another server, or the same one later, may do better
 }
 
-func (r *request) lane() lane {
+func (r *request) class() connClass {
 	if r.wait > 0 {
-		return waitLane
+		return waitClass
 	}
-	return quickLane
+	return immediateClass
 }
 
 // await reports whether r is done within that time, and before one of the channels is closed.
-func (r *request) await(most time.Duration, stop, stopToo <-chan struct{}) bool {
-	timer := time.NewTimer(most)
+func (r *request) await(maximum time.Duration, stop, stopToo <-chan struct{}) bool {
+	timer := time.NewTimer(maximum)
 	defer timer.Stop()
 	select {
 	case <-r.done:
@@ -82,14 +82,14 @@ func (p *pool) submit(r *request) {
 	p.mu.Lock()
 	defer p.unlock()
 	r.done, r.since = make(chan struct{}), p.failures
-	if c := p.pick(r.lane()); c != nil && c.isQuiet() {
+	if c := p.pick(r.class()); c != nil && c.isQuiet() {
 		c.flush(r)
 		return
 	}
-	if r.tries == 0 && len(p.queues[quickLane])+len(p.queues[waitLane]) == 0 {
-		p.endPauses()
+	if r.tries == 0 && len(p.queues[immediateClass])+len(p.queues[waitClass]) == 0 {
+		p.resetBackoff()
 	}
-	p.queues[r.lane()] = append(p.queues[r.lane()], r)
+	p.queues[r.class()] = append(p.queues[r.class()], r)
 }
 
 // submitTo sends r over c, if that still works.
@@ -98,7 +98,7 @@ func (p *pool) submitTo(c *conn, r *request) {
 	defer p.unlock()
 	r.done = make(chan struct{})
 	if c.draining {
-		r.finish(c.silence())
+		r.finish(c.timeoutError())
 	} else {
 		c.enqueue(r)
 	}
@@ -113,9 +113,9 @@ func (p *pool) withdraw(r *request) bool {
 		c.queue = without(c.queue, r)
 		c.callers--
 	} else {
-		p.queues[r.lane()] = without(p.queues[r.lane()], r)
+		p.queues[r.class()] = without(p.queues[r.class()], r)
 	}
-	r.finish(p.obstacle())
+	r.finish(p.unsentError())
 	return true
 }
 
@@ -124,16 +124,16 @@ func (p *pool) cancel(r *request) {
 	p.mu.Lock()
 	defer p.unlock()
 	if !p.withdraw(r) && r.wait > 0 {
-		r.conn.tell(question{op: opCancel, number: r.number, key: r.key})
+		r.conn.sendControl(requestFrame{op: opCancel, number: r.number, key: r.key})
 	}
 }
 
 // cut ends an acquire that is overdue by closing its connection (duty 3).
-func (p *pool) cut(r *request) {
+func (p *pool) closeOverdue(r *request) {
 	p.mu.Lock()
 	defer p.unlock()
 	if !p.withdraw(r) {
-		r.conn.giveUp()
+		r.conn.closeUnresponsive()
 	}
 }
 
@@ -144,31 +144,31 @@ func (p *pool) abandon(r *request) {
 	if p.withdraw(r) {
 		return
 	}
-	r.conn.haunt(r)
+	r.conn.abandon(r)
 	if r.acquires() { // its margin is over
-		p.leave(r.conn.server)
+		p.drainServer(r.conn.server)
 	}
 }
 
 // prod looks after a request that may be repeated, and returns when to do so again. If it has had no answer for a third of
 // its time, it ends, to be asked elsewhere. Where there is no elsewhere, a ping shows whether its connection is dead.
-func (p *pool) prod(r *request, patience time.Duration) time.Duration {
+func (p *pool) checkProgress(r *request, timeout time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.unlock()
 	if r.isDone() || !r.sent || r.single {
-		return patience
+		return timeout
 	}
 	switch c, waited := r.conn, leaseClock()-r.sentAt; {
-	case waited < patience:
-		return patience - waited
+	case waited < timeout:
+		return timeout - waited
 	case len(p.servers) > 1:
 		r.retry = true
-		c.haunt(r)
-		p.leave(c.server)
+		c.abandon(r)
+		p.drainServer(c.server)
 	case c.pinged.IsZero():
 		c.ping()
-	case time.Since(c.pinged) >= minPatience:
-		c.giveUp()
+	case time.Since(c.pinged) >= minAttemptTimeout:
+		c.closeUnresponsive()
 	}
-	return patience
+	return timeout
 }

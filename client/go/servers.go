@@ -15,8 +15,8 @@ type server struct {
 	ip string // empty until the name is looked up
 
 	works    bool
-	dials    [lanes]int       // under way
-	dialled  [lanes]time.Time // when the last of them began
+	dials    [numClasses]int       // under way
+	dialedAt [numClasses]time.Time // when the last of them began
 	backoff  time.Duration
 	resumeAt time.Time
 	failure  uint64 // the number of its last failure
@@ -26,63 +26,63 @@ type server struct {
 func (s *server) refusesTLS() bool { return s.why != nil && s.why.Kind == ErrTLS }
 
 // jitter is a random time below most.
-func jitter(most time.Duration) time.Duration { return time.Duration(rand.Int63n(int64(most))) }
+func jitter(maximum time.Duration) time.Duration { return time.Duration(rand.Int63n(int64(maximum))) }
 
 // seek sees to it that a connection comes for the requests that are queued in a lane.
-func (p *pool) seek(l lane) {
+func (p *pool) dialForQueue(class connClass) {
 	now := time.Now()
-	if l == waitLane && now.Before(p.calm) {
-		p.setAlarm(l, p.calm.Sub(now))
+	if class == waitClass && now.Before(p.waitDialAfter) {
+		p.setDialTimer(class, p.waitDialAfter.Sub(now))
 		return
 	}
-	pause := greetingTime
+	pause := probeTimeout
 	for i := range p.servers {
 		at := (p.at + i) % len(p.servers)
 		s := p.servers[at]
 		if now.Before(s.resumeAt) {
 			pause = min(pause, s.resumeAt.Sub(now))
-		} else if s.dials[l] == 0 || now.Sub(s.dialled[l]) < greetingTime {
+		} else if s.dials[class] == 0 || now.Sub(s.dialedAt[class]) < probeTimeout {
 			p.at = at
-			p.startDials(s, l)
-			pause = greetingTime - now.Sub(s.dialled[l])
+			p.startDials(s, class)
+			pause = probeTimeout - now.Sub(s.dialedAt[class])
 			break
 		}
 	}
-	p.setAlarm(l, pause)
+	p.setDialTimer(class, pause)
 }
 
-func (p *pool) startDials(s *server, l lane) {
+func (p *pool) startDials(s *server, class connClass) {
 	wanted, alone := 1, len(p.servers) == 1
-	if l == waitLane && s.works {
-		wanted = min((len(p.queues[l])+waitsPerConn-1)/waitsPerConn, maxDials)
+	if class == waitClass && s.works {
+		wanted = min((len(p.queues[class])+waitsPerConn-1)/waitsPerConn, maxDials)
 	}
-	for ; s.dials[l] < wanted; s.dials[l]++ {
-		s.dialled[l] = time.Now()
+	for ; s.dials[class] < wanted; s.dials[class]++ {
+		s.dialedAt[class] = time.Now()
 		switch {
 		case s.ip == "":
-			p.spawn(func() { p.lookUpFirst(s, l) })
+			p.spawn(func() { p.lookUpFirst(s, class) })
 		case p.tls != nil:
-			p.spawn(func() { p.dial(s, l, handshakeTime) })
+			p.spawn(func() { p.dial(s, class, handshakeTimeout) })
 		case alone:
-			p.spawn(func() { p.dial(s, l, pingPatience) })
+			p.spawn(func() { p.dial(s, class, pingTimeout) })
 		default:
-			p.spawn(func() { p.dial(s, l, greetingTime) })
+			p.spawn(func() { p.dial(s, class, probeTimeout) })
 		}
 	}
 }
 
-func (p *pool) setAlarm(l lane, after time.Duration) {
-	if p.alarms[l] != nil {
-		p.alarms[l].Stop()
+func (p *pool) setDialTimer(class connClass, after time.Duration) {
+	if p.dialTimers[class] != nil {
+		p.dialTimers[class].Stop()
 	}
-	p.alarms[l] = time.AfterFunc(after, func() {
+	p.dialTimers[class] = time.AfterFunc(after, func() {
 		p.mu.Lock()
 		p.unlock() // seeks again
 	})
 }
 
 // endPauses lets a new call try at once where nobody is trying.
-func (p *pool) endPauses() {
+func (p *pool) resetBackoff() {
 	for _, s := range p.servers {
 		if !s.refusesTLS() {
 			s.resumeAt, s.backoff = time.Time{}, 0
@@ -99,9 +99,9 @@ func (p *pool) reached(s *server) {
 }
 
 // passOver makes another server than s the next to be dialled.
-func (p *pool) passOver(s *server) {
+func (p *pool) skipServer(s *server) {
 	if s.works && p.tls != nil {
-		p.calm = time.Now().Add(jitter(herdSpread))
+		p.waitDialAfter = time.Now().Add(jitter(reconnectJitter))
 	}
 	s.works = false
 	if p.servers[p.at] == s {
@@ -110,8 +110,8 @@ func (p *pool) passOver(s *server) {
 }
 
 // leave sends nothing more over the connections to a server that is slow.
-func (p *pool) leave(s *server) {
-	p.passOver(s)
+func (p *pool) drainServer(s *server) {
+	p.skipServer(s)
 	for _, conns := range p.conns {
 		for _, c := range conns {
 			if c.server == s {
@@ -124,11 +124,11 @@ func (p *pool) leave(s *server) {
 // failed notes that s is of no use now.
 func (p *pool) failed(s *server, why *Error) {
 	now := time.Now()
-	p.passOver(s)
+	p.skipServer(s)
 	p.failures++
 	s.failure, s.why = p.failures, why
 	if s.refusesTLS() {
-		s.resumeAt = now.Add(refusalPause*3/4 + jitter(refusalPause/2))
+		s.resumeAt = now.Add(tlsBackoff*3/4 + jitter(tlsBackoff/2))
 	} else if !now.Before(s.resumeAt) { // connections that fail together count once
 		s.backoff = min(max(2*s.backoff, minBackoff), maxBackoff)
 		s.resumeAt = now.Add(s.backoff/2 + jitter(s.backoff/2))
@@ -137,7 +137,7 @@ func (p *pool) failed(s *server, why *Error) {
 		p.lookedUp[s.endpoint] = now
 		p.spawn(func() { _ = p.lookUp(s.endpoint) }) // a name that is not found keeps its addresses
 	}
-	p.endHopeless()
+	p.failHopeless()
 }
 
 // allRefuseTLS reports whether each endpoint does. Its other addresses may be dead, like one of localhost.
@@ -152,17 +152,17 @@ func (p *pool) allRefuseTLS() bool {
 }
 
 // endHopeless ends queued requests for which each server has failed, if they try only once or TLS is to blame everywhere.
-func (p *pool) endHopeless() {
+func (p *pool) failHopeless() {
 	oldest, refused := p.failures, p.allRefuseTLS()
 	for _, s := range p.servers {
 		oldest = min(oldest, s.failure)
 	}
-	why := p.obstacle()
-	for l := quickLane; l < lanes; l++ {
-		if p.pick(l) != nil {
+	why := p.unsentError()
+	for class := immediateClass; class < numClasses; class++ {
+		if p.pick(class) != nil {
 			continue
 		}
-		p.queues[l] = slices.DeleteFunc(p.queues[l], func(r *request) bool {
+		p.queues[class] = slices.DeleteFunc(p.queues[class], func(r *request) bool {
 			if r.since < oldest && (r.once || refused) {
 				r.finish(why)
 			}
@@ -172,7 +172,7 @@ func (p *pool) endHopeless() {
 }
 
 // obstacle says why requests are not sent. What a server said explains more than that another can't be reached.
-func (p *pool) obstacle() *Error {
+func (p *pool) unsentError() *Error {
 	var why *Error
 	kind := ErrUnavailable
 	if p.allRefuseTLS() {

@@ -157,8 +157,8 @@ func dialError(e endpoint, err error) *Error {
 	detail := err
 	if errors.As(err, &op) {
 		detail = op.Err // without the addresses
-		if words, ok := alerts[strings.TrimPrefix(detail.Error(), "tls: ")]; ok && op.Op == "remote error" {
-			return fail(ErrTLS, "%s %s", e, words).because(err)
+		if text, ok := alerts[strings.TrimPrefix(detail.Error(), "tls: ")]; ok && op.Op == "remote error" {
+			return fail(ErrTLS, "%s %s", e, text).because(err)
 		}
 	}
 	switch {

@@ -40,7 +40,7 @@ func setUpTLS(t *testing.T) (authority, string) {
 	return a, endpoint
 }
 
-func TestTLSRights(t *testing.T) {
+func TestTLSPermissions(t *testing.T) {
 	a, endpoint := setUpTLS(t)
 	pair, err := tls.LoadX509KeyPair(a.file("web/cert.pem"), a.file("web/key.pem"))
 	ok(t, err)
@@ -63,7 +63,7 @@ func TestTLSRefusalsEndAWait(t *testing.T) {
 	other := authority(t.TempDir()).make(t, "--client", "web")
 	stranger, misnamed := other.config(endpoint, "web"), a.config(endpoint, "web")
 	stranger.CAFile, misnamed.TLS = a.file("ca.pem"), &tls.Config{ServerName: "elsewhere"}
-	for words, config := range map[string]Config{
+	for text, config := range map[string]Config{
 		"needs TLS":               {Endpoints: endpoint},
 		"requires a certificate":  {Endpoints: endpoint, CAFile: a.file("ca.pem")},
 		"does not speak TLS":      a.config(plain, "web"),
@@ -71,7 +71,7 @@ func TestTLSRefusalsEndAWait(t *testing.T) {
 		"refused our certificate": stranger,
 		"elsewhere":               misnamed,
 	} {
-		failsWith(t, receive(t, begin(background, open(t, config), "web/1", WaitForever())), words, ErrTLS)
+		failsWith(t, receive(t, begin(background, open(t, config), "web/1", WaitForever())), text, ErrTLS)
 	}
 }
 
@@ -110,12 +110,12 @@ func TestTLSFilesRotate(t *testing.T) {
 	acquire(t, c, "web/1")
 }
 
-func TestTLSFilesThatAreWrong(t *testing.T) {
-	for words, config := range map[string]Config{
+func TestInvalidTLSFiles(t *testing.T) {
+	for text, config := range map[string]Config{
 		"go.mod with key go.mod": {CertFile: "go.mod"}, "without its certificate": {KeyFile: "go.mod"},
 		"missing.pem": {CAFile: "missing.pem"}, "go.mod holds no certificate": {CAFile: "go.mod"},
 	} {
 		_, err := New(config)
-		failsWith(t, err, words, ErrInvalid)
+		failsWith(t, err, text, ErrInvalid)
 	}
 }

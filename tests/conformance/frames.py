@@ -3,13 +3,13 @@
 import dataclasses
 import struct
 
-from program import Wrong, need
+from program import Failure, need
 
 PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
 NO_RIGHT, RANGE, LEVEL, NO_LEADER, STOPPING, QUARANTINE = range(1, 7)  # reasons of F
 SHUTTING_DOWN, NEEDS_TLS, CERTIFICATE = 6, 10, 11  # codes of E
-RIVAL = "web-3/4711 rollout"
+OTHER_HOLDER = "web-3/4711 rollout"
 
 HEADERS = {
     "A": (">BBQ", "wait lease number"), "S": (">IIHQ", "wait lease limit number"), "K": (">BQ", "lease number"),
@@ -69,7 +69,7 @@ def _check(request):
         try:
             request.key.decode()
         except UnicodeDecodeError:
-            raise Wrong(f"a key that is no UTF-8: {request}") from None
+            raise Failure(f"a key that is no UTF-8: {request}") from None
 
 
 def grant(request, token):
@@ -85,7 +85,7 @@ def failure(request, reason):
     return struct.pack(">ccBQ", b"F", request.op.encode(), reason, request.number) + request.key + b"\n"
 
 
-def holder(request, name=b"10.1.2.3 " + RIVAL.encode(), holders=1, limit=1, waiters=0):
+def holder(request, name=b"10.1.2.3 " + OTHER_HOLDER.encode(), holders=1, limit=1, waiters=0):
     return struct.pack(">cHHHIQIB", b"W", request.number, holders, limit, waiters, 720_000, 9000, len(name)) + name + request.key + b"\n"
 
 

@@ -23,7 +23,7 @@ from case import Limits
 from history import ANY_NODE
 from judge import judge, tell
 from lqcluster import Cluster
-from program import Client, Program, Wrong, drivers, summary
+from program import Client, Program, Failure, drivers, summary
 from proxy import Proxy
 from scene import together, until
 from stalls import StallMonitor
@@ -33,11 +33,11 @@ from users import User
 SECONDS = float(os.environ.get("LQ_HURT_SECONDS") or (600 if os.environ.get("LQ_LONG") else 30))
 LIMITS = Limits(busy=False, grace_ms=3000, late_ms=5000)  # as for libloquet alone, in tests/client/test_faults.py
 CLIENTS = 2  # of each driver
-WAYS = (User.hurry, User.hurry, User.linger)  # the users of each client
+WORKLOADS = (User.hurry, User.hurry, User.linger)  # the users of each client
 WORK = ("acquired", "released", "renewed", "kept", "held")  # each driver must have had each of these
 
 
-class Harm:
+class FaultInjector:
     """What is done to a cluster, and to the network in front of it."""
 
     def __init__(self, cluster, proxies, events, seed):
@@ -60,7 +60,7 @@ class Harm:
         await asyncio.sleep(self.random.choice((0.5, 3, 10)))
         node.thaw()
 
-    async def no_majority(self, node):
+    async def no_quorum(self, node):
         other = self.random.choice([each for each in self.cluster.nodes.values() if each is not node])
         await asyncio.gather(self.kill(node), self.kill(other))
 
@@ -80,7 +80,7 @@ class Harm:
     async def inject_burst(self, deadline):
         """Cycles through all kinds of fault in random order, mostly at the leader."""
         while True:
-            self.acts = self.acts or self.random.sample([self.kill, self.stop, self.freeze, self.no_majority, self.cut, self.stall], 6)
+            self.acts = self.acts or self.random.sample([self.kill, self.stop, self.freeze, self.no_quorum, self.cut, self.stall], 6)
             act, fault, node = self.acts.pop(), len(self.events), self.cluster[self.random.randint(1, 3)]
             if self.random.random() < 0.7:
                 node = await asyncio.to_thread(self.cluster.wait_for_leader)
@@ -99,12 +99,12 @@ async def all_work(done, when):
         await until(f"{name} has {', '.join(WORK)} {when}", lambda: all(counts[what] > before[name][what] for what in WORK), 60)
 
 
-async def direct(harm, schedule, done):
+async def direct(injector, schedule, done):
     await all_work(done, "before the faults")
     for deadline in schedule.burst_deadlines():
-        await harm.inject_burst(deadline)
+        await injector.inject_burst(deadline)
         await asyncio.to_thread(schedule.wait_quiet)
-    harm.put("calm", within_s=6)
+    injector.put("calm", within_s=6)
     await all_work(done, "after the faults")
 
 
@@ -116,7 +116,7 @@ async def connect(client):
 
 async def record(cluster, chosen, schedule, seed):
     """The history, and what each driver has done."""
-    events, lives, seeds = [], [], random.Random(seed)
+    events, users, seeds = [], [], random.Random(seed)
     done = {driver.name: collections.Counter() for driver in chosen}
     async with contextlib.AsyncExitStack() as stack:
         proxies = [await stack.enter_async_context(Proxy(node.client)) for node in cluster.nodes.values()]
@@ -126,9 +126,10 @@ async def record(cluster, chosen, schedule, seed):
             for _ in range(CLIENTS):
                 client = await Client(program).open([proxy.address for proxy in proxies], **places.tls_files())
                 await connect(client)
-                lives += [(User(client, events, done[program.driver.name], random.Random(seeds.random())), way) for way in WAYS]
-        directing = asyncio.create_task(direct(Harm(cluster, proxies, events, seed), schedule, done))
-        await together([directing, *(user.live(way, directing.done) for user, way in lives)])
+                users += [(User(client, events, done[program.driver.name], random.Random(seeds.random())), workload)
+                          for workload in WORKLOADS]
+        directing = asyncio.create_task(direct(FaultInjector(cluster, proxies, events, seed), schedule, done))
+        await together([directing, *(user.live(workload, directing.done) for user, workload in users)])
     events += schedule.stall_events()
     return sorted(events, key=lambda event: event["t"]), done
 
@@ -176,8 +177,8 @@ def main():
         with Cluster() as cluster, StallMonitor(STALL_S, disk=cluster.folder) as monitor:
             schedule = Schedule(SECONDS, LIMITS.grace_ms, monitor)
             events, done = asyncio.run(record(cluster, chosen, schedule, options.seed))
-    except Wrong as wrong:
-        print(f"FAILED: {wrong}\n{summary(failed=1)}")
+    except Failure as failure:
+        print(f"FAILED: {failure}\n{summary(failed=1)}")
         return 1
     failed = count_failures(events, schedule, done)
     print(summary(1 + len(done) - failed, failed))

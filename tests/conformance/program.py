@@ -13,21 +13,21 @@ from urllib.parse import quote, unquote
 
 from places import BUILD, C_BUILD, HERE, ROOT
 
-PATIENCE = 15  # seconds in which whatever must come has to come
+TIMEOUT = 15  # seconds in which whatever must come has to come
 TIMES = ("wait", "lease", "time")  # fields that are seconds here, and milliseconds on a line
 
 
-class Wrong(Exception):
+class Failure(Exception):
     """A client did not do what it must."""
 
 
-class Lie(Wrong):
+class Lie(Failure):
     """No slowness of the machine explains it."""
 
 
-def need(holds, complaint, kind=Wrong):
+def need(holds, problem, kind=Failure):
     if not holds:
-        raise kind(complaint)
+        raise kind(problem)
 
 
 def summary(passed=0, failed=0, skipped=0, retried=0):
@@ -35,7 +35,7 @@ def summary(passed=0, failed=0, skipped=0, retried=0):
     return f"{passed} passed, {failed} failed, {skipped} skipped, {retried} retried"
 
 
-async def arrival(future, what, seconds=PATIENCE):
+async def arrival(future, what, seconds=TIMEOUT):
     await asyncio.wait([future], timeout=seconds)
     need(future.done(), f"not within {seconds:g} s: {what}")
     return future.result()
@@ -84,7 +84,7 @@ class Call:
         self.over = asyncio.get_running_loop().create_future()
 
     def __await__(self):
-        seconds = PATIENCE + self.asked.get("time", 0)
+        seconds = TIMEOUT + self.asked.get("time", 0)
         yield from arrival(self.over, f"the result of {self.verb}", seconds).__await__()
         return self
 
@@ -103,7 +103,7 @@ class Call:
 
     async def gives(self, *words):
         await self
-        kind = Lie if (self.verb, self.word) == ("acquire", "ok") else Wrong
+        kind = Lie if (self.verb, self.word) == ("acquire", "ok") else Failure
         need(self.word in words, f"{self.verb} gave {self.word}, not {' or '.join(words)}: {self.text!r}", kind)
         need(self.text or self.word in ("ok", "none", "cancelled", "unsupported"), f"{self.word} without a message")
         return self
@@ -115,7 +115,7 @@ class Program:
     def __init__(self, driver):
         self.driver, self.calls, self.numbers = driver, {}, itertools.count(1)
         self.losses = collections.defaultdict(list)
-        self.troubles = []
+        self.protocol_errors = []
 
     async def __aenter__(self):
         self.errors = tempfile.TemporaryFile()
@@ -124,20 +124,20 @@ class Program:
                 *self.driver.command("run"), cwd=self.driver.folder, env=self.driver.environment,
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.errors)
         except OSError as error:
-            raise Wrong(f"the driver {self.driver.name} does not start: {error}") from None
+            raise Failure(f"the driver {self.driver.name} does not start: {error}") from None
         self.reading = asyncio.create_task(self._read())
         self.can_cancel = (await self.echo()).word != "unsupported"
         return self
 
     async def __aexit__(self, *unused):
         self.process.stdin.close()
-        await asyncio.wait([self.reading], timeout=PATIENCE)
+        await asyncio.wait([self.reading], timeout=TIMEOUT)
         if not self.reading.done():
             self.process.kill()
         status = await self.process.wait()
         with self.errors:
             self.errors.seek(0)
-            said = "\n".join(self.troubles[:5]) + self.errors.read(4000).decode(errors="replace")
+            said = "\n".join(self.protocol_errors[:5]) + self.errors.read(4000).decode(errors="replace")
         need(status == 0 and not said, f"the driver {self.driver.name} ended with status {status}\n{said}")
 
     def name(self):
@@ -169,7 +169,7 @@ class Program:
                 else:
                     self.calls.pop(number).end(word, fields)
             except (ValueError, KeyError):
-                self.troubles.append(f"this is no result of an open command: {line!r}")
+                self.protocol_errors.append(f"this is no result of an open command: {line!r}")
         for call in self.calls.values():
             call.end("nothing", {"text": "the driver has ended"})
 

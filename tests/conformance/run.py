@@ -19,14 +19,14 @@ from time import monotonic as now
 import places  # noqa: F401
 import cases  # noqa: F401
 from mistakes import MISTAKES
-from program import Lie, Program, Wrong, drivers, summary
+from program import Lie, Program, Failure, drivers, summary
 from scene import CASES, Scene, Skipped, together, until
 from stalls import StallMonitor, cpu_wait
 
 START_EVERY = 0.03  # seconds between the starts of cases, which then mostly wait
 STALL = 0.1  # a failed case is retried only if the machine or the suite stalled for this many seconds
 TRIES = 4
-STORY_LINES = 40
+TRACE_LINES = 40
 
 
 class Run:
@@ -35,11 +35,11 @@ class Run:
     def __init__(self, program, monitor, counts):
         self.program, self.monitor, self.counts = program, monitor, counts
         self.throttled_until = 0
-        self.turn, self.probing = asyncio.Lock(), asyncio.Lock()
+        self.start_mutex, self.probing = asyncio.Lock(), asyncio.Lock()
 
     async def play(self, case, options):
         """The scene, with its complaints."""
-        async with self.turn:  # a busy machine starts fewer
+        async with self.start_mutex:  # a busy machine starts fewer
             is_busy = now() < self.throttled_until or self.monitor.longest_since(now() - 1)
             await asyncio.sleep(START_EVERY * (10 if is_busy else 1))
             echo = await self.program.echo().gives("ok", "unsupported")
@@ -55,12 +55,12 @@ class Run:
         except Skipped:
             raise
         except Exception as error:  # it fails this case, and not those beside it
-            scene.complaints.append(error if isinstance(error, Wrong) else traceback.format_exc())
+            scene.problems.append(error if isinstance(error, Failure) else traceback.format_exc())
         return scene
 
     async def last(self, act):
         """Acts when the cases that wait for their turn have begun."""
-        async with self.turn:
+        async with self.start_mutex:
             act()
 
     async def stall_since(self, moment):
@@ -81,21 +81,21 @@ class Run:
                 self.counts["skipped"] += 1
                 print(f"skipped {title}: {reason}", flush=True)
                 return
-            complaint = "; ".join(map(str, scene.complaints[:3]))
-            if (mistake.complaint in complaint) if mistake else not complaint:
+            problem = "; ".join(map(str, scene.problems[:3]))
+            if (mistake.problem in problem) if mistake else not problem:
                 self.counts["retried" if retries else "passed"] += 1
                 if retries:
                     print(f"retried {title}: {'; '.join(retries)}", flush=True)
                 return
-            complaint = complaint or "it was not caught"
-            if not tries_left or any(isinstance(each, Lie) for each in scene.complaints):
+            problem = problem or "it was not caught"
+            if not tries_left or any(isinstance(each, Lie) for each in scene.problems):
                 break
             stall = await self.stall_since(scene.began)
             if stall < STALL:
                 break
-            retries.append(f"attempt {len(retries) + 1} failed after a machine stall of {stall:.2f} s ({complaint.splitlines()[-1]})")
+            retries.append(f"attempt {len(retries) + 1} failed after a machine stall of {stall:.2f} s ({problem.splitlines()[-1]})")
         self.counts["failed"] += 1
-        print(f"FAILED {title}: {complaint}", case.rule, *retries, *scene.story[-STORY_LINES:], sep="\n    ", flush=True)
+        print(f"FAILED {title}: {problem}", case.rule, *retries, *scene.trace[-TRACE_LINES:], sep="\n    ", flush=True)
 
 
 def checks(driver, chosen):
@@ -105,28 +105,28 @@ def checks(driver, chosen):
     return [(CASES[each.case], mistake) for each in MISTAKES if CASES[each.case] in chosen for mistake in (None, each)]
 
 
-async def examine(driver, chosen, monitor, all_begun):
+async def run_driver(driver, chosen, monitor, all_begun):
     counts, began = collections.Counter(), now()
     try:
         async with Program(driver) as program:
             run = Run(program, monitor, counts)
             await together([*(run.check(*check) for check in checks(driver, chosen)), run.last(all_begun.set)])
-    except Wrong as wrong:
+    except Failure as failure:
         all_begun.set()
         counts["failed"] += 1
-        print(f"FAILED {driver.name}: {wrong}")
+        print(f"FAILED {driver.name}: {failure}")
     print(f"{driver.name}: {counts['passed']} right, {counts['failed']} wrong, {counts['skipped']} skipped, "
           f"{counts['retried']} retried in {now() - began:.0f} s", flush=True)
     return counts
 
 
-async def examine_all(chosen_drivers, chosen, monitor):
+async def run_drivers(chosen_drivers, chosen, monitor):
     """A driver begins while the last cases of the one before still wait."""
     monitor.watch_event_loop()
     tasks = []
     for driver in chosen_drivers:
         all_begun = asyncio.Event()
-        tasks.append(asyncio.create_task(examine(driver, chosen, monitor, all_begun)))
+        tasks.append(asyncio.create_task(run_driver(driver, chosen, monitor, all_begun)))
         await all_begun.wait()
     return sum(await together(tasks), collections.Counter())
 
@@ -150,7 +150,7 @@ def main():
     chosen.sort(key=lambda case: zlib.crc32(case.name.encode()))  # those that need the processor do not come in a row
     chosen_drivers = drivers(options.names) + ([] if options.names else drivers(["planted"]))
     with StallMonitor(STALL) as monitor:
-        counts = asyncio.run(examine_all(chosen_drivers, chosen, monitor))
+        counts = asyncio.run(run_drivers(chosen_drivers, chosen, monitor))
     print(summary(**counts))
     return 1 if counts["failed"] or not counts["passed"] else 0
 

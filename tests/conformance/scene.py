@@ -16,7 +16,7 @@ from time import monotonic as now
 from typing import Callable, NamedTuple
 
 import frames
-from program import PATIENCE, Client, need
+from program import TIMEOUT, Client, need
 from scripted import Connection, Server
 
 SLACK = 0.6  # seconds by which anything may be late, except the end of a lease
@@ -54,7 +54,7 @@ async def sleep_until(moment):
     await asyncio.sleep(moment - now())
 
 
-async def until(what, holds, seconds=PATIENCE):
+async def until(what, holds, seconds=TIMEOUT):
     """Returns what holds() returns once that is true."""
     deadline = now() + seconds
     while not (value := holds()):
@@ -87,14 +87,14 @@ class Scene:
     def __init__(self, program, options):
         self.program, self.options = program, options
         self.servers, self.connections, self.requests, self.inbox = [], [], [], []
-        self.story, self.complaints, self.began = [], [], now()
+        self.trace, self.problems, self.began = [], [], now()
         self.tokens = itertools.count(1001)
         self.cleanup, self.clients = contextlib.AsyncExitStack(), []
-        self.on_probe = Connection.greet
-        self.on = {"W": self.agree}  # kind -> what is done with such requests; others wait for next()
+        self.on_probe = Connection.complete_handshake
+        self.on = {"W": self.succeed}  # kind -> what is done with such requests; others wait for next()
 
     def note(self, text):
-        self.story.append(f"{now() - self.began:7.3f} {text:.220}")
+        self.trace.append(f"{now() - self.began:7.3f} {text:.220}")
 
     # Setting up
 
@@ -144,12 +144,12 @@ class Scene:
 
     def serve(self, kinds):
         """Such requests succeed from now on."""
-        self.on.update(dict.fromkeys(kinds, self.agree))
+        self.on.update(dict.fromkeys(kinds, self.succeed))
 
     def seen(self, kind):
         return [request for request in self.requests if request.kind == kind]
 
-    async def next(self, kind, seconds=PATIENCE):
+    async def next(self, kind, seconds=TIMEOUT):
         """The oldest request of that kind that the case has not had yet."""
         request = await until(f"the request {kind}", lambda: next((each for each in self.inbox if each.kind == kind), None), seconds)
         self.inbox.remove(request)
@@ -173,7 +173,7 @@ class Scene:
     def fail(self, request, reason):
         request.conn.send(frames.failure(request, reason))
 
-    def agree(self, request):
+    def succeed(self, request):
         if request.kind == "A":
             self.grant(request)
         elif request.kind == "W":
@@ -190,7 +190,7 @@ class Scene:
         self.grant(lock.request)
         return await lock.gives("ok")
 
-    async def ask(self, client, kind):
+    async def start_call(self, client, kind):
         """A call that sends a request of that kind, which is left to the case."""
         if kind in "RK":
             lock = await self.hold(client)
@@ -198,7 +198,7 @@ class Scene:
         self.on.pop(kind, None)
         return client.who() if kind == "W" else client.acquire(wait=10)
 
-    async def given_back(self, token):
+    async def expect_release(self, token):
         release = await self.next("R", TRANSPORT)
         need((release.number, release.key) == (token, b"job"), f"token {token} was to be released, not {release}")
-        self.agree(release)
+        self.succeed(release)

@@ -12,7 +12,7 @@ import struct
 from time import monotonic as now
 
 import frames
-from program import Lie, Wrong, need
+from program import Lie, Failure, need
 
 TLS_HANDSHAKE = 0x16  # the first byte of a ClientHello
 
@@ -55,7 +55,7 @@ class Connection(asyncio.Protocol):
         self.buffer, self.name = bytearray(), None
         self.opened, self.closed = now(), None
         self.knows_level_3 = False  # the client has sent that probe
-        self.is_greeted = self.is_shut = self.is_mute = False
+        self.is_established = self.is_shut = self.is_mute = False
 
     @property
     def level(self):
@@ -85,20 +85,20 @@ class Connection(asyncio.Protocol):
             return
         try:
             self.buffer += self.tls.receive(data) if self.tls else data
-            if not self.is_greeted and self.buffer[:1] == bytes([TLS_HANDSHAKE]):
+            if not self.is_established and self.buffer[:1] == bytes([TLS_HANDSHAKE]):
                 self.end(1)
             while not self.is_shut and (request := frames.take(self.buffer)):
                 self._take(request.but(conn=self, at=now()))
         except ssl.SSLError as error:
             self.note(error)
             self.end()
-        except Wrong as wrong:
-            self.scene.complaints.append(Lie(wrong))
+        except Failure as failure:
+            self.scene.problems.append(Lie(failure))
             self.end(1)
 
     def _take(self, request):
         self.note(f"got {request}")
-        need(self.is_greeted or request.op in "PI", f"{request.op} was sent before the first pong")
+        need(self.is_established or request.op in "PI", f"{request.op} was sent before the first pong")
         need(not self.server.is_old or request.op not in "ISLW", f"{request.op} was sent to a server that does not know it")
         need(request.op != "X" or self.level >= 3, "X was sent without an I of level 3")
         self.scene.requests.append(request)
@@ -109,17 +109,17 @@ class Connection(asyncio.Protocol):
         elif request.number == frames.PROBE_3 and self.server.instance is not None:
             self.knows_level_3 = True
             self.send(frames.instance(self.server.instance) + frames.info(self.server.ready, self.level) + b"Ploquet?3\n")
-        elif self.is_greeted or request.number != frames.PROBE:
+        elif self.is_established or request.number != frames.PROBE:
             self.send(frames.answer(request, "P"))
         else:
             self.scene.on_probe(self)
 
     # What the server does
 
-    def greet(self):
-        news = b"" if self.server.is_old else frames.info(self.server.ready, self.level)
-        self.is_greeted = not self.server.is_frozen
-        self.send(news + b"Ploquet?2\n")
+    def complete_handshake(self):
+        info_frame = b"" if self.server.is_old else frames.info(self.server.ready, self.level)
+        self.is_established = not self.server.is_frozen
+        self.send(info_frame + b"Ploquet?2\n")
 
     def send(self, data):
         if not (self.is_shut or self.is_mute or self.server.is_frozen or self.transport.is_closing()):
@@ -163,7 +163,7 @@ class Server:
     def announce(self, ready):
         self.ready = ready
         for conn in self.connections():
-            if conn.is_greeted:
+            if conn.is_established:
                 conn.send(frames.info(ready, conn.level))
 
     def close(self):

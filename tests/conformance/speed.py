@@ -15,7 +15,7 @@ import sys
 
 import places
 from lqcluster import Cluster
-from program import Client, Program, Wrong, drivers, need, summary
+from program import Client, Program, Failure, drivers, need, summary
 
 
 async def rate(client, options):
@@ -51,8 +51,8 @@ def main():
     try:
         with Cluster() as cluster:
             rates = asyncio.run(measure(cluster.wait_for_leader().client, chosen, options))
-    except Wrong as wrong:
-        print(f"FAILED: {wrong}\n{summary(failed=1)}")
+    except Failure as failure:
+        print(f"FAILED: {failure}\n{summary(failed=1)}")
         return 1
     failed = 0
     print("| client | pairs per second | share of C | least and most of the rounds | goal |\n| --- | --- | --- | --- | --- |")

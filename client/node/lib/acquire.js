@@ -3,11 +3,11 @@
 'use strict';
 
 const { randomBytes } = require('node:crypto');
-const { anyAborted, ask, errorOf, release, renew, retries } = require('./ask');
+const { anyAborted, sendIdempotent, errorOf, release, renew, retryPolicy } = require('./idempotent');
 const { BusyError, UnknownError } = require('./errors');
-const faults = require('./faults');
+const failures = require('./failures');
 const { checkInstances } = require('./instances');
-const { LEASE_AT_ONCE_MS, LEASE_FIRST_MS, MARGIN_MS, TRANSPORT_MS } = require('./limits');
+const { LEASE_AT_ONCE_MS, LEASE_FIRST_MS, MARGIN_MS, REQUEST_MS } = require('./limits');
 const { Lock, endOfLease } = require('./lock');
 const { Request } = require('./request');
 const { now } = require('./time');
@@ -20,76 +20,76 @@ let lastOwner = randomBytes(8).readBigUInt64BE() >> 1n;
 class Acquisition {
   /** @type {Connection | undefined} where it was sent last */ connection;
   #pool;
-  #terms;
+  #params;
   #deadline;
   #signals;
   #isLong;
   /** Whether a renewal that can shorten the lease went unanswered. */
-  #strayed = false;
+  #mayShorten = false;
 
-  /** @param {import('./pool').Pool} pool @param {import('./arguments').Terms} terms */
-  constructor(pool, terms) {
+  /** @param {import('./pool').Pool} pool @param {import('./arguments').AcquireParams} params */
+  constructor(pool, params) {
     this.#pool = pool;
-    this.#terms = terms;
-    this.#deadline = now() + (terms.wait || TRANSPORT_MS); // duties 1 and 7
-    this.#signals = terms.signal ? [terms.signal, pool.closing] : [pool.closing];
-    this.#isLong = terms.lease > LEASE_AT_ONCE_MS;
+    this.#params = params;
+    this.#deadline = now() + (params.wait || REQUEST_MS); // duties 1 and 7
+    this.#signals = params.signal ? [params.signal, pool.closing] : [pool.closing];
+    this.#isLong = params.lease > LEASE_AT_ONCE_MS;
   }
 
   /** Resolves to null if the key is held by another. */
   async run() {
-    const { key, lease } = this.#terms;
+    const { key, lease } = this.#params;
     this.#throwIfAborted();
     if (this.#isLong) await this.#checkLength();
-    const { answer, sentAt } = await this.#answer();
-    if (answer.op !== 'A') { // duty 6
+    const { response, sentAt } = await this.#requestGrant();
+    if (response.op !== 'A') { // duty 6
       this.#throwIfAborted();
-      if (answer.op === 'T') return null;
+      if (response.op === 'T') return null;
       throw new BusyError(`'${key}' was not acquired: ${this.connection?.label} is busy, at one of its limits`, { key });
     }
     try {
       this.#throwIfLate(Infinity);
-      const since = this.#isLong || now() - sentAt > lease / 2 ? await this.#renew(answer.token, sentAt) : sentAt;
+      const since = this.#isLong || now() - sentAt > lease / 2 ? await this.#renew(response.token, sentAt) : sentAt;
       this.#throwIfLate(endOfLease(since, lease));
-      return new Lock(this.#pool, this.#terms, { token: answer.token, sentAt: since, stray: this.#strayed });
+      return new Lock(this.#pool, this.#params, { token: response.token, sentAt: since, mayShorten: this.#mayShorten });
     } catch (error) {
-      this.#giveBack(answer.token);
+      this.#releaseInBackground(response.token);
       throw error;
     }
   }
 
   #throwIfAborted() {
-    this.#terms.signal?.throwIfAborted();
-    if (this.#pool.closing.aborted) throw errorOf(this.#terms.key, 'acquired', { fault: faults.CLOSED });
+    this.#params.signal?.throwIfAborted();
+    if (this.#pool.closing.aborted) throw errorOf(this.#params.key, 'acquired', { failure: failures.CLOSED });
   }
 
   /** Duty 5. @param {number} leaseEnd */
   #throwIfLate(leaseEnd) {
-    const { key } = this.#terms;
+    const { key } = this.#params;
     this.#throwIfAborted();
     if (now() < Math.min(this.#deadline, leaseEnd)) return;
     throw new UnknownError(`'${key}' was granted too late, and is being released`, { key });
   }
 
   /** @param {bigint} token */
-  #giveBack(token) {
-    const { key, lease } = this.#terms;
-    release(this.#pool, key, token, now() + Math.min(lease, this.#isLong ? LEASE_FIRST_MS : TRANSPORT_MS));
+  #releaseInBackground(token) {
+    const { key, lease } = this.#params;
+    release(this.#pool, key, token, now() + Math.min(lease, this.#isLong ? LEASE_FIRST_MS : REQUEST_MS));
   }
 
   /** Learns before the wait whether the servers allow so long a lease: they check that ahead of the token. */
   async #checkLength() {
-    const { key, lease, wait } = this.#terms;
-    const { fault } = await ask(this.#pool, renewFrame(key, 0n, lease),
-      { deadline: this.#deadline, signals: this.#signals, kind: wait > 0 ? 'insist' : 'once' });
+    const { key, lease, wait } = this.#params;
+    const { failure } = await sendIdempotent(this.#pool, renewFrame(key, 0n, lease),
+      { deadline: this.#deadline, signals: this.#signals, kind: wait > 0 ? 'persistent' : 'once' });
     this.#throwIfAborted();
-    if (fault) throw errorOf(key, 'acquired', { fault });
+    if (failure) throw errorOf(key, 'acquired', { failure });
   }
 
-  async #answer() {
-    const { key, wait, limit } = this.#terms;
-    const lease = this.#isLong ? LEASE_FIRST_MS : this.#terms.lease; // duty 9
-    const mayRetry = retries(this.#pool);
+  async #requestGrant() {
+    const { key, wait, limit } = this.#params;
+    const lease = this.#isLong ? LEASE_FIRST_MS : this.#params.lease; // duty 9
+    const mayRetry = retryPolicy(this.#pool);
     for (;;) {
       const owner = ++lastOwner;
       const request = new Request(
@@ -98,22 +98,22 @@ class Acquisition {
       this.#pool.submit(request);
       await request.until(this.#deadline, this.#signals);
       this.connection = request.connection;
-      const outcome = request.outcome ?? await this.#giveUp(request, owner);
-      if (outcome.answer) return { answer: outcome.answer, sentAt: request.sentAt };
+      const outcome = request.outcome ?? await this.#cancel(request, owner);
+      if (outcome.response) return { response: outcome.response, sentAt: request.sentAt };
       this.#throwIfAborted();
-      if (outcome.fault === faults.HELD_BACK) {
+      if (outcome.failure === failures.INSTANCE_CONFLICT) {
         await this.#checkInstances();
         continue;
       }
-      const spent = outcome.doubt || (wait === 0 && !outcome.fault.unsent); // duties 4 and 8
-      if (spent || !mayRetry(request, outcome.fault)) throw errorOf(key, 'acquired', outcome);
+      const spent = outcome.uncertain || (wait === 0 && !outcome.failure.unsent); // duties 4 and 8
+      if (spent || !mayRetry(request, outcome.failure)) throw errorOf(key, 'acquired', outcome);
     }
   }
 
   async #checkInstances() {
-    const fault = await checkInstances(this.#pool, () => now() >= this.#deadline || anyAborted(this.#signals));
+    const failure = await checkInstances(this.#pool, () => now() >= this.#deadline || anyAborted(this.#signals));
     this.#throwIfAborted();
-    if (fault) throw errorOf(this.#terms.key, 'acquired', { fault });
+    if (failure) throw errorOf(this.#params.key, 'acquired', { failure });
   }
 
   /**
@@ -122,18 +122,18 @@ class Acquisition {
    * @param {bigint} owner
    * @returns {Promise<import('./request').Outcome>}
    */
-  async #giveUp(request, owner) {
+  async #cancel(request, owner) {
     const { connection } = request;
-    if (!connection) return { fault: this.#pool.withdraw(request) };
-    const fault = faults.silent(connection.label);
+    if (!connection) return { failure: this.#pool.withdraw(request) };
+    const failure = failures.timedOut(connection.label);
     if (request.kind === 'wait') {
-      connection.write({ op: 'C', text: this.#terms.key, id: owner });
+      connection.write({ op: 'C', text: this.#params.key, id: owner });
       await request.until(now() + MARGIN_MS, this.#signals);
     }
     if (request.outcome) return request.outcome;
     if (anyAborted(this.#signals)) this.#pool.track(this.#cleanUp(request, connection));
-    else connection.fail(fault);
-    return { fault, doubt: true };
+    else connection.fail(failure);
+    return { failure, uncertain: true };
   }
 
   /**
@@ -144,12 +144,12 @@ class Acquisition {
   async #cleanUp(request, connection) {
     await request.until(request.kind === 'wait' ? now() + MARGIN_MS : this.#deadline);
     request.onSettled = () => {
-      if (request.outcome?.answer?.op === 'A') this.#giveBack(request.outcome.answer.token);
+      if (request.outcome?.response?.op === 'A') this.#releaseInBackground(request.outcome.response.token);
     };
     if (request.outcome) {
       request.onSettled();
     } else {
-      this.#pool.leave(connection);
+      this.#pool.failOver(connection);
       connection.abandon(request);
     }
   }
@@ -160,14 +160,14 @@ class Acquisition {
    * @param {number} sentAt of the acquire
    */
   async #renew(token, sentAt) {
-    const { key, lease } = this.#terms;
-    const deadline = Math.min(this.#deadline, now() + (this.#isLong ? TRANSPORT_MS : MARGIN_MS));
+    const { key, lease } = this.#params;
+    const deadline = Math.min(this.#deadline, now() + (this.#isLong ? REQUEST_MS : MARGIN_MS));
     const result = await renew(this.#pool, { key, token, lease }, { deadline, signals: this.#signals });
     this.#throwIfAborted();
-    this.#strayed = result.stray;
-    if (!result.fault && result.answer.op !== 'N') return result.sentAt;
-    if (result.fault && !this.#isLong) return sentAt;
-    const why = result.fault?.text ?? 'it was over already';
+    this.#mayShorten = result.mayShorten;
+    if (!result.failure && result.response.op !== 'N') return result.sentAt;
+    if (result.failure && !this.#isLong) return sentAt;
+    const why = result.failure?.text ?? 'it was over already';
     throw new UnknownError(`'${key}' was granted, but its lease could not be confirmed: ${why}`, { key });
   }
 }

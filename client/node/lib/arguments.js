@@ -7,11 +7,11 @@ const { DAY_MS, ENDPOINTS_MAX, LEASE_MIN_MS, LIMIT_MAX, TEXT_MAX } = require('./
 
 /**
  * @typedef {{host: string, port: number, label: string}} Endpoint
- * @typedef {ReturnType<typeof checkTerms>} Terms
+ * @typedef {ReturnType<typeof checkParams>} AcquireParams
  */
 
 /** @param {string} name @param {string} rule @param {unknown} value */
-function wrong(name, rule, value) {
+function invalid(name, rule, value) {
   const shown = inspect(value, { depth: 0, maxStringLength: 60, breakLength: Infinity });
   return new InvalidError(`${name} must be ${rule}, not ${shown}`);
 }
@@ -19,7 +19,7 @@ function wrong(name, rule, value) {
 /** A misspelt option would silently mean its default. @param {unknown} options @param {string[]} known */
 function checkOptions(options, known) {
   const isPlain = Object.prototype.toString.call(options) === '[object Object]'; // a URL or a signal has no keys
-  if (!options || !isPlain) throw wrong('the options', `an object with ${known.join(', ')}`, options);
+  if (!options || !isPlain) throw invalid('the options', `an object with ${known.join(', ')}`, options);
   const unknown = Object.keys(options).find((name) => !known.includes(name));
   if (unknown !== undefined) throw new InvalidError(`there is no option '${unknown}' here, only ${known.join(', ')}`);
 }
@@ -27,9 +27,9 @@ function checkOptions(options, known) {
 /** @param {unknown} key */
 function checkKey(key) {
   if (typeof key !== 'string' || key === '' || Buffer.byteLength(key) > TEXT_MAX) {
-    throw wrong('a key', `a string of 1 to ${TEXT_MAX} bytes`, key);
+    throw invalid('a key', `a string of 1 to ${TEXT_MAX} bytes`, key);
   }
-  if (/[\n\p{Surrogate}]/u.test(key)) throw wrong('a key', 'well-formed Unicode without a line feed', key);
+  if (/[\n\p{Surrogate}]/u.test(key)) throw invalid('a key', 'well-formed Unicode without a line feed', key);
   return key;
 }
 
@@ -37,31 +37,31 @@ function checkKey(key) {
 function checkToken(given) {
   const token = typeof given === 'string' && /^\s*\d{1,20}\s*$/.test(given) ? BigInt(given) : given;
   if (typeof token === 'bigint' && token > 0n && token < 2n ** 64n) return token;
-  throw wrong('a token', 'a positive BigInt of 64 bits, or its digits as a string', given);
+  throw invalid('a token', 'a positive BigInt of 64 bits, or its digits as a string', given);
 }
 
-/** @param {string} name @param {number} value @param {number} least @param {number} most */
-function checkCount(name, value, least, most) {
-  if (Number.isInteger(value) && value >= least && value <= most) return value;
-  throw wrong(name, `a whole number from ${least} to ${most}`, value);
+/** @param {string} name @param {number} value @param {number} min @param {number} max */
+function checkCount(name, value, min, max) {
+  if (Number.isInteger(value) && value >= min && value <= max) return value;
+  throw invalid(name, `a whole number from ${min} to ${max}`, value);
 }
 
-/** @param {string} name @param {unknown} value @param {number} least */
-function checkTime(name, value, least) {
-  if (typeof value === 'number' && value >= least && value <= DAY_MS) return Math.ceil(value);
-  throw wrong(name, `a number of milliseconds from ${least} to ${DAY_MS} (a day)`, value);
+/** @param {string} name @param {unknown} value @param {number} min */
+function checkTime(name, value, min) {
+  if (typeof value === 'number' && value >= min && value <= DAY_MS) return Math.ceil(value);
+  throw invalid(name, `a number of milliseconds from ${min} to ${DAY_MS} (a day)`, value);
 }
 
 /** @param {unknown} lease */
 const checkLease = (lease) => checkTime('lease', lease, LEASE_MIN_MS);
 
 /** @param {string} key @param {import('../index').AcquireOptions} options */
-function checkTerms(key, options) {
+function checkParams(key, options) {
   checkOptions(options, ['wait', 'lease', 'limit', 'shared', 'renew', 'signal']);
   const { wait = 0, lease = 30_000, limit, shared = false, renew = true, signal } = options;
-  if (typeof shared !== 'boolean') throw wrong('shared', 'true or false', shared);
-  if (typeof renew !== 'boolean') throw wrong('renew', 'true or false', renew);
-  if (signal && typeof signal.throwIfAborted !== 'function') throw wrong('signal', 'an AbortSignal', signal);
+  if (typeof shared !== 'boolean') throw invalid('shared', 'true or false', shared);
+  if (typeof renew !== 'boolean') throw invalid('renew', 'true or false', renew);
+  if (signal && typeof signal.throwIfAborted !== 'function') throw invalid('signal', 'an AbortSignal', signal);
   if (shared && limit !== undefined) throw new InvalidError('give either shared or limit, not both');
   return {
     key: checkKey(key),
@@ -75,7 +75,7 @@ function checkTerms(key, options) {
 
 /** Names are cut, never refused. @param {unknown} name */
 function checkName(name) {
-  if (typeof name !== 'string') throw wrong('name', 'a string', name);
+  if (typeof name !== 'string') throw invalid('name', 'a string', name);
   return name.replace(/\s+/g, ' ').trim().slice(0, TEXT_MAX / 4);
 }
 
@@ -100,7 +100,7 @@ function parseEndpoint(given) {
 /** @param {unknown} given */
 function parseEndpoints(given) {
   const lists = [given].flat();
-  if (lists.some((list) => typeof list !== 'string')) throw wrong('endpoints', 'a string or an array of them', given);
+  if (lists.some((list) => typeof list !== 'string')) throw invalid('endpoints', 'a string or an array of them', given);
   const words = lists.join(',').match(/[^,\s]+/g);
   if (!words) throw new InvalidError('no endpoint is named; write HOST:PORT');
   if (words.length > ENDPOINTS_MAX) throw new InvalidError(`more than ${ENDPOINTS_MAX} endpoints`);
@@ -108,5 +108,5 @@ function parseEndpoints(given) {
 }
 
 module.exports = {
-  wrong, checkOptions, checkKey, checkToken, checkCount, checkLease, checkTerms, checkName, parseEndpoints,
+  invalid, checkOptions, checkKey, checkToken, checkCount, checkLease, checkParams, checkName, parseEndpoints,
 };

@@ -6,10 +6,10 @@ const path = require('node:path');
 const { isGeneratorFunction } = require('node:util').types;
 const { Acquisition } = require('./acquire');
 const args = require('./arguments');
-const { ask, errorOf, release, renew, strayError } = require('./ask');
+const { sendIdempotent, errorOf, release, renew, unansweredRenewalError } = require('./idempotent');
 const { Credentials } = require('./credentials');
 const { LostError } = require('./errors');
-const { CLOSED } = require('./faults');
+const { CLOSED } = require('./failures');
 const { heldError, stateOf } = require('./holder');
 const { INDEX_MAX } = require('./limits');
 const { Lock, asyncDispose } = require('./lock');
@@ -39,7 +39,7 @@ class Client {
 
   /** @param {string} key @param {api.AcquireOptions} options */
   async acquire(key, options = {}) {
-    const acquisition = new Acquisition(this.#pool, args.checkTerms(key, options));
+    const acquisition = new Acquisition(this.#pool, args.checkParams(key, options));
     const lock = await this.#pool.track(acquisition.run());
     if (lock) return lock;
     throw await heldError(key, acquisition.connection);
@@ -47,7 +47,7 @@ class Client {
 
   /** @param {string} key @param {api.AcquireOptions} options */
   async tryAcquire(key, options = {}) {
-    return this.#pool.track(new Acquisition(this.#pool, args.checkTerms(key, options)).run());
+    return this.#pool.track(new Acquisition(this.#pool, args.checkParams(key, options)).run());
   }
 
   /**
@@ -59,25 +59,25 @@ class Client {
    */
   async using(key, options, work) {
     if (typeof options === 'function') {
-      if (work !== undefined) throw args.wrong('the last argument', 'the work', work);
+      if (work !== undefined) throw args.invalid('the last argument', 'the work', work);
       return this.using(key, {}, options);
     }
-    if (typeof work !== 'function') throw args.wrong('the work', 'a function', work);
-    if (isGeneratorFunction(work)) throw args.wrong('the work', 'no generator (it would run after the release)', work);
+    if (typeof work !== 'function') throw args.invalid('the work', 'a function', work);
+    if (isGeneratorFunction(work)) throw args.invalid('the work', 'no generator (it would run after the release)', work);
     return Lock.guard(await this.acquire(key, options), work, options?.signal);
   }
 
   /** @param {string} key @param {bigint | string} given @param {api.AdoptOptions} options */
   async adopt(key, given, options = {}) {
     args.checkOptions(options, ['lease', 'renew']);
-    const terms = args.checkTerms(key, options);
+    const params = args.checkParams(key, options);
     const token = args.checkToken(given);
-    const result = await renew(this.#pool, { key, token, lease: terms.lease, shorten: true });
-    if (result.fault) throw errorOf(key, 'renewed', result);
-    if (result.answer.op === 'N') throw new LostError(`token ${token} does not hold '${key}'`, { key, certain: true });
-    if (this.#closed) throw errorOf(key, 'acquired', { fault: CLOSED });
-    if (result.stray) throw strayError(key, 'was renewed, but not adopted'); // others may have the token, too
-    const lock = new Lock(this.#pool, terms, { token, ...result });
+    const result = await renew(this.#pool, { key, token, lease: params.lease, shorten: true });
+    if (result.failure) throw errorOf(key, 'renewed', result);
+    if (result.response.op === 'N') throw new LostError(`token ${token} does not hold '${key}'`, { key, certain: true });
+    if (this.#closed) throw errorOf(key, 'acquired', { failure: CLOSED });
+    if (result.mayShorten) throw unansweredRenewalError(key, 'was renewed, but not adopted'); // others may have the token, too
+    const lock = new Lock(this.#pool, params, { token, ...result });
     lock.check();
     return lock;
   }
@@ -85,21 +85,21 @@ class Client {
   /** @param {string} key @param {bigint | string} token */
   async release(key, token) {
     const result = await release(this.#pool, args.checkKey(key), args.checkToken(token));
-    if (result.fault) throw errorOf(key, 'released', result);
-    return result.answer.op === 'R';
+    if (result.failure) throw errorOf(key, 'released', result);
+    return result.response.op === 'R';
   }
 
   /** @param {string} key */
   async who(key, index = 0) {
     const id = BigInt(args.checkCount('index', index, 0, INDEX_MAX));
-    const { answer, fault } = await ask(this.#pool, { op: 'W', text: args.checkKey(key), id });
-    if (fault) throw errorOf(key, 'looked up', { fault });
-    return stateOf(answer);
+    const { response, failure } = await sendIdempotent(this.#pool, { op: 'W', text: args.checkKey(key), id });
+    if (failure) throw errorOf(key, 'looked up', { failure });
+    return stateOf(response);
   }
 
   async ping() {
-    const { fault } = await ask(this.#pool, { op: 'P', text: '', id: 0n }, { kind: 'once' });
-    if (fault) throw new fault.type(fault.text, { cause: fault.cause });
+    const { failure } = await sendIdempotent(this.#pool, { op: 'P', text: '', id: 0n }, { kind: 'once' });
+    if (failure) throw new failure.type(failure.text, { cause: failure.cause });
   }
 
   close() {

@@ -8,13 +8,13 @@
 'use strict';
 
 const net = require('node:net');
-const faults = require('./faults');
+const failures = require('./failures');
 const limits = require('./limits');
 const { Alarm, now } = require('./time');
 const wire = require('./wire');
 
 /**
- * @import {Fault} from './faults'
+ * @import {Failure} from './failures'
  * @import {Request} from './request'
  */
 
@@ -25,23 +25,23 @@ class Connection {
   /** Whether its server can decide now. */
   ready = true;
   /** Whether its server answered the probe with I, and so knows S, L, W and F. */
-  modern = false;
+  hasInfo = false;
   /** The id of its cluster; 0: none, or not known. */
   instance = 0n;
   /** Whether its TLS handshake takes so long that other servers are tried meanwhile. */
   slow = false;
-  greeted = false;
-  hasAnswered = false;
-  heardAt = 0;
+  established = false;
+  hasResponded = false;
+  receivedAt = 0;
   /** @type {Set<Request>} the requests that were sent, and that somebody waits for */ awaited = new Set();
 
   /** @type {Map<bigint | undefined, {frame: wire.Frame, request: Request}[]>} abandoned ones too, oldest first */
   #unanswered = new Map();
   /** @type {Buffer | undefined} */ #unread;
   /** @type {Buffer[]} */ #unwritten = [];
-  #alarm = new Alarm(() => (this.greeted ? this.#watch() : this.#overdue()));
+  #alarm = new Alarm(() => (this.established ? this.#watch() : this.#overdue()));
   #level = 0;
-  /** @type {wire.Frame | undefined} while it is unanswered */ #inquiry;
+  /** @type {wire.Frame | undefined} while it is unanswered */ #reasonQuery;
   #quietSince = 0;
   #pingedAt = -Infinity;
   #pool;
@@ -51,15 +51,15 @@ class Connection {
   /**
    * @param {import('./pool').Pool} pool
    * @param {import('./servers').Server} server
-   * @param {import('./pool').Lane} lane
+   * @param {import('./pool').ConnectionGroup} group
    */
-  constructor(pool, server, lane) {
+  constructor(pool, server, group) {
     const { credentials, servers } = pool;
     this.#pool = pool;
     this.server = server;
-    this.lane = lane;
+    this.group = group;
     this.label = server.endpoint.label;
-    this.turn = servers.turn;
+    this.generation = servers.generation;
 
     /** @type {net.Socket} */
     const socket = credentials?.connect(server) ?? net.connect(server.endpoint.port, server.address);
@@ -67,17 +67,17 @@ class Connection {
     this.#identity = credentials?.identity ?? 'this client';
     this.#alarm.set(now() + limits.DIAL_MS);
     socket.on('connect', () => {
-      socket.setNoDelay(true).setKeepAlive(true, limits.PING_PATIENCE_MS);
-      this.#alarm.set(now() + (servers.count > 1 ? limits.GREETING_MS : limits.PING_PATIENCE_MS));
+      socket.setNoDelay(true).setKeepAlive(true, limits.PING_TIMEOUT_MS);
+      this.#alarm.set(now() + (servers.count > 1 ? limits.PROBE_MS : limits.PING_TIMEOUT_MS));
     });
     socket.on(credentials ? 'secureConnect' : 'connect', () => {
       socket.write(Buffer.concat([wire.PROBE_3, wire.PROBE].map((id) => wire.encode({ op: 'P', id, text: '' }))));
     });
     socket.on('data', (bytes) => this.#read(bytes));
-    socket.on('end', () => this.fail(faults.unreachable(`${this.label} closed the connection`)));
+    socket.on('end', () => this.fail(failures.unreachable(`${this.label} closed the connection`)));
     socket.on('error', (error) => this.fail('authorizationError' in socket && socket.authorizationError
-      ? faults.insecure(`the certificate of ${this.label} is not trusted: ${error.message}`, error)
-      : faults.ofSocket(error, this.label)));
+      ? failures.insecure(`the certificate of ${this.label} is not trusted: ${error.message}`, error)
+      : failures.ofSocket(error, this.label)));
   }
 
   get usable() {
@@ -90,12 +90,12 @@ class Connection {
     request.frame = frame;
     request.connection = this;
     request.sentAt = time;
-    if (!this.modern && 'SLW'.includes(frame.op)) {
-      request.settle({ fault: faults.tooOld(this.label) });
+    if (!this.hasInfo && 'SLW'.includes(frame.op)) {
+      request.settle({ failure: failures.tooOld(this.label) });
       return;
     }
     if ('AS'.includes(frame.op) && this.#pool.hasConflict()) {
-      request.settle({ fault: faults.HELD_BACK });
+      request.settle({ failure: failures.INSTANCE_CONFLICT });
       return;
     }
     if (this.awaited.size === 0) this.#quietSince = time;
@@ -123,13 +123,13 @@ class Connection {
     this.write({ op: 'P', id: PING, text: '' });
   }
 
-  /** Pings, or closes the connection if a ping has been unanswered for so long. @param {number} patience */
-  challenge(patience) {
-    if (this.#pingedAt <= this.heardAt) {
+  /** Pings, or closes the connection if a ping has been unanswered for so long. @param {number} timeout */
+  challenge(timeout) {
+    if (this.#pingedAt <= this.receivedAt) {
       this.#pingedAt = now();
       this.write({ op: 'P', id: PING, text: '' });
-    } else if (now() >= this.#pingedAt + patience) {
-      this.fail(faults.silent(this.label));
+    } else if (now() >= this.#pingedAt + timeout) {
+      this.fail(failures.timedOut(this.label));
     }
   }
 
@@ -145,27 +145,27 @@ class Connection {
     this.#closeIfDone();
   }
 
-  /** Closes, and holds it against the server. @param {Fault} fault */
-  fail(fault, { doubt = true } = {}) {
+  /** Closes, and holds it against the server. @param {Failure} failure */
+  fail(failure, { uncertain = true } = {}) {
     if (this.state === 'closed') return;
     const wasRetired = this.state === 'retired';
-    this.close(fault, { doubt });
-    if (!wasRetired) this.#pool.onFault(this, fault);
+    this.close(failure, { uncertain });
+    if (!wasRetired) this.#pool.onFailure(this, failure);
   }
 
-  /** @param {Fault} fault for the requests that are unanswered */
-  close(fault, { doubt = true } = {}) {
+  /** @param {Failure} failure for the requests that are unanswered */
+  close(failure, { uncertain = true } = {}) {
     this.state = 'closed';
-    this.lane.connections.delete(this);
+    this.group.connections.delete(this);
     this.#alarm.clear();
     this.#socket.destroy();
-    for (const { request } of [...this.#unanswered.values()].flat()) request.settle({ fault, doubt });
+    for (const { request } of [...this.#unanswered.values()].flat()) request.settle({ failure, uncertain });
     this.#unanswered.clear();
     this.awaited.clear();
   }
 
   #closeIfDone() {
-    if (this.state === 'retired' && this.awaited.size === 0) this.close(faults.silent(this.label));
+    if (this.state === 'retired' && this.awaited.size === 0) this.close(failures.timedOut(this.label));
   }
 
   #overdue() {
@@ -174,7 +174,7 @@ class Connection {
       this.#alarm.set(now() + limits.HANDSHAKE_MS);
       this.#pool.dispatchSoon();
     } else {
-      this.fail(faults.silent(this.label));
+      this.fail(failures.timedOut(this.label));
     }
   }
 
@@ -182,15 +182,15 @@ class Connection {
     const time = now();
     const quiet = time - this.#quietSince;
     if (this.awaited.size === 0) {
-      if (this.usable && !this.lane.waits) return;
+      if (this.usable && !this.group.waits) return;
       if (quiet >= limits.IDLE_MS) this.retire();
       else this.#alarm.set(time + limits.PING_AFTER_MS);
     } else if (quiet < limits.PING_AFTER_MS) {
       this.#alarm.set(this.#quietSince + limits.PING_AFTER_MS);
     } else {
       this.ping();
-      const end = this.#pingedAt + limits.PING_PATIENCE_MS;
-      if (time >= end) this.fail(faults.silent(this.label));
+      const end = this.#pingedAt + limits.PING_TIMEOUT_MS;
+      if (time >= end) this.fail(failures.timedOut(this.label));
       else this.#alarm.set(Math.min(end, time + limits.PING_AFTER_MS));
     }
   }
@@ -198,100 +198,100 @@ class Connection {
   /** @param {Buffer} chunk */
   #read(chunk) {
     const bytes = this.#unread ? Buffer.concat([this.#unread, chunk]) : chunk;
-    this.heardAt = this.#quietSince = now();
+    this.receivedAt = this.#quietSince = now();
     let at = 0;
     while (this.state !== 'closed') {
       const next = wire.decode(bytes, at);
       if (!next) break;
-      if ('garbage' in next) {
-        this.fail(faults.unreachable(`${this.label} sent ${next.garbage}: is that the client port of a Loquet server?`));
+      if ('malformed' in next) {
+        this.fail(failures.unreachable(`${this.label} sent ${next.malformed}: is that the client port of a Loquet server?`));
       } else {
         at = next.end;
-        this.#take(next.frame);
+        this.#handleFrame(next.frame);
       }
     }
     this.#unread = at < bytes.length ? bytes.subarray(at) : undefined;
     this.#closeIfDone();
   }
 
-  /** @param {wire.Answer | wire.Notice} frame */
-  #take(frame) {
+  /** @param {wire.Response | wire.Notification} frame */
+  #handleFrame(frame) {
     if (frame.op === 'E') {
       // A server that knows the probe sends no E while an outcome is open.
-      this.fail(faults.ofError(frame, this.label), { doubt: !this.modern });
+      this.fail(failures.ofError(frame, this.label), { uncertain: !this.hasInfo });
     } else if (frame.op === 'I') {
       const changed = this.ready !== (frame.ready !== 0);
-      this.modern = true;
+      this.hasInfo = true;
       this.#level = frame.level;
       this.ready = frame.ready !== 0;
-      if (changed && this.state === 'open') this.#announce();
+      if (changed && this.state === 'open') this.#reportState();
     } else if (frame.op === 'D') {
       this.instance = frame.id;
       this.#pool.onInstance();
-    } else if (frame.op === 'P' && !this.greeted && [wire.PROBE, wire.PROBE_3].includes(frame.id)) {
-      if (frame.id === wire.PROBE) this.#takePong();
-    } else if (this.#inquiry && wire.answers(frame, this.#inquiry)) {
-      this.#takeReason(frame, this.#inquiry);
+    } else if (frame.op === 'P' && !this.established && [wire.PROBE, wire.PROBE_3].includes(frame.id)) {
+      if (frame.id === wire.PROBE) this.#handlePong();
+    } else if (this.#reasonQuery && wire.isResponseTo(frame, this.#reasonQuery)) {
+      this.#handleReason(frame, this.#reasonQuery);
     } else if (frame.op !== 'P' || frame.id !== PING) {
       this.#match(frame);
     }
   }
 
-  #takePong() {
+  #handlePong() {
     const key = !this.ready && this.#level >= 3 ? this.#pool.queuedKey() : '';
     if (key) {
-      this.#inquiry = { op: 'X', text: key, id: 0n, lease: 0 };
-      this.write(this.#inquiry);
+      this.#reasonQuery = { op: 'X', text: key, id: 0n, lease: 0 };
+      this.write(this.#reasonQuery);
     } else {
       this.#open();
-      this.#announce();
+      this.#reportState();
     }
   }
 
-  /** @param {wire.Answer} answer @param {wire.Frame} inquiry */
-  #takeReason(answer, inquiry) {
-    const fault = answer.op === 'F' ? faults.ofReason(answer.reason, inquiry, this.label, this.#identity) : undefined;
-    this.#inquiry = undefined;
+  /** @param {wire.Response} response @param {wire.Frame} query */
+  #handleReason(response, query) {
+    const failure = response.op === 'F' ? failures.ofReason(response.reason, query, this.label, this.#identity) : undefined;
+    this.#reasonQuery = undefined;
     this.#open();
-    if (!this.ready && (fault?.quarantined || !fault?.leaderless)) this.#pool.onQuarantine(this);
-    this.#announce(fault?.quarantined ? fault : undefined);
+    if (!this.ready && (failure?.quarantined || !failure?.leaderless)) this.#pool.onQuarantine(this);
+    this.#reportState(failure?.quarantined ? failure : undefined);
   }
 
   #open() {
     this.state = 'open';
-    this.greeted = true;
+    this.established = true;
     this.#alarm.set(now() + limits.PING_AFTER_MS);
-    if (this.modern && this.#pool.name) this.write({ op: 'I', text: this.#pool.name });
+    if (this.hasInfo && this.#pool.name) this.write({ op: 'I', text: this.#pool.name });
   }
 
-  #announce(obstacle = faults.noLeader(this.label)) {
+  #reportState(whyNotReady = failures.noLeader(this.label)) {
     if (this.ready) this.#pool.onReady(this);
-    else this.#pool.onFault(this, obstacle);
+    else this.#pool.onFailure(this, whyNotReady);
   }
 
-  /** @param {wire.Answer} answer */
-  #match(answer) {
-    const same = this.#unanswered.get(answer.id) ?? [];
-    const index = same.findIndex(({ frame }) => wire.answers(answer, frame));
+  /** @param {wire.Response} response */
+  #match(response) {
+    const same = this.#unanswered.get(response.id) ?? [];
+    const index = same.findIndex(({ frame }) => wire.isResponseTo(response, frame));
     if (index < 0) {
-      this.fail(faults.unreachable(`${this.label} answered what was not asked`));
+      this.fail(failures.unreachable(`${this.label} answered what was not asked`));
       return;
     }
     const [{ frame, request }] = same.splice(index, 1);
-    if (same.length === 0) this.#unanswered.delete(answer.id);
+    if (same.length === 0) this.#unanswered.delete(response.id);
     this.awaited.delete(request);
-    if (answer.op !== 'F') {
-      this.hasAnswered = true;
-      this.#pool.onAnswer(this);
-      request.settle({ answer });
+    if (response.op !== 'F') {
+      this.hasResponded = true;
+      this.#pool.onResponse(this);
+      request.settle({ response });
       return;
     }
-    const fault = faults.ofReason(answer.reason, frame, this.label, this.#identity);
-    request.settle({ fault });
+    const failure = failures.ofReason(response.reason, frame, this.label, this.#identity);
+    request.settle({ failure });
     // A single attempt is refused during any election, which is no reason to leave.
-    if (fault.leaderless && request.kind !== 'once' && this.usable) {
+    if (failure.leaderless && request.kind !== 'once' && this.usable) {
       this.ready = false;
-      this.#pool.onFault(this, fault);
+      this.#pool.onFailure(this, failure);
     }
   }
 }

@@ -2,7 +2,7 @@
 'use strict';
 
 const { HeldError } = require('./errors');
-const { WHO_MS } = require('./limits');
+const { HOLDER_QUERY_MS } = require('./limits');
 const { Request } = require('./request');
 const { now } = require('./time');
 
@@ -10,13 +10,13 @@ const { now } = require('./time');
 
 const UNKNOWN_AGE = 2n ** 64n - 1n;
 
-/** @param {import('./wire').Answer | undefined} answer @returns {KeyState} */
-function stateOf(answer) {
-  if (answer?.op !== 'W') return { holder: null, holders: 0, waiters: 0 };
-  const { holders, limit, waiters, held, left } = answer;
-  const [identity, ...claim] = answer.name.split(' ');
+/** @param {import('./wire').Response | undefined} response @returns {KeyState} */
+function stateOf(response) {
+  if (response?.op !== 'W') return { holder: null, holders: 0, waiters: 0 };
+  const { holders, limit, waiters, held, left } = response;
+  const [identity, ...claim] = response.name.split(' ');
   const heldFor = held === UNKNOWN_AGE ? null : Number(held);
-  const holder = answer.id < holders ? { identity, name: claim.join(' '), heldFor, remaining: left, limit } : null;
+  const holder = response.id < holders ? { identity, name: claim.join(' '), heldFor, remaining: left, limit } : null;
   return { holder, holders, waiters };
 }
 
@@ -42,14 +42,14 @@ function describe({ holder, holders, waiters }) {
  * @param {import('./connection').Connection | undefined} connection
  */
 async function heldError(key, connection) {
-  const request = new Request(() => ({ op: 'W', text: key, id: 0n }), now() + WHO_MS, 'once');
+  const request = new Request(() => ({ op: 'W', text: key, id: 0n }), now() + HOLDER_QUERY_MS, 'once');
   if (connection?.usable) {
     connection.put(request, now());
     connection.flush();
     await request.until(request.deadline);
     connection.abandon(request);
   }
-  const state = stateOf(request.outcome?.answer);
+  const state = stateOf(request.outcome?.response);
   return new HeldError(`'${key}' is held by ${describe(state)}`, { key, holder: state.holder });
 }
 

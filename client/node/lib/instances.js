@@ -3,7 +3,7 @@
 'use strict';
 
 const { setTimeout: sleep } = require('node:timers/promises');
-const faults = require('./faults');
+const failures = require('./failures');
 const { INSTANCE_CHECK_MS } = require('./limits');
 const { now } = require('./time');
 
@@ -18,7 +18,7 @@ function conflict(connections) {
   if (!other) return undefined;
   const [first, second] = [known[0], other]
     .map(({ label, instance }) => `${label} is in ${instance.toString(16).padStart(16, '0')}`);
-  return faults.unreachable(`the endpoints lead to two cluster instances: ${first}, ${second}`);
+  return failures.unreachable(`the endpoints lead to two cluster instances: ${first}, ${second}`);
 }
 
 /**
@@ -31,10 +31,10 @@ async function checkInstances(pool, isOver) {
   for (;;) {
     const connections = pool.connections();
     const suspected = conflict(connections);
-    const proven = conflict(connections.filter(({ heardAt }) => heardAt > began));
-    if (!suspected || proven || isOver()) return proven ?? suspected;
+    const confirmed = conflict(connections.filter(({ receivedAt }) => receivedAt > began));
+    if (!suspected || confirmed || isOver()) return confirmed ?? suspected;
     for (const connection of connections) {
-      if (connection.instance !== 0n && connection.heardAt <= began) connection.challenge(INSTANCE_CHECK_MS);
+      if (connection.instance !== 0n && connection.receivedAt <= began) connection.challenge(INSTANCE_CHECK_MS);
     }
     await sleep(POLL_MS);
   }

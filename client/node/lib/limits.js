@@ -10,25 +10,25 @@ module.exports = {
   DAY_MS: 86_400_000,
 
   /** For whatever does not wait: one attempt, a release, a renewal, a question (duty 7). */
-  TRANSPORT_MS: 5000,
+  REQUEST_MS: 5000,
   /** For the answer to a cancel (duty 3). */
   MARGIN_MS: 1250,
   /** A request is not sent elsewhere sooner: one lost packet costs 200 ms and more. */
-  ANSWER_MIN_MS: 500,
+  RESPONSE_MIN_MS: 500,
   /** To learn who holds a lock that was refused. A live server needs a few ms. */
-  WHO_MS: 250,
+  HOLDER_QUERY_MS: 250,
   /** For what is still under way when the client is closed. */
   CLOSE_MS: 2000,
 
   /** To connect: enough for one lost SYN. */
   DIAL_MS: 2000,
   /** For a new connection's first answer, if there are other servers to try. */
-  GREETING_MS: 1000,
+  PROBE_MS: 1000,
   /** What a crowded server allows for a TLS handshake. Beginning anew would only lengthen its queue. */
   HANDSHAKE_MS: 10_000,
   /** A server that owes answers is pinged after this silence, and left if it stays silent. */
   PING_AFTER_MS: 2000,
-  PING_PATIENCE_MS: 5000,
+  PING_TIMEOUT_MS: 5000,
   /** For a connection to prove that it is live, when connections lead to two cluster instances. */
   INSTANCE_CHECK_MS: 2000,
   /** A spare connection is closed after this time. */

@@ -5,15 +5,15 @@
 'use strict';
 
 const { checkLease, checkOptions } = require('./arguments');
-const { errorOf, release, renew, strayError } = require('./ask');
+const { errorOf, release, renew, unansweredRenewalError } = require('./idempotent');
 const { InvalidError, LostError } = require('./errors');
-const { LEASE_SHARE, RENEW_MAX_MS, RENEW_RETRY_MAX_MS, TRANSPORT_MS, WAKE_MS } = require('./limits');
+const { LEASE_SHARE, RENEW_MAX_MS, RENEW_RETRY_MAX_MS, REQUEST_MS, WAKE_MS } = require('./limits');
 const { Alarm, now, onAbort } = require('./time');
 
 /** @type {typeof Symbol.asyncDispose} before Node.js 18.18, the symbol that compilers fall back on */
 const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
 
-const TAKEN = 'its lease has ended, or it was released by somebody else';
+const NOT_HELD = 'its lease has ended, or it was released by somebody else';
 
 /**
  * When a lock counts as lost. That leaves the work a tenth of the lease, a second at most, to stop.
@@ -31,15 +31,15 @@ class Lock {
   #endsAt = 0;
   #renewAt = 0;
   /** The shortest lease of a renewal that went unanswered. It may yet arrive, and replace a later one. */
-  #strayLease = Infinity;
+  #unansweredLease = Infinity;
   /** Whether the servers have come to refuse a lease of this length, except to those who have it. */
   #capped = false;
   #ended = false;
   #detached = false;
   /** Whether an earlier release went unanswered, so that a later one may find its work done. */
-  #strayRelease = false;
+  #unansweredRelease = false;
   /** @type {LostError | undefined} */ #loss;
-  /** @type {import('./faults').Fault | undefined} why the latest renewal failed */ #fault;
+  /** @type {import('./failures').Failure | undefined} why the latest renewal failed */ #failure;
   /** @type {AbortController | undefined} for the work; made on demand, as it costs more than all the rest */ #work;
   /** @type {{done: Promise<unknown>, stop: AbortController} | undefined} */ #renewal;
   /** @type {ReturnType<typeof release> | undefined} */ #release;
@@ -48,16 +48,16 @@ class Lock {
 
   /**
    * @param {import('./pool').Pool} pool
-   * @param {{key: string, lease: number, renew: boolean}} terms
-   * @param {{token: bigint, sentAt: number, stray: boolean}} grant
+   * @param {{key: string, lease: number, renew: boolean}} params
+   * @param {{token: bigint, sentAt: number, mayShorten: boolean}} grant
    */
-  constructor(pool, { key, lease, renew: renews }, { token, sentAt, stray }) {
+  constructor(pool, { key, lease, renew: renews }, { token, sentAt, mayShorten }) {
     this.key = key;
     this.token = token;
     this.#pool = pool;
     this.#lease = lease;
     this.#renews = renews;
-    if (stray) this.#strayLease = lease;
+    if (mayShorten) this.#unansweredLease = lease;
     this.#forgetClient = onAbort(pool.closing, () => this.#lose('the client was closed', { certain: false }));
     this.#countFrom(sentAt);
     this.#schedule();
@@ -66,7 +66,7 @@ class Lock {
   get held() {
     if (!this.#ended && now() >= this.#endsAt) {
       const why = this.#renews ? 'no renewal was confirmed in time' : 'its lease was not renewed';
-      this.#lose(this.#fault ? `${why}: ${this.#fault.text}` : why, { certain: false });
+      this.#lose(this.#failure ? `${why}: ${this.#failure.text}` : why, { certain: false });
     }
     return !this.#ended;
   }
@@ -97,16 +97,18 @@ class Lock {
     this.check();
     const result = await this.#renewFor(lease ?? this.#lease, { shorten: true });
     this.check();
-    if (result.fault) throw errorOf(this.key, 'renewed', result);
-    if (this.#strayLease < this.#lease) throw strayError(this.key, 'was renewed, but for how long is unknown');
+    if (result.failure) throw errorOf(this.key, 'renewed', result);
+    if (this.#unansweredLease < this.#lease) {
+      throw unansweredRenewalError(this.key, 'was renewed, but for how long is unknown');
+    }
   }
 
   async release() {
     if (this.#detached) return false;
     const result = await this.#releaseOnce();
     if (this.#loss) return false;
-    if (result.answer) return result.answer.op === 'R';
-    this.#strayRelease ||= result.doubt;
+    if (result.response) return result.response.op === 'R';
+    this.#unansweredRelease ||= result.uncertain;
     this.#release = undefined; // so that it can be tried again
     throw errorOf(this.key, 'released', result);
   }
@@ -114,7 +116,7 @@ class Lock {
   async detach() {
     while (this.#renewal) await this.#renewal.done; // it must not arrive after one of the next holder
     this.check();
-    if (this.#strayLease < Infinity) throw strayError(this.key, 'was not detached'); // the next holder would not know
+    if (this.#unansweredLease < Infinity) throw unansweredRenewalError(this.key, 'was not detached'); // the next holder would not know
     this.#end();
     this.#detached = true;
     return this.token;
@@ -123,8 +125,8 @@ class Lock {
   /** A release that fails is no failure of the work: that was done under the lock, which ends with its lease. */
   async [asyncDispose]() {
     if (this.held || (this.#release && !this.#loss)) { // the work may have released it, and not looked at the result
-      const { answer, doubt } = await this.#releaseOnce();
-      if (answer?.op === 'N' && !doubt && !this.#strayRelease) this.#lose(TAKEN, { certain: true });
+      const { response, uncertain } = await this.#releaseOnce();
+      if (response?.op === 'N' && !uncertain && !this.#unansweredRelease) this.#lose(NOT_HELD, { certain: true });
     } else if (this.#loss?.certain === false) {
       this.#releaseOnce(); // not awaited: the servers are probably out of reach
     }
@@ -180,7 +182,7 @@ class Lock {
 
   /** @param {number} sentAt */
   #countFrom(sentAt) {
-    const lease = Math.min(this.#lease, this.#strayLease);
+    const lease = Math.min(this.#lease, this.#unansweredLease);
     this.#endsAt = endOfLease(sentAt, lease);
     this.#renewAt = sentAt + Math.min(lease / 3, RENEW_MAX_MS);
   }
@@ -204,12 +206,12 @@ class Lock {
     this.#endsAt = Math.min(before, endOfLease(now(), lease)); // a shorter lease may count before we hear of it
     const capped = this.#capped && lease === this.#lease;
     const renewal = { key: this.key, token: this.token, lease, shorten, capped };
-    const deadline = Math.min(now() + TRANSPORT_MS, this.#endsAt);
+    const deadline = Math.min(now() + REQUEST_MS, this.#endsAt);
     const stop = new AbortController();
     const done = renew(this.#pool, renewal, { deadline, signals: [stop.signal] }).then((result) => {
       this.#renewal = undefined;
-      this.#fault = result.fault;
-      if (result.fault && !result.stray) this.#endsAt = before;
+      this.#failure = result.failure;
+      if (result.failure && !result.mayShorten) this.#endsAt = before;
       if (this.held) this.#renewed(lease, result);
       this.#schedule();
       return result;
@@ -219,15 +221,15 @@ class Lock {
     return done;
   }
 
-  /** @param {number} lease @param {import('./ask').Result} result */
+  /** @param {number} lease @param {import('./idempotent').Result} result */
   #renewed(lease, result) {
-    if (result.stray) this.#strayLease = Math.min(this.#strayLease, lease);
-    if (!result.fault && result.answer.op !== 'N') {
+    if (result.mayShorten) this.#unansweredLease = Math.min(this.#unansweredLease, lease);
+    if (!result.failure && result.response.op !== 'N') {
       this.#lease = lease;
       this.#countFrom(result.sentAt);
-    } else if (result.answer) {
-      this.#lose(TAKEN, { certain: true });
-    } else if (result.fault.type === InvalidError && lease === this.#lease && !this.#capped) {
+    } else if (result.response) {
+      this.#lose(NOT_HELD, { certain: true });
+    } else if (result.failure.type === InvalidError && lease === this.#lease && !this.#capped) {
       this.#capped = true;
     } else {
       this.#renewAt = now() + Math.min(lease / 10, this.#lease / 10, RENEW_RETRY_MAX_MS);

@@ -6,30 +6,30 @@
 
 const { Connection } = require('./connection');
 const { TlsError } = require('./errors');
-const faults = require('./faults');
+const failures = require('./failures');
 const { conflict } = require('./instances');
 const limits = require('./limits');
 const { Servers } = require('./servers');
 const { Alarm, now, onAbort } = require('./time');
 
 /**
- * @import {Fault} from './faults'
+ * @import {Failure} from './failures'
  * @import {Request} from './request'
  */
 
-/** @typedef {{waits: boolean, queue: Set<Request>, connections: Set<Connection>, notBefore: number}} Lane */
+/** @typedef {{waits: boolean, queue: Set<Request>, connections: Set<Connection>, notBefore: number}} ConnectionGroup */
 
 class Pool {
-  /** @type {Lane} */ #quick = { waits: false, queue: new Set(), connections: new Set(), notBefore: 0 };
-  /** @type {Lane} */ #waits = { waits: true, queue: new Set(), connections: new Set(), notBefore: 0 };
-  #lanes = [this.#quick, this.#waits];
+  /** @type {ConnectionGroup} */ #immediate = { waits: false, queue: new Set(), connections: new Set(), notBefore: 0 };
+  /** @type {ConnectionGroup} */ #waits = { waits: true, queue: new Set(), connections: new Set(), notBefore: 0 };
+  #groups = [this.#immediate, this.#waits];
   #alarm = new Alarm(() => this.#dispatch());
   #scheduled = false;
-  #heardAt = 0;
+  #receivedAt = 0;
   #closer = new AbortController();
   #closed = false;
   #mayConflict = false;
-  /** @type {Set<Promise<unknown>>} */ #underWay = new Set();
+  /** @type {Set<Promise<unknown>>} */ #inFlight = new Set();
 
   /**
    * @param {import('./arguments').Endpoint[]} endpoints
@@ -42,31 +42,31 @@ class Pool {
     this.credentials = credentials;
     /** Aborted when close() begins. */
     this.closing = this.#closer.signal;
-    onAbort(this.closing, () => this.#refuse(this.#waits, faults.CLOSED));
+    onAbort(this.closing, () => this.#refuse(this.#waits, failures.CLOSED));
   }
 
   /** @param {Request} request */
   submit(request) {
     if (this.#closed) {
-      request.settle({ fault: faults.CLOSED });
+      request.settle({ failure: failures.CLOSED });
       return;
     }
-    request.since = this.servers.failures;
-    (request.kind === 'wait' ? this.#waits : this.#quick).queue.add(request);
+    request.since = this.servers.failureCount;
+    (request.kind === 'wait' ? this.#waits : this.#immediate).queue.add(request);
     this.dispatchSoon();
   }
 
   /** Takes back a request that was not sent, and returns why it was not. @param {Request} request */
   withdraw(request) {
-    for (const { queue } of this.#lanes) queue.delete(request);
+    for (const { queue } of this.#groups) queue.delete(request);
     return this.servers.explain();
   }
 
   /** Sends further requests over another connection, to another server if there is one. @param {Connection} from */
-  leave(from) {
+  failOver(from) {
     if (from.usable && this.servers.count > 1) this.servers.next();
     from.retire();
-    this.#moved();
+    this.#onServerChange();
   }
 
   /**
@@ -75,8 +75,8 @@ class Pool {
    * @param {Promise<T>} work
    */
   track(work) {
-    const forget = () => this.#underWay.delete(work);
-    this.#underWay.add(work);
+    const forget = () => this.#inFlight.delete(work);
+    this.#inFlight.add(work);
     work.then(forget, forget);
     return work;
   }
@@ -85,18 +85,18 @@ class Pool {
     const end = () => {
       this.#closed = true;
       this.#alarm.clear();
-      this.#refuse(this.#quick, faults.CLOSED);
-      for (const connection of this.connections()) connection.close(faults.CLOSED);
+      this.#refuse(this.#immediate, failures.CLOSED);
+      for (const connection of this.connections()) connection.close(failures.CLOSED);
     };
-    const patience = setTimeout(end, limits.CLOSE_MS);
+    const timeout = setTimeout(end, limits.CLOSE_MS);
     this.#closer.abort();
-    while (this.#underWay.size > 0) await Promise.allSettled(this.#underWay);
-    clearTimeout(patience);
+    while (this.#inFlight.size > 0) await Promise.allSettled(this.#inFlight);
+    clearTimeout(timeout);
     end();
   }
 
   connections() {
-    return this.#lanes.flatMap((lane) => [...lane.connections]);
+    return this.#groups.flatMap((group) => [...group.connections]);
   }
 
   /** Whether the connections lead to two cluster instances. */
@@ -108,7 +108,7 @@ class Pool {
   /** The key of some queued request; empty if there is none. */
   queuedKey() {
     const time = now();
-    const queued = this.#lanes.flatMap(({ queue }) => [...queue]);
+    const queued = this.#groups.flatMap(({ queue }) => [...queue]);
     return queued.map((request) => request.render(time, 0).text).find(Boolean) ?? '';
   }
 
@@ -120,7 +120,7 @@ class Pool {
 
   /** Its server is not ready, but may accept releases. @param {Connection} connection */
   onQuarantine(connection) {
-    const { queue } = this.#quick;
+    const { queue } = this.#immediate;
     const time = now();
     for (const request of queue) {
       if (time >= request.deadline || request.render(time, 0).op !== 'R') continue;
@@ -132,37 +132,37 @@ class Pool {
 
   /** @param {Connection} connection */
   onReady(connection) {
-    const { lane, server } = connection;
-    if (!this.servers.proven) this.servers.use(server);
-    this.#moved();
-    if (!lane.waits && [...lane.connections].some((other) => other !== connection && other.usable)) connection.retire();
+    const { group, server } = connection;
+    if (!this.servers.confirmed) this.servers.use(server);
+    this.#onServerChange();
+    if (!group.waits && [...group.connections].some((other) => other !== connection && other.usable)) connection.retire();
   }
 
   /** @param {Connection} connection */
-  onAnswer(connection) {
-    this.#heardAt = connection.heardAt;
+  onResponse(connection) {
+    this.#receivedAt = connection.receivedAt;
     if (connection.usable) this.servers.succeeded();
-    if (connection.lane.queue.size > 0) this.dispatchSoon();
+    if (connection.group.queue.size > 0) this.dispatchSoon();
   }
 
-  /** It was closed, or its server can't decide. @param {Connection} connection @param {Fault} fault */
-  onFault(connection, fault) {
+  /** It was closed, or its server can't decide. @param {Connection} connection @param {Failure} failure */
+  onFailure(connection, failure) {
     const { servers } = this;
-    const { server, lane } = connection;
+    const { server, group } = connection;
     // That an old connection broke does not say that a new one would.
-    if (!connection.greeted || connection.state === 'open') servers.note(server, fault);
+    if (!connection.established || connection.state === 'open') servers.recordFailure(server, failure);
     if (server === servers.current) {
-      if (servers.proven && this.credentials) this.#waits.notBefore = now() + Math.random() * limits.JITTER_MS;
-      if (connection.hasAnswered) servers.next();
-      else if (connection.turn === servers.turn || servers.proven) servers.nextAfterFailure();
+      if (servers.confirmed && this.credentials) this.#waits.notBefore = now() + Math.random() * limits.JITTER_MS;
+      if (connection.hasResponded) servers.next();
+      else if (connection.generation === servers.generation || servers.confirmed) servers.nextAfterFailure();
     }
-    connection.hasAnswered = false;
+    connection.hasResponded = false;
     if (connection.state === 'open') { // one is enough to hear when the server is ready again
-      for (const other of lane.connections) {
-        if (other !== connection && other.server === server && other.greeted && !other.ready) other.retire();
+      for (const other of group.connections) {
+        if (other !== connection && other.server === server && other.established && !other.ready) other.retire();
       }
     }
-    this.#moved();
+    this.#onServerChange();
   }
 
   dispatchSoon() {
@@ -173,49 +173,49 @@ class Pool {
       this.#dispatch();
     };
     // Sockets are read between two immediates. An acquire on a connection that has ended would be unknown.
-    if (now() - this.#heardAt > limits.STALE_MS) setImmediate(() => setImmediate(run));
+    if (now() - this.#receivedAt > limits.STALE_MS) setImmediate(() => setImmediate(run));
     else process.nextTick(run);
   }
 
   // ---- Acting.
 
   /** Only connections to the current server stay in use; but a wrong new certificate must not cost those that work. */
-  #moved() {
-    const { current, proven } = this.servers;
+  #onServerChange() {
+    const { current, confirmed } = this.servers;
     for (const connection of this.connections()) {
       const { usable, server } = connection;
-      if (usable && server !== current && (proven || server.fault?.type !== TlsError)) connection.retire();
+      if (usable && server !== current && (confirmed || server.failure?.type !== TlsError)) connection.retire();
     }
     this.dispatchSoon();
   }
 
-  /** @param {Lane} lane @param {Fault} fault @param {(request: Request) => boolean} which */
-  #refuse({ queue }, fault, which = () => true) {
+  /** @param {ConnectionGroup} group @param {Failure} failure @param {(request: Request) => boolean} which */
+  #refuse({ queue }, failure, which = () => true) {
     for (const request of [...queue].filter(which)) {
       queue.delete(request);
-      request.settle({ fault: { ...fault, retry: 'never' } });
+      request.settle({ failure: { ...failure, retry: 'never' } });
     }
   }
 
   #dispatch() {
     const { servers } = this;
     let due = Infinity;
-    for (const lane of this.#lanes) {
-      if (lane.queue.size > 0) this.#send(lane);
-      if (lane.queue.size > 0 && !servers.proven && servers.allFailedSince(0)) {
+    for (const group of this.#groups) {
+      if (group.queue.size > 0) this.#send(group);
+      if (group.queue.size > 0 && !servers.confirmed && servers.allFailedSince(0)) {
         const hopeless = servers.allRefuseTls();
-        this.#refuse(lane, servers.explain(),
+        this.#refuse(group, servers.explain(),
           ({ kind, since }) => (hopeless || kind === 'once') && servers.allFailedSince(since));
       }
-      if (lane.queue.size === 0) continue;
-      const notBefore = Math.max(servers.pausedUntil, lane.notBefore);
+      if (group.queue.size === 0) continue;
+      const notBefore = Math.max(servers.pausedUntil, group.notBefore);
       if (now() < notBefore) due = Math.min(due, notBefore);
-      else this.#dial(lane);
+      else this.#dial(group);
     }
     if (due < Infinity) this.#alarm.set(due);
   }
 
-  /** @param {Lane} lane */
+  /** @param {ConnectionGroup} group */
   #send({ waits, queue, connections }) {
     const time = now();
     for (const connection of connections) {
@@ -230,20 +230,20 @@ class Pool {
     }
   }
 
-  /** @param {Lane} lane */
-  #dial(lane) {
+  /** @param {ConnectionGroup} group */
+  #dial(group) {
     const { servers } = this;
     const server = servers.current;
-    const opening = [...lane.connections].filter((other) => other.state === 'opening' && other.server === server);
-    const heard = servers.proven && now() - this.#heardAt < limits.GREETING_MS;
+    const opening = [...group.connections].filter((other) => other.state === 'opening' && other.server === server);
+    const heard = servers.confirmed && now() - this.#receivedAt < limits.PROBE_MS;
     if (!server.address) servers.lookUp(server.endpoint);
     if (!server.address || now() < server.refusedUntil || (!heard && opening.some(({ slow }) => slow))) {
       servers.nextAfterFailure();
-      this.#moved();
+      this.#onServerChange();
       return;
     }
-    const wanted = lane.waits && servers.proven ? Math.min(lane.queue.size / limits.WAITS_MAX, limits.DIALS_MAX) : 1;
-    for (let count = opening.length; count < wanted; count++) lane.connections.add(new Connection(this, server, lane));
+    const wanted = group.waits && servers.confirmed ? Math.min(group.queue.size / limits.WAITS_MAX, limits.DIALS_MAX) : 1;
+    for (let count = opening.length; count < wanted; count++) group.connections.add(new Connection(this, server, group));
   }
 }
 

@@ -4,14 +4,14 @@
 const { Alarm, onAbort } = require('./time');
 
 /**
- * @import {Answer, Frame} from './wire'
- * @import {Fault} from './faults'
+ * @import {Response, Frame} from './wire'
+ * @import {Failure} from './failures'
  */
 
 /**
  * With `doubt` the request may have been done all the same.
- * @typedef {{answer: Answer, fault?: undefined, doubt?: undefined}
- *   | {answer?: undefined, fault: Fault, doubt?: boolean}} Outcome
+ * @typedef {{response: Response, failure?: undefined, uncertain?: undefined}
+ *   | {response?: undefined, failure: Failure, uncertain?: boolean}} Outcome
  */
 
 class Request {
@@ -26,7 +26,7 @@ class Request {
   /**
    * @param {(now: number, level: number) => Frame} render makes the frame for a server at that level; no side effects
    * @param {number} deadline
-   * @param {'wait' | 'once' | 'insist'} kind 'wait' goes over connections for waits;
+   * @param {'wait' | 'once' | 'persistent'} kind 'wait' goes over connections for waits;
    *   'once' is over when each server was tried, while the others look for one until their deadline
    */
   constructor(render, deadline, kind) {

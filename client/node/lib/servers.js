@@ -5,36 +5,36 @@
 const dns = require('node:dns');
 const net = require('node:net');
 const { TlsError } = require('./errors');
-const faults = require('./faults');
+const failures = require('./failures');
 const { BACKOFF_MAX_MS, BACKOFF_MIN_MS, ENDPOINTS_MAX, REFUSED_MS } = require('./limits');
 const { now } = require('./time');
 
 /**
  * @import {Endpoint} from './arguments'
- * @import {Fault} from './faults'
+ * @import {Failure} from './failures'
  */
 
 /**
  * @typedef {object} Server
  * @property {Endpoint} endpoint
  * @property {string} address empty while its name has none
- * @property {Fault} [fault] the latest, unless it has worked since
- * @property {number} failure the number of its latest failure
+ * @property {Failure} [failure] the latest, unless it has worked since
+ * @property {number} failureNumber the number of its latest failure
  * @property {number} refusedUntil it is not dialled before, since TLS failed
  */
 
 /** @type {(endpoint: Endpoint, address: string) => Server} */
-const newServer = (endpoint, address) => ({ endpoint, address, failure: 0, refusedUntil: 0 });
+const newServer = (endpoint, address) => ({ endpoint, address, failureNumber: 0, refusedUntil: 0 });
 
 /** @param {Server[]} servers */
 const anyOf = (servers) => servers[Math.floor(Math.random() * servers.length)];
 
 class Servers {
   /** Grows whenever another server's turn begins, so that many connections that fail together count once. */
-  turn = 0;
+  generation = 0;
   /** Whether the current server has said in this turn that it is ready. */
-  proven = false;
-  failures = 0;
+  confirmed = false;
+  failureCount = 0;
   pausedUntil = 0;
   #failedInRound = 0;
   #backoff = BACKOFF_MIN_MS;
@@ -55,11 +55,11 @@ class Servers {
 
   /** @param {Server} server it is ready */
   use(server) {
-    if (server !== this.current) this.turn++;
+    if (server !== this.current) this.generation++;
     this.current = server;
-    this.proven = true;
-    this.pausedUntil = server.refusedUntil = server.failure = 0;
-    server.fault = undefined;
+    this.confirmed = true;
+    this.pausedUntil = server.refusedUntil = server.failureNumber = 0;
+    server.failure = undefined;
   }
 
   /** Only an answer to a request ends the pauses: a server may greet well and then fail every time. */
@@ -68,17 +68,17 @@ class Servers {
     this.#backoff = BACKOFF_MIN_MS;
   }
 
-  /** Notes that a server can't be asked. @param {Server} server @param {Fault} fault */
-  note(server, fault) {
-    server.fault = fault;
-    server.failure = ++this.failures;
-    if (fault.type === TlsError) server.refusedUntil = now() + REFUSED_MS * (0.75 + Math.random() / 2);
+  /** Notes that a server can't be asked. @param {Server} server @param {Failure} failure */
+  recordFailure(server, failure) {
+    server.failure = failure;
+    server.failureNumber = ++this.failureCount;
+    if (failure.type === TlsError) server.refusedUntil = now() + REFUSED_MS * (0.75 + Math.random() / 2);
   }
 
   next() {
     this.current = this.#all[(this.#all.indexOf(this.current) + 1) % this.count];
-    this.turn++;
-    this.proven = false;
+    this.generation++;
+    this.confirmed = false;
   }
 
   nextAfterFailure() {
@@ -90,24 +90,24 @@ class Servers {
     for (const { endpoint } of this.#all) this.lookUp(endpoint);
   }
 
-  /** @param {number} failures an earlier value of the member of that name */
-  allFailedSince(failures) {
-    return this.#all.every((server) => server.failure > failures || server.refusedUntil > now());
+  /** @param {number} failureCount an earlier value of the member of that name */
+  allFailedSince(failureCount) {
+    return this.#all.every((server) => server.failureNumber > failureCount || server.refusedUntil > now());
   }
 
   /** Of each endpoint. Its other addresses may be dead, like one of localhost. */
   allRefuseTls() {
-    const refusing = new Set(this.#all.filter(({ fault }) => fault?.type === TlsError).map(({ endpoint }) => endpoint));
-    return this.#all.every(({ fault, endpoint }) => fault && !fault.leaderless && refusing.has(endpoint));
+    const refusing = new Set(this.#all.filter(({ failure }) => failure?.type === TlsError).map(({ endpoint }) => endpoint));
+    return this.#all.every(({ failure, endpoint }) => failure && !failure.leaderless && refusing.has(endpoint));
   }
 
   /** The fault that explains best why nothing can be sent. */
   explain() {
-    const known = this.#all.flatMap(({ fault }) => fault ?? []);
-    const best = known.find((fault) => fault.quarantined) ?? known.find((fault) => fault.leaderless)
-      ?? known.find((fault) => fault.type === TlsError) ?? known[0];
-    if (!best) return faults.silent(this.current.endpoint.label);
-    return this.allRefuseTls() ? best : faults.unreachable(best.text, best.cause);
+    const known = this.#all.flatMap(({ failure }) => failure ?? []);
+    const best = known.find((failure) => failure.quarantined) ?? known.find((failure) => failure.leaderless)
+      ?? known.find((failure) => failure.type === TlsError) ?? known[0];
+    if (!best) return failures.timedOut(this.current.endpoint.label);
+    return this.allRefuseTls() ? best : failures.unreachable(best.text, best.cause);
   }
 
   /** Runs beside all else, so a resolver that hangs stops no renewal. @param {Endpoint} endpoint */
@@ -120,7 +120,7 @@ class Servers {
       if (!error && found.length > 0) {
         this.#replace(old, [...new Set(found.map(({ address }) => address))].slice(0, ENDPOINTS_MAX));
       } else if (!old[0].address) { // else the name keeps the addresses that it had
-        this.note(old[0], faults.unreachable(`no address for host '${endpoint.host}' (${error?.code})`, error));
+        this.recordFailure(old[0], failures.unreachable(`no address for host '${endpoint.host}' (${error?.code})`, error));
       }
       this.#onChange();
     });
@@ -133,9 +133,9 @@ class Servers {
       .concat(added.map((address) => newServer(old[0].endpoint, address)));
     this.#all.splice(this.#all.indexOf(old[0]), old.length, ...servers);
     if (added.length > 0) this.pausedUntil = 0;
-    if (!this.proven && !this.#all.includes(this.current)) {
+    if (!this.confirmed && !this.#all.includes(this.current)) {
       this.current = anyOf(servers);
-      this.turn++;
+      this.generation++;
     }
   }
 }

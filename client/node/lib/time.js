@@ -43,13 +43,13 @@ function now() {
  */
 class Alarm {
   keepsProcess = false;
-  #ring;
+  #callback;
   /** @type {NodeJS.Timeout | undefined} */ #timer;
   /** @type {NodeJS.Immediate | undefined} */ #immediate;
 
-  /** @param {() => void} ring */
-  constructor(ring) {
-    this.#ring = ring;
+  /** @param {() => void} callback */
+  constructor(callback) {
+    this.#callback = callback;
   }
 
   get isSet() {
@@ -63,7 +63,7 @@ class Alarm {
       this.#immediate = setImmediate(() => {
         this.#timer = this.#immediate = undefined;
         if (now() < at) this.set(at);
-        else this.#ring();
+        else this.#callback();
       });
     }, Math.max(1, Math.ceil(at - now())));
     if (!this.keepsProcess) this.#timer.unref();
@@ -80,7 +80,7 @@ class Alarm {
 const listeners = new WeakMap();
 
 /** @this {AbortSignal} */
-function tellListeners() {
+function notifyListeners() {
   listeners.get(this)?.forEach((listener) => listener());
 }
 
@@ -94,11 +94,11 @@ function onAbort(signal, listener) {
   const all = listeners.get(signal) ?? new Set();
   if (all.size === 0) {
     listeners.set(signal, all);
-    signal.addEventListener('abort', tellListeners);
+    signal.addEventListener('abort', notifyListeners);
   }
   all.add(listener);
   return () => {
-    if (all.delete(listener) && all.size === 0) signal.removeEventListener('abort', tellListeners);
+    if (all.delete(listener) && all.size === 0) signal.removeEventListener('abort', notifyListeners);
   };
 }
 

@@ -12,13 +12,13 @@ const PROBE_3 = 0x6c6f717565743f33n; // "loquet?3"
  * `text` is the key, in frames that have one.
  * @typedef {{op: string, text: string, id?: bigint, wait?: number, lease?: number, limit?: number}} Frame
  * @typedef {{op: 'W', id: bigint, text: string, holders: number, limit: number, waiters: number,
- *   held: bigint, left: number, name: string}} WhoAnswer
+ *   held: bigint, left: number, name: string}} WhoResponse
  * @typedef {{op: 'A', id: bigint, text: string, token: bigint}
  *   | {op: 'T' | 'B' | 'R' | 'N' | 'K' | 'X' | 'P', id: bigint, text: string}
  *   | {op: 'F', id: bigint, text: string, failed: number, reason: number}
- *   | WhoAnswer} Answer
+ *   | WhoResponse} Response
  * @typedef {{op: 'E', text: string, code: number} | {op: 'I', text: string, level: number, ready: number}
- *   | {op: 'D', text: string, id: bigint}} Notice
+ *   | {op: 'D', text: string, id: bigint}} Notification
  */
 
 /** @param {Record<string, Record<string, number>>} table for each op, its fields and their sizes in bytes */
@@ -42,7 +42,7 @@ const REQUESTS = layouts({
   I: {},
 });
 
-const ANSWERS = layouts({
+const RESPONSES = layouts({
   A: { token: 8, id: 8 },
   T: { id: 8 },
   B: { id: 8 },
@@ -76,13 +76,13 @@ function encode(frame) {
  * Reads the frame that begins at `start`. Returns nothing while it is incomplete.
  * @param {Buffer} bytes
  * @param {number} start
- * @returns {{frame: Answer | Notice, end: number} | {garbage: string} | undefined}
+ * @returns {{frame: Response | Notification, end: number} | {malformed: string} | undefined}
  */
 function decode(bytes, start) {
   if (start === bytes.length) return undefined;
   const op = String.fromCharCode(bytes[start]);
-  const layout = ANSWERS.get(op);
-  if (!layout) return { garbage: 'an unknown op' };
+  const layout = RESPONSES.get(op);
+  if (!layout) return { malformed: 'an unknown op' };
   if (bytes.length - start < layout.headerSize) return undefined;
 
   /** @type {any} its fields are those of the table */
@@ -99,25 +99,27 @@ function decode(bytes, start) {
   }
 
   const end = bytes.indexOf(LF, at);
-  const most = 'PD'.includes(op) ? 0 : TEXT_MAX;
-  if ((end < 0 ? bytes.length : end) - at > most) return { garbage: 'a frame that is too long' };
+  const max = 'PD'.includes(op) ? 0 : TEXT_MAX;
+  if ((end < 0 ? bytes.length : end) - at > max) return { malformed: 'a frame that is too long' };
   if (end < 0) return undefined;
   frame.text = bytes.toString('utf8', at, end);
   if (!'PEID'.includes(op)) {
-    if (end === at) return { garbage: 'an empty key' };
-    const mended = frame.text.includes('\ufffd') && !Buffer.from(frame.text).equals(bytes.subarray(at, end));
-    if (mended) return { garbage: 'a key that is not UTF-8' };
+    if (end === at) return { malformed: 'an empty key' };
+    const replaced = frame.text.includes('\ufffd') && !Buffer.from(frame.text).equals(bytes.subarray(at, end));
+    if (replaced) return { malformed: 'a key that is not UTF-8' };
   }
   return { frame, end: end + 1 };
 }
 
-/** @type {Record<string, string>} for each request, the answers that it may get besides F */
-const ANSWERED_BY = { A: 'ATB', S: 'ATB', R: 'RN', K: 'KN', L: 'KN', X: 'KXN', P: 'P', W: 'W' };
+/** @type {Record<string, string>} for each request, the isResponseTo that it may get besides F */
+const RESPONSE_OPS = { A: 'ATB', S: 'ATB', R: 'RN', K: 'KN', L: 'KN', X: 'KXN', P: 'P', W: 'W' };
 
-/** @param {Answer} answer @param {Frame} request of the same id */
-function answers(answer, request) {
-  if (answer.text !== request.text) return false;
-  return answer.op === 'F' ? answer.failed === request.op.charCodeAt(0) : ANSWERED_BY[request.op].includes(answer.op);
+/** @param {Response} response @param {Frame} request of the same id */
+function isResponseTo(response, request) {
+  if (response.text !== request.text) return false;
+  return response.op === 'F'
+    ? response.failed === request.op.charCodeAt(0)
+    : RESPONSE_OPS[request.op].includes(response.op);
 }
 
 // A and K are used wherever they can say it, since every server knows them.
@@ -125,7 +127,7 @@ function answers(answer, request) {
 /** @param {number} ms */
 const fitsByte = (ms) => ms > 0 && ms <= 255_000 && ms % 1000 === 0;
 
-/** @param {string} text @param {bigint} id @param {{wait: number, lease: number, limit: number}} terms in ms */
+/** @param {string} text @param {bigint} id @param {{wait: number, lease: number, limit: number}} params in ms */
 function acquireFrame(text, id, { wait, lease, limit }) {
   return limit === 1 && fitsByte(lease) && wait <= 255_000
     ? { op: 'A', text, id, wait: Math.ceil(wait / 1000), lease: lease / 1000 }
@@ -137,4 +139,4 @@ function renewFrame(text, id, lease) {
   return fitsByte(lease) ? { op: 'K', text, id, lease: lease / 1000 } : { op: 'L', text, id, lease };
 }
 
-module.exports = { PROBE, PROBE_3, encode, decode, answers, acquireFrame, renewFrame };
+module.exports = { PROBE, PROBE_3, encode, decode, isResponseTo, acquireFrame, renewFrame };

@@ -42,7 +42,7 @@ function start(t, program, args, { cwd, env } = {}) {
   t.after(() => child.kill('SIGKILL'));
   return {
     kill: (signal) => child.kill(signal),
-    says: (pattern) => until(() => pattern.exec(output) ?? (closed && assert.fail(`ended with: ${output}`))),
+    waitForOutput: (pattern) => until(() => pattern.exec(output) ?? (closed && assert.fail(`ended with: ${output}`))),
     async succeeds() {
       await until(() => closed);
       assert.equal(child.exitCode, 0, output);
@@ -59,7 +59,7 @@ function open(t, options) {
 
 async function serve(t, ...options) {
   const server = start(t, process.env.LOQUETD, ['--listen', '127.0.0.1:0', '--admin', '', ...options]);
-  const [, endpoints, port] = await server.says(/msg=listening .*?(127\.0\.0\.1:(\d+))\s/);
+  const [, endpoints, port] = await server.waitForOutput(/msg=listening .*?(127\.0\.0\.1:(\d+))\s/);
   return { server, endpoints, port, client: open(t, { endpoints, name: 'tester' }) };
 }
 

@@ -78,7 +78,7 @@ test('worker.mjs: three workers do each job once', async (t) => {
 
 test('leader.mjs: the second leads when the first is stopped', async (t) => {
   const { client, endpoints } = await serve(t);
-  const tokenOf = async (child) => BigInt((await child.says(/leading with token (\d+)\n/))[1]);
+  const tokenOf = async (child) => BigInt((await child.waitForOutput(/leading with token (\d+)\n/))[1]);
   const first = run(t, 'leader.mjs', endpoints);
   const token = await tokenOf(first);
   const second = run(t, 'leader.mjs', endpoints);

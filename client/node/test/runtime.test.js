@@ -27,10 +27,10 @@ test('one signal ends many waits, spares their neighbours, and keeps no listener
 
 test('an abort at any moment leaks no lock', async (t) => {
   const { client } = await serve(t);
-  for (const terms of [{ lease: 200_000 }, { lease: 200_000, wait: 60_000 }, { lease: 600_000, wait: 60_000 }]) {
+  for (const params of [{ lease: 200_000 }, { lease: 200_000, wait: 60_000 }, { lease: 600_000, wait: 60_000 }]) {
     for (let turns = 0; turns < 40; turns++) {
       const stop = new AbortController();
-      const call = client.using('k', { ...terms, signal: stop.signal }, ({ signal }) => sleep(60_000, 0, { signal }));
+      const call = client.using('k', { ...params, signal: stop.signal }, ({ signal }) => sleep(60_000, 0, { signal }));
       for (let i = 0; i < turns; i++) await turn();
       stop.abort();
       await assert.rejects(call, { name: 'AbortError' });
@@ -120,6 +120,6 @@ test('work that only waits for its signal lives until the loss', async (t) => {
     console.log(String(token));
     return events.once(signal, 'abort');
   }).catch((error) => console.log(error.code))`);
-  await client.release('k', (await child.says(/\d+\n/))[0]);
+  await client.release('k', (await child.waitForOutput(/\d+\n/))[0]);
   assert.match(await child.succeeds(), /^\d+\nLOQUET_LOST\n$/);
 });

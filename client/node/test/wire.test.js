@@ -9,7 +9,7 @@ const { ROOT } = require('./helpers');
 const NAMES = {
   owner: 'id', nonce: 'id', number: 'id', index: 'id', instance: 'id', key: 'text', wait_ms: 'wait', lease_ms: 'lease',
 };
-const GARBAGE = { 1: /unknown op/, 2: /empty key/, 3: /too long/, 4: /UTF-8/ };
+const MALFORMED = { 1: /unknown op/, 2: /empty key/, 3: /too long/, 4: /UTF-8/ };
 
 function ours(golden) {
   const frame = { text: '' };
@@ -26,7 +26,7 @@ function ours(golden) {
 /** Returns where the next frame begins, if any does. */
 function expect({ name, hex, frame, error }, bytes, at) {
   const found = decode(bytes, at);
-  if (error) assert.match(found.garbage, GARBAGE[error], name);
+  if (error) assert.match(found.malformed, MALFORMED[error], name);
   else assert.deepEqual(found, frame && { frame: ours(frame), end: at + hex.length / 2 }, name);
   return found?.end;
 }

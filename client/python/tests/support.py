@@ -18,11 +18,11 @@ for name in [name for name in os.environ if name.startswith("LOQUET_") or name =
 sys.path.append(str(ROOT / "tests/integration"))
 import lqserver  # noqa: E402
 
-PATIENCE = 30
+TIMEOUT = 30
 
 
 def until(holds):
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TIMEOUT
     while not holds():
         assert time.monotonic() < deadline, "it did not happen in time"
         time.sleep(0.005)
@@ -48,7 +48,7 @@ class Case(unittest.TestCase):
         self.addCleanup(client.close)
         return client
 
-    def take_away(self, key, token):
+    def force_release(self, key, token):
         self.other.adopt(key, token).release()
 
     def await_waiters(self, key, count):
@@ -63,11 +63,11 @@ class Case(unittest.TestCase):
         return program
 
     def line(self, program):
-        self.assertTrue(select.select([program.stdout], [], [], PATIENCE)[0], "it says nothing")
+        self.assertTrue(select.select([program.stdout], [], [], TIMEOUT)[0], "it says nothing")
         return program.stdout.readline().decode().strip()
 
     def finish(self, program):
         """Its output. It must end well, and without a complaint."""
-        out, err = program.communicate(timeout=PATIENCE)
+        out, err = program.communicate(timeout=TIMEOUT)
         self.assertEqual((program.returncode, err), (0, b""), err.decode())
         return out.decode()

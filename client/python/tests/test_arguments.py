@@ -11,17 +11,18 @@ from support import Case
 class Arguments(Case):
     def test_forms_of_endpoints(self):
         for given, meant in [("a", "a:7311"), (" a:1 ,,\tb:2\r\n", "a:1,b:2"), ("HTTP://a:1/ tcp://b", "a:1,b:7311"),
-                             ("[::1],[::2]:9", "[::1]:7311,[::2]:9"), (["a", "b,a"], "a:7311,b:7311")]:
+                               ("[::1],[::2]:9", "[::1]:7311,[::2]:9"), (["a", "b,a"], "a:7311,b:7311")]:
             self.assertEqual(repr(loquet.Client(given)), f"<loquet.Client {meant}>")
 
-    def test_wrong_endpoints(self):
-        for given, words in [("", "no endpoint"), ("'a'", "quotes"), ("a;b", "commas"), ("redis://a", "scheme"), ("::1", "brackets"),
-                             ("[::1", "missing behind"), (":1", "host"), ("a\x1b", "host"), ("u@a", "host"), ("a:", "port"),
-                             ("a:0", "port"), ("a:65536", "port"), ("a:²", "port"), (("a", 1), "list of str"), ("a," * 17, "more than 16")]:
-            with self.subTest(given), self.assertRaisesRegex(loquet.Invalid, words):
+    def test_invalid_endpoints(self):
+        for given, pattern in [("", "no endpoint"), ("'a'", "quotes"), ("a;b", "commas"), ("redis://a", "scheme"), ("::1", "brackets"),
+                               ("[::1", "missing behind"), (":1", "host"), ("a\x1b", "host"), ("u@a", "host"), ("a:", "port"),
+                               ("a:0", "port"), ("a:65536", "port"), ("a:²", "port"), (("a", 1), "list of str"),
+                               ("a," * 17, "more than 16")]:
+            with self.subTest(given), self.assertRaisesRegex(loquet.Invalid, pattern):
                 loquet.Client(given)
 
-    def test_a_port_alone_is_no_host(self):
+    def test_port_without_host_is_rejected(self):
         self.assertRaisesRegex(loquet.Invalid, "a port alone", loquet.Client, "a 7400")
 
     def test_environment(self):
@@ -31,7 +32,7 @@ class Arguments(Case):
         with mock.patch.dict(os.environ, LOQUET_ENDPOINTS=""):
             self.assertIn("127.0.0.1:7311", repr(loquet.Client()))  # it does not connect
 
-    def test_wrong_calls(self):
+    def test_invalid_arguments(self):
         wrong = {"key": ["", "a\nb", "é" * 513, "\ud800", b"k"], "wait": [-1, None, True, "10", float("nan"), float("inf")],
                  "lease": [0.9, timedelta(days=2), 7200], "limit": [0, 1.5, 65536], "on_lost": [5]}
         for name, values in wrong.items():
@@ -45,9 +46,9 @@ class Arguments(Case):
     def test_timedelta_and_digits(self):
         lock = self.other.lock("k", wait=timedelta(seconds=255), lease=timedelta(minutes=10), renew=False)
         self.assertTrue(500 < lock.remaining < 588)
-        self.take_away("k", f" {lock.token}\r\n")
+        self.force_release("k", f" {lock.token}\r\n")
         self.assertRaises(loquet.Lost, lock.release)
 
-    def test_keys_stay_text_in_messages(self):
+    def test_control_characters_in_keys_are_replaced(self):
         with self.other.lock("a\x1b[2J\u202e"), self.assertRaisesRegex(loquet.Held, r"^'a\?\[2J\?' is held by other"):
             self.other.lock("a\x1b[2J\u202e")

@@ -8,22 +8,22 @@ import time
 import unittest
 
 import loquet
-from support import PATIENCE, Case, until
+from support import TIMEOUT, Case, until
 
 
 def in_a_loop(test):
-    async def run(self, complaints):
-        asyncio.get_running_loop().set_exception_handler(lambda _, complaint: complaints.append(complaint))
+    async def run(self, errors):
+        asyncio.get_running_loop().set_exception_handler(lambda _, error: errors.append(error))
         async with loquet.AsyncClient(self.endpoint) as client:
-            await asyncio.wait_for(test(self, client), 2 * PATIENCE)
+            await asyncio.wait_for(test(self, client), 2 * TIMEOUT)
         self.assertEqual(asyncio.all_tasks(), {asyncio.current_task()})
 
     @functools.wraps(test)
     def plain(self):
-        complaints = []
-        asyncio.run(run(self, complaints))
+        errors = []
+        asyncio.run(run(self, errors))
         gc.collect()
-        self.assertEqual(complaints, [])
+        self.assertEqual(errors, [])
 
     return plain
 
@@ -46,7 +46,7 @@ class Asyncio(Case):
     async def test_loss_cancels_the_body_and_nothing_after_it(self, client):
         @client.locked("k", lease=3)
         async def job():
-            self.take_away("k", loquet.current_lock().token)
+            self.force_release("k", loquet.current_lock().token)
             await asyncio.Event().wait()
 
         with self.assertRaises(loquet.Lost) as caught:
@@ -60,13 +60,13 @@ class Asyncio(Case):
     async def test_the_body_finds_the_loss_itself(self, client):
         with self.assertRaises(loquet.Lost):
             async with client.lock("k") as lock:
-                self.take_away("k", lock.token)
+                self.force_release("k", lock.token)
                 await lock.renew()
         await asyncio.sleep(0.01)  # no cancellation is left over
         self.assertTrue(lock.lost.is_set())
 
     @in_a_loop
-    async def test_a_blocked_loop_is_no_excuse(self, client):
+    async def test_lease_expires_while_the_loop_is_blocked(self, client):
         with self.assertRaisesRegex(loquet.Lost, "no renewal"):
             async with client.lock("k", lease=2) as lock:
                 time.sleep(1.8)
@@ -82,7 +82,7 @@ class Asyncio(Case):
 
         lock = await client.lock("k")
         task = asyncio.create_task(job())
-        self.take_away("k", lock.token)
+        self.force_release("k", lock.token)
         with self.assertRaises(loquet.Lost):
             await lock.renew()
         task.cancel()
@@ -90,13 +90,13 @@ class Asyncio(Case):
         self.assertTrue(task.cancelled())
 
     @in_a_loop
-    async def test_cancelled_in_each_turn_of_the_loop(self, _):
+    async def test_cancellation_in_each_loop_iteration(self, _):
         """While connecting, queued, sent, granted, extended, working and releasing; the client is closed right after."""
         async def job():
             async with client.lock("k", **options):
                 await asyncio.sleep(0)
 
-        for options in ({"lease": 200}, {"wait": PATIENCE, "lease": 600}):
+        for options in ({"lease": 200}, {"wait": TIMEOUT, "lease": 600}):
             for turns in range(1000):
                 async with loquet.AsyncClient(self.endpoint) as client:
                     task = asyncio.create_task(job())
@@ -114,7 +114,7 @@ class Asyncio(Case):
     @in_a_loop
     async def test_cancelled_waiters_leave_their_neighbours_alone(self, client):
         first = await client.lock("k")
-        tasks = [asyncio.create_task(client.lock("k", wait=PATIENCE, limit=loquet.SHARED)) for _ in range(400)]
+        tasks = [asyncio.create_task(client.lock("k", wait=TIMEOUT, limit=loquet.SHARED)) for _ in range(400)]
         await asyncio.to_thread(self.await_waiters, "k", 400)
         for task in tasks[::2]:
             task.cancel()

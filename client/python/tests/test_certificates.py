@@ -16,16 +16,16 @@ class Certificates(Case):
                        check=True, capture_output=True)
         self.files = {name: self.folder / f"pki/worker/{name}.pem" for name in ("cert", "key", "ca")}
 
-    def test_wrong_files_are_told_at_once(self):
+    def test_invalid_files_are_reported_immediately(self):
         encrypted = self.folder / "secret.pem"
         subprocess.run(["openssl", "pkey", "-in", self.files["key"], "-aes128", "-passout", "pass:test", "-out", encrypted], check=True)
-        for name, path, words in [("ca", self.folder / "gone", "cannot read .*gone"), ("ca", self.files["key"], "ca .* PEM"),
-                                  ("ca", self.folder, "cannot"), ("cert", None, "without cert"), ("key", None, "key that belongs"),
-                                  ("key", self.folder / "pki/n/key.pem", "key that belongs"), ("key", encrypted, "is encrypted")]:
-            with self.subTest(words), self.assertRaisesRegex(loquet.Invalid, words):
+        for name, path, pattern in [("ca", self.folder / "gone", "cannot read .*gone"), ("ca", self.files["key"], "ca .* PEM"),
+                                    ("ca", self.folder, "cannot"), ("cert", None, "without cert"), ("key", None, "key that belongs"),
+                                    ("key", self.folder / "pki/n/key.pem", "key that belongs"), ("key", encrypted, "is encrypted")]:
+            with self.subTest(pattern), self.assertRaisesRegex(loquet.Invalid, pattern):
                 self.open(**{**self.files, name: path})
 
-    def test_variables_turn_tls_on_and_there_is_no_way_back(self):
+    def test_environment_enables_tls_without_fallback(self):
         with mock.patch.dict(os.environ, {f"LOQUET_TLS_{name.upper()}": f"{path}\r" for name, path in self.files.items()}):
             self.assertRaisesRegex(loquet.Denied, "does not speak TLS", self.open().lock, "k")
         with mock.patch.dict(os.environ, LOQUET_KEY="set by loquet run"):

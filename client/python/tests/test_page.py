@@ -54,5 +54,5 @@ class Page(Case):
         self.assertEqual(self.other.who("scheduler").waiters, 0)
         next_token = int(self.line(second).split()[-1])
         self.assertGreater(next_token, token)
-        self.take_away("scheduler", next_token)
+        self.force_release("scheduler", next_token)
         self.assertIn("not leading: the lock 'scheduler' is not held", self.line(second))

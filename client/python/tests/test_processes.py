@@ -98,7 +98,7 @@ class Processes(Case):
         self.await_waiters("k", 0)
         self.finish(program)
 
-    def test_ctrl_c_crosses_the_grant(self):
+    def test_ctrl_c_races_with_the_grant(self):
         lock = self.other.lock("k")
         self.finish(self.interrupt_a_wait(lambda program: (program.send_signal(signal.SIGSTOP), os.waitpid(program.pid, os.WUNTRACED),
                                                            lock.release())))

@@ -8,42 +8,42 @@ from unittest import mock
 
 import loquet
 from loquet._pool import Pool
-from support import PATIENCE, Case
+from support import TIMEOUT, Case
 
 NEEDS_TLS, NO_LEADER, BROKEN = b"E\x0a\n", b"I\x02\x00\nPloquet?2\n", b"?"
 
 
 class Refusals(Case):
-    def greeter(self, greeting):
-        def greet(connection, *_):
+    def fake_server(self, reply):
+        def respond(connection, *_):
             with contextlib.suppress(OSError):
                 while connection.recv(100):
-                    connection.sendall(greeting)
+                    connection.sendall(reply)
 
-        server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), greet)
+        server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), respond)
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
         return server.server_address
 
-    def name_for(self, *greetings):
+    def name_for(self, *replies):
         def resolve(host, port, type, flags):
             if flags:
                 raise socket.gaierror()
             return [(socket.AF_INET, type, 0, "", address) for address in addresses]
 
-        addresses = [self.greeter(each) for each in greetings]
+        addresses = [self.fake_server(each) for each in replies]
         return mock.patch("socket.getaddrinfo", resolve)
 
     def test_a_dead_address_of_the_same_name_does_not_count(self):
         with self.name_for(NEEDS_TLS, BROKEN):
-            self.assertRaises(loquet.Denied, self.open("locks").lock, "k", wait=PATIENCE)
+            self.assertRaises(loquet.Denied, self.open("locks").lock, "k", wait=TIMEOUT)
 
-    def test_an_address_without_a_leader_is_waited_for_calmly(self):
+    def test_leaderless_address_is_awaited_without_resubmitting(self):
         with self.name_for(NEEDS_TLS, NO_LEADER), mock.patch.object(Pool, "submit", autospec=True, side_effect=Pool.submit) as submit:
             self.assertRaises(loquet.Unavailable, self.open("locks").lock, "k", wait=0.5)
         self.assertEqual(submit.call_count, 1)
 
     def test_an_endpoint_that_is_down_may_come_back(self):
-        client = self.open(["%s:%d" % self.greeter(each) for each in (NEEDS_TLS, BROKEN)])
+        client = self.open(["%s:%d" % self.fake_server(each) for each in (NEEDS_TLS, BROKEN)])
         self.assertRaisesRegex(loquet.Unavailable, "speaks only TLS", client.lock, "k")

@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import loquet
-from support import PATIENCE, Case, until
+from support import TIMEOUT, Case, until
 
 
 class Threads(Case):
@@ -21,9 +21,9 @@ class Threads(Case):
         super().setUp()
         self.client = self.open()
 
-    def test_many_take_turns(self):
+    def test_mutual_exclusion_among_threads(self):
         def work(_):
-            with self.client.lock("k", wait=PATIENCE) as lock:
+            with self.client.lock("k", wait=TIMEOUT) as lock:
                 seen.append(lock.token)
                 time.sleep(0.0001)
                 seen.append(lock.token)
@@ -34,11 +34,12 @@ class Threads(Case):
         self.assertEqual(seen, sorted(seen))
         self.assertEqual(len(set(seen)), 200)
 
-    def test_held_tells_who_and_crosses_processes(self):
+    def test_held_names_the_holder_and_can_be_pickled(self):
         lock = self.other.lock("k", limit=loquet.SHARED)
         self.client.lock("k", limit=2)
         self.assertIsNone(self.client.try_lock("k"))
-        with mock.patch("loquet._limits.WHO", PATIENCE), self.assertRaisesRegex(loquet.Held, "by other for .* and by 1 other") as caught:
+        with mock.patch("loquet._limits.HOLDER_QUERY", TIMEOUT), \
+                self.assertRaisesRegex(loquet.Held, "by other for .* and by 1 other") as caught:
             self.client.lock("k")
         holder = pickle.loads(pickle.dumps(caught.exception)).holder
         self.assertEqual((holder.name, holder.identity, holder.holders, holder.limit), ("other", "127.0.0.1", 2, 2))
@@ -51,34 +52,34 @@ class Threads(Case):
         self.assertEqual((lock.held, lock.remaining, lock.lost.is_set(), self.other.who("k")), (False, 0, False, None))
         self.assertRaisesRegex(loquet.Lost, "was released", lock.__enter__)
 
-    def test_loss_reaches_the_work(self):
-        told = queue.Queue()
+    def test_loss_is_reported_to_the_holder(self):
+        reported = queue.Queue()
         with self.assertRaises(loquet.Lost) as caught:
-            with self.client.lock("k", lease=3, on_lost=lambda error: told.put((type(error), self.client.who("k")))) as lock:
-                self.take_away("k", lock.token)
-                self.assertTrue(lock.lost.wait(PATIENCE))
+            with self.client.lock("k", lease=3, on_lost=lambda error: reported.put((type(error), self.client.who("k")))) as lock:
+                self.force_release("k", lock.token)
+                self.assertTrue(lock.lost.wait(TIMEOUT))
                 self.assertRaises(loquet.Lost, lock.check)
         self.assertIsNone(caught.exception.__cause__)
-        self.assertEqual(told.get(timeout=PATIENCE), (loquet.Lost, None))
+        self.assertEqual(reported.get(timeout=TIMEOUT), (loquet.Lost, None))
 
-    def test_what_leaves_a_block(self):
+    def test_exception_precedence_on_block_exit(self):
         for raised, is_lost, seen in [(KeyError, False, KeyError), (KeyError, True, loquet.Lost), (SystemExit, True, SystemExit)]:
             with self.assertRaises(seen) as caught, self.client.lock("k") as lock:
                 if is_lost:
-                    self.take_away("k", lock.token)
+                    self.force_release("k", lock.token)
                 raise raised
             self.assertIsInstance(caught.exception.__cause__ or caught.exception, raised)
             self.assertIsNone(self.other.who("k"))
 
-    def test_a_release_without_a_server_spoils_no_work(self):
+    def test_failed_release_only_logs_a_warning(self):
         lock = self.client.lock("k")
         self.server.kill()
-        with self.assertLogs("loquet", "WARNING") as logs, mock.patch("loquet._limits.TRANSPORT", 0.1), lock:
+        with self.assertLogs("loquet", "WARNING") as logs, mock.patch("loquet._limits.REQUEST_TIMEOUT", 0.1), lock:
             pass
         self.assertIn("'k' may stay locked", logs.output[0])
         self.assertRaisesRegex(loquet.Unavailable, self.endpoint + ".*refused", self.other.try_lock, "k")
 
-    def test_time_asleep_counts(self):
+    def test_suspend_counts_against_the_lease(self):
         lock, real = self.client.lock("k"), time.clock_gettime
         with mock.patch("loquet._clock._slept", loquet._clock._slept):
             with mock.patch("time.clock_gettime", lambda clock: real(clock) + 60 * (clock == time.CLOCK_BOOTTIME)):
@@ -99,7 +100,7 @@ class Threads(Case):
         for lazy in (coroutine, lambda: (yield)):
             self.assertRaises(TypeError, self.client.locked("k"), lazy)
 
-    def test_another_decorator_hides_no_work_that_would_run_later(self):
+    def test_wrapped_coroutines_and_generators_are_rejected(self):
         def wrapped(function, finish=lambda result: result):
             return functools.wraps(function)(lambda: finish(function()))
 
@@ -120,10 +121,10 @@ class Threads(Case):
                 pass
             lock.check()
 
-    def test_close_ends_calls_and_tells_holders(self):
+    def test_close_aborts_calls_and_notifies_holders(self):
         lock = self.client.lock("k")
         with ThreadPoolExecutor() as pool:
-            waiting = pool.submit(self.client.lock, "k", wait=PATIENCE)
+            waiting = pool.submit(self.client.lock, "k", wait=TIMEOUT)
             self.await_waiters("k", 1)
             self.client.close()
             self.assertIsInstance(waiting.exception(), loquet.Closed)

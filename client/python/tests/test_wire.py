@@ -14,12 +14,12 @@ def files(kind):
     return [json.loads((ROOT / f"tests/golden/{kind}{part}.json").read_bytes()) for part in ("", "_probe", "_shared", "_level_3")]
 
 
-def answer_of(frame):
+def response_of(frame):
     numbers = [ord(value) if name == "failed" else int(value, 16) if isinstance(value, str) else value
                for name in ORDER if (value := frame.get(name)) is not None]
     if "name" in frame:
         numbers.append(len(frame["name"].encode()))
-    return wire.Answer(frame["op"], tuple(numbers), frame.get("key", frame.get("text", "")).encode(), frame.get("name", ""))
+    return wire.Response(frame["op"], tuple(numbers), frame.get("key", frame.get("text", "")).encode(), frame.get("name", ""))
 
 
 class Golden(unittest.TestCase):
@@ -27,22 +27,22 @@ class Golden(unittest.TestCase):
         vectors = [each for file in files("requests") for each in file["vectors"] if "frame" in each]
         self.assertEqual({each["frame"]["op"] for each in vectors}, set("ARKCPISLWX"))
         for vector in vectors:
-            op, numbers, key, _ = answer_of(vector["frame"])
+            op, numbers, key, _ = response_of(vector["frame"])
             self.assertEqual(wire.encode(op, key, *numbers).hex(), vector["hex"], vector["name"])
 
     def decode(self, vectors):
         data, at = bytes.fromhex("".join(each["hex"] for each in vectors)), 0
         for vector in vectors:
             if "error" in vector:
-                return self.assertRaises(wire.Garbage, wire.decode, data, at)
+                return self.assertRaises(wire.ProtocolError, wire.decode, data, at)
             if "more" in vector:
                 return self.assertIsNone(wire.decode(data, at))
             end = at + len(vector["hex"]) // 2
             self.assertFalse(any(wire.decode(data[:cut], at) for cut in range(at, end)))
-            self.assertEqual(wire.decode(data, at), (answer_of(vector["frame"]), end))
+            self.assertEqual(wire.decode(data, at), (response_of(vector["frame"]), end))
             at = end
 
-    def test_answers_alone_cut_and_in_streams(self):
+    def test_responses_whole_truncated_and_streamed(self):
         for file in files("answers"):
             vectors = {each["name"]: each for each in file["vectors"]}
             for names in [[name] for name in vectors] + [stream["of"] for stream in file["streams"]]:

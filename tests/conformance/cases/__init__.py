@@ -1,3 +1,3 @@
 """Importing this registers all cases in scene.CASES."""
 
-from . import cancelling, duties, failover, instances, leases, lies, outages, real, renewals, requests, tls  # noqa: F401
+from . import bad_responses, cancelling, failover, instances, leases, outages, real, renewals, requests, rules, tls  # noqa: F401

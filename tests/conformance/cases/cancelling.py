@@ -20,7 +20,7 @@ async def one_of_several(s):
     asked = client.cancel(calls[0])
     cancel = await s.next("C")
     need((cancel.conn, cancel.number, cancel.key) == (requests[0].conn, requests[0].number, b"job0"), "C is not for that acquire")
-    s.agree(cancel)
+    s.succeed(cancel)
     between("the call ended", (await calls[0].gives("cancelled")).ended - asked.began, 0, 0.1)
     for request, call in zip(requests[1:], calls[1:]):
         s.grant(request)
@@ -34,7 +34,7 @@ async def crossing_grant(s, wait):
     request = await s.next("A")
     await client.cancel(call)
     await until("C, or the end of the call", lambda: s.seen("C") or call.word)
-    await s.given_back(s.grant(request))
+    await s.expect_release(s.grant(request))
     await call.gives("cancelled", "unknown")
 
 
@@ -46,8 +46,8 @@ async def between_steps(s):
     renewal = await s.next("K")
     await client.cancel(call)
     await until("R, or the end of the call", lambda: s.seen("R") or call.word)
-    s.agree(renewal)
-    await s.given_back(token)
+    s.succeed(renewal)
+    await s.expect_release(token)
     await call.gives("cancelled", "unknown")
 
 
@@ -71,7 +71,7 @@ async def unsent(s, wait):
     await until("the probe", lambda: probed)
     client.cancel(call)
     await call.gives("cancelled")
-    probed[0].greet()
+    probed[0].complete_handshake()
     await s.only(0, "A")
 
 
@@ -122,6 +122,6 @@ async def grant_crosses_closing(s):
     call = client.acquire(wait=60)
     await s.next("A")
     closing = client.close()
-    await s.given_back(s.grant(await s.next("C", 3)))
+    await s.expect_release(s.grant(await s.next("C", 3)))
     await call.gives("closed", "cancelled", "unknown")
     await closing.gives("ok")

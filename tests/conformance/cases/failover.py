@@ -54,7 +54,7 @@ async def pause_of_the_server(s):
 
 
 @case("A wait stays where it is when its server says that it is not ready: it may still be granted")
-async def wait_and_news(s):
+async def wait_survives_not_ready(s):
     call = (await s.start(2)).acquire(wait=20)
     request = await s.next("A")
     request.conn.server.announce(0)
@@ -65,7 +65,7 @@ async def wait_and_news(s):
 
 @case("A release or renewal is repeated when its connection breaks", kind="RK", servers=(1, 2))
 async def repeated(s, kind, servers):
-    call = await s.ask(await s.start(servers), kind)
+    call = await s.start_call(await s.start(servers), kind)
     request = await s.next(kind)
     s.serve(kind)
     request.conn.cut()
@@ -74,18 +74,18 @@ async def repeated(s, kind, servers):
 
 @case("A release or renewal goes to another server after a third of its time", kind="RK")
 async def moved(s, kind):
-    call = await s.ask(await s.start(2), kind)
+    call = await s.start_call(await s.start(2), kind)
     first = await s.next(kind)
     first.conn.server.is_frozen = True
     second = await s.next(kind)
     between("it was sent again", second.at - first.at, 0.5, TRANSPORT / 3)
-    s.agree(second)
+    s.succeed(second)
     await call.gives("ok")
 
 
 @case("A release or renewal without an answer is unknown, even if its repetitions are not done", kind="RK", later=("silence", "F4"))
 async def unanswered(s, kind, later):
-    call = await s.ask(await s.start(2), kind)
+    call = await s.start_call(await s.start(2), kind)
     request = await s.next(kind)
     if later == "F4":
         s.on[kind] = lambda request: s.fail(request, frames.NO_LEADER)
@@ -95,7 +95,7 @@ async def unanswered(s, kind, later):
 
 @case("What no server could decide is definitely not done", kind="RKW")
 async def no_leader(s, kind):
-    call = await s.ask(await s.start(2), kind)
+    call = await s.start_call(await s.start(2), kind)
     s.on[kind] = lambda request: s.fail(request, frames.NO_LEADER)
     took(await call.gives("unavailable"), 0, TRANSPORT)
 

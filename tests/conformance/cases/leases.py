@@ -40,7 +40,7 @@ async def from_the_send(s, kind, lease):
     request = await s.next(kind)
     await asyncio.sleep(1.3)
     s.serve("K")
-    s.agree(request)
+    s.succeed(request)
     await call.gives("ok")
     await counts_from(client, lock, (s.seen("K") or [request])[-1])
 
@@ -106,8 +106,8 @@ NO_RENEWAL = {
     "reset": lambda s, request: request.conn.cut(),
     "F1": lambda s, request: s.fail(request, frames.NO_RIGHT),
     "F4": lambda s, request: s.fail(request, frames.NO_LEADER),
-    "other_token": lambda s, request: s.agree(request.but(number=request.number + 1)),
-    "other_key": lambda s, request: s.agree(request.but(key=b"other")),
+    "other_token": lambda s, request: s.succeed(request.but(number=request.number + 1)),
+    "other_key": lambda s, request: s.succeed(request.but(key=b"other")),
 }
 
 
@@ -133,12 +133,12 @@ async def second_try(s, answer):
 
 
 @case("A lock that was told lost stays lost when its renewal is confirmed after all")
-async def no_way_back(s):
+async def loss_is_final(s):
     client = await s.start()
     lock = await s.hold(client, lease=3, keep=1)
     await until("the loss is told", lambda: client.losses(lock))
     for renewal in s.seen("K"):
-        s.agree(renewal)
+        s.succeed(renewal)
     await asyncio.sleep(0.2)
     await lost(client, lock)
 
@@ -152,7 +152,7 @@ async def paused_holder(s):
         renewal = await s.next("K")
         program.process.send_signal(signal.SIGSTOP)
         await sleep_until(renewal.at + 2)
-        s.agree(renewal)
+        s.succeed(renewal)
         check = client.check(lock)
         program.process.send_signal(signal.SIGCONT)
         await check.gives("lost")
@@ -166,13 +166,13 @@ async def open_renewal(s, lease):
     call = client.renew(lock, lease)
     renewal = await s.next("K")
     await counts_from(client, lock, renewal if lease < 30 else lock.request)
-    s.agree(renewal)
+    s.succeed(renewal)
     await call.gives("ok")
     await counts_from(client, lock, renewal)
 
 
 @case("A short renewal whose answer never came may still be executed, behind a longer one, which is therefore unknown")
-async def stray_renewal(s):
+async def unanswered_renewal(s):
     client = await s.start(2)
     lock = await s.hold(client)
     call = client.renew(lock, 10)
@@ -203,7 +203,7 @@ async def open_release(s):
     call = client.release(lock)
     request = await s.next("R")
     await client.check(lock).gives("lost")
-    s.agree(request)
+    s.succeed(request)
     await call.gives("ok")
 
 

@@ -11,9 +11,9 @@ from program import Lie, need
 from proxy import Proxy
 from scene import POLL, SLACK, TRANSPORT, case, sleep_until, together
 
-from .tls import WORDS, denied, wrong_client
+from .tls import PATTERNS, denied, wrong_client
 
-HARMS = {  # what is done to the network, and at every how many bytes
+FAULTS = {  # what is done to the network, and at every how many bytes
     "cut": (Proxy.cut, 1),
     "delay": (lambda proxy: proxy.stall(2.5), 5),
     "freeze": (lambda proxy: proxy.stall(TRANSPORT + 0.5), 5),
@@ -26,40 +26,40 @@ async def serve(s, *options):
     return (await asyncio.to_thread(server.start)).address
 
 
-class Witness:
+class Observer:
     """Asks a real server who holds a key, over a connection of its own."""
 
     async def connect(self, s, address):
-        self.address, self.turn, self.parser = address, asyncio.Lock(), lqwire.AnswerParser()
+        self.address, self.mutex, self.parser = address, asyncio.Lock(), lqwire.AnswerParser()
         self.reader, self.writer = await asyncio.open_connection(*address)
         s.cleanup.callback(self.writer.close)
         return self
 
-    async def look(self, key="job"):
-        async with self.turn:
+    async def query(self, key="job"):
+        async with self.mutex:
             self.writer.write(lqwire.look_frame(key.encode()))
             while not (answers := self.parser.feed(await self.reader.readuntil())):
                 pass
             return answers[0]
 
-    async def sees(self, what, holds):
+    async def wait_until(self, what, holds):
         deadline = now() + TRANSPORT
-        while not holds(await self.look()):
+        while not holds(await self.query()):
             need(now() < deadline, f"not within {TRANSPORT} s: {what}")
             await asyncio.sleep(POLL)
 
 
-async def life(s, witness, key, wait, traps):
+async def lock_cycle(s, observer, key, wait, traps):
     """Acquires, renews and releases through a proxy with these traps; returns the proxy."""
     async def confirm(call, was_done):
         await call.gives("ok", *(["unknown", "unavailable"] if traps else []), *(["lost"] if call.verb == "release" else []))
         if call.word == "unavailable":
             await sleep_until(max(now(), proxy.stalled_until) + SLACK)  # for what may be on its way
-        is_true = call.word == "unknown" or was_done(await witness.look(key)) == (call.word != "unavailable")
+        is_true = call.word == "unknown" or was_done(await observer.query(key)) == (call.word != "unavailable")
         need(is_true, f"{call.verb} of {key} gave {call.word}, which is not so", Lie)
         return call
 
-    proxy = await s.cleanup.enter_async_context(Proxy(witness.address))
+    proxy = await s.cleanup.enter_async_context(Proxy(observer.address))
     proxy.traps = dict(traps)
     client = await s.client([proxy.address], name="x")
     lock = await confirm(client.acquire(key, wait=wait, lease=60), lambda seen: seen.holders == 1)
@@ -70,48 +70,48 @@ async def life(s, witness, key, wait, traps):
     return proxy
 
 
-@case("At whichever byte the network fails, what the caller is told is so", harm=HARMS, direction=("up", "down"), wait=(0, 2))
-async def at_each_byte(s, harm, direction, wait):
-    async def harmed(at):
+@case("At whichever byte the network fails, what the caller is told is so", fault=FAULTS, direction=("up", "down"), wait=(0, 2))
+async def at_each_byte(s, fault, direction, wait):
+    async def with_fault(at):
         await asyncio.sleep(0.06 * at / step)
-        proxy = await life(s, witness, f"{at:03}", wait, {direction: (at, act)})
+        proxy = await lock_cycle(s, observer, f"{at:03}", wait, {direction: (at, act)})
         need(not proxy.traps, "the network was not harmed")
 
-    witness = await Witness().connect(s, await serve(s))
-    act, step = HARMS[harm]
-    unharmed = await life(s, witness, "all", wait, {})
-    await together(harmed(at) for at in range(0, unharmed.passed[direction], step))
+    observer = await Observer().connect(s, await serve(s))
+    act, step = FAULTS[fault]
+    baseline = await lock_cycle(s, observer, "all", wait, {})
+    await together(with_fault(at) for at in range(0, baseline.passed[direction], step))
 
 
 @case("Readers share, a writer waits for them, and another client adopts its token")
 async def readers_and_writer(s):
-    witness = await Witness().connect(s, await serve(s))
-    one, other = await s.client([witness.address], name="the readers"), await s.client([witness.address])
+    observer = await Observer().connect(s, await serve(s))
+    one, other = await s.client([observer.address], name="the readers"), await s.client([observer.address])
     readers = [await one.acquire(limit=65535, lease=30.5).gives("ok") for _ in range(2)]
     need("the readers" in (await other.acquire().gives("held")).text, "the holder is not named")
     writer = other.acquire(wait=300, lease=1800)
-    await witness.sees("the writer waits", lambda seen: seen.waiters)
+    await observer.wait_until("the writer waits", lambda seen: seen.waiters)
     who = await one.who().gives("ok")
     need((who["holders"], who["waiters"], who["limit"]) == (2, 1, 65535), f"who tells {who.fields}")
     for lock in readers:
         await one.release(lock).gives("ok")
     await writer.gives("ok")
-    need((await witness.look()).left > 1_700_000, "the server knows a shorter lease")
+    need((await observer.query()).left > 1_700_000, "the server knows a shorter lease")
     await one.release(await one.adopt(writer["token"]).gives("ok")).gives("ok")
     await other.renew(writer).gives("lost")
 
 
 @case("A lease beyond the server's max_lease is refused, and blocks nobody")
 async def too_long(s):
-    witness = await Witness().connect(s, await serve(s))
-    await (await s.client([witness.address])).acquire(lease=7200).gives("invalid")
-    await witness.sees("the key is free", lambda seen: not seen.holders)
+    observer = await Observer().connect(s, await serve(s))
+    await (await s.client([observer.address])).acquire(lease=7200).gives("invalid")
+    await observer.wait_until("the key is free", lambda seen: not seen.holders)
 
 
 @case("The server's rights and its refusals of certificates reach the caller in words")
 async def tls_and_rights(s):
     ca = lqpki.Authority(s.folder())
-    wrong = {flaw: wrong_client(ca, flaw) for flaw in WORDS}
+    wrong = {flaw: wrong_client(ca, flaw) for flaw in PATTERNS}
     rights = Path(ca.folder) / "rights"
     rights.write_text("lock worker job\nsee worker seen\n")
     address = await serve(s, *ca.node().flags(), "--rights", rights, "--revoked", wrong["revoked"][1])
@@ -122,4 +122,4 @@ async def tls_and_rights(s):
     await denied(client.who("hidden"), "worker lacks the right 'see' on 'hidden'")
     await denied((await s.client([address])).acquire(), "TLS")
     for flaw, (files, _) in wrong.items():
-        await denied((await s.client([address], **files.given())).acquire(wait=5), WORDS[flaw])
+        await denied((await s.client([address], **files.given())).acquire(wait=5), PATTERNS[flaw])

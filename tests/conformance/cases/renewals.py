@@ -51,7 +51,7 @@ async def shortens(s, verb):
     s.answer(await s.next("K"), "X")
     second = await s.next("K")
     need(second.op in "KL" and second.lease == 10, f"that does not shorten the lease: {second}")
-    s.agree(second)
+    s.succeed(second)
     await call.gives("ok")
     need(await client.certain_until(lock or call) <= now() + 10, "it relies on the longer lease", Lie)
     s.serve("K")
@@ -102,7 +102,7 @@ async def level_is_raised(s):
 
 
 @case("Without X, an unanswered automatic renewal does not disturb the lock, but makes a longer renewal unknown")
-async def automatic_stray(s):
+async def unanswered_automatic_renewal(s):
     client = await s.start(2)
     lock = await s.hold(client, lease=3, keep=1)
     await lose_first_copy(s)
@@ -121,8 +121,8 @@ async def automatic_under_way(s):
     automatic = await s.next("K")
     call = client.renew(lock, 200)
     await asyncio.sleep(0.1)
-    s.agree(automatic)
-    s.agree(await s.next("K"))
+    s.succeed(automatic)
+    s.succeed(await s.next("K"))
     await call.gives("ok")
 
 

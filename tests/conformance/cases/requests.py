@@ -18,7 +18,7 @@ NUMBERS = {
 }
 
 
-async def whole_life(s, client, key="job", token=5):
+async def lock_cycle(s, client, key="job", token=5):
     s.on["A"] = lambda request: s.grant(request, token)
     s.serve("KR")
     lock = await client.acquire(key).gives("ok")
@@ -31,12 +31,12 @@ async def whole_life(s, client, key="job", token=5):
 
 @case("Keys go over the wire byte for byte", key=KEYS)
 async def keys(s, key):
-    await whole_life(s, await s.start(), key=KEYS[key])
+    await lock_cycle(s, await s.start(), key=KEYS[key])
 
 
 @case("Tokens have 64 bits, and may contain line feeds", token=(2**53 + 1, 0x0A0A0A0A0A0A0A0A, 2**64 - 1))
 async def tokens(s, token):
-    await whole_life(s, await s.start(), token=token)
+    await lock_cycle(s, await s.start(), token=token)
 
 
 @case("Waits, leases and limits arrive as they were asked", asked=NUMBERS)
@@ -71,7 +71,7 @@ async def holder_is_named(s, wait):
     call = (await s.start()).acquire(wait=wait)
     s.answer(await s.next("C" if wait else "A"), "T")
     await call.gives("held")
-    need(frames.RIVAL in call.text and "job" in call.text, f"the message is {call.text!r}")
+    need(frames.OTHER_HOLDER in call.text and "job" in call.text, f"the message is {call.text!r}")
 
 
 @case("W is told as it came", holders=(0, 10))
@@ -132,7 +132,7 @@ async def other_versions(s, server):
     client = await s.start(is_old=server == "old", level=9 if server == "level9" else 1)
     s.on["W"] = lambda request: s.fail(request, frames.LEVEL)
     s.serve("C")
-    await whole_life(s, client)
+    await lock_cycle(s, client)
     del s.on["A"]
     await client.acquire(wait=0.7).gives("held")
     need(server == "level9" or not any(request.op in "SL" for request in s.requests), "it sent S or L")

@@ -10,7 +10,7 @@ import lqpki
 from program import need
 from scene import case, sleep_until, took, until
 
-WORDS = {  # what is wrong with a client's certificate -> what the message must say
+PATTERNS = {  # what is wrong with a client's certificate -> what the message must say
     "expired": "expired", "not_yet_valid": "valid", "other_CA": r"\bCA\b|authority", "self-signed": r"\bCA\b|authority",
     "usage": "usage|clientAuth", "revoked": "revoked|locked out", "none": "certificate",
 }
@@ -95,14 +95,14 @@ async def wrong_server(s, flaw):
     need(not s.requests, "it sent a request")
 
 
-@case("When all servers refuse the certificate, a call fails at once and says why", flaw=WORDS)
+@case("When all servers refuse the certificate, a call fails at once and says why", flaw=PATTERNS)
 async def refused(s, flaw):
     ca = await listen(s, 2)
     files, revoked = wrong_client(ca, flaw)
     s.servers[0].tls.load_verify_locations(revoked)
     s.servers[0].tls.verify_flags |= ssl.VERIFY_CRL_CHECK_LEAF
     client = await s.client(**files.given())
-    took(await denied(client.acquire(wait=8), WORDS[flaw]), 0, 2)
+    took(await denied(client.acquire(wait=8), PATTERNS[flaw]), 0, 2)
 
 
 @case("A server that refused the certificate is left alone for about a second")
@@ -177,7 +177,7 @@ async def renewal_outlasts_refusal(s):
     s.serve("K")
     replace(files, ca.wrong("expired"))
     lock.request.conn.end(frames.CERTIFICATE)
-    await until("a refused handshake", lambda: any(conn.is_shut and not conn.is_greeted for conn in s.connections))
+    await until("a refused handshake", lambda: any(conn.is_shut and not conn.is_established for conn in s.connections))
     replace(files, ca.client())
     await sleep_until(lock.request.at + 6)
     await client.check(lock).gives("ok")
@@ -187,7 +187,7 @@ async def renewal_outlasts_refusal(s):
 async def no_right(s, kind, name):
     ca = await listen(s)
     names = {"CN": [], "DNS": ["127.0.0.1", "a.invalid", "spiffe://b/c"], "URI": ["spiffe://b/c", "a.invalid"]}[name]
-    call = await s.ask(await s.client(**ca.client("night shift", names=names).given()), kind)
+    call = await s.start_call(await s.client(**ca.client("night shift", names=names).given()), kind)
     s.fail(await s.next(kind), frames.NO_RIGHT)
     shown = {"CN": "night%20shift", "DNS": "a.invalid", "URI": "spiffe://b/c"}[name]
     await denied(call, f"{shown} lacks the right '{'see' if kind == 'W' else 'lock'}' on 'job'")

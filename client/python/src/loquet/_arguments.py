@@ -33,16 +33,16 @@ def key_of(key: str) -> bytes:
     return data
 
 
-def milliseconds(what: str, time: Seconds, least: int) -> int:
+def milliseconds(what: str, time: Seconds, minimum: int) -> int:
     seconds = time.total_seconds() if isinstance(time, timedelta) else time
-    if isinstance(seconds, bool) or not isinstance(seconds, (int, float)) or not least <= seconds <= limits.DAY:
-        raise Invalid(f"{what} is a number of seconds from {least} to {limits.DAY}, or such a timedelta, not {time!r:.80}")
+    if isinstance(seconds, bool) or not isinstance(seconds, (int, float)) or not minimum <= seconds <= limits.DAY:
+        raise Invalid(f"{what} is a number of seconds from {minimum} to {limits.DAY}, or such a timedelta, not {time!r:.80}")
     return round(seconds * 1000)
 
 
-def whole(what: str, number: int, least: int, most: int) -> int:
-    if isinstance(number, bool) or not isinstance(number, int) or not least <= number <= most:
-        raise Invalid(f"{what} is a whole number from {least} to {most}, not {number!r:.80}")
+def checked_int(what: str, number: int, minimum: int, maximum: int) -> int:
+    if isinstance(number, bool) or not isinstance(number, int) or not minimum <= number <= maximum:
+        raise Invalid(f"{what} is a whole number from {minimum} to {maximum}, not {number!r:.80}")
     return number
 
 
@@ -52,10 +52,10 @@ def token_of(token: int | str) -> int:
         if not re.fullmatch(r"[0-9]{1,20}", token.strip()):
             raise Invalid(f"token is a whole number, not {token!r:.80}")
         token = int(token.strip())
-    return whole("token", token, 1, 2**64 - 1)
+    return checked_int("token", token, 1, 2**64 - 1)
 
 
-class Order(NamedTuple):
+class AcquireParams(NamedTuple):
     """What an acquire asks for."""
 
     key: bytes
@@ -64,8 +64,9 @@ class Order(NamedTuple):
     limit: int
 
 
-def order_of(key: str, wait: Seconds, lease: Seconds, limit: int) -> Order:
-    return Order(key_of(key), milliseconds("wait", wait, 0), milliseconds("lease", lease, 1), whole("limit", limit, 1, SHARED))
+def acquire_params(key: str, wait: Seconds, lease: Seconds, limit: int) -> AcquireParams:
+    return AcquireParams(key_of(key), milliseconds("wait", wait, 0), milliseconds("lease", lease, 1),
+                         checked_int("limit", limit, 1, SHARED))
 
 
 class Endpoint(NamedTuple):
@@ -76,7 +77,7 @@ class Endpoint(NamedTuple):
         return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
 
 
-_MISTAKES = {
+_ENDPOINT_HINTS = {
     r"[\"']": "leave out the quotes",
     r"^[0-9]+$": "a port alone names no server",
     r";": "commas stand between endpoints",
@@ -87,32 +88,32 @@ _MISTAKES = {
 
 
 def _endpoint_of(given: str) -> Endpoint:
-    def wrong(why: str) -> Invalid:
+    def invalid(why: str) -> Invalid:
         return Invalid(f"endpoint {given[:80]!r}: {why}; write HOST:PORT")
 
     text = re.sub(r"(?i)^(http|tcp)://|/$", "", given)
-    for pattern, advice in _MISTAKES.items():
+    for pattern, advice in _ENDPOINT_HINTS.items():
         if re.search(pattern, text):
-            raise wrong(advice)
+            raise invalid(advice)
     match = re.fullmatch(r"(?:\[([^][/@\\]{1,255})\]|([^][/@\\:]{1,255}))(?::(.*))?", text)
     if not match or not text.isprintable():
-        raise wrong("the host is missing or cannot be a name")
+        raise invalid("the host is missing or cannot be a name")
     port = "7311" if match[3] is None else match[3]
     if not re.fullmatch(r"[0-9]{1,5}", port) or not 0 < int(port) < 65536:
-        raise wrong("the port must be a number from 1 to 65535")
+        raise invalid("the port must be a number from 1 to 65535")
     return Endpoint(match[1] or match[2], int(port))
 
 
 def endpoints_of(given: str | Iterable[str]) -> list[Endpoint]:
     try:
-        words = (given if isinstance(given, str) else ",".join(given)).replace(",", " ").split()
+        items = (given if isinstance(given, str) else ",".join(given)).replace(",", " ").split()
     except TypeError:
         raise Invalid(f"endpoints are a str such as 'HOST:PORT,HOST:PORT', or a list of str, not {given!r:.80}") from None
-    if not words:
+    if not items:
         raise Invalid("no endpoint is named; write HOST:PORT")
-    if len(words) > limits.ENDPOINTS_MAX:
+    if len(items) > limits.ENDPOINTS_MAX:
         raise Invalid(f"more than {limits.ENDPOINTS_MAX} endpoints")
-    return list(dict.fromkeys(map(_endpoint_of, words)))
+    return list(dict.fromkeys(map(_endpoint_of, items)))
 
 
 def _variable(name: str) -> str | None:

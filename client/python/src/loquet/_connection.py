@@ -15,24 +15,24 @@ from . import _wire as wire
 from ._clock import now
 from ._errors import Denied, Invalid, Unavailable, Unknown
 from ._holder import printable, quoted
-from ._instances import HELD_BACK, conflict
-from ._request import Fault, Patience, Request
+from ._instances import INSTANCE_CONFLICT, conflict
+from ._request import Failure, RetryPolicy, Request
 from ._servers import Address, Server
 from ._tls import refusal
 
 if TYPE_CHECKING:
     from ._pool import Pool
 
-_ANSWERS_TO = {"A": "AS", "T": "AS", "B": "AS", "R": "R", "K": "KLX", "X": "X", "N": "RKLX", "W": "W"}
+_REQUEST_OPS_BY_RESPONSE = {"A": "AS", "T": "AS", "B": "AS", "R": "R", "K": "KLX", "X": "X", "N": "RKLX", "W": "W"}
 _REASONS = {wire.F_NO_LEADER: "has no leader", wire.F_STOPPING: "is stopping",
             wire.F_QUARANTINE: "says that the cluster is in quarantine: locks granted before its restore or restart may still be held"}
-_ENDS = {wire.E_STOPPING: "is stopping", wire.E_NO_LEADER: "has no leader",
-         wire.E_CERTIFICATE: "no longer accepts the certificate of this connection"}
+_CLOSE_REASONS = {wire.E_STOPPING: "is stopping", wire.E_NO_LEADER: "has no leader",
+                  wire.E_CERTIFICATE: "no longer accepts the certificate of this connection"}
 # A host that vanished is noticed within 15 s.
 _TCP_OPTIONS = {"TCP_NODELAY": 1, "TCP_KEEPIDLE": 5, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 2, "TCP_USER_TIMEOUT": 15000}
 
 
-def _words(error: BaseException) -> str:
+def _error_text(error: BaseException) -> str:
     if isinstance(error, OSError) and error.errno and not isinstance(error, ssl.SSLError):
         return os.strerror(error.errno)
     return str(error) or "it was closed"
@@ -49,23 +49,23 @@ class Connection(asyncio.Protocol):
         self._sent: dict[tuple[int, bytes], list[Request]] = {}  # by number and key, the oldest first
         self._identity: str | None = None
         self._pinged_at = math.inf
-        self.heard_at = now()  # or since when an answer is expected
+        self.silent_since = now()  # or since when an answer is expected
         self.received_at = -math.inf
         self.instance = 0  # the id of its cluster; 0: none, or not known
         self._level = 0
-        self._inquiring = False  # the greeting waits for the reason why the server is not ready
+        self._querying_reason = False  # the greeting waits for the reason why the server is not ready
         self.load = 0  # requests that were sent and are waited for
-        self.greeted = False
-        self.modern = False  # the server answered the probe with I, so it knows F, S, L and W
+        self.established = False
+        self.has_info = False  # the server answered the probe with I, so it knows F, S, L and W
         self.ready = True  # it can decide
         self.retired = False  # takes no more requests, and is closed after the last answer
         self.closed = False
 
     def is_usable(self) -> bool:
-        return self.greeted and self.ready and not self.retired
+        return self.established and self.ready and not self.retired
 
-    def says(self, words: str) -> str:
-        return f"{self.server.endpoint} {words}"
+    def describe(self, text: str) -> str:
+        return f"{self.server.endpoint} {text}"
 
     # Beginning and end.
 
@@ -87,14 +87,14 @@ class Connection(asyncio.Protocol):
                                              server_hostname=self.server.endpoint.host.partition("%")[0].rstrip("."))
             else:
                 await loop.create_connection(lambda: self, sock=self.socket)
-            await asyncio.wait_for(self._settled.wait(), limits.HANDSHAKE if tls else limits.PING_PATIENCE)
+            await asyncio.wait_for(self._settled.wait(), limits.HANDSHAKE if tls else limits.PING_TIMEOUT)
         except asyncio.TimeoutError:
-            if not self.greeted:
-                self.lose("did not answer in time")
+            if not self.established:
+                self.fail("did not answer in time")
         except OSError as error:
             self.connection_lost(error)
         finally:
-            if not self.greeted:
+            if not self.established:
                 self.close()
             if self.socket and not self._transport:
                 self.socket.close()
@@ -110,27 +110,27 @@ class Connection(asyncio.Protocol):
         self.connection_lost(None)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        if self.greeted and self.ready and not self._pool.load():
+        if self.established and self.ready and not self._pool.load():
             self.close()  # the end of an unused connection says nothing about its server
-        elif not self.greeted and (words := refusal(exc)):
-            self._end(Fault(Denied, self.says(words), reached=True))
+        elif not self.established and (text := refusal(exc)):
+            self._end(Failure(Denied, self.describe(text), reached=True))
         elif exc is None:
-            self.lose("closed the connection")
+            self.fail("closed the connection")
         else:
-            self.lose(f"{'broke the connection' if self.greeted else 'could not be reached'}: {_words(exc)}")
+            self.fail(f"{'broke the connection' if self.established else 'could not be reached'}: {_error_text(exc)}")
 
-    def lose(self, words: str) -> None:
+    def fail(self, text: str) -> None:
         """Closes it and blames the server. What has no answer may have been done."""
-        self._end(Fault(Unknown, self.says(words)))
+        self._end(Failure(Unknown, self.describe(text)))
 
-    def _end(self, fault: Fault) -> None:
+    def _end(self, failure: Failure) -> None:
         if not self.closed:
-            was_left = self.retired
-            self.close(fault)
-            if not was_left:
-                self._pool.blame(self, fault)
+            was_retired = self.retired
+            self.close(failure)
+            if not was_retired:
+                self._pool.report_failure(self, failure)
 
-    def close(self, fault: Fault = Fault(Unknown, "the client was closed before the answer came")) -> None:
+    def close(self, failure: Failure = Failure(Unknown, "the client was closed before the answer came")) -> None:
         if self.closed:
             return
         self.closed = self.retired = True
@@ -140,7 +140,7 @@ class Connection(asyncio.Protocol):
             self._transport.abort()
         for requests in self._sent.values():
             for request in requests:
-                request.fail(fault)
+                request.fail(failure)
         self._sent.clear()
 
     def retire(self) -> None:
@@ -148,11 +148,11 @@ class Connection(asyncio.Protocol):
         if not self.load:
             self.close()
 
-    def watch(self, silence: float, patience: float) -> None:
+    def watch(self, silence: float, timeout: float) -> None:
         """Pings a server that has been silent for so long, and gives it up if it stays so."""
-        if now() >= self._pinged_at + patience:
-            self.lose("does not answer")
-        elif self._pinged_at == math.inf and now() >= self.heard_at + silence:
+        if now() >= self._pinged_at + timeout:
+            self.fail("does not answer")
+        elif self._pinged_at == math.inf and now() >= self.silent_since + silence:
             self._pinged_at = now()
             self.write(wire.encode("P", b"", 1))
 
@@ -162,16 +162,16 @@ class Connection(asyncio.Protocol):
         time = now()
         if time >= request.deadline:
             request.fail(self._pool.servers.explain())
-        elif request.op in "SLW" and not self.modern:
-            request.fail(Fault(Invalid, self.says("is too old for this: limits, holders, leases with fractions of a second "
-                                                  "and times above 255 s need 0.2.0")))
+        elif request.op in "SLW" and not self.has_info:
+            request.fail(Failure(Invalid, self.describe("is too old for this: limits, holders, leases with fractions of a second "
+                                                       "and times above 255 s need 0.2.0")))
         elif request.op in "AS" and self._pool.may_conflict and conflict(self._pool.connections):
-            request.fail(HELD_BACK)
+            request.fail(INSTANCE_CONFLICT)
         else:
             if request.extend_ms is not None and self._level >= 3:
                 request.op, request.lease_ms = "X", request.extend_ms
             if not self.load:
-                self.heard_at = time
+                self.silent_since = time
             self.load += 1
             request.connection, request.sent_at = self, time
             self._sent.setdefault((request.number, request.key), []).append(request)
@@ -202,78 +202,78 @@ class Connection(asyncio.Protocol):
     # Answers.
 
     def data_received(self, data: bytes) -> None:
-        self.heard_at, self._pinged_at = now(), math.inf
-        self.received_at = self.heard_at
+        self.silent_since, self._pinged_at = now(), math.inf
+        self.received_at = self.silent_since
         data, at = self._input + data, 0
         try:
             while not self.closed and (found := wire.decode(data, at)):
-                answer, at = found
-                if answer.op in "PIE":
-                    self._take_news(answer)
-                elif answer.op == "D":
-                    self.instance = answer.numbers[0]
+                response, at = found
+                if response.op in "PIE":
+                    self._handle_notification(response)
+                elif response.op == "D":
+                    self.instance = response.numbers[0]
                     self._pool.may_conflict = conflict(self._pool.connections) is not None
-                elif self._inquiring and answer.op in "FN":
-                    self._take_reason(answer.numbers[1] if answer.op == "F" else 0)
+                elif self._querying_reason and response.op in "FN":
+                    self._handle_not_ready_reason(response.numbers[1] if response.op == "F" else 0)
                 else:
-                    self._take_answer(answer)
-        except wire.Garbage as garbage:
-            self.lose(f"sent {garbage}: is it the client port of a Loquet server?")
+                    self._handle_response(response)
+        except wire.ProtocolError as error:
+            self.fail(f"sent {error}: is it the client port of a Loquet server?")
         self._input = data[at:]
         if self.retired:
             self.retire()
-        self._pool.pump()
+        self._pool.dispatch()
 
-    def _take_news(self, answer: wire.Answer) -> None:
-        if answer.op == "E":
-            self._take_error(answer.numbers[0], printable(answer.key.decode()))
+    def _handle_notification(self, response: wire.Response) -> None:
+        if response.op == "E":
+            self._handle_error(response.numbers[0], printable(response.key.decode()))
             return
-        if answer.op == "I":
-            self.modern, self._level, self.ready = True, answer.numbers[0], answer.numbers[1] != 0
-        elif self.greeted or answer.numbers[0] == wire.PROBE_3:
+        if response.op == "I":
+            self.has_info, self._level, self.ready = True, response.numbers[0], response.numbers[1] != 0
+        elif self.established or response.numbers[0] == wire.PROBE_3:
             return
-        elif answer.numbers[0] != wire.PROBE:
-            raise wire.Garbage("a wrong pong")
+        elif response.numbers[0] != wire.PROBE:
+            raise wire.ProtocolError("a wrong pong")
         elif not self.ready and self._level >= 3 and (key := self._pool.queued_key()):
-            self._inquiring = True
+            self._querying_reason = True
             self.write(wire.encode("X", key, 0, 0))  # nobody holds token 0, and the F gives the reason
         else:
-            self._end_greeting()
-        self._announce()
+            self._finish_handshake()
+        self._report_state()
 
-    def _end_greeting(self) -> None:
-        self.greeted, self._inquiring = True, False
+    def _finish_handshake(self) -> None:
+        self.established, self._querying_reason = True, False
         self._settled.set()
-        if self.modern and (name := self._pool.settings.name()):
+        if self.has_info and (name := self._pool.settings.name()):
             self.write(wire.encode("I", name))
 
-    def _announce(self, obstacle: str = "has no leader, or is stopping") -> None:
+    def _report_state(self, why_not_ready: str = "has no leader, or is stopping") -> None:
         if self.is_usable():
-            self._pool.welcome(self)
-        elif self.greeted and not self.retired:
-            self._pool.blame(self, Fault(Unavailable, self.says(obstacle), reached=True))
+            self._pool.report_ready(self)
+        elif self.established and not self.retired:
+            self._pool.report_failure(self, Failure(Unavailable, self.describe(why_not_ready), reached=True))
 
-    def _take_reason(self, reason: int) -> None:
+    def _handle_not_ready_reason(self, reason: int) -> None:
         """A cluster in quarantine is not ready, but accepts releases."""
-        self._end_greeting()
+        self._finish_handshake()
         if not self.ready and reason not in (wire.F_NO_LEADER, wire.F_STOPPING):
             self._pool.send_releases(self)
         if reason == wire.F_QUARANTINE:
-            self._announce(_REASONS[reason])
+            self._report_state(_REASONS[reason])
         else:
-            self._announce()
+            self._report_state()
 
-    def _take_error(self, code: int, text: str) -> None:
-        if code == wire.E_NEEDS_TLS and not self.greeted:
-            self._end(Fault(Denied, self.says("speaks only TLS: give ca, and cert and key if it asks for them"), reached=True))
-        elif code in _ENDS:  # a modern server has answered all that it did
-            self._end(Fault(Unavailable if self.modern else Unknown, self.says(_ENDS[code]), reached=True))
+    def _handle_error(self, code: int, text: str) -> None:
+        if code == wire.E_NEEDS_TLS and not self.established:
+            self._end(Failure(Denied, self.describe("speaks only TLS: give ca, and cert and key if it asks for them"), reached=True))
+        elif code in _CLOSE_REASONS:  # a modern server has answered all that it did
+            self._end(Failure(Unavailable if self.has_info else Unknown, self.describe(_CLOSE_REASONS[code]), reached=True))
         else:
-            self.lose(f"closed the connection with error {code}: {text}")
+            self.fail(f"closed the connection with error {code}: {text}")
 
-    def _match(self, answer: wire.Answer) -> Request:
-        ops = chr(answer.numbers[0]) if answer.op == "F" else _ANSWERS_TO[answer.op]
-        place = answer.numbers[0 if answer.op == "W" else -1], answer.key
+    def _match(self, response: wire.Response) -> Request:
+        ops = chr(response.numbers[0]) if response.op == "F" else _REQUEST_OPS_BY_RESPONSE[response.op]
+        place = response.numbers[0 if response.op == "W" else -1], response.key
         requests = self._sent.get(place, [])
         for request in requests:
             if request.op in ops:
@@ -282,30 +282,30 @@ class Connection(asyncio.Protocol):
                     del self._sent[place]
                 self.load -= not request.abandoned
                 return request
-        raise wire.Garbage("an answer to nothing that was asked")
+        raise wire.ProtocolError("an answer to nothing that was asked")
 
-    def _take_answer(self, answer: wire.Answer) -> None:
-        request = self._match(answer)
-        if answer.op == "F":
-            self._take_failure(request, answer.numbers[1])
+    def _handle_response(self, response: wire.Response) -> None:
+        request = self._match(response)
+        if response.op == "F":
+            self._handle_failed(request, response.numbers[1])
             return
-        self.server.pause = limits.PAUSE_MIN
-        request.answer = answer
+        self.server.backoff = limits.BACKOFF_MIN
+        request.response = response
         request.wake()
-        if request.unwanted and answer.op == "A":
-            self._pool.give_back(request.key, answer.numbers[0], request.lease_ms)
+        if request.unwanted and response.op == "A":
+            self._pool.release_in_background(request.key, response.numbers[0], request.lease_ms)
 
-    def _take_failure(self, request: Request, reason: int) -> None:
+    def _handle_failed(self, request: Request, reason: int) -> None:
         if reason == wire.F_NO_RIGHT:
             right = "see" if request.op == "W" else "lock"
-            request.fail(Fault(Denied, f"{self._identity or 'this client'} lacks the right '{right}' on {quoted(request.key)}"))
+            request.fail(Failure(Denied, f"{self._identity or 'this client'} lacks the right '{right}' on {quoted(request.key)}"))
         elif reason == wire.F_RANGE:
-            request.fail(Fault(Invalid, self.says(f"allows no lease of {request.lease_ms / 1000:g} s: see its option max_lease")))
+            request.fail(Failure(Invalid, self.describe(f"allows no lease of {request.lease_ms / 1000:g} s: see its option max_lease")))
         elif reason == wire.F_LEVEL:
-            request.fail(Fault(Invalid, "the cluster is at level 1: upgrade all its servers, and raise the level"))
+            request.fail(Failure(Invalid, "the cluster is at level 1: upgrade all its servers, and raise the level"))
         else:
-            fault = Fault(Unavailable, self.says(_REASONS.get(reason, f"refused for reason {reason}")), reached=True)
-            request.fail(fault)
-            if request.patience is not Patience.ONE_ROUND and self.is_usable():
+            failure = Failure(Unavailable, self.describe(_REASONS.get(reason, f"refused for reason {reason}")), reached=True)
+            request.fail(failure)
+            if request.policy is not RetryPolicy.ONE_ROUND and self.is_usable():
                 self.ready = False  # until it says otherwise; the request will be made again
-                self._pool.blame(self, fault)
+                self._pool.report_failure(self, failure)

@@ -10,68 +10,68 @@ import os
 import weakref
 
 from . import _limits as limits
-from ._arguments import Order, Settings
+from ._arguments import AcquireParams, Settings
 from ._clock import now
-from ._errand import Errand
+from ._idempotent import IdempotentRequest
 from ._errors import Busy, Closed, Denied, Held, Invalid, LoquetError, Unavailable, Unknown
-from ._holder import Holder, Status, quoted, status_in
-from ._instances import HELD_BACK, check_instances
-from ._lease import Lease, is_plain
+from ._holder import Holder, Status, quoted, parse_status
+from ._instances import INSTANCE_CONFLICT, check_instances
+from ._lease import Lease, fits_basic_frame
 from ._pool import Pool
-from ._request import Patience, Request
-from ._servers import chance
+from ._request import RetryPolicy, Request
+from ._servers import rng
 from ._wire import encode
 
 
 class Engine:
     def __init__(self, settings: Settings, loop: asyncio.AbstractEventLoop) -> None:
         self.loop = loop
-        self.pool = Pool(settings, loop, self._give_back)
+        self.pool = Pool(settings, loop, self._release_in_background)
         self.closed = False
         self.inherited = False  # this is a forked child's copy
-        self._kept: set[Lease] = set()
+        self._active_leases: set[Lease] = set()
         self._acquiring: set[Request] = set()
-        self._owners = itertools.count(chance.getrandbits(62))
+        self._owners = itertools.count(rng.getrandbits(62))
         _engines.add(self)
 
     # Acquiring.
 
-    async def acquire(self, order: Order) -> Lease:
-        request = await self._ask(order)
-        lease = await self._take(order, request)
+    async def acquire(self, params: AcquireParams) -> Lease:
+        request = await self._request_grant(params)
+        lease = await self._accept_grant(params, request)
         if lease is None:
-            holder = await self._refused_for(request)
-            raise Held(f"{quoted(order.key)} is held by {holder or 'another'}", holder)
+            holder = await self._query_holder(request)
+            raise Held(f"{quoted(params.key)} is held by {holder or 'another'}", holder)
         return lease
 
-    async def try_acquire(self, order: Order) -> Lease | None:
-        return await self._take(order, await self._ask(order))
+    async def try_acquire(self, params: AcquireParams) -> Lease | None:
+        return await self._accept_grant(params, await self._request_grant(params))
 
-    async def _ask(self, order: Order) -> Request:
+    async def _request_grant(self, params: AcquireParams) -> Request:
         """Returns a request that was answered A, T or B."""
-        deadline = now() + (order.wait_ms / 1000 or limits.TRANSPORT)  # duties 1 and 7
-        patience = Patience.UNLESS_DENIED if order.wait_ms else Patience.ONE_ROUND
-        op = "A" if is_plain(order.lease_ms) and order.wait_ms <= limits.PLAIN_MS and order.limit == 1 else "S"
-        lease_ms = order.lease_ms
-        if lease_ms > limits.PLAIN_MS:  # duty 9. Renewing the token 0 tells before the wait whether so long a lease is allowed.
-            await Errand("L", 0, order.key, lease_ms, patience).run(self.pool, deadline - now())
+        deadline = now() + (params.wait_ms / 1000 or limits.REQUEST_TIMEOUT)  # duties 1 and 7
+        policy = RetryPolicy.UNLESS_DENIED if params.wait_ms else RetryPolicy.ONE_ROUND
+        op = "A" if fits_basic_frame(params.lease_ms) and params.wait_ms <= limits.BASIC_MAX_MS and params.limit == 1 else "S"
+        lease_ms = params.lease_ms
+        if lease_ms > limits.BASIC_MAX_MS:  # duty 9. Renewing the token 0 tells before the wait whether so long a lease is allowed.
+            await IdempotentRequest("L", 0, params.key, lease_ms, policy).run(self.pool, deadline - now())
             lease_ms = limits.FIRST_LEASE_MS
         while not self.closed:
-            request = Request(op, next(self._owners), order.key, deadline)
-            request.lease_ms, request.limit, request.waits, request.patience = lease_ms, order.limit, order.wait_ms > 0, patience
+            request = Request(op, next(self._owners), params.key, deadline)
+            request.lease_ms, request.limit, request.waits, request.policy = lease_ms, params.limit, params.wait_ms > 0, policy
             await self._attempt(request)
-            fault = request.fault
+            failure = request.failure
             if request.unwanted:
                 break
-            if not fault:
+            if not failure:
                 return request
-            if fault is HELD_BACK:
+            if failure is INSTANCE_CONFLICT:
                 await check_instances(self.pool.connections, deadline)
                 continue
-            if fault.error is Unknown:  # duty 4
-                raise Unknown(f"{quoted(order.key)} may or may not have been granted: {fault.text}")
-            if not (fault.error is Unavailable and request.waits and now() < deadline):  # duty 8
-                raise fault.error(fault.text)
+            if failure.error is Unknown:  # duty 4
+                raise Unknown(f"{quoted(params.key)} may or may not have been granted: {failure.text}")
+            if not (failure.error is Unavailable and request.waits and now() < deadline):  # duty 8
+                raise failure.error(failure.text)
         raise Closed()
 
     async def _attempt(self, request: Request) -> None:
@@ -80,25 +80,25 @@ class Engine:
             self.pool.submit(request)
             await request.wait(self.loop, request.deadline)
             if request.is_open() and not request.unwanted:
-                await self._overdue(request)
+                await self._handle_deadline(request)
         except asyncio.CancelledError:
-            self._take_back(request)
+            self._cancel_acquire(request)
             raise
         finally:
             self._acquiring.discard(request)
 
-    async def _overdue(self, request: Request) -> None:
+    async def _handle_deadline(self, request: Request) -> None:
         """Duty 3."""
         if not request.connection:
             self.pool.withdraw(request)
             return
         if request.waits:
             request.connection.write(encode("C", request.key, request.number))
-            await request.wait(self.loop, now() + limits.ANSWER_MARGIN)
+            await request.wait(self.loop, now() + limits.CANCEL_MARGIN)
         if request.is_open() and not request.unwanted:
-            request.connection.lose("did not answer in time")
+            request.connection.fail("did not answer in time")
 
-    def _take_back(self, request: Request) -> None:
+    def _cancel_acquire(self, request: Request) -> None:
         """The caller of an acquire has gone, at whatever stage. Others on its connection don't suffer."""
         def give_up() -> None:
             if request.connection and request.is_open():
@@ -109,31 +109,31 @@ class Engine:
             return
         request.unwanted = True
         request.wake()
-        if request.answer and request.answer.op == "A":
-            self._give_back(request.key, request.answer.numbers[0], request.lease_ms)
+        if request.response and request.response.op == "A":
+            self._release_in_background(request.key, request.response.numbers[0], request.lease_ms)
         elif request.connection and request.is_open():
             request.connection.write(encode("C", request.key, request.number))
-            self.loop.call_later(limits.TRANSPORT, give_up)
+            self.loop.call_later(limits.REQUEST_TIMEOUT, give_up)
         else:
             self.pool.withdraw(request)
 
-    async def _take(self, order: Order, request: Request) -> Lease | None:
-        assert request.answer and request.connection
-        if request.answer.op == "T":  # duty 6
+    async def _accept_grant(self, params: AcquireParams, request: Request) -> Lease | None:
+        assert request.response and request.connection
+        if request.response.op == "T":  # duty 6
             return None
-        if request.answer.op == "B":
-            raise Busy(request.connection.says(f"is busy: it has no room for {quoted(order.key)}"))
-        lease = Lease(self.pool, self._kept, order.key, request.answer.numbers[0], request.lease_ms)
+        if request.response.op == "B":
+            raise Busy(request.connection.describe(f"is busy: it has no room for {quoted(params.key)}"))
+        lease = Lease(self.pool, self._active_leases, params.key, request.response.numbers[0], request.lease_ms)
         lease.count_from(request.sent_at)
         try:
-            if order.lease_ms > request.lease_ms or now() - request.sent_at > order.lease_ms / 2000:
-                await self._confirm(lease, order.lease_ms, request.deadline - now())
+            if params.lease_ms > request.lease_ms or now() - request.sent_at > params.lease_ms / 2000:
+                await self._confirm(lease, params.lease_ms, request.deadline - now())
             if self.closed:
                 raise Closed()
             if now() >= request.deadline or lease.why_not_held():  # duty 5
-                raise Unknown(f"{quoted(order.key)} was granted too late, and is given back")
+                raise Unknown(f"{quoted(params.key)} was granted too late, and is given back")
         except (LoquetError, asyncio.CancelledError):
-            lease.give_back()
+            lease.release_in_background()
             raise
         return lease
 
@@ -143,61 +143,61 @@ class Engine:
         is_long = lease_ms > lease.lease_ms
         try:
             if left > 0:
-                await lease.extend(lease_ms, min(left, limits.TRANSPORT if is_long else limits.ANSWER_MARGIN))
+                await lease.extend(lease_ms, min(left, limits.REQUEST_TIMEOUT if is_long else limits.CANCEL_MARGIN))
         except LoquetError as error:
             if is_long or lease.why_not_held():
                 kind = type(error) if isinstance(error, (Denied, Invalid, Closed)) else Unknown
                 raise kind(f"{quoted(lease.key)} was granted, but its lease was not confirmed: {error}") from None
 
-    def _give_back(self, key: bytes, token: int, lease_ms: int) -> None:
+    def _release_in_background(self, key: bytes, token: int, lease_ms: int) -> None:
         async def release() -> None:
-            seconds = limits.FIRST_LEASE_MS / 1000 if lease_ms > limits.PLAIN_MS else min(lease_ms / 1000, limits.TRANSPORT)
+            seconds = limits.FIRST_LEASE_MS / 1000 if lease_ms > limits.BASIC_MAX_MS else min(lease_ms / 1000, limits.REQUEST_TIMEOUT)
             with contextlib.suppress(LoquetError):  # then it ends with its lease
-                await Errand("R", token, key).run(self.pool, seconds)
+                await IdempotentRequest("R", token, key).run(self.pool, seconds)
 
         self.pool.spawn(release())
 
     async def adopt(self, key: bytes, token: int, lease_ms: int) -> Lease:
-        lease = Lease(self.pool, self._kept, key, token, lease_ms)
+        lease = Lease(self.pool, self._active_leases, key, token, lease_ms)
         await lease.renew(lease_ms)
         if self.closed:
             raise Closed()
-        lease.check_no_stray(math.inf)  # others who have the token can't allow for it
+        lease.check_no_unanswered_renewal(math.inf)  # others who have the token can't allow for it
         return lease
 
     # Holders.
 
     async def status(self, key: bytes, index: int) -> Status:
-        return status_in(await Errand("W", index, key).run(self.pool, limits.TRANSPORT))
+        return parse_status(await IdempotentRequest("W", index, key).run(self.pool, limits.REQUEST_TIMEOUT))
 
-    async def _refused_for(self, refused: Request) -> Holder | None:
+    async def _query_holder(self, refused: Request) -> Holder | None:
         """Asks the server that said T, briefly."""
         if not refused.connection or refused.connection.closed:
             return None
-        request = Request("W", 0, refused.key, now() + limits.WHO)
-        request.patience = Patience.ONE_ROUND
+        request = Request("W", 0, refused.key, now() + limits.HOLDER_QUERY)
+        request.policy = RetryPolicy.ONE_ROUND
         refused.connection.send(request)
         try:
             await request.wait(self.loop, request.deadline)
         finally:
             self.pool.withdraw(request)
-        return status_in(request.answer).holder if request.answer else None
+        return parse_status(request.response).holder if request.response else None
 
     # Ends.
 
     async def drain(self) -> None:
         """Gives cancels and releases that are under way a moment. Acquires that somebody still waits for don't count."""
-        deadline, calm = now() + limits.CLOSE, 0
-        while calm < 2 and now() < deadline:  # twice, as an answer may lead to a release in the next turn of the loop
-            calm = calm + 1 if self.pool.load() <= len(self._acquiring) else 0
-            await asyncio.sleep(0 if calm else 0.005)
+        deadline, idle_polls = now() + limits.CLOSE, 0
+        while idle_polls < 2 and now() < deadline:  # twice, as an answer may lead to a release in the next turn of the loop
+            idle_polls = idle_polls + 1 if self.pool.load() <= len(self._acquiring) else 0
+            await asyncio.sleep(0 if idle_polls else 0.005)
 
     async def close(self) -> None:
         self.closed = True
         for request in self._acquiring:
-            self._take_back(request)
+            self._cancel_acquire(request)
         self._acquiring.clear()
-        for lease in list(self._kept):
+        for lease in list(self._active_leases):
             lease.lose("its client was closed")
         try:
             await self.drain()
@@ -207,7 +207,7 @@ class Engine:
     def disown(self, why: str) -> None:
         """Ends an engine whose loop does not run here any more, without touching the loop or saying a word to a server."""
         self.closed = True
-        for lease in self._kept:
+        for lease in self._active_leases:
             lease.loss = why
         for connection in self.pool.connections:
             connection.closed = True

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from ._wire import Answer
+from ._wire import Response
 
 
 def printable(text: str) -> str:
@@ -18,7 +18,7 @@ def quoted(key: bytes) -> str:
     return f"'{printable(text[:60])}{'...' if len(text) > 60 else ''}'"
 
 
-def _about(seconds: float) -> str:
+def _format_duration(seconds: float) -> str:
     for size, unit in ((86400, "d"), (3600, "h"), (60, "min")):
         if seconds >= 2 * size:
             return f"{seconds // size:.0f} {unit}"
@@ -40,7 +40,7 @@ class Holder:
     def __str__(self) -> str:
         text = printable(self.name or self.identity or "another")
         if self.held_for is not None:
-            text += f" for {_about(self.held_for)}"
+            text += f" for {_format_duration(self.held_for)}"
         if self.holders > 1:
             text += f" and by {self.holders - 1} {'other' if self.holders == 2 else 'others'}"
         if self.waiters:
@@ -57,9 +57,9 @@ class Status:
     holder: Holder | None  #: the one that was asked for
 
 
-def status_in(answer: Answer) -> Status:
+def parse_status(response: Response) -> Status:
     """What a W says."""
-    index, holders, limit, waiters, held_ms, left_ms, _ = answer.numbers
-    identity, _, name = answer.name.partition(" ")
+    index, holders, limit, waiters, held_ms, left_ms, _ = response.numbers
+    identity, _, name = response.name.partition(" ")
     holder = Holder(name, identity, None if held_ms == 2**64 - 1 else held_ms / 1000, left_ms / 1000, holders, limit, waiters)
     return Status(holders, waiters, holder if index < holders else None)

@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 from . import _limits as limits
 from ._clock import now
 from ._errors import Unavailable
-from ._request import Fault
+from ._request import Failure
 
 if TYPE_CHECKING:
     from ._connection import Connection
 
-HELD_BACK = Fault(Unavailable, "the connections lead to two cluster instances")  # the acquire was not sent
+INSTANCE_CONFLICT = Failure(Unavailable, "the connections lead to two cluster instances")  # the acquire was not sent
 
 
 def conflict(connections: Iterable[Connection]) -> str | None:
@@ -22,7 +22,7 @@ def conflict(connections: Iterable[Connection]) -> str | None:
     by_instance = {each.instance: each for each in connections if each.instance}
     if len(by_instance) < 2:
         return None
-    first, second = [each.says(f"is in {each.instance:016x}") for each in by_instance.values()][:2]
+    first, second = [each.describe(f"is in {each.instance:016x}") for each in by_instance.values()][:2]
     return f"the endpoints lead to two cluster instances: {first}, {second}"
 
 

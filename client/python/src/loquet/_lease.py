@@ -16,24 +16,24 @@ import math
 from collections.abc import Callable
 
 from . import _limits as limits
-from ._clock import TRUSTED, nap, now
-from ._errand import Errand
+from ._clock import TRUSTED_FRACTION, timer_delay, now
+from ._idempotent import IdempotentRequest
 from ._errors import Invalid, LoquetError, Lost, Unknown
 from ._holder import quoted
 from ._pool import Pool
-from ._request import Patience
+from ._request import RetryPolicy
 
 _NOT_HELD = "the server says that its token does not hold it (the lease ended, or somebody else released it)"
 
 
-def is_plain(lease_ms: int) -> bool:
+def fits_basic_frame(lease_ms: int) -> bool:
     """Whether A and K can say it, which every server knows."""
-    return lease_ms % 1000 == 0 and 0 < lease_ms <= limits.PLAIN_MS
+    return lease_ms % 1000 == 0 and 0 < lease_ms <= limits.BASIC_MAX_MS
 
 
-def _certain(lease_ms: float) -> float:
+def _valid_seconds(lease_ms: float) -> float:
     """Seconds from the sending to the loss."""
-    return lease_ms / 1000 * TRUSTED - min(lease_ms / 10_000, 1.0)
+    return lease_ms / 1000 * TRUSTED_FRACTION - min(lease_ms / 10_000, 1.0)
 
 
 class Lease:
@@ -43,20 +43,20 @@ class Lease:
     settled = False  # and a server has answered that
     _renews = False
     _renew_at = math.inf
-    _stray_ms = math.inf  # the shortest renewal without an answer: it may arrive at any time, and replace a longer lease
+    _unanswered_ms = math.inf  # the shortest renewal without an answer: it may arrive at any time, and replace a longer lease
     _capped = False  # max_lease was lowered, so ask for "as long as it has"
-    _trouble = ""  # of the last automatic renewal
-    _tell: Callable[[], None] | None = None
+    _last_error = ""  # of the last automatic renewal
+    _notify_loss: Callable[[], None] | None = None
     _timer: asyncio.TimerHandle | None = None
     _renewal: asyncio.Task[None] | None = None
-    _turn: asyncio.Lock | None = None
+    _renewal_lock: asyncio.Lock | None = None
 
-    def __init__(self, pool: Pool, kept: set[Lease], key: bytes, token: int, lease_ms: int) -> None:
-        self._pool, self._kept, self.key, self.token, self.lease_ms = pool, kept, key, token, lease_ms
+    def __init__(self, pool: Pool, active_leases: set[Lease], key: bytes, token: int, lease_ms: int) -> None:
+        self._pool, self._active_leases, self.key, self.token, self.lease_ms = pool, active_leases, key, token, lease_ms
 
     def count_from(self, sent_at: float) -> None:
-        lease_ms = min(self.lease_ms, self._stray_ms)
-        self.until = sent_at + _certain(lease_ms)
+        lease_ms = min(self.lease_ms, self._unanswered_ms)
+        self.until = sent_at + _valid_seconds(lease_ms)
         self._renew_at = sent_at + min(lease_ms / 3000, limits.RENEW_MAX)
 
     def why_not_held(self) -> str | None:
@@ -65,7 +65,7 @@ class Lease:
         if self.released:
             return "it was released"
         if now() >= self.until:
-            self.loss = "no renewal was confirmed in time" + self._trouble if self._renews else "its lease ran out"
+            self.loss = "no renewal was confirmed in time" + self._last_error if self._renews else "its lease ran out"
         return self.loss
 
     def error(self, why: str) -> Lost:
@@ -77,28 +77,28 @@ class Lease:
 
     # Keeping.
 
-    def keep(self, tell: Callable[[], None], *, renews: bool) -> None:
+    def monitor(self, notify_loss: Callable[[], None], *, renews: bool) -> None:
         """Watches it from now on. `tell` is called once if it is lost."""
-        self._tell, self._renews = tell, renews
-        self._kept.add(self)
+        self._notify_loss, self._renews = notify_loss, renews
+        self._active_leases.add(self)
         self._tick()
 
     def stop(self) -> None:
-        self._tell = None
-        self._kept.discard(self)
+        self._notify_loss = None
+        self._active_leases.discard(self)
         if self._timer:
             self._timer.cancel()
         if self._renewal:
             self._renewal.cancel()
 
     def lose(self, why: str) -> None:
-        self.loss, tell = self.loss or why, self._tell
+        self.loss, notify_loss = self.loss or why, self._notify_loss
         self.stop()
-        if tell:
-            tell()
+        if notify_loss:
+            notify_loss()
 
     def _tick(self) -> None:
-        if not self._tell:
+        if not self._notify_loss:
             return
         if why := self.why_not_held():
             self.lose(why)
@@ -106,106 +106,106 @@ class Lease:
         time, due = now(), self.until
         if self._renews and not self._renewal:
             if time >= self._renew_at:
-                self._renewal = self._pool.spawn(self._renew_by_itself())
+                self._renewal = self._pool.spawn(self._auto_renew())
                 self._renewal.add_done_callback(self._renewal_ended)
             else:
                 due = min(due, self._renew_at)
         if self._timer:
             self._timer.cancel()
-        self._timer = self._pool.loop.call_later(nap(due - time), self._tick)
+        self._timer = self._pool.loop.call_later(timer_delay(due - time), self._tick)
 
     # Renewing.
 
-    def _in_turn(self) -> asyncio.Lock:
+    def _renewal_mutex(self) -> asyncio.Lock:
         """One renewal at a time: of two on different connections nobody could tell which came last."""
-        self._turn = self._turn or asyncio.Lock()
-        return self._turn
+        self._renewal_lock = self._renewal_lock or asyncio.Lock()
+        return self._renewal_lock
 
     def _renewal_ended(self, _: object) -> None:
         self._renewal = None
         self._tick()
 
-    async def _renew_by_itself(self) -> None:
-        async with self._in_turn():
+    async def _auto_renew(self) -> None:
+        async with self._renewal_mutex():
             if now() < self._renew_at:
                 return  # its holder has just done it
             try:
                 # It ends just before the loss, so that the loss can name the cause.
-                await self.extend(self.lease_ms, min(limits.TRANSPORT, self.until - now() - 0.01), Patience.ENDLESS)
+                await self.extend(self.lease_ms, min(limits.REQUEST_TIMEOUT, self.until - now() - 0.01), RetryPolicy.ENDLESS)
             except LoquetError as error:
-                if now() < self.until - 0.02 or not self._trouble:
-                    self._trouble = f" ({error})"
+                if now() < self.until - 0.02 or not self._last_error:
+                    self._last_error = f" ({error})"
                 if isinstance(error, Invalid) and not self._capped:
                     self._capped = True
                 else:
                     self._renew_at = now() + min(self.lease_ms / 10_000, limits.RETRY_MAX)
 
     async def renew(self, lease_ms: int | None) -> None:
-        async with self._in_turn():  # an automatic renewal is awaited: if it were cancelled, it would be a stray
+        async with self._renewal_mutex():  # an automatic renewal is awaited: if it were cancelled, it would be a stray
             self.check()
             lease_ms = lease_ms or self.lease_ms
-            await self.extend(lease_ms, limits.TRANSPORT, must_shorten=True)
+            await self.extend(lease_ms, limits.REQUEST_TIMEOUT, must_shorten=True)
             self.check()
-            self.check_no_stray(lease_ms)
+            self.check_no_unanswered_renewal(lease_ms)
 
-    def check_no_stray(self, lease_ms: float) -> None:
+    def check_no_unanswered_renewal(self, lease_ms: float) -> None:
         """Raises Unknown if an unanswered renewal may still replace a lease of this length."""
-        if self._stray_ms < lease_ms:
+        if self._unanswered_ms < lease_ms:
             raise Unknown(f"{quoted(self.key)} was renewed, but an unanswered renewal may still arrive and shorten the lease")
 
-    async def extend(self, lease_ms: int, seconds: float, patience: Patience = Patience.UNLESS_DENIED, *,
+    async def extend(self, lease_ms: int, seconds: float, policy: RetryPolicy = RetryPolicy.UNLESS_DENIED, *,
                      must_shorten: bool = False) -> None:
-        asked_ms = 0 if self._capped and lease_ms == self.lease_ms else lease_ms
-        errand = Errand("K" if is_plain(asked_ms) else "L", self.token, self.key, asked_ms, patience)
-        errand.extend_ms, errand.must_shorten = lease_ms, must_shorten
+        requested_ms = 0 if self._capped and lease_ms == self.lease_ms else lease_ms
+        call = IdempotentRequest("K" if fits_basic_frame(requested_ms) else "L", self.token, self.key, requested_ms, policy)
+        call.extend_ms, call.must_shorten = lease_ms, must_shorten
         before = self.until
-        self.until = min(before, now() + _certain(lease_ms))  # a shorter lease counts before its answer comes
+        self.until = min(before, now() + _valid_seconds(lease_ms))  # a shorter lease counts before its answer comes
         self._tick()
         try:
-            answer = await errand.run(self._pool, seconds)
+            response = await call.run(self._pool, seconds)
         except BaseException:
-            if not errand.may_shorten:
+            if not call.may_shorten:
                 self.until = before
             else:
-                self._stray_ms = min(self._stray_ms, lease_ms)
-                self._renew_at = min(self._renew_at, self.until - _certain(lease_ms) / 2)
+                self._unanswered_ms = min(self._unanswered_ms, lease_ms)
+                self._renew_at = min(self._renew_at, self.until - _valid_seconds(lease_ms) / 2)
                 self._tick()
             raise
-        if answer.op == "N":
+        if response.op == "N":
             if not self.released:
                 self.lose(_NOT_HELD)
             raise self.error(_NOT_HELD)
-        if errand.may_shorten:
-            self._stray_ms = min(self._stray_ms, lease_ms)
-        self.lease_ms, self._capped, self._trouble = lease_ms, asked_ms == 0, ""
-        self.count_from(errand.sent_at)
+        if call.may_shorten:
+            self._unanswered_ms = min(self._unanswered_ms, lease_ms)
+        self.lease_ms, self._capped, self._last_error = lease_ms, requested_ms == 0, ""
+        self.count_from(call.sent_at)
         self._tick()
 
     # Releasing.
 
-    def give_back(self) -> None:
+    def release_in_background(self) -> None:
         """Releases it without waiting."""
         self.released = True
         self.stop()
-        self._pool.give_back(self.key, self.token, self.lease_ms)
+        self._pool.release_in_background(self.key, self.token, self.lease_ms)
 
     async def release(self) -> None:
         again = self.released
         if not again and (why := self.why_not_held()):
             self.lose(why)
             if why != _NOT_HELD:
-                self.give_back()  # the server may still count it
+                self.release_in_background()  # the server may still count it
         if self.loss:
             raise self.error(self.loss)
         self.released = True
         self.stop()
-        errand = Errand("R", self.token, self.key)
+        call = IdempotentRequest("R", self.token, self.key)
         try:
-            answer = await errand.run(self._pool, limits.TRANSPORT)
+            response = await call.run(self._pool, limits.REQUEST_TIMEOUT)
         except asyncio.CancelledError:
-            self.give_back()
+            self.release_in_background()
             raise
-        if answer.op == "N" and not (again or errand.strayed):  # a repeated release may find itself done
+        if response.op == "N" and not (again or call.unanswered):  # a repeated release may find itself done
             self.loss = _NOT_HELD
             raise self.error(_NOT_HELD)
         self.settled = True

@@ -57,7 +57,7 @@ class BaseLock:
         if self._lease.loss:
             raise self._lease.error(self._lease.loss) from None
 
-    def _left_badly(self, error: LoquetError, leaving: BaseException | None) -> None:
+    def _handle_exit_error(self, error: LoquetError, leaving: BaseException | None) -> None:
         """The release at the end of a block failed. Only a loss casts doubt on the work, and it never hides an exit or a cancellation."""
         if not isinstance(error, Lost):
             logging.getLogger("loquet").warning("%s may stay locked until its lease ends: %s", quoted(self._lease.key), error)

@@ -14,15 +14,15 @@ import enum
 import math
 from typing import TYPE_CHECKING, NamedTuple
 
-from ._clock import nap, now
+from ._clock import timer_delay, now
 from ._errors import LoquetError
-from ._wire import Answer, encode
+from ._wire import Response, encode
 
 if TYPE_CHECKING:
     from ._connection import Connection
 
 
-class Fault(NamedTuple):
+class Failure(NamedTuple):
     """Why there is no answer. With any error but Unknown the request certainly was not done."""
 
     error: type[LoquetError]
@@ -30,7 +30,7 @@ class Fault(NamedTuple):
     reached: bool = False  # a server said so, which explains more than one that is down
 
 
-class Patience(enum.Enum):
+class RetryPolicy(enum.Enum):
     """What ends the search for a server before the deadline."""
 
     ONE_ROUND = enum.auto()  # each has failed once
@@ -44,13 +44,13 @@ class Request:
     limit = 1
     extend_ms: int | None = None  # a renewal goes as X with this lease to a server at level 3
     waits = False
-    patience = Patience.UNLESS_DENIED
+    policy = RetryPolicy.UNLESS_DENIED
 
     # Its progress.
     queued_at = sent_at = math.inf
     connection: Connection | None = None
-    answer: Answer | None = None
-    fault: Fault | None = None
+    response: Response | None = None
+    failure: Failure | None = None
     unwanted = False  # a grant is to be released
     abandoned = False  # its connection need not stay for it
     _waiter: asyncio.Future[None] | None = None
@@ -70,10 +70,10 @@ class Request:
         return encode("S", self.key, left_ms, self.lease_ms, self.limit, self.number)
 
     def is_open(self) -> bool:
-        return self.answer is None and self.fault is None
+        return self.response is None and self.failure is None
 
-    def fail(self, fault: Fault) -> None:
-        self.fault = fault
+    def fail(self, failure: Failure) -> None:
+        self.failure = failure
         self.wake()
 
     def wake(self) -> None:
@@ -84,7 +84,7 @@ class Request:
         """Returns when it is over or unwanted, or at that time."""
         while self.is_open() and not self.unwanted and (left := until - now()) > 0:
             self._waiter = loop.create_future()
-            timer = loop.call_later(nap(left), self.wake)
+            timer = loop.call_later(timer_delay(left), self.wake)
             try:
                 await self._waiter
             finally:

@@ -33,7 +33,7 @@ class _Call(Generic[T]):
         except Exception as error:
             self.ended.put(error)
 
-    def take_back(self, undo: Callable[[T], None]) -> None:
+    def cancel_or_undo(self, undo: Callable[[T], None]) -> None:
         if self.results:
             undo(self.results[0])
         elif self._task:
@@ -95,7 +95,7 @@ class Runner:
         except BaseException:
             self._calls.discard(call)
             if undo:
-                self._soon(call.take_back, undo)
+                self._soon(call.cancel_or_undo, undo)
             raise
         if error:
             raise error

@@ -14,34 +14,34 @@ from . import _limits as limits
 from ._arguments import Endpoint
 from ._clock import now
 from ._errors import Denied, Unavailable
-from ._request import Fault
+from ._request import Failure
 
 Address = tuple[int, tuple[Any, ...]]  # the family, and what connect() takes
-chance = random.SystemRandom()  # leaves the program's seeded numbers alone, and differs after a fork
+rng = random.SystemRandom()  # leaves the program's seeded numbers alone, and differs after a fork
 
 
 class Server:
     def __init__(self, endpoint: Endpoint, address: Address | None) -> None:
         self.endpoint = endpoint
         self.address = address  # None: the name has not been found yet
-        self.fault: Fault | None = None
-        self.failed_at = self.dialled_at = self.not_before = -math.inf
-        self.pause = limits.PAUSE_MIN
+        self.failure: Failure | None = None
+        self.failed_at = self.dialed_at = self.not_before = -math.inf
+        self.backoff = limits.BACKOFF_MIN
         self.dials = 0  # under way
 
     def is_denied(self) -> bool:
-        return self.fault is not None and self.fault.error is Denied
+        return self.failure is not None and self.failure.error is Denied
 
-    def fail(self, fault: Fault) -> None:
-        self.fault, self.failed_at = fault, now()
+    def fail(self, failure: Failure) -> None:
+        self.failure, self.failed_at = failure, now()
         if self.is_denied():
-            self.not_before = self.failed_at + limits.PAUSE_MAX * chance.uniform(0.9, 1.2)
+            self.not_before = self.failed_at + limits.BACKOFF_MAX * rng.uniform(0.9, 1.2)
         elif self.failed_at >= self.not_before:  # connections that fail together count once
-            self.not_before = self.failed_at + self.pause * chance.uniform(0.5, 1)
-            self.pause = min(2 * self.pause, limits.PAUSE_MAX)
+            self.not_before = self.failed_at + self.backoff * rng.uniform(0.5, 1)
+            self.backoff = min(2 * self.backoff, limits.BACKOFF_MAX)
 
-    def forgive(self) -> None:
-        self.fault = None
+    def clear_failure(self) -> None:
+        self.failure = None
         self.failed_at = self.not_before = -math.inf
 
 
@@ -56,34 +56,34 @@ class Servers:
     def __init__(self, endpoints: list[Endpoint], loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
         self._lookups: dict[Endpoint, asyncio.Future[str | None]] = {}
-        self.ring = [Server(each, None) for each in endpoints]
-        for server in self.ring:
+        self.rotation = [Server(each, None) for each in endpoints]
+        for server in self.rotation:
             with contextlib.suppress(OSError, UnicodeError):
                 server.address = _addresses(server.endpoint, socket.AI_NUMERICHOST)[0]
-        self.named = {server.endpoint for server in self.ring if server.address is None}
-        self.turn(chance.choice(self.ring))
+        self.named = {server.endpoint for server in self.rotation if server.address is None}
+        self.rotate_to(rng.choice(self.rotation))
 
-    def turn(self, server: Server, beyond: int = 0) -> None:
+    def rotate_to(self, server: Server, offset: int = 0) -> None:
         """Lets the ring begin at that server, or so many behind it."""
-        if server in self.ring:
-            at = self.ring.index(server) + beyond
-            self.ring = self.ring[at:] + self.ring[:at]
+        if server in self.rotation:
+            at = self.rotation.index(server) + offset
+            self.rotation = self.rotation[at:] + self.rotation[:at]
 
     def all_deny(self, since: float) -> bool:
         """Whether each endpoint has refused TLS since then, or just before.
 
         Its other addresses may be dead, like one of localhost. But one that only lacks a leader is worth waiting for.
         """
-        denying = {server.endpoint for server in self.ring if server.is_denied() and since < server.not_before}
-        return all(each.fault and each.endpoint in denying and (each.is_denied() or not each.fault.reached) for each in self.ring)
+        denying = {server.endpoint for server in self.rotation if server.is_denied() and since < server.not_before}
+        return all(each.failure and each.endpoint in denying and (each.is_denied() or not each.failure.reached) for each in self.rotation)
 
-    def explain(self) -> Fault:
+    def explain(self) -> Failure:
         """Why nothing could be sent."""
-        faults = [server.fault or Fault(Unavailable, f"{server.endpoint} did not answer in time")
-                  for server in self.ring if server.fault or server.dials]
-        faults.sort(key=lambda fault: not fault.reached)
-        text = "; ".join(dict.fromkeys(fault.text for fault in faults)) or "the time was over before a server could be asked"
-        return Fault(Denied if self.all_deny(-math.inf) else Unavailable, text)
+        failures = [server.failure or Failure(Unavailable, f"{server.endpoint} did not answer in time")
+                    for server in self.rotation if server.failure or server.dials]
+        failures.sort(key=lambda failure: not failure.reached)
+        text = "; ".join(dict.fromkeys(failure.text for failure in failures)) or "the time was over before a server could be asked"
+        return Failure(Denied if self.all_deny(-math.inf) else Unavailable, text)
 
     def look_up(self, endpoint: Endpoint) -> asyncio.Future[str | None]:
         """Finds the addresses of a name anew; the result is what went wrong. A name that is not found keeps those it had."""
@@ -97,17 +97,17 @@ class Servers:
 
     def _resolve(self, endpoint: Endpoint) -> None:
         try:
-            addresses, trouble = _addresses(endpoint), None
+            addresses, problem = _addresses(endpoint), None
         except (OSError, UnicodeError) as error:
-            addresses, trouble = [], getattr(error, "strerror", None) or str(error)
+            addresses, problem = [], getattr(error, "strerror", None) or str(error)
         with contextlib.suppress(RuntimeError):  # the loop was closed meanwhile
-            self._loop.call_soon_threadsafe(self._found, endpoint, addresses, trouble)
+            self._loop.call_soon_threadsafe(self._found, endpoint, addresses, problem)
 
-    def _found(self, endpoint: Endpoint, addresses: list[Address], trouble: str | None) -> None:
+    def _found(self, endpoint: Endpoint, addresses: list[Address], problem: str | None) -> None:
         if addresses:
-            old = [server for server in self.ring if server.endpoint == endpoint]
+            old = [server for server in self.rotation if server.endpoint == endpoint]
             new = [Server(endpoint, each) for each in addresses if all(each != server.address for server in old)]
-            chance.shuffle(new)
-            at = self.ring.index(old[0])
-            self.ring = [each for each in self.ring[:at] + new + self.ring[at:] if each not in old or each.address in addresses]
-        self._lookups.pop(endpoint).set_result(trouble)
+            rng.shuffle(new)
+            at = self.rotation.index(old[0])
+            self.rotation = [each for each in self.rotation[:at] + new + self.rotation[at:] if each not in old or each.address in addresses]
+        self._lookups.pop(endpoint).set_result(problem)

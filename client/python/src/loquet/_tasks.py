@@ -9,7 +9,7 @@ import sys
 from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable
 from typing import Any, TypeVar, cast
 
-from ._arguments import File, Seconds, Settings, key_of, milliseconds, order_of, token_of, whole
+from ._arguments import File, Seconds, Settings, key_of, milliseconds, acquire_params, token_of, checked_int
 from ._engine import Engine
 from ._errors import Closed, Invalid, LoquetError
 from ._holder import Holder, Status
@@ -34,7 +34,7 @@ class AsyncLock(BaseLock):
         self._body: asyncio.Task[Any] | None = None
         self._cancelled = False  # the body, by us
         self._cancels_before = 0
-        lease.keep(self._tell, renews=renew)
+        lease.monitor(self._notify_loss, renews=renew)
 
     @property
     def lost(self) -> asyncio.Event:
@@ -76,9 +76,9 @@ class AsyncLock(BaseLock):
         try:
             await self.release()
         except LoquetError as error:
-            self._left_badly(error, None if only_ours and isinstance(leaving, asyncio.CancelledError) else leaving)
+            self._handle_exit_error(error, None if only_ours and isinstance(leaving, asyncio.CancelledError) else leaving)
 
-    def _tell(self) -> None:
+    def _notify_loss(self) -> None:
         self._lost.set()
         self._engine.loop.call_soon(self._cancel)  # if the body itself found the loss, it may leave before its next await
 
@@ -126,7 +126,7 @@ class AsyncClient:
         """Like `Client.lock`, for `async with` or `await`. A call that is cancelled leaves the queue, and gives a late grant back."""
         async def lock() -> AsyncLock:
             engine = self._running()
-            return AsyncLock(engine, await engine.acquire(order_of(key, wait, lease, limit)), renew)
+            return AsyncLock(engine, await engine.acquire(acquire_params(key, wait, lease, limit)), renew)
 
         return Acquiring(lock())
 
@@ -135,7 +135,7 @@ class AsyncClient:
     async def try_lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1, renew: bool = True) -> AsyncLock | None:
         """Like `lock`, but returns None in place of Held. All other errors are raised."""
         engine = self._running()
-        granted = await engine.try_acquire(order_of(key, wait, lease, limit))
+        granted = await engine.try_acquire(acquire_params(key, wait, lease, limit))
         return AsyncLock(engine, granted, renew) if granted else None
 
     try_acquire = try_lock
@@ -163,7 +163,7 @@ class AsyncClient:
 
             return cast(F, guarded)
 
-        order_of(key, wait, lease, limit)
+        acquire_params(key, wait, lease, limit)
         return decorate
 
     async def who(self, key: str, index: int = 0) -> Holder | None:
@@ -172,7 +172,7 @@ class AsyncClient:
 
     async def status(self, key: str, index: int = 0) -> Status:
         """How many hold the key and how many wait, also where `who` finds nobody."""
-        return await self._running().status(key_of(key), whole("index", index, 0, 999))
+        return await self._running().status(key_of(key), checked_int("index", index, 0, 999))
 
     async def aclose(self) -> None:
         """Ends calls and connections within about 2 s. Locks that were not released are lost, and free when their leases end."""

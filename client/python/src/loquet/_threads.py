@@ -10,7 +10,7 @@ import weakref
 from collections.abc import Callable, Iterable
 from typing import Any, Optional, TypeVar, cast
 
-from ._arguments import File, Seconds, Settings, key_of, milliseconds, order_of, token_of, whole
+from ._arguments import File, Seconds, Settings, key_of, milliseconds, acquire_params, token_of, checked_int
 from ._errors import Closed, Invalid, LoquetError, Lost
 from ._holder import Holder, Status
 from ._lease import Lease
@@ -30,7 +30,7 @@ class Lock(BaseLock):
         self._runner, self._on_lost = runner, on_lost
         self._lost = threading.Event()
         self._entered = False
-        lease.keep(self._tell, renews=renew)
+        lease.monitor(self._notify_loss, renews=renew)
 
     @property
     def lost(self) -> threading.Event:
@@ -65,20 +65,20 @@ class Lock(BaseLock):
         try:
             self.release()
         except LoquetError as error:
-            self._left_badly(error, leaving)
+            self._handle_exit_error(error, leaving)
 
-    def _tell(self) -> None:
+    def _notify_loss(self) -> None:
         self._lost.set()
         if self._on_lost and self._lease.loss:  # in its own thread it may block, and use the client
             threading.Thread(target=self._on_lost, args=(self._lease.error(self._lease.loss),), name="loquet-lost", daemon=True).start()
 
 
-def _give_back(lock: Lock | None) -> None:
+def _release_in_background(lock: Lock | None) -> None:
     if lock:
-        lock._lease.give_back()
+        lock._lease.release_in_background()
 
 
-def _leave_alone(lock: Lock) -> None:
+def _stop_monitoring(lock: Lock) -> None:
     lock._lease.stop()
 
 
@@ -110,11 +110,11 @@ class Client:
         If it is lost, `on_lost` is called with the error, in a thread of its own.
         """
         async def take() -> Lock:
-            return Lock(self, runner, await runner.engine.acquire(order), renew, on_lost)
+            return Lock(self, runner, await runner.engine.acquire(params), renew, on_lost)
 
         _check_callback(on_lost)
-        order, runner = order_of(key, wait, lease, limit), self._running()
-        return runner.call(take, _give_back)
+        params, runner = acquire_params(key, wait, lease, limit), self._running()
+        return runner.call(take, _release_in_background)
 
     acquire = lock
 
@@ -122,12 +122,12 @@ class Client:
                  renew: bool = True, on_lost: OnLost = None) -> Lock | None:
         """Like `lock`, but returns None in place of Held. All other errors are raised."""
         async def take() -> Lock | None:
-            granted = await runner.engine.try_acquire(order)
+            granted = await runner.engine.try_acquire(params)
             return Lock(self, runner, granted, renew, on_lost) if granted else None
 
         _check_callback(on_lost)
-        order, runner = order_of(key, wait, lease, limit), self._running()
-        return runner.call(take, _give_back)
+        params, runner = acquire_params(key, wait, lease, limit), self._running()
+        return runner.call(take, _release_in_background)
 
     try_acquire = try_lock
 
@@ -138,7 +138,7 @@ class Client:
 
         _check_callback(on_lost)
         checked, runner = (key_of(key), token_of(token), milliseconds("lease", lease, 1)), self._running()
-        return runner.call(take, _leave_alone)
+        return runner.call(take, _stop_monitoring)
 
     def locked(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1, on_lost: OnLost = None) -> Callable[[F], F]:
         """A decorator: each call runs under the lock, which `loquet.current_lock()` returns."""
@@ -156,7 +156,7 @@ class Client:
 
             return cast(F, guarded)
 
-        order_of(key, wait, lease, limit)
+        acquire_params(key, wait, lease, limit)
         return decorate
 
     def who(self, key: str, index: int = 0) -> Holder | None:
@@ -165,7 +165,7 @@ class Client:
 
     def status(self, key: str, index: int = 0) -> Status:
         """How many hold the key and how many wait, also where `who` finds nobody."""
-        checked, runner = (key_of(key), whole("index", index, 0, 999)), self._running()
+        checked, runner = (key_of(key), checked_int("index", index, 0, 999)), self._running()
         return runner.call(lambda: runner.engine.status(*checked))
 
     def close(self) -> None:

@@ -30,10 +30,10 @@ def refusal(error: BaseException | None) -> str | None:
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"has a certificate that this client does not accept: {printable(error.verify_message)}"
     reason = getattr(error, "reason", None) or ""
-    return next((words for end, words in _REFUSALS.items() if reason.endswith(end)), None)
+    return next((text for end, text in _REFUSALS.items() if reason.endswith(end)), None)
 
 
-def _parts(der: bytes) -> list[tuple[int, bytes]]:
+def _der_values(der: bytes) -> list[tuple[int, bytes]]:
     """Tags and contents of DER values that stand in a row."""
     parts = []
     while der:
@@ -44,18 +44,18 @@ def _parts(der: bytes) -> list[tuple[int, bytes]]:
     return parts
 
 
-def _inside(der: bytes) -> list[tuple[int, bytes]]:
-    return _parts(_parts(der)[0][1])
+def _der_children(der: bytes) -> list[tuple[int, bytes]]:
+    return _der_values(_der_values(der)[0][1])
 
 
-def name_in(pem: bytes) -> str | None:
+def certificate_name(pem: bytes) -> str | None:
     """The name that servers show for a certificate: its first URI or DNS name, or else its CN. `ssl` tells only those of peers."""
     try:
         der = base64.b64decode(pem.split(b"-----BEGIN CERTIFICATE-----")[1].split(b"-----")[0])
-        fields = [field for field in _parts(_inside(der)[0][1]) if field[0] != 0xA0]  # TBSCertificate without its version
-        extensions = [_parts(each) for tag, field in fields if tag == 0xA3 for _, each in _inside(field)]
-        subject = [_parts(each) for _, group in _parts(fields[4][1]) for _, each in _parts(group)]
-        alternatives = [name for each in extensions if each[0][1] == b"\x55\x1d\x11" for name in _inside(each[-1][1])]
+        fields = [field for field in _der_values(_der_children(der)[0][1]) if field[0] != 0xA0]  # TBSCertificate without its version
+        extensions = [_der_values(each) for tag, field in fields if tag == 0xA3 for _, each in _der_children(field)]
+        subject = [_der_values(each) for _, group in _der_values(fields[4][1]) for _, each in _der_values(group)]
+        alternatives = [name for each in extensions if each[0][1] == b"\x55\x1d\x11" for name in _der_children(each[-1][1])]
         names = [name for tag, name in alternatives if tag in (0x82, 0x86)]
         names += [each[1][1] for each in subject if each[0][1] == b"\x55\x04\x03"]
         return printable(re.sub(rb"[\0- \x7f]", lambda match: b"%%%02X" % match[0][0], names[0]).decode(errors="replace"))
@@ -70,22 +70,22 @@ class Tls:
         if key and not cert:
             raise Invalid("key is given without cert")
         self._cert, self._key, self._ca = cert, key, ca
-        self._seen = self._stamps()
+        self._seen = self._file_versions()
         self.context, self.name = self._load()
 
     def refresh(self) -> bool:
         """Reads the files again if they have changed. Returns whether new ones are in use."""
         try:
-            stamps = self._stamps()
-            if stamps == self._seen:
+            versions = self._file_versions()
+            if versions == self._seen:
                 return False
             self.context, self.name = self._load()
         except Invalid:
             return False  # they may be half replaced
-        self._seen = stamps
+        self._seen = versions
         return True
 
-    def _stamps(self) -> list[tuple[int, int, int]]:
+    def _file_versions(self) -> list[tuple[int, int, int]]:
         try:
             found = [os.stat(path) for path in (self._cert, self._key, self._ca) if path]
         except OSError as error:
@@ -110,7 +110,7 @@ class Tls:
             files, expected = f"cert {self._cert!r} with key {self._key!r}", "a certificate and the key that belongs to it"
             context.load_cert_chain(self._cert, self._key, self._no_password)
             with open(self._cert, "rb") as file:
-                return context, name_in(file.read())
+                return context, certificate_name(file.read())
         except ssl.SSLError as error:
             raise Invalid(f"cannot use {files}: expected {expected}, in PEM format") from error
         except OSError as error:

@@ -19,14 +19,14 @@ def _headers(**layouts: str) -> dict[str, Struct]:
 
 
 _REQUESTS = _headers(A="BBQ", R="Q", K="BQ", C="Q", P="Q", I="", S="IIHQ", L="IQ", X="IQ", W="H")
-_ANSWERS = _headers(A="QQ", T="Q", B="Q", R="Q", N="Q", K="Q", X="Q", D="Q", P="Q", E="B", I="BB", F="BBQ", W="HHHIQIB")
+_RESPONSES = _headers(A="QQ", T="Q", B="Q", R="Q", N="Q", K="Q", X="Q", D="Q", P="Q", E="B", I="BB", F="BBQ", W="HHHIQIB")
 
 
-class Garbage(Exception):
+class ProtocolError(Exception):
     """What no Loquet server would send."""
 
 
-class Answer(NamedTuple):
+class Response(NamedTuple):
     op: str
     numbers: tuple[int, ...]  # the header, in its order
     key: bytes  # or the text; valid UTF-8
@@ -37,33 +37,33 @@ def encode(op: str, key: bytes, *numbers: int) -> bytes:
     return b"%b%b%b\n" % (op.encode(), _REQUESTS[op].pack(*numbers), key)
 
 
-def decode(data: bytes, at: int) -> tuple[Answer, int] | None:
+def decode(data: bytes, at: int) -> tuple[Response, int] | None:
     """The answer that begins at `at`, and where the next begins. None if bytes are missing."""
     if at == len(data):
         return None
     op = chr(data[at])
-    header = _ANSWERS.get(op)
+    header = _RESPONSES.get(op)
     if header is None:
-        raise Garbage("an unknown frame")
+        raise ProtocolError("an unknown frame")
     name_at = key_at = at + 1 + header.size
     if len(data) < name_at:
         return None
     numbers = header.unpack_from(data, at + 1)
     if op == "W":
         if numbers[-1] > NAME_MAX:
-            raise Garbage("a name that is too long")
+            raise ProtocolError("a name that is too long")
         key_at += numbers[-1]
     last = key_at + (0 if op in "PD" else KEY_MAX)
     end = data.find(b"\n", key_at, last + 1)
     if end < 0:
         if len(data) > last:
-            raise Garbage("a frame that is too long")
+            raise ProtocolError("a frame that is too long")
         return None
     key = data[key_at:end]
     if not key and op not in "PEID":
-        raise Garbage("an empty key")
+        raise ProtocolError("an empty key")
     try:
         key.decode()
-        return Answer(op, numbers, key, data[name_at:key_at].decode()), end + 1
+        return Response(op, numbers, key, data[name_at:key_at].decode()), end + 1
     except UnicodeDecodeError:
-        raise Garbage("text that is not UTF-8") from None
+        raise ProtocolError("text that is not UTF-8") from None

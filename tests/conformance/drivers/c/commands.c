@@ -9,31 +9,31 @@
 
 /* ---- Results. */
 
-static bool says(const struct loquet_why *why, const char *words)
+static bool contains(const struct loquet_why *why, const char *phrase)
 {
-    return strstr(why->text, words) != NULL;
+    return strstr(why->text, phrase) != NULL;
 }
 
 /* Why something definitely was not done. The library has fewer results than the suite, and tells the
  * rest in words. */
 static const char *refusal(enum loquet_result result, const struct loquet_why *why)
 {
-    if (result == LOQUET_TIMEOUT && says(why, "is held")) {
+    if (result == LOQUET_TIMEOUT && contains(why, "is held")) {
         return "held";
     }
-    if (result == LOQUET_BUSY && says(why, "at a limit")) {
+    if (result == LOQUET_BUSY && contains(why, "at a limit")) {
         return "busy";
     }
-    if (result == LOQUET_DENIED || says(why, "lacks the right")) {
+    if (result == LOQUET_DENIED || contains(why, "lacks the right")) {
         return "denied";
     }
-    if (says(why, "being closed") || says(why, "was canceled")) {
+    if (contains(why, "being closed") || contains(why, "was canceled")) {
         return "closed";
     }
     return result == LOQUET_INVALID ? "invalid" : "unavailable";
 }
 
-static const char *word_of(const struct lq_command *command, enum loquet_result result,
+static const char *result_word(const struct lq_command *command, enum loquet_result result,
                            const struct loquet_why *why)
 {
     if (result == LOQUET_RELEASED || result == LOQUET_RENEWED) {
@@ -48,31 +48,31 @@ static const char *word_of(const struct lq_command *command, enum loquet_result 
     return result == LOQUET_TIMEOUT && command->is_cancelled ? "cancelled" : refusal(result, why);
 }
 
-static void tell(const struct lq_command *command, enum loquet_result result,
+static void report_result(const struct lq_command *command, enum loquet_result result,
                  const struct loquet_why *why)
 {
-    const char *word = word_of(command, result, why);
+    const char *word = result_word(command, result, why);
     bool is_none = strcmp(command->line.verb, "try") == 0 && strcmp(word, "held") == 0;
 
-    lq_line_say(why->text, "%s %s text=", command->line.number, is_none ? "none" : word);
+    lq_line_write(why->text, "%s %s text=", command->line.number, is_none ? "none" : word);
 }
 
-static void tell_loss(struct loquet_ticket *ticket, enum loquet_loss loss, void *context)
+static void report_loss(struct loquet_ticket *ticket, enum loquet_loss loss, void *context)
 {
     const struct lq_command *command = context;
 
     (void)ticket;
-    lq_line_say(loss == LOQUET_LOSS_CERTAIN ? "certain" : "possible",
+    lq_line_write(loss == LOQUET_LOSS_CERTAIN ? "certain" : "possible",
                 "* lost lock=%s text=", lq_line_field(&command->line, "lock").value);
 }
 
-static void tell_lock(struct lq_command *command, struct loquet_ticket *ticket)
+static void report_lock(struct lq_command *command, struct loquet_ticket *ticket)
 {
     command->ticket = ticket;
-    if (lq_line_number(&command->line, "keep") == 1 && !loquet_keep(ticket, tell_loss, command)) {
-        tell_loss(ticket, LOQUET_LOSS_POSSIBLE, command);
+    if (lq_line_number(&command->line, "keep") == 1 && !loquet_keep(ticket, report_loss, command)) {
+        report_loss(ticket, LOQUET_LOSS_POSSIBLE, command);
     }
-    lq_line_say("", "%s ok token=%" PRIu64, command->line.number, loquet_ticket_token(ticket));
+    lq_line_write("", "%s ok token=%" PRIu64, command->line.number, loquet_ticket_token(ticket));
 }
 
 /* ---- Commands. */
@@ -94,13 +94,13 @@ static void run_open(struct lq_command *command)
     struct loquet_why why = {0};
 
     command->client = loquet_open_with(&options, &why);
-    lq_line_say(why.text, "%s %s text=", line->number, command->client != NULL ? "ok" : "invalid");
+    lq_line_write(why.text, "%s %s text=", line->number, command->client != NULL ? "ok" : "invalid");
 }
 
 static void run_close(struct lq_command *command)
 {
     loquet_close(command->subject->client);
-    lq_line_say("", "%s ok", command->line.number);
+    lq_line_write("", "%s ok", command->line.number);
 }
 
 static void run_acquire(struct lq_command *command)
@@ -120,9 +120,9 @@ static void run_acquire(struct lq_command *command)
     enum loquet_result result = loquet_lock(command->subject->client, &request, &ticket, &why);
 
     if (result == LOQUET_ACQUIRED) {
-        tell_lock(command, ticket);
+        report_lock(command, ticket);
     } else {
-        tell(command, result, &why);
+        report_result(command, result, &why);
     }
 }
 
@@ -132,21 +132,21 @@ static void run_cancel(struct lq_command *command)
         command->subject->is_cancelled = true;
         loquet_cancel_fire(command->subject->cancel);
     }
-    lq_line_say("", "%s ok", command->line.number);
+    lq_line_write("", "%s ok", command->line.number);
 }
 
 static void run_release(struct lq_command *command)
 {
     struct loquet_why why;
 
-    tell(command, loquet_release(command->subject->ticket, &why), &why);
+    report_result(command, loquet_release(command->subject->ticket, &why), &why);
 }
 
 static void run_renew(struct lq_command *command)
 {
     struct loquet_why why;
 
-    tell(command, loquet_renew_ms(command->subject->ticket, number(command, "lease"), &why), &why);
+    report_result(command, loquet_renew_ms(command->subject->ticket, number(command, "lease"), &why), &why);
 }
 
 static void run_check(struct lq_command *command)
@@ -156,10 +156,10 @@ static void run_check(struct lq_command *command)
     uint64_t now_ms = loquet_now_ms();
 
     if (loquet_ticket_is_held(ticket)) {
-        lq_line_say("", "%s ok left=%" PRIu64, command->line.number,
+        lq_line_write("", "%s ok left=%" PRIu64, command->line.number,
                     ends_ms > now_ms ? ends_ms - now_ms : 0);
     } else {
-        lq_line_say("it is not held", "%s lost text=", command->line.number);
+        lq_line_write("it is not held", "%s lost text=", command->line.number);
     }
 }
 
@@ -173,10 +173,10 @@ static void run_adopt(struct lq_command *command)
         ticket == NULL ? LOQUET_INVALID : loquet_renew_ms(ticket, number(command, "lease"), &why);
 
     if (result == LOQUET_RENEWED) {
-        tell_lock(command, ticket);
+        report_lock(command, ticket);
     } else {
         loquet_ticket_free(ticket);
-        tell(command, result, &why);
+        report_result(command, result, &why);
     }
 }
 
@@ -189,10 +189,10 @@ static void run_who(struct lq_command *command)
         loquet_who(command->subject->client, key.value, key.len, 0, &holder, &why);
 
     if (result == LOQUET_ALIVE) {
-        lq_line_say(holder.name, "%s ok holders=%u waiters=%u limit=%u name=", command->line.number,
+        lq_line_write(holder.name, "%s ok holders=%u waiters=%u limit=%u name=", command->line.number,
                     holder.holders, holder.waiters, holder.limit);
     } else {
-        tell(command, result, &why);
+        report_result(command, result, &why);
     }
 }
 
@@ -245,7 +245,7 @@ static void run_pairs(struct lq_command *command)
         (void)pthread_join(callers[i].thread, NULL);
         pairs += callers[i].pairs;
     }
-    lq_line_say("", "%s ok pairs=%" PRIu64, command->line.number, pairs);
+    lq_line_write("", "%s ok pairs=%" PRIu64, command->line.number, pairs);
 }
 
 void lq_command_run(struct lq_command *command)

@@ -64,7 +64,7 @@ uint64_t lq_line_number(const struct lq_line *line, const char *name)
     return value == NULL ? 0 : strtoull(value, NULL, 10);
 }
 
-void lq_line_say(const char *text, const char *format, ...)
+void lq_line_write(const char *text, const char *format, ...)
 {
     va_list arguments;
 

@@ -30,7 +30,7 @@ struct lq_field lq_line_field(const struct lq_line *line, const char *name);
 uint64_t lq_line_number(const struct lq_line *line, const char *name);
 
 /* Writes one line: the format, and behind it `text`, escaped. From any thread. */
-__attribute__((format(printf, 2, 3))) void lq_line_say(const char *text, const char *format, ...);
+__attribute__((format(printf, 2, 3))) void lq_line_write(const char *text, const char *format, ...);
 
 /* Ends the program with a message. */
 _Noreturn void lq_line_die(const char *what);

@@ -8,7 +8,7 @@ const clients = new Map();
 const locks = new Map();
 const calls = new Map();
 
-function say(number, word, fields = {}) {
+function writeLine(number, word, fields = {}) {
   const pairs = Object.entries(fields).map(([name, value]) => ` ${name}=${encodeURIComponent(value)}`);
   process.stdout.write(`${number} ${word}${pairs.join('')}\n`);
 }
@@ -25,15 +25,15 @@ function decode(value) {
 function remember(lock, { lock: name, keep }) {
   if (!lock) return ['none'];
   const { signal, token } = lock;
-  const tell = () => keep === '1' && say('*', 'lost', { lock: name, text: signal.reason.message });
+  const reportLoss = () => keep === '1' && writeLine('*', 'lost', { lock: name, text: signal.reason.message });
   locks.set(name, lock);
-  if (signal.aborted) setImmediate(tell);
-  else signal.addEventListener('abort', tell);
+  if (signal.aborted) setImmediate(reportLoss);
+  else signal.addEventListener('abort', reportLoss);
   return ['ok', { token }];
 }
 
 const leaseOf = ({ lease, keep }) => ({ lease: Number(lease), renew: keep === '1' });
-const termsOf = (fields) => ({ ...leaseOf(fields), wait: Number(fields.wait), limit: Number(fields.limit) });
+const optionsOf = (fields) => ({ ...leaseOf(fields), wait: Number(fields.wait), limit: Number(fields.limit) });
 
 /** Each returns a word and fields, or nothing for a bare "ok". */
 const commands = {
@@ -42,10 +42,10 @@ const commands = {
   },
   close: ({ client }) => clients.get(client).close(),
   async acquire(fields, signal) {
-    return remember(await clients.get(fields.client).acquire(fields.key, { ...termsOf(fields), signal }), fields);
+    return remember(await clients.get(fields.client).acquire(fields.key, { ...optionsOf(fields), signal }), fields);
   },
   async try(fields) {
-    return remember(await clients.get(fields.client).tryAcquire(fields.key, termsOf(fields)), fields);
+    return remember(await clients.get(fields.client).tryAcquire(fields.key, optionsOf(fields)), fields);
   },
   async adopt(fields) {
     return remember(await clients.get(fields.client).adopt(fields.key, fields.token, leaseOf(fields)), fields);
@@ -84,9 +84,9 @@ async function run(line) {
   const call = new AbortController();
   calls.set(number, call);
   try {
-    say(number, ...await commands[command](fields, call.signal) ?? ['ok']);
+    writeLine(number, ...await commands[command](fields, call.signal) ?? ['ok']);
   } catch (error) {
-    say(number, wordOf(error, call.signal), { text: error.message });
+    writeLine(number, wordOf(error, call.signal), { text: error.message });
   }
   calls.delete(number);
 }

@@ -6,7 +6,7 @@ import threading
 from time import monotonic as now
 from urllib.parse import unquote
 
-from planted import Client, Over
+from planted import Client, CallFailed
 
 clients, locks = {}, {}
 
@@ -39,8 +39,8 @@ def execute(verb, fields):
 def answer_line(number, verb, *words):
     try:
         result = execute(verb, dict(unquote(word).split("=", 1) for word in words))
-    except Over as over:
-        result = f"{over} text={over}"
+    except CallFailed as failure:
+        result = f"{failure} text={failure}"
     os.write(1, f"{number} {result}\n".encode())
 
 

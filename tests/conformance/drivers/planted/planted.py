@@ -15,7 +15,7 @@ import lqwire
 FINAL = {1: "denied", 2: "invalid", 3: "invalid"}
 
 
-class Over(Exception):
+class CallFailed(Exception):
     """With the word of the result."""
 
 
@@ -25,7 +25,7 @@ class Link:
         self.parser, self.answers = lqwire.AnswerParser(), []
         self.ready = None  # an old server does not say
 
-    def ask(self, frame, deadline):
+    def request(self, frame, deadline):
         """The next answer; None if there is none by then."""
         with contextlib.suppress(OSError, lqwire.ProtocolViolation):
             self.socket.sendall(frame)
@@ -52,12 +52,12 @@ class Client:
         while now() < deadline and not self.is_closed:
             with contextlib.suppress(OSError):
                 link = Link(next(self.round))
-                pong = link.ask(lqwire.ping_frame(lqwire.PROBE), min(deadline, now() + 1) if len(self.addresses) > 1 else deadline)
+                pong = link.request(lqwire.ping_frame(lqwire.PROBE), min(deadline, now() + 1) if len(self.addresses) > 1 else deadline)
                 if pong == lqwire.pong(lqwire.PROBE) and (link.ready != 0 or self.mistake == "ignores_ready"):
                     return link
                 link.socket.close()
             sleep(0.001 if self.mistake == "no_pause" else 0.1)
-        raise Over("unavailable")
+        raise CallFailed("unavailable")
 
     def acquire(self, key, wait, lease):
         deadline = now() + (wait or {"impatient": 2, "too_patient": 8}.get(self.mistake, 5))
@@ -77,7 +77,7 @@ class Client:
         if now() >= deadline and self.mistake != "takes_late_grant":
             if self.mistake != "forgets_late_grant":
                 lock.release()
-            raise Over("unknown")
+            raise CallFailed("unknown")
         return lock
 
     def _attempt(self, link, key, wait, lease, deadline):
@@ -85,11 +85,11 @@ class Client:
         left = wait if not wait or self.mistake == "whole_wait" else deadline - now()
         left = math.floor(left) if self.mistake == "rounds_down" else math.ceil(left)
         if lease > 255:
-            answer = link.ask(lqwire.share_frame(key, owner, left * 1000, int(lease * 1000)), deadline)
+            answer = link.request(lqwire.share_frame(key, owner, left * 1000, int(lease * 1000)), deadline)
         else:
-            answer = link.ask(lqwire.acquire_frame(key, owner, left, int(lease)), deadline)
+            answer = link.request(lqwire.acquire_frame(key, owner, left, int(lease)), deadline)
         if answer is None and wait and now() >= deadline:
-            answer = link.ask(b"" if self.mistake == "no_cancel" else lqwire.cancel_frame(key, owner), deadline + 1.25)
+            answer = link.request(b"" if self.mistake == "no_cancel" else lqwire.cancel_frame(key, owner), deadline + 1.25)
         if self.mistake == "no_close":
             self.left_open.append(link)
         else:
@@ -102,32 +102,32 @@ class Client:
         if answer is None or (answer.op == "E" and link.ready is None and self.mistake != "trusts_any_error"):
             if self.mistake == "resends":
                 return False
-            raise Over({"sure_timeout": "held", "unknown_is_unsent": "unavailable"}.get(self.mistake, "unknown"))
+            raise CallFailed({"sure_timeout": "held", "unknown_is_unsent": "unavailable"}.get(self.mistake, "unknown"))
         if answer.op in "TB":
             if now() > deadline and self.mistake == "doubts_late_refusal":
-                raise Over("unknown")
-            raise Over("held" if answer.op == "T" or self.mistake == "busy_is_held" else "busy")
+                raise CallFailed("unknown")
+            raise CallFailed("held" if answer.op == "T" or self.mistake == "busy_is_held" else "busy")
         if answer.op == "F" and answer.code in FINAL and self.mistake != "nothing_is_final":
-            raise Over(FINAL[answer.code])
+            raise CallFailed(FINAL[answer.code])
         if answer.op != "A" and not wait and self.mistake != "second_attempt":
-            raise Over("unavailable")
+            raise CallFailed("unavailable")
         return answer.op == "A"
 
-    def insist(self, frame):
+    def retry(self, frame):
         """The answer to a request that may be repeated."""
         deadline = now() + 5
         for _ in range(1 if self.mistake == "asks_once" else 3):
             link = self.dial(deadline)
             with link.socket:
-                answer = link.ask(frame, deadline)
+                answer = link.request(frame, deadline)
             if answer and answer.op == "N":
-                raise Over("lost")
+                raise CallFailed("lost")
             if answer and answer.op not in "EF":
                 return answer
-        raise Over("unknown")
+        raise CallFailed("unknown")
 
     def who(self, key):
-        return self.insist(lqwire.look_frame(key))
+        return self.retry(lqwire.look_frame(key))
 
 
 class Lock:
@@ -140,9 +140,9 @@ class Lock:
 
     def renew(self, lease):
         sent = now()
-        self.client.insist(lqwire.prolong_frame(self.key, self.token, int(lease * 1000)))
+        self.client.retry(lqwire.prolong_frame(self.key, self.token, int(lease * 1000)))
         self.count(sent, lease)
 
     def release(self):
         self.ends = 0
-        self.client.insist(lqwire.release_frame(self.key, self.token))
+        self.client.retry(lqwire.release_frame(self.key, self.token))

@@ -12,21 +12,21 @@ def parse(line):
     return number, word, {name: unquote(value, errors="surrogateescape") for name, value in (each.split("=", 1) for each in fields)}
 
 
-def say(number, word, **fields):
+def write(number, word, **fields):
     with _output:
         sys.stdout.write(" ".join([number, word, *(f"{name}={quote(str(value))}" for name, value in fields.items())]) + "\n")
         sys.stdout.flush()
 
 
-def say_error(number, error):
-    say(number, type(error).__name__.lower(), text=error)
+def write_error(number, error):
+    write(number, type(error).__name__.lower(), text=error)
 
 
 def settings(fields):
     return {name: fields[name] for name in ("endpoints", "name", "cert", "key", "ca") if name in fields}
 
 
-def taking(client, word, fields):
+def acquire_call(client, word, fields):
     """The method for acquire, try or adopt, and its arguments."""
     common = {"key": fields["key"], "lease": int(fields["lease"]) / 1000, "renew": fields["keep"] == "1"}
     if word == "adopt":
@@ -35,12 +35,12 @@ def taking(client, word, fields):
     return method, {**common, "wait": int(fields.get("wait", 0)) / 1000, "limit": int(fields["limit"])}
 
 
-def checked(lock):
+def check_fields(lock):
     left = lock.remaining
     lock.check()
     return {"left": int(left * 1000)}
 
 
-def told(status):
+def status_fields(status):
     holder = {"limit": status.holder.limit, "name": status.holder.name} if status.holder else {}
     return {"holders": status.holders, "waiters": status.waiters, **holder}

@@ -19,11 +19,11 @@ async def work(name, lock, done):
             await done.wait()
     except loquet.Lost as error:
         if not done.is_set():
-            lines.say("*", "lost", lock=name, text=error)
+            lines.write("*", "lost", lock=name, text=error)
 
 
 async def take(client, word, fields):
-    method, arguments = lines.taking(client, word, fields)
+    method, arguments = lines.acquire_call(client, word, fields)
     lock = locks[fields["lock"]] = await method(**arguments)
     if lock is None:
         return "none", {"text": "None"}
@@ -50,9 +50,9 @@ async def do(word, fields):
     if word in ("acquire", "try", "adopt"):
         return await take(client, word, fields)
     if word == "check":
-        return "ok", lines.checked(lock)
+        return "ok", lines.check_fields(lock)
     if word == "who":
-        return "ok", lines.told(await client.status(fields["key"]))
+        return "ok", lines.status_fields(await client.status(fields["key"]))
     if word == "pairs":
         return "ok", {"pairs": await pairs(client, fields)}
     if word == "open":
@@ -76,11 +76,11 @@ def report(number, task):
     del calls[number]
     try:
         result, values = task.result()
-        lines.say(number, result, **values)
+        lines.write(number, result, **values)
     except asyncio.CancelledError:
-        lines.say(number, "cancelled", text="CancelledError")
+        lines.write(number, "cancelled", text="CancelledError")
     except loquet.LoquetError as error:
-        lines.say_error(number, error)
+        lines.write_error(number, error)
 
 
 async def main():

@@ -28,9 +28,9 @@ def pairs(client, fields):
 def do(word, fields):
     client, lock = clients.get(fields.get("client")), locks.get(fields.get("lock"))
     if word in ("acquire", "try", "adopt"):
-        method, arguments = lines.taking(client, word, fields)
+        method, arguments = lines.acquire_call(client, word, fields)
         if arguments["renew"]:
-            arguments["on_lost"] = lambda error: lines.say("*", "lost", lock=fields["lock"], text=error)
+            arguments["on_lost"] = lambda error: lines.write("*", "lost", lock=fields["lock"], text=error)
         lock = locks[fields["lock"]] = method(**arguments)
         return ("ok", {"token": lock.token}) if lock else ("none", {"text": "None"})
     if word == "cancel":
@@ -40,8 +40,8 @@ def do(word, fields):
         "close": lambda: client.close(),
         "release": lambda: lock.release(),
         "renew": lambda: lock.renew(int(fields["lease"]) / 1000),
-        "check": lambda: lines.checked(lock),
-        "who": lambda: lines.told(client.status(fields["key"])),
+        "check": lambda: lines.check_fields(lock),
+        "who": lambda: lines.status_fields(client.status(fields["key"])),
         "pairs": lambda: {"pairs": pairs(client, fields)},
     }[word]() or {}
 
@@ -49,9 +49,9 @@ def do(word, fields):
 def run(number, word, fields):
     try:
         result, values = do(word, fields)
-        lines.say(number, result, **values)
+        lines.write(number, result, **values)
     except loquet.LoquetError as error:
-        lines.say_error(number, error)
+        lines.write_error(number, error)
 
 
 for line in sys.stdin.buffer:

@@ -2,37 +2,37 @@
 'use strict';
 
 const { UnknownError } = require('./errors');
-const faults = require('./faults');
-const { ANSWER_MIN_MS, TRANSPORT_MS } = require('./limits');
+const failures = require('./failures');
+const { RESPONSE_MIN_MS, REQUEST_MS } = require('./limits');
 const { Request } = require('./request');
 const { now } = require('./time');
 const { renewFrame } = require('./wire');
 
 /**
- * @import {Fault} from './faults'
+ * @import {Failure} from './failures'
  * @import {Pool} from './pool'
  * @import {Outcome} from './request'
- * @import {Answer, Frame} from './wire'
+ * @import {Response, Frame} from './wire'
  */
 
 /**
  * With `doubt` a copy of the request went unanswered: it may have been done, or may be yet. With `stray` that
  * copy was a K or L with a lease, so it may replace a later renewal.
- * @typedef {({answer: Answer, sentAt: number, fault?: undefined} | {answer?: undefined, fault: Fault})
- *   & {doubt: boolean, stray: boolean}} Result
+ * @typedef {({response: Response, sentAt: number, failure?: undefined} | {response?: undefined, failure: Failure})
+ *   & {uncertain: boolean, mayShorten: boolean}} Result
  */
 
 /** @param {AbortSignal[]} signals */
 const anyAborted = (signals) => signals.some((signal) => signal.aborted);
 
 /** Returns what decides for one call whether a fault allows another try. @param {Pool} pool */
-function retries(pool) {
+function retryPolicy(pool) {
   let refusals = 0;
-  return (/** @type {Request} */ { connection, deadline }, /** @type {Fault} */ { retry }) => {
+  return (/** @type {Request} */ { connection, deadline }, /** @type {Failure} */ { retry }) => {
     if (retry === 'never' || !connection || now() >= deadline) return false;
     if (retry === 'again') return true;
     if (++refusals >= pool.servers.count) return false;
-    pool.leave(connection);
+    pool.failOver(connection);
     return true;
   };
 }
@@ -46,21 +46,21 @@ function retries(pool) {
  */
 async function attempt(pool, request, { signals, resend }) {
   const { deadline } = request;
-  const patience = !resend ? Infinity : Math.max(ANSWER_MIN_MS, Math.min(deadline - now(), TRANSPORT_MS) / 3);
+  const timeout = !resend ? Infinity : Math.max(RESPONSE_MIN_MS, Math.min(deadline - now(), REQUEST_MS) / 3);
   let pingedAt = 0;
   pool.submit(request);
   for (;;) {
-    await request.until(Math.min(deadline, (pingedAt || request.sentAt || now()) + patience), signals);
+    await request.until(Math.min(deadline, (pingedAt || request.sentAt || now()) + timeout), signals);
     const { outcome, connection, sentAt } = request;
     if (outcome) return outcome;
     const over = now() >= deadline || anyAborted(signals);
     if (!connection) {
-      if (over) return { fault: pool.withdraw(request) };
-    } else if (over || now() >= sentAt + patience) {
-      if (over || pool.servers.count > 1 || connection.heardAt < pingedAt) {
-        if (now() - sentAt >= ANSWER_MIN_MS) pool.leave(connection);
+      if (over) return { failure: pool.withdraw(request) };
+    } else if (over || now() >= sentAt + timeout) {
+      if (over || pool.servers.count > 1 || connection.receivedAt < pingedAt) {
+        if (now() - sentAt >= RESPONSE_MIN_MS) pool.failOver(connection);
         connection.abandon(request);
-        return { fault: faults.silent(connection.label), doubt: true };
+        return { failure: failures.timedOut(connection.label), uncertain: true };
       }
       pingedAt = now();
       connection.ping();
@@ -72,23 +72,25 @@ async function attempt(pool, request, { signals, resend }) {
  * Sends a frame until it is answered, refused for good, or out of time. Never rejects.
  * @param {Pool} pool
  * @param {Frame | ((level: number) => Frame)} frame
- * @param {{deadline?: number, signals?: AbortSignal[], kind?: 'once' | 'insist', resend?: boolean}} options
+ * @param {{deadline?: number, signals?: AbortSignal[], kind?: 'once' | 'persistent', resend?: boolean}} options
  *   `resend`: whether a copy that may have been done is followed by another
  * @returns {Promise<Result>}
  */
-async function ask(pool, frame, { deadline = now() + TRANSPORT_MS, signals = [], kind = 'insist', resend = true } = {}) {
-  const mayRetry = retries(pool);
-  let doubt = false;
-  let stray = false;
+async function sendIdempotent(pool, frame, {
+  deadline = now() + REQUEST_MS, signals = [], kind = 'persistent', resend = true,
+} = {}) {
+  const mayRetry = retryPolicy(pool);
+  let uncertain = false;
+  let mayShorten = false;
   for (;;) {
     const request = new Request((_, level) => (typeof frame === 'function' ? frame(level) : frame), deadline, kind);
     const outcome = await attempt(pool, request, { signals, resend });
-    if (outcome.answer) return { answer: outcome.answer, sentAt: request.sentAt, doubt, stray };
-    if (outcome.doubt) doubt = true;
-    if (outcome.doubt && request.frame?.lease && request.frame.op !== 'X') stray = true;
-    const over = anyAborted(signals) || (doubt && !resend);
-    if (over || !mayRetry(request, outcome.fault)) return { fault: outcome.fault, doubt, stray };
-    if (outcome.fault.leaderless) kind = 'insist'; // an election does not take long
+    if (outcome.response) return { response: outcome.response, sentAt: request.sentAt, uncertain, mayShorten };
+    if (outcome.uncertain) uncertain = true;
+    if (outcome.uncertain && request.frame?.lease && request.frame.op !== 'X') mayShorten = true;
+    const over = anyAborted(signals) || (uncertain && !resend);
+    if (over || !mayRetry(request, outcome.failure)) return { failure: outcome.failure, uncertain, mayShorten };
+    if (outcome.failure.leaderless) kind = 'persistent'; // an election does not take long
   }
 }
 
@@ -101,33 +103,33 @@ async function ask(pool, frame, { deadline = now() + TRANSPORT_MS, signals = [],
  * @param {{deadline?: number, signals?: AbortSignal[]}} options
  * @returns {Promise<Result>}
  */
-async function renew(pool, { key, token, lease, shorten, capped }, { deadline = now() + TRANSPORT_MS, signals } = {}) {
+async function renew(pool, { key, token, lease, shorten, capped }, { deadline = now() + REQUEST_MS, signals } = {}) {
   const extendOnly = { op: 'X', text: key, id: token, lease };
   const plain = renewFrame(key, token, capped ? 0 : lease);
-  const first = await ask(pool, (level) => (level >= 3 ? extendOnly : plain), { deadline, signals });
-  if (first.answer?.op !== 'X' || !shorten) return first;
-  const second = await ask(pool, renewFrame(key, token, lease), { deadline, signals, resend: false });
-  return { ...second, doubt: first.doubt || second.doubt, stray: first.stray || second.stray };
+  const first = await sendIdempotent(pool, (level) => (level >= 3 ? extendOnly : plain), { deadline, signals });
+  if (first.response?.op !== 'X' || !shorten) return first;
+  const second = await sendIdempotent(pool, renewFrame(key, token, lease), { deadline, signals, resend: false });
+  return { ...second, uncertain: first.uncertain || second.uncertain, mayShorten: first.mayShorten || second.mayShorten };
 }
 
 /** @param {string} key @param {string} what was done all the same, or was not */
-function strayError(key, what) {
+function unansweredRenewalError(key, what) {
   return new UnknownError(`'${key}' ${what}: an unanswered renewal may still arrive and shorten the lease`, { key });
 }
 
 /**
  * @param {string} key
  * @param {'acquired' | 'released' | 'renewed' | 'looked up'} done
- * @param {{fault: Fault, doubt?: boolean}} failure
+ * @param {{failure: Failure, uncertain?: boolean}} failure
  */
-function errorOf(key, done, { fault: { type: Type, text, cause }, doubt }) {
-  if (doubt) return new UnknownError(`it is unknown whether '${key}' was ${done}: ${text}`, { key, cause });
+function errorOf(key, done, { failure: { type: Type, text, cause }, uncertain }) {
+  if (uncertain) return new UnknownError(`it is unknown whether '${key}' was ${done}: ${text}`, { key, cause });
   return new Type(`'${key}' was not ${done}: ${text}`, { key, cause });
 }
 
 /** @param {Pool} pool @param {string} key @param {bigint} token @param {number} [deadline] */
 function release(pool, key, token, deadline) {
-  return pool.track(ask(pool, { op: 'R', text: key, id: token }, { deadline }));
+  return pool.track(sendIdempotent(pool, { op: 'R', text: key, id: token }, { deadline }));
 }
 
-module.exports = { anyAborted, ask, errorOf, release, renew, retries, strayError };
+module.exports = { anyAborted, sendIdempotent, errorOf, release, renew, retryPolicy, unansweredRenewalError };

@@ -9,7 +9,7 @@ import frames
 from program import Client, Program, need
 from scene import MARGIN, TRANSPORT, between, case, sleep_until, took, until
 
-BAD_GREETINGS = {
+BAD_HANDSHAKES = {
     "reset": lambda conn: conn.cut(),
     "eof": lambda conn: conn.end(),
     "silence": lambda conn: None,
@@ -29,10 +29,10 @@ def not_done(s, request, how):
         s.fail(request, int(how[1]))
 
 
-@case("Duty 1: what certainly was not sent is tried at another server", greeting=BAD_GREETINGS, wait=(0, 8))
-async def d1_elsewhere(s, greeting, wait):
+@case("Duty 1: what certainly was not sent is tried at another server", handshake=BAD_HANDSHAKES, wait=(0, 8))
+async def one_deadline_tries_another_server(s, handshake, wait):
     s.dead_server()
-    s.on_probe = lambda conn: BAD_GREETINGS[greeting](conn) if conn.server is s.connections[0].server else conn.greet()
+    s.on_probe = lambda conn: BAD_HANDSHAKES[handshake](conn) if conn.server is s.connections[0].server else conn.complete_handshake()
     s.serve("A")
     client = await s.start(2)
     took(await client.acquire(wait=wait).gives("ok"), 0, 2)
@@ -40,7 +40,7 @@ async def d1_elsewhere(s, greeting, wait):
 
 
 @case("Duty 1: a wait goes on while no server is there")
-async def d1_server_comes_late(s):
+async def one_deadline_server_starts_late(s):
     server = s.dead_server()
     call = (await s.client()).acquire(wait=8)
     await asyncio.sleep(1.5)
@@ -50,7 +50,7 @@ async def d1_server_comes_late(s):
 
 
 @case("Duty 1: one deadline covers all attempts")
-async def d1_one_deadline(s):
+async def one_deadline_for_all_attempts(s):
     call = (await s.start(2)).acquire(wait=4)
     first = await s.next("A")
     await sleep_until(call.began + 2)
@@ -60,16 +60,16 @@ async def d1_one_deadline(s):
 
 
 @case("Duty 2: the wait on the wire is what is left, rounded up", wait=(3.2, 6, 400))
-async def d2_what_is_left(s, wait):
+async def recompute_wait(s, wait):
     probed = []
     s.on_probe = probed.append
     call = (await s.start()).acquire(wait=wait)
     await until("the probe", lambda: probed)
     await sleep_until(call.began + 2.3)
     most = math.ceil(call.began + 0.25 + wait - now())
-    s.on_probe = lambda conn: conn.greet()
+    s.on_probe = lambda conn: conn.complete_handshake()
     for conn in probed:
-        conn.greet()
+        conn.complete_handshake()
     request = await s.next("A")
     least = call.began + wait - request.at - 0.01
     need(least <= request.wait <= most, f"it asked to wait {request.wait} s, with {least:.2f} s left")
@@ -78,7 +78,7 @@ async def d2_what_is_left(s, wait):
 
 
 @case("Duty 3: what is unsent at the deadline is definitely not acquired", server=("dead", "frozen", "leaderless"))
-async def d3_unsent(s, server):
+async def cancel_at_deadline_unsent(s, server):
     if server == "dead":
         s.dead_server()
     else:
@@ -88,7 +88,7 @@ async def d3_unsent(s, server):
 
 
 @case("Duty 3: C at the deadline; without an answer within the margin, close and say unknown", answer=("none", "half"))
-async def d3_unanswered(s, answer):
+async def cancel_at_deadline_unanswered(s, answer):
     call = (await s.start(2)).acquire(wait=1.2)
     request = await s.next("A")
     cancel = await s.next("C", 3)
@@ -104,7 +104,7 @@ async def d3_unanswered(s, answer):
 
 
 @case("Duty 3: closing one connection takes few waits along, and no renewal")
-async def d3_few_on_a_connection(s):
+async def cancel_at_deadline_few_waits_per_connection(s):
     client = await s.start()
     lock = await s.hold(client)
     calls = [client.acquire(f"job{i}", wait=20) for i in range(20)]
@@ -120,20 +120,20 @@ async def d3_few_on_a_connection(s):
         await call.gives("ok")
 
 
-@case("Duty 4: an acquire that may have been sent is never sent again", end=("reset", "eof"), wait=(0, 5), told=(0, 9, 20))
-async def d4_never_again(s, end, wait, told):
+@case("Duty 4: an acquire that may have been sent is never sent again", end=("reset", "eof"), wait=(0, 5), sent_bytes=(0, 9, 20))
+async def never_resend_acquire(s, end, wait, sent_bytes):
     call = (await s.start(2)).acquire(wait=wait)
     request = await s.next("A")
     s.serve("A")
-    request.conn.send(frames.grant(request, 7)[:told])
+    request.conn.send(frames.grant(request, 7)[:sent_bytes])
     await asyncio.sleep(0.05)
-    BAD_GREETINGS[end](request.conn)
+    BAD_HANDSHAKES[end](request.conn)
     took(await call.gives("unknown"), 0, 1)
     await s.only(1, "A")
 
 
 @case("Duty 4: the E of a server that did not answer the probe with I proves nothing")
-async def d4_old_server_stops(s):
+async def never_resend_after_old_server_error(s):
     call = (await s.start(2, is_old=True)).acquire(wait=5)
     request = await s.next("A")
     s.serve("A")
@@ -143,7 +143,7 @@ async def d4_old_server_stops(s):
 
 
 @case("Duty 5: a grant that is complete after the deadline is released, and unknown", early_bytes=(0, 20), delay=(0, 0.5))
-async def d5_late_grant(s, early_bytes, delay):
+async def late_grant_is_released(s, early_bytes, delay):
     call = (await s.start()).acquire(wait=1)
     request = await s.next("A")
     grant = frames.grant(request, 77)
@@ -151,21 +151,21 @@ async def d5_late_grant(s, early_bytes, delay):
     await s.next("C")
     await asyncio.sleep(delay)
     request.conn.send(grant[early_bytes:])
-    await s.given_back(77)
+    await s.expect_release(77)
     await call.gives("unknown")
 
 
 @case("Duty 5: the release of a late grant is repeated if its connection breaks")
-async def d5_release_is_cut(s):
+async def late_grant_release_is_retried(s):
     call = (await s.start(2)).acquire(wait=1)
     token = s.grant(await s.next("C"))
     (await s.next("R")).conn.cut()
-    await s.given_back(token)
+    await s.expect_release(token)
     await call.gives("unknown")
 
 
 @case("Duty 5: a grant that came in time, and is found late by a process that was paused, is late")
-async def d5_paused_client(s):
+async def late_grant_after_process_pause(s):
     await s.listen()
     async with Program(s.program.driver) as program:
         client = await Client(program, s.note).open([s.servers[0].address], **s.options)
@@ -176,12 +176,12 @@ async def d5_paused_client(s):
         token = s.grant(request)
         await sleep_until(request.at + 2.1)
         program.process.send_signal(signal.SIGCONT)
-        await s.given_back(token)
+        await s.expect_release(token)
         await call.gives("unknown")
 
 
 @case("Duty 6: T and B are definite, also within the margin", op=REFUSALS, when=("wait0", "deadline", "margin"))
-async def d6_definite(s, op, when):
+async def timeout_and_busy_are_definite(s, op, when):
     call = (await s.start(2)).acquire(wait=0 if when == "wait0" else 1)
     request = await s.next("A" if when == "wait0" else "C")
     await asyncio.sleep(0.5 if when == "margin" else 0)
@@ -191,21 +191,21 @@ async def d6_definite(s, op, when):
 
 
 @case("Duty 6: B ends a wait at once")
-async def d6_busy_ends_a_wait(s):
+async def definite_busy_ends_a_wait(s):
     s.on["A"] = lambda request: s.answer(request, "B")
     took(await (await s.start(2)).acquire(wait=5).gives("busy"), 0, 0.5)
     await s.only(1, "A")
 
 
 @case("Duty 6: T stays definite, whatever becomes of the question who holds the key", then=("silence", "reset", "http", "F1", "F3", "F4"))
-async def d6_holder_is_not_told(s, then):
+async def definite_timeout_if_holder_query_fails(s, then):
     s.on["A"] = lambda request: s.answer(request, "T")
-    s.on["W"] = lambda request: s.fail(request, int(then[1])) if then[0] == "F" else BAD_GREETINGS[then](request.conn)
+    s.on["W"] = lambda request: s.fail(request, int(then[1])) if then[0] == "F" else BAD_HANDSHAKES[then](request.conn)
     took(await (await s.start()).acquire().gives("held"), 0, 0.75)
 
 
 @case("Duty 7: with wait 0 the answer may take seconds")
-async def d7_slow_answer(s):
+async def one_attempt_slow_response(s):
     call = (await s.start(2)).acquire()
     request = await s.next("A")
     need(request.wait == 0, f"it asked to wait {request.wait} s")
@@ -216,7 +216,7 @@ async def d7_slow_answer(s):
 
 
 @case("Duty 7: with wait 0, no answer within 5 s is unknown")
-async def d7_no_answer(s):
+async def one_attempt_no_response(s):
     call = (await s.start(2)).acquire()
     request = await s.next("A")
     took(await call.gives("unknown"), TRANSPORT, TRANSPORT + MARGIN)
@@ -225,23 +225,23 @@ async def d7_no_answer(s):
 
 
 @case("Duty 7: with wait 0, getting to a server takes 5 s at most", frozen=(0, 1, 8))
-async def d7_no_server(s, frozen):
+async def one_attempt_no_server(s, frozen):
     s.dead_server()
     took(await (await s.start(frozen, is_frozen=True)).acquire().gives("unavailable"), 0, TRANSPORT if frozen else 1)
 
 
 @case("Duty 8: no acquire goes to a server that is not ready while another one is", wait=(0, 5))
-async def d8_not_ready(s, wait):
-    def greet(conn):
+async def ready_server_is_preferred(s, wait):
+    def complete_handshake(conn):
         s.connections[0].server.ready = 0
-        conn.greet()
-    s.on_probe = greet
+        conn.complete_handshake()
+    s.on_probe = complete_handshake
     lock = await s.hold(await s.start(2), wait=wait)
     need(lock.request.conn.server.ready, "the acquire went to the server that is not ready")
 
 
 @case("Duty 8: news on an idle connection count", wait=(0, 5))
-async def d8_news(s, wait):
+async def ready_state_on_idle_connection(s, wait):
     client = await s.start(2)
     (await s.hold(client, wait=wait)).request.conn.server.announce(0)
     await asyncio.sleep(0.5)
@@ -250,19 +250,19 @@ async def d8_news(s, wait):
 
 
 @case("Duty 8: what was not done is sent elsewhere, a wait with a new owner", kind="ARK", how=("F4", "F5", "E6"))
-async def d8_anew(s, kind, how):
-    call = await s.ask(await s.start(2), kind)
+async def ready_server_gets_the_retry(s, kind, how):
+    call = await s.start_call(await s.start(2), kind)
     first = await s.next(kind)
     not_done(s, first, how)
     second = await s.next(kind, 3)
     need(second.conn.server is not first.conn.server, "it asked the same server again")
     need((second.number == first.number) == (kind != "A"), "an owner must be new, and a token the same")
-    s.agree(second)
+    s.succeed(second)
     await call.gives("ok")
 
 
 @case("Duty 8: with wait 0, what was not done is over", how=("F4", "F5", "E6"))
-async def d8_one_attempt(s, how):
+async def ready_server_no_retry_without_wait(s, how):
     call = (await s.start(2)).acquire()
     request = await s.next("A")
     s.serve("A")
@@ -272,7 +272,7 @@ async def d8_one_attempt(s, how):
 
 
 @case("Duty 8: while no server can decide, a client pauses; then it goes on", ready=(0, 1), kind="AR")
-async def d8_pauses(s, ready, kind):
+async def ready_server_is_awaited_with_backoff(s, ready, kind):
     client = await s.start(2)
     lock = await s.hold(client, key="other")
     s.on[kind] = lambda request: s.fail(request, frames.NO_LEADER)
@@ -287,7 +287,7 @@ async def d8_pauses(s, ready, kind):
 
 
 @case("Duty 9: a long lease is taken for a minute, and renewed before the caller has it", wait=(0, 5))
-async def d9_two_steps(s, wait):
+async def short_lease_is_extended(s, wait):
     client = await s.start()
     call = client.acquire(wait=wait, lease=1800)
     request = await s.next("A")
@@ -297,12 +297,12 @@ async def d9_two_steps(s, wait):
     need((renewal.number, renewal.lease) == (token, 1800), f"that is not the rest: {renewal}")
     await asyncio.sleep(0.3)
     need(call.word is None, "the call ended before the renewal was confirmed")
-    s.agree(renewal)
+    s.succeed(renewal)
     need(await client.certain_until(await call.gives("ok")) > now() + 1400, "the long lease does not count")
 
 
 @case("Duty 9: without the rest of the lease there is no lock", answer=("N", "F2", "none"))
-async def d9_second_step_fails(s, answer):
+async def short_lease_extension_fails(s, answer):
     call = (await s.start()).acquire(lease=1800)
     token = s.grant(await s.next("A"))
     renewal = await s.next("K")
@@ -313,13 +313,13 @@ async def d9_second_step_fails(s, answer):
         if answer == "F2":
             s.fail(renewal, frames.RANGE)
         await until("the release", lambda: s.seen("R"))
-        await s.given_back(token)
+        await s.expect_release(token)
     await call.gives("unknown", {"N": "lost", "F2": "invalid", "none": "unavailable"}[answer])
 
 
 @case("Duty 10: W is sent again", how=("reset", "F4", "F6", "E6"))
-async def d10_ask_again(s, how):
-    call = await s.ask(await s.start(2), "W")
+async def idempotent_query_is_retried(s, how):
+    call = await s.start_call(await s.start(2), "W")
     request = await s.next("W")
     s.serve("W")
     if how == "reset":
@@ -330,8 +330,8 @@ async def d10_ask_again(s, how):
 
 
 @case("Duty 10: F 1, F 2 and F 3 are final", kind="ARKW", reason=(1, 2, 3))
-async def d10_final(s, kind, reason):
-    call = await s.ask(await s.start(2), kind)
+async def idempotent_no_retry_after_final_failure(s, kind, reason):
+    call = await s.start_call(await s.start(2), kind)
     request = await s.next(kind)
     s.serve(kind)
     s.fail(request, reason)

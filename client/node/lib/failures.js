@@ -4,7 +4,7 @@
 const { ClosedError, DeniedError, InvalidError, TlsError, UnavailableError } = require('./errors');
 
 /**
- * @typedef {object} Fault
+ * @typedef {object} Failure
  * @property {typeof import('./errors').LoquetError} type the error, if the request certainly was not done
  * @property {string} text
  * @property {'again' | 'elsewhere' | 'never'} retry until the deadline, once at each server, or not at all
@@ -14,31 +14,31 @@ const { ClosedError, DeniedError, InvalidError, TlsError, UnavailableError } = r
  * @property {unknown} [cause]
  */
 
-/** @type {Fault} */
+/** @type {Failure} */
 const CLOSED = { type: ClosedError, retry: 'never', text: 'the client was closed' };
 
-/** @type {(text: string, cause?: unknown) => Fault} */
+/** @type {(text: string, cause?: unknown) => Failure} */
 const unreachable = (text, cause) => ({ type: UnavailableError, retry: 'again', text, cause });
 
-/** @type {(text: string, cause?: unknown) => Fault} */
+/** @type {(text: string, cause?: unknown) => Failure} */
 const insecure = (text, cause) => ({ type: TlsError, retry: 'again', text, cause });
 
-/** @type {(text: string) => Fault} */
+/** @type {(text: string) => Failure} */
 const refused = (text) => ({ type: UnavailableError, retry: 'elsewhere', text });
 
-/** @type {(type: Fault['type'], text: string) => Fault} */
+/** @type {(type: Failure['type'], text: string) => Failure} */
 const final = (type, text) => ({ type, retry: 'never', text });
 
-/** @type {(server: string) => Fault} */
-const silent = (server) => unreachable(`${server} did not answer in time`);
+/** @type {(server: string) => Failure} */
+const timedOut = (server) => unreachable(`${server} did not answer in time`);
 
-/** @type {(server: string) => Fault} */
+/** @type {(server: string) => Failure} */
 const noLeader = (server) => ({ ...unreachable(`${server} has no leader`), leaderless: true });
 
-/** @type {(server: string) => Fault} */
+/** @type {(server: string) => Failure} */
 const stopping = (server) => ({ ...unreachable(`${server} is stopping`), leaderless: true });
 
-/** @type {(server: string) => Fault} */
+/** @type {(server: string) => Failure} */
 const quarantine = (server) => ({
   ...unreachable(`the cluster at ${server} is in quarantine: `
     + 'locks granted before its restore or restart may still be held'),
@@ -46,10 +46,10 @@ const quarantine = (server) => ({
   quarantined: true,
 });
 
-/** @type {Fault} an acquire was not sent: see instances.js */
-const HELD_BACK = { ...unreachable('the connections lead to two cluster instances'), unsent: true };
+/** @type {Failure} an acquire was not sent: see instances.js */
+const INSTANCE_CONFLICT = { ...unreachable('the connections lead to two cluster instances'), unsent: true };
 
-/** @type {(server: string) => Fault} */
+/** @type {(server: string) => Failure} */
 const tooOld = (server) => ({
   type: InvalidError,
   retry: 'elsewhere',
@@ -106,4 +106,6 @@ function ofSocket(error, server) {
   return unreachable(`${what} ${server} (${error.code ?? error.message})`, error);
 }
 
-module.exports = { CLOSED, HELD_BACK, unreachable, insecure, silent, noLeader, tooOld, ofReason, ofError, ofSocket };
+module.exports = {
+  CLOSED, INSTANCE_CONFLICT, unreachable, insecure, timedOut, noLeader, tooOld, ofReason, ofError, ofSocket,
+};

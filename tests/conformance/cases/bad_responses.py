@@ -4,7 +4,7 @@ import frames
 from program import need
 from scene import TRANSPORT, case, took, until
 
-LIES = {
+MISMATCHED = {
     "other_owner": lambda request: frames.grant(request.but(number=request.number ^ 1 << 63), 7),
     "other_key": lambda request: frames.grant(request.but(key=b"jog"), 7),
     "no_key": lambda request: frames.grant(request.but(key=b""), 7),
@@ -22,19 +22,19 @@ GARBAGE = {
 }
 
 
-@case("An answer that is not for this acquire does not decide it", lie=LIES)
-async def to_an_acquire(s, lie):
+@case("An answer that is not for this acquire does not decide it", response=MISMATCHED)
+async def to_an_acquire(s, response):
     client = await s.start()
     call = client.acquire(wait=1)
     request = await s.next("A")
-    request.conn.send(LIES[lie](request))
+    request.conn.send(MISMATCHED[response](request))
     await call.gives("unknown")
     await s.only(1, "A", 0)
     await s.hold(client, wait=5)
 
 
 @case("Bytes that are no answer end the connection at once", garbage=GARBAGE)
-async def no_answer(s, garbage):
+async def malformed_frame(s, garbage):
     client = await s.start()
     call = client.acquire()
     request = await s.next("A")
@@ -47,12 +47,12 @@ async def no_answer(s, garbage):
 @case("R confirms no renewal, and K no release", kind="RK")
 async def swapped(s, kind):
     s.on[kind] = lambda request: s.answer(request, "K" if kind == "R" else "R")
-    call = await s.ask(await s.start(), kind)
+    call = await s.start_call(await s.start(), kind)
     took(await call.gives("unknown"), 0, TRANSPORT)
 
 
 @case("A grant that comes twice does not make the client release the lock that its caller has")
-async def twice(s):
+async def duplicate_grant(s):
     client = await s.start()
     lock = await s.hold(client)
     s.grant(lock.request, lock["token"])

@@ -1,0 +1,80 @@
+"""Releases, renewals and questions. Repeating them does no harm, so they go from server to server until one answers."""
+
+from __future__ import annotations
+
+import math
+
+from . import _limits as limits
+from ._clock import now
+from ._errors import Unavailable, Unknown
+from ._holder import quoted
+from ._pool import Pool
+from ._request import Failure, RetryPolicy, Request
+from ._wire import Response
+
+_VERBS = {"R": "released", "K": "renewed", "L": "renewed"}
+
+
+class IdempotentRequest:
+    sent_at = math.inf  # of the copy that was answered
+    unanswered = False  # a copy got no answer: it may have been done, or may still be
+    may_shorten = False  # such a copy was a K or L with a lease, so it may replace a later renewal
+    extend_ms: int | None = None  # see Request
+    must_shorten = False  # after the answer X, one L follows, which is never resent
+
+    def __init__(self, op: str, number: int, key: bytes, lease_ms: int = 0, policy: RetryPolicy = RetryPolicy.UNLESS_DENIED) -> None:
+        self._op, self._number, self._key, self._lease_ms, self._policy = op, number, key, lease_ms, policy
+
+    async def run(self, pool: Pool, seconds: float) -> Response:
+        deadline, shortens = now() + seconds, False
+        while True:
+            request = Request(self._op, self._number, self._key, deadline)
+            request.lease_ms, request.policy, request.extend_ms = self._lease_ms, self._policy, self.extend_ms
+            pool.submit(request)
+            try:
+                attempt_timeout = max(min(seconds, limits.REQUEST_TIMEOUT) / 3, limits.RESPONSE_MIN)
+                await self._wait(pool, request, math.inf if shortens else attempt_timeout)
+            finally:
+                if not request.response:
+                    pool.withdraw(request)
+                    if request.failure is None or request.failure.error is Unknown:
+                        self.unanswered = True
+                        self.may_shorten |= request.op in "KL" and request.lease_ms > 0
+            if request.response and request.response.op == "X" and self.must_shorten:
+                self._op, self._lease_ms, self.extend_ms, shortens = "L", request.lease_ms, None, True
+                continue
+            if request.response:
+                self.sent_at = request.sent_at
+                return request.response
+            failure = request.failure or self._too_slow(pool, request)
+            again = not shortens if failure.error is Unknown else failure.error is Unavailable and self._policy is not RetryPolicy.ONE_ROUND
+            if again and now() < deadline:
+                continue
+            if self.unanswered and self._op in _VERBS and self._number:
+                raise Unknown(f"{quoted(self._key)} may or may not have been {_VERBS[self._op]}: {failure.text}")
+            raise Unavailable(failure.text) if failure.error is Unknown else failure.error(failure.text)
+
+    @staticmethod
+    async def _wait(pool: Pool, request: Request, attempt_timeout: float) -> None:
+        """Until the outcome or the deadline, or until a server has had its share of the time and there is another."""
+        until = min(request.sent_at, request.queued_at) + attempt_timeout
+        while True:
+            await request.wait(pool.loop, min(until, request.deadline))
+            if not request.is_open() or now() >= request.deadline:
+                return
+            until = min(request.sent_at, now()) + attempt_timeout
+            if request.connection and now() >= until:
+                if len(pool.servers.rotation) > 1:
+                    return
+                request.connection.watch(limits.RESPONSE_MIN, limits.RESPONSE_MIN)  # perhaps only the connection is dead
+                until = now() + max((request.deadline - now()) / 3, limits.RESPONSE_MIN)
+
+    @staticmethod
+    def _too_slow(pool: Pool, request: Request) -> Failure:
+        connection = request.connection
+        assert connection
+        failure = Failure(Unknown, connection.describe("did not answer in time"))
+        if not connection.retired and now() >= request.sent_at + limits.RESPONSE_MIN:
+            connection.retire()
+            pool.report_failure(connection, failure)
+        return failure
