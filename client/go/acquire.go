@@ -6,11 +6,12 @@ import (
 	"time"
 )
 
-// Acquire takes the lock on key, which is 1 to 1024 bytes of UTF-8 without a line feed. It returns a lock or an error.
-// Without [Wait] or [WaitForever] it makes one attempt; who waits is served in the order of arrival.
+// Acquire acquires the lock on key, which must be 1 to 1024 bytes of UTF-8 without a line feed. Without [Wait] or
+// [WaitForever] it makes a single attempt. Waiters are served in FIFO order.
 //
-// ctx bounds the acquiring, not the holding. When it ends, Acquire leaves the queue, which may take half a second with a
-// silent server, and the error matches ctx.Err(). A grant that comes too late is released.
+// ctx limits only the acquisition, not how long the lock is held. If ctx is done, Acquire leaves the server's queue,
+// which can take half a second if the server is unresponsive, and returns an error that matches ctx.Err(). A grant that
+// arrives too late is released.
 func (c *Client) Acquire(ctx context.Context, key string, options ...Option) (*Lock, error) {
 	o, err := newAcquireParams(key, options)
 	if err != nil {
@@ -23,8 +24,8 @@ func (c *Client) Acquire(ctx context.Context, key string, options ...Option) (*L
 	return lock, nil
 }
 
-// TryAcquire is Acquire for callers to whom a lock that others hold is no error: then ok is false and err is nil. It saves
-// the question who holds it.
+// TryAcquire is like [Client.Acquire], but if the lock is held by others it returns ok == false and a nil error. It
+// also skips the query for the current holder.
 func (c *Client) TryAcquire(ctx context.Context, key string, options ...Option) (lock *Lock, ok bool, err error) {
 	o, failure := newAcquireParams(key, options)
 	if failure == nil {
@@ -36,15 +37,16 @@ func (c *Client) TryAcquire(ctx context.Context, key string, options ...Option) 
 	return lock, failure == nil, nil
 }
 
-// An acquisition is one call of Acquire. Its steps:
-//
-//	ask whether a long lease is allowed -> acquire, again only if that certainly was not done -> renew, if the lease is to
-//	be longer or began nobody knows when -> hand the lock over if there is time left, else give it back
+// An acquisition is one call of Acquire. It has these steps:
+//  1. If the lease is long, check that the server allows it.
+//  2. Send the acquire. Retry only if it was definitely not executed.
+//  3. Renew the grant if the lease must be extended or its start time is uncertain.
+//  4. Return the lock if the deadline has not passed; otherwise release it.
 type acquisition struct {
 	*Client
 	acquireParams
 	wantsHolder bool
-	deadline    time.Time // of all steps (duty 1)
+	deadline    time.Time // covers all steps (the "one deadline" rule)
 }
 
 func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
@@ -61,9 +63,10 @@ func (a *acquisition) run(ctx context.Context) (*Lock, *Error) {
 	case a.wait > 0:
 		a.deadline = deadlineOf(ctx, a.wait)
 	default:
-		a.deadline = deadlineOf(ctx, callTimeout) // duty 7
+		a.deadline = deadlineOf(ctx, callTimeout) // the "one attempt without a wait" rule
 	}
-	if a.isLong() { // the length is checked ahead of the token, so nobody waits an hour to learn that it is refused
+	// The server checks the lease before the token, so renewing token 0 detects an excessive lease before the wait.
+	if a.isLong() {
 		got := a.pool.retryIdempotent(ctx, request{requestFrame: renewal(a.key, 0, a.lease), deadline: a.deadline, once: a.wait == 0})
 		if got.err != nil {
 			return nil, got.err
@@ -88,7 +91,7 @@ func (a *acquisition) isOver(ctx context.Context) bool {
 	return ctx.Err() != nil || a.pool.isClosing() || !time.Now().Before(a.deadline)
 }
 
-// ask returns a request that is done.
+// send sends one acquire and returns the completed request.
 func (a *acquisition) send(ctx context.Context, tries int) *request {
 	p := a.pool
 	r := &request{requestFrame: a.acquireFrame(a.owner.Add(1)), deadline: a.deadline, once: a.wait == 0, tries: tries}
@@ -100,7 +103,8 @@ func (a *acquisition) send(ctx context.Context, tries int) *request {
 	if !r.once {
 		r.await(deadlineMargin, ctx.Done(), p.closing)
 	}
-	if contextErr(ctx) != nil || p.isClosing() { // others on its connection must not suffer for that
+	// The caller gave up. Keep the connection open for the other requests on it.
+	if contextErr(ctx) != nil || p.isClosing() {
 		r.await(cancelMargin, nil, nil)
 		p.abandon(r)
 	} else {
@@ -109,7 +113,8 @@ func (a *acquisition) send(ctx context.Context, tries int) *request {
 	return r
 }
 
-// goesOn reports whether to ask again after r (duties 4 and 8). An endless wait is made of the longest that the servers know.
+// shouldRetry reports whether to send another acquire after r, following the "never resend an acquire" and "prefer a
+// ready server" rules. An endless wait is a series of the longest waits that the server supports.
 func (a *acquisition) shouldRetry(r *request) bool {
 	switch {
 	case r.err == nil:
@@ -121,7 +126,8 @@ func (a *acquisition) shouldRetry(r *request) bool {
 	return r.retry && !r.sent && !r.once
 }
 
-// explain is the error for a request that brought no grant. T and B are definite however late they come (duty 6).
+// explain returns the error for a request that was not granted. A timeout (T) or busy (B) response is trusted however
+// late it arrives (the "timeout and busy are definite" rule).
 func (a *acquisition) explain(ctx context.Context, r *request) *Error {
 	switch {
 	case r.err != nil && r.sent:
@@ -146,7 +152,7 @@ func (a *acquisition) unknown(why *Error) *Error {
 	return err
 }
 
-// accept makes a lock of a grant, or gives it back (duty 5).
+// accept turns a grant into a Lock, or releases it if it came too late (the "release a late grant" rule).
 func (a *acquisition) accept(ctx context.Context, r *request) (*Lock, *Error) {
 	t, why := a.confirm(ctx, r)
 	if why == nil {
@@ -163,7 +169,8 @@ func (a *acquisition) accept(ctx context.Context, r *request) (*Lock, *Error) {
 	return nil, withContextErr(ctx, a.unknown(why))
 }
 
-// confirm finds out for how long a grant can be relied on.
+// confirm determines how long a grant is valid. It renews the grant if the lease is long or the wait took more than
+// half of the lease.
 func (a *acquisition) confirm(ctx context.Context, r *request) (validity, *Error) {
 	t, maximum := newValidity(r.lease, r.sentAt), callTimeout
 	if a.isOver(ctx) || !a.isLong() && leaseClock()-r.sentAt <= a.lease/2 {
@@ -177,7 +184,7 @@ func (a *acquisition) confirm(ctx context.Context, r *request) (validity, *Error
 	if got.op == opNotHeld {
 		return t, fail(ErrUnknown, "it was granted, and was gone when that was known")
 	}
-	if got.err != nil && a.isLong() { // a minute is not what was asked for
+	if got.err != nil && a.isLong() { // The grant has only the initial one-minute lease, not the requested lease.
 		return t, got.err
 	}
 	t.recordRenewal(a.lease, &got)

@@ -80,7 +80,7 @@ func TestDeadlineInTheQueue(t *testing.T) {
 	c, _ := setUp(t)
 	acquire(t, c, "k")
 	var err error
-	eventually(timeout, func() bool { // a busy machine may not get it to the server in time
+	eventually(timeout, func() bool { // Retry, because a busy machine may not send the acquire before the deadline.
 		ctx, cancel := context.WithTimeout(background, 200*time.Millisecond)
 		defer cancel()
 		err = receive(t, begin(ctx, c, "k", Wait(time.Minute)))
@@ -119,7 +119,7 @@ func TestCloseEndsEverything(t *testing.T) {
 	failsWith(t, c.Ping(background), "", ErrClosed)
 }
 
-// playServer begins an acquire, and returns the server's end of its connection, with the probe read.
+// fakeServer starts an acquire, and returns the server side of its connection after reading the probes.
 func fakeServer(t *testing.T) (*Client, net.Conn, <-chan error) {
 	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -135,7 +135,7 @@ func fakeServer(t *testing.T) (*Client, net.Conn, <-chan error) {
 	return c, socket, result
 }
 
-// expect reads these bytes, and returns so many more.
+// expect reads and checks the bytes in want, then reads and returns the next more bytes.
 func expect(t *testing.T, from io.Reader, want string, more int) string {
 	t.Helper()
 	got := make([]byte, len(want)+more)

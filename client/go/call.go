@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// An outcome is what became of a question that may be asked more than once: any but an acquire.
+// An outcome is the result of an idempotent request, that is, any request except an acquire.
 type outcome struct {
 	response
 	err        *Error
-	sentAt     time.Duration // of the attempt that was answered
-	unanswered bool          // an attempt got no answer: a server has done it, or may do so at any time
-	mayShorten bool          // that attempt was a K or L with a lease, so it may replace a later renewal
+	sentAt     time.Duration // when the attempt that got a response was sent
+	unanswered bool          // an attempt got no response, so a server may have executed it, or may still
+	mayShorten bool          // that attempt was a plain renewal (K or L) with a lease, so it may override a later renewal
 }
 
 func (o *outcome) isRenewed() bool { return o.op == opRenew || o.op == opExtendOnly }
 
-// call asks on behalf of a caller.
+// call sends an idempotent request for an API call, with the default timeout.
 func (p *pool) call(ctx context.Context, q requestFrame) outcome {
 	return p.callWithin(ctx, request{requestFrame: q}, callTimeout)
 }
@@ -31,7 +31,8 @@ func (p *pool) callWithin(ctx context.Context, r request, maximum time.Duration)
 	return p.retryIdempotent(ctx, r)
 }
 
-// repeat sends copies of q to server after server, until one answers or all would refuse.
+// retryIdempotent sends copies of q to one server after another until a server responds, the error is permanent, or the
+// deadline passes.
 func (p *pool) retryIdempotent(ctx context.Context, q request) outcome {
 	var got outcome
 	if got.err = checkContext(ctx); got.err != nil {
@@ -61,7 +62,7 @@ func (p *pool) retryIdempotent(ctx context.Context, q request) outcome {
 	return got
 }
 
-// attempt returns when r is done.
+// attempt sends r once and waits until it completes or is abandoned.
 func (p *pool) attempt(ctx context.Context, r *request) {
 	timeout := max(min(time.Until(r.deadline), callTimeout)/3, minAttemptTimeout)
 	p.submit(r)
@@ -73,7 +74,8 @@ func (p *pool) attempt(ctx context.Context, r *request) {
 	}
 }
 
-// giveBack releases, in the background, a grant that no caller is told of (duty 5). The mutex is held, and the pool is busy.
+// releaseInBackground releases a grant that is not returned to any caller (the "release a late grant" rule). The caller
+// must hold p.mu, and p.busy must be positive.
 func (p *pool) releaseInBackground(key string, token uint64, lease time.Duration) {
 	deadline := time.Now().Add(min(lease, firstLease))
 	p.busy++
@@ -83,7 +85,7 @@ func (p *pool) releaseInBackground(key string, token uint64, lease time.Duration
 	})
 }
 
-// deadlineOf is the deadline of ctx, or most from now if that is earlier.
+// deadlineOf returns the deadline of ctx, or the time maximum from now if that is earlier.
 func deadlineOf(ctx context.Context, maximum time.Duration) time.Time {
 	deadline := time.Now().Add(maximum)
 	if own, ok := ctx.Deadline(); ok && own.Before(deadline) {
@@ -92,7 +94,7 @@ func deadlineOf(ctx context.Context, maximum time.Duration) time.Time {
 	return deadline
 }
 
-// contextErr is ctx.Err without the moment that its timer takes.
+// contextErr is like ctx.Err, but reports an expired deadline even before the context's timer has fired.
 func contextErr(ctx context.Context) error {
 	if deadline, ok := ctx.Deadline(); ok && ctx.Err() == nil && !time.Now().Before(deadline) {
 		return context.DeadlineExceeded
@@ -100,7 +102,7 @@ func contextErr(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// tooLate is the error of a call whose context has ended before it began.
+// checkContext returns an error if ctx is already done before a call starts.
 func checkContext(ctx context.Context) *Error {
 	if err := contextErr(ctx); err != nil {
 		return withContextErr(ctx, fail(ErrUnavailable, "no server was asked: %v", err))
@@ -108,7 +110,8 @@ func checkContext(ctx context.Context) *Error {
 	return nil
 }
 
-// blame adds the end of ctx to err. A call that was cancelled says no more than that, unless its outcome is unknown.
+// withContextErr adds the error of ctx, if any, to the causes of err. If ctx was canceled, the cancellation replaces
+// err, unless the outcome is unknown.
 func withContextErr(ctx context.Context, err *Error) *Error {
 	ended := contextErr(ctx)
 	if ended == nil {

@@ -1,16 +1,17 @@
 #!/bin/bash
-# Checks the Go client: format, vet, and its tests under the race detector, with the install and the programs of docs/go.md.
+# Checks the Go client: runs gofmt, go vet, and the tests under the race detector. The tests include the install
+# commands and example programs of docs/go.md.
 #
 # usage: client/go/check.sh
 #
-# The server is $LOQUETD, or that of the release build in $LQ_BUILD. LQ_LONG=1 adds fuzzing, and vet for other systems.
-# Needs the packages of deploy/install-deps.sh build clients.
+# The server is $LOQUETD, or the release build in $LQ_BUILD. LQ_LONG=1 also fuzzes, and vets other platforms.
+# Requires the packages from `deploy/install-deps.sh build clients`.
 set -uo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
 driver=$root/tests/conformance/drivers/go
 LOQUETD=$(realpath -m "${LOQUETD:-${LQ_BUILD:-$root/build}/release/server/loquetd}")
-# With -race in every step the standard library is compiled once.
+# Every step uses -race, so that the standard library is compiled only once.
 export LOQUETD GOFLAGS='-race -buildvcs=false' GOPROXY=off GOTOOLCHAIN=local GOWORK=off GORACE=atexit_sleep_ms=0
 passed=0 failed=0
 
@@ -33,7 +34,7 @@ is_formatted() {
     return 1
 }
 
-# Counts each test that passes, and prints only what the others say.
+# Runs the tests, counts those that pass, and prints only the output of the others.
 run_tests() {
     local log status=0
     log=$(go test -v -count=1 -vet=off -parallel 16 -timeout 5m . 2>&1) || status=$?
@@ -44,7 +45,7 @@ run_tests() {
 
 fuzz() {
     local copy status=0
-    copy=$(mktemp -d) && cp ./*.go go.mod "$copy" || return # what it finds is written beside the source
+    copy=$(mktemp -d) && cp ./*.go go.mod "$copy" || return # Fuzz a copy, because findings are written to the source directory.
     GOFLAGS='' go -C "$copy" test -run '^$' -fuzz FuzzResponses -fuzztime 30s || status=$?
     rm -rf "$copy"
     return "$status"

@@ -1,4 +1,4 @@
-// Package loquet is the client of Loquet, a lock service with fair queues, leases and fencing tokens.
+// Package loquet is the client for Loquet, a distributed lock service with fair queues, leases and fencing tokens.
 //
 //	lock, err := client.Acquire(ctx, "nightly", loquet.Wait(10*time.Second))
 //	if err != nil {
@@ -7,11 +7,11 @@
 //	defer lock.Release()
 //	return work(lock.Context(), lock.Token())
 //
-// A lock is renewed until it is released. If it is lost, its context is cancelled before another can be granted it.
-// A process can be paused between any two instructions, though: where it matters, let what the lock guards refuse
-// tokens that are smaller than the greatest it has seen.
+// A lock is renewed until it is released. If it is lost, its context is canceled before the lock can be granted to
+// another client. However, a process can be paused between any two instructions. Where that matters, have the protected
+// resource reject any token smaller than the largest it has seen.
 //
-// Any goroutine may use a [Client] or a [Lock], and many at once.
+// [Client] and [Lock] are safe for concurrent use by multiple goroutines.
 package loquet
 
 import (
@@ -27,20 +27,21 @@ import (
 	"sync/atomic"
 )
 
-// Config says where the servers are and who the client is. A string that is empty is taken from the environment.
+// Config holds the server addresses and the client's identity. Empty strings are filled in from the environment.
 type Config struct {
 	// Endpoints is "HOST[:PORT][,HOST[:PORT]...]". The default is $LOQUET_ENDPOINTS, then 127.0.0.1:7311.
 	Endpoints string
 
-	// Name is told to those who find a lock held. The default is $LOQUET_NAME, then "HOST/PID PROGRAM".
+	// Name is shown to other clients as the name of the holder. The default is $LOQUET_NAME, then "HOST/PID PROGRAM".
 	Name string
 
-	// These PEM files are read for each new connection, so they can be replaced while the client runs. With any of them the
-	// client uses TLS and nothing else; without CAFile it trusts the system's CAs. The defaults are $LOQUET_TLS_CERT,
-	// $LOQUET_TLS_KEY and $LOQUET_TLS_CA. Without KeyFile the key is in CertFile.
+	// CertFile, KeyFile and CAFile are PEM files. They are read for each new connection, so they can be replaced while
+	// the client runs. If any of them is set, the client uses only TLS. Without CAFile it uses the system trust store,
+	// and without KeyFile it reads the key from CertFile. The defaults are $LOQUET_TLS_CERT, $LOQUET_TLS_KEY and
+	// $LOQUET_TLS_CA.
 	CertFile, KeyFile, CAFile string
 
-	// TLS turns TLS on for credentials that are not in files. With it the environment names no files.
+	// TLS enables TLS with credentials that are not in files. If it is set, the $LOQUET_TLS_* variables are ignored.
 	TLS *tls.Config
 }
 
@@ -53,7 +54,7 @@ func (c *Config) fillDefaults() {
 			*field = otherwise
 		}
 	}
-	host, _ := os.Hostname() // a name is of use without host or program, too
+	host, _ := os.Hostname() // On error, the default name just lacks the host or the program.
 	program, _ := os.Executable()
 	fill(&c.Endpoints, "LOQUET_ENDPOINTS", defaultHost)
 	fill(&c.Name, "LOQUET_NAME", fmt.Sprintf("%s/%d %s", host, os.Getpid(), filepath.Base(program)))
@@ -64,17 +65,17 @@ func (c *Config) fillDefaults() {
 	}
 }
 
-// A Client takes locks from a server or a cluster. One is enough for a process.
+// A Client acquires locks from a standalone server or a cluster. One Client is enough for a process.
 type Client struct {
 	pool      *pool
-	owner     atomic.Uint64 // of the last acquire
+	owner     atomic.Uint64 // owner ID of the most recent acquire
 	closeOnce sync.Once
 
 	mu    sync.Mutex
-	locks map[*Lock]struct{} // that are held; nil once the client is closed
+	locks map[*Lock]struct{} // the locks currently held; nil once the client is closed
 }
 
-// New returns a client, or [ErrInvalid]. It connects when it is first used.
+// New returns a client, or [ErrInvalid] if config is invalid. The client connects on first use.
 func New(config Config) (*Client, error) {
 	config.fillDefaults()
 	endpoints, err := parseEndpoints(config.Endpoints)
@@ -91,10 +92,10 @@ func New(config Config) (*Client, error) {
 	return c, nil
 }
 
-// Close ends all calls, connections and goroutines of the client within about two seconds, and returns nil.
+// Close stops all calls, connections and goroutines of the client within about two seconds. It always returns nil.
 //
-// Release locks first. Those that are still held are lost; since their work may need time to stop, they stay blocked
-// until their leases end.
+// Release locks before calling Close. Locks that are still held are reported as lost. Because their work may need time
+// to stop, the servers keep them until their leases expire.
 func (c *Client) Close() error {
 	c.closeOnce.Do(func() {
 		c.mu.Lock()
@@ -109,7 +110,7 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// Ping returns nil as soon as a server answers that can decide. It looks for one for five seconds at most.
+// Ping returns nil as soon as a ready server responds. It tries for at most five seconds.
 func (c *Client) Ping(ctx context.Context) error {
 	if got := c.pool.call(ctx, requestFrame{op: opPing, number: callNonce}); got.err != nil {
 		return got.err
@@ -117,11 +118,12 @@ func (c *Client) Ping(ctx context.Context) error {
 	return nil
 }
 
-// Do acquires key, runs work, and releases the lock, also if work panics. The context of work ends with ctx, and when
-// the lock is lost.
+// Do acquires key, runs work, and releases the lock, even if work panics. The context passed to work is canceled when
+// ctx is done or the lock is lost.
 //
-// Do returns why the lock was not acquired, or the error of work, joined with [ErrLost] if the lock was lost before
-// work returned. A release that reaches no server is no error: the work is done, and the lease will end.
+// Do returns the error from acquiring the lock, or else the error from work, joined with [ErrLost] if the lock was lost
+// before work returned. A release that reaches no server is not an error, because the work is complete and the lease
+// will expire.
 func (c *Client) Do(ctx context.Context, key string, work func(ctx context.Context, token uint64) error, options ...Option) (err error) {
 	lock, err := c.Acquire(ctx, key, options...)
 	if err != nil {
@@ -138,7 +140,7 @@ func (c *Client) Do(ctx context.Context, key string, work func(ctx context.Conte
 	return work(ctx, lock.Token())
 }
 
-// track reports false if the client is closed.
+// track registers l so that Close can mark it as lost. It returns false if the client is already closed.
 func (c *Client) track(l *Lock) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

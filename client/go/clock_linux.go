@@ -6,7 +6,8 @@ import (
 	"unsafe"
 )
 
-// leaseClock is the time by which leases are counted. Unlike Go's monotonic clock it goes on while the machine sleeps.
+// leaseClock returns the time used to measure leases. Unlike Go's monotonic clock, it advances while the machine is
+// suspended.
 func leaseClock() time.Duration {
 	const clockBoottime = 7
 	var now syscall.Timespec

@@ -13,10 +13,11 @@ var clock = struct {
 	sum  time.Duration
 }{last: time.Now()}
 
-// leaseClock is the time by which leases are counted. Go's monotonic clock may stand still while the machine sleeps, and only
-// the wall clock shows that. So a jump ahead counts as sleep, which ends a lease too early at worst.
+// leaseClock returns the time used to measure leases. Go's monotonic clock may stop while the machine is suspended,
+// which only the wall clock reveals. A forward jump of the wall clock is therefore treated as a suspend. At worst, that
+// ends a lease early.
 func leaseClock() time.Duration {
-	const noise = 50 * time.Millisecond // the two clocks are not read at once, and may tick coarsely
+	const noise = 50 * time.Millisecond // The two clocks are not read atomically, and may have a coarse resolution.
 	clock.Lock()
 	defer clock.Unlock()
 	now := time.Now()

@@ -7,43 +7,43 @@ import (
 	"time"
 )
 
-// A conn is a connection whose server has answered the probe. One goroutine reads and one writes, so no caller ever
-// blocks in the network, and what many ask at the same time leaves in one write. A caller who finds it quiet writes
-// by itself, which saves waking a thread.
+// A conn is a connection that has completed the handshake. One goroutine reads and another writes, so callers never
+// block on the network and concurrent requests are batched into one write. If the connection is idle, the caller writes
+// directly, which avoids waking a thread.
 //
-// It takes requests while it is ready. When its server can't decide it rests, and is used again as soon as the server says
-// so. One that is draining takes nothing more, and is closed when nobody waits for it.
+// A conn accepts requests while its server is ready. Otherwise it is suspended until the server reports that it is
+// ready again. A draining conn accepts no new requests, and is closed once no caller is waiting on it.
 type conn struct {
 	pool      *pool
 	server    *server
 	class     connClass
 	socket    net.Conn
-	stream    net.Conn    // the socket, or TLS over it
+	stream    net.Conn    // the socket itself, or the TLS stream on top of it
 	config    *tls.Config // nil without TLS
 	responses *bufio.Scanner
-	hasInfo   bool          // the server knows I and F: it is not of release 0.1.0
-	wake      chan struct{} // for the writer
+	hasInfo   bool          // the server supports INFO and FAILED frames (it is newer than 0.1.0)
+	wake      chan struct{} // wakes the writer goroutine
 
-	// Guarded by the mutex of the pool, which is held in all methods but read, write and watch.
+	// The fields below are guarded by pool.mu. All methods except read, write and watch require it to be held.
 	ready, draining, closed bool
 
-	writing     bool               // somebody is in flush
-	batch       []byte             // and owns this
-	level       byte               // of its cluster
-	instance    uint64             // the id of its cluster; 0: none, or not known
+	writing     bool               // a goroutine is in flush
+	batch       []byte             // write buffer, owned by the goroutine in flush
+	level       byte               // the cluster's feature level
+	instance    uint64             // the cluster's instance ID; 0 if absent or not yet known
 	received    time.Time          // when the last frame arrived
-	answered    bool               // it was of use
-	queue       []*request         // unsent
-	control     []byte             // unsent frames that are no request
-	open        map[tag][]*request // sent, the oldest first
-	callers     int                // requests in queue and open that are no ghosts
-	silentSince time.Time          // when the present silence began
-	pinged      time.Time          // zero if the server was heard since
-	idle        time.Duration      // for how long it has had no caller
-	watchdog    *time.Timer        // nil while there is nothing to watch
+	answered    bool               // a request has received a response other than FAILED
+	queue       []*request         // requests not yet sent
+	control     []byte             // unsent control frames: pings, cancels and the client's name
+	open        map[tag][]*request // sent requests awaiting a response, oldest first
+	callers     int                // number of requests in queue and open that are not abandoned
+	silentSince time.Time          // when a frame last arrived, or when the connection last went from idle to busy
+	pinged      time.Time          // when the unanswered ping was sent; zero if there is none
+	idle        time.Duration      // how long the connection has had no caller
+	watchdog    *time.Timer        // nil while no check is scheduled
 }
 
-// A tag is what a question and its answer have in common.
+// A tag holds the fields that match a response to its request.
 type tag struct {
 	number uint64
 	key    string
@@ -66,7 +66,7 @@ func (c *conn) enqueue(r *request) {
 	c.armWatchdog()
 }
 
-// tell sends a frame whose answer, if it has one, nobody waits for.
+// sendControl queues a frame for which no caller awaits a response.
 func (c *conn) sendControl(q requestFrame) {
 	c.control = q.appendTo(c.control)
 	c.wakeWriter()
@@ -93,10 +93,10 @@ func (c *conn) write() {
 	}
 }
 
-// isQuiet reports whether the server has answered all. Then the socket has room, and a write does not block.
+// isQuiet reports whether no request is pending. In that case the socket buffer has room, so a write cannot block.
 func (c *conn) isQuiet() bool { return c.callers == 0 && len(c.open) == 0 && !c.writing }
 
-// flush writes one batch, with these requests at its end. It lets go of the mutex meanwhile.
+// flush appends requests to the queue and writes one batch. It releases pool.mu during the write.
 func (c *conn) flush(requests ...*request) {
 	c.writing = true
 	for _, r := range requests {
@@ -108,13 +108,13 @@ func (c *conn) flush(requests ...*request) {
 	c.pool.mu.Lock()
 	c.writing = false
 	if err != nil {
-		c.drain() // the reader closes it: answers may have arrived before the break
+		c.drain() // Let the reader close the connection, because responses may have arrived before the error.
 	} else if len(c.queue)+len(c.control) > 0 {
 		c.wakeWriter()
 	}
 }
 
-// render turns what is unsent into bytes. From here on it counts as sent.
+// render encodes unsent frames into batch. From then on, those requests count as sent.
 func (c *conn) render(batch []byte) []byte {
 	batch, c.control = append(batch, c.control...), nil
 	now, sentAt := time.Now(), leaseClock()
@@ -137,7 +137,7 @@ func (c *conn) render(batch []byte) []byte {
 			r.op, r.lease = opExtendOnly, r.extend
 		}
 		q := r.requestFrame
-		q.wait = min(q.wait, r.deadline.Sub(now)) // duty 2
+		q.wait = min(q.wait, r.deadline.Sub(now)) // the "recompute the wait" rule
 		batch = q.appendTo(batch)
 		r.sent, r.sentAt = true, sentAt
 		c.open[tag{r.number, r.key}] = append(c.open[tag{r.number, r.key}], r)
@@ -145,17 +145,17 @@ func (c *conn) render(batch []byte) []byte {
 	return batch
 }
 
-// haunt ends a sent request for its caller, and leaves a ghost.
+// abandon fails a sent request for its caller. The request stays in c.open, so a late response can still be matched.
 func (c *conn) abandon(r *request) {
 	r.abandoned = true
 	c.callers--
 	if r.acquires() {
-		c.pool.busy++ // Close waits for what may have to be given back
+		c.pool.busy++ // Close must wait, because a late grant would have to be released.
 	}
 	r.finish(c.timeoutError())
 }
 
-// handBack returns what is unsent to the pool (duty 1).
+// requeue returns unsent requests to the pool, to be tried on another connection (the "one deadline" rule).
 func (c *conn) requeue() {
 	for _, r := range c.queue {
 		r.conn = nil
@@ -171,7 +171,7 @@ func (c *conn) drain() {
 	c.armWatchdog()
 }
 
-// rest stops using a server that can't decide.
+// suspend stops using the connection because its server is not ready.
 func (c *conn) suspend(why *Error) {
 	c.ready = false
 	c.requeue()
@@ -179,7 +179,7 @@ func (c *conn) suspend(why *Error) {
 	c.pool.failed(c.server, why)
 }
 
-// close ends the connection and all requests that were sent over it.
+// close closes the connection and fails all requests that were sent on it.
 func (c *conn) close(why *Error) {
 	if c.closed {
 		return
@@ -187,7 +187,7 @@ func (c *conn) close(why *Error) {
 	c.closed, c.draining = true, true
 	c.pool.conns[c.class] = without(c.pool.conns[c.class], c)
 	c.requeue()
-	c.socket.Close() // closing the stream might block
+	c.socket.Close() // Closing the TLS stream instead could block.
 	close(c.wake)
 	if c.watchdog != nil {
 		c.watchdog.Stop()
@@ -205,7 +205,8 @@ func (c *conn) close(why *Error) {
 	c.open = nil
 }
 
-// lose closes a connection that has failed. If it was of use before, its server may be asked again without a pause.
+// closeFailed closes a broken connection. If the connection had served a request, its server may be redialed without
+// backoff.
 func (c *conn) closeFailed(why *Error) {
 	if c.closed {
 		return
@@ -219,7 +220,7 @@ func (c *conn) closeFailed(why *Error) {
 	}
 }
 
-// giveUp closes a connection that is silent. The others to its server are no better.
+// closeUnresponsive closes a connection that timed out, and drains all other connections to the same server.
 func (c *conn) closeUnresponsive() {
 	if !c.draining {
 		c.pool.drainServer(c.server)
@@ -233,7 +234,7 @@ func (c *conn) armWatchdog() {
 	}
 }
 
-// watch pings a server that is silent, and closes a connection that is dead or of no more use.
+// watch runs periodically. It pings a silent server, and closes the connection if it is dead or no longer needed.
 func (c *conn) watch() {
 	c.pool.mu.Lock()
 	defer c.pool.unlock()
@@ -244,7 +245,7 @@ func (c *conn) watch() {
 	switch due := len(c.open) > 0; {
 	case c.closed:
 	case !due && c.class == immediateClass && c.callers == 0 && c.pool.pick(immediateClass) == c:
-		return // this one stays, and costs nothing until it is used
+		return // Keep the shared connection open. It needs no timer until it is used again.
 	case c.idle > idleTimeout || c.draining && c.callers == 0 && !due:
 		c.close(c.timeoutError())
 	case due && c.pinged.IsZero() && time.Since(c.silentSince) >= pingAfter:

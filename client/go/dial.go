@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// lookUp makes each address of a name a server.
+// lookUp resolves the host name of e and records each address as a server.
 func (p *pool) lookUp(e endpoint) error {
 	ips, err := p.resolve(p.lifetime, e.host)
 	if err != nil {
@@ -25,7 +25,7 @@ func (p *pool) lookUp(e endpoint) error {
 	return nil
 }
 
-// lookUpFirst takes the place of dial for a name that has no addresses yet.
+// lookUpFirst runs instead of dial for a host name that has not been resolved yet.
 func (p *pool) lookUpFirst(s *server, class connClass) {
 	err := p.lookUp(s.endpoint)
 	p.mu.Lock()
@@ -36,7 +36,7 @@ func (p *pool) lookUpFirst(s *server, class connClass) {
 	}
 }
 
-// dial makes a connection and hands it to the pool. The server has the patience to answer the probe.
+// dial connects to s and adds the connection to the pool. timeout limits the handshake.
 func (p *pool) dial(s *server, class connClass, timeout time.Duration) {
 	c := &conn{pool: p, server: s, class: class, ready: true, wake: make(chan struct{}, 1), open: map[tag][]*request{}}
 	reason, err := c.connect(timeout)
@@ -55,9 +55,10 @@ func (p *pool) dial(s *server, class connClass, timeout time.Duration) {
 	}
 }
 
-// add puts a new connection to use. If its server is not ready, reason says why. The mutex is held.
+// add starts using a new connection. If its server is not ready, reason says why. The caller must hold p.mu.
 func (p *pool) add(c *conn, reason byte) {
-	// A server that rests is dialled again, since there may be several behind one address. One connection to it is enough.
+	// A server that is not ready is dialed again, because its address may be a load balancer for several servers. Keep
+	// only one suspended connection to it.
 	spare := func(other *conn) bool { return other.server == c.server && !other.ready && len(other.open) == 0 }
 	if i := slices.IndexFunc(p.conns[c.class], spare); i >= 0 {
 		p.conns[c.class][i].close(c.noLeader())
@@ -74,7 +75,7 @@ func (p *pool) add(c *conn, reason byte) {
 		c.suspend(c.noLeader())
 	case reason == reasonQuarantine:
 		c.suspendExceptReleases(c.quarantine())
-	default: // a missing right, for example, may hide a quarantine
+	default: // Another reason, such as a missing permission, may mask a quarantine.
 		c.suspendExceptReleases(c.noLeader())
 	}
 	c.armWatchdog()
@@ -82,7 +83,7 @@ func (p *pool) add(c *conn, reason byte) {
 	p.spawn(c.write)
 }
 
-// restForReleases is rest for a server that is not ready, but accepts the releases that are queued.
+// suspendExceptReleases is like suspend, but still sends the queued releases, which a cluster in quarantine accepts.
 func (c *conn) suspendExceptReleases(why *Error) {
 	p := c.pool
 	var releases []*request
@@ -120,15 +121,17 @@ func (c *conn) connect(timeout time.Duration) (reason byte, err error) {
 	return reason, c.socket.SetDeadline(time.Time{})
 }
 
-// greet sends the probes, and nothing else before the pong. The kernel of a frozen server takes bytes as ever, and a server
-// judges our certificate after our handshake is over: an acquire that was sent to either would have an unknown outcome.
+// handshake sends the probe pings and waits for the pong before anything else is sent. The kernel of a frozen server
+// still accepts data, and a TLS server verifies the client certificate only after the client has finished its
+// handshake. In both cases an acquire sent earlier would have an unknown outcome.
 //
-// A cluster in quarantine is not ready, but accepts releases. So if a server at level 3 is not ready, an inquiry follows
-// the pong: a renewal of token 0, whose F gives the reason.
+// A cluster in quarantine is not ready, but accepts releases. To detect this, if a server at feature level 3 is not
+// ready, handshake renews token 0 and returns the reason from the FAILED response.
 func (c *conn) handshake() (reason byte, err error) {
 	probe, probe3 := requestFrame{op: opPing, number: probeNonce}, requestFrame{op: opPing, number: probe3Nonce}
 	reasonQuery := requestFrame{op: opExtendOnly}
-	_, _ = c.stream.Write(probe.appendTo(probe3.appendTo(nil))) // if this fails, reading does, and may find the server's reason
+	// If the write fails, the read below fails too, and may return the server's reason.
+	_, _ = c.stream.Write(probe.appendTo(probe3.appendTo(nil)))
 	for {
 		switch a, err := c.next(); {
 		case err != nil:
@@ -158,7 +161,8 @@ func (c *conn) handshake() (reason byte, err error) {
 	}
 }
 
-// queuedKey returns the key of some queued request, on which the client may have rights; "" if there is none.
+// queuedKey returns the key of any queued request, or "" if there is none. The client probably has permission to use
+// such a key.
 func (p *pool) queuedKey() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

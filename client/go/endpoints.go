@@ -9,7 +9,7 @@ import (
 	"unicode"
 )
 
-// An endpoint is a server, or a name for several, as the user gave it.
+// An endpoint is a host and port as configured by the user. A host name may resolve to several servers.
 type endpoint struct{ host, port string }
 
 func (e endpoint) String() string { return net.JoinHostPort(e.host, e.port) }
@@ -19,7 +19,7 @@ func (e endpoint) isName() bool {
 	return err != nil
 }
 
-// parseEndpoints reads a list in which any number of commas, blanks and line ends separate endpoints.
+// parseEndpoints parses a list of endpoints separated by any mix of commas and white space.
 func parseEndpoints(list string) ([]endpoint, *Error) {
 	var all []endpoint
 	for _, text := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
@@ -38,7 +38,8 @@ func parseEndpoints(list string) ([]endpoint, *Error) {
 	return all, nil
 }
 
-// stripURL takes off what comes along when an endpoint is copied from a URL.
+// stripURL removes an http:// or tcp:// prefix and a trailing slash, which appear when an endpoint is copied from a
+// URL.
 func stripURL(text string) string {
 	if scheme, rest, ok := strings.Cut(text, "://"); ok && (strings.EqualFold(scheme, "http") || strings.EqualFold(scheme, "tcp")) {
 		text = rest
@@ -46,7 +47,7 @@ func stripURL(text string) string {
 	return strings.TrimSuffix(text, "/")
 }
 
-// parseEndpoint reads HOST, HOST:PORT, [IPV6] or [IPV6]:PORT.
+// parseEndpoint parses HOST, HOST:PORT, [IPV6] or [IPV6]:PORT.
 func parseEndpoint(text string) (endpoint, error) {
 	bracketed := strings.HasPrefix(text, "[")
 	switch {

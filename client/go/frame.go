@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// The ops of docs/protocol.md.
+// Opcodes; see docs/protocol.md.
 const (
 	opAcquire    = 'A'
 	opBusy       = 'B'
@@ -28,7 +28,7 @@ const (
 	opExtendOnly = 'X'
 )
 
-// Reasons of F.
+// Reasons in a FAILED frame.
 const (
 	reasonNoRight    = 1
 	reasonRange      = 2
@@ -38,7 +38,7 @@ const (
 	reasonQuarantine = 6
 )
 
-// Codes of E that do not mean a malformed frame.
+// Codes in an ERROR frame, other than those for malformed frames.
 const (
 	codeStopping    = 6
 	codeNoLeader    = 7
@@ -47,7 +47,7 @@ const (
 	codeCertificate = 11
 )
 
-// Nonces of P, by who sends it.
+// Ping nonces, which identify the purpose of a ping.
 const (
 	probeNonce  = 0x6c6f717565743f32 // "loquet?2"
 	probe3Nonce = 0x6c6f717565743f33 // "loquet?3"
@@ -60,29 +60,29 @@ var (
 	errProtocol = errors.New("it does not speak Loquet's protocol: is that the port for clients?")
 )
 
-// A question is a frame from client to server.
+// A requestFrame is a frame from client to server.
 type requestFrame struct {
 	op          byte
-	number      uint64 // owner, token, nonce or index
-	key         string // of I: the name
+	number      uint64 // owner ID, token, nonce or holder index, depending on op
+	key         string // the key; for opInfo, the client's name
 	wait, lease time.Duration
 	limit       uint16
-	extend      time.Duration // a renewal goes as X with this lease to a server at level 3; 0: it does not
+	extend      time.Duration // if nonzero, a renewal is sent as opExtendOnly with this lease at feature level 3
 }
 
-// An answer is a frame from server to client.
+// A response is a frame from server to client.
 type response struct {
 	op     byte
-	number uint64  // that of its question; of D the instance id
-	key    string  // of E and I: the text
-	token  uint64  // of A
-	failed byte    // of F: the op of its question
-	code   byte    // of E; of F the reason; of I whether the server is ready
-	level  byte    // of I
-	holder *Holder // of W
+	number uint64  // the number from the request; for opInstance, the instance ID
+	key    string  // the key; for opError and opInfo, the text
+	token  uint64  // opAcquire: the fencing token
+	failed byte    // opFailed: the opcode of the request
+	code   byte    // opError: the code; opFailed: the reason; opInfo: nonzero if the server is ready
+	level  byte    // opInfo: the feature level
+	holder *Holder // opWho: the holder
 }
 
-// units is d in whole units, rounded up.
+// units returns d as a whole number of units, rounded up.
 func units(d, unit time.Duration) uint32 {
 	return uint32((d + unit - 1) / unit)
 }
@@ -111,18 +111,18 @@ func (q *requestFrame) appendTo(b []byte) []byte {
 
 func (q *requestFrame) acquires() bool { return q.op == opAcquire || q.op == opShare }
 
-// changes reports whether doing it may change something. Nobody holds the token 0.
+// changes reports whether the request can modify a lock. Token 0 never holds a lock.
 func (q *requestFrame) changes() bool { return q.op != opWho && q.op != opPing && q.number != 0 }
 
-// canShorten reports whether the question may cut a lease short, whenever it is executed.
+// canShorten reports whether the request could shorten a lease if it were executed late.
 func (q *requestFrame) canShorten() bool {
 	return (q.op == opRenew || q.op == opExtend) && q.lease > 0 && q.number != 0
 }
 
-// isPlain reports whether servers of every release know the question.
+// isBasic reports whether every server version supports the request.
 func (q *requestFrame) isBasic() bool { return q.op != opShare && q.op != opExtend && q.op != opWho }
 
-// takes reports whether a, which has the number and key of q, can be the answer to it.
+// matches reports whether a can be the response to q. The caller has already compared their numbers and keys.
 func (q *requestFrame) matches(a *response) bool {
 	switch {
 	case a.op == opFailed:
@@ -144,7 +144,8 @@ var headerSize = [256]int{
 	opPing: 9, opError: 2, opInfo: 3, opFailed: 11, opWho: 24, opExtendOnly: 9, opInstance: 9,
 }
 
-// keyOffset is where the key begins in the answer that b begins with, as far as b tells.
+// keyOffset returns the offset of the key in the response at the start of b, or a lower bound if the header is
+// incomplete. It returns 0 for an unknown opcode.
 func keyOffset(b []byte) int {
 	size := headerSize[b[0]]
 	if b[0] == opWho && len(b) >= size {
@@ -153,7 +154,7 @@ func keyOffset(b []byte) int {
 	return size
 }
 
-// splitAnswers is a bufio.SplitFunc whose tokens are valid answers without their line feed.
+// splitResponses is a bufio.SplitFunc that yields valid response frames without their trailing line feed.
 func splitResponses(b []byte, _ bool) (int, []byte, error) {
 	if len(b) == 0 {
 		return 0, nil, nil
@@ -176,7 +177,7 @@ func splitResponses(b []byte, _ bool) (int, []byte, error) {
 	return offset + len(key) + 1, b[:offset+len(key)], nil
 }
 
-// parseAnswer reads a token of splitAnswers.
+// parseResponse decodes a frame returned by splitResponses.
 func parseResponse(b []byte) response {
 	offset := keyOffset(b)
 	a := response{op: b[0], key: string(b[offset:])}
@@ -208,7 +209,7 @@ func parseHolder(b []byte) *Holder {
 		Limit:   int(wire.Uint16(b[5:])),
 		Waiters: int(wire.Uint32(b[7:])),
 	}
-	if ms := wire.Uint64(b[11:]); ms < 1<<43 { // what a Duration can hold
+	if ms := wire.Uint64(b[11:]); ms < 1<<43 { // Larger values, including "unknown", do not fit in a Duration.
 		h.Held = time.Duration(ms) * time.Millisecond
 	}
 	return h

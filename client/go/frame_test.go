@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// A vector is one of tests/golden.
+// A vector is a golden test vector from tests/golden.
 type vector struct {
 	Name, Hex string
 	Error     int
@@ -48,7 +48,7 @@ func vectors(t *testing.T, direction string) (all []vector) {
 	return all
 }
 
-// u64 reads a field, which is 0 where it is missing.
+// u64 parses a hexadecimal field. A missing field yields 0.
 func u64(digits string) uint64 {
 	n, _ := strconv.ParseUint(digits, 16, 64)
 	return n
@@ -102,7 +102,7 @@ func TestGoldenResponses(t *testing.T) {
 		b, err := hex.DecodeString(v.Hex)
 		ok(t, err)
 		var want []response
-		if v.Frame != nil { // twice, to see that it ends where it should
+		if v.Frame != nil { // Decode the frame twice in a row to check that it ends at the right byte.
 			b, want = append(b, b...), []response{v.Frame.response(), v.Frame.response()}
 		}
 		for _, from := range []io.Reader{bytes.NewReader(b), iotest.OneByteReader(bytes.NewReader(b))} {

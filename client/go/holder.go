@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// Holder describes one holder of a key, and the key at that moment.
+// Holder describes one holder of a key, and the state of the key at the time of the query.
 type Holder struct {
-	Name    string        // what the holder says of itself, which proves nothing
-	Address string        // what the server knows of it: its address, or the name in its certificate
-	Held    time.Duration // for how long it has held the key; negative if that is unknown
-	Left    time.Duration // of its lease
+	Name    string        // the name that the holder chose; not authenticated
+	Address string        // the holder's address, or the name in its certificate, as seen by the server
+	Held    time.Duration // how long it has held the key; negative if unknown
+	Left    time.Duration // time left on its lease
 
-	Holders int // how many hold the key
-	Limit   int // the smallest limit among them
-	Waiters int // how many wait for it
+	Holders int // number of holders of the key
+	Limit   int // smallest limit among the holders
+	Waiters int // number of waiters for the key
 }
 
-// String gives words like "web-3/4711 deploy for 12m0s and by 2 more, 1 waiting".
+// String returns a description such as "web-3/4711 deploy for 12m0s and by 2 more, 1 waiting".
 func (h Holder) String() string {
 	if h.Holders == 0 {
 		return "nobody"
@@ -42,8 +42,8 @@ func (h Holder) String() string {
 	return printable(text)
 }
 
-// Who tells about key and one of its holders. index counts them from 0, the longest-standing, up to 999. If there are not
-// so many, only Holders and Waiters are set.
+// Who returns information about key and one of its holders. index selects the holder, from 0 (the oldest) to 999. If
+// there is no such holder, only Holders and Waiters are set.
 func (c *Client) Who(ctx context.Context, key string, index int) (Holder, error) {
 	if err := checkKey(key); err != nil {
 		return Holder{}, err
@@ -58,7 +58,8 @@ func (c *Client) Who(ctx context.Context, key string, index int) (Holder, error)
 	return *got.holder, nil
 }
 
-// firstHolder asks the server that has just refused key who holds it. It returns nil if that is not known at once.
+// firstHolder asks the server that just refused an acquire who holds key. It returns nil if there is no prompt
+// response.
 func (p *pool) firstHolder(via *conn, key string) *Holder {
 	r := &request{requestFrame: requestFrame{op: opWho, key: key}, deadline: time.Now().Add(holderQueryTimeout), once: true}
 	p.submitTo(via, r)

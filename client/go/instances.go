@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// errHeldBack ends an acquire that was not sent because the connections lead to two cluster instances, which would
-// grant the same keys independently.
+// errInstanceConflict fails an acquire that was not sent because the connections lead to two cluster instances, which
+// would grant the same keys independently.
 var errInstanceConflict = fail(ErrUnavailable, "the connections lead to two cluster instances")
 
-// identified returns the connections that know their instance id. The mutex is held.
+// identified returns the connections whose instance ID is known. The caller must hold p.mu.
 func (p *pool) identified() []*conn {
 	all := append(slices.Clone(p.conns[immediateClass]), p.conns[waitClass]...)
 	return slices.DeleteFunc(all, func(c *conn) bool { return c.instance == 0 })
 }
 
-// conflict describes two of these connections that have different ids; nil if there are none.
+// conflict returns an error that names two of conns with different instance IDs, or nil if all IDs agree.
 func conflict(conns []*conn) *Error {
 	for _, c := range conns {
 		if first := conns[0]; c.instance != first.instance {
@@ -26,14 +26,15 @@ func conflict(conns []*conn) *Error {
 	return nil
 }
 
-// hasConflict costs nothing unless an id has arrived since the ids last agreed. The mutex is held.
+// hasConflict reports whether the connections lead to two cluster instances. It compares them only if an ID has arrived
+// since they last agreed. The caller must hold p.mu.
 func (p *pool) hasConflict() bool {
 	p.mayConflict = p.mayConflict && conflict(p.identified()) != nil
 	return p.mayConflict
 }
 
-// checkInstances pings all connections, since one may be a dead leftover of an instance that was replaced. It returns
-// nil once the ids agree, and an error if two instances answer or the caller has no more time.
+// checkInstances pings all connections, because one may be a dead connection to an instance that was replaced. It
+// returns nil once the IDs agree, or an error if two instances respond or isOver returns true.
 func (p *pool) checkInstances(isOver func() bool) *Error {
 	for began := time.Now(); ; time.Sleep(instancePoll) {
 		suspected, proven := p.pingInstances(began)
@@ -46,8 +47,8 @@ func (p *pool) checkInstances(isOver func() bool) *Error {
 	}
 }
 
-// challenge pings the connections that have been silent since began, and closes those that stay so. It returns the
-// conflict among all connections, and that among those that have answered.
+// pingInstances pings the connections that have been silent since began, and closes those that do not respond. It
+// returns any conflict among all connections (suspected) and among those that have responded (proven).
 func (p *pool) pingInstances(began time.Time) (suspected, proven *Error) {
 	p.mu.Lock()
 	defer p.unlock()

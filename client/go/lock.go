@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A Lock is one grant of a key. It is held until it is released or lost, and never again after that. It belongs to no goroutine.
+// A Lock is one grant of a key. Once it is released or lost, it is never held again. Any goroutine may use it.
 type Lock struct {
 	client      *Client
 	key         string
@@ -15,19 +15,19 @@ type Lock struct {
 	manual      bool
 	ctx         context.Context
 	cancel      context.CancelCauseFunc
-	renewalSlot chan struct{} // full during a renewal: of two at once nobody would know which counts
+	renewalSlot chan struct{} // semaphore that serializes renewals, whose order would otherwise be unknown
 
 	mu           sync.Mutex
 	validity     validity
-	timer        *time.Timer // a lock has no goroutine while nothing is due
-	autoRenewing bool        // an automatic renewal is under way
+	timer        *time.Timer // fires when a renewal or the expiry is due, so an idle lock needs no goroutine
+	autoRenewing bool        // an automatic renewal is in progress
 	renewErr     *Error      // why the last renewal failed
 
 	releaseMu sync.Mutex
-	release   outcome // of all tries
+	release   outcome // combined outcome of all Release calls
 }
 
-// hold makes a lock. It is lost from the start if its term is over or the client is closed.
+// hold creates a Lock for a grant. The lock is lost immediately if t has expired or the client is closed.
 func (c *Client) hold(ctx context.Context, o *acquireParams, token uint64, t validity) *Lock {
 	l := &Lock{client: c, key: o.key, token: token, manual: o.manual, renewalSlot: make(chan struct{}, 1), validity: t}
 	l.ctx, l.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
@@ -40,8 +40,9 @@ func (c *Client) hold(ctx context.Context, o *acquireParams, token uint64, t val
 	return l
 }
 
-// Adopt takes over a lock that was acquired elsewhere, by its token. It renews the lock to learn that it is held, and fails
-// with [ErrLost] if it is not. Of the options [Lease] and [NoRenewal] count. The former holder must have stopped renewing.
+// Adopt takes over a lock that was acquired elsewhere, given its token. It renews the lock to verify that the token
+// holds it, and returns [ErrLost] if not. Only the [Lease] and [NoRenewal] options apply. The previous holder must have
+// stopped renewing.
 func (c *Client) Adopt(ctx context.Context, key string, token uint64, options ...Option) (*Lock, error) {
 	o, err := newAcquireParams(key, options)
 	if err != nil {
@@ -54,7 +55,7 @@ func (c *Client) Adopt(ctx context.Context, key string, token uint64, options ..
 	if got.op == opNotHeld {
 		return nil, fail(ErrLost, "the token %d does not hold %s", token, quote(key)).because(ErrNotHeld)
 	}
-	if got.mayShorten { // others who have the token can't allow for that
+	if got.mayShorten { // Other processes that have the token cannot allow for a delayed renewal.
 		return nil, unansweredRenewalError(key)
 	}
 	l := c.hold(ctx, &o, token, newValidity(o.lease, got.sentAt))
@@ -70,25 +71,25 @@ func (l *Lock) Key() string { return l.key }
 // Token returns the fencing token, which is greater than that of every earlier grant.
 func (l *Lock) Token() uint64 { return l.token }
 
-// Context returns a context for the work, which is cancelled when the lock is lost or released; [context.Cause] then
-// gives what Err does. It has the values of the context that the lock was acquired with, but does not end with that.
+// Context returns a context that is canceled when the lock is lost or released. [context.Cause] then returns the same
+// error as [Lock.Err]. The context inherits the values of the context passed to Acquire, but not its cancellation.
 func (l *Lock) Context() context.Context { return l.ctx }
 
-// Err returns nil while the lock is held, then [ErrLost] or [ErrReleased]. It asks no server, but looks at the clock, so
-// it is right even in the first moment after the process stood still.
+// Err returns nil while the lock is held, and [ErrLost] or [ErrReleased] afterward. It does not contact a server. It
+// reads the clock, so it is accurate even immediately after the process was paused.
 func (l *Lock) Err() error {
 	l.Remaining()
 	return context.Cause(l.ctx)
 }
 
-// Remaining returns for how long the lock can be relied on without another renewal; 0 if it is not held.
+// Remaining returns how long the lock can be relied on without another renewal, or 0 if it is not held.
 func (l *Lock) Remaining() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.remaining()
 }
 
-// remaining ends a lock whose term is over. The mutex is held.
+// remaining is like Remaining, but the caller must hold l.mu. It marks the lock as lost if its validity has expired.
 func (l *Lock) remaining() time.Duration {
 	switch left := l.validity.lostAt - leaseClock(); {
 	case l.ctx.Err() != nil:
@@ -102,10 +103,11 @@ func (l *Lock) remaining() time.Duration {
 	return 0
 }
 
-// Release cancels the lock's context and frees the key. It takes no context, so that it works when the caller's has ended,
-// and tries for five seconds. It may be called again, which does something only if no server has answered before.
+// Release cancels the lock's context and frees the key, trying for up to five seconds. It takes no context, so it works
+// even after the caller's context is done. Calling it again resends the release only if no server has responded yet.
 //
-// It returns [ErrLost] if the lock was lost before. After any other error the key is free when its lease ends.
+// Release returns [ErrLost] if the lock was already lost. After any other error, the key is freed when its lease
+// expires.
 func (l *Lock) Release() error {
 	l.releaseMu.Lock()
 	defer l.releaseMu.Unlock()
@@ -122,13 +124,14 @@ func (l *Lock) Release() error {
 		return cause
 	case l.release.err != nil:
 		return l.release.err
-	case l.release.op == opNotHeld && !l.release.unanswered: // a repeated release may find its own work done
+	// A retried release gets opNotHeld if an earlier attempt succeeded, which is not a loss.
+	case l.release.op == opNotHeld && !l.release.unanswered:
 		return l.notHeldError()
 	}
 	return nil
 }
 
-// end ends the holding. The first cause counts.
+// end marks the lock as no longer held. Only the first cause is recorded.
 func (l *Lock) end(cause error) {
 	l.cancel(cause)
 	l.timer.Stop()

@@ -23,7 +23,7 @@ func TestValidity(t *testing.T) {
 	got.recordRenewal(30*s, &outcome{mayShorten: true})
 	is(130*s, 146*s)
 	got.recordRenewal(600*s, &outcome{response: response{op: opRenew}, sentAt: 130 * s})
-	is(140*s, 156*s) // the short one may still arrive
+	is(140*s, 156*s) // The unanswered 30 s renewal may still arrive, so it limits the validity.
 }
 
 func TestLockOutlivesItsLeaseAndItsContext(t *testing.T) {

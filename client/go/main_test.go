@@ -15,11 +15,11 @@ import (
 	"time"
 )
 
-const timeout = 30 * time.Second // for what takes milliseconds unless the machine is busy
+const timeout = 30 * time.Second // generous limit for steps that take milliseconds on an idle machine
 
 var background = context.Background()
 
-// TestMain fails if a goroutine is left when all tests have closed their clients.
+// TestMain fails if any client goroutine is still running after all tests have closed their clients.
 func TestMain(m *testing.M) {
 	for _, variable := range os.Environ() {
 		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "LOQUET_") || strings.HasPrefix(name, "LOQUETD_") {
@@ -54,7 +54,7 @@ func ok(t *testing.T, err error) {
 	}
 }
 
-// failsWith checks that err has these words and is all of the kinds.
+// failsWith checks that err contains text and matches every error in kinds.
 func failsWith(t *testing.T, err error, text string, kinds ...error) {
 	t.Helper()
 	for _, kind := range kinds {
@@ -74,7 +74,7 @@ func receive[T any](t *testing.T, from <-chan T) (value T) {
 	return value
 }
 
-// A process is a child that ends with its test.
+// A process is a child process that is killed when its test ends.
 type process struct {
 	*exec.Cmd
 	lines chan string
@@ -105,7 +105,7 @@ func (p *process) kill() {
 	p.Wait()
 }
 
-// says waits for a line that matches, and returns the last group.
+// waitForLine waits for an output line that matches pattern, and returns the last capture group.
 func (p *process) waitForLine(t *testing.T, pattern string) string {
 	t.Helper()
 	for said := ""; ; {
@@ -138,7 +138,7 @@ func open(t *testing.T, config Config) *Client {
 	return c
 }
 
-// setUp makes the test parallel, and gives it a client with a server of its own.
+// setUp marks the test as parallel, and returns a client connected to a dedicated server.
 func setUp(t *testing.T, options ...string) (*Client, *process) {
 	t.Parallel()
 	endpoint, server := serve(t, options...)
@@ -152,7 +152,7 @@ func acquire(t *testing.T, c *Client, key string, options ...Option) *Lock {
 	return lock
 }
 
-// begin acquires in the background.
+// begin starts an acquire in the background, and returns a channel for its error.
 func begin(ctx context.Context, c *Client, key string, options ...Option) <-chan error {
 	result := make(chan error, 1)
 	go func() {
@@ -162,7 +162,7 @@ func begin(ctx context.Context, c *Client, key string, options ...Option) <-chan
 	return result
 }
 
-// comesTo waits until so many hold key and so many wait for it.
+// waitForCounts waits until key has the given numbers of holders and waiters.
 func waitForCounts(t *testing.T, c *Client, key string, holders, waiters int) {
 	t.Helper()
 	var h Holder

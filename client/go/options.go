@@ -6,30 +6,31 @@ import (
 	"unicode/utf8"
 )
 
-// An Option says how a lock is to be acquired and held.
+// An Option configures how a lock is acquired and held.
 type Option func(*acquireParams)
 
-// Wait is for how long to wait for a lock that is held, up to a day, and never beyond the end of the context. The default
-// is 0: one attempt.
+// Wait sets how long to wait for a lock that is held by others. The wait is at most a day, and ends early if the
+// context is done. The default is 0, which makes a single attempt.
 func Wait(d time.Duration) Option { return func(o *acquireParams) { o.wait, o.endless = d, false } }
 
-// WaitForever waits for as long as the context lasts.
+// WaitForever waits for the lock until the context is done.
 func WaitForever() Option { return func(o *acquireParams) { o.wait, o.endless = maxTime, true } }
 
-// Lease is for how long the lock stays blocked if its holder dies: from a second to what the servers allow, which is an
-// hour unless they were told otherwise. The default is 30 seconds.
+// Lease sets how long the lock stays held if its holder dies. It ranges from one second to the servers' max_lease,
+// which defaults to one hour. The default is 30 seconds.
 func Lease(d time.Duration) Option { return func(o *acquireParams) { o.lease = d } }
 
-// Limit lets up to n hold the lock at once. Of different limits the smallest counts. The default is 1.
+// Limit makes the lock a semaphore with up to n concurrent holders. If holders give different limits, the smallest
+// applies. The default is 1.
 func Limit(n int) Option { return func(o *acquireParams) { o.limit = n } }
 
-// Shared takes the lock as a reader: together with all other readers, and with no writer. A writer gives no option.
+// Shared acquires a read lock, which admits other readers but no writer. A writer acquires the key without this option.
 func Shared() Option { return Limit(maxHolders) }
 
-// NoRenewal leaves renewing to the caller. The lock is lost shortly before its lease ends.
+// NoRenewal disables automatic renewal. Unless the caller renews the lock, it is lost shortly before its lease expires.
 func NoRenewal() Option { return func(o *acquireParams) { o.manual = true } }
 
-// An order is what the caller wants.
+// acquireParams holds the key and options of an acquire.
 type acquireParams struct {
 	key             string
 	wait, lease     time.Duration
@@ -77,10 +78,11 @@ func checkKey(key string) *Error {
 
 func isBasicLease(lease time.Duration) bool { return lease <= maxBasic && lease%time.Second == 0 }
 
-// isLong reports whether the lease is taken in two steps (duty 9).
+// isLong reports whether the lease must be acquired in two steps (the "start with a short lease" rule).
 func (o *acquireParams) isLong() bool { return o.lease > maxBasic }
 
-// question is the acquire, in the form that all servers know wherever that can say it.
+// acquireFrame builds the acquire request. It uses the basic frame, which all servers support, whenever the parameters
+// fit.
 func (o *acquireParams) acquireFrame(owner uint64) requestFrame {
 	q := requestFrame{op: opShare, number: owner, key: o.key, wait: o.wait, lease: o.lease, limit: uint16(o.limit)}
 	if o.isLong() {
@@ -91,7 +93,7 @@ func (o *acquireParams) acquireFrame(owner uint64) requestFrame {
 	return q
 }
 
-// renewal is the question that renews. With the lease 0 it does so for as long as the last time.
+// renewal builds a plain renewal request. A lease of 0 renews for the same length as last time.
 func renewal(key string, token uint64, lease time.Duration) requestFrame {
 	if lease > 0 && isBasicLease(lease) {
 		return requestFrame{op: opRenew, number: token, key: key, lease: lease}

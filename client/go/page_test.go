@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// A user has a module of their own, in which the programs of docs/go.md are built, and a server.
+// A user is the fixture for the examples in docs/go.md: a separate module in which to build them, and a server.
 type user struct {
 	dir, endpoint string
 	client        *Client
@@ -31,7 +31,7 @@ func (u *user) run(t *testing.T, line, pattern string) {
 	}
 }
 
-// TestPage is not parallel: the compiler would take the processor from tests that count time.
+// TestDocumentationExamples is not parallel, because the compiler would take CPU time from timing-sensitive tests.
 func TestDocumentationExamples(t *testing.T) {
 	u := &user{dir: t.TempDir()}
 	u.endpoint, _ = serve(t)

@@ -8,40 +8,41 @@ import (
 	"time"
 )
 
-// A lane is a kind of request with connections of its own. To give up on an acquire that waits, its connection may have
-// to be closed: that must not hit renewals, nor many other acquires.
+// A connClass is a class of requests that has its own connections. Aborting a waiting acquire may require closing its
+// connection, which must not affect renewals or many other acquires.
 type connClass int
 
 const (
-	immediateClass connClass = iota // one connection for all that is answered at once
+	immediateClass connClass = iota // requests that get an immediate response; they share one connection
 	waitClass
 	numClasses
 )
 
-// A pool brings requests to connections. One mutex guards it, its servers, its conns and their requests. Nothing blocks
-// under it, and whoever changes something leaves by unlock, which draws the consequences.
+// A pool assigns requests to connections. One mutex guards the pool, its servers, its conns and their requests. Nothing
+// blocks while the mutex is held. Code that changes state releases the mutex through unlock, which dispatches queued
+// requests.
 type pool struct {
 	name    string
-	tls     *credentials // nil: plain
+	tls     *credentials // nil for plain TCP
 	resolve func(ctx context.Context, host string) ([]string, error)
 
-	closing    chan struct{}   // closed when Close begins
-	drained    chan struct{}   // closed when nothing is busy after that
-	lifetime   context.Context // ends when Close waits no longer
+	closing    chan struct{}   // closed when Close starts
+	drained    chan struct{}   // closed when busy reaches zero, which happens only after Close has started
+	lifetime   context.Context // canceled when Close stops waiting
 	end        context.CancelFunc
 	goroutines sync.WaitGroup
 
 	mu            sync.Mutex
-	busy          int // calls and chores that Close waits for; the open client counts as one
+	busy          int // calls and background releases that Close waits for, plus 1 while the client is open
 	queues        [numClasses][]*request
 	conns         [numClasses][]*conn
 	servers       []*server
-	at            int                     // the server in use, or to try next
-	failures      uint64                  // of servers, ever
-	lookedUp      map[endpoint]time.Time  // when names were last looked up again
-	waitDialAfter time.Time               // no dialling for waits before this
+	at            int                     // index of the server in use, or of the next to try
+	failures      uint64                  // total number of server failures so far
+	lookedUp      map[endpoint]time.Time  // when each name was last re-resolved
+	waitDialAfter time.Time               // connections for waiting acquires are not dialed before this time
 	mayConflict   bool                    // the connections may lead to two cluster instances
-	dialTimers    [numClasses]*time.Timer // for the next dial
+	dialTimers    [numClasses]*time.Timer // trigger the next dial
 }
 
 func newPool(endpoints []endpoint, name string, tls *credentials) *pool {
@@ -61,7 +62,7 @@ func newPool(endpoints []endpoint, name string, tls *credentials) *pool {
 	return p
 }
 
-// unlock gives queued requests to connections, dials for those that are left, and releases the mutex.
+// unlock assigns queued requests to connections, dials for those that remain, and releases p.mu.
 func (p *pool) unlock() {
 	defer p.mu.Unlock()
 	for class := immediateClass; class < numClasses; class++ {
@@ -87,7 +88,7 @@ func (p *pool) pick(class connClass) *conn {
 	return nil
 }
 
-// spawn runs f in a goroutine that close waits for. The mutex is held.
+// spawn runs f in a goroutine that close waits for. The caller must hold p.mu.
 func (p *pool) spawn(f func()) {
 	p.goroutines.Add(1)
 	go func() {
@@ -96,7 +97,7 @@ func (p *pool) spawn(f func()) {
 	}()
 }
 
-// enter begins a call, unless the client is closed. exit ends it.
+// enter registers a call, which must be ended with exit. It returns false if the client is closed.
 func (p *pool) enter() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -113,7 +114,7 @@ func (p *pool) exit() {
 	p.ended()
 }
 
-// ended is exit for those who hold the mutex.
+// ended is like exit, but the caller must hold p.mu.
 func (p *pool) ended() {
 	if p.busy--; p.busy == 0 {
 		close(p.drained)
@@ -124,7 +125,8 @@ func (p *pool) isClosing() bool { return isClosed(p.closing) }
 
 func closedError() *Error { return fail(ErrClosed, "the client is closed") }
 
-// close lets calls and chores end, for a short while, and then ends all connections and goroutines.
+// close waits briefly for pending calls and background releases, then closes all connections and waits for all
+// goroutines.
 func (p *pool) close() {
 	close(p.closing)
 	p.exit()

@@ -12,7 +12,7 @@ var (
 	errQuarantine = errors.New("quarantine")
 )
 
-// next blocks until the server says something.
+// next blocks until the next frame arrives from the server.
 func (c *conn) next() (response, error) {
 	if c.responses.Scan() {
 		return parseResponse(c.responses.Bytes()), nil
@@ -59,7 +59,7 @@ func (c *conn) handle(a *response) {
 	}
 }
 
-// match takes the request that a answers out of the open ones. It returns nil if there is none.
+// match removes and returns the pending request that a responds to, or returns nil if there is none.
 func (c *conn) match(a *response) *request {
 	t := tag{a.number, a.key}
 	requests := c.open[t]
@@ -97,8 +97,8 @@ func (c *conn) handleResponse(a *response) {
 	}
 }
 
-// takeFailure ends a request that certainly was not done. An acquire that does not wait may just have met an election,
-// which says nothing about other requests.
+// handleFailed completes a request that got a FAILED response and so was definitely not executed. An acquire without a
+// wait may simply have coincided with an election, so its failure does not suspend the connection.
 func (c *conn) handleFailed(r *request, a *response) {
 	why := c.refusal(&r.requestFrame, a.code)
 	switch r.sent = false; {
@@ -108,7 +108,7 @@ func (c *conn) handleFailed(r *request, a *response) {
 		if c.ready {
 			c.suspend(why)
 		}
-	case r.tries+1 < len(c.pool.servers): // such a reason may last: each server is asked once
+	case r.tries+1 < len(c.pool.servers): // Other reasons may persist, so try each server only once.
 		r.retry = true
 		c.pool.drainServer(c.server)
 	}
@@ -118,7 +118,7 @@ func (c *conn) handleFailed(r *request, a *response) {
 func (c *conn) handleError(a *response) {
 	for _, requests := range c.open {
 		for _, r := range requests {
-			if c.hasInfo && !r.abandoned { // such a server sends no E while an outcome is open
+			if c.hasInfo && !r.abandoned { // Such a server responds to every request that it executed before it sends ERROR.
 				r.sent = false
 			}
 		}
@@ -132,7 +132,7 @@ func (c *conn) handleError(a *response) {
 	c.closeFailed(fail(kind, "%s closed the connection: %s", c.server, a.key))
 }
 
-// refusal words the reason of an F.
+// refusal converts the reason in a FAILED frame to an error.
 func (c *conn) refusal(q *requestFrame, reason byte) *Error {
 	switch reason {
 	case reasonNoRight:

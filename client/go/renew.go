@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// Renew lets the lease end that long from now, which may be earlier than before. Automatic renewals go on with this lease.
-// It tries for five seconds at most. A lock that is lost stays lost.
+// Renew sets the lease to expire after the given duration from now, which may shorten it. Later automatic renewals use
+// the same duration. Renew tries for at most five seconds, and cannot recover a lost lock.
 //
-// If an earlier, shorter renewal went unanswered and may still override this one, Renew returns [ErrUnknown]. The lock
-// is still held then, and counts on the shorter lease.
+// If an earlier, shorter renewal got no response and may still override this one, Renew returns [ErrUnknown]. The lock
+// is then still held, but relies only on the shorter lease.
 func (l *Lock) Renew(ctx context.Context, lease time.Duration) error {
 	if err := checkLease(lease); err != nil {
 		return err
@@ -27,7 +27,8 @@ func (l *Lock) Renew(ctx context.Context, lease time.Duration) error {
 	defer cancel()
 	defer context.AfterFunc(l.ctx, cancel)()
 	err := l.renew(ctx, request{requestFrame: extension(l.key, l.token, lease), mustShorten: true})
-	if err == nil && l.validity.unanswered < lease { // only who has the turn changes the term
+	// Safe without l.mu: only the holder of renewalSlot changes l.validity.
+	if err == nil && l.validity.unanswered < lease {
 		err = unansweredRenewalError(l.key)
 	}
 	if err != nil && l.Err() == nil {
@@ -36,7 +37,8 @@ func (l *Lock) Renew(ctx context.Context, lease time.Duration) error {
 	return l.Err()
 }
 
-// extension is a renewal that goes as X to servers that know it, so that a delayed copy shortens nothing.
+// extension builds a renewal that is sent as extend-only to servers that support it, so that a delayed duplicate cannot
+// shorten the lease.
 func extension(key string, token uint64, lease time.Duration) requestFrame {
 	q := renewal(key, token, lease)
 	q.extend = lease
@@ -47,7 +49,7 @@ func unansweredRenewalError(key string) *Error {
 	return fail(ErrUnknown, "%s was renewed, but an unanswered renewal may still arrive and shorten the lease", quote(key))
 }
 
-// renew sends an extension. The caller has the turn.
+// renew sends a renewal and updates the lock's validity. The caller must hold renewalSlot.
 func (l *Lock) renew(ctx context.Context, r request) *Error {
 	lease := r.extend
 	l.mu.Lock()
@@ -72,7 +74,7 @@ func (l *Lock) renew(ctx context.Context, r request) *Error {
 	return got.err
 }
 
-// plan sets the timer if the lock is held, and returns what remains of it. The mutex is held.
+// schedule sets the timer if the lock is still held, and returns the remaining validity. The caller must hold l.mu.
 func (l *Lock) schedule() time.Duration {
 	left := l.remaining()
 	if left > 0 {
@@ -81,7 +83,7 @@ func (l *Lock) schedule() time.Duration {
 	return left
 }
 
-// nap is the time until something is due. The mutex is held.
+// timerDelay returns the time until the next renewal or the expiry, at most maxTimerDelay. The caller must hold l.mu.
 func (l *Lock) timerDelay() time.Duration {
 	due := l.validity.lostAt
 	if !l.manual && !l.autoRenewing {
@@ -90,7 +92,8 @@ func (l *Lock) timerDelay() time.Duration {
 	return min(due-leaseClock(), maxTimerDelay)
 }
 
-// tick runs when the timer fires. It sets the timer before it renews, so a loss is told by the clock whatever the network does.
+// tick runs when the timer fires. It rearms the timer before renewing, so that expiry is detected on time even if the
+// renewal hangs.
 func (l *Lock) tick() {
 	l.mu.Lock()
 	due := !l.manual && !l.autoRenewing && leaseClock() >= l.validity.renewAt
@@ -102,13 +105,14 @@ func (l *Lock) tick() {
 	}
 }
 
-// keep is one automatic renewal.
+// autoRenew performs one automatic renewal.
 func (l *Lock) autoRenew() {
 	l.renewalSlot <- struct{}{}
 	defer func() { <-l.renewalSlot }()
-	lease := l.validity.lease // only who has the turn changes it
+	lease := l.validity.lease // Safe without l.mu: only the holder of renewalSlot changes l.validity.
 	err := l.renew(l.ctx, request{requestFrame: extension(l.key, l.token, lease)})
-	if err != nil && err.Kind == ErrInvalid { // max_lease was lowered: below level 3 a lease may stay as long as it is
+	// The server's max_lease was lowered. Below feature level 3, a lock may keep the lease that it already has.
+	if err != nil && err.Kind == ErrInvalid {
 		q := renewal(l.key, l.token, 0)
 		q.extend = lease
 		err = l.renew(l.ctx, request{requestFrame: q})

@@ -5,33 +5,34 @@ import (
 	"time"
 )
 
-// A request is one attempt to have a question answered. It is sent once at most.
+// A request is one attempt to send a frame and receive its response. It is sent at most once.
 //
 //	in a queue of the pool <-> in the queue of a conn -> sent -> done
-//	                                                      `-> ghost
+//	                                                      `-> abandoned
 //
-// Until it is sent it can be withdrawn, and moves on by itself if its conn fails. After that its caller can only abandon it:
-// as a ghost it waits for its answer, so that this is taken for no other's, and a grant is given back.
+// An unsent request can be withdrawn, and moves to another conn automatically if its conn fails. A sent request can
+// only be abandoned. An abandoned request stays registered, so that its response is not mistaken for another's and a
+// late grant is released.
 //
-// From submit until it is done or abandoned, its fields are guarded by the mutex of the pool.
+// From submit until the request is done or abandoned, its fields are guarded by pool.mu.
 type request struct {
 	requestFrame
-	deadline    time.Time // it is not sent after this; a wait ends then
-	once        bool      // it fails as soon as each server has failed
-	mustShorten bool      // a renewal: the answer X is not enough, and a K or L follows
-	single      bool      // this is that K or L: no copy follows one that may have been done
-	tries       int       // earlier attempts of the same call
+	deadline    time.Time // the request is not sent after this time, and a wait ends then
+	once        bool      // fail as soon as every server has failed once
+	mustShorten bool      // if extend-only leaves a longer lease in place, follow it with a plain renewal
+	single      bool      // this is that plain renewal, which is not resent if it may have been executed
+	tries       int       // number of earlier attempts in the same call
 
 	done      chan struct{}
-	since     uint64 // the pool's count of failures when it was submitted
+	since     uint64 // value of pool.failures when the request was submitted
 	conn      *conn
 	abandoned bool
-	sent      bool          // a server may do it, or has done it
-	sentAt    time.Duration // by leaseClock
+	sent      bool          // a server may have executed the request, or may still
+	sentAt    time.Duration // a leaseClock reading
 
 	response response
-	err      *Error // if there is no answer, or it is F
-	retry    bool   // another server, or the same one later, may do better
+	err      *Error // set if there was no response, or the response was FAILED
+	retry    bool   // a retry, on another server or later, may succeed
 }
 
 func (r *request) class() connClass {
@@ -41,7 +42,7 @@ func (r *request) class() connClass {
 	return immediateClass
 }
 
-// await reports whether r is done within that time, and before one of the channels is closed.
+// await waits until r is done, the maximum time has passed, or a stop channel is closed. It reports whether r is done.
 func (r *request) await(maximum time.Duration, stop, stopToo <-chan struct{}) bool {
 	timer := time.NewTimer(maximum)
 	defer timer.Stop()
@@ -70,14 +71,15 @@ func (r *request) finish(err *Error) {
 	close(r.done)
 }
 
-// without removes an item and leaves no reference to it behind the end of the list, as slices.Delete of Go 1.21 would.
+// without removes item from list. It clears the unused tail, where slices.Delete in Go 1.21 would leave a stale
+// pointer.
 func without[T any](list []*T, item *T) []*T {
 	rest := slices.DeleteFunc(list, func(other *T) bool { return other == item })
 	clear(list[len(rest):])
 	return rest
 }
 
-// submit sends r as soon as there is a connection for it.
+// submit sends r as soon as a connection is available.
 func (p *pool) submit(r *request) {
 	p.mu.Lock()
 	defer p.unlock()
@@ -92,7 +94,7 @@ func (p *pool) submit(r *request) {
 	p.queues[r.class()] = append(p.queues[r.class()], r)
 }
 
-// submitTo sends r over c, if that still works.
+// submitTo sends r on c, or fails r if c is draining or closed.
 func (p *pool) submitTo(c *conn, r *request) {
 	p.mu.Lock()
 	defer p.unlock()
@@ -104,7 +106,7 @@ func (p *pool) submitTo(c *conn, r *request) {
 	}
 }
 
-// withdraw ends r if it is unsent, and reports whether it is done. The mutex is held.
+// withdraw fails r if it has not been sent, and reports whether r is done. The caller must hold p.mu.
 func (p *pool) withdraw(r *request) bool {
 	if r.isDone() || r.sent {
 		return r.isDone()
@@ -119,7 +121,7 @@ func (p *pool) withdraw(r *request) bool {
 	return true
 }
 
-// cancel takes back an acquire: at once if it is unsent, else by asking the server (duty 3).
+// cancel withdraws an unsent acquire, or asks the server to cancel a sent one (the "cancel at the deadline" rule).
 func (p *pool) cancel(r *request) {
 	p.mu.Lock()
 	defer p.unlock()
@@ -128,7 +130,7 @@ func (p *pool) cancel(r *request) {
 	}
 }
 
-// cut ends an acquire that is overdue by closing its connection (duty 3).
+// closeOverdue aborts an overdue acquire by closing its connection (the "cancel at the deadline" rule).
 func (p *pool) closeOverdue(r *request) {
 	p.mu.Lock()
 	defer p.unlock()
@@ -137,7 +139,7 @@ func (p *pool) closeOverdue(r *request) {
 	}
 }
 
-// abandon ends r without harm to other requests.
+// abandon fails r without affecting other requests on its connection.
 func (p *pool) abandon(r *request) {
 	p.mu.Lock()
 	defer p.unlock()
@@ -145,13 +147,14 @@ func (p *pool) abandon(r *request) {
 		return
 	}
 	r.conn.abandon(r)
-	if r.acquires() { // its margin is over
+	if r.acquires() { // The server did not respond within the cancel margin.
 		p.drainServer(r.conn.server)
 	}
 }
 
-// prod looks after a request that may be repeated, and returns when to do so again. If it has had no answer for a third of
-// its time, it ends, to be asked elsewhere. Where there is no elsewhere, a ping shows whether its connection is dead.
+// checkProgress checks a pending idempotent request, and returns the delay until the next check. If there has been no
+// response within timeout, it abandons the request so that another server can be tried. If there is no other server, it
+// pings to find out whether the connection is dead.
 func (p *pool) checkProgress(r *request, timeout time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.unlock()

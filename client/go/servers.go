@@ -7,28 +7,28 @@ import (
 	"time"
 )
 
-// A server is one address of an endpoint. One is chosen at random and kept while it works. One that fails is passed over
-// for a pause that grows. One that is slow to connect is passed over, too, but its dial goes on: the first to get
-// through is used. In all of this file the mutex of the pool is held.
+// A server is one address of an endpoint. The pool picks a server at random and keeps using it while it works. A server
+// that fails is skipped with exponential backoff. A server that is slow to connect is also skipped, but its dial
+// continues, and the first connection to succeed is used. All pool methods in this file require pool.mu to be held.
 type server struct {
 	endpoint
-	ip string // empty until the name is looked up
+	ip string // empty until the host name is resolved
 
 	works    bool
-	dials    [numClasses]int       // under way
-	dialedAt [numClasses]time.Time // when the last of them began
+	dials    [numClasses]int       // number of dials in progress
+	dialedAt [numClasses]time.Time // when the most recent dial started
 	backoff  time.Duration
 	resumeAt time.Time
-	failure  uint64 // the number of its last failure
-	why      *Error // that failure, unless it was reached since
+	failure  uint64 // value of pool.failures at this server's last failure
+	why      *Error // the last failure; nil if the server has been ready since
 }
 
 func (s *server) refusesTLS() bool { return s.why != nil && s.why.Kind == ErrTLS }
 
-// jitter is a random time below most.
+// jitter returns a random duration below maximum.
 func jitter(maximum time.Duration) time.Duration { return time.Duration(rand.Int63n(int64(maximum))) }
 
-// seek sees to it that a connection comes for the requests that are queued in a lane.
+// dialForQueue dials a server for the queued requests of a class, and sets a timer to check again.
 func (p *pool) dialForQueue(class connClass) {
 	now := time.Now()
 	if class == waitClass && now.Before(p.waitDialAfter) {
@@ -77,11 +77,11 @@ func (p *pool) setDialTimer(class connClass, after time.Duration) {
 	}
 	p.dialTimers[class] = time.AfterFunc(after, func() {
 		p.mu.Lock()
-		p.unlock() // seeks again
+		p.unlock() // calls dialForQueue again if requests are still queued
 	})
 }
 
-// endPauses lets a new call try at once where nobody is trying.
+// resetBackoff lets a new call dial immediately when no other request is queued. Backoff after a TLS failure is kept.
 func (p *pool) resetBackoff() {
 	for _, s := range p.servers {
 		if !s.refusesTLS() {
@@ -90,7 +90,7 @@ func (p *pool) resetBackoff() {
 	}
 }
 
-// reached notes that s can decide.
+// reached records that s is ready.
 func (p *pool) reached(s *server) {
 	s.works, s.why = true, nil
 	if at := slices.Index(p.servers, s); at >= 0 && !p.servers[p.at].works {
@@ -98,7 +98,7 @@ func (p *pool) reached(s *server) {
 	}
 }
 
-// passOver makes another server than s the next to be dialled.
+// skipServer marks s as not working, and advances to the next server if s is the current one.
 func (p *pool) skipServer(s *server) {
 	if s.works && p.tls != nil {
 		p.waitDialAfter = time.Now().Add(jitter(reconnectJitter))
@@ -109,7 +109,7 @@ func (p *pool) skipServer(s *server) {
 	}
 }
 
-// leave sends nothing more over the connections to a server that is slow.
+// drainServer stops sending new requests on all connections to a slow server.
 func (p *pool) drainServer(s *server) {
 	p.skipServer(s)
 	for _, conns := range p.conns {
@@ -121,7 +121,7 @@ func (p *pool) drainServer(s *server) {
 	}
 }
 
-// failed notes that s is of no use now.
+// failed records a failure of s and starts its backoff.
 func (p *pool) failed(s *server, why *Error) {
 	now := time.Now()
 	p.skipServer(s)
@@ -129,18 +129,19 @@ func (p *pool) failed(s *server, why *Error) {
 	s.failure, s.why = p.failures, why
 	if s.refusesTLS() {
 		s.resumeAt = now.Add(tlsBackoff*3/4 + jitter(tlsBackoff/2))
-	} else if !now.Before(s.resumeAt) { // connections that fail together count once
+	} else if !now.Before(s.resumeAt) { // Connections that fail together increase the backoff only once.
 		s.backoff = min(max(2*s.backoff, minBackoff), maxBackoff)
 		s.resumeAt = now.Add(s.backoff/2 + jitter(s.backoff/2))
 	}
 	if s.ip != "" && s.isName() && now.Sub(p.lookedUp[s.endpoint]) >= lookupGap {
 		p.lookedUp[s.endpoint] = now
-		p.spawn(func() { _ = p.lookUp(s.endpoint) }) // a name that is not found keeps its addresses
+		p.spawn(func() { _ = p.lookUp(s.endpoint) }) // If the lookup fails, the old addresses are kept.
 	}
 	p.failHopeless()
 }
 
-// allRefuseTLS reports whether each endpoint does. Its other addresses may be dead, like one of localhost.
+// allRefuseTLS reports whether TLS has failed with every endpoint. An endpoint's other addresses may be unreachable, as
+// is common for localhost.
 func (p *pool) allRefuseTLS() bool {
 	for _, s := range p.servers {
 		refuses := func(other *server) bool { return other.endpoint == s.endpoint && other.refusesTLS() }
@@ -151,7 +152,8 @@ func (p *pool) allRefuseTLS() bool {
 	return true
 }
 
-// endHopeless ends queued requests for which each server has failed, if they try only once or TLS is to blame everywhere.
+// failHopeless fails the queued requests for which every server has failed, if they allow only one round or TLS has
+// failed with every endpoint.
 func (p *pool) failHopeless() {
 	oldest, refused := p.failures, p.allRefuseTLS()
 	for _, s := range p.servers {
@@ -171,7 +173,8 @@ func (p *pool) failHopeless() {
 	}
 }
 
-// obstacle says why requests are not sent. What a server said explains more than that another can't be reached.
+// unsentError returns an error that explains why requests cannot be sent. It prefers a reason reported by a server to a
+// connection error.
 func (p *pool) unsentError() *Error {
 	var why *Error
 	kind := ErrUnavailable
@@ -193,7 +196,7 @@ func (p *pool) unsentError() *Error {
 	return &Error{Kind: kind, text: why.text, cause: why.cause}
 }
 
-// setAddresses replaces the servers of e, and keeps what is known of those that stay.
+// setAddresses replaces the servers of e, keeping the state of addresses that remain.
 func (p *pool) setAddresses(e endpoint, ips []string) {
 	current := p.servers[p.at]
 	p.servers = slices.DeleteFunc(p.servers, func(s *server) bool { return s.endpoint == e && !slices.Contains(ips, s.ip) })

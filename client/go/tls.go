@@ -13,17 +13,17 @@ import (
 	"sync"
 )
 
-// credentials are what a client needs for TLS: files, on top of a configuration.
+// credentials holds the client's TLS settings: PEM files that are applied on top of a base configuration.
 type credentials struct {
 	base          *tls.Config
-	cert, key, ca string // paths, or empty
+	cert, key, ca string // file paths; empty if unset
 
 	mu     sync.Mutex
-	pems   [3]string   // what the files held when they were last usable
-	config *tls.Config // made of that
+	pems   [3]string   // contents of the files at the last successful load
+	config *tls.Config // built from pems
 }
 
-// newCredentials returns nil if the client is not to use TLS.
+// newCredentials loads the TLS settings in config. It returns nil if the client does not use TLS.
 func newCredentials(config Config) (*credentials, *Error) {
 	c := &credentials{base: config.TLS.Clone(), cert: config.CertFile, key: config.KeyFile, ca: config.CAFile}
 	if c.key == "" {
@@ -40,7 +40,8 @@ func newCredentials(config Config) (*credentials, *Error) {
 	if err := c.load(); err != nil {
 		return nil, fail(ErrInvalid, "TLS: %v", err).because(err)
 	}
-	for _, path := range []*string{&c.cert, &c.key, &c.ca} { // they are read again, perhaps after a chdir
+	// Make the paths absolute, because the files are read again later, possibly after a chdir.
+	for _, path := range []*string{&c.cert, &c.key, &c.ca} {
 		if whole, err := filepath.Abs(*path); *path != "" && err == nil {
 			*path = whole
 		}
@@ -48,7 +49,7 @@ func newCredentials(config Config) (*credentials, *Error) {
 	return c, nil
 }
 
-// load reads the files, all or nothing.
+// load reads the files. On error, the previous configuration stays in use.
 func (c *credentials) load() error {
 	var pems [3]string
 	for i, path := range []string{c.cert, c.key, c.ca} {
@@ -70,7 +71,8 @@ func (c *credentials) load() error {
 			return fmt.Errorf("certificate %s with key %s: %w", c.cert, c.key, err)
 		}
 		config.Certificates = []tls.Certificate{pair}
-		// Go would hold back a certificate of a CA that the server does not name, and the server would say that there is none.
+		// Always present the certificate. By default Go withholds one whose CA the server did not list, and the server
+		// would misleadingly report a missing certificate.
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 	}
 	if c.ca != "" {
@@ -83,11 +85,11 @@ func (c *credentials) load() error {
 	return nil
 }
 
-// configFor gives the configuration for a new connection to host.
+// configFor returns the TLS configuration for a new connection to host.
 func (c *credentials) configFor(host string) *tls.Config {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	_ = c.load() // files that are half replaced must not end what works
+	_ = c.load() // The files may be in the middle of being replaced. On error, keep the old configuration.
 	config := c.config.Clone()
 	if config.ServerName == "" {
 		config.ServerName = host
@@ -95,7 +97,7 @@ func (c *credentials) configFor(host string) *tls.Config {
 	return config
 }
 
-// identity is the name under which servers know a client with this configuration, which may be nil.
+// identity returns the name by which servers identify a client that uses config, which may be nil.
 func identity(config *tls.Config) string {
 	if config == nil || len(config.Certificates) == 0 || len(config.Certificates[0].Certificate) == 0 {
 		return "this client"
@@ -115,13 +117,14 @@ func identity(config *tls.Config) string {
 	return string(name)
 }
 
-// firstName is the first URI or DNS name, else the common name. x509 has the two kinds apart, without their order.
+// firstName returns the first URI or DNS name in cert, or else its common name. It parses the extension itself, because
+// package x509 loses the relative order of URI and DNS names.
 func firstName(cert *x509.Certificate) string {
 	const tagDNS, tagURI = 2, 6 // RFC 5280, 4.2.1.6
 	var names []asn1.RawValue
 	for _, extension := range cert.Extensions {
 		if extension.Id.Equal(asn1.ObjectIdentifier{2, 5, 29, 17}) {
-			_, _ = asn1.Unmarshal(extension.Value, &names) // x509 has checked it
+			_, _ = asn1.Unmarshal(extension.Value, &names) // Package x509 has already validated the extension.
 		}
 	}
 	for _, name := range names {
@@ -132,7 +135,8 @@ func firstName(cert *x509.Certificate) string {
 	return cert.Subject.CommonName
 }
 
-// alerts says what a server means by them. crypto/tls tells an alert that it got only by its text.
+// alerts maps TLS alerts from a server to messages. The keys are strings because crypto/tls exposes a received alert
+// only as text.
 var alerts = map[string]string{
 	"expired certificate":            "refused our certificate: it has expired",
 	"bad certificate":                "refused our certificate: it is not valid yet, is malformed, or has no name",
@@ -148,7 +152,7 @@ var alerts = map[string]string{
 
 var errNeedsTLS = errors.New("needs TLS: set CAFile or LOQUET_TLS_CA")
 
-// dialError words why no connection to e came about.
+// dialError returns an error that explains why connecting to e failed.
 func dialError(e endpoint, err error) *Error {
 	var (
 		op         *net.OpError
@@ -156,7 +160,7 @@ func dialError(e endpoint, err error) *Error {
 	)
 	detail := err
 	if errors.As(err, &op) {
-		detail = op.Err // without the addresses
+		detail = op.Err // omits the addresses
 		if text, ok := alerts[strings.TrimPrefix(detail.Error(), "tls: ")]; ok && op.Op == "remote error" {
 			return fail(ErrTLS, "%s %s", e, text).because(err)
 		}
@@ -168,7 +172,8 @@ func dialError(e endpoint, err error) *Error {
 		return fail(ErrTLS, "the certificate of %s is not trusted: %v", e, unverified.Err).because(err)
 	case errors.As(err, new(tls.RecordHeaderError)):
 		return fail(ErrTLS, "%s does not speak TLS", e).because(err)
-	case os.IsTimeout(err): // not wrapped: it would pass for the deadline of the caller's context
+	// Do not wrap err, because it would match context.DeadlineExceeded and look like the caller's deadline.
+	case os.IsTimeout(err):
 		return fail(ErrUnavailable, "could not connect to %s: no answer", e)
 	}
 	return fail(ErrUnavailable, "could not connect to %s: %v", e, detail).because(err)

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// An authority is a folder of deploy/certificates.sh.
+// An authority is a CA directory created by deploy/certificates.sh.
 type authority string
 
 func (a authority) make(t *testing.T, what ...string) authority {
@@ -29,11 +29,12 @@ func (a authority) config(endpoint, name string) Config {
 	return Config{Endpoints: endpoint, CertFile: a.file(name + "/cert.pem"), KeyFile: a.file(name + "/key.pem"), CAFile: a.file("ca.pem")}
 }
 
-// setUpTLS starts a server at which "web" may lock web/*, and "old" is revoked.
+// setUpTLS starts a server on which the client "web" may lock web/*, and the client "old" is revoked.
 func setUpTLS(t *testing.T) (authority, string) {
 	t.Parallel()
 	a := authority(t.TempDir()).make(t, "--node", "n=127.0.0.1", "--client", "web=web/*", "--client", "gone")
-	ok(t, exec.Command("cp", "-r", a.file("gone"), a.file("old")).Run()) // revoking removes the folder
+	// Keep a copy, because revoking a client deletes its directory.
+	ok(t, exec.Command("cp", "-r", a.file("gone"), a.file("old")).Run())
 	a.make(t, "--revoke", "gone")
 	endpoint, _ := serve(t, "--cert", a.file("n/cert.pem"), "--key", a.file("n/key.pem"), "--ca", a.file("ca.pem"),
 		"--rights", a.file("n/rights"), "--revoked", a.file("n/revoked.pem"))
@@ -86,7 +87,7 @@ func TestTLSRefusalBesideADeadAddress(t *testing.T) {
 	failsWith(t, receive(t, begin(background, c, "k", WaitForever())), "needs TLS", ErrTLS)
 }
 
-// It is not parallel, since the working directory is that of all tests.
+// This test is not parallel, because all tests share the working directory.
 func TestTLSFilesAreFoundAfterAChdir(t *testing.T) {
 	a := authority(t.TempDir()).make(t, "--client", "web")
 	before, err := os.Getwd()
@@ -103,7 +104,8 @@ func TestTLSFilesRotate(t *testing.T) {
 	a, endpoint := setUpTLS(t)
 	c := open(t, a.config(endpoint, "old"))
 	ok(t, os.Rename(a.file("web/cert.pem"), a.file("old/cert.pem")))
-	failsWith(t, c.Ping(background), "revoked", ErrTLS) // the old pair, since the new one is not whole
+	// The old pair is still in use, because only half of the new pair is in place.
+	failsWith(t, c.Ping(background), "revoked", ErrTLS)
 	_, err := New(a.config(endpoint, "old"))
 	failsWith(t, err, "does not match", ErrInvalid)
 	ok(t, os.Rename(a.file("web/key.pem"), a.file("old/key.pem")))

@@ -2,16 +2,17 @@ package loquet
 
 import "time"
 
-// A term is what is certain about a lease. It is pure: its moments are readings of leaseClock that it is given.
+// A validity tracks how long a lease can be relied on and when to renew it. It never reads the clock: callers pass in
+// leaseClock readings.
 type validity struct {
-	lease      time.Duration // what renewals ask for
-	unanswered time.Duration // the shortest lease of a renewal without an answer, which may still be done after a later one
+	lease      time.Duration // the lease that renewals request
+	unanswered time.Duration // shortest lease among unanswered renewals, which may still override a later renewal
 	renewAt    time.Duration
 	lostAt     time.Duration
 }
 
-// reliable is for how long after sending its request a holder may work. A tenth is left out since a time service may slow
-// the clock by as much, and another tenth, a second at most, for the work to stop in.
+// reliable returns how long a holder may work after sending its request. It subtracts 10% because NTP may slow the
+// clock by that much, and another 10%, at most one second, to give the work time to stop.
 func reliable(lease time.Duration) time.Duration {
 	return lease - lease/10 - min(lease/10, time.Second)
 }
@@ -27,12 +28,13 @@ func (t *validity) begin(lease, sentAt time.Duration) {
 	t.lease, t.renewAt, t.lostAt = lease, sentAt+min(certain/3, maxRenewGap), sentAt+reliable(certain)
 }
 
-// shorten allows for a renewal that is about to be sent: a shorter lease counts from now, whether an answer comes or not.
+// shorten accounts for a renewal that is about to be sent. A shorter lease applies from now, even if no response
+// arrives.
 func (t *validity) shorten(lease, now time.Duration) {
 	t.renewAt, t.lostAt = min(t.renewAt, now+lease/3), min(t.lostAt, now+reliable(lease))
 }
 
-// note takes the outcome of a renewal.
+// recordRenewal updates the validity with the outcome of a renewal.
 func (t *validity) recordRenewal(lease time.Duration, got *outcome) {
 	if got.mayShorten {
 		t.unanswered = min(t.unanswered, lease)
@@ -42,7 +44,7 @@ func (t *validity) recordRenewal(lease time.Duration, got *outcome) {
 	}
 }
 
-// postpone plans the next try after a renewal that failed.
+// postpone schedules the next attempt after a failed renewal.
 func (t *validity) postpone(now time.Duration) {
 	t.renewAt = now + min(t.lease/10, t.unanswered/10, maxRetryGap)
 }

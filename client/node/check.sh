@@ -1,10 +1,11 @@
 #!/bin/bash
-# Checks the Node.js client: eslint, types, its own tests, the packed package, and the examples of docs/node.md.
+# Checks the Node.js client: runs eslint, the type checker and the tests, which include the packed package and the
+# examples in docs/node.md.
 #
 # usage: client/node/check.sh
 #
-# Needs node, npm and openssl. The server is LOQUETD, else that of the release build. The tools in package-lock.json
-# are installed below LQ_BUILD (default: build/), so nothing is written into the source tree.
+# Requires node, npm and openssl. The server is LOQUETD, or else the release build. The tools in package-lock.json are
+# installed under LQ_BUILD (default: build/), so nothing is written to the source tree.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)

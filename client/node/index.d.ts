@@ -1,126 +1,139 @@
-// All times are milliseconds.
+// All durations are in milliseconds.
 
 declare global {
-  // For projects whose `lib` does not have it yet.
+  // Declared for projects whose `lib` setting does not include `Symbol.asyncDispose` yet.
   interface SymbolConstructor {
     readonly asyncDispose: unique symbol;
   }
 }
 
-/** Each is the path of a PEM file, which is read again for new connections, or the PEM itself. */
+/** Each option is either PEM data or the path of a PEM file. Files are read again for each new connection. */
 export interface TlsOptions {
   /** The client's certificate. Default: `LOQUET_TLS_CERT`. */
   cert?: string | URL | Uint8Array | undefined;
-  /** Its private key. Default: `LOQUET_TLS_KEY`. */
+  /** The certificate's private key. Default: `LOQUET_TLS_KEY`. */
   key?: string | URL | Uint8Array | undefined;
-  /** Who signed the servers' certificates. Default: `LOQUET_TLS_CA`, else the CAs that Node.js trusts. */
+  /** The CA that signed the servers' certificates. Default: `LOQUET_TLS_CA`, or else the trust store of Node.js. */
   ca?: string | URL | Uint8Array | undefined;
 }
 
 export interface ClientOptions {
-  /** `HOST[:PORT]`, at most 16, with commas or as an array. Default: `LOQUET_ENDPOINTS`, else `127.0.0.1:7311`. */
+  /**
+   * Up to 16 `HOST[:PORT]` entries, comma-separated or as an array. Default: `LOQUET_ENDPOINTS`, or else
+   * `127.0.0.1:7311`.
+   */
   endpoints?: string | readonly string[] | undefined;
-  /** Told to those who find a lock held; `''` says nothing. Default: `LOQUET_NAME`, else `HOST/PID SCRIPT`. */
+  /** The holder name shown to other clients; `''` sends no name. Default: `LOQUET_NAME`, or else `HOST/PID SCRIPT`. */
   name?: string | undefined;
-  /** Default: on if `LOQUET_TLS_CA` or `LOQUET_TLS_CERT` is set. With TLS there is no falling back to plain TCP. */
+  /** Enables TLS, with no fallback to plain TCP. Default: enabled if `LOQUET_TLS_CA` or `LOQUET_TLS_CERT` is set. */
   tls?: boolean | TlsOptions | undefined;
 }
 
 export interface AdoptOptions {
-  /** How long the lock outlives a holder that died: 1000 ms to what the servers allow. Default: 30,000. */
+  /** How long the lock stays held if its holder dies, from 1000 ms to the servers' `max_lease`. Default: 30,000. */
   lease?: number | undefined;
   /** Whether the lease is renewed in the background. Default: true. */
   renew?: boolean | undefined;
 }
 
 export interface AcquireOptions extends AdoptOptions {
-  /** How many ms to wait for the lock, connecting included; up to a day. Default: 0, one attempt. */
+  /** How long to wait for the lock, including the time to connect; at most a day. Default: 0, a single attempt. */
   wait?: number | undefined;
-  /** How many may hold the key at once, up to 65,535. Default: 1. */
+  /** The maximum number of concurrent holders (a semaphore), up to 65,535. Default: 1. */
   limit?: number | undefined;
-  /** As a reader: beside other readers, and never beside a plain holder. Not together with `limit`. */
+  /** Acquires a read lock, which admits other readers but no exclusive holder. Cannot be combined with `limit`. */
   shared?: boolean | undefined;
-  /** Ends the wait: the call rejects with the signal's reason, and a grant that crosses this is released. */
+  /** Aborts the wait. The call rejects with the signal's reason, and a grant that races with the abort is released. */
   signal?: AbortSignal | undefined;
 }
 
 export interface Holder {
-  /** What the servers know: the name in its certificate, or its address. */
+  /** The name in the holder's certificate, or else its address, as seen by the servers. */
   identity: string;
-  /** What it calls itself, which proves nothing. */
+  /** The name that the holder chose. It is not authenticated. */
   name: string;
-  /** The ms since its grant, if known. */
+  /** The time since the grant, or null if unknown. */
   heldFor: number | null;
-  /** The ms that are left of its lease. */
+  /** The time left on the holder's lease. */
   remaining: number;
   /** The smallest limit among all holders of the key. */
   limit: number;
 }
 
 export interface KeyState {
-  /** The one that was asked for; null if there is none. */
+  /** The holder at the requested index, or null if there is none. */
   holder: Holder | null;
-  /** How many hold the key. */
+  /** The number of holders of the key. */
   holders: number;
-  /** How many wait for the key. */
+  /** The number of waiters for the key. */
   waiters: number;
 }
 
 export interface Lock {
   readonly key: string;
-  /** The fencing token: greater than all earlier ones. Pass it to whatever the lock guards. */
+  /** The fencing token, which is greater than every earlier token. Pass it to the resource that the lock protects. */
   readonly token: bigint;
-  /** Aborted with a {@link LostError} when the lock is lost, and in `using` with the caller's signal. */
+  /** Aborted with a {@link LostError} when the lock is lost. Inside `using`, it also follows the caller's signal. */
   readonly signal: AbortSignal;
-  /** By the clock, so it is right after a blocked event loop too. Once false, it stays so. */
+  /**
+   * Whether the lock is still held. It is computed from the clock, so it is accurate even after the event loop was
+   * blocked. Once false, it stays false.
+   */
   readonly held: boolean;
-  /** For how many ms the lock counts as held without another renewal. */
+  /** How long the lock can be relied on without another renewal. */
   readonly remaining: number;
-  /** Throws a {@link LostError} unless the lock is held. Asks no server. May be destructured. */
+  /** Throws a {@link LostError} unless the lock is held. Does not contact a server. Safe to destructure. */
   readonly check: () => void;
   /**
-   * Lets the lease count anew. A `lease` that is given also holds for later renewals. Rejects with an
-   * {@link UnknownError} if an unanswered, shorter renewal may still override this one; the lock is still held then.
+   * Restarts the lease. If `lease` is given, it also applies to later renewals. Rejects with an {@link UnknownError} if
+   * an unanswered, shorter renewal may still override this one; in that case the lock is still held.
    */
   renew(options?: { lease?: number | undefined }): Promise<void>;
-  /** Resolves to false if the lock was lost or detached. Renewal ends even if this rejects. Safe to repeat. */
+  /**
+   * Releases the lock. Resolves to false if the lock was lost or detached. Automatic renewal stops even if the call
+   * rejects. Safe to call again.
+   */
   release(): Promise<boolean>;
   /**
-   * Ends renewal without a release, and resolves to the token, for another process to adopt. Rejects with an
-   * {@link UnknownError}, and keeps the lock, if an unanswered renewal may still shorten the next holder's lease.
+   * Stops renewing without releasing, and resolves to the token so that another process can adopt the lock. Rejects
+   * with an {@link UnknownError}, and keeps the lock, if an unanswered renewal may still shorten the next holder's
+   * lease.
    */
   detach(): Promise<bigint>;
-  /** Releases. Rejects with a {@link LostError} if the lock was lost, and for no other reason. */
+  /** Releases the lock. Rejects only if the lock was lost, with a {@link LostError}. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
 export type Work<T> = (lock: Lock) => T | PromiseLike<T>;
 
-/** One is enough for a process. It connects on first use, and does not keep an idle process alive. */
+/** A lock client. One is enough for a process. It connects on first use, and does not keep an idle process alive. */
 export class Client {
-  /** Throws an {@link InvalidError} for wrong options and unusable TLS files. */
+  /** Throws an {@link InvalidError} if an option is invalid or a TLS file cannot be loaded. */
   constructor(options?: string | readonly string[] | ClientOptions);
   /**
-   * Acquires, runs the work, and releases when that has settled. Settles as the work does, unless the lock
-   * was lost meanwhile: then it rejects with a {@link LostError}.
+   * Acquires the lock, runs `work`, and releases the lock once `work` has settled. Returns the result of `work`, but
+   * rejects with a {@link LostError} if the lock was lost in the meantime.
    */
   using<T>(key: string, options: AcquireOptions | undefined, work: Work<T>): Promise<T>;
   using<T>(key: string, work: Work<T>): Promise<T>;
-  /** Resolves to a lock, or rejects. A key is 1 to 1024 bytes of UTF-8 without a line feed. */
+  /** Acquires the lock on `key`, which must be 1 to 1024 bytes of UTF-8 without a line feed. */
   acquire(key: string, options?: AcquireOptions): Promise<Lock>;
-  /** Resolves to null where `acquire` rejects with a {@link HeldError}. All other errors stay errors. */
+  /** Like `acquire`, but resolves to null instead of rejecting with a {@link HeldError}. Other errors still reject. */
   tryAcquire(key: string, options?: AcquireOptions): Promise<Lock | null>;
-  /** Takes over a token from elsewhere by renewing it. A {@link LostError} says that it does not hold the key. */
+  /**
+   * Takes over a lock that was acquired elsewhere, by renewing it. Rejects with a {@link LostError} if the token does
+   * not hold the key.
+   */
   adopt(key: string, token: bigint | string, options?: AdoptOptions): Promise<Lock>;
-  /** Releases a token from elsewhere. Resolves to false if it did not hold the key, or no longer. */
+  /** Releases a lock that was acquired elsewhere. Resolves to false if the token does not hold the key. */
   release(key: string, token: bigint | string): Promise<boolean>;
-  /** Who holds a key. `index` counts several holders from 0, the longest-standing first. */
+  /** Returns the state of a key and one of its holders. `index` selects the holder; 0 is the oldest. */
   who(key: string, index?: number): Promise<KeyState>;
-  /** Resolves when a server that can decide has answered. */
+  /** Resolves when a ready server has responded. */
   ping(): Promise<void>;
   /**
-   * Ends waits, and gives releases that are under way 2 s. Locks that are still held are lost to their work,
-   * and stay taken until their leases end: release them first.
+   * Aborts pending acquires, and waits up to 2 s for pending releases. Release locks first: those still held are
+   * reported as lost, and the servers keep them until their leases expire.
    */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
@@ -132,16 +145,16 @@ export type ErrorCode =
 
 export class LoquetError extends Error {
   constructor(message: string, details?: { key?: string; cause?: unknown });
-  /** Stable, unlike the message. */
+  /** Identifies the kind of error. Codes are stable across releases; messages are not. */
   readonly code: ErrorCode;
   readonly key: string | undefined;
 }
 
-/** Not acquired: another held the key for the whole wait. */
+/** The lock was not acquired because others held the key for the whole wait. */
 export class HeldError extends LoquetError {
   constructor(message: string, details?: { key?: string; holder?: Holder | null });
   readonly code: 'LOQUET_HELD';
-  /** Null if the server did not tell. */
+  /** The current holder, or null if the server did not report it. */
   readonly holder: Holder | null;
 }
 
@@ -149,21 +162,24 @@ export class HeldError extends LoquetError {
 export class LostError extends LoquetError {
   constructor(message: string, details?: { key?: string; cause?: unknown; certain?: boolean });
   readonly code: 'LOQUET_LOST';
-  /** False if no server said so, but the lease could not be renewed. */
+  /** True if a server confirmed the loss; false if the lease merely could not be renewed. */
   readonly certain: boolean;
 }
 
-/** Not acquired: the server is at one of its limits. */
+/** The lock was not acquired because the server has reached a resource limit. */
 export class BusyError extends LoquetError { readonly code: 'LOQUET_BUSY'; }
-/** Not done: no server could be reached, or none had a leader. */
+/** The request was not executed because no server was reachable and had a leader. */
 export class UnavailableError extends LoquetError { readonly code: 'LOQUET_UNAVAILABLE'; }
-/** It was sent, and the answer was lost or late. After an acquire, do not work; trying again is fine. */
+/**
+ * The request was sent, but no response arrived in time. After an acquire, do not start the work. It is safe to try
+ * again.
+ */
 export class UnknownError extends LoquetError { readonly code: 'LOQUET_UNKNOWN'; }
-/** Not done: the client's certificate lacks the right. */
+/** The request was not executed because the client's certificate lacks the required permission. */
 export class DeniedError extends LoquetError { readonly code: 'LOQUET_DENIED'; }
-/** Not done: with every server, one side refused the other's certificate, or only one side speaks TLS. */
+/** TLS failed with every server: a certificate was rejected, or only one side uses TLS. Nothing was executed. */
 export class TlsError extends LoquetError { readonly code: 'LOQUET_TLS'; }
-/** Not done: an argument is wrong, or asks for what these servers do not allow. */
+/** The request was not executed: an argument is invalid, or the servers do not allow or support it. */
 export class InvalidError extends LoquetError { readonly code: 'LOQUET_INVALID'; }
 /** The client was closed. */
 export class ClosedError extends LoquetError { readonly code: 'LOQUET_CLOSED'; }

@@ -1,4 +1,4 @@
-// The one entry for require() and import, so that `instanceof` holds in a program that does both.
+// The single entry point for both require() and import, so that `instanceof` works in a program that uses both.
 'use strict';
 
 const { Client } = require('./lib/client');
@@ -7,7 +7,7 @@ const {
   ClosedError,
 } = require('./lib/errors');
 
-// Written out, since Node.js finds the names for import in this text.
+// The names are listed explicitly because Node.js finds the named exports for import by scanning this source.
 module.exports = {
   Client,
   LoquetError, HeldError, BusyError, UnavailableError, UnknownError, LostError, DeniedError, TlsError, InvalidError,

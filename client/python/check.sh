@@ -1,8 +1,8 @@
 #!/bin/bash
-# Lints the Python client, builds and installs it, and tests what was installed against a real server.
-#
+# Lints, builds and installs the Python client, then tests the installed package against a real server.
 # usage: check.sh [ARGUMENTS OF unittest, such as -k fork]
-# LOQUETD names the server (default: in LQ_BUILD, or build/). LQ_PYTHON names the interpreter under test.
+# LOQUETD is the server binary (default: the release build in LQ_BUILD, or in build/).
+# LQ_PYTHON is the interpreter to test with.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -25,8 +25,8 @@ mkdir "$work/examples"
 "$tools" -m mypy --config-file "$here/pyproject.toml" --cache-dir /dev/null "$here/src" "$work/examples"
 
 cd "$work"
-cp -r "$here" source # setuptools writes beside the source
-quietly "$tools" -m build --no-isolation --outdir dist source # the sdist, and from that the wheel
+cp -r "$here" source # Build from a copy, because setuptools writes into the source directory.
+quietly "$tools" -m build --no-isolation --outdir dist source # builds the sdist, then the wheel from it
 "${LQ_PYTHON:-$tools}" -m venv --without-pip venv
 packages=$(venv/bin/python -c 'import sysconfig; print(sysconfig.get_path("purelib"))')
 quietly "$tools" -m pip install --no-index --no-cache-dir --target "$packages" dist/loquet-*.whl

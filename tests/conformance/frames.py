@@ -1,4 +1,4 @@
-"""The server's side of docs/protocol.md: requests from bytes, and bytes for answers. Pure."""
+"""The server side of docs/protocol.md: decodes requests and encodes responses. Performs no I/O."""
 
 import dataclasses
 import struct
@@ -7,8 +7,8 @@ from program import Failure, need
 
 PROBE = int.from_bytes(b"loquet?2", "big")
 PROBE_3 = int.from_bytes(b"loquet?3", "big")
-NO_RIGHT, RANGE, LEVEL, NO_LEADER, STOPPING, QUARANTINE = range(1, 7)  # reasons of F
-SHUTTING_DOWN, NEEDS_TLS, CERTIFICATE = 6, 10, 11  # codes of E
+NO_RIGHT, RANGE, LEVEL, NO_LEADER, STOPPING, QUARANTINE = range(1, 7)  # reasons in a FAILED frame
+SHUTTING_DOWN, NEEDS_TLS, CERTIFICATE = 6, 10, 11  # codes in an ERROR frame
 OTHER_HOLDER = "web-3/4711 rollout"
 
 HEADERS = {
@@ -20,7 +20,7 @@ HEADERS = {
 
 @dataclasses.dataclass(eq=False)
 class Request:
-    """`number` is its owner, token, nonce or index. Times are seconds. It came over `conn` at the time `at`."""
+    """A decoded request, received on `conn` at time `at`. `number` is its owner, token, nonce or index. Times are in seconds."""
     op: str
     key: bytes
     number: int = 0
@@ -32,7 +32,7 @@ class Request:
 
     @property
     def kind(self):
-        """The op, with A for S and K for L and X."""
+        """The opcode with variants folded together: "A" for any acquire (A, S) and "K" for any renewal (K, L, X)."""
         return {"S": "A", "L": "K", "X": "K"}.get(self.op, self.op)
 
     def __str__(self):
@@ -43,7 +43,7 @@ class Request:
 
 
 def take(buffer):
-    """Removes the first request from a bytearray; None while it is not complete."""
+    """Removes and returns the first request in a bytearray. Returns None if the request is incomplete."""
     if not buffer:
         return None
     op = chr(buffer[0])
@@ -77,7 +77,7 @@ def grant(request, token):
 
 
 def answer(request, op):
-    """T, B, R, N, K, X or P."""
+    """Encodes a response that only echoes the request's number and key: T, B, R, N, K, X or P."""
     return struct.pack(">cQ", op.encode(), request.number) + request.key + b"\n"
 
 

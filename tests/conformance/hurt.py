@@ -1,10 +1,11 @@
 #!/usr/bin/python3
-"""All clients contend for the same keys of a real cluster, whose nodes are killed, frozen, stopped and cut off. The judge
-(tests/judge) must find no lie in what their callers were told.
+"""Fault injection test. All clients contend for the same keys in a real cluster while its nodes are killed, frozen,
+stopped and disconnected. The history checker (tests/judge) must find no violation in the results that the clients
+reported.
 
     tests/conformance/hurt.py [DRIVER...] [--seed N]
 
-Bursts of faults alternate with quiet periods for LQ_HURT_SECONDS: 30, or 600 with LQ_LONG=1.
+Bursts of faults alternate with quiet periods for LQ_HURT_SECONDS (default 30, or 600 with LQ_LONG=1).
 """
 
 import argparse
@@ -31,14 +32,15 @@ from unexcused import STALL_S, Schedule, Unexcused
 from users import User
 
 SECONDS = float(os.environ.get("LQ_HURT_SECONDS") or (600 if os.environ.get("LQ_LONG") else 30))
-LIMITS = Limits(busy=False, grace_ms=3000, late_ms=5000)  # as for libloquet alone, in tests/client/test_faults.py
-CLIENTS = 2  # of each driver
-WORKLOADS = (User.hurry, User.hurry, User.linger)  # the users of each client
-WORK = ("acquired", "released", "renewed", "kept", "held")  # each driver must have had each of these
+# the same limits as for libloquet in tests/client/test_faults.py
+LIMITS = Limits(busy=False, grace_ms=3000, late_ms=5000)
+CLIENTS = 2  # per driver
+WORKLOADS = (User.hurry, User.hurry, User.linger)  # one simulated user per entry, for each client
+WORK = ("acquired", "released", "renewed", "kept", "held")  # Every driver must produce each of these outcomes.
 
 
 class FaultInjector:
-    """What is done to a cluster, and to the network in front of it."""
+    """Injects faults into the cluster's nodes and into the proxies between the clients and the nodes."""
 
     def __init__(self, cluster, proxies, events, seed):
         self.cluster, self.proxies, self.events, self.random = cluster, proxies, events, random.Random(seed)
@@ -78,7 +80,7 @@ class FaultInjector:
         self.events.append({"t": time.monotonic_ns(), "e": kind, **fields})
 
     async def inject_burst(self, deadline):
-        """Cycles through all kinds of fault in random order, mostly at the leader."""
+        """Cycles through all kinds of fault in random order until `deadline`. Most faults target the leader."""
         while True:
             self.acts = self.acts or self.random.sample([self.kill, self.stop, self.freeze, self.no_quorum, self.cut, self.stall], 6)
             act, fault, node = self.acts.pop(), len(self.events), self.cluster[self.random.randint(1, 3)]
@@ -109,13 +111,13 @@ async def direct(injector, schedule, done):
 
 
 async def connect(client):
-    """Clients connect on their first call, which can take longer than a user's shortest wait if all start at once."""
+    """Warms up a client. Clients connect on first use, which can outlast a user's shortest wait when all start at once."""
     lock = await client.acquire("warm-up", wait=10).gives("ok")
     await client.release(lock).gives("ok")
 
 
 async def record(cluster, chosen, schedule, seed):
-    """The history, and what each driver has done."""
+    """Runs the workload. Returns the history and the outcome counts of each driver."""
     events, users, seeds = [], [], random.Random(seed)
     done = {driver.name: collections.Counter() for driver in chosen}
     async with contextlib.AsyncExitStack() as stack:
@@ -135,7 +137,10 @@ async def record(cluster, chosen, schedule, seed):
 
 
 def would_be_caught(events, name):
-    """Whether the judge objects if this driver had gone on claiming what it released. If not, it contended with no other."""
+    """Returns whether the checker would find a violation if the driver `name` had kept claiming the locks that it released.
+
+    If not, the driver never contended with another, and the run proves nothing about it.
+    """
     def is_its(event):
         return event.get("client", "").startswith(name + "/")
 

@@ -1,4 +1,4 @@
-"""The mistakes of drivers/planted, each with a case that must catch it, and words of the complaint that it must make."""
+"""The bugs of the mutant client in drivers/planted, each with the case that must catch it and the expected failure text."""
 
 from typing import NamedTuple
 

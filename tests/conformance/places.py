@@ -1,4 +1,4 @@
-"""Where things are. Importing this lets the programs of this folder import the libraries of other tests."""
+"""Paths used by the suite. Importing this module also adds the helper directories of other test suites to sys.path."""
 
 import os
 import sys
@@ -16,5 +16,5 @@ os.environ.setdefault("LOQUETD", str(C_BUILD / "server" / "loquetd"))
 
 
 def tls_files():
-    """Fields for `open`: the files that the libraries of the tests export when LQ_TLS=1 makes their servers speak TLS."""
+    """Returns the TLS fields for `open`. With LQ_TLS=1, the test helpers enable TLS on servers and export these files."""
     return {name: os.environ[f"LOQUET_TLS_{name.upper()}"] for name in ("cert", "key", "ca")} if os.environ.get("LQ_TLS") else {}

@@ -1,4 +1,4 @@
-"""Finds, builds and runs drivers, and speaks their line protocol: docs/writing-a-client.md."""
+"""Finds, builds and runs drivers, and implements their line protocol (docs/writing-a-client.md)."""
 
 import asyncio
 import collections
@@ -13,16 +13,16 @@ from urllib.parse import quote, unquote
 
 from places import BUILD, C_BUILD, HERE, ROOT
 
-TIMEOUT = 15  # seconds in which whatever must come has to come
-TIMES = ("wait", "lease", "time")  # fields that are seconds here, and milliseconds on a line
+TIMEOUT = 15  # seconds to wait for any expected event
+TIMES = ("wait", "lease", "time")  # These fields are in seconds here, but in milliseconds in the line protocol.
 
 
 class Failure(Exception):
-    """A client did not do what it must."""
+    """A client did not behave as required."""
 
 
 class Lie(Failure):
-    """No slowness of the machine explains it."""
+    """A safety violation. A slow machine cannot explain it, so the case is not retried."""
 
 
 def need(holds, problem, kind=Failure):
@@ -31,7 +31,7 @@ def need(holds, problem, kind=Failure):
 
 
 def summary(passed=0, failed=0, skipped=0, retried=0):
-    """The closing line of a script. Each case is in exactly one count."""
+    """Returns the final summary line of a script. Each case is counted exactly once."""
     return f"{passed} passed, {failed} failed, {skipped} skipped, {retried} retried"
 
 
@@ -42,7 +42,7 @@ async def arrival(future, what, seconds=TIMEOUT):
 
 
 class Driver:
-    """An entry of a driver.json."""
+    """One entry of a driver.json file."""
 
     def __init__(self, name, folder, entry):
         self.name, self.folder, self.entry = name, folder, entry
@@ -66,7 +66,7 @@ class Driver:
 
 
 def drivers(names):
-    """The drivers with these names, built; without names, those of all clients."""
+    """Builds and returns the named drivers. If `names` is empty, returns all drivers except the mutant."""
     found = {name: Driver(name, path.parent, entry)
              for path in sorted(HERE.glob("drivers/*/driver.json")) for name, entry in json.loads(path.read_text()).items()}
     for name in names:
@@ -76,7 +76,7 @@ def drivers(names):
 
 
 class Call:
-    """A command. Await it for `word`, `fields` and `ended`. What it did, it did between `began` and `ended`."""
+    """A command sent to a driver. Awaiting it sets `word`, `fields` and `ended`. It took effect between `began` and `ended`."""
 
     def __init__(self, number, verb, asked, note):
         self.number, self.verb, self.asked, self.note = number, verb, asked, note
@@ -110,7 +110,7 @@ class Call:
 
 
 class Program:
-    """A driver that runs, within `async with`. `losses` has the times at which each lock was reported lost."""
+    """A running driver process, used with `async with`. `losses` maps each lock to the times at which it was reported lost."""
 
     def __init__(self, driver):
         self.driver, self.calls, self.numbers = driver, {}, itertools.count(1)
@@ -144,7 +144,7 @@ class Program:
         return f"n{next(self.numbers)}"
 
     def echo(self):
-        """A command that does nothing."""
+        """Sends a no-op command."""
         return self.call("cancel", call=0)
 
     def call(self, verb, note=lambda text: None, **fields):
@@ -175,7 +175,7 @@ class Program:
 
 
 class Client:
-    """A client in a driver. Times are seconds. A lock is named by the call that acquired it."""
+    """A client inside a driver process. Times are in seconds. A lock is identified by the Call that acquired it."""
 
     def __init__(self, program, note=lambda text: None):
         self.program, self.note, self.name = program, note, program.name()
@@ -220,6 +220,6 @@ class Client:
         return self.program.losses[lock.asked["lock"]]
 
     async def certain_until(self, lock):
-        """The client claims the lock at least up to this time; 0 if it does not claim it."""
+        """Returns a time until which the client claims to hold the lock, or 0 if it does not claim the lock."""
         check = await self.check(lock).gives("ok", "lost")
         return check.began + check["left"] / 1000 if check.word == "ok" else 0

@@ -1,4 +1,4 @@
-"""The network between a client and a real server: it can be cut or stalled, now or at a certain byte."""
+"""A TCP proxy between a client and a real server. It can reset or stall connections, immediately or at a given byte offset."""
 
 import asyncio
 import contextlib
@@ -8,12 +8,14 @@ from scripted import reset
 
 
 class Proxy:
-    """Within `async with`. `passed` counts the bytes of all connections, "up" to the server and "down" from it."""
+    """Use with `async with`. `passed` counts the bytes of all connections, "up" to the server and "down" from it."""
 
     def __init__(self, target):
         self.target, self.transports, self.tasks = target, set(), set()
         self.passed = {"up": 0, "down": 0}
-        self.traps = {}  # direction -> (count, act): act(proxy) is called once, when just so many bytes have passed and more come
+        # Maps a direction to (count, act). act(proxy) is called once, when exactly `count` bytes have passed and more
+        # arrive.
+        self.traps = {}
         self.stalled_until = 0
 
     async def __aenter__(self):
@@ -31,7 +33,7 @@ class Proxy:
             reset(transport)
 
     def stall(self, seconds):
-        """What is on its way arrives late, even if its sender has hung up by then."""
+        """Delays all traffic for `seconds`. Data in flight is still delivered, even if its sender has disconnected by then."""
         self.stalled_until = now() + seconds
 
     async def _accept(self, reader, writer):

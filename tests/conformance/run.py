@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-"""The conformance suite: plays each case with each client, and checks that the cases catch planted mistakes.
+"""The conformance suite. Runs every case against every client, and checks that the cases catch the bugs of a mutant client.
 
     tests/conformance/run.py [DRIVER...] [-k WORD] [--list]
 
-Without names: all drivers, and "planted". See docs/writing-a-client.md.
+The default is all drivers, including the mutant, "planted". See docs/writing-a-client.md.
 """
 
 import argparse
@@ -23,14 +23,14 @@ from program import Lie, Program, Failure, drivers, summary
 from scene import CASES, Scene, Skipped, together, until
 from stalls import StallMonitor, cpu_wait
 
-START_EVERY = 0.03  # seconds between the starts of cases, which then mostly wait
+START_EVERY = 0.03  # seconds between case starts; cases run concurrently and mostly sleep
 STALL = 0.1  # a failed case is retried only if the machine or the suite stalled for this many seconds
 TRIES = 4
 TRACE_LINES = 40
 
 
 class Run:
-    """Cases side by side, in one process of a driver."""
+    """Runs cases concurrently in one driver process."""
 
     def __init__(self, program, monitor, counts):
         self.program, self.monitor, self.counts = program, monitor, counts
@@ -38,8 +38,8 @@ class Run:
         self.start_mutex, self.probing = asyncio.Lock(), asyncio.Lock()
 
     async def play(self, case, options):
-        """The scene, with its complaints."""
-        async with self.start_mutex:  # a busy machine starts fewer
+        """Runs one case and returns its Scene, which lists any problems."""
+        async with self.start_mutex:  # Cases start one at a time, and more slowly on a busy machine.
             is_busy = now() < self.throttled_until or self.monitor.longest_since(now() - 1)
             await asyncio.sleep(START_EVERY * (10 if is_busy else 1))
             echo = await self.program.echo().gives("ok", "unsupported")
@@ -47,31 +47,32 @@ class Run:
                 self.throttled_until = now() + 1
         scene = Scene(self.program, options)
         try:
-            async with scene.cleanup:  # ports stay taken until the clients are closed: another case might get them
+            # Keep the ports bound until the clients are closed, so that another case cannot reuse them.
+            async with scene.cleanup:
                 try:
                     await case.play(scene, **case.arguments)
                 finally:
                     await scene.close_clients()
         except Skipped:
             raise
-        except Exception as error:  # it fails this case, and not those beside it
+        except Exception as error:  # An error fails only this case, not the concurrent ones.
             scene.problems.append(error if isinstance(error, Failure) else traceback.format_exc())
         return scene
 
     async def last(self, act):
-        """Acts when the cases that wait for their turn have begun."""
+        """Calls `act` after all cases that are waiting to start have started."""
         async with self.start_mutex:
             act()
 
     async def stall_since(self, moment):
-        """The longest stall in seconds or, if there was none, the delay that the machine's current load causes."""
+        """Returns the longest stall since `moment`, in seconds. If there was none, returns the current CPU scheduling delay."""
         end = now()
         await until("a report from the stall monitor", lambda: self.monitor.complete_until() >= end)
-        async with self.probing:  # concurrent probes would measure each other
+        async with self.probing:  # Concurrent probes would measure each other's load.
             return self.monitor.longest_since(moment) or await asyncio.to_thread(cpu_wait, STALL)
 
     async def check(self, case, mistake=None):
-        """The case must pass; with a mistake it must fail, for the right reason."""
+        """Runs a case and records the result. The case must pass, or, given a `mistake`, fail with the expected text."""
         title = f"{self.program.driver.name}/{case.name}" + (f",mistake={mistake.name}" if mistake else "")
         title, retries = title.replace(" ", "_"), []
         for tries_left in reversed(range(TRIES)):
@@ -99,7 +100,7 @@ class Run:
 
 
 def checks(driver, chosen):
-    """[(case, mistake or None)]. The planted driver plays its cases without the mistake, too."""
+    """Returns (case, mistake or None) pairs. The mutant driver runs each of its cases both with and without the mistake."""
     if driver.name != "planted":
         return [(case, None) for case in chosen]
     return [(CASES[each.case], mistake) for each in MISTAKES if CASES[each.case] in chosen for mistake in (None, each)]
@@ -121,7 +122,7 @@ async def run_driver(driver, chosen, monitor, all_begun):
 
 
 async def run_drivers(chosen_drivers, chosen, monitor):
-    """A driver begins while the last cases of the one before still wait."""
+    """Runs all drivers. Each driver starts as soon as the previous driver has started its last case."""
     monitor.watch_event_loop()
     tasks = []
     for driver in chosen_drivers:
@@ -147,7 +148,8 @@ def main():
         return 0
     most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
-    chosen.sort(key=lambda case: zlib.crc32(case.name.encode()))  # those that need the processor do not come in a row
+    # Shuffle deterministically, so that CPU-heavy cases do not run back to back.
+    chosen.sort(key=lambda case: zlib.crc32(case.name.encode()))
     chosen_drivers = drivers(options.names) + ([] if options.names else drivers(["planted"]))
     with StallMonitor(STALL) as monitor:
         counts = asyncio.run(run_drivers(chosen_drivers, chosen, monitor))

@@ -1,4 +1,4 @@
-"""What a case works with: its own scripted servers and clients, and a record of all that happened.
+"""The fixture of a case: its own scripted servers and clients, and a trace of everything that happened.
 
     @case("A grant is a lock")
     async def granted(s):
@@ -19,10 +19,10 @@ import frames
 from program import TIMEOUT, Client, need
 from scripted import Connection, Server
 
-SLACK = 0.6  # seconds by which anything may be late, except the end of a lease
-MARGIN = 1.25  # duty 3
-TRANSPORT = 5  # duty 7
-CERTAIN = 0.98  # the share of a lease that a client with the best clock may claim
+SLACK = 0.6  # timing tolerance in seconds; it does not apply to the end of a lease
+MARGIN = 1.25  # seconds that a client waits for the response to a cancel (the "cancel at the deadline" rule)
+TRANSPORT = 5  # timeout in seconds of a request that does not wait (the "one attempt without a wait" rule)
+CERTAIN = 0.98  # the largest fraction of a lease that a client may claim, even with the best clock
 POLL = 0.03
 
 CASES = {}
@@ -36,11 +36,11 @@ class Case(NamedTuple):
 
 
 class Skipped(Exception):
-    """The language can't do what the case is about."""
+    """The client does not support the feature that the case tests."""
 
 
 def case(rule, **choices):
-    """Registers a case for each combination of the choices, which are its arguments."""
+    """Returns a decorator that registers one case per combination of `choices`, which are passed as keyword arguments."""
     def register(play):
         for values in itertools.product(*choices.values()):
             arguments = dict(zip(choices, values))
@@ -55,7 +55,7 @@ async def sleep_until(moment):
 
 
 async def until(what, holds, seconds=TIMEOUT):
-    """Returns what holds() returns once that is true."""
+    """Polls `holds` until it returns a true value, and returns that value."""
     deadline = now() + seconds
     while not (value := holds()):
         need(now() < deadline, f"not within {seconds:g} s: {what}")
@@ -64,7 +64,7 @@ async def until(what, holds, seconds=TIMEOUT):
 
 
 async def together(coroutines):
-    """Their results. When one fails, the others have ended before its error is raised."""
+    """Runs coroutines concurrently and returns their results. If one fails, the others are cancelled and awaited first."""
     tasks = [asyncio.ensure_future(each) for each in coroutines]
     try:
         return await asyncio.gather(*tasks)
@@ -75,7 +75,7 @@ async def together(coroutines):
 
 
 def between(what, seconds, least, most):
-    """Timers may be a tenth early, for clocks that run slow."""
+    """Checks that a duration is within bounds. Clients may fire timers 10% early to allow for a slow clock."""
     need(0.9 * least <= seconds <= most + SLACK, f"{what} after {seconds:.2f} s, not after {least:g} to {most:g} s")
 
 
@@ -91,12 +91,12 @@ class Scene:
         self.tokens = itertools.count(1001)
         self.cleanup, self.clients = contextlib.AsyncExitStack(), []
         self.on_probe = Connection.complete_handshake
-        self.on = {"W": self.succeed}  # kind -> what is done with such requests; others wait for next()
+        self.on = {"W": self.succeed}  # Handlers by request kind. Requests without a handler are queued for next().
 
     def note(self, text):
         self.trace.append(f"{now() - self.began:7.3f} {text:.220}")
 
-    # Setting up
+    # Setup
 
     async def listen(self, count=1, **traits):
         for _ in range(count):
@@ -115,7 +115,7 @@ class Scene:
         return await client.open(addresses or [server.address for server in self.servers], **self.options, **options)
 
     async def start(self, count=1, **traits):
-        """Servers, and a client of them."""
+        """Starts `count` servers and returns a client that is configured to use them."""
         await self.listen(count, **traits)
         return await self.client()
 
@@ -126,7 +126,7 @@ class Scene:
         self.note("the case is over")
         self.serve("R")
         clients = [client for client in self.clients if client.is_open]
-        if clients:  # no call may begin beside a close
+        if clients:  # A call must not start concurrently with a close, so let the last calls finish.
             await asyncio.wait([client.last_call.over for client in clients], timeout=SLACK)
         for call in [client.close() for client in clients]:
             await call
@@ -135,32 +135,34 @@ class Scene:
 
     def take(self, request):
         server = request.conn.server
-        if request.kind == "K" and request.number == 0 and server.level >= 3 and not server.ready:  # a client may ask why
+        # Renewing token 0 is how a client asks why the server is not ready.
+        if request.kind == "K" and request.number == 0 and server.level >= 3 and not server.ready:
             self.fail(request, server.reason)
-        elif request.kind == "K" and request.number == 0:  # a client may ask in this way whether a long lease is allowed
+        # Renewing token 0 is also how a client checks whether a long lease is allowed.
+        elif request.kind == "K" and request.number == 0:
             self.answer(request, "N")
         else:
             self.on.get(request.kind, self.inbox.append)(request)
 
     def serve(self, kinds):
-        """Such requests succeed from now on."""
+        """Makes all future requests of these kinds succeed."""
         self.on.update(dict.fromkeys(kinds, self.succeed))
 
     def seen(self, kind):
         return [request for request in self.requests if request.kind == kind]
 
     async def next(self, kind, seconds=TIMEOUT):
-        """The oldest request of that kind that the case has not had yet."""
+        """Waits for and returns the oldest request of this kind that the case has not consumed yet."""
         request = await until(f"the request {kind}", lambda: next((each for each in self.inbox if each.kind == kind), None), seconds)
         self.inbox.remove(request)
         return request
 
     async def only(self, count, kind, seconds=0.5):
-        """After a while, there were just so many requests of that kind in all."""
+        """Waits for `seconds`, then checks that exactly `count` requests of this kind have arrived in total."""
         await asyncio.sleep(seconds)
         need(len(self.seen(kind)) == count, f"{kind} was sent {len(self.seen(kind))} times, not {count}")
 
-    # Answers
+    # Responses
 
     def grant(self, request, token=None):
         token = token or next(self.tokens)
@@ -181,17 +183,17 @@ class Scene:
         else:
             self.answer(request, "T" if request.kind == "C" else request.kind)
 
-    # Steps that many cases take
+    # Steps shared by many cases
 
     async def hold(self, client, **fields):
-        """A lock, granted at once; `request` is its acquire."""
+        """Acquires a lock and grants it immediately. Returns the Call, whose `request` attribute is the acquire frame."""
         lock = client.acquire(**fields)
         lock.request = await self.next("A")
         self.grant(lock.request)
         return await lock.gives("ok")
 
     async def start_call(self, client, kind):
-        """A call that sends a request of that kind, which is left to the case."""
+        """Starts a call that sends a request of this kind. The case must respond to the request."""
         if kind in "RK":
             lock = await self.hold(client)
             return client.release(lock) if kind == "R" else client.renew(lock)

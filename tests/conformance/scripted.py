@@ -1,7 +1,7 @@
-"""A server that does what a case tells it. By itself it only greets and answers pings; all else goes to the scene.
+"""A scripted server. It handles handshakes and pings itself, and passes all other requests to the Scene.
 
-Whatever the case, it complains of bytes that are no request, of requests before the first pong, and of frames that an old server
-does not know.
+In every case it reports malformed requests, requests sent before the first pong, and frames that the simulated server
+version does not support.
 """
 
 import asyncio
@@ -24,7 +24,7 @@ def reset(transport):
 
 
 class Tls:
-    """TLS over buffers: that of asyncio closes without sending its alerts."""
+    """TLS over memory buffers. The TLS transport of asyncio is not used because it closes without sending its alerts."""
 
     def __init__(self, context, write):
         self.incoming, self.outgoing, self.write = ssl.MemoryBIO(), ssl.MemoryBIO(), write
@@ -54,7 +54,7 @@ class Connection(asyncio.Protocol):
         self.server, self.scene = server, server.scene
         self.buffer, self.name = bytearray(), None
         self.opened, self.closed = now(), None
-        self.knows_level_3 = False  # the client has sent that probe
+        self.knows_level_3 = False  # The client has sent the probe for feature level 3.
         self.is_established = self.is_shut = self.is_mute = False
 
     @property
@@ -64,7 +64,7 @@ class Connection(asyncio.Protocol):
     def note(self, text):
         self.scene.note(f"    server {self.server.address[1]}, connection {self.scene.connections.index(self)}: {text}")
 
-    # What the client does
+    # Input from the client
 
     def connection_made(self, transport):
         self.transport = transport
@@ -114,7 +114,7 @@ class Connection(asyncio.Protocol):
         else:
             self.scene.on_probe(self)
 
-    # What the server does
+    # Server actions
 
     def complete_handshake(self):
         info_frame = b"" if self.server.is_old else frames.info(self.server.ready, self.level)
@@ -127,7 +127,7 @@ class Connection(asyncio.Protocol):
             (self.tls.send if self.tls else self.transport.write)(data)
 
     def end(self, code=None):
-        """Shuts its side down, after an E if there is a code, and drops what still comes."""
+        """Sends an ERROR frame if `code` is given, shuts down the write side, and discards further input."""
         if code is not None:
             self.send(frames.error(code))
         self.is_shut = True
@@ -140,7 +140,7 @@ class Connection(asyncio.Protocol):
 
 
 class Server:
-    """Its port refuses connections until start()."""
+    """A scripted server. Its port refuses connections until start() is called."""
 
     def __init__(self, scene):
         self.scene, self.listener = scene, None
@@ -148,11 +148,12 @@ class Server:
         self.socket.bind(("127.0.0.1", 0))
         self.address = self.socket.getsockname()
         self.ready, self.level, self.tls = 1, 2, None
-        self.instance = None  # with an id, 0 included, it knows the probe for level 3
-        self.reason = frames.NO_LEADER  # why it is not ready
-        self.reads_after = 0  # seconds for which a new connection is left alone
-        self.is_old = False  # it knows neither I nor F
-        self.is_frozen = False  # it takes connections and bytes, and sends nothing
+        # If set, even to 0, the server supports the feature level 3 probe and reports this instance ID.
+        self.instance = None
+        self.reason = frames.NO_LEADER  # the FAILED reason to report while not ready
+        self.reads_after = 0  # seconds before the server starts reading a new connection
+        self.is_old = False  # Behave like 0.1.0, which has no INFO or FAILED frames.
+        self.is_frozen = False  # Accept connections and data, but send nothing.
 
     async def start(self):
         self.listener = await asyncio.get_running_loop().create_server(lambda: Connection(self), sock=self.socket)

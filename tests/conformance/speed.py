@@ -1,10 +1,12 @@
 #!/usr/bin/python3
-"""Pairs of acquire and release per second, over one connection to the leader of three nodes, for each client beside that in C.
+"""Measures acquire/release pairs per second for each client, relative to the C client, over one connection to the
+leader of a three-node cluster.
 
     tests/conformance/speed.py [DRIVER...] [--callers 1] [--seconds 1] [--rounds 9] [--no-goals]
 
-The clients take turns, so a change in the machine's speed hits all alike; the share is the median of those of the rounds. Fails if
-it is below `speed` in the client's driver.json. The nodes write to TMPDIR: the faster its disk, the more the client counts.
+The clients alternate, so a change in machine load affects them all alike. The reported share is the median over the
+rounds. The test fails if the share is below `speed` in the client's driver.json. The nodes write to TMPDIR; the faster
+that disk, the more the result depends on the client.
 """
 
 import argparse
@@ -26,7 +28,7 @@ async def rate(client, options):
 
 
 async def measure(address, chosen, options):
-    """{name: the rates of its rounds}. A round before them warms up connections and compilers."""
+    """Returns {driver name: rate of each round}. An extra first round warms up connections and JIT compilers."""
     async with contextlib.AsyncExitStack() as stack:
         clients, rates = {}, {driver.name: [] for driver in chosen}
         for driver in chosen:

@@ -1,7 +1,7 @@
-"""Users of a client in front of a cluster, who write what they were told as a history for the judge (tests/judge/history.py).
+"""Simulated users of a client. They record their results as a history for the checker (tests/judge/history.py).
 
-A call is a request that was sent when the call began, and answered when it ended. A result that decides nothing is a connection
-that closed. How long a lock is certain is the client's own claim.
+Each call is recorded as a request that was sent when the call started and answered when it returned. An indefinite
+result is recorded as a closed connection. The time until which a lock is valid is whatever the client claims.
 """
 
 import asyncio
@@ -12,7 +12,8 @@ import scene
 from history import ANY_NODE, NS
 
 LEASE = 2
-KEYS = (("hot0", 1), ("hot1", 1), ("hot2", 1), ("hot3", 1), ("two", 2), ("book", 1), ("book", 65535), ("book", 65535))  # with limits
+# Pairs of key and limit.
+KEYS = (("hot0", 1), ("hot1", 1), ("hot2", 1), ("hot3", 1), ("two", 2), ("book", 1), ("book", 65535), ("book", 65535))
 ANSWERS = {"held": "T", "busy": "B", "unavailable": "B"}
 
 _numbers = itertools.count(1)
@@ -23,14 +24,14 @@ def nanoseconds(seconds):
 
 
 class User:
-    """One call at a time. `done` counts what came of them."""
+    """Makes one call at a time. `done` counts the outcomes."""
 
     def __init__(self, client, events, done, random):
         self.client, self.events, self.done, self.random = client, events, done, random
         self.name = f"{client.program.driver.name}/{next(_numbers)}"
         self.open()
 
-    # The history
+    # Recording the history
 
     def put(self, moment, kind, **fields):
         self.events.append({"t": nanoseconds(moment), "e": kind, "conn": self.conn, "client": self.name, **fields})
@@ -40,14 +41,14 @@ class User:
         self.put(now(), "open", node=ANY_NODE)
 
     def undecided(self, why):
-        """Unless it is "own", the judge wants a fault that explains it."""
+        """Records an indefinite result. Unless `why` is "own" (the user caused it), the checker requires a fault that explains it."""
         self.put(now(), "close", why=why)
         self.open()
 
     def touch(self, moment, kind, op, lock, **fields):
         self.put(moment, kind, op=op, key=lock.asked["key"], token=lock["token"], lease=LEASE, **fields)
 
-    # Calls
+    # Client calls
 
     async def acquire(self, key, limit, keep):
         wait = self.random.choice((0, 0.3, 3))
@@ -65,7 +66,7 @@ class User:
             self.put(call.ended, "recv", op="A", token=call["token"], until=nanoseconds(until), **request)
         elif call.word in ANSWERS and not gives_up:
             self.put(call.ended, "recv", op=ANSWERS[call.word], **request)
-        else:  # a grant may have crossed the deadline or the giving up, and been given back
+        else:  # A grant may have raced with the deadline or the cancellation, and been released by the client.
             self.put(call.began, "send", op="C", **request)
             self.undecided("own" if gives_up or 0 < 0.99 * wait <= call.ended - call.began else "unknown")
         return call
@@ -80,8 +81,8 @@ class User:
             self.touch(call.ended, "recv", "R", lock)
             return
         if lock.asked["keep"]:
-            self.touch(call.ended, "send", "K", lock)  # one may be under way
-        self.undecided(call.word if was_certain else "own")  # a repeated release may find itself done
+            self.touch(call.ended, "send", "K", lock)  # An automatic renewal may be in flight.
+        self.undecided(call.word if was_certain else "own")  # A retried release may find the lock already released.
 
     async def renew(self, lock):
         call = await self.client.renew(lock, LEASE).gives("ok", "lost", "unknown", "unavailable")
@@ -93,14 +94,18 @@ class User:
             self.undecided(call.word)
 
     async def stay(self, lock):
-        """Works for longer than the lease. Each claim stands for a renewal, sent as early as the claim allows."""
+        """Holds the lock for longer than its lease.
+
+        Automatic renewals are not visible here, so each validity claim is recorded as a renewal sent at the earliest
+        time that is consistent with the claim.
+        """
         claimed = lock.ended
         while now() < lock.ended + 1.1 * LEASE:
             await asyncio.sleep(0.2)
             asked, until = now(), await self.client.certain_until(lock)
             if not until:
                 self.done["lost"] += 1
-                self.touch(claimed, "send", "R", lock)  # a client may give back what it no longer trusts
+                self.touch(claimed, "send", "R", lock)  # A client may release a lock that it considers lost.
                 self.undecided("lost")
                 await scene.until(f"{self.name} tells the work of its loss", lambda: self.client.losses(lock))
                 return
@@ -109,10 +114,10 @@ class User:
             self.touch(now(), "recv", "K", lock, until=nanoseconds(until))
         self.done["kept"] += 1
 
-    # Ways of life
+    # Workloads
 
     async def hurry(self):
-        """Holds for a moment, and now and then leaves a lock to run out."""
+        """Holds a lock briefly, and occasionally lets it expire instead of releasing it."""
         lock = await self.acquire(*self.random.choice(KEYS), keep=0)
         if lock.word == "ok":
             await asyncio.sleep(self.random.random() * 0.03)

@@ -1,5 +1,5 @@
-// One acquire, by the duties of a client in docs/protocol.md. It is never sent twice unless a server said that
-// it was not done, and a grant that the caller does not get is released.
+// Performs one acquire according to the client rules in docs/protocol.md. An acquire is resent only if a server
+// reported that it was not executed. A grant that is not returned to the caller is released.
 'use strict';
 
 const { randomBytes } = require('node:crypto');
@@ -18,31 +18,31 @@ const { acquireFrame, renewFrame } = require('./wire');
 let lastOwner = randomBytes(8).readBigUInt64BE() >> 1n;
 
 class Acquisition {
-  /** @type {Connection | undefined} where it was sent last */ connection;
+  /** @type {Connection | undefined} the connection used by the last attempt */ connection;
   #pool;
   #params;
   #deadline;
   #signals;
   #isLong;
-  /** Whether a renewal that can shorten the lease went unanswered. */
+  /** Whether a renewal that can shorten the lease got no response. */
   #mayShorten = false;
 
   /** @param {import('./pool').Pool} pool @param {import('./arguments').AcquireParams} params */
   constructor(pool, params) {
     this.#pool = pool;
     this.#params = params;
-    this.#deadline = now() + (params.wait || REQUEST_MS); // duties 1 and 7
+    this.#deadline = now() + (params.wait || REQUEST_MS); // The "one deadline" and "one attempt without a wait" rules.
     this.#signals = params.signal ? [params.signal, pool.closing] : [pool.closing];
     this.#isLong = params.lease > LEASE_AT_ONCE_MS;
   }
 
-  /** Resolves to null if the key is held by another. */
+  /** Resolves to the lock, or to null if others hold the key. */
   async run() {
     const { key, lease } = this.#params;
     this.#throwIfAborted();
     if (this.#isLong) await this.#checkLength();
     const { response, sentAt } = await this.#requestGrant();
-    if (response.op !== 'A') { // duty 6
+    if (response.op !== 'A') { // the "timeout and busy are definite" rule
       this.#throwIfAborted();
       if (response.op === 'T') return null;
       throw new BusyError(`'${key}' was not acquired: ${this.connection?.label} is busy, at one of its limits`, { key });
@@ -63,7 +63,10 @@ class Acquisition {
     if (this.#pool.closing.aborted) throw errorOf(this.#params.key, 'acquired', { failure: failures.CLOSED });
   }
 
-  /** Duty 5. @param {number} leaseEnd */
+  /**
+   * Throws if the deadline or `leaseEnd` has passed (the "release a late grant" rule).
+   * @param {number} leaseEnd
+   */
   #throwIfLate(leaseEnd) {
     const { key } = this.#params;
     this.#throwIfAborted();
@@ -77,7 +80,10 @@ class Acquisition {
     release(this.#pool, key, token, now() + Math.min(lease, this.#isLong ? LEASE_FIRST_MS : REQUEST_MS));
   }
 
-  /** Learns before the wait whether the servers allow so long a lease: they check that ahead of the token. */
+  /**
+   * Checks before the wait that the servers allow this lease. It renews token 0, because servers validate the lease
+   * before the token.
+   */
   async #checkLength() {
     const { key, lease, wait } = this.#params;
     const { failure } = await sendIdempotent(this.#pool, renewFrame(key, 0n, lease),
@@ -88,12 +94,13 @@ class Acquisition {
 
   async #requestGrant() {
     const { key, wait, limit } = this.#params;
-    const lease = this.#isLong ? LEASE_FIRST_MS : this.#params.lease; // duty 9
+    const lease = this.#isLong ? LEASE_FIRST_MS : this.#params.lease; // the "start with a short lease" rule
     const mayRetry = retryPolicy(this.#pool);
     for (;;) {
       const owner = ++lastOwner;
       const request = new Request(
-        (time) => acquireFrame(key, owner, { wait: Math.min(wait, this.#deadline - time), lease, limit }), // duty 2
+        // The "recompute the wait" rule.
+        (time) => acquireFrame(key, owner, { wait: Math.min(wait, this.#deadline - time), lease, limit }),
         this.#deadline, wait > 0 ? 'wait' : 'once');
       this.#pool.submit(request);
       await request.until(this.#deadline, this.#signals);
@@ -105,7 +112,8 @@ class Acquisition {
         await this.#checkInstances();
         continue;
       }
-      const spent = outcome.uncertain || (wait === 0 && !outcome.failure.unsent); // duties 4 and 8
+      // The "never resend an acquire" and "prefer a ready server" rules.
+      const spent = outcome.uncertain || (wait === 0 && !outcome.failure.unsent);
       if (spent || !mayRetry(request, outcome.failure)) throw errorOf(key, 'acquired', outcome);
     }
   }
@@ -117,7 +125,7 @@ class Acquisition {
   }
 
   /**
-   * The deadline has come, or the caller is gone (duty 3).
+   * Cancels an acquire at its deadline or after an abort (the "cancel at the deadline" rule).
    * @param {Request} request
    * @param {bigint} owner
    * @returns {Promise<import('./request').Outcome>}
@@ -137,7 +145,7 @@ class Acquisition {
   }
 
   /**
-   * Sees an aborted acquire to its end, without harm to others on its connection.
+   * Waits for the outcome of an aborted acquire and releases any grant, without closing the shared connection.
    * @param {Request} request
    * @param {Connection} connection
    */
@@ -155,9 +163,10 @@ class Acquisition {
   }
 
   /**
-   * Makes a lease long, or has it count anew after a long wait. Returns the time from which it counts.
+   * Renews a new grant, either to extend it to the full lease or because a long wait left its start time uncertain.
+   * Returns the time from which the lease is counted.
    * @param {bigint} token
-   * @param {number} sentAt of the acquire
+   * @param {number} sentAt when the acquire was sent
    */
   async #renew(token, sentAt) {
     const { key, lease } = this.#params;

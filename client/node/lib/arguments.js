@@ -1,4 +1,4 @@
-// What callers give, checked and with its defaults. Pure.
+// Validates the caller's arguments and fills in defaults. Performs no I/O.
 'use strict';
 
 const { inspect } = require('node:util');
@@ -16,9 +16,14 @@ function invalid(name, rule, value) {
   return new InvalidError(`${name} must be ${rule}, not ${shown}`);
 }
 
-/** A misspelt option would silently mean its default. @param {unknown} options @param {string[]} known */
+/**
+ * Rejects unknown options, so that a misspelled option does not silently get its default.
+ * @param {unknown} options
+ * @param {string[]} known
+ */
 function checkOptions(options, known) {
-  const isPlain = Object.prototype.toString.call(options) === '[object Object]'; // a URL or a signal has no keys
+  // Rejects objects such as a URL or an AbortSignal, which have no enumerable keys to check.
+  const isPlain = Object.prototype.toString.call(options) === '[object Object]';
   if (!options || !isPlain) throw invalid('the options', `an object with ${known.join(', ')}`, options);
   const unknown = Object.keys(options).find((name) => !known.includes(name));
   if (unknown !== undefined) throw new InvalidError(`there is no option '${unknown}' here, only ${known.join(', ')}`);
@@ -33,7 +38,10 @@ function checkKey(key) {
   return key;
 }
 
-/** Numbers are refused: a large one has lost its last digits already. @param {unknown} given */
+/**
+ * Returns the token as a BigInt. Numbers are rejected because a large one has already lost precision.
+ * @param {unknown} given
+ */
 function checkToken(given) {
   const token = typeof given === 'string' && /^\s*\d{1,20}\s*$/.test(given) ? BigInt(given) : given;
   if (typeof token === 'bigint' && token > 0n && token < 2n ** 64n) return token;
@@ -73,7 +81,10 @@ function checkParams(key, options) {
   };
 }
 
-/** Names are cut, never refused. @param {unknown} name */
+/**
+ * Normalizes a holder name. A long name is truncated rather than rejected.
+ * @param {unknown} name
+ */
 function checkName(name) {
   if (typeof name !== 'string') throw invalid('name', 'a string', name);
   return name.replace(/\s+/g, ' ').trim().slice(0, TEXT_MAX / 4);

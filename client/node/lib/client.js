@@ -1,4 +1,4 @@
-// What callers use. index.d.ts has the contract of each method.
+// The public Client class. Its methods are documented in index.d.ts.
 'use strict';
 
 const os = require('node:os');
@@ -76,7 +76,8 @@ class Client {
     if (result.failure) throw errorOf(key, 'renewed', result);
     if (result.response.op === 'N') throw new LostError(`token ${token} does not hold '${key}'`, { key, certain: true });
     if (this.#closed) throw errorOf(key, 'acquired', { failure: CLOSED });
-    if (result.mayShorten) throw unansweredRenewalError(key, 'was renewed, but not adopted'); // others may have the token, too
+    // Other processes that have the token cannot allow for a delayed renewal.
+    if (result.mayShorten) throw unansweredRenewalError(key, 'was renewed, but not adopted');
     const lock = new Lock(this.#pool, params, { token, ...result });
     lock.check();
     return lock;

@@ -1,10 +1,11 @@
-// One connection: it greets its server, matches answers to requests, and notices silence.
+// One connection to a server: performs the handshake, matches responses to requests, and detects timeouts.
 //
 //   opening --pong--> open --retire()--> retired --nothing is awaited--> closed
 //
-// A fault closes it from any state. Nothing but the probe is sent while it is opening: a frozen server
-// still takes bytes, and one with TLS has yet to judge our certificate. If a server at level 3 greets as not
-// ready, an inquiry follows the pong: a renewal of token 0, whose F shows whether the cluster is in quarantine.
+// A failure closes the connection from any state. While it is opening, only the probe is sent, because a frozen server
+// still accepts data and a TLS server has yet to verify the client certificate. If a server at feature level 3 reports
+// that it is not ready, the client renews token 0 after the pong. The FAILED response shows whether the cluster is in
+// quarantine.
 'use strict';
 
 const net = require('node:net');
@@ -22,26 +23,29 @@ const PING = 1n;
 
 class Connection {
   /** @type {'opening' | 'open' | 'retired' | 'closed'} */ state = 'opening';
-  /** Whether its server can decide now. */
+  /** Whether the server reports that it can commit requests. */
   ready = true;
-  /** Whether its server answered the probe with I, and so knows S, L, W and F. */
+  /** Whether the server replied to the probe with INFO, and so supports the S, L, W and F frames (0.2.0 or later). */
   hasInfo = false;
-  /** The id of its cluster; 0: none, or not known. */
+  /** The cluster's instance ID; 0 if absent or not yet known. */
   instance = 0n;
-  /** Whether its TLS handshake takes so long that other servers are tried meanwhile. */
+  /** Whether the TLS handshake is taking so long that other servers are tried in parallel. */
   slow = false;
   established = false;
   hasResponded = false;
   receivedAt = 0;
-  /** @type {Set<Request>} the requests that were sent, and that somebody waits for */ awaited = new Set();
+  /** @type {Set<Request>} sent requests that a caller is still waiting for */ awaited = new Set();
 
-  /** @type {Map<bigint | undefined, {frame: wire.Frame, request: Request}[]>} abandoned ones too, oldest first */
+  /**
+   * All sent requests without a response, including abandoned ones, by ID and oldest first.
+   * @type {Map<bigint | undefined, {frame: wire.Frame, request: Request}[]>}
+   */
   #unanswered = new Map();
   /** @type {Buffer | undefined} */ #unread;
   /** @type {Buffer[]} */ #unwritten = [];
   #alarm = new Alarm(() => (this.established ? this.#watch() : this.#overdue()));
   #level = 0;
-  /** @type {wire.Frame | undefined} while it is unanswered */ #reasonQuery;
+  /** @type {wire.Frame | undefined} the pending query for why the server is not ready */ #reasonQuery;
   #quietSince = 0;
   #pingedAt = -Infinity;
   #pool;
@@ -63,7 +67,7 @@ class Connection {
 
     /** @type {net.Socket} */
     const socket = credentials?.connect(server) ?? net.connect(server.endpoint.port, server.address);
-    this.#socket = socket.unref(); // calls keep the process alive, connections don't
+    this.#socket = socket.unref(); // Pending calls keep the process alive; idle connections must not.
     this.#identity = credentials?.identity ?? 'this client';
     this.#alarm.set(now() + limits.DIAL_MS);
     socket.on('connect', () => {
@@ -84,7 +88,11 @@ class Connection {
     return this.state === 'open' && this.ready;
   }
 
-  /** Takes a request for the next flush(). @param {Request} request @param {number} time now */
+  /**
+   * Buffers a request until the next flush().
+   * @param {Request} request
+   * @param {number} time the current time
+   */
   put(request, time) {
     const frame = request.render(time, this.#level);
     request.frame = frame;
@@ -112,7 +120,10 @@ class Connection {
     if (frames.length > 0) this.#socket.write(frames.length === 1 ? frames[0] : Buffer.concat(frames));
   }
 
-  /** Sends a frame that is no request. @param {wire.Frame} frame */
+  /**
+   * Sends a control frame, for which no caller awaits a response.
+   * @param {wire.Frame} frame
+   */
   write(frame) {
     if (this.state !== 'closed') this.#socket.write(wire.encode(frame));
   }
@@ -123,7 +134,10 @@ class Connection {
     this.write({ op: 'P', id: PING, text: '' });
   }
 
-  /** Pings, or closes the connection if a ping has been unanswered for so long. @param {number} timeout */
+  /**
+   * Sends a ping, or closes the connection if a ping has been unanswered for `timeout` ms.
+   * @param {number} timeout
+   */
   challenge(timeout) {
     if (this.#pingedAt <= this.receivedAt) {
       this.#pingedAt = now();
@@ -133,19 +147,25 @@ class Connection {
     }
   }
 
-  /** Nobody waits for this request any more. A late answer still settles it. @param {Request} request */
+  /**
+   * Stops waiting for a request. A late response still settles it.
+   * @param {Request} request
+   */
   abandon(request) {
     this.awaited.delete(request);
     this.#closeIfDone();
   }
 
-  /** Takes no more requests, and closes after those that are awaited. */
+  /** Stops accepting requests, and closes the connection once no caller is waiting on it. */
   retire() {
     if (this.state !== 'closed') this.state = 'retired';
     this.#closeIfDone();
   }
 
-  /** Closes, and holds it against the server. @param {Failure} failure */
+  /**
+   * Closes the connection and reports the failure to the pool.
+   * @param {Failure} failure
+   */
   fail(failure, { uncertain = true } = {}) {
     if (this.state === 'closed') return;
     const wasRetired = this.state === 'retired';
@@ -153,7 +173,7 @@ class Connection {
     if (!wasRetired) this.#pool.onFailure(this, failure);
   }
 
-  /** @param {Failure} failure for the requests that are unanswered */
+  /** @param {Failure} failure the outcome of all unanswered requests */
   close(failure, { uncertain = true } = {}) {
     this.state = 'closed';
     this.group.connections.delete(this);
@@ -217,7 +237,7 @@ class Connection {
   /** @param {wire.Response | wire.Notification} frame */
   #handleFrame(frame) {
     if (frame.op === 'E') {
-      // A server that knows the probe sends no E while an outcome is open.
+      // A server that sends INFO has responded to every request that it executed before it sends ERROR.
       this.fail(failures.ofError(frame, this.label), { uncertain: !this.hasInfo });
     } else if (frame.op === 'I') {
       const changed = this.ready !== (frame.ready !== 0);
@@ -288,7 +308,7 @@ class Connection {
     }
     const failure = failures.ofReason(response.reason, frame, this.label, this.#identity);
     request.settle({ failure });
-    // A single attempt is refused during any election, which is no reason to leave.
+    // An acquire without a wait fails during any election, so its failure is not a reason to change servers.
     if (failure.leaderless && request.kind !== 'once' && this.usable) {
       this.ready = false;
       this.#pool.onFailure(this, failure);

@@ -1,4 +1,4 @@
-// The client's side of TLS: its certificate, its key, and whom it trusts.
+// The client's TLS credentials: its certificate, private key and trust store.
 'use strict';
 
 const { X509Certificate, createPrivateKey } = require('node:crypto');
@@ -13,13 +13,16 @@ const { InvalidError } = require('./errors');
 
 const PARTS = /** @type {const} */ (['cert', 'key', 'ca']);
 
-/** @param {NonNullable<TlsOptions['ca']>} source @returns {string | URL | undefined} nothing if it is PEM itself */
+/**
+ * @param {NonNullable<TlsOptions['ca']>} source
+ * @returns {string | URL | undefined} the path, or undefined if `source` is PEM data
+ */
 function pathOf(source) {
   return source instanceof URL || (typeof source === 'string' && !source.includes('-----BEGIN')) ? source : undefined;
 }
 
 /**
- * Does something with one of the three, and names that one if it fails.
+ * Calls `use` with the cert, key or ca option. If `use` throws, throws an InvalidError that names the option.
  * @template T
  * @param {TlsOptions} sources
  * @param {keyof TlsOptions} name
@@ -31,7 +34,7 @@ function withSource(sources, name, use) {
   try {
     return use(source);
   } catch (error) {
-    // A long "path" may be a key in the wrong form, which must not get into a log.
+    // Omit a long "path" from the message: it may be a private key in the wrong format, which must not be logged.
     const path = String(pathOf(source) ?? '');
     const { syscall, code } = /** @type {NodeJS.ErrnoException} */ (error);
     const wanted = name === 'key' ? 'private key without a passphrase' : 'certificate';
@@ -40,7 +43,10 @@ function withSource(sources, name, use) {
   }
 }
 
-/** The name that servers know a certificate by: its first URI or DNS name, else its CN. @param {X509Certificate} cert */
+/**
+ * Returns the identity that servers derive from a certificate: its first URI or DNS name, or else its CN.
+ * @param {X509Certificate} cert
+ */
 function identityOf(cert) {
   const first = /(?:^|, )(?:URI|DNS):([^,]+)/.exec(cert.subjectAltName ?? '')?.[1];
   /** @type {string | undefined} */
@@ -54,7 +60,11 @@ class Credentials {
   #loaded = '';
   #sources;
 
-  /** Returns nothing for plain TCP. @param {boolean | TlsOptions | undefined} option @param {NodeJS.ProcessEnv} env */
+  /**
+   * Creates credentials from the `tls` option and the environment. Returns undefined for plain TCP.
+   * @param {boolean | TlsOptions | undefined} option
+   * @param {NodeJS.ProcessEnv} env
+   */
   static from(option, env) {
     if (option === false) return undefined;
     const given = option === true || option === undefined ? {} : option;
@@ -70,7 +80,8 @@ class Credentials {
   constructor(sources) {
     this.#sources = sources;
     this.#load();
-    for (const name of PARTS) { // they are read again, perhaps after a chdir
+    // Make the paths absolute, because the files are read again later, possibly after a chdir.
+    for (const name of PARTS) {
       const source = sources[name];
       if (typeof source === 'string' && pathOf(source)) sources[name] = resolve(source);
     }
@@ -81,14 +92,14 @@ class Credentials {
     try {
       this.#load();
     } catch {
-      // The files are being replaced, or were replaced badly: those that worked stay in use.
+      // The files are invalid or in the middle of being replaced. Keep using the previous ones.
     }
     return tls.connect({
       host: address,
       port,
       servername: net.isIP(host) ? undefined : host,
       secureContext: this.#context,
-      rejectUnauthorized: true, // whatever NODE_TLS_REJECT_UNAUTHORIZED says
+      rejectUnauthorized: true, // overrides NODE_TLS_REJECT_UNAUTHORIZED
     });
   }
 

@@ -1,4 +1,4 @@
-// The errors that callers see, and their words. index.d.ts says what each one means.
+// The public error classes. They are documented in index.d.ts.
 'use strict';
 
 /** @import * as api from '../index' */
@@ -41,7 +41,10 @@ class LostError extends LoquetError {
   }
 }
 
-/** Keys, names and a server's words end up in terminals and logs. @param {string} text */
+/**
+ * Escapes control characters, because keys, names and server messages end up in terminals and logs.
+ * @param {string} text
+ */
 function printable(text) {
   return String(text).replace(/[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);

@@ -1,16 +1,16 @@
-// Why a request got no answer, or was not done, and what may follow from it. Pure.
+// Describes why a request got no response or was not executed, and whether it may be retried. Performs no I/O.
 'use strict';
 
 const { ClosedError, DeniedError, InvalidError, TlsError, UnavailableError } = require('./errors');
 
 /**
  * @typedef {object} Failure
- * @property {typeof import('./errors').LoquetError} type the error, if the request certainly was not done
+ * @property {typeof import('./errors').LoquetError} type the error class, if the request was definitely not executed
  * @property {string} text
- * @property {'again' | 'elsewhere' | 'never'} retry until the deadline, once at each server, or not at all
- * @property {boolean} [leaderless] the server lives, but can't decide
+ * @property {'again' | 'elsewhere' | 'never'} retry retry until the deadline, once per server, or not at all
+ * @property {boolean} [leaderless] the server is reachable, but not ready
  * @property {boolean} [quarantined] the cluster accepts only releases
- * @property {boolean} [unsent] it never left, although it had a connection
+ * @property {boolean} [unsent] the request was assigned to a connection, but never written
  * @property {unknown} [cause]
  */
 
@@ -46,7 +46,7 @@ const quarantine = (server) => ({
   quarantined: true,
 });
 
-/** @type {Failure} an acquire was not sent: see instances.js */
+/** @type {Failure} marks an acquire that was not sent; see instances.js */
 const INSTANCE_CONFLICT = { ...unreachable('the connections lead to two cluster instances'), unsent: true };
 
 /** @type {(server: string) => Failure} */
@@ -58,10 +58,10 @@ const tooOld = (server) => ({
 });
 
 /**
- * @param {number} reason of an F
+ * @param {number} reason the reason in a FAILED frame
  * @param {import('./wire').Frame} request
  * @param {string} server
- * @param {string} identity the name in our certificate
+ * @param {string} identity the name in the client's certificate
  */
 function ofReason(reason, { op, text }, server, identity) {
   switch (reason) {
@@ -75,7 +75,7 @@ function ofReason(reason, { op, text }, server, identity) {
   }
 }
 
-/** @param {{code: number, text: string}} notice an E @param {string} server */
+/** @param {{code: number, text: string}} notification an ERROR frame @param {string} server */
 function ofError({ code, text }, server) {
   switch (code) {
     case 6: return stopping(server);
@@ -86,7 +86,7 @@ function ofError({ code, text }, server) {
   }
 }
 
-/** @type {[RegExp, string][]} by OpenSSL's words, as the codes of Node.js differ between its versions */
+/** @type {[RegExp, string][]} matched against OpenSSL's messages, because error codes vary between Node.js versions */
 const ALERTS = [
   [/alert certificate expired/, 'refuses our certificate: it has expired'],
   [/alert certificate revoked/, 'refuses our certificate: it is revoked'],
@@ -98,7 +98,7 @@ const ALERTS = [
   [/wrong version number|packet length too long/, 'does not speak TLS'],
 ];
 
-/** @param {NodeJS.ErrnoException} error of a socket @param {string} server */
+/** @param {NodeJS.ErrnoException} error a socket error @param {string} server */
 function ofSocket(error, server) {
   const alert = ALERTS.find(([pattern]) => pattern.test(error.message));
   if (alert) return insecure(`${server} ${alert[1]}`, error);

@@ -1,4 +1,4 @@
-// Who holds a lock, as data and in words.
+// Decodes holder information, and formats it for error messages.
 'use strict';
 
 const { HeldError } = require('./errors');
@@ -37,7 +37,8 @@ function describe({ holder, holders, waiters }) {
 }
 
 /**
- * Asks the server that has just refused a lock who holds it. Whatever becomes of that, the refusal stands.
+ * Builds a HeldError, asking the server that just refused the acquire who holds the key. If that query fails, the error
+ * has no holder.
  * @param {string} key
  * @param {import('./connection').Connection | undefined} connection
  */

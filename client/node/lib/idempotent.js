@@ -1,4 +1,4 @@
-// Requests that may be sent twice without harm: releases, renewals and questions.
+// Idempotent requests, which are safe to resend: releases, renewals and queries.
 'use strict';
 
 const { UnknownError } = require('./errors');
@@ -16,8 +16,8 @@ const { renewFrame } = require('./wire');
  */
 
 /**
- * With `doubt` a copy of the request went unanswered: it may have been done, or may be yet. With `stray` that
- * copy was a K or L with a lease, so it may replace a later renewal.
+ * `uncertain` means that an attempt got no response, so it may have been executed, or may still be. `mayShorten` means
+ * that this attempt was a plain renewal (K or L) with a lease, so it may override a later renewal.
  * @typedef {({response: Response, sentAt: number, failure?: undefined} | {response?: undefined, failure: Failure})
  *   & {uncertain: boolean, mayShorten: boolean}} Result
  */
@@ -25,7 +25,10 @@ const { renewFrame } = require('./wire');
 /** @param {AbortSignal[]} signals */
 const anyAborted = (signals) => signals.some((signal) => signal.aborted);
 
-/** Returns what decides for one call whether a fault allows another try. @param {Pool} pool */
+/**
+ * Returns a function that decides whether one call may retry after a failure.
+ * @param {Pool} pool
+ */
 function retryPolicy(pool) {
   let refusals = 0;
   return (/** @type {Request} */ { connection, deadline }, /** @type {Failure} */ { retry }) => {
@@ -38,10 +41,11 @@ function retryPolicy(pool) {
 }
 
 /**
- * Gives a server a third of the time that is left. The only server keeps the request as long as it answers pings.
+ * Sends a request once, and gives the server a third of the remaining time to respond. If there is only one server,
+ * keeps waiting as long as it responds to pings.
  * @param {Pool} pool
  * @param {Request} request
- * @param {{signals: AbortSignal[], resend: boolean}} options without `resend` the server has all the time
+ * @param {{signals: AbortSignal[], resend: boolean}} options if `resend` is false, waits until the deadline
  * @returns {Promise<Outcome>}
  */
 async function attempt(pool, request, { signals, resend }) {
@@ -69,11 +73,11 @@ async function attempt(pool, request, { signals, resend }) {
 }
 
 /**
- * Sends a frame until it is answered, refused for good, or out of time. Never rejects.
+ * Sends a frame, retrying until it gets a response, fails permanently, or times out. Never rejects.
  * @param {Pool} pool
  * @param {Frame | ((level: number) => Frame)} frame
  * @param {{deadline?: number, signals?: AbortSignal[], kind?: 'once' | 'persistent', resend?: boolean}} options
- *   `resend`: whether a copy that may have been done is followed by another
+ *   `resend`: whether to retry after an attempt that may have been executed
  * @returns {Promise<Result>}
  */
 async function sendIdempotent(pool, frame, {
@@ -90,14 +94,14 @@ async function sendIdempotent(pool, frame, {
     if (outcome.uncertain && request.frame?.lease && request.frame.op !== 'X') mayShorten = true;
     const over = anyAborted(signals) || (uncertain && !resend);
     if (over || !mayRetry(request, outcome.failure)) return { failure: outcome.failure, uncertain, mayShorten };
-    if (outcome.failure.leaderless) kind = 'persistent'; // an election does not take long
+    if (outcome.failure.leaderless) kind = 'persistent'; // Elections are short, so keep trying.
   }
 }
 
 /**
- * Renews with X where the server knows it, so that a delayed copy shortens nothing. With `shorten`, the answer X
- * is followed by one K or L, which is never resent. With `capped`, servers below level 3 are asked for the lease
- * that the lock has.
+ * Renews a lease. Uses extend-only (X) if the server supports it, so that a delayed duplicate cannot shorten the lease.
+ * With `shorten`, if extend-only leaves a longer lease in place, one plain renewal (K or L) follows and is never
+ * resent. With `capped`, servers below feature level 3 are asked for the lease that the lock already has.
  * @param {Pool} pool
  * @param {{key: string, token: bigint, lease: number, shorten?: boolean, capped?: boolean}} renewal
  * @param {{deadline?: number, signals?: AbortSignal[]}} options
@@ -112,7 +116,7 @@ async function renew(pool, { key, token, lease, shorten, capped }, { deadline = 
   return { ...second, uncertain: first.uncertain || second.uncertain, mayShorten: first.mayShorten || second.mayShorten };
 }
 
-/** @param {string} key @param {string} what was done all the same, or was not */
+/** @param {string} key @param {string} what the outcome, such as 'was not detached' */
 function unansweredRenewalError(key, what) {
   return new UnknownError(`'${key}' ${what}: an unanswered renewal may still arrive and shorten the lease`, { key });
 }

@@ -1,5 +1,5 @@
-// Refuses acquires while live connections lead to two cluster instances, which would grant the same keys
-// independently. One connection may be a dead leftover of an instance that was replaced, so all are pinged first.
+// Refuses acquires while live connections lead to two cluster instances, which would grant the same keys independently.
+// All connections are pinged first, because one may be a dead connection to a replaced instance.
 'use strict';
 
 const { setTimeout: sleep } = require('node:timers/promises');
@@ -11,7 +11,10 @@ const { now } = require('./time');
 
 const POLL_MS = 5;
 
-/** Describes two connections with different instance ids, if there are any. @param {Connection[]} connections */
+/**
+ * Returns a failure that names two connections with different instance IDs, or undefined if all IDs agree.
+ * @param {Connection[]} connections
+ */
 function conflict(connections) {
   const known = connections.filter(({ instance }) => instance !== 0n);
   const other = known.find(({ instance }) => instance !== known[0].instance);
@@ -22,9 +25,10 @@ function conflict(connections) {
 }
 
 /**
- * Closes dead connections. Resolves to nothing once the ids agree, else to why no acquire may be sent.
+ * Pings all connections and closes the dead ones. Resolves to undefined once the instance IDs agree, or else to the
+ * failure that prevents acquires.
  * @param {import('./pool').Pool} pool
- * @param {() => boolean} isOver whether the caller has no more time
+ * @param {() => boolean} isOver returns true when the caller has run out of time
  */
 async function checkInstances(pool, isOver) {
   const began = now();

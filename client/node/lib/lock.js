@@ -1,7 +1,7 @@
-// A lock that is held: it renews its lease, and tells the work when it is lost.
+// An acquired lock. It renews its lease, and notifies the application if it is lost.
 //
-// It ends once: it is released, detached, or lost. It is lost when a server says so, or when the clock does.
-// Whoever asks is answered by the clock, not by a timer, which a blocked event loop would hold up.
+// A lock ends exactly once, by being released, detached or lost. It is lost when a server reports so or when its lease
+// expires. `held` reads the clock instead of relying on a timer, which a blocked event loop would delay.
 'use strict';
 
 const { checkLease, checkOptions } = require('./arguments');
@@ -10,14 +10,15 @@ const { InvalidError, LostError } = require('./errors');
 const { LEASE_SHARE, RENEW_MAX_MS, RENEW_RETRY_MAX_MS, REQUEST_MS, WAKE_MS } = require('./limits');
 const { Alarm, now, onAbort } = require('./time');
 
-/** @type {typeof Symbol.asyncDispose} before Node.js 18.18, the symbol that compilers fall back on */
+/** @type {typeof Symbol.asyncDispose} before Node.js 18.18, the fallback symbol that transpilers use */
 const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
 
 const NOT_HELD = 'its lease has ended, or it was released by somebody else';
 
 /**
- * When a lock counts as lost. That leaves the work a tenth of the lease, a second at most, to stop.
- * @param {number} sentAt when the request left that began the lease
+ * Returns the time at which a lock is declared lost. This leaves the application a tenth of the lease, at most one
+ * second, to stop its work.
+ * @param {number} sentAt when the request that started the lease was sent
  * @param {number} lease
  */
 function endOfLease(sentAt, lease) {
@@ -30,17 +31,17 @@ class Lock {
   #renews;
   #endsAt = 0;
   #renewAt = 0;
-  /** The shortest lease of a renewal that went unanswered. It may yet arrive, and replace a later one. */
+  /** The shortest lease among unanswered renewals. Such a renewal may still arrive and override a later one. */
   #unansweredLease = Infinity;
-  /** Whether the servers have come to refuse a lease of this length, except to those who have it. */
+  /** Whether max_lease was lowered below this lease, so that renewals must ask for the lease the lock already has. */
   #capped = false;
   #ended = false;
   #detached = false;
-  /** Whether an earlier release went unanswered, so that a later one may find its work done. */
+  /** Whether an earlier release got no response, so that a retry may find the lock already released. */
   #unansweredRelease = false;
   /** @type {LostError | undefined} */ #loss;
   /** @type {import('./failures').Failure | undefined} why the latest renewal failed */ #failure;
-  /** @type {AbortController | undefined} for the work; made on demand, as it costs more than all the rest */ #work;
+  /** @type {AbortController | undefined} backs `signal`; created lazily because it is expensive */ #work;
   /** @type {{done: Promise<unknown>, stop: AbortController} | undefined} */ #renewal;
   /** @type {ReturnType<typeof release> | undefined} */ #release;
   #alarm = new Alarm(() => this.#tick());
@@ -81,7 +82,7 @@ class Lock {
     return this.#work.signal;
   }
 
-  /** A getter, so that `({ token, check }) => ...` works. */
+  /** This is a getter so that destructuring, as in `({ token, check }) => ...`, works. */
   get check() {
     return () => {
       if (this.held) return;
@@ -109,36 +110,39 @@ class Lock {
     if (this.#loss) return false;
     if (result.response) return result.response.op === 'R';
     this.#unansweredRelease ||= result.uncertain;
-    this.#release = undefined; // so that it can be tried again
+    this.#release = undefined; // lets the caller retry the release
     throw errorOf(this.key, 'released', result);
   }
 
   async detach() {
-    while (this.#renewal) await this.#renewal.done; // it must not arrive after one of the next holder
+    // A pending renewal must not arrive after the next holder's renewal.
+    while (this.#renewal) await this.#renewal.done;
     this.check();
-    if (this.#unansweredLease < Infinity) throw unansweredRenewalError(this.key, 'was not detached'); // the next holder would not know
+    // The next holder could not allow for the delayed renewal.
+    if (this.#unansweredLease < Infinity) throw unansweredRenewalError(this.key, 'was not detached');
     this.#end();
     this.#detached = true;
     return this.token;
   }
 
-  /** A release that fails is no failure of the work: that was done under the lock, which ends with its lease. */
+  /** Ignores a failed release: the work was done under the lock, and the lease will expire. */
   async [asyncDispose]() {
-    if (this.held || (this.#release && !this.#loss)) { // the work may have released it, and not looked at the result
+    // The application may have called release() and ignored the result.
+    if (this.held || (this.#release && !this.#loss)) {
       const { response, uncertain } = await this.#releaseOnce();
       if (response?.op === 'N' && !uncertain && !this.#unansweredRelease) this.#lose(NOT_HELD, { certain: true });
     } else if (this.#loss?.certain === false) {
-      this.#releaseOnce(); // not awaited: the servers are probably out of reach
+      this.#releaseOnce(); // Not awaited, because the servers are probably unreachable.
     }
     if (this.#loss) throw this.#loss;
   }
 
   /**
-   * Runs work under a lock, and releases it once the work has settled.
+   * Runs `work` under a lock, and releases the lock once `work` has settled.
    * @template T
    * @param {Lock} lock
    * @param {(lock: Lock) => T} work
-   * @param {AbortSignal | undefined} signal passed on to the work
+   * @param {AbortSignal | undefined} signal forwarded to `lock.signal`
    * @returns {Promise<Awaited<T>>}
    */
   static async guard(lock, work, signal) {
@@ -156,7 +160,7 @@ class Lock {
       throw error;
     } finally {
       forget?.();
-      await lock[asyncDispose](); // a loss goes before whatever the work returned or threw
+      await lock[asyncDispose](); // A LostError takes precedence over whatever `work` returned or threw.
     }
   }
 
@@ -203,7 +207,8 @@ class Lock {
   /** @param {number} lease */
   #renewFor(lease, { shorten = false } = {}) {
     const before = this.#endsAt;
-    this.#endsAt = Math.min(before, endOfLease(now(), lease)); // a shorter lease may count before we hear of it
+    // A shorter lease may take effect before the response arrives.
+    this.#endsAt = Math.min(before, endOfLease(now(), lease));
     const capped = this.#capped && lease === this.#lease;
     const renewal = { key: this.key, token: this.token, lease, shorten, capped };
     const deadline = Math.min(now() + REQUEST_MS, this.#endsAt);

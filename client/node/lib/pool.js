@@ -1,7 +1,8 @@
-// Brings requests to a server that can decide. Acquires that wait have connections of their own, a few on
-// each; all else is pipelined over one. Events only change state; dispatch() acts on it, once for a batch.
+// The connection pool, which routes requests to a ready server. Waiting acquires use dedicated connections, a few per
+// connection. All other requests are pipelined on one connection. Event handlers only update state, and #dispatch()
+// then acts once for the whole batch.
 //
-// A connection whose server has no leader stays open, so that whoever first says that it has one is asked at once.
+// A connection to a server without a leader stays open, so that the first server to become ready is used immediately.
 'use strict';
 
 const { Connection } = require('./connection');
@@ -40,7 +41,7 @@ class Pool {
     this.servers = new Servers(endpoints, () => this.dispatchSoon());
     this.name = name;
     this.credentials = credentials;
-    /** Aborted when close() begins. */
+    /** Aborted when close() starts. */
     this.closing = this.#closer.signal;
     onAbort(this.closing, () => this.#refuse(this.#waits, failures.CLOSED));
   }
@@ -56,13 +57,19 @@ class Pool {
     this.dispatchSoon();
   }
 
-  /** Takes back a request that was not sent, and returns why it was not. @param {Request} request */
+  /**
+   * Removes an unsent request from the queue. Returns a failure that explains why it was not sent.
+   * @param {Request} request
+   */
   withdraw(request) {
     for (const { queue } of this.#groups) queue.delete(request);
     return this.servers.explain();
   }
 
-  /** Sends further requests over another connection, to another server if there is one. @param {Connection} from */
+  /**
+   * Retires a connection, so that later requests use a new one, to another server if there is one.
+   * @param {Connection} from
+   */
   failOver(from) {
     if (from.usable && this.servers.count > 1) this.servers.next();
     from.retire();
@@ -70,7 +77,7 @@ class Pool {
   }
 
   /**
-   * Has close() wait for some work, whose failure need not be handled.
+   * Makes close() wait for `work`, and marks a rejection of `work` as handled.
    * @template T
    * @param {Promise<T>} work
    */
@@ -99,26 +106,29 @@ class Pool {
     return this.#groups.flatMap((group) => [...group.connections]);
   }
 
-  /** Whether the connections lead to two cluster instances. */
+  /** Returns whether the connections lead to two cluster instances. */
   hasConflict() {
     this.#mayConflict &&= conflict(this.connections()) !== undefined;
     return this.#mayConflict;
   }
 
-  /** The key of some queued request; empty if there is none. */
+  /** Returns the key of any queued request, or '' if there is none. */
   queuedKey() {
     const time = now();
     const queued = this.#groups.flatMap(({ queue }) => [...queue]);
     return queued.map((request) => request.render(time, 0).text).find(Boolean) ?? '';
   }
 
-  // ---- What connections report.
+  // ---- Events from connections.
 
   onInstance() {
     this.#mayConflict = true;
   }
 
-  /** Its server is not ready, but may accept releases. @param {Connection} connection */
+  /**
+   * Sends the queued releases to a server that is not ready but may accept them, as it does in quarantine.
+   * @param {Connection} connection
+   */
   onQuarantine(connection) {
     const { queue } = this.#immediate;
     const time = now();
@@ -145,11 +155,15 @@ class Pool {
     if (connection.group.queue.size > 0) this.dispatchSoon();
   }
 
-  /** It was closed, or its server can't decide. @param {Connection} connection @param {Failure} failure */
+  /**
+   * Handles a connection that has closed or whose server is not ready.
+   * @param {Connection} connection
+   * @param {Failure} failure
+   */
   onFailure(connection, failure) {
     const { servers } = this;
     const { server, group } = connection;
-    // That an old connection broke does not say that a new one would.
+    // A broken established connection does not count against the server, because a new connection may succeed.
     if (!connection.established || connection.state === 'open') servers.recordFailure(server, failure);
     if (server === servers.current) {
       if (servers.confirmed && this.credentials) this.#waits.notBefore = now() + Math.random() * limits.JITTER_MS;
@@ -157,7 +171,7 @@ class Pool {
       else if (connection.generation === servers.generation || servers.confirmed) servers.nextAfterFailure();
     }
     connection.hasResponded = false;
-    if (connection.state === 'open') { // one is enough to hear when the server is ready again
+    if (connection.state === 'open') { // One connection is enough to learn when the server is ready again.
       for (const other of group.connections) {
         if (other !== connection && other.server === server && other.established && !other.ready) other.retire();
       }
@@ -172,14 +186,18 @@ class Pool {
       this.#scheduled = false;
       this.#dispatch();
     };
-    // Sockets are read between two immediates. An acquire on a connection that has ended would be unknown.
+    // Wait for two immediates, so that the event loop polls the sockets in between. An acquire sent on a connection
+    // that is already closed would have an unknown outcome.
     if (now() - this.#receivedAt > limits.STALE_MS) setImmediate(() => setImmediate(run));
     else process.nextTick(run);
   }
 
-  // ---- Acting.
+  // ---- Dispatching and dialing.
 
-  /** Only connections to the current server stay in use; but a wrong new certificate must not cost those that work. */
+  /**
+   * Retires connections to servers other than the current one. Working connections are kept if new ones fail TLS, so
+   * that installing a bad certificate does not break them.
+   */
   #onServerChange() {
     const { current, confirmed } = this.servers;
     for (const connection of this.connections()) {
@@ -223,7 +241,8 @@ class Pool {
       for (const request of queue) {
         if (waits && connection.awaited.size >= limits.WAITS_MAX) break;
         queue.delete(request);
-        if (time < request.deadline) connection.put(request, time); // else its alarm is about to ring
+        // Skip an expired request; its timer is about to fire.
+        if (time < request.deadline) connection.put(request, time);
       }
       connection.flush();
       if (queue.size === 0) return;

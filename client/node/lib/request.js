@@ -1,4 +1,4 @@
-// One try to get one frame answered: queued in the pool, then sent on a connection, then settled.
+// One attempt to send a frame and get its response. It is queued in the pool, sent on a connection, then settled.
 'use strict';
 
 const { Alarm, onAbort } = require('./time');
@@ -9,25 +9,25 @@ const { Alarm, onAbort } = require('./time');
  */
 
 /**
- * With `doubt` the request may have been done all the same.
+ * `uncertain` means that the request may have been executed despite the failure.
  * @typedef {{response: Response, failure?: undefined, uncertain?: undefined}
  *   | {response?: undefined, failure: Failure, uncertain?: boolean}} Outcome
  */
 
 class Request {
-  /** @type {import('./connection').Connection | undefined} set as soon as a byte may have left */ connection;
+  /** @type {import('./connection').Connection | undefined} set once any byte may have been sent */ connection;
   /** @type {Outcome | undefined} */ outcome;
   /** @type {(() => void) | undefined} */ onSettled;
-  /** @type {Frame | undefined} as it was sent */ frame;
+  /** @type {Frame | undefined} the frame that was sent */ frame;
   sentAt = 0;
-  /** How many failures the pool had seen when this was queued. */
+  /** The value of `servers.failureCount` when this request was queued. */
   since = 0;
 
   /**
-   * @param {(now: number, level: number) => Frame} render makes the frame for a server at that level; no side effects
+   * @param {(now: number, level: number) => Frame} render builds the frame for a feature level; has no side effects
    * @param {number} deadline
-   * @param {'wait' | 'once' | 'persistent'} kind 'wait' goes over connections for waits;
-   *   'once' is over when each server was tried, while the others look for one until their deadline
+   * @param {'wait' | 'once' | 'persistent'} kind 'wait' uses the connections for waiting acquires.
+   *   'once' fails after every server has been tried. The other kinds keep trying until the deadline.
    */
   constructor(render, deadline, kind) {
     this.render = render;
@@ -42,7 +42,7 @@ class Request {
   }
 
   /**
-   * Waits until there is an outcome, the time has come, or one of the signals is aborted.
+   * Waits until the request is settled, `time` is reached, or one of the signals is aborted.
    * @param {number} time
    * @param {AbortSignal[]} signals
    * @returns {Promise<void>}

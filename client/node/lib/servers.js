@@ -1,5 +1,5 @@
-// Whose turn it is. One server is chosen at random and kept while it works; then the next, in rounds,
-// with a growing pause after each round in which all failed. Every address of a name counts as a server.
+// Selects the current server. The first is chosen at random and kept while it works. After a failure the servers are
+// tried round-robin, with exponential backoff after each failed round. Every address of a host name counts as a server.
 'use strict';
 
 const dns = require('node:dns');
@@ -17,10 +17,10 @@ const { now } = require('./time');
 /**
  * @typedef {object} Server
  * @property {Endpoint} endpoint
- * @property {string} address empty while its name has none
- * @property {Failure} [failure] the latest, unless it has worked since
- * @property {number} failureNumber the number of its latest failure
- * @property {number} refusedUntil it is not dialled before, since TLS failed
+ * @property {string} address empty until the host name is resolved
+ * @property {Failure} [failure] the last failure, unless the server has been ready since
+ * @property {number} failureNumber the value of `failureCount` at the last failure
+ * @property {number} refusedUntil after a TLS failure, the server is not dialed before this time
  */
 
 /** @type {(endpoint: Endpoint, address: string) => Server} */
@@ -30,9 +30,9 @@ const newServer = (endpoint, address) => ({ endpoint, address, failureNumber: 0,
 const anyOf = (servers) => servers[Math.floor(Math.random() * servers.length)];
 
 class Servers {
-  /** Grows whenever another server's turn begins, so that many connections that fail together count once. */
+  /** Incremented whenever the current server changes, so that connections that fail together count only once. */
   generation = 0;
-  /** Whether the current server has said in this turn that it is ready. */
+  /** Whether the current server has reported that it is ready since it was selected. */
   confirmed = false;
   failureCount = 0;
   pausedUntil = 0;
@@ -42,7 +42,7 @@ class Servers {
   #all;
   #onChange;
 
-  /** @param {Endpoint[]} endpoints @param {() => void} onChange called when a name was looked up */
+  /** @param {Endpoint[]} endpoints @param {() => void} onChange called after each DNS lookup */
   constructor(endpoints, onChange) {
     this.#all = endpoints.map((endpoint) => newServer(endpoint, net.isIP(endpoint.host) ? endpoint.host : ''));
     this.#onChange = onChange;
@@ -53,7 +53,10 @@ class Servers {
     return this.#all.length;
   }
 
-  /** @param {Server} server it is ready */
+  /**
+   * Selects a server that has reported that it is ready.
+   * @param {Server} server it is ready
+   */
   use(server) {
     if (server !== this.current) this.generation++;
     this.current = server;
@@ -62,13 +65,20 @@ class Servers {
     server.failure = undefined;
   }
 
-  /** Only an answer to a request ends the pauses: a server may greet well and then fail every time. */
+  /**
+   * Resets the backoff after a successful request. A handshake is not enough, because a server may complete handshakes
+   * and still fail every request.
+   */
   succeeded() {
     this.#failedInRound = 0;
     this.#backoff = BACKOFF_MIN_MS;
   }
 
-  /** Notes that a server can't be asked. @param {Server} server @param {Failure} failure */
+  /**
+   * Records that a server is unusable.
+   * @param {Server} server
+   * @param {Failure} failure
+   */
   recordFailure(server, failure) {
     server.failure = failure;
     server.failureNumber = ++this.failureCount;
@@ -90,18 +100,21 @@ class Servers {
     for (const { endpoint } of this.#all) this.lookUp(endpoint);
   }
 
-  /** @param {number} failureCount an earlier value of the member of that name */
+  /** @param {number} failureCount an earlier value of `this.failureCount` */
   allFailedSince(failureCount) {
     return this.#all.every((server) => server.failureNumber > failureCount || server.refusedUntil > now());
   }
 
-  /** Of each endpoint. Its other addresses may be dead, like one of localhost. */
+  /**
+   * Returns whether TLS has failed with every endpoint. An endpoint's other addresses may be unreachable, as is common
+   * for localhost.
+   */
   allRefuseTls() {
     const refusing = new Set(this.#all.filter(({ failure }) => failure?.type === TlsError).map(({ endpoint }) => endpoint));
     return this.#all.every(({ failure, endpoint }) => failure && !failure.leaderless && refusing.has(endpoint));
   }
 
-  /** The fault that explains best why nothing can be sent. */
+  /** Returns the failure that best explains why no request can be sent. */
   explain() {
     const known = this.#all.flatMap(({ failure }) => failure ?? []);
     const best = known.find((failure) => failure.quarantined) ?? known.find((failure) => failure.leaderless)
@@ -110,7 +123,10 @@ class Servers {
     return this.allRefuseTls() ? best : failures.unreachable(best.text, best.cause);
   }
 
-  /** Runs beside all else, so a resolver that hangs stops no renewal. @param {Endpoint} endpoint */
+  /**
+   * Resolves a host name in the background, so that a hung resolver does not block renewals.
+   * @param {Endpoint} endpoint
+   */
   lookUp(endpoint) {
     if (net.isIP(endpoint.host) || this.#lookingUp.has(endpoint)) return;
     this.#lookingUp.add(endpoint);
@@ -119,14 +135,14 @@ class Servers {
       const old = this.#all.filter((server) => server.endpoint === endpoint);
       if (!error && found.length > 0) {
         this.#replace(old, [...new Set(found.map(({ address }) => address))].slice(0, ENDPOINTS_MAX));
-      } else if (!old[0].address) { // else the name keeps the addresses that it had
+      } else if (!old[0].address) { // If a resolved name fails to resolve again, it keeps its old addresses.
         this.recordFailure(old[0], failures.unreachable(`no address for host '${endpoint.host}' (${error?.code})`, error));
       }
       this.#onChange();
     });
   }
 
-  /** @param {Server[]} old those of one endpoint @param {string[]} addresses */
+  /** @param {Server[]} old the current servers of one endpoint @param {string[]} addresses */
   #replace(old, addresses) {
     const added = addresses.filter((address) => !old.some((server) => server.address === address));
     const servers = old.filter(({ address }) => addresses.includes(address))

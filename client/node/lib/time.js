@@ -1,13 +1,13 @@
-// The clock of leases and deadlines, and the two things that end a wait: alarms and signals.
+// The clock for leases and deadlines, and helpers for timers and abort signals.
 'use strict';
 
 const os = require('node:os');
 const { performance } = require('node:perf_hooks');
 
-/** Less than this between two clocks is noise. */
+/** Smaller differences between two clocks are treated as noise. */
 const JUMP_MS = 50;
 
-/** NaN where a sandbox does not tell. */
+/** Returns the system uptime in ms, or NaN if a sandbox denies access to it. */
 function uptime() {
   try {
     return os.uptime() * 1000;
@@ -21,8 +21,9 @@ let wallAhead = Date.now() - performance.now();
 let uptimeAhead = uptime() - performance.now();
 
 /**
- * Monotonic milliseconds that go on while the machine sleeps, as leases do. The wall clock is cheap
- * to read and shows that something happened; the uptime tells sleep from a clock that was set.
+ * Returns monotonic milliseconds, including time that the machine was suspended, because leases keep running then. A
+ * jump of the wall clock, which is cheap to read, triggers a check of the uptime. The uptime distinguishes a suspend
+ * from a change of the wall clock.
  */
 function now() {
   const awake = performance.now();
@@ -38,8 +39,8 @@ function now() {
 }
 
 /**
- * A timer that is never early, and lets sockets be read before it rings. After a blocked event loop,
- * a plain one would call a server silent whose answer came long ago.
+ * A timer that never fires early, and lets the event loop read sockets before the callback runs. After a blocked event
+ * loop, a plain timer would report a timeout even though the response had long since arrived.
  */
 class Alarm {
   keepsProcess = false;
@@ -56,7 +57,7 @@ class Alarm {
     return this.#timer !== undefined;
   }
 
-  /** @param {number} at a time of now() */
+  /** @param {number} at when to fire, on the scale of now() */
   set(at) {
     this.clear();
     this.#timer = setTimeout(() => {
@@ -85,8 +86,8 @@ function notifyListeners() {
 }
 
 /**
- * Listens to a signal, and returns what ends that. Any number of calls count as one listener,
- * since Node.js warns of a leak from the eleventh on.
+ * Calls `listener` when `signal` is aborted, and returns a function that unsubscribes. All subscriptions share one
+ * event listener, because Node.js warns of a leak when there are more than ten.
  * @param {AbortSignal} signal
  * @param {() => void} listener
  */

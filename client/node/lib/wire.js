@@ -1,4 +1,4 @@
-// Frames as bytes (docs/protocol.md). Pure: no socket, no clock.
+// Encodes and decodes the frames of docs/protocol.md. Uses no sockets and no clock.
 'use strict';
 
 const { TEXT_MAX } = require('./limits');
@@ -8,8 +8,8 @@ const PROBE = 0x6c6f717565743f32n; // "loquet?2"
 const PROBE_3 = 0x6c6f717565743f33n; // "loquet?3"
 
 /**
- * `id` is what ties an answer to its request: an owner, a token, a nonce or an index.
- * `text` is the key, in frames that have one.
+ * `id` matches a response to its request. It is an owner ID, token, nonce or holder index. `text` is the key, in frames
+ * that have one.
  * @typedef {{op: string, text: string, id?: bigint, wait?: number, lease?: number, limit?: number}} Frame
  * @typedef {{op: 'W', id: bigint, text: string, holders: number, limit: number, waiters: number,
  *   held: bigint, left: number, name: string}} WhoResponse
@@ -73,7 +73,7 @@ function encode(frame) {
 }
 
 /**
- * Reads the frame that begins at `start`. Returns nothing while it is incomplete.
+ * Decodes the frame at offset `start`. Returns undefined if the frame is incomplete.
  * @param {Buffer} bytes
  * @param {number} start
  * @returns {{frame: Response | Notification, end: number} | {malformed: string} | undefined}
@@ -85,7 +85,7 @@ function decode(bytes, start) {
   if (!layout) return { malformed: 'an unknown op' };
   if (bytes.length - start < layout.headerSize) return undefined;
 
-  /** @type {any} its fields are those of the table */
+  /** @type {any} the fields come from the layout table */
   const frame = { op };
   let at = start + 1;
   for (const { name, size } of layout.fields) {
@@ -111,10 +111,10 @@ function decode(bytes, start) {
   return { frame, end: end + 1 };
 }
 
-/** @type {Record<string, string>} for each request, the isResponseTo that it may get besides F */
+/** @type {Record<string, string>} for each request opcode, the possible response opcodes besides FAILED */
 const RESPONSE_OPS = { A: 'ATB', S: 'ATB', R: 'RN', K: 'KN', L: 'KN', X: 'KXN', P: 'P', W: 'W' };
 
-/** @param {Response} response @param {Frame} request of the same id */
+/** @param {Response} response @param {Frame} request a request with the same ID */
 function isResponseTo(response, request) {
   if (response.text !== request.text) return false;
   return response.op === 'F'
@@ -122,7 +122,7 @@ function isResponseTo(response, request) {
     : RESPONSE_OPS[request.op].includes(response.op);
 }
 
-// A and K are used wherever they can say it, since every server knows them.
+// The basic acquire (A) and renew (K) frames are used whenever the values fit, because every server supports them.
 
 /** @param {number} ms */
 const fitsByte = (ms) => ms > 0 && ms <= 255_000 && ms % 1000 === 0;
@@ -134,7 +134,7 @@ function acquireFrame(text, id, { wait, lease, limit }) {
     : { op: 'S', text, id, wait: Math.ceil(wait), lease, limit };
 }
 
-/** @param {string} text @param {bigint} id @param {number} lease in ms; 0: as long as it was */
+/** @param {string} text @param {bigint} id @param {number} lease in ms; 0 keeps the previous length */
 function renewFrame(text, id, lease) {
   return fitsByte(lease) ? { op: 'K', text, id, lease: lease / 1000 } : { op: 'L', text, id, lease };
 }

@@ -1,4 +1,4 @@
-// Arguments and results, against a real server. Faults of servers are the conformance suite's.
+// Tests arguments and results against a real server. The conformance suite covers server failures.
 'use strict';
 
 const assert = require('node:assert/strict');
@@ -102,7 +102,7 @@ test('a loss that the work finds by its own release is not swallowed', async (t)
 test('the release of a lost lock is false, whatever the server says', async (t) => {
   const { client } = await serve(t);
   const lock = await client.acquire('k', { lease: 2000, renew: false });
-  await client.adopt('k', lock.token, { renew: false }); // so the server counts it for longer
+  await client.adopt('k', lock.token, { renew: false }); // Extends the lease on the server, but not in `lock`.
   await until(() => !lock.held);
   assert.deepEqual([await lock.release(), (await client.who('k')).holders], [false, 0]);
 });
@@ -119,7 +119,7 @@ test('a lock with an unanswered renewal is not handed on', async (t) => {
   const oldServer = net.createServer((socket) => socket.on('error', () => {}).on('data', (bytes) => {
     const op = String.fromCharCode(bytes[0]);
     if (op === 'A') socket.write(Buffer.concat([Buffer.from('A12345678'), bytes.subarray(3)]));
-    else if (op !== 'K') socket.write(bytes); // the answers to P and R look like the requests
+    else if (op !== 'K') socket.write(bytes); // The responses to a ping and a release are identical to the requests.
     else if (renewals++ === 0) socket.destroy();
     else socket.write(Buffer.concat([Buffer.from('K'), bytes.subarray(2)]));
   }));
@@ -139,7 +139,7 @@ test('an outage is no null, and a release in it no failure of the work', async (
     await server.succeeds();
     await assert.rejects(client.tryAcquire('other'), { code: 'LOQUET_UNAVAILABLE', message: /ECONNREFUSED/ });
     await assert.rejects(client.ping(), { code: 'LOQUET_UNAVAILABLE' });
-    setTimeout(() => client.close()); // shortens the release
+    setTimeout(() => client.close()); // Closing the client cuts the release's retries short.
     return 'done';
   }), 'done');
 });

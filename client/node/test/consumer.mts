@@ -1,10 +1,10 @@
-// A user's program. package.test.js compiles it against the installed package, as ESM and as CommonJS.
+// A sample application. package.test.js compiles it against the installed package, as ESM and as CommonJS.
 import { Client, HeldError, type Lock } from 'loquet';
 
 export async function use(client: Client, error: unknown): Promise<bigint> {
-  // @ts-expect-error it may be null
+  // @ts-expect-error tryAcquire may return null
   const maybe: Lock = await client.tryAcquire('k');
-  // @ts-expect-error a number can't hold every token
+  // @ts-expect-error a number cannot represent every token
   await client.adopt(maybe.key, 17);
   if (error instanceof HeldError) console.log(error.holder?.remaining.toFixed());
   return client.using('k', { wait: 1, signal: AbortSignal.timeout(1) }, async ({ token }) => token);

@@ -1,4 +1,4 @@
-// Compiles only if the source is what index.d.ts declares.
+// Compiles only if the implementation matches the declarations in index.d.ts.
 import type * as declared from '../index';
 import { Client } from '../lib/client';
 import * as errors from '../lib/errors';

@@ -1,4 +1,4 @@
-// Servers, programs and folders that end with their test.
+// Test fixtures: servers, child processes and directories that are cleaned up automatically.
 'use strict';
 
 const assert = require('node:assert/strict');
@@ -26,7 +26,7 @@ function block(ms) {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
-/** Is removed when the process exits. */
+/** Creates a temporary directory, which is removed when the process exits. */
 function folder() {
   const made = fs.mkdtempSync(path.join(os.tmpdir(), 'loquet-node-'));
   process.on('exit', () => fs.rmSync(made, { recursive: true }));

@@ -1,4 +1,4 @@
-// The package as a user gets it, and every example of docs/node.md, taken from the page.
+// Tests the installed package, and runs every example extracted from docs/node.md.
 'use strict';
 
 const assert = require('node:assert/strict');
@@ -57,7 +57,8 @@ test('the types compile; block.mjs runs compiled, and as it is where Node.js can
 
 for (const [name, output] of Object.entries({
   'nightly.mjs': /^working with token \d+\n$/,
-  'errors.cjs': /^'deploy' is held by (rollout \(127.0.0.1\) for \d+ s|another)\n$/, // a busy machine may not tell
+  // On a busy machine, the holder query may time out.
+  'errors.cjs': /^'deploy' is held by (rollout \(127.0.0.1\) for \d+ s|another)\n$/,
   'loss.mjs': /^'import' may be lost: no renewal was confirmed in time\n$/,
   'handover.mjs': /^released by the worker: true\n$/,
 })) test(name, async (t) => assert.match(await run(t, name, (await serve(t)).endpoints).succeeds(), output));

@@ -1,4 +1,4 @@
-// What is particular to Node.js: signals, the event loop, the clock, and the end of the process.
+// Tests behavior specific to Node.js: abort signals, the event loop, the clock, and process exit.
 'use strict';
 
 const assert = require('node:assert/strict');
@@ -56,7 +56,7 @@ test('a blocked event loop: a grant that is read too late is released', async (t
   const lock = await client.acquire('k');
   const late = assert.rejects(client.acquire('k', { wait: 3000, lease: 200_000 }), { code: 'LOQUET_UNKNOWN' });
   await until(async () => (await client.who('k')).waiters === 1);
-  await lock.renew({ lease: 1000 }); // so it is handed on during the block
+  await lock.renew({ lease: 1000 }); // The lease expires, and the waiter is granted, while the loop is blocked.
   block(3000);
   await late;
   await until(async () => (await client.who('k')).holder === null);

@@ -1,4 +1,4 @@
-// Certificates and rights, against a real server.
+// Tests certificates and permissions against a real server.
 'use strict';
 
 const assert = require('node:assert/strict');
@@ -11,7 +11,8 @@ const { certify, folder, open, serve, serveTls, start } = require('./helpers');
 
 const dir = certify(folder(), '--client', 'web=jobs/*', '--client', 'batch', '--client', 'gone');
 const foreign = certify(folder(), '--client', 'web');
-fs.cpSync(`${dir}/gone`, `${foreign}/gone`, { recursive: true }); // revoking removes it
+// Keep a copy, because revoking deletes the directory.
+fs.cpSync(`${dir}/gone`, `${foreign}/gone`, { recursive: true });
 certify(dir, '--revoke', 'gone');
 
 const files = (at) => ({ cert: `${at}/cert.pem`, key: `${at}/key.pem`, ca: `${dir}/ca.pem` });
@@ -85,10 +86,10 @@ test('new connections take new files, unless these are unusable', async (t) => {
   take('web', 'key');
   process.chdir(at);
   const client = open(t, { endpoints, tls: files('.') });
-  process.chdir(__dirname); // as a daemon may
+  process.chdir(__dirname); // as a daemon might do after startup
   const identity = (wait) => client.using('jobs/1', { wait }, async () => (await client.who('jobs/1')).holder.identity);
   take('batch', 'cert');
   assert.equal(await identity(0), 'web');
   take('batch', 'key');
-  assert.equal(await identity(30_000), 'batch'); // a wait has a connection of its own
+  assert.equal(await identity(30_000), 'batch'); // A waiting acquire opens a new connection.
 });

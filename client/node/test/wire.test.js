@@ -1,4 +1,4 @@
-// The golden vectors (tests/golden/README.md).
+// Tests the frame codec against the golden vectors (tests/golden/README.md).
 'use strict';
 
 const assert = require('node:assert/strict');
@@ -23,7 +23,7 @@ function ours(golden) {
   return frame;
 }
 
-/** Returns where the next frame begins, if any does. */
+/** Checks that the frame at offset `at` matches the vector. Returns the offset of the next frame, if any. */
 function expect({ name, hex, frame, error }, bytes, at) {
   const found = decode(bytes, at);
   if (error) assert.match(found.malformed, MALFORMED[error], name);

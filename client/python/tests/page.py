@@ -1,4 +1,4 @@
-"""The examples of docs/python.md. As a program, it writes them into a folder."""
+"""Extracts the examples from docs/python.md. When run as a program, writes them to the given directory."""
 
 import re
 import sys
@@ -8,7 +8,7 @@ ROOT = Path(__file__).resolve().parents[3]
 
 
 def blocks(language, page="docs/python.md"):
-    """By the heading above each."""
+    """Returns the code blocks in `language`, keyed by the heading of their section."""
     found = {}
     for section in re.split(r"(?m)^#+ ", (ROOT / page).read_text(encoding="utf-8")):
         title = re.sub(r"\W+", "_", section.partition("\n")[0].lower())

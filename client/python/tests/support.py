@@ -1,4 +1,4 @@
-"""A real server for each test, and programs that use it."""
+"""Test fixture that starts a real server for each test, and runs Python programs against it."""
 
 import os
 import select
@@ -29,7 +29,7 @@ def until(holds):
 
 
 class Case(unittest.TestCase):
-    """`other` is a second party: it looks on, and holds what the client under test wants."""
+    """`other` is a second client, which inspects keys and competes with the client under test."""
 
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
@@ -67,7 +67,7 @@ class Case(unittest.TestCase):
         return program.stdout.readline().decode().strip()
 
     def finish(self, program):
-        """Its output. It must end well, and without a complaint."""
+        """Waits for the program and returns its output. It must exit with status 0 and write nothing to stderr."""
         out, err = program.communicate(timeout=TIMEOUT)
         self.assertEqual((program.returncode, err), (0, b""), err.decode())
         return out.decode()

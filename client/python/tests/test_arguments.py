@@ -1,4 +1,4 @@
-"""What people type."""
+"""Tests the parsing and validation of arguments and environment variables."""
 
 import os
 from datetime import timedelta
@@ -30,7 +30,7 @@ class Arguments(Case):
             with loquet.Client() as client, client.lock("k"):
                 self.assertEqual(client.who("k").name, "two lines")
         with mock.patch.dict(os.environ, LOQUET_ENDPOINTS=""):
-            self.assertIn("127.0.0.1:7311", repr(loquet.Client()))  # it does not connect
+            self.assertIn("127.0.0.1:7311", repr(loquet.Client()))  # Creating a client does not connect.
 
     def test_invalid_arguments(self):
         wrong = {"key": ["", "a\nb", "é" * 513, "\ud800", b"k"], "wait": [-1, None, True, "10", float("nan"), float("inf")],

@@ -1,4 +1,4 @@
-"""loquet.AsyncClient, and above all cancellation."""
+"""Tests loquet.AsyncClient, especially cancellation."""
 
 import asyncio
 import functools
@@ -62,7 +62,7 @@ class Asyncio(Case):
             async with client.lock("k") as lock:
                 self.force_release("k", lock.token)
                 await lock.renew()
-        await asyncio.sleep(0.01)  # no cancellation is left over
+        await asyncio.sleep(0.01)  # This would raise if a cancellation were still pending.
         self.assertTrue(lock.lost.is_set())
 
     @in_a_loop
@@ -91,7 +91,10 @@ class Asyncio(Case):
 
     @in_a_loop
     async def test_cancellation_in_each_loop_iteration(self, _):
-        """While connecting, queued, sent, granted, extended, working and releasing; the client is closed right after."""
+        """Cancels a task at every stage: connecting, queued, sent, granted, extending, working and releasing.
+
+        The client is closed right after each cancellation.
+        """
         async def job():
             async with client.lock("k", **options):
                 await asyncio.sleep(0)
@@ -101,7 +104,7 @@ class Asyncio(Case):
                 async with loquet.AsyncClient(self.endpoint) as client:
                     task = asyncio.create_task(job())
                     for _ in range(turns):
-                        self.other.who("k")  # the server keeps pace
+                        self.other.who("k")  # This round trip lets the server catch up.
                         await asyncio.sleep(0)
                     was_running = task.cancel()
                     await asyncio.wait([task])

@@ -1,4 +1,4 @@
-"""The files of TLS. Handshakes, refusals and rotation are left to the conformance suite."""
+"""Tests the loading of TLS files. The conformance suite covers handshakes, rejected certificates and rotation."""
 
 import os
 import subprocess

@@ -1,4 +1,4 @@
-"""Every example of docs/python.md, and the package as it was installed."""
+"""Tests the installed package and every example in docs/python.md."""
 
 import importlib.metadata
 import os
@@ -22,7 +22,10 @@ class Page(Case):
         self.assertTrue(Path(loquet.__file__).with_name("py.typed").exists())
 
     def test_install(self):
-        """Without a network, so with the system's setuptools. For pip, "0" switches the isolation off."""
+        """Runs the documented install command offline, with the system's setuptools.
+
+        For pip, PIP_NO_BUILD_ISOLATION=0 disables build isolation.
+        """
         [command] = blocks("sh").values()
         shutil.copytree(ROOT / "client/python", self.folder / "client/python")
         offline = {"PATH": os.defpath, "PIP_NO_INDEX": "1", "PIP_NO_BUILD_ISOLATION": "0", "PIP_NO_CACHE_DIR": "1", "PIP_TARGET": "to"}

@@ -1,4 +1,4 @@
-"""Forks and signals."""
+"""Tests the client across fork(), signals and process exit."""
 
 import os
 import signal

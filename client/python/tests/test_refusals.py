@@ -1,4 +1,4 @@
-"""One server refuses for want of TLS, while another may yet work."""
+"""Tests what happens when one server requires TLS while another server might still work."""
 
 import contextlib
 import socket

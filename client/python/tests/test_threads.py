@@ -1,4 +1,4 @@
-"""loquet.Client. What all clients must do on the wire is left to the conformance suite."""
+"""Tests loquet.Client. The conformance suite covers the wire behavior that all clients share."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""The golden vectors."""
+"""Tests the frame codec against the golden vectors in tests/golden."""
 
 import json
 import unittest

@@ -1,3 +1,3 @@
-"""Importing this registers all cases in scene.CASES."""
+"""Importing this package registers all cases in scene.CASES."""
 
 from . import bad_responses, cancelling, failover, instances, leases, outages, real, renewals, requests, rules, tls  # noqa: F401

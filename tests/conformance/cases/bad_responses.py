@@ -1,4 +1,4 @@
-"""A server that says what can't be true. No lie makes a lock or a definite result, and the client works afterwards."""
+"""Mismatched and malformed responses. They must never produce a lock or a definite result, and the client must recover."""
 
 import frames
 from program import need

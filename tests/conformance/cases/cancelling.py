@@ -1,4 +1,4 @@
-"""Giving up a call, and closing a client: neither leaves a waiter, a lock or a connection behind."""
+"""Cancelling a call or closing a client must not leak a waiter, a lock or a connection."""
 
 import asyncio
 

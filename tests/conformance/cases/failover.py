@@ -1,4 +1,4 @@
-"""Which server a client talks to, and what it does when that one freezes or goes away."""
+"""Server selection, and failover when the current server freezes or disappears."""
 
 import asyncio
 
@@ -11,7 +11,7 @@ from scene import TRANSPORT, between, case, sleep_until, took
 async def spread(s):
     s.serve("A")
     await s.listen(4)
-    for _ in range(14):  # all at one server by chance: once in 67 million runs
+    for _ in range(14):  # The chance that all 14 pick the same server is 1 in 67 million.
         await (await s.client()).acquire().gives("ok")
         if len({request.conn.server for request in s.seen("A")}) > 1:
             return

@@ -5,11 +5,11 @@ from program import need
 from scene import case, took
 
 OLD, NEW = 0x0A0B0C0D0E0F1011, 0x00000000000000FE
-CHECK = 2  # seconds for which a connection may be silent before it counts as dead
+CHECK = 2  # seconds that a pinged connection may stay silent before the client considers it dead
 
 
 async def connected_to_old(s):
-    """A client with a lock from the instance OLD. Its next connection, the one for waits, leads to NEW."""
+    """Returns a client and a lock from the instance OLD. The client's next connection, used for waits, will reach NEW."""
     client = await s.start(level=3, instance=OLD)
     lock = await s.hold(client)
     s.servers[0].instance = NEW
@@ -43,7 +43,7 @@ async def two_endpoints(s):
     first = s.seen("A")[0].conn.server
     next(server for server in s.servers if server is not first).instance = NEW
     first.announce(0)
-    await client.who().gives("ok")  # the news is ahead of this answer
+    await client.who().gives("ok")  # This round trip ensures that the client has processed the INFO frame.
     await refused(s, client.acquire("other"))
 
 

@@ -1,6 +1,6 @@
-"""How long a client claims a lock, how it renews, and how a loss reaches the work.
+"""How long a client claims a lock, how it renews the lock, and how it reports a loss.
 
-A request was sent before it arrived, so a lease that is counted from the send ends before `request.at` plus its length.
+A request is sent before it arrives, so a lease counted from the send time must end before `request.at` plus the lease.
 """
 
 import asyncio
@@ -19,7 +19,7 @@ async def counts_from(client, lock, request):
 
 
 async def lost(client, lock):
-    """When the work heard of the loss. It hears once, and the lock stays lost."""
+    """Waits for the loss to be reported and returns its time. Checks that it is reported once and that the lock stays lost."""
     losses = await until("the loss is told", lambda: client.losses(lock))
     await client.check(lock).gives("lost")
     await asyncio.sleep(0.3)

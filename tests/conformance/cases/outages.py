@@ -1,4 +1,4 @@
-"""A quarantine or a missing leader is "unavailable", never "held"."""
+"""A quarantine or a missing leader must be reported as "unavailable", never as "held"."""
 
 import asyncio
 
@@ -12,7 +12,7 @@ REASONS = {"F4": frames.NO_LEADER, "F6": frames.QUARANTINE}
 
 
 def quarantine(s):
-    """From now on all servers say that they are not ready, and accept only releases."""
+    """Puts all servers in quarantine: they report that they are not ready, and accept only releases."""
     s.on.update(dict.fromkeys("AKW", lambda request: s.fail(request, frames.QUARANTINE)))
     s.serve("R")
     for server in s.servers:

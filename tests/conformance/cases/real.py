@@ -1,4 +1,4 @@
-"""A real loquetd, which is asked afterwards whether the client told the truth."""
+"""Cases against a real loquetd. The server is queried afterward to verify what the client reported."""
 
 import asyncio
 from pathlib import Path
@@ -13,7 +13,7 @@ from scene import POLL, SLACK, TRANSPORT, case, sleep_until, together
 
 from .tls import PATTERNS, denied, wrong_client
 
-FAULTS = {  # what is done to the network, and at every how many bytes
+FAULTS = {  # name -> (network fault, step in bytes between the offsets at which it is injected)
     "cut": (Proxy.cut, 1),
     "delay": (lambda proxy: proxy.stall(2.5), 5),
     "freeze": (lambda proxy: proxy.stall(TRANSPORT + 0.5), 5),
@@ -27,7 +27,7 @@ async def serve(s, *options):
 
 
 class Observer:
-    """Asks a real server who holds a key, over a connection of its own."""
+    """Queries a real server for the holder of a key, over a separate connection."""
 
     async def connect(self, s, address):
         self.address, self.mutex, self.parser = address, asyncio.Lock(), lqwire.AnswerParser()
@@ -50,11 +50,11 @@ class Observer:
 
 
 async def lock_cycle(s, observer, key, wait, traps):
-    """Acquires, renews and releases through a proxy with these traps; returns the proxy."""
+    """Acquires, renews and releases through a proxy with the given traps. Returns the proxy."""
     async def confirm(call, was_done):
         await call.gives("ok", *(["unknown", "unavailable"] if traps else []), *(["lost"] if call.verb == "release" else []))
         if call.word == "unavailable":
-            await sleep_until(max(now(), proxy.stalled_until) + SLACK)  # for what may be on its way
+            await sleep_until(max(now(), proxy.stalled_until) + SLACK)  # Let any delayed request reach the server.
         is_true = call.word == "unknown" or was_done(await observer.query(key)) == (call.word != "unavailable")
         need(is_true, f"{call.verb} of {key} gave {call.word}, which is not so", Lie)
         return call
@@ -65,7 +65,8 @@ async def lock_cycle(s, observer, key, wait, traps):
     lock = await confirm(client.acquire(key, wait=wait, lease=60), lambda seen: seen.holders == 1)
     if lock.word == "ok":
         await confirm(client.renew(lock, 200), lambda seen: seen.left > 100_000)
-        await confirm(client.release(lock), lambda seen: seen.holders == 0)  # a repeated one may find itself done, and say lost
+        # A retried release may find the lock already released, and report "lost".
+        await confirm(client.release(lock), lambda seen: seen.holders == 0)
     await client.close()
     return proxy
 

@@ -1,4 +1,8 @@
-"""A delayed copy of a renewal must not cut a later lease short: X at level 3, and what is reported where there is no X."""
+"""A delayed duplicate of a renewal must not shorten a later lease.
+
+These cases cover extend-only renewals (X) at feature level 3, and what clients report when the server does not support
+them.
+"""
 
 import asyncio
 from time import monotonic as now
@@ -11,7 +15,7 @@ LEVEL_3 = {"level": 3, "instance": 7}
 
 
 def ops(s):
-    """Of the renewals of real tokens."""
+    """Returns the opcodes of all renewals so far, except those of token 0."""
     return "".join(request.op for request in s.seen("K") if request.number)
 
 
@@ -96,7 +100,7 @@ async def level_is_raised(s):
     await client.renew(lock).gives("ok")
     s.servers[0].level = 3
     s.servers[0].announce(1)
-    await client.who().gives("ok")  # the news is ahead of this answer
+    await client.who().gives("ok")  # This round trip ensures that the client has processed the INFO frame.
     await client.renew(lock).gives("ok")
     need(ops(s) == "KX", f"the renewals were {ops(s)}")
 

@@ -1,4 +1,4 @@
-"""All frames: what callers ask is what goes over the wire, and what comes back is what they are told."""
+"""Encoding and decoding: the caller's arguments must reach the wire unchanged, and responses must reach the right caller."""
 
 import asyncio
 from time import monotonic as now
@@ -76,7 +76,7 @@ async def holder_is_named(s, wait):
 
 @case("W is told as it came", holders=(0, 10))
 async def who(s, holders):
-    name = "::1 Zoë x".encode() if holders else b""  # its length is a line feed
+    name = "::1 Zoë x".encode() if holders else b""  # The length is 10, so the length byte is a line feed.
     s.on["W"] = lambda request: request.conn.send(frames.holder(request, name, holders, 65535, 70000))
     call = await (await s.start()).who().gives("ok")
     need((call["holders"], call["waiters"]) == (holders, 70000), f"it tells {call.fields}")
@@ -102,7 +102,8 @@ async def any_order(s, piece, wait):
             data = b"".join(answer(request) + frames.info(1) for request in reversed(requests) if request.conn is conn)
             for at in range(0, len(data), piece):
                 conn.send(data[at:at + piece])
-                if now() < requests[0].at + 0.7:  # on a busy machine the rest comes at once, before the client asks again
+                # On a busy machine, send the rest without delay so that the client does not retry.
+                if now() < requests[0].at + 0.7:
                     await asyncio.sleep(0.001)
 
     client = await s.start()

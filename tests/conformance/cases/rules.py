@@ -1,4 +1,4 @@
-"""The ten duties of docs/protocol.md."""
+"""Cases for the first ten client rules of docs/protocol.md. Each description starts with the name of its rule."""
 
 import asyncio
 import math
@@ -21,7 +21,7 @@ REFUSALS = {"T": "held", "B": "busy"}
 
 
 def not_done(s, request, how):
-    """The server can't decide any more, and says that this request was not done."""
+    """Makes the server report that it is not ready and that `request` was not executed. `how` is an opcode and a code, such as "F4"."""
     request.conn.server.announce(0)
     if how == "E6":
         request.conn.end(frames.SHUTTING_DOWN)

@@ -1,4 +1,4 @@
-"""TLS and rights, as in docs/protocol.md."""
+"""TLS and permissions, as specified in docs/protocol.md."""
 
 import asyncio
 import os
@@ -10,7 +10,7 @@ import lqpki
 from program import need
 from scene import case, sleep_until, took, until
 
-PATTERNS = {  # what is wrong with a client's certificate -> what the message must say
+PATTERNS = {  # defect of the client certificate -> pattern that the error message must match
     "expired": "expired", "not_yet_valid": "valid", "other_CA": r"\bCA\b|authority", "self-signed": r"\bCA\b|authority",
     "usage": "usage|clientAuth", "revoked": "revoked|locked out", "none": "certificate",
 }
@@ -23,14 +23,14 @@ def serving(files):
 
 
 async def listen(s, count=1, **traits):
-    """Servers with TLS; returns their CA."""
+    """Starts TLS servers and returns their CA."""
     ca = lqpki.Authority(s.folder())
     await s.listen(count, tls=serving(ca.node()), **traits)
     return ca
 
 
 def wrong_client(ca, flaw):
-    """The files of a client with that flaw, and a list that revokes it if that is the flaw."""
+    """Returns client files with the given flaw, and a CRL. The CRL revokes this client only if the flaw is "revoked"."""
     if flaw in ("usage", "revoked"):
         files = ca.client(usage=lqpki.SERVER if flaw == "usage" else lqpki.CLIENT)
     else:

@@ -1,14 +1,15 @@
-"""Locks with leases and fencing tokens, from Loquet servers.
+"""Client for Loquet, a distributed lock service with leases and fencing tokens.
 
     client = loquet.Client("10.0.0.1,10.0.0.2,10.0.0.3")
     with client.lock("nightly", wait=10, lease=30) as lock:
         work(lock.token)
 
-`Client` is for threads, `AsyncClient` for asyncio.
+Use `Client` with threads and `AsyncClient` with asyncio.
 """
 
-# From the top: _threads and _tasks are two faces of one _engine, which runs in an event loop. It takes locks, and a _lease keeps each.
-# Their requests go through the _pool, which chooses servers, to a _connection, which speaks the _wire format.
+# Module layout: _threads and _tasks are the two public interfaces to _engine, which runs in an event loop and acquires
+# locks. _lease tracks and renews each lock. Requests go through _pool, which chooses a server, to a _connection, which
+# encodes them with _wire.
 
 from ._arguments import SHARED
 from ._errors import Busy, Closed, Denied, Held, Invalid, LoquetError, Lost, Unavailable, Unknown
@@ -24,4 +25,4 @@ __all__ = [
 ]
 
 for _error in (LoquetError, *LoquetError.__subclasses__()):
-    _error.__module__ = __name__  # tracebacks show the name by which it is caught
+    _error.__module__ = __name__  # so that tracebacks show the public name, such as loquet.Held

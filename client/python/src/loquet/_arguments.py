@@ -1,4 +1,4 @@
-"""Checks what callers and the environment give, before anything is sent."""
+"""Validates arguments and environment variables before anything is sent."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ._errors import Invalid
 from ._tls import Tls
 from ._wire import KEY_MAX
 
-SHARED = 65535  #: the limit of readers: any number of them, but nobody with the limit 1
+SHARED = 65535  #: The `limit` of a read lock: admits any number of readers, but no exclusive holder (limit 1).
 
 Seconds = Union[float, timedelta]
 File = Union[str, "os.PathLike[str]", None]
@@ -47,7 +47,7 @@ def checked_int(what: str, number: int, minimum: int, maximum: int) -> int:
 
 
 def token_of(token: int | str) -> int:
-    """Tokens travel in variables and files, so their digits are taken too."""
+    """Validates a token. Decimal strings are accepted because tokens are often passed in variables and files."""
     if isinstance(token, str):
         if not re.fullmatch(r"[0-9]{1,20}", token.strip()):
             raise Invalid(f"token is a whole number, not {token!r:.80}")
@@ -56,7 +56,7 @@ def token_of(token: int | str) -> int:
 
 
 class AcquireParams(NamedTuple):
-    """What an acquire asks for."""
+    """The validated parameters of an acquire."""
 
     key: bytes
     wait_ms: int
@@ -122,11 +122,12 @@ def _variable(name: str) -> str | None:
 
 def _path(given: File, variable: str) -> str | None:
     path = _variable(variable) if given is None else given
-    return os.path.abspath(os.path.expanduser(path)) if path else None  # it is read again, perhaps after a chdir
+    # The path is made absolute because the file is read again later, possibly after a chdir.
+    return os.path.abspath(os.path.expanduser(path)) if path else None
 
 
 class Settings:
-    """The arguments of a client, completed from the environment."""
+    """The configuration of a client: its constructor arguments, with defaults from the environment."""
 
     def __init__(self, endpoints: str | Iterable[str] | None, name: str | None, cert: File, key: File, ca: File) -> None:
         self.endpoints = endpoints_of((_variable("ENDPOINTS") or "127.0.0.1") if endpoints is None else endpoints)
@@ -138,7 +139,7 @@ class Settings:
         return ",".join(map(str, self.endpoints))
 
     def name(self) -> bytes:
-        """What this process calls itself. The server cleans it further."""
+        """Returns the holder name that this process reports. The server sanitizes it further."""
         name = self._name
         if name is None:
             program = sys.argv[0].removesuffix(os.sep + "__main__.py") if sys.argv else ""

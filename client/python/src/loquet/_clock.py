@@ -1,18 +1,19 @@
-"""The clock of leases and deadlines (docs/decisions/0021-lease-clock.md)."""
+"""The clock for leases and deadlines (docs/decisions/0021-lease-clock.md)."""
 
 import sys
 import time
 
 if sys.platform == "linux":
-    TRUSTED_FRACTION = 0.98  # the share of a lease that is certain by this clock
+    TRUSTED_FRACTION = 0.98  # the fraction of a lease that can be relied on, given this clock's error
     _slept = _checked_at = float("-inf")
 
     def now() -> float:
-        """Seconds at the hardware's rate, which no time service slows, plus those that the machine slept."""
+        """Returns seconds from the raw hardware clock, which NTP cannot slow, plus the time that the machine was suspended."""
         global _slept, _checked_at
         raw = time.clock_gettime(time.CLOCK_MONOTONIC_RAW)
         if raw - _checked_at > 0.001:
-            slept = time.clock_gettime(time.CLOCK_BOOTTIME) - time.monotonic()  # in this order a pause makes it too small
+            # With the clocks read in this order, a delay between the reads can only make the result too small.
+            slept = time.clock_gettime(time.CLOCK_BOOTTIME) - time.monotonic()
             if slept > _slept:
                 _slept = slept
             _checked_at = raw
@@ -22,7 +23,8 @@ elif sys.platform == "darwin":
     TRUSTED_FRACTION = 0.9
 
     def now() -> float:
-        return time.clock_gettime(time.CLOCK_MONOTONIC)  # unlike time.monotonic(), it counts sleep there
+        # On macOS this clock includes suspend, unlike time.monotonic().
+        return time.clock_gettime(time.CLOCK_MONOTONIC)
 
 else:
     TRUSTED_FRACTION = 0.9
@@ -30,5 +32,9 @@ else:
 
 
 def timer_delay(seconds: float) -> float:
-    """What to ask of a timer before looking at the clock again: timers may be a tenth slow, and stand still while the machine sleeps."""
+    """Returns how long to set a timer for when `seconds` remain.
+
+    The delay is shorter than `seconds`, so that the caller rechecks the clock: timers may run 10% slow, and they stop
+    while the machine is suspended.
+    """
     return 1.0 if seconds > 1.1 else max(seconds * 0.9, 0.001)

@@ -1,4 +1,4 @@
-"""One connection: the greeting, which answer belongs to which request, and what its end means for those without one."""
+"""One connection to a server: performs the handshake, matches responses to requests, and fails pending requests on close."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _REASONS = {wire.F_NO_LEADER: "has no leader", wire.F_STOPPING: "is stopping",
             wire.F_QUARANTINE: "says that the cluster is in quarantine: locks granted before its restore or restart may still be held"}
 _CLOSE_REASONS = {wire.E_STOPPING: "is stopping", wire.E_NO_LEADER: "has no leader",
                   wire.E_CERTIFICATE: "no longer accepts the certificate of this connection"}
-# A host that vanished is noticed within 15 s.
+# These keepalive settings detect an unreachable host within 15 s.
 _TCP_OPTIONS = {"TCP_NODELAY": 1, "TCP_KEEPIDLE": 5, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 2, "TCP_USER_TIMEOUT": 15000}
 
 
@@ -43,22 +43,23 @@ class Connection(asyncio.Protocol):
         self._pool, self.server = pool, server
         self.socket: socket.socket | None = None
         self._transport: asyncio.Transport | None = None
-        self._settled = asyncio.Event()  # greeted or closed
+        self._settled = asyncio.Event()  # set when the handshake completes or the connection closes
         self._input = b""
         self._output: list[bytes] = []
-        self._sent: dict[tuple[int, bytes], list[Request]] = {}  # by number and key, the oldest first
+        self._sent: dict[tuple[int, bytes], list[Request]] = {}  # pending requests by (number, key), oldest first
         self._identity: str | None = None
         self._pinged_at = math.inf
-        self.silent_since = now()  # or since when an answer is expected
+        self.silent_since = now()  # when data last arrived, or when the connection last went from idle to busy
         self.received_at = -math.inf
-        self.instance = 0  # the id of its cluster; 0: none, or not known
+        self.instance = 0  # the cluster's instance ID; 0 if absent or not yet known
         self._level = 0
-        self._querying_reason = False  # the greeting waits for the reason why the server is not ready
-        self.load = 0  # requests that were sent and are waited for
+        self._querying_reason = False  # The handshake is waiting to learn why the server is not ready.
+        self.load = 0  # the number of sent requests that a caller is still waiting for
         self.established = False
-        self.has_info = False  # the server answered the probe with I, so it knows F, S, L and W
-        self.ready = True  # it can decide
-        self.retired = False  # takes no more requests, and is closed after the last answer
+        # The server replied to the probe with INFO, so it supports the F, S, L and W frames (0.2.0 or later).
+        self.has_info = False
+        self.ready = True  # The server reports that it can commit requests.
+        self.retired = False  # A retired connection accepts no new requests, and closes after the last response.
         self.closed = False
 
     def is_usable(self) -> bool:
@@ -67,17 +68,17 @@ class Connection(asyncio.Protocol):
     def describe(self, text: str) -> str:
         return f"{self.server.endpoint} {text}"
 
-    # Beginning and end.
+    # Opening and closing.
 
     async def open(self, address: Address) -> None:
-        """Returns when the server has answered the probe, or the connection is closed."""
+        """Connects and performs the handshake. Returns when the server has replied to the probe or the connection is closed."""
         loop, tls = self._pool.loop, self._pool.settings.tls
         try:
             self.socket = socket.socket(address[0])
             self.socket.setblocking(False)
             self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
             for option, value in _TCP_OPTIONS.items():
-                with contextlib.suppress(AttributeError, OSError):  # not every system has each
+                with contextlib.suppress(AttributeError, OSError):  # Some platforms lack some of these options.
                     self.socket.setsockopt(socket.IPPROTO_TCP, getattr(socket, option), value)
             await asyncio.wait_for(loop.sock_connect(self.socket, address[1]), limits.DIAL)
             if tls:
@@ -111,7 +112,7 @@ class Connection(asyncio.Protocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         if self.established and self.ready and not self._pool.load():
-            self.close()  # the end of an unused connection says nothing about its server
+            self.close()  # Losing an idle connection does not mean that the server has failed.
         elif not self.established and (text := refusal(exc)):
             self._end(Failure(Denied, self.describe(text), reached=True))
         elif exc is None:
@@ -120,7 +121,7 @@ class Connection(asyncio.Protocol):
             self.fail(f"{'broke the connection' if self.established else 'could not be reached'}: {_error_text(exc)}")
 
     def fail(self, text: str) -> None:
-        """Closes it and blames the server. What has no answer may have been done."""
+        """Closes the connection and marks its server as failed. Pending requests fail with Unknown, as they may have been executed."""
         self._end(Failure(Unknown, self.describe(text)))
 
     def _end(self, failure: Failure) -> None:
@@ -149,14 +150,14 @@ class Connection(asyncio.Protocol):
             self.close()
 
     def watch(self, silence: float, timeout: float) -> None:
-        """Pings a server that has been silent for so long, and gives it up if it stays so."""
+        """Pings the server after `silence` seconds without data, and fails the connection if no reply arrives within `timeout`."""
         if now() >= self._pinged_at + timeout:
             self.fail("does not answer")
         elif self._pinged_at == math.inf and now() >= self.silent_since + silence:
             self._pinged_at = now()
             self.write(wire.encode("P", b"", 1))
 
-    # Requests.
+    # Sending requests.
 
     def send(self, request: Request) -> None:
         time = now()
@@ -179,7 +180,7 @@ class Connection(asyncio.Protocol):
             self._pool.sweep_soon()
 
     def write(self, frame: bytes) -> None:
-        """A lone caller's frame leaves at once; those of many leave together, in the next turn of the loop."""
+        """Writes a frame immediately if at most one request is pending; otherwise batches frames until the next loop iteration."""
         self._output.append(frame)
         if self.load <= 1:
             self._flush()
@@ -192,14 +193,14 @@ class Connection(asyncio.Protocol):
         self._output.clear()
 
     def abandon(self, request: Request) -> None:
-        """Nobody waits for this answer any more. It is still recognised when it comes."""
+        """Stops waiting for the response to `request`. A late response is still matched to the request."""
         if request.is_open() and not request.abandoned:
             request.abandoned = True
             self.load -= 1
             if self.retired:
                 self.retire()
 
-    # Answers.
+    # Handling responses.
 
     def data_received(self, data: bytes) -> None:
         self.silent_since, self._pinged_at = now(), math.inf
@@ -236,7 +237,8 @@ class Connection(asyncio.Protocol):
             raise wire.ProtocolError("a wrong pong")
         elif not self.ready and self._level >= 3 and (key := self._pool.queued_key()):
             self._querying_reason = True
-            self.write(wire.encode("X", key, 0, 0))  # nobody holds token 0, and the F gives the reason
+            # Renewing token 0 changes nothing, and the FAILED response says why the server is not ready.
+            self.write(wire.encode("X", key, 0, 0))
         else:
             self._finish_handshake()
         self._report_state()
@@ -254,7 +256,10 @@ class Connection(asyncio.Protocol):
             self._pool.report_failure(self, Failure(Unavailable, self.describe(why_not_ready), reached=True))
 
     def _handle_not_ready_reason(self, reason: int) -> None:
-        """A cluster in quarantine is not ready, but accepts releases."""
+        """Completes the handshake with a server that was not ready. Queued releases are sent if it may be in quarantine.
+
+        A cluster in quarantine reports that it is not ready, but still accepts releases.
+        """
         self._finish_handshake()
         if not self.ready and reason not in (wire.F_NO_LEADER, wire.F_STOPPING):
             self._pool.send_releases(self)
@@ -266,7 +271,8 @@ class Connection(asyncio.Protocol):
     def _handle_error(self, code: int, text: str) -> None:
         if code == wire.E_NEEDS_TLS and not self.established:
             self._end(Failure(Denied, self.describe("speaks only TLS: give ca, and cert and key if it asks for them"), reached=True))
-        elif code in _CLOSE_REASONS:  # a modern server has answered all that it did
+        # A server that sends INFO has responded to every request that it executed before it sends ERROR.
+        elif code in _CLOSE_REASONS:
             self._end(Failure(Unavailable if self.has_info else Unknown, self.describe(_CLOSE_REASONS[code]), reached=True))
         else:
             self.fail(f"closed the connection with error {code}: {text}")
@@ -307,5 +313,6 @@ class Connection(asyncio.Protocol):
             failure = Failure(Unavailable, self.describe(_REASONS.get(reason, f"refused for reason {reason}")), reached=True)
             request.fail(failure)
             if request.policy is not RetryPolicy.ONE_ROUND and self.is_usable():
-                self.ready = False  # until it says otherwise; the request will be made again
+                # The flag stays false until the server reports that it is ready. The caller retries the request.
+                self.ready = False
                 self._pool.report_failure(self, failure)

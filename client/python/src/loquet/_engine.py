@@ -1,4 +1,4 @@
-"""Takes locks, by the duties of docs/protocol.md. An engine belongs to one event loop in one process."""
+"""Acquires locks according to the client rules in docs/protocol.md. An engine belongs to one event loop in one process."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ class Engine:
         self.loop = loop
         self.pool = Pool(settings, loop, self._release_in_background)
         self.closed = False
-        self.inherited = False  # this is a forked child's copy
+        self.inherited = False  # true in a forked child's copy of the parent's engine
         self._active_leases: set[Lease] = set()
         self._acquiring: set[Request] = set()
         self._owners = itertools.count(rng.getrandbits(62))
         _engines.add(self)
 
-    # Acquiring.
+    # Acquiring locks.
 
     async def acquire(self, params: AcquireParams) -> Lease:
         request = await self._request_grant(params)
@@ -48,12 +48,15 @@ class Engine:
         return await self._accept_grant(params, await self._request_grant(params))
 
     async def _request_grant(self, params: AcquireParams) -> Request:
-        """Returns a request that was answered A, T or B."""
-        deadline = now() + (params.wait_ms / 1000 or limits.REQUEST_TIMEOUT)  # duties 1 and 7
+        """Sends the acquire, retrying where that is safe. Returns a request whose response is a grant (A), timeout (T) or busy (B)."""
+        # The "one deadline" and "one attempt without a wait" rules.
+        deadline = now() + (params.wait_ms / 1000 or limits.REQUEST_TIMEOUT)
         policy = RetryPolicy.UNLESS_DENIED if params.wait_ms else RetryPolicy.ONE_ROUND
         op = "A" if fits_basic_frame(params.lease_ms) and params.wait_ms <= limits.BASIC_MAX_MS and params.limit == 1 else "S"
         lease_ms = params.lease_ms
-        if lease_ms > limits.BASIC_MAX_MS:  # duty 9. Renewing the token 0 tells before the wait whether so long a lease is allowed.
+        # The "start with a short lease" rule. Renewing token 0 checks, before the wait, that the server allows the full
+        # lease.
+        if lease_ms > limits.BASIC_MAX_MS:
             await IdempotentRequest("L", 0, params.key, lease_ms, policy).run(self.pool, deadline - now())
             lease_ms = limits.FIRST_LEASE_MS
         while not self.closed:
@@ -68,9 +71,10 @@ class Engine:
             if failure is INSTANCE_CONFLICT:
                 await check_instances(self.pool.connections, deadline)
                 continue
-            if failure.error is Unknown:  # duty 4
+            if failure.error is Unknown:  # the "never resend an acquire" rule
                 raise Unknown(f"{quoted(params.key)} may or may not have been granted: {failure.text}")
-            if not (failure.error is Unavailable and request.waits and now() < deadline):  # duty 8
+            # The "prefer a ready server" rule.
+            if not (failure.error is Unavailable and request.waits and now() < deadline):
                 raise failure.error(failure.text)
         raise Closed()
 
@@ -88,7 +92,7 @@ class Engine:
             self._acquiring.discard(request)
 
     async def _handle_deadline(self, request: Request) -> None:
-        """Duty 3."""
+        """Handles an acquire that is still pending at its deadline (the "cancel at the deadline" rule)."""
         if not request.connection:
             self.pool.withdraw(request)
             return
@@ -99,7 +103,7 @@ class Engine:
             request.connection.fail("did not answer in time")
 
     def _cancel_acquire(self, request: Request) -> None:
-        """The caller of an acquire has gone, at whatever stage. Others on its connection don't suffer."""
+        """Cancels an acquire at any stage after its caller has gone, without disturbing other requests on the connection."""
         def give_up() -> None:
             if request.connection and request.is_open():
                 request.connection.abandon(request)
@@ -119,7 +123,7 @@ class Engine:
 
     async def _accept_grant(self, params: AcquireParams, request: Request) -> Lease | None:
         assert request.response and request.connection
-        if request.response.op == "T":  # duty 6
+        if request.response.op == "T":  # the "timeout and busy are definite" rule
             return None
         if request.response.op == "B":
             raise Busy(request.connection.describe(f"is busy: it has no room for {quoted(params.key)}"))
@@ -130,7 +134,7 @@ class Engine:
                 await self._confirm(lease, params.lease_ms, request.deadline - now())
             if self.closed:
                 raise Closed()
-            if now() >= request.deadline or lease.why_not_held():  # duty 5
+            if now() >= request.deadline or lease.why_not_held():  # the "release a late grant" rule
                 raise Unknown(f"{quoted(params.key)} was granted too late, and is given back")
         except (LoquetError, asyncio.CancelledError):
             lease.release_in_background()
@@ -139,7 +143,7 @@ class Engine:
 
     @staticmethod
     async def _confirm(lease: Lease, lease_ms: int, left: float) -> None:
-        """Renews a fresh grant: to make its lease long, or since after a long wait we don't know when it began."""
+        """Renews a new grant, either to extend it to the full lease or because a long wait left its start time uncertain."""
         is_long = lease_ms > lease.lease_ms
         try:
             if left > 0:
@@ -152,7 +156,7 @@ class Engine:
     def _release_in_background(self, key: bytes, token: int, lease_ms: int) -> None:
         async def release() -> None:
             seconds = limits.FIRST_LEASE_MS / 1000 if lease_ms > limits.BASIC_MAX_MS else min(lease_ms / 1000, limits.REQUEST_TIMEOUT)
-            with contextlib.suppress(LoquetError):  # then it ends with its lease
+            with contextlib.suppress(LoquetError):  # If the release fails, the lock is freed when its lease expires.
                 await IdempotentRequest("R", token, key).run(self.pool, seconds)
 
         self.pool.spawn(release())
@@ -162,16 +166,17 @@ class Engine:
         await lease.renew(lease_ms)
         if self.closed:
             raise Closed()
-        lease.check_no_unanswered_renewal(math.inf)  # others who have the token can't allow for it
+        # Other processes that have the token cannot allow for a delayed renewal.
+        lease.check_no_unanswered_renewal(math.inf)
         return lease
 
-    # Holders.
+    # Querying holders.
 
     async def status(self, key: bytes, index: int) -> Status:
         return parse_status(await IdempotentRequest("W", index, key).run(self.pool, limits.REQUEST_TIMEOUT))
 
     async def _query_holder(self, refused: Request) -> Holder | None:
-        """Asks the server that said T, briefly."""
+        """Asks the server that refused an acquire who holds the key. Returns None if there is no prompt response."""
         if not refused.connection or refused.connection.closed:
             return None
         request = Request("W", 0, refused.key, now() + limits.HOLDER_QUERY)
@@ -183,12 +188,13 @@ class Engine:
             self.pool.withdraw(request)
         return parse_status(request.response).holder if request.response else None
 
-    # Ends.
+    # Shutting down.
 
     async def drain(self) -> None:
-        """Gives cancels and releases that are under way a moment. Acquires that somebody still waits for don't count."""
+        """Waits briefly for pending cancellations and releases. Does not wait for acquires that still have a caller."""
         deadline, idle_polls = now() + limits.CLOSE, 0
-        while idle_polls < 2 and now() < deadline:  # twice, as an answer may lead to a release in the next turn of the loop
+        # Poll twice, because a response may trigger a release in the next loop iteration.
+        while idle_polls < 2 and now() < deadline:
             idle_polls = idle_polls + 1 if self.pool.load() <= len(self._acquiring) else 0
             await asyncio.sleep(0 if idle_polls else 0.005)
 
@@ -205,7 +211,7 @@ class Engine:
             await self.pool.close()
 
     def disown(self, why: str) -> None:
-        """Ends an engine whose loop does not run here any more, without touching the loop or saying a word to a server."""
+        """Closes an engine whose event loop no longer runs in this process. Does not touch the loop or send anything."""
         self.closed = True
         for lease in self._active_leases:
             lease.loss = why
@@ -216,11 +222,12 @@ class Engine:
 
 
 _engines: weakref.WeakSet[Engine] = weakref.WeakSet()
-_inherited: list[Engine] = []  # never collected: their loops share the kernel's poll set with the parent
+# Kept alive so that their loops are never closed: the loops share an epoll instance with the parent.
+_inherited: list[Engine] = []
 
 
 def _after_fork() -> None:
-    """A child that kept the sockets open would keep its parent's place in the queues after the parent's death."""
+    """Closes the inherited sockets in a forked child. Otherwise the parent's waits would stay queued after the parent died."""
     for engine in _engines:
         engine.inherited = True
         engine.disown("it belongs to the process that took it, and this is a forked child")

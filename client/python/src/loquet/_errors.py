@@ -1,4 +1,4 @@
-"""Why a call did not succeed. No error is a kind of another, so catching one never hides a second."""
+"""The exceptions of this package. All derive directly from LoquetError, so catching one type never catches another."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ from ._holder import Holder
 
 
 class LoquetError(Exception):
-    """The base of all errors of this package."""
+    """Base class of all exceptions raised by this package."""
 
 
 class Held(LoquetError):
-    """Not acquired: another holds the key. `holder` tells who, if the server said so in time."""
+    """The lock was not acquired because another client holds it. `holder` describes that client, or is None if unknown."""
 
     def __init__(self, message: str, holder: Holder | None = None) -> None:
         super().__init__(message)
@@ -18,27 +18,30 @@ class Held(LoquetError):
 
 
 class Busy(LoquetError):
-    """Not acquired: the server is at one of its caps."""
+    """The lock was not acquired because the server has reached a resource limit."""
 
 
 class Unavailable(LoquetError):
-    """Not done: no server could be reached, or none could decide."""
+    """The request was not executed because no server was reachable and ready."""
 
 
 class Unknown(LoquetError):
-    """It may have been done, but no answer came in time. After an acquire: do not work; trying again is fine."""
+    """No response arrived in time, so the request may have been executed.
+
+    After an acquire, do not start the work. It is safe to acquire again.
+    """
 
 
 class Lost(LoquetError):
-    """The lock is not held any more, or may not be."""
+    """The lock is no longer held, or can no longer be assumed to be held."""
 
 
 class Denied(LoquetError):
-    """Not done: a right is missing, a certificate was refused, or only one side speaks TLS."""
+    """The request was not executed: a permission is missing, a certificate was rejected, or only one side uses TLS."""
 
 
 class Invalid(LoquetError, ValueError):
-    """Not done: an argument is wrong, or the servers can't do that."""
+    """The request was not executed: an argument is invalid, or the servers do not support the request."""
 
 
 class Closed(LoquetError):

@@ -1,4 +1,4 @@
-"""Who holds a key, as data and in words."""
+"""Descriptions of lock holders, and helpers that format keys and names for messages."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ from ._wire import Response
 
 
 def printable(text: str) -> str:
-    """Text from outside, without what a terminal or a log would obey."""
+    """Replaces unprintable characters with '?', so that untrusted text is safe to show in a terminal or log."""
     return "".join(each if each.isprintable() else "?" for each in text)
 
 
 def quoted(key: bytes) -> str:
-    """Enough of a key to know it by."""
+    """Returns the key in quotes for a message, truncated to 60 characters."""
     text = key.decode()
     return f"'{printable(text[:60])}{'...' if len(text) > 60 else ''}'"
 
@@ -27,14 +27,14 @@ def _format_duration(seconds: float) -> str:
 
 @dataclass(frozen=True)
 class Holder:
-    """One holder of a key. Times are seconds."""
+    """One holder of a key. Durations are in seconds."""
 
-    name: str  #: what it calls itself, which proves nothing
-    identity: str  #: what the server knows: the name in its certificate, or else its address
-    held_for: float | None  #: None if the server does not know
-    remaining: float  #: of its lease
-    holders: int  #: of the key, this one included
-    limit: int  #: the smallest of theirs
+    name: str  #: the name that the holder chose; not authenticated
+    identity: str  #: the name in the holder's certificate, or else its address, as seen by the server
+    held_for: float | None  #: the time since the grant; None if the server does not know it
+    remaining: float  #: the time left on the holder's lease
+    holders: int  #: the number of holders of the key, including this holder
+    limit: int  #: the smallest limit among those holders
     waiters: int
 
     def __str__(self) -> str:
@@ -50,15 +50,15 @@ class Holder:
 
 @dataclass(frozen=True)
 class Status:
-    """Of a key. Some may wait although nobody holds it, between the end of a lease and the next grant."""
+    """The state of a key. Between a lease expiry and the next grant, a key can have waiters but no holder."""
 
     holders: int
     waiters: int
-    holder: Holder | None  #: the one that was asked for
+    holder: Holder | None  #: the holder at the requested index, if there is one
 
 
 def parse_status(response: Response) -> Status:
-    """What a W says."""
+    """Converts the response to a holder query (W) into a Status."""
     index, holders, limit, waiters, held_ms, left_ms, _ = response.numbers
     identity, _, name = response.name.partition(" ")
     holder = Holder(name, identity, None if held_ms == 2**64 - 1 else held_ms / 1000, left_ms / 1000, holders, limit, waiters)

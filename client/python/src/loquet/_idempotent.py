@@ -1,4 +1,4 @@
-"""Releases, renewals and questions. Repeating them does no harm, so they go from server to server until one answers."""
+"""Idempotent requests: releases, renewals and queries. They are safe to repeat, so they are retried until a server responds."""
 
 from __future__ import annotations
 
@@ -16,11 +16,13 @@ _VERBS = {"R": "released", "K": "renewed", "L": "renewed"}
 
 
 class IdempotentRequest:
-    sent_at = math.inf  # of the copy that was answered
-    unanswered = False  # a copy got no answer: it may have been done, or may still be
-    may_shorten = False  # such a copy was a K or L with a lease, so it may replace a later renewal
-    extend_ms: int | None = None  # see Request
-    must_shorten = False  # after the answer X, one L follows, which is never resent
+    sent_at = math.inf  # when the attempt that got a response was sent
+    unanswered = False  # An attempt got no response, so it may have been executed, or may still be.
+    # The unanswered attempt was a plain renewal (K or L) with a lease, so it may override a later renewal.
+    may_shorten = False
+    extend_ms: int | None = None  # see Request.extend_ms
+    # If extend-only (X) leaves a longer lease in place, follow it with one plain renewal (L), which is never resent.
+    must_shorten = False
 
     def __init__(self, op: str, number: int, key: bytes, lease_ms: int = 0, policy: RetryPolicy = RetryPolicy.UNLESS_DENIED) -> None:
         self._op, self._number, self._key, self._lease_ms, self._policy = op, number, key, lease_ms, policy
@@ -56,7 +58,7 @@ class IdempotentRequest:
 
     @staticmethod
     async def _wait(pool: Pool, request: Request, attempt_timeout: float) -> None:
-        """Until the outcome or the deadline, or until a server has had its share of the time and there is another."""
+        """Waits until the request completes, its deadline passes, or `attempt_timeout` expires and there is another server to try."""
         until = min(request.sent_at, request.queued_at) + attempt_timeout
         while True:
             await request.wait(pool.loop, min(until, request.deadline))
@@ -66,7 +68,8 @@ class IdempotentRequest:
             if request.connection and now() >= until:
                 if len(pool.servers.rotation) > 1:
                     return
-                request.connection.watch(limits.RESPONSE_MIN, limits.RESPONSE_MIN)  # perhaps only the connection is dead
+                # There is no other server, but the connection itself may be dead.
+                request.connection.watch(limits.RESPONSE_MIN, limits.RESPONSE_MIN)
                 until = now() + max((request.deadline - now()) / 3, limits.RESPONSE_MIN)
 
     @staticmethod

@@ -14,11 +14,12 @@ from ._request import Failure
 if TYPE_CHECKING:
     from ._connection import Connection
 
-INSTANCE_CONFLICT = Failure(Unavailable, "the connections lead to two cluster instances")  # the acquire was not sent
+# Marks an acquire that was not sent.
+INSTANCE_CONFLICT = Failure(Unavailable, "the connections lead to two cluster instances")
 
 
 def conflict(connections: Iterable[Connection]) -> str | None:
-    """Describes two connections with different instance ids, if there are any."""
+    """Returns an error message if two of the connections have different instance IDs, or else None."""
     by_instance = {each.instance: each for each in connections if each.instance}
     if len(by_instance) < 2:
         return None
@@ -27,7 +28,10 @@ def conflict(connections: Iterable[Connection]) -> str | None:
 
 
 async def check_instances(connections: list[Connection], deadline: float) -> None:
-    """Pings all connections, and closes the dead ones. Returns once the ids agree; raises if two instances answer."""
+    """Pings all connections and closes the dead ones.
+
+    Returns once the remaining instance IDs agree. Raises Unavailable if two instances respond or the deadline passes.
+    """
     began = now()
     while text := conflict(connections):
         if (live := conflict(each for each in connections if each.received_at > began)) or now() >= deadline:

@@ -1,12 +1,13 @@
-"""For how long a token certainly holds its key, and the renewals that extend that.
+"""Tracks how long a token is guaranteed to hold its key, and renews the lease.
 
-    granted --keep()--> kept --release()--> released
-                          +--N, the clock, close, fork--> lost
+    granted --monitor()--> monitored --release()--> released
+                               +--NOT_HELD response, expiry, close, fork--> lost
 
-A lease counts from the sending of the frame that began it. It is lost a little before its end, by the clock alone, so the work has time
-to stop whatever the network does. What is lost stays lost, and is released only when the work says that it has stopped.
+A lease is counted from the time its request was sent. The lock is declared lost shortly before the lease expires, using
+only the local clock, so the application has time to stop even if the network is down. A lost lock stays lost, and is
+released only when the application calls release(), which shows that it has stopped working.
 
-Other threads may call `why_not_held` and read attributes; all else runs in the loop.
+Other threads may call `why_not_held` and read attributes. Everything else runs in the event loop.
 """
 
 from __future__ import annotations
@@ -27,25 +28,26 @@ _NOT_HELD = "the server says that its token does not hold it (the lease ended, o
 
 
 def fits_basic_frame(lease_ms: int) -> bool:
-    """Whether A and K can say it, which every server knows."""
+    """Returns whether the lease fits the basic acquire (A) and renew (K) frames, which every server version supports."""
     return lease_ms % 1000 == 0 and 0 < lease_ms <= limits.BASIC_MAX_MS
 
 
 def _valid_seconds(lease_ms: float) -> float:
-    """Seconds from the sending to the loss."""
+    """Returns the seconds from sending a request for this lease until the lock is declared lost."""
     return lease_ms / 1000 * TRUSTED_FRACTION - min(lease_ms / 10_000, 1.0)
 
 
 class Lease:
-    until = math.inf  # when it is lost
+    until = math.inf  # when the lock will be declared lost
     loss: str | None = None
-    released = False  # its holder has let go
-    settled = False  # and a server has answered that
+    released = False  # The application has released the lock.
+    settled = False  # A server has confirmed the release.
     _renews = False
     _renew_at = math.inf
-    _unanswered_ms = math.inf  # the shortest renewal without an answer: it may arrive at any time, and replace a longer lease
-    _capped = False  # max_lease was lowered, so ask for "as long as it has"
-    _last_error = ""  # of the last automatic renewal
+    # The shortest lease among unanswered renewals. Such a renewal may arrive at any time and override a longer lease.
+    _unanswered_ms = math.inf
+    _capped = False  # The server's max_lease was lowered, so renewals ask for the lease that the lock already has.
+    _last_error = ""  # why the last automatic renewal failed
     _notify_loss: Callable[[], None] | None = None
     _timer: asyncio.TimerHandle | None = None
     _renewal: asyncio.Task[None] | None = None
@@ -75,10 +77,10 @@ class Lease:
         if why := self.why_not_held():
             raise self.error(why)
 
-    # Keeping.
+    # Monitoring.
 
     def monitor(self, notify_loss: Callable[[], None], *, renews: bool) -> None:
-        """Watches it from now on. `tell` is called once if it is lost."""
+        """Starts watching for expiry, and renewing if `renews` is set. `notify_loss` is called once if the lock is lost."""
         self._notify_loss, self._renews = notify_loss, renews
         self._active_leases.add(self)
         self._tick()
@@ -117,7 +119,7 @@ class Lease:
     # Renewing.
 
     def _renewal_mutex(self) -> asyncio.Lock:
-        """One renewal at a time: of two on different connections nobody could tell which came last."""
+        """Returns the mutex that serializes renewals. The order of two renewals on different connections would be unknown."""
         self._renewal_lock = self._renewal_lock or asyncio.Lock()
         return self._renewal_lock
 
@@ -128,9 +130,9 @@ class Lease:
     async def _auto_renew(self) -> None:
         async with self._renewal_mutex():
             if now() < self._renew_at:
-                return  # its holder has just done it
+                return  # The application has just renewed the lock.
             try:
-                # It ends just before the loss, so that the loss can name the cause.
+                # Time out just before the lock expires, so that the Lost error can include the cause.
                 await self.extend(self.lease_ms, min(limits.REQUEST_TIMEOUT, self.until - now() - 0.01), RetryPolicy.ENDLESS)
             except LoquetError as error:
                 if now() < self.until - 0.02 or not self._last_error:
@@ -141,7 +143,8 @@ class Lease:
                     self._renew_at = now() + min(self.lease_ms / 10_000, limits.RETRY_MAX)
 
     async def renew(self, lease_ms: int | None) -> None:
-        async with self._renewal_mutex():  # an automatic renewal is awaited: if it were cancelled, it would be a stray
+        # Wait for a pending automatic renewal: cancelling it would leave an unanswered renewal in flight.
+        async with self._renewal_mutex():
             self.check()
             lease_ms = lease_ms or self.lease_ms
             await self.extend(lease_ms, limits.REQUEST_TIMEOUT, must_shorten=True)
@@ -149,7 +152,7 @@ class Lease:
             self.check_no_unanswered_renewal(lease_ms)
 
     def check_no_unanswered_renewal(self, lease_ms: float) -> None:
-        """Raises Unknown if an unanswered renewal may still replace a lease of this length."""
+        """Raises Unknown if an unanswered renewal may still shorten a lease of `lease_ms`."""
         if self._unanswered_ms < lease_ms:
             raise Unknown(f"{quoted(self.key)} was renewed, but an unanswered renewal may still arrive and shorten the lease")
 
@@ -159,7 +162,8 @@ class Lease:
         call = IdempotentRequest("K" if fits_basic_frame(requested_ms) else "L", self.token, self.key, requested_ms, policy)
         call.extend_ms, call.must_shorten = lease_ms, must_shorten
         before = self.until
-        self.until = min(before, now() + _valid_seconds(lease_ms))  # a shorter lease counts before its answer comes
+        # A shorter lease may take effect before the response arrives.
+        self.until = min(before, now() + _valid_seconds(lease_ms))
         self._tick()
         try:
             response = await call.run(self._pool, seconds)
@@ -184,7 +188,7 @@ class Lease:
     # Releasing.
 
     def release_in_background(self) -> None:
-        """Releases it without waiting."""
+        """Releases the lock without waiting for the response."""
         self.released = True
         self.stop()
         self._pool.release_in_background(self.key, self.token, self.lease_ms)
@@ -194,7 +198,7 @@ class Lease:
         if not again and (why := self.why_not_held()):
             self.lose(why)
             if why != _NOT_HELD:
-                self.release_in_background()  # the server may still count it
+                self.release_in_background()  # The server may still consider the lock held.
         if self.loss:
             raise self.error(self.loss)
         self.released = True
@@ -205,7 +209,8 @@ class Lease:
         except asyncio.CancelledError:
             self.release_in_background()
             raise
-        if response.op == "N" and not (again or call.unanswered):  # a repeated release may find itself done
+        # A retried release gets NOT_HELD if an earlier attempt succeeded, which is not a loss.
+        if response.op == "N" and not (again or call.unanswered):
             self.loss = _NOT_HELD
             raise self.error(_NOT_HELD)
         self.settled = True

@@ -1,4 +1,4 @@
-"""What the locks of threads and of asyncio have in common."""
+"""Code shared by the blocking and asyncio lock classes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _current: ContextVar[BaseLock] = ContextVar("loquet.current_lock")
 
 
 class BaseLock:
-    """The part of `Lock` and `AsyncLock` that asks no server. Any thread may use it."""
+    """The members of `Lock` and `AsyncLock` that do not contact a server. They may be used from any thread."""
 
     def __init__(self, lease: Lease) -> None:
         self._lease = lease
@@ -29,21 +29,21 @@ class BaseLock:
 
     @property
     def token(self) -> int:
-        """The fencing token: greater than all before it. Give it to whatever the lock guards."""
+        """The fencing token, which is greater than every earlier token. Pass it to the resource that the lock protects."""
         return self._lease.token
 
     @property
     def held(self) -> bool:
-        """Whether the lock is certainly held now."""
+        """Whether the lock is guaranteed to be held right now."""
         return self._lease.why_not_held() is None
 
     @property
     def remaining(self) -> float:
-        """For how many seconds it stays so without a renewal."""
+        """The seconds for which the lock is guaranteed to be held without another renewal."""
         return max(self._lease.until - now(), 0.0) if self.held else 0.0
 
     def check(self) -> None:
-        """Raises Lost unless the lock is certainly held now."""
+        """Raises Lost unless the lock is guaranteed to be held right now."""
         self._lease.check()
 
     def __repr__(self) -> str:
@@ -58,7 +58,11 @@ class BaseLock:
             raise self._lease.error(self._lease.loss) from None
 
     def _handle_exit_error(self, error: LoquetError, leaving: BaseException | None) -> None:
-        """The release at the end of a block failed. Only a loss casts doubt on the work, and it never hides an exit or a cancellation."""
+        """Handles a failed release at the end of a `with` block.
+
+        Only Lost invalidates the work, so other errors are just logged. Lost is not raised over an exit or a
+        cancellation.
+        """
         if not isinstance(error, Lost):
             logging.getLogger("loquet").warning("%s may stay locked until its lease ends: %s", quoted(self._lease.key), error)
         elif leaving is None or (isinstance(leaving, Exception) and not isinstance(leaving, Lost)):
@@ -66,7 +70,7 @@ class BaseLock:
 
 
 def current_lock() -> BaseLock:
-    """The lock of the innermost running function that has the decorator `locked`."""
+    """Returns the lock of the innermost running function that is decorated with `locked`."""
     try:
         return _current.get()
     except LookupError:
@@ -88,7 +92,10 @@ def refuse_generator(function: object) -> None:
 
 
 def refuse_unstarted(function: Callable[..., object], result: object) -> None:
-    """Behind another decorator, only the result shows that the work has not begun."""
+    """Raises TypeError if `result` is a coroutine or generator whose body has not run yet.
+
+    When another decorator wraps the function, this can be detected only from the result.
+    """
     if inspect.iscoroutine(result):
         result.close()
         raise TypeError("a coroutine would run after its lock was released: use AsyncClient.locked")

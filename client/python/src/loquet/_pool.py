@@ -1,8 +1,9 @@
-"""Gets requests to a server that can decide.
+"""The connection pool, which routes requests to a ready server.
 
-Acquires that wait have connections of their own, a few on each; all else shares one. A request that finds no connection is queued, and
-servers are dialled while anything is queued. One that fails gets a pause, and the next is tried. One that is slow to greet is not dropped,
-since a TLS handshake would lose its place: the next is dialled beside it, and the first to be ready is used.
+Waiting acquires use dedicated connections, a few per connection. All other requests share one connection. A request is
+queued if no connection is available, and servers are dialed as long as anything is queued. After a failure the pool
+backs off from that server and tries the next. A slow handshake is not aborted, because it would lose its place in the
+server's TLS handshake queue. Instead the next server is dialed in parallel, and whichever is ready first is used.
 """
 
 from __future__ import annotations
@@ -26,13 +27,14 @@ _CLOSED = Failure(Closed, str(Closed()))
 class Pool:
     def __init__(self, settings: Settings, loop: asyncio.AbstractEventLoop,
                  release_in_background: Callable[[bytes, int, int], None]) -> None:
-        """`give_back` gets key, token and lease of a grant that nobody wants."""
+        """`release_in_background` is called with the key, token and lease of a grant whose caller has gone."""
         self.settings, self.loop, self.release_in_background = settings, loop, release_in_background
         self.servers = Servers(settings.endpoints, loop)
         self.connections: list[Connection] = []
-        self.may_conflict = False  # the connections had different instance ids when the last id arrived
+        self.may_conflict = False  # The connections had different instance IDs when the last ID arrived.
         self._shared: Connection | None = None
-        self._immediate: dict[Request, None] = {}  # two queues that can be left from the middle
+        # Both queues are dicts, which keep order and allow removal from the middle.
+        self._immediate: dict[Request, None] = {}
         self._waiting: dict[Request, None] = {}
         self._tasks: set[asyncio.Task[None]] = set()
         self._redial: asyncio.TimerHandle | None = None
@@ -41,14 +43,14 @@ class Pool:
         self._closed = False
 
     def spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-        """A task that ends with the pool, at the latest."""
+        """Starts a task that is cancelled when the pool closes."""
         task = self.loop.create_task(work, name="loquet")
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
         return task
 
     def load(self) -> int:
-        """How many requests are queued, or sent and waited for."""
+        """Returns the number of requests that are queued or awaiting a response."""
         return len(self._immediate) + len(self._waiting) + sum(each.load for each in self.connections)
 
     async def close(self) -> None:
@@ -59,13 +61,13 @@ class Pool:
         for timer in (self._redial, self._sweeper):
             if timer:
                 timer.cancel()
-        await asyncio.sleep(0)  # callers take their faults, and transports close their sockets
+        await asyncio.sleep(0)  # Let callers see their failures, and let transports close their sockets.
         while self._tasks:
             for task in self._tasks:
                 task.cancel()
             await asyncio.wait(self._tasks, timeout=limits.SWEEP)
 
-    # Requests.
+    # Routing requests.
 
     def submit(self, request: Request) -> None:
         queue = self._waiting if request.waits else self._immediate
@@ -81,7 +83,7 @@ class Pool:
             self.dispatch()
 
     def withdraw(self, request: Request) -> None:
-        """Nobody waits for it any more. If it was not sent, it never will be."""
+        """Stops waiting for `request`. If it is still queued, it fails and is never sent."""
         if request.connection:
             request.connection.abandon(request)
         elif request.is_open():
@@ -94,12 +96,13 @@ class Pool:
                          if each.load < limits.WAITS_PER_CONNECTION and each.is_usable() and each is not self._shared), None)
         if not (self._shared and self._shared.is_usable()):
             if self._shared and self._shared.load:
-                self._shared.retire()  # or waits might join what is open there
+                # Otherwise waiting acquires could share this connection with its pending requests.
+                self._shared.retire()
             self._shared = next((each for each in self.connections if not each.load and each.is_usable()), None)
         return self._shared
 
     def dispatch(self) -> None:
-        """Sends what can be sent, and dials for the rest."""
+        """Sends queued requests on the available connections, and dials for those that remain."""
         for queue in (self._immediate, self._waiting):
             while queue and (connection := self._find(request := next(iter(queue)))):
                 del queue[request]
@@ -124,7 +127,7 @@ class Pool:
                 request.fail(failure)
 
     def _fail_hopeless(self) -> None:
-        """Ends the queued requests whose patience is used up."""
+        """Fails the queued requests whose retry policy allows no further attempt."""
         def is_over(request: Request) -> bool:
             if request.policy is RetryPolicy.ONE_ROUND and request.queued_at <= round_began:
                 return True
@@ -136,13 +139,13 @@ class Pool:
         round_began = min(server.failed_at for server in self.servers.rotation)
         self._fail_queued(self.servers.explain(), is_over)
 
-    # Servers.
+    # Choosing and dialing servers.
 
     def _works(self, server: Server) -> bool:
         return not server.failure and any(each.server is server and each.is_usable() for each in self.connections)
 
     def _dial_next(self) -> float:
-        """Returns when to look again."""
+        """Starts the dials that are due. Returns the time at which to call this method again."""
         time, again = now(), math.inf
         if not self._immediate and time < self._waits_not_before:
             return self._waits_not_before
@@ -179,7 +182,7 @@ class Pool:
             self._fail_over(server, Failure(Unavailable, f"no address for host '{server.endpoint.host}': {problem}"))
 
     def report_ready(self, connection: Connection) -> None:
-        """Its server says that it can decide."""
+        """Records that the server of `connection` is ready, and prefers it if the current server is failing or slow."""
         connection.server.clear_failure()
         connection.server.dialed_at = now()
         first = self.servers.rotation[0]
@@ -187,10 +190,13 @@ class Pool:
             self.servers.rotate_to(connection.server)
 
     def report_failure(self, connection: Connection, failure: Failure) -> None:
-        """Its server failed, or can't decide. A connection that is still open stays, to hear when it can again."""
+        """Records that the server of `connection` failed or is not ready, and moves on to the next server.
+
+        If the connection is still open, it is kept so that the server can report when it is ready again.
+        """
         server = connection.server
         if connection.established:
-            is_only = len(self.servers.rotation) == 1  # then there may be several servers behind the address
+            is_only = len(self.servers.rotation) == 1  # A single address may be a load balancer for several servers.
             for other in list(self.connections):
                 if other is not connection and other.server is server and other.established and not (is_only and other.ready):
                     other.retire()
@@ -207,7 +213,7 @@ class Pool:
         self._fail_hopeless()
         self.dispatch()
 
-    # Silent and spare connections. A client that is not used has no timer.
+    # Periodic checks for unresponsive and spare connections. An idle client runs no timer.
 
     def sweep_soon(self) -> None:
         if not self._sweeper and not self._closed:

@@ -1,10 +1,10 @@
-"""One frame on its way to a server, and what came of it.
+"""A single request frame and its outcome.
 
-    queued in the pool --> sent on a connection --> answer
+    queued in the pool --> sent on a connection --> response
             |                       |
-            +--> fault              +--> fault, or abandoned
+            +--> failure            +--> failure, or abandoned
 
-A request is sent at most once. Whoever wants to repeat it makes a new one.
+A request is sent at most once. A retry uses a new Request.
 """
 
 from __future__ import annotations
@@ -23,40 +23,41 @@ if TYPE_CHECKING:
 
 
 class Failure(NamedTuple):
-    """Why there is no answer. With any error but Unknown the request certainly was not done."""
+    """Why a request got no response. Unless `error` is Unknown, the request was definitely not executed."""
 
     error: type[LoquetError]
     text: str
-    reached: bool = False  # a server said so, which explains more than one that is down
+    reached: bool = False  # A server reported this failure, which makes it more informative than a connection error.
 
 
 class RetryPolicy(enum.Enum):
-    """What ends the search for a server before the deadline."""
+    """When to stop looking for a server before the deadline."""
 
-    ONE_ROUND = enum.auto()  # each has failed once
-    UNLESS_DENIED = enum.auto()  # TLS fails with all of them
-    ENDLESS = enum.auto()  # nothing: a new certificate may come in time
+    ONE_ROUND = enum.auto()  # Stop after every server has failed once.
+    UNLESS_DENIED = enum.auto()  # Stop if TLS fails with every server.
+    ENDLESS = enum.auto()  # Never stop early, because a new certificate may be installed in time.
 
 
 class Request:
-    # Set by who makes it, as far as the op has them.
+    # Parameters. The creator sets those that apply to the opcode.
     lease_ms = 0
     limit = 1
-    extend_ms: int | None = None  # a renewal goes as X with this lease to a server at level 3
+    # If set, a renewal is sent as extend-only (X) with this lease to servers at feature level 3.
+    extend_ms: int | None = None
     waits = False
     policy = RetryPolicy.UNLESS_DENIED
 
-    # Its progress.
+    # State.
     queued_at = sent_at = math.inf
     connection: Connection | None = None
     response: Response | None = None
     failure: Failure | None = None
-    unwanted = False  # a grant is to be released
-    abandoned = False  # its connection need not stay for it
+    unwanted = False  # The caller has gone, so a grant must be released.
+    abandoned = False  # The connection may close without waiting for this response.
     _waiter: asyncio.Future[None] | None = None
 
     def __init__(self, op: str, number: int, key: bytes, deadline: float) -> None:
-        """`number` is the owner, token or index."""
+        """`number` is the owner ID, token or holder index, depending on `op`."""
         self.op, self.number, self.key, self.deadline = op, number, key, deadline
 
     def frame(self) -> bytes:
@@ -64,7 +65,8 @@ class Request:
             return encode(self.op, self.key, self.number)
         if self.op in "KLX":
             return encode(self.op, self.key, self.lease_ms // 1000 if self.op == "K" else self.lease_ms, self.number)
-        left_ms = max(1, math.ceil((self.deadline - self.sent_at) * 1000 - 0.001)) if self.waits else 0  # duty 2
+        # The "recompute the wait" rule.
+        left_ms = max(1, math.ceil((self.deadline - self.sent_at) * 1000 - 0.001)) if self.waits else 0
         if self.op == "A":
             return encode("A", self.key, math.ceil(left_ms / 1000), self.lease_ms // 1000, self.number)
         return encode("S", self.key, left_ms, self.lease_ms, self.limit, self.number)
@@ -81,7 +83,7 @@ class Request:
             self._waiter.set_result(None)
 
     async def wait(self, loop: asyncio.AbstractEventLoop, until: float) -> None:
-        """Returns when it is over or unwanted, or at that time."""
+        """Waits until the request completes or becomes unwanted, or until the time `until`."""
         while self.is_open() and not self.unwanted and (left := until - now()) > 0:
             self._waiter = loop.create_future()
             timer = loop.call_later(timer_delay(left), self.wake)

@@ -1,4 +1,4 @@
-"""The thread of a blocking client. All its state changes there, where no KeyboardInterrupt can leave it half done."""
+"""The background thread of a blocking client. All client state changes in this thread, so KeyboardInterrupt cannot corrupt it."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ class Runner:
     async def _serve(self) -> None:
         await self._stopped
         await self.engine.close()
-        while len(asyncio.all_tasks()) > 1:  # calls find the engine closed, and end
+        while len(asyncio.all_tasks()) > 1:  # Pending calls see that the engine is closed, and finish.
             await asyncio.sleep(0.001)
 
     def _soon(self, function: Callable[..., object], *arguments: object) -> bool:
@@ -74,7 +74,7 @@ class Runner:
                 self._loop.call_soon_threadsafe(function, *arguments)
                 return True
             except RuntimeError:
-                pass  # the loop is closed
+                pass  # The event loop is closed.
         return False
 
     def _start(self, call: _Call[Any]) -> None:
@@ -84,7 +84,11 @@ class Runner:
             call.start(self._loop)
 
     def call(self, work: Callable[[], Awaitable[T]], undo: Callable[[T], None] | None = None) -> T:
-        """Waits for work in the thread. If a signal handler raises, work with an `undo` is cancelled or undone; other work goes on."""
+        """Runs `work` in the background thread and returns its result.
+
+        If a signal handler raises during the wait and `undo` is given, the work is cancelled, or undone if it has
+        already finished. Without `undo`, the work continues.
+        """
         if threading.current_thread() is self._thread:
             raise Unavailable("a finalizer that runs in the client's own thread can't wait for it")
         call = _Call(work)
@@ -118,7 +122,7 @@ _running: set[Runner] = set()
 
 @atexit.register
 def _drain() -> None:
-    """A program that ends after Ctrl-C first gives back a grant that crossed its cancel."""
+    """Finishes pending releases at exit, so that a grant that raced with Ctrl-C does not stay locked."""
     for runner in _running.copy():
         try:
             runner.call(runner.engine.drain)

@@ -1,4 +1,4 @@
-"""The addresses behind the endpoints, and how each has fared."""
+"""Resolves endpoints to server addresses, and tracks the failures and backoff of each address."""
 
 from __future__ import annotations
 
@@ -16,18 +16,18 @@ from ._clock import now
 from ._errors import Denied, Unavailable
 from ._request import Failure
 
-Address = tuple[int, tuple[Any, ...]]  # the family, and what connect() takes
-rng = random.SystemRandom()  # leaves the program's seeded numbers alone, and differs after a fork
+Address = tuple[int, tuple[Any, ...]]  # the address family, and the argument for connect()
+rng = random.SystemRandom()  # does not disturb the application's seeded generator, and differs after a fork
 
 
 class Server:
     def __init__(self, endpoint: Endpoint, address: Address | None) -> None:
         self.endpoint = endpoint
-        self.address = address  # None: the name has not been found yet
+        self.address = address  # None until the host name is resolved
         self.failure: Failure | None = None
         self.failed_at = self.dialed_at = self.not_before = -math.inf
         self.backoff = limits.BACKOFF_MIN
-        self.dials = 0  # under way
+        self.dials = 0  # the number of dials in progress
 
     def is_denied(self) -> bool:
         return self.failure is not None and self.failure.error is Denied
@@ -36,7 +36,7 @@ class Server:
         self.failure, self.failed_at = failure, now()
         if self.is_denied():
             self.not_before = self.failed_at + limits.BACKOFF_MAX * rng.uniform(0.9, 1.2)
-        elif self.failed_at >= self.not_before:  # connections that fail together count once
+        elif self.failed_at >= self.not_before:  # Connections that fail together increase the backoff only once.
             self.not_before = self.failed_at + self.backoff * rng.uniform(0.5, 1)
             self.backoff = min(2 * self.backoff, limits.BACKOFF_MAX)
 
@@ -51,7 +51,7 @@ def _addresses(endpoint: Endpoint, flags: int = 0) -> list[Address]:
 
 
 class Servers:
-    """`ring` has them in the order in which they are tried; it begins at a random one."""
+    """The known servers. `rotation` lists them in the order in which they are tried, starting at a random server."""
 
     def __init__(self, endpoints: list[Endpoint], loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
@@ -64,21 +64,22 @@ class Servers:
         self.rotate_to(rng.choice(self.rotation))
 
     def rotate_to(self, server: Server, offset: int = 0) -> None:
-        """Lets the ring begin at that server, or so many behind it."""
+        """Rotates the list so that it starts `offset` positions after `server`."""
         if server in self.rotation:
             at = self.rotation.index(server) + offset
             self.rotation = self.rotation[at:] + self.rotation[:at]
 
     def all_deny(self, since: float) -> bool:
-        """Whether each endpoint has refused TLS since then, or just before.
+        """Returns whether TLS has failed with every endpoint since the time `since`, or shortly before it.
 
-        Its other addresses may be dead, like one of localhost. But one that only lacks a leader is worth waiting for.
+        An endpoint's other addresses may be unreachable, as is common for localhost. An address that merely has no
+        leader makes the result false, because it is worth waiting for.
         """
         denying = {server.endpoint for server in self.rotation if server.is_denied() and since < server.not_before}
         return all(each.failure and each.endpoint in denying and (each.is_denied() or not each.failure.reached) for each in self.rotation)
 
     def explain(self) -> Failure:
-        """Why nothing could be sent."""
+        """Returns a failure that explains why no request could be sent."""
         failures = [server.failure or Failure(Unavailable, f"{server.endpoint} did not answer in time")
                     for server in self.rotation if server.failure or server.dials]
         failures.sort(key=lambda failure: not failure.reached)
@@ -86,10 +87,13 @@ class Servers:
         return Failure(Denied if self.all_deny(-math.inf) else Unavailable, text)
 
     def look_up(self, endpoint: Endpoint) -> asyncio.Future[str | None]:
-        """Finds the addresses of a name anew; the result is what went wrong. A name that is not found keeps those it had."""
+        """Resolves the endpoint's host name again. The future yields an error message, or None on success.
+
+        If the lookup fails, the endpoint keeps its previous addresses.
+        """
         if endpoint not in self._lookups:
             self._lookups[endpoint] = self._loop.create_future()
-            try:  # not in the loop's executor, which may be full, and for which the program's exit would wait
+            try:  # Avoid the loop's executor: it may be saturated, and the interpreter waits for its threads at exit.
                 threading.Thread(target=self._resolve, args=(endpoint,), name="loquet-lookup", daemon=True).start()
             except RuntimeError as error:
                 self._loop.call_soon(self._found, endpoint, [], str(error))
@@ -100,7 +104,7 @@ class Servers:
             addresses, problem = _addresses(endpoint), None
         except (OSError, UnicodeError) as error:
             addresses, problem = [], getattr(error, "strerror", None) or str(error)
-        with contextlib.suppress(RuntimeError):  # the loop was closed meanwhile
+        with contextlib.suppress(RuntimeError):  # The event loop was closed during the lookup.
             self._loop.call_soon_threadsafe(self._found, endpoint, addresses, problem)
 
     def _found(self, endpoint: Endpoint, addresses: list[Address], problem: str | None) -> None:

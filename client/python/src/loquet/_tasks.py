@@ -1,4 +1,4 @@
-"""The client for asyncio. It runs in the caller's event loop."""
+"""The asyncio client. It runs in the caller's event loop."""
 
 from __future__ import annotations
 
@@ -25,31 +25,37 @@ def _check_loop(engine: Engine) -> None:
 
 
 class AsyncLock(BaseLock):
-    """A lock that was acquired. It belongs to no task. `async with` releases it at the end; a loss cancels the body and raises Lost."""
+    """An acquired lock, which any task may use.
+
+    `async with` releases the lock on exit. If the lock is lost, the body is cancelled and Lost is raised.
+    """
 
     def __init__(self, engine: Engine, lease: Lease, renew: bool) -> None:
         super().__init__(lease)
         self._engine = engine
         self._lost = asyncio.Event()
         self._body: asyncio.Task[Any] | None = None
-        self._cancelled = False  # the body, by us
+        self._cancelled = False  # This lock cancelled the body of the `async with` block.
         self._cancels_before = 0
         lease.monitor(self._notify_loss, renews=renew)
 
     @property
     def lost(self) -> asyncio.Event:
-        """Set when the lock is lost, not when it is released."""
+        """An event that is set when the lock is lost. Releasing the lock does not set it."""
         return self._lost
 
     async def renew(self, lease: Seconds | None = None) -> None:
-        """Lets the lease begin anew; with `lease`, that is its length from now on."""
+        """Restarts the lease. If `lease` is given, it also applies to later renewals."""
         lease_ms = None if lease is None else milliseconds("lease", lease, 1)
         self.check()
         _check_loop(self._engine)
         await self._lease.renew(lease_ms)
 
     async def release(self) -> None:
-        """Raises Lost if it was lost before. It goes on if the caller is cancelled. Releasing twice does no harm."""
+        """Releases the lock. Raises Lost if the lock was already lost.
+
+        The release continues if the caller is cancelled. It is safe to call this method twice.
+        """
         if self._lease.settled:
             return
         if self._engine.closed:
@@ -80,7 +86,8 @@ class AsyncLock(BaseLock):
 
     def _notify_loss(self) -> None:
         self._lost.set()
-        self._engine.loop.call_soon(self._cancel)  # if the body itself found the loss, it may leave before its next await
+        # Deferred, because a body that detected the loss itself may exit before its next await.
+        self._engine.loop.call_soon(self._cancel)
 
     def _cancel(self) -> None:
         if self._body:
@@ -88,7 +95,7 @@ class AsyncLock(BaseLock):
 
 
 class Acquiring(Coroutine[Any, Any, AsyncLock]):
-    """A coroutine that returns a lock, and that `async with` takes without an `await`."""
+    """A coroutine that returns a lock. It can also be used directly in `async with`, without `await`."""
 
     def __init__(self, coroutine: Coroutine[Any, Any, AsyncLock]) -> None:
         self._coroutine = coroutine
@@ -114,7 +121,10 @@ class Acquiring(Coroutine[Any, Any, AsyncLock]):
 
 
 class AsyncClient:
-    """Takes locks for the tasks of one event loop. Its arguments are those of `Client`; it may be made before the loop runs."""
+    """Acquires locks for the tasks of one event loop.
+
+    The arguments are the same as for `Client`. The client may be created before the loop is running.
+    """
 
     def __init__(self, endpoints: str | Iterable[str] | None = None, *, name: str | None = None,
                  cert: File = None, key: File = None, ca: File = None) -> None:
@@ -123,7 +133,10 @@ class AsyncClient:
         self._closed = False
 
     def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1, renew: bool = True) -> Acquiring:
-        """Like `Client.lock`, for `async with` or `await`. A call that is cancelled leaves the queue, and gives a late grant back."""
+        """Like `Client.lock`, for use with `async with` or `await`.
+
+        If the call is cancelled, it leaves the server's queue and releases any grant that arrives late.
+        """
         async def lock() -> AsyncLock:
             engine = self._running()
             return AsyncLock(engine, await engine.acquire(acquire_params(key, wait, lease, limit)), renew)
@@ -133,7 +146,7 @@ class AsyncClient:
     acquire = lock
 
     async def try_lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1, renew: bool = True) -> AsyncLock | None:
-        """Like `lock`, but returns None in place of Held. All other errors are raised."""
+        """Like `lock`, but returns None instead of raising Held. All other errors are raised."""
         engine = self._running()
         granted = await engine.try_acquire(acquire_params(key, wait, lease, limit))
         return AsyncLock(engine, granted, renew) if granted else None
@@ -149,7 +162,7 @@ class AsyncClient:
         return Acquiring(adopt())
 
     def locked(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1) -> Callable[[F], F]:
-        """A decorator for an `async def`: each call runs under the lock, which `loquet.current_lock()` returns."""
+        """Returns a decorator that runs each call of an `async def` under the lock. `loquet.current_lock()` returns that lock."""
         def decorate(function: F) -> F:
             refuse_generator(function)
             if not inspect.iscoroutinefunction(function) and not inspect.iscoroutinefunction(inspect.unwrap(function)):
@@ -167,20 +180,23 @@ class AsyncClient:
         return decorate
 
     async def who(self, key: str, index: int = 0) -> Holder | None:
-        """Who holds the key, or None. `index` counts its holders, the longest-standing first."""
+        """Returns a holder of the key, or None. `index` selects among several holders; 0 is the oldest."""
         return (await self.status(key, index)).holder
 
     async def status(self, key: str, index: int = 0) -> Status:
-        """How many hold the key and how many wait, also where `who` finds nobody."""
+        """Returns the numbers of holders and waiters of the key, even if `who` would return None."""
         return await self._running().status(key_of(key), checked_int("index", index, 0, 999))
 
     async def aclose(self) -> None:
-        """Ends calls and connections within about 2 s. Locks that were not released are lost, and free when their leases end."""
+        """Aborts pending calls and closes all connections within about 2 s.
+
+        Locks that were not released are reported as lost. The servers free them when their leases expire.
+        """
         engine = self._running() if self._engine and not self._closed else None
         self._closed = True
         if engine:
             try:
-                await asyncio.sleep(0)  # a task that was just cancelled leaves its block, and so releases
+                await asyncio.sleep(0)  # Let a task that was just cancelled exit its block and release its lock.
             finally:
                 await engine.close()
 

@@ -1,4 +1,4 @@
-"""The client for threads."""
+"""The blocking client, for use with threads."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ OnLost = Optional["Callable[[Lost], object]"]
 
 
 class Lock(BaseLock):
-    """A lock that was acquired. It belongs to no thread. `with` releases it at the end, and raises Lost if it was lost."""
+    """An acquired lock, which any thread may use. `with` releases the lock on exit, and raises Lost if it was lost."""
 
     def __init__(self, client: Client, runner: Runner, lease: Lease, renew: bool, on_lost: OnLost) -> None:
         super().__init__(lease)
-        self._client = client  # which therefore stays open while the lock is kept
+        self._client = client  # This reference keeps the client open as long as the lock is in use.
         self._runner, self._on_lost = runner, on_lost
         self._lost = threading.Event()
         self._entered = False
@@ -34,19 +34,25 @@ class Lock(BaseLock):
 
     @property
     def lost(self) -> threading.Event:
-        """Set when the lock is lost, not when it is released. `lock.lost.wait(5)` is a sleep that a loss ends."""
+        """An event that is set when the lock is lost, but not when it is released.
+
+        `lock.lost.wait(5)` sleeps for 5 s, or until the lock is lost.
+        """
         if self._lease.loss and not self._lost.is_set():
-            self._lost.set()  # in a forked child no thread does
+            self._lost.set()  # A forked child has no background thread to set the event.
         return self._lost
 
     def renew(self, lease: Seconds | None = None) -> None:
-        """Lets the lease begin anew; with `lease`, that is its length from now on."""
+        """Restarts the lease. If `lease` is given, it also applies to later renewals."""
         lease_ms = None if lease is None else milliseconds("lease", lease, 1)
         self.check()
         self._runner.call(lambda: self._lease.renew(lease_ms))
 
     def release(self) -> None:
-        """Raises Lost if it was lost before. Renewal ends whatever happens. Releasing twice does no harm."""
+        """Releases the lock. Raises Lost if the lock was already lost.
+
+        Automatic renewal stops even if the release fails. It is safe to call this method twice.
+        """
         try:
             if not self._lease.settled:
                 self._runner.call(self._lease.release)
@@ -69,7 +75,7 @@ class Lock(BaseLock):
 
     def _notify_loss(self) -> None:
         self._lost.set()
-        if self._on_lost and self._lease.loss:  # in its own thread it may block, and use the client
+        if self._on_lost and self._lease.loss:  # The callback gets its own thread, so it may block and use the client.
             threading.Thread(target=self._on_lost, args=(self._lease.error(self._lease.loss),), name="loquet-lost", daemon=True).start()
 
 
@@ -88,11 +94,12 @@ def _check_callback(on_lost: OnLost) -> None:
 
 
 class Client:
-    """Takes locks for any number of threads. It connects when it is first used, and anew in a forked child.
+    """A thread-safe lock client. It connects on first use, and reconnects in a forked child.
 
-    `endpoints` is "HOST[:PORT],..." or a list. `name` is what others see of a holder. `cert`, `key` and `ca` are PEM files; with `ca`
-    or `cert` it speaks only TLS. The defaults are LOQUET_ENDPOINTS (or 127.0.0.1:7311), LOQUET_NAME (or "HOST/PID PROGRAM"),
-    LOQUET_TLS_CERT, LOQUET_TLS_KEY and LOQUET_TLS_CA.
+    `endpoints` is "HOST[:PORT],..." or a list. `name` is shown to other clients as the name of the holder. `cert`,
+    `key` and `ca` are PEM files; if `ca` or `cert` is given, the client uses only TLS. The defaults are
+    LOQUET_ENDPOINTS (or 127.0.0.1:7311), LOQUET_NAME (or "HOST/PID PROGRAM"), LOQUET_TLS_CERT, LOQUET_TLS_KEY and
+    LOQUET_TLS_CA.
     """
 
     def __init__(self, endpoints: str | Iterable[str] | None = None, *, name: str | None = None,
@@ -104,10 +111,10 @@ class Client:
 
     def lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1,
              renew: bool = True, on_lost: OnLost = None) -> Lock:
-        """Acquires the key as one of at most `limit` holders, or raises: Held if others still have it after `wait` seconds.
+        """Acquires the key as one of at most `limit` holders. Raises Held if it is still held by others after `wait` seconds.
 
-        The lock is renewed until it is released, unless `renew` is false. If this process dies, it is free after `lease` seconds.
-        If it is lost, `on_lost` is called with the error, in a thread of its own.
+        Unless `renew` is false, the lock is renewed until it is released. If this process dies, the lock is freed after
+        `lease` seconds. If the lock is lost, `on_lost` is called with the error in a separate thread.
         """
         async def take() -> Lock:
             return Lock(self, runner, await runner.engine.acquire(params), renew, on_lost)
@@ -120,7 +127,7 @@ class Client:
 
     def try_lock(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1,
                  renew: bool = True, on_lost: OnLost = None) -> Lock | None:
-        """Like `lock`, but returns None in place of Held. All other errors are raised."""
+        """Like `lock`, but returns None instead of raising Held. All other errors are raised."""
         async def take() -> Lock | None:
             granted = await runner.engine.try_acquire(params)
             return Lock(self, runner, granted, renew, on_lost) if granted else None
@@ -141,7 +148,7 @@ class Client:
         return runner.call(take, _stop_monitoring)
 
     def locked(self, key: str, *, wait: Seconds = 0, lease: Seconds = 30, limit: int = 1, on_lost: OnLost = None) -> Callable[[F], F]:
-        """A decorator: each call runs under the lock, which `loquet.current_lock()` returns."""
+        """Returns a decorator that runs each call of a function under the lock. `loquet.current_lock()` returns that lock."""
         def decorate(function: F) -> F:
             refuse_generator(function)
             if inspect.iscoroutinefunction(function):
@@ -160,16 +167,19 @@ class Client:
         return decorate
 
     def who(self, key: str, index: int = 0) -> Holder | None:
-        """Who holds the key, or None. `index` counts its holders, the longest-standing first."""
+        """Returns a holder of the key, or None. `index` selects among several holders; 0 is the oldest."""
         return self.status(key, index).holder
 
     def status(self, key: str, index: int = 0) -> Status:
-        """How many hold the key and how many wait, also where `who` finds nobody."""
+        """Returns the numbers of holders and waiters of the key, even if `who` would return None."""
         checked, runner = (key_of(key), checked_int("index", index, 0, 999)), self._running()
         return runner.call(lambda: runner.engine.status(*checked))
 
     def close(self) -> None:
-        """Ends calls and connections within about 2 s. Locks that were not released are lost, and free when their leases end."""
+        """Aborts pending calls and closes all connections within about 2 s.
+
+        Locks that were not released are reported as lost. The servers free them when their leases expire.
+        """
         with self._mutex():
             self._closed = True
         if self._runner:
@@ -186,7 +196,7 @@ class Client:
         return f"<loquet.Client {self._settings}>"
 
     def _mutex(self) -> threading.RLock:
-        """One for each process: the parent's may have been held at the fork."""
+        """Returns this process's mutex. A forked child cannot use the parent's mutex, which may have been locked at the fork."""
         return self._mutexes.setdefault(os.getpid(), threading.RLock())
 
     def _running(self) -> Runner:

@@ -1,4 +1,4 @@
-"""A client's certificate files, and TLS failures in words."""
+"""Loads the client's certificate files, and turns TLS errors into messages."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import ssl
 from ._errors import Invalid
 from ._holder import printable
 
-_REFUSALS = {  # by the end of OpenSSL's name for the reason
+_REFUSALS = {  # keyed by the suffix of OpenSSL's reason name
     "ALERT_CERTIFICATE_REQUIRED": "requires a client certificate: give cert and key",
     "ALERT_HANDSHAKE_FAILURE": "refuses the TLS handshake: it may require a client certificate",
     "ALERT_CERTIFICATE_EXPIRED": "refuses this client's certificate: it has expired",
@@ -26,7 +26,7 @@ _REFUSALS = {  # by the end of OpenSSL's name for the reason
 
 
 def refusal(error: BaseException | None) -> str | None:
-    """Words to follow a server's name, if trying again with the same files is of no use."""
+    """Returns the text to print after the server's name if retrying with the same files cannot help, or else None."""
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"has a certificate that this client does not accept: {printable(error.verify_message)}"
     reason = getattr(error, "reason", None) or ""
@@ -34,7 +34,7 @@ def refusal(error: BaseException | None) -> str | None:
 
 
 def _der_values(der: bytes) -> list[tuple[int, bytes]]:
-    """Tags and contents of DER values that stand in a row."""
+    """Splits concatenated DER values into (tag, contents) pairs."""
     parts = []
     while der:
         start = 2 + (der[1] - 0x80 if der[1] >= 0x80 else 0)
@@ -49,10 +49,14 @@ def _der_children(der: bytes) -> list[tuple[int, bytes]]:
 
 
 def certificate_name(pem: bytes) -> str | None:
-    """The name that servers show for a certificate: its first URI or DNS name, or else its CN. `ssl` tells only those of peers."""
+    """Returns the identity that servers derive from a certificate: its first URI or DNS name, or else its CN.
+
+    The DER is parsed here because the `ssl` module decodes only peer certificates.
+    """
     try:
         der = base64.b64decode(pem.split(b"-----BEGIN CERTIFICATE-----")[1].split(b"-----")[0])
-        fields = [field for field in _der_values(_der_children(der)[0][1]) if field[0] != 0xA0]  # TBSCertificate without its version
+        # The fields of TBSCertificate, except the version.
+        fields = [field for field in _der_values(_der_children(der)[0][1]) if field[0] != 0xA0]
         extensions = [_der_values(each) for tag, field in fields if tag == 0xA3 for _, each in _der_children(field)]
         subject = [_der_values(each) for _, group in _der_values(fields[4][1]) for _, each in _der_values(group)]
         alternatives = [name for each in extensions if each[0][1] == b"\x55\x1d\x11" for name in _der_children(each[-1][1])]
@@ -64,7 +68,7 @@ def certificate_name(pem: bytes) -> str | None:
 
 
 class Tls:
-    """`context` and `name` are those of the last files that could be used."""
+    """The TLS configuration. `context` and `name` come from the most recent set of files that loaded successfully."""
 
     def __init__(self, cert: str | None, key: str | None, ca: str | None) -> None:
         if key and not cert:
@@ -74,14 +78,14 @@ class Tls:
         self.context, self.name = self._load()
 
     def refresh(self) -> bool:
-        """Reads the files again if they have changed. Returns whether new ones are in use."""
+        """Reloads the files if they have changed. Returns whether new files are now in use."""
         try:
             versions = self._file_versions()
             if versions == self._seen:
                 return False
             self.context, self.name = self._load()
         except Invalid:
-            return False  # they may be half replaced
+            return False  # The files may be in the middle of being replaced; keep the old context.
         self._seen = versions
         return True
 

@@ -1,4 +1,4 @@
-"""The frames of docs/protocol.md: bytes in, bytes out."""
+"""Encodes and decodes the frames of docs/protocol.md. Performs no I/O."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ _RESPONSES = _headers(A="QQ", T="Q", B="Q", R="Q", N="Q", K="Q", X="Q", D="Q", P
 
 
 class ProtocolError(Exception):
-    """What no Loquet server would send."""
+    """The peer sent data that a Loquet server would never send."""
 
 
 class Response(NamedTuple):
     op: str
-    numbers: tuple[int, ...]  # the header, in its order
-    key: bytes  # or the text; valid UTF-8
-    name: str  # only in W
+    numbers: tuple[int, ...]  # the header fields, in wire order
+    key: bytes  # the key, or the text of an ERROR or INFO frame; valid UTF-8
+    name: str  # the holder's name; set only in the response to a holder query (W)
 
 
 def encode(op: str, key: bytes, *numbers: int) -> bytes:
@@ -38,7 +38,7 @@ def encode(op: str, key: bytes, *numbers: int) -> bytes:
 
 
 def decode(data: bytes, at: int) -> tuple[Response, int] | None:
-    """The answer that begins at `at`, and where the next begins. None if bytes are missing."""
+    """Decodes the frame at offset `at`. Returns the frame and the offset of the next, or None if it is incomplete."""
     if at == len(data):
         return None
     op = chr(data[at])

@@ -14,8 +14,8 @@ static bool contains(const struct loquet_why *why, const char *phrase)
     return strstr(why->text, phrase) != NULL;
 }
 
-/* Why something definitely was not done. The library has fewer results than the suite, and tells the
- * rest in words. */
+/* Returns the result word for a request that was definitely not executed. The library has fewer
+ * result codes than the suite has words, so some cases are distinguished by the error text. */
 static const char *refusal(enum loquet_result result, const struct loquet_why *why)
 {
     if (result == LOQUET_TIMEOUT && contains(why, "is held")) {
@@ -34,7 +34,7 @@ static const char *refusal(enum loquet_result result, const struct loquet_why *w
 }
 
 static const char *result_word(const struct lq_command *command, enum loquet_result result,
-                           const struct loquet_why *why)
+                               const struct loquet_why *why)
 {
     if (result == LOQUET_RELEASED || result == LOQUET_RENEWED) {
         return "ok";
@@ -49,7 +49,7 @@ static const char *result_word(const struct lq_command *command, enum loquet_res
 }
 
 static void report_result(const struct lq_command *command, enum loquet_result result,
-                 const struct loquet_why *why)
+                          const struct loquet_why *why)
 {
     const char *word = result_word(command, result, why);
     bool is_none = strcmp(command->line.verb, "try") == 0 && strcmp(word, "held") == 0;
@@ -63,7 +63,7 @@ static void report_loss(struct loquet_ticket *ticket, enum loquet_loss loss, voi
 
     (void)ticket;
     lq_line_write(loss == LOQUET_LOSS_CERTAIN ? "certain" : "possible",
-                "* lost lock=%s text=", lq_line_field(&command->line, "lock").value);
+                  "* lost lock=%s text=", lq_line_field(&command->line, "lock").value);
 }
 
 static void report_lock(struct lq_command *command, struct loquet_ticket *ticket)
@@ -94,7 +94,8 @@ static void run_open(struct lq_command *command)
     struct loquet_why why = {0};
 
     command->client = loquet_open_with(&options, &why);
-    lq_line_write(why.text, "%s %s text=", line->number, command->client != NULL ? "ok" : "invalid");
+    lq_line_write(why.text, "%s %s text=", line->number,
+                  command->client != NULL ? "ok" : "invalid");
 }
 
 static void run_close(struct lq_command *command)
@@ -146,7 +147,8 @@ static void run_renew(struct lq_command *command)
 {
     struct loquet_why why;
 
-    report_result(command, loquet_renew_ms(command->subject->ticket, number(command, "lease"), &why), &why);
+    report_result(command,
+                  loquet_renew_ms(command->subject->ticket, number(command, "lease"), &why), &why);
 }
 
 static void run_check(struct lq_command *command)
@@ -157,7 +159,7 @@ static void run_check(struct lq_command *command)
 
     if (loquet_ticket_is_held(ticket)) {
         lq_line_write("", "%s ok left=%" PRIu64, command->line.number,
-                    ends_ms > now_ms ? ends_ms - now_ms : 0);
+                      ends_ms > now_ms ? ends_ms - now_ms : 0);
     } else {
         lq_line_write("it is not held", "%s lost text=", command->line.number);
     }
@@ -189,14 +191,15 @@ static void run_who(struct lq_command *command)
         loquet_who(command->subject->client, key.value, key.len, 0, &holder, &why);
 
     if (result == LOQUET_ALIVE) {
-        lq_line_write(holder.name, "%s ok holders=%u waiters=%u limit=%u name=", command->line.number,
-                    holder.holders, holder.waiters, holder.limit);
+        lq_line_write(holder.name,
+                      "%s ok holders=%u waiters=%u limit=%u name=", command->line.number,
+                      holder.holders, holder.waiters, holder.limit);
     } else {
         report_result(command, result, &why);
     }
 }
 
-/* ---- Speed. */
+/* ---- Throughput measurement. */
 
 struct caller {
     pthread_t thread;

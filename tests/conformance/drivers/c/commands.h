@@ -1,4 +1,4 @@
-/* The commands of a driver, as calls of libloquet. */
+/* Implements the driver commands with libloquet. */
 #ifndef LQ_COMMANDS_H
 #define LQ_COMMANDS_H
 
@@ -7,11 +7,13 @@
 
 #include <stdatomic.h>
 
-/* A command, and what it made. Those that later ones may refer to live as long as the program. */
+/* A command and the objects it created. A command that later commands can refer to is never freed.
+ */
 struct lq_command {
     char *text;
     struct lq_line line;
-    struct lq_command *subject; /* the one that made its client or lock, or the one to cancel */
+    /* The command that created the client or lock to use, or the command to cancel. */
+    struct lq_command *subject;
     struct loquet_client *_Atomic client;
     struct loquet_ticket *_Atomic ticket;
     struct loquet_cancel *cancel;
@@ -19,7 +21,7 @@ struct lq_command {
     bool is_named;
 };
 
-/* Executes it, and writes its result. Blocks. */
+/* Executes `command` and writes its result line. Blocks until the command completes. */
 void lq_command_run(struct lq_command *command);
 
 #endif

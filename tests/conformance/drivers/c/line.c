@@ -11,7 +11,7 @@ void lq_line_die(const char *what)
     _Exit(1);
 }
 
-/* In place; returns the new length. */
+/* Decodes %XX escapes in place. Returns the new length. */
 static size_t unescape(char *value)
 {
     size_t len = 0;

@@ -1,4 +1,4 @@
-/* The lines that a driver reads and writes: docs/writing-a-client.md. */
+/* Parses and writes the lines of the driver protocol (docs/writing-a-client.md). */
 #ifndef LQ_LINE_H
 #define LQ_LINE_H
 
@@ -9,7 +9,7 @@
 
 struct lq_field {
     const char *name;
-    const char *value; /* ends with a zero, and may contain others */
+    const char *value; /* NUL-terminated; may also contain embedded NULs */
     size_t len;
 };
 
@@ -20,19 +20,19 @@ struct lq_line {
     size_t n_fields;
 };
 
-/* Takes `text` apart in place; the line points into it. Ends the program if it is no command. */
+/* Parses `text` in place, so `line` points into `text`. Exits if `text` is not a command. */
 void lq_line_parse(struct lq_line *line, char *text);
 
-/* A field. Its value is NULL if the line has none of that name. */
+/* Returns the field `name`. Its value is NULL if the line has no such field. */
 struct lq_field lq_line_field(const struct lq_line *line, const char *name);
 
-/* The value of a field as a number; 0 if there is none. */
+/* Returns the field `name` as a number, or 0 if the line has no such field. */
 uint64_t lq_line_number(const struct lq_line *line, const char *name);
 
-/* Writes one line: the format, and behind it `text`, escaped. From any thread. */
+/* Writes one line: the formatted arguments, followed by `text` with escapes. Thread-safe. */
 __attribute__((format(printf, 2, 3))) void lq_line_write(const char *text, const char *format, ...);
 
-/* Ends the program with a message. */
+/* Prints `what` to stderr and exits with status 1. */
 _Noreturn void lq_line_die(const char *what);
 
 #endif

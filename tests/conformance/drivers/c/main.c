@@ -1,4 +1,5 @@
-/* The driver of the C client: reads commands, finds what they refer to, and gives each a thread. */
+/* The conformance driver for the C client. Reads commands, resolves the clients and locks that they
+ * name, and runs each command in its own thread. */
 #include "commands.h"
 
 #include <pthread.h>
@@ -7,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NAMES_MAX 1000000 /* hours of hurt.py */
+#define NAMES_MAX 1000000 /* enough for hours of hurt.py */
 
 static char *full_name(const char *kind, const char *name)
 {
@@ -27,7 +28,7 @@ static void remember(struct lq_command *command, const char *kind, const char *n
     command->is_named = true;
 }
 
-/* The command that a field of this line refers to, or NULL. */
+/* Returns the earlier command named by the field `kind` of `line`, or NULL. */
 static struct lq_command *recall(const struct lq_line *line, const char *kind)
 {
     char *name = full_name(kind, lq_line_field(line, kind).value);
@@ -37,7 +38,8 @@ static struct lq_command *recall(const struct lq_line *line, const char *kind)
     return entry == NULL ? NULL : entry->data;
 }
 
-/* Done before the next line is read, which may cancel this one. */
+/* Looks up and registers the names in a command. This runs before the next line is read, because
+ * that line may cancel the command. */
 static void resolve(struct lq_command *command)
 {
     const struct lq_line *line = &command->line;
@@ -89,7 +91,7 @@ int main(void)
             lq_line_die("no memory");
         }
         if (getline(&command->text, &cap, stdin) < 0) {
-            _Exit(0); /* calls may be under way */
+            _Exit(0); /* Skip exit handlers: other threads may still be in calls. */
         }
         lq_line_parse(&command->line, command->text);
         resolve(command);

@@ -1,4 +1,4 @@
-// The driver of the Go client for the conformance suite: see docs/writing-a-client.md.
+// This is the conformance driver for the Go client; see docs/writing-a-client.md.
 package main
 
 import (
@@ -19,11 +19,11 @@ import (
 )
 
 var (
-	clients, locks, calls sync.Map // by their names
+	clients, locks, calls sync.Map // keyed by the names that the suite assigns
 	out                   = log.New(os.Stdout, "", 0)
 )
 
-// results has the words for errors. The first that matches counts.
+// results maps errors to the result words of the driver protocol. The first match wins.
 var results = []struct {
 	err  error
 	word string

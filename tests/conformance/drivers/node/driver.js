@@ -1,4 +1,4 @@
-// The Node.js client under the conformance suite (docs/writing-a-client.md).
+// The conformance driver for the Node.js client (docs/writing-a-client.md).
 'use strict';
 
 const readline = require('node:readline');
@@ -13,7 +13,7 @@ function writeLine(number, word, fields = {}) {
   process.stdout.write(`${number} ${word}${pairs.join('')}\n`);
 }
 
-/** What is no UTF-8 becomes a lone surrogate, which is its like among strings. */
+/** Decodes a field. Invalid UTF-8 becomes a lone surrogate, the closest equivalent in a JavaScript string. */
 function decode(value) {
   try {
     return decodeURIComponent(value);
@@ -35,7 +35,7 @@ function remember(lock, { lock: name, keep }) {
 const leaseOf = ({ lease, keep }) => ({ lease: Number(lease), renew: keep === '1' });
 const optionsOf = (fields) => ({ ...leaseOf(fields), wait: Number(fields.wait), limit: Number(fields.limit) });
 
-/** Each returns a word and fields, or nothing for a bare "ok". */
+/** Each command returns a result word and fields, or undefined for a plain "ok". */
 const commands = {
   open({ client, endpoints, name, cert, key, ca }) {
     clients.set(client, new Client({ endpoints, name, tls: cert || key || ca ? { cert, key, ca } : undefined }));

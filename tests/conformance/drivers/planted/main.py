@@ -1,4 +1,4 @@
-"""The driver of the client that makes mistakes on request: `open` has the further field `mistake`."""
+"""The driver for the mutant client. Its `open` command takes an extra field, `mistake`, which selects the bug to enable."""
 
 import os
 import sys

@@ -1,6 +1,6 @@
-"""A client that does its duties but for one mistake, to show that the suite catches it: see mistakes.py.
+"""A mutant client that follows the client rules except for one selectable bug, to show that the suite catches it (see mistakes.py).
 
-It is no client for use: it dials for each request, and has no automatic renewal, no names and no TLS.
+It is not for real use: it opens a connection per request, and has no automatic renewal, holder names or TLS.
 """
 
 import contextlib
@@ -16,17 +16,17 @@ FINAL = {1: "denied", 2: "invalid", 3: "invalid"}
 
 
 class CallFailed(Exception):
-    """With the word of the result."""
+    """Ends a call. The argument is the result word."""
 
 
 class Link:
     def __init__(self, address):
         self.socket = socket.create_connection(address, 1)
         self.parser, self.answers = lqwire.AnswerParser(), []
-        self.ready = None  # an old server does not say
+        self.ready = None  # stays None with a 0.1.0 server, which sends no INFO frame
 
     def request(self, frame, deadline):
-        """The next answer; None if there is none by then."""
+        """Sends `frame` and returns the next response, or None if none arrives before `deadline`."""
         with contextlib.suppress(OSError, lqwire.ProtocolViolation):
             self.socket.sendall(frame)
             while not self.answers:
@@ -98,7 +98,7 @@ class Client:
         return answer if is_ours else None
 
     def _is_grant(self, answer, link, wait, deadline):
-        """False: try again."""
+        """Returns True for a grant and False if the acquire should be retried. Raises CallFailed otherwise."""
         if answer is None or (answer.op == "E" and link.ready is None and self.mistake != "trusts_any_error"):
             if self.mistake == "resends":
                 return False
@@ -114,7 +114,7 @@ class Client:
         return answer.op == "A"
 
     def retry(self, frame):
-        """The answer to a request that may be repeated."""
+        """Sends an idempotent request, with retries, and returns the response."""
         deadline = now() + 5
         for _ in range(1 if self.mistake == "asks_once" else 3):
             link = self.dial(deadline)

@@ -1,4 +1,4 @@
-"""The lines of docs/writing-a-client.md, for both drivers."""
+"""The line protocol of docs/writing-a-client.md, shared by both Python drivers."""
 
 import sys
 import threading
@@ -27,7 +27,7 @@ def settings(fields):
 
 
 def acquire_call(client, word, fields):
-    """The method for acquire, try or adopt, and its arguments."""
+    """Returns the client method and its arguments for an acquire, try or adopt command."""
     common = {"key": fields["key"], "lease": int(fields["lease"]) / 1000, "renew": fields["keep"] == "1"}
     if word == "adopt":
         return client.adopt, {**common, "token": fields["token"]}

@@ -13,7 +13,7 @@ clients, locks, calls, bodies = {}, {}, {}, {}
 
 
 async def work(name, lock, done):
-    """Learns of a loss as a user's block does: it is cancelled."""
+    """Holds the lock in an `async with` block, so that a loss is detected as in an application: by cancellation."""
     try:
         async with lock:
             await done.wait()
